@@ -315,9 +315,12 @@ class Group:
     """One primary, replicas and sentinels that know each other: the usual setting of a failover test."""
 
     def __init__(self, space, replicas=2, sentinels=3, down_after_ms=1000, name="myprimary", http=False, extra="",
-                 kind=None, node_kind=None, node_conf="save \"\"\nrepl-diskless-sync-delay 0\n"):
+                 kind=None, node_kind=None, node_conf="save \"\"\nrepl-diskless-sync-delay 0\n", strict=False):
         self.space = space
         self.name = name
+        self.strict = strict
+        if strict:
+            node_conf += "strict-mode yes\n"
         node_kind = node_kind or kind
         self.primary = space.node("primary", node_conf, kind=node_kind, http=http)
         self.nodes = [self.primary]
@@ -335,11 +338,14 @@ class Group:
         self.wait_settled()
 
     def wait_settled(self, seconds=30):
-        """Every replica is in sync, and every sentinel knows all replicas and all other sentinels, and sees all up."""
+        """Every replica is in sync, and every sentinel knows all replicas and all other sentinels, and sees all up. In
+        strict mode all copies count."""
         replicas, others = len(self.nodes) - 1, len(self.sentinels) - 1
 
         def settled():
             if any(n.info("replication").get("master_link_status") != "up" for n in self.nodes if n is not self.primary):
+                return False
+            if self.strict and self.primary.info("replication").get("strict_voters") != len(self.nodes):
                 return False
             for sentinel in self.sentinels:
                 with sentinel.client() as client:

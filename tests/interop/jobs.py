@@ -7,17 +7,25 @@ A program (jobs_*) prints a JSON line {"event": ..., "id": ..., "at": millisecon
     error   what the library reported
 
 Replication is asynchronous: a primary that dies may take along what it acknowledged last. `Failover` says from when on that
-is so, and `check` holds the library's promises against it. HOLDFAST_JOBS changes how many jobs there are.
+is so, and `check` holds the library's promises against it. In strict mode it takes nothing along. HOLDFAST_JOBS changes how
+many jobs there are.
 """
 
 import json
 import os
 import time
 
+import pytest
+
 from harness import poll
 
 COUNT = int(os.environ.get("HOLDFAST_JOBS", "10000"))  # slower libraries take a part of them
 PATIENCE = 180 * max(1, COUNT / 10000)
+# For parametrize("strict, count"). A short run has fewer jobs in strict mode.
+MODES = [
+    pytest.param(False, COUNT, id="plain"),
+    pytest.param(True, COUNT if "HOLDFAST_JOBS" in os.environ else 3000, id="strict", marks=pytest.mark.ours),
+]
 
 
 class Program:
@@ -60,15 +68,17 @@ class Program:
 class Failover:
     """Kills the primary of a group with SIGKILL, and waits for the next one.
 
-    What was acknowledged before `settled` is at both replicas, and must survive. From `over` on all is as usual.
+    What was acknowledged before `settled` is at both replicas, and must survive; in strict mode all that was acknowledged.
+    From `over` on all is as usual.
     """
 
     def __init__(self, group):
-        old = group.primary
+        old, self.strict = group.primary, group.strict
         with old.client() as client:
             self.settled = time.time() * 1000
-            client.set("settled", 1)
-            assert client.wait(2, 10_000) == 2
+            if not self.strict:
+                client.set("settled", 1)
+                assert client.wait(2, 10_000) == 2
             old.kill()
         group.primary = group.wait_new_primary(old)
         self.over = time.time() * 1000
@@ -93,7 +103,7 @@ def check(added, workers, failover, lost=0, recovery=0):
         for job, times in worker.runs.items():
             runs.setdefault(job, []).extend(times)
     missing = {job: at for job, at in added.items() if job not in runs}
-    certain = [job for job, at in missing.items() if not failover.settled <= at <= failover.over]
+    certain = [job for job, at in missing.items() if failover.strict or not failover.settled <= at <= failover.over]
     twice = {job: sorted(times) for job, times in runs.items() if len(times) > 1}
     over = failover.over + recovery * 1000
     wrong = {job: times for job, times in twice.items() if not failover.settled <= added.get(job, 0) <= over

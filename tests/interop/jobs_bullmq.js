@@ -29,12 +29,13 @@ function job(n) {
 }
 
 // Adds a batch until one replica at least has acknowledged it. WAIT speaks of its own connection's writes only, so a batch
-// that saw a reconnection is added again.
+// that saw a reconnection is added again. In strict mode an answer is enough.
 async function add(client, batch) {
   for (;;) {
     try {
       const before = client.connections;
       await batch();
+      if (process.env.HOLDFAST_STRICT) return;
       if ((await client.wait(1, 1000)) >= 1 && client.connections === before) return;
     } catch (error) {
       complain(error);

@@ -152,14 +152,15 @@ def group(space):
     return Group(space)
 
 
-@pytest.mark.parametrize("library, encrypted", [
-    *((library, False) for library in (PythonClient, IoredisClient, NodeRedisClient, RedigoClient)),
-    *((library, True) for library in (PythonClient, IoredisClient, NodeRedisClient)),
-], ids=lambda value: value.key if isinstance(value, type) else "tls" if value else "plain")  # fmt: skip
-def test_clients_keep_writing_and_reading_through_a_failover(space, library, encrypted, capsys, tmp_path):
-    if encrypted:
+@pytest.mark.parametrize("library, mode", [
+    *((library, "plain") for library in (PythonClient, IoredisClient, NodeRedisClient, RedigoClient)),
+    *((library, "tls") for library in (PythonClient, IoredisClient, NodeRedisClient)),
+    *(pytest.param(library, "strict", marks=pytest.mark.ours) for library in (PythonClient, IoredisClient, NodeRedisClient)),
+], ids=lambda value: value.key if isinstance(value, type) else value)  # fmt: skip
+def test_clients_keep_writing_and_reading_through_a_failover(space, library, mode, capsys, tmp_path):
+    if mode == "tls":
         space.certificates = Certificates(tmp_path)
-    group = Group(space)
+    group = Group(space, strict=mode == "strict")
     client = library(space, group)
     has_written(client, 30)
     assert last(client, "ok")["port"] == group.primary.port
@@ -183,7 +184,7 @@ def test_clients_keep_writing_and_reading_through_a_failover(space, library, enc
     with capsys.disabled():
         print(f"\n{client.key}: wrote to the new primary {first - killed_at:.0f} ms after the kill "
               f"(down-after 1000), read that back from a replica by {first_read - killed_at:.0f} ms")
-    if not encrypted:
+    if mode == "plain":
         record(client.key, round(first - killed_at), round(first_read - killed_at))
 
 

@@ -1,8 +1,10 @@
 """BullMQ goes through a failover with 10,000 jobs: plain, delayed, retried, urgent, repeated ones and flows.
 
 BullMQ promises to run each job at least once, and again only where a worker's lock ran out before it could say that the job
-was done. Its jobs are added until a replica has them (WAIT), so none may be lost.
+was done. Its jobs are added until a replica has them (WAIT), so none may be lost; in strict mode they are just added.
 """
+
+import pytest
 
 import jobs
 from harness import Group
@@ -11,15 +13,16 @@ from test_clients import node_script
 TICKS = 40
 
 
-def test_no_job_is_lost_in_a_failover(space):
-    group = Group(space)
+@pytest.mark.parametrize("strict, count", jobs.MODES)
+def test_no_job_is_lost_in_a_failover(space, strict, count):
+    group = Group(space, strict=strict)
 
     def program(role):
-        return jobs.Program(space, role, [*node_script("bullmq", "jobs_bullmq.js"), role, jobs.COUNT, group.name,
-                                          *[s.port for s in group.sentinels]])
+        return jobs.Program(space, role, [*node_script("bullmq", "jobs_bullmq.js"), role, count, group.name,
+                                          *[s.port for s in group.sentinels]], env={"HOLDFAST_STRICT": "yes"} if strict else {})
 
     worker, producer = program("work"), program("add")
-    jobs.wait_for([worker], "done", jobs.COUNT // 3)
+    jobs.wait_for([worker], "done", count // 3)
     failover = jobs.Failover(group)
     producer.finish()
     seen = program("look").finish().found("look")[0]  # it waits until nothing is left to do

@@ -7,15 +7,18 @@ do once. What was taken, noted and not finished (`task_acks_late`) is run again.
 
 import sys
 
+import pytest
+
 import jobs
 from harness import Group
 
 PROCESSES = 2
 
 
-def test_jobs_survive_a_failover(space):
-    group = Group(space)
-    count = jobs.COUNT // 100
+@pytest.mark.parametrize("strict, count", jobs.MODES)
+def test_jobs_survive_a_failover(space, strict, count):
+    group = Group(space, strict=strict)
+    count //= 100
 
     def program(name, *words):
         return jobs.Program(space, name, [sys.executable, "-m", *words], env=jobs.environment(group))
