@@ -138,6 +138,14 @@ groups:
           summary: "{{ $labels.instance }} refuses writes: {{ $labels.reason }}"
           runbook_url: "file:///usr/share/doc/holdfast/operating/alerts.md#holdfastwritesrefused"
 
+      - alert: HoldfastStrictModeDegraded
+        expr: holdfast_strict_state{state=~"alone|waiting|starting|fenced"} == 1
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "Strict mode is {{ $labels.state }} at {{ $labels.instance }}"
+          runbook_url: "file:///usr/share/doc/holdfast/operating/alerts.md#holdfaststrictmodedegraded"
+
       # Where keys are evicted, full is how it should be.
       - alert: HoldfastMemoryNearlyFull
         expr: >

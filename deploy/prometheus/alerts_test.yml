@@ -13,6 +13,12 @@ tests:
         values: "0 0 0 0 1x20"
       - series: 'holdfast_failovers_total{instance="s1", master_name="n", trigger="crash", result="no_good_replica"}'
         values: "0 0 0 0 1x20"
+      - series: 'holdfast_strict_state{instance="n1", state="alone"}'
+        values: "0 1x30"
+      - series: 'holdfast_strict_state{instance="n2", state="fenced"}'
+        values: "0 1 1 0x28"
+      - series: 'holdfast_strict_state{instance="n2", state="on"}'
+        values: "1 0 0 1x28"
       - series: 'redis_cluster_state{instance="c1"}'
         values: "1 0x30"
       - series: 'redis_cluster_state{instance="c2"}'
@@ -85,6 +91,13 @@ tests:
             exp_annotations:
               summary: "m has no primary: a node that is away has newer data than the replicas that are up"
               runbook_url: "file:///usr/share/doc/holdfast/operating/alerts.md#holdfastdatawait"
+      - eval_time: 90s
+        alertname: HoldfastStrictModeDegraded
+        exp_alerts:
+          - exp_labels: {severity: critical, instance: n1, state: alone}
+            exp_annotations:
+              summary: "Strict mode is alone at n1"
+              runbook_url: "file:///usr/share/doc/holdfast/operating/alerts.md#holdfaststrictmodedegraded"
       - eval_time: 30s
         alertname: HoldfastWritesRefused
         exp_alerts:

@@ -229,6 +229,16 @@ def test_a_cluster_that_lacks_replicas_and_slots(watched):
     watched.seen |= {"HoldfastClusterDown", "HoldfastShardWithoutReplica"}
 
 
+def test_strict_mode_that_no_sentinel_confirms(watched):
+    with Workspace() as space:
+        node = space.node("strict", "strict-mode yes\n", http=True)
+        prometheus = Prometheus(space, [watched.target(node)], rules_in_a_hurry())
+        poll(lambda: "HoldfastStrictModeDegraded" in prometheus.firing(), 40, "strict mode does not begin", 0.2)
+        node.cli("CONFIG", "SET", "strict-mode", "no")
+        poll(lambda: not prometheus.firing(), 40, "no alert is left", 0.2)
+    watched.seen.add("HoldfastStrictModeDegraded")
+
+
 def test_a_node_that_is_kept_busy(watched):
     node = watched.replicas()[0]
     done = threading.Event()
