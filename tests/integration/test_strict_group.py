@@ -3,6 +3,7 @@
 import pytest
 
 from harness import Group, Workspace, poll
+from planned_load import Load
 
 CONF = 'strict-mode yes\nsave ""\nrepl-diskless-sync-delay 0\nshutdown-timeout 0\n'
 
@@ -52,6 +53,28 @@ def test_a_new_group_begins_and_replaces_its_primary(space):
     poll(lambda: strict(second)["state"] == "following", 60, "the former primary follows")
     with third.client() as client:
         assert client.get("key") == "2"
+
+
+def test_hosts_are_restarted_in_turn_while_clients_write(space):
+    """As an upgrade does it, with the default of shutdown-timeout: the primary hands over before it ends."""
+    group = Group(space, node_conf='appendonly yes\nrepl-diskless-sync-delay 0\n', strict=True)
+    load, first = Load(group, writers=2, per_second=500), group.primary
+    try:
+        for host in (1, 2, 0):
+            node, sentinel = group.nodes[host], group.sentinels[host]
+            assert node.stop() == 0
+            if node is first:
+                group.primary = group.wait_new_primary(first, 60)
+            assert sentinel.stop() == 0
+            group.sentinels[host] = space.sentinel(sentinel.name, port=sentinel.port)
+            again = group.nodes[host] = space.node(node.name, port=node.port)
+            poll(lambda: strict(again)["copy"] in strict(group.primary)["record"], 60, "the record names the node again")
+            group.wait_settled(60)
+            before = load.count()
+            poll(lambda: load.count() > before + 50, 30, "clients write")
+    finally:
+        load.stop()
+    assert load.missing(group.primary) == 0
 
 
 def test_is_switched_on_and_off_in_a_running_group(space):
