@@ -4,6 +4,7 @@ import statistics
 
 from aof_works import EVERYSEC, READS, WRITES, WRITES_BENCHMARK, WRITES_DISTANT, WRITES_JOURNALED, WRITES_SHARED
 from caching import MANY, ONE
+from memory_kinds import KINDS
 from saving import ON_BOTH_CORES
 from tls_works import GET, GET_PIPELINED, HANDSHAKES, IDLE as IDLE_TLS
 from works import SCRIPT_WORKS, STRING_WORKS
@@ -110,6 +111,10 @@ def bounded(figures):
         value = figures.median(work, "holdfast", "bytes_per_key")
         if work.startswith("10M") and value is not None:
             yield f"{work}: at most 155 bytes a key", f"{value:.0f}", value <= 155
+    for kind in KINDS:
+        value = figures.median(kind.title, "holdfast", "bytes_per_key")
+        if value is not None:
+            yield f"{kind.title}: at most {kind.goal} bytes a key", f"{value:.0f}", round(value) <= kind.goal
     for work in figures.works("extra_mb"):
         value = figures.median(work, "holdfast", "extra_mb")
         if "EVALs" in work and value is not None:

@@ -13,6 +13,7 @@ from aof_works import aof
 from caching import caching
 from clients import load, pinging
 from loading import loading
+from memory_kinds import memory_kinds
 from saving import saving
 from servers import FLOOR, Connection, Failure, ReplyError, Server
 from syncing import syncing
@@ -380,6 +381,8 @@ GROUPS = {
     "memory": (memory, "Memory for each key."),
     "memory-large": (memory_large, "Memory for each key, larger values."),
     "memory-types": (memory_types, "Memory of values with elements, for each of them."),
+    "memory-kinds": (memory_kinds, "Memory for what applications keep: 200,000 keys like `user:123456` and `session:<32 hex digits>`, "
+                     "a fresh server for each row. The data: [memory_kinds.py](../tests/bench/memory_kinds.py)."),
     "connections": (connections, "Idle connections, and how many are served."),
     "growth": (growth, "Stalls while growing under 250,000 SETs a second."),
     "expiry": (expiry, "Stalls while everything expires."),

@@ -12,7 +12,7 @@ import harness
 
 pytestmark = [pytest.mark.ours, pytest.mark.alone]
 LONG = bool(os.environ.get("HOLDFAST_LONG"))
-GROUPS = ["string", "load", "aof", *(["caching", "memory", "growth", "expiry", "save", "sync"] if LONG else [])]
+GROUPS = ["string", "load", "aof", "memory-kinds", *(["caching", "memory", "growth", "expiry", "save", "sync"] if LONG else [])]
 
 
 def test_measures_both_makes_and_writes_the_page(tmp_path):
@@ -34,6 +34,8 @@ def test_measures_both_makes_and_writes_the_page(tmp_path):
         assert measured["SET", "per_second"] > 10
     loaded = {(s["work"].split()[0], s["make"]) for s in results["load"]["samples"] if s["metric"] == "load_seconds"}
     assert loaded == {(kind, make) for kind in ("dump", "append-only") for make in ("redis", "holdfast")}
+    sessions = [s for s in results["memory-kinds"]["samples"] if s["metric"] == "used_per_key" and "random bytes" in s["work"]]
+    assert {s["make"] for s in sessions if s["value"] > 1000} == {"redis", "holdfast"}
     if LONG:
         assert {s["make"] for s in results["expiry"]["samples"] if s["metric"] == "seconds_until_gone"} == {"redis", "holdfast"}
         assert not results["expiry"]["notes"]
