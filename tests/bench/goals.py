@@ -6,12 +6,12 @@ from aof_works import EVERYSEC, READS, WRITES, WRITES_BENCHMARK, WRITES_DISTANT,
 from caching import MANY, ONE
 from memory_kinds import KINDS
 from saving import ON_BOTH_CORES
+from stalls import IDLE, WRITES as WRITES_ALONE
 from tls_works import GET, GET_PIPELINED, HANDSHAKES, IDLE as IDLE_TLS
 from works import SCRIPT_WORKS, STRING_WORKS
 
 PLAIN = [work.title for work in STRING_WORKS if work.pipeline == 1]
 PIPELINED = [work.title for work in STRING_WORKS if work.pipeline > 1]
-IDLE = "idle, no load"
 # Server CPU for a request, of redis-server's, at most.
 TYPES = {"ZRANK in 1M, pipeline 32": 0.35} | {
     f"{work}, pipeline 32": 0.67
@@ -59,8 +59,7 @@ def goals(figures):
     yield from ratio(f"{READS}: throughput at least 1.9 of redis-server's", READS, "per_second", 1.9, more=True)
     yield from ratio(f"{READS}: p99 at most 0.5 of redis-server's", READS, "p99_us", 0.5)
     yield from bounded(figures)
-    for part in figures.parts():
-        yield from stalls(part)
+    yield from stalls(figures)
     yield from saves(figures, ratio)
     yield from syncs(figures, ratio)
     for work in figures.works("bytes_each"):
@@ -129,10 +128,10 @@ def bounded(figures):
 
 
 def stalls(figures):
-    """The worst round counts, against the machine's worst without load in the same run."""
-    idle = figures.values(IDLE, None, "max_ms")
+    """The worst round counts, against the machine's worst without background work in the same run."""
+    quiet = figures.values(IDLE, None, "max_ms") + figures.values(WRITES_ALONE, None, "max_ms")
     for work in figures.works("max_ms"):
         longest = figures.values(work, "holdfast", "max_ms")
-        if work != IDLE and longest and idle:
-            goal = f"{work}: longest stall at most 2 ms over the idle maximum ({max(idle):.1f} ms)"
-            yield goal, f"{max(longest):.1f} ms", max(longest) <= max(idle) + 2
+        if work not in (IDLE, WRITES_ALONE) and longest and quiet:
+            goal = f"{work}: longest stall at most 2 ms over that without background work ({max(quiet):.1f} ms)"
+            yield goal, f"{max(longest):.1f} ms", max(longest) <= max(quiet) + 2

@@ -10,7 +10,7 @@ from machine import NoiseWatch
 from servers import FLOOR, OURS, REDIS, VALKEY
 from works import GROUPS
 
-# Metric: heading, format. The order is that of the columns.
+# Metric: heading, format. The order is that of the columns. Other metrics serve goals only.
 METRICS = {
     "cpu_us": ("server CPU, µs a request", "{:.2f}"),
     "per_second": ("thousand a second", "k"),
@@ -22,19 +22,15 @@ METRICS = {
     "count": ("connections", "{:.0f}"),
     "max_ms": ("longest stall, ms", "{:.1f}"),
     "p999_ms": ("p99.9 of the pings, ms", "{:.2f}"),
-    "seconds_until_gone": ("seconds until all are gone", "{:.1f}"),
+    "work_seconds": ("seconds of the work", "{:.1f}"),
     "load_seconds": ("seconds to load", "{:.1f}"),
     "start_cpu_seconds": ("CPU seconds since the start", "{:.1f}"),
     "save_seconds": ("seconds", "{:.1f}"),
     "of_throughput": ("throughput, of that without it", "{:.2f}"),
-    "stall_ms": ("longest stall, ms", "{:.1f}"),
-    "quiet_ms": ("without it", "{:.1f}"),
     "extra_mb": ("extra memory, MB", "{:.0f}"),
     "sync_seconds": ("seconds until the replica follows", "{:.1f}"),
     "caught_up_seconds": ("has caught up", "{:.1f}"),
     "sync_extra_mb": ("the primary's extra memory, MB", "{:.0f}"),
-    "sync_stall_ms": ("longest stall, ms", "{:.1f}"),
-    "sync_quiet_ms": ("before it", "{:.1f}"),
     "writes_per_second": ("thousand writes a second", "k"),
     "of_file_off": ("throughput, of that with the file off", "{:.2f}"),
     "of_live_data": ("resident memory, of a fresh server's", "{:.2f}"),
@@ -75,10 +71,6 @@ class Figures:
     def __init__(self, results):
         self.results = results
         self.samples = [sample for group in results.values() for sample in group["samples"]]
-
-    def parts(self):
-        """Each group's figures by themselves."""
-        return [Figures({name: group}) for name, group in self.results.items()]
 
     def values(self, work, make, metric):
         return [

@@ -120,7 +120,7 @@ class Connection:
         self.socket = socket.create_connection(("127.0.0.1", port), timeout)
         # Reset on close: ten thousand TIME_WAITs would be in the next run's way.
         self.socket.setsockopt(socket.SOL_SOCKET, socket.SO_LINGER, b"\x01\0\0\0\0\0\0\0")
-        self.input = b""
+        self.input = bytearray()
 
     def __enter__(self):
         return self

@@ -28,8 +28,8 @@ def facts(server, section="replication"):
 class Writing:
     """The load, in slices of a second on a thread, while it is entered; how much of the wanted rate came about."""
 
-    def __init__(self, server, keys):
-        self.server, self.keys, self.done = server, keys, threading.Event()
+    def __init__(self, server, keys, command=COMMAND):
+        self.server, self.keys, self.command, self.done = server, keys, command, threading.Event()
         self.figures, self.failure = [], None
 
     def __enter__(self):
@@ -40,7 +40,7 @@ class Writing:
     def _run(self):
         try:
             while not self.done.is_set():
-                self.figures.append(load_anew(self.server, COMMAND, keys=self.keys, seconds=1, **WRITERS))
+                self.figures.append(load_anew(self.server, self.command, keys=self.keys, seconds=1, **WRITERS))
         except Failure as failure:
             self.failure = failure
 

@@ -6,16 +6,16 @@ round, and each round begins with another make, so that drift of the machine mee
 
 import contextlib
 import dataclasses
-import time
 
 import machine
 from aof_works import aof
 from caching import caching
-from clients import load, pinging
+from clients import load
 from loading import loading
 from memory_kinds import memory_kinds
 from saving import saving
 from servers import FLOOR, Connection, Failure, ReplyError, Server
+from stalls import stalls
 from syncing import syncing
 from tls_works import tls
 
@@ -229,35 +229,6 @@ def memory_types(bench):
     bytes_per_key(bench, sets, f"set of {sets / MILLION:g}M members of 16 B", "SADD set key:{seq}")
 
 
-def deletion(bench):
-    """One set is deleted: the longest stall until its memory is back."""
-    members = bench.size(10 * MILLION, 2 * MILLION, 20_000)
-    for make in bench.in_turn(floor=False):
-        with bench.start(make) as server:
-            measure_idle(bench, server)
-            load(server, "SADD set member:{seq}", requests=members, pipeline=32)
-            with pinging(server) as stalls:
-                time.sleep(1)
-                server.call("DEL", "set")
-                time.sleep(bench.size(10, 4, 0.2))
-            record_stalls(bench, f"DEL of a set of {members / MILLION:g}M members", make, stalls)
-
-
-def long_values(bench):
-    """Long strings come and go: the longest stall of everybody else."""
-    length = bench.size(100, 100, 5) * MILLION
-    value = "v" * length
-    for make in bench.in_turn(floor=False):
-        with bench.start(make) as server:
-            measure_idle(bench, server)
-            for command, *words in (("SET", "key", value), ("GET", "key"), ("APPEND", "other", value), ("HSET", "hash", "field", value)):
-                with pinging(server) as stalls:
-                    for _ in range(bench.size(10, 5, 1)):
-                        server.call("DEL", "other")
-                        server.call(command, *words)
-                record_stalls(bench, f"{command} of {length / MILLION:g} MB", make, stalls)
-
-
 def connections(bench):
     """Idle connections, each of which was served once, and the one too many."""
     count = min(bench.size(10_000, 10_000, 100), machine.raise_file_limit() - 200)
@@ -297,57 +268,6 @@ def refusal(server):
         return str(error)
 
 
-# A load that leaves the servers some breath: what stalls then is the server's doing, not its queue.
-STALL_LOAD = {"connections": 4, "pipeline": 8, "rate": 250_000}
-
-
-def growth(bench):
-    """The longest stall while a table grows; idle, and the floor under the same load, tell the machine's own."""
-    keys = bench.size(20 * MILLION, 4 * MILLION, 20_000)
-    for make in bench.in_turn():
-        with bench.start(make) as server:
-            measure_idle(bench, server)
-            with pinging(server) as stalls:
-                filled = load(server, "SET key:{seq} {value:16}", requests=keys, **STALL_LOAD)
-            rate = filled["requests_per_second"]
-            record_stalls(bench, f"growing to {keys / MILLION:g}M keys", make, stalls, load_per_second=rate)
-
-
-def measure_idle(bench, server):
-    with pinging(server) as idle:
-        time.sleep(bench.size(20, 5, 0.2))
-    record_stalls(bench, "idle, no load", server.make, idle)
-
-
-def record_stalls(bench, work, make, figures, **more):
-    bench.record(work, make, figures["noise"], max_ms=figures["max_ms"], p999_ms=figures["p999_ms"], **more)
-    worst = ", ".join(f"{stall['ms']:.2f} at {stall['at_s']:.1f} s" for stall in figures["worst"])
-    print(f"             longest, ms: {worst}", flush=True)
-
-
-def expiry(bench):
-    """All keys expire at one instant: the longest stall from before it until the last is gone."""
-    keys = bench.size(10 * MILLION, MILLION, 20_000)
-    patience = bench.size(120, 60, 30)
-    work = f"{keys / MILLION:g}M keys expiring at once"
-    for make in bench.in_turn(floor=False):
-        with bench.start(make) as server:
-            measure_idle(bench, server)
-            instant = time.time() + keys / 200_000 + 5
-            load(server, f"SET key:{{seq}} {{value:16}} PXAT {int(instant * 1000)}", requests=keys, pipeline=32)
-            if time.time() > instant - 1:
-                bench.note(f"{make.name} was not filled before its keys expired; not measured")
-                continue
-            time.sleep(max(0, instant - 1 - time.time()))
-            with pinging(server) as stalls:
-                while (left := server.call("DBSIZE")) > 0 and time.time() < instant + patience:
-                    time.sleep(0.05)
-                took = time.time() - instant
-            if left:
-                bench.note(f"{make.name} still held {left:,} of {keys:,} expired keys after {patience} s")
-            record_stalls(bench, work, make, stalls, seconds_until_gone=took)
-
-
 def churn(bench):
     """Keys of changing sizes, nine of ten deleted: resident memory, of what a fresh server needs for the same data."""
     keys = bench.size(10 * MILLION, MILLION, 20_000)
@@ -384,13 +304,12 @@ GROUPS = {
     "memory-kinds": (memory_kinds, "Memory for what applications keep: 200,000 keys like `user:123456` and `session:<32 hex digits>`, "
                      "a fresh server for each row. The data: [memory_kinds.py](../tests/bench/memory_kinds.py)."),
     "connections": (connections, "Idle connections, and how many are served."),
-    "growth": (growth, "Stalls while growing under 250,000 SETs a second."),
-    "expiry": (expiry, "Stalls while everything expires."),
-    "deletion": (deletion, "Stalls while a large value is deleted."),
-    "long": (long_values, "Stalls while long strings come and go."),
+    "stalls": (stalls, "Background work beside a client that pings. Keys are of 16 + 100 B. The two rows of \"nothing\" show what the "
+               "machine and the load cause by themselves. FLUSHALL without ASYNC frees all keys before it replies, and a hash frees "
+               "the long value that HSET replaces at once; a rewrite ends with five syncs of its manifest and folder."),
     "load": (loading, "Loading at start."),
     "save": (saving, "Background saves beside 50 clients writing. A second server of the same data and load does not save and takes turns of two "
-             "seconds with the first: \"without it\" is what its clients met."),
+             "seconds with the first, for the throughput without a save."),
     "sync": (syncing, "Full syncs beside 50,000 writes a second."),
     "churn": (churn, "Memory after churn."),
     "aof": (aof, "The append-only file: no pipeline, 64-byte values, 1M keys. With `always` each fsync takes 1 ms longer, but where said "

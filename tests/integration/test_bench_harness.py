@@ -12,7 +12,7 @@ import harness
 
 pytestmark = [pytest.mark.ours, pytest.mark.alone]
 LONG = bool(os.environ.get("HOLDFAST_LONG"))
-GROUPS = ["string", "load", "aof", "memory-kinds", *(["caching", "memory", "growth", "expiry", "save", "sync"] if LONG else [])]
+GROUPS = ["string", "load", "aof", "memory-kinds", *(["caching", "memory", "stalls", "save", "sync"] if LONG else [])]
 
 
 def test_measures_both_makes_and_writes_the_page(tmp_path):
@@ -37,8 +37,9 @@ def test_measures_both_makes_and_writes_the_page(tmp_path):
     sessions = [s for s in results["memory-kinds"]["samples"] if s["metric"] == "used_per_key" and "random bytes" in s["work"]]
     assert {s["make"] for s in sessions if s["value"] > 1000} == {"redis", "holdfast"}
     if LONG:
-        assert {s["make"] for s in results["expiry"]["samples"] if s["metric"] == "seconds_until_gone"} == {"redis", "holdfast"}
-        assert not results["expiry"]["notes"]
+        ours = [s["work"] for s in results["stalls"]["samples"] if s["metric"] == "max_ms" and s["make"] == "holdfast"]
+        for kind in ("growth", "BGSAVE", "full sync", "BGREWRITEAOF", "eviction", "FLUSHALL", "defragmentation", "purge", "DEL", "SET"):
+            assert any(work.startswith(kind) for work in ours), kind
         synced = {s["make"] for s in results["sync"]["samples"] if s["metric"] == "sync_seconds" and s["value"] < 60}
         assert synced == {"redis", "holdfast"}
 
