@@ -71,6 +71,12 @@ class Cluster:
 
         poll(settled, seconds, "the cluster serves, and all agree", 0.05)
 
+    def wait_acquainted(self):
+        """After add-node: all know all by their ids, and the new one takes keys, which a redis-server does after 2 s."""
+        ids = {node_id(node) for node in self.running()}
+        poll(lambda: all(node_lines(node).keys() == ids for node in self.running()), 20, "all know each other")
+        self.wait_ok()
+
     def primaries(self):
         return [node for node in self.running() if info(node)["role"] == "master"]
 

@@ -57,7 +57,7 @@ def test_nodes_come_and_go(cluster, writer):
     bus = cluster.nodes[0]
     said = cluster.manage("add-node", f"{place(fresh)}@{fresh.bus}", place(bus))
     assert "[OK] New node added correctly" in said, said
-    poll(lambda: all("cluster_known_nodes:4" in n.cli("CLUSTER", "INFO") for n in cluster.nodes), 20, "all know it")
+    cluster.wait_acquainted()
     said = cluster.manage("rebalance", place(bus), "--cluster-use-empty-masters", "--cluster-weight", f"{node_id(fresh)}=0.1",
                           seconds=200)
     assert "Moving" in said and "ERR" not in said, said[-2000:]
