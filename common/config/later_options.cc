@@ -61,10 +61,21 @@ const Later kLater[] = {
       "unixsocketgroup"}},
     {"Valkey 9",
      {"active-defrag-cycle-us", "cluster-bus-port-protected-mode", "forkless-policy", "cluster-announce-client-port",
-      "cluster-announce-client-tls-port", "cluster-config-save-behavior", "cluster-databases",
-      "cluster-message-gossip-perc", "cluster-slot-migration-log-max-len", "hash-seed", "io-threads-always-active",
-      "mptcp", "repl-mptcp", "slot-migration-max-failover-repl-bytes", "tls-auto-reload-interval"}},
+      "cluster-announce-client-tls-port", "cluster-config-save-behavior", "cluster-message-gossip-perc",
+      "cluster-slot-migration-log-max-len", "hash-seed", "io-threads-always-active", "mptcp", "repl-mptcp",
+      "slot-migration-max-failover-repl-bytes", "tls-auto-reload-interval"}},
 };
+
+// A cluster has one database here, whatever the file says. valkey-cli 9 asks before it moves a slot: it ends if it is not
+// told, and selects as many as it is told.
+void add_cluster_databases(Registry& registry) {
+  static std::monostate nothing;
+  registry.custom<std::monostate>("cluster-databases", nothing,
+                                  {.parse = [](std::monostate&, const Words&, size_t) -> Result<> { return {}; },
+                                   .get = [](const std::monostate&) { return std::string("1"); },
+                                   .lines = [](const std::monostate&) { return std::vector<Option::Line>(); }},
+                                  kNoEffect | kNoCommand | kPreserve | kHidden | kShownIfSet, "An option of Valkey 9.");
+}
 
 }  // namespace
 
@@ -72,6 +83,7 @@ void add_later_rows(Registry& registry) {
   for (const auto& [version, options] : kLater) {
     for (const char* option : options) registry.accept(option, kNoEffect, fmt::format("An option of {}.", version));
   }
+  add_cluster_databases(registry);
 }
 
 }  // namespace holdfast::config

@@ -208,7 +208,9 @@ std::vector<std::pair<std::string, std::string>> Registry::get(std::span<const s
   for (const std::string& pattern : patterns) {
     if (!is_glob(pattern)) {
       const Option* option = find(pattern);
-      if (option != nullptr && (!option->has(kNoCommand) || set_in_file(*option))) take(pattern, *option);
+      if (option == nullptr) continue;
+      const bool always_set = option->has(kShownIfSet) && !option->get().empty();
+      if (!option->has(kNoCommand) || set_in_file(*option) || always_set) take(pattern, *option);
       continue;
     }
     for (const auto& option : options_) {

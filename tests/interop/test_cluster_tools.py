@@ -4,6 +4,7 @@ import pytest
 
 from cluster import PLAIN, Cluster, Writer, info, node_id, node_lines
 from harness import HOLDFAST, REDIS, poll
+from newer_servers import newer_server
 
 KINDS = [(HOLDFAST,) * 3, (HOLDFAST, REDIS, HOLDFAST)]
 
@@ -49,6 +50,25 @@ def test_reshard(cluster, writer):
         assert "Moving slot" in said and "ERR" not in said, said[-2000:]
         assert owned(back) == before + 400
     checked(cluster)
+
+
+@pytest.mark.ours
+def test_the_tool_of_valkey_moves_slots(space):
+    """It first asks how many databases there are. The conf file of one node is from a Valkey that had more."""
+    tool = newer_server("valkey=9.1.0").with_name("valkey-cli")
+    cluster = Cluster(space, (HOLDFAST,) * 2, timeout=5000)
+    assert "without effect here: cluster-databases" in cluster.add(conf="cluster-databases 16\n").log()
+    cluster.create(replicas=0)
+    with cluster.client() as client:
+        assert all(client.set(number, number) for number in range(300))
+    target = cluster.nodes[1]
+    before = owned(target), int(target.cli("DBSIZE"))
+    moving = space.run("valkey-cli", [tool, "--cluster", "reshard", place(target), "--cluster-from", "all", "--cluster-to", node_id(target),
+                                      "--cluster-slots", 100, "--cluster-yes"])
+    assert moving.wait_exit(60) == 0
+    assert owned(target) > before[0] and int(target.cli("DBSIZE")) > before[1]
+    with cluster.client() as client:
+        assert all(client.get(number) == str(number) for number in range(300))
 
 
 def test_nodes_come_and_go(cluster, writer):
