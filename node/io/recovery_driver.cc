@@ -173,6 +173,7 @@ void RecoveryDriver::flushed_all() {
   if (env_.log.is_replica()) return;
   record_.emptied_at = env_.log.offset() + 1;  // the command itself comes behind that
   note();
+  file_.finish();  // else a crash after the reply would bring back all keys from a replica that has missed it
 }
 
 void RecoveryDriver::shut_down() {

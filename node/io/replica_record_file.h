@@ -22,6 +22,10 @@ class ReplicaRecordFile {
   std::optional<ReplicaRecord> read(const std::string& path);
   // Replaces the file soon, if it holds anything else. The first failure in a row is logged.
   void write(const std::string& path, const ReplicaRecord& record);
+  // Returns when all that write() was given is on disk, or has failed.
+  void finish() {
+    if (thread_.joinable()) thread_.join();
+  }
   // Removes the file that was read or written last, before it returns.
   void remove();
 
@@ -31,9 +35,6 @@ class ReplicaRecordFile {
     std::string text;
   };
   void run();
-  void finish() {
-    if (thread_.joinable()) thread_.join();
-  }
 
   FileSystem& files_;
   std::string path_;  // of the last record; empty if there is none

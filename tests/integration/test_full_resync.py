@@ -342,6 +342,27 @@ def test_a_replica_that_missed_flushall_gets_a_full_resync(space):
     assert replica.client().keys() == ["n"]
 
 
+@pytest.mark.ours
+def test_a_crash_behind_flushall_takes_no_keys_back_though_the_disk_is_slow(space):
+    disk = Disk(space, "primary")
+    primary = disk.start(PRIMARY + "save 3600 1\n")
+    replica = space.node("replica", f"save 3600 1\nrepl-diskless-sync-delay 0\nreplicaof 127.0.0.1 {primary.port}\n")
+    wait_up(replica)
+    primary.client().mset({n: n for n in range(100)})
+    wait_same_keys(primary, replica)
+    poll(lambda: list(disk.data.glob("replicas-*.record")), 10, "the primary has noted its replica")
+    assert replica.stop() == 0
+    disk.rules("sync delay *.record* us=500000")
+    primary.client().flushall()
+    primary.kill()
+    disk.rules()
+    primary = disk.start()
+    replica = space.node("replica", port=replica.port)
+    poll(lambda: primary.info("replication")["primary_recovery"] == "none", 20, "the primary has heard its replica")
+    wait_up(replica)
+    assert primary.client().dbsize() == replica.client().dbsize() == 0
+
+
 def test_flushall_empties_a_replicas_dump(space):
     primary = space.node("primary", PRIMARY)
     populate(primary, 100)
