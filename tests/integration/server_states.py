@@ -21,6 +21,8 @@ shutdown-timeout 10
 """
 KEYS = 3000
 SLOWLY = 700  # microseconds for each key: two seconds for all
+# A save sleeps for each key, and a busy machine adds its own wait each time: so there are few, for two seconds as well.
+SAVED_KEYS, SAVED_SLOWLY = 100, 20_000
 TYPED = [("SET", "text", "hello"), ("RPUSH", "list", "a", "b"), ("HSET", "hash", "f", 1), ("SADD", "set", 1, 2), ("ZADD", "sorted", 1, "a"),
          ("XADD", "stream", "1-1", "f", "v")]  # fmt: skip
 
@@ -32,6 +34,7 @@ class Bed:
         self.space, self.kind, self.conf = space, kind, CONF + conf + ("redis-version 7.0.15\n" if kind == HOLDFAST else "")
         self.node = self.primary = self.replica = None
         self.role = "master"
+        self.keys = KEYS
         self.ordered = False  # the test has told the node to end, or to change its role
 
     def start(self, name, conf="", **options):
@@ -41,7 +44,7 @@ class Bed:
         server = self.start(name, conf, **options)
         with server.client() as client:
             with client.pipeline(transaction=False) as pipeline:
-                for i in range(KEYS):
+                for i in range(self.keys):
                     pipeline.set(f"key:{i}", "x" * 1000)  # of the size after which a loading server looks at its clients
                 for words in TYPED:
                     pipeline.execute_command(*words)
@@ -129,11 +132,16 @@ def loads_as_replica(bed):
 
 @contextlib.contextmanager
 def first_sync(bed):
-    bed.primary = bed.filled("primary", f"rdb-key-save-delay {SLOWLY}\n")
+    bed.keys = SAVED_KEYS
+    bed.primary = bed.filled("primary", f"rdb-key-save-delay {SAVED_SLOWLY}\n")
     bed.replica = bed.node = bed.start("replica", f"replicaof 127.0.0.1 {bed.primary.port}\n")
     bed.role = "slave"
     poll(lambda: bed.node.info("replication")["master_sync_in_progress"], 20, "it receives", 0.002)
-    yield
+    bed.primary.pause()  # however long the requests take
+    try:
+        yield
+    finally:
+        bed.primary.resume()
     bed.wait_linked()
 
 
@@ -151,9 +159,10 @@ def later_sync(bed):
 
 
 def _writes(bed, command, field):
+    bed.keys = SAVED_KEYS
     bed.pair()
     client = bed.node.client()
-    client.config_set("rdb-key-save-delay", SLOWLY)
+    client.config_set("rdb-key-save-delay", SAVED_SLOWLY)
     client.execute_command(command)
     poll(lambda: persistence(bed.node, field), 10, f"{command} runs", 0.002)
     yield

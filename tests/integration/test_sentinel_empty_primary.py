@@ -1,6 +1,9 @@
 """A primary that comes back without its data, long before it counts as down: a replica takes its place with the group's data."""
 
+import contextlib
+
 import pytest
+import redis
 
 from harness import HOLDFAST, REDIS, Group, Workspace, poll
 
@@ -49,7 +52,8 @@ def test_a_replica_takes_over_with_the_data(space, kind, conf):
     group = group_with_data(space, kind, conf)
     restart(space, group, kind)
     if conf is DELAYED:
-        with group.primary.client() as client:
+        # The sentinels may be faster, and have made it a replica.
+        with group.primary.client() as client, contextlib.suppress(redis.ReadOnlyError, redis.ConnectionError):
             client.set("written to the empty one", 1)  # it does not hide that the rest is gone
     old = group.primary
     new = group.wait_new_primary(old, 20)

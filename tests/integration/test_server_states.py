@@ -97,13 +97,19 @@ class Asked:
         return self.answer
 
 
-def ask(port, made):
-    """Each request on a connection of its own. The more go without an answer, the sooner comes the next."""
+def ask(port, made, in_order=False):
+    """Each request on a connection of its own. The more go without an answer, the sooner comes the next.
+
+    in_order: the server has read each before the next is sent, which the answer to a later PING shows."""
     asked, patience = [], PATIENCE
     for words in made:
         asked.append(Asked(port, words))
         if asked[-1].wait(patience) is None:
             patience = max(patience / 2, 0.01)
+            if in_order:
+                later = Asked(port, ["PING"])
+                assert later.wait(20 * SLOW) is not None
+                later.link.close()
     return asked
 
 
@@ -167,7 +173,7 @@ def live_through(space, kind, state, made=None):
         if state not in ("runs_a_script", "pauses_all"):
             options = options_of(bed.node)
         made = made or requests(bed.node if options else bed.replica)
-        asked = ask(bed.node.port, made)
+        asked = ask(bed.node.port, made, in_order=state != "pauses_all")
         assert roles_told(bed) <= {bed.role}
     for one in asked:
         one.wait(5 * SLOW)

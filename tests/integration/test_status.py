@@ -187,10 +187,15 @@ def test_others_are_served_while_a_long_answer_is_written(space):
     conf = "".join(f"sentinel monitor m{i} 127.0.0.1 {port} 1\n" for i in range(1000))
     sentinel = space.sentinel("sentinel", conf)
     reader, other = Bare(sentinel.port), Bare(sentinel.port)
-    reader.send("SENTINEL", "API", "topology")
-    answered = 0
-    while not select.select([reader._socket], [], [], 0)[0]:
-        assert other.call("PING") == ("+", b"PONG")
-        answered += 1
-    assert len(json.loads(reader.read()[1])["masters"]) == 1000
-    assert answered >= 5
+
+    def answered_meanwhile():
+        reader.send("SENTINEL", "API", "topology")
+        answered = 0
+        while not select.select([reader._socket], [], [], 0)[0]:
+            assert other.call("PING") == ("+", b"PONG")
+            answered += 1
+        assert len(json.loads(reader.read()[1])["masters"]) == 1000
+        return answered
+
+    # An answer in one piece lets two pass at most. One in parts may too, if this test gets no time to ask.
+    poll(lambda: answered_meanwhile() >= 5, 20, "five are answered during one long answer")

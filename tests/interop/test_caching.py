@@ -30,7 +30,7 @@ class Model:
         """Its answer."""
         self._process.child.stdin.write(word.encode() + b"\n")
         self._process.child.stdin.flush()
-        lines = poll(lambda: self._lines()[self._answers:], 20, f"an answer to {word}")
+        lines = poll(lambda: self._lines()[self._answers:], 60, f"an answer to {word}")  # ten readers never rest
         self._answers += 1
         return lines[0]
 
