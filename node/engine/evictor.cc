@@ -44,20 +44,22 @@ bool Evictor::wanted() const {
 }
 
 Evictor::Outcome Evictor::make_room() {
-  if (!node_.in_transaction()) outcome_ = make_room_now();
+  if (!node_.in_transaction()) outcome_ = make_room_now(left_over_);
   return outcome_;
 }
 
-Evictor::Outcome Evictor::make_room_now() {
+// `tolerated`: bytes above the limit that the caller need not wait for.
+Evictor::Outcome Evictor::make_room_now(uint64_t tolerated) {
   const uint64_t limit = node_.config().max_memory_bytes;
   uint64_t over = 0;
   if (limit != 0 && node_.process().used_memory() > limit && !holds_back()) over = excess(memory_load(), limit);
   if (over > 0 && shed_output(limit)) over = excess(memory_load(), limit);
   if (over == 0) {
+    left_over_ = 0;
     excess_time_.under(node_.clock());
     return Outcome::fits;
   }
-  const Outcome outcome = evict_until_it_fits(over);
+  const Outcome outcome = evict_until_it_fits(over, tolerated);
   outcome == Outcome::fits ? excess_time_.under(node_.clock()) : excess_time_.over(node_.clock());
   return outcome;
 }
@@ -74,7 +76,7 @@ bool Evictor::shed_output(uint64_t limit) {
   return after < before;
 }
 
-Evictor::Outcome Evictor::evict_until_it_fits(uint64_t over) {
+Evictor::Outcome Evictor::evict_until_it_fits(uint64_t over, uint64_t tolerated) {
   const NodeConfig& config = node_.config();
   const Instant start = node_.clock().now();
   const auto patience = eviction_time_limit(config.eviction_tenacity);
@@ -90,14 +92,20 @@ Evictor::Outcome Evictor::evict_until_it_fits(uint64_t over) {
       break;
     }
     freed += evict(*victim);
-    if (count % kKeysBetweenLooks != 0 || freed >= over) continue;
-    // Effects that are not passed on yet take memory as well.
-    node_.pass_on_removals();
-    if (!patience || node_.clock().now() - start <= *patience) continue;
+    if (freed >= over) break;
+    // One key goes in any case: that shows whether there are any left.
+    if (!patience || over - freed > tolerated) {
+      if (count % kKeysBetweenLooks != 0) continue;
+      // Effects that are not passed on yet take memory as well.
+      node_.pass_on_removals();
+      if (!patience || node_.clock().now() - start <= *patience) continue;
+    }
     outcome = Outcome::running;
     start_in_background();
     break;
   }
+  const uint64_t left = outcome == Outcome::running ? over - freed : 0;
+  left_over_ = left_over_ == 0 ? left : std::min(left_over_, left);
   node_.pass_on_removals();
   note_backlog(backlog, freed);
   // Sets the time anew: the command that waited for this begins now.
@@ -131,6 +139,7 @@ uint64_t Evictor::evict(const EvictionChooser::Victim& victim) {
 }
 
 void Evictor::limit_changed() {
+  left_over_ = 0;
   const uint64_t limit = node_.config().max_memory_bytes;
   if (limit == 0) {
     outcome_ = Outcome::fits;
@@ -151,7 +160,7 @@ void Evictor::start_in_background() {
   scheduled_ = true;
   node_.process().run_soon([this] {
     scheduled_ = false;
-    make_room();  // schedules itself again while there is more to do
+    if (!node_.in_transaction()) outcome_ = make_room_now(0);  // schedules itself again while there is more to do
   });
 }
 

@@ -2,7 +2,8 @@
 //
 // node/eviction chooses the keys; this class measures the memory, deletes the keys, and propagates the deletions ahead
 // of the command that needed the room. A command waits for evictions only for a limited time
-// (maxmemory-eviction-tenacity); the rest is evicted in slices between the requests. Executor thread only.
+// (maxmemory-eviction-tenacity); the rest is evicted in slices between the requests. The commands that follow do not
+// wait for that rest again, only for what has been added to it. Executor thread only.
 #pragma once
 
 #include <cstdint>
@@ -39,11 +40,11 @@ class Evictor {
   MemoryLoad memory_load() const;
 
  private:
-  Outcome make_room_now();
+  Outcome make_room_now(uint64_t tolerated);
   bool shed_output(uint64_t limit);
   bool holds_back() const;
   void start_in_background();
-  Outcome evict_until_it_fits(uint64_t over);
+  Outcome evict_until_it_fits(uint64_t over, uint64_t tolerated);
   void note_backlog(uint64_t before, uint64_t freed);
   uint64_t evict(const EvictionChooser::Victim& victim);
 
@@ -52,6 +53,7 @@ class Evictor {
   ExcessTimer excess_time_;
   Outcome outcome_ = Outcome::fits;
   bool scheduled_ = false;
+  uint64_t left_over_ = 0;     // bytes above the limit that are left to the background; only falls until they are gone
   Instant shed_again_{};       // no earlier than this
   uint64_t backlog_debt_ = 0;  // what deletions of evicted keys added to the backlog, and is not counted yet
 };

@@ -368,6 +368,33 @@ TEST_F(Eviction, ALongEvictionGoesOnInTheBackground) {
   EXPECT_NE(stat("total_eviction_exceeded_time"), "0");
 }
 
+TEST_F(Eviction, CommandsDoNotWaitAgainForWhatIsLeftToTheBackground) {
+  fill(200);
+  config.eviction_tenacity = 0;
+  process.measure = [this, measure = process.measure] {
+    clock.advance(Micros(10));
+    return measure();
+  };
+  limit(10, EvictionPolicy::allkeys_lru);
+  run_what_waits();
+  ASSERT_EQ(node.keys().key_count(0), 184U);
+  run("PING");
+  EXPECT_EQ(node.keys().key_count(0), 183U) << "a single key";
+  extra += 5 * kPerKey;
+  run("PING");
+  EXPECT_EQ(node.keys().key_count(0), 178U) << "what was added";
+  extra += 20 * kPerKey;
+  run("PING");
+  EXPECT_EQ(node.keys().key_count(0), 162U) << "until the time is over";
+  run("PING");
+  EXPECT_EQ(node.keys().key_count(0), 158U) << "writers cannot raise what is left to the background";
+  run_what_waits();
+  EXPECT_EQ(node.keys().key_count(0), 142U);
+  config.eviction_policy = EvictionPolicy::noeviction;
+  node.configure(config);
+  EXPECT_EQ(run("SET a 1"), kOom);
+}
+
 TEST_F(Eviction, FullTenacityEvictsAllAtOnce) {
   fill(100);
   config.eviction_tenacity = 100;
