@@ -670,17 +670,20 @@ void AppendOnlyFile::abandon_rewrite() {
 
 void AppendOnlyFile::remove_history() {
   if (manifest_.history().empty()) return;
+  // Held open while their names are removed, so that the log thread, not the executor, waits for their blocks to be freed.
+  std::vector<std::unique_ptr<File>> held;
   for (const AofFile& file : manifest_.removable()) {
     log::notice("Removing the history file {} in the background", file.name);
-    // Held open while its name is removed, so that the log thread, not the executor, waits for its blocks to be freed.
-    auto held = fs_.open(path_of(file.name), FileSystem::Mode::read);
+    auto opened = fs_.open(path_of(file.name), FileSystem::Mode::read);
     (void)fs_.remove(path_of(file.name));
-    if (held && log_) log_->dispose(std::move(*held));
+    if (opened && log_) held.push_back(std::move(*opened));
   }
   AofManifest manifest = manifest_;
   manifest.forget_history();
   // If this fails, the next start finds a history of missing files, which is harmless.
   if (persist(manifest)) manifest_ = std::move(manifest);
+  // Only now: the syncs of the manifest would wait behind the freeing.
+  for (auto& file : held) log_->dispose(std::move(file));
 }
 
 }  // namespace holdfast::node
