@@ -9,6 +9,7 @@
 #include <utility>
 
 #include "common/base/assert.h"
+#include "common/net/event_loop.h"
 #include "common/net/socket.h"
 
 namespace holdfast::net {
@@ -20,6 +21,7 @@ using Reactor = boost::asio::detail::epoll_reactor;
 
 struct Stream::Registration {
   Reactor& reactor;
+  EventLoop::Reactor* of_event_loop = dynamic_cast<EventLoop::Reactor*>(&reactor);  // null: a plain io_context
   Reactor::per_descriptor_data data = nullptr;
 };
 
@@ -68,6 +70,7 @@ struct Stream::Reader final : boost::asio::detail::reactor_op {
 
   static status tell(reactor_op* base) {
     auto* reader = static_cast<Reader*>(base);
+    if (auto* reactor = reader->stream.registration_->of_event_loop) reactor->delivered();
     reader->stream.events_.readable();
     reader->wake_writer();
     return not_done;

@@ -13,6 +13,7 @@
 #include "common/config/registry.h"
 #include "common/fs/file_system.h"
 #include "common/http/server.h"
+#include "common/net/event_loop.h"
 #include "common/net/socket.h"
 #include "common/process/tuning.h"
 #include "common/server/server.h"
@@ -79,7 +80,7 @@ class NodeServer {
   config::Registry& registry_;
   const std::string config_file_;
   // Run by one thread; others only post to it.
-  boost::asio::io_context io_{net::kOneThread};
+  net::EventLoop io_;
   SystemClock clock_;
   PosixFileSystem fs_;
   SeededRandom random_;

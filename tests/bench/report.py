@@ -63,6 +63,20 @@ processes, or the machine's other guests, took more than {noise:.0f} % of the tw
   out, and shows a worse p99 for the server that makes more of the machine.
 - Snapshots are off, and so is the append-only file but where it is measured; all else is each server's default.
 """
+# Compares builds of Holdfast with each other, which tests/bench/run does not.
+LONE_REQUEST = """## A lone request
+One client without a pipeline on the server's own core, 1M keys: `bench_load --connections=1 --server=PID 'GET key:{key}'
+'SET key:{key} {value}'`, medians of 60 turns with each build. With none of the following a request takes 2.35 µs of CPU above the
+floor's 8.5. With 50 clients only the last one shows (0.2 of 1.1 µs).
+
+|  | saves, µs | in use |
+|---|---|---|
+| one `epoll_wait` for the request instead of two | 0.26 | always |
+| the request's way compiled by a profile | 0.32 | no: the packages are built without one |
+| on top of that, the hot functions side by side | 0.0 | no |
+| the program's text in pages of 2 MB | 0.08, within the noise | no |
+| the data in pages of 2 MB | 0.36 | no: memory would be taken in steps of 2 MB. `MALLOC_CONF=thp:always` with `disable-thp no` |
+"""
 
 
 class Figures:
@@ -226,6 +240,7 @@ def write(results, folder):
     lines += goal_lines(judged)
     for name, group in results.items():
         lines += (section_of_tests if name in measuring_tests.GROUPS else section)(name, group)
+    lines += LONE_REQUEST.split("\n")
     lines += machine_lines(results)
     folder.mkdir(parents=True, exist_ok=True)
     (folder / "benchmarks.md").write_text("\n".join(lines).rstrip("\n") + "\n")
