@@ -227,6 +227,8 @@ void Server::release_gate(uint64_t offset) { turn_->release_gate(offset); }
 size_t Server::disconnect_waiting() { return turn_->disconnect_waiting(); }
 void Server::mark_output() { turn_->mark_output(); }
 
+bool Server::any_at_gate() const { return turn_->any_at_gate(); }
+
 size_t Server::disown_writes() {
   size_t count = 0;
   for (const auto& [id, connection] : connections_) {

@@ -104,6 +104,7 @@ class Server {
   size_t disconnect_waiting();
   // Has messages and late replies to clients wait at the gate as from the end of this turn on, for disconnect_waiting().
   void mark_output();
+  bool any_at_gate() const;
 
   // Sets a hook that is called before the reply to an executed write is sent. If it returns false, the client is
   // disconnected instead, since neither "done" nor "not executed" can be said any more.

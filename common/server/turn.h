@@ -47,6 +47,7 @@ class Turn {
   void release_gate(uint64_t offset);
   size_t disconnect_waiting();
   void mark_output();
+  bool any_at_gate() const { return !at_gate_.empty(); }
 
   // Uses this many threads, the executor included, to send to many clients at once, and with `reads` also to receive
   // and parse. 1: the executor does it all.

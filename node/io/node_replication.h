@@ -69,7 +69,10 @@ class NodeReplication final : public Replication {
   bool refuses_primary() const { return log_.is_replica() && link_.refusing(); }
   const metrics::LatencyHistogram& commit_times() const { return strict_.commit_times(); }
   // To be called at the end of each turn of the event loop.
-  void end_turn() { strict_.end_turn(); }
+  void end_turn() {
+    strict_.end_turn();
+    if (strict_.on()) link_.ask_commit();
+  }
   // Returns where in the stream the last turn ended that changed something.
   int64_t changes_end() const { return strict_.changes_end(); }
   // Has replicas that ask for data wait for as long as `withheld` says so.
@@ -88,7 +91,8 @@ class NodeReplication final : public Replication {
   bool failing_over() const override { return failover_.state() != FailoverState::none; }
   bool takes_order(size_t words) const override { return strict_.on() && may_be_sentinel_order(words); }
   ProtocolReply obey(std::span<const std::string_view> argv) override;
-  Writes writes() const override { return strict_.writes(); }
+  // At a replica `refused` concerns only the reads that would have to wait for a commit.
+  Writes writes() const override { return strict_.refuses_unconfirmed() ? Writes::refused : strict_.writes(); }
   RoleReport role() const override;
   std::string info() const override;
   ReplicationStats stats() const override { return stats_; }

@@ -148,6 +148,10 @@ Result<> NodeServer::run() {
   if (auto loaded = server::check_none(load_access()); !loaded) return loaded;
   server_.use_io_threads(static_cast<unsigned>(options_.io_threads), options_.io_threads_do_reads);
   register_changes();
+  if (auto possible = check_strict_mode(options_); !possible) {
+    log::warning("Can't start: {}", possible.error().text);
+    return possible;
+  }
   if (auto claimed = persistence_.claim_first_files(); !claimed) {
     log::warning("Can't start: {}", claimed.error().text);
     return claimed;
@@ -346,6 +350,7 @@ void NodeServer::register_changes() {
     if (::getcwd(path, sizeof path) != nullptr) options_.dir = path;
     return {};
   });
+  registry_.on_change({"strict-mode", "maxmemory", "maxmemory-policy"}, [this] { return check_strict_mode(options_); });
   std::vector<std::string> plain;
   for (const auto& option : registry_.options()) plain.push_back(option->name());
   registry_.on_change(plain, [this]() -> Result<> {

@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <array>
 #include <boost/asio/post.hpp>
 #include <cstring>
 #include <iterator>
@@ -234,6 +235,7 @@ void PrimaryLink::perform(link_action::Close&) {
   if (!loading_) spool_.remove();
   forwarder_.reset();
   sync_awaited_.reset();
+  asked_commit_ = false;
   report_.end();
 }
 
@@ -248,15 +250,19 @@ void PrimaryLink::perform(link_action::Acknowledge&) {
   std::string bytes;
   acknowledged_ = env_.strict.countable();
   const std::string offset = std::to_string(acknowledged_);
-  const auto synced = env_.host.synced_offset();
-  if (synced) {
-    const std::string synced_text = std::to_string(*synced);
-    const std::string_view argv[] = {"REPLCONF", "ACK", offset, "FACK", synced_text};
-    resp::Writer(bytes).command(argv);
-  } else {
-    const std::string_view argv[] = {"REPLCONF", "ACK", offset};
-    resp::Writer(bytes).command(argv);
-  }
+  std::array<std::string_view, 7> argv{"REPLCONF", "ACK", offset};
+  size_t words = 3;
+  const auto add = [&](std::string_view name, std::optional<int64_t> value, std::string& text) {
+    if (!value) return;
+    text = std::to_string(*value);
+    argv[words++] = name;
+    argv[words++] = text;
+  };
+  std::string synced, wanted;
+  add("FACK", env_.host.synced_offset(), synced);
+  add("WANT", env_.strict.wanted(), wanted);
+  asked_commit_ = !wanted.empty();
+  resp::Writer(bytes).command(std::span<const std::string_view>(argv.data(), words));
   send(std::move(bytes));
 }
 
@@ -383,7 +389,7 @@ void PrimaryLink::keep_spool() {
 
 void PrimaryLink::perform(link_action::Resume& action) {
   guard_.following();
-  if (machine_.upstream()) env_.strict.resumes(*machine_.upstream());
+  env_.strict.resumes(machine_.upstream());
   if (env_.log.continued_as(action.new_id)) {
     log::notice("Master replication ID changed to {}", env_.log.id().view());
     env_.disconnect_replicas("the replication ID changed");
@@ -491,6 +497,13 @@ void PrimaryLink::acknowledge_batch() {
   const auto& upstream = machine_.upstream();
   const bool counts = upstream && upstream->kind == Upstream::Kind::primary;
   if (!counts || machine_.state() != LinkState::connected || env_.strict.countable() == acknowledged_) return;
+  LinkActions actions{link_action::Acknowledge{}};
+  perform(actions);
+}
+
+// One question at a time: the marker that answers it is acknowledged, with the next one.
+void PrimaryLink::ask_commit() {
+  if (asked_commit_ || machine_.state() != LinkState::connected || !env_.strict.wanted()) return;
   LinkActions actions{link_action::Acknowledge{}};
   perform(actions);
 }

@@ -74,6 +74,7 @@ class PrimaryLink {
   // (replica-stop-on-unapplied).
   bool halted() const { return machine_.halted(); }
 
+  void ask_commit();   // strict mode: call when somebody may have begun to wait for a marker
   void log_synced();   // call when more of the append-only file is on disk
   void pause_ended();  // processes what arrived while ReplicationHost::stream_paused()
 
@@ -127,6 +128,7 @@ class PrimaryLink {
   resp::RequestParser parser_;
   StreamForwarder forwarder_;
   int64_t acknowledged_ = -1;            // on this connection
+  bool asked_commit_ = false;            // strict mode: by the last acknowledgement
   std::optional<RunId> greeted_as_;      // strict mode: the copy of the data that the primary takes this for
   std::optional<int64_t> sync_awaited_;  // acknowledge again once the log is on disk up to this offset
   PayloadSpool spool_;

@@ -70,6 +70,9 @@ ProtocolReply ReplicaSender::replconf(server::Session& session, std::span<const 
       // The first ACK after a streamed payload: the replica has loaded it and is ready for the stream.
       if (replica->phase == ReplicaPhase::wait_ack) go_online(session.id);
       if (replica->copy && replica->phase == ReplicaPhase::online) env_.strict.acknowledged(*replica->copy, *offset);
+      if (argv.size() > i + 3 && iequals(argv[argv.size() - 2], "want")) {
+        if (const auto wanted = parse_int64(argv.back())) env_.strict.wanted_by_replica(*wanted);
+      }
       acknowledged();
       return nothing();
     }

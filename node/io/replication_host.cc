@@ -250,6 +250,11 @@ void ReplicationHostDriver::copies_have(int64_t offset) {
   node_->commit_gate().has(CommitGate::Keeper::voters, offset > 0 ? static_cast<uint64_t>(offset) + 1 : 0);
 }
 
+bool ReplicationHostDriver::clients_wait() {
+  node_->server().mark_output();
+  return node_->server().any_at_gate();
+}
+
 size_t ReplicationHostDriver::disconnect_waiting() {
   node_->server().mark_output();  // clients that were served what they had waited for, in this very turn
   return node_->commit_gate().disconnect_waiting();

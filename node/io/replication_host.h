@@ -61,6 +61,7 @@ class ReplicationHostDriver final : public ReplicationHost {
   void freeze_data(bool on) override;
   void wait_for_copies(bool on) override;
   void copies_have(int64_t offset) override;
+  bool clients_wait() override;
   size_t disconnect_waiting() override;
   void tell_sentinels(const std::string& message) override;
   std::optional<int64_t> logged_offset() const override { return persistence_->whole_log_offset(); }

@@ -1,6 +1,7 @@
 #include "node/io/settings.h"
 
 #include "common/base/version.h"
+#include "common/log/log.h"
 
 namespace holdfast::node {
 
@@ -39,6 +40,15 @@ NodeConfig node_config(const NodeOptions& options) {
   config.latency_tracking = options.latency_tracking;
   config.latency_percentiles = options.latency_tracking_info_percentiles;
   return config;
+}
+
+Result<> check_strict_mode(const NodeOptions& options) {
+  if (!options.replication.strict) return {};
+  if (options.cluster.enabled) return fail("strict-mode needs sentinels, and does not work in a cluster");
+  if (options.engine.max_memory_bytes != 0 && options.engine.eviction_policy != EvictionPolicy::noeviction) {
+    log::warning("Strict mode does not keep keys from being evicted: only maxmemory-policy noeviction does.");
+  }
+  return {};
 }
 
 ReplicationConfig replication_config(const NodeOptions& options) {

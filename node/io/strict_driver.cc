@@ -16,6 +16,10 @@ constexpr Seconds kHold{1};        // writes wait so long for the outcome of a f
 constexpr Seconds kDrain{2};       // and so long for a planned one to begin
 constexpr Seconds kMarkPeriod{1};  // replicas learn what is committed
 
+// They learn it sooner if it is more than they know: it is all that they can show once the primary is gone.
+constexpr Millis kNewsPeriod{100};
+constexpr Millis kLook{100};  // while anything waits: a timer that comes later than this tells of a standstill
+
 std::string names_of(const std::vector<RunId>& ids) {
   std::string text;
   for (const RunId& id : ids) text += fmt::format("{}{}", text.empty() ? "" : ", ", id.view().substr(0, 8));
@@ -52,6 +56,7 @@ void StrictDriver::switch_off() {
   if (std::exchange(syncs_, false)) env_.host.sync_each_write(false);
   promise_.reset();
   drained_until_.reset();
+  doubted_until_.reset();
   behind_replica_ = false;
   heard_ = 0;
   poll();
@@ -67,6 +72,7 @@ void StrictDriver::begin(bool exact) {
     if (kept) log::notice("This is copy {} of the data again, at {}.", copy().view(), text_of(position()));
   }
   if (!on()) return;
+  if (starts && env_.log.is_replica()) doubted_until_ = Instant::max();
   if (!env_.log.is_replica()) {
     if (!env_.log.active()) {
       env_.log.activate(RunId::random(env_.random));
@@ -101,7 +107,9 @@ void StrictDriver::release() {
   EpochPromise::Kept nothing;
   nothing.copy = RunId::random(env_.random);
   promise_.emplace(nothing, Role::following);
+  doubted_until_.reset();
   introduce_soon();
+  update_clients();
 }
 
 // What is on disk may be found again as the old copy, but that has not acknowledged what follows.
@@ -140,6 +148,7 @@ void StrictDriver::look_after_file(Instant now) {
   if (!list_) return;
   list_->own_log(synced);
   list_->own_copy_kept(keeper_.kept());
+  list_->own_copy_to_be_kept(wanted);
 }
 
 int64_t StrictDriver::countable() const {
@@ -157,7 +166,7 @@ Result<> StrictDriver::permit(RoleCause cause, bool to_replica, uint64_t epoch) 
     EpochPromise next = *promise_;
     if (auto followed = next.follow(epoch); !followed) return followed;
     if (auto given = give(next); !given) return given;
-    if (gated_) (void)env_.host.disconnect_waiting();
+    if (gated_ && !env_.log.is_replica()) (void)env_.host.disconnect_waiting();
   } else {
     promise_.emplace(promise_->kept(), Role::starting);
     plain_until_confirmed_ = false;
@@ -225,6 +234,8 @@ void StrictDriver::begin_epoch(const GroupRecord& record, const std::vector<RunI
   written_ = env_.log.written();
   end_ = marker_end_ = env_.log.offset();
   next_marker_ = now + kMarkPeriod;
+  told_ = 0;
+  wanted_ = INT64_MAX;
   keep_again_ = now;  // there is a marker now
   published_ = record.version;
   list_.emplace(record, copy(), end_, keeper_.kept(), now);
@@ -264,6 +275,7 @@ void StrictDriver::follows(const Upstream& upstream) {
     promise_->accept_primary(upstream.epoch);
   }
   behind_replica_ = upstream.kind == Upstream::Kind::replica;
+  update_clients();
 }
 
 // The primary of an epoch has all that was ever answered in lower ones, so its data may take the place of what this copy has
@@ -274,19 +286,38 @@ void StrictDriver::copied(const std::optional<Upstream>& from) {
   if (!whole) become_new_copy();
   promise_->marked(0);
   keeper_.replaced();
-  if (from) resumes(*from);
+  doubt_data();
+  resumes(from);
+}
+
+// The data is replaced. What clients were to be told of the old data may be lost, and the offsets are those of another history.
+void StrictDriver::doubt_data() {
+  if (!known_) return;
+  (void)env_.host.disconnect_waiting();
+  env_.host.wait_for_copies(false);
+  gated_ = false;
+  known_.reset();
+  update_clients();
 }
 
 // What is behind the marker may count from the first acknowledgement on, so this copy's position must tell of it.
-void StrictDriver::resumes(const Upstream& upstream) {
-  if (!on() || upstream.kind != Upstream::Kind::primary || upstream.epoch == 0) return;
-  if (env_.log.offset() < upstream.marker_end) return;  // it comes with the stream
-  promise_->marked(upstream.epoch);
-  if (!keeper_.marked(promise_->kept(), std::max(upstream.marker_end, int64_t{1}))) become_new_copy();
+void StrictDriver::resumes(const std::optional<Upstream>& upstream) {
+  if (!on()) return;
+  const bool primary = upstream && upstream->kind == Upstream::Kind::primary;
+  if (doubted_until_ && !primary) {  // without a greeting only the stream tells whether there are markers
+    doubted_until_ = env_.clock.now() + (upstream ? Seconds(0) : 2 * kMarkPeriod);
+    update_clients();
+  }
+  if (!primary || upstream->epoch == 0) return;
+  if (env_.log.offset() < upstream->marker_end) return;  // it comes with the stream
+  promise_->marked(upstream->epoch);
+  if (!keeper_.marked(promise_->kept(), std::max(upstream->marker_end, int64_t{1}))) become_new_copy();
 }
 
 void StrictDriver::lost_data() {
-  if (on()) become_new_copy();
+  if (!on()) return;
+  become_new_copy();
+  doubt_data();
 }
 
 void StrictDriver::asked(std::string_view word) {
@@ -298,6 +329,20 @@ void StrictDriver::asked(std::string_view word) {
   if (*epoch == 0) return release();
   promise_->marked(*epoch);
   if (!keeper_.marked(promise_->kept(), env_.log.offset() + 1)) become_new_copy();
+  if (!known_) update_clients();
+  const auto committed = parse_int64(word.substr(colon + 1));
+  // No marker speaks of more than is before it.
+  if (!known_ || !committed || *committed > env_.log.offset() || !known_->committed(*committed, env_.clock.now()))
+    return;
+  wanted_below_ = false;  // it asks again if this is not enough
+  env_.host.copies_have(*committed);
+  if (unconfirmed_reads_) update_clients();
+}
+
+std::optional<int64_t> StrictDriver::wanted() const {
+  if (!known_ || !known_->behind()) return std::nullopt;
+  const bool waits = !known_->knows_any() || unconfirmed_reads_ || wanted_below_ || env_.host.clients_wait();
+  return waits ? std::optional(known_->end()) : std::nullopt;
 }
 
 // --- As a primary.
@@ -346,14 +391,31 @@ void StrictDriver::detached(const RunId& copy) {
   poll();
 }
 
+// --- As both.
+
+void StrictDriver::wanted_by_replica(int64_t offset) {
+  if (known_) wanted_below_ = true;
+  if (!list_ || offset <= told_ || offset >= wanted_) return;
+  wanted_ = offset;
+  poll();
+}
+
 // Nothing is committed by this alone, and the next marker comes before its clients are given up.
 void StrictDriver::end_turn() {
+  if (known_ && env_.log.written() > known_->end()) {
+    const Instant now = env_.clock.now();
+    note_standstill(now);
+    known_->executed(env_.log.written(), now);
+    arm_timer(now);
+  }
   if (!list_ || env_.log.written() == written_) return;
   written_ = env_.log.written();
   end_ = env_.log.offset();
   const Instant now = env_.clock.now();
   if (!timed_) timed_.emplace(end_, now);
+  note_standstill(now);
   list_->produced(end_, now);
+  arm_timer(now);
 }
 
 // --- Time.
@@ -362,6 +424,7 @@ void StrictDriver::hold_writes(Nanos patience) { held_until_ = env_.clock.now() 
 
 void StrictDriver::poll() {
   const Instant now = env_.clock.now();
+  note_standstill(now);
   if (on()) look_after_file(now);
   if (list_) advance(now);
   if (list_ && list_->must_keep_own_copy() != syncs_) look_after_file(now);
@@ -369,14 +432,35 @@ void StrictDriver::poll() {
   arm_timer(now);
 }
 
+// The part of poll() that decides who waits and who is refused.
+void StrictDriver::update_clients() {
+  const Instant now = env_.clock.now();
+  note_standstill(now);
+  update_writes(now);
+  arm_timer(now);
+}
+
+// During a slow command or a pause of this process, what it waits for cannot be sent, and the answer cannot be read.
+void StrictDriver::note_standstill(Instant now) {
+  const Instant expected = std::max(armed_, std::exchange(awake_at_, now));
+  if (expected > now - kLook) return;
+  if (list_) list_->stood_still(now - expected, now);
+  if (known_) known_->stood_still(now - expected, now);
+}
+
 // A timer that is due too early does no harm, and most acknowledgements need no other one.
 void StrictDriver::arm_timer(Instant now) {
   Instant next = list_ ? std::min(list_->deadline(), next_marker_) : Instant::max();
   if (frozen_ && writes_ == Writes::held) next = std::min(next, held_until_);
-  next = std::min(next, give_up_at_);
+  if (known_ && !unconfirmed_reads_) next = std::min(next, known_->stalls_at());
+  const bool waits =
+      list_ ? list_->committed() < end_ && !list_->stalled() : known_ && known_->behind() && !unconfirmed_reads_;
+  if (waits) next = std::min(next, now + kLook);
+  next = std::min({next, give_up_at_, doubted_until_.value_or(Instant::max())});
   if (next >= armed_) return;
   armed_ = next;
   timer_.start(std::max(next - now, Nanos(0)), [this] {
+    note_standstill(env_.clock.now());
     armed_ = Instant::max();
     poll();
   });
@@ -385,7 +469,8 @@ void StrictDriver::arm_timer(Instant now) {
 void StrictDriver::advance(Instant now) {
   const uint64_t version = list_->record().version;
   list_->advance(now);
-  if (now >= next_marker_) mark(now);
+  if (list_->committed() > told_) next_marker_ = std::min(next_marker_, marked_at_ + kNewsPeriod);
+  if (now >= next_marker_ || committed_stream() >= wanted_) mark(now);
   env_.host.copies_have(list_->committed());
   if (timed_ && list_->committed() >= timed_->first) commit_times_.observe(now - std::exchange(timed_, {})->second);
   const GroupRecord& record = list_->record();
@@ -401,33 +486,53 @@ void StrictDriver::advance(Instant now) {
   }
 }
 
+// Markers and pings behind the last write are as good as committed with it. A replica whose copy was cut there needs to know.
+int64_t StrictDriver::committed_stream() const {
+  const bool all = list_->committed() >= end_ && env_.log.written() == written_;
+  return all ? env_.log.offset() : list_->committed();
+}
+
 void StrictDriver::mark(Instant now) {
-  env_.log.feed_marker(list_->record().epoch, list_->committed());
+  const int64_t committed = committed_stream();
+  env_.log.feed_marker(list_->record().epoch, committed);
+  if (!frozen_) told_ = committed;  // else the stream stands still
+  wanted_ = INT64_MAX;
+  marked_at_ = now;
   next_marker_ = now + kMarkPeriod;
 }
 
-// What this primary was told by a client, or has read from disk, may be in no other copy.
-void StrictDriver::update_gate() {
-  const bool gated = on() && !env_.log.is_replica() && promise_->role() != Role::following &&
-                     (promise_->role() != Role::starting || unconfirmed());
+// What this node was told by a client or by its primary, or has read from disk, may be in no other copy.
+void StrictDriver::update_gate(Instant now) {
+  if (doubted_until_ && (now >= *doubted_until_ || has_record())) doubted_until_.reset();
+  const bool replica = on() && (env_.log.is_replica() || promise_->role() == Role::following);
+  const bool gated =
+      replica ? has_record() || doubted_until_ : on() && (promise_->role() != Role::starting || unconfirmed());
+  if (!gated || !replica) {
+    known_.reset();
+  } else if (!known_) {
+    known_.emplace(std::max(env_.log.offset(), env_.log.written()), now);
+  }
   if (std::exchange(gated_, gated) != gated) env_.host.wait_for_copies(gated);
 }
 
 void StrictDriver::update_writes(Instant now) {
-  update_gate();
+  update_gate(now);
   if (drained_until_ && now >= *drained_until_) drained_until_.reset();
   const bool frozen = on() && (promise_->role() == Role::fenced || unconfirmed() || drained_until_);
   Writes writes = list_ && list_->stalled() ? Writes::refused : Writes::taken;
   if (frozen) writes = now < held_until_ ? Writes::held : Writes::refused;
   const bool refused = writes == Writes::refused, was_refused = writes_ == Writes::refused;
-  if (refused && (!was_refused || now >= give_up_at_)) {
+  const bool refused_before = refuses_unconfirmed();
+  unconfirmed_reads_ = known_ && now >= known_->stalls_at();
+  const bool gives_up = refused || unconfirmed_reads_;
+  if (gives_up && (!refused_before || now >= give_up_at_)) {
     const size_t clients = env_.host.disconnect_waiting();
-    if (!was_refused && !env_.log.is_replica()) {
+    if (refused && !was_refused && !env_.log.is_replica()) {
       log::warning("Refusing writes, for want of this: {}. {} clients that waited are disconnected.", missing(),
                    clients);
     }
     give_up_at_ = now + kHold;  // some commands begin to wait even so
-  } else if (!refused) {
+  } else if (!gives_up) {
     give_up_at_ = Instant::max();
   }
   if (frozen == frozen_ && writes == writes_) return;
@@ -464,6 +569,7 @@ std::string_view StrictDriver::state() const {
 
 std::string_view StrictDriver::missing() const {
   if (promise_->role() == Role::starting || promise_->role() == Role::fenced) return "sentinel";
+  if (unconfirmed_reads_) return "primary";
   switch (list_ ? list_->missing() : VoterList::Missing::nothing) {
     case VoterList::Missing::nothing:
       return "";

@@ -25,6 +25,7 @@
 #include "node/replication/replication.h"
 #include "node/replication/replication_log.h"
 #include "node/strict/epoch_promise.h"
+#include "node/strict/known_commit.h"
 #include "node/strict/sentinel_order.h"
 #include "node/strict/voter_list.h"
 
@@ -99,7 +100,8 @@ class StrictDriver {
   // --- As a replica.
   std::optional<CopyGreeting> greeting() const;
   void follows(const Upstream& upstream);  // what greeting() has led to
-  void resumes(const Upstream& upstream);  // there the stream goes on where this copy's data ends
+  // The stream goes on where this copy's data ends. Nothing: the server there was not greeted.
+  void resumes(const std::optional<Upstream>& upstream);
   // Returns up to where this copy may acknowledge the stream.
   int64_t countable() const;
   // A full sync has replaced the data set; or it has failed, and the data is gone.
@@ -107,6 +109,10 @@ class StrictDriver {
   void lost_data();
   // Processes the last word of the primary's GETACK, which may be a marker.
   void asked(std::string_view word);
+  // Returns the offset whose commit the primary is to report at once, if somebody waits for that.
+  std::optional<int64_t> wanted() const;
+  // Returns whether replies that would have to wait for a commit are refused.
+  bool refuses_unconfirmed() const { return writes_ == Writes::refused || unconfirmed_reads_; }
 
   // --- As a primary.
   // Answers the greeting of a replica; not yet, if this node waits for the outcome of a failover.
@@ -118,8 +124,12 @@ class StrictDriver {
   void attached(const RunId& copy);
   void acknowledged(const RunId& copy, int64_t offset);
   void detached(const RunId& copy);
-  int64_t changes_end() const { return list_ ? end_ : env_.log.offset(); }  // where the last turn ended that wrote
-  void end_turn();                                                          // at the end of each turn of the event loop
+
+  // --- As both.
+  void wanted_by_replica(int64_t offset);  // see wanted()
+  // Returns where the last turn ended that wrote.
+  int64_t changes_end() const { return list_ ? end_ : known_ ? env_.log.written() : env_.log.offset(); }
+  void end_turn();  // at the end of each turn of the event loop
 
   // Returns how long writes took to be committed: a sample.
   const metrics::LatencyHistogram& commit_times() const { return commit_times_; }
@@ -137,10 +147,14 @@ class StrictDriver {
   void hold_writes(Nanos patience);
   void leave_epoch();
   void poll();
+  void update_clients();
+  void note_standstill(Instant now);
   void arm_timer(Instant now);
   void advance(Instant now);
-  void update_gate();
+  void update_gate(Instant now);
+  void doubt_data();
   void update_writes(Instant now);
+  int64_t committed_stream() const;
   void mark(Instant now);
   std::string_view state() const;
   std::string_view missing() const;
@@ -171,7 +185,18 @@ class StrictDriver {
   bool behind_replica_ = false;  // this is a replica of a replica, which the primary does not count
   bool started_ = false;         // see begin()
   Instant next_marker_ = Instant::max();
+  Instant marked_at_{};
+  int64_t told_ = 0;            // what the last marker has called committed
+  int64_t wanted_ = INT64_MAX;  // a marker is due once this is committed
+
+  std::optional<KnownCommit> known_;  // of a replica whose replies wait for the primary's markers
+  bool unconfirmed_reads_ = false;    // it has stalled
+  bool wanted_below_ = false;         // a replica of this replica waits for a marker
+  // A replica that starts with the option waits for markers, too: until then, or until it knows that none will come.
+  std::optional<Instant> doubted_until_;
+
   Instant armed_ = Instant::max();  // when the timer is due
+  Instant awake_at_{};              // standstills up to here have been noted
   net::Timer timer_;
   net::Timer greeting_timer_;
 };

@@ -96,6 +96,8 @@ class ReplicationHost : public FullSyncHost {
   virtual void wait_for_copies(bool on) { (void)on; }
   // Enough copies have the stream up to here.
   virtual void copies_have(int64_t offset) { (void)offset; }
+  // Returns whether the reply to any client waits.
+  virtual bool clients_wait() { return false; }
   // Disconnects the clients whose replies wait, and returns their number: nobody can tell them the outcome.
   virtual size_t disconnect_waiting() { return 0; }
   // Publishes a message to the sentinels that watch this node.

@@ -40,6 +40,11 @@ void VoterList::produced(int64_t offset, Instant now) {
   if (!waits_since_) waits_since_ = Sample{offset, now};
 }
 
+void VoterList::stood_still(Nanos lost, Instant now) {
+  if (waits_since_) waits_since_->at = std::min(waits_since_->at + lost, now);
+  if (lost >= kStall) awake_since_ = now;
+}
+
 // What a copy has acknowledged before counts on: it has promised to keep that, or to be another copy.
 void VoterList::attached(const RunId& id, Instant now) {
   Copy& copy = copies_[id];
@@ -80,8 +85,8 @@ int64_t VoterList::held_by(const std::vector<RunId>& voters) const {
     std::ranges::nth_element(acked, acked.begin() + static_cast<std::ptrdiff_t>(needed) - 1, std::greater<>());
     held = acked[needed - 1];
   }
-  if (!kept_) return voters.size() == 1 ? -1 : held;
-  return std::min(held, own_synced_.value_or(-1));
+  if (!kept_ && voters.size() == 1) return -1;
+  return kept_ || to_be_kept_ ? std::min(held, own_synced_.value_or(-1)) : held;
 }
 
 void VoterList::commit(Instant now) {
@@ -124,7 +129,7 @@ std::vector<RunId> VoterList::lost_voters(Instant now) {
       continue;
     }
     const Instant last = *found->second.heard;
-    Instant limit = last + kSilence;
+    Instant limit = std::max(last, awake_since_) + kSilence;
     if (waits_since_) limit = std::min(limit, std::max(last, waits_since_->at) + kStall);
     now >= limit ? lost.push_back(voter) : due(limit);
   }

@@ -44,6 +44,11 @@ class VoterList {
   void own_log(std::optional<int64_t> synced_offset) { own_synced_ = synced_offset; }
   // Whether this copy is kept, from now on. Before it ends to be, the file that names it must be gone.
   void own_copy_kept(bool kept) { kept_ = kept; }
+  // Whether this copy will be kept once its log has synced what is there now. It then counts only with what is on its disk too:
+  // else it would be kept with less than it has counted for meanwhile.
+  void own_copy_to_be_kept(bool soon) { to_be_kept_ = soon; }
+  // This process has not run for so long, or has executed one command. That is not the silence of the voters.
+  void stood_still(Nanos lost, Instant now);
   // A replica with this copy of the data executes the stream, and then has it up to `offset`.
   void attached(const RunId& copy, Instant now);
   void acknowledged(const RunId& copy, int64_t offset, Instant now);
@@ -106,6 +111,7 @@ class VoterList {
   const int64_t marker_end_;
   const Instant began_;
   bool kept_;
+  bool to_be_kept_ = false;
   bool must_keep_ = false;
   std::optional<int64_t> own_synced_;
   std::map<RunId, Copy> copies_;
@@ -116,6 +122,7 @@ class VoterList {
   Sample newer_, older_;               // where the stream ended a while ago
   std::optional<Sample> waits_since_;  // the first end of the stream that is not committed
   bool stalled_ = false;
+  Instant awake_since_{};  // the end of the last long standstill
   Instant deadline_ = Instant::max();
 };
 

@@ -9,7 +9,7 @@ import redis
 from differential import Bare
 from harness import BIN, SLOW, poll
 from hosts import Network
-from recording_clients import RecordingClient
+from recording_clients import RecordingClient, RecordingReader
 
 DOWN_AFTER_MS = 1000
 LAYERS = [BIN / "libfaulty_disk.so", BIN / "libfaulty_clock.so"]
@@ -111,6 +111,10 @@ class FaultGroup:
             addresses = [sentinel.host.address for sentinel in nearest]
             clients.append(RecordingClient(f"client{number}", machine.members[0].host, addresses, number / 2, f"run{self.runs}"))
         return clients
+
+    def readers(self):
+        """One at each node, for the keys of the last clients()."""
+        return [RecordingReader(f"reader{i}", node.host, 1.5, f"run{self.runs}") for i, node in enumerate(self.nodes, 1)]
 
     def primary(self):
         """The node that says so itself and that all sentinels name; nothing while there is none."""

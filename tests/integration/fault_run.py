@@ -12,13 +12,16 @@ from recording_clients import read_all
 class Result:
     fault: str
     answered: int  # writes
-    lost: int  # of these, as far as lists tell: half of them
+    pushed: int  # of these, to lists
+    lost: int  # of those: only lists tell
+    read: int  # answered reads of those who stay with one node
     breaches: list
     outages: list  # each client's longest time without an answered write from the fault on, in s
 
     def __str__(self):
         outages = " ".join(f"{seconds:6.2f}" for seconds in self.outages)
-        return f"{self.fault:55} {self.answered:6} answered, {self.lost:5} lost, {len(self.breaches):5} breaches; {outages} s"
+        counts = f"{self.answered:6} answered, {self.lost:5} lost, {self.read:6} read, {len(self.breaches):5} breaches"
+        return f"{self.fault:55} {counts}; {outages} s"
 
 
 def wait_served(clients, seconds=60):
@@ -28,18 +31,21 @@ def wait_served(clients, seconds=60):
         client.wait_served(seconds, since)
 
 
-def judge(name, clients, began, connect):
+def judge(name, clients, began, connect, readers=()):
     """Ends the clients, reads what the primary has, and checks all of it. `connect` returns a connection to it."""
-    for client in clients:
+    everybody = [*clients, *readers]
+    for client in everybody:
         client.stop()
-    for client in clients:
+    for client in everybody:
         client.join()
-    operations = [one for client in clients for one in client.operations]
+    operations = [one for client in everybody for one in client.operations]
     operations += read_all(connect, {one.key for one in operations})
     breaches = list(history.check(operations))
     answered = sum(1 for one in operations if one.written and one.answered())
+    pushed = sum(1 for one in operations if one.written and one.answered() and one.key.startswith(history.LIST))
     lost = sum(1 for breach in breaches if breach.rule == history.LOST)
-    return Result(name, answered, lost, breaches, [client.outage(began) for client in clients])
+    read = sum(1 for reader in readers for one in reader.operations if one.answered())
+    return Result(name, answered, pushed, lost, read, breaches, [client.outage(began) for client in clients])
 
 
 def run(group, fault, seconds):
@@ -48,6 +54,7 @@ def run(group, fault, seconds):
     with group.primary().client(30) as client:
         client.flushall()
     clients = group.clients()
+    readers = group.readers()
     try:
         wait_served(clients)
         began = time.monotonic()
@@ -57,7 +64,7 @@ def run(group, fault, seconds):
                 since = time.monotonic()
                 poll(lambda: max(client.last[0] for client in clients) > since, 60, f"the group takes writes: {fault.name}")
         wait_served(clients)
-        return judge(fault.name, clients, began, group.connect)
+        return judge(fault.name, clients, began, group.connect, readers)
     finally:
-        for client in clients:
+        for client in clients + readers:
             client.stop()

@@ -1,6 +1,7 @@
 """Clients that write to a group and read from it, and record what they saw for history.check().
 
-Each is beside a node, in its network, and uses the primary that a sentinel names: the first that answers, from the nearest on.
+Each is beside a node, in its network, and uses the primary that a sentinel names: the first that answers, from the nearest on. A
+RecordingReader stays with one node, whatever its role.
 """
 
 import collections
@@ -105,12 +106,12 @@ class RecordingClient:
         return f"{self.run}.{self.name}.{next(self._numbers)}"
 
     def _exchange(self):
-        """One batch. ROLE tells whether reads behind it are those of a primary."""
+        """One batch."""
         chance = self._random.random()
         if chance < 0.15:
             self._transaction()
             return
-        commands, recorded = [("ROLE",)], [None]
+        commands, recorded = [], []
 
         def add(key, words, written=None):
             commands.append(words)
@@ -133,23 +134,14 @@ class RecordingClient:
         proves = chance > 0.96
         if proves:
             commands.append(("WAIT", 1, 100))
-        self._send(commands, [one for one in recorded if one])
-        role = self._connection.read()
-        primary = role[0] == "*" and role[1][0][1] == b"master"
-        reads = []
-        for words, one in zip(commands[1:], recorded[1:]):
-            reply = self._connection.read()
-            self._take(one, words, reply)
-            if not one.written:
-                if primary:
-                    reads.append(one)
-                else:
-                    one.done = math.inf  # a replica's reads may be ahead
+        self._send(commands, recorded)
+        for words, one in zip(commands, recorded):
+            self._take(one, words, self._connection.read())
         if proves:
             _, copies = self._connection.read()
             if copies.isdigit() and int(copies) >= 1:
-                for one in reads:
-                    one.proven = True
+                for one in recorded:
+                    one.proven = not one.written
 
     def _transaction(self):
         """A read beside a write in one transaction is as good as the write."""
@@ -187,6 +179,25 @@ class RecordingClient:
         take_reply(one, words, reply)
         if one.written:
             self.last = (one.sent, self._at)
+
+
+class RecordingReader(RecordingClient):
+    """Reads at the node of its host what the others write. That may be old, but must not be lost."""
+
+    def __init__(self, name, host, patience, run):
+        super().__init__(name, host, [], patience, run)
+
+    def _connect(self):
+        self._at = self.host.address
+        self._connection = Bare(6379, self.patience, self._at)
+
+    def _exchange(self):
+        commands = [("LRANGE", self._key(LIST), 0, -1), ("GET", self._key("string:"))]
+        recorded = [Operation(words[1], self.name, 0.0) for words in commands]
+        self._send(commands, recorded)
+        for words, one in zip(commands, recorded):
+            self._take(one, words, self._connection.read())
+        self._stop.wait(2 * PAUSE)
 
 
 def take_reply(one, words, reply):

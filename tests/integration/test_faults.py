@@ -1,4 +1,4 @@
-"""Faults of machines and lines, with a client on every machine whose history is checked.
+"""Faults of machines and lines, with a client on every machine and a reader at every node, whose history is checked.
 
 HOLDFAST_FAULT_SECONDS has each group go through all faults in random order, at least once and for so long, HOLDFAST_FAULT_SEED
 in another one.
@@ -74,3 +74,4 @@ def test_strict_mode_loses_nothing(space, members):
             result = run(group, FAULTS[name], seconds)
             print(result, flush=True)
             assert not result.breaches, history.report(result.breaches)
+            assert result.read > 0

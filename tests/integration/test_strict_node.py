@@ -1,8 +1,10 @@
 """A node in strict mode obeys orders that name their epoch. This test gives them as a sentinel would."""
 
+import time
+
 import pytest
 import redis
-from harness import Workspace, poll
+from harness import Workspace, free_port, poll
 
 CONF = 'strict-mode yes\nsave ""\nrepl-diskless-sync-delay 0\nshutdown-timeout 0\n'
 KEEPERS = ["a" * 40, "b" * 40, "c" * 40]
@@ -121,6 +123,110 @@ def test_a_reply_waits_until_a_replica_has_the_write(space):
         replica.resume()
     poll(lambda: ask(primary, "GET", "key") == "2", 20, "the replicas have it now")
     assert ask(primary, "SET", "key", "3") == "OK"
+
+
+def test_a_slow_command_is_not_taken_for_the_silence_of_the_replicas(space):
+    group = Group(space, conf=CONF + "enable-debug-command yes\n")
+    primary = group.elect()
+    assert ask(primary, "SET", "key", "1") == "OK"
+    for node in group.nodes[1:]:
+        poll(lambda node=node: ask(node, "GET", "key") == "1", 20, "the replicas follow")
+    with primary.client() as client:
+        connection = client.connection_pool.get_connection("SET")
+        for node in group.nodes[1:]:
+            node.pause()
+        # BLPOP ends the turn, so the write waits for the replicas when the sleep begins.
+        requests = [("SET", "key", "2"), ("BLPOP", "nothing", "0.001"), ("DEBUG", "SLEEP", "2")]
+        connection.send_packed_command(connection.pack_commands(requests))
+        assert not connection.can_read(timeout=0.3)
+        for node in group.nodes[1:]:
+            node.resume()
+        assert [connection.read_response() for _ in requests] == ["OK", None, "OK"]
+    assert strict(primary)["record"].split(":")[2] == "0", "no voter was struck"
+
+
+def test_is_refused_in_a_cluster_and_warns_of_eviction(space):
+    cluster = f"cluster-enabled yes\ncluster-port {free_port()}\n"
+    both = space.node("both", CONF + cluster, wait=False)
+    assert both.wait_exit() != 0 and "does not work in a cluster" in both.log()
+    with pytest.raises(redis.exceptions.ResponseError, match="does not work in a cluster"):
+        ask(space.node("member", cluster), "CONFIG", "SET", "strict-mode", "yes")
+    node = space.node("node", CONF + "maxmemory 1gb\n")
+    assert "evicted" not in node.log()
+    ask(node, "CONFIG", "SET", "maxmemory-policy", "allkeys-lru")
+    node.wait_log("does not keep keys from being evicted")
+
+
+def reader_of(space, upstream, name="reader", conf="replica-priority 0\n"):
+    """A replica that does not count, once it shows the key."""
+    node = space.node(name, CONF + conf + f"replicaof 127.0.0.1 {upstream.port}\n")
+    poll(lambda: ask(node, "GET", "key") == "1", 20, f"{name} has the data")
+    return node
+
+
+def test_replicas_show_nothing_that_may_be_lost(space):
+    group = Group(space)
+    old = group.elect()
+    copies = [strict(node)["copy"] for node in group.nodes]
+    assert ask(old, "MSET", "old", "1", "key", "1") == "OK"
+    reader = reader_of(space, old)
+    readers = [reader, reader_of(space, reader, "behind", "")]
+    with reader.client() as client:
+        listener = client.pubsub()
+        client.config_set("notify-keyspace-events", "E$")
+        listener.subscribe("__keyevent@0__:set")
+        assert listener.get_message(timeout=20)["type"] == "subscribe"
+        new = group.elect(group.nodes[1:], voters=copies)
+        with pytest.raises((redis.exceptions.ConnectionError, redis.exceptions.ResponseError)):
+            ask(old, "SET", "key", "lost")
+        # On a busy machine the old primary may have stalled before this write, which shows less.
+        executed = old.info("commandstats").get("cmdstat_set", {}).get("calls") == 1
+        for node in readers if executed else []:
+            poll(lambda node=node: refuses(node, "GET", "key"), 20, "a replica refuses to show the write")
+            assert strict(node)["missing"] == "primary"
+            assert refuses(node, "DBSIZE")
+            assert ask(node, "GET", "old") == "1"
+        if executed:
+            with pytest.raises(redis.exceptions.ConnectionError):
+                listener.get_message(timeout=20)
+
+    # Nor does the old primary show it as a replica, before it has the data of the new one.
+    order(old, "127.0.0.1", 1, group.epoch)
+    if executed:
+        poll(lambda: refuses(old, "GET", "key"), 20, "the old primary refuses to show the write")
+    order(old, "127.0.0.1", new.port, group.epoch)
+    for node in [old, *readers]:
+        assert poll(lambda node=node: ask(node, "GET", "key"), 30, "it shows the key again") == "1"
+
+
+def test_a_replica_asks_what_is_committed_when_a_client_waits(space):
+    group = Group(space)
+    primary = group.elect()
+    assert ask(primary, "SET", "key", "1") == "OK"
+    behind = reader_of(space, group.nodes[1], "behind", "")
+    for replica in group.nodes[1], behind:
+        with primary.client() as writer, replica.client() as reader:
+            waits = []
+            for value in map(str, range(31)):
+                writer.set("key", value)
+                begin = time.monotonic()
+                poll(lambda value=value: reader.get("key") == value, 20, "the replica shows the write", 0.001)
+                waits.append(time.monotonic() - begin)
+        assert min(waits[1:]) < 0.05, "unasked, the primary tells it each 100 ms"
+
+
+def test_a_replica_that_restarts_shows_nothing_until_its_primary_is_there(space):
+    primary = space.node("primary", 'save ""\nrepl-diskless-sync-delay 0\nshutdown-timeout 0\n')
+    ask(primary, "SET", "key", "1")
+    replica = reader_of(space, primary, conf="appendonly yes\n")
+    ask(replica, "SAVE")
+    poll(lambda: replica.info("persistence")["aof_rewrite_in_progress"] == 0, 20, "the log has the data")
+    assert replica.stop() == 0
+    primary.pause()
+    again = space.node(replica.name, port=replica.port)
+    poll(lambda: refuses(again, "GET", "key"), 20, "it cannot know whether its data was committed")
+    primary.resume()
+    poll(lambda: ask(again, "GET", "key") == "1", 20, "a primary without strict mode commits nothing, and is believed")
 
 
 def test_a_fenced_copy_stays_where_it_is_and_obeys_no_lower_epoch(space):

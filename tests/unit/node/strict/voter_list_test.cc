@@ -50,6 +50,28 @@ TEST_F(VoterListTest, OneOfTwoReplicasIsEnough) {
   EXPECT_EQ(ack(kB, 230), 200);  // pings count in the stream, not as writes
 }
 
+TEST_F(VoterListTest, ItsOwnStandstillIsNotHeldAgainstTheVoters) {
+  begin({kSelf, kA, kB});
+  ack(kA, 100);
+  ack(kB, 100);
+  list_->produced(200, now_);
+  now_ += Seconds(30);
+  list_->stood_still(Seconds(30) - Millis(100), now_);
+  look();
+  EXPECT_FALSE(list_->stalled());
+  EXPECT_EQ(list_->published().version, 0u);
+  look(Millis(900));
+  EXPECT_TRUE(list_->stalled());
+}
+
+TEST_F(VoterListTest, ACopyThatIsAboutToBeKeptCountsWithItsDisk) {
+  begin({kSelf, kA, kB});
+  list_->own_log(120);
+  list_->own_copy_to_be_kept(true);
+  list_->produced(200, now_);
+  EXPECT_EQ(ack(kA, 200), 120);
+}
+
 TEST_F(VoterListTest, FiveVotersNeedTwoReplicas) {
   begin({kSelf, kA, kB, kNew, id('5')});
   list_->produced(200, now_);
