@@ -17,6 +17,7 @@ constexpr std::string_view kUsage = R"(bench_load OPTION... COMMAND...
   COMMAND               a template, such as "SET key:{key} {value}"; see request_template.h. Several are taken at random
   --port N              6379
   --first COMMAND       what each connection sends before all else; it counts as a request
+  --last COMMAND        ends each pipeline, and is no request: all replies count when its reply has come
   --connections N       50; or N,N...: one number for each COMMAND, which those connections keep to
   --pipeline N          1
   --keys N              1000000: {key} is below it
@@ -58,10 +59,10 @@ Result<> set_option(Arguments& arguments, std::string_view name, std::string_vie
     for (const std::string_view part : split(value, ',')) load.connections.push_back(parse_uint64(part).value_or(0));
     return {};
   }
-  if (name == "first") {
+  if (name == "first" || name == "last") {
     auto made = RequestTemplate::parse(value, arguments.limits);
     if (!made) return std::unexpected(made.error());
-    load.first = std::move(*made);
+    (name == "first" ? load.first : load.last) = std::move(*made);
     return {};
   }
   if (name == "tls") {
@@ -94,7 +95,7 @@ Result<Arguments> parse(int argc, char** argv) {
       {"requests", 1, nullptr, 1}, {"seconds", 1, nullptr, 1},     {"warmup", 1, nullptr, 1},
       {"rate", 1, nullptr, 1},     {"think-us", 1, nullptr, 1},    {"server", 1, nullptr, 1},
       {"seed", 1, nullptr, 1},     {"tls", 1, nullptr, 1},         {"first", 1, nullptr, 1},
-      {nullptr, 0, nullptr, 0},
+      {"last", 1, nullptr, 1},     {nullptr, 0, nullptr, 0},
   };
   Arguments arguments;
   int index = 0;

@@ -167,6 +167,11 @@ Result<> LoadRun::begin_pipeline(Client& client) {
     options_.mix[chosen].append(client.output, random_, options_.sequence);
   }
   sent_ += client.awaited;
+  client.requests = client.awaited;
+  if (options_.last) {
+    options_.last->append(client.output, random_, options_.sequence);
+    ++client.awaited;
+  }
   client.sent_at = now_;
   return flush(client);
 }
@@ -202,10 +207,11 @@ Result<> LoadRun::read_replies(Client& client) {
 
 Result<> LoadRun::take_replies(Client& client, std::string_view bytes) {
   now_ = monotonic_nanos();
-  const size_t replies = client.scanner.feed(bytes);
+  size_t replies = client.scanner.feed(bytes);
   if (client.scanner.broken()) return fail("the reply is not RESP2");
   if (replies > client.awaited) return fail("more replies than requests");
   client.awaited -= replies;
+  if (options_.last && replies > 0) replies = client.awaited == 0 ? client.requests : 0;
   answered_ += replies;
   if (phase_ == Phase::kMeasuring && replies > 0) {
     record_latency(client, replies);

@@ -36,6 +36,7 @@ struct LoadOptions {
   size_t pipeline = 1;
   std::vector<RequestTemplate> mix;      // taken with equal chance; repeat one to give it weight
   std::optional<RequestTemplate> first;  // each connection's first request
+  std::optional<RequestTemplate> last;   // behind each pipeline; no request, but all wait for its reply
   Sequence sequence;
   uint64_t requests = 0;  // 0: `seconds` decide
   double seconds = 0;
@@ -70,9 +71,10 @@ class LoadRun {
  private:
   struct Client {
     std::unique_ptr<net::Transport> transport;
-    size_t group = 0;    // the index of its number in LoadOptions::connections
-    bool begun = false;  // its first request is sent
-    size_t awaited = 0;  // replies of the pipeline in flight
+    size_t group = 0;     // the index of its number in LoadOptions::connections
+    bool begun = false;   // its first request is sent
+    size_t awaited = 0;   // replies of the pipeline in flight
+    size_t requests = 0;  // in it
     uint64_t sent_at = 0;
     std::string output;
     size_t output_sent = 0;

@@ -64,6 +64,21 @@ GROUPS = {
         "`cluster-fast-failover`, from the kill itself.",
         ("fault", "", "median", "least", "most", "rounds"),
     ),
+    "strict": Group(
+        "integration/test_strict_cost.py::test_what_a_write_costs",
+        {"HOLDFAST_STRICT_ROUNDS": "3"},
+        "SET of 64 bytes in [strict mode](operating/strict-mode.md), beside plain mode without and with `WAIT 1 0` behind each pipeline. "
+        "The primary has core 0; its one replica shares core 1 with the load, three sentinels run where they may. Medians of three rounds.",
+        ("", "", "primary's CPU, µs a SET", "thousand a second", "of plain mode's", "p50, µs", "p99, µs"),
+    ),
+    "strict-failover": Group(
+        "integration/test_strict_cost.py::test_what_a_fault_costs",
+        {"HOLDFAST_STRICT_ROUNDS": "8"},
+        "Three nodes and three sentinels, down-after 1000, in strict mode and without. Milliseconds for which 8 writers of "
+        "2,000 writes a second stood still; after `kill -9` and the cut less down-after. The cut leaves the primary "
+        "with one sentinel and one of three clients; the times are those of the other two.",
+        ("fault", "", "rounds", "median", "most", "answered writes", "lost"),
+    ),
     "sentinel-scale": Group(
         "integration/test_sentinel_scale.py",
         {"HOLDFAST_SCALE_PRIMARIES": "1000"},

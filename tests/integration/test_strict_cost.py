@@ -1,0 +1,140 @@
+"""What strict mode costs, beside plain mode and beside WAIT: the rows of docs/benchmarks.md, if HOLDFAST_STRICT_ROUNDS says how
+many rounds to measure. Without it one short round of strict mode shows that it can be measured, and that nothing is lost.
+"""
+
+import contextlib
+import json
+import os
+import statistics
+import subprocess
+
+import pytest
+
+from bench_rows import record
+from fault_group import FaultGroup
+from fault_run import run
+from faults import FAULTS
+from harness import BIN, REDIS, Group, Workspace, poll
+from hosts import available
+from planned_load import Load
+from test_planned_failover import NODE_CONF, wait_sentinels_settled
+
+pytestmark = pytest.mark.ours
+MEASURES = "HOLDFAST_STRICT_ROUNDS" in os.environ
+ROUNDS = int(os.environ.get("HOLDFAST_STRICT_ROUNDS", "1"))
+WORKS = {"1 client": (1, 1), "50 clients": (50, 1), "50 clients, pipeline 32": (50, 32)}
+FIGURES = ("server_cpu_us", "requests_per_second", "p50_us", "p99_us")
+WAIT = "--last=WAIT 1 0"
+DOWN_AFTER_MS, CUT_SECONDS = 1000, 20
+
+
+def pin(process, core):
+    for thread in os.listdir(f"/proc/{process.pid}/task"):
+        with contextlib.suppress(ProcessLookupError):
+            os.sched_setaffinity(int(thread), {core})
+
+
+def set_load(primary, connections, pipeline, more):
+    times = ["--seconds=1.5", "--warmup=0.2"] if MEASURES else ["--requests=3200"]
+    argv = [BIN / "bench_load", f"--port={primary.port}", f"--server={primary.pid}", f"--connections={connections}",
+            f"--pipeline={pipeline}", "--keys=100000", *times, *more, "SET key:{key} {value}"]  # fmt: skip
+    done = subprocess.run([*(["taskset", "-c", "1"] if MEASURES else []), *argv], capture_output=True, text=True, check=False)
+    assert done.returncode == 0, done.stderr
+    figures = json.loads(done.stdout)
+    assert figures["errors"] == 0, figures["first_error"]
+    return figures
+
+
+@pytest.mark.skipif(not (BIN / "bench_load").exists(), reason="this build has no bench_load")
+def test_what_a_write_costs():
+    with contextlib.ExitStack() as ends:
+
+        def primary_of(**options):
+            group = Group(ends.enter_context(Workspace()), replicas=1, down_after_ms=30_000, **options)
+            if MEASURES:
+                for core, node in enumerate(group.nodes):
+                    pin(node, core)
+            return group.primary
+
+        strict = primary_of(strict=True)
+        modes = {"plain": (strict, []), "strict": (strict, []), "plain, WAIT": (strict, [WAIT])}
+        if MEASURES:
+            plain = primary_of()
+            modes |= {"plain": (plain, []), "plain, WAIT": (plain, [WAIT]), "redis-server, WAIT": (primary_of(node_kind=REDIS), [WAIT])}
+        for work, shape in WORKS.items():
+            rounds = [{mode: set_load(primary, *shape, more) for mode, (primary, more) in modes.items()} for _ in range(ROUNDS)]
+            for mode in modes:
+                assert MEASURES or rounds[0][mode]["requests"] == 3200, "WAIT is no request"
+                cpu, rate, p50, p99 = (statistics.median(each[mode][name] for each in rounds) for name in FIGURES)
+                share = statistics.median(each[mode]["requests_per_second"] / each["plain"]["requests_per_second"] for each in rounds)
+                record(work, mode, f"{cpu:.2f}", f"{rate / 1000:.4g}", f"{share:.2f}", round(p50), round(p99))
+
+
+def kill_primary(group):
+    old = group.primary
+    old.kill()
+    group.primary = group.wait_new_primary(old, 60)
+    again = group.space.node(old.name, "", "--replicaof", "127.0.0.1", group.primary.port, port=old.port)
+    group.nodes[group.nodes.index(old)] = again
+
+
+def order_failover(group):
+    answer = group.sentinels[0].cli("SENTINEL", "FAILOVER", group.name)
+    assert answer.strip() == "OK", answer
+    group.primary = group.wait_new_primary(group.primary, 60)
+
+
+def wait_whole(group):
+    def all_count():
+        copies = [str(node.info("replication")["strict_copy"]) for node in group.nodes]
+        return all(copy in group.primary.info("replication")["strict_record"] for copy in copies)
+
+    if group.strict:
+        poll(all_count, 60, "the record names all copies")
+    group.wait_settled(60)
+    wait_sentinels_settled(group)
+
+
+def standstills(fault, strict):
+    """(the longest of any writer in each round in ms, answered writes, lost ones)"""
+    with Workspace() as space:
+        group = Group(space, down_after_ms=DOWN_AFTER_MS, node_conf=NODE_CONF + "shutdown-timeout 0\n", strict=strict)
+        load, found = Load(group), []
+
+        def all_write():
+            before = [writer.acknowledged for writer in load.writers]
+            poll(lambda: all(w.acknowledged > n + 50 for w, n in zip(load.writers, before)), 30, "the writers write")
+
+        try:
+            for _ in range(ROUNDS):
+                wait_whole(group)
+                all_write()
+                load.take_outage()
+                fault(group)
+                all_write()
+                found.append(load.take_outage() * 1000)
+        finally:
+            load.stop()
+        return found, load.count(), load.missing(group.primary)
+
+
+def cut(strict):
+    with Workspace() as space, contextlib.ExitStack() as ends:
+        group = FaultGroup(space, ends, conf='save ""\n' + ("strict-mode yes\n" if strict else ""))
+        inside = group.machines.index(group.machine_of(group.primary()))
+        result = run(group, FAULTS["cut off the primary with a minority of the sentinels"], CUT_SECONDS)
+    return [seconds * 1000 for client, seconds in enumerate(result.outages) if client != inside], result.pushed, result.lost
+
+
+def test_what_a_fault_costs():
+    faults = [("kill -9", ROUNDS, DOWN_AFTER_MS, lambda strict: standstills(kill_primary, strict))]
+    if MEASURES:
+        faults.append(("SENTINEL FAILOVER", ROUNDS, 0, lambda strict: standstills(order_failover, strict)))
+    if MEASURES and available() is None:
+        faults.append((f"a cut of {CUT_SECONDS} s", 1, DOWN_AFTER_MS, cut))
+    for name, rounds, waited, measure in faults:
+        for strict in (False, True) if MEASURES else (True,):
+            times, answered, lost = measure(strict)
+            assert answered > 0 and not (strict and lost)
+            mode = "strict" if strict else "plain"
+            record(name, mode, rounds, round(statistics.median(times) - waited), round(max(times) - waited), answered, lost)
