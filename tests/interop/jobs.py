@@ -21,11 +21,7 @@ from harness import poll
 
 COUNT = int(os.environ.get("HOLDFAST_JOBS", "10000"))  # slower libraries take a part of them
 PATIENCE = 180 * max(1, COUNT / 10000)
-# For parametrize("strict, count"). A short run has fewer jobs in strict mode.
-MODES = [
-    pytest.param(False, COUNT, id="plain"),
-    pytest.param(True, COUNT if "HOLDFAST_JOBS" in os.environ else 3000, id="strict", marks=pytest.mark.ours),
-]
+MODES = [pytest.param(False, id="plain"), pytest.param(True, id="strict", marks=pytest.mark.ours)]  # for `strict`
 
 
 class Program:

@@ -13,8 +13,9 @@ from test_clients import node_script
 TICKS = 40
 
 
-@pytest.mark.parametrize("strict, count", jobs.MODES)
-def test_no_job_is_lost_in_a_failover(space, strict, count):
+@pytest.mark.parametrize("strict", jobs.MODES)
+def test_no_job_is_lost_in_a_failover(space, strict):
+    count = jobs.COUNT * 3 // 10 if strict else jobs.COUNT
     group = Group(space, strict=strict)
 
     def program(role):

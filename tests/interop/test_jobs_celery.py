@@ -15,10 +15,10 @@ from harness import Group
 PROCESSES = 2
 
 
-@pytest.mark.parametrize("strict, count", jobs.MODES)
-def test_jobs_survive_a_failover(space, strict, count):
+@pytest.mark.parametrize("strict", jobs.MODES)
+def test_jobs_survive_a_failover(space, strict):
     group = Group(space, strict=strict)
-    count //= 100
+    count = jobs.COUNT // 100
 
     def program(name, *words):
         return jobs.Program(space, name, [sys.executable, "-m", *words], env=jobs.environment(group))
