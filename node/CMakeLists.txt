@@ -1,4 +1,4 @@
-holdfast_library(node/types DEPENDS common/base common/memory)
+holdfast_library(node/types DEPENDS common/base common/memory LIBRARIES zstd)
 # scripting/lua/ is LuaJIT behind a header of ours, library/ what scripts find there; neither knows the engine.
 holdfast_library(node/scripting/lua DEPENDS common/base LIBRARIES luajit-5.1)
 holdfast_library(node/scripting/library DEPENDS common/base common/resp node/scripting/lua LIBRARIES OpenSSL::Crypto)

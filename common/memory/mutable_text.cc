@@ -146,7 +146,7 @@ MutableText::Block* MutableText::allocate(size_t room, Use use) {
   if (room >= kMappedFrom) {
     if (Block* block = map(room, room, use)) return block;
   }
-  const size_t bytes = allocation_size(sizeof(Block) + room);
+  const size_t bytes = memory_bytes_for(room);
   void* place = std::malloc(bytes);
   if (place == nullptr) throw std::bad_alloc();
   return new (place) Block{.size = 0, .room = bytes - sizeof(Block), .mapped = 0};
@@ -256,6 +256,8 @@ size_t MutableText::memory_bytes() const {
   if (block_ == nullptr) return 0;
   return block_->mapped != 0 ? Mapping::of(block_)->used : sizeof(Block) + block_->room;
 }
+
+size_t MutableText::memory_bytes_for(size_t size) { return allocation_size(sizeof(Block) + size); }
 
 void* MutableText::move_block(void* place) {
   std::memcpy(place, static_cast<void*>(block_), sizeof(Block) + block_->size);

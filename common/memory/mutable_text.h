@@ -60,6 +60,8 @@ class MutableText {
   void shorten(size_t by);
   // Returns the memory in use, in the allocator's size classes or in pages.
   size_t memory_bytes() const;
+  // Returns that of a new text of this length, which must be below kMappedFrom.
+  static size_t memory_bytes_for(size_t size);
 
   // For moving the block to another place: returns it, or null if it is mapped; moves it and returns the former place.
   void* block() const { return block_ == nullptr || block_->mapped != 0 ? nullptr : block_; }

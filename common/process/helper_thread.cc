@@ -2,6 +2,7 @@
 
 #include <linux/close_range.h>
 #include <pthread.h>
+#include <sched.h>
 #include <signal.h>
 #include <sys/resource.h>
 #include <unistd.h>
@@ -67,6 +68,13 @@ bool leave_open_files(int kept) {
   if (::close_range(static_cast<unsigned>(std::max(kept + 1, kFirst)), ~0U, CLOSE_RANGE_UNSHARE) != 0) return false;
   if (kept > kFirst) (void)::close_range(kFirst, static_cast<unsigned>(kept - 1), 0);
   return true;
+}
+
+void step_back() {
+  constexpr int kNice = 10;
+  const sched_param none{};
+  (void)::sched_setscheduler(0, SCHED_BATCH, &none);
+  (void)::setpriority(PRIO_PROCESS, static_cast<id_t>(::gettid()), kNice);
 }
 
 }  // namespace holdfast::process

@@ -22,4 +22,8 @@ void name_thread(const char* name);
 // Returns false if the kernel is too old: the table then stays shared, which costs time and nothing else.
 bool leave_open_files(int kept = -1);
 
+// Lowers the calling thread's priority below the executor's, but not to SCHED_IDLE: a killed process remains until its last
+// thread has had CPU time to exit. On a busy machine it would remain for seconds, and restart that much later.
+void step_back();
+
 }  // namespace holdfast::process

@@ -22,7 +22,8 @@ HashObject::Table::Table() : dict(collection_seed(), Dict::Scale::collection) {}
 
 HashObject::HashObject(const HashObject& other) : Object(other) {
   if (!other.table_) {
-    pack_ = other.pack_.clone();
+    PackRoom room;
+    pack_ = Listpack::copy_of(other.listpack(room));
     return;
   }
   convert();
@@ -31,6 +32,26 @@ HashObject::HashObject(const HashObject& other) : Object(other) {
     const std::string_view field = entry.key();
     index(dict.insert(dict.hash(field), field, Value::borrowed_bytes(value_of(entry), false), expiry_of(entry)));
   });
+}
+
+std::optional<Packed> HashObject::pack(PackRoom& room) const {
+  if (table_) return std::nullopt;
+  if (shaped_) {
+    if (shaped_.bytes().size() > Packed::kMostHashBytes) return std::nullopt;
+    return Packed{ValueForm::shaped_hash, shaped_.bytes()};
+  }
+  const auto whole = pack_.as(ValueForm::hash, Packed::kMostHashBytes);
+  if (!whole || !may_have_shape_) return whole;
+  const auto values = ShapedFields::from_listpack(pack_, room);
+  return values ? Packed{ValueForm::shaped_hash, *values} : whole;
+}
+
+void HashObject::own_bytes() { shaped_ ? unshape() : pack_.own_bytes(); }
+
+void HashObject::unshape() {
+  PackRoom room;
+  pack_ = Listpack::copy_of(shaped_.to_listpack(room));
+  shaped_ = {};
 }
 
 size_t HashObject::large_bytes() const {
@@ -57,6 +78,11 @@ std::optional<HashObject::Field> HashObject::find(std::string_view field, Scratc
     if (hidden(expires_ms, hidden_before)) return std::nullopt;
     return Field{value_of(*entry), expires_ms};
   }
+  if (shaped_) {
+    const auto at = shaped_.find(field);
+    if (at == ShapedFields::kNone) return std::nullopt;
+    return Field{shaped_.get(at).view(scratch), kNoExpiry};
+  }
   const auto at = find_packed(field);
   if (at == Listpack::kEnd) return std::nullopt;
   return Field{pack_.get(pack_.next(at)).view(scratch), kNoExpiry};
@@ -69,7 +95,7 @@ std::optional<std::string_view> HashObject::get(std::string_view field, Scratch&
 }
 
 bool HashObject::contains(std::string_view field, int64_t hidden_before) const {
-  if (!table_) return find_packed(field) != Listpack::kEnd;
+  if (!table_) return shaped_ ? shaped_.find(field) != ShapedFields::kNone : find_packed(field) != Listpack::kEnd;
   const Entry* entry = table_->dict.find(field);
   return entry != nullptr && !hidden(expiry_of(*entry), hidden_before);
 }
@@ -91,6 +117,14 @@ size_t HashObject::visible(int64_t hidden_before) const {
 
 std::pair<std::string_view, std::string_view> HashObject::random(RandomSource& random, Scratch& field, Scratch& value,
                                                                  int64_t hidden_before) const {
+  if (shaped_) {
+    std::pair<std::string_view, std::string_view> chosen;
+    uint64_t left = random.below(size());
+    shaped_.for_each([&](std::string_view name, auto at) {
+      if (left-- == 0) chosen = {name, shaped_.get(at).view(value)};
+    });
+    return chosen;
+  }
   if (!table_) {
     const auto at = pack_.at(static_cast<int64_t>(random.below(size()) * 2));
     return {pack_.get(at).view(field), pack_.get(pack_.next(at)).view(value)};
@@ -133,24 +167,37 @@ void HashObject::convert() {
     }
   });
   table_ = std::move(table);
-  [[maybe_unused]] const Listpack unused = std::move(pack_);
+  pack_ = Listpack(nullptr);
+  shaped_ = {};
 }
 
 void HashObject::convert_for(std::string_view text, const EncodingLimits& limits) {
   if (!table_ && text.size() > limits.hash_value_bytes) convert();
 }
 
+bool HashObject::set_packed(std::string_view field, std::string_view value) {
+  if (shaped_) {
+    const auto at = shaped_.find(field);
+    const bool fresh = at == ShapedFields::kNone;
+    if (fresh ? shaped_.append(field, value) : shaped_.replace(at, value)) return fresh;
+    unshape();
+  }
+  if (const auto at = find_packed(field); at != Listpack::kEnd) {
+    pack_.replace(pack_.next(at), value);
+    return false;
+  }
+  pack_.append_pair(field, value);
+  return true;
+}
+
 bool HashObject::set(std::string_view field, std::string_view value, const EncodingLimits& limits, int64_t expires_ms) {
   if (!table_) {
     if (expires_ms != kNoExpiry || field.size() > limits.hash_value_bytes || value.size() > limits.hash_value_bytes ||
-        !pack_.has_room_for(field.size() + value.size() + 2 * kMostOverhead)) {
+        (shaped_ ? PackRoom::kBytes : pack_.size_bytes()) + field.size() + value.size() + 2 * kMostOverhead >
+            Listpack::kMostBytes) {
       convert();
     } else {
-      if (const auto at = find_packed(field); at != Listpack::kEnd) {
-        pack_.replace(pack_.next(at), value);
-        return false;
-      }
-      pack_.append_pair(field, value);
+      if (!set_packed(field, value)) return false;
       if (size() > limits.hash_entries) convert();
       return true;
     }
@@ -168,6 +215,12 @@ bool HashObject::set(std::string_view field, std::string_view value, const Encod
 
 bool HashObject::erase(std::string_view field) {
   if (!table_) {
+    if (shaped_) {
+      const auto at = shaped_.find(field);
+      if (at == ShapedFields::kNone) return false;
+      if (shaped_.erase(field, at)) return true;
+      unshape();
+    }
     const auto at = find_packed(field);
     if (at == Listpack::kEnd) return false;
     pack_.erase(at, 2);

@@ -1,6 +1,7 @@
 // A hash: fields with values. Each field may have an expiry of its own.
 //
-// A small hash is one listpack: field, value, field, value ... ("listpack"). A large one, or one with a field that has
+// A small hash is one listpack: field, value, field, value ... ("listpack"), or in its key's block the values alone if many
+// hashes have its names (shaped_fields.h). A large one, or one with a field that has
 // an expiry, is a table of entries ("hashtable"), and stays one. The limits are passed with each change, so that the
 // options can change at any time.
 //
@@ -21,6 +22,7 @@
 #include "common/base/random.h"
 #include "common/memory/allocation.h"
 #include "node/collections/limits.h"
+#include "node/collections/shaped_fields.h"
 #include "node/keyspace/dict.h"
 #include "node/types/listpack.h"
 #include "node/types/movable_allocator.h"
@@ -35,18 +37,26 @@ class HashObject final : public Object {
   static constexpr int64_t kHideNothing = INT64_MIN;
   using Scratch = Listpack::Scratch;
 
+  static constexpr Packed kEmpty{ValueForm::hash, Listpack::kEmptyBytes};
+
   HashObject() = default;
+  explicit HashObject(const LentBytes& lent)
+      : pack_(lent.form == ValueForm::hash ? Listpack(lent) : Listpack(nullptr)),
+        shaped_(lent.form == ValueForm::hash ? ShapedFields() : ShapedFields(lent)),
+        may_have_shape_(lent.form == ValueForm::shaped_hash || pack_.empty()) {}
   HashObject(const HashObject& other);
   HashObject(HashObject&& other) noexcept = default;
 
   ValueType type() const override { return ValueType::hash; }
   std::string_view encoding() const override { return table_ ? "hashtable" : "listpack"; }
-  size_t size() const override { return table_ ? table_->dict.size() : pack_.count() / 2; }
+  size_t size() const override { return table_ ? table_->dict.size() : shaped_ ? shaped_.size() : pack_.count() / 2; }
   size_t memory_bytes() const override {
     return allocation_size(sizeof(HashObject)) + (table_ ? large_bytes() : pack_.memory_bytes());
   }
   size_t effort() const override { return table_ ? table_->dict.size() : 1; }
   std::unique_ptr<Object> clone() const override { return std::make_unique<HashObject>(*this); }
+  std::optional<Packed> pack(PackRoom& room) const override;
+  void own_bytes();
   bool clear_some() override { return table_ != nullptr && table_->dict.clear_some(); }
   Object* relocate(Compaction& work) override;
   bool compact(CompactionCursor& cursor, Compaction& work) override;
@@ -93,7 +103,8 @@ class HashObject final : public Object {
   void convert_for(std::string_view text, const EncodingLimits& limits);
 
   // --- Saving and loading ---
-  const Listpack* packed() const { return table_ ? nullptr : &pack_; }  // null in the large form
+  // Returns the listpack of a hash without a table. It lies in the hash or in `room`.
+  std::string_view listpack(PackRoom& room) const { return shaped_ ? shaped_.to_listpack(room) : pack_.bytes(); }
   // Takes over a valid listpack. The hash must be empty. Returns false and changes nothing if the listpack is not a
   // hash: if it is empty, has a field without a value, or a field twice.
   bool load_packed(Listpack pack, const EncodingLimits& limits);
@@ -117,13 +128,13 @@ class HashObject final : public Object {
   static int64_t expiry_of(const Entry& entry) {
     return entry.has_expiry() ? to_unix_ms(*entry.expires_at()) : kNoExpiry;
   }
-  static std::string_view value_of(const Entry& entry) {
-    Value::Scratch unused;  // values of fields are never kept as integers
-    return entry.bytes(unused);
-  }
+  static std::string_view value_of(const Entry& entry) { return entry.text(); }
   Listpack::Position find_packed(std::string_view field) const {
     return pack_.empty() ? Listpack::kEnd : pack_.find(pack_.first(), field, 2);
   }
+  // Sets a field of a hash without a table. Returns whether it is new.
+  bool set_packed(std::string_view field, std::string_view value);
+  void unshape();
   void convert();
   size_t large_bytes() const;  // memory of the table
   void index(Entry& entry) {
@@ -137,9 +148,14 @@ class HashObject final : public Object {
     if (expiry_of(entry) < table_->counted_before) --table_->hidden;
   }
 
-  Listpack pack_;  // unused once there is a table
+  // One of the three is in use.
+  Listpack pack_;
   std::unique_ptr<Table> table_;
+  [[no_unique_address]] ShapedFields shaped_;  // leaves room for the next member in its last bytes
+  // False if the hash was stored with its names. These begin no shape then, or it is one of the first few hashes.
+  bool may_have_shape_ = true;
 };
+static_assert(sizeof(HashObject) == 48);
 
 template <class Visit>
 void HashObject::for_each(Visit&& visit, int64_t hidden_before) const {
@@ -151,6 +167,10 @@ void HashObject::for_each(Visit&& visit, int64_t hidden_before) const {
     return;
   }
   Scratch field, value;
+  if (shaped_) {
+    return shaped_.for_each(
+        [&](std::string_view name, auto at) { visit(name, shaped_.get(at).view(value), kNoExpiry); });
+  }
   for (auto at = pack_.first(); at != Listpack::kEnd;) {
     const auto value_at = pack_.next(at);
     visit(pack_.get(at).view(field), pack_.get(value_at).view(value), kNoExpiry);

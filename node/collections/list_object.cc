@@ -90,12 +90,37 @@ void ListObject::Ring::close_gaps() {
   find_ends();
 }
 
+constinit thread_local std::unique_ptr<ListObject::Node> ListObject::spare_node_;
+
 ListObject::ListObject() = default;
+
+ListObject::ListObject(const LentBytes& lent) {
+  if (lent.size == Listpack::kEmptyBytes.size()) return;
+  Node* node = spare_node_.release();
+  if (node == nullptr) node = new Node;
+  node->pack = Listpack(lent);
+  size_ = node->count = static_cast<uint32_t>(node->pack.count());
+  node_bytes_ = node->memory_bytes();
+  nodes_.ends[0] = nodes_.ends[1] = node;
+  nodes_.count = 1;
+}
 
 ListObject::ListObject(const ListObject& other) : Object(other), size_(other.size_), node_bytes_(other.node_bytes_) {
   for (uint32_t i = 0; i < other.nodes_.count; ++i) {
     other.nodes_[i]->holders.share();
     nodes_.insert(i, other.nodes_[i]);
+    if (nodes_[i]->pack.lent()) writable(i);  // copies it
+  }
+}
+
+std::optional<Packed> ListObject::pack(PackRoom&) const {
+  if (nodes_.count != 1 || !nodes_.at(End::head)->pack) return std::nullopt;
+  return nodes_.at(End::head)->pack.as(ValueForm::list);
+}
+
+void ListObject::own_bytes() {
+  for (uint32_t i = 0; i < nodes_.count; ++i) {
+    if (nodes_[i]->pack.lent()) change_node(i, [](Node& node) { node.pack.own_bytes(); });
   }
 }
 
@@ -112,6 +137,7 @@ ListObject::~ListObject() {
 }
 
 void ListObject::release(Node* node) {
+  if (node->pack.lent() && node->holders.alone()) return spare_node_.reset(node);
   if (account_ && !node->holders.alone()) account_.leave(node->memory_bytes());
   if (node->holders.let_go()) delete node;
 }

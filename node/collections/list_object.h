@@ -33,7 +33,10 @@ class ListObject final : public Object {
   using Element = Listpack::Element;
   static constexpr ValueType kType = ValueType::list;
 
+  static constexpr Packed kEmpty{ValueForm::list, Listpack::kEmptyBytes};
+
   ListObject();
+  explicit ListObject(const LentBytes& lent);
   ~ListObject() override;
   ListObject(const ListObject& other);
   ListObject(ListObject&& other) noexcept;
@@ -44,6 +47,8 @@ class ListObject final : public Object {
   size_t memory_bytes() const override;
   size_t effort() const override { return nodes_.count; }
   std::unique_ptr<Object> clone() const override { return std::make_unique<ListObject>(*this); }
+  std::optional<Packed> pack(PackRoom& room) const override;
+  void own_bytes();
   void report_to(const memory::CloneAccount& account) override;
   Object* relocate(Compaction& work) override;
   bool compact(CompactionCursor& cursor, Compaction& work) override;
@@ -181,6 +186,9 @@ class ListObject final : public Object {
   size_t find_again(size_t index, const Node* node) const;
   void compact_ring(Compaction& work);
   void compact_nodes(size_t first, size_t end, Compaction& work);
+
+  // The node of the last list that worked on lent bytes, for the next one.
+  static thread_local std::unique_ptr<Node> spare_node_;
 
   [[no_unique_address]] Ring nodes_;  // leaves room for the next member in its last bytes
   memory::CloneAccount::Number account_;

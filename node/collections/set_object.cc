@@ -27,7 +27,7 @@ std::string_view SetObject::text_of(int64_t number, Scratch& scratch) {
 
 SetObject::SetObject(const SetObject& other) : Object(other) {
   if (const Intset* integers = other.intset()) {
-    form_ = *integers;
+    form_ = Intset::copy_of(integers->bytes());
     return;
   }
   if (const Listpack* pack = other.packed()) {
@@ -44,6 +44,17 @@ size_t SetObject::memory_bytes() const {
   if (const Intset* integers = intset()) return own + integers->memory_bytes();
   if (const Listpack* pack = packed()) return own + pack->memory_bytes();
   return own + allocation_size(sizeof(Dict)) + table()->memory_bytes();
+}
+
+std::optional<Packed> SetObject::pack(PackRoom&) const {
+  if (const Listpack* members = packed()) return members->as(ValueForm::set);
+  if (intset() == nullptr || intset()->bytes().size() > Packed::kMostBytes) return std::nullopt;
+  return Packed{ValueForm::intset, intset()->bytes()};
+}
+
+void SetObject::own_bytes() {
+  if (auto* integers = std::get_if<Intset>(&form_)) integers->own_bytes();
+  if (auto* members = std::get_if<Listpack>(&form_)) members->own_bytes();
 }
 
 bool SetObject::contains(std::string_view member) const {
@@ -83,15 +94,18 @@ bool SetObject::fits(std::string_view member, const EncodingLimits& limits) {
 
 // Changes an intset to a listpack, if that may hold `members`, `added` among them, or else to a table.
 void SetObject::leave_intset(const EncodingLimits& limits, size_t members, std::string_view added) {
-  const Intset& integers = *intset();
+  Intset& integers = std::get<Intset>(form_);
   Scratch scratch;
   // The first or the last integer has the longest text.
   const bool packable = fits(members, limits) && fits(added, limits) &&
                         (integers.size() == 0 || (fits(text_of(integers[0], scratch), limits) &&
                                                   fits(text_of(integers[integers.size() - 1], scratch), limits)));
   if (!packable) return convert();
-  Listpack pack;
-  for (size_t i = 0; i < integers.size(); ++i) pack.append(integers[i]);
+  const size_t count = integers.size();
+  // A new set begins as an empty intset: its room goes to the listpack.
+  const auto room = count == 0 ? integers.give_up({ValueForm::set, Listpack::kEmptyBytes}) : std::nullopt;
+  Listpack pack = room ? Listpack(*room) : Listpack();
+  for (size_t i = 0; i < count; ++i) pack.append(integers[i]);
   form_ = std::move(pack);
 }
 

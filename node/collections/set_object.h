@@ -28,7 +28,12 @@ class SetObject final : public Object {
   using Scratch = Listpack::Scratch;  // room for an integer's text
   static std::string_view text_of(int64_t number, Scratch& scratch);
 
+  static constexpr Packed kEmpty{ValueForm::intset, Intset::kEmptyBytes};
+
   SetObject() = default;
+  explicit SetObject(const LentBytes& lent)
+      : form_(lent.form == ValueForm::intset ? Form(std::in_place_type<Intset>, lent)
+                                             : Form(std::in_place_type<Listpack>, lent)) {}
   SetObject(const SetObject& other);
   SetObject(SetObject&& other) noexcept = default;
 
@@ -42,6 +47,8 @@ class SetObject final : public Object {
   size_t memory_bytes() const override;
   size_t effort() const override { return table() != nullptr ? table()->size() : 1; }
   std::unique_ptr<Object> clone() const override { return std::make_unique<SetObject>(*this); }
+  std::optional<Packed> pack(PackRoom& room) const override;
+  void own_bytes();
   bool clear_some() override { return table() != nullptr && large().clear_some(); }
   Object* relocate(Compaction& work) override;
   bool compact(CompactionCursor& cursor, Compaction& work) override;
@@ -83,6 +90,8 @@ class SetObject final : public Object {
   }
 
  private:
+  using Form = std::variant<Intset, Listpack, std::unique_ptr<Dict>>;
+
   Dict& large() { return *std::get<std::unique_ptr<Dict>>(form_); }
   static size_t most_integers(const EncodingLimits& limits);
   // Return whether a listpack may hold so many members, and one of this length.
@@ -92,7 +101,7 @@ class SetObject final : public Object {
   bool add_packed(std::string_view member, const EncodingLimits& limits);
   void convert();
 
-  std::variant<Intset, Listpack, std::unique_ptr<Dict>> form_;
+  Form form_;
 };
 
 template <class Visit>

@@ -32,8 +32,7 @@ ZsetObject::StoredScore::StoredScore(double score) {
 }
 
 double ZsetObject::score_of(const Entry& entry) {
-  Value::Scratch unused;
-  const std::string_view bytes = entry.bytes(unused);
+  const std::string_view bytes = entry.text();
   if (bytes.size() == 8) {
     double score;
     std::memcpy(&score, bytes.data(), 8);

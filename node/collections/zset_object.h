@@ -35,7 +35,10 @@ class ZsetObject final : public Object {
  public:
   static constexpr ValueType kType = ValueType::zset;
 
+  static constexpr Packed kEmpty{ValueForm::zset, Listpack::kEmptyBytes};
+
   ZsetObject() = default;
+  explicit ZsetObject(const LentBytes& lent) : pack_(lent) {}
   ~ZsetObject() override = default;
   ZsetObject(const ZsetObject& other);
   ZsetObject(ZsetObject&& other) noexcept = default;
@@ -46,6 +49,10 @@ class ZsetObject final : public Object {
   size_t memory_bytes() const override;
   size_t effort() const override { return large_ == nullptr ? 1 : size(); }
   std::unique_ptr<Object> clone() const override { return std::make_unique<ZsetObject>(*this); }
+  std::optional<Packed> pack(PackRoom&) const override {
+    return large_ == nullptr ? pack_.as(ValueForm::zset) : std::nullopt;
+  }
+  void own_bytes() { pack_.own_bytes(); }
   bool clear_some() override { return large_ != nullptr && large_->dict.clear_some(); }
   Object* relocate(Compaction& work) override;
   bool compact(CompactionCursor& cursor, Compaction& work) override;

@@ -3,6 +3,7 @@
 #include <limits>
 
 #include "node/collections/list_object.h"
+#include "node/collections/opened.h"
 #include "node/engine/node.h"
 
 namespace holdfast::node {
@@ -73,8 +74,7 @@ std::string_view shown_encoding(const Value& value, const NodeConfig& config) {
   const bool packs = config.answers_as >= kPacksListsAndSets;
   if (value.type() == ValueType::set && encoding == "listpack") return packs ? encoding : "hashtable";
   if (value.type() != ValueType::list || !packs) return encoding;
-  const auto& list = static_cast<const ListObject&>(value.object());
-  return list.is_one_pack({.fill = config.encodings.list_node}) ? "listpack" : encoding;
+  return Opened<ListObject>(value)->is_one_pack({.fill = config.encodings.list_node}) ? "listpack" : encoding;
 }
 
 std::string_view delete_command(bool lazy) { return lazy ? "UNLINK" : "DEL"; }

@@ -29,7 +29,7 @@ std::optional<int> read_database(Call& call, std::string_view text, std::string_
 
 // Returns true if `entry` is null or a string; else replies with WRONGTYPE.
 inline bool string_or_none(Call& call, const Entry* entry) {
-  if (entry == nullptr || entry->type() == ValueType::string) return true;
+  if (entry == nullptr || entry->is_string()) return true;
   call.reply.error(kWrongType);
   return false;
 }

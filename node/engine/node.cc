@@ -26,6 +26,7 @@
 #include "node/engine/redirections.h"
 #include "node/engine/statistics.h"
 #include "node/engine/unsynced_keys.h"
+#include "node/keyspace/compression_cycle.h"
 #include "node/scripting/script_cache.h"
 #include "node/tracking/invalidations.h"
 #include "node/transactions/watch_table.h"
@@ -52,6 +53,7 @@ Node::Node(int databases, NodeConfig config, CommandTable table, Parts parts)
       invalidations_(std::make_unique<Invalidations>(keys_, parts.random)),
       libraries_(std::make_unique<Libraries>(parts.clock, parts.random, config_.script_memory_limit)),
       compaction_(std::make_unique<CompactionState>()),
+      compression_(std::make_unique<CompressionCount>()),
       debug_(std::make_unique<DebugSwitches>()) {
   for (KeyspaceObserver* observer :
        std::initializer_list<KeyspaceObserver*>{unsynced_.get(), this, watches_.get(), &blocking_->observer(),

@@ -56,6 +56,7 @@ class UnsyncedKeys;
 class CommitGate;
 class WatchTable;
 struct CompactionState;
+struct CompressionCount;
 struct DebugSwitches;
 
 // How far a load is, for INFO and the LOADING error.
@@ -181,6 +182,7 @@ class Node final : public server::RequestHandler, private KeyspaceObserver {
   RunningScript* running_script() const { return running_script_; }
   void set_running_script(RunningScript* script) { running_script_ = script; }
   CompactionState& compaction() { return *compaction_; }
+  CompressionCount& compression() { return *compression_; }
   DebugSwitches& debug() { return *debug_; }
 
   // --- What it was given ---
@@ -267,6 +269,7 @@ class Node final : public server::RequestHandler, private KeyspaceObserver {
   std::unique_ptr<scripting::ScriptCache> scripts_;
   RunningScript* running_script_ = nullptr;
   std::unique_ptr<CompactionState> compaction_;
+  std::unique_ptr<CompressionCount> compression_;
   std::unique_ptr<DebugSwitches> debug_;
   std::optional<LoadingState> loading_;
   server::Session* primary_session_ = nullptr;

@@ -6,6 +6,7 @@
 #include <string_view>
 
 #include "node/collections/list_object.h"
+#include "node/collections/opened.h"
 #include "node/engine/arguments.h"
 #include "node/engine/call.h"
 #include "node/engine/node.h"
@@ -15,19 +16,28 @@ namespace holdfast::node {
 
 // The result of a look-up of a certain type (a class with a member kType). `wrong`: WRONGTYPE has been answered.
 template <class Type>
-struct Found {
-  const Type* object = nullptr;  // null: no such key
+class Found {
+ public:
+  Found(Call& call, const Entry* entry) {
+    if (entry == nullptr) return;
+    wrong = entry->type() != Type::kType;
+    if (wrong) {
+      call.reply.error(kWrongType);
+    } else {
+      object = opened_.open(*entry);
+    }
+  }
+
+  const Type* object = nullptr;  // null: no such key. Valid while this lives, and until the key changes
   bool wrong = false;
+
+ private:
+  Opened<Type> opened_;
 };
 
 template <class Type>
 Found<Type> typed(Call& call, const Entry* entry) {
-  if (entry == nullptr) return {};
-  if (entry->type() != Type::kType) {
-    call.reply.error(kWrongType);
-    return {nullptr, true};
-  }
-  return {static_cast<const Type*>(entry->object())};
+  return {call, entry};
 }
 
 // Looks up an object for a command that only reads; counts a hit or miss.
@@ -52,17 +62,32 @@ struct Edited {
   explicit operator bool() const { return !wrong; }
 };
 
+// Creates a key with the object that `change` makes of an empty one, unless that stays empty.
+template <class Type, class Change>
+[[gnu::noinline]] Edited create_object(Call& call, std::string_view key, Change& change) {
+  const auto add = [&](Type& made, auto&& value_of) -> Edited {
+    const size_t changes = change(made);
+    if (changes == 0 || made.gone()) return {.changes = 0};
+    call.keys.add_object(call.db(), key, value_of(), changes);
+    return {.changes = changes};
+  };
+  if constexpr (Packable<Type>) {
+    PackRoom room, repacked;
+    Type made(LentBytes(Type::kEmpty, room));
+    return add(made, [&] {
+      const auto packed = made.pack(repacked);
+      return packed ? Value::borrowed(*packed) : Value::taking(made);
+    });
+  } else {
+    auto made = std::make_unique<Type>();
+    return add(*made, [&] { return Value::object(std::move(made)); });
+  }
+}
+
 // Does what edit_object() does, for a key that has been looked up.
 template <class Type, class Change>
 Edited edit_object_at(Call& call, std::string_view key, const Dict::Place& place, IfAbsent absent, Change&& change) {
-  if (place.entry == nullptr) {
-    if (absent == IfAbsent::leave) return {};
-    auto made = std::make_unique<Type>();
-    const size_t changes = change(*made);
-    if (changes == 0 || made->gone()) return {.changes = 0};
-    call.keys.add_object(call.db(), key, std::move(made), changes);
-    return {.changes = changes};
-  }
+  if (place.entry == nullptr) return absent == IfAbsent::leave ? Edited{} : create_object<Type>(call, key, change);
   if (place.entry->type() != Type::kType) {
     call.reply.error(kWrongType);
     return {.wrong = true};

@@ -109,7 +109,10 @@ void Prefetcher::prefetch_objects(std::span<const Upcoming> requests, std::span<
     const bool again = before != nullptr && before->hash == known.hash;
     if (!again) object = entries[i] == nullptr ? nullptr : Dict::object_of(*entries[i]);
     before = &known;
-    if (object == nullptr) continue;
+    if (object == nullptr) {
+      if (!again && entries[i] != nullptr) Dict::prefetch_packed(*entries[i]);
+      continue;
+    }
     if (!again) prefetch_line(object);
     awaited[count++] = {object, &known, again, nullptr, {}, {}, end_of(*known.command->spec)};
   }

@@ -83,6 +83,7 @@ NodeServer::NodeServer(NodeOptions& options, config::Registry& registry, std::st
       acl_file_(fs_, options.aclfile),
       background_(io_, clock_),
       compactor_(background_, clock_, node_, [this] { return !snapshots_.running(); }),
+      compression_(background_, clock_, node_),
       expiry_(background_.add([this](Instant until) { return node_.active_expiry().slice(until); })),
       tracked_keys_(background_.add([this](Instant until) { return node_.invalidations().tidy(clock_, until); })),
       script_garbage_(background_.add([this](Instant until) { return node_.collect_script_garbage(until); })),
@@ -330,6 +331,7 @@ void NodeServer::configure_parts() {
   node_.set_hz(hz_);
   purge_.set_running(options_.jemalloc_bg_thread);
   if (options_.compaction != compactor_.config()) compactor_.configure(options_.compaction);
+  compression_.set_enabled(options_.value_compression);
   ReplicationConfig replication = replication_config(options_);
   if (options_.tls.replication) replication.encryption = &tls_;
   replication_.configure(replication);
@@ -427,6 +429,7 @@ void NodeServer::tick() {
   if (node_.invalidations().must_tidy()) background_.want(tracked_keys_, kTidyingShare);
   if (node_.has_script_garbage()) background_.want(script_garbage_, kCollectingShare);
   compactor_.tick();
+  compression_.tick();
   snapshots_.tick();
   persistence_.tick();
   process_.tick();

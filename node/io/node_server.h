@@ -23,6 +23,7 @@
 #include "node/io/background_driver.h"
 #include "node/io/cluster_driver.h"
 #include "node/io/compactor.h"
+#include "node/io/compression_driver.h"
 #include "node/io/config_driver.h"
 #include "node/io/latency_facts.h"
 #include "node/io/lazy_free.h"
@@ -100,6 +101,7 @@ class NodeServer {
   server::AclFile acl_file_;
   BackgroundDriver background_;
   Compactor compactor_;
+  CompressionDriver compression_;
   SlicePlanner::TaskId expiry_, tracked_keys_, script_garbage_, lost_slots_;
   SnapshotRunner snapshots_;
   std::unique_ptr<http::Server> http_;

@@ -1,9 +1,5 @@
 #include "node/io/purge_thread.h"
 
-#include <sched.h>
-#include <sys/resource.h>
-#include <unistd.h>
-
 #include <chrono>
 
 #include "common/memory/jemalloc.h"
@@ -17,16 +13,6 @@ namespace {
 
 // Pages decay over ten seconds, so each period returns a few percent of them.
 constexpr std::chrono::milliseconds kPeriod{250};
-constexpr int kNice = 10;
-
-// Lowers the priority below the executor's, but not to SCHED_IDLE: a killed process remains until its last thread has
-// had CPU time to exit, and this thread always runs. On a busy machine a killed node would remain for seconds, and
-// restart that much later.
-void step_back() {
-  const sched_param none{};
-  (void)::sched_setscheduler(0, SCHED_BATCH, &none);
-  (void)::setpriority(PRIO_PROCESS, static_cast<id_t>(::gettid()), kNice);
-}
 
 }  // namespace
 
@@ -51,7 +37,7 @@ void PurgeThread::run() {
   process::name_thread("purge");
   (void)process::leave_open_files();
   const memory::ThreadAccount account;
-  step_back();
+  process::step_back();
   std::unique_lock lock(mutex_);
   while (!stopped_.wait_for(lock, kPeriod, [this] { return stopping_; })) {
     lock.unlock();

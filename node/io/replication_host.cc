@@ -187,6 +187,7 @@ std::expected<ReplicationHost::LoadedPayload, ReplicationHost::LoadError> Replic
     const std::string& path, const LoadTerms& terms) {
   SeededRandom random(system_random());
   Keyspace aside(node_->keys().database_count(), random, node_->keys().by_slot());
+  aside.set_arrivals(node_->keys().arrivals());
   const auto loaded = persistence_->loader().load_dump_aside(path, aside, terms.loaded_up_to);
   if (!loaded) {
     aside.set_reclaimer(node_->keys().reclaimer());

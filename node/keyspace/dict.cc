@@ -4,6 +4,7 @@
 #include <array>
 #include <bit>
 #include <cmath>
+#include <cstdlib>
 #include <cstring>
 #include <utility>
 
@@ -236,7 +237,7 @@ Entry& Dict::set_expiry(const Place& place, int64_t expires_ms) {
   count_expiring(place.hash, old.has_expiry(), expires_ms != Entry::kNoExpiry);
   if (old.set_expiry_in_place(expires_ms)) {
     place.segment->repoint(place.at, &old);
-  } else if (old.lies_beside()) {
+  } else if (old.may_be_large()) {
     // A moved-from string stays with the old block until that is freed.
     replace_entry(place, Entry::create(old.key(), old.take_value(), expires_ms));
   } else {
@@ -247,11 +248,39 @@ Entry& Dict::set_expiry(const Place& place, int64_t expires_ms) {
   return entry;
 }
 
+Entry& Dict::repack(const Place& place, const Packed& packed) {
+  keep_for_cut(place);
+  Entry* entry = place.entry;
+  const size_t head = sizeof(Entry) + entry->key_offset() + entry->key_length();
+  const size_t before = allocation_size(head + entry->value_length_),
+               after = allocation_size(head + packed.bytes.size());
+  if (after != before) {
+    void* block = std::malloc(after);
+    if (block == nullptr) throw std::bad_alloc();
+    entry = static_cast<Entry*>(std::memcpy(block, static_cast<void*>(entry), head));
+    Slot& slot = place.at.bucket->slots[place.at.slot];
+    slot = (slot & ~kSlotPointerMask) | reinterpret_cast<uintptr_t>(block);
+    entry_bytes_ += after - before;
+    std::free(place.entry);
+  }
+  entry->set_payload_bits(Entry::embedding(packed.form));
+  entry->value_length_ = packed.bytes.size() & Entry::kLengthBits;
+  std::memcpy(reinterpret_cast<char*>(entry) + head, packed.bytes.data(), packed.bytes.size());
+  return *entry;
+}
+
+Entry& Dict::recode(const Place& place, Value&& value) {
+  return put_in_place(place, Entry::create(place.entry->key(), std::move(value), place.entry->expires_ms()));
+}
+
 Entry& Dict::externalize(const Place& place) {
   if (place.entry->payload() == Entry::Payload::external) return *place.entry;
   Value::Scratch scratch;
   MutableText text(place.entry->value().bytes(scratch));
-  EntryPtr fresh = Entry::create_external(place.entry->key(), std::move(text), place.entry->expires_ms());
+  return put_in_place(place, Entry::create_external(place.entry->key(), std::move(text), place.entry->expires_ms()));
+}
+
+Entry& Dict::put_in_place(const Place& place, EntryPtr fresh) {
   entry_bytes_ += fresh->memory_bytes();
   entry_bytes_ -= place.entry->memory_bytes();
   Entry& entry = *fresh;
@@ -748,6 +777,15 @@ void Dict::compact_object(Entry& entry, Compaction& work, CompactionObserver& ob
   if (entry.mutable_object().compact(next, work)) observer.unfinished(entry, next);
 }
 
+void Dict::compact_beside(Entry& entry, Compaction& work) {
+  char* const left = entry.beside();
+  void* place = work.place_for(left, entry.external_bytes(), BlockKind::plain);
+  if (place == nullptr) return;
+  std::memcpy(place, left, entry.value_length_);
+  entry.store(entry.word_offset(), std::bit_cast<int64_t>(place));
+  work.release(left, BlockKind::plain);
+}
+
 void Dict::compact_bucket(Bucket& bucket, Compaction& work, CompactionObserver& observer) {
   std::array<Slot*, Bucket::kSlots> slots;
   std::array<const void*, Bucket::kSlots> blocks;
@@ -771,6 +809,7 @@ void Dict::compact_bucket(Bucket& bucket, Compaction& work, CompactionObserver& 
       work.release(entry, BlockKind::plain);
       entry = entry_of(*slots[i]);
     }
+    if (entry->payload() == Entry::Payload::beside) compact_beside(*entry, work);
     if (entry->payload() == Entry::Payload::external) compact_text(entry->external(), work);
     if (entry->payload() == Entry::Payload::object) compact_object(*entry, work, observer);
     ++(work.count.moved_blocks == before ? work.count.kept_keys : work.count.moved_keys);

@@ -98,7 +98,14 @@ class Dict {
   static const Entry* prefetch_entry(const Bucket* bucket, uint64_t hash);
   static bool may_be_displaced(const Bucket* bucket) { return bucket != nullptr && bucket->overflow > 0; }
   const Entry* prefetch_displaced(uint64_t hash) const;
-  // Returns the object of a prefetched entry; null for a string.
+  // Prefetches what prefetch_entry has left of an entry with a packed value.
+  static void prefetch_packed(const Entry& entry) {
+    if (!entry.is_packed()) return;
+    const char* const first = reinterpret_cast<const char*>(&entry);
+    const char* line = first + std::min<size_t>(entry.used_bytes(), 768) - 1;
+    for (; line > first + 64; line -= 64) prefetch_line(line);
+  }
+  // Returns the object of a prefetched entry; null if it has none.
   static const Object* object_of(const Entry& entry) {
     return entry.payload() == Entry::Payload::object ? entry.object() : nullptr;
   }
@@ -133,6 +140,10 @@ class Dict {
   // Both may move the entry, and return it. `value` must not borrow from this entry.
   Entry& assign(const Place& place, Value&& value, int64_t expires_ms);
   Entry& set_expiry(const Place& place, int64_t expires_ms);
+  // Does assign() for packed bytes in place of other ones, keeping the expiry.
+  Entry& repack(const Place& place, const Packed& packed);
+  // Stores the same value in another form, which is no change for a snapshot. Returns the entry, which has moved.
+  Entry& recode(const Place& place, Value&& value);
   // Makes the value a string in a block of its own ("raw") and calls `change` with it. May move the entry.
   template <class Change>
   Entry& change_bytes(const Place& place, Change&& change) {
@@ -140,6 +151,7 @@ class Dict {
     Entry& entry = externalize(place);
     entry_bytes_ -= entry.external_bytes();
     change(entry.external());
+    entry.age_ = 0;
     entry_bytes_ += entry.external_bytes();
     return entry;
   }
@@ -352,6 +364,8 @@ class Dict {
   MutableText take_out_text(const Place& place);
   Entry& externalize(const Place& place);
   void replace_entry(const Place& place, EntryPtr fresh);
+  // Does that, counts the bytes, and returns the entry.
+  Entry& put_in_place(const Place& place, EntryPtr fresh);
   // Enlarges or splits the segment at `position`, which has no free slot in reach.
   void make_room(uint64_t position);
   void split(uint64_t position, Segment& segment);
@@ -369,6 +383,7 @@ class Dict {
   void install(uint64_t position, Segment::Ptr segment);
   void discard(Segment* segment);
   static void compact_object(Entry& entry, Compaction& work, CompactionObserver& observer);
+  static void compact_beside(Entry& entry, Compaction& work);
   static void compact_bucket(Bucket& bucket, Compaction& work, CompactionObserver& observer);
   Segment* compact_segment(uint64_t position, Segment* segment, Compaction& work);
   static void compact_directory(Part& part, Compaction& work);

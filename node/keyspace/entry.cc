@@ -5,6 +5,8 @@
 #include <cstdlib>
 #include <new>
 
+#include "node/types/compressed_text.h"
+
 namespace holdfast::node {
 
 void EntryDeleter::operator()(Entry* entry) const {
@@ -13,20 +15,33 @@ void EntryDeleter::operator()(Entry* entry) const {
 }
 
 void Entry::drop_payload() {
+  if (embeds()) return;
   if (payload() == Payload::external) external().~MutableText();
+  if (payload() == Payload::beside) std::free(beside());
   if (payload() == Payload::object) delete object();
 }
 
-Entry::Payload Entry::payload_for(const Value& value) {
-  if (value.is_object()) return Payload::object;
+Entry::Payload Entry::payload_for_plain(size_t length, size_t head) {
+  // A second block costs an allocation for each write and a cache miss for each read. A short string never gains as much.
+  constexpr size_t kLeastGain = 64, kShort = 256;
+  if (length <= kShort) return Payload::embedded;
+  if (length > kMaxEmbedded) return Payload::external;
+  const bool two = allocation_size(head + 8) + allocation_size(length) + kLeastGain <= allocation_size(head + length);
+  return two ? Payload::beside : Payload::embedded;
+}
+
+// The value must not be an object.
+Entry::Payload Entry::payload_for(const Value& value, size_t head) {
   if (value.is_integer()) return Payload::integer;
-  if (value.text().size() > kMaxEmbedded) return Payload::external;
-  return value.changed_in_place() ? Payload::embedded_raw : Payload::embedded;
+  const size_t length = value.text().size();
+  if (value.form() == ValueForm::plain) return payload_for_plain(length, head);
+  return length > kMaxEmbedded ? Payload::external : embedding(value.form());
 }
 
 // Requires that key and flags are set and that the old payload has been destroyed.
 void Entry::write_payload(Value& value, Payload kind) {
   value_length_ = 0;
+  age_ = 0;
   switch (kind) {
     case Payload::integer:
       store(word_offset(), value.integer_value());
@@ -36,12 +51,19 @@ void Entry::write_payload(Value& value, Payload kind) {
       break;
     case Payload::object:
       store(word_offset(), std::bit_cast<int64_t>(std::move(value).take_object().release()));
-      value_length_ = kObjectMark;
       break;
-    case Payload::embedded:
-    case Payload::embedded_raw: {
+    case Payload::beside: {
       const std::string_view text = value.text();
-      value_length_ = static_cast<uint16_t>(text.size());
+      void* block = std::malloc(allocation_size(text.size()));
+      store(word_offset(), std::bit_cast<int64_t>(block));
+      if (block == nullptr) throw std::bad_alloc();
+      value_length_ = text.size() & kLengthBits;
+      std::memcpy(block, text.data(), text.size());
+      break;
+    }
+    default: {
+      const std::string_view text = value.text();
+      value_length_ = text.size() & kLengthBits;
       if (!text.empty()) std::memmove(body() + key_offset() + key_length(), text.data(), text.size());
       break;
     }
@@ -49,7 +71,17 @@ void Entry::write_payload(Value& value, Payload kind) {
 }
 
 EntryPtr Entry::create(std::string_view key, Value&& value, int64_t expires_ms) {
-  return create(key, value, payload_for(value), expires_ms);
+  if (value.is_object()) return create_with_object(key, value, expires_ms);
+  return create(key, value, payload_for(value, head_bytes(key.size(), expires_ms)), expires_ms);
+}
+
+// Not inlined, so that other entries are made without room on the stack.
+[[gnu::noinline]] EntryPtr Entry::create_with_object(std::string_view key, Value& value, int64_t expires_ms) {
+  PackRoom room;
+  const auto packed = value.object().pack(room);
+  if (!packed) return create(key, value, Payload::object, expires_ms);
+  Value bytes = Value::borrowed(*packed);
+  return create(key, bytes, embedding(packed->form), expires_ms);
 }
 
 EntryPtr Entry::create_external(std::string_view key, MutableText text, int64_t expires_ms) {
@@ -60,8 +92,7 @@ EntryPtr Entry::create_external(std::string_view key, MutableText text, int64_t 
 EntryPtr Entry::create(std::string_view key, Value& value, Payload kind, int64_t expires_ms) {
   const bool word = is_word(kind);
   const bool long_key = key.size() >= kLongKey;
-  const size_t words = static_cast<size_t>(expires_ms != kNoExpiry) + word + long_key;
-  const size_t bytes = sizeof(Entry) + words * 8 + key.size() + (word ? 0 : value.text().size());
+  const size_t bytes = head_bytes(key.size(), expires_ms) + (word ? 8 : value.text().size());
   void* block = std::malloc(allocation_size(bytes));
   if (block == nullptr) throw std::bad_alloc();
   auto* entry = new (block) Entry();
@@ -76,11 +107,12 @@ EntryPtr Entry::create(std::string_view key, Value& value, Payload kind, int64_t
 }
 
 bool Entry::assign_in_place(Value& value, int64_t expires_ms) {
-  const Payload kind = payload_for(value);
+  if (value.is_object()) return false;
+  const size_t length = key_length();
+  const Payload kind = payload_for(value, head_bytes(length, expires_ms));
   const bool word = is_word(kind);
   const bool expiry = expires_ms != kNoExpiry;
   const bool long_key = key_length_ == kLongKey;
-  const size_t length = key_length();
   const size_t words = static_cast<size_t>(expiry) + word + long_key;
   const size_t bytes = sizeof(Entry) + words * 8 + length + (word ? 0 : value.text().size());
   if (allocation_size(bytes) != block_bytes()) return false;
@@ -118,10 +150,22 @@ Value Entry::value() const {
       return Value::borrowed_bytes(external(), true);
     case Payload::object:
       return Value::borrowed_object(*object());
+    case Payload::beside:
+      return Value::borrowed_bytes(text(), false);
     default:
-      return Value::borrowed_bytes({body() + key_offset() + key_length(), value_length_},
-                                   payload() == Payload::embedded_raw);
+      return Value::borrowed(packed());
   }
+}
+
+std::string_view Entry::other_bytes(Value::Scratch& scratch) const { return value().bytes(scratch); }
+
+size_t Entry::saved_bytes() const {
+  if (!is_compressed()) return 0;
+  const size_t length = decompressed_size(embedded()), head = head_bytes(key_length(), expires_ms());
+  const Payload kind = payload_for_plain(length, head);
+  const size_t outside = kind == Payload::external ? MutableText::memory_bytes_for(length) : allocation_size(length);
+  const size_t plain = is_word(kind) ? allocation_size(head + 8) + outside : allocation_size(head + length);
+  return plain - std::min(plain, block_bytes());
 }
 
 Value Entry::take_value() {
@@ -135,6 +179,8 @@ Value Entry::take_value() {
 }
 
 size_t Entry::external_bytes() const {
+  if (embeds()) return 0;
+  if (payload() == Payload::beside) return allocation_size(value_length_);
   if (payload() == Payload::object) return object() == nullptr ? 0 : object()->memory_bytes();
   return payload() == Payload::external ? external().memory_bytes() : 0;
 }

@@ -1,15 +1,18 @@
 // One key with its value and expiry, in one block of memory.
 //
-//   offset 0   header: payload kind (2 bits), has-expiry (1), access (29, see access.h), key length (16), value length (16)
+//   offset 0   header: age (2 bits), has-expiry (1), access (29, see access.h), key length (16), value length (12),
+//              payload kind (4)
 //          8   [8] expiry, milliseconds since 1970 UTC            if it has one
-//              [8] the integer, the MutableText, or the pointer to an Object   for those payloads
+//              [8] the integer, the MutableText, or a pointer     for those payloads
 //              [8] the key's length                               if it does not fit into the header
 //              the key's bytes, then the value's bytes if they are embedded
 //
-// Strings of up to kMaxEmbedded bytes are embedded. Longer strings, and those changed in place, are a MutableText with
-// a block of its own; values with elements are an Object. The address is stable until the entry is changed (which may
-// need a larger block) or removed. Memory is counted in the allocator's size classes, so the count equals the actual
-// use. Executor thread only; only the keyspace changes an entry.
+// Strings of up to kMaxEmbedded bytes are embedded, unless two blocks take less memory than one: a value of 1 KB fills a
+// size class, and with its key would need the next. Longer strings, and those changed in place, are a MutableText. Small
+// values with elements and compressed strings are embedded too (node/types/packed.h); other values with elements are an
+// Object. The address is stable until the entry is changed (which may need a larger block) or removed. Memory is counted
+// in the allocator's size classes, so the count equals the actual use. Executor thread only; only the keyspace changes an
+// entry.
 #pragma once
 
 #include <algorithm>
@@ -49,15 +52,36 @@ class Entry {
   }
   // Returns a value that borrows from the entry: valid until the entry changes.
   Value value() const;
-  ValueType type() const { return payload() == Payload::object ? object()->type() : ValueType::string; }
-  // The value must have elements.
+  ValueType type() const {
+    if (payload() == Payload::object) return object()->type();
+    return is_packed() ? type_of(form()) : ValueType::string;
+  }
+  bool is_string() const { return payload() != Payload::object && !is_packed(); }
+  // A value with elements is packed or an object. collections/opened.h reads both.
+  bool is_packed() const { return payload() >= embedding(ValueForm::list); }
+  Packed packed() const { return {form(), embedded()}; }
   const Object* object() const { return std::bit_cast<const Object*>(load(word_offset())); }
   // Returns the bytes of a string, like value().bytes(scratch) but faster. They lie in the entry or in `scratch`.
-  std::string_view bytes(Value::Scratch& scratch) const {
-    if (embeds()) return {body() + key_offset() + key_length(), value_length_};
-    if (payload() == Payload::external) return external();
-    return value().bytes(scratch);
+  std::string_view bytes(Value::Scratch& scratch) const { return is_short_text() ? embedded() : other_bytes(scratch); }
+  // Returns whether the value is a string that lies in the entry as it is: the usual case, in which text() is cheapest.
+  bool is_short_text() const {
+    return payload() == embedding(ValueForm::plain) || payload() == embedding(ValueForm::raw);
   }
+  // Returns the bytes of a string that is neither an integer nor compressed, as no element of a value is.
+  std::string_view text() const {
+    if (embeds()) return embedded();
+    return payload() == Payload::external ? external() : std::string_view(beside(), value_length_);
+  }
+  // Returns the bytes of a string that is stored as it was written, or else none: of a short one that is changed in place,
+  // an integer, a compressed string, or a value with elements.
+  std::string_view whole_text() const {
+    return payload() >= Payload::external && payload() <= embedding(ValueForm::plain) ? text() : std::string_view();
+  }
+  bool is_compressed() const { return payload() == embedding(ValueForm::compressed); }
+  // Returns what compression has saved of memory_bytes().
+  size_t saved_bytes() const;
+  // A number from 0 to 3 that the compression of values keeps. Each write of a string makes it 0.
+  unsigned age() const { return age_; }
   // Returns an expiry as it is stored. The lowest numbers have other meanings, so it is at least kNoExpiry + 2.
   static int64_t expiry_ms(WallTime at) { return std::max(to_unix_ms(at), kNoExpiry + 2); }
   bool has_expiry() const { return has_expiry_ != 0; }
@@ -77,11 +101,16 @@ class Entry {
   friend struct EntryDeleter;
   friend class Segment;
 
-  enum class Payload : uint32_t { integer, embedded, embedded_raw, external, object };
-  // The header has two bits for five kinds: an object is stored as `external` with this value length.
-  static constexpr uint16_t kObjectMark = 0xffff;
+  // The first four have a word. `embedded` and the numbers behind it are the forms of ValueForm.
+  enum class Payload : uint8_t { object, integer, external, beside, embedded };
+  static constexpr Payload embedding(ValueForm form) {
+    return static_cast<Payload>(static_cast<unsigned>(Payload::embedded) + static_cast<unsigned>(form));
+  }
   static constexpr uint32_t kLongKey = 0xffff;
+  static constexpr size_t kLengthBits = 0xfff;  // of a value's length in the header
+  static_assert(kMaxEmbedded <= kLengthBits);
 
+  // Packs an object that is small enough.
   static std::unique_ptr<Entry, struct EntryDeleter> create(std::string_view key, Value&& value, int64_t expires_ms);
   // Makes an entry with an external string, whatever its length.
   static std::unique_ptr<Entry, struct EntryDeleter> create_external(std::string_view key, MutableText text,
@@ -97,11 +126,11 @@ class Entry {
       store(word_offset(), value.integer_value());
     } else {
       const std::string_view text = value.text();
-      if (text.size() != value_length_ ||
-          payload() != (value.changed_in_place() ? Payload::embedded_raw : Payload::embedded)) {
-        return false;
-      }
-      std::memcpy(body() + key_offset() + key_length(), text.data(), text.size());
+      if (text.size() != value_length_) return false;
+      const bool here = payload() == embedding(value.form());
+      if (!here && (payload() != Payload::beside || value.form() != ValueForm::plain)) return false;
+      std::memcpy(here ? body() + key_offset() + key_length() : beside(), text.data(), text.size());
+      age_ = 0;
     }
     if (has_expiry()) store(0, expires_ms);
     return true;
@@ -118,15 +147,16 @@ class Entry {
   Entry() = default;
   ~Entry() = default;
 
-  static constexpr uint32_t kExternalBits = static_cast<uint32_t>(Payload::external);
-  bool has_word() const { return payload_ == static_cast<uint32_t>(Payload::integer) || payload_ == kExternalBits; }
+  Payload payload() const { return static_cast<Payload>(payload_); }
+  static bool is_word(Payload kind) { return kind < Payload::embedded; }
+  bool has_word() const { return is_word(payload()); }
   bool embeds() const { return !has_word(); }
-  bool lies_beside() const { return payload_ == kExternalBits; }  // a string or an object
-  Payload payload() const {
-    return payload_ == kExternalBits && value_length_ == kObjectMark ? Payload::object : static_cast<Payload>(payload_);
-  }
-  static bool is_word(Payload kind) { return kind == Payload::integer || kind >= Payload::external; }
-  void set_payload_bits(Payload kind) { payload_ = std::min(static_cast<uint32_t>(kind), kExternalBits); }
+  bool may_be_large() const { return payload() == Payload::object || payload() == Payload::external; }
+  ValueForm form() const { return static_cast<ValueForm>(payload_ - static_cast<unsigned>(Payload::embedded)); }
+  std::string_view embedded() const { return {body() + key_offset() + key_length(), value_length_}; }
+  char* beside() const { return std::bit_cast<char*>(load(word_offset())); }
+  std::string_view other_bytes(Value::Scratch& scratch) const;
+  void set_payload_bits(Payload kind) { payload_ = static_cast<uint8_t>(kind) & 15U; }
   void drop_payload();
   Object& mutable_object() const { return *std::bit_cast<Object*>(load(word_offset())); }
   char* body() { return reinterpret_cast<char*>(this + 1); }
@@ -156,15 +186,23 @@ class Entry {
   size_t external_bytes() const;
   void set_access(Access access) { access_ = access.bits(); }
   void write_payload(Value& value, Payload kind);
-  static Payload payload_for(const Value& value);
+  // Returns the bytes of an entry without its value.
+  static size_t head_bytes(size_t key_length, int64_t expires_ms) {
+    return sizeof(Entry) + 8 * (static_cast<size_t>(expires_ms != kNoExpiry) + (key_length >= kLongKey)) + key_length;
+  }
+  static Payload payload_for(const Value& value, size_t head);
+  static Payload payload_for_plain(size_t length, size_t head);
+  static std::unique_ptr<Entry, struct EntryDeleter> create_with_object(std::string_view key, Value& value,
+                                                                        int64_t expires_ms);
   static std::unique_ptr<Entry, struct EntryDeleter> create(std::string_view key, Value& value, Payload kind,
                                                             int64_t expires_ms);
 
-  uint32_t payload_ : 2 = 0;
+  uint32_t age_ : 2 = 0;
   uint32_t has_expiry_ : 1 = 0;
   uint32_t access_ : 29 = 0;
   uint16_t key_length_ = 0;
-  uint16_t value_length_ = 0;
+  uint16_t value_length_ : 12 = 0;
+  uint16_t payload_ : 4 = 0;
 };
 static_assert(sizeof(Entry) == 8 && alignof(Entry) <= 8);
 

@@ -145,7 +145,7 @@ void Keyspace::put(int db, std::string_view key, Value&& value, int64_t expires_
     mark_new(*entry);
   } else {
     forget_elements(databases_[db], *place.entry);
-    if (reclaimer_ != nullptr && place.entry->lies_beside()) hand_over_value(dict, place);
+    if (reclaimer_ != nullptr && place.entry->may_be_large()) hand_over_value(dict, place);
     entry = &dict.assign(place, std::move(value), expires_ms == kKeepExpiry ? place.entry->expires_ms() : expires_ms);
     if (marking_) {
       mark_access(*entry);
@@ -156,6 +156,7 @@ void Keyspace::put(int db, std::string_view key, Value&& value, int64_t expires_
   note_elements(databases_[db], *entry);
   ++changes_;
   after(db, key);
+  tell_arrival(db, *entry);
 }
 
 void Keyspace::set(int db, std::string_view key, Value&& value, Expiry expiry) {
@@ -177,7 +178,7 @@ void Keyspace::replace(int db, const Entry& entry, Value&& value) {
   after(db, changed.key());
 }
 
-void Keyspace::add_object(int db, std::string_view key, std::unique_ptr<Object> object, size_t changes) {
+void Keyspace::add_object(int db, std::string_view key, Value&& value, size_t changes) {
   Dict& dict = databases_[db].dict;
   if (mode_ == ExpiryMode::hide) {
     // The table may still hold an expired key of this name, hidden from commands. Replace it silently.
@@ -187,11 +188,27 @@ void Keyspace::add_object(int db, std::string_view key, std::unique_ptr<Object> 
     }
   }
   before(db, key, nullptr);
-  Entry& entry = dict.insert(dict.hash(key), key, Value::object(std::move(object)), Entry::kNoExpiry);
+  Entry& entry = dict.insert(dict.hash(key), key, std::move(value), Entry::kNoExpiry);
   mark_new(entry);
   note_elements(databases_[db], entry);
   changes_ += static_cast<int64_t>(changes);
   after(db, key);
+}
+
+const Entry& Keyspace::store_unpacked(int db, const Dict::Place& place, Value&& value) {
+  const Entry& entry = databases_[db].dict.assign(place, std::move(value), place.entry->expires_ms());
+  note_elements(databases_[db], entry);
+  return entry;
+}
+
+void Keyspace::remove_emptied(int db, const Dict::Place& place) {
+  const EntryPtr empty = databases_[db].dict.release(place);
+  after(db, empty->key());
+}
+
+const Entry& Keyspace::store_compressed(int db, const Entry& entry, std::string_view compressed) {
+  Dict& dict = databases_[db].dict;
+  return dict.recode(dict.locate(entry.key()), Value::borrowed({ValueForm::compressed, compressed}));
 }
 
 void Keyspace::make_raw(int db, const Entry& entry) {
@@ -449,6 +466,7 @@ Result<> Keyspace::insert(int db, std::string_view key, Value value, std::option
   Entry& entry = dict.insert(place.hash, key, std::move(value), expires_ms);
   mark_new(entry);
   note_elements(databases_[db], entry);
+  tell_arrival(db, entry);
   return {};
 }
 
@@ -482,6 +500,7 @@ Result<> Keyspace::insert_batch(EntryBatch& batch) {
       return twice;
     }
     note_elements(database, entry);
+    tell_arrival(item.db, entry);
   }
   batch.clear();
   return {};

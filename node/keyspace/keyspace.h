@@ -27,6 +27,7 @@
 #include <utility>
 #include <vector>
 
+#include "common/base/assert.h"
 #include "common/base/random.h"
 #include "common/time/clock.h"
 #include "node/cluster/slots/slot_set.h"
@@ -121,17 +122,21 @@ class Keyspace final : public DataSource, public DataLoader {
     after(db, changed.key());
     return length;
   }
-  // Creates a key with an object, which must not be empty. The key must be absent. Counts as `changes` changes.
-  void add_object(int db, std::string_view key, std::unique_ptr<Object> object, size_t changes);
+  // Creates a key with a value with elements, which must not be empty. The key must be absent. Counts as `changes` changes.
+  void add_object(int db, std::string_view key, Value&& value, size_t changes);
   // Calls `change` with the object of a present key, to change it in place. `change` returns the number of changes it
   // made; with 0, touched() is not called. Deletes the key if the object is left empty (a stream may be empty).
   struct ObjectChange {
     size_t changes = 0;
     bool gone = false;  // the key has been deleted
   };
-  // `Type` is the object's own class, if known: this saves virtual calls.
+  // `Type` is the object's own class; Object will do for a stream, and for a hash with a table. May move the entry.
   template <class Type = Object, class Change>
   ObjectChange change_object(int db, const Dict::Place& place, Change&& change) {
+    if constexpr (Packable<Type>) {
+      if (place.entry->is_packed()) return change_packed<Type>(db, place, change);
+    }
+    HOLDFAST_ASSERT(!place.entry->is_packed());
     Database& database = databases_[db];
     before(db, place.entry->key(), place.entry);
     size_t changes = 0;
@@ -146,8 +151,7 @@ class Keyspace final : public DataSource, public DataLoader {
     });
     changes_ += static_cast<int64_t>(changes);
     if (gone) {
-      const EntryPtr empty = database.dict.release(place);
-      after(db, empty->key());
+      remove_emptied(db, place);
     } else if (changes > 0) {
       after(db, place.entry->key());
     }
@@ -269,6 +273,19 @@ class Keyspace final : public DataSource, public DataLoader {
   // database.
   bool compact(BlockMover& mover, CompactionCount& count);
 
+  // --- Compression of values (compression_cycle.h). Nothing here is a change: observers are not called ---
+  // Stores the string of an entry, which must be shorter than kWorthTaking, as these compressed bytes. Returns the entry, which has moved.
+  const Entry& store_compressed(int db, const Entry& entry, std::string_view compressed);
+  static void set_age(const Entry& entry, unsigned age) { const_cast<Entry&>(entry).age_ = age & 3; }
+  // Is called after a key has been loaded or set, and may compress its value.
+  class Arrivals {
+   public:
+    virtual ~Arrivals() = default;
+    virtual void arrived(Keyspace& keys, int db, const Entry& entry) = 0;
+  };
+  void set_arrivals(Arrivals* arrivals) { arrivals_ = arrivals; }  // null: nobody is called
+  Arrivals* arrivals() const { return arrivals_; }
+
   // --- DataSource, DataLoader ---
   size_t key_count(int db) const override { return databases_[db].dict.size(); }
   size_t expire_count(int db) const override { return databases_[db].dict.expiring(); }
@@ -306,11 +323,28 @@ class Keyspace final : public DataSource, public DataLoader {
   // Creates or overwrites a key. `expires_ms` is a time, kNoExpiry, or kKeepExpiry to keep an existing key's expiry.
   static constexpr int64_t kKeepExpiry = INT64_MIN + 1;
   void put(int db, std::string_view key, Value&& value, int64_t expires_ms);
+  // Does change_object() on a copy of the packed bytes, which then takes their place.
+  template <class Type, class Change>
+  [[gnu::noinline]] ObjectChange change_packed(int db, const Dict::Place& place, Change& change) {
+    before(db, place.entry->key(), place.entry);
+    PackRoom room, repacked;
+    Type object(LentBytes(place.entry->packed(), room));
+    const size_t changes = change(object);
+    changes_ += static_cast<int64_t>(changes);
+    if (object.size() == 0) return remove_emptied(db, place), ObjectChange{changes, true};
+    const auto packed = object.pack(repacked);
+    const Entry& entry =
+        packed ? databases_[db].dict.repack(place, *packed) : store_unpacked(db, place, Value::taking(object));
+    if (changes > 0) after(db, entry.key());
+    return {changes, false};
+  }
+  const Entry& store_unpacked(int db, const Dict::Place& place, Value&& value);
+  void remove_emptied(int db, const Dict::Place& place);
   // Moves a present entry to an absent key.
   void relocate(Database& from, const Dict::Place& source, Database& to, std::string_view key);
   void remove_expired(int db, Entry& entry);
   void dispose(EntryPtr entry, Free how);
-  // Hands an entry's value to the reclaimer if it is large. The value must lie beside, and the caller must assign
+  // Hands an entry's value to the reclaimer if it is large. The entry must say may_be_large(), and the caller must assign
   // another one next.
   void hand_over_value(Dict& dict, const Dict::Place& place);
   // Update the queue of expiring elements when an entry is added to the database, or removed.
@@ -337,6 +371,10 @@ class Keyspace final : public DataSource, public DataLoader {
     if (watching_ != 0) [[unlikely]]
       tell_after(db, key);
   }
+  [[gnu::always_inline]] void tell_arrival(int db, const Entry& entry) {
+    if (arrivals_ != nullptr) [[unlikely]]
+      arrivals_->arrived(*this, db, entry);
+  }
   void tell_before(int db, std::string_view key, const Entry* entry);
   void tell_after(int db, std::string_view key);
 
@@ -344,6 +382,7 @@ class Keyspace final : public DataSource, public DataLoader {
   std::vector<KeyspaceObserver*> observers_;
   uint32_t watching_ = 0;  // a bit for each observer that watches keys
   Reclaimer* reclaimer_ = nullptr;
+  Arrivals* arrivals_ = nullptr;
   LazyFree lazy_;
   WallTime now_{};
   ExpiryMode mode_ = ExpiryMode::remove;

@@ -17,7 +17,7 @@ size_t bytes_of(const Garbage& garbage) {
 
 size_t free_effort(const Entry& entry) {
   constexpr size_t kBytesPerFree = 1024;  // freeing a page takes about as long as freeing four small blocks
-  if (entry.type() == ValueType::string) return 1 + entry.memory_bytes() / kBytesPerFree;
+  if (entry.type() == ValueType::string || entry.is_packed()) return 1 + entry.memory_bytes() / kBytesPerFree;
   // A few elements may be very long, so their bytes count too, at a sixteenth of a string's.
   return 1 + std::max(entry.object()->effort(), entry.object()->memory_bytes() / (16 * kBytesPerFree));
 }

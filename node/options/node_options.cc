@@ -239,6 +239,8 @@ void add_memory_rows(Registry& r, NodeOptions& o) {
            "Memory of Lua scripts; one that needs more fails.");
   r.text("redis-version", o.redis_version, kMutable | kOwn,
          "Version of Redis that clients are told; some use, or refuse, what depends on it.", check_redis_version);
+  r.boolean("value-compression", o.value_compression, kMutable | kOwn,
+            "Keep strings compressed that are not written all the time; reading one takes longer.");
   r.boolean("activerehashing", o.activerehashing, kMutable, "Spend idle time on growing tables.");
   r.boolean("activedefrag", o.compaction.enabled, kMutable,
             "Move keys out of sparsely used memory, which then is freed.");

@@ -44,6 +44,7 @@ struct NodeOptions : config::ServerOptions {
 
   std::string redis_version{kRedisVersion};  // that clients are told
   int databases = 16;
+  bool value_compression = false;
 
   // Snapshots.
   std::vector<SavePoint> save = {

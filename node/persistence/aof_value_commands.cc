@@ -5,6 +5,7 @@
 #include "common/base/text.h"
 #include "node/collections/hash_object.h"
 #include "node/collections/list_object.h"
+#include "node/collections/opened.h"
 #include "node/collections/set_object.h"
 #include "node/collections/stream_object.h"
 #include "node/collections/zset_object.h"
@@ -151,14 +152,15 @@ void put_value_commands(CommandOutput& out, std::string_view key, const Value& v
       return out.put(std::array<std::string_view, 3>{"SET", key, value.bytes(scratch)});
     }
     case ValueType::list:
+      return put_list(out, key, *Opened<ListObject>(value)).run();
     case ValueType::stream:
       return put_sequence_commands(out, key, value.object()).run();
     case ValueType::set:
-      return put_set(out, key, static_cast<const SetObject&>(value.object()));
+      return put_set(out, key, *Opened<SetObject>(value));
     case ValueType::zset:
-      return put_zset(out, key, static_cast<const ZsetObject&>(value.object()));
+      return put_zset(out, key, *Opened<ZsetObject>(value));
     case ValueType::hash:
-      return put_hash(out, key, static_cast<const HashObject&>(value.object()));
+      return put_hash(out, key, *Opened<HashObject>(value));
   }
 }
 

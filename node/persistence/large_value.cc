@@ -102,8 +102,7 @@ class LargeTable final : public LargeValue, private TableCut {
   }
   void put(const Entry& entry) {
     ElementView element{.name = entry.key()};
-    Value::Scratch unused;  // fields' values are never kept as integers
-    if (head_.type == ValueType::hash) element.value = entry.bytes(unused);
+    if (head_.type == ValueType::hash) element.value = entry.text();
     if (head_.type == ValueType::hash) element.expires_ms = expiry_of(entry);
     if (head_.type == ValueType::zset) element.score = ZsetObject::score_of(entry);
     put(element);

@@ -4,6 +4,7 @@
 
 #include "node/collections/hash_object.h"
 #include "node/collections/list_object.h"
+#include "node/collections/opened.h"
 #include "node/collections/set_object.h"
 #include "node/collections/stream_object.h"
 #include "node/collections/zset_object.h"
@@ -80,11 +81,11 @@ uint8_t rdb_type_of(const Value& value, RdbDialect dialect) {
     case ValueType::list:
       return rdb::kTypeQuicklist2;
     case ValueType::set:
-      return rdb_type_of(static_cast<const SetObject&>(value.object()));
+      return rdb_type_of(*Opened<SetObject>(value));
     case ValueType::zset:
-      return rdb_type_of(static_cast<const ZsetObject&>(value.object()));
+      return rdb_type_of(*Opened<ZsetObject>(value));
     case ValueType::hash:
-      return rdb_type_of(static_cast<const HashObject&>(value.object()), dialect);
+      return rdb_type_of(*Opened<HashObject>(value), dialect);
     case ValueType::stream:
       return rdb_type_of(static_cast<const StreamObject&>(value.object()), dialect);
   }
@@ -96,13 +97,13 @@ void write_rdb_value(RdbOutput& out, const Value& value, RdbDialect dialect) {
     case ValueType::string:
       return write_rdb_string(out, value);
     case ValueType::list:
-      return write_rdb_list(out, static_cast<const ListObject&>(value.object())).run();
+      return write_rdb_list(out, *Opened<ListObject>(value)).run();
     case ValueType::set:
-      return write_rdb_set(out, static_cast<const SetObject&>(value.object()));
+      return write_rdb_set(out, *Opened<SetObject>(value));
     case ValueType::zset:
-      return write_rdb_zset(out, static_cast<const ZsetObject&>(value.object()));
+      return write_rdb_zset(out, *Opened<ZsetObject>(value));
     case ValueType::hash:
-      return write_rdb_hash(out, static_cast<const HashObject&>(value.object()), dialect);
+      return write_rdb_hash(out, *Opened<HashObject>(value), dialect);
     case ValueType::stream:
       return write_rdb_stream(out, static_cast<const StreamObject&>(value.object()), dialect).run();
   }

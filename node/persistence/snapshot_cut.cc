@@ -51,7 +51,7 @@ size_t SnapshotCut::held_bytes() const {
 
 void SnapshotCut::preserve(int db, Entry& entry, MutableText* text) {
   if (entry.type() != ValueType::string) {
-    preserved_bytes_ += entry.object()->memory_bytes();
+    preserved_bytes_ += entry.memory_bytes();
     return record_object(db, entry);
   }
   Value::Scratch scratch;
@@ -82,9 +82,10 @@ void SnapshotCut::queue(std::unique_ptr<LargeValue> value, const Entry& entry) {
 }
 
 void SnapshotCut::record_object(int db, Entry& entry) {
-  // Neither a clone nor a cut of its table changes the object.
-  auto& object = const_cast<Object&>(*entry.object());
-  if (object.effort() > kLargeEffort || object.memory_bytes() > kLargeObjectBytes) {
+  if (!entry.is_packed() &&
+      (entry.object()->effort() > kLargeEffort || entry.object()->memory_bytes() > kLargeObjectBytes)) {
+    // Neither a clone nor a cut of its table changes the object.
+    auto& object = const_cast<Object&>(*entry.object());
     if (object.type() == ValueType::list || object.type() == ValueType::stream) {
       return queue(make_large_sequence(db, entry, object, held_sequences_), entry);
     }

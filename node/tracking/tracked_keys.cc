@@ -12,10 +12,7 @@ namespace {
 
 Dict new_table() { return Dict(collection_seed(), Dict::Scale::collection); }
 
-std::string_view numbers_of(const Entry& entry) {
-  Value::Scratch unused;  // never kept as an integer
-  return entry.bytes(unused);
-}
+std::string_view numbers_of(const Entry& entry) { return entry.text(); }
 
 Value as_value(const ClientNumbers& numbers) { return Value::borrowed_bytes(numbers.bytes(), false); }
 

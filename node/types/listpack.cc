@@ -67,20 +67,6 @@ Listpack::Listpack() {
   data_[kHeaderBytes] = kEndByte;
 }
 
-Listpack::~Listpack() { std::free(allocated()); }
-
-Listpack::Listpack(Listpack&& other) noexcept
-    : data_(std::exchange(other.data_, nullptr)),
-      capacity_(std::exchange(other.capacity_, 0)),
-      front_(std::exchange(other.front_, 0)) {}
-
-Listpack& Listpack::operator=(Listpack&& other) noexcept {
-  std::swap(data_, other.data_);
-  std::swap(capacity_, other.capacity_);
-  std::swap(front_, other.front_);
-  return *this;
-}
-
 Listpack Listpack::copy_of(std::string_view block) {
   Listpack copy(nullptr);
   copy.reserve(block.size());
@@ -105,8 +91,9 @@ void Listpack::reserve(size_t bytes) {
     if (bytes <= room()) return;
   }
   const size_t larger = allocation_size(bytes);
-  void* grown = std::realloc(data_, larger);
+  void* grown = std::realloc(lent() ? nullptr : data_, larger);
   if (grown == nullptr) throw std::bad_alloc();
+  if (lent()) std::memcpy(grown, data_, size_bytes());
   data_ = static_cast<uint8_t*>(grown);
   capacity_ = static_cast<uint32_t>(larger);
 }
@@ -126,7 +113,7 @@ void Listpack::grow_front(size_t larger) {
   if (grown == nullptr) throw std::bad_alloc();
   const auto front = static_cast<uint32_t>(larger - size);
   std::memcpy(grown + front, data_, size);
-  std::free(allocated());
+  release();
   data_ = grown + front;
   capacity_ = static_cast<uint32_t>(larger);
   front_ = front;
@@ -145,7 +132,7 @@ void Listpack::make_room(size_t bytes, bool in_front, size_t most) {
 
 void Listpack::shrink_to_fit() {
   const size_t smaller = allocation_size(size_bytes());
-  if (smaller >= capacity_) return;
+  if (smaller >= capacity_ || lent()) return;
   slide(0);
   void* shrunk = std::realloc(data_, smaller);
   if (shrunk == nullptr) return;
@@ -259,8 +246,7 @@ Listpack::Position Listpack::at(int64_t index) const {
   return position;
 }
 
-Listpack::Element Listpack::get(Position at) const {
-  const uint8_t* from = data_ + at;
+Listpack::Element Listpack::element_at(const uint8_t* from) {
   const uint8_t byte = from[0];
   if (byte < 0x80) return {int64_t{byte}, {}};
   const auto text = [&](Head head) {
@@ -334,7 +320,7 @@ Listpack::Position Listpack::splice(Position at, size_t removed, std::string_vie
       set_count(count());  // the header may be able to hold the count again
     }
   }
-  if (after * 2 < capacity_) shrink_to_fit();
+  if (after * 2 < capacity_ && !lent()) shrink_to_fit();
   return at;
 }
 

@@ -7,7 +7,8 @@
 // The lengths 16383, 2097151 and 268435455 take one byte more than needed, as in nearly all versions of Redis. load()
 // also accepts the short form, which a few write.
 //
-// There may be unused room before and after the block, so that changes near either end move few bytes.
+// There may be unused room before and after the block, so that changes near either end move few bytes. The memory is the
+// listpack's own, or lent (packed.h).
 //
 // Source: the listpack specification that Redis publishes. Text that is a canonical 64-bit integer is stored as one, so
 // readers get its text through a scratch buffer. Not thread-safe; positions are valid until a change.
@@ -18,13 +19,16 @@
 #include <bit>
 #include <cstddef>
 #include <cstdint>
+#include <cstdlib>
 #include <cstring>
 #include <memory>
 #include <optional>
 #include <span>
 #include <string>
 #include <string_view>
+#include <utility>
 
+#include "node/types/packed.h"
 #include "node/types/touch.h"
 
 namespace holdfast::node {
@@ -36,6 +40,7 @@ class Listpack {
   static constexpr size_t kHeaderBytes = 6;
   static constexpr size_t kPrefetchedBytes = 768;  // to prefetch of a small collection that will probably be searched
   static constexpr size_t kMostBytes = size_t{1} << 30;
+  static constexpr std::string_view kEmptyBytes{"\7\0\0\0\0\0\xff", kHeaderBytes + 1};
   // Room for the text of an integer element.
   struct Scratch {
     char text[24];
@@ -51,13 +56,28 @@ class Listpack {
 
   Listpack();
   explicit Listpack(std::nullptr_t) {}  // without a block: converts to false and can only be assigned to or destroyed
+  explicit Listpack(const LentBytes& lent) : data_(lent.data), capacity_(lent.capacity | 1) {}
   explicit operator bool() const { return data_ != nullptr; }
-  ~Listpack();
-  Listpack(Listpack&& other) noexcept;
-  Listpack& operator=(Listpack&& other) noexcept;
+  ~Listpack() { release(); }
+  Listpack(Listpack&& other) noexcept { *this = std::move(other); }
+  Listpack& operator=(Listpack&& other) noexcept {
+    std::swap(data_, other.data_);
+    std::swap(capacity_, other.capacity_);
+    std::swap(front_, other.front_);
+    return *this;
+  }
   Listpack(const Listpack&) = delete;
   Listpack& operator=(const Listpack&) = delete;
   Listpack clone() const { return copy_of(bytes()); }
+  bool lent() const { return (capacity_ & 1) != 0; }
+  void own_bytes() {
+    if (lent()) *this = clone();
+  }
+  // Returns the block as a packed value, if it has at most `most` bytes.
+  std::optional<Packed> as(ValueForm form, size_t most = Packed::kMostBytes) const {
+    if (size_bytes() > most) return std::nullopt;
+    return Packed{form, bytes()};
+  }
 
   // Copies a block from outside. Returns a listpack without a block if it is invalid.
   static Listpack load(std::string_view block);
@@ -100,7 +120,8 @@ class Listpack {
   Position previous(Position at) const;
   // Returns the position of element `index`; negative counts from the end (-1 is the last). kEnd if there is none.
   Position at(int64_t index) const;
-  Element get(Position at) const;
+  Element get(Position at) const { return element_at(data_ + at); }
+  static Element element_at(const uint8_t* from);
   // Calls visit(Element) for `count` elements from `from` on, which must exist.
   template <class Visit>
   void walk(Position from, size_t count, Visit&& visit) const {
@@ -209,11 +230,14 @@ class Listpack {
   void slide(uint32_t front);
   size_t room() const { return capacity_ - front_; }
   uint8_t* allocated() const { return data_ - front_; }
+  void release() {
+    if (!lent() && data_ != nullptr) std::free(allocated());
+  }
   void set_count(size_t count);
   Position end_offset() const { return static_cast<Position>(size_bytes() - 1); }
 
   uint8_t* data_ = nullptr;
-  uint32_t capacity_ = 0;  // bytes allocated
+  uint32_t capacity_ = 0;  // bytes allocated; odd if they are lent, as no size of the allocator is
   uint32_t front_ = 0;     // of these, unused before data_
 };
 

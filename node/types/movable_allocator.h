@@ -6,7 +6,6 @@
 #include <cstddef>
 #include <iterator>
 #include <new>
-#include <string>
 #include <string_view>
 #include <utility>
 #include <vector>
@@ -69,7 +68,6 @@ class MovableAllocator {
 
 template <class T>
 using MovableVector = std::vector<T, MovableAllocator<T>>;
-using MovableString = std::basic_string<char, std::char_traits<char>, MovableAllocator<char>>;
 
 // These move a container's block if it lies in a sparse slab. Content and capacity stay the same.
 template <class T>
@@ -90,17 +88,6 @@ inline void compact_text(memory::MutableText& text, Compaction& work) {
   if (block == nullptr) return;
   void* place = work.place_for(block, text.memory_bytes(), BlockKind::plain);
   if (place != nullptr) work.release(text.move_block(place), BlockKind::plain);
-}
-
-inline void compact_string(MovableString& text, Compaction& work) {
-  if (text.capacity() < sizeof(MovableString) / 2) return;  // stored in the string object itself
-  const size_t bytes = text.capacity() + 1;
-  void* place = work.place_for(text.data(), bytes, BlockKind::object);
-  if (place == nullptr) return;
-  const BlockSwap swap(work, place, bytes);
-  MovableString fresh(text.capacity(), '\0');  // reserve() would round up
-  fresh.assign(text);
-  text.swap(fresh);
 }
 
 // Moves the node of one element of a std::set or std::map. Returns the element's new iterator; `at` becomes invalid.

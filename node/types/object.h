@@ -1,4 +1,5 @@
-// A value with elements: list, set, sorted set, hash or stream. The key's entry holds a pointer to it.
+// A value with elements: list, set, sorted set, hash or stream. The key's entry holds a pointer to it, or, if it is
+// small, its packed bytes (packed.h).
 //
 // Each type has a packed form for small values and a large form. The object chooses the form itself; encoding() returns
 // it. Objects do not depend on keys, commands, expiry of keys or propagation. They count their memory as they change.
@@ -9,10 +10,13 @@
 #include <cstddef>
 #include <cstdint>
 #include <memory>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <utility>
 #include <vector>
+
+#include "node/types/packed.h"
 
 namespace holdfast::memory {
 class CloneAccount;
@@ -27,6 +31,12 @@ struct CompactionCursor;
 
 enum class ValueType : uint8_t { string, list, set, zset, hash, stream };
 std::string_view type_name(ValueType type);  // as TYPE returns it
+
+constexpr ValueType type_of(ValueForm form) {
+  using enum ValueType;
+  constexpr ValueType kTypes[] = {string, string, string, list, set, set, zset, hash, hash};
+  return form < ValueForm::list ? string : kTypes[static_cast<size_t>(form)];
+}
 
 class Object {
  public:
@@ -45,6 +55,12 @@ class Object {
   // After the first call the object may only be destroyed.
   virtual bool clear_some() { return false; }
   virtual std::unique_ptr<Object> clone() const = 0;
+  // Returns the bytes that can stand for the object in its key's block, or nothing if it is too large. They lie in the
+  // object or in `room`.
+  virtual std::optional<Packed> pack(PackRoom& room) const {
+    (void)room;
+    return std::nullopt;
+  }
   // Has `account` told what a clone made just now, which a snapshot reads, comes to hold alone. Only lists and streams
   // do; the others give it a cut of their table().
   virtual void report_to(const memory::CloneAccount& account) { (void)account; }

@@ -1,6 +1,7 @@
 #include "node/types/value.h"
 
 #include "common/base/text.h"
+#include "node/types/compressed_text.h"
 
 namespace holdfast::node {
 
@@ -40,20 +41,36 @@ Value Value::borrowed_string(std::string_view bytes) {
   if (bytes.size() <= kLongestInteger) {
     if (const auto number = parse_int64(bytes)) return Value(*number);
   }
-  return Value(bytes, false);
+  return Value(bytes, ValueForm::plain);
 }
 
 Value Value::clone() const {
   if (is_object()) return Value(object().clone());
   if (is_integer()) return Value(integer_value());
-  if (changed_in_place_) return Value(MutableText(text()));
-  return Value(std::string(text()));
+  if (form_ == ValueForm::raw) return Value(MutableText(text()));
+  return Value(std::string(text()), form_);
+}
+
+std::string_view Value::decompressed(Scratch& scratch) const {
+  const size_t size = decompressed_size(text());
+  scratch.decompressed = std::make_unique_for_overwrite<char[]>(size);
+  decompress(text(), {scratch.decompressed.get(), size});
+  return {scratch.decompressed.get(), size};
+}
+
+size_t Value::length() const {
+  if (form_ == ValueForm::compressed) return decompressed_size(text());
+  Scratch scratch;
+  return bytes(scratch).size();
 }
 
 std::string_view Value::encoding() const {
   if (is_object()) return object().encoding();
   if (is_integer()) return "int";
-  return text().size() <= kLongestEmbedded && !changed_in_place_ ? "embstr" : "raw";
+  if (form_ == ValueForm::list) return "quicklist";
+  if (form_ == ValueForm::intset) return "intset";
+  if (is_packed()) return "listpack";
+  return text().size() <= kLongestEmbedded && form_ == ValueForm::plain ? "embstr" : "raw";
 }
 
 std::unique_ptr<Object> Value::take_object() && {
@@ -71,14 +88,16 @@ MutableText& Value::mutable_bytes() {
     Scratch scratch;
     data_ = MutableText(bytes(scratch));
   }
-  changed_in_place_ = true;
+  form_ = ValueForm::raw;
   return std::get<MutableText>(data_);
 }
 
 bool Value::operator==(const Value& other) const {
   if (is_object() || other.is_object()) return is_object() == other.is_object() && &object() == &other.object();
   if (is_integer() != other.is_integer()) return false;
-  return is_integer() ? integer_value() == other.integer_value() : text() == other.text();
+  if (is_packed() || other.is_packed()) return form_ == other.form_ && text() == other.text();
+  Scratch own, others;
+  return bytes(own) == other.bytes(others);
 }
 
 }  // namespace holdfast::node

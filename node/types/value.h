@@ -22,9 +22,10 @@ using memory::MutableText;
 
 class Value {
  public:
-  // Room for the decimal text of an integer-encoded string.
+  // Room for the text of a string that is stored as an integer, or compressed.
   struct Scratch {
     char text[24];
+    std::unique_ptr<char[]> decompressed;
   };
 
   // Makes a string. Text that is a canonical 64-bit integer of up to 20 characters is stored as the integer.
@@ -37,18 +38,31 @@ class Value {
   static Value changed_string(MutableText text) { return Value(std::move(text)); }
   static Value integer(int64_t number) { return Value(number); }
   // Borrows the bytes of a stored string, without looking for an integer.
-  static Value borrowed_bytes(std::string_view bytes, bool changed_in_place) { return Value(bytes, changed_in_place); }
+  static Value borrowed_bytes(std::string_view bytes, bool changed_in_place) {
+    return Value(bytes, changed_in_place ? ValueForm::raw : ValueForm::plain);
+  }
+  // Borrows the bytes of a value in any form.
+  static Value borrowed(const Packed& packed) { return Value(packed.bytes, packed.form); }
 
   static Value object(std::unique_ptr<Object> object) { return Value(std::move(object)); }
   static Value borrowed_object(const Object& object) { return Value(&object); }
+  // Takes over the content of an object that works on lent bytes.
+  template <Packable Type>
+  static Value taking(Type& object) {
+    object.own_bytes();
+    return Value(std::make_unique<Type>(std::move(object)));
+  }
 
   Value(Value&&) noexcept = default;
   Value& operator=(Value&&) noexcept = default;
   Value clone() const;
 
-  ValueType type() const { return is_object() ? object().type() : ValueType::string; }
+  ValueType type() const { return is_object() ? object().type() : type_of(form_); }
   std::string_view encoding() const;  // OBJECT ENCODING's name: "int", "embstr", "raw" or the object's
 
+  // A value with elements is packed or an object. collections/opened.h reads both.
+  bool is_packed() const { return form_ >= ValueForm::list; }
+  Packed packed() const { return {form_, text()}; }
   bool is_object() const {
     return std::holds_alternative<const Object*>(data_) || std::holds_alternative<std::unique_ptr<Object>>(data_);
   }
@@ -68,9 +82,12 @@ class Value {
       const char* end = std::to_chars(scratch.text, scratch.text + sizeof scratch.text, *number).ptr;
       return {scratch.text, static_cast<size_t>(end - scratch.text)};
     }
+    if (form_ == ValueForm::compressed) return decompressed(scratch);
     return text();
   }
-  // Returns the bytes of a string that is not stored as an integer.
+  // Returns bytes().size(), at no cost for a compressed string.
+  size_t length() const;
+  // Returns the bytes as they are stored, in form(). The value must be neither an integer nor an object.
   std::string_view text() const {
     if (const auto* borrowed = std::get_if<std::string_view>(&data_)) return *borrowed;
     if (const auto* changed = std::get_if<MutableText>(&data_)) return *changed;
@@ -80,7 +97,7 @@ class Value {
   MutableText take_text() &&;
   // Returns the bytes for changing them in place. An integer becomes its text first. The encoding is "raw" afterwards.
   MutableText& mutable_bytes();
-  bool changed_in_place() const { return changed_in_place_; }
+  ValueForm form() const { return form_; }
 
   bool operator==(const Value& other) const;
 
@@ -88,12 +105,13 @@ class Value {
   explicit Value(std::unique_ptr<Object> object) : data_(std::move(object)) {}
   explicit Value(const Object* object) : data_(object) {}
   explicit Value(int64_t number) : data_(number) {}
-  explicit Value(std::string bytes) : data_(std::move(bytes)) {}
-  explicit Value(MutableText text) : data_(std::move(text)), changed_in_place_(true) {}
-  Value(std::string_view bytes, bool changed_in_place) : data_(bytes), changed_in_place_(changed_in_place) {}
+  explicit Value(std::string bytes, ValueForm form = ValueForm::plain) : data_(std::move(bytes)), form_(form) {}
+  explicit Value(MutableText text) : data_(std::move(text)), form_(ValueForm::raw) {}
+  Value(std::string_view bytes, ValueForm form) : data_(bytes), form_(form) {}
+  std::string_view decompressed(Scratch& scratch) const;
 
   std::variant<int64_t, std::string, MutableText, std::string_view, std::unique_ptr<Object>, const Object*> data_;
-  bool changed_in_place_ = false;  // such strings stay "raw", however short they are
+  ValueForm form_ = ValueForm::plain;
 };
 
 }  // namespace holdfast::node

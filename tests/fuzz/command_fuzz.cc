@@ -118,7 +118,7 @@ void Subject::check() {
     node.keys().for_each_key(db, [&](const node::Entry& entry) {
       ++keys;
       bytes += entry.memory_bytes();
-      if (entry.object() != nullptr && entry.type() != node::ValueType::string && entry.object()->gone()) {
+      if (const node::Object* object = node::Dict::object_of(entry); object != nullptr && object->gone()) {
         found("an empty value under " + std::string(entry.key()));
       }
     });

@@ -6,6 +6,7 @@
 #include "common/base/text.h"
 #include "node/collections/hash_object.h"
 #include "node/collections/list_object.h"
+#include "node/collections/opened.h"
 #include "node/collections/set_object.h"
 #include "node/collections/stream_object.h"
 #include "node/collections/zset_object.h"
@@ -86,13 +87,13 @@ std::string value_text(const Entry& entry) {
       return "string " + holdfast::quoted(entry.bytes(scratch));
     }
     case ValueType::list:
-      return text_of(static_cast<const ListObject&>(*entry.object()));
+      return text_of(*Opened<ListObject>(entry));
     case ValueType::set:
-      return text_of(static_cast<const SetObject&>(*entry.object()));
+      return text_of(*Opened<SetObject>(entry));
     case ValueType::zset:
-      return text_of(static_cast<const ZsetObject&>(*entry.object()));
+      return text_of(*Opened<ZsetObject>(entry));
     case ValueType::hash:
-      return text_of(static_cast<const HashObject&>(*entry.object()));
+      return text_of(*Opened<HashObject>(entry));
     case ValueType::stream:
       return text_of(static_cast<const StreamObject&>(*entry.object()));
   }

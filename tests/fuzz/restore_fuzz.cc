@@ -4,6 +4,7 @@
 #include <cmath>
 
 #include "common/base/text.h"
+#include "node/collections/opened.h"
 #include "node/collections/stream_object.h"
 #include "node/collections/zset_object.h"
 #include "node/commands/server/digest.h"
@@ -29,9 +30,8 @@ using node::testing::NodeTest;
 bool has_minus_zero(const node::Entry& entry) {
   if (entry.type() != node::ValueType::zset) return false;
   bool found = false;
-  static_cast<const node::ZsetObject*>(entry.object())->for_each([&](std::string_view, double score) {
-    found = found || (score == 0 && std::signbit(score));
-  });
+  node::Opened<node::ZsetObject>(entry)->for_each(
+      [&](std::string_view, double score) { found = found || (score == 0 && std::signbit(score)); });
   return found;
 }
 

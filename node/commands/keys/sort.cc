@@ -11,6 +11,7 @@
 #include "common/server/permissions.h"
 #include "node/collections/hash_object.h"
 #include "node/collections/list_object.h"
+#include "node/collections/opened.h"
 #include "node/collections/set_object.h"
 #include "node/collections/zset_object.h"
 #include "node/engine/node.h"
@@ -100,7 +101,7 @@ std::optional<std::string> look_up(Call& call, std::string_view pattern, std::st
   if (entry->type() != ValueType::hash) return std::nullopt;
   HashObject::Scratch scratch;
   const int64_t before = call.keys.hidden_before_ms();
-  const auto found = static_cast<const HashObject*>(entry->object())->find(field, scratch);
+  const auto found = Opened<HashObject>(*entry)->find(field, scratch);
   if (!found) return std::nullopt;
   if (found->expires_ms == HashObject::kNoExpiry || found->expires_ms >= before) return std::string(found->value);
   // Deletes the expired field, so that replicas drop it before they get a result that was made without it.
@@ -333,11 +334,15 @@ void sort_generic(Call& call, bool read_only) {
   SortQuery query;
   if (!read_query(call, read_only, query)) return;
   const Entry* entry = call.keys.read(call.db(), call.args[1]);
-  if (entry != nullptr && entry->type() != ValueType::list && entry->type() != ValueType::set &&
-      entry->type() != ValueType::zset) {
-    return call.reply.error(kWrongType);
-  }
-  const Sorted sorted = sort_elements(call, entry == nullptr ? nullptr : entry->object(), query);
+  Opened<ListObject> list;
+  Opened<SetObject> set;
+  Opened<ZsetObject> zset;
+  const Object* object = nullptr;
+  if (entry != nullptr && entry->type() == ValueType::list) object = list.open(*entry);
+  if (entry != nullptr && entry->type() == ValueType::set) object = set.open(*entry);
+  if (entry != nullptr && entry->type() == ValueType::zset) object = zset.open(*entry);
+  if (entry != nullptr && object == nullptr) return call.reply.error(kWrongType);
+  const Sorted sorted = sort_elements(call, object, query);
   if (sorted.not_numbers) return call.reply.error("ERR One or more scores can't be converted into double");
   if (query.store) return store_result(call, query, sorted.elements);
   call.reply.array(sorted.elements.size() * std::max<size_t>(query.get.size(), 1));

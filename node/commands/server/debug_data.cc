@@ -2,6 +2,7 @@
 #include "common/base/text.h"
 #include "node/collections/hash_object.h"
 #include "node/collections/list_object.h"
+#include "node/collections/opened.h"
 #include "node/collections/set_object.h"
 #include "node/collections/zset_object.h"
 #include "node/commands/server/debug.h"
@@ -89,27 +90,16 @@ namespace {
 
 // Returns the hash table of a large value, or null if it has none.
 const Dict* table_of(const Entry& entry) {
-  switch (entry.type()) {
-    case ValueType::hash:
-      return static_cast<const HashObject*>(entry.object())->table();
-    case ValueType::set:
-      return static_cast<const SetObject*>(entry.object())->table();
-    case ValueType::zset:
-      return static_cast<const ZsetObject*>(entry.object())->table();
-    default:
-      return nullptr;
-  }
+  const Object* object = Dict::object_of(entry);
+  return object == nullptr ? nullptr : object->table();
 }
 
-const Listpack* listpack_of(const Entry& entry) {
-  switch (entry.type()) {
-    case ValueType::hash:
-      return static_cast<const HashObject*>(entry.object())->packed();
-    case ValueType::zset:
-      return static_cast<const ZsetObject*>(entry.object())->packed();
-    default:
-      return nullptr;
-  }
+// Returns a listpack without a block if the value is none.
+Listpack listpack_of(const Entry& entry) {
+  if (table_of(entry) != nullptr) return Listpack(nullptr);
+  if (PackRoom room; entry.type() == ValueType::hash)
+    return Listpack::copy_of(Opened<HashObject>(entry)->listpack(room));
+  return entry.type() == ValueType::zset ? Opened<ZsetObject>(entry)->packed()->clone() : Listpack(nullptr);
 }
 
 void print(const Listpack& pack) {
@@ -152,7 +142,7 @@ void debug_object(Call& call) {
                   serialized_length(value, call.node.config().rdb_compression),
                   (call.now_ms() - idle_ms) / 1000 & kClockBits, idle_ms / 1000);
   if (value.type() == ValueType::list) {
-    text += list_nodes(static_cast<const ListObject&>(value.object()), call.node.config().encodings);
+    text += list_nodes(*Opened<ListObject>(value), call.node.config().encodings);
   }
   call.reply.simple(text);
 }
@@ -172,9 +162,9 @@ void debug_htstats_key(Call& call) {
 void debug_listpack(Call& call) {
   const Entry* entry = call.keys.find(call.db(), call.args[2]);
   if (entry == nullptr) return call.reply.error(kNoSuchKey);
-  const Listpack* pack = listpack_of(*entry);
-  if (pack == nullptr) return call.reply.error("ERR Not a listpack encoded object.");
-  print(*pack);
+  const Listpack pack = listpack_of(*entry);
+  if (!pack) return call.reply.error("ERR Not a listpack encoded object.");
+  print(pack);
   call.reply.simple("Listpack structure printed on stdout");
 }
 
@@ -182,7 +172,7 @@ void debug_quicklist(Call& call) {
   const Entry* entry = call.keys.find(call.db(), call.args[2]);
   if (entry == nullptr) return call.reply.error(kNoSuchKey);
   if (entry->type() != ValueType::list) return call.reply.error("ERR Not a quicklist encoded object.");
-  print(*static_cast<const ListObject*>(entry->object()));
+  print(*Opened<ListObject>(*entry));
   call.reply.simple("Quicklist structure printed on stdout");
 }
 

@@ -5,6 +5,7 @@
 #include "common/base/text.h"
 #include "node/collections/hash_object.h"
 #include "node/collections/list_object.h"
+#include "node/collections/opened.h"
 #include "node/collections/set_object.h"
 #include "node/collections/stream_object.h"
 #include "node/collections/zset_object.h"
@@ -95,16 +96,16 @@ void mix_value(Digest& digest, const Entry& entry) {
       break;
     }
     case ValueType::list:
-      mix_list(digest, static_cast<const ListObject&>(*entry.object()));
+      mix_list(digest, *Opened<ListObject>(entry));
       break;
     case ValueType::set:
-      mix_set(digest, static_cast<const SetObject&>(*entry.object()));
+      mix_set(digest, *Opened<SetObject>(entry));
       break;
     case ValueType::zset:
-      mix_zset(digest, static_cast<const ZsetObject&>(*entry.object()));
+      mix_zset(digest, *Opened<ZsetObject>(entry));
       break;
     case ValueType::hash:
-      mix_hash(digest, static_cast<const HashObject&>(*entry.object()));
+      mix_hash(digest, *Opened<HashObject>(entry));
       break;
     case ValueType::stream:
       mix_stream(digest, static_cast<const StreamObject&>(*entry.object()));

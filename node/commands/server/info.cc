@@ -7,6 +7,7 @@
 #include "common/base/text.h"
 #include "common/base/version.h"
 #include "common/server/client_tracking.h"
+#include "node/collections/shape.h"
 #include "node/commands/server/memory_report.h"
 #include "node/engine/blocking.h"
 #include "node/engine/client_state.h"
@@ -20,6 +21,7 @@
 #include "node/engine/process_control.h"
 #include "node/engine/statistics.h"
 #include "node/engine/stats.h"
+#include "node/keyspace/compression_cycle.h"
 #include "node/scripting/script_cache.h"
 #include "node/tracking/invalidations.h"
 #include "node/transactions/watch_table.h"
@@ -184,6 +186,10 @@ void memory_section(InfoWriter& out, Node& node, const ProcessFacts& facts) {
   const Reclaimer* reclaimer = node.keys().reclaimer();
   out.field("lazyfree_pending_objects", reclaimer == nullptr ? 0 : reclaimer->pending_objects());
   out.field("lazyfreed_objects", reclaimer == nullptr ? 0 : reclaimer->freed_objects());
+  out.field("compressed_values", node.compression().values);
+  out.field("compressed_saved_bytes", node.compression().saved_bytes);
+  out.field("compression_dictionaries", TextCompressor::published());
+  out.field("hash_shapes", Shape::known());
 }
 
 void persistence_section(InfoWriter& out, Node& node) {

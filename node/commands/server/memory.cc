@@ -19,9 +19,10 @@ void memory_usage(Call& call) {
   }
   const Entry* entry = call.keys.peek(call.db(), call.args[2]);
   if (entry == nullptr) return call.reply.null();
+  // A compressed string counts as plain, so that the answer does not depend on when it was written.
   // About eight bytes for the slot in the table, and its share of the free slots.
   constexpr size_t kSlotBytes = 16;
-  call.reply.integer(static_cast<int64_t>(entry->memory_bytes() + kSlotBytes));
+  call.reply.integer(static_cast<int64_t>(entry->memory_bytes() + entry->saved_bytes() + kSlotBytes));
 }
 
 void memory_stats(Call& call) {

@@ -15,20 +15,25 @@
 namespace holdfast::node {
 namespace {
 
-// Finds the sets at the keys, null where there is none. Returns nothing after replying an error. The pointers stay
-// valid although a look-up may remove other, expired keys.
-std::optional<std::vector<const SetObject*>> find_sets(Call& call, std::span<const std::string_view> keys) {
-  std::vector<const SetObject*> sets;
-  sets.reserve(keys.size());
-  for (const std::string_view key : keys) {
-    const auto found = read_object<SetObject>(call, key);
-    if (found.wrong) return std::nullopt;
-    sets.push_back(found.object);
-  }
-  return sets;
-}
-
 using Sets = std::vector<const SetObject*>;
+
+struct FoundSets {
+  Sets sets;  // null where a key has none
+  std::vector<Opened<SetObject>> opened;
+};
+
+// Finds the sets at the keys. Returns nothing after replying an error. The pointers stay valid although a look-up may
+// remove other, expired keys.
+std::optional<FoundSets> find_sets(Call& call, std::span<const std::string_view> keys) {
+  FoundSets found{Sets(keys.size()), std::vector<Opened<SetObject>>(keys.size())};
+  for (size_t i = 0; i < keys.size(); ++i) {
+    const Entry* entry = call.keys.read(call.db(), keys[i]);
+    if (entry == nullptr) continue;
+    if (entry->type() != ValueType::set) return call.reply.error(kWrongType), std::nullopt;
+    found.sets[i] = found.opened[i].open(*entry);
+  }
+  return found;
+}
 
 // Calls visit(member) for each member that all sets have, until it returns false.
 template <class Visit>
@@ -86,11 +91,11 @@ void compute(Operation operation, const Sets& sets, const EncodingLimits& limits
 }
 
 void reply_result(Call& call, Operation operation) {
-  const auto sets = find_sets(call, call.args.subspan(1));
-  if (!sets) return;
+  const auto found = find_sets(call, call.args.subspan(1));
+  if (!found) return;
   const size_t mark = call.reply.begin_deferred();
   size_t count = 0;
-  compute(operation, *sets, call.node.config().encodings, [&](std::string_view member) {
+  compute(operation, found->sets, call.node.config().encodings, [&](std::string_view member) {
     call.reply.bulk(member);
     ++count;
   });
@@ -99,14 +104,14 @@ void reply_result(Call& call, Operation operation) {
 
 void store_result(Call& call, Operation operation, std::string_view event) {
   const std::string_view target = call.args[1];
-  const auto sets = find_sets(call, call.args.subspan(2));
-  if (!sets) return;
+  const auto found = find_sets(call, call.args.subspan(2));
+  if (!found) return;
   const EncodingLimits& limits = call.node.config().encodings;
   auto result = std::make_unique<SetObject>();
   if (operation == Operation::united) {
-    unite(*sets, *result, limits);
+    unite(found->sets, *result, limits);
   } else {
-    compute(operation, *sets, limits, [&](std::string_view member) { result->add(member, limits); });
+    compute(operation, found->sets, limits, [&](std::string_view member) { result->add(member, limits); });
   }
   const size_t size = result->size();
   if (size > 0) {
@@ -140,10 +145,10 @@ void sintercard(Call& call) {
     if (!given) return;
     limit = static_cast<uint64_t>(*given);
   }
-  const auto sets = find_sets(call, call.args.subspan(2, keys));
-  if (!sets) return;
+  const auto found = find_sets(call, call.args.subspan(2, keys));
+  if (!found) return;
   uint64_t count = 0;
-  intersect(*sets, [&](std::string_view) { return ++count != limit; });
+  intersect(found->sets, [&](std::string_view) { return ++count != limit; });
   call.reply.integer(static_cast<int64_t>(count));
 }
 

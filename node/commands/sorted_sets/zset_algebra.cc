@@ -25,8 +25,9 @@ class Input {
  public:
   explicit Input(const Entry* entry) {
     if (entry == nullptr) return;
-    if (entry->type() == ValueType::zset) zset_ = static_cast<const ZsetObject*>(entry->object());
-    if (entry->type() == ValueType::set) set_ = static_cast<const SetObject*>(entry->object());
+    opened_ = std::make_unique<Either>();
+    if (entry->type() == ValueType::zset) zset_ = opened_->zset.open(*entry);
+    if (entry->type() == ValueType::set) set_ = opened_->set.open(*entry);
   }
   static bool usable(const Entry* entry) {
     return entry == nullptr || entry->type() == ValueType::zset || entry->type() == ValueType::set;
@@ -51,6 +52,11 @@ class Input {
   double weight = 1;
 
  private:
+  struct Either {
+    Opened<ZsetObject> zset;
+    Opened<SetObject> set;
+  };
+  std::unique_ptr<Either> opened_;
   const ZsetObject* zset_ = nullptr;
   const SetObject* set_ = nullptr;
 };

@@ -48,9 +48,9 @@ void pop(Call& call, std::string_view key, Where where, size_t count, Shape shap
     return range.from;
   };
   Edited edited;
-  const ZsetObject* const all = count > 1 ? find_object<ZsetObject>(call, key).object : nullptr;
-  if (all != nullptr && count >= all->size()) {
-    take(*all);
+  const auto all = typed<ZsetObject>(call, count > 1 ? call.keys.find(call.db(), key) : nullptr);
+  if (all.object != nullptr && count >= all.object->size()) {
+    take(*all.object);
     edited = take_all(call, key, count);
   } else {
     edited = edit_object<ZsetObject>(call, key, IfAbsent::leave, [&](ZsetObject& set) {

@@ -23,11 +23,8 @@ bool sketch_or_none(Call& call, const Entry* entry) {
   return false;
 }
 
-// Returns the sketch's bytes, which lie in the entry: a sketch is never stored as an integer.
-std::string_view sketch_of(const Entry& entry) {
-  Value::Scratch unused;
-  return entry.bytes(unused);
-}
+// Returns the sketch's bytes. They lie in the entry or in `scratch`, by default until the end of the expression.
+std::string_view sketch_of(const Entry& entry, Value::Scratch&& scratch = {}) { return entry.bytes(scratch); }
 
 void store_new(Call& call, std::string_view key, std::string sketch) {
   call.keys.set(call.db(), key, Value::changed_string(MutableText(sketch)));
@@ -62,7 +59,8 @@ std::optional<int64_t> add_all(std::string& sketch, std::span<const std::string_
 
 // Adds the elements to an existing key's sketch. Returns how many raised a register, or nothing if it is corrupt.
 std::optional<int64_t> add_to(Call& call, const Entry& entry, std::span<const std::string_view> elements) {
-  const std::string_view before = sketch_of(entry);
+  Value::Scratch scratch;
+  const std::string_view before = entry.bytes(scratch);
   if (hll::is_sparse(before)) {
     std::string sketch(before);
     const auto raised = add_all(sketch, elements, call.node.config().encodings.hll_sparse_bytes);
@@ -118,7 +116,8 @@ void pfcount(Call& call) {
   const Entry* entry = call.keys.read(call.db(), call.args[1]);
   if (!sketch_or_none(call, entry)) return;
   if (entry == nullptr) return call.reply.integer(0);
-  const std::string_view sketch = sketch_of(*entry);
+  Value::Scratch scratch;
+  const std::string_view sketch = entry->bytes(scratch);
   if (const auto cached = hll::cached_count(sketch)) return call.reply.integer(static_cast<int64_t>(*cached));
   const auto count = hll::count(sketch);
   if (!count) return call.reply.error(kCorrupt);

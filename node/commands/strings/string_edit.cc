@@ -19,10 +19,7 @@ bool size_allowed(Call& call, uint64_t offset, uint64_t more) {
   return false;
 }
 
-size_t length_of(const Entry& entry) {
-  Value::Scratch scratch;
-  return entry.value().bytes(scratch).size();
-}
+size_t length_of(const Entry& entry) { return entry.value().length(); }
 
 void append(Call& call) {
   const std::string_view key = call.args[1];

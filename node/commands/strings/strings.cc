@@ -10,9 +10,8 @@
 namespace holdfast::node {
 namespace {
 
-// Replies the string at `key`, or null. Returns false after replying WRONGTYPE.
-bool reply_string(Call& call, std::string_view key) {
-  const Entry* entry = call.keys.read(call.db(), key);
+// Is not inlined, to keep the usual case of reply_string() short.
+[[gnu::noinline]] bool reply_other(Call& call, const Entry* entry) {
   if (!string_or_none(call, entry)) return false;
   if (entry == nullptr) {
     call.reply.null();
@@ -20,6 +19,14 @@ bool reply_string(Call& call, std::string_view key) {
   }
   Value::Scratch scratch;
   call.reply.bulk(entry->bytes(scratch));
+  return true;
+}
+
+// Replies the string at `key`, or null. Returns false after replying WRONGTYPE.
+bool reply_string(Call& call, std::string_view key) {
+  const Entry* entry = call.keys.read(call.db(), key);
+  if (entry == nullptr || !entry->is_short_text()) return reply_other(call, entry);
+  call.reply.bulk(entry->text());
   return true;
 }
 

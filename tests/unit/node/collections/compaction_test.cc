@@ -8,6 +8,7 @@
 #include <utility>
 #include <vector>
 
+#include "node/collections/opened.h"
 #include "node/keyspace/keyspace.h"
 #include "node/types/block_mover.h"
 #include "tests/unit/node/collections/compaction_fixture.h"
@@ -212,6 +213,22 @@ TEST(ListCompaction, WalkGoesOnAtTheSameNodeWhenOthersWentBeforeIt) {
 
 // --- A whole keyspace, with values of all sizes that come and go while their blocks move ---
 
+template <class Call>
+void with_class_of(const Entry& entry, Call&& call) {
+  switch (entry.type()) {
+    case ValueType::list:
+      return call.template operator()<ListObject>();
+    case ValueType::set:
+      return call.template operator()<SetObject>();
+    case ValueType::zset:
+      return call.template operator()<ZsetObject>();
+    case ValueType::hash:
+      return call.template operator()<HashObject>();
+    default:
+      return call.template operator()<StreamObject>();
+  }
+}
+
 TEST(KeyspaceCompaction, StaysEqualToAKeyspaceThatDoesNotMove) {
   constexpr int kKeys = 300;
   SeededRandom dice(21), walk_dice(22), seeds(23), other_seeds(23);
@@ -231,9 +248,11 @@ TEST(KeyspaceCompaction, StaysEqualToAKeyspaceThatDoesNotMove) {
     } else if (seed % 40 == 0) {
       keys.erase(db, key);
     } else {
-      keys.change_object(db, place, [&](Object& object) {
-        for (int i = 0; i < 10; ++i) change(object);
-        return 10;
+      with_class_of(*place.entry, [&]<class Type>() {
+        keys.change_object<Type>(db, place, [&](Object& object) {
+          for (int i = 0; i < 10; ++i) change(object);
+          return size_t{10};
+        });
       });
     }
   };
@@ -260,7 +279,9 @@ TEST(KeyspaceCompaction, StaysEqualToAKeyspaceThatDoesNotMove) {
     still.for_each_key(db, [&](const Entry& entry) {
       const Entry* moved = moving.peek(db, entry.key());
       ASSERT_NE(moved, nullptr);
-      EXPECT_EQ(Description(*moved->object()).text(), Description(*entry.object()).text());
+      with_class_of(entry, [&]<class Type>() {
+        EXPECT_EQ(Description(*Opened<Type>(*moved)).text(), Description(*Opened<Type>(entry)).text());
+      });
     });
   }
   EXPECT_GT(walks, 3);

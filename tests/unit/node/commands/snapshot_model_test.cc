@@ -8,6 +8,7 @@
 
 #include "common/resp/request_parser.h"
 #include "node/commands/server/digest.h"
+#include "node/keyspace/compression_cycle.h"
 #include "node/persistence/rdb_reader.h"
 #include "node/persistence/snapshot_cut.h"
 #include "node/persistence/snapshot_replay.h"
@@ -82,6 +83,8 @@ class Workload {
                                              "SINTERSTORE %e %e %e",
                                              "HSET %h %n %v %n %n",
                                              "HSET %h %v %v",
+                                             "HSET %h name %n town %v",
+                                             "SET %s %k",
                                              "HDEL %h %n %n",
                                              "HINCRBY %h %n 3",
                                              "HPEXPIRE %h 100000 FIELDS 1 %n",
@@ -148,6 +151,8 @@ class Workload {
       } else if (kind == 'v') {
         out += "v" + std::string(random_.below(80), static_cast<char>('a' + random_.below(3))) +
                std::to_string(random_.below(300));
+      } else if (kind == 'k') {
+        out += std::string(1000 + random_.below(30), 'k');
       } else if (kind == 'd') {
         out += std::to_string(random_.below(3));
       } else {
@@ -171,7 +176,10 @@ class Workload {
 
 class SnapshotModel : public NodeTest {
  protected:
-  SnapshotModel() { node.keys().set_reclaimer(&reclaimer_); }
+  SnapshotModel() {
+    node.keys().set_reclaimer(&reclaimer_);
+    compression_.set_enabled(true);
+  }
   ~SnapshotModel() override { node.keys().set_reclaimer(nullptr); }
 
   // Nobody asks here what the fixture has written down: 8 GB in 10,000 rounds.
@@ -187,10 +195,18 @@ class SnapshotModel : public NodeTest {
       expire_actively();
     }
     if (random_.below(60) == 0) flush_elsewhere(workload);
+    if (random_.below(10) == 0) compress_some();
     if (random_.below(40) == 0) {
       const Entry* entry = node.keys().random_key(0, random_);
       if (entry != nullptr) node.keys().evict(0, std::string(entry->key()), Keyspace::Free::lazily);
     }
+  }
+
+  void compress_some() {
+    compression_time_.advance(CompressionCycle::kLeastRest);
+    if (compression_.take_training()) compression_.trained(nullptr);
+    if (!compression_.tick(compression_time_.now())) return;
+    for (uint64_t i = random_.below(100); i > 0 && compression_.slice(compression_time_, compression_time_.now());) --i;
   }
 
   // A value that is being written may move, and go with a database that has no cut.
@@ -242,6 +258,8 @@ class SnapshotModel : public NodeTest {
 
   FreeNow reclaimer_;
   StepClock time_;
+  ManualClock compression_time_;
+  CompressionCycle compression_{node.keys(), node.compression(), [] { return false; }};
   SeededRandom random_{1};
 };
 

@@ -4,6 +4,7 @@
 #include "common/base/text.h"
 #include "node/collections/hash_object.h"
 #include "node/collections/list_object.h"
+#include "node/collections/opened.h"
 #include "node/collections/set_object.h"
 #include "node/collections/stream_object.h"
 #include "node/collections/zset_object.h"
@@ -61,10 +62,10 @@ class ValueCodecs : public NodeTest {
   // Of the fields a, b and c of a hash.
   std::string expiries(std::string_view key) {
     std::string text;
-    const auto& hash = static_cast<const HashObject&>(*entry(key)->object());
+    const Opened<HashObject> hash(*entry(key));
     HashObject::Scratch scratch;
     for (const std::string_view field : {"a", "b", "c"}) {
-      const auto found = hash.find(field, scratch);
+      const auto found = hash->find(field, scratch);
       if (!text.empty()) text += ' ';
       text += !found                                       ? "absent"
               : found->expires_ms == HashObject::kNoExpiry ? "none"

@@ -1,0 +1,72 @@
+// Strings that are kept compressed: one byte with the number of a dictionary (0: none), then a frame of zstd.
+//
+// Dictionaries belong to the process and stay until it ends, so a compressed string can be copied, moved and freed as any
+// bytes, on any thread. Such strings are only made here: none comes from a file or a client.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <memory>
+#include <optional>
+#include <span>
+#include <string>
+#include <string_view>
+#include <vector>
+
+struct ZSTD_CCtx_s;
+struct ZSTD_CDict_s;
+
+namespace holdfast::node {
+
+// Returns the length of the original.
+size_t decompressed_size(std::string_view compressed);
+// Writes the original to `to`, which must have its length.
+void decompress(std::string_view compressed, std::span<char> to);
+
+// Compresses with one dictionary, or without. One thread at a time.
+class TextCompressor {
+ public:
+  static constexpr size_t kMostDictionaries = 63;  // of the process
+
+  explicit TextCompressor(std::string dictionary = {});
+
+  // Returns the compressed string, valid until the next call, or nothing if it takes more than `most` bytes. Requires
+  // publish(), unless the result is only measured.
+  std::optional<std::string_view> compress(std::string_view text, size_t most);
+  // Gives the dictionary its number. Returns false if the process has too many. Executor thread only.
+  bool publish();
+  const std::string& dictionary() const { return dictionary_; }
+  static size_t published();
+
+ private:
+  struct Free {
+    void operator()(ZSTD_CCtx_s* context) const;
+    void operator()(ZSTD_CDict_s* dictionary) const;
+  };
+
+  std::string dictionary_;
+  uint8_t number_ = 0;
+  std::unique_ptr<ZSTD_CDict_s, Free> digested_;
+  std::unique_ptr<ZSTD_CCtx_s, Free> context_;
+  std::vector<char> output_;
+};
+
+// Strings from which a dictionary is made.
+class TextSamples {
+ public:
+  void add(std::string_view text);
+  bool enough() const { return sizes_.size() >= kFewest; }
+  bool full() const { return bytes_.size() >= kMostBytes; }
+
+  // Trains a dictionary, which takes some tenths of a second, and tries it on samples that the training has not seen.
+  // Returns null unless it makes them a tenth smaller than `present` does. Requires enough(). Any thread.
+  std::unique_ptr<TextCompressor> train(const std::string& present) const;
+
+ private:
+  static constexpr size_t kFewest = 100, kMostBytes = size_t{1} << 20;
+
+  std::string bytes_;
+  std::vector<size_t> sizes_;
+};
+
+}  // namespace holdfast::node
