@@ -9,6 +9,7 @@ set(CMAKE_RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/bin)
 
 option(HOLDFAST_JEMALLOC "Link jemalloc (off under the sanitizers)" ON)
 option(HOLDFAST_FUZZ "Build the libFuzzer targets (needs clang)" OFF)
+set(HOLDFAST_PROFILE "" CACHE STRING "The step of a profile-guided build, generate or use: see deploy/package/guided")
 
 # ccache, told that precompiled headers are safe to cache (the compiler flag -fpch-preprocess is the other half).
 find_program(CCACHE ccache)
@@ -56,6 +57,13 @@ add_library(holdfast_pch_asio OBJECT common/net/pch.cc)
 target_link_libraries(holdfast_pch_asio PUBLIC holdfast_flags)
 target_precompile_headers(holdfast_pch_asio PRIVATE common/net/pch.h)
 
+# The folders that every request passes through. Only they are compiled by a profile.
+set(request_path common/memory common/time common/resp common/command common/net common/server node/keyspace node/engine
+    node/commands/strings)
+set(profile_generate -fprofile-generate)
+# What the training has not reached is optimised as always; threads count without locks; warnings depend on the counts.
+set(profile_use -fprofile-use -fprofile-partial-training -fprofile-correction -Wno-missing-profile -Wno-error)
+
 # holdfast_library(<folder> [ASIO] [DEPENDS <folder>...] [LIBRARIES <lib>...])
 # One static library for each source folder, named after it (common/base -> common_base). It links only the folders it
 # names, so a use of any other fails at link time; tests/tidy checks the #include lines against the same arrows.
@@ -70,7 +78,10 @@ function(holdfast_library folder)
   else()
     add_library(${name} STATIC ${sources})
     set(scope PUBLIC)
-    if(ARG_ASIO)
+    if(HOLDFAST_PROFILE AND folder IN_LIST request_path)  # the precompiled headers are of other flags
+      target_compile_options(${name} PRIVATE ${profile_${HOLDFAST_PROFILE}})
+      target_link_options(${name} INTERFACE $<$<STREQUAL:${HOLDFAST_PROFILE},generate>:-fprofile-generate>)
+    elseif(ARG_ASIO)
       target_precompile_headers(${name} REUSE_FROM holdfast_pch_asio)
     else()
       target_precompile_headers(${name} REUSE_FROM holdfast_pch_std)

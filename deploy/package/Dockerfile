@@ -2,10 +2,10 @@
 FROM debian:bookworm AS build
 WORKDIR /holdfast
 COPY . .
-RUN deploy/install-packages build && cmake --preset release && cmake --build --preset release --target deb
+RUN deploy/install-packages build && deploy/package/guided
 
 FROM debian:bookworm-slim
-RUN --mount=type=bind,from=build,source=/holdfast/build/release/packages,target=/packages \
+RUN --mount=type=bind,from=build,source=/holdfast/build/guided/packages,target=/packages \
     apt-get update && apt-get install -y --no-install-recommends /packages/*.deb redis-tools && rm -rf /var/lib/apt/lists/*
 WORKDIR /var/lib/holdfast
 VOLUME /var/lib/holdfast

@@ -1,5 +1,5 @@
-# The programs of the benchmarks: built with everything else so that they do not rot, run by tests/bench/run only;
-# the fake nodes by test_sentinel_scale.py.
+# The programs of the benchmarks: built with everything else so that they do not rot, run by tests/bench/run;
+# bench_load also by deploy/package/train, the fake nodes by test_sentinel_scale.py.
 add_library(tests_bench STATIC load_run.cc loopback.cc reply_scanner.cc request_template.cc standstill.cc)
 target_link_libraries(tests_bench PUBLIC holdfast_flags common_base common_net common_tls)
 

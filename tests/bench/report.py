@@ -72,7 +72,7 @@ floor's 8.5. With 50 clients only the last one shows (0.2 of 1.1 µs).
 |  | saves, µs | in use |
 |---|---|---|
 | one `epoll_wait` for the request instead of two | 0.26 | always |
-| the request's way compiled by a profile | 0.32 | no: the packages are built without one |
+| the request's way compiled by a profile | 0.32 | in the packages of `deploy/package/guided` |
 | on top of that, the hot functions side by side | 0.0 | no |
 | the program's text in pages of 2 MB | 0.08, within the noise | no |
 | the data in pages of 2 MB | 0.36 | no: memory would be taken in steps of 2 MB. `MALLOC_CONF=thp:always` with `disable-thp no` |

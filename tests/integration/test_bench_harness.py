@@ -4,6 +4,8 @@ HOLDFAST_LONG adds the groups that take long even so."""
 
 import json
 import os
+import select
+import socket
 import subprocess
 
 import pytest
@@ -47,3 +49,24 @@ def test_measures_both_makes_and_writes_the_page(tmp_path):
     assert "GET: server CPU below redis-server's: " in done.stdout
     for work in {s["work"] for group in results.values() for s in group["samples"]}:
         assert f"| {work} |" in page, "a table shows it"
+
+
+def train(port):
+    return subprocess.run(
+        [harness.ROOT / "deploy/package/train", harness.BIN], env=os.environ | {"HOLDFAST_TRAINING_PORT": str(port)},
+        capture_output=True, text=True, timeout=300 * harness.SLOW, check=False,
+    )  # fmt: skip
+
+
+if LONG:
+
+    def test_the_training_of_the_guided_build_meets_no_error():
+        done = train(harness.free_port())
+        assert done.returncode == 0, done.stdout + done.stderr
+
+
+def test_the_training_sends_nothing_to_a_server_that_holds_its_port():
+    with socket.create_server(("127.0.0.1", harness.free_port())) as other:
+        done = train(other.getsockname()[1])
+        assert done.returncode == 1 and "in use" in done.stderr, done.stderr
+        assert not select.select([other], [], [], 0)[0], "nobody has connected"
