@@ -39,17 +39,32 @@ void StrictNode::start() {
   link_down_since = world_.now();
   if (is_primary) begin_history(world_.random(), world_.now());
   auto kept = file_ ? file_->at(length()) : std::nullopt;
-  if (!kept && world_.makes(Mistake::keeps_its_id) && !last_copy_.is_zero()) kept = {.copy = last_copy_};
-  if (kept) {
+  plant_at_start(kept);
+  if (!kept && last_list_ && world_.makes(Mistake::stays_primary)) {
+    promise_.emplace(last_promise_, Role::primary);
+    list_.emplace(last_list_->record(), last_promise_.copy, length(), false, world_.now());
+  } else if (kept) {
     if (file_) marks_ = *file_;
-    promise_.emplace(*kept, is_primary ? Role::fenced : Role::following);
+    const bool waits = is_primary || (late_order_ && world_.makes(Mistake::is_promoted_for_what_it_had));
+    promise_.emplace(*kept, waits ? Role::fenced : Role::following);
   } else {
     file_.reset();
     marks_ = {};
     promise_.emplace(node::EpochPromise::Kept{.copy = RunId::random(world_.random())},
                      is_primary ? Role::starting : Role::following);
   }
+  world_.invariants().check_copy(*this);
+  if (const auto order = std::exchange(late_order_, std::nullopt)) obey(*order);
+  save_role();
   tick();
+}
+
+void StrictNode::plant_at_start(std::optional<node::EpochPromise::Kept>& kept) const {
+  if (kept && world_.makes(Mistake::forgets_its_promise)) kept->promised = kept->marked;
+  if (kept && world_.makes(Mistake::is_promoted_twice)) kept->accepted = 0;
+  if (!kept && world_.makes(Mistake::keeps_its_id) && !last_promise_.copy.is_zero()) {
+    kept = {.copy = last_promise_.copy, .promised = last_promise_.promised};
+  }
 }
 
 void StrictNode::crash(Crash how) {
@@ -58,7 +73,9 @@ void StrictNode::crash(Crash how) {
   if (!logs) synced_ = 0;
   up = false;
   ++incarnation;
-  last_copy_ = promise_->copy();
+  last_promise_ = promise_->kept();
+  last_list_.reset();
+  if (list_) last_list_.emplace(*list_);
   promise_.reset();
   list_.reset();
 }
@@ -97,7 +114,8 @@ void StrictNode::append(uint64_t entry) {
 
 void StrictNode::sync_soon() {
   if (!logs) return;
-  world_.events().after(world_.sync_time(), [this, meant = incarnation, size = log.size()] {
+  world_.events().after(std::max<Nanos>(world_.sync_time(), disk_busy_until - world_.now()), [this, meant = incarnation,
+                                                                                              size = log.size()] {
     if (incarnation != meant || size <= synced_) return;
     synced_ = std::min(size, log.size());
     execute(world_.events(), meant, [this] {
@@ -136,7 +154,9 @@ void StrictNode::become_new_copy() {
 void StrictNode::look_after_file() {
   const bool alone = list_ && list_->must_keep_own_copy();
   const bool wanted = logs && (alone || syncs_always);
-  if (!wanted) {
+  if (!wanted && world_.makes(Mistake::stays_kept)) {
+    synced_from_.reset();
+  } else if (!wanted) {
     forget();
   } else if (!synced_from_) {
     synced_from_ = length();
@@ -144,13 +164,20 @@ void StrictNode::look_after_file() {
   if (wanted && !file_ && static_cast<int64_t>(synced_) >= *synced_from_) keep();
   if (!list_) return;
   const bool careless = world_.makes(Mistake::is_alone_without_a_disk);
-  list_->own_log(careless ? std::optional(length())
-                 : logs   ? std::optional(static_cast<int64_t>(synced_))
-                          : std::nullopt);
-  list_->own_copy_kept(careless ? alone : file_.has_value());
+  const bool hasty = careless || (logs && world_.makes(Mistake::publishes_before_its_sync));
+  list_->own_log(hasty ? std::optional(length()) : logs ? std::optional(static_cast<int64_t>(synced_)) : std::nullopt);
+  list_->own_copy_kept(careless ? alone : wanted && file_);
+  list_->own_copy_to_be_kept(wanted);
+}
+
+std::optional<DataPosition> StrictNode::position_on_disk() const {
+  const auto synced = static_cast<int64_t>(synced_);
+  const auto kept = file_ ? file_->at(synced) : std::nullopt;
+  return kept ? std::optional(DataPosition{kept->marked, synced}) : std::nullopt;
 }
 
 int64_t StrictNode::countable() const {
+  if (world_.makes(Mistake::acknowledges_before_the_sync)) return length();
   return synced_from_ ? std::min(length(), static_cast<int64_t>(synced_)) : length();
 }
 
@@ -163,7 +190,7 @@ bool StrictNode::takes_writes() const {
 void StrictNode::write(uint64_t number) {
   if (!takes_writes()) return;
   append(number);
-  waiting_.emplace_back(length(), number);
+  waiting_.push_back(length());
   list_->produced(length(), world_.now());
   look();
   for (auto& [replica, attachment] : attached_) feed(replica);
@@ -173,18 +200,40 @@ void StrictNode::look() {
   const Instant now = world_.now();
   if (drained_until_ && now >= *drained_until_) drained_until_.reset();
   look_after_file();
+  world_.invariants().check_copy(*this);
   if (!list_) return;
-  const uint64_t version = list_->published().version;
+  for (const auto& [replica, attachment] : attached_) {
+    if (!world_.makes(Mistake::lists_copies_that_lack_data) || list_->published().has_voter(attachment.copy)) continue;
+    list_->acknowledged(attachment.copy, length(), now);
+  }
+  const uint64_t in_force = list_->record().version;
   list_->advance(now);
+  if (list_->record().version != in_force) world_.invariants().in_force(list_->record());
   if (list_->stalled()) disown();
-  if (list_->published().version != version) publish();
   answer();
+  if (list_->published().version != published_) publish();
+}
+
+int64_t StrictNode::committed() const {
+  if (world_.makes(Mistake::answers_at_once)) return length();
+  if (file_ && world_.makes(Mistake::publishes_before_its_sync)) {
+    const int64_t synced = std::min(list_->committed(), static_cast<int64_t>(synced_));
+    return synced >= list_->marker_end() ? synced : 0;
+  }
+  if (world_.makes(Mistake::needs_no_marker)) {
+    const int64_t before = list_->marker_end() - 1;
+    const auto have = std::ranges::count_if(attached_, [&](const auto& each) { return each.second.has >= before; });
+    if (static_cast<size_t>(have) >= acks_needed(list_->record().voters.size()))
+      return std::max(list_->committed(), before);
+  }
+  return list_->committed();
 }
 
 void StrictNode::answer() {
-  const int64_t committed = world_.makes(Mistake::answers_at_once) ? length() : list_->committed();
-  while (!waiting_.empty() && waiting_.front().first <= committed) {
-    world_.answered(*this, waiting_.front().second);
+  const int64_t safe = committed();
+  world_.invariants().commits(*this, safe);
+  while (!waiting_.empty() && waiting_.front() <= safe) {
+    world_.answered();
     waiting_.erase(waiting_.begin());
   }
 }
@@ -193,11 +242,23 @@ void StrictNode::disown() { waiting_.clear(); }
 
 void StrictNode::publish() {
   published_ = list_->published().version;
+  world_.invariants().publishes(*this);
   if (world_.makes(Mistake::uses_a_list_at_once)) {
     for (const RunId& keeper : list_->published().keepers) list_->saved(published_, keeper);
-    list_->advance(world_.now());
   }
   world_.tell_sentinels(*this, "strict " + text_of(list_->published()));
+}
+
+void StrictNode::forget_keeper(const RunId& keeper) {
+  if (!list_ || list_->published().keepers.size() < 3) return;
+  list_->forget_keeper(keeper);
+  if (world_.makes(Mistake::drops_two_keepers_at_once)) {  // the record between is never published
+    const std::vector<RunId> keepers = list_->record().keepers;
+    list_->forget_keeper(keepers[keepers[0] == keeper ? 1 : 0]);
+    list_->advance(world_.now());
+    for (const RunId& each : keepers) list_->saved(list_->published().version, each);
+  }
+  look();
 }
 
 void StrictNode::leave_epoch() {
@@ -236,6 +297,12 @@ sentinel::Reply StrictNode::order(std::span<const std::string_view> words) {
     return sentinel::Reply::error(promise_->promised() > 0 ? "ERR In strict mode the sentinels decide"
                                                            : "ERR this simulation knows no plain orders");
   }
+  // The power fails just before a promotion or just behind it, and the order reaches the next process as well.
+  const auto* promotion = std::get_if<node::PromoteOrder>(&*found);
+  if (promotion != nullptr && world_.loses_power(*this, synced_ < log.size() ? 0.6 : 0.3)) {
+    late_order_ = *promotion;
+    if (world_.chance(0.5)) return sentinel::Reply::error("ERR no power");
+  }
   sentinel::Reply reply = std::visit([this](const auto& order) { return obey(order); }, *found);
   save_role();
   return reply;
@@ -249,12 +316,18 @@ sentinel::Reply StrictNode::obey(const node::FenceOrder& order) {
     drained_until_ = world_.now() + kDrain;
     return sentinel::Reply::status("DRAINING " + text_of(position()));
   }
+  if (world_.makes(Mistake::needs_one_fence_less) && index_ == 1 && position().epoch > 0) {
+    return sentinel::Reply::status(fmt::format("FENCED {} 0:0", promise_->copy().view()));
+  }
   node::EpochPromise next = *promise_;
-  const auto at = next.fence(order.epoch, order.leader, length());
+  auto at = next.fence(order.epoch, order.leader, length());
   if (!at) return error_of(at.error());
   save(next);
+  world_.invariants().fenced(promise_->copy(), order.epoch, *at);
+  world_.invariants().check_copy(*this);
   leave_epoch();
-  if (!is_primary) unlink();
+  if (!is_primary && !world_.makes(Mistake::follows_a_lower_epoch)) unlink();
+  if (world_.makes(Mistake::prefers_the_longest_log)) at->epoch = 0;
   world_.note(
       fmt::format("{} is fenced at {}, synced {}, kept {}", address.host, text_of(*at), synced_, file_.has_value()));
   return sentinel::Reply::status(fmt::format("FENCED {} {}", promise_->copy().view(), text_of(*at)));
@@ -264,10 +337,12 @@ sentinel::Reply StrictNode::obey(const node::PromoteOrder& order) {
   if (!order.record.has_voter(promise_->copy()))
     return sentinel::Reply::error("ERR The record does not name this copy");
   node::EpochPromise next = *promise_;
-  if (auto promoted = next.promote(order.epoch, order.leader, order.at, length()); !promoted) {
+  const bool anywhere =
+      world_.makes(Mistake::prefers_the_longest_log) || world_.makes(Mistake::is_promoted_for_what_it_had);
+  if (auto promoted = next.promote(order.epoch, order.leader, anywhere ? position() : order.at, length()); !promoted) {
     return error_of(promoted.error());
   }
-  world_.begins(*this, order.record);
+  world_.begins(*this, order);
   save(next);
   if (!is_primary) {
     begin_history(world_.random(), world_.now());
@@ -307,7 +382,7 @@ sentinel::Reply StrictNode::obey(const node::RecordNews& news) {
   }
   if (news.forgotten) {
     list_->forget_keeper(*news.forgotten);
-  } else if (!news.promised) {
+  } else if (!news.promised || world_.makes(Mistake::saves_for_a_lower_epoch)) {
     list_->saved(news.version, news.sentinel);
     if (world_.makes(Mistake::needs_one_keeper)) {
       for (const RunId& keeper : list_->published().keepers) list_->saved(news.version, keeper);
@@ -416,7 +491,14 @@ void StrictNode::welcomed(uint64_t link, uint64_t epoch, int64_t marker_end, boo
     next.marked(epoch);
     marks_.mark({epoch, marker_end});
   }
+  if (copies_all && world_.makes(Mistake::drops_its_data_first)) {
+    forget();
+    log.clear();
+    offset = synced_ = 0;
+    next.marked(0);
+  }
   save(next);
+  world_.invariants().check_copy(*this);
   upstream_epoch_ = epoch;
   linked_ = true;
   if (StrictNode* primary = world_.node_at(follows)) {  // what has overtaken this answer was not taken
@@ -446,7 +528,7 @@ void StrictNode::feed(size_t replica) {
 
 void StrictNode::fed(StrictNode& from, const Part& part) {
   if (part.link != link_ || !linked_ || is_primary) return;
-  if (promise_->role() != Role::following) return;
+  if (promise_->role() != Role::following && !world_.makes(Mistake::follows_a_lower_epoch)) return;
   if (part.all) {
     if (link_up && length() >= static_cast<int64_t>(part.entries.size())) return acknowledge(from);  // it came twice
     forget();
@@ -490,6 +572,7 @@ void StrictNode::acknowledged(size_t replica, uint64_t link, const RunId& copy, 
     found->second.copy = copy;
     list_->attached(copy, world_.now());
   }
+  if (counts >= list_->marker_end()) world_.invariants().counts(copy, {list_->record().epoch, counts});
   list_->acknowledged(copy, counts, world_.now());
   look();
 }

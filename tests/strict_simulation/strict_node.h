@@ -32,6 +32,7 @@ class StrictNode : public DataNode {
 
   // Its configuration: whether it has an append-only file, and whether each write is synced before it counts.
   bool logs = true, syncs_always = false;
+  Instant disk_busy_until{};  // no sync ends before
   size_t index() const { return index_; }
 
   void start();
@@ -42,12 +43,16 @@ class StrictNode : public DataNode {
 
   const std::vector<uint64_t>& entries() const { return log; }
   DataPosition position() const { return promise_->position(length()); }
+  std::optional<DataPosition> position_on_disk() const;  // nothing: after a power cut this would be another copy
   const node::EpochPromise& promise() const { return *promise_; }
   const node::VoterList* list() const { return list_ ? &*list_ : nullptr; }
   bool takes_writes() const;
 
   // A client writes; the world hears of the answer.
   void write(uint64_t number);
+
+  // An operator has had this sentinel forgotten.
+  void forget_keeper(const RunId& keeper);
 
   // What a sentinel sends, and the answers.
   std::vector<sentinel::Reply> serve(const sentinel::Request& request);
@@ -95,6 +100,8 @@ class StrictNode : public DataNode {
   void leave_epoch();
   void disown();
   void answer();
+  int64_t committed() const;
+  void plant_at_start(std::optional<node::EpochPromise::Kept>& kept) const;
   void publish();
 
   // Replication.
@@ -118,7 +125,7 @@ class StrictNode : public DataNode {
   std::optional<node::VoterList> list_;
   uint64_t published_ = 0;
   std::map<size_t, Attachment> attached_;
-  std::vector<std::pair<int64_t, uint64_t>> waiting_;  // writes whose clients wait, by the offset behind them
+  std::vector<int64_t> waiting_;  // writes whose clients wait: the offset behind each
   std::optional<Instant> drained_until_;
 
   uint64_t link_ = 0;    // to the primary; 0: none
@@ -127,7 +134,10 @@ class StrictNode : public DataNode {
   uint64_t upstream_epoch_ = 0;
   uint64_t upstream_process_ = 0;
 
-  RunId last_copy_;  // of the process before
+  // Of the process before.
+  node::EpochPromise::Kept last_promise_;
+  std::optional<node::VoterList> last_list_;
+  std::optional<node::PromoteOrder> late_order_;  // comes to the next one
 
   // On disk.
   size_t synced_ = 0;                   // entries

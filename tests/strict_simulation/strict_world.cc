@@ -3,7 +3,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <unordered_set>
+#include <utility>
 
 #include "common/base/ip_address.h"
 #include "common/quorum/majority.h"
@@ -95,8 +95,7 @@ void StrictWorld::clients_write() {
   events_.after(Millis(5 + static_cast<int64_t>(random_.below(20))), [this] { clients_write(); });
 }
 
-void StrictWorld::answered(const StrictNode& by, uint64_t number) {
-  answered_.emplace_back(by.promise().kept().accepted, number);
+void StrictWorld::answered() {
   answered_at_ = now();
   ++outcome_.answered;
 }
@@ -108,16 +107,17 @@ Nanos StrictWorld::sync_time() {
 
 // --- What must hold.
 
-void StrictWorld::begins(const StrictNode& primary, const GroupRecord& record) {
-  note(fmt::format("{} begins epoch {} with {} entries", name_of(primary), record.epoch, primary.entries().size()));
+void StrictWorld::begins(const StrictNode& primary, const node::PromoteOrder& order) {
+  note(fmt::format("{} begins epoch {} with {} entries", name_of(primary), order.epoch, primary.entries().size()));
   ++outcome_.epochs;
-  const auto [first, added] = primaries_.try_emplace(record.epoch, primary.promise().copy());
-  if (!added) fail(fmt::format("epoch {} has two primaries", record.epoch));
-  const std::unordered_set<uint64_t> has(primary.entries().begin(), primary.entries().end());
-  for (const auto& [epoch, number] : answered_) {  // a late order may begin an epoch behind a later one
-    if (epoch < record.epoch && !has.contains(number))
-      return fail(fmt::format("write {} was answered, and epoch {} lacks it", number, record.epoch));
-  }
+  invariants_.begins(primary, order.record, order.at);
+  if (!std::exchange(stops_successor_, false) || !faulty_time_) return;
+  events_.after(between(0, 100), [this, &successor = node(primary.index())] {
+    if (!faulty_time_) return;
+    note(fmt::format("{} stands still, and the network heals", name_of(successor)));
+    successor.stalled_until = now() + Seconds(3);
+    network_->heal();
+  });
 }
 
 void StrictWorld::check_positions() {
@@ -135,9 +135,8 @@ void StrictWorld::check_positions() {
 void StrictWorld::saved(SentinelProcess& process, const sentinel::PersistentState& state) {
   for (const auto& primary : state.primaries) {
     if (!primary.record) continue;
-    GroupRecord& newest = records_[process.index()];
-    if (newest.newer_than(*primary.record)) fail(fmt::format("s{} saves an older record", process.index()));
-    newest = *primary.record;
+    invariants_.saved(process.core().run_id(), *primary.record);
+    records_[process.index()] = *primary.record;
   }
 }
 
@@ -192,10 +191,82 @@ void StrictWorld::crash(StrictNode& node, StrictNode::Crash how, bool silently, 
   });
 }
 
+bool StrictWorld::loses_power(StrictNode& node, double probability) {
+  if (!faulty_time_ || !node.is_kept() || !chance(probability)) return false;
+  events_.after(Nanos(0), [this, &node] { crash(node, StrictNode::Crash::power, false, between(10, 300)); });
+  return true;
+}
+
+// It is up or comes back, and so offers to be a keeper again.
+void StrictWorld::forget_keeper(const SentinelProcess& keeper) {
+  // Two keepers must both report each record. They repeat a report on a new connection, and these lose it without ending.
+  if (lossy_) return;
+  note(fmt::format("s{} is to be no keeper", keeper.index()));
+  for (auto& node : nodes_) {
+    if (node->up && node->stalled_until <= now()) node->forget_keeper(keeper.core().run_id());
+  }
+}
+
+StrictNode* StrictWorld::newest_primary() const {
+  StrictNode* primary = nullptr;
+  for (const auto& node : nodes_) {
+    if (node->list() != nullptr && (primary == nullptr || node->position() > primary->position())) primary = node.get();
+  }
+  return primary;
+}
+
+void StrictWorld::cut_both_ways(size_t host, size_t other) {
+  if (host == other) return;
+  network_->cut(host, other, true);
+  network_->cut(other, host, true);
+}
+
+// The first is back for the second failover, with more entries than the others and an older marker.
+void StrictWorld::lose_two_primaries() {
+  const StrictNode* primary = newest_primary();
+  if (primary == nullptr) return;
+  note(fmt::format("{} is cut off until it has a successor", name_of(*primary)));
+  for (size_t host = 0; host < network_->hosts(); ++host) cut_both_ways(host, primary->host);
+  stops_successor_ = true;
+}
+
+// A voter leaves the record while one sentinel does not see the primary, and then there is an election.
+void StrictWorld::change_list_unseen(const SentinelProcess& blind, StrictNode& victim) {
+  StrictNode* primary = newest_primary();
+  if (primary == nullptr || primary == &victim) return;
+  note(fmt::format("s{} is cut off from {}, which will stand still", blind.index(), name_of(*primary)));
+  cut_both_ways(blind.host, primary->host);
+  crash(victim, StrictNode::Crash::killed, false, between(300, 1000));
+  events_.after(Millis(200), [this, primary] {
+    if (faulty_time_) primary->stalled_until = now() + Seconds(3);
+  });
+}
+
+// The successor is chosen for entries that it has not synced.
+void StrictWorld::fail_over_on_busy_disks(SentinelProcess& leader) {
+  note(fmt::format("no disk syncs, and s{} will be ordered to fail over", leader.index()));
+  for (auto& node : nodes_) node->disk_busy_until = now() + Millis(500);
+  events_.after(Millis(50), [this, &leader] {
+    if (faulty_time_ && leader.up) leader.failover("g", {});
+  });
+}
+
 void StrictWorld::one_fault() {
   StrictNode& node = *nodes_[random_.below(nodes_.size())];
   SentinelProcess& sentinel = *sentinels_[random_.below(sentinels_.size())];
-  switch (random_.below(10)) {
+  switch (random_.below(15)) {
+    case 14:
+      return fail_over_on_busy_disks(sentinel);
+    case 13:
+      return change_list_unseen(sentinel, node);
+    case 12:
+      return lose_two_primaries();
+    case 11:
+      return forget_keeper(sentinel);
+    case 10:
+      node.disk_busy_until = now() + between(50, 3000);
+      return note(
+          fmt::format("the disk of {} syncs nothing for {} ms", name_of(node), count_ms(node.disk_busy_until - now())));
     case 9:  // the whole site; what is on disk must suffice
       if (!std::ranges::all_of(nodes_, [](const auto& each) { return each->up && each->is_kept(); })) return;
       for (auto& each : nodes_) crash(*each, StrictNode::Crash::power, chance(0.2), between(10, 3000));
@@ -282,10 +353,7 @@ bool StrictWorld::wait_for_answer(Nanos limit) {
 }
 
 bool StrictWorld::agreed(std::string* why) const {
-  const StrictNode* primary = nullptr;
-  for (const auto& node : nodes_) {
-    if (node->list() != nullptr && (primary == nullptr || node->position() > primary->position())) primary = node.get();
-  }
+  const StrictNode* primary = newest_primary();
   const auto no = [&](std::string text) {
     *why = std::move(text);
     return false;
@@ -314,7 +382,8 @@ StrictWorld::Outcome StrictWorld::run() {
   events_.run_until(now() + between(1000, 4000));
   faulty_time_ = true;
   crash_on_save_ = chance(0.3) ? 0.02 : 0;
-  if (chance(0.3)) network_->set_profile({.slow = 0.05, .slow_by = Millis(300), .loss = 0.01, .duplicate = 0.02});
+  lossy_ = chance(0.3);
+  if (lossy_) network_->set_profile({.slow = 0.05, .slow_by = Millis(300), .loss = 0.01, .duplicate = 0.02});
   const Instant end = now() + (shape_.hasty ? between(3000, 10000) : between(5000, 30000));
   while (now() < end && !outcome_.failure) {
     one_fault();
@@ -337,6 +406,9 @@ StrictWorld::Outcome StrictWorld::run() {
   }
   if (!outcome_.failure && !agreed(&why)) fail("no agreement: " + why);
   check_positions();
+  for (const auto& node : nodes_) {
+    if (!outcome_.failure && node->list() != nullptr) invariants_.check_in_the_end(*node);
+  }
   return std::move(outcome_);
 }
 
@@ -355,11 +427,7 @@ std::optional<Nanos> StrictWorld::time_one(Fault fault) {
       crash(*primary, StrictNode::Crash::killed, false, Seconds(60));
       break;
     case Fault::cut_primary_off:
-      for (size_t host = 0; host < network_->hosts(); ++host) {
-        if (host == primary->host) continue;
-        network_->cut(host, primary->host, true);
-        network_->cut(primary->host, host, true);
-      }
+      for (size_t host = 0; host < network_->hosts(); ++host) cut_both_ways(host, primary->host);
       break;
     case Fault::kill_replica:
       crash(replica, StrictNode::Crash::killed, false, Seconds(60));
@@ -418,6 +486,10 @@ void StrictWorld::server_vanished(Process& server) {
 
 void StrictWorld::reply(Process& server, const ClientLink& client, sentinel::RequestId id,
                         std::vector<sentinel::Reply> replies) {
+  if (server.is_sentinel && replies.front().elements.size() == 4) {  // a vote, with a record
+    const RunId& keeper = static_cast<SentinelProcess&>(server).core().run_id();
+    if (const auto record = parse_group_record(replies.front().elements[3].text)) invariants_.tells(keeper, *record);
+  }
   SentinelProcess& sentinel = *sentinels_[client.sentinel];
   network_->send(server.host, sentinel.host, [this, &sentinel, client, id, replies = std::move(replies)] {
     sentinel.execute(events_, client.incarnation,

@@ -1,7 +1,5 @@
 // One simulated history of a group in strict mode: data nodes (strict_node.h) and real sentinels, clients beside every
-// host, a plan of faults drawn from a seed, and the healing. The promise is checked as it happens:
-//   - an epoch has one primary, and no sentinel or copy goes back on a promise;
-//   - every answered write is in the data with which each later epoch begins, and in that of every node in the end;
+// host, a plan of faults drawn from a seed, and the healing. Checked are invariants.h, as it happens, and:
 //   - two copies at one position have the same data;
 //   - after the healing, a write is answered within 30 s, and all agree.
 //
@@ -18,6 +16,7 @@
 #include "tests/simulation/network.h"
 #include "tests/simulation/sentinel_process.h"
 #include "tests/simulation/surroundings.h"
+#include "tests/strict_simulation/invariants.h"
 #include "tests/strict_simulation/mistakes.h"
 #include "tests/strict_simulation/strict_node.h"
 #include "tests/support/event_queue.h"
@@ -58,8 +57,11 @@ class StrictWorld final : public Surroundings {
   Nanos sync_time();
   StrictNode& node(size_t index) { return *nodes_[index]; }
   StrictNode* node_at(const Endpoint& address);
-  void answered(const StrictNode& by, uint64_t number);
-  void begins(const StrictNode& primary, const GroupRecord& record);
+  Invariants& invariants() { return invariants_; }
+  void answered();
+  void begins(const StrictNode& primary, const node::PromoteOrder& order);
+  // Returns whether this node loses its power in a moment.
+  bool loses_power(StrictNode& node, double probability);
   void tell_sentinels(StrictNode& node, const std::string& text);
 
   // --- Surroundings ---
@@ -90,6 +92,12 @@ class StrictWorld final : public Surroundings {
   void one_fault();
   bool may_lose(const StrictNode& victim) const;
   void crash(StrictNode& node, StrictNode::Crash how, bool silently, Nanos down_for);
+  void forget_keeper(const SentinelProcess& keeper);
+  StrictNode* newest_primary() const;
+  void cut_both_ways(size_t host, size_t other);
+  void lose_two_primaries();
+  void fail_over_on_busy_disks(SentinelProcess& leader);
+  void change_list_unseen(const SentinelProcess& blind, StrictNode& victim);
   void partition();
   void heal();
   void check_positions();
@@ -111,11 +119,12 @@ class StrictWorld final : public Surroundings {
   std::map<Endpoint, Process*> by_address_;
   bool faulty_time_ = false;
   bool slow_disks_ = false;
+  bool stops_successor_ = false;  // see lose_two_primaries()
+  bool lossy_ = false;            // the network
   double crash_on_save_ = 0;
   uint64_t writes_ = 0;
-  std::vector<std::pair<uint64_t, uint64_t>> answered_;  // writes, each behind its epoch
-  std::map<uint64_t, RunId> primaries_;                  // epoch -> the copy that began it
-  std::map<size_t, GroupRecord> records_;                // sentinel -> the newest it has saved
+  Invariants invariants_{[this](const std::string& text) { fail(text); }};
+  std::map<size_t, GroupRecord> records_;  // sentinel -> the newest it has saved
   Instant answered_at_;
   Outcome outcome_;
 };
