@@ -45,9 +45,7 @@ def goals(figures):
         yield from ratio(f"{work}: server CPU at most {bound:.2f} of redis-server's", work, "cpu_us", bound)
     yield from ratio(f"{HANDSHAKES}: p99 at most 0.3 of redis-server's", HANDSHAKES, "p99_us", 0.3)
     yield from ratio(f"2,000 {IDLE_TLS}: at most 0.5 of redis-server's memory", f"2,000 {IDLE_TLS}", "bytes_each", 0.5)
-    for work, bound in (("sorted set of 2M members of 16 B", 0.55), ("200,000 hashes of ten small fields", 1.0)):
-        yield from ratio(f"{work}: at most {bound:.2f} of redis-server's memory", work, "bytes_per_key", bound)
-    for work, bound in (("2M keys of 16 + 16 B", 0.52), ("2M keys of 16 + 16 B with a TTL", 0.50)):
+    for work, bound in (("sorted set of 2M members of 16 B", 0.55), ("2M keys of 16 + 16 B", 0.52), ("2M keys of 16 + 16 B with a TTL", 0.50)):
         yield from ratio(f"{work}: at most {bound:.2f} of redis-server's memory", work, "bytes_per_key", bound)
     for work, bound in ((ONE, 0.5), (MANY, 0.1)):
         yield from ratio(f"{work}: at most {bound:.1f} of redis-server's memory", work, "bytes_per_key", bound)

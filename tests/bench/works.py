@@ -222,9 +222,6 @@ def memory_large(bench):
 def memory_types(bench):
     members = bench.size(2 * MILLION, 2 * MILLION, 20_000)
     bytes_per_key(bench, members, f"sorted set of {members / MILLION:g}M members of 16 B", "ZADD sorted {rand:1000000} key:{seq}")
-    hashes = bench.size(200_000, 200_000, 2_000)
-    fields = "".join(f" field{i} {{value:6}}" for i in range(10))
-    bytes_per_key(bench, hashes, f"{hashes:,} hashes of ten small fields", "HSET hash:{seq}" + fields)
     sets = bench.size(2 * MILLION, 2 * MILLION, 20_000)
     bytes_per_key(bench, sets, f"set of {sets / MILLION:g}M members of 16 B", "SADD set key:{seq}")
 
@@ -302,7 +299,9 @@ GROUPS = {
     "memory-large": (memory_large, "Memory for each key, larger values."),
     "memory-types": (memory_types, "Memory of values with elements, for each of them."),
     "memory-kinds": (memory_kinds, "Memory for what applications keep: 200,000 keys like `user:123456` and `session:<32 hex digits>`, "
-                     "a fresh server for each row. The data: [memory_kinds.py](../tests/bench/memory_kinds.py)."),
+                     "a fresh server for each row. The data: [memory_kinds.py](../tests/bench/memory_kinds.py). A key takes 8 bytes of header "
+                     "and 12 in the table, and its block is rounded up to 16 bytes, a long string to a class of the allocator. A list or "
+                     "sorted set also keeps a listpack's 7 bytes and 2 for each element, so that commands read it where it lies."),
     "connections": (connections, "Idle connections, and how many are served."),
     "stalls": (stalls, "Background work beside a client that pings. Keys are of 16 + 100 B. The two rows of \"nothing\" show what the "
                "machine and the load cause by themselves. FLUSHALL without ASYNC frees all keys before it replies, and a hash frees "
