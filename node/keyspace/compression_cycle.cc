@@ -1,6 +1,7 @@
 #include "node/keyspace/compression_cycle.h"
 
 #include <algorithm>
+#include <cmath>
 #include <utility>
 
 namespace holdfast::node {
@@ -13,11 +14,14 @@ static_assert(CompressionCycle::kLongest < kWorthTaking);  // a snapshot keeps t
 constexpr Micros kRestForKey{2};
 constexpr Seconds kLongestTrainingRest{1200};
 
-// Returns the entry's string if it may be compressed, or else an empty one.
-std::string_view candidate_of(const Entry& entry) {
-  const std::string_view text = entry.whole_text();
-  const bool fits = text.size() >= CompressionCycle::kShortest && text.size() <= CompressionCycle::kLongest;
-  return fits ? text : std::string_view();
+// Returns whether the entry has a plain string that may be compressed.
+bool is_candidate(const Entry& entry) {
+  const size_t length = entry.whole_text().size();
+  return length >= CompressionCycle::kShortest && length <= CompressionCycle::kLongest;
+}
+
+void offer(TextSamples& samples, const Entry& entry) {
+  if (Value::Scratch scratch; samples.wants_next()) samples.add(entry.bytes(scratch));
 }
 
 }  // namespace
@@ -40,13 +44,21 @@ CompressionCycle::State CompressionCycle::state() const {
 bool CompressionCycle::tick(Instant now) {
   now_ = now;
   if (!enabled_ && count_.values == 0 && !unfinished_ && !walking_) return false;
-  if (learning_ == Learning::resting && now >= sampling_due_) learning_ = Learning::sampling;
-  if (!walking_ && now >= round_due_ && !loading_()) {
-    round_due_ = now + kLeastRest;
-    const State before = std::exchange(walked_, state());
-    walking_ = std::exchange(unfinished_, false) || walked_ != before;
-  }
+  if (loading_()) return false;
+  load_.reset();
+  if (!walking_ && learning_ == Learning::resting && now >= round_due_) begin_round(now);
   return walks();
+}
+
+void CompressionCycle::begin_round(Instant now) {
+  round_due_ = now + kLeastRest;
+  const State before = std::exchange(walked_, state());
+  const bool may_learn = TextCompressor::published() < TextCompressor::kMostDictionaries;
+  if (enabled_ && may_learn && now >= sampling_due_ && sampled_changes_ != walked_.changes) {
+    learning_ = Learning::sampling;
+    sampled_changes_ = walked_.changes;
+  }
+  walking_ = std::exchange(unfinished_, false) || walked_ != before || learning_ == Learning::sampling;
 }
 
 bool CompressionCycle::slice(const Clock& clock, Instant until) {
@@ -68,15 +80,15 @@ void CompressionCycle::step() {
 }
 
 void CompressionCycle::visit(const Entry& entry) {
+  if (!entry.is_compressed() && !is_candidate(entry)) return;
+  ++strings_;
+  if (learning_ == Learning::sampling) offer(samples_, entry);
   const Entry* stored = &entry;
-  if (const std::string_view text = candidate_of(entry); enabled_ && !text.empty()) {
-    if (entry.age() == kWritten) {
-      Keyspace::set_age(entry, kNoted);
-      unfinished_ = true;
-      sample(text);
-    } else if (entry.age() != tried_) {
-      stored = &compress(keys_, db_, entry);
-    }
+  if (enabled_ && entry.age() == kWritten) {
+    Keyspace::set_age(entry, kNoted);
+    unfinished_ = true;
+  } else if (enabled_ && entry.age() != tried_) {
+    stored = &compress(keys_, db_, entry);
   }
   if (!stored->is_compressed()) return;
   ++counted_.values;
@@ -85,11 +97,15 @@ void CompressionCycle::visit(const Entry& entry) {
 
 const Entry& CompressionCycle::compress(Keyspace& keys, int db, const Entry& entry) {
   constexpr size_t kSizeClass = 16;
-  const std::string_view text = entry.whole_text();
-  const size_t most = std::min(text.size() - std::max(text.size() / 8, kSizeClass), Entry::kMaxEmbedded);
-  if (const auto compressed = compressor_->compress(text, most)) return keys.store_compressed(db, entry, *compressed);
-  Keyspace::set_age(entry, tried_);
-  return entry;
+  Value::Scratch scratch;
+  const std::string_view text = entry.bytes(scratch);
+  const size_t most = entry.is_compressed()
+                          ? entry.packed().bytes.size() - 1
+                          : std::min(text.size() - std::max(text.size() / 8, kSizeClass), Entry::kMaxEmbedded);
+  const auto compressed = compressor_->compress(text, most);
+  const Entry& stored = compressed ? keys.store_compressed(db, entry, *compressed) : entry;
+  Keyspace::set_age(stored, tried_);
+  return stored;
 }
 
 void CompressionCycle::end_round(Instant now) {
@@ -97,44 +113,63 @@ void CompressionCycle::end_round(Instant now) {
   db_ = 0;
   count_ = std::exchange(counted_, {});
   round_due_ = now + std::max<Micros>(kLeastRest, kRestForKey * static_cast<int64_t>(std::exchange(visited_, 0)));
-  if (learning_ == Learning::sampling && samples_.enough()) learning_ = Learning::ready;
+  const size_t strings = std::exchange(strings_, 0);
+  if (learning_ == Learning::sampling) {
+    sampled_strings_ = strings;
+    learning_ = samples_.enough() ? Learning::ready : Learning::resting;
+    if (learning_ == Learning::resting) samples_ = {};
+  } else if (strings > sampled_strings_ + sampled_strings_ / 4) {
+    sampling_due_ = now;  // the new ones may be of another kind
+  }
 }
 
 // --- Dictionaries ---
 
-void CompressionCycle::sample(std::string_view text) {
-  if (learning_ != Learning::sampling) return;
-  samples_.add(text);
-  if (samples_.full()) learning_ = Learning::ready;
-}
-
 std::optional<CompressionCycle::Training> CompressionCycle::take_training() {
   if (learning_ != Learning::ready) return std::nullopt;
   learning_ = Learning::training;
+  outdated_ = false;
   return Training{std::exchange(samples_, {}), compressor_->dictionary()};
 }
 
 void CompressionCycle::trained(std::unique_ptr<TextCompressor> better) {
-  has_trained_ = true;
   learning_ = Learning::resting;
-  const bool last = TextCompressor::published() == TextCompressor::kMostDictionaries;
-  sampling_due_ = last ? Instant::max() : now_ + training_rest_;
+  sampling_due_ = now_ + training_rest_;
   training_rest_ = std::min(4 * training_rest_, kLongestTrainingRest);
-  if (better == nullptr || !better->publish()) return;
+  if (!outdated_ && !loading_() && adopt(std::move(better))) tried_ ^= 1;
+}
+
+bool CompressionCycle::adopt(std::unique_ptr<TextCompressor> better) {
+  if (better == nullptr || !better->publish()) return false;
   compressor_ = std::move(better);
-  tried_ ^= 1;
-  unfinished_ = true;
+  outdated_ = unfinished_ = true;
+  return true;
 }
 
 // --- Loading ---
 
-// The strings that the first dictionary is made of stay plain for now.
 void CompressionCycle::arrived(Keyspace& keys, int db, const Entry& entry) {
-  const std::string_view text = candidate_of(entry);
-  if (text.empty() || !loading_()) return;
-  sample(text);
-  if (!has_trained_ && learning_ == Learning::ready) trained(take_training()->run());
-  if (has_trained_ || learning_ == Learning::training) compress(keys, db, entry);
+  constexpr size_t kWindowBytes = size_t{1} << 20;
+  if (!is_candidate(entry) || !loading_()) return;
+  Load& load = load_ ? *load_ : load_.emplace();
+  offer(load.samples, entry);
+  load.plain_bytes += entry.text().size();
+  const Entry& stored = compress(keys, db, entry);
+  load.stored_bytes += (stored.is_compressed() ? stored.packed().bytes : stored.text()).size();
+  // A round tries it again if the dictionary for its kind may be still to come.
+  if (load.known_ratio == 0) Keyspace::set_age(stored, kNoted);
+  if (load.plain_bytes >= kWindowBytes && load.samples.enough()) end_window(load);
+}
+
+// A training takes as long as compressing some ten windows, so data that changes all the time gets few.
+void CompressionCycle::end_window(Load& load) {
+  const TextSamples samples = std::exchange(load.samples, {});
+  const double ratio = static_cast<double>(std::exchange(load.stored_bytes, 0)) /
+                       static_cast<double>(std::exchange(load.plain_bytes, 0));
+  load.credit = std::min(load.credit + 1, Load::kMostTrainings * Load::kWindowsForTraining);
+  if (std::abs(ratio - load.known_ratio) <= load.known_ratio / 10 || load.credit < Load::kWindowsForTraining) return;
+  load.credit -= Load::kWindowsForTraining;
+  load.known_ratio = adopt(samples.train(compressor_->dictionary())) ? 0 : ratio;
 }
 
 }  // namespace holdfast::node

@@ -1,11 +1,12 @@
 // Compresses strings between requests (`value-compression`). Pure; executor thread only.
 //
 // A round walks through all keys. It notes each string that has been written since the round before, and compresses those
-// that it has noted then: a value that is written all the time stays plain. One that does not shrink is tried again only
-// with a new dictionary. Rounds begin only if the data has changed.
+// that it has noted then: a value that is written all the time stays plain. Each string is tried once with each dictionary,
+// also one that is compressed already. Rounds begin only if the data has changed.
 //
-// Dictionaries are trained on the strings that are noted, ever less often. While a data set is loaded its strings are
-// compressed as they come, since it may not fit into the memory otherwise.
+// Dictionaries are trained on samples of a whole round, ever less often. While a data set is loaded its strings are
+// compressed as they come, since it may not fit into the memory otherwise; a dictionary is trained whenever they begin to
+// shrink differently.
 #pragma once
 
 #include <cstddef>
@@ -15,6 +16,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "common/time/clock.h"
 #include "node/keyspace/keyspace.h"
@@ -64,15 +66,26 @@ class CompressionCycle final : private Keyspace::Arrivals {
     bool operator==(const State&) const = default;
   };
 
+  // The strings of a load, in windows of about 1 MB.
+  struct Load {
+    static constexpr size_t kMostTrainings = 8, kWindowsForTraining = 32;
+    TextSamples samples;
+    size_t plain_bytes = 0, stored_bytes = 0;              // of this window
+    double known_ratio = 0;                                // of the last one that gave no better dictionary; 0: none
+    size_t credit = kMostTrainings * kWindowsForTraining;  // in windows
+  };
+
   void arrived(Keyspace& keys, int db, const Entry& entry) override;
+  void end_window(Load& load);
   State state() const;
   bool walks() const { return walking_ && learning_ < Learning::ready && !loading_(); }
+  void begin_round(Instant now);
   void step();
   void visit(const Entry& entry);
-  void sample(std::string_view text);
-  // Returns the entry, which may have moved.
+  // Compresses a string, plain or compressed, if it shrinks. Returns the entry, which may have moved.
   const Entry& compress(Keyspace& keys, int db, const Entry& entry);
   void end_round(Instant now);
+  bool adopt(std::unique_ptr<TextCompressor> better);
 
   Keyspace& keys_;
   CompressionCount& count_;
@@ -85,6 +98,7 @@ class CompressionCycle final : private Keyspace::Arrivals {
   uint64_t cursor_ = 0;
   std::vector<const Entry*> met_;  // in one step
   size_t visited_ = 0;
+  size_t strings_ = 0;  // of those, the ones that are compressed, or may be
   CompressionCount counted_;
   bool unfinished_ = false;  // the next round has work even if nothing changes
   State walked_;             // at the beginning of the last round
@@ -92,11 +106,14 @@ class CompressionCycle final : private Keyspace::Arrivals {
 
   std::unique_ptr<TextCompressor> compressor_;
   unsigned tried_ = kTried;
-  Learning learning_ = Learning::sampling;
+  Learning learning_ = Learning::resting;
+  bool outdated_ = false;  // the dictionary has changed since the training began
   TextSamples samples_;
-  bool has_trained_ = false;
+  std::optional<int64_t> sampled_changes_;  // of the keyspace, at the last round that took samples
+  size_t sampled_strings_ = 0;
   Seconds training_rest_{10};
   Instant sampling_due_{};
+  std::optional<Load> load_;
 };
 
 }  // namespace holdfast::node

@@ -7,7 +7,6 @@
 #include <array>
 #include <atomic>
 #include <new>
-#include <numeric>
 #include <utility>
 
 #include "common/base/assert.h"
@@ -81,25 +80,36 @@ size_t TextCompressor::published() { return dictionary_count.load(); }
 
 void TextSamples::add(std::string_view text) {
   constexpr size_t kLongest = 4096;  // behind that, a string is its own dictionary
-  text = text.substr(0, kLongest);
-  bytes_ += text;
-  sizes_.push_back(text.size());
+  bytes_ += texts_.emplace_back(text.substr(0, kLongest)).size();
+  if (bytes_ < kMostBytes) return;
+  stride_ *= 2;
+  bytes_ = 0;
+  for (size_t i = 0; 2 * i < texts_.size(); ++i) {
+    texts_[i].swap(texts_[2 * i]);
+    bytes_ += texts_[i].size();
+  }
+  texts_.resize((texts_.size() + 1) / 2);
 }
 
 std::unique_ptr<TextCompressor> TextSamples::train(const std::string& present) const {
-  const size_t trained = sizes_.size() - sizes_.size() / 8;
-  const size_t trained_bytes = std::reduce(sizes_.begin(), sizes_.begin() + static_cast<ptrdiff_t>(trained));
-  std::string dictionary(std::clamp<size_t>(trained_bytes / 8, 1024, kDictionaryBytes), '\0');
-  const size_t size = ZDICT_trainFromBuffer(dictionary.data(), dictionary.size(), bytes_.data(), sizes_.data(),
-                                            static_cast<unsigned>(trained));
+  constexpr size_t kLeftOut = 8;  // one in so many
+  std::string seen;
+  std::vector<size_t> sizes;
+  for (size_t i = 0; i < texts_.size(); ++i) {
+    if (i % kLeftOut == 0) continue;
+    seen += texts_[i];
+    sizes.push_back(texts_[i].size());
+  }
+  std::string dictionary(std::clamp<size_t>(seen.size() / 8, 1024, kDictionaryBytes), '\0');
+  const size_t size = ZDICT_trainFromBuffer(dictionary.data(), dictionary.size(), seen.data(), sizes.data(),
+                                            static_cast<unsigned>(sizes.size()));
   if (ZDICT_isError(size) != 0) return nullptr;
   dictionary.resize(size);
 
   const auto bytes_with = [&](TextCompressor& compressor) {
     size_t sum = 0;
-    for (size_t i = trained, at = trained_bytes; i < sizes_.size(); at += sizes_[i++]) {
-      const std::string_view sample = std::string_view(bytes_).substr(at, sizes_[i]);
-      sum += compressor.compress(sample, sample.size()).value_or(sample).size();
+    for (size_t i = 0; i < texts_.size(); i += kLeftOut) {
+      sum += compressor.compress(texts_[i], texts_[i].size()).value_or(texts_[i]).size();
     }
     return sum;
   };

@@ -51,22 +51,24 @@ class TextCompressor {
   std::vector<char> output_;
 };
 
-// Strings from which a dictionary is made.
+// Strings from which a dictionary is made: up to 2 MB, evenly spread over all that are offered.
 class TextSamples {
  public:
+  // Counts a string that is offered. Returns whether to add() it.
+  bool wants_next() { return offered_++ % stride_ == 0; }
   void add(std::string_view text);
-  bool enough() const { return sizes_.size() >= kFewest; }
-  bool full() const { return bytes_.size() >= kMostBytes; }
+  bool enough() const { return texts_.size() >= kFewest; }
 
   // Trains a dictionary, which takes some tenths of a second, and tries it on samples that the training has not seen.
   // Returns null unless it makes them a tenth smaller than `present` does. Requires enough(). Any thread.
   std::unique_ptr<TextCompressor> train(const std::string& present) const;
 
  private:
-  static constexpr size_t kFewest = 100, kMostBytes = size_t{1} << 20;
+  static constexpr size_t kFewest = 100, kMostBytes = size_t{2} << 20;
 
-  std::string bytes_;
-  std::vector<size_t> sizes_;
+  std::vector<std::string> texts_;
+  size_t bytes_ = 0;
+  size_t offered_ = 0, stride_ = 1;
 };
 
 }  // namespace holdfast::node

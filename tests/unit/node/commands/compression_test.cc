@@ -189,6 +189,29 @@ TEST_F(Compression, ALoadCompressesAsItGoes) {
   EXPECT_FALSE(entry("written").is_compressed());
 }
 
+TEST_F(Compression, ALoadLearnsAgainWhereItsStringsAreOfAnotherKind) {
+  loading = true;
+  for (int i = 0; i < 3000; ++i) put(fmt::format("noise{}", i), noise(500));
+  const size_t before = node.keys().memory_bytes(0);
+  const std::string preamble = noise(500);
+  for (int i = 0; i < 20'000; ++i) put(fmt::format("s{}", i), preamble + noise(8));
+  EXPECT_LT(node.keys().memory_bytes(0) - before, 20'000u * 500 / 3);
+}
+
+TEST_F(Compression, StringsAreCompressedAgainByABetterDictionary) {
+  for (int i = 0; i < 200; ++i) put(fmt::format("noise{}", i), noise(100));
+  settle();
+  const std::string preamble = noise(200) + std::string(200, 'a');
+  put("first", preamble);
+  settle();
+  ASSERT_TRUE(entry("first").is_compressed());
+  ASSERT_GT(entry("first").memory_bytes(), 200u);
+  for (int i = 0; i < 1000; ++i) put(fmt::format("s{}", i), preamble + noise(8));
+  settle();
+  EXPECT_LT(entry("first").memory_bytes(), 100u);
+  EXPECT_EQ(run("GET first"), shown("$400\r\n" + preamble + "\r\n"));
+}
+
 TEST_F(Compression, SwitchedOffItCountsWhatIsLeftAndThenRests) {
   put("old", std::string(500, 'a'));
   settle();
