@@ -8,6 +8,7 @@
 #include "node/engine/persistence_control.h"
 #include "node/engine/process_control.h"
 #include "node/engine/statistics.h"
+#include "node/keyspace/compression_cycle.h"
 #include "node/options/notify_events.h"
 #include "node/tracking/invalidations.h"
 
@@ -29,7 +30,7 @@ MemoryLoad Evictor::memory_load() const {
   const uint64_t to_be_written = left_behind - std::min<uint64_t>(left_behind, waiting.in_texts);
   const uint64_t not_counted = node_.persistence().buffered_bytes() + replication.beyond_backlog() +
                                std::min(backlog_debt_, replication.backlog()) + node_.script_memory() + output +
-                               to_be_written + node_.invalidations().unsent_bytes() +
+                               to_be_written + node_.invalidations().unsent_bytes() + node_.compression().sample_bytes +
                                (reclaimer == nullptr ? 0 : reclaimer->pending_bytes());
   return {node_.process().used_memory(), not_counted};
 }

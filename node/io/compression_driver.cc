@@ -33,10 +33,12 @@ void CompressionDriver::begin_training(CompressionCycle::Training training) {
   auto thread = process::start_thread([result, training = std::move(training)]() mutable {
     process::name_thread("dictionary");
     (void)process::leave_open_files();
-    const memory::ThreadAccount account;
     process::step_back();
-    const CompressionCycle::Training own = std::move(training);  // is freed while the account is open
-    result->set_value(own.run());
+    auto better = CompressionCycle::Training(std::move(training)).run();
+    // An account counts all that its thread has allocated and freed so far. Opened only now, it leaves out the 15 MB that
+    // the training has needed, for which a full cache would evict keys.
+    const memory::ThreadAccount account;
+    result->set_value(std::move(better));
   });
   if (!thread) return cycle_.trained(nullptr);  // the next samples get another try
   trainer_ = std::move(*thread);

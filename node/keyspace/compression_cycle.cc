@@ -82,7 +82,10 @@ void CompressionCycle::step() {
 void CompressionCycle::visit(const Entry& entry) {
   if (!entry.is_compressed() && !is_candidate(entry)) return;
   ++strings_;
-  if (learning_ == Learning::sampling) offer(samples_, entry);
+  if (learning_ == Learning::sampling) {
+    offer(samples_, entry);
+    count_.sample_bytes = samples_.memory_bytes();
+  }
   const Entry* stored = &entry;
   if (enabled_ && entry.age() == kWritten) {
     Keyspace::set_age(entry, kNoted);
@@ -111,13 +114,17 @@ const Entry& CompressionCycle::compress(Keyspace& keys, int db, const Entry& ent
 void CompressionCycle::end_round(Instant now) {
   walking_ = false;
   db_ = 0;
-  count_ = std::exchange(counted_, {});
+  count_.values = std::exchange(counted_.values, 0);
+  count_.saved_bytes = std::exchange(counted_.saved_bytes, 0);
   round_due_ = now + std::max<Micros>(kLeastRest, kRestForKey * static_cast<int64_t>(std::exchange(visited_, 0)));
   const size_t strings = std::exchange(strings_, 0);
   if (learning_ == Learning::sampling) {
     sampled_strings_ = strings;
     learning_ = samples_.enough() ? Learning::ready : Learning::resting;
-    if (learning_ == Learning::resting) samples_ = {};
+    if (learning_ == Learning::resting) {
+      samples_ = {};
+      count_.sample_bytes = 0;
+    }
   } else if (strings > sampled_strings_ + sampled_strings_ / 4) {
     sampling_due_ = now;  // the new ones may be of another kind
   }
@@ -134,6 +141,7 @@ std::optional<CompressionCycle::Training> CompressionCycle::take_training() {
 
 void CompressionCycle::trained(std::unique_ptr<TextCompressor> better) {
   learning_ = Learning::resting;
+  count_.sample_bytes = 0;
   sampling_due_ = now_ + training_rest_;
   training_rest_ = std::min(4 * training_rest_, kLongestTrainingRest);
   if (!outdated_ && !loading_() && adopt(std::move(better))) tried_ ^= 1;

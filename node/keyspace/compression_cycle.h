@@ -24,10 +24,12 @@
 
 namespace holdfast::node {
 
-// What the last whole round has found.
 struct CompressionCount {
+  // What the last whole round has found.
   size_t values = 0;
   size_t saved_bytes = 0;
+  // Of the samples that are being taken or trained on. No key is evicted for them.
+  size_t sample_bytes = 0;
 };
 
 class CompressionCycle final : private Keyspace::Arrivals {

@@ -58,6 +58,8 @@ class TextSamples {
   bool wants_next() { return offered_++ % stride_ == 0; }
   void add(std::string_view text);
   bool enough() const { return texts_.size() >= kFewest; }
+  // Returns no less than their memory: the allocator rounds each up by a quarter at most.
+  size_t memory_bytes() const { return bytes_ + bytes_ / 4 + texts_.capacity() * sizeof(std::string); }
 
   // Trains a dictionary, which takes some tenths of a second, and tries it on samples that the training has not seen.
   // Returns null unless it makes them a tenth smaller than `present` does. Requires enough(). Any thread.

@@ -48,6 +48,14 @@ def test_it_is_switched_on_in_a_running_node_and_redis_gets_the_same_data(space)
     poll(lambda: redis_server.cli("DEBUG", "DIGEST") == digest, 30, "redis-server has the same data")
 
 
+def test_a_full_cache_loses_no_key_to_the_training(space):
+    node = space.node("node", CONF + "maxmemory-policy allkeys-lru\n")
+    fill(node)
+    node.cli("CONFIG", "SET", "maxmemory", node.info()["used_memory"] + 2**21, "value-compression", "yes")
+    poll(lambda: (info := node.info())["compressed_values"] == info["db0"]["keys"], 60, "all is compressed")
+    assert node.info()["evicted_keys"] == 0
+
+
 @pytest.mark.parametrize("files", ["save 3600 1", "appendonly yes", "appendonly yes\naof-use-rdb-preamble no"])
 def test_data_that_fits_only_compressed_is_whole_after_a_restart(space, files):
     node = space.node("node", f"{COMPRESSING}{files}\nmaxmemory-policy allkeys-lru\n")
