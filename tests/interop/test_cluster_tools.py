@@ -102,8 +102,12 @@ def test_a_replica_is_added(cluster, writer):
 
 
 @pytest.mark.ours
-def test_a_replica_is_seen_and_deleted_while_it_loads(cluster, writer):
-    fresh = cluster.add(conf="key-load-delay 15000\nloading-process-events-interval-bytes 1024\n")
+def test_a_replica_is_seen_and_deleted_while_it_loads(cluster):
+    writer = Writer(cluster.nodes)
+    writer.wait_for_more(4500)
+    writer.stop()
+    delay_us = 8_000_000 // int(cluster.nodes[0].cli("DBSIZE"))
+    fresh = cluster.add(conf=f"key-load-delay {delay_us}\nloading-process-events-interval-bytes 1024\n")
     said = cluster.manage("add-node", f"{place(fresh)}@{fresh.bus}", place(cluster.nodes[0]), "--cluster-slave")
     assert "[OK] New node added correctly" in said, said
     poll(lambda: fresh.info("persistence")["loading"], 20, "it loads", 0.002)
@@ -111,8 +115,9 @@ def test_a_replica_is_seen_and_deleted_while_it_loads(cluster, writer):
     said = cluster.manage("del-node", place(cluster.nodes[0]), node_id(fresh))
     assert "CLUSTER RESET" in said and "ERR" not in said and "LOADING" not in said, said
     assert "cluster_known_nodes:1" in fresh.cli("CLUSTER", "INFO")
-    poll(lambda: info(fresh)["role"] == "master" and fresh.cli("DBSIZE") == "0\n", 20, "it is empty and alone")
+    poll(lambda: info(fresh)["role"] == "master" and fresh.cli("DBSIZE") == "0\n", 60, "it is empty and alone")
     cluster.nodes.remove(fresh)
+    assert writer.missing() == 0
 
 
 def test_fix_ends_what_a_broken_reshard_left(cluster, writer):

@@ -28,7 +28,7 @@ class MixedGroup(Group):
     """Three data nodes of both makes; `ours` of the three sentinels are ours."""
 
     def __init__(self, space, ours):
-        self.space, self.name = space, "myprimary"
+        self.space, self.name, self.strict = space, "myprimary", False
         kinds = [None, REDIS, None] if ours == 1 else [REDIS, None, REDIS]
         self.primary = space.node("node0", NODE_CONF, kind=kinds[0])
         follow = NODE_CONF + f"replicaof 127.0.0.1 {self.primary.port}\n"
