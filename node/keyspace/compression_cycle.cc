@@ -1,7 +1,6 @@
 #include "node/keyspace/compression_cycle.h"
 
 #include <algorithm>
-#include <cmath>
 #include <utility>
 
 namespace holdfast::node {
@@ -164,8 +163,7 @@ void CompressionCycle::arrived(Keyspace& keys, int db, const Entry& entry) {
   load.plain_bytes += entry.text().size();
   const Entry& stored = compress(keys, db, entry);
   load.stored_bytes += (stored.is_compressed() ? stored.packed().bytes : stored.text()).size();
-  // A round tries it again if the dictionary for its kind may be still to come.
-  if (load.known_ratio == 0) Keyspace::set_age(stored, kNoted);
+  if (compressor_->dictionary().empty()) Keyspace::set_age(stored, kNoted);  // a round tries it again
   if (load.plain_bytes >= kWindowBytes && load.samples.enough()) end_window(load);
 }
 
@@ -175,9 +173,11 @@ void CompressionCycle::end_window(Load& load) {
   const double ratio = static_cast<double>(std::exchange(load.stored_bytes, 0)) /
                        static_cast<double>(std::exchange(load.plain_bytes, 0));
   load.credit = std::min(load.credit + 1, Load::kMostTrainings * Load::kWindowsForTraining);
-  if (std::abs(ratio - load.known_ratio) <= load.known_ratio / 10 || load.credit < Load::kWindowsForTraining) return;
+  const double promise = ratio / samples.joint_ratio();  // how many times smaller a dictionary might make them
+  load.vain_promise = std::clamp(promise, 1.0, load.vain_promise);
+  if (promise <= 1.2 * load.vain_promise || load.credit < Load::kWindowsForTraining) return;
   load.credit -= Load::kWindowsForTraining;
-  load.known_ratio = adopt(samples.train(compressor_->dictionary())) ? 0 : ratio;
+  load.vain_promise = adopt(samples.train(compressor_->dictionary())) ? 1 : promise;
 }
 
 }  // namespace holdfast::node

@@ -5,8 +5,8 @@
 // also one that is compressed already. Rounds begin only if the data has changed.
 //
 // Dictionaries are trained on samples of a whole round, ever less often. While a data set is loaded its strings are
-// compressed as they come, since it may not fit into the memory otherwise; a dictionary is trained whenever they begin to
-// shrink differently.
+// compressed as they come, since it may not fit into the memory otherwise; a dictionary is trained whenever they have more
+// in common than the present one knows.
 #pragma once
 
 #include <cstddef>
@@ -73,7 +73,7 @@ class CompressionCycle final : private Keyspace::Arrivals {
     static constexpr size_t kMostTrainings = 8, kWindowsForTraining = 32;
     TextSamples samples;
     size_t plain_bytes = 0, stored_bytes = 0;              // of this window
-    double known_ratio = 0;                                // of the last one that gave no better dictionary; 0: none
+    double vain_promise = 1;                               // of the last window for which a training was in vain
     size_t credit = kMostTrainings * kWindowsForTraining;  // in windows
   };
 

@@ -91,6 +91,15 @@ void TextSamples::add(std::string_view text) {
   texts_.resize((texts_.size() + 1) / 2);
 }
 
+double TextSamples::joint_ratio() const {
+  constexpr size_t kJoinedBytes = 64 * 1024;
+  std::string joined;
+  for (size_t i = 0; i < texts_.size(); i += 1 + bytes_ / kJoinedBytes) joined += texts_[i];
+  TextCompressor plain;
+  return static_cast<double>(plain.compress(joined, joined.size()).value_or(joined).size()) /
+         static_cast<double>(joined.size());
+}
+
 std::unique_ptr<TextCompressor> TextSamples::train(const std::string& present) const {
   constexpr size_t kLeftOut = 8;  // one in so many
   std::string seen;

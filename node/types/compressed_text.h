@@ -61,6 +61,9 @@ class TextSamples {
   // Returns no less than their memory: the allocator rounds each up by a quarter at most.
   size_t memory_bytes() const { return bytes_ + bytes_ / 4 + texts_.capacity() * sizeof(std::string); }
 
+  // Returns to what part some of them shrink if they are compressed as one: about what a dictionary can reach. Takes less than a
+  // millisecond. Requires enough().
+  double joint_ratio() const;
   // Trains a dictionary, which takes some tenths of a second, and tries it on samples that the training has not seen.
   // Returns null unless it makes them a tenth smaller than `present` does. Requires enough(). Any thread.
   std::unique_ptr<TextCompressor> train(const std::string& present) const;

@@ -408,7 +408,8 @@ TEST(StrictView, ShowsTheRecordAndWhoWouldBePromoted) {
   EXPECT_EQ(field(fields, "strict-missing"), "none");
   const auto verdicts = [&] {
     std::string text;
-    for (const CandidateVerdict& each : *harness.core.candidates("mymaster", harness.now)) text += each.verdict + ' ';
+    const auto candidates = harness.core.candidates("mymaster", harness.now);
+    for (const CandidateVerdict& each : *candidates) text += each.verdict + ' ';
     return text;
   };
   EXPECT_EQ(verdicts(), "chosen higher-runid ");
@@ -428,7 +429,8 @@ TEST(StrictView, ShowsTheRecordAndWhoWouldBePromoted) {
 
 TEST(StrictView, APlainGroupShowsNothingOfIt) {
   UsualHarness harness;
-  for (const auto& [name, value] : *harness.core.primary_fields("mymaster", harness.now)) {
+  const auto fields = harness.core.primary_fields("mymaster", harness.now);
+  for (const auto& [name, value] : *fields) {
     EXPECT_FALSE(name.starts_with("strict")) << name;
   }
   EXPECT_FALSE(harness.core.view("mymaster", harness.now)->strict);
