@@ -68,7 +68,9 @@ GROUPS = {
         "integration/test_strict_cost.py::test_what_a_write_costs",
         {"HOLDFAST_STRICT_ROUNDS": "3"},
         "SET of 64 bytes in [strict mode](operating/strict-mode.md), beside plain mode without and with `WAIT 1 0` behind each pipeline. "
-        "The primary has core 0; its one replica shares core 1 with the load, three sentinels run where they may. Medians of three rounds.",
+        "The primary has core 0; its one replica shares core 1 with the load, three sentinels run where they may. Medians of three rounds. "
+        "In a pipeline strict mode misses its goal of 0.9: each reply waits until the replica has executed the batch, on the core of the "
+        "load, so the primary idles half of the time. Its CPU time also has the acknowledgements, and the keys that it notes as uncommitted.",
         ("", "", "primary's CPU, µs a SET", "thousand a second", "of plain mode's", "p50, µs", "p99, µs"),
     ),
     "strict-failover": Group(
