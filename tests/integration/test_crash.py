@@ -57,6 +57,7 @@ class Life:
         self.promised = False  # everything acknowledged, under `always`
         self.server = None
         self.powered = self.holes = self.orderly = False  # of the last crash
+        self.cached = False  # the page cache has everything acknowledged
         self.admin_error = None
 
     def note(self, text):
@@ -228,9 +229,8 @@ class Life:
                     worker.floor = max(worker.floor, worker.acked)
                 elif self.policy == "everysec":
                     worker.floor = max(worker.floor, worker.acked_before(self.end - LOST_SECONDS * SLOW))
+        self.cached = self.logged and self.promised  # a write has left the process before its reply
         self.fail_power()
-        if self.powered and self.logged and self.promised:  # a write has left the process before its reply
-            self.raise_floors(self.numbers())
 
     def fail_power(self):
         self.disk.rules()
@@ -239,6 +239,7 @@ class Life:
             behind = self.disk.stay_powered()
             self.note(f"killed, with the power on{', in the middle of a call' if behind else ''}")
             return
+        self.cached = False  # also if it was a start that died, before it had synced the log
         holes, seed = self.logged and self.rng.random() < 0.15, self.rng.randrange(2**31)
         self.holes |= holes  # until it has started
         self.note(f"power cut {seed}{' with holes' if holes else ''}: lost {self.disk.power_cut(seed, holes)}")
@@ -289,6 +290,8 @@ class Life:
         return True
 
     def verify(self):
+        if self.cached:
+            self.raise_floors(self.numbers())
         self.promised, self.holes = self.logged, False
         for worker in self.workers:
             with self.server.client(db=worker.database) as client:
