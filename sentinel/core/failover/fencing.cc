@@ -326,13 +326,13 @@ void Fencing::answered(Step& step, MonitoredPrimary& p, const Node& node, const 
     if (const auto later = later_epoch(reply.text)) return note_later_epoch(step, p, *later);
   }
   if (request.kind == Request::Kind::drain) {
+    if (failover.state != FailoverState::send_failover) return;  // it is late: a promotion may be under way
     const auto words = split(reply.text, ' ');
     const auto position = words.size() == 2 && words[0] == "DRAINING" ? parse_data_position(words[1]) : std::nullopt;
     if (!position) {
       succession.drains = false;
       failover.promoted = nullptr;
-      if (failover.state == FailoverState::send_failover) enter(step, p, FailoverState::select_slave);
-      return;
+      return enter(step, p, FailoverState::select_slave);
     }
     succession.settled = succession.drained == position;
     succession.drained = position;
