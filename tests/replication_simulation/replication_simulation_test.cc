@@ -4,40 +4,23 @@
 #include <gtest/gtest.h>
 
 #include <algorithm>
-#include <cstdlib>
 
-#include "common/base/text.h"
-#include "common/base/version.h"
 #include "tests/replication_simulation/world.h"
+#include "tests/support/seeds.h"
 
 namespace holdfast::replication_simulation {
 namespace {
 
-constexpr uint64_t kTraceLines = 150;  // HOLDFAST_REPLICATION_TRACE: how many of a failure's lines are shown
-
-uint64_t from_environment(const char* name, uint64_t otherwise) {
-  const char* value = std::getenv(name);
-  return value == nullptr ? otherwise : parse_uint64(value).value_or(otherwise);
-}
-
-std::string report(uint64_t seed, const Faults& faults) {
-  const Outcome outcome = World(seed, faults, true).run();
-  std::string text = fmt::format("seed {} of commit {}: {}\n", seed, build_commit(),
-                                 outcome.failure.value_or("did not fail again: the simulation is not deterministic"));
-  const uint64_t lines = from_environment("HOLDFAST_REPLICATION_TRACE", kTraceLines);
-  const size_t from = outcome.trace.size() > lines ? outcome.trace.size() - lines : 0;
-  for (size_t i = from; i < outcome.trace.size(); ++i) text += outcome.trace[i] + "\n";
-  return text;
-}
+using simulation::from_environment;
+using simulation::run_seeds;
 
 TEST(ReplicationSimulation, EveryHistoryIsKeptAndHeals) {
   const uint64_t first = from_environment("HOLDFAST_REPLICATION_FIRST_SEED", 1);
   const uint64_t count = from_environment("HOLDFAST_REPLICATION_SEEDS", 2000);
   uint64_t events = 0, partial = 0, full = 0, commands = 0, failovers = 0, replaced = 0, kept = 0, vain = 0;
   Nanos slowest{0}, healing{0};
-  for (uint64_t seed = first; seed < first + count; ++seed) {
-    const Outcome outcome = World(seed, {}, false).run();
-    if (outcome.failure) FAIL() << report(seed, {});
+  const auto history = [](uint64_t seed, bool traced) { return World(seed, {}, traced).run(); };
+  run_seeds(first, count, history, [&](const Outcome& outcome) {
     events += outcome.events;
     partial += outcome.partial;
     full += outcome.full;
@@ -48,7 +31,7 @@ TEST(ReplicationSimulation, EveryHistoryIsKeptAndHeals) {
     vain += outcome.kept_in_vain;
     slowest = std::max(slowest, outcome.healing);
     healing += outcome.healing;
-  }
+  });
   fmt::print(
       "{} seeds from {} of commit {}: {} events, {} writes, {} partial and {} full resyncs, {} failovers, {} of {} replaced data sets kept, {} in vain; healing {} ms on average, {} ms at most\n",
       count, first, build_commit(), events, commands, partial, full, failovers, kept, replaced, vain,

@@ -4,53 +4,34 @@
 #include <gtest/gtest.h>
 
 #include <algorithm>
-#include <cstdlib>
 #include <fstream>
 #include <iterator>
 #include <vector>
 
-#include "common/base/text.h"
-#include "common/base/version.h"
 #include "tests/simulation/world.h"
+#include "tests/support/seeds.h"
 
 namespace holdfast::simulation {
 namespace {
-
-uint64_t from_environment(const char* name, uint64_t otherwise) {
-  const char* value = std::getenv(name);
-  return value == nullptr ? otherwise : parse_uint64(value).value_or(otherwise);
-}
 
 uint64_t seed_count() { return from_environment("HOLDFAST_SIM_SEEDS", 10000); }
 
 // How often a thing is timed: fewer times where fewer seeds are asked for (sanitizers).
 uint64_t timing_rounds() { return std::clamp<uint64_t>(seed_count() / 10, 20, 200); }
 
-constexpr size_t kTraceLines = 150;
-
-std::string report(uint64_t seed) {
-  const Outcome outcome = World(seed, nullptr, true).run();
-  std::string text = fmt::format("seed {} of commit {}: {}\n", seed, build_commit(),
-                                 outcome.failure.value_or("did not fail again: the simulation is not deterministic"));
-  const size_t from = outcome.trace.size() > kTraceLines ? outcome.trace.size() - kTraceLines : 0;
-  for (size_t i = from; i < outcome.trace.size(); ++i) text += outcome.trace[i] + "\n";
-  return text;
-}
-
 TEST(Simulation, EveryHistoryIsSafeAndHeals) {
   const uint64_t first = from_environment("HOLDFAST_SIM_FIRST_SEED", 1);
   const uint64_t count = seed_count();
   uint64_t events = 0, elections = 0, switches = 0;
   Nanos slowest{0}, healing{0};
-  for (uint64_t seed = first; seed < first + count; ++seed) {
-    const Outcome outcome = World(seed, nullptr, false).run();
-    if (outcome.failure) FAIL() << report(seed);
+  const auto history = [](uint64_t seed, bool traced) { return World(seed, nullptr, traced).run(); };
+  run_seeds(first, count, history, [&](const Outcome& outcome) {
     events += outcome.events;
     elections += outcome.elections;
     switches += outcome.switches;
     slowest = std::max(slowest, outcome.healing);
     healing += outcome.healing;
-  }
+  });
   fmt::print("{} seeds: {} events, {} elections, {} switches; healing {} ms on average, {} ms at most\n", count, events,
              elections, switches, count_ms(healing) / static_cast<int64_t>(std::max<uint64_t>(count, 1)),
              count_ms(slowest));

@@ -4,43 +4,24 @@
 #include <gtest/gtest.h>
 
 #include <algorithm>
-#include <cstdlib>
 
-#include "common/base/text.h"
-#include "common/base/version.h"
 #include "tests/strict_simulation/strict_world.h"
+#include "tests/support/seeds.h"
 
 namespace holdfast::simulation {
 namespace {
-
-uint64_t from_environment(const char* name, uint64_t otherwise) {
-  const char* value = std::getenv(name);
-  return value == nullptr ? otherwise : parse_uint64(value).value_or(otherwise);
-}
-
-constexpr size_t kTraceLines = 200;
-
-std::string report(uint64_t seed) {
-  const auto outcome = StrictWorld(seed, true).run();
-  std::string text = fmt::format("seed {} of commit {}: {}\n", seed, build_commit(),
-                                 outcome.failure.value_or("did not fail again: the simulation is not deterministic"));
-  const size_t from = outcome.trace.size() > kTraceLines ? outcome.trace.size() - kTraceLines : 0;
-  for (size_t i = from; i < outcome.trace.size(); ++i) text += outcome.trace[i] + "\n";
-  return text;
-}
 
 TEST(StrictSimulation, NoAnsweredWriteIsLostAndTheServiceReturns) {
   const uint64_t first = from_environment("HOLDFAST_SIM_FIRST_SEED", 1);
   const uint64_t count = from_environment("HOLDFAST_SIM_SEEDS", 2000);
   uint64_t epochs = 0, answered = 0;
   Nanos slowest{0};
-  for (uint64_t seed = first; seed < first + count; ++seed) {
-    const auto outcome = StrictWorld(seed, false).run();
-    if (outcome.failure) FAIL() << report(seed);
+  const auto history = [](uint64_t seed, bool traced) { return StrictWorld(seed, traced).run(); };
+  run_seeds(first, count, history, [&](const StrictWorld::Outcome& outcome) {
     epochs += outcome.epochs;
     answered += outcome.answered;
     slowest = std::max(slowest, outcome.slowest_return);
-  }
+  });
   fmt::print("{} seeds: {} epochs, {} answered writes; the service was back {} ms after the faults at the latest\n",
              count, epochs, answered, count_ms(slowest));
   EXPECT_GT(epochs, 2 * count);
