@@ -92,7 +92,7 @@ void StrictNode::tick() {
         }
       }
       for (auto& [replica, attachment] : attached_) {
-        if (attachment.has < length()) feed(replica);  // what was lost on the way comes again
+        if (attachment.has < length() || !attachment.up) feed(replica);  // what was lost on the way comes again
       }
       tick();
     });
@@ -420,6 +420,10 @@ std::string StrictNode::summary() const {
                         list_->record().version, list_->published().version, list_->committed(), file_.has_value(),
                         drained_until_ ? ", drains" : "");
   }
+  if (!is_primary) text += fmt::format("; link {}, welcomed {}, up {}", link_, linked_, link_up);
+  for (const auto& [replica, attachment] : attached_) {
+    text += fmt::format("; {} has {} on link {}", world_.node(replica).address.host, attachment.has, attachment.link);
+  }
   return text;
 }
 
@@ -522,7 +526,7 @@ void StrictNode::feed(size_t replica) {
             .history = history,
             .previous_history = previous_history,
             .fork = fork};
-  if (part.entries.empty() && !all) return;
+  if (part.entries.empty() && to.up) return;
   tell(world_.node(replica), [this, part = std::move(part)](StrictNode& node) { node.fed(*this, part); });
 }
 
@@ -566,6 +570,7 @@ void StrictNode::acknowledged(size_t replica, uint64_t link, const RunId& copy, 
     return tell(world_.node(replica), [link](StrictNode& node) { node.lost(link); });
   }
   found->second.has = std::max(found->second.has, has);
+  found->second.up = found->second.up || counts >= 0;
   if (!list_) return;
   if (found->second.copy != copy) {
     list_->detached(found->second.copy, world_.now());

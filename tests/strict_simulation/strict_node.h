@@ -69,6 +69,7 @@ class StrictNode : public DataNode {
     RunId copy;
     int64_t has = 0;  // entries that have arrived there
     bool copies_all = false;
+    bool up = false;  // the replica has said that it follows the stream
   };
 
   // A part of the stream: what follows the replica's last entry, or all.

@@ -396,9 +396,6 @@ StrictWorld::Outcome StrictWorld::run() {
   const Instant healed = now();
   if (!wait_for_answer(kReturn)) fail("no write is answered after the healing");
   outcome_.slowest_return = now() - healed;
-  if (outcome_.failure) {
-    for (const auto& node : nodes_) note(node->summary());
-  }
   std::string why;
   for (int i = 0; i < 600 && !outcome_.failure; ++i) {
     events_.run_until(now() + Millis(100));
@@ -408,6 +405,9 @@ StrictWorld::Outcome StrictWorld::run() {
   check_positions();
   for (const auto& node : nodes_) {
     if (!outcome_.failure && node->list() != nullptr) invariants_.check_in_the_end(*node);
+  }
+  if (outcome_.failure) {
+    for (const auto& node : nodes_) note(node->summary());
   }
   return std::move(outcome_);
 }
