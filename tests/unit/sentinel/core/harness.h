@@ -9,6 +9,7 @@
 #include <map>
 #include <optional>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "sentinel/core/sentinel.h"
@@ -56,6 +57,7 @@ struct FakeServer {
   // Of a node in strict mode: what it answers to the orders that only such nodes know, else nothing (strict_harness.h).
   std::function<std::optional<std::vector<Reply>>(const Request&)> strict_orders;
   std::vector<Request> received;
+  std::vector<SendRequest> unanswered;  // while it is silent
   // Of a sentinel: the configuration it has, and the epoch of its newest vote. Nothing: it knows no such primary.
   struct Configuration {
     Endpoint address;
@@ -193,6 +195,12 @@ class Harness {
     disconnect(address);
   }
 
+  // A silent server answers after all.
+  void wake(const Endpoint& address) {
+    server(address).silent = server(address).hangs_at_order = false;
+    for (const SendRequest& send : std::exchange(server(address).unanswered, {})) serve(send);
+  }
+
   BallotAnswer ask(const Ballot& ballot) {
     auto [answer, actions] = core.ask(ballot, now);
     last_ask_saved_first = actions.persist_first != nullptr;
@@ -265,7 +273,7 @@ class Harness {
     FakeServer& target = server(link->second.first);
     target.received.push_back(send.request);
     if (target.hangs_at_order && send.request.kind == Request::Kind::change_role) target.silent = true;
-    if (target.silent) return;
+    if (target.silent) return target.unanswered.push_back(send);
     std::vector<Reply> replies;
     if (target.strict_orders) {
       if (auto answered = target.strict_orders(send.request)) {

@@ -487,6 +487,25 @@ TEST(StrictOrder, APrimaryWhoseSuccessorStaysBehindIsConfirmed) {
   EXPECT_GT(harness.primary_epoch(), 4u);
 }
 
+TEST(StrictOrder, ARefusalToDrainThatComesBehindThePromotionChangesNothing) {
+  PersistentState state = StrictHarness::strict_state();
+  state.primaries[0].settings.down_after = Millis(5000);
+  StrictHarness harness(std::move(state));
+  harness.begin();
+  harness.server(kPrimary).silent = true;
+  harness.server(kPrimary).strict_orders = nullptr;  // it refuses them
+  harness.server(kReplica2).hangs_at_order = true;
+  auto outcome = harness.core.failover("mymaster", {.target = kReplica2}, harness.now);
+  ASSERT_TRUE(outcome.result) << outcome.result.error().text;
+  harness.perform(std::move(outcome.actions));
+  ASSERT_TRUE(harness.run_until([&] { return harness.noticed("+failover-state-wait-promotion"); }, 3s));
+  ASSERT_EQ(harness.server(kPrimary).count(Request::Kind::drain), 1u);
+  harness.wake(kPrimary);
+  harness.wake(kReplica2);
+  EXPECT_EQ(harness.current(), kReplica2);
+  EXPECT_EQ(harness.times_noticed("+failover-state-wait-promotion"), 1u);
+}
+
 TEST(StrictOrder, OldDataIsPromotedOnlyWithAcceptLoss) {
   StrictHarness harness;
   harness.begin();
