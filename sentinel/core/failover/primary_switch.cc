@@ -95,6 +95,11 @@ void adopt_configuration(Step& step, const NewConfiguration& news) {
   FailoverWriter::strict(p).changed_at = step.now;
   step.save();
   step.touch(p);
+  if (news.primary ==
+      p.node->address) {  // after switches that we have missed, its process and history may be new to us
+    p.own_process_is(std::nullopt);
+    NodeObserver::want_info(step, *p.node);
+  }
   // Our failover ends even if the primary is the same again after two switches: its epoch is older.
   const bool superseded = p.failover->before_promotion() && p.failover->epoch <= news.epoch;
   if (news.primary == p.node->address && !superseded) return;

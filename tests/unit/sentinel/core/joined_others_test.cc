@@ -227,6 +227,19 @@ TEST(ReusedPrimaryAddress, NorAPrimaryWithAnotherGroupsData) {
   harness.expect_successor_at_once(true);
 }
 
+// This sentinel was cut off while the primary restarted, followed its successor, and was promoted again.
+TEST(ReusedPrimaryAddress, ALaterConfigurationThatNamesTheAddressEndsTheDoubt) {
+  ReusedPrimary harness;
+  for (const Endpoint& replica : {kReplica1, kReplica2}) harness.kill(replica);
+  harness.take_over(ReusedPrimary::with_their_dump);
+  ASSERT_TRUE(harness.run_until([&] { return harness.noticed("+address-reused"); }, 1s));
+  const std::string hello = "10.0.1.1,26379," + id('b').str() + ",7,mymaster,10.0.0.1,6379,7";
+  harness.perform(harness.core.hello_published(hello, harness.now));
+  harness.run_for(3s);
+  EXPECT_TRUE(harness.noticed("-sdown master"));
+  EXPECT_GT(harness.server(kPrimary).count(Request::Kind::publish_hello), 0u);
+}
+
 // It may be an old primary of ours that was restarted twice while we could not see it.
 TEST(ReusedPrimaryAddress, ANodeThatNobodyFollowsIsOursInTheEnd) {
   ReusedPrimary harness;
