@@ -71,7 +71,7 @@ void ReferenceMember::crash(bool with_host) {
   world_.sockets.crashed(*this);
 }
 
-void ReferenceMember::save() { disk = cluster::nodes_file(*table_, std::nullopt, false); }
+void ReferenceMember::save() { disk = cluster::nodes_file(*table_, {}); }
 
 cluster::Member* ReferenceMember::head_of(cluster::Member& member) {
   if (!member.is_replica()) return &member;

@@ -5,49 +5,33 @@
 #include <gtest/gtest.h>
 
 #include <algorithm>
-#include <cstdlib>
 #include <vector>
 
-#include "common/base/text.h"
-#include "common/base/version.h"
 #include "tests/cluster_simulation/world.h"
+#include "tests/support/seeds.h"
 
 namespace holdfast::cluster_simulation {
 namespace {
 
-uint64_t from_environment(const char* name, uint64_t otherwise) {
-  const char* value = std::getenv(name);
-  return value == nullptr ? otherwise : parse_uint64(value).value_or(otherwise);
-}
+using simulation::from_environment;
+using simulation::run_seeds;
 
 uint64_t seed_count() { return from_environment("HOLDFAST_SIM_SEEDS", 2000); }
 uint64_t first_seed() { return from_environment("HOLDFAST_SIM_FIRST_SEED", 1); }
 
 using Run = Outcome (World::*)();
 
-constexpr size_t kTraceLines = 200;
-
-std::string report(uint64_t seed, Run run) {
-  const Outcome outcome = (World(seed, nullptr, true).*run)();
-  std::string text = fmt::format("seed {} of commit {}: {}\n", seed, build_commit(),
-                                 outcome.failure.value_or("did not fail again: the simulation is not deterministic"));
-  const size_t from = outcome.trace.size() > kTraceLines ? outcome.trace.size() - kTraceLines : 0;
-  for (size_t i = from; i < outcome.trace.size(); ++i) text += outcome.trace[i] + "\n";
-  return text;
-}
-
 // Runs so many seeds; the first failure is told with its history.
 void expect_all_well(Run run, uint64_t count, std::string_view what) {
   uint64_t events = 0, takeovers = 0;
   Nanos slowest{0}, healing{0};
-  for (uint64_t seed = first_seed(); seed < first_seed() + count; ++seed) {
-    const Outcome outcome = (World(seed, nullptr, false).*run)();
-    if (outcome.failure) FAIL() << report(seed, run);
+  const auto history = [&](uint64_t seed, bool traced) { return (World(seed, nullptr, traced).*run)(); };
+  run_seeds(first_seed(), count, history, [&](const Outcome& outcome) {
     events += outcome.events;
     takeovers += outcome.takeovers;
     slowest = std::max(slowest, outcome.healing);
     healing += outcome.healing;
-  }
+  });
   fmt::print("{} seeds of {}: {} events, {} elected; healed after {} ms on average, {} ms at most\n", count, what,
              events, takeovers, count_ms(healing) / static_cast<int64_t>(std::max<uint64_t>(count, 1)),
              count_ms(slowest));
@@ -124,11 +108,14 @@ std::vector<Nanos> time_failovers(const Shape& shape, size_t primaries, uint64_t
 TEST(ClusterSimulation, FailoverIsDoneSoonAfterTheTimeout) {
   const uint64_t rounds = std::clamp<uint64_t>(seed_count() / 20, 10, 100);
   for (const Millis timeout : {Millis(1000), Millis(5000)}) {
-    auto times = time_failovers({.node_timeout = timeout}, 1, rounds);
-    fmt::print("timeout {} ms: all slots are served {} / {} ms after it (median / p99)\n", timeout.count(),
-               count_ms(percentile(times, 50)), count_ms(percentile(times, 99)));
-    EXPECT_LE(percentile(times, 50), Millis(60));
-    EXPECT_LE(percentile(times, 99), Millis(200));
+    for (const bool vanish : {false, true}) {
+      auto times = time_failovers({.node_timeout = timeout, .hosts_vanish = vanish}, 1, rounds);
+      fmt::print("timeout {} ms, {}: all slots are served {} / {} ms after it (median / p99)\n", timeout.count(),
+                 vanish ? "host gone" : "process killed", count_ms(percentile(times, 50)),
+                 count_ms(percentile(times, 99)));
+      // A silent host counts from the first PING that it does not answer.
+      EXPECT_LE(percentile(times, 99), Millis(60) + (vanish ? timeout / 10 : Millis(0)));
+    }
   }
 }
 
@@ -144,7 +131,7 @@ TEST(ClusterSimulation, ACrashThatShowsItselfIsNotWaitedFor) {
 TEST(ClusterSimulation, ManyLostPrimariesDoNotSpoilEachOthersElections) {
   for (const size_t shards : {30, 60}) {
     if (shards > 30 && seed_count() <= 2000) break;  // takes long
-    auto times = time_failovers({.shards = shards}, shards / 3, 1);
+    auto times = time_failovers({.shards = shards, .hosts_vanish = true}, shards / 3, 1);
     fmt::print("{} of {} primaries at once: all slots are served {} ms after the timeout\n", shards / 3, shards,
                count_ms(times.at(0)));
     EXPECT_LE(times.at(0), Millis(20 * shards));

@@ -397,8 +397,7 @@ Outcome World::run_formed() {
 std::optional<Nanos> World::time_failover(size_t primaries) {
   warm_up();
   events_.run_until(events_.now() + Micros(random_.below(1000000)));
-  const bool vanish = !shape_.fast_failover && chance(0.5);
-  for (size_t i = 0; i < primaries; ++i) crash(*members_[i], vanish, kForGood);
+  for (size_t i = 0; i < primaries; ++i) crash(*members_[i], shape_.hosts_vanish, kForGood);
   const Instant since = events_.now();
   while (!all_served()) {
     if (events_.now() - since > kLimit) return std::nullopt;

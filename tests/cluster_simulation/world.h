@@ -18,6 +18,7 @@ struct Shape {
   double ours = 1;                  // the chance of a node to be ours
   Millis node_timeout{1000};
   bool fast_failover = false;
+  bool hosts_vanish = false;  // in time_failover: nothing refuses connections to a dead primary
 };
 
 struct Outcome {

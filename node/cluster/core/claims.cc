@@ -25,6 +25,16 @@ bool goes_along(const Step& step, const Member& taker, size_t taken) {
   return s.options.allow_replica_migration || taker.slot_count == taken;
 }
 
+// Slots that a replaced primary has given away, to a node whose claim has not come here, do not go to its successor: under
+// that one's epoch the node with their keys would lose them.
+void drop_disowned(Shared& s, const Member& primary) {
+  const auto peer = s.peers.find(primary.id);
+  if (peer == s.peers.end()) return;
+  peer->second.disowned.for_each([&](unsigned slot) {
+    if (primary.slots.has(slot)) s.edit.give(slot, nullptr);
+  });
+}
+
 void take_claims(Step& step, Member& claimant, const SlotSet& claims, uint64_t epoch) {
   Shared& s = step.s;
   if (claimant.slots == claims) return;
@@ -53,8 +63,27 @@ void take_claims(Step& step, Member& claimant, const SlotSet& claims, uint64_t e
     step.actions.closed_slots.add(slot);
     s.edit.set_migrating(slot, {});
   });
+  if (s.peers.at(claimant.id).followed == head->id && claimant.slot_count == taken) drop_disowned(s, *head);
   if (head->slot_count == 0 && goes_along(step, claimant, lost.count())) return follow(step, claimant.id);
   if (head == &s.myself()) lost.for_each([&](unsigned slot) { step.actions.lost_slots.add(slot); });
+}
+
+void take_news(Step& step, Member& owner, const SlotSet& slots, uint64_t epoch) {
+  owner.config_epoch = epoch;
+  step.s.peers.at(owner.id).epoch_since = step.now;  // what it said itself before may still be on its way
+  step.s.edit.become_primary(owner);
+  step.save_soon();
+  take_claims(step, owner, slots, epoch);
+}
+
+// A voter has become a replica, and its header shows the claims of its primary. Without these its slots would have no owner
+// here until that one is heard, and too few votes would make a majority.
+void hear_of_successor(Step& step, const Header& header) {
+  Shared& s = step.s;
+  Member* successor = s.edit.find(*header.primary);
+  if (successor == nullptr || successor == &s.myself() || successor->has(node_flag::kHandshake)) return;
+  if (successor->id == header.sender || header.config_epoch < successor->config_epoch || header.slots.empty()) return;
+  take_news(step, *successor, header.slots, header.config_epoch);
 }
 
 // The sender claims slots that others own with a higher epoch: it is told of the first.
@@ -121,7 +150,9 @@ void hear_claims(Step& step, Member& sender, const Header& header) {
   if (header.primary) {
     if (!sender.is_replica() || sender.primary != header.primary) step.save_soon();
     s.peers.at(sender.id).followed = header.primary;
+    const bool was_voter = s.is_voter(sender);
     s.edit.become_replica(sender, header.primary);
+    if (was_voter) hear_of_successor(step, header);
   } else {
     if (sender.is_replica()) {
       step.notify(Level::notice, fmt::format("{} is a primary now", shown(sender)));
@@ -149,10 +180,7 @@ void hear_news(Step& step, const SlotsNews& news) {
   Member* owner = s.edit.find(news.owner);
   if (owner == nullptr || owner == &s.myself() || owner->has(node_flag::kHandshake)) return;
   if (news.config_epoch <= owner->config_epoch) return;
-  owner->config_epoch = news.config_epoch;
-  s.edit.become_primary(*owner);
-  step.save_soon();
-  take_claims(step, *owner, news.slots, news.config_epoch);
+  take_news(step, *owner, news.slots, news.config_epoch);
 }
 
 void hear_epoch(Step& step, const Member& sender) {
@@ -183,6 +211,7 @@ void take_over(Step& step, uint64_t epoch) {
   Shared& s = step.s;
   Member& me = s.myself();
   Member* old = s.head();
+  if (old != nullptr) drop_disowned(s, *old);
   const SlotSet slots = old == nullptr || old == &me ? SlotSet() : old->slots;
   s.edit.become_primary(me);
   slots.for_each([&](unsigned slot) { s.edit.give(slot, &me); });
@@ -212,6 +241,7 @@ void follow(Step& step, const NodeId& primary) {
   }
   s.edit.become_replica(me, primary);
   s.edit.close_slots();
+  s.health.doubted_until.reset();
   s.manual = {};
   s.candidacy = {};
   step.save_now();

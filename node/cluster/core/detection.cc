@@ -13,10 +13,9 @@ namespace {
 using Level = Notice::Level;
 
 // Since when a member has been silent that owes an answer.
-Instant silent_since(const Shared& s, const Member& member, const Peer& peer) {
-  // With frequent PINGs silence is worth as much as one that is not answered.
-  if (s.ping_interval(member) * 10 <= s.timeout()) return peer.heard;
-  return std::max(peer.heard, *peer.owes_since);
+Instant silent_since(const Peer& peer) {
+  // One that only pauses may have run until the first PING that it has not answered. A dead one need not be waited for.
+  return peer.refused ? peer.heard : std::max(peer.heard, *peer.owes_since);
 }
 
 // What we know is out with the next PING, and the answers bring what others know.
@@ -70,7 +69,7 @@ void detect_failures(Step& step) {
     if (!member.has(node_flag::kSuspected)) {
       if (!peer.owes_since) continue;
       const bool crashed = s.options.fast_failover && peer.refused;
-      if (!crashed && !step.due(silent_since(s, member, peer) + s.timeout())) continue;
+      if (!crashed && !step.due(silent_since(peer) + s.timeout())) continue;
       suspect(step, member);
     }
     judge(step, member, peer);
@@ -91,8 +90,9 @@ void hear_failure(Step& step, const NodeId& failed) {
   Shared& s = step.s;
   if (failed == s.table.myself().id) {
     // Whoever believes it may vote for a replica at once.
-    if (s.living_replicas(failed) > 0) s.health.doubted_until = step.now + s.timeout();
-    return;
+    if (s.living_replicas(failed) == 0) return;
+    s.health.doubted_until = step.now + s.timeout();
+    return step.save_soon();
   }
   Member* member = s.edit.find(failed);
   if (member == nullptr || member->has(node_flag::kFailed | node_flag::kHandshake)) return;

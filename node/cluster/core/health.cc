@@ -68,7 +68,15 @@ bool is_ok(Step& step) {
 
 }  // namespace
 
-void doubt_own_place(Step& step) { step.s.health.doubted_until = step.now + quarantine(step.s); }
+void doubt_own_place(Step& step) {
+  step.s.health.doubted_until = step.now + quarantine(step.s);
+  step.save_at_once();
+}
+
+Instant replaceable_until(const Shared& s) {
+  const Instant held = s.manual.successor ? s.manual.writes_held_until.value_or(Instant()) : Instant();
+  return std::max(held, s.health.doubted_until.value_or(Instant()));
+}
 
 void judge_health(Step& step, bool saved) {
   const bool ok = !step.s.withheld_since && saved && is_ok(step);

@@ -16,4 +16,7 @@ void judge_health(Step& step, bool saved);
 // Another node may have been elected in this one's place, and has not said so yet: nothing is served until it would have.
 void doubt_own_place(Step& step);
 
+// Until when this primary knows that another may be elected in its place. A restart must not make it serve before that.
+Instant replaceable_until(const Shared& s);
+
 }  // namespace holdfast::cluster

@@ -85,11 +85,16 @@ Machine::Machine(const SavedNodes& saved, const Options& options, uint64_t seed,
   for (const auto& [id, member] : s.table.members()) s.edit.raise_epoch(member.config_epoch);
   s.edit.raise_epoch(saved.current_epoch);
   s.edit.set_last_vote(saved.last_vote_epoch);
-  s.had_keys = saved.had_keys;
-  if (saved.primary_heard == WallTime()) {
+  const OwnVariables& own = saved.own;
+  s.had_keys = own.had_keys;
+  if (own.primary_heard == WallTime()) {
     s.data = DataOf::other;
-  } else if (saved.primary_heard) {
-    s.primary_heard = around.now - std::max(Millis(0), around.wall - *saved.primary_heard);
+  } else if (own.primary_heard) {
+    s.primary_heard = around.now - std::max(Millis(0), around.wall - *own.primary_heard);
+  }
+  if (own.replaceable_until > around.wall) {
+    const auto longest = std::chrono::duration_cast<Millis>(std::max<Nanos>(ManualFailover::kHold, s.timeout()));
+    s.health.doubted_until = around.now + std::min(*own.replaceable_until - around.wall, longest);
   }
   s.health.trusted_epoch = s.table.current_epoch();
   configure(options);
@@ -248,6 +253,7 @@ void Machine::plan_save(Step& step) {
   Actions& actions = step.actions;
   unsaved_ = unsaved_ || step.must_save();
   if (step.should_save() && !finds_at_) finds_at_ = step.now + kGatherFinds;
+  if (step.saves_at_once()) finds_at_ = step.now;
   links_after_save_.clear();
   if (unsaved_) send_after_save(actions);
   const bool refused = retry_at_ && *retry_at_ > step.now;
@@ -284,13 +290,17 @@ void Machine::send_after_save(Actions& actions) {
 }
 
 std::string Machine::saved_text(const Step& step) const {
-  std::optional<WallTime> heard;
+  const auto on_the_wall = [&](Instant when) {
+    return step.around.wall + std::chrono::duration_cast<Millis>(when - step.now);
+  };
+  OwnVariables own{.had_keys = shared_.had_keys};
   if (shared_.data == DataOf::other) {
-    heard = WallTime();
+    own.primary_heard = WallTime();
   } else if (shared_.primary_heard) {
-    heard = step.around.wall - std::chrono::duration_cast<Millis>(step.now - *shared_.primary_heard);
+    own.primary_heard = on_the_wall(*shared_.primary_heard);
   }
-  return nodes_file(shared_.table, heard, shared_.had_keys);
+  if (const Instant until = replaceable_until(shared_); until > step.now) own.replaceable_until = on_the_wall(until);
+  return nodes_file(shared_.table, own);
 }
 
 void Machine::persist_failed(Step& step, bool binding) {

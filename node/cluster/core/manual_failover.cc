@@ -10,8 +10,6 @@ namespace {
 
 using Level = Notice::Level;
 
-constexpr Nanos kLimit = Seconds(5);
-constexpr Nanos kHold = Seconds(6);  // longer than the replica tries
 constexpr Nanos kCatchUpLook = Millis(2);
 constexpr Nanos kAskAgain = Millis(500);
 constexpr Nanos kLeaveLimit = Seconds(4);
@@ -32,7 +30,7 @@ void begin_manual_failover(Step& step, bool forced) {
   Shared& s = step.s;
   s.candidacy = {};
   s.manual = {};
-  s.manual.ends = step.now + kLimit;
+  s.manual.ends = step.now + ManualFailover::kLimit;
   s.manual.ready = forced;
   step.look_again();
   if (!forced) ask_primary(step);
@@ -67,7 +65,8 @@ void hear_start(Step& step, LinkId link, const Member& sender, const Header& hea
   s.manual = {};
   s.manual.successor = sender.id;
   s.manual.epoch = s.table.current_epoch();
-  s.manual.writes_held_until = step.now + kHold;
+  s.manual.writes_held_until = step.now + ManualFailover::kHold;
+  step.save_at_once();  // the replica goes on if this node restarts; not binding, or a bad disk could not be left
   step.send(link, MessageType::ping);
 }
 
@@ -93,6 +92,7 @@ void watch_manual_failover(Step& step) {
     if (successor == s.peers.end() || successor->second.refused) {
       s.leaving_until.reset();
       manual.successor.reset();
+      step.save_at_once();
       hand_over(step);
     }
   }

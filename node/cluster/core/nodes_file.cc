@@ -31,6 +31,10 @@ std::optional<uint16_t> slot_number(std::string_view text) {
   return static_cast<uint16_t>(*number);
 }
 
+WallTime time_of(uint64_t unix_ms) {
+  return from_unix_ms(static_cast<int64_t>(std::min<uint64_t>(unix_ms, INT64_MAX)));
+}
+
 // ip:port@bus,hostname,name=value...; the bus port may be missing, then it is 10000 above.
 bool read_address(std::string_view text, Member& member) {
   const std::vector<std::string_view> parts = split(text, ',');
@@ -125,9 +129,11 @@ bool read_variables(const std::vector<std::string_view>& words, SavedNodes& save
       if (!value) return false;
       saved.last_vote_epoch = *value;
     } else if (words[i] == "primaryHeard" && value) {
-      saved.primary_heard = from_unix_ms(static_cast<int64_t>(*value));
+      saved.own.primary_heard = time_of(*value);
+    } else if (words[i] == "replaceableUntil" && value) {
+      saved.own.replaceable_until = time_of(*value);
     } else if (words[i] == "hadKeys" && value) {
-      saved.had_keys = *value != 0;
+      saved.own.had_keys = *value != 0;
     }
   }
   return true;
@@ -168,14 +174,15 @@ Result<SavedNodes> read_nodes(std::string_view text) {
   return saved;
 }
 
-std::string nodes_file(const Table& table, const std::optional<WallTime>& primary_heard, bool had_keys) {
+std::string nodes_file(const Table& table, const OwnVariables& own) {
   std::string text;
   for (const auto& [id, member] : table.members()) {
     if (!member.has(kHandshake)) text += node_line(table, member) + "\n";
   }
   text += fmt::format("vars currentEpoch {} lastVoteEpoch {}", table.current_epoch(), table.last_vote_epoch());
-  if (primary_heard) text += fmt::format(" primaryHeard {}", to_unix_ms(*primary_heard));
-  if (had_keys) text += " hadKeys 1";
+  if (own.primary_heard) text += fmt::format(" primaryHeard {}", to_unix_ms(*own.primary_heard));
+  if (own.had_keys) text += " hadKeys 1";
+  if (own.replaceable_until) text += fmt::format(" replaceableUntil {}", to_unix_ms(*own.replaceable_until));
   return text + "\n";
 }
 

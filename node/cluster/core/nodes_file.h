@@ -18,18 +18,23 @@ struct SavedSlot {
   bool importing = false;  // else it is migrating
 };
 
+// What Redis does not save.
+struct OwnVariables {
+  std::optional<WallTime> primary_heard{};  // by a replica, last; the Unix epoch: it has had none of its data yet
+  bool had_keys = false;
+  std::optional<WallTime> replaceable_until{};  // of a primary: so long a replica may be elected in its place
+};
+
 struct SavedNodes {
   NodeId myself;
   std::vector<Member> members;  // with the slots they own; this node among them
   std::vector<SavedSlot> open_slots;
   uint64_t current_epoch = 0, last_vote_epoch = 0;
-  // Ours alone:
-  std::optional<WallTime> primary_heard;  // by a replica, last; the Unix epoch: it has had none of its data yet
-  bool had_keys = false;
+  OwnVariables own;
 };
 
 // Reads what Redis since 4.0, Valkey and we write. Fails with the line that cannot be read.
 Result<SavedNodes> read_nodes(std::string_view text);
-std::string nodes_file(const Table& table, const std::optional<WallTime>& primary_heard, bool had_keys);
+std::string nodes_file(const Table& table, const OwnVariables& own);
 
 }  // namespace holdfast::cluster

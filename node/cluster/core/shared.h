@@ -31,6 +31,9 @@ struct Candidacy {
 
 // A failover on an operator's order, agreed with the primary unless it is forced.
 struct ManualFailover {
+  static constexpr Seconds kLimit{5};  // so long the replica tries
+  static constexpr Seconds kHold{6};   // and the primary holds writes
+
   std::optional<Instant> ends;  // nothing: there is none
   // At the replica:
   std::optional<int64_t> goal;  // where the primary's stream stands still; nothing: it has not said so yet
@@ -48,7 +51,7 @@ struct Health {
   uint64_t trusted_epoch = 0;            // the current epoch when the state was ok last
   std::optional<uint64_t> taken_epoch;   // the last one that this node took without votes: another may have won it
   bool trusted = false;                  // nobody can have been elected without our hearing of it
-  std::optional<Instant> doubted_until;  // others have said that this node is down
+  std::optional<Instant> doubted_until;  // another node may be elected in its place
 };
 
 // A slot that the last order has given to this node, and how it was before.

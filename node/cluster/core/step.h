@@ -44,6 +44,9 @@ class Step {
   void save_now() { must_save_ = true; }
   // Something else that a restart should not forget.
   void save_soon() { should_save_ = true; }
+  // The same without delay. Nothing waits for it.
+  void save_at_once() { saves_at_once_ = true; }
+  bool saves_at_once() const { return saves_at_once_; }
   bool must_save() const { return must_save_; }
   bool should_save() const { return should_save_; }
 
@@ -70,7 +73,7 @@ class Step {
 
   Instant next_due_ = kNever;
   bool again_ = true;
-  bool must_save_ = false, should_save_ = false;
+  bool must_save_ = false, should_save_ = false, saves_at_once_ = false;
 };
 
 // As log lines name a member.

@@ -22,9 +22,15 @@ class AMember : public testing::Test {
                               std::string(kPeer) + " 127.0.0.1:7001@17001 master - 0 0 2 connected 100-199\n" +
                               std::string(kThird) + " 127.0.0.1:7002@17002 slave " + std::string(kPeer) +
                               " 0 0 2 connected\nvars currentEpoch 5 lastVoteEpoch 4\n";
-    auto opened = Cluster::open(saved, {.node_timeout = Millis(1000), .port = 7000, .bus_port = 17000}, 1, around_);
+    restart(saved);
+  }
+  void restart(const std::string& saved) {
+    const Options options{
+        .node_timeout = Millis(1000), .require_full_coverage = false, .port = 7000, .bus_port = 17000};
+    auto opened = Cluster::open(saved, options, 1, around_);
     ASSERT_TRUE(opened) << opened.error().text;
     core_ = std::move(*opened);
+    links_.clear();
     note(core_->start(SlotSet(), around_));
     for (const auto& [port, link] : links_) {
       around_.now += Millis(1);
@@ -38,6 +44,7 @@ class AMember : public testing::Test {
     for (const Effect& effect : actions.sends) {
       if (const auto* connect = std::get_if<ConnectLink>(&effect)) links_[connect->port] = connect->link;
     }
+    if (actions.persist_first) saved_ = *actions.persist_first;
   }
   // The process with this bus port is gone, though its host is up.
   void end_process(uint16_t port) {
@@ -76,11 +83,28 @@ class AMember : public testing::Test {
     for (unsigned slot = 100; slot < 200; ++slot) request.header.slots.add(slot);
     return request;
   }
+  // Time passes, in which `kPeer` answers. Returns whether held writes were released.
+  bool pass(Millis time) {
+    Message answer = message(MessageType::pong, kPeer, 7001);
+    answer.header.current_epoch = peers_epoch_;
+    answer.header.slots = vote_request(6).header.slots;
+    answer.body = Gossip{};
+    bool released = false;
+    for (Millis passed{0}; passed < time; passed += Millis(10)) {
+      around_.now += Millis(10);
+      for (const Actions& actions : {core_->advance(around_), core_->received(links_[17001], answer, around_)}) {
+        released |= actions.pause && !actions.pause->on;
+      }
+    }
+    return released;
+  }
 
   Surroundings around_{.now = Instant(Seconds(100)), .wall = from_unix_ms(1'700'000'000'000)};
   std::unique_ptr<Cluster> core_;
   std::map<uint16_t, LinkId> links_;
   LinkId accepted_ = 0;
+  uint64_t peers_epoch_ = 5;
+  std::string saved_;
 };
 
 TEST_F(AMember, AnswersAStrangersPingAndTakesNothingFromIt) {
@@ -146,10 +170,13 @@ TEST_F(AMember, DoesNotWaitForASuccessorThatEndsToo) {
   EXPECT_EQ(sent(core_->leave(around_)), std::vector{MessageType::start_manual_failover});
   replica.header.type = MessageType::start_manual_failover;
   replica.body = {};
-  (void)hear(replica);
+  note(hear(replica));
   EXPECT_TRUE(core_->leaving());
   end_process(17002);
   EXPECT_FALSE(core_->leaving());
+  restart(saved_);  // nor at its next start
+  (void)pass(Millis(100));
+  EXPECT_TRUE(core_->table().ok());
 }
 
 TEST_F(AMember, HandsOverToAReplicaWhoseOldMessagesCameLate) {
@@ -295,22 +322,65 @@ TEST_F(AMember, TakesNoSlotsFromANewPrimaryForWhatItSaidBefore) {
   EXPECT_TRUE(third->is_replica());
 }
 
-// A replica that was to take over may have been elected, and its announcement be late.
-TEST_F(AMember, ServesNothingForAWhileIfItsSuccessorDoesNotReport) {
-  core_->configure({.node_timeout = Millis(1000), .require_full_coverage = false, .port = 7000, .bus_port = 17000});
+// Else there would be one voter less here than in the cluster, and half of them would do for a majority.
+TEST_F(AMember, LearnsOfASuccessorFromThePrimaryThatFollowsIt) {
+  Message follows = message(MessageType::ping, kPeer, 7001);
+  follows.header.primary = node(kThird);
+  follows.header.config_epoch = follows.header.current_epoch = 6;
+  follows.header.slots = vote_request(6).header.slots;
+  follows.body = Gossip{};
+  (void)hear(follows);
+  const Member* third = core_->table().find(node(kThird));
+  EXPECT_FALSE(third->is_replica());
+  EXPECT_EQ(third->config_epoch, 6u);
+  EXPECT_EQ(core_->table().owner(100), third);
+}
+
+TEST_F(AMember, SuspectsNobodyForAPauseBelowTheTimeout) {
   Message answer = message(MessageType::pong, kPeer, 7001);
   answer.header.slots = vote_request(6).header.slots;
   answer.body = Gossip{};
-  const auto pass = [&](Millis time) {
-    bool released = false;
+  (void)core_->received(links_[17001], answer, around_);
+  const auto suspected_after = [&](Millis time) {
     for (Millis passed{0}; passed < time; passed += Millis(10)) {
       around_.now += Millis(10);
-      for (const Actions& actions : {core_->advance(around_), core_->received(links_[17001], answer, around_)}) {
-        released |= actions.pause && !actions.pause->on;
-      }
+      note(core_->advance(around_));
     }
-    return released;
+    return core_->table().find(node(kPeer))->has(node_flag::kSuspected);
   };
+  EXPECT_FALSE(suspected_after(Millis(1050)));  // it may have run until the next PING, 100 ms behind its answer
+  EXPECT_TRUE(suspected_after(Millis(60)));
+}
+
+// The replica has been told where the stream ends, and asks for votes whatever has become of its primary.
+TEST_F(AMember, ServesNothingAfterARestartUntilItsSuccessorHasGivenUp) {
+  Message start = message(MessageType::start_manual_failover, kThird, 7002);
+  start.header.primary = node(kMe);
+  const Actions held = hear(start);
+  ASSERT_TRUE(held.persist_first);
+  EXPECT_FALSE(held.binding) << "a primary whose disk fails must be able to hand over";
+  around_.now += Seconds(1);
+  around_.wall += Seconds(1);
+  restart(*held.persist_first);
+  (void)pass(Millis(4900));
+  EXPECT_FALSE(core_->table().ok());
+  (void)pass(Millis(200));
+  EXPECT_TRUE(core_->table().ok());
+}
+
+TEST_F(AMember, WaitsNoLongerForThatIfTheClockWasSetBack) {
+  Message start = message(MessageType::start_manual_failover, kThird, 7002);
+  start.header.primary = node(kMe);
+  const Actions held = hear(start);
+  ASSERT_TRUE(held.persist_first);
+  around_.wall -= Seconds(3600);
+  restart(*held.persist_first);
+  (void)pass(Millis(6100));
+  EXPECT_TRUE(core_->table().ok());
+}
+
+// A replica that was to take over may have been elected, and its announcement be late.
+TEST_F(AMember, ServesNothingForAWhileIfItsSuccessorDoesNotReport) {
   (void)pass(Millis(1500));
   ASSERT_TRUE(core_->table().ok());
   Message start = message(MessageType::ping, kThird, 7002);
@@ -322,7 +392,7 @@ TEST_F(AMember, ServesNothingForAWhileIfItsSuccessorDoesNotReport) {
   const Actions held = hear(start);
   ASSERT_TRUE(held.pause && held.pause->on);
   EXPECT_FALSE(pass(Millis(5900)));
-  answer.header.current_epoch = 6;  // that of the election
+  peers_epoch_ = 6;  // that of the election
   EXPECT_TRUE(pass(Millis(200)));
   EXPECT_FALSE(core_->table().ok());
   (void)pass(Millis(1500));

@@ -120,6 +120,20 @@ TEST_F(AReplica, StandsForItsPrimary) {
   EXPECT_TRUE(stands_when_failed(kPrimary));
 }
 
+// Its keys are at a node whose claim has not come here. Under a higher epoch that one would have to delete them.
+TEST_F(AReplica, DoesNotTakeOverASlotThatItsPrimaryHasGivenAway) {
+  (void)hear(from(kPrimary, 7001, 1, slots(0, 98)));
+  ASSERT_EQ(order(TakeOver{TakeOver::How::takeover}), "OK");
+  EXPECT_EQ(core_->table().myself().slots, slots(0, 98));
+  EXPECT_EQ(core_->table().find(node(kPrimary))->slot_count, 0u);
+}
+
+TEST_F(AReplica, FollowsASiblingThatLeavesOutSuchASlot) {
+  (void)hear(from(kPrimary, 7001, 1, slots(0, 98)));
+  (void)hear(from(kSibling, 7002, 6, slots(0, 98)));
+  EXPECT_EQ(core_->table().myself().primary, node(kSibling));
+}
+
 TEST_F(AReplica, TakesVeryLargeSettingsForWhatTheyMean) {
   core_->configure({.node_timeout = Millis(INT64_MAX), .port = 7000, .bus_port = 17000});
   for (int i = 0; i < 100; ++i) (void)look(Millis(10));
