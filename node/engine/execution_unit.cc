@@ -108,8 +108,10 @@ void ExecutionUnit::note_dependence(const Call& call) {
 
 uint64_t ExecutionUnit::dependence(const Call& call) const {
   if (!node_.unsynced().on() || call.woken || changed_) return kAllThatIsLogged;
-  if (call.reply_dependence) return *call.reply_dependence;
-  return dependence_of(node_, call.db(), *call.command.spec, call.args);
+  const command::CommandSpec& spec = *call.command.spec;
+  if (!call.reply_dependence) return dependence_of(node_, call.db(), spec, call.args);
+  return std::max(*call.reply_dependence,
+                  spec.has(command::kRunsFunction) ? node_.unsynced().needed_for_functions() : 0);
 }
 
 // Reads of keys that have not changed since what the gate has released, and commands that show no data, need not wait.
@@ -119,6 +121,9 @@ uint64_t ExecutionUnit::dependence_of(const Node& node, int db, const command::C
   constexpr uint32_t kMayShowData =
       command::kReadonly | command::kWrite | command::kMayReplicate | command::kRunsTransaction | command::kProtected;
   const bool shows_data = spec.has(kMayShowData) || spec.group == "cluster";
+  if (!shows_data && spec.group == "scripting" && (spec.name == "list" || spec.name == "dump")) {
+    return unsynced.needed_for_functions();
+  }
   if (!shows_data || spec.has(command::kPubsub) || (spec.categories & command::kConnection) != 0) return 0;
   if (!spec.has(command::kReadonly)) return kAllThatIsLogged;
   const auto hash = [&](int at) { return node.keys().key_hash(db, args[static_cast<size_t>(at)]); };
@@ -133,6 +138,7 @@ uint64_t ExecutionUnit::dependence_of(const Node& node, int db, const command::C
   }
   const command::KeyPositions keys = command::key_positions(spec, args);
   uint64_t needed = keys.empty() ? kAllThatIsLogged : 0;
+  if (spec.has(command::kRunsFunction)) needed = std::max(needed, unsynced.needed_for_functions());
   for (const int at : keys) needed = std::max(needed, unsynced.needed(hash(at)));
   return needed;
 }

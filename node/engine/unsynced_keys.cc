@@ -14,7 +14,7 @@ void UnsyncedKeys::switch_off() {
   watch_keys(false);
   offsets_.reset();
   marked_ = {};
-  all_ = 0;
+  all_ = functions_ = 0;
 }
 
 void UnsyncedKeys::before_change(int db, std::string_view key, const Entry*) {
@@ -26,6 +26,7 @@ void UnsyncedKeys::end_turn(uint64_t offset) {
   for (const uint32_t place : marked_) offsets_[place] = offset;
   marked_.clear();
   if (all_ == kThisTurn) all_ = offset;
+  if (functions_ == kThisTurn) functions_ = offset;
 }
 
 }  // namespace holdfast::node

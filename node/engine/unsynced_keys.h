@@ -31,11 +31,16 @@ class UnsyncedKeys final : public KeyspaceObserver {
   void before_change(int db, std::string_view key, const Entry* before) override;
   void before_flush(int) override { changed_all(); }
   void before_swap(int, int) override { changed_all(); }
+  void changed_functions() {
+    if (on()) functions_ = kThisTurn;
+  }
   // Ends a turn: all its changes lie before this offset of the log.
   void end_turn(uint64_t offset);
 
   // Returns the offset that must be safe before a reply may show this key; kThisTurn: all that is logged by now.
   uint64_t needed(uint64_t hash) const { return std::max(all_, offsets_[place(hash)]); }
+  // The same for the libraries of functions.
+  uint64_t needed_for_functions() const { return std::max(all_, functions_); }
 
  private:
   // 128 KB: with a hundred changed keys in flight, one read in 160 waits needlessly.
@@ -54,7 +59,7 @@ class UnsyncedKeys final : public KeyspaceObserver {
 
   std::unique_ptr<uint64_t[]> offsets_;
   std::vector<uint32_t> marked_;  // places that hold kThisTurn
-  uint64_t all_ = 0;
+  uint64_t all_ = 0, functions_ = 0;
 };
 
 }  // namespace holdfast::node

@@ -5,6 +5,7 @@
 #include "node/engine/arguments.h"
 #include "node/engine/libraries.h"
 #include "node/engine/running_script.h"
+#include "node/engine/unsynced_keys.h"
 
 namespace holdfast::node {
 namespace {
@@ -25,6 +26,11 @@ void fcall(Call& call) {
   run_program(call, call.node.libraries().interpreter(), *function, *keys, read_only);
 }
 
+void note_change(Call& call) {
+  call.keys.add_dirty(1);
+  call.node.unsynced().changed_functions();
+}
+
 void function_load(Call& call) {
   bool replace = false;
   for (const std::string_view option : call.args.subspan(2, call.argc() - 3)) {
@@ -41,7 +47,7 @@ void function_load(Call& call) {
     if (!name) return call.reply.error(name.error().text);
     call.reply.bulk(*name);
   }
-  call.keys.add_dirty(1);
+  note_change(call);
 }
 
 void function_restore(Call& call) {
@@ -61,14 +67,14 @@ void function_restore(Call& call) {
   const auto restored =
       call.origin == Origin::client ? libraries.restore(call.args[2], how) : libraries.add_payload(call.args[2], how);
   if (!restored) return call.reply.error(restored.error().text);
-  call.keys.add_dirty(1);
+  note_change(call);
   call.reply.ok();
 }
 
 void function_delete(Call& call) {
   if (refuse_inside_script(call)) return;
   if (!call.node.libraries().remove(call.args[2])) return call.reply.error("ERR Library not found");
-  call.keys.add_dirty(1);
+  note_change(call);
   call.reply.ok();
 }
 
@@ -78,7 +84,7 @@ void function_flush(Call& call) {
   if (!how) return call.reply.error("ERR FUNCTION FLUSH only supports SYNC|ASYNC option");
   if (refuse_inside_script(call)) return;
   call.node.libraries().clear(*how == Keyspace::Free::lazily ? call.keys.reclaimer() : nullptr);
-  call.keys.add_dirty(1);
+  note_change(call);
   call.reply.ok();
 }
 

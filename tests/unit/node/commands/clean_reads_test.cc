@@ -227,6 +227,20 @@ TEST_F(CleanReads, NoneIsLeftAfterAFlushOrASwap) {
   }
 }
 
+TEST_F(CleanReads, FunctionsAreShownAndCalledOnceTheirChangeIsSafe) {
+  const std::string_view load =
+      R"(FUNCTION LOAD "#!lua name=x\nredis.register_function{function_name='f',callback=function() return 7 end,flags={'no-writes'}}")";
+  for (const std::string_view change : {load, std::string_view("FUNCTION DELETE x"), load, {"FUNCTION FLUSH"}}) {
+    for (const bool safe : {false, true}) {
+      safe ? sync() : send(connect(), {change});
+      for (const std::string_view line : {"FCALL_RO f 1 key", "FUNCTION LIST", "FUNCTION DUMP"}) {
+        EXPECT_EQ(ask(connect(), line).empty(), !safe) << line << " behind " << change;
+      }
+      EXPECT_EQ(ask(connect(), "GET key"), "$-1|");
+    }
+  }
+}
+
 TEST_F(CleanReads, MessagesAndWokenClientsWaitForTheWriteBehindThem) {
   const int waiter = connect(), subscriber = connect(), events = connect(), monitor = connect(), writer = connect();
   send(waiter, {"BLPOP list 0"});
