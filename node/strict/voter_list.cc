@@ -133,11 +133,16 @@ std::vector<RunId> VoterList::lost_voters(Instant now) {
     if (waits_since_) limit = std::min(limit, std::max(last, waits_since_->at) + kStall);
     now >= limit ? lost.push_back(voter) : due(limit);
   }
+  // If this primary is cut off, all are lost. The record must not be left with those that were dead before.
+  std::ranges::stable_sort(lost, {}, [&](const RunId& voter) {
+    const auto found = copies_.find(voter);
+    return found == copies_.end() ? std::nullopt : found->second.heard;
+  });
   return lost;
 }
 
 bool VoterList::has_settled(const Copy& copy, Instant now) const {
-  const bool heard_lately = copy.heard && now - *copy.heard < kChatter;
+  const bool heard_lately = copy.heard >= awake_since_ && now - *copy.heard < kChatter;
   const bool keeps_up = copy.attached && heard_lately && copy.acked >= std::max(marker_end_, older_.end);
   return keeps_up && now - copy.since >= kSettled && now - older_.at >= kSettled;
 }

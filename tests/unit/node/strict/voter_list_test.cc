@@ -50,6 +50,30 @@ TEST_F(VoterListTest, OneOfTwoReplicasIsEnough) {
   EXPECT_EQ(ack(kB, 230), 200);  // pings count in the stream, not as writes
 }
 
+TEST_F(VoterListTest, OfSeveralLostVotersTheOneThatFellSilentFirstLeavesFirst) {
+  begin({kSelf, kA, kB});
+  ack(kB, 100);
+  look(Millis(500));
+  ack(kA, 100);
+  list_->produced(200, now_);
+  look(VoterList::kStall);
+  EXPECT_EQ(list_->published().voters, (std::vector{kSelf, kA}));
+}
+
+// The end of its link may be waiting in a socket.
+TEST_F(VoterListTest, NobodyJoinsWhoWasNotHeardSinceAStandstill) {
+  begin({kSelf, kA});
+  list_->attached(kNew, now_);
+  ack(kA, 100);
+  ack(kNew, 100);
+  now_ += Millis(1200);
+  list_->stood_still(Millis(1100), now_);
+  look();
+  EXPECT_FALSE(list_->published().has_voter(kNew));
+  ack(kNew, 100);
+  EXPECT_TRUE(list_->published().has_voter(kNew));
+}
+
 TEST_F(VoterListTest, ItsOwnStandstillIsNotHeldAgainstTheVoters) {
   begin({kSelf, kA, kB});
   ack(kA, 100);
