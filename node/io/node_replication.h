@@ -130,7 +130,8 @@ class NodeReplication final : public Replication {
   }
   void heard_hello(const server::Session& session, std::string_view message) override;
   std::vector<RunId> watching_sentinels() const override;
-  bool handover_confirmed() const override { return confirmed_; }
+  // In strict mode the successor waits a second for a copy that it has never seen, and a tenth for one that has left.
+  bool handover_confirmed() const override { return confirmed_ && (!strict_.on() || link_up()); }
   void set_leaving(bool leaving) override { leaving_ = leaving; }
   bool kill_primary_link() override { return link_.kill(); }
 

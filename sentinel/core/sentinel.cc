@@ -254,6 +254,11 @@ Result<GroupView> Sentinel::view(std::string_view name, Instant now) const {
 
 PersistentState Sentinel::persistent_state() const { return machine_->state(); }
 
+bool Sentinel::has_open_failover() const {
+  return std::ranges::any_of(machine_->shared().primaries,
+                             [](const auto& entry) { return entry.second->failover->state != FailoverState::none; });
+}
+
 std::vector<Sentinel::Leadership> Sentinel::leaderships() const {
   std::vector<Leadership> all;
   for (const auto& [name, p] : machine_->shared().primaries) {

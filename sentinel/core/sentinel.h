@@ -135,6 +135,7 @@ class Sentinel {
   Result<std::string> data_age(std::string_view name, const Endpoint& node, Instant now) const;
   // The failover of this primary that this sentinel leads or stands for now; nothing: none.
   std::optional<FailoverRecord> open_failover(std::string_view name, Instant now) const;
+  bool has_open_failover() const;  // of any primary
   PersistentState persistent_state() const;
 
   // What the simulator watches: the primaries for which this sentinel acts as an elected leader now, and under which

@@ -21,6 +21,8 @@ namespace holdfast::sentinel {
 
 namespace {
 
+constexpr Seconds kFailoverBeforeEnd{1};
+constexpr Millis kEndLook{5};
 constexpr Millis kPublishPause{100};  // facts are published no more often than this
 constexpr std::chrono::seconds kHousekeeping{1};
 constexpr Millis kSlice{1};  // of collecting the facts, before others have their turn
@@ -59,6 +61,7 @@ SentinelServer::SentinelServer(boost::asio::io_context& io, const Clock& clock, 
       housekeeping_timer_(io.get_executor()),
       look_timer_(io.get_executor()),
       settle_timer_(io.get_executor()),
+      end_timer_(io.get_executor()),
       record_file_(fs, options_.facts.config_file + ".failovers"),
       events_(to_unix_ms(clock.wall_now())) {
   dispatcher_.attach(server_);
@@ -132,7 +135,15 @@ void SentinelServer::request_shutdown(std::string_view reason) {
   log::warning("{}", reason);
   if (serves_http()) publish(look(FactsCollector::begin(core_)));
   // After this turn: a client that asked for it is being served right now.
-  boost::asio::post(io_.get_executor(), [this] {
+  end_after(Nanos(0), clock_.now() + kFailoverBeforeEnd);
+}
+
+// A failover that its leader leaves holds up writes until another sentinel has noticed that.
+void SentinelServer::end_after(Nanos pause, Instant latest) {
+  end_timer_.expires_after(pause);
+  end_timer_.async_wait([this, latest](boost::system::error_code error) {
+    if (error) return;
+    if (core_.has_open_failover() && clock_.now() < latest) return end_after(kEndLook, latest);
     server_.stop_listening();
     (void)perform(core_.save_discoveries(clock_.now()));
     links_.close_all();

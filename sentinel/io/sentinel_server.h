@@ -117,6 +117,7 @@ class SentinelServer final : public Host, private LinkListener {
   int64_t started_ms(const FailoverRecord& record) const;  // Unix time
   void crash_if_simulated(const std::vector<Notice>& notices) const;
   void arm_timer();
+  void end_after(Nanos pause, Instant latest);
   void housekeep();
   bool serves_http() const { return http_ != nullptr && options_.http.port != 0; }
   void publish_soon();
@@ -143,7 +144,7 @@ class SentinelServer final : public Host, private LinkListener {
   server::Server server_;
   server::AclFile acl_file_;
   std::unique_ptr<http::Server> http_;
-  Timer core_timer_, housekeeping_timer_, look_timer_, settle_timer_;
+  Timer core_timer_, housekeeping_timer_, look_timer_, settle_timer_, end_timer_;
   std::optional<Instant> timer_at_;  // what core_timer_ waits for
 
   FailoverHistory history_;

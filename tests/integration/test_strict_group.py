@@ -1,5 +1,7 @@
 """Sentinels lead a group in strict mode: they begin it, replace a dead primary, and move the role on order."""
 
+import socket
+
 import pytest
 
 from harness import Group, Workspace, poll
@@ -75,6 +77,32 @@ def test_hosts_are_restarted_in_turn_while_clients_write(space):
     finally:
         load.stop()
     assert load.missing(group.primary) == 0
+
+
+def test_a_primary_of_two_is_seen_by_its_successor_before_it_ends(space):
+    """For a copy that it has never seen, the successor would wait a second, and then disconnect its clients."""
+    group = Group(space, replicas=1, node_conf="appendonly yes\nrepl-diskless-sync-delay 0\n", strict=True)
+    first = group.primary
+    assert first.stop() == 0
+    second = group.wait_new_primary(first, 60)
+    assert second.info("stats")["sync_partial_ok"] == 1
+    assert second.cli("SET", "key", "1") == "OK\n"
+
+
+def test_a_sentinel_finishes_its_failover_before_it_ends(space):
+    group = Group(space, node_conf=CONF)
+    wait_on(group.primary, 3)
+    leader = group.sentinels[0]
+    with socket.create_connection(("127.0.0.1", leader.port)) as client:
+
+        def ordered():
+            client.sendall(f"SENTINEL FAILOVER {group.name}\r\n".encode())
+            return client.recv(1000) == b"+OK\r\n"
+
+        poll(ordered, 20, "it knows a replica that counts")
+        client.sendall(b"SHUTDOWN\r\n")
+        assert leader.wait_exit(10) == 0
+    assert "+switch-master" in leader.log()
 
 
 def test_is_switched_on_and_off_in_a_running_group(space):

@@ -187,7 +187,7 @@ Result<> Fencing::is_possible(const MonitoredPrimary& p, const FailoverOrder& or
   if (there >= needed) return {};
   return fail(
       "NOGOODSLAVE {} of the {} copies that count can be reached, and {} are needed: the newest data may be at the others. "
-      "Start one of them, or see what SENTINEL FAILOVER {} TO ip port ACCEPT-LOSS would lose",
+      "Start one of them (one that has crashed may come back as a new copy), or see what SENTINEL FAILOVER {} TO ip port ACCEPT-LOSS would lose",
       there, record.voters.size(), needed, p.name);
 }
 
