@@ -49,12 +49,6 @@ void tell(const cluster::Notice& notice) {
   }
 }
 
-// Whether `me` takes a slot over. It must not forget that, since the node that the slot comes from does.
-bool takes_slot(const cluster::Order& order, const cluster::NodeId& me) {
-  const auto* slot = std::get_if<cluster::SetSlot>(&order);
-  return slot != nullptr && slot->to == cluster::SetSlot::To::node && slot->node == me;
-}
-
 // redis-cli gives such orders for each of thousands of slots: what they change is saved together, after the replies.
 bool is_one_of_many(const cluster::Order& order) {
   return std::holds_alternative<cluster::SetSlot>(order) || std::holds_alternative<cluster::AddSlots>(order) ||
@@ -196,11 +190,17 @@ void ClusterDriver::arm_timer() {
 
 Result<std::string> ClusterDriver::order(const cluster::Order& order) {
   auto [actions, result] = core_->order(order, around());
-  const bool takes = takes_slot(order, table().myself().id);
-  const bool waits = actions.persist_first != nullptr && (takes || !is_one_of_many(order));
+  const bool binds = result && cluster::must_be_saved(order, table().myself().id);
+  const bool waits = actions.persist_first != nullptr && (binds || !is_one_of_many(order));
+  Actions once_saved;
+  if (binds) once_saved.role = std::exchange(actions.role, std::nullopt);
   act(std::move(actions));
   if (waits) finish_saving();
-  if (!result || !save_error_ || !(takes || std::holds_alternative<cluster::SaveConfig>(order))) return result;
+  if (!binds) return result;
+  if (!save_error_) {
+    act(std::move(once_saved));
+    return result;
+  }
   const std::string why = save_error_->text;
   act(core_->take_back(around()));
   return fail("ERR error saving the cluster node config: {}", why);

@@ -41,7 +41,7 @@ class ClusterDriver final : public ClusterControl, private ClusterBus::Handler {
   };
 
   explicit ClusterDriver(const Environment& environment);
-  ~ClusterDriver();
+  ~ClusterDriver() override;
 
   void attach(Node& node) {
     node_ = &node;

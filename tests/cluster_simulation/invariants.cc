@@ -85,4 +85,15 @@ void Invariants::serving(unsigned slot, const std::vector<std::string>& who, Ins
   if (now - since > grace) fail_(fmt::format("slot {} is served by {}", slot, fmt::join(who, " and ")));
 }
 
+void Invariants::writes(size_t shard, size_t host, Instant primary_since, Instant now, Nanos grace) {
+  Reign& reign = reigns_.try_emplace(shard, Reign{host, now, now}).first->second;
+  if (reign.host != host) {
+    const Nanos undone = reign.last_write - std::max(reign.first_write, primary_since);
+    if (undone > grace)
+      fail_(fmt::format("{} undoes what {} has written for {} ms", host, reign.host, count_ms(undone)));
+    reign = {host, now, now};
+  }
+  reign.last_write = now;
+}
+
 }  // namespace holdfast::cluster_simulation

@@ -2,7 +2,8 @@
 //   - a node votes once in an epoch, over its restarts, and only after it has saved that it did;
 //   - no epoch, no configuration epoch and no slot is claimed before it is saved;
 //   - an epoch has one winner, for whom a majority of the voters has voted;
-//   - no slot is served by two for longer than it takes to hear of it.
+//   - no slot is served by two for longer than it takes to hear of it;
+//   - no node comes back as a primary and undoes what another has written for long in its absence.
 // That a healed history ends with one owner for each slot, on whom all agree, is World::agreed.
 #pragma once
 
@@ -35,8 +36,14 @@ class Invariants {
   void elected(const NodeId& node, uint64_t epoch, bool ours);
   // These serve the slot at this moment.
   void serving(unsigned slot, const std::vector<std::string>& who, Instant now, Nanos grace);
+  // A node that has been a primary since then takes a write for the shard.
+  void writes(size_t shard, size_t host, Instant primary_since, Instant now, Nanos grace);
 
  private:
+  struct Reign {
+    size_t host = 0;
+    Instant first_write, last_write;
+  };
   struct Saved {
     uint64_t current_epoch = 0, config_epoch = 0, last_vote = 0;
     SlotSet slots, slots_before;
@@ -48,6 +55,7 @@ class Invariants {
   std::map<std::pair<uint64_t, NodeId>, NodeId> votes_;  // epoch, voter -> candidate
   std::map<uint64_t, NodeId> winners_;
   std::map<unsigned, Instant> doubly_served_;
+  std::map<size_t, Reign> reigns_;  // by shard
 };
 
 }  // namespace holdfast::cluster_simulation

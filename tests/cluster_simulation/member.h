@@ -65,6 +65,7 @@ class Member : public Process {
   Data data;
   bool data_survives = true;  // a restart
   bool disk_fails = false;
+  Instant primary_since;  // when it was seen as a replica last
 
   // The replication, which the world moves. `follows`: empty for a primary.
   std::optional<Endpoint> follows;

@@ -32,7 +32,7 @@ void OurMember::start() {
   set_up(true, true);
   if (!data_survives) data = {};
   data_survives = true;
-  link_up = refuses_empty = paused_ = false;
+  link_up = refuses_empty = paused_ = unsaved_ = false;
   link_down_since.reset();
   full_sync_since.reset();
   follows.reset();
@@ -56,13 +56,13 @@ void OurMember::crash(bool with_host) {
 
 std::optional<std::string> OurMember::order(const cluster::Order& order) {
   if (!up() || stalled_until > world_.events.now()) return "it is down";
-  unsaved_ = false;
   auto outcome = core_->order(order, around());
   perform(std::move(outcome.actions));
-  if (up() && unsaved_) perform(core_->take_back(around()));
-  if (!up() || unsaved_) return "it cannot be saved";
-  if (outcome.result) return std::nullopt;
-  return outcome.result.error().text;
+  if (!up()) return "it has crashed";
+  if (!outcome.result) return outcome.result.error().text;
+  if (!unsaved_ || !cluster::must_be_saved(order, id)) return std::nullopt;
+  perform(core_->take_back(around()));
+  return "it cannot be saved";
 }
 
 void OurMember::accepted(Connection connection, size_t from) {
@@ -134,10 +134,8 @@ void OurMember::perform(Actions actions) {
   if (saved || (fault_ && fault_->sends_unsaved())) {
     for (const cluster::Effect& effect : actions.after_persist) perform(effect);
   }
-  if (!saved) {
-    unsaved_ = true;
-    perform(core_->persist_failed(actions.binding, around()));
-  }
+  if (actions.persist_first) unsaved_ = !saved;
+  if (!saved) perform(core_->persist_failed(actions.binding, around()));
   if (actions.pause) paused_ = actions.pause->on;
   if (actions.role) {
     const auto* primary = std::get_if<cluster::FollowPrimary>(&*actions.role);

@@ -64,7 +64,7 @@ class OurMember final : public Member {
   std::map<cluster::LinkId, size_t> hosts_;
   Instant timer_ = Instant::max();
   bool paused_ = false;
-  bool unsaved_ = false;  // a save has failed since the last order
+  bool unsaved_ = false;  // the last save has failed
 };
 
 }  // namespace holdfast::cluster_simulation

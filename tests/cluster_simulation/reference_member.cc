@@ -212,7 +212,9 @@ void ReferenceMember::tend_links() {
     }
     const bool half_silent =
         peer.ping_sent && now() - *peer.ping_sent > timeout_ / 2 && now() - peer.data_received > timeout_ / 2;
-    if (half_silent && now() - peer.link_made > timeout_) {
+    // Redis keeps a link whose other end is gone with its host for as long as the member speaks on its own.
+    const bool half_open = peer.ping_sent && now() - std::max(*peer.ping_sent, peer.link_made) > 10 * timeout_;
+    if (half_open || (half_silent && now() - peer.link_made > timeout_)) {
       world_.sockets.close(peer.link, host());
       links_.erase(peer.link);
       peer.link = 0;

@@ -127,6 +127,7 @@ void World::tick() {
 
 // A moment of a node's replication: its link comes and goes, its data follows.
 void World::replicate(Member& member) {
+  if (member.follows) member.primary_since = events_.now();
   if (!member.up() || member.stalled_until > events_.now()) return;
   Member* source = nullptr;
   if (member.follows) {
@@ -168,6 +169,10 @@ void World::write() {
   for (size_t shard = 0; shard < shape_.shards; ++shard) {
     Member* member = serving(watched_[shard]);
     if (member == nullptr) continue;
+    // Among nodes by Redis's rules the higher epoch wins, however old its data is.
+    if (shape_.ours == 1) {
+      invariants_.writes(shard, member->host(), member->primary_since, events_.now(), 2 * shape_.node_timeout);
+    }
     member->data.add(++last_write_);
     acknowledged_[shard].push_back(last_write_);
   }

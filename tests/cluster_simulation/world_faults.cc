@@ -97,7 +97,9 @@ void World::move_slot() {
       return;
     }
     note(fmt::format("slot {} is given to {}", number, target->host()));
-    forced_until_ = std::max(forced_until_, events_.now() + Millis(100));
+    // If the source is being replaced, its successor knows nothing of this unless it hears the target.
+    const Nanos unsure = Millis(100) + (source->serves(number) ? Millis(0) : shape_.node_timeout);
+    forced_until_ = std::max(forced_until_, events_.now() + unsure);
     events_.after(between(1, 5), [this, assign, source, target] {
       moving_.erase(assign.slot);
       source->order(assign);

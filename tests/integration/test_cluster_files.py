@@ -5,9 +5,9 @@ import time
 
 import pytest
 
-from cluster import PLAIN, Cluster, node_id
+from cluster import PLAIN, Cluster, node_id, node_lines
 from faulty_disk import Disk, start_to_fail
-from harness import REDIS, free_port, poll
+from harness import HOLDFAST, REDIS, free_port, poll
 
 ALL_SLOTS = ("CLUSTER", "ADDSLOTSRANGE", 0, 16383)
 
@@ -90,6 +90,49 @@ def test_a_full_disk_does_not_end_a_node(space):
     poll(lambda: "cluster_state:ok" in node.cli("CLUSTER", "INFO"), 10, "it serves again")
 
 
+def beside(other, disk):
+    """A node on this disk that has joined the other one."""
+    bus = free_port()
+    node = disk.start(f"{PLAIN}cluster-enabled yes\ncluster-port {bus}\n")
+    other.cli("CLUSTER", "MEET", "127.0.0.1", node.port, bus)
+    poll(lambda: node_id(other) in node_lines(node) and node_id(node) in node_lines(other), 10, "they know each other")
+    return node
+
+
+@pytest.mark.ours
+def test_a_slot_is_migrating_on_disk_before_its_keys_leave(space):
+    """Else its source would, after a crash, answer for the keys that have left that they do not exist."""
+    disk, target = Disk(space), alone(space, "target")
+    source = beside(target, disk)
+    source.cli(*ALL_SLOTS)
+    disk.rules("sync delay *nodes.conf* us=300000")
+    assert source.cli("CLUSTER", "SETSLOT", 1, "MIGRATING", node_id(target)) == "OK\n"
+    assert "[1->-" in next(disk.home.rglob("nodes.conf")).read_text()
+    disk.rules("write ENOSPC *nodes.conf*")
+    assert "ERR" in source.cli("CLUSTER", "SETSLOT", 2, "MIGRATING", node_id(target))
+    assert "[2->-" not in source.cli("CLUSTER", "NODES")
+    disk.rules()
+
+
+@pytest.mark.ours
+def test_a_takeover_that_cannot_be_saved_is_refused(space):
+    """Told only when the disk has room again, it would undo what the primary has written until then."""
+    disk, primary = Disk(space), alone(space, "primary")
+    primary.cli(*ALL_SLOTS)
+    replica = beside(primary, disk)
+    replica.cli("CLUSTER", "REPLICATE", node_id(primary))
+    poll(lambda: replica.info("replication").get("master_link_status") == "up", 20, "it follows")
+    disk.rules("write ENOSPC *nodes.conf*")
+    assert "ERR" in replica.cli("CLUSTER", "FAILOVER", "TAKEOVER")
+    assert primary.cli("SET", "key", "later") == "OK\n"
+    disk.rules()
+    poll(lambda: replica.cli("CLUSTER", "SAVECONFIG") == "OK\n", 5, "the disk has room again")
+    poll(lambda: replica.cli("DBSIZE") == "1\n", 5, "it has gone on following")
+    assert primary.info("stats")["sync_full"] == 1
+    assert replica.cli("CLUSTER", "FAILOVER", "TAKEOVER") == "OK\n"
+    poll(lambda: replica.cli("GET", "key") == "later\n", 5, "it serves")
+
+
 @pytest.mark.ours
 def test_links_count_for_maxclients(space):
     me, others = "a" * 40, [digit * 40 for digit in "bcde"]
@@ -121,3 +164,17 @@ def test_strangers_at_the_bus_port_change_nothing(space, kind):
     assert all("cluster_known_nodes:3" in node.cli("CLUSTER", "INFO") for node in cluster.nodes)
     for stranger in strangers:
         stranger.close()
+
+
+@pytest.mark.ours
+@pytest.mark.alone
+def test_new_nodes_know_each_other_without_waiting_for_gossip(space):
+    """The guide has slots moved once a new node says that it is ok. PINGs are a second apart here."""
+    cluster = Cluster(space, [HOLDFAST] * 8, timeout=15000)
+    first = cluster.nodes[0]
+    first.cli(*ALL_SLOTS)
+    for count, node in enumerate(cluster.nodes[1:], 2):
+        node.cli("CLUSTER", "MEET", "127.0.0.1", first.port, first.bus)
+        poll(lambda: "cluster_state:ok" in node.cli("CLUSTER", "INFO"), 10, "it says that it is ok")
+        members = cluster.nodes[:count]
+        poll(lambda: all(len(node_lines(member)) == count for member in members), 0.3, "all know each other")

@@ -10,11 +10,46 @@ namespace {
 
 using Level = Notice::Level;
 
-// Whether a slot can go from its owner to one who claims it under this epoch.
-bool yields(const Shared& s, const Member& owner, unsigned slot, uint64_t epoch) {
-  if (owner.config_epoch < epoch) return true;
+bool has_disowned(const Shared& s, const Member& owner, unsigned slot) {
   const auto peer = s.peers.find(owner.id);
   return peer != s.peers.end() && peer->second.disowned.has(slot);
+}
+
+// Whether a slot can go from its owner to one who claims it under this epoch.
+bool yields(const Shared& s, const Member& owner, unsigned slot, const Member& claimant, uint64_t epoch) {
+  if (owner.config_epoch < epoch) return true;
+  // This node took the epoch without being heard, and its replica was elected in the same one.
+  if (&owner == &s.myself()) return owner.config_epoch == epoch && s.peers.at(claimant.id).followed == owner.id;
+  return has_disowned(s, owner, slot);
+}
+
+// Whether this node has imported the slot from the claimant, or from the primary before it, which did not know that yet.
+bool was_imported_from(const Shared& s, unsigned slot, const Member& claimant) {
+  if (s.table.owner(slot) != &s.myself()) return false;
+  const auto is_source = [&](const NodeId& id) {
+    const auto source = s.peers.find(id);
+    return source != s.peers.end() && source->second.imported && source->second.imported->has(slot);
+  };
+  const std::optional<NodeId>& before = s.peers.at(claimant.id).followed;
+  return is_source(claimant.id) || (before && is_source(*before));
+}
+
+// The primary before this node had ended an import without being heard. This node has gone on with it, and has the newer keys.
+void inherit_imports(Step& step, const SlotSet& claims) {
+  Shared& s = step.s;
+  SlotSet inherited;
+  for (const auto& [slot, from] : s.table.importing()) {
+    if (claims.has(slot)) inherited.add(slot);
+  }
+  if (inherited.empty()) return;
+  inherited.for_each([&](unsigned slot) {
+    s.edit.set_importing(slot, {});
+    s.edit.give(slot, &s.myself());
+  });
+  step.notify(Level::notice, fmt::format("The primary before this node had imported {} slots: they are this node's",
+                                         inherited.count()));
+  step.save_now();
+  step.announce();
 }
 
 // Whoever takes the last slots of this node's shard takes its nodes along, so that they are of use.
@@ -37,6 +72,7 @@ void drop_disowned(Shared& s, const Member& primary) {
 
 void take_claims(Step& step, Member& claimant, const SlotSet& claims, uint64_t epoch) {
   Shared& s = step.s;
+  if (claimant.id == s.predecessor && epoch < s.myself().config_epoch) inherit_imports(step, claims);
   if (claimant.slots == claims) return;
   Member* const head = s.head();
   SlotSet lost;  // by this node's shard
@@ -44,7 +80,11 @@ void take_claims(Step& step, Member& claimant, const SlotSet& claims, uint64_t e
   claims.for_each([&](unsigned slot) {
     if (claimant.slots.has(slot)) return;
     const Member* owner = s.table.owner(slot);
-    if (owner != nullptr && !yields(s, *owner, slot, epoch)) return;
+    if (owner != nullptr && !yields(s, *owner, slot, claimant, epoch)) return;
+    if (was_imported_from(s, slot, claimant)) {
+      s.contested_by = claimant.id;
+      return;
+    }
     if (owner == head && owner != nullptr) lost.add(slot);
     s.edit.give(slot, &claimant);
     // Redis leaves such a slot with its former owner, and serves nothing any more if that is dead.
@@ -69,10 +109,12 @@ void take_claims(Step& step, Member& claimant, const SlotSet& claims, uint64_t e
 }
 
 void take_news(Step& step, Member& owner, const SlotSet& slots, uint64_t epoch) {
-  owner.config_epoch = epoch;
-  step.s.peers.at(owner.id).epoch_since = step.now;  // what it said itself before may still be on its way
-  step.s.edit.become_primary(owner);
-  step.save_soon();
+  if (owner.is_replica() || owner.config_epoch < epoch) {
+    owner.config_epoch = epoch;
+    step.s.peers.at(owner.id).epoch_since = step.now;  // what it said itself before may still be on its way
+    step.s.edit.become_primary(owner);
+    step.save_soon();
+  }
   take_claims(step, owner, slots, epoch);
 }
 
@@ -83,7 +125,11 @@ void hear_of_successor(Step& step, const Header& header) {
   Member* successor = s.edit.find(*header.primary);
   if (successor == nullptr || successor == &s.myself() || successor->has(node_flag::kHandshake)) return;
   if (successor->id == header.sender || header.config_epoch < successor->config_epoch || header.slots.empty()) return;
-  take_news(step, *successor, header.slots, header.config_epoch);
+  SlotSet orphans;  // of the others the sender may know less than this node
+  header.slots.for_each([&](unsigned slot) {
+    if (s.table.owner(slot) == nullptr) orphans.add(slot);
+  });
+  take_news(step, *successor, orphans, header.config_epoch);
 }
 
 // The sender claims slots that others own with a higher epoch: it is told of the first.
@@ -94,9 +140,12 @@ void correct(Step& step, const Member& sender, const Header& header) {
   for (unsigned slot = header.slots.next(0); slot < kSlots; slot = header.slots.next(slot + 1)) {
     const Member* owner = s.table.owner(slot);
     if (owner == nullptr || owner->id == claimant || owner->config_epoch <= header.config_epoch) continue;
+    if (has_disowned(s, *owner, slot)) continue;  // it never claimed that under its present epoch, perhaps
     // What this node has not saved yet leaves after the save.
-    step.tell(s.peers.at(sender.id), MessageType::update,
-              SlotsNews{.config_epoch = owner->config_epoch, .owner = owner->id, .slots = owner->slots});
+    SlotsNews news{.config_epoch = owner->config_epoch, .owner = owner->id, .slots = owner->slots};
+    if (owner != &me) s.peers.at(owner->id).disowned.for_each([&](unsigned other) { news.slots.remove(other); });
+    const Peer& peer = s.peers.at(sender.id);
+    if (!step.tell(peer, MessageType::update, news)) step.tell_back(peer, MessageType::update, news);
     if (owner == &me) step.notify(Level::debug, fmt::format("{} still claims slots of this node", shown(sender)));
     return;
   }
@@ -117,6 +166,20 @@ void go_on_moving(Step& step, const Member& sender) {
   moving.for_each([&](unsigned slot) { s.edit.set_migrating(slot, sender.id); });
   step.notify(Level::notice, fmt::format("{} slots are moving to {} now", moving.count(), shown(sender)));
   step.save_soon();
+}
+
+// A slot is this node's for good once its source has given it up. Under a higher epoch a late message could still win it.
+void end_imports(Shared& s, const Member& source, const Header& header) {
+  std::optional<SlotSet>& imported = s.peers.at(source.id).imported;
+  if (!imported || header.config_epoch == s.myself().config_epoch) return;
+  if (header.config_epoch > s.myself().config_epoch) {
+    s.contested_by = source.id;
+    return;
+  }
+  SlotSet(*imported).for_each([&](unsigned slot) {
+    if (!header.slots.has(slot)) imported->remove(slot);
+  });
+  if (imported->empty()) imported.reset();
 }
 
 // Whether `primary` has taken the place of the primary that this replica follows, whose data it had then.
@@ -153,9 +216,11 @@ void hear_claims(Step& step, Member& sender, const Header& header) {
     const bool was_voter = s.is_voter(sender);
     s.edit.become_replica(sender, header.primary);
     if (was_voter) hear_of_successor(step, header);
+    if (sender.id == s.predecessor) s.predecessor.reset();
   } else {
     if (sender.is_replica()) {
       step.notify(Level::notice, fmt::format("{} is a primary now", shown(sender)));
+      sender.config_epoch = header.config_epoch;  // it may be lower than the one that it had of its primary
       step.save_soon();
     }
     s.edit.become_primary(sender);
@@ -170,6 +235,7 @@ void hear_claims(Step& step, Member& sender, const Header& header) {
       });
     }
   }
+  end_imports(s, sender, header);
   if (before != s.head()) step.look_again();
   const Member* head = s.head_of(sender);
   if (head == nullptr || head->slots != header.slots) correct(step, sender, header);
@@ -183,36 +249,13 @@ void hear_news(Step& step, const SlotsNews& news) {
   take_news(step, *owner, news.slots, news.config_epoch);
 }
 
-void hear_epoch(Step& step, const Member& sender) {
-  Shared& s = step.s;
-  Member& me = s.myself();
-  if (me.is_replica() || sender.is_replica() || sender.config_epoch != me.config_epoch || me.id > sender.id) return;
-  s.edit.raise_epoch(s.table.current_epoch() + 1);
-  me.config_epoch = s.table.current_epoch();
-  s.health.taken_epoch = me.config_epoch;
-  step.notify(Level::notice, fmt::format("{} has the same epoch: this node takes {}", shown(sender), me.config_epoch));
-  step.save_now();
-}
-
-bool take_epoch(Step& step) {
-  Shared& s = step.s;
-  Member& me = s.myself();
-  uint64_t highest = s.table.current_epoch();
-  for (const auto& [id, member] : s.table.members()) highest = std::max(highest, member.config_epoch);
-  if (me.config_epoch != 0 && me.config_epoch == highest) return false;
-  s.edit.raise_epoch(highest + 1);
-  me.config_epoch = highest + 1;
-  s.health.taken_epoch = me.config_epoch;
-  step.save_now();
-  return true;
-}
-
 void take_over(Step& step, uint64_t epoch) {
   Shared& s = step.s;
   Member& me = s.myself();
   Member* old = s.head();
   if (old != nullptr) drop_disowned(s, *old);
   const SlotSet slots = old == nullptr || old == &me ? SlotSet() : old->slots;
+  s.predecessor = me.primary;
   s.edit.become_primary(me);
   slots.for_each([&](unsigned slot) { s.edit.give(slot, &me); });
   me.config_epoch = epoch;
@@ -242,6 +285,10 @@ void follow(Step& step, const NodeId& primary) {
   s.edit.become_replica(me, primary);
   s.edit.close_slots();
   s.health.doubted_until.reset();
+  s.health.resumed_at.reset();
+  s.predecessor.reset();
+  s.contested_by.reset();
+  for (auto& [id, peer] : s.peers) peer.imported.reset();
   s.manual = {};
   s.candidacy = {};
   step.save_now();

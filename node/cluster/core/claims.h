@@ -10,15 +10,11 @@ namespace holdfast::cluster {
 void hear_claims(Step& step, Member& sender, const Header& header);
 // Another member says who owns these slots.
 void hear_news(Step& step, const SlotsNews& news);
-// Two primaries must not have the same configuration epoch: the one with the lower id takes a new one.
-void hear_epoch(Step& step, const Member& sender);
 
 // Whether this primary may have keys of slots that it imports. They are nowhere else, so it must not become a replica by
 // itself.
 bool imports_keys(const Step& step);
 
-// Takes an epoch that nobody has voted for. Returns whether one was needed: this node had none, or not the highest.
-bool take_epoch(Step& step);
 // This node becomes the primary of its primary's slots, under this configuration epoch.
 void take_over(Step& step, uint64_t epoch);
 // This node, which must have no slots to care for, becomes a replica.

@@ -108,7 +108,7 @@ class Cluster {
     Result<std::string> result;
   };
   Outcome order(const Order& order, const Surroundings& around);
-  // The last order could not be saved, and is refused: a slot that it gave to this node stays where it was.
+  // The last order could not be saved, and is refused: the slots that it was to move stay where they were.
   Actions take_back(const Surroundings& around);
 
   // PUBLISH and SPUBLISH of a client of this node.

@@ -7,6 +7,7 @@
 
 #include "common/quorum/majority.h"
 #include "node/cluster/core/claims.h"
+#include "node/cluster/core/epochs.h"
 #include "node/cluster/core/health.h"
 
 namespace holdfast::cluster {
@@ -84,7 +85,7 @@ bool can_win(const Shared& s) {
 void stand(Step& step, const Member& primary) {
   Shared& s = step.s;
   Candidacy& candidacy = s.candidacy;
-  s.edit.raise_epoch(s.table.current_epoch() + 1);
+  s.edit.raise_epoch(successors_epoch(s));
   candidacy.epoch = s.table.current_epoch();
   candidacy.votes.clear();
   candidacy.try_until = step.now + patience(s, candidacy.tries++);
@@ -92,7 +93,10 @@ void stand(Step& step, const Member& primary) {
   step.notify(Level::notice,
               fmt::format("Asking for votes in epoch {}, to replace {}", candidacy.epoch, shown(primary)));
   // On the same links and ahead of the request, so that no voter thinks that the primary is up.
-  if (primary.has(node_flag::kFailed)) step.tell_all(MessageType::fail, FailNews{primary.id});
+  if (primary.has(node_flag::kFailed)) {
+    step.tell_all(MessageType::fail, FailNews{primary.id});
+    step.tell_back(s.peers.at(primary.id), MessageType::fail, FailNews{primary.id});
+  }
   step.tell_all(MessageType::vote_request, {}, candidacy.forced ? message_flag::kForcedVote : uint8_t{0});
 }
 

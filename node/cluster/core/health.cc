@@ -1,6 +1,7 @@
 #include "node/cluster/core/health.h"
 
 #include <algorithm>
+#include <utility>
 
 #include "common/quorum/majority.h"
 
@@ -26,8 +27,14 @@ bool reaches_majority(Step& step) {
   return reached >= majority_of(s.voters());
 }
 
-// How long it may take to hear of a successor.
-Nanos quarantine(const Shared& s) { return std::clamp<Nanos>(s.timeout(), kShortestQuarantine, kLongestQuarantine); }
+// Whether each member has said what it claims, since this node was out of reach.
+bool has_heard_all(const Step& step) {
+  const Shared& s = step.s;
+  return std::ranges::all_of(s.peers, [&](const auto& entry) {
+    const std::optional<Instant>& confirmed = entry.second.confirmed;
+    return confirmed && confirmed >= s.health.lost_at && *confirmed + s.timeout() > step.now;
+  });
+}
 
 // Whether nobody can have been elected in this node's place without its hearing of it.
 bool can_trust(Step& step) {
@@ -35,7 +42,9 @@ bool can_trust(Step& step) {
   Health& health = s.health;
   if (health.trusted || s.voters() == 1) return true;
   if (s.table.current_epoch() == health.trusted_epoch && health.trusted_epoch != health.taken_epoch) return true;
-  return step.due(*health.reached_since + quarantine(s));
+  if (!has_heard_all(step) && !step.due(*health.reached_since + quarantine(s))) return false;
+  health.resumed_at = step.now;
+  return true;
 }
 
 bool is_covered(const Shared& s) {
@@ -47,10 +56,11 @@ bool is_covered(const Shared& s) {
   return covered == kSlots;
 }
 
-bool is_ok(Step& step) {
+bool is_in_place(Step& step) {
   Shared& s = step.s;
   Health& health = s.health;
   if (!reaches_majority(step)) {
+    if (health.reached_since) health.lost_at = step.now;
     health.reached_since.reset();
     health.trusted = false;
     return false;
@@ -58,15 +68,17 @@ bool is_ok(Step& step) {
   if (!health.reached_since) health.reached_since = step.now;
   if (s.is_voter(s.table.myself())) {
     if (health.doubted_until && !step.due(*health.doubted_until)) return false;
-    health.doubted_until.reset();
+    if (std::exchange(health.doubted_until, std::nullopt)) health.resumed_at = step.now;
     if (!can_trust(step)) return false;
   }
   health.trusted = true;
   health.trusted_epoch = s.table.current_epoch();
-  return is_covered(s);
+  return true;
 }
 
 }  // namespace
+
+Nanos quarantine(const Shared& s) { return std::clamp<Nanos>(s.timeout(), kShortestQuarantine, kLongestQuarantine); }
 
 void doubt_own_place(Step& step) {
   step.s.health.doubted_until = step.now + quarantine(step.s);
@@ -79,7 +91,8 @@ Instant replaceable_until(const Shared& s) {
 }
 
 void judge_health(Step& step, bool saved) {
-  const bool ok = !step.s.withheld_since && saved && is_ok(step);
+  step.s.health.in_place = !step.s.withheld_since && saved && is_in_place(step);
+  const bool ok = step.s.health.in_place && is_covered(step.s);
   if (ok == step.s.table.ok()) return;
   step.notify(Level::notice, ok ? "Cluster state changed: ok" : "Cluster state changed: fail");
   step.s.edit.set_ok(ok);

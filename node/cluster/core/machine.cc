@@ -7,6 +7,7 @@
 #include "node/cluster/core/claims.h"
 #include "node/cluster/core/detection.h"
 #include "node/cluster/core/elections.h"
+#include "node/cluster/core/epochs.h"
 #include "node/cluster/core/health.h"
 #include "node/cluster/core/links.h"
 #include "node/cluster/core/manual_failover.h"
@@ -178,6 +179,7 @@ void Machine::look(Step& step) {
   watch_replicas(step);
   watch_data(step);
   judge_health(step, !unsaved_ || !retry_at_);
+  watch_epoch(step);
 }
 
 Actions Machine::finish(Step& step) {
@@ -421,7 +423,8 @@ void Machine::hear_member(Step& step, LinkId number, Member& sender, const Messa
   if (number > peer.refused_link) peer.refused = false;
   peer.current_epoch = std::max(peer.current_epoch, header.current_epoch);
   if (s.edit.raise_epoch(header.current_epoch)) step.save_soon();
-  if (header.config_epoch > sender.config_epoch) {
+  // A replica shows its primary's epoch, which must not become that of slots that it still has here.
+  if (header.config_epoch > sender.config_epoch && (!header.primary || sender.is_replica())) {
     sender.config_epoch = header.config_epoch;
     peer.epoch_since = step.now;
     s.edit.raise_epoch(header.config_epoch);

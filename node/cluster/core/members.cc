@@ -129,6 +129,8 @@ Member* identify(Step& step, LinkId number, const Header& header) {
     s.edit.become_primary(*expected);
   }
   s.forgotten.erase(header.sender);
+  s.peers.at(header.sender).joined = step.now;
+  for (auto& [id, other] : s.peers) other.ping_now = true;
   step.save_soon();
   return expected;
 }

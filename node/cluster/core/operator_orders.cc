@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "node/cluster/core/claims.h"
+#include "node/cluster/core/epochs.h"
 #include "node/cluster/core/manual_failover.h"
 #include "node/cluster/core/members.h"
 
@@ -26,6 +27,20 @@ void forget_others(Step& step) {
   std::vector<NodeId> ids;
   for (const auto& [id, peer] : step.s.peers) ids.push_back(id);
   for (const NodeId& id : ids) remove_member(step, id);
+}
+
+std::optional<NodeId> copy_of(const NodeId* id) { return id == nullptr ? std::nullopt : std::optional(*id); }
+
+void forget_import(Shared& s, unsigned slot) {
+  for (auto& [id, peer] : s.peers) {
+    if (peer.imported) peer.imported->remove(slot);
+  }
+}
+
+void give_back(Shared& s, unsigned slot, const std::optional<NodeId>& to) {
+  Member* owner = to ? s.edit.find(*to) : nullptr;
+  s.edit.give(slot, owner == nullptr || owner->is_replica() ? nullptr : owner);
+  forget_import(s, slot);
 }
 
 struct Obey {
@@ -103,7 +118,10 @@ struct Obey {
     const Member* target = find_known(s, order.node);
     if (target == nullptr) return fail("ERR I don't know about node {}", order.node.view());
     if (target->is_replica()) return fail("ERR Target node is not a master");
+    const NodeId* before = s.table.migrating_to(order.slot);
+    s.undo = [slot = order.slot, to = copy_of(before)](Step& later) { later.s.edit.set_migrating(slot, to); };
     s.edit.set_migrating(order.slot, target->id);
+    forget_import(s, order.slot);
     step.save_now();
     return "OK";
   }
@@ -133,10 +151,16 @@ struct Obey {
     const NodeId* source = s.table.importing_from(order.slot);
     const bool was_imported = target == &me && source != nullptr;
     if (const Member* owner = s.table.owner(order.slot); target == &me && owner != &me) {
-      s.taken = {.slot = order.slot,
-                 .owner = owner == nullptr ? std::nullopt : std::optional(owner->id),
-                 .importing_from = source == nullptr ? std::nullopt : std::optional(*source)};
+      s.undo = [slot = order.slot, to = copy_of(owner ? &owner->id : nullptr), from = copy_of(source)](Step& later) {
+        give_back(later.s, slot, to);
+        later.s.edit.set_importing(slot, from);
+      };
+      if (was_imported && owner != nullptr) {
+        std::optional<SlotSet>& imported = s.peers.at(owner->id).imported;
+        (imported ? *imported : imported.emplace()).add(order.slot);
+      }
     }
+    if (leaves) forget_import(s, order.slot);
     if (order.keys == 0 || target == &me) s.edit.set_migrating(order.slot, {});
     if (target == &me) s.edit.set_importing(order.slot, {});
     s.edit.give(order.slot, target);
@@ -178,7 +202,13 @@ struct Obey {
     }
     step.notify(Level::notice, fmt::format("This node is to take over from {}", shown(*primary)));
     if (order.how == TakeOver::How::takeover) {
-      take_over(step, s.table.current_epoch() + 1);
+      s.undo = [before = primary->id, epoch = me.config_epoch, data = s.data](Step& later) {
+        SlotSet(later.s.myself().slots).for_each([&](unsigned slot) { give_back(later.s, slot, before); });
+        later.s.myself().config_epoch = epoch;
+        follow(later, before);
+        later.s.data = data;
+      };
+      take_over(step, successors_epoch(s));
     } else {
       begin_manual_failover(step, order.how == TakeOver::How::force);
     }
@@ -242,17 +272,15 @@ struct Obey {
 
 Result<std::string> obey(Step& step, const Order& order) {
   step.look_again();
-  step.s.taken.reset();
+  step.s.undo = nullptr;
   return std::visit(Obey{step}, order);
 }
 
 void take_back(Step& step) {
   Shared& s = step.s;
-  const std::optional<TakenSlot> taken = std::exchange(s.taken, std::nullopt);
-  if (!taken || s.table.owner(taken->slot) != &s.myself()) return;
-  Member* owner = taken->owner ? s.edit.find(*taken->owner) : nullptr;
-  s.edit.give(taken->slot, owner == nullptr || owner->is_replica() ? nullptr : owner);
-  s.edit.set_importing(taken->slot, taken->importing_from);
+  const auto undo = std::exchange(s.undo, nullptr);
+  if (!undo) return;
+  undo(step);
   step.save_now();
   step.look_again();
 }

@@ -12,7 +12,7 @@ namespace holdfast::cluster {
 // Returns the status to reply, or the error with its code word.
 Result<std::string> obey(Step& step, const Order& order);
 
-// The last order is refused after all, since it cannot be saved: a slot that it gave to this node is its owner's again.
+// The last order is refused after all, since it cannot be saved. It is undone if it gave this node slots, or began to move one away.
 void take_back(Step& step);
 
 }  // namespace holdfast::cluster

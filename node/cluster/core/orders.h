@@ -50,4 +50,14 @@ struct SaveConfig {};
 using Order = std::variant<Meet, Forget, AddSlots, DeleteSlots, SetSlot, Replicate, TakeOver, Reset, SetConfigEpoch,
                            BumpEpoch, SaveConfig>;
 
+// Whether an order is refused unless it is on the disk of `me`, because others act on the answer: a slot's former owner forgets
+// it; the keys of a migrating slot leave; and a node that takes over in silence would undo later what its primary writes meanwhile.
+inline bool must_be_saved(const Order& order, const NodeId& me) {
+  if (const auto* slot = std::get_if<SetSlot>(&order)) {
+    return slot->to == SetSlot::To::migrating || (slot->to == SetSlot::To::node && slot->node == me);
+  }
+  const auto* takeover = std::get_if<TakeOver>(&order);
+  return std::holds_alternative<SaveConfig>(order) || (takeover != nullptr && takeover->how == TakeOver::How::takeover);
+}
+
 }  // namespace holdfast::cluster

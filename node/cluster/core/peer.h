@@ -35,6 +35,7 @@ struct Peer {
   Instant looked_up;                  // its host name, last
   std::optional<Address> former;      // where another node answers now; only its name can tell where it is
   Instant met;                        // since when it is known
+  std::optional<Instant> joined;      // when a handshake of this node with it ended
   Instant heard;                      // when its last bytes came, on any link
   std::optional<Instant> owes_since;  // since when an answer, or a connection, is due
   // When the newest PING left that it has answered: until then, at least, it has heard from us.
@@ -42,6 +43,7 @@ struct Peer {
   std::optional<Instant> failed_since;  // since when it counts as FAIL here
   std::map<NodeId, Instant> reports;    // primaries that say it is down, and when they said so last
   SlotSet disowned;                     // slots that it claims no more; they stay its own until another claims them
+  std::optional<SlotSet> imported;      // by this node from it, and it may still claim them
   Instant epoch_since;                  // when it said its present configuration epoch first
   uint64_t current_epoch = 0;           // as it said last
   std::optional<NodeId> followed;       // its primary, when it was a replica last

@@ -1,6 +1,7 @@
 // What all parts of the core share.
 #pragma once
 
+#include <functional>
 #include <map>
 #include <optional>
 #include <set>
@@ -14,6 +15,8 @@
 #include "node/cluster/core/table_editor.h"
 
 namespace holdfast::cluster {
+
+class Step;
 
 inline constexpr Instant kNever = Instant::max();
 
@@ -50,14 +53,13 @@ struct Health {
   std::optional<Instant> reached_since;  // a majority of voters; nothing: it is out of reach
   uint64_t trusted_epoch = 0;            // the current epoch when the state was ok last
   std::optional<uint64_t> taken_epoch;   // the last one that this node took without votes: another may have won it
-  bool trusted = false;                  // nobody can have been elected without our hearing of it
+  std::optional<Instant>
+      lost_at;  // when the majority went out of reach; nothing: it has not been reached since the start
+  std::optional<Instant>
+      resumed_at;         // it serves again, though there may have been an election; until its replicas are heard
+  bool in_place = false;  // it is trusted, and nothing is doubted
+  bool trusted = false;   // nobody can have been elected without our hearing of it
   std::optional<Instant> doubted_until;  // another node may be elected in its place
-};
-
-// A slot that the last order has given to this node, and how it was before.
-struct TakenSlot {
-  uint16_t slot = 0;
-  std::optional<NodeId> owner, importing_from;
 };
 
 // Whose data a replica has.
@@ -83,8 +85,10 @@ struct Shared {
 
   Candidacy candidacy;
   ManualFailover manual;
-  Vote own_vote;  // about who takes this node's own place
-  std::optional<TakenSlot> taken;
+  Vote own_vote;                       // about who takes this node's own place
+  std::function<void(Step&)> undo;     // of the last order, if others would rely on it and it cannot be saved
+  std::optional<NodeId> predecessor;   // the primary that this one has replaced, until it is heard of as a replica
+  std::optional<NodeId> contested_by;  // has the epoch to win back slots that were imported here
   Health health;
 
   bool own_ip_is_sure = false;            // a link of this run has shown it

@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <memory>
 #include <utility>
 #include <vector>
@@ -12,6 +13,9 @@ namespace {
 
 constexpr size_t kLeastGossip = 3;
 constexpr size_t kGossipShare = 10;  // one in so many members
+// Slots may be moved as soon as a new node says that it is ok: all must know it by then, and it them.
+constexpr size_t kGossipToStranger = 100;
+constexpr Seconds kNewMember{1};
 
 uint32_t unix_seconds(WallTime time) { return static_cast<uint32_t>(to_unix_ms(time) / 1000); }
 
@@ -59,14 +63,15 @@ Gossip Step::gossip(const NodeId& to) {
   for (const auto& [id, peer] : s.peers) {
     const Member& member = *peer.member;
     if (member.has(node_flag::kHandshake)) continue;
-    if (s.is_down(
-            member)) {  // also if another node has its address: a primary that has lost its folder must be replaced
+    // Who is down also if another node has its address: a primary that has lost its folder must be replaced.
+    if (s.is_down(member) || (id != to && peer.joined && now < *peer.joined + kNewMember)) {
       gossip.entries.push_back(entry_of(member));
     } else if (!member.has(node_flag::kNoAddress) && id != to && (peer.up || member.slot_count > 0)) {
       others.push_back(&member);
     }
   }
   size_t wanted = std::max(kLeastGossip, (s.peers.size() + 1) / kGossipShare);
+  if (to.is_zero()) wanted = std::max(wanted, kGossipToStranger);
   for (; wanted > 0 && !others.empty(); --wanted) {
     std::swap(others[s.random.below(others.size())], others.back());
     gossip.entries.push_back(entry_of(*others.back()));
@@ -93,6 +98,14 @@ bool Step::tell(const Peer& peer, MessageType type, Body body, uint8_t flags) {
   if (!peer.up) return false;
   send(peer.link, type, std::move(body), flags);
   return true;
+}
+
+void Step::tell_back(const Peer& peer, MessageType type, Body body) {
+  if (peer.up) return;
+  const auto link = std::find_if(s.links.rbegin(), s.links.rend(), [&](const auto& entry) {
+    return !entry.second.outgoing && entry.second.member == peer.member->id;
+  });
+  if (link != s.links.rend()) send(link->first, type, std::move(body));
 }
 
 void Step::tell_all(MessageType type, const Body& body, uint8_t flags) {
@@ -123,7 +136,8 @@ void Step::end_silence() {
 
 void Step::announce() {
   for (const auto& [id, peer] : s.peers) {
-    if (!peer.member->has(node_flag::kHandshake)) tell(peer, MessageType::pong);
+    if (peer.member->has(node_flag::kHandshake)) continue;
+    if (!tell(peer, MessageType::pong)) tell_back(peer, MessageType::ping);  // there a PONG would pass for an answer
   }
 }
 

@@ -54,6 +54,8 @@ class Step {
   void send(LinkId link, MessageType type, Body body = {}, uint8_t flags = 0);
   // The same on our own link to a member. Returns false if that is not up.
   bool tell(const Peer& peer, MessageType type, Body body = {}, uint8_t flags = 0);
+  // If our own link to a member is not up: on the newest that it has made to us, as a restarted node does at once.
+  void tell_back(const Peer& peer, MessageType type, Body body = {});
   void tell_all(MessageType type, const Body& body, uint8_t flags = 0);
   void ping(Peer& peer);
   // To all, not as an answer: what this node is has changed.

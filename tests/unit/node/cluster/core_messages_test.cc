@@ -83,6 +83,14 @@ class AMember : public testing::Test {
     for (unsigned slot = 100; slot < 200; ++slot) request.header.slots.add(slot);
     return request;
   }
+  Message claim(std::string_view from, uint16_t port, uint64_t epoch, unsigned first = 100, unsigned last = 199) const {
+    Message ping = message(MessageType::ping, from, port);
+    ping.header.config_epoch = epoch;
+    ping.header.current_epoch = std::max<uint64_t>(epoch, 5);
+    for (unsigned slot = first; slot <= last; ++slot) ping.header.slots.add(slot);
+    ping.body = Gossip{};
+    return ping;
+  }
   // Time passes, in which `kPeer` answers. Returns whether held writes were released.
   bool pass(Millis time) {
     Message answer = message(MessageType::pong, kPeer, 7001);
@@ -377,6 +385,90 @@ TEST_F(AMember, WaitsNoLongerForThatIfTheClockWasSetBack) {
   restart(*held.persist_first);
   (void)pass(Millis(6100));
   EXPECT_TRUE(core_->table().ok());
+}
+
+// The source has taken an epoch that was not known here, and its messages from before the move come late.
+TEST_F(AMember, KeepsAnImportedSlotAgainstAHigherEpochOfItsSource) {
+  (void)pass(Millis(200));
+  ASSERT_TRUE(core_->order(SetSlot{.slot = 150, .to = SetSlot::To::importing, .node = node(kPeer)}, around_).result);
+  ASSERT_TRUE(core_->order(SetSlot{.slot = 150, .to = SetSlot::To::node, .node = node(kMe)}, around_).result);
+  const Actions actions = hear(claim(kPeer, 7001, 7));
+  EXPECT_TRUE(actions.lost_slots.empty());
+  EXPECT_EQ(core_->table().owner(150), &core_->table().myself());
+  EXPECT_EQ(core_->table().myself().config_epoch, 8u);
+  (void)hear(claim(kPeer, 7001, 9));  // so it means it
+  EXPECT_EQ(core_->table().owner(150), core_->table().find(node(kPeer)));
+}
+
+TEST_F(AMember, YieldsToItsReplicaThatWasElectedInTheSameEpoch) {
+  Message replica = claim(kThird, 7002, 1, 0, 99);
+  replica.header.primary = node(kMe);
+  (void)hear(replica);
+  ASSERT_EQ(*core_->order(BumpEpoch{}, around_).result, "BUMPED 6");
+  (void)hear(claim(kThird, 7002, 6, 0, 99));
+  EXPECT_EQ(core_->table().myself().primary, node(kThird));
+}
+
+TEST_F(AMember, OutbidsAReplicaThatMayHaveBeenElectedAndIsGone) {
+  (void)pass(Millis(200));
+  Message start = claim(kThird, 7002, 1, 0, 99);
+  start.header.primary = node(kMe);
+  (void)hear(start);
+  start.header.type = MessageType::start_manual_failover;
+  start.body = {};
+  (void)hear(start);
+  peers_epoch_ = 7;  // that of the election
+  (void)pass(Millis(6500));
+  EXPECT_EQ(core_->table().myself().config_epoch, 1u) << "it may yet hear of its successor";
+  (void)pass(Millis(1000));
+  EXPECT_TRUE(core_->table().ok());
+  EXPECT_EQ(core_->table().myself().config_epoch, 8u);
+}
+
+TEST_F(AMember, ServesAtOnceAfterAnElectionElsewhereIfAllHaveAnswered) {
+  peers_epoch_ = 7;
+  (void)pass(Millis(100));
+  EXPECT_FALSE(core_->table().ok());
+  Message answer = claim(kThird, 7002, 2);
+  answer.header.type = MessageType::pong;
+  answer.header.primary = node(kPeer);
+  (void)core_->received(links_[17002], answer, around_);
+  EXPECT_TRUE(core_->table().ok());
+}
+
+// This node has been away, and the slot has gone to another before its old owner got the epoch.
+TEST_F(AMember, PassesOnNoClaimThatItsOwnerDoesNotMake) {
+  (void)hear(claim(kPeer, 7001, 9, 100, 198));
+  EXPECT_EQ(sent(hear(claim(kThird, 7002, 1, 199, 199))), std::vector{MessageType::pong});
+  (void)hear(claim(kPeer, 7001, 9, 100, 197));
+  const Actions told = hear(claim(kThird, 7002, 1, 197, 197));
+  const auto& update = std::get<SendBytes>(told.sends.back());
+  EXPECT_EQ(std::get<SlotsNews>(parse(*update.bytes).message.body).slots, claim(kPeer, 7001, 9, 100, 197).header.slots);
+}
+
+// Passed on by UPDATE, that would take them from its successor.
+TEST_F(AMember, GivesTheOldClaimsOfAReplicaNotTheEpochOfItsPrimary) {
+  Message replica = claim(kPeer, 7001, 12, 500, 599);
+  replica.header.primary = node(kThird);
+  Message news = replica;
+  news.header.type = MessageType::fail;
+  news.body = FailNews{node(kThird)};
+  (void)hear(news);
+  const Member* peer = core_->table().find(node(kPeer));
+  EXPECT_EQ(peer->config_epoch, 2u);
+  (void)hear(replica);
+  (void)hear(replica);
+  (void)hear(claim(kPeer, 7001, 2));  // late, on its other link
+  EXPECT_EQ(core_->table().owner(100), peer);
+  EXPECT_EQ(peer->config_epoch, 2u);
+}
+
+TEST_F(AMember, TellsOfANewerOwnerOnTheLinkThatARestartedMemberHasMade) {
+  (void)hear(claim(kThird, 7002, 6));
+  (void)core_->link_down(links_[17001], LinkEnd::lost, around_);
+  accepted_ = core_->new_link();
+  (void)core_->accepted(accepted_, "127.0.0.1", "127.0.0.1", around_);
+  EXPECT_EQ(sent(hear(claim(kPeer, 7001, 2))), (std::vector{MessageType::pong, MessageType::update}));
 }
 
 // A replica that was to take over may have been elected, and its announcement be late.

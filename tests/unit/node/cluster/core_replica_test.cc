@@ -134,6 +134,25 @@ TEST_F(AReplica, FollowsASiblingThatLeavesOutSuchASlot) {
   EXPECT_EQ(core_->table().myself().primary, node(kSibling));
 }
 
+// Its primary had ended an import, saved the next epoch, and died before it said so.
+TEST_F(AReplica, KeepsItsSlotsAndGetsTheImportedOneWhenItsPrimaryReturns) {
+  ASSERT_EQ(order(TakeOver{TakeOver::How::takeover}), "OK");
+  note(core_->promoted(slots(0, 100), around_));
+  ASSERT_NE(core_->table().importing_from(100), nullptr);
+  (void)hear(from(kPrimary, 7001, 6, slots(0, 100)));
+  EXPECT_GT(core_->table().myself().config_epoch, 6u);
+  EXPECT_EQ(core_->table().myself().slots, slots(0, 100));
+  EXPECT_EQ(core_->table().importing_from(100), nullptr);
+}
+
+TEST_F(AReplica, StaysOneIfItsTakeoverCannotBeSaved) {
+  ASSERT_EQ(order(TakeOver{TakeOver::How::takeover}), "OK");
+  note(core_->take_back(around_));
+  EXPECT_EQ(core_->table().myself().primary, node(kPrimary));
+  EXPECT_EQ(core_->table().find(node(kPrimary))->slots, slots(0, 99));
+  EXPECT_TRUE(stands_when_failed(kPrimary)) << "it still has the data";
+}
+
 TEST_F(AReplica, TakesVeryLargeSettingsForWhatTheyMean) {
   core_->configure({.node_timeout = Millis(INT64_MAX), .port = 7000, .bus_port = 17000});
   for (int i = 0; i < 100; ++i) (void)look(Millis(10));

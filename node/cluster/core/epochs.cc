@@ -1,0 +1,84 @@
+#include "node/cluster/core/epochs.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+
+#include "node/cluster/core/health.h"
+
+namespace holdfast::cluster {
+
+namespace {
+
+using Level = Notice::Level;
+
+void take_next_epoch(Step& step) {
+  Shared& s = step.s;
+  s.edit.raise_epoch(s.table.current_epoch() + 1);
+  s.myself().config_epoch = s.table.current_epoch();
+  s.health.taken_epoch = s.table.current_epoch();
+  step.save_now();
+}
+
+// The node that slots were imported from had an epoch that was not known here then, or its successor has.
+void defend_imports(Step& step) {
+  Shared& s = step.s;
+  if (!s.contested_by) return;
+  take_next_epoch(step);
+  step.notify(Level::notice, fmt::format("{} could win back slots that were moved here: this node takes epoch {}",
+                                         s.contested_by->view(), s.table.myself().config_epoch));
+  step.announce();
+  s.contested_by.reset();
+  for (auto& [id, peer] : s.peers) peer.imported.reset();  // once, or two nodes might outbid each other for ever
+}
+
+// A replica may have won an election and died before it said so. It must not come back and undo what is written from now on.
+void outbid_lost_replicas(Step& step) {
+  Shared& s = step.s;
+  Health& health = s.health;
+  if (!health.resumed_at) return;
+  bool all_follow = true;
+  const Member* lost = nullptr;
+  for (const auto& [id, peer] : s.peers) {
+    if (peer.member->primary != s.table.myself().id || peer.confirmed >= health.resumed_at) continue;
+    all_follow = false;
+    if (peer.refused || s.is_down(*peer.member)) lost = peer.member;
+  }
+  if (all_follow) return health.resumed_at.reset();
+  if (lost == nullptr || !step.due(*health.reached_since + quarantine(s))) return;
+  health.resumed_at.reset();
+  take_next_epoch(step);
+  step.notify(Level::notice, fmt::format("{} may have been elected before it went away: this node takes epoch {}",
+                                         shown(*lost), s.table.myself().config_epoch));
+  step.announce();
+}
+
+}  // namespace
+
+uint64_t successors_epoch(const Shared& s) { return s.table.current_epoch() + 2; }
+
+bool take_epoch(Step& step) {
+  Shared& s = step.s;
+  const Member& me = s.table.myself();
+  for (const auto& [id, member] : s.table.members()) s.edit.raise_epoch(member.config_epoch);
+  if (me.config_epoch != 0 && me.config_epoch == s.table.current_epoch()) return false;
+  take_next_epoch(step);
+  return true;
+}
+
+void hear_epoch(Step& step, const Member& sender) {
+  const Member& me = step.s.table.myself();
+  if (me.is_replica() || sender.is_replica() || sender.config_epoch != me.config_epoch || me.id > sender.id) return;
+  take_next_epoch(step);
+  step.notify(Level::notice, fmt::format("{} has the same epoch: this node takes {}", shown(sender), me.config_epoch));
+}
+
+void watch_epoch(Step& step) {
+  const Shared& s = step.s;
+  // Else it may have a successor itself, which it would outbid.
+  if (!s.health.in_place || s.manual.successor || !s.is_voter(s.table.myself())) return;
+  defend_imports(step);
+  outbid_lost_replicas(step);
+}
+
+}  // namespace holdfast::cluster
