@@ -93,7 +93,7 @@ struct Node {
   bool is_new_since(Instant when) const { return other_process_at && *other_process_at >= when; }
   bool is_on_this_host() const { return is_loopback(address.host) || command.local_ip == address.host; }
   // Returns the address that this primary uses for a replica, which FAILOVER needs.
-  const Endpoint& as_called(const Endpoint& replica) const {
+  Endpoint as_called(const Endpoint& replica) const {
     for (size_t i = 0; i < info.replicas.size(); ++i) {
       if (info.replicas[i] == replica) return info.replicas_as_called[i];
     }
