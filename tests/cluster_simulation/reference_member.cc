@@ -332,6 +332,7 @@ void ReferenceMember::win() {
 void ReferenceMember::follow(const NodeId& primary) {
   if (primary == id) return;
   edit_->become_replica(me(), primary);
+  edit_->close_slots();
   const cluster::Member* head = table_->find(primary);
   if (head != nullptr) follows = {head->address.ip, head->address.port};
   if (link_up) link_down_since = now();

@@ -235,6 +235,7 @@ void World::wait_for_agreement() {
       }
       return fail("no agreement after the healing: " + why);
     }
+    if (events_.now() - since > kLimit / 2) fix_dropped_slots();
     events_.run_until(events_.now() + Millis(100));
   }
   outcome_.healing = events_.now() - since;

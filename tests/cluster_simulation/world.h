@@ -68,6 +68,7 @@ class World {
   void move_slot();
   void order_failover();
   void heal();
+  void fix_dropped_slots();
   bool agreed(std::string* why);
   void wait_for_agreement();
   bool all_served();
@@ -103,6 +104,7 @@ class World {
   std::vector<std::unique_ptr<Member>> members_;
   std::vector<unsigned> watched_;  // slots, of which the first ones are one a shard
   std::vector<unsigned> moved_;
+  std::set<unsigned> given_to_reference_;
   std::set<unsigned> moving_;  // now
   Instant forced_until_;       // an operator has made a second primary
   Micros slowest_{500};

@@ -1,6 +1,9 @@
 // What goes wrong in a history, and what an operator does meanwhile.
 #include <fmt/format.h>
 
+#include <algorithm>
+#include <utility>
+
 #include "tests/cluster_simulation/world.h"
 
 namespace holdfast::cluster_simulation {
@@ -97,6 +100,7 @@ void World::move_slot() {
       return;
     }
     note(fmt::format("slot {} is given to {}", number, target->host()));
+    if (!target->is_ours()) given_to_reference_.insert(number);
     // If the source is being replaced, its successor knows nothing of this unless it hears the target.
     const Nanos unsure = Millis(100) + (source->serves(number) ? Millis(0) : shape_.node_timeout);
     forced_until_ = std::max(forced_until_, events_.now() + unsure);
@@ -126,6 +130,24 @@ void World::heal() {
   for (const unsigned slot : moved_) {
     for (const auto& member : members_) {
       if (member->is_primary()) member->order(SetSlot{.slot = static_cast<uint16_t>(slot), .to = SetSlot::To::stable});
+    }
+  }
+}
+
+// A node by Redis's rules gives an imported slot up for a late claim of its source, and then nobody claims it: a case for
+// `redis-cli --cluster fix`.
+void World::fix_dropped_slots() {
+  for (const unsigned slot : std::exchange(given_to_reference_, {})) {
+    if (std::ranges::any_of(members_, [&](const auto& member) { return member->owner(slot) == member->id; })) continue;
+    std::vector<Member*> primaries;
+    for (const auto& member : members_) {
+      if (member->up() && member->is_primary()) primaries.push_back(member.get());
+    }
+    note(fmt::format("slot {} is fixed: it goes to {}", slot, primaries.at(0)->host()));
+    const auto number = static_cast<uint16_t>(slot);
+    primaries[0]->order(SetSlot{.slot = number, .to = SetSlot::To::importing, .node = primaries.at(1)->id});
+    for (Member* primary : primaries) {
+      primary->order(SetSlot{.slot = number, .to = SetSlot::To::node, .node = primaries[0]->id});
     }
   }
 }

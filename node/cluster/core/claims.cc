@@ -4,6 +4,8 @@
 
 #include <algorithm>
 
+#include "node/cluster/core/health.h"
+
 namespace holdfast::cluster {
 
 namespace {
@@ -23,31 +25,36 @@ bool yields(const Shared& s, const Member& owner, unsigned slot, const Member& c
   return has_disowned(s, owner, slot);
 }
 
-// Whether this node has imported the slot from the claimant, or from the primary before it, which did not know that yet.
-bool was_imported_from(const Shared& s, unsigned slot, const Member& claimant) {
-  if (s.table.owner(slot) != &s.myself()) return false;
+// Whether this node has just imported the slot from the claimant, or from the primary before it, which did not know that yet.
+bool was_imported_from(const Step& step, unsigned slot, const Member& claimant) {
+  const Shared& s = step.s;
+  const std::optional<NodeId>& before = s.peers.at(claimant.id).followed;
+  if (s.table.owner(slot) != &s.myself() || before == s.myself().id) return false;  // or it is this node's successor
   const auto is_source = [&](const NodeId& id) {
     const auto source = s.peers.find(id);
-    return source != s.peers.end() && source->second.imported && source->second.imported->has(slot);
+    if (source == s.peers.end()) return false;
+    const std::optional<Imported>& imported = source->second.imported;
+    return imported && step.now < imported->until && imported->slots.has(slot);
   };
-  const std::optional<NodeId>& before = s.peers.at(claimant.id).followed;
   return is_source(claimant.id) || (before && is_source(*before));
 }
 
-// The primary before this node had ended an import without being heard. This node has gone on with it, and has the newer keys.
-void inherit_imports(Step& step, const SlotSet& claims) {
+// The primary before this node had ended an import without being heard, and would win the slot now. This node has gone on with
+// the import, and has the newer keys.
+void inherit_imports(Step& step, const SlotSet& claims, uint64_t epoch) {
   Shared& s = step.s;
-  SlotSet inherited;
-  for (const auto& [slot, from] : s.table.importing()) {
-    if (claims.has(slot)) inherited.add(slot);
-  }
-  if (inherited.empty()) return;
-  inherited.for_each([&](unsigned slot) {
+  size_t inherited = 0;
+  s.predecessor->imports.for_each([&](unsigned slot) {
+    const Member* owner = s.table.owner(slot);
+    if (!claims.has(slot) || s.table.importing_from(slot) == nullptr) return;
+    if (owner != nullptr && owner->config_epoch >= epoch) return;
     s.edit.set_importing(slot, {});
     s.edit.give(slot, &s.myself());
+    ++inherited;
   });
-  step.notify(Level::notice, fmt::format("The primary before this node had imported {} slots: they are this node's",
-                                         inherited.count()));
+  if (inherited == 0) return;
+  step.notify(Level::notice,
+              fmt::format("The primary before this node had imported {} slots: they are this node's", inherited));
   step.save_now();
   step.announce();
 }
@@ -72,7 +79,7 @@ void drop_disowned(Shared& s, const Member& primary) {
 
 void take_claims(Step& step, Member& claimant, const SlotSet& claims, uint64_t epoch) {
   Shared& s = step.s;
-  if (claimant.id == s.predecessor && epoch < s.myself().config_epoch) inherit_imports(step, claims);
+  if (s.is_predecessor(claimant.id) && epoch < s.myself().config_epoch) inherit_imports(step, claims, epoch);
   if (claimant.slots == claims) return;
   Member* const head = s.head();
   SlotSet lost;  // by this node's shard
@@ -81,18 +88,20 @@ void take_claims(Step& step, Member& claimant, const SlotSet& claims, uint64_t e
     if (claimant.slots.has(slot)) return;
     const Member* owner = s.table.owner(slot);
     if (owner != nullptr && !yields(s, *owner, slot, claimant, epoch)) return;
-    if (was_imported_from(s, slot, claimant)) {
+    if (was_imported_from(step, slot, claimant)) {
       s.contested_by = claimant.id;
       return;
     }
     if (owner == head && owner != nullptr) lost.add(slot);
+    // Else a start would serve it. Of a migrating one it sends clients to the right place.
+    if (owner == &s.myself() && s.table.migrating_to(slot) == nullptr) step.save_now();
     s.edit.give(slot, &claimant);
     // Redis leaves such a slot with its former owner, and serves nothing any more if that is dead.
     if (s.table.importing_from(slot) != nullptr) s.edit.set_importing(slot, claimant.id);
     ++taken;
   });
   if (taken == 0) return;
-  step.save_now();
+  step.save_soon();
   step.look_again();
   if (lost.empty()) return;
   // A reshard moves thousands, one after the other.
@@ -103,7 +112,11 @@ void take_claims(Step& step, Member& claimant, const SlotSet& claims, uint64_t e
     step.actions.closed_slots.add(slot);
     s.edit.set_migrating(slot, {});
   });
-  if (s.peers.at(claimant.id).followed == head->id && claimant.slot_count == taken) drop_disowned(s, *head);
+  if (s.peers.at(claimant.id).followed == head->id && claimant.slot_count == taken) {
+    drop_disowned(s, *head);
+    // If this node keeps a slot and took a new epoch, Redis would tell the successor that all are this node's in that one.
+    if (head == &s.myself()) s.health.keeps_epoch_until = step.now + quarantine(s);
+  }
   if (head->slot_count == 0 && goes_along(step, claimant, lost.count())) return follow(step, claimant.id);
   if (head == &s.myself()) lost.for_each([&](unsigned slot) { step.actions.lost_slots.add(slot); });
 }
@@ -130,6 +143,14 @@ void hear_of_successor(Step& step, const Header& header) {
     if (s.table.owner(slot) == nullptr) orphans.add(slot);
   });
   take_news(step, *successor, orphans, header.config_epoch);
+}
+
+// Redis gives a member the epoch that it shows as a replica, and may tell of the slots that it had before under that one.
+bool has_borrowed_epoch(const Shared& s, const SlotsNews& news) {
+  if (s.table.find(news.owner)->primary == s.table.myself().id) return false;  // it may be this node's successor
+  return std::ranges::any_of(s.table.members(), [&](const auto& entry) {
+    return entry.first != news.owner && s.is_voter(entry.second) && entry.second.config_epoch == news.config_epoch;
+  });
 }
 
 // The sender claims slots that others own with a higher epoch: it is told of the first.
@@ -169,17 +190,19 @@ void go_on_moving(Step& step, const Member& sender) {
 }
 
 // A slot is this node's for good once its source has given it up. Under a higher epoch a late message could still win it.
-void end_imports(Shared& s, const Member& source, const Header& header) {
-  std::optional<SlotSet>& imported = s.peers.at(source.id).imported;
-  if (!imported || header.config_epoch == s.myself().config_epoch) return;
-  if (header.config_epoch > s.myself().config_epoch) {
-    s.contested_by = source.id;
+void end_imports(Step& step, const Member& source, const Header& header) {
+  Shared& s = step.s;
+  std::optional<Imported>& imported = s.peers.at(source.id).imported;
+  if (!imported) return;
+  if (header.primary == s.myself().id || step.now >= imported->until) return imported.reset();
+  if (header.config_epoch >= s.myself().config_epoch) {
+    if (!header.primary && s.peers.at(source.id).followed != s.myself().id) s.contested_by = source.id;
     return;
   }
-  SlotSet(*imported).for_each([&](unsigned slot) {
-    if (!header.slots.has(slot)) imported->remove(slot);
+  SlotSet(imported->slots).for_each([&](unsigned slot) {
+    if (!header.slots.has(slot)) imported->slots.remove(slot);
   });
-  if (imported->empty()) imported.reset();
+  if (imported->slots.empty()) imported.reset();
 }
 
 // Whether `primary` has taken the place of the primary that this replica follows, whose data it had then.
@@ -216,7 +239,7 @@ void hear_claims(Step& step, Member& sender, const Header& header) {
     const bool was_voter = s.is_voter(sender);
     s.edit.become_replica(sender, header.primary);
     if (was_voter) hear_of_successor(step, header);
-    if (sender.id == s.predecessor) s.predecessor.reset();
+    if (s.is_predecessor(sender.id)) s.predecessor.reset();
   } else {
     if (sender.is_replica()) {
       step.notify(Level::notice, fmt::format("{} is a primary now", shown(sender)));
@@ -235,7 +258,7 @@ void hear_claims(Step& step, Member& sender, const Header& header) {
       });
     }
   }
-  end_imports(s, sender, header);
+  end_imports(step, sender, header);
   if (before != s.head()) step.look_again();
   const Member* head = s.head_of(sender);
   if (head == nullptr || head->slots != header.slots) correct(step, sender, header);
@@ -245,7 +268,7 @@ void hear_news(Step& step, const SlotsNews& news) {
   Shared& s = step.s;
   Member* owner = s.edit.find(news.owner);
   if (owner == nullptr || owner == &s.myself() || owner->has(node_flag::kHandshake)) return;
-  if (news.config_epoch <= owner->config_epoch) return;
+  if (news.config_epoch <= owner->config_epoch || has_borrowed_epoch(s, news)) return;
   take_news(step, *owner, news.slots, news.config_epoch);
 }
 
@@ -255,7 +278,7 @@ void take_over(Step& step, uint64_t epoch) {
   Member* old = s.head();
   if (old != nullptr) drop_disowned(s, *old);
   const SlotSet slots = old == nullptr || old == &me ? SlotSet() : old->slots;
-  s.predecessor = me.primary;
+  if (me.primary) s.predecessor = {.id = *me.primary, .imports = {}};
   s.edit.become_primary(me);
   slots.for_each([&](unsigned slot) { s.edit.give(slot, &me); });
   me.config_epoch = epoch;
@@ -284,11 +307,7 @@ void follow(Step& step, const NodeId& primary) {
   }
   s.edit.become_replica(me, primary);
   s.edit.close_slots();
-  s.health.doubted_until.reset();
-  s.health.resumed_at.reset();
-  s.predecessor.reset();
-  s.contested_by.reset();
-  for (auto& [id, peer] : s.peers) peer.imported.reset();
+  s.leave_place();
   s.manual = {};
   s.candidacy = {};
   step.save_now();

@@ -28,7 +28,7 @@ Actions Cluster::start(const SlotSet& keys_in, const Surroundings& around) {
 }
 
 Actions Cluster::promoted(const SlotSet& keys_in, const Surroundings& around) {
-  return machine_->event(around, [&](Step& step) { machine_->import_foreign(step, keys_in); });
+  return machine_->event(around, [&](Step& step) { machine_->promoted(step, keys_in); });
 }
 
 void Cluster::configure(const Options& options) { machine_->configure(options); }

@@ -69,6 +69,7 @@ bool take_epoch(Step& step) {
 void hear_epoch(Step& step, const Member& sender) {
   const Member& me = step.s.table.myself();
   if (me.is_replica() || sender.is_replica() || sender.config_epoch != me.config_epoch || me.id > sender.id) return;
+  if (step.now < step.s.health.keeps_epoch_until) return;
   take_next_epoch(step);
   step.notify(Level::notice, fmt::format("{} has the same epoch: this node takes {}", shown(sender), me.config_epoch));
 }
@@ -77,6 +78,7 @@ void watch_epoch(Step& step) {
   const Shared& s = step.s;
   // Else it may have a successor itself, which it would outbid.
   if (!s.health.in_place || s.manual.successor || !s.is_voter(s.table.myself())) return;
+  if (!step.due(s.health.keeps_epoch_until)) return;
   defend_imports(step);
   outbid_lost_replicas(step);
 }

@@ -134,6 +134,12 @@ void Machine::start(Step& step, const SlotSet& keys_in) {
   }
 }
 
+void Machine::promoted(Step& step, const SlotSet& keys_in) {
+  import_foreign(step, keys_in);
+  if (!shared_.predecessor) return;
+  for (const auto& [slot, from] : shared_.table.importing()) shared_.predecessor->imports.add(slot);
+}
+
 // Keys in other nodes' slots were on their way here, and may be nowhere else.
 void Machine::import_foreign(Step& step, const SlotSet& keys_in) {
   Shared& s = shared_;

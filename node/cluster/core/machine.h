@@ -31,7 +31,7 @@ class Machine {
   Instant next_deadline() const { return next_deadline_; }
 
   void start(Step& step, const SlotSet& keys_in);
-  void import_foreign(Step& step, const SlotSet& keys_in);
+  void promoted(Step& step, const SlotSet& keys_in);
   void accepted(Step& step, LinkId link, std::string_view peer_ip, std::string_view local_ip);
   void link_up(Step& step, LinkId link, std::string_view local_ip);
   void link_down(Step& step, LinkId link, LinkEnd how);
@@ -45,6 +45,7 @@ class Machine {
   const Shared& shared() const { return shared_; }
 
  private:
+  void import_foreign(Step& step, const SlotSet& keys_in);
   void begin(Step& step);
   Actions finish(Step& step);
   void look(Step& step);

@@ -82,6 +82,7 @@ void remove_member(Step& step, NodeId id) {
     if (link.member == id) link.member = NodeId();
   }
   step.s.peers.erase(it);
+  if (step.s.is_predecessor(id)) step.s.predecessor.reset();
   for (auto& [other, peer] : step.s.peers) peer.reports.erase(id);
   step.s.edit.remove(id);
   step.look_again();

@@ -33,7 +33,7 @@ std::optional<NodeId> copy_of(const NodeId* id) { return id == nullptr ? std::nu
 
 void forget_import(Shared& s, unsigned slot) {
   for (auto& [id, peer] : s.peers) {
-    if (peer.imported) peer.imported->remove(slot);
+    if (peer.imported) peer.imported->slots.remove(slot);
   }
 }
 
@@ -96,6 +96,7 @@ struct Obey {
   Result<std::string> operator()(const SetSlot& order) const {
     const Member& me = s.table.myself();
     if (me.is_replica()) return fail("ERR Please use SETSLOT only with masters.");
+    if (s.predecessor) s.predecessor->imports.remove(order.slot);
     switch (order.to) {
       case SetSlot::To::migrating:
         return migrate(order);
@@ -134,7 +135,7 @@ struct Obey {
     if (source == nullptr) return fail("ERR I don't know about node {}", order.node.view());
     if (source->is_replica()) return fail("ERR Target node is not a master");
     s.edit.set_importing(order.slot, source->id);
-    step.save_now();
+    step.save_soon();  // a start finds it out by the keys; and the save that ends the import need not wait for this one
     return "OK";
   }
 
@@ -156,16 +157,20 @@ struct Obey {
         later.s.edit.set_importing(slot, from);
       };
       if (was_imported && owner != nullptr) {
-        std::optional<SlotSet>& imported = s.peers.at(owner->id).imported;
-        (imported ? *imported : imported.emplace()).add(order.slot);
+        Peer& peer = s.peers.at(owner->id);
+        if (!peer.imported) peer.imported.emplace();
+        peer.imported->slots.add(order.slot);
+        peer.imported->until = step.now + Imported::kDefended;
+        peer.ping_now = true;  // behind the announcement: its answer ends this
       }
     }
     if (leaves) forget_import(s, order.slot);
+    const bool urgent = target == &me || (leaves && s.table.migrating_to(order.slot) == nullptr);
     if (order.keys == 0 || target == &me) s.edit.set_migrating(order.slot, {});
     if (target == &me) s.edit.set_importing(order.slot, {});
     s.edit.give(order.slot, target);
     if (const auto peer = s.peers.find(target->id); peer != s.peers.end()) peer->second.disowned.remove(order.slot);
-    step.save_now();
+    urgent ? step.save_now() : step.save_soon();  // a move costs one sync at each end
     if (leaves) {
       step.actions.closed_slots.add(order.slot);
       if (me.slot_count == 0 && s.options.allow_replica_migration && !imports_keys(step)) follow(step, target->id);
@@ -231,6 +236,7 @@ struct Obey {
     s.edit.set_flag(me, node_flag::kTakesReplicas, false);
     forget_others(step);
     s.forgotten.clear();
+    s.leave_place();
     s.manual = {};
     s.candidacy = {};
     step.end_silence();

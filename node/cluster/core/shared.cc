@@ -50,6 +50,14 @@ size_t Shared::voters() const {
   return voters_;
 }
 
+void Shared::leave_place() {
+  health.doubted_until.reset();
+  health.resumed_at.reset();
+  predecessor.reset();
+  contested_by.reset();
+  for (auto& [id, peer] : peers) peer.imported.reset();
+}
+
 size_t Shared::living_replicas(const NodeId& primary) const {
   return static_cast<size_t>(std::ranges::count_if(table.members(), [&](const auto& entry) {
     const Member& member = entry.second;

@@ -56,10 +56,17 @@ struct Health {
   std::optional<Instant>
       lost_at;  // when the majority went out of reach; nothing: it has not been reached since the start
   std::optional<Instant>
-      resumed_at;         // it serves again, though there may have been an election; until its replicas are heard
-  bool in_place = false;  // it is trusted, and nothing is doubted
-  bool trusted = false;   // nobody can have been elected without our hearing of it
+      resumed_at;             // it serves again, though there may have been an election; until its replicas are heard
+  Instant keeps_epoch_until;  // slots have gone to a successor, and others may not know that yet
+  bool in_place = false;      // it is trusted, and nothing is doubted
+  bool trusted = false;       // nobody can have been elected without our hearing of it
   std::optional<Instant> doubted_until;  // another node may be elected in its place
+};
+
+// The primary that this one has replaced, until it is heard of as a replica.
+struct Predecessor {
+  NodeId id;
+  SlotSet imports;  // that it had begun, and about which no operator has said anything since
 };
 
 // Whose data a replica has.
@@ -85,9 +92,9 @@ struct Shared {
 
   Candidacy candidacy;
   ManualFailover manual;
-  Vote own_vote;                       // about who takes this node's own place
-  std::function<void(Step&)> undo;     // of the last order, if others would rely on it and it cannot be saved
-  std::optional<NodeId> predecessor;   // the primary that this one has replaced, until it is heard of as a replica
+  Vote own_vote;                    // about who takes this node's own place
+  std::function<void(Step&)> undo;  // of the last order, if others would rely on it and it cannot be saved
+  std::optional<Predecessor> predecessor;
   std::optional<NodeId> contested_by;  // has the epoch to win back slots that were imported here
   Health health;
 
@@ -121,6 +128,9 @@ struct Shared {
   bool is_voter(const Member& member) const { return !member.is_replica() && member.slot_count > 0; }
   size_t voters() const;
   bool is_down(const Member& member) const { return member.has(node_flag::kSuspected | node_flag::kFailed); }
+  bool is_predecessor(const NodeId& id) const { return predecessor && predecessor->id == id; }
+  // Forgets what concerned this node as the primary of its slots.
+  void leave_place();
   // Counts replicas of a primary that are not FAIL.
   size_t living_replicas(const NodeId& primary) const;
 

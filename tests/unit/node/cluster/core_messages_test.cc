@@ -400,6 +400,21 @@ TEST_F(AMember, KeepsAnImportedSlotAgainstAHigherEpochOfItsSource) {
   EXPECT_EQ(core_->table().owner(150), core_->table().find(node(kPeer)));
 }
 
+// As after a reshard that has emptied it.
+TEST_F(AMember, LeavesImportedSlotsToASourceThatHasBecomeItsSuccessor) {
+  (void)pass(Millis(200));
+  ASSERT_TRUE(core_->order(SetSlot{.slot = 150, .to = SetSlot::To::importing, .node = node(kPeer)}, around_).result);
+  ASSERT_TRUE(core_->order(SetSlot{.slot = 150, .to = SetSlot::To::node, .node = node(kMe)}, around_).result);
+  Message replica = claim(kPeer, 7001, 6);
+  replica.header.slots = core_->table().myself().slots;
+  replica.header.primary = node(kMe);
+  (void)hear(replica);
+  Message successor = claim(kPeer, 7001, 8);
+  successor.header.slots = replica.header.slots;
+  (void)hear(successor);
+  EXPECT_EQ(core_->table().myself().primary, node(kPeer));
+}
+
 TEST_F(AMember, YieldsToItsReplicaThatWasElectedInTheSameEpoch) {
   Message replica = claim(kThird, 7002, 1, 0, 99);
   replica.header.primary = node(kMe);
@@ -407,6 +422,19 @@ TEST_F(AMember, YieldsToItsReplicaThatWasElectedInTheSameEpoch) {
   ASSERT_EQ(*core_->order(BumpEpoch{}, around_).result, "BUMPED 6");
   (void)hear(claim(kThird, 7002, 6, 0, 99));
   EXPECT_EQ(core_->table().myself().primary, node(kThird));
+}
+
+TEST_F(AMember, KeepsThatEpochForAWhileIfItHasASlotLeft) {
+  Message replica = claim(kThird, 7002, 1, 0, 99);
+  replica.header.primary = node(kMe);
+  (void)hear(replica);
+  ASSERT_EQ(*core_->order(BumpEpoch{}, around_).result, "BUMPED 6");
+  (void)hear(claim(kThird, 7002, 6, 0, 98));
+  EXPECT_EQ(core_->table().myself().slot_count, 1u);
+  EXPECT_EQ(core_->table().myself().config_epoch, 6u);
+  (void)pass(Millis(1000));
+  (void)hear(claim(kThird, 7002, 6, 0, 98));
+  EXPECT_EQ(core_->table().myself().config_epoch, 7u);
 }
 
 TEST_F(AMember, OutbidsAReplicaThatMayHaveBeenElectedAndIsGone) {
@@ -461,6 +489,18 @@ TEST_F(AMember, GivesTheOldClaimsOfAReplicaNotTheEpochOfItsPrimary) {
   (void)hear(claim(kPeer, 7001, 2));  // late, on its other link
   EXPECT_EQ(core_->table().owner(100), peer);
   EXPECT_EQ(peer->config_epoch, 2u);
+}
+
+TEST_F(AMember, DoesNotBelieveAnUpdateUnderTheEpochOfAnotherPrimary) {
+  (void)hear(claim(kThird, 7002, 12));
+  Message update = claim(kThird, 7002, 12);
+  update.header.type = MessageType::update;
+  update.body = SlotsNews{.config_epoch = 12, .owner = node(kPeer), .slots = core_->table().myself().slots};
+  (void)hear(update);
+  EXPECT_EQ(core_->table().myself().slot_count, 100u);
+  std::get<SlotsNews>(update.body).config_epoch = 13;
+  (void)hear(update);
+  EXPECT_EQ(core_->table().myself().slot_count, 0u);
 }
 
 TEST_F(AMember, TellsOfANewerOwnerOnTheLinkThatARestartedMemberHasMade) {

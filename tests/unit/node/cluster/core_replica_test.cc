@@ -145,6 +145,22 @@ TEST_F(AReplica, KeepsItsSlotsAndGetsTheImportedOneWhenItsPrimaryReturns) {
   EXPECT_EQ(core_->table().importing_from(100), nullptr);
 }
 
+TEST_F(AReplica, GetsNoSlotThatWayThatAnOperatorIsMovingHere) {
+  ASSERT_EQ(order(TakeOver{TakeOver::How::takeover}), "OK");
+  note(core_->promoted(slots(0, 99), around_));
+  ASSERT_EQ(order(SetSlot{.slot = 100, .to = SetSlot::To::importing, .node = node(kOther)}), "OK");
+  (void)hear(from(kPrimary, 7001, 6, slots(0, 100)));
+  EXPECT_EQ(core_->table().myself().slots, slots(0, 99));
+}
+
+// The keys here are those whose removal had not come yet.
+TEST_F(AReplica, NorOneThatItsPrimaryHasLostWithoutKnowing) {
+  ASSERT_EQ(order(TakeOver{TakeOver::How::takeover}), "OK");
+  note(core_->promoted(slots(0, 100), around_));
+  (void)hear(from(kPrimary, 7001, 1, slots(0, 100)));
+  EXPECT_EQ(core_->table().owner(100), core_->table().find(node(kOther)));
+}
+
 TEST_F(AReplica, StaysOneIfItsTakeoverCannotBeSaved) {
   ASSERT_EQ(order(TakeOver{TakeOver::How::takeover}), "OK");
   note(core_->take_back(around_));
