@@ -183,7 +183,10 @@ void World::check_serving() {
   for (const unsigned slot : watched_) {
     std::vector<std::string> who;
     for (const auto& member : members_) {
-      if (member->is_ours() && member->serves(slot)) who.push_back(std::to_string(member->host()));
+      if (!member->is_ours() || !member->serves(slot)) continue;
+      // Slots move without keys here, and for a key that it lacks the source sends clients to the target.
+      const bool sends_on = static_cast<const OurMember&>(*member).core().table().migrating_to(slot) != nullptr;
+      if (!sends_on) who.push_back(std::to_string(member->host()));
     }
     if (now >= forced_until_) invariants_.serving(slot, who, now, 3 * slowest_ + Millis(10));
   }
