@@ -135,7 +135,7 @@ struct Obey {
     if (source == nullptr) return fail("ERR I don't know about node {}", order.node.view());
     if (source->is_replica()) return fail("ERR Target node is not a master");
     s.edit.set_importing(order.slot, source->id);
-    step.save_soon();  // a start finds it out by the keys; and the save that ends the import need not wait for this one
+    step.save_now();
     return "OK";
   }
 
@@ -170,7 +170,7 @@ struct Obey {
     if (target == &me) s.edit.set_importing(order.slot, {});
     s.edit.give(order.slot, target);
     if (const auto peer = s.peers.find(target->id); peer != s.peers.end()) peer->second.disowned.remove(order.slot);
-    urgent ? step.save_now() : step.save_soon();  // a move costs one sync at each end
+    urgent ? step.save_now() : step.save_soon();  // a reshard ends thousands of moves
     if (leaves) {
       step.actions.closed_slots.add(order.slot);
       if (me.slot_count == 0 && s.options.allow_replica_migration && !imports_keys(step)) follow(step, target->id);
