@@ -53,13 +53,11 @@ struct Health {
   std::optional<Instant> reached_since;  // a majority of voters; nothing: it is out of reach
   uint64_t trusted_epoch = 0;            // the current epoch when the state was ok last
   std::optional<uint64_t> taken_epoch;   // the last one that this node took without votes: another may have won it
-  std::optional<Instant>
-      lost_at;  // when the majority went out of reach; nothing: it has not been reached since the start
-  std::optional<Instant>
-      resumed_at;             // it serves again, though there may have been an election; until its replicas are heard
-  Instant keeps_epoch_until;  // slots have gone to a successor, and others may not know that yet
-  bool in_place = false;      // it is trusted, and nothing is doubted
-  bool trusted = false;       // nobody can have been elected without our hearing of it
+  std::optional<Instant> lost_at;        // when the majority went out of reach last
+  std::optional<Instant> resumed_at;     // after a possible election; until its replicas are heard
+  Instant keeps_epoch_until;             // slots have gone to a successor, and others may not know that yet
+  bool in_place = false;                 // it is trusted, and nothing is doubted
+  bool trusted = false;                  // nobody can have been elected without our hearing of it
   std::optional<Instant> doubted_until;  // another node may be elected in its place
 };
 

@@ -95,8 +95,8 @@ void adopt_configuration(Step& step, const NewConfiguration& news) {
   FailoverWriter::strict(p).changed_at = step.now;
   step.save();
   step.touch(p);
-  if (news.primary ==
-      p.node->address) {  // after switches that we have missed, its process and history may be new to us
+  // After switches that we have missed, the process and the history at that address may be new to us.
+  if (news.primary == p.node->address) {
     p.own_process_is(std::nullopt);
     NodeObserver::want_info(step, *p.node);
   }
