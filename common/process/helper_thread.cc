@@ -58,6 +58,14 @@ Result<std::thread> start_thread(std::function<void()> body) {
 
 void name_thread(const char* name) { (void)::pthread_setname_np(::pthread_self(), name); }
 
+// The format is "pid (name) state ..." (proc(5)). Our thread names contain no parentheses.
+bool is_runnable(int thread) {
+  std::ifstream file("/proc/self/task/" + std::to_string(thread) + "/stat");
+  std::string text;
+  std::getline(file, text);
+  return text.find(") R ") != std::string::npos;
+}
+
 bool leave_open_files(int kept) {
   constexpr int kFirst = 3;
   sigset_t signals;

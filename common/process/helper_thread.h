@@ -14,6 +14,10 @@ Result<std::thread> start_thread(std::function<void()> body);
 // Sets the calling thread's name in top and gdb: up to 15 characters.
 void name_thread(const char* name);
 
+// Returns whether a thread of this process has or wants a processor. False if it sleeps, as for a disk, or if the system
+// does not tell. `thread` is what gettid() has returned there.
+bool is_runnable(int thread);
+
 // Takes the calling thread out of the process's table of open files, for threads that need no files or sockets. While
 // threads share that table, each system call on a socket costs the executor two more atomic operations (2 % of a
 // request's time). Afterwards the thread may use only standard input, output and error, and the descriptor `kept`. It

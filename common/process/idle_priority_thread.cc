@@ -4,8 +4,6 @@
 #include <unistd.h>
 
 #include <algorithm>
-#include <fstream>
-#include <string>
 #include <system_error>
 #include <utility>
 
@@ -61,14 +59,9 @@ Nanos IdlePriorityThread::cpu_time() {
   return told_ = std::max(told_, time);
 }
 
-// The format is "pid (name) state ..." (proc(5)). Our thread names contain no parentheses.
 bool IdlePriorityThread::runnable() const {
   const int thread = working_.load(std::memory_order_acquire);
-  if (thread == 0) return false;
-  std::ifstream file("/proc/self/task/" + std::to_string(thread) + "/stat");
-  std::string text;
-  std::getline(file, text);
-  return text.find(") R ") != std::string::npos;
+  return thread != 0 && is_runnable(thread);
 }
 
 }  // namespace holdfast::process

@@ -1,5 +1,7 @@
 #include "node/persistence/aof_log.h"
 
+#include <unistd.h>
+
 #include <algorithm>
 #include <cerrno>
 #include <chrono>
@@ -23,6 +25,8 @@ namespace {
 constexpr Nanos kSyncInterval = Seconds(1);
 constexpr Nanos kDelayedSync = Seconds(2);
 constexpr Nanos kRoomInterval = Seconds(1);  // between tries to write what found no room
+constexpr Nanos kBetweenComplaints = Seconds(60);
+constexpr int kLooks = 4;                    // at the log threads, within kPatience
 constexpr size_t kKeptBuffer = 1024 * 1024;  // if a large turn grew a buffer beyond this, its memory is freed
 
 }  // namespace
@@ -104,7 +108,6 @@ void AppendOnlyLog::flush() {
     buffer_.clear();
     return;
   }
-  if (written_ + buffer_.size() == appended_) held_up_ = false;
   if (!buffer_.empty()) {
     if (policy_ == FsyncPolicy::always) {
       if (!sync_paused_) sync_requested_ = appended_;
@@ -130,7 +133,7 @@ void AppendOnlyLog::flush() {
     buffer_.clear();
     if (buffer_.capacity() > kKeptBuffer) buffer_ = {};
   }
-  if (policy_ != FsyncPolicy::always && written_ != appended_ && !held_up_) wait_for_write();
+  if (policy_ != FsyncPolicy::always && written_ != appended_ && held_up_at_ != written_.load()) wait_for_write();
   if (failed()) {
     if (clock_.now() - last_try_ >= kRoomInterval) try_again();
     return;
@@ -142,7 +145,27 @@ void AppendOnlyLog::flush() {
 // Call it when a log thread writes.
 void AppendOnlyLog::wait_for_write() {
   std::unique_lock lock(mutex_);
-  held_up_ = !wrote_.wait_for(lock, kPatience, [this] { return written_ == appended_ || failed(); });
+  for (int asleep = 0; asleep < kLooks;) {
+    const uint64_t before = written_;
+    if (wrote_.wait_for(lock, kPatience / kLooks, [this] { return written_ == appended_ || failed(); })) return;
+    asleep = threads_sleep(lock) && written_ == before ? asleep + 1 : 0;
+  }
+  held_up_at_ = written_;
+  lock.unlock();
+  if (clock_.now() < next_complaint_) return;
+  next_complaint_ = clock_.now() + kBetweenComplaints;
+  log::notice(
+      "The disk holds back a write to the append-only file. Until it passes, a crash would take answered writes.");
+}
+
+// Requires the lock, and releases it meanwhile: else a thread might sleep for that.
+bool AppendOnlyLog::threads_sleep(std::unique_lock<std::mutex>& lock) const {
+  if (begun_.size() < running_) return false;
+  const std::vector<int> threads = begun_;
+  lock.unlock();
+  const bool sleep = std::ranges::none_of(threads, process::is_runnable);
+  lock.lock();
+  return sleep;
 }
 
 void AppendOnlyLog::try_again() {
@@ -426,7 +449,9 @@ bool AppendOnlyLog::may_sync_aside() const {
 void AppendOnlyLog::run() {
   const memory::ThreadAccount account;
   process::Urgency urgency;
+  const int thread = ::gettid();
   std::unique_lock lock(mutex_);
+  begun_.push_back(thread);
   while (true) {
     urgency.set(threads_stay_ && slow_disk());
     if (!wait_for_work(lock)) break;
@@ -434,6 +459,7 @@ void AppendOnlyLog::run() {
     work(lock);
   }
   --running_;
+  std::erase(begun_, thread);
   ended_.push_back(std::this_thread::get_id());
   wake_.notify_all();
 }

@@ -13,8 +13,9 @@
 //
 // Under `everysec` and `no`, what flush() was given has left the process when it returns, so it survives the end of the
 // process. During a sync another log thread writes, and flush() waits for it: some file systems let no write pass until
-// the sync has ended. It waits for kPatience at most. After that, writes queue, and nobody waits until they are through.
-// The same holds for a command with a long value, which is not copied but written from where the value lies.
+// the sync has ended. It gives up only when the log threads have slept for kPatience, not while one lacks a processor.
+// After that, writes queue, and nobody waits until the disk has let that write pass. The same holds for a command with a
+// long value, which is not copied but written from where the value lies.
 //
 // Except under `always`, a log thread ends soon after its work. While it lives, it shares the table of open files with
 // the executor, which costs the executor two more atomic operations for each system call on a socket (2 % of a
@@ -71,7 +72,7 @@ class AppendOnlyLog final : public EffectSink {
   // Syncs overlap only if each takes at least this long: one costs 0.1 to 0.2 ms of processor time, and delays others.
   static constexpr Nanos kSlowSync = std::chrono::microseconds(300);
   static constexpr uint64_t kMostKept = 64 * 1024 * 1024;    // if more waits for room, the log is broken
-  static constexpr std::chrono::milliseconds kPatience{20};  // how long flush() waits for a write beside a sync
+  static constexpr std::chrono::milliseconds kPatience{20};  // with a disk that holds a write back
 
   struct Options {
     FsyncPolicy policy = FsyncPolicy::everysec;
@@ -167,6 +168,7 @@ class AppendOnlyLog final : public EffectSink {
   void write_timestamp();
   void enqueue(Job job);
   void wait_for_write();
+  bool threads_sleep(std::unique_lock<std::mutex>& lock) const;
   bool idle() const;
   void sync_each_second(Instant now);
   void sync_file_each_second(Instant now);
@@ -225,8 +227,9 @@ class AppendOnlyLog final : public EffectSink {
   uint64_t file_sync_requested_ = 0;  // offset up to which a sync of the file itself was asked for, with a journal
   uint64_t delayed_syncs_ = 0;
   bool delay_counted_ = false;
-  bool held_up_ = false;  // a write beside a sync took longer than kPatience
-  Instant last_try_;      // last try to write what found no room
+  std::optional<uint64_t> held_up_at_;  // written_, when flush() last gave up waiting
+  Instant next_complaint_;              // about that
+  Instant last_try_;                    // last try to write what found no room
 
   // Handles of the file: kSyncs, or fewer if the system provides no more. The first one writes. That handle and the
   // file's size belong to the log thread that writes or, while all are idle, to the executor.
@@ -270,6 +273,7 @@ class AppendOnlyLog final : public EffectSink {
   std::optional<Error> failure_;
   metrics::LatencyHistogram fsync_durations_;
 
+  std::vector<int> begun_;              // the kernel's ids of the running threads, once they have had a processor
   std::vector<std::thread::id> ended_;  // threads that only need to be joined
 
   std::vector<std::thread> threads_;

@@ -211,9 +211,9 @@ def redis_cli(port, *arguments, stdin=None, seconds=15, password=None):
 class Workspace:
     """A temporary folder with the processes started in it. Use as a context manager."""
 
-    def __init__(self, kind=HOLDFAST):
+    def __init__(self, kind=HOLDFAST, within=None):
         self.kind = kind
-        self.folder = pathlib.Path(tempfile.mkdtemp(prefix="holdfast-test-"))
+        self.folder = pathlib.Path(tempfile.mkdtemp(prefix="holdfast-test-", dir=within))
         self.folder.chmod(0o755)
         self.processes = []
         self.extra_env = {}

@@ -22,6 +22,13 @@ def disk(space):
     return faulty_disk.Disk(space)
 
 
+@pytest.fixture
+def quiet_disk():
+    """In memory, so that only its rules make it slow: a real one that other tests sync may hold a write back."""
+    with harness.Workspace(within="/dev/shm") as space:
+        yield faulty_disk.Disk(space)
+
+
 def log_folder(node, name="appendonlydir"):
     return node.folder / name
 
@@ -312,7 +319,8 @@ def test_a_torn_tail_is_cut_off_only_when_that_is_allowed(space):
 
 @pytest.mark.ours
 @pytest.mark.parametrize("rewrite", [False, True], ids=["", "during a rewrite"])
-def test_a_killed_process_has_written_what_it_answered_also_during_a_slow_sync(disk, rewrite):
+def test_a_killed_process_has_written_what_it_answered_also_during_a_slow_sync(quiet_disk, rewrite):
+    disk = quiet_disk
     node = disk.start(PLAIN)
     client = node.client()
     disk.rules(f"sync delay {LOG} us=6000000")

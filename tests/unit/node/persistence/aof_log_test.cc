@@ -402,6 +402,51 @@ TEST_F(AppendOnlyLogTest, AWriteThatIsHeldBackMakesTheCallerWaitOnlyOnce) {
   EXPECT_TRUE(eventually([&] { return fs_.content("log").size() == log_->appended_offset(); }));
 }
 
+// Like a thread that others keep from the processor, or one that copies a very long value, it never sleeps.
+void be_slow_and_awake() {
+  const auto end = std::chrono::steady_clock::now() + 5 * AppendOnlyLog::kPatience;
+  while (std::chrono::steady_clock::now() < end) std::this_thread::yield();
+}
+
+TEST_F(AppendOnlyLogTest, AWriteThatOnlyNeedsTheProcessorIsWaitedFor) {
+  start(FsyncPolicy::everysec);
+  fs_.set_sync_hook([this](const std::string&) { disk_.wait(); });
+  fs_.set_append_hook([](const std::string&) { be_slow_and_awake(); });
+  const memory::MutableText value(std::string(5 << 20, 'a'));
+  const std::string_view words[] = {"SET", "k", std::as_const(value)};
+  log_->feed(-1, words);
+  clock_.advance(Seconds(1));
+  log_->flush();
+  EXPECT_EQ(fs_.content("log").size(), log_->appended_offset()) << "a long value";
+  disk_.await_waiter();
+  feed(*log_, 0, {"SET", "a", "1"});
+  log_->flush();
+  EXPECT_EQ(fs_.content("log").size(), log_->appended_offset()) << "during a sync";
+  disk_.open();
+}
+
+TEST_F(AppendOnlyLogTest, WritesAreWaitedForAgainOnceTheDiskHasLetOnePass) {
+  start(FsyncPolicy::everysec);
+  fs_.set_sync_hook([this](const std::string&) { disk_.wait(); });
+  feed(*log_, 0, {"SET", "a", "1"});
+  clock_.advance(Seconds(1));
+  log_->flush();
+  disk_.await_waiter();
+  std::atomic<int> writes{0};
+  fs_.set_append_hook([&](const std::string&) { ++writes == 1 ? disk_.wait() : be_slow_and_awake(); });
+  for (const char* value : {"held back", "behind it"}) {
+    feed(*log_, 0, {"SET", "a", value});
+    log_->flush();
+    disk_.await_waiters(2);
+  }
+  disk_.open();
+  EXPECT_TRUE(eventually([&] { return writes == 2; }));
+  feed(*log_, 0, {"SET", "a", "next"});
+  log_->flush();
+  EXPECT_EQ(fs_.content("log").size(), log_->appended_offset());
+  EXPECT_TRUE(log_->close());
+}
+
 TEST_F(AppendOnlyLogTest, ARotationDuringASlowSyncGoesOnInTheNewFile) {
   start(FsyncPolicy::everysec);
   fs_.set_sync_hook([this](const std::string& path) {
