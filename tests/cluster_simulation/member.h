@@ -65,7 +65,8 @@ class Member : public Process {
   Data data;
   bool data_survives = true;  // a restart
   bool disk_fails = false;
-  Instant primary_since;  // when it was seen as a replica last
+  Instant primary_since;      // when it was seen as a replica last
+  size_t followed = kNobody;  // whose then
 
   // The replication, which the world moves. `follows`: empty for a primary.
   std::optional<Endpoint> follows;

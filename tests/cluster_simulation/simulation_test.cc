@@ -41,6 +41,10 @@ void expect_all_well(Run run, uint64_t count, std::string_view what) {
 
 TEST(ClusterSimulation, EveryHistoryIsSafeAndHeals) { expect_all_well(&World::run, seed_count(), "faults"); }
 
+TEST(ClusterSimulation, SlotsThatMoveAmidFaultsKeepTheirKeys) {
+  expect_all_well(&World::run_resharded, std::max<uint64_t>(seed_count() / 5, 20), "reshards");
+}
+
 TEST(ClusterSimulation, ALostPrimaryIsReplacedSoon) {
   expect_all_well(&World::run_deaths, std::max<uint64_t>(seed_count() / 10, 20), "deaths");
 }

@@ -120,6 +120,7 @@ void World::warm_up() {
 
 void World::tick() {
   events_.after(kClientPeriod, [this] { tick(); });
+  check_imports();  // while `primary_since` of one that has just been replaced is still that of its reign
   for (const auto& member : members_) replicate(*member);
   if (writes_) write();  // what replicas lack until the next tick
   check_serving();
@@ -127,7 +128,10 @@ void World::tick() {
 
 // A moment of a node's replication: its link comes and goes, its data follows.
 void World::replicate(Member& member) {
-  if (member.follows) member.primary_since = events_.now();
+  if (member.follows) {
+    member.primary_since = events_.now();
+    member.followed = Member::host_of(member.follows->host);
+  }
   if (!member.up() || member.stalled_until > events_.now()) return;
   Member* source = nullptr;
   if (member.follows) {
@@ -181,6 +185,7 @@ void World::write() {
 void World::check_serving() {
   const Instant now = events_.now();
   for (const unsigned slot : watched_) {
+    if (forced_slots_.contains(slot)) continue;
     std::vector<std::string> who;
     for (const auto& member : members_) {
       if (!member->is_ours() || !member->serves(slot)) continue;
@@ -190,6 +195,24 @@ void World::check_serving() {
     }
     if (now >= forced_until_) invariants_.serving(slot, who, now, 3 * slowest_ + Millis(10));
   }
+}
+
+// Who loses a slot deletes its keys. Those of a replaced primary are with its successor, as far as they were replicated.
+void World::check_imports() {
+  std::erase_if(imports_, [&](const auto& entry) {
+    const auto& [slot, import] = entry;
+    const Member& target = *import.target;
+    if (!target.up() || target.incarnation() != import.incarnation) return true;
+    const NodeId owner = target.owner(slot);
+    if (owner == target.id) return false;
+    const bool replaced = std::ranges::any_of(members_, [&](const auto& member) {
+      return member->is_primary() && member->followed == target.host() && member->primary_since >= target.primary_since;
+    });
+    if (!replaced) {
+      fail(fmt::format("{} has lost slot {}, which it had imported, to {}", target.host(), slot, owner.view()));
+    }
+    return true;
+  });
 }
 
 bool World::all_served() {
@@ -258,6 +281,20 @@ Outcome World::run() {
   return std::move(outcome_);
 }
 
+Outcome World::run_resharded() {
+  warm_up();
+  slowest_ = between(1, 40);
+  sockets_.set_delay(Micros(200), slowest_);
+  for (int round = 0; round < 40 && !outcome_.failure; ++round) {
+    chance(0.85) ? move_slot() : inject();
+    events_.run_until(events_.now() + between(0, chance(0.8) ? 50 : 600));
+  }
+  heal();
+  wait_for_agreement();
+  outcome_.events = events_.executed();
+  return std::move(outcome_);
+}
+
 Outcome World::run_deaths() {
   warm_up();
   const size_t most = (shape_.shards - 1) / 2;
@@ -277,7 +314,8 @@ Outcome World::run_deaths() {
   }
   const Instant since = events_.now();
   while (!outcome_.failure && !all_served()) {
-    if (events_.now() - since > Seconds(20)) fail("nobody has taken over");
+    // Nodes by Redis's rules that have split the votes wait four timeouts for each further try.
+    if (events_.now() - since > (shape_.ours == 1 ? Seconds(20) : kLimit)) fail("nobody has taken over");
     events_.run_until(events_.now() + Millis(20));
   }
   outcome_.healing = events_.now() - since;

@@ -2,6 +2,7 @@
 // A seed is a history.
 #pragma once
 
+#include <map>
 #include <memory>
 #include <optional>
 #include <set>
@@ -36,6 +37,8 @@ class World {
 
   // Faults of all kinds; then they end, and all must agree.
   Outcome run();
+  // The same, with more moves of slots than faults, and closer together.
+  Outcome run_resharded();
   // Primaries die for good, less than a majority: their replicas must take over soon.
   Outcome run_deaths();
   // Failovers on an operator's order, and nobody dies: no acknowledged write may be lost.
@@ -61,6 +64,7 @@ class World {
   void tick();
   void replicate(Member& member);
   void check_serving();
+  void check_imports();
   void write();
 
   void inject();
@@ -105,8 +109,16 @@ class World {
   std::vector<unsigned> watched_;  // slots, of which the first ones are one a shard
   std::vector<unsigned> moved_;
   std::set<unsigned> given_to_reference_;
-  std::set<unsigned> moving_;  // now
-  Instant forced_until_;       // an operator has made a second primary
+  // A slot that a node of ours has been given, with its keys.
+  struct Import {
+    const Member* target;
+    uint64_t incarnation;
+  };
+  std::map<unsigned, Import> imports_;
+  std::set<unsigned> forced_slots_;  // given away behind the back of their source, which may go on serving them
+  std::set<unsigned> broken_off_;    // moves
+  std::set<unsigned> moving_;        // now
+  Instant forced_until_;             // an operator has made a second primary
   Micros slowest_{500};
   bool writes_ = false;
   std::vector<std::vector<uint64_t>> acknowledged_;  // by shard

@@ -25,7 +25,8 @@ void World::inject() {
     return note("connections break");
   }
   if (kind < 70) {
-    member.stalled_until = events_.now() + between(20, chance(0.7) ? 1500 : 5000);
+    // Its events are parked until the end that was known, so that cannot come sooner.
+    member.stalled_until = std::max(member.stalled_until, events_.now() + between(20, chance(0.7) ? 1500 : 5000));
     return note(fmt::format("{} stands still", member.host()));
   }
   if (kind < 76) {
@@ -91,16 +92,25 @@ void World::move_slot() {
   }
   if (std::ranges::find(watched_, slot) == watched_.end()) watched_.push_back(slot);
   moved_.push_back(slot);
+  imports_.erase(slot);
   note(fmt::format("slot {} is to move from {} to {}", slot, source->host(), target->host()));
-  source->order(SetSlot{.slot = number, .to = SetSlot::To::migrating, .node = target->id});
-  events_.after(between(1, 300), [this, number, source, target] {
+  // If the source refuses, or an earlier move has left the keys elsewhere, redis-cli stops. This operator goes on without them.
+  const auto refused = source->order(SetSlot{.slot = number, .to = SetSlot::To::migrating, .node = target->id});
+  const bool with_keys = !refused && !broken_off_.contains(slot);
+  events_.after(between(1, 300), [this, number, source, target, with_keys] {
     const SetSlot assign{.slot = number, .to = SetSlot::To::node, .node = target->id};
     if (target->order(assign)) {
+      broken_off_.insert(number);
       moving_.erase(number);
       return;
     }
     note(fmt::format("slot {} is given to {}", number, target->host()));
-    if (!target->is_ours()) given_to_reference_.insert(number);
+    if (!with_keys) forced_slots_.insert(number);
+    if (!target->is_ours()) {
+      given_to_reference_.insert(number);
+    } else if (with_keys) {
+      imports_[number] = {.target = target, .incarnation = target->incarnation()};
+    }
     // If the source is being replaced, its successor knows nothing of this unless it hears the target.
     const Nanos unsure = Millis(100) + (source->serves(number) ? Millis(0) : shape_.node_timeout);
     forced_until_ = std::max(forced_until_, events_.now() + unsure);
@@ -126,6 +136,7 @@ void World::heal() {
     if (!member->up()) start(*member);
   }
   events_.run_until(events_.now() + Seconds(1));
+  for (const auto& member : members_) events_.run_until(std::max(events_.now(), member->stalled_until));
   // Moves that were broken off are ended by the operator.
   for (const unsigned slot : moved_) {
     for (const auto& member : members_) {

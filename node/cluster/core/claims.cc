@@ -25,20 +25,6 @@ bool yields(const Shared& s, const Member& owner, unsigned slot, const Member& c
   return has_disowned(s, owner, slot);
 }
 
-// Whether this node has just imported the slot from the claimant, or from the primary before it, which did not know that yet.
-bool was_imported_from(const Step& step, unsigned slot, const Member& claimant) {
-  const Shared& s = step.s;
-  const std::optional<NodeId>& before = s.peers.at(claimant.id).followed;
-  if (s.table.owner(slot) != &s.myself() || before == s.myself().id) return false;  // or it is this node's successor
-  const auto is_source = [&](const NodeId& id) {
-    const auto source = s.peers.find(id);
-    if (source == s.peers.end()) return false;
-    const std::optional<Imported>& imported = source->second.imported;
-    return imported && step.now < imported->until && imported->slots.has(slot);
-  };
-  return is_source(claimant.id) || (before && is_source(*before));
-}
-
 // The primary before this node had ended an import without being heard, and would win the slot now. This node has gone on with
 // the import, and has the newer keys.
 void inherit_imports(Step& step, const SlotSet& claims, uint64_t epoch) {
@@ -67,6 +53,15 @@ bool goes_along(const Step& step, const Member& taker, size_t taken) {
   return s.options.allow_replica_migration || taker.slot_count == taken;
 }
 
+// A replaced primary has kept imported slots for a while, and others have them now. Returns whether it follows its successor.
+bool rejoins_successor(Step& step) {
+  const std::optional<NodeId> id = step.s.imports->successor;
+  const Member* successor = id ? step.s.table.find(*id) : nullptr;
+  if (successor == nullptr || !step.s.is_voter(*successor) || imports_keys(step)) return false;
+  follow(step, *id);
+  return true;
+}
+
 // Slots that a replaced primary has given away, to a node whose claim has not come here, do not go to its successor: under
 // that one's epoch the node with their keys would lose them.
 void drop_disowned(Shared& s, const Member& primary) {
@@ -77,28 +72,27 @@ void drop_disowned(Shared& s, const Member& primary) {
   });
 }
 
-void take_claims(Step& step, Member& claimant, const SlotSet& claims, uint64_t epoch) {
+void take_claims(Step& step, Member& claimant, const SlotSet& claims, uint64_t epoch, Heard heard) {
   Shared& s = step.s;
   if (s.is_predecessor(claimant.id) && epoch < s.myself().config_epoch) inherit_imports(step, claims, epoch);
   if (claimant.slots == claims) return;
+  SlotSet won;
+  (claims - claimant.slots).for_each([&](unsigned slot) {
+    const Member* owner = s.table.owner(slot);
+    if (owner == nullptr || yields(s, *owner, slot, claimant, epoch)) won.add(slot);
+  });
+  keep_imports(step, claimant, epoch, heard, won);
+  const size_t taken = won.count();
   Member* const head = s.head();
   SlotSet lost;  // by this node's shard
-  size_t taken = 0;
-  claims.for_each([&](unsigned slot) {
-    if (claimant.slots.has(slot)) return;
+  won.for_each([&](unsigned slot) {
     const Member* owner = s.table.owner(slot);
-    if (owner != nullptr && !yields(s, *owner, slot, claimant, epoch)) return;
-    if (was_imported_from(step, slot, claimant)) {
-      s.contested_by = claimant.id;
-      return;
-    }
     if (owner == head && owner != nullptr) lost.add(slot);
     // Else a start would serve it. Of a migrating one it sends clients to the right place.
     if (owner == &s.myself() && s.table.migrating_to(slot) == nullptr) step.save_now();
     s.edit.give(slot, &claimant);
     // Redis leaves such a slot with its former owner, and serves nothing any more if that is dead.
     if (s.table.importing_from(slot) != nullptr) s.edit.set_importing(slot, claimant.id);
-    ++taken;
   });
   if (taken == 0) return;
   step.save_soon();
@@ -117,18 +111,17 @@ void take_claims(Step& step, Member& claimant, const SlotSet& claims, uint64_t e
     // If this node keeps a slot and took a new epoch, Redis would tell the successor that all are this node's in that one.
     if (head == &s.myself()) s.health.keeps_epoch_until = step.now + quarantine(s);
   }
+  if (head->slot_count == 0 && s.imports && s.imports->successor != claimant.id && rejoins_successor(step)) return;
   if (head->slot_count == 0 && goes_along(step, claimant, lost.count())) return follow(step, claimant.id);
   if (head == &s.myself()) lost.for_each([&](unsigned slot) { step.actions.lost_slots.add(slot); });
 }
 
 void take_news(Step& step, Member& owner, const SlotSet& slots, uint64_t epoch) {
   if (owner.is_replica() || owner.config_epoch < epoch) {
-    owner.config_epoch = epoch;
-    step.s.peers.at(owner.id).epoch_since = step.now;  // what it said itself before may still be on its way
+    note_epoch(step, owner, epoch, slots);
     step.s.edit.become_primary(owner);
-    step.save_soon();
   }
-  take_claims(step, owner, slots, epoch);
+  take_claims(step, owner, slots, epoch, Heard::otherwise);
 }
 
 // A voter has become a replica, and its header shows the claims of its primary. Without these its slots would have no owner
@@ -145,6 +138,19 @@ void hear_of_successor(Step& step, const Header& header) {
   take_news(step, *successor, orphans, header.config_epoch);
 }
 
+// A voter has become this primary's replica. What it had here and shows as this node's now, the others give to this node.
+void adopt(Step& step, const SlotSet& slots) {
+  Shared& s = step.s;
+  if (slots.empty() || s.myself().is_replica()) return;
+  slots.for_each([&](unsigned slot) {
+    s.edit.set_importing(slot, {});
+    s.edit.give(slot, &s.myself());
+  });
+  step.save_now();
+  step.announce();
+  step.look_again();
+}
+
 // Redis gives a member the epoch that it shows as a replica, and may tell of the slots that it had before under that one.
 bool has_borrowed_epoch(const Shared& s, const SlotsNews& news) {
   if (s.table.find(news.owner)->primary == s.table.myself().id) return false;  // it may be this node's successor
@@ -153,22 +159,26 @@ bool has_borrowed_epoch(const Shared& s, const SlotsNews& news) {
   });
 }
 
-// The sender claims slots that others own with a higher epoch: it is told of the first.
+// The slots of a member that it is known to claim under its present epoch.
+SlotSet sure_slots(const Shared& s, const Member& owner) {
+  const auto peer = s.peers.find(owner.id);
+  return peer == s.peers.end() ? owner.slots : owner.slots - peer->second.disowned - peer->second.unshown;
+}
+
+// The sender claims slots that others own with a higher epoch: it is told of each of these.
 void correct(Step& step, const Member& sender, const Header& header) {
   Shared& s = step.s;
-  const Member& me = s.table.myself();
+  const Peer& peer = s.peers.at(sender.id);
   const NodeId& claimant = header.primary.value_or(header.sender);
-  for (unsigned slot = header.slots.next(0); slot < kSlots; slot = header.slots.next(slot + 1)) {
-    const Member* owner = s.table.owner(slot);
-    if (owner == nullptr || owner->id == claimant || owner->config_epoch <= header.config_epoch) continue;
-    if (has_disowned(s, *owner, slot)) continue;  // it never claimed that under its present epoch, perhaps
+  if (const Member* head = s.table.find(claimant); head != nullptr && (header.slots - head->slots).empty()) return;
+  for (const auto& [id, owner] : s.table.members()) {
+    if (id == claimant || owner.slot_count == 0 || owner.config_epoch <= header.config_epoch) continue;
     // What this node has not saved yet leaves after the save.
-    SlotsNews news{.config_epoch = owner->config_epoch, .owner = owner->id, .slots = owner->slots};
-    if (owner != &me) s.peers.at(owner->id).disowned.for_each([&](unsigned other) { news.slots.remove(other); });
-    const Peer& peer = s.peers.at(sender.id);
+    const SlotsNews news{.config_epoch = owner.config_epoch, .owner = id, .slots = sure_slots(s, owner)};
+    if ((news.slots & header.slots).empty()) continue;
     if (!step.tell(peer, MessageType::update, news)) step.tell_back(peer, MessageType::update, news);
-    if (owner == &me) step.notify(Level::debug, fmt::format("{} still claims slots of this node", shown(sender)));
-    return;
+    if (&owner == &s.myself())
+      step.notify(Level::debug, fmt::format("{} still claims slots of this node", shown(sender)));
   }
 }
 
@@ -187,22 +197,6 @@ void go_on_moving(Step& step, const Member& sender) {
   moving.for_each([&](unsigned slot) { s.edit.set_migrating(slot, sender.id); });
   step.notify(Level::notice, fmt::format("{} slots are moving to {} now", moving.count(), shown(sender)));
   step.save_soon();
-}
-
-// A slot is this node's for good once its source has given it up. Under a higher epoch a late message could still win it.
-void end_imports(Step& step, const Member& source, const Header& header) {
-  Shared& s = step.s;
-  std::optional<Imported>& imported = s.peers.at(source.id).imported;
-  if (!imported) return;
-  if (header.primary == s.myself().id || step.now >= imported->until) return imported.reset();
-  if (header.config_epoch >= s.myself().config_epoch) {
-    if (!header.primary && s.peers.at(source.id).followed != s.myself().id) s.contested_by = source.id;
-    return;
-  }
-  SlotSet(imported->slots).for_each([&](unsigned slot) {
-    if (!header.slots.has(slot)) imported->slots.remove(slot);
-  });
-  if (imported->slots.empty()) imported.reset();
 }
 
 // Whether `primary` has taken the place of the primary that this replica follows, whose data it had then.
@@ -228,7 +222,15 @@ bool imports_keys(const Step& step) {
   return !table.myself().is_replica() && step.around.has_keys && !table.importing().empty();
 }
 
-void hear_claims(Step& step, Member& sender, const Header& header) {
+void note_epoch(Step& step, Member& member, uint64_t epoch, const SlotSet& shown_slots) {
+  Peer& peer = step.s.peers.at(member.id);
+  member.config_epoch = epoch;
+  peer.epoch_since = step.now;  // what it said before may still be on its way
+  peer.unshown = member.slots - shown_slots;
+  step.save_soon();
+}
+
+void hear_claims(Step& step, Member& sender, const Header& header, Heard heard) {
   Shared& s = step.s;
   if (is_late(step, sender, header)) return;
   s.edit.set_flag(sender, node_flag::kNoFailover, (header.node_flags & node_flag::kNoFailover) != 0);
@@ -237,7 +239,9 @@ void hear_claims(Step& step, Member& sender, const Header& header) {
     if (!sender.is_replica() || sender.primary != header.primary) step.save_soon();
     s.peers.at(sender.id).followed = header.primary;
     const bool was_voter = s.is_voter(sender);
+    const SlotSet handed_on = sender.slots & header.slots;
     s.edit.become_replica(sender, header.primary);
+    if (header.primary == s.myself().id) adopt(step, handed_on);
     if (was_voter) hear_of_successor(step, header);
     if (s.is_predecessor(sender.id)) s.predecessor.reset();
   } else {
@@ -248,28 +252,27 @@ void hear_claims(Step& step, Member& sender, const Header& header) {
     }
     s.edit.become_primary(sender);
     s.edit.set_flag(sender, node_flag::kTakesReplicas, (header.node_flags & node_flag::kTakesReplicas) != 0);
-    take_claims(step, sender, header.slots, header.config_epoch);
+    take_claims(step, sender, header.slots, header.config_epoch, heard);
     go_on_moving(step, sender);
-    SlotSet& disowned = s.peers.at(sender.id).disowned;
-    disowned = SlotSet();
-    if (sender.slots != header.slots) {
-      sender.slots.for_each([&](unsigned slot) {
-        if (!header.slots.has(slot)) disowned.add(slot);
-      });
-    }
+    Peer& peer = s.peers.at(sender.id);
+    peer.disowned = sender.slots - header.slots;
+    peer.unshown = SlotSet();
   }
-  end_imports(step, sender, header);
+  if (heard == Heard::in_answer) hear_answer_to_imports(step, sender, header);
   if (before != s.head()) step.look_again();
-  const Member* head = s.head_of(sender);
-  if (head == nullptr || head->slots != header.slots) correct(step, sender, header);
+  correct(step, sender, header);
 }
 
 void hear_news(Step& step, const SlotsNews& news) {
   Shared& s = step.s;
   Member* owner = s.edit.find(news.owner);
   if (owner == nullptr || owner == &s.myself() || owner->has(node_flag::kHandshake)) return;
-  if (news.config_epoch <= owner->config_epoch || has_borrowed_epoch(s, news)) return;
-  take_news(step, *owner, news.slots, news.config_epoch);
+  if (has_borrowed_epoch(s, news)) return;
+  if (news.config_epoch > owner->config_epoch) return take_news(step, *owner, news.slots, news.config_epoch);
+  // That takes nothing from this node, but who says so will not give it these slots under its present epoch.
+  if (news.config_epoch <= s.table.myself().config_epoch) return;
+  SlotSet contested = news.slots & (s.imports ? s.imports->slots : SlotSet());
+  keep_imports(step, *owner, news.config_epoch, Heard::otherwise, contested);
 }
 
 void take_over(Step& step, uint64_t epoch) {

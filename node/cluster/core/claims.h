@@ -2,12 +2,15 @@
 // header of what it sends; an UPDATE passes on what another has claimed.
 #pragma once
 
+#include "node/cluster/core/imports.h"
 #include "node/cluster/core/step.h"
 
 namespace holdfast::cluster {
 
 // A member says what it is and which slots it claims, in a PING, PONG or MEET.
-void hear_claims(Step& step, Member& sender, const Header& header);
+void hear_claims(Step& step, Member& sender, const Header& header, Heard heard);
+// A member has this configuration epoch now, as a message says that shows these slots with it.
+void note_epoch(Step& step, Member& member, uint64_t epoch, const SlotSet& shown_slots);
 // Another member says who owns these slots.
 void hear_news(Step& step, const SlotsNews& news);
 

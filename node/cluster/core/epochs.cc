@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <utility>
 
 #include "node/cluster/core/health.h"
 
@@ -12,6 +13,9 @@ namespace {
 
 using Level = Notice::Level;
 
+// Two nodes may both have imported a slot. The earlier one has the lower epoch, so it begins to outbid and gives up first.
+constexpr unsigned kMostOutbid = 8;
+
 void take_next_epoch(Step& step) {
   Shared& s = step.s;
   s.edit.raise_epoch(s.table.current_epoch() + 1);
@@ -20,16 +24,17 @@ void take_next_epoch(Step& step) {
   step.save_now();
 }
 
-// The node that slots were imported from had an epoch that was not known here then, or its successor has.
 void defend_imports(Step& step) {
   Shared& s = step.s;
-  if (!s.contested_by) return;
+  if (!s.imports || s.imports->successor) return;
+  const auto rival = std::exchange(s.imports->rival, std::nullopt);
+  if (!rival || rival->epoch < s.table.myself().config_epoch) return;
+  s.edit.raise_epoch(rival->epoch);
   take_next_epoch(step);
-  step.notify(Level::notice, fmt::format("{} could win back slots that were moved here: this node takes epoch {}",
-                                         s.contested_by->view(), s.table.myself().config_epoch));
+  step.notify(Level::notice, fmt::format("{} could win slots that were moved here: this node takes epoch {}",
+                                         rival->id.view(), s.table.myself().config_epoch));
   step.announce();
-  s.contested_by.reset();
-  for (auto& [id, peer] : s.peers) peer.imported.reset();  // once, or two nodes might outbid each other for ever
+  if (++s.imports->outbid == kMostOutbid) s.imports.reset();
 }
 
 // A replica may have won an election and died before it said so. It must not come back and undo what is written from now on.
@@ -72,6 +77,7 @@ void hear_epoch(Step& step, const Member& sender) {
   if (step.now < step.s.health.keeps_epoch_until) return;
   take_next_epoch(step);
   step.notify(Level::notice, fmt::format("{} has the same epoch: this node takes {}", shown(sender), me.config_epoch));
+  if (step.s.imports) step.announce();  // the other may be serving one of them
 }
 
 void watch_epoch(Step& step) {

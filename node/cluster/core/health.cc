@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "common/quorum/majority.h"
+#include "node/cluster/core/imports.h"
 
 namespace holdfast::cluster {
 
@@ -92,7 +93,7 @@ Instant replaceable_until(const Shared& s) {
 
 void judge_health(Step& step, bool saved) {
   step.s.health.in_place = !step.s.withheld_since && saved && is_in_place(step);
-  const bool ok = step.s.health.in_place && is_covered(step.s);
+  const bool ok = step.s.health.in_place && is_covered(step.s) && !imports_are_in_doubt(step.s);
   if (ok == step.s.table.ok()) return;
   step.notify(Level::notice, ok ? "Cluster state changed: ok" : "Cluster state changed: fail");
   step.s.edit.set_ok(ok);

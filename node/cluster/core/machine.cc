@@ -9,6 +9,7 @@
 #include "node/cluster/core/elections.h"
 #include "node/cluster/core/epochs.h"
 #include "node/cluster/core/health.h"
+#include "node/cluster/core/imports.h"
 #include "node/cluster/core/links.h"
 #include "node/cluster/core/manual_failover.h"
 #include "node/cluster/core/members.h"
@@ -96,6 +97,10 @@ Machine::Machine(const SavedNodes& saved, const Options& options, uint64_t seed,
   if (own.replaceable_until > around.wall) {
     const auto longest = std::chrono::duration_cast<Millis>(std::max<Nanos>(ManualFailover::kHold, s.timeout()));
     s.health.doubted_until = around.now + std::min(*own.replaceable_until - around.wall, longest);
+  }
+  if (const SlotSet imported = own.imported & s.table.myself().slots; !imported.empty()) {
+    const Millis age = std::clamp<Millis>(around.wall - own.imported_at, Millis(0), Imports::kKeptFor);
+    s.imports = Imports{.slots = imported, .last = around.now - age};
   }
   s.health.trusted_epoch = s.table.current_epoch();
   configure(options);
@@ -185,6 +190,7 @@ void Machine::look(Step& step) {
   watch_replicas(step);
   watch_data(step);
   judge_health(step, !unsaved_ || !retry_at_);
+  watch_imports(step);
   watch_epoch(step);
 }
 
@@ -308,6 +314,10 @@ std::string Machine::saved_text(const Step& step) const {
     own.primary_heard = on_the_wall(*shared_.primary_heard);
   }
   if (const Instant until = replaceable_until(shared_); until > step.now) own.replaceable_until = on_the_wall(until);
+  if (shared_.imports && !shared_.imports->successor) {
+    own.imported = shared_.imports->slots & shared_.table.myself().slots;
+    own.imported_at = on_the_wall(shared_.imports->last);
+  }
   return nodes_file(shared_.table, own);
 }
 
@@ -431,10 +441,8 @@ void Machine::hear_member(Step& step, LinkId number, Member& sender, const Messa
   if (s.edit.raise_epoch(header.current_epoch)) step.save_soon();
   // A replica shows its primary's epoch, which must not become that of slots that it still has here.
   if (header.config_epoch > sender.config_epoch && (!header.primary || sender.is_replica())) {
-    sender.config_epoch = header.config_epoch;
-    peer.epoch_since = step.now;
+    note_epoch(step, sender, header.config_epoch, header.slots);
     s.edit.raise_epoch(header.config_epoch);
-    step.save_soon();
   }
   s.edit.set_offset(sender, header.offset);
   hear_pause(step, sender, header);
@@ -443,7 +451,7 @@ void Machine::hear_member(Step& step, LinkId number, Member& sender, const Messa
     case MessageType::pong:
     case MessageType::meet:
       if (header.type == MessageType::ping) learn_address(step, sender, s.links.at(number), header);
-      hear_claims(step, sender, header);
+      hear_claims(step, sender, header, number == peer.link ? Heard::in_answer : Heard::otherwise);
       if (!header.primary) hear_epoch(step, sender);
       if (const auto* gossip = std::get_if<Gossip>(&message.body)) {
         s.edit.set_hostname(sender, gossip->hostname);

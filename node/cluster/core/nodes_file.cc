@@ -71,6 +71,16 @@ bool read_flags(std::string_view text, Member& member, bool& is_me) {
   return true;
 }
 
+// 5, 5-9
+bool read_range(std::string_view text, SlotSet& slots) {
+  const size_t dash = text.find('-');
+  const auto first = slot_number(text.substr(0, dash));
+  const auto last = dash == std::string_view::npos ? first : slot_number(text.substr(dash + 1));
+  if (!first || !last || *first > *last) return false;
+  for (unsigned slot = *first; slot <= *last; ++slot) slots.add(slot);
+  return true;
+}
+
 // 5, 5-9, [5->-id], [5-<-id]
 bool read_slots(std::string_view text, Member& member, SavedNodes& saved) {
   if (text.starts_with('[')) {
@@ -85,12 +95,7 @@ bool read_slots(std::string_view text, Member& member, SavedNodes& saved) {
     saved.open_slots.push_back({.slot = *slot, .other = *other, .importing = arrow == "-<-"});
     return true;
   }
-  const size_t dash = text.find('-');
-  const auto first = slot_number(text.substr(0, dash));
-  const auto last = dash == std::string_view::npos ? first : slot_number(text.substr(dash + 1));
-  if (!first || !last || *first > *last) return false;
-  for (unsigned slot = *first; slot <= *last; ++slot) member.slots.add(slot);
-  return true;
+  return read_range(text, member.slots);
 }
 
 bool read_member(const std::vector<std::string_view>& words, SavedNodes& saved) {
@@ -132,6 +137,12 @@ bool read_variables(const std::vector<std::string_view>& words, SavedNodes& save
       saved.own.primary_heard = time_of(*value);
     } else if (words[i] == "replaceableUntil" && value) {
       saved.own.replaceable_until = time_of(*value);
+    } else if (words[i] == "importedAt" && value) {
+      saved.own.imported_at = time_of(*value);
+    } else if (words[i] == "imported") {
+      for (const std::string_view range : split(words[i + 1], ',')) {
+        if (!read_range(range, saved.own.imported)) return false;
+      }
     } else if (words[i] == "hadKeys" && value) {
       saved.own.had_keys = *value != 0;
     }
@@ -183,6 +194,11 @@ std::string nodes_file(const Table& table, const OwnVariables& own) {
   if (own.primary_heard) text += fmt::format(" primaryHeard {}", to_unix_ms(*own.primary_heard));
   if (own.had_keys) text += " hadKeys 1";
   if (own.replaceable_until) text += fmt::format(" replaceableUntil {}", to_unix_ms(*own.replaceable_until));
+  if (!own.imported.empty()) {
+    text += fmt::format(" importedAt {} imported ", to_unix_ms(own.imported_at));
+    own.imported.for_each_range([&](unsigned first, unsigned last) { text += fmt::format("{}-{},", first, last); });
+    text.pop_back();
+  }
   return text + "\n";
 }
 

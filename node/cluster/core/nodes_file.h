@@ -23,6 +23,8 @@ struct OwnVariables {
   std::optional<WallTime> primary_heard{};  // by a replica, last; the Unix epoch: it has had none of its data yet
   bool had_keys = false;
   std::optional<WallTime> replaceable_until{};  // of a primary: so long a replica may be elected in its place
+  SlotSet imported{};                           // lately (imports.h)
+  WallTime imported_at{};                       // the last of them
 };
 
 struct SavedNodes {

@@ -7,6 +7,7 @@
 
 #include "node/cluster/core/claims.h"
 #include "node/cluster/core/epochs.h"
+#include "node/cluster/core/imports.h"
 #include "node/cluster/core/manual_failover.h"
 #include "node/cluster/core/members.h"
 
@@ -31,16 +32,9 @@ void forget_others(Step& step) {
 
 std::optional<NodeId> copy_of(const NodeId* id) { return id == nullptr ? std::nullopt : std::optional(*id); }
 
-void forget_import(Shared& s, unsigned slot) {
-  for (auto& [id, peer] : s.peers) {
-    if (peer.imported) peer.imported->slots.remove(slot);
-  }
-}
-
 void give_back(Shared& s, unsigned slot, const std::optional<NodeId>& to) {
   Member* owner = to ? s.edit.find(*to) : nullptr;
   s.edit.give(slot, owner == nullptr || owner->is_replica() ? nullptr : owner);
-  forget_import(s, slot);
 }
 
 struct Obey {
@@ -122,7 +116,6 @@ struct Obey {
     const NodeId* before = s.table.migrating_to(order.slot);
     s.undo = [slot = order.slot, to = copy_of(before)](Step& later) { later.s.edit.set_migrating(slot, to); };
     s.edit.set_migrating(order.slot, target->id);
-    forget_import(s, order.slot);
     step.save_now();
     return "OK";
   }
@@ -156,15 +149,8 @@ struct Obey {
         give_back(later.s, slot, to);
         later.s.edit.set_importing(slot, from);
       };
-      if (was_imported && owner != nullptr) {
-        Peer& peer = s.peers.at(owner->id);
-        if (!peer.imported) peer.imported.emplace();
-        peer.imported->slots.add(order.slot);
-        peer.imported->until = step.now + Imported::kDefended;
-        peer.ping_now = true;  // behind the announcement: its answer ends this
-      }
+      if (was_imported) note_import(step, order.slot, owner);
     }
-    if (leaves) forget_import(s, order.slot);
     const bool urgent = target == &me || (leaves && s.table.migrating_to(order.slot) == nullptr);
     if (order.keys == 0 || target == &me) s.edit.set_migrating(order.slot, {});
     if (target == &me) s.edit.set_importing(order.slot, {});

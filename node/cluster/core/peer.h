@@ -19,14 +19,6 @@ struct Vote {
   Instant at;
 };
 
-// Slots that this node has taken from a member on an operator's order, and which that may still claim.
-struct Imported {
-  static constexpr Seconds kDefended{60};
-
-  SlotSet slots;
-  Instant until;
-};
-
 struct Peer {
   Member* member = nullptr;  // in the table, where it stays as long as it is known
 
@@ -51,11 +43,11 @@ struct Peer {
   std::optional<Instant> failed_since;  // since when it counts as FAIL here
   std::map<NodeId, Instant> reports;    // primaries that say it is down, and when they said so last
   SlotSet disowned;                     // slots that it claims no more; they stay its own until another claims them
-  std::optional<Imported> imported;
-  Instant epoch_since;                           // when it said its present configuration epoch first
-  uint64_t current_epoch = 0;                    // as it said last
-  std::optional<NodeId> followed;                // its primary, when it was a replica last
-  Vote vote;                                     // about who takes its place
+  SlotSet unshown;                      // slots that it has here, and that the news of its epoch did not show
+  Instant epoch_since;                  // when it said its present configuration epoch first
+  uint64_t current_epoch = 0;           // as it said last
+  std::optional<NodeId> followed;       // its primary, when it was a replica last
+  Vote vote;                            // about who takes its place
   bool had_replicas = false, had_slots = false;  // at the last look (replica_migration.h)
   std::optional<Instant> orphaned_since;         // a primary with slots: since when it has had no living replica
 

@@ -54,8 +54,7 @@ void Shared::leave_place() {
   health.doubted_until.reset();
   health.resumed_at.reset();
   predecessor.reset();
-  contested_by.reset();
-  for (auto& [id, peer] : peers) peer.imported.reset();
+  imports.reset();
 }
 
 size_t Shared::living_replicas(const NodeId& primary) const {

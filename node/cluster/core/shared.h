@@ -67,6 +67,23 @@ struct Predecessor {
   SlotSet imports;  // that it had begun, and about which no operator has said anything since
 };
 
+// Slots that have lately been moved to this node (imports.h).
+struct Imports {
+  static constexpr Seconds kKeptFor{60};  // after the last one
+
+  struct Rival {
+    NodeId id;
+    uint64_t epoch;
+  };
+
+  SlotSet slots;
+  Instant last;                     // when the last one was
+  std::set<LinkId> known_on;        // links on which a primary has answered since, and has claimed none of them
+  std::optional<Rival> rival;       // has the epoch to win some, and is not outbid yet
+  unsigned outbid = 0;              // so many rivals, since the last one
+  std::optional<NodeId> successor;  // has taken this node's other slots
+};
+
 // Whose data a replica has.
 enum class DataOf : uint8_t {
   primary,  // its primary's, as far as the stream has come
@@ -93,7 +110,7 @@ struct Shared {
   Vote own_vote;                    // about who takes this node's own place
   std::function<void(Step&)> undo;  // of the last order, if others would rely on it and it cannot be saved
   std::optional<Predecessor> predecessor;
-  std::optional<NodeId> contested_by;  // has the epoch to win back slots that were imported here
+  std::optional<Imports> imports;
   Health health;
 
   bool own_ip_is_sure = false;            // a link of this run has shown it

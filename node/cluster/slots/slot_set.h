@@ -63,6 +63,16 @@ class SlotSet {
       first = next(last + 1);
     }
   }
+  // The slots that both have.
+  friend SlotSet operator&(SlotSet one, const SlotSet& other) {
+    for (size_t i = 0; i < one.words_.size(); ++i) one.words_[i] &= other.words_[i];
+    return one;
+  }
+  // The slots that only the first has.
+  friend SlotSet operator-(SlotSet one, const SlotSet& other) {
+    for (size_t i = 0; i < one.words_.size(); ++i) one.words_[i] &= ~other.words_[i];
+    return one;
+  }
   bool operator==(const SlotSet&) const = default;
 
  private:

@@ -3,117 +3,10 @@
 
 #include <algorithm>
 
-#include "node/cluster/core/cluster.h"
+#include "tests/unit/node/cluster/a_member.h"
 
 namespace holdfast::cluster {
 namespace {
-
-constexpr std::string_view kMe = "07c37dfeb235213a872192d90877d0cd55635b91";
-constexpr std::string_view kPeer = "67ed2db8d677e59ec4a4cefb06858cf2a1a89fa1";
-constexpr std::string_view kThird = "824fe116063bc5fcf9f4ffd895bc17aee7731ac3";
-
-NodeId node(std::string_view text) { return *NodeId::parse(text); }
-
-// This node has slots 0 to 99, `kPeer` 100 to 199, whose replica is `kThird`.
-class AMember : public testing::Test {
- protected:
-  void SetUp() override {
-    const std::string saved = std::string(kMe) + " 127.0.0.1:7000@17000 myself,master - 0 0 1 connected 0-99\n" +
-                              std::string(kPeer) + " 127.0.0.1:7001@17001 master - 0 0 2 connected 100-199\n" +
-                              std::string(kThird) + " 127.0.0.1:7002@17002 slave " + std::string(kPeer) +
-                              " 0 0 2 connected\nvars currentEpoch 5 lastVoteEpoch 4\n";
-    restart(saved);
-  }
-  void restart(const std::string& saved) {
-    const Options options{
-        .node_timeout = Millis(1000), .require_full_coverage = false, .port = 7000, .bus_port = 17000};
-    auto opened = Cluster::open(saved, options, 1, around_);
-    ASSERT_TRUE(opened) << opened.error().text;
-    core_ = std::move(*opened);
-    links_.clear();
-    note(core_->start(SlotSet(), around_));
-    for (const auto& [port, link] : links_) {
-      around_.now += Millis(1);
-      (void)core_->link_up(link, "127.0.0.1", around_);
-    }
-    accepted_ = core_->new_link();
-    (void)core_->accepted(accepted_, "127.0.0.1", "127.0.0.1", around_);
-  }
-
-  void note(const Actions& actions) {
-    for (const Effect& effect : actions.sends) {
-      if (const auto* connect = std::get_if<ConnectLink>(&effect)) links_[connect->port] = connect->link;
-    }
-    if (actions.persist_first) saved_ = *actions.persist_first;
-  }
-  // The process with this bus port is gone, though its host is up.
-  void end_process(uint16_t port) {
-    note(core_->link_down(links_[port], LinkEnd::lost, around_));
-    around_.now += Millis(200);
-    note(core_->advance(around_));
-    note(core_->link_down(links_[port], LinkEnd::refused, around_));
-  }
-  Message message(MessageType type, std::string_view from, uint16_t port) const {
-    return {.header = {.type = type,
-                       .current_epoch = 5,
-                       .config_epoch = 2,
-                       .sender = node(from),
-                       .port = port,
-                       .bus_port = static_cast<uint16_t>(port + 10000)},
-            .body = {}};
-  }
-  Actions hear(const Message& heard) {
-    around_.now += Millis(1);
-    return core_->received(accepted_, heard, around_);
-  }
-  static std::vector<MessageType> sent(const Actions& actions) {
-    std::vector<MessageType> types;
-    for (const auto* effects : {&actions.sends, &actions.after_persist}) {
-      for (const Effect& effect : *effects) {
-        if (const auto* send = std::get_if<SendBytes>(&effect)) types.push_back(send->type);
-      }
-    }
-    return types;
-  }
-  Message vote_request(uint64_t epoch, uint8_t flags = message_flag::kForcedVote) const {
-    Message request = message(MessageType::vote_request, kThird, 7002);
-    request.header.current_epoch = epoch;
-    request.header.primary = node(kPeer);
-    request.header.message_flags = flags;
-    for (unsigned slot = 100; slot < 200; ++slot) request.header.slots.add(slot);
-    return request;
-  }
-  Message claim(std::string_view from, uint16_t port, uint64_t epoch, unsigned first = 100, unsigned last = 199) const {
-    Message ping = message(MessageType::ping, from, port);
-    ping.header.config_epoch = epoch;
-    ping.header.current_epoch = std::max<uint64_t>(epoch, 5);
-    for (unsigned slot = first; slot <= last; ++slot) ping.header.slots.add(slot);
-    ping.body = Gossip{};
-    return ping;
-  }
-  // Time passes, in which `kPeer` answers. Returns whether held writes were released.
-  bool pass(Millis time) {
-    Message answer = message(MessageType::pong, kPeer, 7001);
-    answer.header.current_epoch = peers_epoch_;
-    answer.header.slots = vote_request(6).header.slots;
-    answer.body = Gossip{};
-    bool released = false;
-    for (Millis passed{0}; passed < time; passed += Millis(10)) {
-      around_.now += Millis(10);
-      for (const Actions& actions : {core_->advance(around_), core_->received(links_[17001], answer, around_)}) {
-        released |= actions.pause && !actions.pause->on;
-      }
-    }
-    return released;
-  }
-
-  Surroundings around_{.now = Instant(Seconds(100)), .wall = from_unix_ms(1'700'000'000'000)};
-  std::unique_ptr<Cluster> core_;
-  std::map<uint16_t, LinkId> links_;
-  LinkId accepted_ = 0;
-  uint64_t peers_epoch_ = 5;
-  std::string saved_;
-};
 
 TEST_F(AMember, AnswersAStrangersPingAndTakesNothingFromIt) {
   const Message ping = message(MessageType::ping, std::string(40, 'a'), 7009);
@@ -387,34 +280,6 @@ TEST_F(AMember, WaitsNoLongerForThatIfTheClockWasSetBack) {
   EXPECT_TRUE(core_->table().ok());
 }
 
-// The source has taken an epoch that was not known here, and its messages from before the move come late.
-TEST_F(AMember, KeepsAnImportedSlotAgainstAHigherEpochOfItsSource) {
-  (void)pass(Millis(200));
-  ASSERT_TRUE(core_->order(SetSlot{.slot = 150, .to = SetSlot::To::importing, .node = node(kPeer)}, around_).result);
-  ASSERT_TRUE(core_->order(SetSlot{.slot = 150, .to = SetSlot::To::node, .node = node(kMe)}, around_).result);
-  const Actions actions = hear(claim(kPeer, 7001, 7));
-  EXPECT_TRUE(actions.lost_slots.empty());
-  EXPECT_EQ(core_->table().owner(150), &core_->table().myself());
-  EXPECT_EQ(core_->table().myself().config_epoch, 8u);
-  (void)hear(claim(kPeer, 7001, 9));  // so it means it
-  EXPECT_EQ(core_->table().owner(150), core_->table().find(node(kPeer)));
-}
-
-// As after a reshard that has emptied it.
-TEST_F(AMember, LeavesImportedSlotsToASourceThatHasBecomeItsSuccessor) {
-  (void)pass(Millis(200));
-  ASSERT_TRUE(core_->order(SetSlot{.slot = 150, .to = SetSlot::To::importing, .node = node(kPeer)}, around_).result);
-  ASSERT_TRUE(core_->order(SetSlot{.slot = 150, .to = SetSlot::To::node, .node = node(kMe)}, around_).result);
-  Message replica = claim(kPeer, 7001, 6);
-  replica.header.slots = core_->table().myself().slots;
-  replica.header.primary = node(kMe);
-  (void)hear(replica);
-  Message successor = claim(kPeer, 7001, 8);
-  successor.header.slots = replica.header.slots;
-  (void)hear(successor);
-  EXPECT_EQ(core_->table().myself().primary, node(kPeer));
-}
-
 TEST_F(AMember, YieldsToItsReplicaThatWasElectedInTheSameEpoch) {
   Message replica = claim(kThird, 7002, 1, 0, 99);
   replica.header.primary = node(kMe);
@@ -472,6 +337,31 @@ TEST_F(AMember, PassesOnNoClaimThatItsOwnerDoesNotMake) {
   const Actions told = hear(claim(kThird, 7002, 1, 197, 197));
   const auto& update = std::get<SendBytes>(told.sends.back());
   EXPECT_EQ(std::get<SlotsNews>(parse(*update.bytes).message.body).slots, claim(kPeer, 7001, 9, 100, 197).header.slots);
+}
+
+// It has been away, and hears of the owner's epoch from another.
+TEST_F(AMember, PassesOnNoSlotThatTheNewsOfAnEpochDidNotShow) {
+  Message update = claim(kThird, 7002, 1, 199, 199);
+  update.header.type = MessageType::update;
+  update.body =
+      SlotsNews{.config_epoch = 9, .owner = node(kPeer), .slots = claim(kPeer, 7001, 9, 100, 198).header.slots};
+  (void)hear(update);
+  EXPECT_EQ(sent(hear(claim(kThird, 7002, 1, 199, 199))), std::vector{MessageType::pong});
+}
+
+// Else a primary that does not give in about the first would never hear of its successor.
+TEST_F(AMember, TellsOfEachNewerOwner) {
+  EXPECT_EQ(sent(hear(claim(kThird, 7002, 0, 99, 100))),
+            (std::vector{MessageType::pong, MessageType::update, MessageType::update}));
+}
+
+// An operator has said that a slot is the primary's just as that was replaced. All others give it to the successor.
+TEST_F(AMember, TakesTheSlotsThatANewReplicaShowsAsItsPrimarys) {
+  Message replica = claim(kPeer, 7001, 1, 0, 100);
+  replica.header.primary = node(kMe);
+  (void)hear(replica);
+  EXPECT_EQ(core_->table().owner(100), &core_->table().myself());
+  EXPECT_EQ(core_->table().owner(101), nullptr);
 }
 
 // Passed on by UPDATE, that would take them from its successor.

@@ -1,0 +1,32 @@
+// A slot that has just been moved here has its keys nowhere else, and who loses a slot deletes them. Yet a node that has not
+// heard of the move may claim it under a higher epoch: its source, an owner before that, or the successor of either. So for a
+// minute after its last import this node keeps such slots against everybody, and outbids (epochs.h), with two exceptions:
+// - its own successor, which has the keys too;
+// - a primary that has shown that it knows of the import, and then says itself that it has the slot: an operator has put it there.
+// A slot may have gone on without this node's hearing of it, if it is migrating or this node is replaced. Then nobody is outbid,
+// and the claimant is asked: its answer wins the slot, late messages and what others say of it do not.
+#pragma once
+
+#include "node/cluster/core/step.h"
+
+namespace holdfast::cluster {
+
+// How a claim has come. Only answers to this node's PINGs are sure to come in the order in which they were said.
+enum class Heard : uint8_t { in_answer, otherwise };
+
+// An operator has ended the import of a slot, from `source` if it had an owner.
+void note_import(Step& step, unsigned slot, const Member* source);
+
+// Notes who knows of the imports, by an answer whose claims have been taken.
+void hear_answer_to_imports(Step& step, const Member& sender, const Header& header);
+
+// `won`: the slots that a claim under `epoch` would win. Takes out those that this node keeps.
+void keep_imports(Step& step, const Member& claimant, uint64_t epoch, Heard heard, SlotSet& won);
+
+// Whether this node is replaced, and has heard of a claim to what it keeps. It must not serve until the claimant has answered.
+bool imports_are_in_doubt(const Shared& s);
+
+// Ends the minute.
+void watch_imports(Step& step);
+
+}  // namespace holdfast::cluster

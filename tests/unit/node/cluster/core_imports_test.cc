@@ -1,0 +1,156 @@
+// Who can take a slot from the primary to which it has just been moved, with its keys.
+#include <gtest/gtest.h>
+
+#include "tests/unit/node/cluster/a_member.h"
+
+namespace holdfast::cluster {
+namespace {
+
+// This node has imported slot 150 from `kPeer`, under epoch 6.
+class ATarget : public AMember {
+ protected:
+  void SetUp() override {
+    AMember::SetUp();
+    (void)pass(Millis(200));
+    order({.slot = 150, .to = SetSlot::To::importing, .node = node(kPeer)});
+    order({.slot = 150, .to = SetSlot::To::node, .node = node(kMe)});
+  }
+  void order(const SetSlot& order) {
+    const auto outcome = core_->order(order, around_);
+    ASSERT_TRUE(outcome.result);
+    note(outcome.actions);
+  }
+  // `kPeer` answers the oldest PING.
+  void answer(uint64_t epoch, bool with_the_slot) {
+    Message pong = claim(kPeer, 7001, epoch);
+    pong.header.type = MessageType::pong;
+    if (!with_the_slot) pong.header.slots.remove(150);
+    around_.now += Millis(1);
+    (void)core_->received(links_[17001], pong, around_);
+  }
+  Message hearsay(uint64_t epoch) const {
+    Message update = message(MessageType::update, kThird, 7002);
+    update.header.primary = node(kPeer);
+    update.body = SlotsNews{.config_epoch = epoch, .owner = node(kPeer), .slots = claim(kPeer, 7001, 0).header.slots};
+    return update;
+  }
+  // `kThird` takes this node's place, and has not heard of the import.
+  void be_replaced() {
+    Message replica = claim(kThird, 7002, 1, 0, 99);
+    replica.header.primary = node(kMe);
+    (void)hear(replica);
+    (void)hear(claim(kThird, 7002, 8, 0, 99));
+    ASSERT_EQ(core_->table().myself().slot_count, 1U);
+  }
+  bool has_the_slot() const { return core_->table().owner(150) == &core_->table().myself(); }
+  uint64_t epoch() const { return core_->table().myself().config_epoch; }
+};
+
+// The source ends a move of its own at the same moment, and outbids for that one's sake.
+TEST_F(ATarget, OutbidsASourceThatHasNotHeardOfTheMove) {
+  EXPECT_TRUE(hear(claim(kPeer, 7001, 7)).lost_slots.empty());
+  EXPECT_EQ(epoch(), 8U);
+  answer(9, true);
+  EXPECT_EQ(epoch(), 10U);
+  EXPECT_TRUE(has_the_slot());
+}
+
+TEST_F(ATarget, OutbidsTheSuccessorOfItsSource) {
+  answer(2, false);
+  Message replica = claim(kThird, 7002, 2);
+  replica.header.type = MessageType::pong;
+  replica.header.primary = node(kPeer);
+  (void)core_->received(links_[17002], replica, around_);
+  (void)hear(claim(kThird, 7002, 9));
+  EXPECT_TRUE(has_the_slot());
+  EXPECT_EQ(epoch(), 10U);
+}
+
+TEST_F(ATarget, DoesNotOutbidForEver) {
+  int claims = 0;
+  for (; has_the_slot() && claims < 100; ++claims) (void)hear(claim(kPeer, 7001, epoch() + 1));
+  EXPECT_EQ(claims, 9);
+}
+
+TEST_F(ATarget, BelievesNoHearsayAboutASourceThatHasGivenTheSlotUp) {
+  answer(2, false);
+  EXPECT_EQ(sent(hear(hearsay(8))), std::vector{MessageType::ping});
+  answer(8, false);
+  EXPECT_TRUE(has_the_slot());
+  EXPECT_EQ(epoch(), 6U);
+}
+
+// The others would leave the slot with the dead.
+TEST_F(ATarget, OutbidsHearsayAboutASourceThatIsGone) {
+  answer(8, false);
+  (void)core_->link_down(links_[17001], LinkEnd::lost, around_);
+  (void)hear(hearsay(8));
+  EXPECT_TRUE(has_the_slot());
+  EXPECT_EQ(epoch(), 9U);
+}
+
+TEST_F(ATarget, GivesInToAnOperatorWhoPutsTheSlotBackByForce) {
+  answer(2, false);
+  (void)hear(claim(kPeer, 7001, 7));
+  EXPECT_TRUE(has_the_slot()) << "that may be a late message";
+  answer(7, true);
+  EXPECT_FALSE(has_the_slot());
+}
+
+TEST_F(ATarget, OutbidsNobodyForASlotThatMigratesOn) {
+  order({.slot = 150, .to = SetSlot::To::migrating, .node = node(kPeer)});
+  (void)hear(claim(kPeer, 7001, 7));
+  EXPECT_TRUE(has_the_slot());
+  EXPECT_EQ(epoch(), 6U);
+  answer(7, true);
+  EXPECT_FALSE(has_the_slot());
+}
+
+TEST_F(ATarget, KeepsTheSlotOverARestart) {
+  around_.wall += Seconds(59);
+  restart(saved_);
+  (void)hear(claim(kPeer, 7001, 7));
+  EXPECT_TRUE(has_the_slot());
+  around_.now += Seconds(1);
+  (void)hear(claim(kPeer, 7001, 9));
+  EXPECT_FALSE(has_the_slot()) << "the minute is over";
+}
+
+// An operator may have given its slots to others meanwhile.
+TEST_F(ATarget, GivesInAfterALongAbsence) {
+  around_.wall += Seconds(3600);
+  restart(saved_);
+  (void)hear(claim(kPeer, 7001, 7));
+  EXPECT_FALSE(has_the_slot());
+}
+
+// As after a reshard that has emptied it.
+TEST_F(ATarget, GivesInToASourceThatHasBecomeItsSuccessor) {
+  Message replica = claim(kPeer, 7001, 6);
+  replica.header.slots = core_->table().myself().slots;
+  replica.header.primary = node(kMe);
+  (void)hear(replica);
+  Message successor = claim(kPeer, 7001, 8);
+  successor.header.slots = replica.header.slots;
+  (void)hear(successor);
+  EXPECT_EQ(core_->table().myself().primary, node(kPeer));
+}
+
+TEST_F(ATarget, ThatIsReplacedKeepsASlotThatNobodyElseClaims) {
+  be_replaced();
+  (void)hear(hearsay(9));
+  EXPECT_FALSE(core_->table().ok());
+  answer(9, false);
+  EXPECT_TRUE(has_the_slot());
+  EXPECT_TRUE(core_->table().ok());
+}
+
+TEST_F(ATarget, ThatIsReplacedFollowsItsSuccessorIfTheSlotHasGoneOn) {
+  be_replaced();
+  answer(9, true);
+  EXPECT_EQ(core_->table().myself().primary, node(kThird));
+  EXPECT_EQ(epoch(), 6U);
+}
+
+}  // namespace
+}  // namespace holdfast::cluster
