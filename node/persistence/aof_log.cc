@@ -108,6 +108,7 @@ void AppendOnlyLog::flush() {
     buffer_.clear();
     return;
   }
+  if (written_ + buffer_.size() == appended_) given_up_ = 0;
   if (!buffer_.empty()) {
     if (policy_ == FsyncPolicy::always) {
       if (!sync_paused_) sync_requested_ = appended_;
@@ -133,7 +134,7 @@ void AppendOnlyLog::flush() {
     buffer_.clear();
     if (buffer_.capacity() > kKeptBuffer) buffer_ = {};
   }
-  if (policy_ != FsyncPolicy::always && written_ != appended_ && held_up_at_ != written_.load()) wait_for_write();
+  if (policy_ != FsyncPolicy::always && written_ != appended_ && worth_waiting()) wait_for_write();
   if (failed()) {
     if (clock_.now() - last_try_ >= kRoomInterval) try_again();
     return;
@@ -141,6 +142,9 @@ void AppendOnlyLog::flush() {
   if (policy_ == FsyncPolicy::everysec) sync_each_second(clock_.now());
   if (policy_ == FsyncPolicy::always && journal_wanted_) sync_file_each_second(clock_.now());
 }
+
+// Not for the write that is held back, nor for a disk that holds back one after the other.
+bool AppendOnlyLog::worth_waiting() const { return given_up_ == 0 || (given_up_ == 1 && written_ != held_up_at_); }
 
 // Call it when a log thread writes.
 void AppendOnlyLog::wait_for_write() {
@@ -150,6 +154,7 @@ void AppendOnlyLog::wait_for_write() {
     if (wrote_.wait_for(lock, kPatience / kLooks, [this] { return written_ == appended_ || failed(); })) return;
     asleep = threads_sleep(lock) && written_ == before ? asleep + 1 : 0;
   }
+  ++given_up_;
   held_up_at_ = written_;
   lock.unlock();
   if (clock_.now() < next_complaint_) return;

@@ -14,8 +14,8 @@
 // Under `everysec` and `no`, what flush() was given has left the process when it returns, so it survives the end of the
 // process. During a sync another log thread writes, and flush() waits for it: some file systems let no write pass until
 // the sync has ended. It gives up only when the log threads have slept for kPatience, not while one lacks a processor.
-// After that, writes queue, and nobody waits until the disk has let that write pass. The same holds for a command with a
-// long value, which is not copied but written from where the value lies.
+// After that, writes queue, and nobody waits until the disk has let that write pass; if it holds back the next one too,
+// until all have. The same holds for a command with a long value, which is not copied but written from where the value lies.
 //
 // Except under `always`, a log thread ends soon after its work. While it lives, it shares the table of open files with
 // the executor, which costs the executor two more atomic operations for each system call on a socket (2 % of a
@@ -167,6 +167,7 @@ class AppendOnlyLog final : public EffectSink {
 
   void write_timestamp();
   void enqueue(Job job);
+  bool worth_waiting() const;
   void wait_for_write();
   bool threads_sleep(std::unique_lock<std::mutex>& lock) const;
   bool idle() const;
@@ -227,9 +228,10 @@ class AppendOnlyLog final : public EffectSink {
   uint64_t file_sync_requested_ = 0;  // offset up to which a sync of the file itself was asked for, with a journal
   uint64_t delayed_syncs_ = 0;
   bool delay_counted_ = false;
-  std::optional<uint64_t> held_up_at_;  // written_, when flush() last gave up waiting
-  Instant next_complaint_;              // about that
-  Instant last_try_;                    // last try to write what found no room
+  unsigned given_up_ = 0;    // waits of flush(), since the file last had everything
+  uint64_t held_up_at_ = 0;  // written_ at the last of them
+  Instant next_complaint_;   // about that
+  Instant last_try_;         // last try to write what found no room
 
   // Handles of the file: kSyncs, or fewer if the system provides no more. The first one writes. That handle and the
   // file's size belong to the log thread that writes or, while all are idle, to the executor.

@@ -6,6 +6,7 @@
 #include <sched.h>
 #include <unistd.h>
 
+#include <array>
 #include <cerrno>
 #include <condition_variable>
 #include <filesystem>
@@ -444,6 +445,40 @@ TEST_F(AppendOnlyLogTest, WritesAreWaitedForAgainOnceTheDiskHasLetOnePass) {
   feed(*log_, 0, {"SET", "a", "next"});
   log_->flush();
   EXPECT_EQ(fs_.content("log").size(), log_->appended_offset());
+  EXPECT_TRUE(log_->close());
+}
+
+TEST_F(AppendOnlyLogTest, ADiskThatHoldsBackEachWriteIsNotWaitedForEachTime) {
+  start(FsyncPolicy::everysec);
+  fs_.set_sync_hook([this](const std::string&) { disk_.wait(); });
+  feed(*log_, 0, {"SET", "a", "1"});
+  clock_.advance(Seconds(1));
+  log_->flush();
+  disk_.await_waiter();
+  std::array<Barrier, 2> held;
+  std::atomic<size_t> writes{0};
+  std::atomic<bool> flushed{false};
+  const auto end = std::chrono::steady_clock::now() + Seconds(10);
+  fs_.set_append_hook([&](const std::string&) {
+    if (const size_t number = writes++; number < held.size()) return held[number].wait();
+    while (!flushed && std::chrono::steady_clock::now() < end) std::this_thread::yield();
+  });
+  const auto write = [&] {
+    feed(*log_, 0, {"SET", "a", "2"});
+    log_->flush();
+  };
+  for (Barrier& barrier : held) {
+    write();
+    barrier.await_waiter();
+    write();
+    barrier.open();
+    const size_t next = static_cast<size_t>(&barrier - held.data()) + 2;
+    EXPECT_TRUE(eventually([&] { return writes == next; }));
+  }
+  write();
+  EXPECT_LT(fs_.content("log").size(), log_->appended_offset());
+  flushed = true;
+  disk_.open();
   EXPECT_TRUE(log_->close());
 }
 
