@@ -203,15 +203,14 @@ void World::check_imports() {
     const auto& [slot, import] = entry;
     const Member& target = *import.target;
     if (!target.up() || target.incarnation() != import.incarnation) return true;
-    const NodeId owner = target.owner(slot);
-    if (owner == target.id) return false;
     const bool replaced = std::ranges::any_of(members_, [&](const auto& member) {
       return member->is_primary() && member->followed == target.host() && member->primary_since >= target.primary_since;
     });
-    if (!replaced) {
-      fail(fmt::format("{} has lost slot {}, which it had imported, to {}", target.host(), slot, owner.view()));
+    if (!replaced && target.owner(slot) != target.id) {
+      fail(fmt::format("{} has lost slot {}, which it had imported, to {}", target.host(), slot,
+                       target.owner(slot).view()));
     }
-    return true;
+    return replaced;
   });
 }
 

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "node/cluster/core/health.h"
+#include "node/cluster/core/imports.h"
 
 namespace holdfast::cluster {
 
@@ -26,7 +27,7 @@ void take_next_epoch(Step& step) {
 
 void defend_imports(Step& step) {
   Shared& s = step.s;
-  if (!s.imports || s.imports->successor) return;
+  if (!s.imports || s.imports->place != Imports::Place::held) return;
   const auto rival = std::exchange(s.imports->rival, std::nullopt);
   if (!rival || rival->epoch < s.table.myself().config_epoch) return;
   s.edit.raise_epoch(rival->epoch);
@@ -77,14 +78,13 @@ void hear_epoch(Step& step, const Member& sender) {
   if (step.now < step.s.health.keeps_epoch_until) return;
   take_next_epoch(step);
   step.notify(Level::notice, fmt::format("{} has the same epoch: this node takes {}", shown(sender), me.config_epoch));
-  if (step.s.imports) step.announce();  // the other may be serving one of them
 }
 
 void watch_epoch(Step& step) {
   const Shared& s = step.s;
   // Else it may have a successor itself, which it would outbid.
   if (!s.health.in_place || s.manual.successor || !s.is_voter(s.table.myself())) return;
-  if (!step.due(s.health.keeps_epoch_until)) return;
+  if (!step.due(s.health.keeps_epoch_until) || imports_are_in_doubt(s)) return;
   defend_imports(step);
   outbid_lost_replicas(step);
 }

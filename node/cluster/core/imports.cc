@@ -1,22 +1,57 @@
 #include "node/cluster/core/imports.h"
 
+#include <algorithm>
+#include <utility>
+
+#include "node/cluster/core/health.h"
+
 namespace holdfast::cluster {
 
 namespace {
 
-// Whether it was a replica of this node, or of one that was.
-bool descends_from_me(const Shared& s, const Member& member) {
-  const NodeId& me = s.table.myself().id;
-  const std::optional<NodeId>& primary = s.peers.at(member.id).followed;
-  if (!primary || *primary == me) return primary.has_value();
-  const auto above = s.peers.find(*primary);
-  return above != s.peers.end() && above->second.followed == me;
+using Place = Imports::Place;
+
+void end_the_minute(Step& step) {
+  std::optional<Imports>& imports = step.s.imports;
+  if (imports && step.due(imports->last + Imports::kKeptFor)) imports.reset();
 }
 
-// Whether a member that wins these slots of this node takes its place. If it has slots already, it leads another shard.
+void note_replicas(Shared& s) {
+  for (const auto& [id, peer] : s.peers) {
+    if (peer.member->primary == s.table.myself().id) s.imports->replicas.insert(id);
+  }
+}
+
+// Whether a member that wins these slots of this node takes its place.
 bool succeeds(const Shared& s, const Member& claimant, const SlotSet& won) {
-  if (claimant.id == s.imports->successor) return true;
-  return claimant.slot_count == 0 && (descends_from_me(s, claimant) || !(won - s.imports->slots).empty());
+  const Imports& imports = *s.imports;
+  if (claimant.id == imports.successor || imports.replicas.contains(claimant.id)) return true;
+  if (claimant.slot_count > 0) return false;  // it leads another shard
+  return s.peers.at(claimant.id).followed == s.table.myself().id || !(won - imports.slots).empty();
+}
+
+Place judge_place(Step& step) {
+  Shared& s = step.s;
+  const Imports& imports = *s.imports;
+  const auto leads = [&](const NodeId& id) {
+    const Member* member = s.table.find(id);
+    return member != nullptr && s.is_voter(*member);
+  };
+  if (imports.place == Place::maybe_lost || std::ranges::any_of(imports.replicas, leads)) return Place::maybe_lost;
+  const std::optional<Instant>& back = s.health.reached_since;
+  if (back && imports.place == Place::held) return Place::held;
+  // Whoever has replaced it has taken its older slots too, and a node that is in place has heard of that.
+  if (!(s.table.myself().slots - imports.slots).empty()) return s.health.in_place ? Place::held : Place::unsure;
+  if (imports.replicas.empty()) return Place::maybe_lost;  // an operator may have, and nobody would tell
+  if (!back) return Place::unsure;
+  bool all_follow = true;
+  for (const NodeId& id : imports.replicas) {
+    const auto peer = s.peers.find(id);
+    if (peer == s.peers.end() || peer->second.member->primary != s.table.myself().id) return Place::maybe_lost;
+    if (peer->second.confirmed < back) all_follow = false;
+  }
+  if (all_follow) return Place::held;
+  return step.due(*back + quarantine(s)) ? Place::maybe_lost : Place::unsure;
 }
 
 }  // namespace
@@ -24,12 +59,18 @@ bool succeeds(const Shared& s, const Member& claimant, const SlotSet& won) {
 void note_import(Step& step, unsigned slot, const Member* source) {
   Shared& s = step.s;
   Imports& imports = s.imports ? *s.imports : s.imports.emplace();
+  // An operator takes this node for the owner of its slots.
+  if (s.health.in_place) imports = {.slots = imports.slots, .last = step.now, .rival = imports.rival};
   imports.slots.add(slot);
   imports.last = step.now;
-  imports.outbid = 0;
-  imports.successor.reset();
   imports.known_on.clear();
+  note_replicas(s);
   if (source != nullptr) s.peers.at(source->id).ping_now = true;  // behind the announcement
+}
+
+void recall_imports(Shared& s, const SlotSet& slots, Instant last) {
+  s.imports = Imports{.slots = slots, .last = last, .place = Place::unsure};
+  note_replicas(s);
 }
 
 void hear_answer_to_imports(Step& step, const Member& sender, const Header& header) {
@@ -44,12 +85,13 @@ void hear_answer_to_imports(Step& step, const Member& sender, const Header& head
   } else {
     imports.known_on.erase(peer.link);
   }
-  if (claims_none && imports.successor && imports.rival && imports.rival->id == sender.id) imports.rival.reset();
+  const bool is_rival = imports.rival && imports.rival->id == sender.id;
+  if (claims_none && is_rival && imports.place != Place::held) imports.rival.reset();
 }
 
 void keep_imports(Step& step, const Member& claimant, uint64_t epoch, Heard heard, SlotSet& won) {
   Shared& s = step.s;
-  watch_imports(step);  // this process may have stood still
+  end_the_minute(step);  // this process may have stood still
   if (!s.imports) return;
   Imports& imports = *s.imports;
   const SlotSet mine = won & s.table.myself().slots;
@@ -58,24 +100,37 @@ void keep_imports(Step& step, const Member& claimant, uint64_t epoch, Heard hear
   for (const auto& [slot, target] : s.table.migrating()) staying.remove(slot);
   if (succeeds(s, claimant, staying)) {
     imports.successor = claimant.id;
+    imports.place = Place::maybe_lost;
     return;
   }
+  if (!(staying - imports.slots).empty()) imports.place = Place::maybe_lost;
   Peer& peer = s.peers.at(claimant.id);
-  const bool is_believed = imports.successor || imports.known_on.contains(peer.link);
-  const SlotSet contested = mine & imports.slots, outbid = is_believed ? SlotSet() : contested & staying;
+  const bool is_believed = imports.place == Place::maybe_lost || imports.known_on.contains(peer.link);
+  const SlotSet contested = mine & imports.slots, defended = is_believed ? SlotSet() : contested & staying;
   const bool has_answered = heard == Heard::in_answer && peer.confirmed >= imports.last;
-  const SlotSet kept = has_answered ? outbid : contested;
+  const SlotSet kept = has_answered ? defended : contested;
   won = won - kept;
-  if (kept != outbid) peer.ping_now = true;
-  if ((imports.successor ? kept : outbid).empty()) return;
+  if (kept.empty()) return;
+  if (kept != defended) {
+    peer.ping_now = true;
+    if (imports.place == Place::held) return;  // under a new epoch of this node the answer would win nothing
+  }
   if (!imports.rival || imports.rival->epoch < epoch) imports.rival = {.id = claimant.id, .epoch = epoch};
 }
 
-bool imports_are_in_doubt(const Shared& s) { return s.imports && s.imports->successor && s.imports->rival; }
+bool imports_are_in_doubt(const Shared& s) {
+  if (!s.imports || !s.imports->rival || s.imports->place == Place::held) return false;
+  const Member* rival = s.table.find(s.imports->rival->id);
+  return rival != nullptr && !rival->has(node_flag::kFailed);
+}
 
 void watch_imports(Step& step) {
-  std::optional<Imports>& imports = step.s.imports;
-  if (imports && step.due(imports->last + Imports::kKeptFor)) imports.reset();
+  Shared& s = step.s;
+  end_the_minute(step);
+  if (!s.imports) return;
+  note_replicas(s);
+  const Place place = judge_place(step);
+  if (std::exchange(s.imports->place, place) != place) step.look_again();
 }
 
 }  // namespace holdfast::cluster

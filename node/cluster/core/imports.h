@@ -3,8 +3,9 @@
 // minute after its last import this node keeps such slots against everybody, and outbids (epochs.h), with two exceptions:
 // - its own successor, which has the keys too;
 // - a primary that has shown that it knows of the import, and then says itself that it has the slot: an operator has put it there.
-// A slot may have gone on without this node's hearing of it, if it is migrating or this node is replaced. Then nobody is outbid,
-// and the claimant is asked: its answer wins the slot, late messages and what others say of it do not.
+// A slot may have gone on without this node's hearing of it, if it is migrating, or this node has been replaced, or has been away
+// and cannot rule that out. Then nobody is outbid, and the claimant is asked: its answer wins the slot, late messages and what
+// others say of it do not.
 #pragma once
 
 #include "node/cluster/core/step.h"
@@ -17,16 +18,19 @@ enum class Heard : uint8_t { in_answer, otherwise };
 // An operator has ended the import of a slot, from `source` if it had an owner.
 void note_import(Step& step, unsigned slot, const Member* source);
 
+// After a start: what had been imported before, and when the last of it.
+void recall_imports(Shared& s, const SlotSet& slots, Instant last);
+
 // Notes who knows of the imports, by an answer whose claims have been taken.
 void hear_answer_to_imports(Step& step, const Member& sender, const Header& header);
 
 // `won`: the slots that a claim under `epoch` would win. Takes out those that this node keeps.
 void keep_imports(Step& step, const Member& claimant, uint64_t epoch, Heard heard, SlotSet& won);
 
-// Whether this node is replaced, and has heard of a claim to what it keeps. It must not serve until the claimant has answered.
+// Whether this node may have been replaced, and has heard of a claim to what it keeps. It must not serve until that is settled.
 bool imports_are_in_doubt(const Shared& s);
 
-// Ends the minute.
+// Ends the minute, and judges whether this node may have been replaced. To be called behind judge_health.
 void watch_imports(Step& step);
 
 }  // namespace holdfast::cluster

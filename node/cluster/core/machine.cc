@@ -100,7 +100,7 @@ Machine::Machine(const SavedNodes& saved, const Options& options, uint64_t seed,
   }
   if (const SlotSet imported = own.imported & s.table.myself().slots; !imported.empty()) {
     const Millis age = std::clamp<Millis>(around.wall - own.imported_at, Millis(0), Imports::kKeptFor);
-    s.imports = Imports{.slots = imported, .last = around.now - age};
+    recall_imports(s, imported, around.now - age);
   }
   s.health.trusted_epoch = s.table.current_epoch();
   configure(options);
@@ -314,7 +314,7 @@ std::string Machine::saved_text(const Step& step) const {
     own.primary_heard = on_the_wall(*shared_.primary_heard);
   }
   if (const Instant until = replaceable_until(shared_); until > step.now) own.replaceable_until = on_the_wall(until);
-  if (shared_.imports && !shared_.imports->successor) {
+  if (shared_.imports && shared_.imports->place != Imports::Place::maybe_lost) {
     own.imported = shared_.imports->slots & shared_.table.myself().slots;
     own.imported_at = on_the_wall(shared_.imports->last);
   }

@@ -91,6 +91,9 @@ struct Obey {
     const Member& me = s.table.myself();
     if (me.is_replica()) return fail("ERR Please use SETSLOT only with masters.");
     if (s.predecessor) s.predecessor->imports.remove(order.slot);
+    // The move that is called off here may have been ended at its target.
+    const bool ends_move = order.to == SetSlot::To::stable || order.to == SetSlot::To::node;
+    if (s.imports && ends_move && s.table.migrating_to(order.slot) != nullptr) s.imports->slots.remove(order.slot);
     switch (order.to) {
       case SetSlot::To::migrating:
         return migrate(order);

@@ -76,12 +76,21 @@ struct Imports {
     uint64_t epoch;
   };
 
+  // Whether the slots can have gone on without this node's hearing of it.
+  enum class Place : uint8_t {
+    held,        // no
+    unsure,      // it has been away, and does not know yet
+    maybe_lost,  // it has been replaced, or cannot know
+  };
+
   SlotSet slots;
-  Instant last;                     // when the last one was
-  std::set<LinkId> known_on;        // links on which a primary has answered since, and has claimed none of them
-  std::optional<Rival> rival;       // has the epoch to win some, and is not outbid yet
-  unsigned outbid = 0;              // so many rivals, since the last one
-  std::optional<NodeId> successor;  // has taken this node's other slots
+  Instant last;  // when the last one was
+  Place place = Place::held;
+  std::set<NodeId> replicas{};        // that this node has had meanwhile
+  std::optional<NodeId> successor{};  // has taken this node's other slots
+  std::set<LinkId> known_on{};        // links on which a primary has answered since, and has claimed none of them
+  std::optional<Rival> rival{};       // has the epoch to win some, and is neither outbid nor believed yet
+  unsigned outbid = 0;                // so many rivals, since the last one
 };
 
 // Whose data a replica has.

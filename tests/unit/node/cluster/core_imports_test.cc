@@ -36,11 +36,32 @@ class ATarget : public AMember {
   }
   // `kThird` takes this node's place, and has not heard of the import.
   void be_replaced() {
-    Message replica = claim(kThird, 7002, 1, 0, 99);
-    replica.header.primary = node(kMe);
-    (void)hear(replica);
+    (void)hear(as_replica());
     (void)hear(claim(kThird, 7002, 8, 0, 99));
     ASSERT_EQ(core_->table().myself().slot_count, 1U);
+  }
+  Message as_replica() const {
+    Message replica = claim(kThird, 7002, 6, 0, 99);
+    replica.header.primary = node(kMe);
+    return replica;
+  }
+  // As a new node that is being filled.
+  void have_no_other_slots() { note(core_->order(DeleteSlots{as_replica().header.slots}, around_).actions); }
+  // It starts again with that slot alone and `kThird` as its replica. `kPeer` confirms it, and claims the slot under epoch 9.
+  void return_to_a_rival() {
+    (void)hear(as_replica());
+    have_no_other_slots();
+    restart(saved_);
+    answer(9, true);
+    (void)pass(Millis(400));
+    EXPECT_TRUE(has_the_slot());
+    EXPECT_EQ(epoch(), 6U);
+    EXPECT_FALSE(core_->table().ok());
+  }
+  // `kThird` answers the PINGs that have left so far.
+  void hear_answers(Message pong) {
+    pong.header.type = MessageType::pong;
+    for (int i = 0; i < 8; ++i) (void)core_->received(links_[17002], pong, around_);
   }
   bool has_the_slot() const { return core_->table().owner(150) == &core_->table().myself(); }
   uint64_t epoch() const { return core_->table().myself().config_epoch; }
@@ -106,6 +127,14 @@ TEST_F(ATarget, OutbidsNobodyForASlotThatMigratesOn) {
   EXPECT_FALSE(has_the_slot());
 }
 
+// The move may have been ended at its target, which outbids too.
+TEST_F(ATarget, NorOnceThatMoveIsCalledOff) {
+  order({.slot = 150, .to = SetSlot::To::migrating, .node = node(kPeer)});
+  order({.slot = 150, .to = SetSlot::To::stable});
+  answer(7, true);
+  EXPECT_FALSE(has_the_slot());
+}
+
 TEST_F(ATarget, KeepsTheSlotOverARestart) {
   around_.wall += Seconds(59);
   restart(saved_);
@@ -114,6 +143,62 @@ TEST_F(ATarget, KeepsTheSlotOverARestart) {
   around_.now += Seconds(1);
   (void)hear(claim(kPeer, 7001, 9));
   EXPECT_FALSE(has_the_slot()) << "the minute is over";
+}
+
+TEST_F(ATarget, ThatReturnsOutbidsOnceItsReplicaSaysThatItStillFollows) {
+  return_to_a_rival();
+  hear_answers(as_replica());
+  EXPECT_EQ(epoch(), 10U);
+  EXPECT_TRUE(core_->table().ok());
+}
+
+// Its replica has taken over, has moved the slots on, and follows their new owner.
+TEST_F(ATarget, ThatReturnsGivesInIfItsReplicaFollowsAnother) {
+  return_to_a_rival();
+  Message replica = claim(kThird, 7002, 9);
+  replica.header.primary = node(kPeer);
+  hear_answers(replica);
+  answer(9, true);
+  EXPECT_FALSE(has_the_slot());
+}
+
+TEST_F(ATarget, ThatReturnsGivesInIfItsReplicaIsGone) {
+  return_to_a_rival();
+  (void)pass(Millis(1000));
+  answer(9, true);
+  EXPECT_FALSE(has_the_slot());
+}
+
+// It hears first of slots that its successor has from others.
+TEST_F(ATarget, ThatReturnsGivesInToASuccessorThatHasOtherSlotsToo) {
+  return_to_a_rival();
+  (void)hear(claim(kThird, 7002, 11, 500, 500));
+  (void)hear(claim(kThird, 7002, 11, 150, 150));
+  EXPECT_FALSE(has_the_slot());
+}
+
+// `redis-cli --cluster fix` has given its slots to others.
+TEST_F(ATarget, ThatReturnsWithoutReplicasOrOlderSlotsGivesInToAnAnswer) {
+  have_no_other_slots();
+  restart(saved_);
+  answer(9, true);
+  EXPECT_FALSE(has_the_slot());
+}
+
+TEST_F(ATarget, ThatReturnsGivesInIfOlderSlotsHaveGoneToo) {
+  restart(saved_);
+  (void)hear(claim(kPeer, 7001, 9, 99, 199));
+  answer(9, true);
+  EXPECT_FALSE(has_the_slot());
+}
+
+TEST_F(ATarget, ThatReturnsOutbidsIfItsOlderSlotsStay) {
+  restart(saved_);
+  answer(9, true);
+  EXPECT_EQ(epoch(), 6U) << "it may yet hear of a successor";
+  (void)pass(Millis(1100));
+  EXPECT_TRUE(has_the_slot());
+  EXPECT_EQ(epoch(), 10U);
 }
 
 // An operator may have given its slots to others meanwhile.
