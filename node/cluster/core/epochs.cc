@@ -27,9 +27,9 @@ void take_next_epoch(Step& step) {
 
 void defend_imports(Step& step) {
   Shared& s = step.s;
-  if (!s.imports || s.imports->place != Imports::Place::held) return;
+  if (!may_outbid_rival(step)) return;
   const auto rival = std::exchange(s.imports->rival, std::nullopt);
-  if (!rival || rival->epoch < s.table.myself().config_epoch) return;
+  if (rival->epoch < s.table.myself().config_epoch) return;
   s.edit.raise_epoch(rival->epoch);
   take_next_epoch(step);
   step.notify(Level::notice, fmt::format("{} could win slots that were moved here: this node takes epoch {}",

@@ -18,7 +18,11 @@ void end_the_minute(Step& step) {
 
 void note_replicas(Shared& s) {
   for (const auto& [id, peer] : s.peers) {
-    if (peer.member->primary == s.table.myself().id) s.imports->replicas.insert(id);
+    if (peer.member->primary == s.table.myself().id) {
+      s.imports->replicas.insert(id);
+    } else if (peer.member->primary) {
+      s.imports->replicas.erase(id);
+    }
   }
 }
 
@@ -30,28 +34,28 @@ bool succeeds(const Shared& s, const Member& claimant, const SlotSet& won) {
   return s.peers.at(claimant.id).followed == s.table.myself().id || !(won - imports.slots).empty();
 }
 
-Place judge_place(Step& step) {
-  Shared& s = step.s;
+Place judge_place(const Shared& s) {
   const Imports& imports = *s.imports;
   const auto leads = [&](const NodeId& id) {
     const Member* member = s.table.find(id);
     return member != nullptr && s.is_voter(*member);
   };
   if (imports.place == Place::maybe_lost || std::ranges::any_of(imports.replicas, leads)) return Place::maybe_lost;
-  const std::optional<Instant>& back = s.health.reached_since;
-  if (back && imports.place == Place::held) return Place::held;
+  if (s.health.reached_since && imports.place == Place::held) return Place::held;
   // Whoever has replaced it has taken its older slots too, and a node that is in place has heard of that.
-  if (!(s.table.myself().slots - imports.slots).empty()) return s.health.in_place ? Place::held : Place::unsure;
-  if (imports.replicas.empty()) return Place::maybe_lost;  // an operator may have, and nobody would tell
-  if (!back) return Place::unsure;
-  bool all_follow = true;
-  for (const NodeId& id : imports.replicas) {
-    const auto peer = s.peers.find(id);
-    if (peer == s.peers.end() || peer->second.member->primary != s.table.myself().id) return Place::maybe_lost;
-    if (peer->second.confirmed < back) all_follow = false;
+  if ((s.table.myself().slots - imports.slots).empty()) return Place::maybe_lost;
+  return s.health.in_place ? Place::held : Place::unsure;
+}
+
+void note_rival(Step& step, const Member& claimant, uint64_t epoch) {
+  Shared& s = step.s;
+  std::optional<Imports::Rival>& rival = s.imports->rival;
+  if (!rival) {
+    rival = {.id = claimant.id, .epoch = epoch, .since = step.now};
+    for (auto& [id, peer] : s.peers) peer.ping_now |= s.imports->replicas.contains(id);
+  } else if (rival->epoch < epoch) {
+    rival = {.id = claimant.id, .epoch = epoch, .since = rival->since};
   }
-  if (all_follow) return Place::held;
-  return step.due(*back + quarantine(s)) ? Place::maybe_lost : Place::unsure;
 }
 
 }  // namespace
@@ -110,12 +114,23 @@ void keep_imports(Step& step, const Member& claimant, uint64_t epoch, Heard hear
   const bool has_answered = heard == Heard::in_answer && peer.confirmed >= imports.last;
   const SlotSet kept = has_answered ? defended : contested;
   won = won - kept;
-  if (kept.empty()) return;
   if (kept != defended) {
     peer.ping_now = true;
     if (imports.place == Place::held) return;  // under a new epoch of this node the answer would win nothing
   }
-  if (!imports.rival || imports.rival->epoch < epoch) imports.rival = {.id = claimant.id, .epoch = epoch};
+  if (!(kept & staying).empty()) note_rival(step, claimant, epoch);
+}
+
+bool may_outbid_rival(Step& step) {
+  const Shared& s = step.s;
+  if (!s.imports || !s.imports->rival || s.imports->place != Place::held) return false;
+  const Instant since = s.imports->rival->since;
+  const auto may_have_taken_over = [&](const auto& entry) {
+    const Peer& peer = entry.second;
+    return s.imports->replicas.contains(entry.first) && peer.confirmed < since && !peer.refused &&
+           !s.is_down(*peer.member);
+  };
+  return std::ranges::none_of(s.peers, may_have_taken_over) || step.due(since + quarantine(s));
 }
 
 bool imports_are_in_doubt(const Shared& s) {
@@ -129,7 +144,7 @@ void watch_imports(Step& step) {
   end_the_minute(step);
   if (!s.imports) return;
   note_replicas(s);
-  const Place place = judge_place(step);
+  const Place place = judge_place(s);
   if (std::exchange(s.imports->place, place) != place) step.look_again();
 }
 

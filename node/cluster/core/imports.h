@@ -27,6 +27,10 @@ void hear_answer_to_imports(Step& step, const Member& sender, const Header& head
 // `won`: the slots that a claim under `epoch` would win. Takes out those that this node keeps.
 void keep_imports(Step& step, const Member& claimant, uint64_t epoch, Heard heard, SlotSet& won);
 
+// Whether there is a claimant to outbid now. An operator may have made a replica take over while this node stood still for a moment, so
+// the replicas answer first.
+bool may_outbid_rival(Step& step);
+
 // Whether this node may have been replaced, and has heard of a claim to what it keeps. It must not serve until that is settled.
 bool imports_are_in_doubt(const Shared& s);
 

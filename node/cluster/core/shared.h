@@ -74,6 +74,7 @@ struct Imports {
   struct Rival {
     NodeId id;
     uint64_t epoch;
+    Instant since;
   };
 
   // Whether the slots can have gone on without this node's hearing of it.
@@ -86,7 +87,7 @@ struct Imports {
   SlotSet slots;
   Instant last;  // when the last one was
   Place place = Place::held;
-  std::set<NodeId> replicas{};        // that this node has had meanwhile
+  std::set<NodeId> replicas{};        // of this node, also those that are primaries now
   std::optional<NodeId> successor{};  // has taken this node's other slots
   std::set<LinkId> known_on{};        // links on which a primary has answered since, and has claimed none of them
   std::optional<Rival> rival{};       // has the epoch to win some, and is neither outbid nor believed yet

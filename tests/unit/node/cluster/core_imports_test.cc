@@ -47,17 +47,6 @@ class ATarget : public AMember {
   }
   // As a new node that is being filled.
   void have_no_other_slots() { note(core_->order(DeleteSlots{as_replica().header.slots}, around_).actions); }
-  // It starts again with that slot alone and `kThird` as its replica. `kPeer` confirms it, and claims the slot under epoch 9.
-  void return_to_a_rival() {
-    (void)hear(as_replica());
-    have_no_other_slots();
-    restart(saved_);
-    answer(9, true);
-    (void)pass(Millis(400));
-    EXPECT_TRUE(has_the_slot());
-    EXPECT_EQ(epoch(), 6U);
-    EXPECT_FALSE(core_->table().ok());
-  }
   // `kThird` answers the PINGs that have left so far.
   void hear_answers(Message pong) {
     pong.header.type = MessageType::pong;
@@ -145,40 +134,47 @@ TEST_F(ATarget, KeepsTheSlotOverARestart) {
   EXPECT_FALSE(has_the_slot()) << "the minute is over";
 }
 
-TEST_F(ATarget, ThatReturnsOutbidsOnceItsReplicaSaysThatItStillFollows) {
-  return_to_a_rival();
+TEST_F(ATarget, OutbidsOnceItsReplicaHasSaidThatItStillFollows) {
+  (void)hear(as_replica());
+  (void)hear(claim(kPeer, 7001, 9));
+  EXPECT_EQ(epoch(), 6U);
+  EXPECT_TRUE(core_->table().ok());
   hear_answers(as_replica());
   EXPECT_EQ(epoch(), 10U);
-  EXPECT_TRUE(core_->table().ok());
 }
 
-// Its replica has taken over, has moved the slots on, and follows their new owner.
-TEST_F(ATarget, ThatReturnsGivesInIfItsReplicaFollowsAnother) {
-  return_to_a_rival();
-  Message replica = claim(kThird, 7002, 9);
-  replica.header.primary = node(kPeer);
-  hear_answers(replica);
+// While it stood still for a moment, its replica was made to take over, and has moved the slot on.
+TEST_F(ATarget, DoesNotOutbidASuccessorOfWhichItHearsAMomentLater) {
+  (void)hear(as_replica());
+  (void)hear(claim(kPeer, 7001, 9));
+  hear_answers(claim(kThird, 7002, 8, 0, 99));
   answer(9, true);
-  EXPECT_FALSE(has_the_slot());
-}
-
-TEST_F(ATarget, ThatReturnsGivesInIfItsReplicaIsGone) {
-  return_to_a_rival();
-  (void)pass(Millis(1000));
-  answer(9, true);
-  EXPECT_FALSE(has_the_slot());
+  EXPECT_EQ(core_->table().myself().primary, node(kThird));
+  EXPECT_EQ(epoch(), 6U);
 }
 
 // It hears first of slots that its successor has from others.
-TEST_F(ATarget, ThatReturnsGivesInToASuccessorThatHasOtherSlotsToo) {
-  return_to_a_rival();
+TEST_F(ATarget, GivesInToASuccessorThatHasOtherSlotsToo) {
+  (void)hear(as_replica());
+  have_no_other_slots();
   (void)hear(claim(kThird, 7002, 11, 500, 500));
   (void)hear(claim(kThird, 7002, 11, 150, 150));
   EXPECT_FALSE(has_the_slot());
 }
 
+TEST_F(ATarget, ThatReturnsServesWhileItMovesTheSlotOn) {
+  have_no_other_slots();
+  restart(saved_);
+  (void)pass(Millis(100));
+  order({.slot = 150, .to = SetSlot::To::migrating, .node = node(kPeer)});
+  ASSERT_TRUE(core_->table().ok());
+  (void)hear(claim(kPeer, 7001, 7));
+  EXPECT_TRUE(core_->table().ok());
+}
+
 // `redis-cli --cluster fix` has given its slots to others.
-TEST_F(ATarget, ThatReturnsWithoutReplicasOrOlderSlotsGivesInToAnAnswer) {
+TEST_F(ATarget, ThatReturnsWithoutOlderSlotsGivesInToAnAnswer) {
+  (void)hear(as_replica());
   have_no_other_slots();
   restart(saved_);
   answer(9, true);
