@@ -1,5 +1,8 @@
 """Client libraries in cluster mode go on writing while primaries change and slots move, and every acknowledged write is kept.
 
+The one exception is replication's own: a primary, ours or Redis's, answers a moment before it sends a write to its replica, so a kill
+may take the last write of each client.
+
 A primary is killed, hands over on CLUSTER FAILOVER, or is told to end, in turn; in between slots are resharded and rebalanced.
 HOLDFAST_CLUSTER_FAILOVERS is how many failovers there are (3).
 """
@@ -36,6 +39,7 @@ class Writer:
     def __init__(self, space, library, nodes):
         self.library = library
         argv, self._expected = LIBRARIES[library]
+        self._events = []  # how many writes each lane had made after it, and what it was
         self._process = space.run(library, [*argv, *(node.port for node in nodes)])
 
     def lines(self):
@@ -55,9 +59,16 @@ class Writer:
     def stop(self):
         self._process.stop()
 
+    def note(self, event):
+        """What has happened during the writes since the last call."""
+        self._events.append((self.acknowledged(), event))
+
+    def event_of(self, lane, number):
+        return next((event for counts, event in self._events if number < counts[lane]), "the end")
+
     def missing(self, cluster):
-        """How many acknowledged writes the cluster does not have."""
-        lost = 0
+        """The acknowledged writes that the cluster does not have: how many of each lane, by what happened when they were made."""
+        lost = collections.Counter()
         with cluster.client() as client:
             for lane, count in enumerate(self.acknowledged()):
                 for begin in range(0, count, 1000):
@@ -65,7 +76,8 @@ class Writer:
                     with client.pipeline() as pipe:
                         for number in numbers:
                             pipe.get(f"{self.library}:{lane}:{number}")
-                        lost += sum(value != str(number) for value, number in zip(pipe.execute(), numbers))
+                        gone = [number for value, number in zip(pipe.execute(), numbers) if value != str(number)]
+                    lost.update((self.event_of(lane, number), lane) for number in gone)
         return lost
 
 
@@ -92,7 +104,7 @@ MANNERS = [kill, hand_over, end]
 
 
 def fail_over(cluster, turn):
-    """Lets the replica of another primary than last time take over, and returns how, once all is as before."""
+    """Lets the replica of another primary than last time take over, and returns how and from which kind of node, once all is as before."""
     manner = MANNERS[turn % 3]
     victim = cluster.primaries()[turn // 3 % 3]
     (heir,) = cluster.replicas_of(victim)
@@ -101,13 +113,15 @@ def fail_over(cluster, turn):
     if not victim.running():
         cluster.restart(victim)
     cluster.wait_ok(60)
-    return manner.__name__
+    return manner.__name__, victim.kind
 
 
-def move_slots(cluster, command, *arguments):
+def move_slots(cluster, writers, command, *arguments):
     said = cluster.manage(command, f"127.0.0.1:{cluster.nodes[0].port}", *arguments, seconds=120)
     assert "Moving" in said and "ERR" not in said, said[-2000:]
     cluster.wait_ok()
+    for writer in writers:
+        writer.note(command)
 
 
 @pytest.mark.parametrize("kinds", [OURS, MIXED], ids=["ours", "mixed"])
@@ -118,17 +132,18 @@ def test_libraries_go_on_writing(space, kind, kinds, capsys):
     longest = {(library, manner.__name__): 0 for library in LIBRARIES for manner in MANNERS}
     for turn in range(FAILOVERS):
         seen = {writer: len(writer.lines()) for writer in writers}
-        manner = fail_over(cluster, turn)
+        manner, victim = fail_over(cluster, turn)
         wait_for_more(writers)
         for writer, before in seen.items():
+            writer.note(f"{manner} {victim}, turn {turn}")
             of = (writer.library, manner)
             longest[of] = max([longest[of], *(line["longest"] for line in writer.lines()[before:])])
         if turn == FAILOVERS // 3:
             source, target = cluster.primaries()[:2]
-            move_slots(cluster, "reshard", "--cluster-from", node_id(source), "--cluster-to", node_id(target),
+            move_slots(cluster, writers, "reshard", "--cluster-from", node_id(source), "--cluster-to", node_id(target),
                        "--cluster-slots", 400, "--cluster-yes")
         if turn == FAILOVERS * 2 // 3:
-            move_slots(cluster, "rebalance")
+            move_slots(cluster, writers, "rebalance")
     wait_for_more(writers)
     for writer in writers:
         writer.stop()
@@ -137,7 +152,8 @@ def test_libraries_go_on_writing(space, kind, kinds, capsys):
         print()
         for writer in writers:
             pauses = ", ".join(f"{manner.__name__} {longest[writer.library, manner.__name__]}" for manner in MANNERS)
-            print(f"{writer.library}: {FAILOVERS} failovers, {sum(writer.acknowledged())} writes, {lost[writer.library]} lost; "
-                  f"the longest in ms: {pauses}")
+            print(f"{writer.library}: {FAILOVERS} failovers, {sum(writer.acknowledged())} writes, "
+                  f"lost: {dict(lost[writer.library]) or 0}; the longest in ms: {pauses}")
     assert not {writer.library: writer.errors() for writer in writers if writer.errors()}
-    assert not any(lost.values()), lost
+    for writes in lost.values():
+        assert all(event.startswith("kill") and count == 1 for (event, _), count in writes.items()), lost
