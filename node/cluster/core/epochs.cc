@@ -25,6 +25,19 @@ void take_next_epoch(Step& step) {
   step.save_now();
 }
 
+bool must_differ(const Shared& s, const Member& other) {
+  const Member& me = s.table.myself();
+  return !me.is_replica() && !other.is_replica() && other.config_epoch == me.config_epoch && me.id < other.id;
+}
+
+void leave_shared_epoch(Step& step, const std::optional<NodeId>& with) {
+  const Member* other = with ? step.s.table.find(*with) : nullptr;
+  if (other == nullptr || !must_differ(step.s, *other)) return;
+  take_next_epoch(step);
+  step.notify(Level::notice, fmt::format("{} has the same epoch: this node takes {}", shown(*other),
+                                         step.s.table.myself().config_epoch));
+}
+
 void defend_imports(Step& step) {
   Shared& s = step.s;
   if (!may_outbid_rival(step)) return;
@@ -73,18 +86,17 @@ bool take_epoch(Step& step) {
 }
 
 void hear_epoch(Step& step, const Member& sender) {
-  const Member& me = step.s.table.myself();
-  if (me.is_replica() || sender.is_replica() || sender.config_epoch != me.config_epoch || me.id > sender.id) return;
-  if (step.now < step.s.health.keeps_epoch_until) return;
-  take_next_epoch(step);
-  step.notify(Level::notice, fmt::format("{} has the same epoch: this node takes {}", shown(sender), me.config_epoch));
+  if (must_differ(step.s, sender)) step.s.health.same_epoch = sender.id;
 }
 
 void watch_epoch(Step& step) {
-  const Shared& s = step.s;
+  Shared& s = step.s;
+  const std::optional<NodeId> same_epoch = std::exchange(s.health.same_epoch, std::nullopt);  // it is heard again
+  if (!s.is_voter(s.table.myself())) return leave_shared_epoch(step, same_epoch);
   // Else it may have a successor itself, which it would outbid.
-  if (!s.health.in_place || s.manual.successor || !s.is_voter(s.table.myself())) return;
+  if (!s.health.in_place || s.manual.successor) return;
   if (!step.due(s.health.keeps_epoch_until) || imports_are_in_doubt(s)) return;
+  leave_shared_epoch(step, same_epoch);
   defend_imports(step);
   outbid_lost_replicas(step);
 }

@@ -12,7 +12,7 @@ uint64_t successors_epoch(const Shared& s);
 // Takes an epoch that nobody has voted for. Returns whether one was needed: this node had none, or not the highest.
 bool take_epoch(Step& step);
 
-// Two primaries must not have the same configuration epoch: the one with the lower id takes a new one.
+// Two primaries must not have the same configuration epoch: the one with the lower id takes a new one, in watch_epoch.
 void hear_epoch(Step& step, const Member& sender);
 
 // A primary that serves takes a new epoch, where an outdated claim would else win its slots. To be called behind judge_health.

@@ -55,6 +55,7 @@ struct Health {
   std::optional<uint64_t> taken_epoch;   // the last one that this node took without votes: another may have won it
   std::optional<Instant> lost_at;        // when the majority went out of reach last
   std::optional<Instant> resumed_at;     // after a possible election; until its replicas are heard
+  std::optional<NodeId> same_epoch;      // a primary that has just shown this node's
   Instant keeps_epoch_until;             // slots have gone to a successor, and others may not know that yet
   bool in_place = false;                 // it is trusted, and nothing is doubted
   bool trusted = false;                  // nobody can have been elected without our hearing of it

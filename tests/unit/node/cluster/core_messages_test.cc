@@ -297,9 +297,20 @@ TEST_F(AMember, KeepsThatEpochForAWhileIfItHasASlotLeft) {
   (void)hear(claim(kThird, 7002, 6, 0, 98));
   EXPECT_EQ(core_->table().myself().slot_count, 1u);
   EXPECT_EQ(core_->table().myself().config_epoch, 6u);
-  (void)pass(Millis(1000));
+  (void)pass(Millis(1100));
   (void)hear(claim(kThird, 7002, 6, 0, 98));
   EXPECT_EQ(core_->table().myself().config_epoch, 7u);
+}
+
+// It has just started, and has not yet heard of the successor that a new epoch would outbid.
+TEST_F(AMember, SharesItsEpochWithAnotherUntilItIsConfirmed) {
+  Message same = claim(kThird, 7002, 1, 500, 499);
+  same.header.current_epoch = peers_epoch_ = 9;
+  (void)hear(same);
+  EXPECT_EQ(core_->table().myself().config_epoch, 1u);
+  (void)pass(Millis(1100));
+  (void)hear(same);
+  EXPECT_EQ(core_->table().myself().config_epoch, 10u);
 }
 
 TEST_F(AMember, OutbidsAReplicaThatMayHaveBeenElectedAndIsGone) {
