@@ -24,7 +24,12 @@ std::optional<ReplicaRecord> ReplicaRecordFile::read(const std::string& path) {
 
 void ReplicaRecordFile::write(const std::string& path, const ReplicaRecord& record) {
   if (path == path_ && record == last_ && !failed_) return;
-  if (path != path_) remove();
+  if (path != path_) {
+    remove();
+    // Without any record a restart would replace the replicas' data. The thread's is there only after a sync, and
+    // reports what fails.
+    if (auto first = files_.open(path, FileSystem::Mode::create)) (void)(*first)->append(record.text());
+  }
   path_ = path;
   last_ = record;
   {

@@ -1,5 +1,6 @@
 // Keeps the file of node/replication/replica_record.h up to date without holding up the executor, which is the only
-// thread to make calls: each change is written and synced by a thread of its own.
+// thread to make calls: each change is written and synced by a thread of its own. Only the first record is also written at
+// once, without a sync.
 #pragma once
 
 #include <atomic>

@@ -343,6 +343,22 @@ def test_a_replica_that_missed_flushall_gets_a_full_resync(space):
 
 
 @pytest.mark.ours
+def test_a_primary_that_crashes_just_after_its_first_replica_has_come_takes_its_data_back(space):
+    disk = Disk(space, "primary")
+    disk.rules("sync delay *.record* us=3000000")
+    primary = disk.start(PRIMARY)
+    replica = space.node("replica", f"repl-diskless-sync-delay 0\nreplicaof 127.0.0.1 {primary.port}\n")
+    with primary.client() as client:
+        client.set("key", 1)
+        assert client.wait(1, 10_000) == 1
+    primary.kill()
+    disk.rules()
+    primary = disk.start()
+    poll(lambda: primary.info("replication")["primary_recovery"] == "none", 20, "the primary has heard its replica")
+    assert primary.client().keys() == ["key"]
+
+
+@pytest.mark.ours
 def test_a_crash_behind_flushall_takes_no_keys_back_though_the_disk_is_slow(space):
     disk = Disk(space, "primary")
     primary = disk.start(PRIMARY + "save 3600 1\n")
