@@ -62,7 +62,9 @@ void ReferenceMember::start() {
   if (const cluster::Member* head = head_of(me()); me().is_replica() && head != nullptr) {
     follows = {head->address.ip, head->address.port};
   }
-  world_.sockets.execute(*this, incarnation(), [this] { tick(); });
+  const auto begin = [this, meant = incarnation()] { world_.sockets.execute(*this, meant, [this] { tick(); }); };
+  if (world_.tick_offset == Millis(0)) return begin();
+  world_.events.after(world_.tick_offset * static_cast<int64_t>(host()), begin);
 }
 
 void ReferenceMember::crash(bool with_host) {

@@ -21,6 +21,7 @@ class ReferenceMember final : public Member {
     RandomSource& random;
     Invariants& invariants;
     std::function<void(std::string)> note;
+    Millis tick_offset{0};  // between the timers of two hosts that start together
   };
 
   ReferenceMember(size_t host, NodeId id, Millis node_timeout, World& world)

@@ -295,6 +295,7 @@ Outcome World::run_resharded() {
 }
 
 Outcome World::run_deaths() {
+  reference_.tick_offset = Millis(7);  // in step, two candidates split the votes in one try of five, again and again
   warm_up();
   const size_t most = (shape_.shards - 1) / 2;
   const size_t deaths = 1 + random_.below(most);
@@ -313,8 +314,7 @@ Outcome World::run_deaths() {
   }
   const Instant since = events_.now();
   while (!outcome_.failure && !all_served()) {
-    // Nodes by Redis's rules that have split the votes wait four timeouts for each further try.
-    if (events_.now() - since > (shape_.ours == 1 ? Seconds(20) : kLimit)) fail("nobody has taken over");
+    if (events_.now() - since > Seconds(20)) fail("nobody has taken over");
     events_.run_until(events_.now() + Millis(20));
   }
   outcome_.healing = events_.now() - since;
