@@ -65,6 +65,15 @@ class AppendOnlyLogTest : public testing::Test {
     log_ = std::make_unique<AppendOnlyLog>(file("log"), 0, clock_, AppendOnlyLog::Options{policy, timestamps},
                                            [this] { ++notices_; });
   }
+  // It ends with disk_.open().
+  void start_with_a_sync_that_hangs() {
+    start(FsyncPolicy::everysec);
+    fs_.set_sync_hook([this](const std::string&) { disk_.wait(); });
+    feed(*log_, 0, {"SET", "a", "1"});
+    clock_.advance(Seconds(1));
+    log_->flush();
+    disk_.await_waiter();
+  }
   bool becomes_durable(uint64_t offset) {
     return eventually([&] { return log_->durable_offset() >= offset; });
   }
@@ -350,12 +359,7 @@ TEST_F(AppendOnlyLogTest, WithoutSyncsWaitingForOneAsksForNone) {
 
 // A kill -9 takes nothing that flush() was given before.
 TEST_F(AppendOnlyLogTest, WritesLeaveTheProcessDuringASlowSync) {
-  start(FsyncPolicy::everysec);
-  fs_.set_sync_hook([this](const std::string&) { disk_.wait(); });
-  feed(*log_, 0, {"SET", "a", "1"});
-  clock_.advance(Seconds(1));
-  log_->flush();
-  disk_.await_waiter();
+  start_with_a_sync_that_hangs();
   for (int i = 0; i < 100; ++i) {
     feed(*log_, 0, {"SET", "a", std::to_string(i)});
     log_->flush();
@@ -368,12 +372,7 @@ TEST_F(AppendOnlyLogTest, WritesLeaveTheProcessDuringASlowSync) {
 }
 
 TEST_F(AppendOnlyLogTest, CountsASyncAsDelayedAfterTwoSeconds) {
-  start(FsyncPolicy::everysec);
-  fs_.set_sync_hook([this](const std::string&) { disk_.wait(); });
-  feed(*log_, 0, {"SET", "a", "1"});
-  clock_.advance(Seconds(1));
-  log_->flush();
-  disk_.await_waiter();
+  start_with_a_sync_that_hangs();
   clock_.advance(Seconds(2));
   log_->flush();
   EXPECT_EQ(log_->delayed_syncs(), 0U);
@@ -386,12 +385,7 @@ TEST_F(AppendOnlyLogTest, CountsASyncAsDelayedAfterTwoSeconds) {
 
 // Some file systems let no write pass during a sync.
 TEST_F(AppendOnlyLogTest, AWriteThatIsHeldBackMakesTheCallerWaitOnlyOnce) {
-  start(FsyncPolicy::everysec);
-  fs_.set_sync_hook([this](const std::string&) { disk_.wait(); });
-  feed(*log_, 0, {"SET", "a", "1"});
-  clock_.advance(Seconds(1));
-  log_->flush();
-  disk_.await_waiter();
+  start_with_a_sync_that_hangs();
   fs_.set_append_hook([this](const std::string&) { disk_.wait(); });
   const auto begin = std::chrono::steady_clock::now();
   for (int i = 0; i < 1000; ++i) {
@@ -427,12 +421,7 @@ TEST_F(AppendOnlyLogTest, AWriteThatOnlyNeedsTheProcessorIsWaitedFor) {
 }
 
 TEST_F(AppendOnlyLogTest, WritesAreWaitedForAgainOnceTheDiskHasLetOnePass) {
-  start(FsyncPolicy::everysec);
-  fs_.set_sync_hook([this](const std::string&) { disk_.wait(); });
-  feed(*log_, 0, {"SET", "a", "1"});
-  clock_.advance(Seconds(1));
-  log_->flush();
-  disk_.await_waiter();
+  start_with_a_sync_that_hangs();
   std::atomic<int> writes{0};
   fs_.set_append_hook([&](const std::string&) { ++writes == 1 ? disk_.wait() : be_slow_and_awake(); });
   for (const char* value : {"held back", "behind it"}) {
@@ -449,12 +438,7 @@ TEST_F(AppendOnlyLogTest, WritesAreWaitedForAgainOnceTheDiskHasLetOnePass) {
 }
 
 TEST_F(AppendOnlyLogTest, ADiskThatHoldsBackEachWriteIsNotWaitedForEachTime) {
-  start(FsyncPolicy::everysec);
-  fs_.set_sync_hook([this](const std::string&) { disk_.wait(); });
-  feed(*log_, 0, {"SET", "a", "1"});
-  clock_.advance(Seconds(1));
-  log_->flush();
-  disk_.await_waiter();
+  start_with_a_sync_that_hangs();
   std::array<Barrier, 2> held;
   std::atomic<size_t> writes{0};
   std::atomic<bool> flushed{false};
