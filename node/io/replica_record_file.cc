@@ -24,6 +24,8 @@ std::optional<ReplicaRecord> ReplicaRecordFile::read(const std::string& path) {
 
 void ReplicaRecordFile::write(const std::string& path, const ReplicaRecord& record) {
   if (path == path_ && record == last_ && !failed_) return;
+  // By the old record, a restart would take the replicas' data for another node's.
+  const bool outdates = path == path_ && record.history != last_.history;
   if (path != path_) {
     remove();
     // Without any record a restart would replace the replicas' data. The thread's is there only after a sync, and
@@ -32,9 +34,14 @@ void ReplicaRecordFile::write(const std::string& path, const ReplicaRecord& reco
   }
   path_ = path;
   last_ = record;
+  begin({path, record.text()});
+  if (outdates) finish();
+}
+
+void ReplicaRecordFile::begin(Job job) {
   {
     const std::lock_guard lock(mutex_);
-    next_ = Job{path, record.text()};
+    next_ = std::move(job);
     if (running_) return;
     running_ = true;
   }

@@ -1,6 +1,6 @@
 // Keeps the file of node/replication/replica_record.h up to date without holding up the executor, which is the only
-// thread to make calls: each change is written and synced by a thread of its own. Only the first record is also written at
-// once, without a sync.
+// thread to make calls: each change is written and synced by a thread of its own. The first record is also written at once,
+// without a sync; and the executor waits for one with a new replication id, as after a crash.
 #pragma once
 
 #include <atomic>
@@ -35,6 +35,7 @@ class ReplicaRecordFile {
     std::string path;
     std::string text;
   };
+  void begin(Job job);
   void run();
 
   FileSystem& files_;

@@ -359,6 +359,22 @@ def test_a_primary_that_crashes_just_after_its_first_replica_has_come_takes_its_
 
 
 @pytest.mark.ours
+def test_a_primary_that_crashes_again_just_after_its_return_takes_its_data_back(space):
+    disk = Disk(space, "primary")
+    primary = disk.start(PRIMARY)
+    replica = space.node("replica", f"repl-diskless-sync-delay 0\nreplicaof 127.0.0.1 {primary.port}\n")
+    for key in ("first", "second"):
+        with primary.client() as client:
+            client.set(key, 1)
+            assert client.wait(1, 10_000) == 1
+        primary.kill()
+        disk.rules(*(["sync delay *.record* us=1500000"] if key == "first" else []))
+        primary = disk.start()
+        poll(lambda: primary.info("replication")["primary_recovery"] == "none", 20, "the primary has heard its replica")
+    assert sorted(primary.client().keys()) == sorted(replica.client().keys()) == ["first", "second"]
+
+
+@pytest.mark.ours
 def test_a_crash_behind_flushall_takes_no_keys_back_though_the_disk_is_slow(space):
     disk = Disk(space, "primary")
     primary = disk.start(PRIMARY + "save 3600 1\n")
