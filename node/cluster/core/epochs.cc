@@ -30,11 +30,17 @@ bool must_differ(const Shared& s, const Member& other) {
   return !me.is_replica() && !other.is_replica() && other.config_epoch == me.config_epoch && me.id < other.id;
 }
 
-void leave_shared_epoch(Step& step, const std::optional<NodeId>& with) {
-  const Member* other = with ? step.s.table.find(*with) : nullptr;
-  if (other == nullptr || !must_differ(step.s, *other)) return;
+// The primary that has shown this node's epoch, if it is for this node to take another.
+const Member* sharer_of_epoch(Shared& s) {
+  const Member* other = s.health.same_epoch ? s.table.find(*s.health.same_epoch) : nullptr;
+  if (other != nullptr && must_differ(s, *other)) return other;
+  s.health.same_epoch.reset();
+  return nullptr;
+}
+
+void leave_shared_epoch(Step& step, const Member& other) {
   take_next_epoch(step);
-  step.notify(Level::notice, fmt::format("{} has the same epoch: this node takes {}", shown(*other),
+  step.notify(Level::notice, fmt::format("{} has the same epoch: this node takes {}", shown(other),
                                          step.s.table.myself().config_epoch));
 }
 
@@ -52,10 +58,10 @@ void defend_imports(Step& step) {
 }
 
 // A replica may have won an election and died before it said so. It must not come back and undo what is written from now on.
-void outbid_lost_replicas(Step& step) {
+const Member* replica_to_outbid(Step& step) {
   Shared& s = step.s;
   Health& health = s.health;
-  if (!health.resumed_at) return;
+  if (!health.resumed_at) return nullptr;
   bool all_follow = true;
   const Member* lost = nullptr;
   for (const auto& [id, peer] : s.peers) {
@@ -63,13 +69,32 @@ void outbid_lost_replicas(Step& step) {
     all_follow = false;
     if (peer.refused || s.is_down(*peer.member)) lost = peer.member;
   }
-  if (all_follow) return health.resumed_at.reset();
-  if (lost == nullptr || !step.due(*health.reached_since + quarantine(s))) return;
-  health.resumed_at.reset();
+  if (all_follow) health.resumed_at.reset();
+  return lost != nullptr && step.due(*health.reached_since + quarantine(s)) ? lost : nullptr;
+}
+
+void outbid_replica(Step& step, const Member& lost) {
+  step.s.health.resumed_at.reset();
   take_next_epoch(step);
   step.notify(Level::notice, fmt::format("{} may have been elected before it went away: this node takes epoch {}",
-                                         shown(*lost), s.table.myself().config_epoch));
+                                         shown(lost), step.s.table.myself().config_epoch));
   step.announce();
+}
+
+// An operator may have made a replica take over while this node stood still for a moment. Asks them, and returns whether those that
+// can have answered.
+bool replicas_have_answered(Step& step) {
+  Shared& s = step.s;
+  const bool begins = !s.health.replicas_asked;
+  if (begins) s.health.replicas_asked = step.now;
+  bool waits = false;
+  for (auto& [id, peer] : s.peers) {
+    if (peer.member->primary != s.table.myself().id || !s.owes_answer(peer, *s.health.replicas_asked)) continue;
+    peer.ping_now |= begins;
+    waits = true;
+  }
+  if (begins && waits) step.look_again();
+  return !waits || step.due(*s.health.replicas_asked + quarantine(s));
 }
 
 }  // namespace
@@ -91,14 +116,22 @@ void hear_epoch(Step& step, const Member& sender) {
 
 void watch_epoch(Step& step) {
   Shared& s = step.s;
-  const std::optional<NodeId> same_epoch = std::exchange(s.health.same_epoch, std::nullopt);  // it is heard again
-  if (!s.is_voter(s.table.myself())) return leave_shared_epoch(step, same_epoch);
-  // Else it may have a successor itself, which it would outbid.
-  if (!s.health.in_place || s.manual.successor) return;
-  if (!step.due(s.health.keeps_epoch_until) || imports_are_in_doubt(s)) return;
-  leave_shared_epoch(step, same_epoch);
-  defend_imports(step);
-  outbid_lost_replicas(step);
+  const Member* lost = nullptr;
+  if (s.is_voter(s.table.myself())) {
+    // Else it may have a successor itself, which it would outbid.
+    if (!s.health.in_place || s.manual.successor || !step.due(s.health.keeps_epoch_until) || imports_are_in_doubt(s)) {
+      s.health.same_epoch.reset();  // it is heard again
+      return s.health.replicas_asked.reset();
+    }
+    defend_imports(step);
+    lost = replica_to_outbid(step);
+  }
+  const Member* sharer = sharer_of_epoch(s);
+  const bool needs_one = lost != nullptr || sharer != nullptr;
+  if (needs_one && s.is_voter(s.table.myself()) && !replicas_have_answered(step)) return;
+  s.health.replicas_asked.reset();
+  if (lost != nullptr) return outbid_replica(step, *lost);
+  if (sharer != nullptr) leave_shared_epoch(step, *sharer);
 }
 
 }  // namespace holdfast::cluster

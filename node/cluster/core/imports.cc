@@ -126,9 +126,7 @@ bool may_outbid_rival(Step& step) {
   if (!s.imports || !s.imports->rival || s.imports->place != Place::held) return false;
   const Instant since = s.imports->rival->since;
   const auto may_have_taken_over = [&](const auto& entry) {
-    const Peer& peer = entry.second;
-    return s.imports->replicas.contains(entry.first) && peer.confirmed < since && !peer.refused &&
-           !s.is_down(*peer.member);
+    return s.imports->replicas.contains(entry.first) && s.owes_answer(entry.second, since);
   };
   return std::ranges::none_of(s.peers, may_have_taken_over) || step.due(since + quarantine(s));
 }

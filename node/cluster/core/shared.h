@@ -50,16 +50,17 @@ struct ManualFailover {
 
 // Whether this node can trust what it knows of the cluster (health.h).
 struct Health {
-  std::optional<Instant> reached_since;  // a majority of voters; nothing: it is out of reach
-  uint64_t trusted_epoch = 0;            // the current epoch when the state was ok last
-  std::optional<uint64_t> taken_epoch;   // the last one that this node took without votes: another may have won it
-  std::optional<Instant> lost_at;        // when the majority went out of reach last
-  std::optional<Instant> resumed_at;     // after a possible election; until its replicas are heard
-  std::optional<NodeId> same_epoch;      // a primary that has just shown this node's
-  Instant keeps_epoch_until;             // slots have gone to a successor, and others may not know that yet
-  bool in_place = false;                 // it is trusted, and nothing is doubted
-  bool trusted = false;                  // nobody can have been elected without our hearing of it
-  std::optional<Instant> doubted_until;  // another node may be elected in its place
+  std::optional<Instant> reached_since;   // a majority of voters; nothing: it is out of reach
+  uint64_t trusted_epoch = 0;             // the current epoch when the state was ok last
+  std::optional<uint64_t> taken_epoch;    // the last one that this node took without votes: another may have won it
+  std::optional<Instant> lost_at;         // when the majority went out of reach last
+  std::optional<Instant> resumed_at;      // after a possible election; until its replicas are heard
+  std::optional<NodeId> same_epoch;       // a primary that has just shown this node's
+  std::optional<Instant> replicas_asked;  // whether they still follow, before this node takes an epoch
+  Instant keeps_epoch_until;              // slots have gone to a successor, and others may not know that yet
+  bool in_place = false;                  // it is trusted, and nothing is doubted
+  bool trusted = false;                   // nobody can have been elected without our hearing of it
+  std::optional<Instant> doubted_until;   // another node may be elected in its place
 };
 
 // The primary that this one has replaced, until it is heard of as a replica.
@@ -154,6 +155,10 @@ struct Shared {
   bool is_voter(const Member& member) const { return !member.is_replica() && member.slot_count > 0; }
   size_t voters() const;
   bool is_down(const Member& member) const { return member.has(node_flag::kSuspected | node_flag::kFailed); }
+  // Whether a peer has answered no PING that left since then, and still may.
+  bool owes_answer(const Peer& peer, Instant since) const {
+    return peer.confirmed < since && !peer.refused && !is_down(*peer.member);
+  }
   bool is_predecessor(const NodeId& id) const { return predecessor && predecessor->id == id; }
   // Forgets what concerned this node as the primary of its slots.
   void leave_place();

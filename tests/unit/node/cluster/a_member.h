@@ -96,6 +96,17 @@ class AMember : public testing::Test {
     ping.body = Gossip{};
     return ping;
   }
+  // `kThird` says that it follows this node.
+  Message as_replica() const {
+    Message replica = claim(kThird, 7002, 6, 0, 99);
+    replica.header.primary = node(kMe);
+    return replica;
+  }
+  // `kThird` answers the PINGs that have left so far.
+  void hear_answers(Message pong) {
+    pong.header.type = MessageType::pong;
+    for (int i = 0; i < 8; ++i) (void)core_->received(links_[17002], pong, around_);
+  }
   // Time passes, in which `kPeer` answers. Returns whether held writes were released.
   bool pass(Millis time) {
     Message answer = message(MessageType::pong, kPeer, 7001);

@@ -40,18 +40,8 @@ class ATarget : public AMember {
     (void)hear(claim(kThird, 7002, 8, 0, 99));
     ASSERT_EQ(core_->table().myself().slot_count, 1U);
   }
-  Message as_replica() const {
-    Message replica = claim(kThird, 7002, 6, 0, 99);
-    replica.header.primary = node(kMe);
-    return replica;
-  }
   // As a new node that is being filled.
   void have_no_other_slots() { note(core_->order(DeleteSlots{as_replica().header.slots}, around_).actions); }
-  // `kThird` answers the PINGs that have left so far.
-  void hear_answers(Message pong) {
-    pong.header.type = MessageType::pong;
-    for (int i = 0; i < 8; ++i) (void)core_->received(links_[17002], pong, around_);
-  }
   bool has_the_slot() const { return core_->table().owner(150) == &core_->table().myself(); }
   uint64_t epoch() const { return core_->table().myself().config_epoch; }
 };

@@ -313,6 +313,37 @@ TEST_F(AMember, SharesItsEpochWithAnotherUntilItIsConfirmed) {
   EXPECT_EQ(core_->table().myself().config_epoch, 10u);
 }
 
+// `kThird` is its replica, and `kPeer` has just shown the same epoch.
+class AMemberThatSharesItsEpoch : public AMember {
+ protected:
+  void SetUp() override {
+    AMember::SetUp();
+    (void)pass(Millis(200));
+    (void)hear(as_replica());
+    ASSERT_EQ(*core_->order(BumpEpoch{}, around_).result, "BUMPED 7");
+    Message same = claim(kPeer, 7001, 7);
+    same.header.current_epoch = 9;
+    (void)hear(same);
+    ASSERT_EQ(core_->table().myself().config_epoch, 7u);
+  }
+};
+
+TEST_F(AMemberThatSharesItsEpoch, LeavesItOnceItsReplicaHasSaidThatItStillFollows) {
+  hear_answers(as_replica());
+  EXPECT_EQ(core_->table().myself().config_epoch, 10u);
+}
+
+// While it stood still for a moment, its replica was made to take over.
+TEST_F(AMemberThatSharesItsEpoch, DoesNotOutbidASuccessorOfWhichItHearsAMomentLater) {
+  hear_answers(claim(kThird, 7002, 9, 0, 99));
+  EXPECT_EQ(core_->table().myself().primary, node(kThird));
+}
+
+TEST_F(AMemberThatSharesItsEpoch, DoesNotWaitForAReplicaThatHasEnded) {
+  end_process(17002);
+  EXPECT_EQ(core_->table().myself().config_epoch, 10u);
+}
+
 TEST_F(AMember, OutbidsAReplicaThatMayHaveBeenElectedAndIsGone) {
   (void)pass(Millis(200));
   Message start = claim(kThird, 7002, 1, 0, 99);
