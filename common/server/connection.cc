@@ -404,6 +404,12 @@ void Connection::output_ready() {
   turn_.flush_soon(*this);
 }
 
+void Connection::send_ahead() {
+  if (listed.to_close) return;
+  flush();
+  server_.count_memory(*this);
+}
+
 void Connection::make_block_if_full() {
   if (replies_.worth_block() && !being_written()) replies_.make_block();
 }

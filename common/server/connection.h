@@ -78,6 +78,7 @@ class Connection final : public Session, private net::StreamEvents {
   }
 
   void output_ready() override;
+  void send_ahead() override;
   void close_after_reply() override;
   void close_now() override;
   void resume() override;

@@ -64,6 +64,8 @@ class Session {
 
   // Sends output that was appended outside of this client's own request (pub/sub, MONITOR, an unblocked command).
   virtual void output_ready() {}
+  // The same at once, ahead of the replies of this turn.
+  virtual void send_ahead() {}
   // Sends what is in the output buffer, then closes.
   virtual void close_after_reply() { closing = true; }
   // Closes soon without sending more; safe to call anywhere, the session stays valid until the end of the turn.

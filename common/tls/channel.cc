@@ -172,7 +172,10 @@ IoStatus Channel::send() {
   if (sent < 0 && errno != EAGAIN && errno != EWOULDBLOCK) {
     const int code = errno;
     encrypted.clear();
-    return lose(code);
+    if (!shaken_) return lose(code);
+    send_error_ = code;
+    problem_ = std::strerror(code);
+    return refuse_to_send();
   }
   sent = std::max<ssize_t>(sent, 0);
   if (static_cast<size_t>(sent) == bytes.size()) {
@@ -192,6 +195,11 @@ IoStatus Channel::send() {
   }
   count_kept();
   return IoStatus::wants_write;
+}
+
+IoStatus Channel::refuse_to_send() const {
+  errno = send_error_;
+  return IoStatus::failed;
 }
 
 void Channel::count_kept() {
@@ -281,6 +289,7 @@ Transfer Channel::write_some(std::string_view bytes) {
 
 Transfer Channel::write_pieces(std::span<iovec> pieces) {
   if (failed_) return {.status = fail(EPROTO, "")};
+  if (send_error_ != 0) return {.status = refuse_to_send()};
   if (!shaken_) {
     if (const IoStatus status = handshake(); status != IoStatus::done) return {.status = status};
   }

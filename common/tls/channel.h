@@ -52,6 +52,7 @@ class Channel final : public net::Transport {
   net::IoStatus decrypt(std::span<char> to, size_t& count);
   void keep_received();
   net::IoStatus send();
+  net::IoStatus refuse_to_send() const;
   net::IoStatus status_of(int result);
   net::IoStatus fail(int code, std::string problem);
   net::IoStatus lose(int code);
@@ -67,6 +68,7 @@ class Channel final : public net::Transport {
   bool shaken_ = false;   // the handshake is over
   bool buffered_ = true;  // OpenSSL has buffers for records
   bool failed_ = false;
+  int send_error_ = 0;  // the peer takes nothing any more; what it had sent can still be read
   std::string problem_;
 };
 

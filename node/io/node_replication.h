@@ -71,6 +71,7 @@ class NodeReplication final : public Replication {
   // To be called at the end of each turn of the event loop.
   void end_turn() {
     strict_.end_turn();
+    sender_.end_turn();
     if (strict_.on()) link_.ask_commit();
   }
   // Returns where in the stream the last turn ended that changed something.

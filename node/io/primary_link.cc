@@ -58,6 +58,7 @@ struct PrimaryLink::Connection final : std::enable_shared_from_this<Connection>,
   resp::LongArguments long_arguments;  // of the command at `begin`
   size_t begin = 0, end = 0;
   bool heard = false;  // something from the primary
+  bool deaf = false;   // the primary takes nothing any more
   std::string output;
 
   void readable() override { link.read(shared_from_this()); }
@@ -267,7 +268,7 @@ void PrimaryLink::perform(link_action::Acknowledge&) {
 }
 
 void PrimaryLink::send(std::string bytes) {
-  if (!connection_ || connection_->stream == nullptr) return;
+  if (!connection_ || connection_->stream == nullptr || connection_->deaf) return;
   connection_->output += bytes;
   write(connection_);
 }
@@ -277,8 +278,12 @@ void PrimaryLink::write(const std::shared_ptr<Connection>& connection) {
   while (!output.empty() && !connection->stream->waits_writable()) {
     const net::Transfer sent = connection->stream->write_some(output);
     if (sent.must_wait()) return connection->stream->wait_writable(sent.status);
-    if (sent.is_over()) {  // posted, as the machine may be calling this
+    if (sent.is_over()) {
       output.clear();
+      // The last writes of a primary that has died may still wait in the socket: the reader finds the end behind them.
+      connection->deaf = machine_.state() == LinkState::connected;
+      if (connection->deaf) return connection->stream->read_again();
+      // Posted, as the machine may be calling this.
       return asio::post(env_.io, [this, alive = alive_, connection, reason = connection->stream->problem()] {
         if (*alive) lost(connection, reason);
       });

@@ -350,10 +350,31 @@ void ReplicaSender::schedule_flush() {
   });
 }
 
-// Sends what was appended during a turn, in one send for each replica. Runs at the end of the turn.
+void ReplicaSender::feed_getack() {
+  if (std::exchange(getack_wanted_, false)) env_.log.feed_getack(std::exchange(getack_synced_, false));
+}
+
+void ReplicaSender::end_turn() {
+  feed_getack();
+  const int64_t end = env_.log.offset(), appended = end - std::exchange(last_turns_end_, end);
+  if (appended == 0) return;
+  for (auto& [id, attachment] : attachments_) {
+    const ReplicaSource& source = *attachment.source;
+    if (!source.streams()) continue;
+    // Clients do not wait while a replica catches up on more than that.
+    const int64_t goal = std::min(end, source.position() + appended);
+    int64_t before = 0;
+    do {
+      before = source.position();
+      attachment.session->send_ahead();
+    } while (source.position() > before && source.position() < goal);
+  }
+}
+
+// Sends what end_turn() has left, and what was appended outside of a turn.
 void ReplicaSender::flush() {
   flush_scheduled_ = false;
-  if (std::exchange(getack_wanted_, false)) env_.log.feed_getack(std::exchange(getack_synced_, false));
+  feed_getack();
   full_sync_.poll();
   env_.log.rearm();
   flush_scheduled_ = false;  // this flush also sends what was just fed
@@ -362,7 +383,7 @@ void ReplicaSender::flush() {
   for (auto& [id, attachment] : attachments_) {
     if (table_.over_limit(id, attachment.source->counted(), now, env_.config)) {
       over_limit.push_back(id);
-    } else {
+    } else if (!attachment.source->streams() || attachment.source->position() < env_.log.offset()) {
       attachment.session->output_ready();
     }
   }

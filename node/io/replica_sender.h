@@ -63,6 +63,10 @@ class ReplicaSender final : private FullSyncReplicas {
   bool is_attached(const server::Session& session) const;
   void session_closed(server::Session& session);
 
+  // Sends what this turn has appended, as far as the sockets take it. To be called before the turn's replies leave: then
+  // a process that dies has answered no write that it has not passed on.
+  void end_turn();
+
   // Disconnects all replicas after the history changed or ended. They reconnect, and can usually continue.
   void disconnect_all(std::string_view reason);
 
@@ -113,6 +117,7 @@ class ReplicaSender final : private FullSyncReplicas {
   std::unique_ptr<StreamSpill> make_spill(StreamBacklog& backlog, std::string_view what) override;
   void schedule_flush() override;
 
+  void feed_getack();
   void flush();
   void run_cron();
   void arm_timer();
@@ -142,6 +147,7 @@ class ReplicaSender final : private FullSyncReplicas {
   bool getack_wanted_ = false;
   bool getack_synced_ = false;  // for a WAITAOF
   bool flush_scheduled_ = false;
+  int64_t last_turns_end_ = 0;  // in the stream
   size_t good_ = 0;
   net::Timer timer_;
   Instant next_cron_;

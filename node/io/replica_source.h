@@ -52,6 +52,7 @@ class ReplicaSource final : public server::OutputSource {
   void send_payload(std::string_view payload);  // a small one, as if from a file
   void send_stream();                           // from position() on
 
+  bool streams() const { return mode_ == Mode::stream && text_.empty(); }
   int64_t position() const { return position_; }
   uint64_t counted() const { return stream_.counted(position_); }  // against client-output-buffer-limit
 

@@ -1,7 +1,7 @@
 """Client libraries in cluster mode go on writing while primaries change and slots move, and every acknowledged write is kept.
 
-The one exception is replication's own: a primary, ours or Redis's, answers a moment before it sends a write to its replica, so a kill
-may take the last write of each client.
+The one exception is redis-server's: it may answer a moment before it sends a write to its replica, so its kill may take the last write
+of each client.
 
 A primary is killed, hands over on CLUSTER FAILOVER, or is told to end, in turn; in between slots are resharded and rebalanced.
 HOLDFAST_CLUSTER_FAILOVERS is how many failovers there are (3).
@@ -156,4 +156,4 @@ def test_libraries_go_on_writing(space, kind, kinds, capsys):
                   f"lost: {dict(lost[writer.library]) or 0}; the longest in ms: {pauses}")
     assert not {writer.library: writer.errors() for writer in writers if writer.errors()}
     for writes in lost.values():
-        assert all(event.startswith("kill") and count == 1 for (event, _), count in writes.items()), lost
+        assert all(event.startswith(f"kill {REDIS},") and count == 1 for (event, _), count in writes.items()), lost
