@@ -86,6 +86,9 @@ void World::note(std::string text) {
 
 void World::fail(const std::string& text) {
   if (outcome_.failure) return;
+  for (const auto& member : members_) {
+    if (traced_ && member->up()) note(fmt::format("{} knows:\n{}", member->host(), member->shown()));
+  }
   note("FAILURE: " + text);
   outcome_.failure = text;
 }
@@ -254,12 +257,7 @@ void World::wait_for_agreement() {
   const Instant since = events_.now();
   std::string why;
   while (!outcome_.failure && !agreed(&why)) {
-    if (events_.now() - since > kLimit) {
-      if (traced_) {
-        for (const auto& member : members_) note(fmt::format("{} knows:\n{}", member->host(), member->shown()));
-      }
-      return fail("no agreement after the healing: " + why);
-    }
+    if (events_.now() - since > kLimit) return fail("no agreement after the healing: " + why);
     if (events_.now() - since > kLimit / 2) fix_dropped_slots();
     events_.run_until(events_.now() + Millis(100));
   }

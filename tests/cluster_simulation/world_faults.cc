@@ -99,13 +99,13 @@ void World::move_slot() {
   const bool with_keys = !refused && !broken_off_.contains(slot);
   events_.after(between(1, 300), [this, number, source, target, with_keys] {
     const SetSlot assign{.slot = number, .to = SetSlot::To::node, .node = target->id};
+    if (!with_keys) forced_slots_.insert(number);  // a target that crashes may have saved it
     if (target->order(assign)) {
       broken_off_.insert(number);
       moving_.erase(number);
       return;
     }
     note(fmt::format("slot {} is given to {}", number, target->host()));
-    if (!with_keys) forced_slots_.insert(number);
     if (!target->is_ours()) {
       given_to_reference_.insert(number);
     } else if (with_keys) {

@@ -33,7 +33,7 @@ void inherit_imports(Step& step, const SlotSet& claims, uint64_t epoch) {
   s.predecessor->imports.for_each([&](unsigned slot) {
     const Member* owner = s.table.owner(slot);
     if (!claims.has(slot) || s.table.importing_from(slot) == nullptr) return;
-    if (owner != nullptr && owner->config_epoch >= epoch) return;
+    if (owner != nullptr && owner->config_epoch > epoch) return;  // of two with the same, either may leave it
     s.edit.set_importing(slot, {});
     s.edit.give(slot, &s.myself());
     ++inherited;
@@ -81,7 +81,11 @@ void take_claims(Step& step, Member& claimant, const SlotSet& claims, uint64_t e
     const Member* owner = s.table.owner(slot);
     if (owner == nullptr || yields(s, *owner, slot, claimant, epoch)) won.add(slot);
   });
-  keep_imports(step, claimant, epoch, heard, won);
+  if (s.imports) {
+    const SlotSet claimed = won;
+    keep_imports(step, claimant, epoch, heard, won);
+    postpone(s, claimant, claimed - won);
+  }
   const size_t taken = won.count();
   Member* const head = s.head();
   SlotSet lost;  // by this node's shard
@@ -113,7 +117,11 @@ void take_claims(Step& step, Member& claimant, const SlotSet& claims, uint64_t e
   }
   if (head->slot_count == 0 && s.imports && s.imports->successor != claimant.id && rejoins_successor(step)) return;
   if (head->slot_count == 0 && goes_along(step, claimant, lost.count())) return follow(step, claimant.id);
-  if (head == &s.myself()) lost.for_each([&](unsigned slot) { step.actions.lost_slots.add(slot); });
+  if (head != &s.myself()) return;
+  lost.for_each([&](unsigned slot) { step.actions.lost_slots.add(slot); });
+  // Redis tells of one owner at a time: the next may be a replica that was elected, and cannot say so itself.
+  const bool returns = !s.health.in_place || s.health.resumed_at;
+  if (returns && s.is_voter(*head) && replicas_since_absence(s) == Replicas::away) doubt_own_place(step);
 }
 
 void take_news(Step& step, Member& owner, const SlotSet& slots, uint64_t epoch) {
@@ -213,6 +221,15 @@ bool succeeds(const Shared& s, const NodeId& primary) {
 bool is_late(const Step& step, const Member& sender, const Header& header) {
   return sender.slot_count > 0 && header.config_epoch < sender.config_epoch &&
          step.now < step.s.peers.at(sender.id).epoch_since + step.s.timeout();
+}
+
+// Then its successor claims what is to be claimed.
+bool is_replaced(const Shared& s, const Member& member) {
+  const auto succeeds_it = [&](const auto& entry) {
+    const Member& other = *entry.second.member;
+    return entry.second.followed == member.id && s.is_voter(other) && other.config_epoch > member.config_epoch;
+  };
+  return member.is_replica() || (member.slot_count == 0 && std::ranges::any_of(s.peers, succeeds_it));
 }
 
 }  // namespace
@@ -315,6 +332,19 @@ void follow(Step& step, const NodeId& primary) {
   s.candidacy = {};
   step.save_now();
   step.look_again();
+}
+
+void watch_postponed(Step& step) {
+  Shared& s = step.s;
+  std::erase_if(s.postponed, [&](const auto& entry) {
+    const Member* claimant = s.table.find(entry.first);
+    return claimant == nullptr || is_replaced(s, *claimant) || (entry.second & s.myself().slots).empty();
+  });
+  while (!s.imports && !s.postponed.empty()) {
+    const auto entry = s.postponed.extract(s.postponed.begin());
+    Member& claimant = *s.edit.find(entry.key());
+    take_claims(step, claimant, entry.mapped() & s.myself().slots, claimant.config_epoch, Heard::otherwise);
+  }
 }
 
 void watch_primary(Step& step) {

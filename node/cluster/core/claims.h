@@ -23,6 +23,9 @@ void take_over(Step& step, uint64_t epoch);
 // This node, which must have no slots to care for, becomes a replica.
 void follow(Step& step, const NodeId& primary);
 
+// Gives imported slots to those who have won them, and have not answered within the minute (imports.h).
+void watch_postponed(Step& step);
+
 // A replica whose primary has become a replica itself moves up to the primary.
 void watch_primary(Step& step);
 

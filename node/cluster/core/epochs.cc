@@ -42,6 +42,7 @@ void leave_shared_epoch(Step& step, const Member& other) {
   take_next_epoch(step);
   step.notify(Level::notice, fmt::format("{} has the same epoch: this node takes {}", shown(other),
                                          step.s.table.myself().config_epoch));
+  if (step.s.is_voter(other)) step.announce();  // both may serve a slot that they both claim
 }
 
 void defend_imports(Step& step) {
@@ -101,6 +102,13 @@ bool replicas_have_answered(Step& step) {
 
 uint64_t successors_epoch(const Shared& s) { return s.table.current_epoch() + 2; }
 
+bool might_outbid_successor(const Shared& s) {
+  if (!s.is_voter(s.table.myself()) || s.health.in_place) return false;
+  const Replicas replicas = replicas_since_absence(s);
+  // Without a majority it learns nothing, and an operator must be able to repair the cluster.
+  return replicas == Replicas::awaited || (replicas == Replicas::away && s.health.reached_since);
+}
+
 bool take_epoch(Step& step) {
   Shared& s = step.s;
   const Member& me = s.table.myself();
@@ -120,7 +128,6 @@ void watch_epoch(Step& step) {
   if (s.is_voter(s.table.myself())) {
     // Else it may have a successor itself, which it would outbid.
     if (!s.health.in_place || s.manual.successor || !step.due(s.health.keeps_epoch_until) || imports_are_in_doubt(s)) {
-      s.health.same_epoch.reset();  // it is heard again
       return s.health.replicas_asked.reset();
     }
     defend_imports(step);

@@ -9,6 +9,9 @@ namespace holdfast::cluster {
 // The epoch in which a replica takes over. It leaves one out, which the primary may have taken without being heard.
 uint64_t successors_epoch(const Shared& s);
 
+// Whether this primary is about to learn if it has been replaced. A new epoch would win its slots back, with its old data.
+bool might_outbid_successor(const Shared& s);
+
 // Takes an epoch that nobody has voted for. Returns whether one was needed: this node had none, or not the highest.
 bool take_epoch(Step& step);
 

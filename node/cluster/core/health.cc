@@ -81,6 +81,17 @@ bool is_in_place(Step& step) {
 
 Nanos quarantine(const Shared& s) { return std::clamp<Nanos>(s.timeout(), kShortestQuarantine, kLongestQuarantine); }
 
+Replicas replicas_since_absence(const Shared& s) {
+  const Instant since = s.health.lost_at.value_or(Instant::min());
+  Replicas replicas = Replicas::follow;
+  for (const auto& [id, peer] : s.peers) {
+    if (peer.member->primary != s.table.myself().id || peer.confirmed >= since) continue;
+    if (s.owes_answer(peer, since)) return Replicas::awaited;
+    replicas = Replicas::away;
+  }
+  return replicas;
+}
+
 void doubt_own_place(Step& step) {
   step.s.health.doubted_until = step.now + quarantine(step.s);
   step.save_at_once();

@@ -17,6 +17,14 @@ void judge_health(Step& step, bool saved);
 // How long it may take to hear of a successor.
 Nanos quarantine(const Shared& s);
 
+// What its replicas have said since this node was started or out of reach last.
+enum class Replicas : uint8_t {
+  follow,   // all have answered
+  awaited,  // one has not, and still may
+  away,     // one is gone: it may have been elected before
+};
+Replicas replicas_since_absence(const Shared& s);
+
 // Another node may have been elected in this one's place, and has not said so yet: nothing is served until it would have.
 void doubt_own_place(Step& step);
 

@@ -13,7 +13,9 @@ using Place = Imports::Place;
 
 void end_the_minute(Step& step) {
   std::optional<Imports>& imports = step.s.imports;
-  if (imports && step.due(imports->last + Imports::kKeptFor)) imports.reset();
+  if (!imports || !step.due(imports->last + Imports::kKeptFor)) return;
+  imports.reset();
+  step.look_again();
 }
 
 void note_replicas(Shared& s) {
@@ -64,8 +66,10 @@ void note_import(Step& step, unsigned slot, const Member* source) {
   Shared& s = step.s;
   Imports& imports = s.imports ? *s.imports : s.imports.emplace();
   // An operator takes this node for the owner of its slots.
-  if (s.health.in_place) imports = {.slots = imports.slots, .last = step.now, .rival = imports.rival};
+  if (s.health.in_place)
+    imports = {.slots = imports.slots, .last = step.now, .offered = imports.offered, .rival = imports.rival};
   imports.slots.add(slot);
+  imports.offered.remove(slot);
   imports.last = step.now;
   imports.known_on.clear();
   note_replicas(s);
@@ -82,6 +86,10 @@ void hear_answer_to_imports(Step& step, const Member& sender, const Header& head
   if (!s.imports) return;
   Imports& imports = *s.imports;
   const Peer& peer = s.peers.at(sender.id);
+  if (const auto postponed = s.postponed.find(sender.id); postponed != s.postponed.end()) {
+    postponed->second = header.primary ? SlotSet() : postponed->second & header.slots & s.table.myself().slots;
+    if (postponed->second.empty()) s.postponed.erase(postponed);
+  }
   const bool claims_none = (header.slots & imports.slots & s.table.myself().slots).empty();
   // What a replica knows of its primary's slots may be outdated by the time that it takes over.
   if (claims_none && !header.primary && peer.confirmed >= imports.last) {
@@ -93,6 +101,16 @@ void hear_answer_to_imports(Step& step, const Member& sender, const Header& head
   if (claims_none && is_rival && imports.place != Place::held) imports.rival.reset();
 }
 
+void hear_gossip_of_replicas(Shared& s, const Gossip& gossip) {
+  if (!s.imports || s.imports->place != Place::unsure) return;
+  for (const GossipEntry& entry : gossip.entries) {
+    const auto replica = s.peers.find(entry.id);
+    if (!s.imports->replicas.contains(entry.id) || replica == s.peers.end()) continue;
+    const bool has_answered = replica->second.confirmed && replica->second.confirmed >= s.health.lost_at;
+    if (!has_answered && (entry.flags & node_flag::kPrimary) != 0) s.imports->place = Place::maybe_lost;
+  }
+}
+
 void keep_imports(Step& step, const Member& claimant, uint64_t epoch, Heard heard, SlotSet& won) {
   Shared& s = step.s;
   end_the_minute(step);  // this process may have stood still
@@ -100,7 +118,7 @@ void keep_imports(Step& step, const Member& claimant, uint64_t epoch, Heard hear
   Imports& imports = *s.imports;
   const SlotSet mine = won & s.table.myself().slots;
   if (mine.empty()) return;
-  SlotSet staying = mine;
+  SlotSet staying = mine - imports.offered;
   for (const auto& [slot, target] : s.table.migrating()) staying.remove(slot);
   if (succeeds(s, claimant, staying)) {
     imports.successor = claimant.id;
@@ -121,6 +139,13 @@ void keep_imports(Step& step, const Member& claimant, uint64_t epoch, Heard hear
   if (!(kept & staying).empty()) note_rival(step, claimant, epoch);
 }
 
+void postpone(Shared& s, const Member& claimant, const SlotSet& kept) {
+  if (!s.imports || s.imports->place == Place::held) return;
+  SlotSet staying = kept;
+  for (const auto& [slot, target] : s.table.migrating()) staying.remove(slot);
+  staying.for_each([&](unsigned slot) { s.postponed[claimant.id].add(slot); });
+}
+
 bool may_outbid_rival(Step& step) {
   const Shared& s = step.s;
   if (!s.imports || !s.imports->rival || s.imports->place != Place::held) return false;
@@ -132,6 +157,7 @@ bool may_outbid_rival(Step& step) {
 }
 
 bool imports_are_in_doubt(const Shared& s) {
+  if (!s.postponed.empty()) return true;
   if (!s.imports || !s.imports->rival || s.imports->place == Place::held) return false;
   const Member* rival = s.table.find(s.imports->rival->id);
   return rival != nullptr && !rival->has(node_flag::kFailed);
@@ -143,6 +169,7 @@ void watch_imports(Step& step) {
   if (!s.imports) return;
   note_replicas(s);
   const Place place = judge_place(s);
+  if (place == Place::held) s.postponed.clear();  // the rival is outbid
   if (std::exchange(s.imports->place, place) != place) step.look_again();
 }
 

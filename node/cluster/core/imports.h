@@ -5,7 +5,7 @@
 // - a primary that has shown that it knows of the import, and then says itself that it has the slot: an operator has put it there.
 // A slot may have gone on without this node's hearing of it, if it is migrating, or this node has been replaced, or has been away
 // and cannot rule that out. Then nobody is outbid, and the claimant is asked: its answer wins the slot, late messages and what
-// others say of it do not.
+// others say of it do so only when the minute is over.
 #pragma once
 
 #include "node/cluster/core/step.h"
@@ -24,8 +24,15 @@ void recall_imports(Shared& s, const SlotSet& slots, Instant last);
 // Notes who knows of the imports, by an answer whose claims have been taken.
 void hear_answer_to_imports(Step& step, const Member& sender, const Header& header);
 
+// Redis tells a node only of the first slot that it claims wrongly, which may be one that is kept here. So of a successor that is
+// away there may be no other news than that it is a primary.
+void hear_gossip_of_replicas(Shared& s, const Gossip& gossip);
+
 // `won`: the slots that a claim under `epoch` would win. Takes out those that this node keeps.
 void keep_imports(Step& step, const Member& claimant, uint64_t epoch, Heard heard, SlotSet& won);
+
+// Notes slots that the claimant would have won but for keep_imports, unless this node is going to outbid it.
+void postpone(Shared& s, const Member& claimant, const SlotSet& kept);
 
 // Whether there is a claimant to outbid now. An operator may have made a replica take over while this node stood still for a moment, so
 // the replicas answer first.

@@ -189,6 +189,7 @@ void Machine::look(Step& step) {
   watch_candidacy(step);
   watch_replicas(step);
   watch_data(step);
+  watch_postponed(step);
   judge_health(step, !unsaved_ || !retry_at_);
   watch_imports(step);
   watch_epoch(step);
@@ -456,6 +457,7 @@ void Machine::hear_member(Step& step, LinkId number, Member& sender, const Messa
       if (const auto* gossip = std::get_if<Gossip>(&message.body)) {
         s.edit.set_hostname(sender, gossip->hostname);
         learn_gossip(step, sender, *gossip);
+        hear_gossip_of_replicas(s, *gossip);
       }
       return;
     case MessageType::fail:

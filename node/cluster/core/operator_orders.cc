@@ -93,7 +93,10 @@ struct Obey {
     if (s.predecessor) s.predecessor->imports.remove(order.slot);
     // The move that is called off here may have been ended at its target.
     const bool ends_move = order.to == SetSlot::To::stable || order.to == SetSlot::To::node;
-    if (s.imports && ends_move && s.table.migrating_to(order.slot) != nullptr) s.imports->slots.remove(order.slot);
+    if (s.imports && ends_move && s.table.migrating_to(order.slot) != nullptr) {
+      s.imports->slots.remove(order.slot);
+      s.imports->offered.add(order.slot);
+    }
     switch (order.to) {
       case SetSlot::To::migrating:
         return migrate(order);
@@ -147,6 +150,9 @@ struct Obey {
     }
     const NodeId* source = s.table.importing_from(order.slot);
     const bool was_imported = target == &me && source != nullptr;
+    if (was_imported && might_outbid_successor(s)) {
+      return fail("ERR This node has been away, and does not know yet whether it has been replaced. Try again");
+    }
     if (const Member* owner = s.table.owner(order.slot); target == &me && owner != &me) {
       s.undo = [slot = order.slot, to = copy_of(owner ? &owner->id : nullptr), from = copy_of(source)](Step& later) {
         give_back(later.s, slot, to);

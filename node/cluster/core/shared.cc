@@ -55,6 +55,7 @@ void Shared::leave_place() {
   health.resumed_at.reset();
   predecessor.reset();
   imports.reset();
+  postponed.clear();
 }
 
 size_t Shared::living_replicas(const NodeId& primary) const {

@@ -55,7 +55,7 @@ struct Health {
   std::optional<uint64_t> taken_epoch;    // the last one that this node took without votes: another may have won it
   std::optional<Instant> lost_at;         // when the majority went out of reach last
   std::optional<Instant> resumed_at;      // after a possible election; until its replicas are heard
-  std::optional<NodeId> same_epoch;       // a primary that has just shown this node's
+  std::optional<NodeId> same_epoch;       // a primary that has shown this node's
   std::optional<Instant> replicas_asked;  // whether they still follow, before this node takes an epoch
   Instant keeps_epoch_until;              // slots have gone to a successor, and others may not know that yet
   bool in_place = false;                  // it is trusted, and nothing is doubted
@@ -87,7 +87,8 @@ struct Imports {
   };
 
   SlotSet slots;
-  Instant last;  // when the last one was
+  Instant last;       // when the last one was
+  SlotSet offered{};  // were migrating from here: a claim to one says nothing of this node's place
   Place place = Place::held;
   std::set<NodeId> replicas{};        // of this node, also those that are primaries now
   std::optional<NodeId> successor{};  // has taken this node's other slots
@@ -123,6 +124,8 @@ struct Shared {
   std::function<void(Step&)> undo;  // of the last order, if others would rely on it and it cannot be saved
   std::optional<Predecessor> predecessor;
   std::optional<Imports> imports;
+  // Imported slots that these members have won by all that is known, and that this node keeps until they answer.
+  std::map<NodeId, SlotSet> postponed;
   Health health;
 
   bool own_ip_is_sure = false;            // a link of this run has shown it

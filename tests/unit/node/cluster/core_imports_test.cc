@@ -114,6 +114,15 @@ TEST_F(ATarget, NorOnceThatMoveIsCalledOff) {
   EXPECT_FALSE(has_the_slot());
 }
 
+TEST_F(ATarget, KeepsTheSlotIfAnotherGoesWhoseMoveWasCalledOff) {
+  order({.slot = 99, .to = SetSlot::To::migrating, .node = node(kPeer)});
+  order({.slot = 99, .to = SetSlot::To::stable});
+  (void)hear(claim(kPeer, 7001, 7, 99, 199));
+  answer(7, true);
+  EXPECT_TRUE(has_the_slot());
+  EXPECT_NE(core_->table().owner(99), &core_->table().myself());
+}
+
 TEST_F(ATarget, KeepsTheSlotOverARestart) {
   around_.wall += Seconds(59);
   restart(saved_);
@@ -187,6 +196,57 @@ TEST_F(ATarget, ThatReturnsOutbidsIfItsOlderSlotsStay) {
   EXPECT_EQ(epoch(), 10U);
 }
 
+// It returns, and its replica does not.
+class ATargetWithoutItsReplica : public ATarget {
+ protected:
+  void SetUp() override {
+    ATarget::SetUp();
+    (void)hear(as_replica());
+    note(core_->order(SaveConfig{}, around_).actions);
+    restart(saved_);
+    end_process(17002);
+  }
+  void hear_claims_for(Millis time) {
+    for (Millis passed{0}; passed < time; passed += Millis(10)) {
+      around_.now += Millis(9);
+      (void)core_->advance(around_);
+      answer(9, true);
+    }
+  }
+};
+
+TEST_F(ATargetWithoutItsReplica, KeepsTheSlot) {
+  hear_claims_for(Millis(1200));
+  EXPECT_TRUE(has_the_slot());
+  EXPECT_GT(epoch(), 9U);
+}
+
+// Redis tells it only of the first slot that it claims wrongly, and of its successor when it has given that one up.
+TEST_F(ATargetWithoutItsReplica, GivesInIfGossipShowsThatOneAsAPrimary) {
+  hear_claims_for(Millis(500));
+  Message ping = claim(kPeer, 7001, 9);
+  ping.body = Gossip{.entries = {{.id = node(kThird), .flags = node_flag::kPrimary}}};
+  (void)hear(ping);
+  hear_claims_for(Millis(700));
+  EXPECT_FALSE(has_the_slot());
+  EXPECT_EQ(epoch(), 6U) << "it may be told of its successor only now";
+  EXPECT_FALSE(core_->table().ok());
+}
+
+// It has heard of the epoch in which its replica may have been elected, and would take the next.
+TEST_F(ATarget, ThatReturnsEndsNoImportBeforeItsReplicaHasAnswered) {
+  (void)hear(as_replica());
+  order({.slot = 151, .to = SetSlot::To::importing, .node = node(kPeer)});
+  restart(saved_);
+  answer(9, false);
+  const SetSlot end{.slot = 151, .to = SetSlot::To::node, .node = node(kMe)};
+  EXPECT_FALSE(core_->order(end, around_).result);
+  EXPECT_EQ(epoch(), 6U);
+  hear_answers(as_replica());
+  order(end);
+  EXPECT_EQ(epoch(), 10U);
+}
+
 // An operator may have given its slots to others meanwhile.
 TEST_F(ATarget, GivesInAfterALongAbsence) {
   around_.wall += Seconds(3600);
@@ -214,6 +274,30 @@ TEST_F(ATarget, ThatIsReplacedKeepsASlotThatNobodyElseClaims) {
   answer(9, false);
   EXPECT_TRUE(has_the_slot());
   EXPECT_TRUE(core_->table().ok());
+}
+
+TEST_F(ATarget, ThatIsReplacedDoesNotServeASlotThatIsSaidToBeOfAFailedNode) {
+  be_replaced();
+  (void)hear(hearsay(9));
+  Message failure = claim(kThird, 7002, 8, 0, 99);
+  failure.header.type = MessageType::fail;
+  failure.body = FailNews{node(kPeer)};
+  (void)hear(failure);
+  for (int i = 0; i < 120; ++i) {
+    around_.now += Millis(10);
+    (void)core_->advance(around_);
+    hear_answers(claim(kThird, 7002, 8, 0, 99));
+  }
+  EXPECT_TRUE(has_the_slot());
+  EXPECT_FALSE(core_->table().ok());
+}
+
+TEST_F(ATarget, ThatIsReplacedBelievesHearsayAfterTheMinute) {
+  be_replaced();
+  (void)hear(hearsay(9));
+  around_.now += Seconds(60);
+  (void)core_->advance(around_);
+  EXPECT_FALSE(has_the_slot());
 }
 
 TEST_F(ATarget, ThatIsReplacedFollowsItsSuccessorIfTheSlotHasGoneOn) {

@@ -145,6 +145,14 @@ TEST_F(AReplica, KeepsItsSlotsAndGetsTheImportedOneWhenItsPrimaryReturns) {
   EXPECT_EQ(core_->table().importing_from(100), nullptr);
 }
 
+TEST_F(AReplica, GetsItAlsoIfTheSourceHasTakenTheSameEpoch) {
+  (void)hear(from(kOther, 7003, 6, core_->table().find(node(kOther))->slots));
+  ASSERT_EQ(order(TakeOver{TakeOver::How::takeover}), "OK");
+  note(core_->promoted(slots(0, 100), around_));
+  (void)hear(from(kPrimary, 7001, 6, slots(0, 100)));
+  EXPECT_EQ(core_->table().myself().slots, slots(0, 100));
+}
+
 TEST_F(AReplica, GetsNoSlotThatWayThatAnOperatorIsMovingHere) {
   ASSERT_EQ(order(TakeOver{TakeOver::How::takeover}), "OK");
   note(core_->promoted(slots(0, 99), around_));
