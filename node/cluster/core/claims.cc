@@ -106,7 +106,9 @@ void take_claims(Step& step, Member& claimant, const SlotSet& claims, uint64_t e
   step.notify(
       lost.count() == 1 ? Level::debug : Level::notice,
       fmt::format("{} has taken over {} slots of this shard, in epoch {}", shown(claimant), lost.count(), epoch));
+  bool is_unexpected = false;
   lost.for_each([&](unsigned slot) {
+    is_unexpected |= s.table.migrating_to(slot) == nullptr;
     step.actions.closed_slots.add(slot);
     s.edit.set_migrating(slot, {});
   });
@@ -121,7 +123,8 @@ void take_claims(Step& step, Member& claimant, const SlotSet& claims, uint64_t e
   lost.for_each([&](unsigned slot) { step.actions.lost_slots.add(slot); });
   // Redis tells of one owner at a time: the next may be a replica that was elected, and cannot say so itself.
   const bool returns = !s.health.in_place || s.health.resumed_at;
-  if (returns && s.is_voter(*head) && replicas_since_absence(s) == Replicas::away) doubt_own_place(step);
+  if (is_unexpected && returns && s.is_voter(*head) && replicas_since_absence(s) == Replicas::away)
+    doubt_own_place(step);
 }
 
 void take_news(Step& step, Member& owner, const SlotSet& slots, uint64_t epoch) {

@@ -233,6 +233,15 @@ TEST_F(ATargetWithoutItsReplica, GivesInIfGossipShowsThatOneAsAPrimary) {
   EXPECT_FALSE(core_->table().ok());
 }
 
+TEST_F(ATargetWithoutItsReplica, ServesInTimeThoughItMovesASlotAway) {
+  hear_claims_for(Millis(900));
+  order({.slot = 99, .to = SetSlot::To::migrating, .node = node(kPeer)});
+  (void)hear(claim(kPeer, 7001, 9, 99, 199));
+  ASSERT_NE(core_->table().owner(99), &core_->table().myself());
+  hear_claims_for(Millis(300));
+  EXPECT_TRUE(core_->table().ok());
+}
+
 // It has heard of the epoch in which its replica may have been elected, and would take the next.
 TEST_F(ATarget, ThatReturnsEndsNoImportBeforeItsReplicaHasAnswered) {
   (void)hear(as_replica());
