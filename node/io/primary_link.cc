@@ -423,6 +423,9 @@ void PrimaryLink::read(const std::shared_ptr<Connection>& connection) {
       connection->stream->read_some(to_long ? apart.room() : std::span(connection->input).subspan(connection->end));
   if (got.must_wait()) return connection->stream->wait_readable(got.status);
   if (got.is_over()) {
+    // These may be the last writes of a primary that has died. pause_ended() executes them, and leads here again.
+    const bool held_up = env_.host.in_command() || env_.host.stream_paused();
+    if (held_up && machine_.state() == LinkState::connected && !connection->unread().empty()) return;
     std::string reason = got.status == net::IoStatus::ended ? "the primary closed it" : connection->stream->problem();
     if (!connection->heard && env_.config.encryption == nullptr) reason += " (a port for TLS? tls-replication is no)";
     return lost(connection, reason);

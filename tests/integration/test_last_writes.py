@@ -7,6 +7,8 @@ import pytest
 from certificates import Certificates
 from harness import poll
 
+pytestmark = pytest.mark.ours
+
 PRIMARY = 'save ""\nrepl-diskless-sync no\n'
 
 
@@ -78,3 +80,19 @@ def test_a_replica_that_stood_still_executes_what_its_dead_primary_had_sent(spac
     replica.resume()
     poll(lambda: replica.info("replication")["master_link_status"] == "down", 20, "the replica notices")
     assert replica.info()["slave_repl_offset"] - executed > arrived * 0.99 - 30_000 > 0  # less the frames of TLS, and a write that came in part
+
+
+def test_a_paused_replica_executes_what_its_dead_primary_had_sent(space):
+    primary = space.node("primary", PRIMARY)
+    replica = space.node("replica", f'save ""\nreplicaof 127.0.0.1 {primary.port}\n')
+    client = primary.client()
+    client.set("first", 1)
+    poll(lambda: client.wait(1, 100) == 1, 20, "the replica is online")
+    assert replica.cli("CLIENT", "PAUSE", "60000", "WRITE") == "OK\n"
+    client.set("last", 1)
+    primary.kill()
+    for _ in range(3):  # turns, in which the replica reads the write and the end
+        replica.info("server")
+    assert replica.cli("CLIENT", "UNPAUSE") == "OK\n"
+    poll(lambda: replica.info("replication")["master_link_status"] == "down", 20, "the replica notices")
+    assert replica.client().get("last") == "1"
