@@ -23,17 +23,26 @@ lock = threading.Lock()
 ending = threading.Event()
 
 
+def connect():
+    return redis.RedisCluster(startup_nodes=[redis.cluster.ClusterNode("127.0.0.1", int(port)) for port in sys.argv[1:]])
+
+
 def write(lane):
     # One for each thread: after an error, two threads that share a client may wait for the same answer.
-    client = redis.RedisCluster(startup_nodes=[redis.cluster.ClusterNode("127.0.0.1", int(port)) for port in sys.argv[1:]])
+    client = connect()
     number = 0
     while True:
         begun = time.monotonic()
         while True:
             try:
+                client = client or connect()
                 client.set(f"redis-py:{lane}:{number}", number)
                 break
             except (redis.exceptions.RedisError, redis.exceptions.RedisClusterException) as error:
+                # Sent on by MOVED to a node that refuses connections, redis-py 4.3 puts the connection that it had into that node's
+                # pool. From then on it asks the wrong node.
+                if "TTL exhausted" in str(error):
+                    client = None
                 text = re.sub("[0-9.:]+", "#", str(error))
                 with lock:
                     told["errors"][text] = told["errors"].get(text, 0) + 1
