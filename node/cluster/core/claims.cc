@@ -21,7 +21,9 @@ bool has_disowned(const Shared& s, const Member& owner, unsigned slot) {
 bool yields(const Shared& s, const Member& owner, unsigned slot, const Member& claimant, uint64_t epoch) {
   if (owner.config_epoch < epoch) return true;
   // This node took the epoch without being heard, and its replica was elected in the same one.
-  if (&owner == &s.myself()) return owner.config_epoch == epoch && s.peers.at(claimant.id).followed == owner.id;
+  if (&owner == &s.myself()) {
+    return owner.config_epoch == epoch && s.health.won_epoch != epoch && s.peers.at(claimant.id).followed == owner.id;
+  }
   return has_disowned(s, owner, slot);
 }
 
@@ -305,6 +307,7 @@ void take_over(Step& step, uint64_t epoch) {
   s.edit.become_primary(me);
   slots.for_each([&](unsigned slot) { s.edit.give(slot, &me); });
   me.config_epoch = epoch;
+  s.health.won_epoch = epoch;
   s.edit.raise_epoch(epoch);
   s.edit.set_flag(me, node_flag::kTakesReplicas, true);
   s.manual = {};

@@ -53,6 +53,7 @@ struct Health {
   std::optional<Instant> reached_since;   // a majority of voters; nothing: it is out of reach
   uint64_t trusted_epoch = 0;             // the current epoch when the state was ok last
   std::optional<uint64_t> taken_epoch;    // the last one that this node took without votes: another may have won it
+  std::optional<uint64_t> won_epoch;      // the last one in which it took over from its primary
   std::optional<Instant> lost_at;         // when the majority went out of reach last
   std::optional<Instant> resumed_at;      // after a possible election; until its replicas are heard
   std::optional<NodeId> same_epoch;       // a primary that has shown this node's

@@ -145,6 +145,17 @@ TEST_F(AReplica, KeepsItsSlotsAndGetsTheImportedOneWhenItsPrimaryReturns) {
   EXPECT_EQ(core_->table().importing_from(100), nullptr);
 }
 
+// That one has yielded, and what it said before comes late on its other link. If both did, each would follow the other.
+TEST_F(AReplica, DoesNotYieldToItsPrimaryThatHadTakenTheSameEpoch) {
+  ASSERT_EQ(order(TakeOver{TakeOver::How::takeover}), "OK");
+  const Message late = from(kPrimary, 7001, core_->table().myself().config_epoch, slots(0, 99));
+  Message follows = late;
+  follows.header.primary = core_->table().myself().id;
+  (void)hear(follows);
+  (void)hear(late);
+  EXPECT_EQ(core_->table().myself().slots, slots(0, 99));
+}
+
 TEST_F(AReplica, GetsItAlsoIfTheSourceHasTakenTheSameEpoch) {
   (void)hear(from(kOther, 7003, 6, core_->table().find(node(kOther))->slots));
   ASSERT_EQ(order(TakeOver{TakeOver::How::takeover}), "OK");
