@@ -159,6 +159,19 @@ def test_waitaof_round_trips(space, policy, words):
     client.close()
 
 
+@pytest.mark.ours
+def test_a_sync_is_made_that_is_asked_for_while_the_idle_log_thread_ends(space):
+    """It ends 20 ms after its last work: the pauses go over that moment in small steps."""
+    client = Bare(space.node("primary", LOGGED).port)
+    for step in range(240):
+        client.call("SET", "key", step)
+        assert client.call("WAITAOF", 1, 0, 5000)[1][0] == (":", b"1"), step
+        end = time.perf_counter() + 0.0195 + step * 3e-6
+        while time.perf_counter() < end:
+            pass
+    client.close()
+
+
 def test_a_redis_replica_is_asked_in_words_that_it_knows(space):
     """WAITAOF asks in its own way; to Redis 7.0 it is a question like any other."""
     primary = space.node("primary", LOGGED)
