@@ -58,8 +58,8 @@ target_link_libraries(holdfast_pch_asio PUBLIC holdfast_flags)
 target_precompile_headers(holdfast_pch_asio PRIVATE common/net/pch.h)
 
 # The folders that every request passes through. Only they are compiled by a profile.
-set(request_path common/memory common/time common/resp common/command common/net common/server node/keyspace node/engine
-    node/commands/strings)
+set(request_path common/memory common/time common/resp common/command common/net common/session common/server
+    common/handlers node/keyspace node/engine node/commands/strings)
 set(profile_generate -fprofile-generate)
 # What the training has not reached is optimised as always; threads count without locks; warnings depend on the counts.
 set(profile_use -fprofile-use -fprofile-partial-training -fprofile-correction -Wno-missing-profile -Wno-error)

@@ -25,5 +25,9 @@ add_custom_command(OUTPUT ${page_assets}
                            ${CMAKE_CURRENT_SOURCE_DIR}/page/embed.cmake
                    DEPENDS page/embed.cmake page/page.css page/page.js page/page.svg)
 target_sources(common_page PRIVATE ${page_assets})
+# session/ is a client without its socket, server/ has the connections, and handlers/ the commands of both binaries.
+holdfast_library(common/session DEPENDS common/base common/memory common/time common/resp common/access common/net)
 holdfast_library(common/server ASIO DEPENDS common/base common/memory common/time common/fs common/log common/resp
-                 common/hello common/command common/access common/process common/config common/net)
+                 common/command common/access common/process common/config common/hello common/net common/session)
+holdfast_library(common/handlers ASIO DEPENDS common/base common/log common/command common/access common/config
+                 common/session common/server)

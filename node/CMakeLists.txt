@@ -12,39 +12,68 @@ holdfast_library(node/cluster DEPENDS node/cluster/slots node/cluster/wire node/
 holdfast_library(node/keyspace DEPENDS common/base common/memory common/time node/types node/cluster/slots)
 holdfast_library(node/eviction DEPENDS common/base common/time node/keyspace)
 holdfast_library(node/collections DEPENDS common/base common/memory node/types node/keyspace)
+# formats/ reads and writes the bytes of RDB files and AOFs; snapshot/ and persistence/ decide what is written, and when.
+holdfast_library(node/formats/rdb DEPENDS common/base common/memory common/time common/fs common/log common/process
+                 node/types node/keyspace node/collections LIBRARIES isal lzf)
+holdfast_library(node/formats/aof DEPENDS common/base common/fs common/resp node/types node/keyspace node/collections
+                 node/formats/rdb)
+holdfast_library(node/formats DEPENDS node/formats/rdb node/formats/aof)
+holdfast_library(node/snapshot DEPENDS common/base common/memory common/time common/fs common/log common/process
+                 node/types node/keyspace node/collections node/formats/rdb node/formats/aof)
 holdfast_library(node/persistence DEPENDS common/base common/memory common/time common/fs common/log common/resp
-                 common/process common/metrics node/types node/keyspace node/collections LIBRARIES isal lzf)
-holdfast_library(node/replication DEPENDS common/base common/memory common/time common/resp common/hello node/keyspace)
+                 common/process common/metrics node/keyspace node/formats/rdb node/formats/aof node/snapshot)
+holdfast_library(node/replication DEPENDS common/base common/memory common/time common/resp node/keyspace)
 # strict/ is pure: what a copy of the data has promised, and which copies count.
 holdfast_library(node/strict DEPENDS common/base common/time common/quorum)
+# role/ is pure: whether this node is a primary or a replica, and what may change that.
+holdfast_library(node/role DEPENDS common/base common/time common/resp common/hello node/replication)
 holdfast_library(node/transactions DEPENDS common/memory common/time node/keyspace)
-holdfast_library(node/tracking ASIO DEPENDS common/base common/time common/command common/server node/keyspace)
+holdfast_library(node/tracking ASIO DEPENDS common/base common/time common/command common/session common/server
+                 node/keyspace)
 holdfast_library(node/metrics DEPENDS common/base common/time common/config common/metrics common/http
                  node/cluster/core)
 holdfast_library(node/page DEPENDS common/metrics common/http common/page node/metrics)
 holdfast_library(node/background DEPENDS common/base common/time)
-holdfast_library(node/options DEPENDS common/base common/config node/cluster/routing node/keyspace node/eviction node/collections
-                 node/persistence node/replication node/background)
+holdfast_library(node/options DEPENDS common/base common/config node/cluster/routing node/keyspace node/eviction
+                 node/collections node/formats/rdb node/persistence node/replication node/background)
 # engine/ executes requests against the data set; commands/ has a folder for each family of commands; io/ owns the event
 # loop, sockets, files and threads.
 holdfast_library(node/engine ASIO DEPENDS common/base common/time common/log common/resp common/command common/access
-                 common/config common/hello common/server node/types node/scripting/library node/scripting node/keyspace
-                 node/eviction node/collections node/persistence node/replication node/transactions node/tracking node/options
-                 node/cluster/slots node/cluster/core node/cluster/routing)
+                 common/config common/hello common/session common/server common/handlers node/types
+                 node/scripting/library node/scripting node/cluster/slots node/cluster/core node/cluster/routing
+                 node/keyspace node/eviction node/collections node/formats/rdb node/replication node/transactions
+                 node/tracking node/options)
+holdfast_library(node/commands/support ASIO DEPENDS common/base node/types node/collections node/engine)
 set(command_families strings keys lists hashes sets sorted_sets streams transactions scripting server cluster)
 list(TRANSFORM command_families PREPEND node/commands/)
 foreach(family ${command_families})
-  holdfast_library(${family} ASIO DEPENDS common/base common/log common/resp common/command common/access common/config
-                 common/hello common/server node/types node/scripting/library node/scripting node/keyspace
-                 node/collections node/persistence node/replication node/transactions node/tracking node/engine
-                 node/cluster/slots node/cluster/core node/cluster/routing)
+  holdfast_library(${family} ASIO DEPENDS common/base common/log common/resp common/command common/config common/hello
+                   common/session common/server common/handlers node/types node/scripting node/cluster/slots
+                   node/cluster/core node/cluster/routing node/keyspace node/collections node/formats/rdb
+                   node/replication node/transactions node/tracking node/engine node/commands/support)
 endforeach()
-holdfast_library(node/commands ASIO DEPENDS common/server node/engine ${command_families})
-holdfast_library(node/io ASIO DEPENDS common/base common/memory common/time common/fs common/log common/resp
-                 common/process common/config common/hello common/metrics common/net common/tls common/http
-                 common/server node/types node/keyspace node/persistence node/replication node/strict node/metrics node/page
-                 node/background node/options node/tracking node/engine node/commands/server node/commands
-                 node/cluster/slots node/cluster/wire node/cluster/core)
+holdfast_library(node/commands ASIO DEPENDS common/server common/handlers node/engine ${command_families})
+holdfast_library(node/io/background ASIO DEPENDS common/memory common/time common/log common/process common/net
+                 node/types node/keyspace node/background node/engine)
+holdfast_library(node/io/persistence ASIO DEPENDS common/base common/memory common/time common/fs common/log common/resp
+                 common/process common/net node/keyspace node/formats/rdb node/formats/aof node/snapshot
+                 node/persistence node/background node/options node/engine node/io/background)
+holdfast_library(node/io/replication ASIO DEPENDS common/base common/memory common/time common/fs common/log common/resp
+                 common/process common/hello common/metrics common/net common/session node/formats/rdb node/replication
+                 node/strict node/engine node/io/persistence)
+holdfast_library(node/io/role ASIO DEPENDS common/base common/memory common/time common/fs common/log common/process
+                 common/hello common/net common/session node/replication node/role node/io/replication)
+holdfast_library(node/io/process ASIO DEPENDS common/base common/memory common/time common/fs common/log common/process
+                 common/config common/hello common/tls node/cluster/core node/snapshot node/replication node/role
+                 node/metrics node/options node/engine node/io/background node/io/persistence)
+holdfast_library(node/io/cluster ASIO DEPENDS common/base common/memory common/time common/fs common/log common/resp
+                 common/process common/config common/net common/server node/cluster/slots node/cluster/wire
+                 node/cluster/core node/options node/engine node/io/role node/io/process)
+holdfast_library(node/io ASIO DEPENDS common/base common/time common/fs common/log common/process common/config
+                 common/metrics common/net common/tls common/http common/server common/handlers node/cluster/core
+                 node/tracking node/metrics node/page node/background node/options node/engine node/commands/server
+                 node/commands node/io/background node/io/persistence node/io/replication node/io/role node/io/process
+                 node/io/cluster)
 
 if(EXISTS ${CMAKE_CURRENT_SOURCE_DIR}/main.cc)
   add_executable(holdfast-node main.cc)

@@ -23,7 +23,7 @@
 #include "common/process/system_check.h"
 #include "common/process/title.h"
 #include "common/tls/check.h"
-#include "node/io/cluster_checks.h"
+#include "node/io/cluster/cluster_checks.h"
 #include "node/io/node_server.h"
 #include "node/persistence/file_checks.h"
 

@@ -21,10 +21,11 @@ holdfast_library(sentinel/page DEPENDS common/base common/http common/page senti
 # What people read on a terminal; io/ asks a running sentinel for it.
 holdfast_library(sentinel/status DEPENDS common/base common/page sentinel/metrics sentinel/page)
 holdfast_library(sentinel/commands ASIO DEPENDS common/base common/time common/command common/hello common/server
-                 sentinel/model sentinel/core sentinel/options)
+                 common/handlers sentinel/model sentinel/core sentinel/options)
 holdfast_library(sentinel/io ASIO DEPENDS common/base common/time common/fs common/log common/access common/config
-                 common/hello common/metrics common/net common/http common/tls common/page common/server sentinel/model
-                 sentinel/core sentinel/state sentinel/metrics sentinel/page sentinel/status sentinel/commands)
+                 common/hello common/metrics common/net common/http common/tls common/page common/server common/handlers
+                 sentinel/model sentinel/core sentinel/state sentinel/metrics sentinel/page sentinel/status
+                 sentinel/commands)
 
 if(EXISTS ${CMAKE_CURRENT_SOURCE_DIR}/main.cc)
   add_executable(holdfast-sentinel main.cc)

@@ -17,7 +17,7 @@ foreach(folder ${test_folders})
   if(NOT IS_DIRECTORY ${folder})
     continue()
   endif()
-  file(GLOB sources CONFIGURE_DEPENDS ${folder}/*.cc)
+  file(GLOB_RECURSE sources CONFIGURE_DEPENDS ${folder}/*.cc)
   if(NOT sources)
     continue()
   endif()
@@ -33,6 +33,12 @@ foreach(folder ${test_folders})
   if(name MATCHES "^(node_options|sentinel_options|node_commands)$")  # they read samples and transcripts
     target_compile_definitions(test_${name} PRIVATE "HOLDFAST_SOURCE_DIR=\"${CMAKE_SOURCE_DIR}\"")
   endif()
+  if(name STREQUAL "common_server")
+    target_link_libraries(test_${name} PRIVATE common_handlers)  # the test server executes the connection commands
+  endif()
+  if(name STREQUAL "node_snapshot")
+    target_link_libraries(test_${name} PRIVATE node_persistence)
+  endif()
   if(name STREQUAL "sentinel_state")
     target_link_libraries(test_${name} PRIVATE sentinel_core)  # what the core has heard must read back
   endif()
@@ -45,7 +51,7 @@ endforeach()
 
 # What the thread sanitizer's build is for: the node, and the tests in which threads meet.
 add_custom_target(thread_tests DEPENDS holdfast-node test_common_http test_common_server test_common_tls
-                  test_node_io test_node_persistence)
+                  test_node_io test_node_formats test_node_snapshot test_node_persistence)
 
 # What the short tier uses of the release build: whatever the tests with real processes start, and a few tests.
 add_custom_target(short_tier DEPENDS holdfast-node holdfast-sentinel faulty_disk faulty_clock bench_floor bench_fake_nodes bench_load
@@ -54,13 +60,18 @@ add_custom_target(short_tier DEPENDS holdfast-node holdfast-sentinel faulty_disk
 
 # The simulators: the sentinels', that of replication, the clusters', and that of groups in strict mode.
 set(simulation_libraries sentinel_core sentinel_state)
-set(replication_simulation_libraries node_replication common_resp)
+set(replication_simulation_libraries node_replication node_role common_resp)
 set(cluster_simulation_libraries node_cluster_core)
 set(strict_simulation_libraries sentinel_core sentinel_state node_strict)
 foreach(extra simulation replication_simulation cluster_simulation strict_simulation)
-  file(GLOB sources CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/${extra}/*.cc)
+  string(REGEX REPLACE "_?simulation" "" folder ${extra})
+  if(NOT folder)
+    set(folder sentinel)
+  endif()
+  file(GLOB sources CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/simulation/${folder}/*.cc)
   if(extra STREQUAL "strict_simulation")  # the same sentinels' processes, and what a node is to them
-    list(APPEND sources simulation/sentinel_process.cc simulation/planted_faults.cc simulation/data_node.cc)
+    list(APPEND sources simulation/sentinel/sentinel_process.cc simulation/sentinel/planted_faults.cc
+         simulation/sentinel/data_node.cc)
   endif()
   add_executable(test_${extra} ${sources})
   target_precompile_headers(test_${extra} REUSE_FROM holdfast_pch_test)

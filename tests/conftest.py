@@ -8,7 +8,7 @@ import pathlib
 
 import pytest
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent / "integration"))
+sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent / "integration/support"))
 
 import harness  # noqa: E402
 

@@ -13,7 +13,7 @@
 #include "common/net/stream.h"
 #include "common/server/reply_output.h"
 #include "common/server/request_input.h"
-#include "common/server/session.h"
+#include "common/session/session.h"
 
 namespace holdfast::server {
 

@@ -14,7 +14,7 @@
 #include <string>
 #include <string_view>
 
-#include "common/server/shared_message.h"
+#include "common/session/shared_message.h"
 
 namespace holdfast::server {
 

@@ -18,7 +18,7 @@
 #include "common/net/stream.h"
 #include "common/resp/long_arguments.h"
 #include "common/resp/request_parser.h"
-#include "common/server/request_handler.h"
+#include "common/session/request_handler.h"
 #include "common/time/clock.h"
 
 namespace holdfast::server {

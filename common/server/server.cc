@@ -16,8 +16,8 @@
 #include "common/net/listener.h"
 #include "common/net/socket.h"
 #include "common/net/transport.h"
+#include "common/server/client_line.h"
 #include "common/server/connection.h"
-#include "common/server/connection_commands.h"
 #include "common/server/turn.h"
 
 namespace holdfast::server {

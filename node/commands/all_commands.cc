@@ -1,8 +1,8 @@
 #include "node/commands/all_commands.h"
 
-#include "common/server/acl_commands.h"
-#include "common/server/command_reference.h"
-#include "common/server/connection_rows.h"
+#include "common/handlers/acl_commands.h"
+#include "common/handlers/command_reference.h"
+#include "common/handlers/connection_rows.h"
 
 namespace holdfast::node {
 

@@ -3,9 +3,9 @@
 #include <fmt/format.h>
 
 #include "common/base/text.h"
+#include "common/handlers/dispatcher.h"
+#include "common/handlers/permissions.h"
 #include "common/hello/hello.h"
-#include "common/server/dispatcher.h"
-#include "common/server/permissions.h"
 #include "node/engine/arguments.h"
 #include "node/engine/client_state.h"
 #include "node/engine/cluster_control.h"

@@ -9,7 +9,7 @@
 #include <string_view>
 
 #include "common/command/command_table.h"
-#include "common/server/session.h"
+#include "common/session/session.h"
 #include "node/scripting/script_flags.h"
 
 namespace holdfast::node {

@@ -9,7 +9,7 @@
 #include <string>
 #include <string_view>
 
-#include "common/server/session.h"
+#include "common/session/session.h"
 #include "node/engine/blocked_clients.h"
 
 namespace holdfast::node {

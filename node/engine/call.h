@@ -19,9 +19,9 @@
 #include <vector>
 
 #include "common/command/command_table.h"
+#include "common/handlers/command_context.h"
 #include "common/resp/writer.h"
-#include "common/server/command_context.h"
-#include "common/server/session.h"
+#include "common/session/session.h"
 #include "node/engine/effects.h"
 #include "node/keyspace/keyspace.h"
 #include "node/options/notify_events.h"

@@ -4,7 +4,7 @@
 #include <cstddef>
 #include <cstdint>
 
-#include "common/server/session.h"
+#include "common/session/session.h"
 #include "node/replication/replication.h"
 #include "node/transactions/transaction.h"
 

@@ -2,7 +2,7 @@
 
 #include <utility>
 
-#include "common/server/client_tracking.h"
+#include "common/session/client_tracking.h"
 #include "node/engine/client_state.h"
 #include "node/engine/monitors.h"
 #include "node/engine/statistics.h"

@@ -6,7 +6,7 @@
 #include "common/base/text.h"
 #include "common/log/log.h"
 #include "node/engine/running_script.h"
-#include "node/persistence/dump_payload.h"
+#include "node/formats/rdb/dump_payload.h"
 #include "node/scripting/library_header.h"
 
 namespace holdfast::node {

@@ -6,7 +6,7 @@
 #include <utility>
 
 #include "common/base/text.h"
-#include "common/server/broadcast.h"
+#include "common/session/broadcast.h"
 #include "node/engine/node.h"
 #include "node/engine/process_control.h"
 

@@ -5,7 +5,7 @@
 #include <cstddef>
 #include <vector>
 
-#include "common/server/session.h"
+#include "common/session/session.h"
 
 namespace holdfast::node {
 

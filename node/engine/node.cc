@@ -5,11 +5,11 @@
 
 #include "common/base/text.h"
 #include "common/command/command_replies.h"
+#include "common/handlers/permissions.h"
 #include "common/log/log.h"
 #include "common/resp/reply.h"
-#include "common/server/client_tracking.h"
 #include "common/server/http_guard.h"
-#include "common/server/permissions.h"
+#include "common/session/client_tracking.h"
 #include "node/engine/active_expiry.h"
 #include "node/engine/admission.h"
 #include "node/engine/client_state.h"

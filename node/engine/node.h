@@ -15,8 +15,8 @@
 #include <string>
 #include <string_view>
 
-#include "common/server/dispatcher.h"
-#include "common/server/request_handler.h"
+#include "common/handlers/dispatcher.h"
+#include "common/session/request_handler.h"
 #include "common/time/clock.h"
 #include "node/engine/call.h"
 #include "node/engine/config.h"

@@ -12,7 +12,7 @@
 
 #include "common/command/command_spec.h"
 #include "common/command/command_table.h"
-#include "common/server/session.h"
+#include "common/session/session.h"
 #include "node/cluster/routing/route.h"
 #include "node/engine/admission.h"
 #include "node/engine/cluster_control.h"

@@ -5,8 +5,8 @@
 #include "common/access/catalog.h"
 #include "common/access/users.h"
 #include "common/base/text.h"
+#include "common/handlers/permissions.h"
 #include "common/log/log.h"
-#include "common/server/permissions.h"
 #include "node/engine/statistics.h"
 
 namespace holdfast::node {

@@ -5,7 +5,7 @@
 #include <array>
 #include <cstdint>
 
-#include "common/server/dispatcher.h"
+#include "common/handlers/dispatcher.h"
 #include "common/time/clock.h"
 #include "node/types/block_mover.h"
 

@@ -7,8 +7,8 @@
 
 #include "node/collections/limits.h"
 #include "node/eviction/policy.h"
+#include "node/formats/rdb/rdb_output.h"
 #include "node/keyspace/access.h"
-#include "node/persistence/rdb_output.h"
 
 namespace holdfast::node {
 

@@ -7,10 +7,10 @@
 
 #include "common/base/text.h"
 #include "common/log/log.h"
-#include "node/persistence/aof_command_reader.h"
-#include "node/persistence/aof_format.h"
-#include "node/persistence/aof_transactions.h"
-#include "node/persistence/byte_stream.h"
+#include "node/formats/aof/aof_command_reader.h"
+#include "node/formats/aof/aof_format.h"
+#include "node/formats/aof/aof_transactions.h"
+#include "node/formats/rdb/byte_stream.h"
 
 namespace holdfast::node {
 

@@ -18,10 +18,10 @@
 #include "common/base/result.h"
 #include "common/fs/file_system.h"
 #include "common/time/clock.h"
+#include "node/formats/aof/aof_manifest.h"
+#include "node/formats/rdb/rdb_reader.h"
 #include "node/keyspace/data_visitor.h"
-#include "node/persistence/aof_manifest.h"
 #include "node/persistence/kept_data.h"
-#include "node/persistence/rdb_reader.h"
 
 namespace holdfast::node {
 

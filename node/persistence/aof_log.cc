@@ -16,7 +16,7 @@
 #include "common/process/helper_thread.h"
 #include "common/process/urgency.h"
 #include "common/resp/request_parser.h"
-#include "node/persistence/aof_format.h"
+#include "node/formats/aof/aof_format.h"
 
 namespace holdfast::node {
 

@@ -59,8 +59,8 @@
 #include "common/metrics/latency_histogram.h"
 #include "common/resp/gathered_text.h"
 #include "common/time/clock.h"
+#include "node/formats/aof/aof_format.h"
 #include "node/keyspace/effect_sink.h"
-#include "node/persistence/aof_format.h"
 #include "node/persistence/aof_journal.h"
 #include "node/persistence/fsync_policy.h"
 

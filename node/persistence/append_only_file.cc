@@ -9,7 +9,7 @@
 #include "common/base/assert.h"
 #include "common/base/text.h"
 #include "common/log/log.h"
-#include "node/persistence/aof_format.h"
+#include "node/formats/aof/aof_format.h"
 
 namespace holdfast::node {
 

@@ -27,13 +27,13 @@
 #include "common/base/result.h"
 #include "common/fs/file_system.h"
 #include "common/time/clock.h"
+#include "node/formats/aof/aof_manifest.h"
 #include "node/keyspace/data_visitor.h"
 #include "node/keyspace/effect_sink.h"
 #include "node/persistence/aof_loader.h"
 #include "node/persistence/aof_log.h"
-#include "node/persistence/aof_manifest.h"
 #include "node/persistence/save_policy.h"
-#include "node/persistence/snapshot.h"
+#include "node/snapshot/snapshot.h"
 
 namespace holdfast::node {
 

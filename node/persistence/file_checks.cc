@@ -11,12 +11,12 @@
 
 #include "common/base/text.h"
 #include "common/fs/name_lock.h"
+#include "node/formats/aof/aof_manifest.h"
+#include "node/formats/aof/aof_scan.h"
+#include "node/formats/rdb/byte_stream.h"
+#include "node/formats/rdb/rdb_reader.h"
 #include "node/persistence/aof_journal.h"
-#include "node/persistence/aof_manifest.h"
-#include "node/persistence/aof_scan.h"
-#include "node/persistence/byte_stream.h"
 #include "node/persistence/kept_data.h"
-#include "node/persistence/rdb_reader.h"
 
 namespace holdfast::node {
 

@@ -11,7 +11,7 @@
 
 #include "common/base/text.h"
 #include "common/log/log.h"
-#include "node/persistence/snapshot.h"
+#include "node/snapshot/snapshot.h"
 
 namespace holdfast::node {
 

@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <iterator>
 
-#include "common/server/client_tracking.h"
+#include "common/session/client_tracking.h"
 
 namespace holdfast::node {
 

@@ -11,7 +11,7 @@
 #include <string_view>
 #include <vector>
 
-#include "common/server/session.h"
+#include "common/session/session.h"
 
 namespace holdfast::node {
 

@@ -5,8 +5,8 @@
 #include <unordered_map>
 #include <utility>
 
-#include "common/server/broadcast.h"
-#include "common/server/client_tracking.h"
+#include "common/session/broadcast.h"
+#include "common/session/client_tracking.h"
 
 namespace holdfast::node {
 

@@ -5,9 +5,9 @@
 
 #include "common/base/text.h"
 #include "common/command/command_replies.h"
-#include "common/server/acl_commands.h"
-#include "common/server/command_reference.h"
-#include "common/server/connection_rows.h"
+#include "common/handlers/acl_commands.h"
+#include "common/handlers/command_reference.h"
+#include "common/handlers/connection_rows.h"
 #include "common/server/http_guard.h"
 #include "sentinel/commands/rows.h"
 

@@ -1,4 +1,4 @@
-// A sentinel's requests: what common/server/dispatcher.h leaves to the binary. Requests that speak of primaries are
+// A sentinel's requests: what common/handlers/dispatcher.h leaves to the binary. Requests that speak of primaries are
 // held until the sentinel has caught up. Executor thread only.
 #pragma once
 
@@ -6,8 +6,8 @@
 #include <string_view>
 #include <vector>
 
-#include "common/server/command_context.h"
-#include "common/server/dispatcher.h"
+#include "common/handlers/command_context.h"
+#include "common/handlers/dispatcher.h"
 #include "common/server/server.h"
 #include "sentinel/commands/host.h"
 

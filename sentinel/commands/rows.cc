@@ -2,7 +2,7 @@
 
 #include <array>
 
-#include "common/server/connection_commands.h"
+#include "common/handlers/connection_commands.h"
 #include "sentinel/commands/handlers.h"
 
 namespace holdfast::sentinel {

@@ -14,7 +14,7 @@ import socket
 import sys
 import threading
 
-sys.path.append(str(pathlib.Path(__file__).resolve().parents[1] / "integration"))
+sys.path.append(str(pathlib.Path(__file__).resolve().parents[1] / "integration/support"))
 from harness import REDIS, Workspace, free_port, poll, redis_cli  # noqa: E402
 
 NAMES = "ping pong meet fail publish vote_request vote update start_manual_failover module publish_to_shard".split()

@@ -4,7 +4,7 @@
 
 #include <utility>
 
-#include "node/persistence/snapshot.h"
+#include "node/snapshot/snapshot.h"
 
 namespace holdfast::test {
 

@@ -45,7 +45,7 @@ def run(binary: pathlib.Path, shard: int, folder: pathlib.Path) -> tuple[list[xm
 
 def main() -> int:
     binaries, junit = pathlib.Path(sys.argv[1]).resolve(), sys.argv[2]
-    tested = sorted({source.parent for source in UNIT.glob("*/*/*.cc")} - {UNIT / "tests/bench"})
+    tested = sorted({folder for folder in UNIT.glob("*/*") if any(folder.rglob("*.cc"))} - {UNIT / "tests/bench"})
     names = ["test_" + "_".join(folder.relative_to(UNIT).parts) for folder in tested] + sys.argv[3:]
     names.sort(key=lambda name: -(binaries / name).stat().st_size)  # the longest first, roughly
     suite = xml.etree.ElementTree.Element("testsuite")

@@ -26,7 +26,7 @@ import tempfile
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 LAYERS = {"common": {"common"}, "node": {"common", "node"}, "sentinel": {"common", "sentinel"}}
-IO_FOLDERS = r"common/(net|tls|http|server)/|[a-z]+/io/|(node|sentinel)/main\.cc"
+IO_FOLDERS = r"common/(net|tls|http|server|handlers)/|[a-z]+/io/|(node|sentinel)/main\.cc"
 # An included library and the only places for it.
 LIBRARY_HOMES = {
     r"boost/(asio|beast)": IO_FOLDERS,
@@ -43,7 +43,7 @@ CALL_HOMES = [
     (r"(?<!\w)fopen\s*\(|(?<![\w)>])::open(at)?\s*\(|std::[io]?fstream|std::filesystem::(remove|rename|create)",
      "touches a file", r"common/(fs|log|process)/|[a-z]+/io/"),
     (r"std::(jthread|thread|mutex|condition_variable)\b", "uses threads",
-     r"common/(http|log|memory|net|tls|server|fs|process)/|[a-z]+/io/|(node|sentinel)/main\.cc|node/persistence/"),
+     r"common/(http|log|memory|net|tls|server|fs|process)/|[a-z]+/io/|(node|sentinel)/main\.cc|node/(formats|snapshot|persistence)/"),
 ]
 LONG_FILE = 500
 

@@ -2,7 +2,7 @@
 // READONLY, READWRITE, ASKING.
 #include "common/base/ip_address.h"
 #include "common/base/text.h"
-#include "common/server/connection_commands.h"
+#include "common/handlers/connection_commands.h"
 #include "node/cluster/core/reports.h"
 #include "node/commands/cluster/in_cluster.h"
 #include "node/engine/arguments.h"

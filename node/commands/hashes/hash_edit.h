@@ -8,8 +8,8 @@
 #include <vector>
 
 #include "node/collections/hash_object.h"
+#include "node/commands/support/objects.h"
 #include "node/engine/node.h"
-#include "node/engine/objects.h"
 
 namespace holdfast::node {
 

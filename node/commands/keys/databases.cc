@@ -4,10 +4,10 @@
 
 #include "common/base/random.h"
 #include "common/base/text.h"
+#include "node/commands/support/scan_options.h"
 #include "node/engine/arguments.h"
 #include "node/engine/node.h"
 #include "node/engine/persistence_control.h"
-#include "node/engine/scan_options.h"
 
 namespace holdfast::node {
 namespace {

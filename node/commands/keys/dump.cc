@@ -3,7 +3,7 @@
 #include "node/engine/arguments.h"
 #include "node/engine/debug_switches.h"
 #include "node/engine/node.h"
-#include "node/persistence/dump_payload.h"
+#include "node/formats/rdb/dump_payload.h"
 
 namespace holdfast::node {
 namespace {

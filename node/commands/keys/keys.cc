@@ -1,6 +1,6 @@
 // Commands on keys of any type: DEL, UNLINK, EXISTS, TYPE, RENAME, COPY, MOVE, TOUCH, OBJECT.
 #include "common/command/command_replies.h"
-#include "common/server/connection_commands.h"
+#include "common/handlers/connection_commands.h"
 #include "node/engine/arguments.h"
 #include "node/engine/node.h"
 

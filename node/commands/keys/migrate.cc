@@ -5,7 +5,7 @@
 #include "node/engine/arguments.h"
 #include "node/engine/migration_peers.h"
 #include "node/engine/node.h"
-#include "node/persistence/dump_payload.h"
+#include "node/formats/rdb/dump_payload.h"
 
 namespace holdfast::node {
 namespace {

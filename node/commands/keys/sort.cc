@@ -8,14 +8,14 @@
 #include <memory_resource>
 
 #include "common/base/text.h"
-#include "common/server/permissions.h"
+#include "common/handlers/permissions.h"
 #include "node/collections/hash_object.h"
 #include "node/collections/list_object.h"
 #include "node/collections/opened.h"
 #include "node/collections/set_object.h"
 #include "node/collections/zset_object.h"
+#include "node/commands/support/objects.h"
 #include "node/engine/node.h"
-#include "node/engine/objects.h"
 
 namespace holdfast::node {
 namespace {

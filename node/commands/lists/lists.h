@@ -6,8 +6,8 @@
 #include <string_view>
 
 #include "node/collections/list_object.h"
+#include "node/commands/support/objects.h"
 #include "node/engine/call.h"
-#include "node/engine/objects.h"
 
 namespace holdfast::node {
 

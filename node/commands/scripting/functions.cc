@@ -1,6 +1,6 @@
 // FCALL and its kin, and FUNCTION.
 #include "common/base/text.h"
-#include "common/server/connection_commands.h"
+#include "common/handlers/connection_commands.h"
 #include "node/commands/scripting/invocation.h"
 #include "node/engine/arguments.h"
 #include "node/engine/libraries.h"

@@ -1,7 +1,7 @@
 // EVAL and its kin, and SCRIPT.
 #include "common/base/text.h"
-#include "common/server/command_context.h"
-#include "common/server/connection_commands.h"
+#include "common/handlers/command_context.h"
+#include "common/handlers/connection_commands.h"
 #include "node/commands/scripting/invocation.h"
 #include "node/engine/arguments.h"
 #include "node/scripting/script_cache.h"

@@ -1,6 +1,6 @@
 // CONFIG: reads and changes options through ConfigControl.
 #include "common/command/command_replies.h"
-#include "common/server/connection_commands.h"
+#include "common/handlers/connection_commands.h"
 #include "node/engine/arguments.h"
 #include "node/engine/node.h"
 #include "node/engine/process_control.h"

@@ -9,7 +9,7 @@
 #include "node/commands/server/digest.h"
 #include "node/engine/arguments.h"
 #include "node/engine/node.h"
-#include "node/persistence/dump_payload.h"
+#include "node/formats/rdb/dump_payload.h"
 
 namespace holdfast::node {
 

@@ -6,7 +6,7 @@
 
 #include "common/base/text.h"
 #include "common/base/version.h"
-#include "common/server/client_tracking.h"
+#include "common/session/client_tracking.h"
 #include "node/collections/shape.h"
 #include "node/commands/server/memory_report.h"
 #include "node/engine/blocking.h"

@@ -1,5 +1,5 @@
 // LATENCY: shows the latency monitor's events, and histograms of the commands.
-#include "common/server/connection_commands.h"
+#include "common/handlers/connection_commands.h"
 #include "node/commands/server/latency_report.h"
 #include "node/engine/node.h"
 #include "node/engine/process_control.h"

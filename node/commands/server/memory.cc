@@ -1,6 +1,6 @@
 // MEMORY: estimates what a key costs, and shows what uses how much memory.
 #include "common/command/command_replies.h"
-#include "common/server/connection_commands.h"
+#include "common/handlers/connection_commands.h"
 #include "node/commands/server/memory_report.h"
 #include "node/engine/arguments.h"
 #include "node/engine/node.h"

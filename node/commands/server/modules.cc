@@ -1,6 +1,6 @@
 // Commands of modules, which Holdfast does not have. They reply as a Redis without modules, since tools send some of them.
 #include "common/base/text.h"
-#include "common/server/connection_commands.h"
+#include "common/handlers/connection_commands.h"
 #include "node/engine/node.h"
 
 namespace holdfast::node {

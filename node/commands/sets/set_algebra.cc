@@ -8,9 +8,9 @@
 
 #include "common/base/text.h"
 #include "node/collections/set_object.h"
+#include "node/commands/support/objects.h"
 #include "node/engine/arguments.h"
 #include "node/engine/node.h"
-#include "node/engine/objects.h"
 
 namespace holdfast::node {
 namespace {

@@ -5,10 +5,10 @@
 
 #include "common/base/random.h"
 #include "node/collections/set_object.h"
+#include "node/commands/support/objects.h"
+#include "node/commands/support/random_picks.h"
 #include "node/engine/arguments.h"
 #include "node/engine/node.h"
-#include "node/engine/objects.h"
-#include "node/engine/random_picks.h"
 
 namespace holdfast::node {
 namespace {

@@ -1,9 +1,9 @@
 // Commands on the members of one set: SADD, SREM, SISMEMBER, SMISMEMBER, SCARD, SMEMBERS, SMOVE, SSCAN.
 #include "node/collections/set_object.h"
+#include "node/commands/support/objects.h"
+#include "node/commands/support/scan_options.h"
 #include "node/engine/arguments.h"
 #include "node/engine/node.h"
-#include "node/engine/objects.h"
-#include "node/engine/scan_options.h"
 
 namespace holdfast::node {
 namespace {

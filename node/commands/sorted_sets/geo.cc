@@ -5,9 +5,9 @@
 
 #include "node/collections/zset_object.h"
 #include "node/commands/sorted_sets/zsets.h"
+#include "node/commands/support/objects.h"
 #include "node/engine/arguments.h"
 #include "node/engine/node.h"
-#include "node/engine/objects.h"
 
 namespace holdfast::node {
 

@@ -10,9 +10,9 @@
 #include "node/collections/set_object.h"
 #include "node/commands/sorted_sets/zset_ranges.h"
 #include "node/commands/sorted_sets/zsets.h"
+#include "node/commands/support/objects.h"
 #include "node/engine/arguments.h"
 #include "node/engine/node.h"
-#include "node/engine/objects.h"
 
 namespace holdfast::node {
 namespace {

@@ -6,9 +6,9 @@
 #include <string>
 
 #include "node/commands/sorted_sets/zsets.h"
+#include "node/commands/support/objects.h"
 #include "node/engine/arguments.h"
 #include "node/engine/node.h"
-#include "node/engine/objects.h"
 
 namespace holdfast::node {
 

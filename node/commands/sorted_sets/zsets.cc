@@ -5,11 +5,11 @@
 
 #include "common/base/text.h"
 #include "common/command/command_replies.h"
+#include "node/commands/support/objects.h"
+#include "node/commands/support/scan_options.h"
 #include "node/engine/arguments.h"
 #include "node/engine/node.h"
-#include "node/engine/objects.h"
-#include "node/engine/scan_options.h"
-#include "node/persistence/dump_payload.h"
+#include "node/formats/rdb/dump_payload.h"
 
 namespace holdfast::node {
 

@@ -7,8 +7,8 @@
 #include <string_view>
 
 #include "node/collections/stream_object.h"
+#include "node/commands/support/objects.h"
 #include "node/engine/call.h"
-#include "node/engine/objects.h"
 
 namespace holdfast::node {
 

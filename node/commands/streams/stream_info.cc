@@ -1,6 +1,6 @@
 // XINFO: describes a stream, its groups and their consumers.
 #include "common/command/command_replies.h"
-#include "common/server/connection_commands.h"
+#include "common/handlers/connection_commands.h"
 #include "node/commands/streams/stream_arguments.h"
 #include "node/engine/arguments.h"
 #include "node/engine/node.h"

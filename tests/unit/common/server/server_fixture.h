@@ -9,10 +9,10 @@
 #include <functional>
 
 #include "common/base/text.h"
+#include "common/handlers/connection_rows.h"
 #include "common/net/socket.h"
 #include "common/net/transport.h"
 #include "common/server/connection.h"
-#include "common/server/connection_rows.h"
 #include "common/server/server.h"
 
 namespace holdfast::server {

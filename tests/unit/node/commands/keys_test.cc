@@ -1,6 +1,6 @@
 // Commands around keys: COPY, MOVE, SWAPDB, RENAME, EXPIRE and its options, SCAN, DUMP, RESTORE, MIGRATE.
 #include "node/engine/local_expiries.h"
-#include "node/persistence/dump_payload.h"
+#include "node/formats/rdb/dump_payload.h"
 #include "tests/unit/node/commands/node_fixture.h"
 
 namespace holdfast::node::testing {

@@ -6,9 +6,9 @@
 #include <utility>
 #include <vector>
 
-#include "node/persistence/dump_payload.h"
+#include "node/formats/rdb/dump_payload.h"
+#include "node/formats/rdb/rdb_reader.h"
 #include "node/persistence/rdb_check.h"
-#include "node/persistence/rdb_reader.h"
 #include "tests/support/golden_payloads.h"
 #include "tests/support/payload_footer.h"
 #include "tests/unit/node/commands/node_fixture.h"

@@ -1,4 +1,4 @@
-#include "node/persistence/dump_payload.h"
+#include "node/formats/rdb/dump_payload.h"
 #include "tests/unit/node/commands/node_fixture.h"
 
 namespace holdfast::node {

@@ -8,10 +8,10 @@
 
 #include "common/resp/request_parser.h"
 #include "node/commands/server/digest.h"
+#include "node/formats/rdb/rdb_reader.h"
 #include "node/keyspace/compression_cycle.h"
-#include "node/persistence/rdb_reader.h"
-#include "node/persistence/snapshot_cut.h"
-#include "node/persistence/snapshot_replay.h"
+#include "node/snapshot/snapshot_cut.h"
+#include "node/snapshot/snapshot_replay.h"
 #include "tests/unit/node/commands/node_fixture.h"
 
 namespace holdfast::node {

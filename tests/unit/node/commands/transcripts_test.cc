@@ -1,4 +1,4 @@
-// Commands of later versions answer as the server that a transcript names (tests/integration/transcripts.py).
+// Commands of later versions answer as the server that a transcript names (tests/integration/support/transcripts.py).
 #include <filesystem>
 #include <fstream>
 #include <string>

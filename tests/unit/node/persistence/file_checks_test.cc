@@ -5,10 +5,10 @@
 #include <gtest/gtest.h>
 
 #include "common/base/random.h"
+#include "node/formats/aof/aof_scan.h"
+#include "node/formats/rdb/byte_stream.h"
+#include "node/formats/rdb/rdb_writer.h"
 #include "node/persistence/aof_journal.h"
-#include "node/persistence/aof_scan.h"
-#include "node/persistence/byte_stream.h"
-#include "node/persistence/rdb_writer.h"
 #include "tests/support/faulty_file_system.h"
 #include "tests/support/memory_data_set.h"
 #include "tests/unit/node/persistence/test_util.h"

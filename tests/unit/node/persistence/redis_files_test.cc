@@ -11,8 +11,8 @@
 #include <array>
 #include <cstdio>
 
+#include "node/formats/rdb/rdb_reader.h"
 #include "node/persistence/append_only_file.h"
-#include "node/persistence/rdb_reader.h"
 #include "tests/support/inline_snapshot_saver.h"
 #include "tests/unit/node/persistence/test_util.h"
 

@@ -9,8 +9,8 @@
 #include <vector>
 
 #include "common/base/text.h"
+#include "node/formats/aof/aof_format.h"
 #include "node/keyspace/effect_sink.h"
-#include "node/persistence/aof_format.h"
 #include "tests/support/eventually.h"
 #include "tests/support/memory_data_set.h"
 

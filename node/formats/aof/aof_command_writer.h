@@ -1,0 +1,16 @@
+// Writes a data set as commands: the base of an append-only file when aof-use-rdb-preamble is off.
+#pragma once
+
+#include "common/base/result.h"
+#include "node/formats/aof/aof_value_commands.h"
+#include "node/formats/rdb/byte_stream.h"
+#include "node/formats/rdb/rdb_writer.h"
+#include "node/keyspace/data_visitor.h"
+
+namespace holdfast::node {
+
+// Writes what a base begins with: its position in the replication stream, and the function libraries.
+void put_command_header(CommandOutput& out, const RdbHeader& header);
+Result<SaveStats> save_commands(const DataSource& source, ByteSink& sink, const RdbHeader& header);
+
+}  // namespace holdfast::node

@@ -1,0 +1,31 @@
+// Passes over what other servers write into an RDB file and this one does not have: data of modules, and values of some
+// types. All functions return false with the decoder's error latched. See docs/formats/rdb.md.
+#pragma once
+
+#include <cstdint>
+#include <string>
+
+#include "node/formats/rdb/rdb_decoder.h"
+#include "node/formats/rdb/rdb_value.h"
+
+namespace holdfast::node {
+
+// Returns the nine letters that a module's 64-bit id holds above its ten version bits.
+std::string rdb_module_name(uint64_t id);
+
+// Skips what a module wrote: values up to an end mark.
+bool skip_rdb_module_values(RdbDecoder& in);
+// Skips a record of a module's data that belongs to no key, and tells the module.
+bool skip_rdb_module_aux(RdbDecoder& in, std::string& module);
+// Skips the record of what modules know about the next key.
+bool skip_rdb_key_metadata(RdbDecoder& in);
+
+// Reads how a value of a foreign type begins, and describes it: "an array", "of the module ReJSON-RL". What follows is
+// for its type's `skip`.
+bool read_foreign_value(RdbDecoder& in, const RdbValueType& type, std::string& description);
+
+bool skip_rdb_array(RdbDecoder& in);
+bool skip_rdb_set_listpack_ex(RdbDecoder& in);
+bool skip_rdb_set_metadata(RdbDecoder& in);
+
+}  // namespace holdfast::node

@@ -1,0 +1,93 @@
+#include "node/formats/rdb/rdb_writer.h"
+
+#include "common/base/version.h"
+#include "node/formats/rdb/rdb_format.h"
+#include "node/formats/rdb/rdb_value.h"
+
+namespace holdfast::node {
+
+void RdbWriter::begin(const RdbHeader& header) {
+  dialect_ = header.dialect;
+  if (header.element_expiry && dialect_ == RdbDialect::valkey) {
+    out_.put_bytes(fmt::format("{}{:03}", rdb::kValkeyMagic, rdb::kMinValkeyVersion));
+  } else {
+    out_.put_bytes(
+        fmt::format("{}{:04}", rdb::kMagic, header.element_expiry ? rdb::kFieldExpiryVersion : rdb::kWriteVersion));
+  }
+  aux(rdb::kAuxRedisVersion, reported_version());
+  aux(rdb::kAuxRedisBits, "64");
+  aux(rdb::kAuxCreationTime, std::to_string(to_unix_ms(header.created) / 1000));
+  aux(rdb::kAuxUsedMemory, std::to_string(header.used_memory));
+  if (header.replication) {
+    aux(rdb::kAuxReplStreamDb, std::to_string(header.replication->stream_db));
+    aux(rdb::kAuxReplId, header.replication->id.view());
+    aux(rdb::kAuxReplOffset, std::to_string(header.replication->offset));
+    if (!header.replication->former_id.is_zero()) {
+      aux(rdb::kAuxFormerId, header.replication->former_id.view());
+      aux(rdb::kAuxFormerOffset, std::to_string(header.replication->former_offset));
+    }
+  }
+  aux(rdb::kAuxAofBase, header.aof_base ? "1" : "0");
+  for (const std::string& code : header.libraries) {
+    out_.put_byte(rdb::kFunction2);
+    out_.put_string(code);
+  }
+}
+
+void RdbWriter::aux(std::string_view name, std::string_view value) {
+  out_.put_byte(rdb::kAux);
+  out_.put_string(name);
+  out_.put_string(value);
+}
+
+void RdbWriter::select_db(int db, uint64_t keys, uint64_t expires) {
+  out_.put_byte(rdb::kSelectDb);
+  out_.put_length(static_cast<uint64_t>(db));
+  out_.put_byte(rdb::kResizeDb);
+  out_.put_length(keys);
+  out_.put_length(expires);
+}
+
+Result<> RdbWriter::entry(std::string_view key, const Value& value, std::optional<WallTime> expires_at, KeyUse use) {
+  if (expires_at) {
+    out_.put_byte(rdb::kExpireTimeMs);
+    out_.put_little_endian(static_cast<uint64_t>(to_unix_ms(*expires_at)), 8);
+  }
+  use.put(out_);
+  out_.put_byte(rdb_type_of(value, dialect_));
+  out_.put_string(key);
+  write_rdb_value(out_, value, dialect_);
+  return out_.status();
+}
+
+Result<> RdbWriter::finish() {
+  out_.put_byte(rdb::kEof);
+  out_.put_checksum();
+  return out_.status();
+}
+
+Result<SaveStats> save_rdb(const DataSource& source, ByteSink& sink, const RdbHeader& header,
+                           RdbEncoder::Options options, const UseOf& use_of) {
+  RdbWriter writer(sink, options);
+  RdbHeader fitting = header;
+  fitting.element_expiry = source.has_element_expiry();
+  writer.begin(fitting);
+  SaveStats stats;
+  int selected = -1;
+  auto done = source.for_each([&](const EntryView& entry) -> Result<> {
+    if (entry.db != selected) {
+      selected = entry.db;
+      writer.select_db(selected, source.key_count(selected), source.expire_count(selected));
+    }
+    const KeyUse use = use_of ? use_of(entry.db, entry.key) : KeyUse();
+    if (auto written = writer.entry(entry.key, entry.value, entry.expires_at, use); !written) return written;
+    ++stats.keys;
+    return {};
+  });
+  if (done) done = writer.finish();
+  if (!done) return std::unexpected(std::move(done.error()));
+  stats.bytes = writer.bytes_written();
+  return stats;
+}
+
+}  // namespace holdfast::node

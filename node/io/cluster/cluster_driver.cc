@@ -1,0 +1,411 @@
+#include "node/io/cluster/cluster_driver.h"
+
+#include <unistd.h>
+#include <algorithm>
+#include <iterator>
+#include <set>
+#include <utility>
+
+#include "common/base/random.h"
+#include "common/log/log.h"
+#include "common/server/server.h"
+#include "node/engine/admission.h"
+#include "node/engine/persistence_control.h"
+#include "node/io/process/settings.h"
+
+namespace holdfast::node {
+
+using cluster::Actions;
+using cluster::Effect;
+using cluster::LinkId;
+
+namespace {
+
+constexpr Millis kRecoveryLook{10};
+constexpr size_t kMostKeptBackBytes = size_t{64} << 20;
+
+std::string absolute(const std::string& path) {
+  char folder[4096];
+  return path.starts_with('/') || ::getcwd(folder, sizeof folder) == nullptr ? path : join_path(folder, path);
+}
+
+void flush(Node& node) {
+  node.keys().flush(-1, Keyspace::Free::lazily);
+  constexpr std::string_view kFlushAll[] = {"FLUSHALL"};
+  node.effects().push_always(0, kFlushAll);
+  node.pass_on_removals();
+  node.replication().flushed_all();
+  node.persistence().flushed_all();
+}
+
+void tell(const cluster::Notice& notice) {
+  switch (notice.level) {
+    case cluster::Notice::Level::debug:
+      return log::debug("{}", notice.text);
+    case cluster::Notice::Level::notice:
+      return log::notice("{}", notice.text);
+    case cluster::Notice::Level::warning:
+      return log::warning("{}", notice.text);
+  }
+}
+
+// redis-cli gives such orders for each of thousands of slots: what they change is saved together, after the replies.
+bool is_one_of_many(const cluster::Order& order) {
+  return std::holds_alternative<cluster::SetSlot>(order) || std::holds_alternative<cluster::AddSlots>(order) ||
+         std::holds_alternative<cluster::DeleteSlots>(order);
+}
+
+}  // namespace
+
+ClusterDriver::ClusterDriver(const Environment& environment)
+    : env_(environment),
+      file_(env_.io, env_.files, env_.clock),
+      bus_(env_.io, env_.clock, *this),
+      resolver_(env_.io.get_executor()),
+      timer_(env_.io),
+      start_timer_(env_.io) {}
+
+ClusterDriver::~ClusterDriver() = default;
+
+// --- The start.
+
+Result<> ClusterDriver::open() {
+  const std::string path = absolute(env_.options.cluster.config_file);
+  const auto text = file_.open(path);
+  if (!text) return std::unexpected(text.error());
+  auto opened = cluster::Cluster::open(*text, cluster_options(env_.options), system_random(), around());
+  if (!opened) return fail("{}: {}", path, opened.error().text);
+  core_ = std::move(*opened);
+  configure();
+  if (auto listening = bus_.listen(env_.options.bind, cluster_bus_port(env_.options), env_.options.tcp_backlog);
+      !listening) {
+    return fail("the cluster bus has no port: {}", listening.error().text);
+  }
+  bus_.stop_listening();  // until the data set is loaded
+  return {};
+}
+
+std::optional<Endpoint> ClusterDriver::primary() const {
+  const cluster::Member& me = table().myself();
+  const cluster::Member* primary = me.is_replica() && me.primary ? table().find(*me.primary) : nullptr;
+  if (primary == nullptr || primary->address.ip.empty()) return std::nullopt;
+  return replication_address({primary->address.ip, primary->address.port});
+}
+
+// Members announce the port of the bus's kind first: that for TLS, though replication may do without.
+Endpoint ClusterDriver::replication_address(const Endpoint& primary) const {
+  const config::TlsOptions& tls = env_.options.tls;
+  const cluster::Member& me = table().myself();
+  const cluster::Member* member = me.primary ? table().find(*me.primary) : nullptr;
+  if (!tls.cluster || tls.replication || member == nullptr || member->address.plain_port == 0) return primary;
+  return {primary.host, member->address.plain_port};
+}
+
+void ClusterDriver::start(std::function<void(const Error&)> failed) {
+  if (env_.replication.recovering()) {
+    return start_timer_.start(kRecoveryLook, [this, failed = std::move(failed)] { start(failed); });
+  }
+  if (const auto joined = join(); !joined) failed(joined.error());
+}
+
+Result<> ClusterDriver::join() {
+  for (int db = 1; db < node_->keys().database_count(); ++db) {
+    if (node_->keys().key_count(db) == 0) continue;
+    return fail("a node of a cluster has no databases but 0, and there are {} keys in database {}",
+                node_->keys().key_count(db), db);
+  }
+  if (auto listening = bus_.listen(env_.options.bind, cluster_bus_port(env_.options), env_.options.tcp_backlog);
+      !listening) {
+    return listening;
+  }
+  started_ = true;
+  act(core_->start(node_->keys().slots_with_keys(), around()));
+  finish_saving();
+  return save_error_ ? fail("nodes.conf cannot be written: {}", save_error_->text) : Result<>();
+}
+
+void ClusterDriver::configure() {
+  const NodeOptions& options = env_.options;
+  bus_.configure({.source_ip = options.bind_source_addr,
+                  .encryption = options.tls.cluster ? &env_.encryption : nullptr,
+                  .most_unsent_bytes = options.cluster.link_sendbuf_limit});
+  if (core_ != nullptr) core_->configure(cluster_options(options));
+}
+
+// --- Events.
+
+cluster::Surroundings ClusterDriver::around() const {
+  const NodeReplication& replication = env_.replication;
+  cluster::Surroundings around;
+  around.now = env_.clock.now();
+  around.wall = env_.clock.wall_now();
+  around.offset = replication.data_offset();
+  around.has_keys = node_->keys().key_count(0) > 0;
+  around.loading = node_->loading().has_value();
+  if (!role_) {  // else the link is still that to the primary before
+    around.link_up = replication.link_up();
+    around.synced = replication.synced();
+  }
+  around.link_down_since = replication.link_down_since();
+  around.primary_is_empty = replication.refuses_primary();
+  return around;
+}
+
+LinkId ClusterDriver::accepted(const std::string& peer_ip, const std::string& local_ip) {
+  const LinkId link = core_->new_link();
+  act(core_->accepted(link, peer_ip, local_ip, around()));
+  return link;
+}
+
+void ClusterDriver::link_up(LinkId link, const std::string& local_ip) { act(core_->link_up(link, local_ip, around())); }
+
+void ClusterDriver::link_down(LinkId link, cluster::LinkEnd how) { act(core_->link_down(link, how, around())); }
+
+void ClusterDriver::received(LinkId link, const cluster::Message& message) {
+  // A script that is running goes on writing, whatever is held: the replica has to try again.
+  if (message.header.type == cluster::MessageType::start_manual_failover && in_command()) return;
+  act(core_->received(link, message, around()));
+}
+
+void ClusterDriver::tick() {
+  if (!started_) return;
+  bus_.tick();
+  change_data();
+  if (std::exchange(promoted_, false)) act(core_->promoted(node_->keys().slots_with_keys(), around()));
+}
+
+void ClusterDriver::arm_timer() {
+  const Instant due = next_look_ = core_->next_deadline();
+  if (due >= timer_due_) return;  // the earlier look sets the next one
+  timer_due_ = due;
+  timer_.start(std::max(due - env_.clock.now(), Nanos(0)), [this] {
+    timer_due_ = Instant::max();
+    const Instant now = env_.clock.now();
+    if (core_->next_deadline() > now) return arm_timer();
+    act(core_->advance(around()));
+  });
+}
+
+// --- Commands.
+
+Result<std::string> ClusterDriver::order(const cluster::Order& order) {
+  auto [actions, result] = core_->order(order, around());
+  const bool binds = result && cluster::must_be_saved(order, table().myself().id);
+  const bool waits = actions.persist_first != nullptr && (binds || !is_one_of_many(order));
+  Actions once_saved;
+  if (binds) once_saved.role = std::exchange(actions.role, std::nullopt);
+  act(std::move(actions));
+  if (waits) finish_saving();
+  if (!binds) return result;
+  if (!save_error_) {
+    act(std::move(once_saved));
+    return result;
+  }
+  const std::string why = save_error_->text;
+  act(core_->take_back(around()));
+  return fail("ERR error saving the cluster node config: {}", why);
+}
+
+void ClusterDriver::publish(std::string_view channel, std::string_view message, bool to_shard) {
+  if (!started_) return;
+  act(core_->publish({std::string(channel), std::string(message)}, to_shard, around()));
+}
+
+void ClusterDriver::leave() {
+  if (!started_) return;
+  act(core_->leave(around()));
+}
+
+void ClusterDriver::kill_links(const cluster::NodeId& member, bool to, bool from) {
+  act(core_->kill_links(member, to, from, around()));
+}
+
+std::vector<ClusterControl::LinkRow> ClusterDriver::links() const {
+  std::vector<LinkRow> rows;
+  for (const cluster::LinkFacts& facts : core_->links()) {
+    const ClusterBus::Buffer buffer = bus_.buffer(facts.link);
+    rows.push_back({.facts = facts,
+                    .waits_for_room = buffer.unsent_bytes > 0,
+                    .buffer_allocated = buffer.unsent_bytes,
+                    .buffer_used = buffer.unsent_bytes});
+  }
+  return rows;
+}
+
+// --- Actions.
+
+void ClusterDriver::act(Actions actions) {
+  empty_returned_slots();
+  // At once: what the core sends says how far the stream goes.
+  if (actions.pause && actions.pause->on) hold_writes(*std::exchange(actions.pause, std::nullopt));
+  carry_out(actions.sends);
+  if (actions.persist_first != nullptr) {
+    content_ = std::move(actions.persist_first);
+    content_binds_ = content_binds_ || actions.binding;
+  }
+  carry_out(actions.after_persist);
+  if (content_ != nullptr && !file_.saving()) save();
+  finish(actions);
+  arm_timer();
+}
+
+void ClusterDriver::save() {
+  behind_save_ = std::exchange(behind_content_, {});
+  save_binds_ = std::exchange(content_binds_, false);
+  file_.save(std::exchange(content_, nullptr), [this](const Result<>& result) { saved(result); });
+}
+
+void ClusterDriver::saved(const Result<>& result) {
+  save_error_ = result ? std::nullopt : std::optional(result.error());
+  if (save_fails_ != save_error_.has_value()) {
+    save_fails_ = !save_fails_;
+    if (save_fails_) {
+      log::warning("The cluster's state cannot be saved. What others must rely on is not sent until it is: {}",
+                   save_error_->text);
+    } else {
+      log::notice("The cluster's state can be saved again");
+    }
+  }
+  std::vector<cluster::SendBytes> sends = std::exchange(behind_save_, {});
+  if (!result && content_ != nullptr) {  // has all that this one had
+    std::ranges::move(behind_content_, std::back_inserter(sends));
+    behind_content_ = std::move(sends);
+    content_binds_ = content_binds_ || save_binds_;
+    return save();
+  }
+  std::set<LinkId> broken = std::exchange(lossy_, {});
+  for (cluster::SendBytes& send : sends) {
+    kept_back_bytes_ -= send.bytes->size();
+    if (result) {
+      bus_.send(send.link, std::move(send.bytes));
+    } else {
+      broken.insert(send.link);
+    }
+  }
+  if (content_ != nullptr) save();
+  if (!result) act(core_->persist_failed(save_binds_, around()));
+  break_links(std::move(broken));
+}
+
+// Who waits for a message that has not left on one of these links must not wait for ever.
+void ClusterDriver::break_links(std::set<LinkId> links) {
+  for (const LinkId link : links) {
+    bus_.close(link);
+    act(core_->link_down(link, cluster::LinkEnd::lost, around()));
+  }
+}
+
+// A message shows this node's votes, epochs and slots, so it must not overtake a save of these.
+void ClusterDriver::carry_out(std::vector<Effect>& effects) {
+  for (Effect& effect : effects) {
+    if (const auto* connect = std::get_if<cluster::ConnectLink>(&effect)) {
+      bus_.connect(connect->link, connect->ip, connect->port);
+    } else if (const auto* close = std::get_if<cluster::CloseLink>(&effect)) {
+      bus_.close(close->link);
+    } else if (auto& send = std::get<cluster::SendBytes>(effect); content_ != nullptr && content_binds_) {
+      keep_back(behind_content_, std::move(send));
+    } else if (file_.saving() && save_binds_) {
+      keep_back(behind_save_, std::move(send));
+    } else {
+      bus_.send(send.link, std::move(send.bytes));
+    }
+  }
+}
+
+// While a disk hangs, links lose messages rather than that memory grows.
+void ClusterDriver::keep_back(std::vector<cluster::SendBytes>& queue, cluster::SendBytes send) {
+  if (kept_back_bytes_ + send.bytes->size() > kMostKeptBackBytes) {
+    lossy_.insert(send.link);
+    return;
+  }
+  kept_back_bytes_ += send.bytes->size();
+  queue.push_back(std::move(send));
+}
+
+void ClusterDriver::finish(Actions& actions) {
+  if (actions.role) role_ = std::move(actions.role);
+  flushes_ = flushes_ || actions.flush;
+  actions.lost_slots.for_each([this](unsigned slot) { losing_.add(slot); });
+  change_data();
+  if (actions.pause) hold_writes(*actions.pause);
+  auto& pubsub = node_->server().pubsub;
+  if (!actions.closed_slots.empty()) {
+    pubsub.end_shard_channels(
+        [&actions](std::string_view channel) { return actions.closed_slots.has(cluster::slot_of(channel)); });
+  }
+  for (const auto& [publication, to_shard] : actions.publications) {
+    to_shard ? pubsub.publish_shard(publication.channel, publication.message)
+             : pubsub.publish(publication.channel, publication.message);
+  }
+  for (const std::string& hostname : actions.look_ups) look_up(hostname);
+  for (const cluster::Notice& notice : actions.notices) tell(notice);
+}
+
+void ClusterDriver::look_up(const std::string& hostname) try {
+  using boost::asio::ip::tcp;
+  resolver_.async_resolve(
+      hostname, "", [this, hostname](boost::system::error_code error, const tcp::resolver::results_type& results) {
+        if (error == boost::asio::error::operation_aborted) return;
+        std::vector<std::string> ips;
+        for (const auto& result : results) ips.push_back(result.endpoint().address().to_string());
+        act(core_->resolved(hostname, ips, around()));
+      });
+} catch (const boost::system::system_error& error) {  // asio failed to create its resolver thread
+  log::warning("Cannot look up {}: {}", hostname, error.what());
+}
+
+// Replication pings would move the offset at which the successor takes over.
+void ClusterDriver::hold_writes(const cluster::WritePause& pause) {
+  using server::Server;
+  env_.replication.log().set_quiet(pause.on);
+  if (pause.on) {
+    node_->server().pause(Server::Pause::writes, pause.until, Server::PausePurpose::failover);
+  } else {
+    node_->server().unpause(Server::PausePurpose::failover);
+  }
+}
+
+// A command that has not ended, though it lets the event loop go on, would see its data change.
+bool ClusterDriver::in_command() const { return !node_->admission().busy().empty(); }
+
+// Does what the core has ordered of this node's data and its role, or leaves it to tick().
+void ClusterDriver::change_data() {
+  if (in_command() || (role_ && !take_role())) return;
+  if (std::exchange(flushes_, false)) flush(*node_);
+  lost_slots_->add(std::exchange(losing_, {}));
+}
+
+// A slot that takes keys again must not show its old ones.
+void ClusterDriver::empty_returned_slots() {
+  if (losing_.empty() && !lost_slots_->waiting()) return;
+  cluster::SlotSet returned;
+  const auto look = [&](unsigned slot) {
+    if (table().myself().slots.has(slot) || table().importing_from(slot) != nullptr) returned.add(slot);
+  };
+  losing_.for_each(look);
+  lost_slots_->left().for_each(look);
+  returned.for_each([this](unsigned slot) { losing_.remove(slot); });
+  lost_slots_->add(returned);
+  lost_slots_->finish(returned);
+}
+
+// Returns false while a received payload replaces the data set: the role cannot change then.
+bool ClusterDriver::take_role() {
+  NodeReplication& replication = env_.replication;
+  if (const auto* follow = std::get_if<cluster::FollowPrimary>(&*role_)) {
+    const Endpoint primary = replication_address(follow->address);
+    if (!replication.replicaof(primary.host, primary.port)) return false;
+  } else if (!replication.recovering()) {
+    const bool was_replica = replication.is_replica();
+    if (!replication.replicaof_no_one()) return false;
+    promoted_ = was_replica;
+  }
+  role_.reset();
+  return true;
+}
+
+void ClusterDriver::finish_saving() {
+  while (file_.saving()) file_.finish();
+}
+
+}  // namespace holdfast::node

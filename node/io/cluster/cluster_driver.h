@@ -1,0 +1,124 @@
+// Drives node/cluster/core: feeds it what the bus, the clock and commands bring, and carries out what it decides.
+//
+// Decides nothing about the cluster. While nodes.conf is being saved, messages wait for that, and all else goes on; the
+// newest state is saved next. Only orders wait for the disk, those that redirect a slot aside. Executor thread only.
+//
+// Use: open() before the ports open and before the data set is loaded, start() once it is, tick() ten times a second.
+#pragma once
+
+#include <boost/asio/io_context.hpp>
+#include <boost/asio/ip/tcp.hpp>
+#include <memory>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "common/base/endpoint.h"
+#include "common/fs/file_system.h"
+#include "common/net/timer.h"
+#include "common/time/clock.h"
+#include "node/cluster/core/cluster.h"
+#include "node/cluster/slots/slot_set.h"
+#include "node/engine/cluster_control.h"
+#include "node/engine/lost_slots.h"
+#include "node/engine/node.h"
+#include "node/io/cluster/cluster_bus.h"
+#include "node/io/cluster/cluster_file.h"
+#include "node/io/role/node_replication.h"
+#include "node/options/node_options.h"
+
+namespace holdfast::node {
+
+class ClusterDriver final : public ClusterControl, private ClusterBus::Handler {
+ public:
+  struct Environment {
+    boost::asio::io_context& io;
+    const Clock& clock;
+    FileSystem& files;
+    const NodeOptions& options;
+    NodeReplication& replication;
+    net::Encryption& encryption;  // used if the options say so
+  };
+
+  explicit ClusterDriver(const Environment& environment);
+  ~ClusterDriver() override;
+
+  void attach(Node& node) {
+    node_ = &node;
+    lost_slots_ = std::make_unique<LostSlots>(node);
+  }
+  // Returns what deletes the keys of lost slots: background work for the driver's owner.
+  LostSlots& lost_slots() { return *lost_slots_; }
+  // Reads nodes.conf and locks it, and tries the bus port. After an error the process must end.
+  Result<> open();
+  // Returns whom this node followed when it ended, if it is a replica.
+  std::optional<Endpoint> primary() const;
+  // Joins the cluster with the loaded data, once nothing is taken back from replicas any more. Calls `failed` if that is
+  // impossible, and the process must end.
+  void start(std::function<void(const Error&)> failed);
+  void configure();  // after a change of options
+  void tick();
+  void finish_saving();  // to be called before the end, too
+
+  const cluster::Cluster& cluster() const override { return *core_; }
+  bool joined() const override { return started_; }
+  Result<std::string> order(const cluster::Order& order) override;
+  void publish(std::string_view channel, std::string_view message, bool to_shard) override;
+  std::vector<LinkRow> links() const override;
+  size_t link_bytes() const override { return bus_.memory_bytes(); }
+  uint64_t buffer_limit_exceeded() const override { return bus_.closed_over_limit(); }
+  void leave() override;
+  bool leaving() const override { return started_ && core_->leaving(); }
+  void drop_messages(int type) override { core_->drop_messages(type); }
+  void kill_links(const cluster::NodeId& member, bool to, bool from) override;
+
+ private:
+  cluster::LinkId accepted(const std::string& peer_ip, const std::string& local_ip) override;
+  void link_up(cluster::LinkId link, const std::string& local_ip) override;
+  void link_down(cluster::LinkId link, cluster::LinkEnd how) override;
+  void heard(cluster::LinkId link) override { core_->heard(link, env_.clock.now()); }
+  void received(cluster::LinkId link, const cluster::Message& message) override;
+
+  cluster::Surroundings around() const;
+  Result<> join();
+  void act(cluster::Actions actions);
+  void save();
+  void saved(const Result<>& result);
+  void carry_out(std::vector<cluster::Effect>& effects);
+  void finish(cluster::Actions& actions);
+  void look_up(const std::string& hostname);
+  void hold_writes(const cluster::WritePause& pause);
+  bool in_command() const;
+  void empty_returned_slots();
+  void change_data();
+  bool take_role();
+  Endpoint replication_address(const Endpoint& primary) const;
+  void arm_timer();
+  void look() override { act(core_->advance(around())); }
+  void keep_back(std::vector<cluster::SendBytes>& queue, cluster::SendBytes send);
+  void break_links(std::set<cluster::LinkId> links);
+
+  Environment env_;
+  Node* node_ = nullptr;
+  ClusterFile file_;
+  ClusterBus bus_;
+  std::unique_ptr<cluster::Cluster> core_;
+  bool started_ = false;
+  std::optional<cluster::RoleChange> role_;  // ordered, and not taken yet
+  std::unique_ptr<LostSlots> lost_slots_;
+  cluster::SlotSet losing_;  // what they get once the role is taken
+  bool flushes_ = false;     // once the role is taken
+  bool promoted_ = false;    // since the last tick
+  bool save_fails_ = false;
+  std::optional<Error> save_error_;                               // of the last save
+  std::shared_ptr<const std::string> content_;                    // to be saved once the save that runs has ended
+  std::vector<cluster::SendBytes> behind_save_, behind_content_;  // what leaves after these
+  bool save_binds_ = false, content_binds_ = false;               // messages wait for it
+  size_t kept_back_bytes_ = 0;
+  std::set<cluster::LinkId> lossy_;  // links that have lost messages to that limit
+  boost::asio::ip::basic_resolver<boost::asio::ip::tcp, net::Executor> resolver_;
+  net::Timer timer_, start_timer_;
+  Instant timer_due_ = Instant::max();
+};
+
+}  // namespace holdfast::node

@@ -1,0 +1,233 @@
+#include "node/io/persistence/dataset_loader.h"
+
+#include <sched.h>
+
+#include <algorithm>
+#include <array>
+
+#include "common/base/text.h"
+#include "common/log/log.h"
+#include "common/process/process.h"
+#include "common/resp/reply.h"
+#include "node/engine/libraries.h"
+#include "node/io/persistence/key_delay.h"
+
+namespace holdfast::node {
+
+namespace {
+
+constexpr uint64_t kLookBytes = 64 * 1024;  // checks the clock at least this often
+constexpr Millis kPollPeriod{1}, kSmallLoad{100};
+
+bool has_processors_to_spare() {
+  cpu_set_t set;
+  return ::sched_getaffinity(0, sizeof set, &set) == 0 && CPU_COUNT(&set) > 1;
+}
+
+std::string loading_text(const Progress& bytes) {
+  const double megabytes = static_cast<double>(bytes.done) / 1e6;
+  const double speed = megabytes / std::chrono::duration<double>(bytes.elapsed).count();
+  const auto ratio = bytes.ratio();
+  if (!ratio) return fmt::format("Loading: {:.0f} MB at {:.0f} MB/s", megabytes, speed);
+  return fmt::format("Loading: {:.1f} % of {:.0f} MB at {:.0f} MB/s{}", 100 * *ratio,
+                     static_cast<double>(bytes.total) / 1e6, speed, time_left_text(bytes));
+}
+
+}  // namespace
+
+// Returns a callback that answers clients (-LOADING, INFO) and reports progress while a load runs on the executor.
+LoadProgress DatasetLoader::serve_while_loading(uint64_t total_bytes, bool aside) {
+  const Instant begun = clock_.now();
+  used_memory_ = 0;
+  node_->set_loading(LoadingState{.started = clock_.wall_now(), .total_bytes = total_bytes, .aside = aside});
+  report_.begin(begun);
+  return [this, begun, last_poll = begun](uint64_t bytes) mutable -> Result<> {
+    process::ask_for_time();
+    const Instant now = clock_.now();
+    LoadingState loading = *node_->loading();
+    loading.loaded_bytes = bytes;
+    loading.rdb_used_memory = used_memory_.load(std::memory_order_relaxed);
+    node_->set_loading(loading);
+    if (report_.due(now)) report_.tell(now, loading_text(progress_of(loading, now - begun)));
+    // A small load is over before clients see it, as with redis-server, unless something in it takes long.
+    const Millis period = bytes < kLookBytes ? kSmallLoad : kPollPeriod;
+    if (now - last_poll < period && options_.loading_process_events_interval_bytes >= kLookBytes) return {};
+    last_poll = now;
+    node_->server().serve_meanwhile();
+    if (io_.stopped()) return fail("interrupted by shutdown");
+    return {};
+  };
+}
+
+void DatasetLoader::loading_ended() {
+  node_->set_loading(std::nullopt);
+  report_.end();
+  node_->server().go_on_after_hold();
+}
+
+namespace {
+
+// Overwrites existing keys.
+class MergingLoader final : public DataLoader {
+ public:
+  explicit MergingLoader(Keyspace& keys) : keys_(keys) {}
+  Result<> insert(int db, std::string_view key, Value value, std::optional<WallTime> expires_at) override {
+    if (db >= 0 && db < keys_.database_count()) keys_.erase(db, key);
+    return keys_.insert(db, key, std::move(value), expires_at);
+  }
+
+ private:
+  Keyspace& keys_;
+};
+
+}  // namespace
+
+Result<RdbLoad> DatasetLoader::load_dump(const std::string& path, Expired expired, bool merge,
+                                         const LoadedUpTo& loaded_up_to) {
+  return load_into(node_->keys(), path, expired, merge, loaded_up_to);
+}
+
+Result<RdbLoad> DatasetLoader::load_dump_aside(const std::string& path, Keyspace& aside,
+                                               const LoadedUpTo& loaded_up_to) {
+  aside.set_access_rules(node_->keys().access_rules());
+  return load_into(aside, path, Expired::keep, false, loaded_up_to);
+}
+
+Result<RdbLoad> DatasetLoader::load_into(Keyspace& keys, const std::string& path, Expired expired, bool merge,
+                                         const LoadedUpTo& loaded_up_to) {
+  auto file = fs_.open(path, FileSystem::Mode::read);
+  if (!file) return std::unexpected(file.error());
+  const uint64_t size = (*file)->size().value_or(0);
+  file->reset();
+  RdbLoadOptions load;
+  load.verify_checksum = options_.rdbchecksum;
+  load.databases = keys.database_count();
+  load.limits = node_->config().encodings;
+  load.leave_out_foreign = leaves_out_foreign();
+  load.uses_until = clock_.wall_now();
+  if (expired == Expired::drop) load.drop_expired_at = clock_.wall_now();
+  load.on_progress = [serve = serve_while_loading(size, &keys != &node_->keys()), &loaded_up_to](uint64_t bytes) {
+    if (loaded_up_to) loaded_up_to(bytes);
+    return serve(bytes);
+  };
+  load.progress_interval_bytes = std::min(options_.loading_process_events_interval_bytes, kLookBytes);
+  load.used_memory = &used_memory_;
+  load.decode_aside = has_processors_to_spare();
+  keys.begin(clock_.wall_now(), ExpiryMode::ignore);
+  MergingLoader merging(keys);
+  DataLoader& target = merge ? static_cast<DataLoader&>(merging) : keys;
+  SlowLoader slow(target, options_.key_load_delay);
+  DataLoader& loader = options_.key_load_delay.count() != 0 ? slow : target;
+  auto loaded = load_rdb_file(fs_, path, loader, load);
+  loading_ended();
+  if (loaded) {
+    log_rdb_load(*loaded);
+    if (&keys == &node_->keys()) {
+      merge ? node_->libraries().add(loaded->libraries) : node_->libraries().replace(loaded->libraries);
+    }
+    keys_loaded_ = loaded->keys_loaded;
+    keys_expired_ = loaded->keys_expired;
+    keys_foreign_ = loaded->keys_foreign;
+  }
+  return loaded;
+}
+
+namespace {
+
+// Discards the entries of a file that is only being checked.
+class NullLoader final : public DataLoader {
+ public:
+  Result<> insert(int, std::string_view, Value, std::optional<WallTime>) override { return {}; }
+};
+
+}  // namespace
+
+Result<RdbLoad> DatasetLoader::check_dump(const std::string& path, const std::function<bool()>& wanted) {
+  NullLoader nowhere;
+  RdbLoadOptions options;
+  options.databases = node_->keys().database_count();
+  options.limits = node_->config().encodings;
+  options.leave_out_foreign = leaves_out_foreign();
+  options.on_progress = [this, &wanted](uint64_t) -> Result<> {
+    node_->server().serve_meanwhile();
+    if (io_.stopped()) return fail("interrupted by shutdown");
+    if (!wanted()) return fail("not wanted any more");
+    return {};
+  };
+  return load_rdb_file(fs_, path, nowhere, options);
+}
+
+namespace {
+
+std::string why_not_executed(std::span<const std::string_view> argv, std::string_view reply, int databases) {
+  const std::string_view command = argv[0];
+  if (iequals(command, "SELECT") && argv.size() == 2) {
+    return fmt::format("The log uses database {}, and `databases` is {}: raise it. Stopped", argv[1], databases);
+  }
+  if (iequals(command, "EVALSHA") || iequals(command, "EVALSHA_RO")) {
+    return fmt::format(
+        "The log runs a script ({}) whose text it does not hold. What that changed cannot be found out here: load the log with the "
+        "Redis that wrote it, save a dump there (SAVE), and start from that. Stopped",
+        command);
+  }
+  const std::string_view error = resp::without_arguments(reply.substr(0, reply.find('\r')));
+  if (error.starts_with("-ERR unknown command")) return fmt::format("Unknown command '{}'", command);
+  return fmt::format(
+      "This version cannot apply a command {} of the log ({}): load it with the server that wrote it. Stopped", command,
+      error.substr(1));
+}
+
+}  // namespace
+
+Result<std::optional<AofLoad>> DatasetLoader::replay(AppendOnlyFile& log) {
+  server::Session session(node_->server().next_client_id());
+  SlowLoader slow(node_->keys(), options_.key_load_delay);
+  DataLoader& loader = options_.key_load_delay.count() != 0 ? slow : static_cast<DataLoader&>(node_->keys());
+  const auto refused = [&](std::span<const std::string_view> argv) -> Result<> {
+    return fail("{}", why_not_executed(argv, session.reply().buffer(), node_->keys().database_count()));
+  };
+  const AofExecutor execute = [&](std::span<const std::string_view> argv) -> Result<> {
+    return node_->execute_from_log(session, argv) ? Result<>() : refused(argv);
+  };
+  AofLoadOptions options;
+  options.beside_dump = !options_.dbfilename.empty() && fs_.exists(join_path(options_.dir, options_.dbfilename));
+  options.pipeline = AofPipeline{.prefetch =
+                                     [&](std::span<const std::span<const std::string_view>> commands) {
+                                       std::array<Node::Upcoming, Node::kMaxPrefetched> requests;
+                                       for (size_t i = 0; i < commands.size(); ++i)
+                                         requests[i] = {&session, commands[i]};
+                                       node_->prefetch({requests.data(), commands.size()});
+                                     },
+                                 .execute = [&](std::span<const std::string_view> argv, size_t number) -> Result<> {
+                                   if (options_.key_load_delay.count() != 0) [[unlikely]]
+                                     slow.wait();
+                                   return node_->execute_from_log(session, argv, number) ? Result<>() : refused(argv);
+                                 }};
+  options.load_truncated = options_.aof_load_truncated;
+  options.on_libraries = [this](const std::vector<std::string>& codes) { node_->libraries().replace(codes); };
+  options.rdb.verify_checksum = options_.rdbchecksum;
+  options.rdb.databases = node_->keys().database_count();
+  options.rdb.limits = node_->config().encodings;
+  options.rdb.leave_out_foreign = leaves_out_foreign();
+  options.rdb.uses_until = clock_.wall_now();
+  options.rdb.decode_aside = has_processors_to_spare();
+  options.rdb.on_progress = serve_while_loading(0);
+  options.rdb.used_memory = &used_memory_;
+  options.on_size = [this](uint64_t bytes) {
+    LoadingState loading = *node_->loading();
+    loading.total_bytes = bytes;
+    node_->set_loading(loading);
+  };
+  options.rdb.progress_interval_bytes = std::min(options_.loading_process_events_interval_bytes, kLookBytes);
+  node_->keys().begin(clock_.wall_now(), ExpiryMode::ignore);
+  auto loaded = log.load(loader, execute, options);
+  loading_ended();
+  node_->closed(session);
+  if (loaded && *loaded) {
+    keys_loaded_ = (*loaded)->keys;
+    keys_foreign_ = (*loaded)->keys_foreign;
+  }
+  return loaded;
+}
+
+}  // namespace holdfast::node

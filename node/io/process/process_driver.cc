@@ -1,0 +1,345 @@
+#include "node/io/process/process_driver.h"
+
+#include <signal.h>
+#include <time.h>
+#include <unistd.h>
+
+#include <algorithm>
+#include <boost/asio/post.hpp>
+#include <cerrno>
+
+#include "common/hello/hello.h"
+#include "common/hello/resignation.h"
+#include "common/log/log.h"
+#include "common/memory/usage.h"
+#include "common/process/process.h"
+#include "common/tls/channel.h"
+#include "node/engine/blocking.h"
+#include "node/engine/cluster_control.h"
+#include "node/engine/debug_switches.h"
+#include "node/io/background/process_facts.h"
+#include "node/io/persistence/persistence_driver.h"
+#include "node/snapshot/snapshot.h"
+
+namespace holdfast::node {
+
+namespace {
+
+constexpr Seconds kShutdownRetry{5};
+constexpr Millis kHandoverLook{5};
+
+// Handles SIGINT during the final save, which blocks the event loop: removes the temporary file and exits at once.
+class InsistentInterrupt {
+ public:
+  InsistentInterrupt(const std::string& temporary, const std::string& pid_file) {
+    copy(temporary_, temporary);
+    copy(pid_file_, pid_file);
+    struct sigaction action {};
+    action.sa_handler = leave;
+    ::sigaction(SIGINT, &action, &before_);
+  }
+  ~InsistentInterrupt() { ::sigaction(SIGINT, &before_, nullptr); }
+  InsistentInterrupt(const InsistentInterrupt&) = delete;
+  InsistentInterrupt& operator=(const InsistentInterrupt&) = delete;
+
+ private:
+  static void copy(char (&to)[4096], const std::string& from) { to[from.copy(to, sizeof to - 1)] = 0; }
+  static void leave(int) {  // async-signal-safe calls only
+    ::unlink(temporary_);
+    if (pid_file_[0] != 0) ::unlink(pid_file_);
+    ::_exit(1);
+  }
+  static inline char temporary_[4096], pid_file_[4096];
+  struct sigaction before_ {};
+};
+
+}  // namespace
+
+ProcessDriver::ProcessDriver(boost::asio::io_context& io, const Clock& clock, const NodeOptions& options,
+                             std::string config_file, RunId run_id)
+    : io_(io),
+      clock_(clock),
+      options_(options),
+      config_file_(std::move(config_file)),
+      run_id_(run_id),
+      started_(clock.now()),
+      alarm_(io),
+      handover_timer_(io) {}
+
+void ProcessDriver::attach(Node& node, PersistenceDriver& persistence) {
+  node_ = &node;
+  persistence_ = &persistence;
+}
+
+// As in Redis, what OpenSSL holds for connections does not count: it would have keys evicted for clients.
+uint64_t ProcessDriver::used_memory() const {
+  const uint64_t all = memory::used_bytes();
+  return all - std::min(all, tls::openssl_bytes());
+}
+
+void ProcessDriver::note_startup_memory() { startup_bytes_ = memory::used_bytes(); }
+
+void ProcessDriver::wake_at(Instant due) {
+  if (due >= alarm_due_ && alarm_due_ > clock_.now()) return;  // the earlier alarm sets the next one
+  alarm_due_ = due;
+  alarm_.expires_after(std::max(due - clock_.now(), Nanos(0)));
+  alarm_.async_wait([this](boost::system::error_code error) {
+    if (error) return;
+    alarm_due_ = Instant::max();
+    node_->blocking().end_overdue();
+  });
+}
+
+void ProcessDriver::run_soon(std::function<void()> work) { boost::asio::post(io_.get_executor(), std::move(work)); }
+
+void ProcessDriver::release_free_memory() { node::release_free_memory(); }
+
+std::optional<int64_t> ProcessDriver::allocator_control(const std::string& name, std::optional<int64_t> value) {
+  return node::allocator_control(name, value);
+}
+
+bool ProcessDriver::allocator_act(const std::string& name) { return node::allocator_act(name); }
+
+std::string ProcessDriver::allocator_statistics() const { return node::allocator_statistics(); }
+
+void ProcessDriver::block_for(Micros duration) {
+  const int64_t micros = duration.count();
+  timespec left{micros / 1'000'000, micros % 1'000'000 * 1000};
+  while (::nanosleep(&left, &left) != 0 && errno == EINTR) {
+  }
+}
+
+ProcessFacts ProcessDriver::facts() const {
+  ProcessFacts facts;
+  facts.pid = ::getpid();
+  facts.run_id = run_id_;
+  facts.tcp_port = options_.port != 0 ? options_.port : options_.tls_port;
+  facts.executable = executable_path();
+  facts.config_file = config_file_;
+  facts.supervised = process::supervisor();
+  facts.system = system_name();
+  facts.uptime = std::chrono::duration_cast<Seconds>(clock_.now() - started_);
+  const MemoryFacts memory = allocator_facts();
+  facts.allocated_bytes = memory.allocated_bytes;
+  facts.active_bytes = memory.active_bytes;
+  facts.resident_bytes = memory.resident_bytes;
+  facts.startup_bytes = startup_bytes_;
+  facts.rss_bytes = resident_set_bytes();
+  facts.total_system_bytes = system_memory_bytes();
+  facts.allocator = allocator_name();
+  const CpuFacts cpu = cpu_facts();
+  facts.cpu_system = cpu.system_s;
+  facts.cpu_user = cpu.user_s;
+  facts.cpu_system_children = cpu.children_system_s;
+  facts.cpu_user_children = cpu.children_user_s;
+  facts.cpu_system_main_thread = cpu.thread_system_s;
+  facts.cpu_user_main_thread = cpu.thread_user_s;
+  if (stage_ == Stage::waiting_for_replicas) {
+    facts.shutdown_in = std::max(Millis(0), std::chrono::duration_cast<Millis>(patience_ends_ - clock_.now()));
+  }
+  return facts;
+}
+
+void ProcessDriver::shutdown(const ShutdownRequest& request, std::function<void(std::string_view)> failed) {
+  if (stage_ == Stage::leaving) return;
+  failed_.push_back(std::move(failed));
+  request_ = request;
+  if (stage_ != Stage::none) {
+    // A second request replaces the options of the first; with NOW, it also ends the wait.
+    if (request.now) save_and_leave();
+    return;
+  }
+  log::warning("User requested shutdown...");
+  node_->replication().set_leaving(true);
+  if (!begin_handover()) wait_for_replicas();
+}
+
+bool ProcessDriver::begin_handover() {
+  Replication& replication = node_->replication();
+  const Nanos timeout = options_.shutdown_handover_timeout;
+  if (request_.now || request_.force || timeout == Nanos(0) || replication.is_replica()) return false;
+  if (ClusterControl* cluster = node_->cluster(); cluster != nullptr) {
+    cluster->leave();
+    if (!cluster->leaving()) return false;
+    stage_ = Stage::handing_over;
+    go_on_handing_over();
+    return true;
+  }
+  const auto is_online = [](const ReplicaRow& row) { return row.state == "online"; };
+  if (std::ranges::none_of(replication.role().replicas, is_online)) return false;
+  auto sentinels = replication.watching_sentinels();
+  if (sentinels.empty()) return false;
+  stage_ = Stage::handing_over;
+  resignation_.emplace(std::move(sentinels), clock_.now(), timeout);
+  process::notify_systemd("STATUS=Handing over to a replica before the end\n");
+  go_on_handing_over();
+  return true;
+}
+
+void ProcessDriver::look_again_at_handover() {
+  handover_timer_.expires_after(kHandoverLook);
+  handover_timer_.async_wait([this](boost::system::error_code error) {
+    if (!error && stage_ == Stage::handing_over) go_on_handing_over();
+  });
+}
+
+void ProcessDriver::go_on_handing_over() {
+  Replication& replication = node_->replication();
+  if (const ClusterControl* cluster = node_->cluster(); cluster != nullptr) {
+    if (cluster->leaving()) return look_again_at_handover();
+    log::notice("Before the end: {}.", replication.is_replica() ? "a replica has taken over" : "no replica takes over");
+    return wait_for_replicas();
+  }
+  const Resignation::Step step = resignation_->poll(clock_.now(), {.replica = replication.is_replica(),
+                                                                   .failing_over = replication.failing_over(),
+                                                                   .confirmed = replication.handover_confirmed()});
+  switch (step.act) {
+    case Resignation::Act::wait:
+      break;
+    case Resignation::Act::ask:
+      log::notice("Asking sentinel {} to have a replica take over before this primary ends.", step.sentinel.view());
+      node_->server().pubsub.publish(kHelloChannel, format_resignation(step.sentinel));
+      break;
+    case Resignation::Act::abort: {
+      // What FAILOVER has held back stays so until the end: nobody would wait for it to reach the replicas.
+      node_->server().pause(server::Server::Pause::writes, Instant::max(), server::Server::PausePurpose::shutdown);
+      const std::string_view words[] = {"abort"};
+      (void)replication.failover(words);
+      return go_on_handing_over();
+    }
+    case Resignation::Act::end:
+      log::notice("Before the end: {}.", step.reason);
+      return wait_for_replicas();
+  }
+  look_again_at_handover();
+}
+
+void ProcessDriver::wait_for_replicas() {
+  Replication& replication = node_->replication();
+  last_offset_ = replication.offset();
+  const auto patience = std::chrono::duration_cast<Millis>(options_.shutdown_timeout);
+  if (request_.now || patience.count() == 0 || replicas_have_all()) return save_and_leave();
+  stage_ = Stage::waiting_for_replicas;
+  patience_ends_ = clock_.now() + patience;
+  log::notice("Waiting for replicas before shutting down.");
+  auto& server = node_->server();
+  server.pause(server::Server::Pause::writes, clock_.now() + patience + Seconds(1),
+               server::Server::PausePurpose::shutdown);
+  const AckTarget target{.offset = last_offset_, .replicas = replication.role().replicas.size()};
+  replica_wait_ = replication.wait(target, patience, [this](std::optional<size_t> count) {
+    replica_wait_ = 0;
+    // REPLICAOF ends all waits, but its client still gets the answer, and may send CONFIG REWRITE: tick() goes on.
+    if (count && stage_ == Stage::waiting_for_replicas) save_and_leave();
+  });
+}
+
+bool ProcessDriver::replicas_have_all() const {
+  const RoleReport role = node_->replication().role();
+  return std::ranges::all_of(role.replicas, [this](const ReplicaRow& row) { return row.offset >= last_offset_; });
+}
+
+void ProcessDriver::log_replicas() const {
+  const RoleReport role = node_->replication().role();
+  if (role.replicas.empty()) return;
+  size_t in_sync = 0;
+  for (const ReplicaRow& row : role.replicas) {
+    if (row.offset >= last_offset_) {
+      ++in_sync;
+      continue;
+    }
+    log::warning("Lagging replica {} reported offset {} behind master, lag={}, state={}.",
+                 fmt::format("{}:{}", row.ip, row.port), last_offset_ - row.offset, row.lag_s, row.state);
+  }
+  log::notice("{} of {} replicas are in sync when shutting down.", in_sync, role.replicas.size());
+}
+
+// A save in the middle of a script would hold half of what it writes.
+bool ProcessDriver::must_wait() const { return node_->debug().cron_paused || node_->in_transaction(); }
+
+void ProcessDriver::shutdown_by_signal(const ShutdownRequest& request) {
+  const Instant begun = clock_.now();
+  if (must_wait()) {
+    signalled_ = {request, begun};
+    return;
+  }
+  signalled_.reset();
+  shutdown(request, [this, request, begun](std::string_view error) {
+    log::warning("Can't shut down: {}", error);
+    if (process::supervisor() != "systemd" || aborted_) return;
+    // Each try holds up clients.
+    const Instant now = clock_.now();
+    const Nanos pause = std::max<Nanos>(kShutdownRetry, 10 * (now - begun));
+    signalled_ = {request, now + pause};
+    log::warning("systemd waits for the end: trying again in {} s. SHUTDOWN NOSAVE FORCE ends without saving",
+                 std::chrono::duration_cast<Seconds>(pause).count());
+  });
+}
+
+void ProcessDriver::tick() {
+  if (signalled_ && stage_ == Stage::none) {
+    process::ask_for_time();
+    if (clock_.now() >= signalled_->due && !must_wait()) shutdown_by_signal(ShutdownRequest(signalled_->request));
+  }
+  if (stage_ == Stage::none || stage_ == Stage::leaving) return;
+  process::ask_for_time();
+  const bool waited = replicas_have_all() || clock_.now() >= patience_ends_;
+  if (stage_ == Stage::waiting_for_replicas && waited) save_and_leave();
+}
+
+bool ProcessDriver::abort_shutdown() {
+  const bool would_try_again = std::exchange(signalled_, std::nullopt).has_value();
+  if (stage_ == Stage::none || stage_ == Stage::leaving) {
+    if (would_try_again) log::notice("Shutdown manually aborted.");
+    return would_try_again;
+  }
+  log::notice("Shutdown manually aborted.");
+  aborted_ = true;
+  call_off("ERR Errors trying to SHUTDOWN. Check logs.");
+  aborted_ = false;
+  return true;
+}
+
+void ProcessDriver::panic(std::string_view why) {
+  log::warning("Guru Meditation: {}", why);
+  log::warning("The process ends without saving, as propagation-error-behavior says");
+  if (!options_.pidfile.empty()) ::unlink(options_.pidfile.c_str());
+  ::_exit(1);
+}
+
+void ProcessDriver::call_off(std::string_view error) {
+  stage_ = Stage::none;
+  resignation_.reset();
+  node_->replication().set_leaving(false);
+  if (replica_wait_ != 0) node_->replication().cancel_wait(replica_wait_);
+  replica_wait_ = 0;
+  node_->server().unpause(server::Server::PausePurpose::shutdown);
+  for (const auto& failed : std::exchange(failed_, {})) failed(error);
+}
+
+void ProcessDriver::save_and_leave() {
+  stage_ = Stage::leaving;
+  if (replica_wait_ != 0) node_->replication().cancel_wait(replica_wait_);
+  replica_wait_ = 0;
+  log_replicas();
+  process::notify_systemd("STATUS=Saving before the end\n");
+  // Half of a data set that is being loaded must not replace the whole one on disk.
+  const bool whole = !node_->loading_in_place();
+  const bool save = whole && (request_.save == ShutdownRequest::Save::always ||
+                              (request_.save == ShutdownRequest::Save::by_save_points && persistence_->saves_at_end()));
+  const InsistentInterrupt interrupt(temporary_rdb_path(".", ::getpid()), options_.pidfile);
+  // SHUTDOWN NOSAVE FORCE exits at once, even if the log lacks a base.
+  const bool leave = !whole || (request_.save == ShutdownRequest::Save::never && request_.force);
+  if (!persistence_->finish(save, request_.force,
+                            leave ? PersistenceDriver::LastBase::leave : PersistenceDriver::LastBase::write)) {
+    log::warning("Errors trying to shut down the server. Check the logs for more information.");
+    process::notify_systemd("STATUS=Cannot save, so it does not end. SHUTDOWN NOSAVE FORCE ends it all the same\n");
+    return call_off("ERR Errors trying to SHUTDOWN. Check logs.");
+  }
+  process::notify_systemd("STATUS=Ending\nSTOPPING=1\n");  // only now: systemd would kill a node that failed to save
+  // Stops listening before connections close, so that clients cannot reconnect to this process.
+  node_->server().stop_listening();
+  log::warning("Redis is now ready to exit, bye bye...");
+  io_.stop();
+}
+
+}  // namespace holdfast::node

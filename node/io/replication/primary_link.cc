@@ -1,0 +1,575 @@
+#include "node/io/replication/primary_link.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <array>
+#include <boost/asio/post.hpp>
+#include <cstring>
+#include <iterator>
+#include <utility>
+
+#include "common/base/text.h"
+#include "common/log/log.h"
+#include "common/net/encryption.h"
+#include "common/net/socket.h"
+#include "common/net/stream.h"
+#include "common/resp/long_arguments.h"
+#include "common/resp/writer.h"
+
+namespace holdfast::node {
+
+namespace asio = boost::asio;
+using asio::ip::tcp;
+using boost::system::error_code;
+
+namespace {
+
+constexpr size_t kReadBuffer = 256 * 1024;
+constexpr size_t kKeepBuffer = 4 * 1024 * 1024;  // frees a buffer that grew beyond this for a large command
+// The primary has accepted these commands already, so this node refuses only sizes that it cannot hold.
+constexpr resp::RequestLimits kStreamLimits{.max_bulk = INT64_MAX / 2};
+
+// Returns false for what a primary sends to keep in touch. EXEC stands for its transaction.
+bool changes_data(std::span<const std::string_view> argv) {
+  return !argv.empty() && !iequals(argv[0], "ping") && !iequals(argv[0], "replconf");
+}
+
+std::string receiving_text(const Progress& bytes) {
+  const auto ratio = bytes.ratio();
+  const double megabytes = static_cast<double>(bytes.done) / 1e6;
+  if (!ratio) return fmt::format("MASTER <-> REPLICA sync: {:.0f} MB received", megabytes);
+  return fmt::format("MASTER <-> REPLICA sync: {:.1f} % of {:.0f} MB received{}", 100 * *ratio,
+                     static_cast<double>(bytes.total) / 1e6, time_left_text(bytes));
+}
+
+}  // namespace
+
+// One connection. Pending handlers compare theirs with `connection_`, and do nothing if it has been replaced.
+struct PrimaryLink::Connection final : std::enable_shared_from_this<Connection>, net::StreamEvents {
+  explicit Connection(PrimaryLink& link) : link(link), socket(link.env_.io), input(kReadBuffer) {}
+
+  PrimaryLink& link;
+  tcp::socket socket;                       // until it is connected; then
+  net::Encryption* shakes_hands = nullptr;  // with the primary, if there is TLS; then
+  net::Encryption::HandshakeId handshake = 0;
+  std::unique_ptr<net::Stream> stream;  // null: closed, or not yet connected
+  std::vector<char> input;
+  resp::LongArguments long_arguments;  // of the command at `begin`
+  size_t begin = 0, end = 0;
+  bool heard = false;  // something from the primary
+  bool deaf = false;   // the primary takes nothing any more
+  std::string output;
+
+  void readable() override { link.read(shared_from_this()); }
+  void writable() override { link.write(shared_from_this()); }
+  void close() {
+    error_code ignored;
+    socket.close(ignored);
+    if (shakes_hands != nullptr) std::exchange(shakes_hands, nullptr)->give_up(handshake);
+    stream.reset();
+  }
+
+  std::string_view unread() const { return {input.data() + begin, end - begin}; }
+  // Makes room after `end` for a read, and keeps the unread bytes.
+  void make_room() {
+    if (begin == end) {
+      begin = end = 0;
+      if (input.size() > kKeepBuffer) std::vector<char>(kReadBuffer).swap(input);
+    }
+    if (input.size() - end >= kReadBuffer / 4) return;
+    std::memmove(input.data(), input.data() + begin, end - begin);
+    end -= begin;
+    begin = 0;
+    // Doubles as bytes arrive, regardless of the length that a command announces.
+    if (input.size() - end < kReadBuffer / 4) input.resize(input.size() * 2);
+  }
+};
+
+PrimaryLink::PrimaryLink(Environment environment)
+    : env_(std::move(environment)), machine_(env_.config), spool_(env_.files), resolver_(env_.io), timer_(env_.io) {}
+
+PrimaryLink::~PrimaryLink() {
+  *alive_ = false;
+  if (connection_) connection_->close();
+}
+
+template <class Event>
+void PrimaryLink::run(Event event) {
+  LinkActions actions;
+  event(actions);
+  perform(actions);
+  arm_timer();
+}
+
+void PrimaryLink::follow(const Endpoint& primary) {
+  guard_.ordered();
+  run([&](LinkActions& actions) { machine_.start(primary, env_.clock.now(), actions); });
+}
+
+void PrimaryLink::retry_load_soon() {
+  run([&](LinkActions&) { machine_.retry_load_soon(env_.clock.now()); });
+}
+
+void PrimaryLink::stop() {
+  run([&](LinkActions& actions) { machine_.stop(actions); });
+}
+
+bool PrimaryLink::abandon_load() {
+  if (!loading_) return true;
+  if (!env_.host.abandon_load()) return false;
+  loading_ = false;
+  ++load_number_;
+  return true;
+}
+
+bool PrimaryLink::kill() {
+  if (!connection_ || machine_.loading()) return false;
+  run([&](LinkActions& actions) { machine_.connection_lost(env_.clock.now(), "killed by a client", actions); });
+  return true;
+}
+
+int64_t PrimaryLink::read_offset() const {
+  int64_t offset = env_.log.offset() + static_cast<int64_t>(forwarder_.held());
+  if (connection_ && machine_.state() == LinkState::connected)
+    offset += static_cast<int64_t>(connection_->unread().size() + connection_->long_arguments.bytes());
+  return offset;
+}
+
+void PrimaryLink::arm_timer() {
+  const Instant deadline = machine_.deadline();
+  if (deadline == Instant::max()) return timer_.stop();
+  timer_.start(std::max(deadline - env_.clock.now(), Nanos(0)),
+               [this] { run([&](LinkActions& actions) { machine_.tick(env_.clock.now(), actions); }); });
+}
+
+// --- Actions.
+
+void PrimaryLink::perform(LinkActions& actions) {
+  // Iterates by index, as an action that fails may append more.
+  for (size_t i = 0; i < actions.size(); ++i) {
+    std::visit([this](auto& action) { perform(action); }, actions[i]);
+    if (!spool_error_.empty()) machine_.spool_failed(env_.clock.now(), std::exchange(spool_error_, {}), actions);
+  }
+}
+
+void PrimaryLink::perform(Notice& notice) {
+  log::write(notice.level == Notice::Level::warning ? log::Level::warning : log::Level::notice, notice.text);
+}
+
+void PrimaryLink::perform(link_action::Connect& action) {
+  const auto connection = std::make_shared<Connection>(*this);
+  connection_ = connection;
+  error_code not_numeric;
+  const auto address = asio::ip::make_address(action.to.host, not_numeric);
+  if (!not_numeric) {
+    connect_to(connection, {address, action.to.port});
+    return;
+  }
+  const auto resolved = [this, alive = alive_, connection](error_code failed,
+                                                           const tcp::resolver::results_type& results) {
+    if (!*alive || connection != connection_) return;
+    if (failed || results.empty()) {
+      lost(connection, failed ? failed.message() : "no address");
+    } else {
+      const auto turn = static_cast<std::ptrdiff_t>(failed_connects_ % results.size());
+      connect_to(connection, std::next(results.begin(), turn)->endpoint());
+    }
+  };
+  try {
+    resolver_.async_resolve(action.to.host, std::to_string(action.to.port), resolved);
+  } catch (const boost::system::system_error& error) {  // asio failed to create its resolver thread
+    asio::post(env_.io, [resolved, code = error.code()] { resolved(code, {}); });
+  }
+}
+
+void PrimaryLink::connect_to(std::shared_ptr<Connection> connection, const tcp::endpoint& to) {
+  error_code failed;
+  connection->socket.open(to.protocol(), failed);
+  if (!failed && !env_.config.bind_source.empty())
+    net::bind_source(connection->socket.native_handle(), env_.config.bind_source);
+  const auto tried = [this, alive = alive_, connection](error_code error) {
+    if (!*alive || connection != connection_) return;
+    if (error) {
+      lost(connection, error.message());
+      return;
+    }
+    error_code ignored;
+    const int fd = connection->socket.release(ignored);
+    net::set_no_delay(fd, true);
+    if (env_.config.encryption == nullptr) return connected(connection, std::make_unique<net::SocketTransport>(fd));
+    const auto done = [this, alive, connection](Result<std::unique_ptr<net::Transport>> transport) {
+      connection->shakes_hands = nullptr;
+      if (!*alive || connection != connection_) return;
+      if (!transport) return lost(connection, transport.error().text);
+      connected(connection, std::move(*transport));
+    };
+    connection->shakes_hands = env_.config.encryption;
+    connection->handshake = connection->shakes_hands->connect(fd, done);
+  };
+  if (failed) {
+    asio::post(env_.io, [tried, failed] { tried(failed); });
+    return;
+  }
+  connection->socket.async_connect(to, tried);
+}
+
+void PrimaryLink::connected(const std::shared_ptr<Connection>& connection, std::unique_ptr<net::Transport> transport) {
+  connection->stream = std::make_unique<net::Stream>(env_.io, std::move(transport), *connection);
+  if (connection->stream->fd() < 0) return lost(connection, "no room to watch the socket");
+  connection->stream->start();
+  const auto greeting = env_.strict.greeting();
+  greeted_as_ = greeting ? std::optional(greeting->copy) : std::nullopt;
+  run([&](LinkActions& actions) {
+    machine_.connected(env_.clock.now(), env_.log.resume_position(), actions, env_.wants_takeover(), greeting);
+  });
+}
+
+void PrimaryLink::perform(link_action::Close&) {
+  resolver_.cancel();
+  if (connection_) {
+    if (connection_->stream == nullptr) ++failed_connects_;
+    connection_->close();
+    connection_.reset();
+  }
+  // During a load, the loader owns the file.
+  if (!loading_) spool_.remove();
+  forwarder_.reset();
+  sync_awaited_.reset();
+  asked_commit_ = false;
+  report_.end();
+}
+
+void PrimaryLink::lost(const std::shared_ptr<Connection>& connection, const std::string& reason) {
+  if (connection != connection_) return;
+  run([&](LinkActions& actions) { machine_.connection_lost(env_.clock.now(), reason, actions); });
+}
+
+void PrimaryLink::perform(link_action::Send& action) { send(std::move(action.bytes)); }
+
+void PrimaryLink::perform(link_action::Acknowledge&) {
+  std::string bytes;
+  acknowledged_ = env_.strict.countable();
+  const std::string offset = std::to_string(acknowledged_);
+  std::array<std::string_view, 7> argv{"REPLCONF", "ACK", offset};
+  size_t words = 3;
+  const auto add = [&](std::string_view name, std::optional<int64_t> value, std::string& text) {
+    if (!value) return;
+    text = std::to_string(*value);
+    argv[words++] = name;
+    argv[words++] = text;
+  };
+  std::string synced, wanted;
+  add("FACK", env_.host.synced_offset(), synced);
+  add("WANT", env_.strict.wanted(), wanted);
+  asked_commit_ = !wanted.empty();
+  resp::Writer(bytes).command(std::span<const std::string_view>(argv.data(), words));
+  send(std::move(bytes));
+}
+
+void PrimaryLink::send(std::string bytes) {
+  if (!connection_ || connection_->stream == nullptr || connection_->deaf) return;
+  connection_->output += bytes;
+  write(connection_);
+}
+
+void PrimaryLink::write(const std::shared_ptr<Connection>& connection) {
+  std::string& output = connection->output;
+  while (!output.empty() && !connection->stream->waits_writable()) {
+    const net::Transfer sent = connection->stream->write_some(output);
+    if (sent.must_wait()) return connection->stream->wait_writable(sent.status);
+    if (sent.is_over()) {
+      output.clear();
+      // The last writes of a primary that has died may still wait in the socket: the reader finds the end behind them.
+      connection->deaf = machine_.state() == LinkState::connected;
+      if (connection->deaf) return connection->stream->read_again();
+      // Posted, as the machine may be calling this.
+      return asio::post(env_.io, [this, alive = alive_, connection, reason = connection->stream->problem()] {
+        if (*alive) lost(connection, reason);
+      });
+    }
+    output.erase(0, sent.count);
+  }
+}
+
+void PrimaryLink::perform(link_action::BeginSpool& action) {
+  payload_begun_ = env_.clock.now();
+  report_.begin(payload_begun_);
+  const std::string path = join_path(env_.config.directory, fmt::format("temp-sync-in-{}.rdb", env_.config.port));
+  if (auto begun = spool_.begin(path, action.bytes); !begun) fail_spool(begun.error().text);
+}
+
+void PrimaryLink::fail_spool(const std::string& reason) {
+  spool_error_ = reason;
+  spool_.remove();
+}
+
+void PrimaryLink::perform(link_action::Spool& action) {
+  if (spool_.empty()) return;  // it failed before; the machine has closed the link
+  for (const std::string_view part : {std::string_view(action.held), action.data}) {
+    if (part.empty()) continue;
+    if (const auto written = spool_.append(part); !written) return fail_spool(written.error().text);
+  }
+  const Instant now = env_.clock.now();
+  const auto progress = received();
+  if (progress && report_.due(now)) report_.tell(now, receiving_text(*progress));
+}
+
+std::optional<Progress> PrimaryLink::received() const {
+  const auto transfer = machine_.transfer();
+  if (!transfer) return std::nullopt;
+  return Progress{transfer->read_bytes, transfer->total_bytes, env_.clock.now() - payload_begun_};
+}
+
+void PrimaryLink::perform(link_action::Load& action) {
+  if (spool_.empty()) return;
+  report_.end();
+  loading_ = true;
+  const uint64_t number = ++load_number_;
+  const auto present = env_.log.resume_position();
+  const bool suspect = env_.config.guard_empty_primary && guard_.suspects(present, action.position);
+  if (suspect && guard_.refuses(action.position.id)) {
+    asio::post(env_.io, [this, alive = alive_, number, position = action.position] {
+      if (!*alive || number != load_number_) return;
+      payload_loaded(position,
+                     std::unexpected(ReplicationHost::LoadError{
+                         .text = "The primary had come back without any keys: this replica keeps its own until "
+                                 "REPLICAOF (replica-guard-empty-primary)"}));
+    });
+    return;
+  }
+  const ReplicationHost::LoadTerms terms{.same_history = present && present->id == action.position.id,
+                                         .only_with_keys = suspect,
+                                         .present = env_.log.lineage(),
+                                         .payload = action.position,
+                                         .loaded_up_to = [this](uint64_t bytes) { spool_.forget_below(bytes); }};
+  env_.host.load_payload(spool_.path(), terms,
+                         [this, alive = alive_, number, position = action.position](const auto& loaded) {
+                           if (*alive && number == load_number_) payload_loaded(position, loaded);
+                         });
+}
+
+void PrimaryLink::payload_loaded(
+    const HistoryPosition& position,
+    const std::expected<ReplicationHost::LoadedPayload, ReplicationHost::LoadError>& loaded) {
+  loading_ = false;
+  if (loaded) {
+    keep_spool();
+  } else {
+    spool_.remove();
+  }
+  if (!loaded && loaded.error().refused) guard_.refuse(position.id);
+  if (loaded || loaded.error().data_lost) {
+    env_.disconnect_replicas("a full resync replaced the data set");
+    env_.log.forget_history();
+  }
+  if (loaded) {
+    env_.log.adopt(position);
+    env_.strict.copied(machine_.upstream());
+    env_.unapplied.clear();
+    guard_.following();
+    parser_ = {};
+    env_.host.begin_primary_stream(loaded->stream_db);
+    if (connection_) env_.host.primary_connected(connection_->stream->fd());
+    env_.identity_changed();
+    run([&](LinkActions& actions) { machine_.loaded(env_.clock.now(), actions); });
+    // The mode was switched on meanwhile, or off, or this is another copy now.
+    const auto greeting = env_.strict.greeting();
+    if (greeted_as_ != (greeting ? std::optional(greeting->copy) : std::nullopt)) kill();
+    if (connection_) process(connection_);
+  } else {
+    if (loaded.error().data_lost) env_.strict.lost_data();
+    run([&](LinkActions& actions) { machine_.load_failed(env_.clock.now(), loaded.error().text, actions); });
+    if (guard_.refusing()) retry_load_soon();  // the primary may get its data back at any moment
+  }
+}
+
+void PrimaryLink::keep_spool() {
+  if (env_.config.kept_payload.empty() || spool_.in_memory() || !env_.host.may_keep_payload()) {
+    env_.host.payload_not_kept();
+    return spool_.remove();
+  }
+  env_.host.keep_payload(spool_.give_away(), join_path(env_.config.directory, env_.config.kept_payload));
+}
+
+void PrimaryLink::perform(link_action::Resume& action) {
+  guard_.following();
+  env_.strict.resumes(machine_.upstream());
+  if (env_.log.continued_as(action.new_id)) {
+    log::notice("Master replication ID changed to {}", env_.log.id().view());
+    env_.disconnect_replicas("the replication ID changed");
+    env_.identity_changed();
+  }
+  env_.host.begin_primary_stream(env_.host.primary_stream_db());
+  env_.host.primary_connected(connection_->stream->fd());
+}
+
+void PrimaryLink::perform(link_action::Takeover& action) {
+  if (action.what == link_action::Takeover::What::followed && machine_.upstream())
+    env_.strict.follows(*machine_.upstream());
+  env_.takeover(action);
+}
+
+// --- Input.
+
+// Reads until nothing is left, as an end of stream that arrives with the last bytes raises no separate event.
+void PrimaryLink::read(const std::shared_ptr<Connection>& connection) {
+  if (machine_.loading()) return;
+  resp::LongArguments& apart = connection->long_arguments;
+  if (machine_.state() == LinkState::connected) connection->end -= apart.begin(parser_, connection->unread());
+  const bool to_long = apart.receiving();
+  if (!to_long) connection->make_room();
+  const net::Transfer got =
+      connection->stream->read_some(to_long ? apart.room() : std::span(connection->input).subspan(connection->end));
+  if (got.must_wait()) return connection->stream->wait_readable(got.status);
+  if (got.is_over()) {
+    // These may be the last writes of a primary that has died. pause_ended() executes them, and leads here again.
+    const bool held_up = env_.host.in_command() || env_.host.stream_paused();
+    if (held_up && machine_.state() == LinkState::connected && !connection->unread().empty()) return;
+    std::string reason = got.status == net::IoStatus::ended ? "the primary closed it" : connection->stream->problem();
+    if (!connection->heard && env_.config.encryption == nullptr) reason += " (a port for TLS? tls-replication is no)";
+    return lost(connection, reason);
+  }
+  connection->heard = true;
+  to_long ? apart.received(got.count, parser_) : void(connection->end += got.count);
+  env_.stats.net_repl_input_bytes += got.count;
+  process(connection);
+}
+
+void PrimaryLink::process(const std::shared_ptr<Connection> connection) {
+  if (connection->stream == nullptr || env_.host.in_command()) return;
+  while (connection == connection_ && !machine_.loading() && !connection->unread().empty()) {
+    if (machine_.state() == LinkState::connected) {
+      const bool all = execute_stream(connection);
+      acknowledge_batch();
+      if (!all) break;
+      continue;
+    }
+    size_t consumed = 0;
+    run([&](LinkActions& actions) { consumed = machine_.received(env_.clock.now(), connection->unread(), actions); });
+    connection->begin += consumed;
+    if (machine_.state() == LinkState::connected) parser_ = {};
+    if (consumed == 0) break;
+  }
+  if (connection == connection_) connection->stream->read_again();
+}
+
+// Executes the buffered commands. Returns false if the rest cannot be executed now.
+bool PrimaryLink::execute_stream(const std::shared_ptr<Connection>& connection) {
+  machine_.stream_activity(env_.clock.now());
+  while (connection == connection_ && machine_.state() == LinkState::connected && !connection->unread().empty()) {
+    if (env_.host.stream_paused()) return false;
+    const std::string_view input = connection->unread();
+    switch (parser_.parse(input, kStreamLimits)) {
+      case resp::RequestParser::Status::need_more:
+        return false;
+      case resp::RequestParser::Status::error:
+        run([&](LinkActions& actions) {
+          const std::string reason = fmt::format("Protocol error from master: {}", parser_.error());
+          machine_.stream_broken(env_.clock.now(), reason, actions);
+        });
+        return false;
+      case resp::RequestParser::Status::request:
+        break;
+    }
+    const size_t size = parser_.consumed();
+    {
+      const memory::TextOffer offer(connection->long_arguments.texts());
+      execute(input.substr(0, size), parser_.args());
+    }
+    connection->long_arguments.clear();
+    connection->begin += size;
+  }
+  return true;
+}
+
+void PrimaryLink::pause_ended() {
+  if (connection_) process(connection_);
+  env_.host.command_ended();
+}
+
+// Acknowledges the offset before the request itself, as Redis does. If the log is behind, acknowledges again once it is
+// synced, as a Redis primary does not say which of the two it waits for.
+void PrimaryLink::acknowledge_request(std::span<const std::string_view> argv) {
+  if (argv.size() > 2) env_.strict.asked(argv[2]);
+  LinkActions actions{link_action::Acknowledge{}};
+  perform(actions);
+  const auto synced = env_.host.synced_offset();
+  if (!synced || *synced >= env_.log.offset()) return;
+  sync_awaited_ = env_.log.offset();
+  if (argv.size() > 2 && iequals(argv[2], kGetackSynced)) env_.host.sync_log_soon();
+}
+
+// In strict mode, clients of the primary wait for this.
+void PrimaryLink::acknowledge_batch() {
+  const auto& upstream = machine_.upstream();
+  const bool counts = upstream && upstream->kind == Upstream::Kind::primary;
+  if (!counts || machine_.state() != LinkState::connected || env_.strict.countable() == acknowledged_) return;
+  LinkActions actions{link_action::Acknowledge{}};
+  perform(actions);
+}
+
+// One question at a time: the marker that answers it is acknowledged, with the next one.
+void PrimaryLink::ask_commit() {
+  if (asked_commit_ || machine_.state() != LinkState::connected || !env_.strict.wanted()) return;
+  LinkActions actions{link_action::Acknowledge{}};
+  perform(actions);
+}
+
+void PrimaryLink::log_synced() {
+  acknowledge_batch();
+  if (!sync_awaited_ || env_.host.synced_offset().value_or(-1) < *sync_awaited_) return;
+  sync_awaited_.reset();
+  if (machine_.state() != LinkState::connected) return;
+  LinkActions actions{link_action::Acknowledge{}};
+  perform(actions);
+}
+
+void PrimaryLink::execute(std::string_view raw, std::span<const std::string_view> argv) {
+  if (argv.empty()) {
+    // An empty line only advances the offset.
+  } else if (argv.size() >= 2 && iequals(argv[0], "replconf") && iequals(argv[1], "getack")) {
+    acknowledge_request(argv);
+  } else {
+    const auto connection = connection_;
+    const uint64_t unapplied = env_.unapplied.count();
+    const Result<> executed = env_.host.execute_from_primary(argv);
+    if (connection != connection_) return;  // a command that ended the link is not counted
+    if (env_.config.stop_on_unapplied && env_.unapplied.count() > unapplied) return halt();
+    if (!executed) {
+      return run(
+          [&](LinkActions& actions) { machine_.stream_broken(env_.clock.now(), executed.error().text, actions); });
+    }
+  }
+  forward(raw, argv);
+}
+
+// Appends an executed command to the stream, or keeps it until its transaction ends.
+void PrimaryLink::forward(std::string_view raw, std::span<const std::string_view> argv) {
+  const resp::LongArguments& apart = connection_->long_arguments;
+  if (!apart.empty() && !forwarder_.in_transaction()) {
+    return apart.for_each_piece(raw, [&](std::string_view piece) { env_.log.forward(piece); });
+  }
+  std::string gathered;
+  if (!apart.empty()) {
+    apart.for_each_piece(raw, [&](std::string_view piece) { gathered += piece; });
+    raw = gathered;
+  }
+  const std::string_view whole = forwarder_.take(raw, argv);
+  if (!whole.empty()) env_.log.forward(whole, changes_data(argv));
+}
+
+// Ends the link for good. Part of a transaction may have been applied, so only a full resync makes the data whole.
+void PrimaryLink::halt() {
+  run([&](LinkActions& actions) {
+    machine_.halt(env_.clock.now(),
+                  fmt::format("This replica follows its primary no further, since it cannot apply the command '{}' "
+                              "(replica-stop-on-unapplied). REPLICAOF lets it copy the data anew",
+                              env_.unapplied.last()),
+                  actions);
+  });
+  env_.disconnect_replicas("a command of the primary could not be applied");
+  env_.log.forget_history();
+}
+
+}  // namespace holdfast::node

@@ -1,0 +1,146 @@
+// This node as a replica: the connection to the primary, driven by PrimaryLinkMachine.
+//
+// Connects, performs the handshake, spools the payload and has it loaded, then executes the command stream and appends
+// its bytes unchanged to this node's replication log. The offset advances by whole commands, and by whole transactions
+// once their EXEC has run, so a link that breaks inside one resumes before its MULTI. Executor thread only.
+#pragma once
+
+#include <boost/asio/io_context.hpp>
+#include <boost/asio/ip/tcp.hpp>
+#include <cstdint>
+#include <functional>
+#include <memory>
+#include <optional>
+#include <string>
+#include <string_view>
+
+#include "common/base/endpoint.h"
+#include "common/fs/file_system.h"
+#include "common/net/timer.h"
+#include "common/resp/request_parser.h"
+#include "common/time/clock.h"
+#include "common/time/progress.h"
+#include "node/io/persistence/progress_report.h"
+#include "node/io/replication/payload_spool.h"
+#include "node/io/replication/strict_driver.h"
+#include "node/replication/config.h"
+#include "node/replication/empty_primary_guard.h"
+#include "node/replication/host.h"
+#include "node/replication/primary_link_machine.h"
+#include "node/replication/replication_log.h"
+#include "node/replication/stream_forwarder.h"
+#include "node/replication/unapplied_commands.h"
+
+namespace holdfast::net {
+class Transport;
+}
+
+namespace holdfast::node {
+
+class PrimaryLink {
+ public:
+  struct Environment {
+    boost::asio::io_context& io;
+    const Clock& clock;
+    FileSystem& files;
+    const ReplicationConfig& config;
+    ReplicationLog& log;
+    ReplicationHost& host;
+    ReplicationStats& stats;
+    UnappliedCommands& unapplied;  // forgotten with the old data set
+    std::function<void(std::string_view reason)> disconnect_replicas;
+    std::function<void()> identity_changed;
+    std::function<bool()> wants_takeover;  // whether to send PSYNC ... FAILOVER, which promotes the peer
+    std::function<void(const link_action::Takeover&)> takeover;
+    StrictDriver& strict;
+  };
+
+  explicit PrimaryLink(Environment environment);
+  ~PrimaryLink();
+
+  void follow(const Endpoint& primary);  // not while loading()
+  void stop();                           // not while loading()
+  void retry_load_soon();                // the cause of a failed load may be gone
+  // Gives up a payload that has not begun to replace the data set; follow() or stop() must be next. Returns false if it
+  // is too late: loading() goes on.
+  bool abandon_load();
+  bool kill();  // drops the connection; the link reconnects
+
+  // Call if the data set loaded from the files already belongs to a primary's history.
+  void history_known() { guard_.following(); }
+  // Returns true if this replica refuses the primary's data set. REPLICAOF to the same address is then not a no-op.
+  bool refusing() const { return guard_.refusing(); }
+  // Returns true if a command of the primary could not be applied, and the link waits for follow() since
+  // (replica-stop-on-unapplied).
+  bool halted() const { return machine_.halted(); }
+
+  void ask_commit();   // strict mode: call when somebody may have begun to wait for a marker
+  void log_synced();   // call when more of the append-only file is on disk
+  void pause_ended();  // processes what arrived while ReplicationHost::stream_paused()
+
+  LinkState state() const { return machine_.state(); }
+  bool loading() const { return loading_; }
+  const PrimaryLinkMachine& machine() const { return machine_; }
+  // Returns how many bytes of a full sync have come; nothing if none is being received.
+  std::optional<Progress> received() const;
+  int64_t read_offset() const;  // bytes received of the stream, executed or not
+
+ private:
+  struct Connection;
+
+  template <class Event>
+  void run(Event event);
+  void perform(LinkActions& actions);
+  void perform(link_action::Connect& action);
+  void perform(link_action::Close& action);
+  void perform(link_action::Send& action);
+  void perform(link_action::Acknowledge& action);
+  void perform(link_action::BeginSpool& action);
+  void perform(link_action::Spool& action);
+  void perform(link_action::Load& action);
+  void perform(link_action::Resume& action);
+  void perform(link_action::Takeover& action);
+  void perform(Notice& action);
+
+  void connect_to(std::shared_ptr<Connection> connection, const boost::asio::ip::tcp::endpoint& to);
+  void connected(const std::shared_ptr<Connection>& connection, std::unique_ptr<net::Transport> transport);
+  void lost(const std::shared_ptr<Connection>& connection, const std::string& reason);
+  void read(const std::shared_ptr<Connection>& connection);
+  void process(std::shared_ptr<Connection> connection);
+  bool execute_stream(const std::shared_ptr<Connection>& connection);
+  void execute(std::string_view raw, std::span<const std::string_view> argv);
+  void forward(std::string_view raw, std::span<const std::string_view> argv);
+  void halt();
+  void acknowledge_request(std::span<const std::string_view> argv);
+  void acknowledge_batch();
+  void send(std::string bytes);
+  void write(const std::shared_ptr<Connection>& connection);
+  void payload_loaded(const HistoryPosition& position,
+                      const std::expected<ReplicationHost::LoadedPayload, ReplicationHost::LoadError>& loaded);
+  void fail_spool(const std::string& reason);
+  void keep_spool();
+  void arm_timer();
+
+  Environment env_;
+  PrimaryLinkMachine machine_;
+  EmptyPrimaryGuard guard_;
+  std::shared_ptr<Connection> connection_;
+  resp::RequestParser parser_;
+  StreamForwarder forwarder_;
+  int64_t acknowledged_ = -1;            // on this connection
+  bool asked_commit_ = false;            // strict mode: by the last acknowledgement
+  std::optional<RunId> greeted_as_;      // strict mode: the copy of the data that the primary takes this for
+  std::optional<int64_t> sync_awaited_;  // acknowledge again once the log is on disk up to this offset
+  PayloadSpool spool_;
+  std::string spool_error_;
+  Instant payload_begun_;
+  ProgressReport report_;       // of the payload
+  size_t failed_connects_ = 0;  // selects the next address of a host name that has several
+  bool loading_ = false;
+  uint64_t load_number_ = 0;  // tells the end of the present load from that of an abandoned one
+  boost::asio::ip::tcp::resolver resolver_;
+  net::Timer timer_;
+  std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);  // pending handlers check it
+};
+
+}  // namespace holdfast::node

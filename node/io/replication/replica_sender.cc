@@ -1,0 +1,648 @@
+#include "node/io/replication/replica_sender.h"
+
+#include <algorithm>
+#include <utility>
+
+#include <fmt/format.h>
+#include <boost/asio/post.hpp>
+
+#include "common/base/ip_address.h"
+#include "common/base/split_args.h"
+#include "common/base/text.h"
+#include "common/log/log.h"
+#include "common/net/socket.h"
+#include "node/replication/psync.h"
+
+namespace holdfast::node {
+
+namespace {
+
+constexpr Seconds kCronPeriod{1};
+constexpr size_t kLongestAddress = 255;
+
+ProtocolReply nothing() { return {}; }
+ProtocolReply ok() { return {ProtocolReply::Kind::status, "OK"}; }
+ProtocolReply error(std::string text) { return {ProtocolReply::Kind::error, std::move(text)}; }
+ProtocolReply not_an_integer() { return error("ERR value is not an integer or out of range"); }
+
+std::string host_of(const std::string& address) {
+  std::string host = address.substr(0, address.rfind(':'));
+  if (host.size() > 2 && host.front() == '[') host = host.substr(1, host.size() - 2);
+  return host;
+}
+
+}  // namespace
+
+ReplicaSender::ReplicaSender(Environment environment)
+    : env_(std::move(environment)),
+      full_sync_({env_.io, env_.clock, env_.random, env_.files, env_.config, env_.host, *this}),
+      timer_(env_.io) {
+  const Instant now = env_.clock.now();
+  next_cron_ = now + kCronPeriod;
+  last_ping_ = now;
+  alone_since_ = now;
+  env_.log.set_wake([this] { schedule_flush(); });
+  arm_timer();
+}
+
+ReplicaSender::~ReplicaSender() {
+  *alive_ = false;
+  env_.log.set_wake({});  // leaves the sessions alone: the server may be destroyed already
+  env_.log.stream().set_store(nullptr);
+}
+
+// --- The protocol.
+
+ProtocolReply ReplicaSender::replconf(server::Session& session, std::span<const std::string_view> argv) {
+  if (argv.size() % 2 == 0) return error("ERR syntax error");
+  if (argv.size() == 5 && iequals(argv[1], "voter") && env_.strict.on()) return greeted(session, argv);
+  for (size_t i = 1; i + 1 < argv.size(); i += 2) {
+    const std::string_view option = argv[i], value = argv[i + 1];
+    if (iequals(option, "ack")) {
+      const auto offset = parse_int64(value);
+      if (!offset) return nothing();
+      AttachedReplica* replica = table_.find(session.id);
+      if (!replica || !replica->attached()) return nothing();
+      table_.acknowledge(session.id, *offset, env_.clock.now());
+      if (argv.size() > i + 3 && iequals(argv[i + 2], "fack")) {
+        if (const auto synced = parse_int64(argv[i + 3])) table_.acknowledge_synced(session.id, *synced);
+      }
+      // The first ACK after a streamed payload: the replica has loaded it and is ready for the stream.
+      if (replica->phase == ReplicaPhase::wait_ack) go_online(session.id);
+      if (replica->copy && replica->phase == ReplicaPhase::online) env_.strict.acknowledged(*replica->copy, *offset);
+      if (argv.size() > i + 3 && iequals(argv[argv.size() - 2], "want")) {
+        if (const auto wanted = parse_int64(argv.back())) env_.strict.wanted_by_replica(*wanted);
+      }
+      acknowledged();
+      return nothing();
+    }
+    if (iequals(option, "getack")) return nothing();  // meaningful in a primary's stream only
+    if (iequals(option, "listening-port")) {
+      const auto port = parse_int64(value);
+      if (!port) return not_an_integer();
+      table_.enter(session.id, host_of(session.remote_address())).port = static_cast<uint16_t>(*port);
+    } else if (iequals(option, "plain-port")) {
+      const auto port = parse_int64(value);
+      if (!port) return not_an_integer();
+      table_.enter(session.id, host_of(session.remote_address())).plain_port = static_cast<uint16_t>(*port);
+    } else if (iequals(option, "ip-address")) {
+      if (value.size() > kLongestAddress) {
+        return error(
+            fmt::format("ERR REPLCONF ip-address provided by replica instance is too long: {} bytes", value.size()));
+      }
+      table_.enter(session.id, host_of(session.remote_address())).announced_ip =
+          is_unspecified_ip(value) ? std::string_view() : value;
+    } else if (iequals(option, "capa")) {
+      AttachedReplica& replica = table_.enter(session.id, host_of(session.remote_address()));
+      if (iequals(value, "eof")) replica.eof = true;
+      if (iequals(value, "psync2")) replica.psync2 = true;
+    } else if (iequals(option, "version")) {  // only Valkey says it, and we do
+      constexpr int64_t kFirst = 9;
+      const auto major = parse_int64(value.substr(0, value.find('.')));
+      table_.enter(session.id, host_of(session.remote_address())).valkey = major && *major >= kFirst;
+    } else if (iequals(option, "rdb-only")) {
+      const auto flag = parse_int64(value);
+      if (!flag) return not_an_integer();
+      table_.enter(session.id, host_of(session.remote_address())).payload_only = *flag == 1;
+    } else if (iequals(option, "rdb-filter-only")) {
+      // Only the named parts of a dump are sent; functions are the only part that can be named.
+      const auto wanted = split_args(value);
+      if (!wanted) return error("ERR Missing rdb-filter-only values");
+      for (const std::string& word : *wanted) {
+        if (!iequals(word, "functions")) return error(fmt::format("ERR Unsupported rdb-filter-only option: {}", word));
+      }
+      AttachedReplica& replica = table_.enter(session.id, host_of(session.remote_address()));
+      replica.without_keys = true;
+      replica.with_functions = !wanted->empty();
+    } else {
+      return error(fmt::format("ERR Unrecognized REPLCONF option: {}", option));
+    }
+  }
+  return ok();
+}
+
+// REPLCONF voter <copy> epoch <promised>
+ProtocolReply ReplicaSender::greeted(server::Session& session, std::span<const std::string_view> argv) {
+  const auto copy = RunId::parse(argv[2]);
+  const auto promised = iequals(argv[3], "epoch") ? parse_uint64(argv[4]) : std::nullopt;
+  if (!copy || !promised) return error("ERR syntax error");
+  const AttachedReplica* known = table_.find(session.id);
+  if (known && known->attached()) return error("ERR This replica is attached already");
+  std::vector<uint64_t> former;  // its last connection may not have ended for this node
+  for (const auto& [id, replica] : table_.all()) {
+    if (replica.copy == copy && id != session.id && replica.attached()) former.push_back(id);
+  }
+  for (const uint64_t id : former) drop(id, "it has connected again");
+  AttachedReplica& replica = table_.enter(session.id, host_of(session.remote_address()));
+  replica.copy = copy;
+  replica.greeted_in = env_.strict.promised();
+  const CopyGreeting greeting{*copy, *promised};
+  const ProtocolReply reply = env_.strict.greeted(greeting);
+  if (reply.kind == ProtocolReply::Kind::none) greetings_[session.id] = {&session, greeting};
+  return reply;
+}
+
+// In the epoch of a primary in strict mode, WAIT counts voters only.
+void ReplicaSender::refresh_voters() {
+  for (const auto& [id, replica] : table_.all()) {
+    table_.find(id)->counts = !env_.strict.leads() || (replica.copy && env_.strict.is_voter(*replica.copy));
+  }
+}
+
+void ReplicaSender::answer_greetings() {
+  std::erase_if(greetings_, [this](const auto& entry) {
+    const auto& [session, greeting] = entry.second;
+    const ProtocolReply reply = env_.strict.greeted(greeting);
+    if (reply.kind == ProtocolReply::Kind::none) return false;
+    table_.enter(session->id, host_of(session->remote_address())).greeted_in = env_.strict.promised();
+    session->reply().simple(reply.text);
+    session->output_ready();
+    return true;
+  });
+}
+
+std::vector<RunId> ReplicaSender::copies() {
+  std::vector<RunId> copies;
+  std::vector<uint64_t> others;
+  for (const auto& [id, attachment] : attachments_) {
+    const AttachedReplica& replica = *table_.find(id);
+    if (replica.payload_only) continue;
+    const bool counts = replica.copy && replica.phase == ReplicaPhase::online;
+    counts ? copies.push_back(*replica.copy) : others.push_back(id);
+  }
+  for (const uint64_t id : others) drop(id, "it is to connect anew, for strict mode");
+  return copies;
+}
+
+ProtocolReply ReplicaSender::psync(server::Session& session, std::span<const std::string_view> argv) {
+  const AttachedReplica* known = table_.find(session.id);
+  if (known && known->attached()) return nothing();
+  if (env_.log.is_replica() && !env_.link_up()) {
+    return error("NOMASTERLINK Can't SYNC while not connected with my master");
+  }
+  // What it was told of the epoch's marker is not true any more.
+  if (known && known->copy && known->greeted_in != env_.strict.promised()) {
+    return error("NOMASTERLINK A failover has begun since the greeting");
+  }
+  const bool old_sync = iequals(argv[0], "sync");
+  PsyncDecision decision;
+  if (!old_sync) {
+    const auto offset = parse_int64(argv[2]);
+    if (!offset) return not_an_integer();
+    decision = decide_psync(env_.log, argv[1], *offset);
+    if (!decision.resume && argv[1] != "?") ++env_.stats.sync_partial_err;
+  }
+  AttachedReplica& replica = table_.enter(session.id, host_of(session.remote_address()));
+  const std::string name =
+      fmt::format("{}:{}", replica.announced_ip.empty() ? replica.peer_ip : replica.announced_ip, replica.port);
+  log::notice("Replica {} asks for synchronization", name);
+  if (!decision.reason.empty()) log::notice("{}", decision.reason);
+
+  const Instant now = env_.clock.now();
+  replica.last_sign = now;
+  alone_since_.reset();
+  net::set_no_delay(session.file_descriptor(), !env_.config.disable_tcp_nodelay);
+  if (decision.resume) {
+    ++env_.stats.sync_partial_ok;
+    const std::string answer =
+        replica.psync2 ? fmt::format("+CONTINUE {}\r\n", env_.log.id().view()) : std::string("+CONTINUE\r\n");
+    Attachment& attachment = attach(session, decision.position);
+    table_.acknowledge(session.id, decision.position, now);
+    log::notice(
+        "Partial resynchronization request from {} accepted. Sending {} bytes of backlog starting from offset {}.",
+        name, env_.log.offset() - decision.position, decision.position + 1);
+    send(attachment, answer);
+    go_online(session.id);
+    acknowledged();
+    return nothing();
+  }
+  ++env_.stats.sync_full;
+  if (decision.reason.empty()) log::notice("Full resync requested by replica {}", name);
+  if (!env_.log.active()) {
+    env_.log.activate(RunId::random(env_.random));
+    log::notice("Replication backlog created, my new replication IDs are '{}' and '{}'", env_.log.id().view(),
+                env_.log.id2().view());
+    env_.identity_changed();
+  }
+  replica.phase = ReplicaPhase::wait_snapshot_start;
+  replica.old_sync = old_sync;
+  attach(session, env_.log.offset());
+  if (replica.without_keys) {
+    full_sync_.send_without_keys(session.id, replica.with_functions);
+  } else {
+    full_sync_.add(session.id, replica.eof, replica.valkey);
+    arm_timer();
+  }
+  return nothing();
+}
+
+std::vector<const server::Session*> ReplicaSender::sessions() const {
+  std::vector<const server::Session*> sessions;
+  for (const auto& [id, attachment] : attachments_) {
+    const AttachedReplica* replica = table_.find(id);
+    if (replica != nullptr && !replica->payload_only) sessions.push_back(attachment.session);
+  }
+  return sessions;
+}
+
+void ReplicaSender::ask_for_acks() {
+  getack_wanted_ = true;
+  schedule_flush();
+}
+
+Endpoint ReplicaSender::address_of(const server::Session& session) {
+  const AttachedReplica& replica = table_.enter(session.id, host_of(session.remote_address()));
+  return {replica.announced_ip.empty() ? replica.peer_ip : replica.announced_ip, replica.port};
+}
+
+bool ReplicaSender::is_attached(const server::Session& session) const { return attachments_.contains(session.id); }
+
+ReplicaSender::Attachment& ReplicaSender::attach(server::Session& session, int64_t position) {
+  session.type = server::ClientType::replica;
+  const uint64_t id = session.id;
+  Attachment& attachment = attachments_[id];
+  attachment.session = &session;
+  attachment.source = std::make_unique<ReplicaSource>(
+      env_.log.stream(), position,
+      ReplicaSource::Events{.progress =
+                                [this, id](size_t bytes) {
+                                  env_.stats.net_repl_output_bytes += bytes;
+                                  AttachedReplica* replica = table_.find(id);
+                                  if (replica && replica->phase == ReplicaPhase::sending)
+                                    replica->last_sign = env_.clock.now();
+                                },
+                            .payload_sent = [this, id] { payload_sent(id); },
+                            // Posted, as the source that reports this is still in use.
+                            .failed =
+                                [this, id, alive = alive_](const std::string& reason) {
+                                  boost::asio::post(env_.io, [this, id, alive, reason] {
+                                    if (*alive) drop(id, reason);
+                                  });
+                                }});
+  session.set_output_source(attachment.source.get());
+  return attachment;
+}
+
+void ReplicaSender::send(Attachment& attachment, std::string_view text) {
+  attachment.session->reply().raw(text);
+  attachment.session->output_ready();
+}
+
+void ReplicaSender::session_closed(server::Session& session) {
+  greetings_.erase(session.id);
+  const AttachedReplica* replica = table_.find(session.id);
+  if (!replica) return;
+  if (replica->attached()) log::notice("Connection with replica {}:{} lost.", replica->peer_ip, replica->port);
+  detach(session.id);
+  table_.erase(session.id);
+  refresh_good();
+}
+
+// Stops serving a replica, but leaves its connection open.
+void ReplicaSender::detach(uint64_t id) {
+  const auto it = attachments_.find(id);
+  if (it == attachments_.end()) return;
+  it->second.session->set_output_source(nullptr);
+  attachments_.erase(it);
+  const AttachedReplica* replica = table_.find(id);
+  if (replica && replica->copy && replica->phase == ReplicaPhase::online) env_.strict.detached(*replica->copy);
+  if (attachments_.empty()) alone_since_ = env_.clock.now();
+  full_sync_.remove(id);
+}
+
+void ReplicaSender::drop(uint64_t id, std::string_view reason) {
+  const auto it = attachments_.find(id);
+  if (it == attachments_.end()) return;
+  const AttachedReplica* replica = table_.find(id);
+  log::warning("Disconnecting replica {}:{}: {}", replica ? replica->peer_ip : "?", replica ? replica->port : 0,
+               reason);
+  it->second.session->close_now();
+  detach(id);
+  table_.erase(id);
+  refresh_good();
+}
+
+void ReplicaSender::disconnect_all(std::string_view reason) {
+  while (!attachments_.empty()) drop(attachments_.begin()->first, reason);
+}
+
+// --- The stream.
+
+void ReplicaSender::go_online(uint64_t id) {
+  AttachedReplica* replica = table_.find(id);
+  const auto it = attachments_.find(id);
+  if (!replica || it == attachments_.end()) return;
+  replica->phase = ReplicaPhase::online;
+  replica->last_sign = env_.clock.now();
+  it->second.source->send_stream();
+  it->second.session->output_ready();
+  log::notice("Synchronization with replica {}:{} succeeded", replica->peer_ip, replica->port);
+  refresh_good();
+  refresh_voters();
+  env_.replicas_known();
+  if (replica->copy) env_.strict.attached(*replica->copy);
+}
+
+void ReplicaSender::schedule_flush() {
+  if (std::exchange(flush_scheduled_, true)) return;
+  boost::asio::post(env_.io, [this, alive = alive_] {
+    if (*alive) flush();
+  });
+}
+
+void ReplicaSender::feed_getack() {
+  if (std::exchange(getack_wanted_, false)) env_.log.feed_getack(std::exchange(getack_synced_, false));
+}
+
+void ReplicaSender::end_turn() {
+  feed_getack();
+  const int64_t end = env_.log.offset(), appended = end - std::exchange(last_turns_end_, end);
+  if (appended == 0) return;
+  for (auto& [id, attachment] : attachments_) {
+    const ReplicaSource& source = *attachment.source;
+    if (!source.streams()) continue;
+    // Clients do not wait while a replica catches up on more than that.
+    const int64_t goal = std::min(end, source.position() + appended);
+    int64_t before = 0;
+    do {
+      before = source.position();
+      attachment.session->send_ahead();
+    } while (source.position() > before && source.position() < goal);
+  }
+}
+
+// Sends what end_turn() has left, and what was appended outside of a turn.
+void ReplicaSender::flush() {
+  flush_scheduled_ = false;
+  feed_getack();
+  full_sync_.poll();
+  env_.log.rearm();
+  flush_scheduled_ = false;  // this flush also sends what was just fed
+  const Instant now = env_.clock.now();
+  std::vector<uint64_t> over_limit;
+  for (auto& [id, attachment] : attachments_) {
+    if (table_.over_limit(id, attachment.source->counted(), now, env_.config)) {
+      over_limit.push_back(id);
+    } else if (!attachment.source->streams() || attachment.source->position() < env_.log.offset()) {
+      attachment.session->output_ready();
+    }
+  }
+  for (const uint64_t id : over_limit) drop(id, over_limit_reason());
+  full_sync_.read_on();
+}
+
+// --- WAIT.
+
+Replication::WaitToken ReplicaSender::wait(const AckTarget& target, std::optional<Millis> timeout,
+                                           std::function<void(std::optional<size_t>)> done) {
+  std::optional<Instant> deadline;
+  if (timeout) deadline = env_.clock.now() + *timeout;
+  const auto token = waits_.add(target, deadline);
+  wait_callbacks_.emplace(token, std::move(done));
+  if (target.replicas > 0) {
+    getack_synced_ |= target.synced;
+    ask_for_acks();
+  }
+  arm_timer();
+  return token;
+}
+
+void ReplicaSender::cancel_wait(Replication::WaitToken token) {
+  waits_.cancel(token);
+  wait_callbacks_.erase(token);
+}
+
+void ReplicaSender::finish_waits(const std::vector<AckWaits::Over>& over) {
+  for (const auto& [token, count] : over) {
+    auto node = wait_callbacks_.extract(token);
+    if (node) node.mapped()(count);
+  }
+}
+
+void ReplicaSender::end_waits() {
+  for (const uint64_t token : waits_.drain()) {
+    auto node = wait_callbacks_.extract(token);
+    if (!node) continue;
+    boost::asio::post(env_.io, [done = std::move(node.mapped())] { done(std::nullopt); });
+  }
+}
+
+void ReplicaSender::acknowledged() {
+  refresh_good();
+  if (!waits_.empty()) finish_waits(waits_.satisfied(table_, log_synced_));
+}
+
+void ReplicaSender::log_synced(std::optional<uint64_t> offset) {
+  log_synced_ = offset;
+  if (!waits_.empty()) finish_waits(waits_.satisfied(table_, log_synced_));
+}
+
+void ReplicaSender::refresh_good() { good_ = table_.good(env_.clock.now(), env_.config.min_replicas_max_lag); }
+
+// --- Time.
+
+void ReplicaSender::settings_changed() {
+  if (!spill_) {
+    spill_ = make_spill(env_.log.stream(), "stream");
+    env_.log.stream().set_store(spill_.get());
+  }
+  spill_->set_directory(env_.config.directory);
+  env_.log.stream().set_spill_limit(env_.config.spill_limit_bytes);
+  refresh_good();
+  arm_timer();
+}
+
+void ReplicaSender::arm_timer() {
+  const Instant now = env_.clock.now();
+  const Instant next = std::min({next_cron_, waits_.deadline(), full_sync_.deadline()});
+  timer_.start(std::max(next - now, Nanos(0)), [this] { on_timer(); });
+}
+
+void ReplicaSender::on_timer() {
+  const Instant now = env_.clock.now();
+  finish_waits(waits_.expired(table_, now));
+  full_sync_.poll();
+  if (now >= next_cron_) {
+    next_cron_ = now + kCronPeriod;
+    run_cron();
+  }
+  arm_timer();
+}
+
+void ReplicaSender::run_cron() {
+  const Instant now = env_.clock.now();
+  refresh_good();
+  env_.replicas_known();
+  for (auto& [id, attachment] : attachments_) {
+    const AttachedReplica& replica = *table_.find(id);
+    // Newlines show a replica that waits for its snapshot that we are alive. A loading replica sends them to us.
+    if (replica.phase == ReplicaPhase::wait_snapshot_start || replica.phase == ReplicaPhase::wait_snapshot_end) {
+      send(attachment, "\n");
+    }
+    if (replica.phase != ReplicaPhase::sending) {
+      table_.heard(id, attachment.session->last_heard);
+    } else if (attachment.source->starved()) {
+      table_.heard(id, now);  // it has taken all that was available
+    }
+  }
+  full_sync_.each_second();
+  for (const uint64_t id : table_.silent(now, env_.config.timeout)) drop(id, "it timed out");
+  env_.log.stream().each_second();
+  if (!env_.log.is_replica() && !attachments_.empty() && now - last_ping_ >= env_.config.ping_period) {
+    last_ping_ = now;
+    env_.log.feed_ping();
+  }
+  if (!attachments_.empty()) schedule_flush();  // soft output limits expire even without appends
+  const auto ttl = env_.config.backlog_ttl;
+  if (alone_since_ && ttl.count() > 0 && !env_.config.strict && now - *alone_since_ >= ttl && env_.log.active() &&
+      !env_.log.is_replica()) {
+    env_.log.deactivate(RunId::random(env_.random));
+    env_.identity_changed();
+    log::notice("Replication backlog freed after {} seconds without connected replicas.", ttl.count());
+  }
+}
+
+// --- Full resyncs.
+
+Replication::SavedPosition ReplicaSender::cut_stream() {
+  Replication::SavedPosition position{env_.log.id(), env_.log.offset(), 0, env_.log.lineage().former};
+  if (env_.log.is_replica()) {
+    position.stream_db = env_.host.primary_stream_db();
+  } else {
+    // Replicas of this snapshot have no database selected yet: sends SELECT before the next command.
+    position.stream_db = std::max(0, env_.log.selected_db());
+    env_.log.select_again();
+  }
+  return position;
+}
+
+bool ReplicaSender::begin_full_sync(uint64_t id, const HistoryPosition& position) {
+  const auto it = attachments_.find(id);
+  AttachedReplica* replica = table_.find(id);
+  if (it == attachments_.end() || !replica) return false;
+  server::Session& session = *it->second.session;
+  // Attaches it again, at the payload's position instead of that of its PSYNC.
+  session.set_output_source(nullptr);
+  attach(session, position.offset);
+  if (!replica->old_sync) send(it->second, fmt::format("+FULLRESYNC {} {}\r\n", position.id.view(), position.offset));
+  replica->last_sign = env_.clock.now();
+  replica->phase = ReplicaPhase::wait_snapshot_end;
+  return true;
+}
+
+void ReplicaSender::send_payload(uint64_t id, std::string_view payload) {
+  const auto it = attachments_.find(id);
+  if (it == attachments_.end()) return;
+  table_.find(id)->phase = ReplicaPhase::sending;
+  it->second.source->send_payload(payload);
+  it->second.session->output_ready();
+}
+
+void ReplicaSender::send_file(uint64_t id, std::shared_ptr<SnapshotFile> file) {
+  const auto it = attachments_.find(id);
+  if (it == attachments_.end()) return;
+  AttachedReplica& replica = *table_.find(id);
+  replica.phase = ReplicaPhase::sending;
+  replica.last_sign = env_.clock.now();
+  it->second.source->send_file(std::move(file));
+  it->second.session->output_ready();
+}
+
+void ReplicaSender::send_streamed(uint64_t id, std::shared_ptr<StreamedSnapshot> snapshot) {
+  const auto it = attachments_.find(id);
+  if (it == attachments_.end()) return;
+  table_.find(id)->phase = ReplicaPhase::sending;
+  it->second.streamed = true;
+  it->second.source->send_streamed(std::move(snapshot));
+}
+
+void ReplicaSender::send_more(uint64_t id) {
+  const auto it = attachments_.find(id);
+  if (it != attachments_.end()) it->second.session->output_ready();
+}
+
+std::optional<Nanos> ReplicaSender::stalled_for(uint64_t id, Instant now) const {
+  const auto it = attachments_.find(id);
+  if (it == attachments_.end()) return Nanos(0);
+  if (it->second.source->starved()) return std::nullopt;
+  return now - table_.find(id)->last_sign;
+}
+
+void ReplicaSender::full_sync_failed(uint64_t id) {
+  const auto it = attachments_.find(id);
+  if (it == attachments_.end()) return;
+  if (table_.find(id)->phase == ReplicaPhase::sending) return drop(id, "the snapshot failed");
+  server::Session& session = *it->second.session;
+  detach(id);
+  table_.erase(id);
+  session.reply().error("ERR BGSAVE failed, replication can't continue");
+  session.close_after_reply();
+}
+
+void ReplicaSender::payload_sent(uint64_t id) {
+  AttachedReplica* replica = table_.find(id);
+  const auto it = attachments_.find(id);
+  if (!replica || it == attachments_.end()) return;
+  replica->last_sign = env_.clock.now();
+  if (replica->payload_only) {
+    it->second.session->close_after_reply();
+    return;
+  }
+  if (it->second.streamed) {
+    replica->phase = ReplicaPhase::wait_ack;
+  } else {
+    go_online(id);
+  }
+}
+
+// --- The disk behind the stream, and behind a snapshot that is streamed.
+
+std::unique_ptr<StreamSpill> ReplicaSender::make_spill(StreamBacklog& backlog, std::string_view what) {
+  const std::string name = fmt::format("temp-repl-{}-{}.spill", what, env_.config.port);
+  StreamSpill::remove_leftover(env_.files, env_.config.directory, name);
+  auto spill = std::make_unique<StreamSpill>(
+      env_.io, env_.files, backlog, name,
+      StreamSpill::Events{.arrived = [this] { schedule_flush(); },
+                          .write_failed =
+                              [this](const std::string& reason) {
+                                spill_error_ = reason;
+                                log::warning(
+                                    "What replicas have not taken cannot be put on disk: {}. It stays in memory, where "
+                                    "client-output-buffer-limit bounds it",
+                                    reason);
+                                schedule_flush();
+                              },
+                          .write_recovered =
+                              [this] {
+                                spill_error_.clear();
+                                log::notice("What replicas have not taken goes to disk again");
+                              },
+                          // Posted, as dropping its last replica destroys the snapshot that reports this.
+                          .read_failed =
+                              [this, alive = alive_](const std::string& reason) {
+                                boost::asio::post(env_.io, [this, alive, reason] {
+                                  if (*alive) drop_lost(reason);
+                                });
+                              }});
+  spill->set_directory(env_.config.directory);
+  return spill;
+}
+
+// Drops the replicas that need bytes which can no longer be read.
+void ReplicaSender::drop_lost(const std::string& reason) {
+  std::vector<uint64_t> lost;
+  for (const auto& [id, attachment] : attachments_) {
+    if (attachment.source->lost()) lost.push_back(id);
+  }
+  for (const uint64_t id : lost) drop(id, fmt::format("what it has not taken cannot be read from disk: {}", reason));
+}
+
+std::string ReplicaSender::over_limit_reason() const {
+  std::string reason = "it was closed for overcoming of output buffer limits";
+  if (!spill_error_.empty()) return fmt::format("{}, as the disk could not take the stream: {}", reason, spill_error_);
+  const StreamBacklog& stream = env_.log.stream();
+  if (env_.config.spill_limit_bytes > 0 && !stream.can_spill()) reason += "; repl-spill-limit is used up";
+  return reason;
+}
+
+}  // namespace holdfast::node

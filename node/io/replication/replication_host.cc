@@ -1,0 +1,277 @@
+#include "node/io/replication/replication_host.h"
+
+#include <algorithm>
+#include <boost/asio/post.hpp>
+#include <utility>
+
+#include "common/base/random.h"
+#include "common/base/text.h"
+#include "common/hello/hello.h"
+#include "common/log/log.h"
+#include "node/engine/commit_gate.h"
+#include "node/engine/libraries.h"
+#include "node/formats/rdb/rdb_format.h"
+#include "node/formats/rdb/rdb_reader.h"
+
+namespace holdfast::node {
+
+namespace {
+
+ReplicationPosition position_of(const Replication::SavedPosition& saved) {
+  return {saved.id, saved.offset, saved.stream_db, saved.former.id, saved.former.offset};
+}
+
+// `header`: the position that the payload itself states, if it has been read.
+bool lacks_writes(const ReplicationHost::LoadTerms& terms, const std::optional<ReplicationPosition>& header) {
+  Lineage payload{.present = terms.payload};
+  if (header && header->id == terms.payload.id) payload.former = {header->former_id, header->former_offset};
+  return !payload.includes(terms.present);
+}
+
+// Returns whether all that open this node's dumps open this file, too.
+bool fits_dumps(const RdbLoad& loaded, RdbDialect dialect) {
+  if (loaded.keys_foreign > 0) return false;
+  const int with_expiring_fields = dialect == RdbDialect::valkey ? rdb::kMinValkeyVersion : rdb::kFieldExpiryVersion;
+  return loaded.version < rdb::kFieldExpiryVersion || loaded.version == with_expiring_fields;
+}
+
+// Returns the highest database to which this command leads those that follow, or a key; 0 for most commands.
+int64_t database_named(std::span<const std::string_view> argv) {
+  const auto number = [&](size_t at) { return parse_int64(argv[at]).value_or(0); };
+  if (argv.size() == 2 && iequals(argv[0], "select")) return number(1);
+  if (argv.size() == 3 && iequals(argv[0], "move")) return number(2);
+  if (argv.size() == 3 && iequals(argv[0], "swapdb")) return std::max(number(1), number(2));
+  return 0;
+}
+
+}  // namespace
+
+void ReplicationHostDriver::attach(Node& node, PersistenceDriver& persistence, SnapshotRunner& snapshots) {
+  node_ = &node;
+  persistence_ = &persistence;
+  snapshots_ = &snapshots;
+}
+
+void ReplicationHostDriver::begin_primary_stream(int db) {
+  if (stream_) node_->closed(*stream_);
+  stream_ = std::make_unique<PrimarySession>(node_->server().next_client_id(), node_->replication().primary(),
+                                             node_->server().now());
+  stream_->db = db < 0 ? 0 : db;
+  node_->set_primary_session(stream_.get());
+}
+
+void ReplicationHostDriver::primary_connected(int descriptor) { stream_->connected(descriptor); }
+
+Result<> ReplicationHostDriver::execute_from_primary(std::span<const std::string_view> argv) {
+  // Otherwise the next keys would replace those of the database selected before.
+  if (const int64_t db = database_named(argv); db >= node_->keys().database_count()) {
+    return fail("The primary uses database {}, and this node has only {}: set the option databases as there", db,
+                node_->keys().database_count());
+  }
+  if (!stream_) begin_primary_stream(0);
+  stream_->last_interaction = node_->server().now();
+  node_->execute_from_primary(*stream_, argv);
+  return {};
+}
+
+std::vector<std::string> ReplicationHostDriver::libraries() const { return node_->libraries().codes(); }
+
+bool ReplicationHostDriver::stream_paused() const { return node_->server().paused() != server::Server::Pause::none; }
+
+int ReplicationHostDriver::primary_stream_db() const { return stream_ ? stream_->db : 0; }
+
+void ReplicationHostDriver::keep_payload(const std::string& file, const std::string& dump) {
+  if (payload_fits_) return persistence_->payload_keeper().keep(file, dump);
+  persistence_->save_instead_of(file);
+  payload_not_kept();
+}
+
+void ReplicationHostDriver::load_payload(const std::string& path, LoadTerms terms,
+                                         std::function<void(std::expected<LoadedPayload, LoadError>)> done) {
+  ++load_number_;
+  // Posted, as the load runs the event loop in between, which must not happen inside another handler.
+  const bool aside = terms.same_history && node_->config().load_aside && !lacks_writes(terms, std::nullopt);
+  load_ = [this, path, aside, terms = std::move(terms), done = std::move(done)] {
+    aside ? done(load_aside(path, terms)) : check_and_load(path, terms, done);
+  };
+  boost::asio::post(io_.get_executor(), [this] { begin_load(); });
+}
+
+bool ReplicationHostDriver::in_command() const {
+  return !node_->admission().busy().empty() || (node_->loading() && (!loads_payload_ || abandoned_));
+}
+
+bool ReplicationHostDriver::abandon_load() {
+  if (node_->loading()) return false;
+  ++load_number_;
+  load_ = nullptr;
+  abandoned_ = loads_payload_;
+  return true;
+}
+
+// Does nothing while a command runs that would see its data replaced: command_ended() comes back to it. An abandoned
+// check may still be on the stack.
+void ReplicationHostDriver::begin_load() {
+  if (!load_ || loads_payload_ || in_command()) return;
+  const auto load = std::exchange(load_, nullptr);
+  loads_payload_ = true;
+  load();
+  loads_payload_ = abandoned_ = false;
+  if (load_) boost::asio::post(io_.get_executor(), [this] { begin_load(); });
+}
+
+uint64_t ReplicationHostDriver::key_count() const {
+  uint64_t keys = 0;
+  for (int db = 0; db < node_->keys().database_count(); ++db) keys += node_->keys().key_count(db);
+  return keys;
+}
+
+void ReplicationHostDriver::check_and_load(const std::string& path, const LoadTerms& terms, const LoadDone& done) {
+  const uint64_t keys = key_count();
+  if (keys == 0) return done(load(path, terms));  // without keys to lose, the load itself is the check
+  const auto sound = persistence_->loader().check_dump(path, [this] { return !abandoned_; });
+  if (!sound) return done(std::unexpected(LoadError{sound.error().text, false}));
+  if (sound->keys_loaded == 0) {
+    if (terms.only_with_keys) {
+      return done(
+          std::unexpected(LoadError{.text = fmt::format("The primary came back without any keys: the {} keys of "
+                                                        "this replica are kept (replica-guard-empty-primary)",
+                                                        keys),
+                                    .refused = true}));
+    }
+    log::warning("The primary has no keys: the {} keys of this replica go.", keys);
+  }
+  lacks_writes(terms, sound->replication) ? keep_and_load(path, terms, done) : done(load(path, terms));
+}
+
+// The dump is written in the background, so that clients can read meanwhile, and the link shows that it is alive.
+void ReplicationHostDriver::keep_and_load(const std::string& path, const LoadTerms& terms, const LoadDone& done) {
+  const HistoryPosition name = terms.present.oldest_name();
+  const std::string_view history = name.id.view().substr(0, 8);
+  const Endpoint primary = node_->replication().primary();
+  const KeptData::Piece piece{
+      .kind = "replaced",
+      .label = fmt::format("{}-{}.rdb", history, name.offset),
+      .reason = fmt::format("a full resync from {}:{} replaces {} keys, and lacks writes that this node has",
+                            primary.host, primary.port, key_count()),
+      .includes = fmt::format("{}-", history)};
+  persistence_->keep_data_set(piece, [this, path, terms, done, number = load_number_](bool interrupted) {
+    if (number != load_number_) return;
+    load_ = [this, path, terms, done, interrupted] {
+      interrupted ? keep_and_load(path, terms, done) : done(load(path, terms));
+    };
+    boost::asio::post(io_.get_executor(), [this] { begin_load(); });
+  });
+}
+
+std::expected<ReplicationHost::LoadedPayload, ReplicationHost::LoadError> ReplicationHostDriver::load(
+    const std::string& path, const LoadTerms& terms) {
+  persistence_->prepare_load();  // resume_log() restarts it with a base of the new data
+  log::notice("MASTER <-> REPLICA sync: Flushing old data");
+  const auto how = node_->config().lazyfree_replica_flush ? Keyspace::Free::lazily : Keyspace::Free::now;
+  node_->keys().flush(-1, how);
+  const auto loaded = persistence_->loader().load_dump(path, DatasetLoader::Expired::keep, false, terms.loaded_up_to);
+  if (!loaded) {
+    node_->keys().flush(-1, how);
+    persistence_->resume_log();
+    return std::unexpected(LoadError{loaded.error().text, true});
+  }
+  payload_fits_ = fits_dumps(*loaded, node_->config().rdb_dialect);
+  node_->keys().set_dirty(0);
+  persistence_->resume_log();
+  return LoadedPayload{loaded->replication ? std::max(0, loaded->replication->stream_db) : 0};
+}
+
+// Implements repl-diskless-load swapdb. Needs no separate check of the file: if the load fails, the old data set stays.
+std::expected<ReplicationHost::LoadedPayload, ReplicationHost::LoadError> ReplicationHostDriver::load_aside(
+    const std::string& path, const LoadTerms& terms) {
+  SeededRandom random(system_random());
+  Keyspace aside(node_->keys().database_count(), random, node_->keys().by_slot());
+  aside.set_arrivals(node_->keys().arrivals());
+  const auto loaded = persistence_->loader().load_dump_aside(path, aside, terms.loaded_up_to);
+  if (!loaded) {
+    aside.set_reclaimer(node_->keys().reclaimer());
+    aside.flush(-1, Keyspace::Free::lazily);
+    return std::unexpected(LoadError{loaded.error().text, false});
+  }
+  log::notice("MASTER <-> REPLICA sync: Swapping active DB with loaded DB");
+  persistence_->prepare_load();
+  node_->keys().flush(-1, Keyspace::Free::lazily);  // always lazily, as swapdb is meant to keep clients from waiting
+  node_->keys().exchange(aside);
+  node_->libraries().replace(loaded->libraries);
+  payload_fits_ = fits_dumps(*loaded, node_->config().rdb_dialect);
+  node_->keys().set_dirty(0);
+  persistence_->resume_log();
+  return LoadedPayload{loaded->replication ? std::max(0, loaded->replication->stream_db) : 0};
+}
+
+// A snapshot that begins during a load, as one during a script, would hold a part of the data.
+bool ReplicationHostDriver::save_running() const {
+  return snapshots_->running() || node_->in_transaction() || node_->loading();
+}
+
+Result<> ReplicationHostDriver::save_to_file(const std::string& path, const Replication::SavedPosition& position,
+                                             bool for_valkey, std::function<void(Result<>)> done) {
+  return persistence_->snapshot_for_replicas(path, -1, position_of(position), for_valkey, std::move(done));
+}
+
+Result<> ReplicationHostDriver::save_to_descriptor(int descriptor, const Replication::SavedPosition& position,
+                                                   bool for_valkey, std::function<void(Result<>)> done) {
+  return persistence_->snapshot_for_replicas("", descriptor, position_of(position), for_valkey, std::move(done));
+}
+
+void ReplicationHostDriver::cancel_save() {
+  if (snapshots_->running() == SnapshotPurpose::transfer) snapshots_->cancel();
+}
+
+void ReplicationHostDriver::pause_writes(bool on) {
+  using server::Server;
+  if (on) {
+    node_->server().pause(Server::Pause::writes, Instant::max(), Server::PausePurpose::failover);
+  } else {
+    node_->server().unpause(Server::PausePurpose::failover);
+  }
+}
+
+void ReplicationHostDriver::freeze_data(bool on) {
+  using server::Server;
+  node_->server().unpause(Server::PausePurpose::fence);
+  if (on) node_->server().pause(server::Pause::data, Instant::max(), Server::PausePurpose::fence);
+}
+
+void ReplicationHostDriver::wait_for_copies(bool on) {
+  CommitGate& gate = node_->commit_gate();
+  if (on) gate.has(CommitGate::Keeper::voters, 0);
+  gate.wait_for(CommitGate::Keeper::voters, on);
+  if (!on) gate.gone(CommitGate::Keeper::voters);
+}
+
+void ReplicationHostDriver::copies_have(int64_t offset) {
+  // One more than the offset: a node without data waits for the others, too.
+  node_->commit_gate().has(CommitGate::Keeper::voters, offset > 0 ? static_cast<uint64_t>(offset) + 1 : 0);
+}
+
+bool ReplicationHostDriver::clients_wait() {
+  node_->server().mark_output();
+  return node_->server().any_at_gate();
+}
+
+size_t ReplicationHostDriver::disconnect_waiting() {
+  node_->server().mark_output();  // clients that were served what they had waited for, in this very turn
+  return node_->commit_gate().disconnect_waiting();
+}
+
+void ReplicationHostDriver::tell_sentinels(const std::string& message) {
+  node_->server().pubsub.publish(kHelloChannel, message);
+}
+
+void ReplicationHostDriver::role_changed(bool replica) {
+  log::set_role(replica ? 'S' : 'M');
+  if (on_role_change_) on_role_change_(replica);
+}
+
+void ReplicationHostDriver::identity_changed(const Replication::SavedPosition& position) {
+  persistence_->note_identity(position_of(position));
+}
+
+}  // namespace holdfast::node

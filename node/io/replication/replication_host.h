@@ -1,0 +1,97 @@
+// Implements ReplicationHost (node/replication/host.h) with the node, the data set and persistence.
+//
+// Executor thread only.
+#pragma once
+
+#include <boost/asio/io_context.hpp>
+#include <functional>
+#include <memory>
+#include <string>
+#include <vector>
+
+#include "node/engine/admission.h"
+#include "node/engine/node.h"
+#include "node/io/persistence/persistence_driver.h"
+#include "node/io/persistence/snapshot_runner.h"
+#include "node/io/replication/primary_session.h"
+#include "node/replication/host.h"
+
+namespace holdfast::node {
+
+class ReplicationHostDriver final : public ReplicationHost {
+ public:
+  explicit ReplicationHostDriver(boost::asio::io_context& io) : io_(io) {}
+
+  void attach(Node& node, PersistenceDriver& persistence, SnapshotRunner& snapshots);
+
+  void on_role_change(std::function<void(bool replica)> callback) { on_role_change_ = std::move(callback); }
+  void on_primary_change(std::function<void(const std::optional<Endpoint>&)> callback) {
+    on_primary_change_ = std::move(callback);
+  }
+
+  void begin_primary_stream(int db) override;
+  void primary_connected(int descriptor) override;
+  Result<> execute_from_primary(std::span<const std::string_view> argv) override;
+  bool stream_paused() const override;
+  bool in_command() const override;
+  void command_ended() override { begin_load(); }
+  int primary_stream_db() const override;
+  std::optional<int64_t> synced_offset() const override { return persistence_->synced_stream_offset(); }
+  bool may_keep_payload() override { return persistence_->may_replace_dump().has_value(); }
+  void payload_not_kept() override {
+    if (!persistence_->has_save_points()) return;
+    node_->keys().set_dirty(node_->keys().dirty() + static_cast<int64_t>(key_count()));  // a save point may be due
+  }
+  void keep_payload(const std::string& file, const std::string& dump) override;
+  void sync_log_soon() override { persistence_->sync_log_soon(); }
+  void load_payload(const std::string& path, LoadTerms terms,
+                    std::function<void(std::expected<LoadedPayload, LoadError>)> done) override;
+  bool abandon_load() override;
+
+  std::vector<std::string> libraries() const override;
+  bool save_running() const override;
+  Result<> save_to_file(const std::string& path, const Replication::SavedPosition& position, bool for_valkey,
+                        std::function<void(Result<>)> done) override;
+  Result<> save_to_descriptor(int descriptor, const Replication::SavedPosition& position, bool for_valkey,
+                              std::function<void(Result<>)> done) override;
+  uint64_t snapshot_held_bytes() const override { return snapshots_->held_bytes(); }
+  void cancel_save() override;
+  size_t disown_writes() override { return node_->server().disown_writes(); }
+  void pause_writes(bool on) override;
+  void freeze_data(bool on) override;
+  void wait_for_copies(bool on) override;
+  void copies_have(int64_t offset) override;
+  bool clients_wait() override;
+  size_t disconnect_waiting() override;
+  void tell_sentinels(const std::string& message) override;
+  std::optional<int64_t> logged_offset() const override { return persistence_->whole_log_offset(); }
+  void sync_each_write(bool on) override { persistence_->sync_each_write(on); }
+
+  void role_changed(bool replica) override;
+  void primary_changed(const std::optional<Endpoint>& primary) override { on_primary_change_(primary); }
+  void identity_changed(const Replication::SavedPosition& position) override;
+
+ private:
+  uint64_t key_count() const;
+  void begin_load();
+  using LoadDone = std::function<void(std::expected<LoadedPayload, LoadError>)>;
+  void check_and_load(const std::string& path, const LoadTerms& terms, const LoadDone& done);
+  void keep_and_load(const std::string& path, const LoadTerms& terms, const LoadDone& done);
+  std::expected<LoadedPayload, LoadError> load(const std::string& path, const LoadTerms& terms);
+  std::expected<LoadedPayload, LoadError> load_aside(const std::string& path, const LoadTerms& terms);
+
+  boost::asio::io_context& io_;
+  Node* node_ = nullptr;
+  PersistenceDriver* persistence_ = nullptr;
+  SnapshotRunner* snapshots_ = nullptr;
+  std::function<void(bool)> on_role_change_;
+  std::function<void(const std::optional<Endpoint>&)> on_primary_change_;
+  std::function<void()> load_;  // to be begun
+  uint64_t load_number_ = 0;    // tells the present load from one that was given up while a dump was written for it
+  bool loads_payload_ = false;
+  bool payload_fits_ = false;               // the loaded one could be a dump that this node wrote
+  bool abandoned_ = false;                  // the payload that is being checked is not wanted any more
+  std::unique_ptr<PrimarySession> stream_;  // the client that runs the primary's commands
+};
+
+}  // namespace holdfast::node

@@ -1,0 +1,212 @@
+#include "tests/simulation/cluster/our_member.h"
+
+#include <fmt/format.h>
+
+#include "node/cluster/core/reports.h"
+
+namespace holdfast::cluster_simulation {
+
+using cluster::Actions;
+using cluster::LinkId;
+
+namespace {
+
+constexpr int64_t kWallAtStart = 1'700'000'000'000;
+
+}  // namespace
+
+cluster::Surroundings OurMember::around() const {
+  const Instant now = world_.events.now();
+  cluster::Surroundings around{.now = now,
+                               .wall = from_unix_ms(kWallAtStart + count_ms(now.time_since_epoch())),
+                               .offset = data.offset(),
+                               .has_keys = data.last != nullptr,
+                               .link_up = link_up,
+                               .link_down_since = link_down_since,
+                               .primary_is_empty = refuses_empty};
+  if (fault_) fault_->see(around);
+  return around;
+}
+
+void OurMember::start() {
+  set_up(true, true);
+  if (!data_survives) data = {};
+  data_survives = true;
+  link_up = refuses_empty = paused_ = unsaved_ = false;
+  link_down_since.reset();
+  full_sync_since.reset();
+  follows.reset();
+  connections_.clear();
+  links_.clear();
+  hosts_.clear();
+  timer_ = Instant::max();
+  fault_ = world_.plant == nullptr ? nullptr : world_.plant();
+  auto opened = cluster::Cluster::open(disk, options_, world_.random.next(), around());
+  if (!opened) return world_.note(fmt::format("{} cannot read its nodes.conf: {}", host(), opened.error().text));
+  core_ = std::move(*opened);
+  world_.invariants.saved(id, core_->table());
+  perform(core_->start(SlotSet(), around()));
+}
+
+void OurMember::crash(bool with_host) {
+  set_up(false, !with_host);
+  link_up = false;
+  world_.sockets.crashed(*this);
+}
+
+std::optional<std::string> OurMember::order(const cluster::Order& order) {
+  if (!up() || stalled_until > world_.events.now()) return "it is down";
+  auto outcome = core_->order(order, around());
+  perform(std::move(outcome.actions));
+  if (!up()) return "it has crashed";
+  if (!outcome.result) return outcome.result.error().text;
+  if (!unsaved_ || !cluster::must_be_saved(order, id)) return std::nullopt;
+  perform(core_->take_back(around()));
+  return "it cannot be saved";
+}
+
+void OurMember::accepted(Connection connection, size_t from) {
+  const LinkId link = core_->new_link();
+  connections_[link] = connection;
+  links_[connection] = link;
+  hosts_[link] = from;
+  perform(core_->accepted(link, ip_of(from), ip_of(host()), around()));
+}
+
+void OurMember::opened(Connection connection) {
+  const auto link = links_.find(connection);
+  if (link != links_.end()) perform(core_->link_up(link->second, ip_of(host()), around()));
+}
+
+void OurMember::ended(Connection connection, bool refused) {
+  const auto it = links_.find(connection);
+  if (it == links_.end()) return;
+  const LinkId link = it->second;
+  links_.erase(it);
+  connections_.erase(link);
+  perform(core_->link_down(link, refused ? cluster::LinkEnd::refused : cluster::LinkEnd::lost, around()));
+}
+
+void OurMember::received(Connection connection, const Bytes& bytes) {
+  const auto it = links_.find(connection);
+  if (it == links_.end()) return;
+  const LinkId link = it->second;
+  cluster::Parsed parsed = cluster::parse(*bytes);
+  if (parsed.status != cluster::Parsed::Status::whole) return;
+  core_->heard(link, world_.events.now());
+  if (fault_ && !fault_->hear(*core_, parsed.message)) return;
+  perform(core_->received(link, parsed.message, around()));
+  if (!fault_ || !up()) return;
+  const auto answer = fault_->answer(*core_, parsed.message);
+  if (!answer) return;
+  for (const cluster::LinkFacts& facts : core_->links()) {
+    if (!facts.outgoing || facts.member != parsed.message.header.sender) continue;
+    perform(cluster::SendBytes{.link = facts.link,
+                               .bytes = std::make_shared<const std::string>(encode(*answer)),
+                               .type = answer->header.type});
+    return;
+  }
+}
+
+bool OurMember::save(const std::string& text) {
+  if (world_.crash_on_save > 0 && world_.random.chance(world_.crash_on_save)) {
+    const bool written = world_.random.chance(0.5);
+    world_.note(fmt::format("{} crashes {} a save", host(), written ? "after" : "before"));
+    if (written) disk = text;
+    if (written) world_.invariants.saved(id, core_->table());
+    crash(false);
+    return false;
+  }
+  if (disk_fails) return false;
+  disk = text;
+  world_.invariants.saved(id, core_->table());
+  return true;
+}
+
+void OurMember::perform(Actions actions) {
+  for (const cluster::Notice& notice : actions.notices) {
+    world_.note(fmt::format("{}: {}", host(), notice.text));
+    if (notice.text.starts_with("Elected in epoch")) world_.invariants.elected(id, config_epoch(), true);
+  }
+  const bool saved = !actions.persist_first || save(*actions.persist_first);
+  if (!up()) return;
+  for (const cluster::Effect& effect : actions.sends) perform(effect);
+  if (saved || (fault_ && fault_->sends_unsaved())) {
+    for (const cluster::Effect& effect : actions.after_persist) perform(effect);
+  }
+  if (actions.persist_first) unsaved_ = !saved;
+  if (!saved) perform(core_->persist_failed(actions.binding, around()));
+  if (actions.pause) paused_ = actions.pause->on;
+  if (actions.role) {
+    const auto* primary = std::get_if<cluster::FollowPrimary>(&*actions.role);
+    const std::optional<Endpoint> now_follows = primary == nullptr ? std::nullopt : std::optional(primary->address);
+    if (now_follows != follows) {
+      if (link_up) link_down_since = world_.events.now();
+      link_up = refuses_empty = false;
+      full_sync_since.reset();
+    }
+    follows = now_follows;
+  }
+  if (actions.flush) data = {};
+  set_timer();
+}
+
+void OurMember::perform(const cluster::Effect& effect) {
+  if (const auto* connect = std::get_if<cluster::ConnectLink>(&effect)) {
+    const size_t to = host_of(connect->ip);
+    const Connection connection = world_.sockets.connect(host(), to);
+    connections_[connect->link] = connection;
+    links_[connection] = connect->link;
+    hosts_[connect->link] = to;
+    return;
+  }
+  if (const auto* close = std::get_if<cluster::CloseLink>(&effect)) {
+    const auto it = connections_.find(close->link);
+    if (it == connections_.end()) return;
+    world_.sockets.close(it->second, host());
+    links_.erase(it->second);
+    connections_.erase(it);
+    return;
+  }
+  const auto& send = std::get<cluster::SendBytes>(effect);
+  const auto it = connections_.find(send.link);
+  if (it == connections_.end()) return;
+  world_.invariants.sent(id, send.type, *send.bytes, world_.id_of(hosts_[send.link]));
+  world_.sockets.send(it->second, host(), send.bytes);
+  if (!fault_ || send.type != cluster::MessageType::vote_request) return;
+  if (const auto echo = fault_->echo(*core_, cluster::parse(*send.bytes).message)) {
+    world_.events.after(Micros(1), [this, link = send.link, echo = *echo, meant = incarnation()] {
+      world_.sockets.execute(*this, meant, [&] { perform(core_->received(link, echo, around())); });
+    });
+  }
+}
+
+void OurMember::set_timer() {
+  const Instant next = core_->next_deadline();
+  if (next >= timer_ || next == Instant::max()) return;
+  timer_ = next;
+  world_.events.at(next, [this, next, meant = incarnation()] {
+    world_.sockets.execute(*this, meant, [this, next] {
+      if (timer_ != next) return;
+      timer_ = Instant::max();
+      if (core_->next_deadline() <= world_.events.now()) return perform(core_->advance(around()));
+      set_timer();
+    });
+  });
+}
+
+bool OurMember::serves(unsigned slot) const {
+  if (!up() || stalled_until > world_.events.now() || paused_ || !is_primary()) return false;
+  const cluster::Table& table = core_->table();
+  if (table.owner(slot) != &table.myself()) return false;
+  return table.ok() || (fault_ && fault_->serves_without_majority());
+}
+
+NodeId OurMember::owner(unsigned slot) const {
+  const cluster::Member* owner = core_->table().owner(slot);
+  return owner == nullptr ? NodeId() : owner->id;
+}
+
+std::string OurMember::shown() const { return core_ ? cluster::nodes_text(core_->table()) : "never started"; }
+
+}  // namespace holdfast::cluster_simulation

@@ -1,0 +1,70 @@
+// A simulated node of ours: drives a Cluster as holdfast-node does.
+#pragma once
+
+#include <functional>
+#include <map>
+
+#include "node/cluster/core/cluster.h"
+#include "tests/simulation/cluster/invariants.h"
+#include "tests/simulation/cluster/member.h"
+#include "tests/simulation/cluster/planted_faults.h"
+
+namespace holdfast::cluster_simulation {
+
+class OurMember final : public Member {
+ public:
+  struct World {
+    EventQueue& events;
+    Sockets& sockets;
+    RandomSource& random;
+    Invariants& invariants;
+    std::function<void(std::string)> note;
+    std::function<NodeId(size_t host)> id_of;
+    Plant plant = nullptr;
+    double crash_on_save = 0;  // the chance
+  };
+
+  OurMember(size_t host, NodeId id, const cluster::Options& options, World& world)
+      : Member(host, id), options_(options), world_(world) {}
+
+  bool is_ours() const override { return true; }
+  void start() override;
+  void crash(bool with_host) override;
+  std::optional<std::string> order(const cluster::Order& order) override;
+
+  void accepted(Connection connection, size_t from) override;
+  void opened(Connection connection) override;
+  void ended(Connection connection, bool refused) override;
+  void received(Connection connection, const Bytes& bytes) override;
+
+  bool serves(unsigned slot) const override;
+  bool takes_replicas() const override { return !core_->withheld(); }
+  bool is_primary() const override { return !core_->table().myself().is_replica(); }
+  NodeId owner(unsigned slot) const override;
+  bool state_ok() const override { return core_->table().ok(); }
+  bool sees_down(const NodeId& other) const override { return is_down(core_->table(), other); }
+  std::optional<NodeId> primary() const override { return core_->table().myself().primary; }
+  uint64_t config_epoch() const override { return core_->table().myself().config_epoch; }
+  std::string shown() const override;
+  const cluster::Cluster& core() const { return *core_; }
+
+ private:
+  cluster::Surroundings around() const;
+  void perform(cluster::Actions actions);
+  void perform(const cluster::Effect& effect);
+  void set_timer();
+  bool save(const std::string& text);
+
+  cluster::Options options_;
+  World& world_;
+  std::unique_ptr<cluster::Cluster> core_;
+  std::unique_ptr<PlantedFault> fault_;
+  std::map<cluster::LinkId, Connection> connections_;
+  std::map<Connection, cluster::LinkId> links_;
+  std::map<cluster::LinkId, size_t> hosts_;
+  Instant timer_ = Instant::max();
+  bool paused_ = false;
+  bool unsaved_ = false;  // the last save has failed
+};
+
+}  // namespace holdfast::cluster_simulation

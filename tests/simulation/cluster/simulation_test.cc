@@ -1,0 +1,189 @@
+// Many seeds, each a history of faults (see world.h). HOLDFAST_SIM_SEEDS is how many, HOLDFAST_SIM_FIRST_SEED the first.
+// A failure prints its seed and commit: the same two give the same history, with its trace.
+#include <fmt/format.h>
+#include <fmt/ranges.h>
+#include <gtest/gtest.h>
+
+#include <algorithm>
+#include <vector>
+
+#include "tests/simulation/cluster/world.h"
+#include "tests/simulation/kit/seeds.h"
+
+namespace holdfast::cluster_simulation {
+namespace {
+
+using simulation::from_environment;
+using simulation::run_seeds;
+
+uint64_t seed_count() { return from_environment("HOLDFAST_SIM_SEEDS", 2000); }
+uint64_t first_seed() { return from_environment("HOLDFAST_SIM_FIRST_SEED", 1); }
+
+using Run = Outcome (World::*)();
+
+// Runs so many seeds; the first failure is told with its history.
+void expect_all_well(Run run, uint64_t count, std::string_view what) {
+  uint64_t events = 0, takeovers = 0;
+  Nanos slowest{0}, healing{0};
+  const auto history = [&](uint64_t seed, bool traced) { return (World(seed, nullptr, traced).*run)(); };
+  run_seeds(first_seed(), count, history, [&](const Outcome& outcome) {
+    events += outcome.events;
+    takeovers += outcome.takeovers;
+    slowest = std::max(slowest, outcome.healing);
+    healing += outcome.healing;
+  });
+  fmt::print("{} seeds of {}: {} events, {} elected; healed after {} ms on average, {} ms at most\n", count, what,
+             events, takeovers, count_ms(healing) / static_cast<int64_t>(std::max<uint64_t>(count, 1)),
+             count_ms(slowest));
+  if (count < 100) return;
+  EXPECT_GT(takeovers, count / 4);  // the histories are worth something
+}
+
+TEST(ClusterSimulation, EveryHistoryIsSafeAndHeals) { expect_all_well(&World::run, seed_count(), "faults"); }
+
+TEST(ClusterSimulation, SlotsThatMoveAmidFaultsKeepTheirKeys) {
+  expect_all_well(&World::run_resharded, std::max<uint64_t>(seed_count() / 5, 20), "reshards");
+}
+
+TEST(ClusterSimulation, ALostPrimaryIsReplacedSoon) {
+  expect_all_well(&World::run_deaths, std::max<uint64_t>(seed_count() / 10, 20), "deaths");
+}
+
+TEST(ClusterSimulation, AnOrderedFailoverLosesNothing) {
+  expect_all_well(&World::run_ordered, std::max<uint64_t>(seed_count() / 10, 20), "ordered failovers");
+}
+
+// The primary that hands over has one of the votes, and others may not be enough.
+TEST(ClusterSimulation, OneOrTwoShardsFailOverOnOrder) {
+  for (const size_t shards : {1, 2}) {
+    uint64_t takeovers = 0;
+    for (uint64_t seed = 1; seed <= 10; ++seed) {
+      const Outcome outcome = World(seed, Shape{.shards = shards}, true).run_ordered();
+      EXPECT_FALSE(outcome.failure) << fmt::format("seed {}: {}\n{}", seed, *outcome.failure,
+                                                   fmt::join(outcome.trace, "\n"));
+      takeovers += outcome.takeovers;
+    }
+    EXPECT_GT(takeovers, 5u) << shards;
+  }
+}
+
+TEST(ClusterSimulation, AReplicasCopyIsSavedFromAPrimaryThatComesBackEmpty) {
+  expect_all_well(&World::run_emptied, std::max<uint64_t>(seed_count() / 20, 20), "emptied primaries");
+}
+
+TEST(ClusterSimulation, NobodyStandsWithTheDataOfAnotherShard) {
+  for (uint64_t seed = 1; seed <= 40; ++seed) {
+    const Outcome outcome = World(seed, Shape{.replicas = 1 + seed % 2}, true).run_resettled();
+    EXPECT_FALSE(outcome.failure) << fmt::format("seed {}: {}\n{}", seed, *outcome.failure,
+                                                 fmt::join(outcome.trace, "\n"));
+  }
+}
+
+TEST(ClusterSimulation, AClusterIsFormedOfNodesThatKnowNobody) {
+  for (uint64_t seed = 1; seed <= 5; ++seed) {
+    const Outcome outcome = World(seed, Shape{.shards = 3 + seed}, true).run_formed();
+    EXPECT_FALSE(outcome.failure) << fmt::format("seed {}: {}\n{}", seed, *outcome.failure,
+                                                 fmt::join(outcome.trace, "\n"));
+  }
+}
+
+TEST(ClusterSimulation, OneSeedIsOneHistory) {
+  for (uint64_t seed = 1; seed <= 3; ++seed) {
+    EXPECT_EQ(World(seed, nullptr, true).run().trace, World(seed, nullptr, true).run().trace);
+  }
+}
+
+Nanos percentile(std::vector<Nanos>& values, size_t percent) {
+  std::ranges::sort(values);
+  return values[std::min(values.size() - 1, values.size() * percent / 100)];
+}
+
+std::vector<Nanos> time_failovers(const Shape& shape, size_t primaries, uint64_t rounds) {
+  std::vector<Nanos> times;
+  for (uint64_t seed = 1; seed <= rounds; ++seed) {
+    const auto time = World(seed, shape).time_failover(primaries);
+    EXPECT_TRUE(time) << "seed " << seed;
+    if (time) times.push_back(*time - shape.node_timeout);
+  }
+  return times;
+}
+
+// The network here takes 0.2 to 0.5 ms each way, and a save no time.
+TEST(ClusterSimulation, FailoverIsDoneSoonAfterTheTimeout) {
+  const uint64_t rounds = std::clamp<uint64_t>(seed_count() / 20, 10, 100);
+  for (const Millis timeout : {Millis(1000), Millis(5000)}) {
+    for (const bool vanish : {false, true}) {
+      auto times = time_failovers({.node_timeout = timeout, .hosts_vanish = vanish}, 1, rounds);
+      fmt::print("timeout {} ms, {}: all slots are served {} / {} ms after it (median / p99)\n", timeout.count(),
+                 vanish ? "host gone" : "process killed", count_ms(percentile(times, 50)),
+                 count_ms(percentile(times, 99)));
+      // A silent host counts from the first PING that it does not answer.
+      EXPECT_LE(percentile(times, 99), Millis(60) + (vanish ? timeout / 10 : Millis(0)));
+    }
+  }
+}
+
+// cluster-fast-failover: a killed primary is replaced long before the timeout.
+TEST(ClusterSimulation, ACrashThatShowsItselfIsNotWaitedFor) {
+  auto times = time_failovers({.node_timeout = Millis(5000), .fast_failover = true}, 1, 20);
+  const Nanos median = percentile(times, 50) + Millis(5000);
+  fmt::print("fast failover: all slots are served {} ms after the crash (median)\n", count_ms(median));
+  EXPECT_LE(median, Millis(50));
+}
+
+// With many voters PINGs are sparser: silence counts from the first that is not answered.
+TEST(ClusterSimulation, ManyLostPrimariesDoNotSpoilEachOthersElections) {
+  for (const size_t shards : {30, 60}) {
+    if (shards > 30 && seed_count() <= 2000) break;  // takes long
+    auto times = time_failovers({.shards = shards, .hosts_vanish = true}, shards / 3, 1);
+    fmt::print("{} of {} primaries at once: all slots are served {} ms after the timeout\n", shards / 3, shards,
+               count_ms(times.at(0)));
+    EXPECT_LE(times.at(0), Millis(20 * shards));
+  }
+}
+
+// A simulator that finds nothing proves nothing: each planted fault must be found, and for what it is.
+constexpr uint64_t kSeedsToFind = 2000;
+
+struct Mistake {
+  std::string_view name;
+  Plant plant;
+  Run run;
+  std::vector<std::string_view> signs;  // any of these in the failure's text
+  std::optional<Shape> shape = {};      // else a random one
+};
+
+const Mistake kMistakes[] = {
+    {"VotesTwice", votes_twice, &World::run, {"voted", "two winners"}},
+    {"AnswersBeforeItSaves", answers_before_save, &World::run, {"before that was saved", "before that is saved"}},
+    {"MajorityOneShort", needs_one_vote_less, &World::run, {"was won with"}},
+    {"ServesInAMinority", serves_in_minority, &World::run, {"is served by"}},
+    {"IgnoresNewerClaims", ignores_newer_claims, &World::run, {"no agreement", "is served by"}},
+    {"IgnoresReports", ignores_reports, &World::run_deaths, {"nobody has taken over"}},
+    {"KeepsEqualEpochs", keeps_equal_epochs, &World::run_formed, {"an epoch of its own"}, Shape{}},
+    {"TakesOverWithoutTheData", takes_over_without_the_data, &World::run_ordered, {"are lost"}},
+};
+
+class Planted : public testing::TestWithParam<Mistake> {};
+
+TEST_P(Planted, IsFound) {
+  for (uint64_t seed = 1; seed <= kSeedsToFind; ++seed) {
+    const auto& shape = GetParam().shape;
+    const auto world = shape ? std::make_unique<World>(seed, *shape, false, GetParam().plant)
+                             : std::make_unique<World>(seed, GetParam().plant, false);
+    const Outcome outcome = (*world.*GetParam().run)();
+    if (!outcome.failure) continue;
+    fmt::print("found by seed {}: {}\n", seed, *outcome.failure);
+    EXPECT_TRUE(std::ranges::any_of(GetParam().signs, [&](std::string_view sign) {
+      return outcome.failure->find(sign) != std::string::npos;
+    })) << *outcome.failure;
+    return;
+  }
+  FAIL() << "not found in " << kSeedsToFind << " seeds";
+}
+
+INSTANTIATE_TEST_SUITE_P(ClusterSimulation, Planted, testing::ValuesIn(kMistakes),
+                         [](const auto& info) { return std::string(info.param.name); });
+
+}  // namespace
+}  // namespace holdfast::cluster_simulation

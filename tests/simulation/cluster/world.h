@@ -1,0 +1,129 @@
+// One simulated cluster and its history: nodes of ours and of the reference, their data, an operator, and what goes wrong.
+// A seed is a history.
+#pragma once
+
+#include <map>
+#include <memory>
+#include <optional>
+#include <set>
+#include <string>
+#include <vector>
+
+#include "tests/simulation/cluster/our_member.h"
+#include "tests/simulation/cluster/reference_member.h"
+
+namespace holdfast::cluster_simulation {
+
+struct Shape {
+  size_t shards = 3, replicas = 1;  // of each
+  double ours = 1;                  // the chance of a node to be ours
+  Millis node_timeout{1000};
+  bool fast_failover = false;
+  bool hosts_vanish = false;  // in time_failover: nothing refuses connections to a dead primary
+};
+
+struct Outcome {
+  std::optional<std::string> failure;
+  std::vector<std::string> trace;
+  uint64_t events = 0, takeovers = 0;
+  Nanos healing{0};
+};
+
+class World {
+ public:
+  World(uint64_t seed, Plant plant, bool traced);  // of a random shape
+  World(uint64_t seed, const Shape& shape, bool traced = false, Plant plant = nullptr);
+  ~World();
+
+  // Faults of all kinds; then they end, and all must agree.
+  Outcome run();
+  // The same, with more moves of slots than faults, and closer together.
+  Outcome run_resharded();
+  // Primaries die for good, less than a majority: their replicas must take over soon.
+  Outcome run_deaths();
+  // Failovers on an operator's order, and nobody dies: no acknowledged write may be lost.
+  Outcome run_ordered();
+  // A primary comes back without its data: that of its replica must stay.
+  Outcome run_emptied();
+
+  // A primary dies while a replica of another shard begins to copy its data.
+  Outcome run_resettled();
+
+  // Nodes of ours that know nobody are made a cluster, as redis-cli does it; one is taken out again.
+  Outcome run_formed();
+
+  // Kills so many primaries at once. Returns the time until each slot is served again, nothing: it took over a minute.
+  std::optional<Nanos> time_failover(size_t primaries = 1);
+
+ private:
+  void build();
+  void warm_up();
+  void wait_until(Seconds limit, std::string_view what, const std::function<bool()>& condition);
+  void start(Member& member);
+  void crash(Member& member, bool with_host, Millis for_time);
+  void tick();
+  void replicate(Member& member);
+  void check_serving();
+  void check_imports();
+  void write();
+
+  void inject();
+  void partition();
+  void move_slot();
+  void order_failover();
+  void heal();
+  void fix_dropped_slots();
+  bool agreed(std::string* why);
+  void wait_for_agreement();
+  bool all_served();
+
+  Member* serving(unsigned slot);
+  Member& any() { return *members_[random_.below(members_.size())]; }
+  Member* primary_of(size_t shard);
+  bool chance(double probability) { return random_.chance(probability); }
+  Millis between(int64_t from, int64_t to) {
+    return Millis(from + static_cast<int64_t>(random_.below(static_cast<uint64_t>(to - from + 1))));
+  }
+  void note(std::string text);
+  void fail(const std::string& text);
+  static unsigned slot_of_shard(size_t shard, size_t shards) { return static_cast<unsigned>(shard * kSlots / shards); }
+
+  SeededRandom random_;
+  const bool traced_;
+  Shape shape_;
+  EventQueue events_;
+  Sockets sockets_{events_, random_};
+  Invariants invariants_{shape_.shards, [this](const std::string& text) { fail(text); }};
+  OurMember::World ours_{.events = events_,
+                         .sockets = sockets_,
+                         .random = random_,
+                         .invariants = invariants_,
+                         .note = [this](std::string text) { note(std::move(text)); },
+                         .id_of = [this](size_t host) { return members_[host]->id; }};
+  ReferenceMember::World reference_{.events = events_,
+                                    .sockets = sockets_,
+                                    .random = random_,
+                                    .invariants = invariants_,
+                                    .note = [this](std::string text) { note(std::move(text)); }};
+  std::vector<std::unique_ptr<Member>> members_;
+  std::vector<unsigned> watched_;  // slots, of which the first ones are one a shard
+  std::vector<unsigned> moved_;
+  std::set<unsigned> given_to_reference_;
+  // A slot that a node of ours has been given, with its keys.
+  struct Import {
+    const Member* target;
+    uint64_t incarnation;
+  };
+  std::map<unsigned, Import> imports_;
+  std::set<unsigned> forced_slots_;  // given away behind the back of their source, which may go on serving them
+  std::set<unsigned> broken_off_;    // moves
+  std::set<unsigned> moving_;        // now
+  Instant forced_until_;             // an operator has made a second primary
+  Micros slowest_{500};
+  bool writes_ = false;
+  std::vector<std::vector<uint64_t>> acknowledged_;  // by shard
+  uint64_t last_write_ = 0;
+  Outcome outcome_;
+};
+
+}  // namespace holdfast::cluster_simulation

@@ -1,0 +1,121 @@
+// Many seeds, each a history of faults (see world.h). HOLDFAST_REPLICATION_SEEDS is how many, HOLDFAST_REPLICATION_FIRST_SEED
+// the first. A failure prints its seed and commit: the same two give the same history, with its trace.
+#include <fmt/format.h>
+#include <gtest/gtest.h>
+
+#include <algorithm>
+
+#include "tests/simulation/kit/seeds.h"
+#include "tests/simulation/replication/world.h"
+
+namespace holdfast::replication_simulation {
+namespace {
+
+using simulation::from_environment;
+using simulation::run_seeds;
+
+TEST(ReplicationSimulation, EveryHistoryIsKeptAndHeals) {
+  const uint64_t first = from_environment("HOLDFAST_REPLICATION_FIRST_SEED", 1);
+  const uint64_t count = from_environment("HOLDFAST_REPLICATION_SEEDS", 2000);
+  uint64_t events = 0, partial = 0, full = 0, commands = 0, failovers = 0, replaced = 0, kept = 0, vain = 0;
+  Nanos slowest{0}, healing{0};
+  const auto history = [](uint64_t seed, bool traced) { return World(seed, {}, traced).run(); };
+  run_seeds(first, count, history, [&](const Outcome& outcome) {
+    events += outcome.events;
+    partial += outcome.partial;
+    full += outcome.full;
+    commands += outcome.commands;
+    failovers += outcome.failovers;
+    replaced += outcome.replaced;
+    kept += outcome.kept;
+    vain += outcome.kept_in_vain;
+    slowest = std::max(slowest, outcome.healing);
+    healing += outcome.healing;
+  });
+  fmt::print(
+      "{} seeds from {} of commit {}: {} events, {} writes, {} partial and {} full resyncs, {} failovers, {} of {} replaced data sets kept, {} in vain; healing {} ms on average, {} ms at most\n",
+      count, first, build_commit(), events, commands, partial, full, failovers, kept, replaced, vain,
+      count_ms(healing) / static_cast<int64_t>(std::max<uint64_t>(count, 1)), count_ms(slowest));
+  // The histories are worth something: both kinds of resync happen in them.
+  if (count >= 100) {
+    EXPECT_GT(partial, count * 5);
+    EXPECT_GT(full, count * 5);
+    EXPECT_GT(failovers, count / 5);
+    EXPECT_GT(kept, count / 5);
+    EXPECT_GT(replaced, kept + count / 5);
+    EXPECT_LT(vain, kept / 5);
+  }
+}
+
+TEST(ReplicationSimulation, OneSeedIsOneHistory) {
+  for (uint64_t seed = 1; seed <= 5; ++seed) {
+    EXPECT_EQ(World(seed, {}, true).run().trace, World(seed, {}, true).run().trace);
+  }
+}
+
+// A simulator that finds nothing proves nothing: each planted fault must be found, and for what it is.
+constexpr uint64_t kSeedsToFind = 1000;
+
+void expect_found(const Faults& faults, std::initializer_list<std::string_view> texts) {
+  for (uint64_t seed = 1; seed <= kSeedsToFind; ++seed) {
+    const Outcome outcome = World(seed, faults, false).run();
+    if (!outcome.failure) continue;
+    fmt::print("found by seed {}: {}\n", seed, *outcome.failure);
+    EXPECT_TRUE(std::ranges::any_of(texts, [&](auto text) { return outcome.failure->find(text) != std::string::npos; }))
+        << *outcome.failure;
+    return;
+  }
+  FAIL() << "not found by " << kSeedsToFind << " seeds";
+}
+
+TEST(ReplicationSimulation, FindsASecondOffsetThatIsOneShort) {
+  expect_found({.second_offset_short = true}, {"refuses a partial resync"});
+}
+
+TEST(ReplicationSimulation, FindsASecondOffsetThatIsIgnored) {
+  expect_found({.second_offset_ignored = true}, {"grants a partial resync"});
+}
+
+TEST(ReplicationSimulation, FindsAnIdThatOutlivesARestart) {
+  expect_found({.keep_id_over_restart = true}, {"a second time", "which its history", "not what that history holds"});
+}
+
+TEST(ReplicationSimulation, FindsAnAcknowledgementBeforeTheWork) {
+  expect_found({.acknowledge_received = true}, {"that has applied"});
+}
+
+TEST(ReplicationSimulation, FindsHalfATransactionForwarded) {
+  expect_found({.forward_inside_transaction = true}, {"no history has a state", "not what that history holds"});
+}
+
+TEST(ReplicationSimulation, FindsReplicasThatMissANewId) {
+  expect_found({.keep_replicas_on_new_id = true}, {"not what that history holds", "no history has a state"});
+}
+
+TEST(ReplicationSimulation, FindsHalfATransactionKeptOverALostLink) {
+  expect_found({.keep_open_transaction = true},
+               {"not what that history holds", "no history has a state", "a second time"});
+}
+
+TEST(ReplicationSimulation, FindsASnapshotThatHoldsMoreThanItSays) {
+  expect_found({.snapshot_of_later_data = true}, {"not what that history holds"});
+}
+
+TEST(ReplicationSimulation, FindsADatabaseForgottenByASnapshot) {
+  expect_found({.forget_select_after_snapshot = true}, {"not what that history holds"});
+}
+
+TEST(ReplicationSimulation, FindsWritesThatAreReplacedAndNotKept) {
+  expect_found({.replace_unkept = true}, {"is replaced, not kept"});
+}
+
+TEST(ReplicationSimulation, FindsALoadThatCountsAsSilence) {
+  expect_found({.line_ends_unheard = true}, {"full resyncs", "the link of member"});
+}
+
+TEST(ReplicationSimulation, FindsAFailoverThatLosesWrites) {
+  expect_found({.hand_over_unasked = true}, {"takes over at"});
+}
+
+}  // namespace
+}  // namespace holdfast::replication_simulation

@@ -1,0 +1,144 @@
+#include "tests/simulation/strict/invariants.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+
+#include "common/quorum/majority.h"
+#include "tests/simulation/strict/strict_node.h"
+
+namespace holdfast::simulation {
+
+namespace {
+
+bool begins_with(const std::vector<uint64_t>& data, const std::vector<uint64_t>& part) {
+  return part.size() <= data.size() && std::equal(part.begin(), part.end(), data.begin());
+}
+
+}  // namespace
+
+// --- Copies.
+
+void Invariants::check_copy(const StrictNode& node) {
+  Copy& copy = copies_[node.promise().copy()];
+  const std::string& name = node.address.host;
+  if (node.promise().promised() < copy.promised)
+    fail_(fmt::format("{} forgets its promise of {}", name, copy.promised));
+  copy.promised = node.promise().promised();
+  if (node.position() < copy.counted) {
+    fail_(fmt::format("{} has counted for {}, and is at {}", name, text_of(copy.counted), text_of(node.position())));
+  }
+  if (const auto kept = node.position_on_disk(); kept && *kept < copy.counted) {
+    fail_(fmt::format("{} has counted for {}, and would restart at {}", name, text_of(copy.counted), text_of(*kept)));
+  }
+}
+
+// A kept copy may be fenced again after a restart, without the end that it had not counted for.
+void Invariants::fenced(const RunId& copy, uint64_t epoch, const DataPosition& at) { copies_[copy].fenced[epoch] = at; }
+
+void Invariants::counts(const RunId& id, const DataPosition& up_to) {
+  Copy& copy = copies_[id];
+  copy.counted = std::max(copy.counted, up_to);
+  const auto later = copy.fenced.upper_bound(up_to.epoch);
+  if (later != copy.fenced.end() && later->second < up_to) {
+    fail_(fmt::format("a copy that was fenced at {} in epoch {} counts for {}", text_of(later->second), later->first,
+                      text_of(up_to)));
+  }
+}
+
+// --- Primaries.
+
+void Invariants::begins(const StrictNode& primary, const GroupRecord& record, const DataPosition& at) {
+  const uint64_t epoch = record.epoch;
+  if (epochs_.contains(epoch)) return fail_(fmt::format("epoch {} has two primaries", epoch));
+  for (const auto& [earlier, facts] : epochs_) {  // a late order may begin an epoch behind a later one
+    if (earlier < epoch && !begins_with(primary.entries(), facts.committed)) {
+      return fail_(fmt::format("epoch {} lacks what was committed in epoch {}", epoch, earlier));
+    }
+  }
+  if (primary.position() < at) fail_(fmt::format("epoch {} begins with less than its primary was chosen for", epoch));
+  const auto covered = std::ranges::count_if(record.voters, [&](const RunId& voter) {
+    const auto& fenced = copies_[voter].fenced;
+    return fenced.contains(epoch) && fenced.at(epoch) <= primary.position();
+  });
+  if (static_cast<size_t>(covered) < fences_needed(record.voters.size())) {
+    fail_(fmt::format("epoch {} begins with the data of only {} fenced voters", epoch, covered));
+  }
+  if (!continues_newest(record)) fail_(fmt::format("epoch {} has the voters of an old record", epoch));
+  in_force(record);
+  epochs_[epoch].began_with = primary.entries();
+}
+
+void Invariants::commits(const StrictNode& primary, int64_t entries) {
+  const GroupRecord& record = primary.list()->record();
+  std::vector<uint64_t>& committed = epochs_[record.epoch].committed;
+  const auto before = static_cast<int64_t>(committed.size());
+  if (entries <= before) return;
+  committed.insert(committed.end(), primary.entries().begin() + before, primary.entries().begin() + entries);
+  for (auto later = epochs_.upper_bound(record.epoch); later != epochs_.end(); ++later) {
+    if (begins_with(later->second.began_with, committed)) continue;
+    return fail_(fmt::format("epoch {} commits what epoch {} lacks", record.epoch, later->first));
+  }
+  check_held(primary, record, entries);
+}
+
+void Invariants::publishes(const StrictNode& primary) {
+  const GroupRecord& record = primary.list()->published();
+  check_held(primary, record, static_cast<int64_t>(epochs_[record.epoch].committed.size()));
+}
+
+void Invariants::check_held(const StrictNode& primary, const GroupRecord& record, int64_t entries) {
+  const DataPosition needed{record.epoch, std::max(entries, primary.list()->marker_end())};
+  counts(primary.promise().copy(), needed);
+  const auto holders =
+      std::ranges::count_if(record.voters, [&](const RunId& id) { return copies_[id].counted >= needed; });
+  if (static_cast<size_t>(holders) <= acks_needed(record.voters.size())) {
+    fail_(fmt::format("only {} of {} voters have {}", holders, record.voters.size(), text_of(needed)));
+  }
+}
+
+void Invariants::in_force(const GroupRecord& record) {
+  if (!has_majority(record)) fail_(fmt::format("record {}:{} counts before it is saved", record.epoch, record.version));
+}
+
+void Invariants::check_in_the_end(const StrictNode& primary) {
+  for (const auto& [epoch, facts] : epochs_) {
+    if (!begins_with(primary.entries(), facts.committed)) fail_(fmt::format("what epoch {} committed is gone", epoch));
+  }
+}
+
+// --- Keepers.
+
+bool Invariants::has_majority(const GroupRecord& record) const {
+  const auto found = records_.find({record.epoch, record.version});
+  if (found == records_.end()) return false;
+  const auto saved =
+      std::ranges::count_if(record.keepers, [&](const RunId& id) { return found->second.by.contains(id); });
+  return static_cast<size_t>(saved) >= majority_of(record.keepers.size());
+}
+
+// Returns whether the voters are those of the newest record that was in force before this epoch, or of a later one that some
+// keeper had.
+bool Invariants::continues_newest(const GroupRecord& record) const {
+  if (epochs_.empty()) return true;
+  for (auto each = std::make_reverse_iterator(records_.lower_bound({record.epoch, 0})); each != records_.rend();
+       ++each) {
+    const GroupRecord& earlier = each->second.record;
+    if (earlier.voters == record.voters) return true;
+    if (has_majority(earlier)) return false;
+  }
+  return true;
+}
+
+void Invariants::saved(const RunId& sentinel, const GroupRecord& record) {
+  tells(sentinel, record);
+  const Version version{record.epoch, record.version};
+  newest_[sentinel] = version;
+  records_.try_emplace(version, record).first->second.by.insert(sentinel);
+}
+
+void Invariants::tells(const RunId& sentinel, const GroupRecord& record) {
+  if (Version(record.epoch, record.version) < newest_[sentinel]) fail_("a keeper goes back to an older record");
+}
+
+}  // namespace holdfast::simulation

@@ -1,0 +1,78 @@
+// Many seeds, each a history of faults in a group in strict mode (see strict_world.h). HOLDFAST_SIM_SEEDS is how many,
+// HOLDFAST_SIM_FIRST_SEED the first. A failure prints its seed and commit: the same two give the same history.
+#include <fmt/format.h>
+#include <gtest/gtest.h>
+
+#include <algorithm>
+
+#include "tests/simulation/kit/seeds.h"
+#include "tests/simulation/strict/strict_world.h"
+
+namespace holdfast::simulation {
+namespace {
+
+TEST(StrictSimulation, NoAnsweredWriteIsLostAndTheServiceReturns) {
+  const uint64_t first = from_environment("HOLDFAST_SIM_FIRST_SEED", 1);
+  const uint64_t count = from_environment("HOLDFAST_SIM_SEEDS", 2000);
+  uint64_t epochs = 0, answered = 0;
+  Nanos slowest{0};
+  const auto history = [](uint64_t seed, bool traced) { return StrictWorld(seed, traced).run(); };
+  run_seeds(first, count, history, [&](const StrictWorld::Outcome& outcome) {
+    epochs += outcome.epochs;
+    answered += outcome.answered;
+    slowest = std::max(slowest, outcome.slowest_return);
+  });
+  fmt::print("{} seeds: {} epochs, {} answered writes; the service was back {} ms after the faults at the latest\n",
+             count, epochs, answered, count_ms(slowest));
+  EXPECT_GT(epochs, 2 * count);
+  EXPECT_GT(answered, 100 * count);
+}
+
+TEST(StrictSimulation, OneSeedIsOneHistory) {
+  for (uint64_t seed = 1; seed <= 3; ++seed) {
+    EXPECT_EQ(StrictWorld(seed, true).run().trace, StrictWorld(seed, true).run().trace);
+  }
+}
+
+class Planted : public testing::TestWithParam<PlantedMistake> {};
+
+TEST_P(Planted, IsFound) {
+  constexpr uint64_t kSeedsToFind = 1000;
+  for (uint64_t seed = 1; seed <= kSeedsToFind; ++seed) {
+    const auto outcome = StrictWorld(seed, false, GetParam().mistake).run();
+    if (!outcome.failure) continue;
+    fmt::print("found by seed {}: {}\n", seed, *outcome.failure);
+    return;
+  }
+  FAIL() << "not found in " << kSeedsToFind << " seeds";
+}
+
+INSTANTIATE_TEST_SUITE_P(StrictSimulation, Planted, testing::ValuesIn(kMistakes),
+                         [](const auto& info) { return std::string(info.param.name); });
+
+// How long no write is answered after one fault, at the median and at most.
+TEST(StrictSimulation, OneFaultIsSoonOver) {
+  using Fault = StrictWorld::Fault;
+  const struct {
+    Fault fault;
+    const char* name;
+    Millis median;
+  } rows[] = {{Fault::kill_primary, "a killed primary", Millis(1100)},
+              {Fault::cut_primary_off, "a primary that is cut off", Millis(1200)},
+              {Fault::kill_replica, "a killed replica", Millis(100)},
+              {Fault::planned, "a planned failover", Millis(100)}};
+  for (const auto& row : rows) {
+    std::vector<Nanos> pauses;
+    for (uint64_t seed = 1; seed <= 40; ++seed) {
+      const auto pause = StrictWorld(seed, StrictWorld::Shape{}, false).time_one(row.fault);
+      ASSERT_TRUE(pause) << row.name << ", seed " << seed;
+      pauses.push_back(*pause);
+    }
+    std::ranges::sort(pauses);
+    fmt::print("{}: {} ms, {} at most\n", row.name, count_ms(pauses[pauses.size() / 2]), count_ms(pauses.back()));
+    EXPECT_LE(pauses[pauses.size() / 2], row.median) << row.name;
+  }
+}
+
+}  // namespace
+}  // namespace holdfast::simulation
