@@ -115,13 +115,13 @@ int check_config(node::NodeOptions& options, config::Registry& registry, const c
 
 // --check-system: the exit code.
 int check_system(const node::NodeOptions& options, FileSystem& fs) {
-  constexpr uint64_t kLeastDisk = 1ULL << 30;
+  constexpr uint64_t kMinDisk = 1ULL << 30;
   log::set_level(log::Level::nothing);
   return process::run_system_check(fs,
                                    {.directory = options.dir,
                                     .tcp_backlog = options.tcp_backlog,
                                     .max_clients = options.maxclients,
-                                    .disk_bytes = std::max(options.engine.max_memory_bytes, kLeastDisk),
+                                    .disk_bytes = std::max(options.engine.max_memory_bytes, kMinDisk),
                                     .keeps_data = true,
                                     .maxmemory = options.engine.max_memory_bytes,
                                     .disable_huge_pages = options.disable_thp},

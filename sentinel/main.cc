@@ -350,11 +350,11 @@ int check_config(Configuration& configuration, const std::string& config_file, F
 
 // --check-system: the exit code.
 int check_system(const SentinelOptions& options, const std::string& config_file, FileSystem& fs) {
-  constexpr uint64_t kLeastDisk = 16 << 20;
+  constexpr uint64_t kMinDisk = 16 << 20;
   return process::run_system_check(fs, {.directory = config_file.empty() ? options.dir : directory_of(config_file),
                                         .tcp_backlog = options.tcp_backlog,
                                         .max_clients = options.maxclients,
-                                        .disk_bytes = kLeastDisk});
+                                        .disk_bytes = kMinDisk});
 }
 
 int start(const config::CommandLine& line) {

@@ -114,7 +114,7 @@ class PosixFile final : public File {
   bool locked_ = false;
 };
 
-constexpr int kMostLinks = 40;  // the kernel's limit for links that lead to links
+constexpr int kMaxLinks = 40;  // the kernel's limit for links that lead to links
 
 // Returns the existing file that a new one is named after, if any: "n.conf" for "n.conf.tmp".
 std::optional<std::string> named_after(const std::string& path, struct stat& status) {
@@ -230,7 +230,7 @@ bool PosixFileSystem::exists(const std::string& path) {
 
 Result<std::string> PosixFileSystem::real_path(const std::string& path) {
   std::string at = path;
-  for (int links = 0; links < kMostLinks; ++links) {
+  for (int links = 0; links < kMaxLinks; ++links) {
     if (char* found = ::realpath(at.c_str(), nullptr); found != nullptr) {
       std::string real(found);
       std::free(found);

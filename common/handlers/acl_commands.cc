@@ -17,7 +17,7 @@ constexpr std::string_view kNoFile =
     "command and then issue a CONFIG REWRITE (assuming you have a Redis configuration file set) in order to store "
     "users "
     "in the Redis configuration.";
-constexpr int64_t kMostPasswordBits = 4096;
+constexpr int64_t kMaxPasswordBits = 4096;
 constexpr int64_t kPasswordBits = 256;
 constexpr int64_t kShownDenials = 10;
 
@@ -150,7 +150,7 @@ void acl_genpass_command(CommandContext& context) {
   if (args.size() == 3) {
     const auto given = parse_int64(args[2]);
     if (!given) return context.reply.error("ERR value is not an integer or out of range");
-    if (*given <= 0 || *given > kMostPasswordBits) {
+    if (*given <= 0 || *given > kMaxPasswordBits) {
       return context.reply.error(
           "ERR ACL GENPASS argument must be the number of bits for the output password, a positive number up to 4096");
     }

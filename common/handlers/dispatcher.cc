@@ -36,7 +36,7 @@ void CommandCounters::count_error(std::string_view reply, ErrorOf whose) {
   const auto found = errors.find(code);
   if (found != errors.end()) {
     ++found->second;
-  } else if (whose == ErrorOf::server || script_codes < kMostScriptCodes) {
+  } else if (whose == ErrorOf::server || script_codes < kMaxScriptCodes) {
     errors.emplace(code, 1);
     if (whose == ErrorOf::script) ++script_codes;
   }

@@ -56,7 +56,7 @@ std::optional<std::string> refusal(Server& server, const Session& session, const
 // INFO's counters over all commands.
 struct CommandCounters {
   // Errors of our own have few codes. Scripts can make up any: beyond so many their new ones only add to the total.
-  static constexpr size_t kMostScriptCodes = 128;
+  static constexpr size_t kMaxScriptCodes = 128;
   enum class ErrorOf : uint8_t { server, script };
 
   uint64_t commands_processed = 0;

@@ -19,11 +19,11 @@ namespace holdfast::memory {
 namespace {
 
 // With rounding up to the next size class, spare room stays below 1 MB.
-constexpr size_t kMostSpare = size_t{1} << 19;
+constexpr size_t kMaxSpare = size_t{1} << 19;
 // Address space reserved for a mapping, as a multiple of its first size.
 constexpr size_t kAddresses = 4;
 // The kernel allows a process some 65,000 ranges of memory, and a mapping takes two. Further strings use the allocator.
-constexpr size_t kMostMappings = 8192;
+constexpr size_t kMaxMappings = 8192;
 constexpr size_t kFirstRoom = size_t{64} << 10;  // of a text that is being filled
 constexpr size_t kStep = size_t{1} << 20;        // then
 
@@ -93,7 +93,7 @@ struct MutableText::Mappings {
   }
   bool full() {
     const std::lock_guard lock(mutex);
-    return by_address.size() >= kMostMappings;
+    return by_address.size() >= kMaxMappings;
   }
 };
 
@@ -218,7 +218,7 @@ void MutableText::own() {
 
 void MutableText::reserve(size_t size, Use use) {
   if (block_ != nullptr && size <= block_->room) return;
-  const size_t room = block_ == nullptr ? size : size + std::min(size, kMostSpare);
+  const size_t room = block_ == nullptr ? size : size + std::min(size, kMaxSpare);
   if (block_ != nullptr && block_->mapped != 0) {
     Mapping* mapping = Mapping::of(block_);
     const bool extended = extend(mapping, Mapping::used_for(room));

@@ -15,7 +15,7 @@ namespace holdfast::memory {
 
 namespace {
 
-constexpr size_t kMostThreads = 256;
+constexpr size_t kMaxThreads = 256;
 
 // A thread's two counters, which jemalloc updates without a lock. Each is one word, so a read is never torn.
 struct Counters {
@@ -33,7 +33,7 @@ struct Counters {
 };
 
 struct Registry {
-  std::array<Counters, kMostThreads> threads;
+  std::array<Counters, kMaxThreads> threads;
   std::atomic<size_t> used{0};       // slots ever used
   std::atomic<int64_t> ended{0};     // balance of threads that have ended
   std::atomic<uint32_t> version{0};  // odd while a thread ends, when a sum could miss it or count it twice
@@ -63,7 +63,7 @@ ThreadAccount::ThreadAccount() : slot_(0) {
   const std::lock_guard lock(all.change);
   while (all.threads[slot_].allocated.load() != nullptr) {
     ++slot_;
-    HOLDFAST_ASSERT(slot_ < kMostThreads);
+    HOLDFAST_ASSERT(slot_ < kMaxThreads);
   }
   if (!has_jemalloc()) return;
   Counters& mine = all.threads[slot_];

@@ -14,7 +14,7 @@ namespace {
 
 constexpr Nanos kSlowClock{150};  // without a system call it takes some 20 ns
 constexpr Millis kSlowSync{20};
-constexpr uint64_t kMostSwappiness = 10;
+constexpr uint64_t kMaxSwappiness = 10;
 constexpr uint64_t kGigabyte = 1ULL << 30, kMegabyte = 1ULL << 20;
 
 uint64_t files_for(const SystemNeeds& needs) { return uint64_t{needs.max_clients} + kOwnFiles; }
@@ -78,7 +78,7 @@ Finding swap(const SystemFacts& facts) {
   if (*facts.swap_bytes == 0) return good("swap", "none");
   Finding finding = setting("swap", "vm.swappiness", facts.swappiness, Rule::equal, 1,
                             "data in swap makes clients wait for the disk");
-  if (facts.swappiness && *facts.swappiness <= kMostSwappiness) finding = good("swap", finding.found);
+  if (facts.swappiness && *facts.swappiness <= kMaxSwappiness) finding = good("swap", finding.found);
   finding.found = fmt::format("{}, {}", readable(*facts.swap_bytes), finding.found);
   return finding;
 }

@@ -15,7 +15,7 @@ namespace holdfast::process {
 namespace {
 
 constexpr const char* kScoreFile = "/proc/self/oom_score_adj";
-constexpr int kLeastScore = -1000, kMostScore = 1000;
+constexpr int kMinScore = -1000, kMaxScore = 1000;
 
 Result<int> read_score() {
   const int fd = ::open(kScoreFile, O_RDONLY | O_CLOEXEC);
@@ -57,7 +57,7 @@ Result<> OomScore::apply(Mode mode, int value) {
     return std::unexpected(present.error());
   }
   const int score = mode == Mode::absolute ? value : base + value;
-  auto written = write_score(std::clamp(score, kLeastScore, kMostScore));
+  auto written = write_score(std::clamp(score, kMinScore, kMaxScore));
   if (written) before_ = base;
   return written;
 }

@@ -9,7 +9,7 @@ namespace holdfast::server {
 
 namespace {
 
-constexpr size_t kLeastBuffer = 16 * 1024;
+constexpr size_t kMinBuffer = 16 * 1024;
 constexpr size_t kAnnouncedAtOnce = 2 * 1024 * 1024;  // of a long argument, once it has begun to come
 constexpr Nanos kIdle = Seconds(2);                   // an empty buffer is freed after so long (as in Redis)
 
@@ -37,15 +37,15 @@ net::Transfer RequestInput::receive(net::Stream& stream) {
 void RequestInput::make_room() {
   if (begin_ == end_) {
     begin_ = end_ = 0;
-    if (capacity_ == 0) use_buffer(kLeastBuffer);
+    if (capacity_ == 0) use_buffer(kMinBuffer);
     return;
   }
-  if (end_ < capacity_ && capacity_ - end_ >= kLeastBuffer / 4) return;
+  if (end_ < capacity_ && capacity_ - end_ >= kMinBuffer / 4) return;
   const size_t pending = bytes();
   if (begin_ >= capacity_ / 2) {
     std::memmove(buffer_.get(), buffer_.get() + begin_, pending);
   } else {
-    const size_t needed = std::max(parser_.announced(), capacity_) + kLeastBuffer;
+    const size_t needed = std::max(parser_.announced(), capacity_) + kMinBuffer;
     const size_t most = std::max(capacity_ * 8, kAnnouncedAtOnce);
     const size_t announced = std::max(needed < most * 2 ? needed : most, capacity_ + capacity_ / 4);
     const size_t larger = parser_.announced() == 0 ? capacity_ * 2 : announced;
@@ -129,9 +129,9 @@ void RequestInput::parse_again() {
 
 void RequestInput::tend(Nanos idle) {
   if (begin_ == end_ && capacity_ > 0) {
-    const bool too_large = capacity_ > 2 * kLeastBuffer && peak_ < capacity_ / 2;
+    const bool too_large = capacity_ > 2 * kMinBuffer && peak_ < capacity_ / 2;
     if (idle > kIdle || too_large) {
-      use_buffer(idle > kIdle ? 0 : std::max(kLeastBuffer, peak_));
+      use_buffer(idle > kIdle ? 0 : std::max(kMinBuffer, peak_));
       parser_.release_memory();
       std::vector<ParsedRequest>().swap(later_);
       next_later_ = 0;

@@ -217,9 +217,9 @@ void Turn::flush_connections() {
 }
 
 void Turn::send_now() {
-  constexpr int kMostBursts = 16;  // more than a socket takes at once
+  constexpr int kMaxBursts = 16;  // more than a socket takes at once
   if (hook_) hook_();
-  for (int i = 0; i < kMostBursts && !to_flush_.empty(); ++i) flush_connections();
+  for (int i = 0; i < kMaxBursts && !to_flush_.empty(); ++i) flush_connections();
 }
 
 void Turn::use_io_threads(unsigned threads, bool reads) {

@@ -14,14 +14,14 @@
 
 namespace holdfast::server {
 
-inline constexpr size_t kLeastShared = 4096;
+inline constexpr size_t kMinShared = 4096;
 
 // `write(resp::Writer&)` writes the message, about `bytes` long.
 template <class Write>
 void broadcast(std::span<Session* const> clients, size_t bytes, OutputMemory& memory, const Write& write) {
   std::array<std::shared_ptr<SharedMessage>, 2> written;  // RESP2, RESP3
   for (Session* client : clients) {
-    if (bytes < kLeastShared || clients.size() == 1) {
+    if (bytes < kMinShared || clients.size() == 1) {
       const size_t begin = client->reply().buffer().size();
       write(client->reply());
       client->message_came(begin);

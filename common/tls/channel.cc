@@ -25,11 +25,11 @@ using net::Transfer;
 
 namespace {
 
-constexpr size_t kLeastReceived = 4 * 1024;
-constexpr size_t kMostReceived = 64 * 1024;
-constexpr size_t kMostWritten = 64 * 1024;  // in one call: what a full socket may leave with the connection
-constexpr size_t kMostEncrypted = kMostWritten + 4 * 1024;
-constexpr size_t kMostWithoutData = 256 * 1024;  // received in one read, and of answers that the peer does not take
+constexpr size_t kMinReceived = 4 * 1024;
+constexpr size_t kMaxReceived = 64 * 1024;
+constexpr size_t kMaxWritten = 64 * 1024;  // in one call: what a full socket may leave with the connection
+constexpr size_t kMaxEncrypted = kMaxWritten + 4 * 1024;
+constexpr size_t kMaxWithoutData = 256 * 1024;  // received in one read, and of answers that the peer does not take
 constexpr size_t kStateBytes = 20 * 1024;   // what OpenSSL 3.0 keeps of a connection, its peer's certificate included
 constexpr size_t kBufferBytes = 40 * 1024;  // while it speaks
 
@@ -37,7 +37,7 @@ std::atomic<uint64_t> held_bytes{0};
 
 // What the connections of a thread share while one of them is at work.
 struct Exchange {
-  std::array<char, kMostReceived> buffer;
+  std::array<char, kMaxReceived> buffer;
   std::string_view received;  // for OpenSSL to read
   std::string encrypted;      // what it wrote
 };
@@ -56,7 +56,7 @@ int read_wire(BIO* wire, char* to, int room) {
 }
 
 int write_wire(BIO*, const char* from, int count) {
-  if (exchange.encrypted.capacity() < kMostEncrypted) exchange.encrypted.reserve(kMostEncrypted);
+  if (exchange.encrypted.capacity() < kMaxEncrypted) exchange.encrypted.reserve(kMaxEncrypted);
   exchange.encrypted.append(from, static_cast<size_t>(count));
   return count;
 }
@@ -224,7 +224,7 @@ IoStatus Channel::handshake() {
     if (status == IoStatus::failed) break;
     if (sent != IoStatus::done) status = sent;
     if (status != IoStatus::wants_read) break;
-    const IoStatus received = receive(kMostReceived);
+    const IoStatus received = receive(kMaxReceived);
     if (received != IoStatus::done && received != IoStatus::drained) {
       status = received == IoStatus::ended && SSL_get_state(ssl_) != TLS_ST_BEFORE ? lose(ECONNRESET) : received;
       break;
@@ -256,7 +256,7 @@ Transfer Channel::read_some(std::span<char> to) {
   if ((SSL_get_shutdown(ssl_) & SSL_RECEIVED_SHUTDOWN) != 0) return {.status = IoStatus::ended};
   const std::string held = std::exchange(undecrypted_, {});
   exchange.received = held;
-  const size_t most = std::clamp(to.size(), kLeastReceived, kMostReceived);
+  const size_t most = std::clamp(to.size(), kMinReceived, kMaxReceived);
   size_t count = 0;
   IoStatus status = IoStatus::wants_read;
   bool emptied = false;  // the socket
@@ -271,7 +271,7 @@ Transfer Channel::read_some(std::span<char> to) {
     without_data += exchange.received.size();
     emptied = received == IoStatus::drained;
     status = decrypt(to, count);
-    if (count == 0 && (without_data > kMostWithoutData || unsent_.size() > kMostWithoutData)) {
+    if (count == 0 && (without_data > kMaxWithoutData || unsent_.size() > kMaxWithoutData)) {
       status = fail(EPROTO, "it sends no data, but asks for answers without end");
     }
   }
@@ -300,7 +300,7 @@ Transfer Channel::write_pieces(std::span<iovec> pieces) {
   size_t count = 0;
   for (const iovec& piece : pieces) {
     std::string_view bytes(static_cast<const char*>(piece.iov_base), piece.iov_len);
-    bytes = bytes.substr(0, kMostWritten - count);
+    bytes = bytes.substr(0, kMaxWritten - count);
     while (!bytes.empty()) {
       use_buffers();
       const int written = SSL_write(ssl_, bytes.data(), static_cast<int>(bytes.size()));
@@ -308,7 +308,7 @@ Transfer Channel::write_pieces(std::span<iovec> pieces) {
       bytes.remove_prefix(static_cast<size_t>(written));
       count += static_cast<size_t>(written);
     }
-    if (count == kMostWritten) break;
+    if (count == kMaxWritten) break;
   }
   const IoStatus sent = send();
   if (sent == IoStatus::done) return {.count = count};

@@ -12,7 +12,7 @@ namespace holdfast::tls {
 namespace {
 
 constexpr Nanos kToldAgain = Seconds(60);
-constexpr size_t kMostRemembered = 1000;
+constexpr size_t kMaxRemembered = 1000;
 
 struct Told {
   std::mutex mutex;
@@ -24,9 +24,9 @@ bool is_news(const std::string& what) {
   static Told told;
   const Instant now = SystemClock().now();
   const std::lock_guard lock(told.mutex);
-  if (told.when.size() >= kMostRemembered) {
+  if (told.when.size() >= kMaxRemembered) {
     std::erase_if(told.when, [now](const auto& one) { return now - one.second >= kToldAgain; });
-    if (told.when.size() >= kMostRemembered) return false;
+    if (told.when.size() >= kMaxRemembered) return false;
   }
   const auto [entry, added] = told.when.try_emplace(what, now);
   if (!added && now - entry->second < kToldAgain) return false;

@@ -6,7 +6,7 @@ namespace holdfast::node {
 namespace {
 
 // A walk that removes less than this part of the waste is not repeated at once, unless the waste grows by as much again.
-constexpr uint64_t kLeastGain = 5;
+constexpr uint64_t kMinGain = 5;
 // Calls of measured() before a walk that gained almost nothing is repeated without any change.
 constexpr int kShortestPause = 4;
 constexpr int kLongestPause = 1024;
@@ -48,7 +48,7 @@ void CompactionPolicy::measured(const MemoryUse& use, const CompactionConfig& co
     pause_ = 0;
     return;
   }
-  const bool grown = use.waste() >= hopeless_waste_ + hopeless_waste_ / kLeastGain;
+  const bool grown = use.waste() >= hopeless_waste_ + hopeless_waste_ / kMinGain;
   if (hopeless_waste_ > 0 && !grown && waited_++ < pause_) return;
   begin(use, config);
 }
@@ -58,7 +58,7 @@ void CompactionPolicy::walked(const MemoryUse& use, const CompactionConfig& conf
   // Everything deleted during the walk became waste, so the slabs that were freed count as a gain too.
   const auto fall = [](uint64_t before, uint64_t after) { return before > after ? before - after : 0; };
   const uint64_t gain = std::max(fall(at_begin_.waste(), use.waste()), fall(at_begin_.active_bytes, use.active_bytes));
-  const bool hopeless = gain < at_begin_.waste() / kLeastGain;
+  const bool hopeless = gain < at_begin_.waste() / kMinGain;
   effort_ = 0;
   if (hopeless) {
     hopeless_waste_ = std::max<uint64_t>(use.waste(), 1);

@@ -1,6 +1,6 @@
 // Decides how much of the executor's time a running snapshot gets. Pure; executor thread only.
 //
-// A busy executor gives it kLeast, so that clients lose no more than that; one with spare time gives most of it. If the
+// A busy executor gives it kMin, so that clients lose no more than that; one with spare time gives most of it. If the
 // data that writes have handed over piles up, the snapshot gets kPressed.
 //
 // Clients that wait for each reply send less when they are served later, so a snapshot itself changes how much time
@@ -15,13 +15,13 @@ namespace holdfast::node {
 
 class SnapshotPace {
  public:
-  static constexpr double kLeast = 0.12, kMost = 0.6, kPressed = 0.5;
+  static constexpr double kMin = 0.12, kMax = 0.6, kPressed = 0.5;
   static constexpr double kSpare = 0.15;  // so much stays unused: a server that is called busy is seldom busier
   static constexpr Millis kLongest{1500};
 
   // `busy`: how long the executor's thread has had, or waited for, a processor so far.
   void begin(Instant now, Nanos busy) {
-    share_ = kLeast;
+    share_ = kMin;
     count_from(now, busy);
   }
   // Records that the snapshot took `time` from the executor, of which it slept `slept`.
@@ -39,7 +39,7 @@ class SnapshotPace {
         return static_cast<double>(time.count()) / static_cast<double>(passed.count());
       };
       const double unused = 1 - part(busy - busy_then_) - part(slept_);
-      share_ = std::clamp(part(taken_) + (unused - kSpare) * 0.8, kLeast, kMost);
+      share_ = std::clamp(part(taken_) + (unused - kSpare) * 0.8, kMin, kMax);
     }
     count_from(now, busy);
   }
@@ -54,7 +54,7 @@ class SnapshotPace {
 
   Instant then_;
   Nanos busy_then_{}, taken_{}, slept_{};
-  double share_ = kLeast;
+  double share_ = kMin;
 };
 
 }  // namespace holdfast::node

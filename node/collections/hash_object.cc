@@ -14,7 +14,7 @@ namespace {
 // Size of an index node: three links and a colour, then expiry and pointer.
 constexpr size_t kIndexNodeBytes = 48;
 // The most bytes that a listpack adds to an element's text.
-constexpr size_t kMostOverhead = 10;
+constexpr size_t kMaxOverhead = 10;
 
 }  // namespace
 
@@ -37,10 +37,10 @@ HashObject::HashObject(const HashObject& other) : Object(other) {
 std::optional<Packed> HashObject::pack(PackRoom& room) const {
   if (table_) return std::nullopt;
   if (shaped_) {
-    if (shaped_.bytes().size() > Packed::kMostHashBytes) return std::nullopt;
+    if (shaped_.bytes().size() > Packed::kMaxHashBytes) return std::nullopt;
     return Packed{ValueForm::shaped_hash, shaped_.bytes()};
   }
-  const auto whole = pack_.as(ValueForm::hash, Packed::kMostHashBytes);
+  const auto whole = pack_.as(ValueForm::hash, Packed::kMaxHashBytes);
   if (!whole || !may_have_shape_) return whole;
   const auto values = ShapedFields::from_listpack(pack_, room);
   return values ? Packed{ValueForm::shaped_hash, *values} : whole;
@@ -193,8 +193,8 @@ bool HashObject::set_packed(std::string_view field, std::string_view value) {
 bool HashObject::set(std::string_view field, std::string_view value, const EncodingLimits& limits, int64_t expires_ms) {
   if (!table_) {
     if (expires_ms != kNoExpiry || field.size() > limits.hash_value_bytes || value.size() > limits.hash_value_bytes ||
-        (shaped_ ? PackRoom::kBytes : pack_.size_bytes()) + field.size() + value.size() + 2 * kMostOverhead >
-            Listpack::kMostBytes) {
+        (shaped_ ? PackRoom::kBytes : pack_.size_bytes()) + field.size() + value.size() + 2 * kMaxOverhead >
+            Listpack::kMaxBytes) {
       convert();
     } else {
       if (!set_packed(field, value)) return false;

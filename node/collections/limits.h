@@ -19,7 +19,7 @@ struct EncodingLimits {
 
 // What a stream remembers of entries that producers add (XADD IDMP), by stream-idmp-duration and -maxsize.
 struct ProducerMemory {
-  static constexpr int64_t kMostSeconds = 86400, kMostEntries = 10000;
+  static constexpr int64_t kMaxSeconds = 86400, kMaxEntries = 10000;
 
   int64_t seconds = 100;
   int64_t entries = 100;  // of each producer

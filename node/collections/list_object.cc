@@ -10,7 +10,7 @@ namespace holdfast::node {
 
 namespace {
 
-constexpr size_t kMostPackedBytes = 8192;  // for a node limited by its number of elements
+constexpr size_t kMaxPackedBytes = 8192;  // for a node limited by its number of elements
 // From this size on a node's block doubles when it is full, up to the node's limit, instead of being copied for every
 // few elements.
 constexpr size_t kGrowing = 1024;
@@ -18,7 +18,7 @@ constexpr size_t kGrowing = 1024;
 constexpr size_t kFirstShare = 4;
 
 size_t most_bytes(const ListObject::Limits& limits) {
-  if (limits.fill >= 0) return kMostPackedBytes;
+  if (limits.fill >= 0) return kMaxPackedBytes;
   return size_t{4096} << (static_cast<unsigned>(std::min<int64_t>(-limits.fill, 5)) - 1);
 }
 

@@ -48,7 +48,7 @@ size_t SetObject::memory_bytes() const {
 
 std::optional<Packed> SetObject::pack(PackRoom&) const {
   if (const Listpack* members = packed()) return members->as(ValueForm::set);
-  if (intset() == nullptr || intset()->bytes().size() > Packed::kMostBytes) return std::nullopt;
+  if (intset() == nullptr || intset()->bytes().size() > Packed::kMaxBytes) return std::nullopt;
   return Packed{ValueForm::intset, intset()->bytes()};
 }
 

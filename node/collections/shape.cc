@@ -8,7 +8,7 @@ namespace {
 
 // The numbers of shapes by their fingerprints; 0: free. Clients choose the names, so a search is limited to kShapeProbes
 // places, and names that find none free get no shape.
-constexpr size_t kShapePlaces = 4 * (Shape::kMostShapes + 1), kShapeProbes = 8;
+constexpr size_t kShapePlaces = 4 * (Shape::kMaxShapes + 1), kShapeProbes = 8;
 constinit std::array<std::atomic<uint16_t>, kShapePlaces> shape_places{};
 
 // Candidates by their fingerprints: 24 more bits of it above a count. Each other candidate that meets one lowers its count,
@@ -63,7 +63,7 @@ const Shape* Shape::sight(std::string_view names, size_t fields) {
 
 const Shape* Shape::learn(std::string_view names, size_t fields, uint64_t fingerprint) {
   if (const Shape* shape = find(names, fingerprint)) return shape;
-  if (known() == kMostShapes || shape_name_bytes + names.size() > kMostNameBytes) return nullptr;
+  if (known() == kMaxShapes || shape_name_bytes + names.size() > kMaxNameBytes) return nullptr;
   for (size_t probe = 0; probe < kShapeProbes; ++probe) {
     std::atomic<uint16_t>& place = shape_place(fingerprint, probe);
     if (place.load(std::memory_order_relaxed) != 0) continue;

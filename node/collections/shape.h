@@ -17,8 +17,8 @@ namespace holdfast::node {
 
 class Shape {
  public:
-  static constexpr size_t kMostFields = 64, kLongestName = 63;
-  static constexpr size_t kMostShapes = 8191, kMostNameBytes = size_t{1} << 20;  // of the process
+  static constexpr size_t kMaxFields = 64, kLongestName = 63;
+  static constexpr size_t kMaxShapes = 8191, kMaxNameBytes = size_t{1} << 20;  // of the process
   static constexpr uint32_t kSightings = 32;
 
   // Returns the shape with these names, each behind a byte with its length, or null.
@@ -38,7 +38,7 @@ class Shape {
   static const Shape* find(std::string_view names, uint64_t fingerprint);
   static const Shape* learn(std::string_view names, size_t fields, uint64_t fingerprint);
 
-  static inline constinit std::array<std::atomic<const Shape*>, kMostShapes + 1> all_{};  // the first stays null
+  static inline constinit std::array<std::atomic<const Shape*>, kMaxShapes + 1> all_{};  // the first stays null
 
   const std::string names_;
   const uint16_t fields_, number_;

@@ -9,8 +9,8 @@ namespace holdfast::node {
 namespace {
 
 // With the names and lengths of any shape, so many bytes of values make a listpack that fits into a PackRoom.
-constexpr uint32_t kMostShapedBytes = 2048;
-static_assert(kMostShapedBytes + Packed::kMostHashBytes + 2 * Shape::kMostFields <= PackRoom::kBytes);
+constexpr uint32_t kMaxShapedBytes = 2048;
+static_assert(kMaxShapedBytes + Packed::kMaxHashBytes + 2 * Shape::kMaxFields <= PackRoom::kBytes);
 
 // The names of a shape, and one more.
 class Names {
@@ -23,7 +23,7 @@ class Names {
   std::string_view text() const { return {bytes_, end_}; }
 
  private:
-  char bytes_[Packed::kMostHashBytes + 1 + Shape::kLongestName];
+  char bytes_[Packed::kMaxHashBytes + 1 + Shape::kLongestName];
   char* end_ = bytes_;
 };
 
@@ -32,11 +32,11 @@ class Names {
 ShapedFields::ShapedFields(const LentBytes& lent)
     : data_(lent.data),
       size_(static_cast<uint16_t>(lent.size)),
-      capacity_(static_cast<uint16_t>(std::min(lent.capacity, kMostShapedBytes))) {}
+      capacity_(static_cast<uint16_t>(std::min(lent.capacity, kMaxShapedBytes))) {}
 
 std::optional<std::string_view> ShapedFields::from_listpack(const Listpack& pack, PackRoom& room) {
   const size_t fields = pack.count() / 2;
-  if (fields > Shape::kMostFields) return std::nullopt;
+  if (fields > Shape::kMaxFields) return std::nullopt;
   // Calls visit(name, value) with the encoded bytes of each field.
   const auto for_each_pair = [&](auto&& visit) {
     const auto* from = reinterpret_cast<const uint8_t*>(pack.bytes().data()) + Listpack::kHeaderBytes;

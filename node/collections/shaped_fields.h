@@ -23,7 +23,7 @@ class ShapedFields {
   explicit operator bool() const { return data_ != nullptr; }
 
   // Writes the shaped form of a hash's listpack to `room`, if its names are a shape. The listpack must have at most
-  // Packed::kMostHashBytes.
+  // Packed::kMaxHashBytes.
   static std::optional<std::string_view> from_listpack(const Listpack& pack, PackRoom& room);
   std::string_view to_listpack(PackRoom& room) const;
   std::string_view bytes() const { return {reinterpret_cast<const char*>(data_), size_}; }

@@ -89,7 +89,7 @@ void StreamGroup::change_list(StreamConsumer& consumer, Change&& change) {
 
 void StreamGroup::assign(StreamId id, StreamConsumer& consumer, int64_t delivered_ms, uint64_t deliveries) {
   const PendingEntry fresh{.delivered_ms = delivered_ms,
-                           .deliveries = std::min(deliveries, PendingEntry::kMostDeliveries),
+                           .deliveries = std::min(deliveries, PendingEntry::kMaxDeliveries),
                            .consumer = consumer.number};
   if (!pending_.insert(id, fresh)) {
     PendingEntry& known = pending_.edit(pending_.find(id));
@@ -104,7 +104,7 @@ void StreamGroup::assign(StreamId id, StreamConsumer& consumer, int64_t delivere
 void StreamGroup::redeliver(StreamId id, int64_t delivered_ms, uint64_t deliveries) {
   PendingEntry& known = pending_.edit(pending_.find(id));
   known.delivered_ms = delivered_ms;
-  known.deliveries = std::min(deliveries, PendingEntry::kMostDeliveries);
+  known.deliveries = std::min(deliveries, PendingEntry::kMaxDeliveries);
 }
 
 bool StreamGroup::acknowledge(StreamId id) {

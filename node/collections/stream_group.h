@@ -30,7 +30,7 @@ struct StreamConsumer {
 };
 
 struct PendingEntry {
-  static constexpr uint64_t kMostDeliveries = INT64_MAX;  // the largest number that commands can report
+  static constexpr uint64_t kMaxDeliveries = INT64_MAX;  // the largest number that commands can report
 
   int64_t delivered_ms = 0;
   uint64_t deliveries = 0;

@@ -10,7 +10,7 @@ namespace holdfast::node {
 
 namespace {
 
-constexpr uint64_t kMost = std::numeric_limits<uint64_t>::max();
+constexpr uint64_t kMax = std::numeric_limits<uint64_t>::max();
 constexpr size_t kLongestText = 127;
 
 // Parses a number as Redis does for IDs: leniently, with leading zeros, blanks or a plus sign.
@@ -53,14 +53,14 @@ char* put_decimal(char* to, uint64_t number) {
 }  // namespace
 
 std::optional<StreamId> StreamId::next() const {
-  if (seq < kMost) return StreamId{ms, seq + 1};
-  if (ms < kMost) return StreamId{ms + 1, 0};
+  if (seq < kMax) return StreamId{ms, seq + 1};
+  if (ms < kMax) return StreamId{ms + 1, 0};
   return std::nullopt;
 }
 
 std::optional<StreamId> StreamId::previous() const {
   if (seq > 0) return StreamId{ms, seq - 1};
-  if (ms > 0) return StreamId{ms - 1, kMost};
+  if (ms > 0) return StreamId{ms - 1, kMax};
   return std::nullopt;
 }
 

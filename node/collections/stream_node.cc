@@ -7,12 +7,12 @@ namespace holdfast::node {
 
 namespace {
 
-constexpr int64_t kControlElements = 3;      // flags, milliseconds, number
-constexpr size_t kHeadElements = 4;          // in a block's head, besides the names
-constexpr size_t kSmallElement = 2;          // bytes of a small integer
-constexpr size_t kCountElement = 6;          // most bytes of an integer up to 2^32
-constexpr size_t kEntryOverhead = 6;         // elements of an entry that are neither field nor value
-constexpr size_t kMostElementOverhead = 10;  // bytes
+constexpr int64_t kControlElements = 3;     // flags, milliseconds, number
+constexpr size_t kHeadElements = 4;         // in a block's head, besides the names
+constexpr size_t kSmallElement = 2;         // bytes of a small integer
+constexpr size_t kCountElement = 6;         // most bytes of an integer up to 2^32
+constexpr size_t kEntryOverhead = 6;        // elements of an entry that are neither field nor value
+constexpr size_t kMaxElementOverhead = 10;  // bytes
 
 int64_t difference(uint64_t value, uint64_t base) { return static_cast<int64_t>(value - base); }
 
@@ -28,11 +28,11 @@ size_t StreamNode::text_bytes(Fields fields) {
 
 bool StreamNode::storable(Fields fields) {
   // A block's head repeats the field names.
-  return text_bytes(fields) + (fields.size() * 2 + kEntryOverhead) * kMostElementOverhead <= kMostBytes;
+  return text_bytes(fields) + (fields.size() * 2 + kEntryOverhead) * kMaxElementOverhead <= kMaxBytes;
 }
 
 bool StreamNode::has_room_for(size_t text_bytes, size_t elements) const {
-  return pack_.has_room_for(text_bytes + (elements + kEntryOverhead) * kMostElementOverhead);
+  return pack_.has_room_for(text_bytes + (elements + kEntryOverhead) * kMaxElementOverhead);
 }
 
 StreamNode::StreamNode(StreamId id, Fields fields, size_t bytes) : id_(id) {
@@ -106,8 +106,8 @@ StreamNode::Entry StreamNode::read_before(Listpack::Position at) const {
 }
 
 std::unique_ptr<StreamNode> StreamNode::under(StreamId id) const {
-  const size_t bytes = pack_.size_bytes() + (size_t{live_} + deleted_) * 2 * kMostElementOverhead;
-  if (bytes > kMostBytes) return nullptr;
+  const size_t bytes = pack_.size_bytes() + (size_t{live_} + deleted_) * 2 * kMaxElementOverhead;
+  if (bytes > kMaxBytes) return nullptr;
   Listpack pack;
   {
     Listpack::Appender to(pack, bytes);
@@ -234,14 +234,14 @@ struct CheckedBlock {
 };
 
 Result<CheckedBlock> check_block(StreamId id, const Listpack& pack) {
-  constexpr int64_t kMost = UINT32_MAX / 4;
+  constexpr int64_t kMax = UINT32_MAX / 4;
   constexpr int64_t kLow = INT64_MIN, kHigh = INT64_MAX;
-  if (pack.size_bytes() > StreamNode::kMostBytes) return fail("a stream's block is too large");
+  if (pack.size_bytes() > StreamNode::kMaxBytes) return fail("a stream's block is too large");
   CheckedBlock block;
   Reader reader(pack);
   block.said.live = reader.integer(kLow, kHigh);
   block.said.deleted = reader.integer(kLow, kHigh);
-  const int64_t names = reader.integer(0, kMost);
+  const int64_t names = reader.integer(0, kMax);
   reader.skip(names);
   reader.integer(0, 0);
   std::optional<StreamId> before;
@@ -251,7 +251,7 @@ Result<CheckedBlock> check_block(StreamId id, const Listpack& pack) {
     entry.ms = id.ms + static_cast<uint64_t>(reader.integer(kLow, kHigh));
     entry.seq = id.seq + static_cast<uint64_t>(reader.integer(kLow, kHigh));
     const bool same = (flags & StreamNode::kSameFields) != 0;
-    const int64_t elements = same ? names : 2 * reader.integer(1, kMost);
+    const int64_t elements = same ? names : 2 * reader.integer(1, kMax);
     reader.skip(elements);
     const int64_t back = kControlElements + elements + (same ? 0 : 1);
     reader.integer(back, back);

@@ -27,7 +27,7 @@ class StreamNode {
  public:
   static constexpr int64_t kDeleted = 1, kSameFields = 2;  // flags
   // The most payload bytes in a block, as in Redis.
-  static constexpr size_t kMostBytes = size_t{1} << 30;
+  static constexpr size_t kMaxBytes = size_t{1} << 30;
 
   // Fields and values in turn, at least one pair.
   using Fields = std::span<const std::string_view>;

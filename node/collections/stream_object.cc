@@ -12,7 +12,7 @@ namespace holdfast::node {
 
 namespace {
 
-constexpr size_t kMostRoomAhead = 4096;  // most bytes that a new block reserves for further entries
+constexpr size_t kMaxRoomAhead = 4096;   // most bytes that a new block reserves for further entries
 constexpr size_t kGroupEntryBytes = 96;  // per entry of the map, including the name's string object
 
 size_t name_bytes(std::string_view name) {
@@ -158,7 +158,7 @@ void StreamObject::append(StreamId id, Fields fields, const Limits& limits) {
   HOLDFAST_ASSERT(id > last_id_ && fields.size() >= 2);
   const size_t text = StreamNode::text_bytes(fields);
   const uint64_t most =
-      limits.node_bytes == 0 ? StreamNode::kMostBytes : std::min<uint64_t>(limits.node_bytes, StreamNode::kMostBytes);
+      limits.node_bytes == 0 ? StreamNode::kMaxBytes : std::min<uint64_t>(limits.node_bytes, StreamNode::kMaxBytes);
   const auto fits = [&](const StreamNode& node) {
     return node.pack().size_bytes() + text < most && node.has_room_for(text, fields.size()) &&
            (limits.node_entries == 0 || uint64_t{node.live()} + node.deleted() < limits.node_entries);
@@ -187,7 +187,7 @@ void StreamObject::begin_node(StreamId id, Fields fields, size_t text, size_t mo
     const size_t live = head_live_;
     if (!(*full).shared()) change_node(full, [](StreamNode& node) { node.shrink_to_fit(); });
     head_live_ = live;
-    room = std::min((*nodes_.last())->pack().size_bytes(), kMostRoomAhead);  // the new block will likely be as large
+    room = std::min((*nodes_.last())->pack().size_bytes(), kMaxRoomAhead);  // the new block will likely be as large
   }
   auto fresh = std::make_unique<StreamNode>(id, fields, room);
   fresh->append(id, fields, text, most);

@@ -250,11 +250,11 @@ uint64_t ZsetObject::scan(uint64_t cursor, const std::function<void(std::string_
 
 void ZsetObject::prefetch(std::span<const std::string_view> members, size_t step) const {
   if (large_ == nullptr || members.size() <= step) return;
-  constexpr size_t kMost = 32;
-  uint64_t hashes[kMost];
-  const Bucket* buckets[kMost];
+  constexpr size_t kMax = 32;
+  uint64_t hashes[kMax];
+  const Bucket* buckets[kMax];
   size_t count = 0;
-  for (size_t i = 0; i < members.size() && count < kMost; i += step) {
+  for (size_t i = 0; i < members.size() && count < kMax; i += step) {
     hashes[count] = large_->dict.hash(members[i]);
     buckets[count] = large_->dict.prefetch_bucket(hashes[count]);
     ++count;

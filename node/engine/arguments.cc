@@ -44,11 +44,11 @@ std::optional<int64_t> read_expiry(Call& call, std::string_view text, ExpiryUnit
   if (!number) return std::nullopt;
   const bool seconds = unit == ExpiryUnit::ex || unit == ExpiryUnit::exat;
   const bool relative = unit == ExpiryUnit::ex || unit == ExpiryUnit::px;
-  constexpr int64_t kMost = std::numeric_limits<int64_t>::max();
+  constexpr int64_t kMax = std::numeric_limits<int64_t>::max();
   int64_t when = *number;
-  const bool fits = when > 0 && (!seconds || when <= kMost / 1000);
+  const bool fits = when > 0 && (!seconds || when <= kMax / 1000);
   if (fits && seconds) when *= 1000;
-  if (!fits || (relative && when > kMost - call.now_ms())) {
+  if (!fits || (relative && when > kMax - call.now_ms())) {
     call.reply.error(fmt::format("ERR invalid expire time in '{}' command", call.command.name));
     return std::nullopt;
   }

@@ -5,7 +5,7 @@
 namespace holdfast::node {
 namespace {
 
-constexpr size_t kMostArguments = 32;
+constexpr size_t kMaxArguments = 32;
 constexpr size_t kLongestArgument = 128;
 
 }  // namespace
@@ -15,8 +15,8 @@ void CommandLog::add(std::span<const std::string_view> args, int64_t unix_second
   if (max_length == 0) return;
   Item item{next_id_++, unix_seconds, amount, {}, std::move(address), std::move(client_name)};
   for (size_t i = 0; i < args.size(); ++i) {
-    if (i + 1 == kMostArguments && args.size() > kMostArguments) {
-      item.args.push_back(fmt::format("... ({} more arguments)", args.size() - kMostArguments + 1));
+    if (i + 1 == kMaxArguments && args.size() > kMaxArguments) {
+      item.args.push_back(fmt::format("... ({} more arguments)", args.size() - kMaxArguments + 1));
       break;
     }
     std::string text(args[i].substr(0, kLongestArgument));

@@ -6,10 +6,10 @@
 
 namespace holdfast::node {
 
-void CommitGate::wait_for(Keeper keeper, bool on) {
-  if (waits_for(keeper) == on) return;
+void CommitGate::wait_for(Requirement requirement, bool on) {
+  if (waits_for(requirement) == on) return;
   const bool idle = needed_ == 0;
-  needed_ ^= bit(keeper);
+  needed_ ^= bit(requirement);
   if (needed_ == 0) {
     unsynced_.switch_off();
     effects_.remove_sink(*this);
@@ -37,13 +37,13 @@ void CommitGate::end_turn(const Offsets& ends, bool script_runs) {
   release();
 }
 
-void CommitGate::has(Keeper keeper, uint64_t offset) {
-  safe_[static_cast<size_t>(keeper)] = offset;
+void CommitGate::has(Requirement requirement, uint64_t offset) {
+  safe_[static_cast<size_t>(requirement)] = offset;
   release();
 }
 
-void CommitGate::gone(Keeper keeper) {
-  for (Turn& turn : turns_) turn.needed &= static_cast<uint8_t>(~bit(keeper));
+void CommitGate::gone(Requirement requirement) {
+  for (Turn& turn : turns_) turn.needed &= static_cast<uint8_t>(~bit(requirement));
   release();
 }
 

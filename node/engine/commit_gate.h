@@ -24,23 +24,23 @@ class UnsyncedKeys;
 
 class CommitGate final : public EffectSink {
  public:
-  enum class Keeper : uint8_t { log, voters };
+  enum class Requirement : uint8_t { aof, voters };
   using Offsets = std::array<uint64_t, 2>;  // of the log and of the replication stream
 
   CommitGate(Effects& effects, UnsyncedKeys& unsynced) : effects_(effects), unsynced_(unsynced) {}
   void attach(server::Server& server) { server_ = &server; }
 
-  // Sets whether replies wait for this keeper from now on. Once they do, they also wait for it to have all that was changed
+  // Sets whether replies wait for this requirement from now on. Once they do, they also wait for it to have all that was changed
   // before. What waits already goes on waiting.
-  void wait_for(Keeper keeper, bool on);
-  bool waits_for(Keeper keeper) const { return (needed_ & bit(keeper)) != 0; }
+  void wait_for(Requirement requirement, bool on);
+  bool waits_for(Requirement requirement) const { return (needed_ & bit(requirement)) != 0; }
 
   // Ends a turn: all that was changed lies before these offsets, but for what a script has changed that still runs.
   void end_turn(const Offsets& ends, bool script_runs);
-  // Reports up to where this keeper has the changes, and releases replies.
-  void has(Keeper keeper, uint64_t offset);
-  // The keeper is gone: nothing waits for it any longer.
-  void gone(Keeper keeper);
+  // Reports up to where this requirement has the changes, and releases replies.
+  void has(Requirement requirement, uint64_t offset);
+  // The requirement is gone: nothing waits for it any longer.
+  void gone(Requirement requirement);
   // Disconnects the clients that wait, because what they wait for may never be safe. Whether reads of the same data wait
   // is not changed by that. Returns how many.
   size_t disconnect_waiting();
@@ -50,10 +50,10 @@ class CommitGate final : public EffectSink {
  private:
   struct Turn {
     uint64_t number;
-    uint8_t needed;  // the keepers that must have it
+    uint8_t needed;  // the requirements that must have it
     Offsets ends;
   };
-  static uint8_t bit(Keeper keeper) { return static_cast<uint8_t>(1 << static_cast<int>(keeper)); }
+  static uint8_t bit(Requirement requirement) { return static_cast<uint8_t>(1 << static_cast<int>(requirement)); }
   void changed();
   void release();
 

@@ -61,7 +61,7 @@ Result<std::string> Libraries::load(std::string_view code, bool replace) {
   const auto header = scripting::parse_library_header(code);
   if (!header) return std::unexpected(header.error());
   if (!replace && set().contains(header->name)) return fail("ERR Library '{}' already exists", header->name);
-  auto library = load_into(contents(), code, clock_.now() + kMostLoadTime);
+  auto library = load_into(contents(), code, clock_.now() + kMaxLoadTime);
   if (!library) return std::unexpected(library.error());
   if (auto added = contents_->set.add_all({*library}, true); !added) return std::unexpected(added.error());
   return header->name;
@@ -73,7 +73,7 @@ Result<> Libraries::restore(std::string_view payload, Restore how) {
   std::unique_ptr<Contents> fresh;
   if (how == Restore::flush) fresh = std::make_unique<Contents>(random_, most_memory_);
   Contents& target = fresh != nullptr ? *fresh : contents();
-  const Instant deadline = clock_.now() + kMostLoadTime;
+  const Instant deadline = clock_.now() + kMaxLoadTime;
   std::vector<LibrarySet::Library> restored;
   for (const std::string& code : *codes) {
     auto library = load_into(target, code, deadline);

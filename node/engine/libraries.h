@@ -26,7 +26,7 @@ namespace holdfast::node {
 class Libraries {
  public:
   // A client may not occupy the executor for longer than this by loading libraries.
-  static constexpr Millis kMostLoadTime{500};
+  static constexpr Millis kMaxLoadTime{500};
 
   // `most_memory`: of the interpreter, in bytes (script-memory-limit).
   Libraries(const Clock& clock, RandomSource& random, size_t most_memory);

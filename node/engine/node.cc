@@ -270,12 +270,12 @@ bool Node::take_logged_error(std::string_view reply, std::span<const std::string
   const auto begins = [&](std::string_view start) { return reply.starts_with(start); };
   const bool in_script = reply.find(" script: ") != std::string_view::npos;
   if (begins("-NOSCRIPT") || (!in_script && std::ranges::any_of(kOfOtherVersions, begins))) return false;
-  constexpr uint64_t kMostLines = 10;
+  constexpr uint64_t kMaxLines = 10;
   const uint64_t count = ++statistics_->counters.unexpected_error_replies;
-  if (count <= kMostLines) {
+  if (count <= kMaxLines) {
     log::warning("The append-only file has a command that fails here: '{}' after processing the command '{}'{}",
                  resp::without_arguments(reply.substr(1, reply.find('\r') - 1)), args[0].substr(0, 128),
-                 count == kMostLines ? ". Further ones are only counted (unexpected_error_replies)" : "");
+                 count == kMaxLines ? ". Further ones are only counted (unexpected_error_replies)" : "");
   }
   return true;
 }
@@ -376,13 +376,12 @@ bool Node::unblock(server::Session& session, bool with_error) {
 
 void Node::note_write(server::Session& session) {
   if (const int64_t offset = parts_.replication.offset(); offset > 0) ClientState::of(session).written_offset = offset;
-  if (const uint64_t offset = parts_.persistence.logged_offset(); offset > 0)
-    ClientState::of(session).logged_offset = offset;
+  if (const uint64_t offset = parts_.persistence.aof_offset(); offset > 0) ClientState::of(session).aof_offset = offset;
 }
 
 void Node::answer_waitaof(server::Session& session) {
   const ClientState& client = ClientState::of(session);
-  const bool local = parts_.persistence.log_on() && parts_.persistence.synced_offset() >= client.logged_offset;
+  const bool local = parts_.persistence.aof_enabled() && parts_.persistence.synced_offset() >= client.aof_offset;
   session.reply().array(2);
   session.reply().integer(local ? 1 : 0);
   session.reply().integer(static_cast<int64_t>(parts_.replication.acked_synced(client.written_offset)));

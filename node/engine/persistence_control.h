@@ -32,8 +32,8 @@ class PersistenceControl {
 
   // Return whether the append-only file is on; the offset up to which it has been fed; and the offset up to which it is
   // on disk (which says nothing while its first base is being written).
-  virtual bool log_on() const = 0;
-  virtual uint64_t logged_offset() const = 0;
+  virtual bool aof_enabled() const = 0;
+  virtual uint64_t aof_offset() const = 0;
   virtual uint64_t synced_offset() const = 0;
   // Syncs the log at the end of this turn, even under `everysec`, because a client waits for it.
   virtual void sync_log_soon() = 0;

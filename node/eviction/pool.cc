@@ -25,7 +25,7 @@ void EvictionPool::offer(uint64_t score, int db, std::string_view key) {
     remove(i);
     break;
   }
-  if (size_ == kMost) {
+  if (size_ == kMax) {
     if (score <= candidates_[0].score) return;
     remove(0);
   }

@@ -1,6 +1,6 @@
 // The best candidates for eviction seen so far. Keeping them makes sampling a few keys nearly as good as comparing all.
 //
-// Holds up to kMost keys by name, best last. A candidate may have been deleted or used since it was added, so the
+// Holds up to kMax keys by name, best last. A candidate may have been deleted or used since it was added, so the
 // caller of take() must look it up again. Pure; one thread.
 #pragma once
 
@@ -14,7 +14,7 @@ namespace holdfast::node {
 
 class EvictionPool {
  public:
-  static constexpr size_t kMost = 16;
+  static constexpr size_t kMax = 16;
 
   struct Candidate {
     uint64_t score = 0;
@@ -33,7 +33,7 @@ class EvictionPool {
  private:
   void remove(size_t index);
 
-  std::array<Candidate, kMost> candidates_;  // [0, size_) ascending; the strings of the rest keep memory for reuse
+  std::array<Candidate, kMax> candidates_;  // [0, size_) ascending; the strings of the rest keep memory for reuse
   size_t size_ = 0;
 };
 

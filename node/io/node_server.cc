@@ -99,9 +99,9 @@ NodeServer::NodeServer(NodeOptions& options, config::Registry& registry, std::st
   persistence_.attach(node_, snapshots_);
   server_.on_turn_end([this] {
     node_.end_turn();
-    persistence_.write_log();
+    persistence_.flush_aof();
     replication_.end_turn();
-    node_.commit_gate().end_turn({persistence_.logged_offset(), static_cast<uint64_t>(replication_.changes_end() + 1)},
+    node_.commit_gate().end_turn({persistence_.aof_offset(), static_cast<uint64_t>(replication_.changes_end() + 1)},
                                  node_.in_transaction());
   });
   process_.attach(node_, persistence_);
@@ -232,9 +232,9 @@ Result<> NodeServer::serve() {
     replication_.restore({position->id, position->offset, position->stream_db});
   } else if (const auto& history = persistence_.loaded_history()) {
     replication_.restore_part_of(*history);
-    replication_.log().note_loaded(*history);
+    replication_.stream().note_loaded(*history);
   }
-  persistence_.write_log();  // notes up to where it has the stream
+  persistence_.flush_aof();  // notes up to where it has the stream
   replication_.begin_link(!persistence_.loaded_history());
   log_ready();
   start_ticking();

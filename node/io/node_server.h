@@ -33,7 +33,7 @@
 #include "node/io/process/latency_facts.h"
 #include "node/io/process/process_driver.h"
 #include "node/io/replication/replication_host.h"
-#include "node/io/role/node_replication.h"
+#include "node/io/role/role_driver.h"
 #include "node/metrics/node_facts.h"
 #include "node/options/node_options.h"
 
@@ -91,7 +91,7 @@ class NodeServer {
   PersistenceDriver persistence_;
   ProcessDriver process_;
   ReplicationHostDriver replication_host_;
-  NodeReplication replication_;
+  RoleDriver replication_;
   MigrationSockets migration_;
   std::unique_ptr<ClusterDriver> cluster_;  // null: not a member of one
   LazyFree lazy_free_;

@@ -50,9 +50,9 @@ bool CompressionCycle::tick(Instant now) {
 }
 
 void CompressionCycle::begin_round(Instant now) {
-  round_due_ = now + kLeastRest;
+  round_due_ = now + kMinRest;
   const State before = std::exchange(walked_, state());
-  const bool may_learn = TextCompressor::published() < TextCompressor::kMostDictionaries;
+  const bool may_learn = TextCompressor::published() < TextCompressor::kMaxDictionaries;
   if (enabled_ && may_learn && now >= sampling_due_ && sampled_changes_ != walked_.changes) {
     learning_ = Learning::sampling;
     sampled_changes_ = walked_.changes;
@@ -115,7 +115,7 @@ void CompressionCycle::end_round(Instant now) {
   db_ = 0;
   count_.values = std::exchange(counted_.values, 0);
   count_.saved_bytes = std::exchange(counted_.saved_bytes, 0);
-  round_due_ = now + std::max<Micros>(kLeastRest, kRestForKey * static_cast<int64_t>(std::exchange(visited_, 0)));
+  round_due_ = now + std::max<Micros>(kMinRest, kRestForKey * static_cast<int64_t>(std::exchange(visited_, 0)));
   const size_t strings = std::exchange(strings_, 0);
   if (learning_ == Learning::sampling) {
     sampled_strings_ = strings;
@@ -172,7 +172,7 @@ void CompressionCycle::end_window(Load& load) {
   const TextSamples samples = std::exchange(load.samples, {});
   const double ratio = static_cast<double>(std::exchange(load.stored_bytes, 0)) /
                        static_cast<double>(std::exchange(load.plain_bytes, 0));
-  load.credit = std::min(load.credit + 1, Load::kMostTrainings * Load::kWindowsForTraining);
+  load.credit = std::min(load.credit + 1, Load::kMaxTrainings * Load::kWindowsForTraining);
   const double promise = ratio / samples.joint_ratio();  // how many times smaller a dictionary might make them
   load.vain_promise = std::clamp(promise, 1.0, load.vain_promise);
   if (promise <= 1.2 * load.vain_promise || load.credit < Load::kWindowsForTraining) return;

@@ -35,7 +35,7 @@ struct CompressionCount {
 class CompressionCycle final : private Keyspace::Arrivals {
  public:
   static constexpr size_t kShortest = 64, kLongest = 32 * 1024;  // strings that are compressed
-  static constexpr Seconds kLeastRest{2};                        // between two rounds
+  static constexpr Seconds kMinRest{2};                          // between two rounds
 
   // `loading` returns whether a data set is being loaded. `keys` and `count` must outlive the cycle.
   CompressionCycle(Keyspace& keys, CompressionCount& count, std::function<bool()> loading)
@@ -70,11 +70,11 @@ class CompressionCycle final : private Keyspace::Arrivals {
 
   // The strings of a load, in windows of about 1 MB.
   struct Load {
-    static constexpr size_t kMostTrainings = 8, kWindowsForTraining = 32;
+    static constexpr size_t kMaxTrainings = 8, kWindowsForTraining = 32;
     TextSamples samples;
-    size_t plain_bytes = 0, stored_bytes = 0;              // of this window
-    double vain_promise = 1;                               // of the last window for which a training was in vain
-    size_t credit = kMostTrainings * kWindowsForTraining;  // in windows
+    size_t plain_bytes = 0, stored_bytes = 0;             // of this window
+    double vain_promise = 1;                              // of the last window for which a training was in vain
+    size_t credit = kMaxTrainings * kWindowsForTraining;  // in windows
   };
 
   void arrived(Keyspace& keys, int db, const Entry& entry) override;

@@ -684,13 +684,13 @@ void Dict::give_back(uint64_t position, Segment& segment) {
 bool Dict::merge(uint64_t position, Segment& segment) {
   // Merge only if the result is at most about three quarters full. A split leaves far more entries, so segments do not
   // alternate between splitting and merging.
-  constexpr unsigned kMostTogether = 200;
+  constexpr unsigned kMaxTogether = 200;
   const unsigned depth = segment.depth();
-  if (depth == 0 || segment.count() > kMostTogether / 2) return false;
+  if (depth == 0 || segment.count() > kMaxTogether / 2) return false;
   const uint64_t start = position & ~(width(depth) - 1);
   const Ref other_ref = ref_at(start ^ width(depth));
   Segment& other = *segment_of(other_ref);
-  if (depth_of(other_ref) != depth || segment.count() + other.count() > kMostTogether) return false;
+  if (depth_of(other_ref) != depth || segment.count() + other.count() > kMaxTogether) return false;
   Segment::Item items[2 * Segment::kMaxEntries];
   const bool is_upper = (start & width(depth)) != 0;
   unsigned count = (is_upper ? other : segment).collect(items);
@@ -703,8 +703,8 @@ bool Dict::merge(uint64_t position, Segment& segment) {
   const int64_t expiry_ms = std::min(segment.next_expiry_ms(), other.next_expiry_ms());
   Segment::Ptr both = Segment::build({items, count}, depth - 1, smallest(), expiry_ms);
   // Where all entries are at one end they need more buckets than their number does, and would soon be split again.
-  constexpr unsigned kMostBuckets = 47;
-  if (both == nullptr || both->buckets().count > kMostBuckets) return false;
+  constexpr unsigned kMaxBuckets = 47;
+  if (both == nullptr || both->buckets().count > kMaxBuckets) return false;
   install(start & ~width(depth), std::move(both));
   discard(&segment);
   discard(&other);

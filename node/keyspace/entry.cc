@@ -23,10 +23,10 @@ void Entry::drop_payload() {
 
 Entry::Payload Entry::payload_for_plain(size_t length, size_t head) {
   // A second block costs an allocation for each write and a cache miss for each read. A short string never gains as much.
-  constexpr size_t kLeastGain = 64, kShort = 256;
+  constexpr size_t kMinGain = 64, kShort = 256;
   if (length <= kShort) return Payload::embedded;
   if (length > kMaxEmbedded) return Payload::external;
-  const bool two = allocation_size(head + 8) + allocation_size(length) + kLeastGain <= allocation_size(head + length);
+  const bool two = allocation_size(head + 8) + allocation_size(length) + kMinGain <= allocation_size(head + length);
   return two ? Payload::beside : Payload::embedded;
 }
 

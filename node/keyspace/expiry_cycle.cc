@@ -5,8 +5,8 @@
 namespace holdfast::node {
 namespace {
 
-constexpr size_t kLeastDatabases = 16;
-constexpr size_t kLeastSegments = 1000;  // some 300,000 keys
+constexpr size_t kMinDatabases = 16;
+constexpr size_t kMinSegments = 1000;    // some 300,000 keys
 constexpr size_t kSegmentsAtOnce = 250;  // between two looks at the clock
 constexpr size_t kRoundSeconds = 2;      // for a large table
 
@@ -19,7 +19,7 @@ size_t ExpiryCycle::part(size_t count, size_t least) const {
 void ExpiryCycle::begin(const Keyspace& keys, int per_second) {
   if (running()) return;
   per_second_ = static_cast<size_t>(std::max(per_second, 1));
-  databases_left_ = part(static_cast<size_t>(keys.database_count()), kLeastDatabases);
+  databases_left_ = part(static_cast<size_t>(keys.database_count()), kMinDatabases);
   segments_left_ = 0;
 }
 
@@ -33,7 +33,7 @@ void ExpiryCycle::step(Keyspace& keys) {
   if (segments_left_ == 0) {
     if (database_ >= keys.database_count()) database_ = 0;
     keys.sample_expiries(database_);
-    segments_left_ = part(keys.segment_count(database_), kLeastSegments);
+    segments_left_ = part(keys.segment_count(database_), kMinSegments);
   }
   size_t segments = std::min(segments_left_, kSegmentsAtOnce);
   segments_left_ -= segments;

@@ -20,8 +20,8 @@ Keyspace::Keyspace(int databases, RandomSource& random, bool by_slot) : random_(
 Keyspace::~Keyspace() = default;
 
 void Keyspace::add_observer(KeyspaceObserver& observer) {
-  constexpr size_t kMost = 32;
-  HOLDFAST_ASSERT(observer.observed_ == nullptr && observers_.size() < kMost);
+  constexpr size_t kMax = 32;
+  HOLDFAST_ASSERT(observer.observed_ == nullptr && observers_.size() < kMax);
   observer.observed_ = this;
   observer.watching_ = &watching_;
   observer.bit_ = 1u << observers_.size();

@@ -288,9 +288,9 @@ void add_encoding_rows(Registry& r, NodeOptions& o) {
            "Size of one piece of a stream, at most; 0 is no limit.");
   r.integer("stream-node-max-entries", o.engine.encodings.stream_node_entries, 0, kLongMax, kMutable,
             "Entries in one piece of a stream, at most; 0 is no limit.");
-  r.integer("stream-idmp-duration", o.engine.producer_memory.seconds, 1, ProducerMemory::kMostSeconds, kMutable | kOwn,
+  r.integer("stream-idmp-duration", o.engine.producer_memory.seconds, 1, ProducerMemory::kMaxSeconds, kMutable | kOwn,
             "Seconds for which a new stream remembers what XADD IDMP has added.");
-  r.integer("stream-idmp-maxsize", o.engine.producer_memory.entries, 1, ProducerMemory::kMostEntries, kMutable | kOwn,
+  r.integer("stream-idmp-maxsize", o.engine.producer_memory.entries, 1, ProducerMemory::kMaxEntries, kMutable | kOwn,
             "Entries of each producer that a new stream remembers, at most.");
 }
 

@@ -169,7 +169,7 @@ AofJournal::AofJournal(std::unique_ptr<File> file, uint64_t bytes, uint64_t nonc
 bool AofJournal::has_room(uint64_t bytes, const Place& place, uint64_t known_durable) const {
   const uint64_t size = size_of_record(bytes);
   const Half &now = halves_[current_], &other = halves_[1 - current_];
-  if (bytes > kMostRecord || size > now.end - now.begin) return false;
+  if (bytes > kMaxRecord || size > now.end - now.begin) return false;
   return size <= now.end - now.next || known_durable >= other.offset || place.file_durable == place.begin;
 }
 

@@ -28,13 +28,13 @@ namespace holdfast::node {
 class AofJournal {
  public:
   static constexpr uint64_t kBytes = 8 * 1024 * 1024;
-  static constexpr uint64_t kMostRecord = 64 * 1024;  // larger writes are not worth writing twice
+  static constexpr uint64_t kMaxRecord = 64 * 1024;  // larger writes are not worth writing twice
 
   // Creates a durable journal for `file_name`, in the same folder. `bytes` must make two halves of whole blocks.
   static Result<std::unique_ptr<AofJournal>> create(FileSystem& fs, std::string path, std::string_view file_name,
                                                     uint64_t bytes = kBytes);
 
-  // Offsets count all bytes that were ever logged (AppendOnlyLog).
+  // Offsets count all bytes that were ever logged (AofWriter).
   struct Place {
     uint64_t position = 0;      // in the log's file
     uint64_t begin = 0;         // its offset

@@ -14,7 +14,7 @@
 namespace holdfast::node {
 
 AppendOnlyFile::AppendOnlyFile(FileSystem& fs, const Clock& clock, KeptData& kept, Options options,
-                               AppendOnlyLog::Notify notify, PositionSource position)
+                               AofWriter::Notify notify, PositionSource position)
     : fs_(fs),
       clock_(clock),
       kept_(kept),
@@ -91,7 +91,7 @@ Result<> AppendOnlyFile::take_over_old_file() {
 }
 
 Result<> AppendOnlyFile::open(const DataSource& source, const RdbHeader& header) {
-  HOLDFAST_ASSERT(state_ == State::off && !log_);
+  HOLDFAST_ASSERT(state_ == State::off && !writer_);
   if (auto made = make_folder(); !made) return made;
   if (auto synced = sync_loaded(); !synced) return synced;
   AofManifest manifest = manifest_;
@@ -131,7 +131,7 @@ Result<> AppendOnlyFile::open(const DataSource& source, const RdbHeader& header)
   earlier_bytes_ = rewrite_base_bytes_ - std::min(*bytes, rewrite_base_bytes_);
   state_ = State::on;
   start_log(std::move(file), *bytes);
-  if (const std::string head = file_head(); !head.empty()) log_->annotate(head);
+  if (const std::string head = file_head(); !head.empty()) writer_->annotate(head);
   remove_history();
   use_journal();
   return {};
@@ -178,7 +178,7 @@ Result<> AppendOnlyFile::persist(const AofManifest& manifest) {
   // Held open while it is replaced, so that the log thread, not the executor, waits for its blocks to be freed.
   auto held = fs_.open(path_of(names_.manifest()), FileSystem::Mode::read);
   auto done = atomic_replace(fs_, path_of(names_.manifest()), manifest.format());
-  if (held && log_) log_->dispose(std::move(*held));
+  if (held && writer_) writer_->dispose(std::move(*held));
   if (done) return done;
   return std::unexpected(Error{fmt::format("Can't write the AOF manifest {}: {}", names_.manifest(), done.error().text),
                                done.error().code});
@@ -197,70 +197,70 @@ std::string AppendOnlyFile::file_head() const {
 }
 
 void AppendOnlyFile::start_log(std::unique_ptr<File> file, uint64_t bytes) {
-  log_ = std::make_unique<AppendOnlyLog>(
-      std::move(file), bytes, clock_,
-      AppendOnlyLog::Options{.policy = options_.fsync, .timestamps = options_.timestamps}, notify_);
+  writer_ = std::make_unique<AofWriter>(std::move(file), bytes, clock_,
+                                        AofWriter::Options{.policy = options_.fsync, .timestamps = options_.timestamps},
+                                        notify_);
 }
 
 // Needs no journal while the first base is written: nobody waits for the disk, and the increment has no name yet.
 void AppendOnlyFile::use_journal() {
   if (state_ != State::on || options_.fsync != FsyncPolicy::always || options_.journal_bytes == 0) return;
-  log_->use_journal(fs_, path_of(names_.journal()), manifest_.incrementals().back().name, options_.journal_bytes);
+  writer_->use_journal(fs_, path_of(names_.journal()), manifest_.incrementals().back().name, options_.journal_bytes);
 }
 
 void AppendOnlyFile::stop_log() {
-  if (!log_) return;
-  (void)log_->close();  // its failure was reported when it happened
-  offset_base_ += log_->appended_offset();
-  earlier_fsyncs_.add(log_->fsync_durations());
-  log_.reset();
+  if (!writer_) return;
+  (void)writer_->close();  // its failure was reported when it happened
+  offset_base_ += writer_->appended_offset();
+  earlier_fsyncs_.add(writer_->fsync_durations());
+  writer_.reset();
 }
 
 metrics::LatencyHistogram AppendOnlyFile::fsync_durations() const {
   metrics::LatencyHistogram all = earlier_fsyncs_;
-  if (log_) all.add(log_->fsync_durations());
+  if (writer_) all.add(writer_->fsync_durations());
   return all;
 }
 
 void AppendOnlyFile::feed(int db, std::span<const std::string_view> argv) {
-  if (log_) log_->feed(db, argv);
+  if (writer_) writer_->feed(db, argv);
 }
 
 void AppendOnlyFile::flush() {
-  if (log_) log_->flush();
+  if (writer_) writer_->flush();
 }
 
 void AppendOnlyFile::annotate(const ReplicationPosition& position) {
-  if (log_) log_->annotate(aof::format_replication(position));
+  if (writer_) writer_->annotate(aof::format_replication(position));
 }
 
 void AppendOnlyFile::note_place() {
-  if (!log_ || !log_->has_news()) return;
+  if (!writer_ || !writer_->has_news()) return;
   const auto position = position_ ? position_() : std::nullopt;
   std::optional<aof::StreamPlace> place;
   if (position && position->stream_db >= 0) place = {position->offset, position->stream_db};
-  log_->note_place(place);
+  writer_->note_place(place);
 }
 
-uint64_t AppendOnlyFile::appended_offset() const { return offset_base_ + (log_ ? log_->appended_offset() : 0); }
+uint64_t AppendOnlyFile::appended_offset() const { return offset_base_ + (writer_ ? writer_->appended_offset() : 0); }
 
-uint64_t AppendOnlyFile::durable_offset() const { return offset_base_ + (log_ ? log_->durable_offset() : 0); }
+uint64_t AppendOnlyFile::durable_offset() const { return offset_base_ + (writer_ ? writer_->durable_offset() : 0); }
 
 std::string AppendOnlyFile::misconf_text() const {
-  const auto error = failure_ || !log_ ? failure_ : log_->last_error();
+  const auto error = failure_ || !writer_ ? failure_ : writer_->last_error();
   return error ? aof_misconf_text(*error) : std::string();
 }
 
 void AppendOnlyFile::set_fsync_policy(FsyncPolicy policy) {
   options_.fsync = policy;
   note_place();
-  if (log_) log_->set_policy(policy);
+  if (writer_) writer_->set_policy(policy);
   use_journal();
 }
 
 void AppendOnlyFile::set_timestamps(bool enabled) {
   options_.timestamps = enabled;
-  if (log_) log_->set_timestamps(enabled);
+  if (writer_) writer_->set_timestamps(enabled);
 }
 
 Result<> AppendOnlyFile::enable() {
@@ -301,9 +301,9 @@ Result<> AppendOnlyFile::close(const DataSource& source, const RdbHeader& header
   if (state_ == State::on) {
     if (header.replication && !failed()) {
       annotate(*header.replication);
-      log_->note_place({{header.replication->offset, std::max(0, header.replication->stream_db)}});
+      writer_->note_place({{header.replication->offset, std::max(0, header.replication->stream_db)}});
     }
-    if (log_->close() && !base_elsewhere_) {
+    if (writer_->close() && !base_elsewhere_) {
       stop_log();
       state_ = State::off;
       return {};
@@ -321,7 +321,7 @@ Result<> AppendOnlyFile::close(const DataSource& source, const RdbHeader& header
 }
 
 Result<> AppendOnlyFile::write_last_base(const DataSource& source, const RdbHeader& header) {
-  HOLDFAST_ASSERT(!rewriting_ && !log_);
+  HOLDFAST_ASSERT(!rewriting_ && !writer_);
   if (auto entered = enter_directory(); !entered) return entered;
   AofManifest manifest = manifest_;
   auto written = write_base(manifest, source, header);
@@ -346,8 +346,8 @@ std::vector<std::string> AppendOnlyFile::files() const {
 AppendOnlyFile::Stats AppendOnlyFile::stats() const {
   Stats stats;
   stats.base_bytes = rewrite_base_bytes_;
-  stats.current_bytes = earlier_bytes_ + (log_ ? log_->file_bytes() : 0);
-  stats.delayed_syncs = log_ ? log_->delayed_syncs() : 0;
+  stats.current_bytes = earlier_bytes_ + (writer_ ? writer_->file_bytes() : 0);
+  stats.delayed_syncs = writer_ ? writer_->delayed_syncs() : 0;
   stats.rewrites = rewrites_;
   stats.consecutive_rewrite_failures = backoff_.failures();
   stats.last_rewrite_ok = last_rewrite_ok_;
@@ -358,7 +358,7 @@ AppendOnlyFile::Stats AppendOnlyFile::stats() const {
 
 void AppendOnlyFile::reset_stats() {
   rewrites_ = 0;
-  if (log_) log_->reset_delayed_syncs();
+  if (writer_) writer_->reset_delayed_syncs();
 }
 
 // Deals with what a crash, or a user, has left in the folder beside the files that the manifest names.
@@ -490,7 +490,7 @@ Result<> AppendOnlyFile::set_strangers_aside(const AofManifest& ours) {
 namespace {
 constexpr Nanos kFirstBaseRetry = Seconds(5);
 constexpr int kRest = 4;  // as a multiple of the time that the try took
-constexpr Nanos kMostRest = std::chrono::minutes(5);
+constexpr Nanos kMaxRest = std::chrono::minutes(5);
 }  // namespace
 
 std::string AppendOnlyFile::temporary_base_path() const {
@@ -499,8 +499,8 @@ std::string AppendOnlyFile::temporary_base_path() const {
 
 bool AppendOnlyFile::rewrite_wanted(Instant now) const {
   if (rewriting_) return false;
-  if (state_ == State::waiting_rewrite || (base_elsewhere_ && !failed()) || (log_ && log_->broken())) {
-    const Nanos rest = std::clamp(kRest * last_rewrite_duration_.value_or(Nanos(0)), kFirstBaseRetry, kMostRest);
+  if (state_ == State::waiting_rewrite || (base_elsewhere_ && !failed()) || (writer_ && writer_->broken())) {
+    const Nanos rest = std::clamp(kRest * last_rewrite_duration_.value_or(Nanos(0)), kFirstBaseRetry, kMaxRest);
     return !last_rewrite_failure_ || now - *last_rewrite_failure_ >= rest;
   }
   return rewrite_scheduled_ && !failed();
@@ -513,10 +513,10 @@ std::optional<int64_t> AppendOnlyFile::automatic_rewrite_due(const RewriteRule& 
 
 Result<> AppendOnlyFile::start_rewrite(const RdbHeader& header, SnapshotSaver& saver) {
   if (rewriting_) return fail("Background append only file rewriting already in progress");
-  if (log_ && log_->failed() && !log_->broken()) return fail("There is no room on the disk");
+  if (writer_ && writer_->failed() && !writer_->broken()) return fail("There is no room on the disk");
   rewrite_scheduled_ = false;
   rewrite_started_ = clock_.now();
-  if (log_ && log_->broken()) give_up_log();
+  if (writer_ && writer_->broken()) give_up_log();
   const std::string before = directory_;
   auto begun = enter_directory();
   if (begun) begun = begin_files();
@@ -545,7 +545,7 @@ Result<> AppendOnlyFile::start_rewrite(const RdbHeader& header, SnapshotSaver& s
 
 // Stops the log. The files stay as they are until there is a new base.
 void AppendOnlyFile::give_up_log() {
-  failure_ = log_->last_error();
+  failure_ = writer_->last_error();
   stop_log();
   state_ = State::waiting_rewrite;
 }
@@ -569,35 +569,35 @@ Result<> AppendOnlyFile::begin_increment() {
   auto file = create_file(path_of(name));
   if (!file) return std::unexpected(std::move(file.error()));
   note_place();
-  if (log_->rotates_before_sync() && log_->durable_offset() < log_->appended_offset()) {
-    manifest.begin_before_sync({log_->file_bytes(), std::string(trim(fs_.kernel()))});
+  if (writer_->rotates_before_sync() && writer_->durable_offset() < writer_->appended_offset()) {
+    manifest.begin_before_sync({writer_->file_bytes(), std::string(trim(fs_.kernel()))});
   }
   if (auto persisted = persist(manifest); !persisted) {
     // Either manifest may be on disk, so the file stays, empty, and the next attempt reuses its name.
     return persisted;
   }
   manifest_ = std::move(manifest);
-  earlier_bytes_ += log_->file_bytes();
-  log_->rotate(std::move(*file), file_head());
+  earlier_bytes_ += writer_->file_bytes();
+  writer_->rotate(std::move(*file), file_head());
   use_journal();
   return {};
 }
 
 // The increment is not in the manifest: after a crash, the old files (or none) are the log.
 Result<> AppendOnlyFile::begin_temporary_increment() {
-  HOLDFAST_ASSERT(!log_);
+  HOLDFAST_ASSERT(!writer_);
   const std::string name = names_.temporary_incremental();
   log::notice("Creating AOF incr file {} on background rewrite", name);
   auto file = create_file(path_of(name));
   if (!file) return std::unexpected(std::move(file.error()));
   start_log(std::move(*file), 0);
-  if (const std::string head = file_head(); !head.empty()) log_->annotate(head);
+  if (const std::string head = file_head(); !head.empty()) writer_->annotate(head);
   return {};
 }
 
 void AppendOnlyFile::rewrite_finished(const SnapshotResult& result) {
   Result<> installed = result.outcome;
-  if (installed && state_ == State::waiting_rewrite && log_->failed()) {
+  if (installed && state_ == State::waiting_rewrite && writer_->failed()) {
     installed = fail("the new append only file could not be written");
   }
   if (installed) installed = install_base();
@@ -627,7 +627,7 @@ void AppendOnlyFile::rewrite_finished(const SnapshotResult& result) {
 Result<> AppendOnlyFile::install_base() {
   AofManifest manifest = manifest_;
   const bool waiting = state_ == State::waiting_rewrite;
-  const std::string base = manifest.replace_base(names_, rewrite_rdb_, log_ && !waiting ? 1 : 0);
+  const std::string base = manifest.replace_base(names_, rewrite_rdb_, writer_ && !waiting ? 1 : 0);
   auto done = fs_.rename(temporary_base_path(), path_of(base));
   std::string increment;
   if (done && waiting) {
@@ -676,14 +676,14 @@ void AppendOnlyFile::remove_history() {
     log::notice("Removing the history file {} in the background", file.name);
     auto opened = fs_.open(path_of(file.name), FileSystem::Mode::read);
     (void)fs_.remove(path_of(file.name));
-    if (opened && log_) held.push_back(std::move(*opened));
+    if (opened && writer_) held.push_back(std::move(*opened));
   }
   AofManifest manifest = manifest_;
   manifest.forget_history();
   // If this fails, the next start finds a history of missing files, which is harmless.
   if (persist(manifest)) manifest_ = std::move(manifest);
   // Only now: the syncs of the manifest would wait behind the freeing.
-  for (auto& file : held) log_->dispose(std::move(file));
+  for (auto& file : held) writer_->dispose(std::move(file));
 }
 
 }  // namespace holdfast::node

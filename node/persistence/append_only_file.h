@@ -13,7 +13,7 @@
 // once there is room. If the log is broken, it needs a new base (rewrite_wanted()); until the manifest names that, the
 // old files stay, and hold every write that was accepted.
 //
-// Executor thread only, except for `notify` (log thread; see AppendOnlyLog).
+// Executor thread only, except for `notify` (log thread; see AofWriter).
 #pragma once
 
 #include <cstdint>
@@ -31,7 +31,7 @@
 #include "node/keyspace/data_visitor.h"
 #include "node/keyspace/effect_sink.h"
 #include "node/persistence/aof_loader.h"
-#include "node/persistence/aof_log.h"
+#include "node/persistence/aof_writer.h"
 #include "node/persistence/save_policy.h"
 #include "node/snapshot/snapshot.h"
 
@@ -57,7 +57,7 @@ class AppendOnlyFile final : public EffectSink {
   using PositionSource = std::function<std::optional<ReplicationPosition>()>;
 
   // `kept` takes what is cut off or replaced although it holds data.
-  AppendOnlyFile(FileSystem& fs, const Clock& clock, KeptData& kept, Options options, AppendOnlyLog::Notify notify,
+  AppendOnlyFile(FileSystem& fs, const Clock& clock, KeptData& kept, Options options, AofWriter::Notify notify,
                  PositionSource position = {});
   ~AppendOnlyFile() override;
 
@@ -71,26 +71,26 @@ class AppendOnlyFile final : public EffectSink {
   // --- Logging.
   void feed(int db, std::span<const std::string_view> argv) override;
   void flush();  // at the end of a turn, and a few times a second when idle; check failed() afterwards
-  // Call it at the end of a turn in which somebody began to wait for the disk. See AppendOnlyLog::sync_now().
+  // Call it at the end of a turn in which somebody began to wait for the disk. See AofWriter::sync_now().
   void sync_now() {
-    if (log_) log_->sync_now();
+    if (writer_) writer_->sync_now();
   }
   void annotate(const ReplicationPosition& position);  // not inside a transaction
-  // Notes the current position behind what was fed, if anything was (see AppendOnlyLog). Call it before flush().
+  // Notes the current position behind what was fed, if anything was (see AofWriter). Call it before flush().
   void note_place();
   State state() const { return state_; }
   // Offsets grow for the life of this object, on or off. If nothing is logged, everything counts as durable.
   uint64_t appended_offset() const;
   uint64_t durable_offset() const;
   // Returns the offset up to which a sync is done or requested.
-  uint64_t sync_requested_offset() const { return offset_base_ + (log_ ? log_->sync_requested_offset() : 0); }
+  uint64_t sync_requested_offset() const { return offset_base_ + (writer_ ? writer_->sync_requested_offset() : 0); }
   // Returns whether replies must wait for durable_offset(). Once the log has failed, there is nothing to wait for.
   bool gates_replies() const { return state_ == State::on && options_.fsync == FsyncPolicy::always && !failed(); }
-  bool failed() const { return failure_ || (log_ && log_->failed()); }
-  bool waits_for_room() const { return log_ && log_->failed() && !log_->broken(); }
+  bool failed() const { return failure_ || (writer_ && writer_->failed()); }
+  bool waits_for_room() const { return writer_ && writer_->failed() && !writer_->broken(); }
   // Tries again to write: there may be room by now.
   void try_again() {
-    if (log_) log_->try_again();
+    if (writer_) writer_->try_again();
   }
   metrics::LatencyHistogram fsync_durations() const;  // for the life of this object
   std::string misconf_text() const;
@@ -99,9 +99,9 @@ class AppendOnlyFile final : public EffectSink {
   Options& options() { return options_; }
   void set_fsync_policy(FsyncPolicy policy);
   void set_timestamps(bool enabled);
-  // no-appendfsync-on-rewrite while a snapshot is written: see AppendOnlyLog::set_sync_paused().
+  // no-appendfsync-on-rewrite while a snapshot is written: see AofWriter::set_sync_paused().
   void pause_syncs(bool paused) {
-    if (log_) log_->set_sync_paused(paused);
+    if (writer_) writer_->set_sync_paused(paused);
   }
   // appendonly yes: requests the first rewrite (rewrite_wanted()). Does nothing if already on.
   Result<> enable();
@@ -138,7 +138,7 @@ class AppendOnlyFile final : public EffectSink {
   };
   Stats stats() const;
   void reset_stats();  // CONFIG RESETSTAT: restarts the counters at 0
-  uint64_t buffered_bytes() const { return log_ ? log_->buffered_bytes() : 0; }  // not yet written
+  uint64_t buffered_bytes() const { return writer_ ? writer_->buffered_bytes() : 0; }  // not yet written
   const AofManifest& manifest() const { return manifest_; }
   // Returns whether files of the log are still in the folder where it was before `dir` changed.
   bool between_folders() const { return state_ != State::off && (base_elsewhere_ || directory_ != options_.directory); }
@@ -181,16 +181,16 @@ class AppendOnlyFile final : public EffectSink {
   Options options_;
   std::string directory_;  // where the files are
   const AofNames names_;
-  const AppendOnlyLog::Notify notify_;
+  const AofWriter::Notify notify_;
   const PositionSource position_;
 
   State state_ = State::off;
   bool base_elsewhere_ = false;  // the increment is in a new folder, where it cannot be loaded without a new base
   AofManifest manifest_;
   bool manifest_outdated_ = false;  // at start: the one on disk must be replaced
-  std::unique_ptr<AppendOnlyLog> log_;
+  std::unique_ptr<AofWriter> writer_;
   std::optional<Error> failure_;  // of the previous log; in waiting_rewrite, nothing is accepted until there is a base
-  uint64_t offset_base_ = 0;      // bytes fed before log_ began
+  uint64_t offset_base_ = 0;      // bytes fed before writer_ began
   metrics::LatencyHistogram earlier_fsyncs_;
   uint64_t earlier_bytes_ = 0;  // of the base and the increments before the current one
   uint64_t rewrite_base_bytes_ = 0;

@@ -32,7 +32,7 @@ class ReplicationHost : public FullSyncHost {
   // leads to a database that this node does not have.
   virtual Result<> execute_from_primary(std::span<const std::string_view> argv) = 0;
   // Returns whether CLIENT PAUSE holds up the primary's stream. Received bytes then wait for
-  // NodeReplication::pause_ended().
+  // RoleDriver::pause_ended().
   virtual bool stream_paused() const { return false; }
   // Returns whether a command that has not ended lets the event loop go on: a long script, DEBUG RELOAD. Nothing from the
   // primary may be processed until pause_ended().
@@ -88,7 +88,7 @@ class ReplicationHost : public FullSyncHost {
   // Replication::writes() says so. With `on` again, those that wait are looked at anew.
   virtual void freeze_data(bool on) { (void)on; }
   // Returns up to where an append-only file that has all of the data has the stream on disk; nothing: there is no such file.
-  virtual std::optional<int64_t> logged_offset() const { return std::nullopt; }
+  virtual std::optional<int64_t> durable_replication_offset() const { return std::nullopt; }
   // Has replies to writes wait until the file has them on disk, whatever appendfsync says.
   virtual void sync_each_write(bool on) { (void)on; }
   // Has replies to clients wait until enough copies have what they depend on, which at first is all of the data. Without

@@ -1,7 +1,7 @@
 // The interface of replication for commands: REPLICAOF, ROLE, WAIT, INFO, REPLCONF, PSYNC and SYNC are thin wrappers
 // around it.
 //
-// node/commands depends on this interface only; node/io implements it (node_replication.h). Executor thread only. No
+// node/commands depends on this interface only; node/io implements it (role_driver.h). Executor thread only. No
 // call blocks or re-enters the command that called it: callbacks run later, from the event loop.
 #pragma once
 
@@ -176,7 +176,7 @@ class Replication {
   virtual void cancel_wait(WaitToken token) = 0;  // the client disconnected; `done` is not called
 
   // Reports the offset up to which the append-only file is on disk; empty if the file is off.
-  virtual void log_synced(std::optional<uint64_t> offset) = 0;
+  virtual void aof_synced(std::optional<uint64_t> offset) = 0;
 
   // The replicas' side of the protocol. `argv` includes the command's name. The caller must have checked the arity.
   virtual ProtocolReply replconf(server::Session& session, std::span<const std::string_view> argv) = 0;

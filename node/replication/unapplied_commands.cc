@@ -12,7 +12,7 @@ bool UnappliedCommands::add(std::string_view name, Instant now) {
   std::ranges::replace_if(
       last_, [](char c) { return c <= ' ' || c > '~'; }, '?');
   std::erase_if(logged_, [&](const auto& entry) { return now - entry.second >= kLogPeriod; });
-  if (logged_.size() >= kMostNames) return false;
+  if (logged_.size() >= kMaxNames) return false;
   return logged_.emplace(last_, now).second;
 }
 

@@ -22,7 +22,7 @@ class UnappliedCommands {
 
  private:
   static constexpr Seconds kLogPeriod{60};
-  static constexpr size_t kMostNames = 64;  // that are told apart
+  static constexpr size_t kMaxNames = 64;  // that are told apart
 
   uint64_t count_ = 0;
   std::string last_;

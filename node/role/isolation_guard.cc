@@ -8,7 +8,7 @@ namespace holdfast::node {
 namespace {
 
 constexpr Millis kSameSign{50};  // the kernel reports the age of the last bytes only roughly
-constexpr size_t kMostNames = 16;
+constexpr size_t kMaxNames = 16;
 
 }  // namespace
 
@@ -33,7 +33,7 @@ IsolationGuard::Sentinel& IsolationGuard::sentinel(const Hello& hello, Instant n
   auto found = std::ranges::find_if(sentinels_, same);
   if (found == sentinels_.end()) found = std::ranges::find(sentinels_, hello.sentinel, &Sentinel::address);
   if (found == sentinels_.end()) {
-    if (sentinels_.size() == kMostSentinels) sentinels_.erase(sentinels_.begin());
+    if (sentinels_.size() == kMaxSentinels) sentinels_.erase(sentinels_.begin());
     sentinels_.push_back({});
     found = sentinels_.end() - 1;
   }
@@ -52,7 +52,7 @@ bool IsolationGuard::calls_us(const Hello& hello) {
   const auto known = std::ranges::find(names_, hello.primary_name, &Name::group);
   if (refusing()) return known != names_.end() && known->address == hello.primary;
   if (known == names_.end()) {
-    if (names_.size() == kMostNames) names_.erase(names_.begin());
+    if (names_.size() == kMaxNames) names_.erase(names_.begin());
     names_.push_back({hello.primary_name, hello.primary, hello.config_epoch});
   } else if (hello.config_epoch >= known->epoch) {
     *known = {hello.primary_name, hello.primary, hello.config_epoch};

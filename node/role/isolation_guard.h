@@ -30,9 +30,9 @@ namespace holdfast::node {
 class IsolationGuard {
  public:
   static constexpr Seconds kApart{1};
-  static constexpr Millis kChatter{1200};  // a live peer sends something at least this often
-  static constexpr Seconds kForget{60};    // forget a sentinel that is silent for this long while others are heard
-  static constexpr size_t kMostSentinels = 256;  // keep the newest ones
+  static constexpr Millis kChatter{1200};       // a live peer sends something at least this often
+  static constexpr Seconds kForget{60};         // forget a sentinel that is silent for this long while others are heard
+  static constexpr size_t kMaxSentinels = 256;  // keep the newest ones
 
   // A client connection, and when its last bytes arrived at this machine.
   struct Sign {

@@ -22,7 +22,7 @@ void ReplicaRecord::go_on_as(const RunId& id, const RunId& former, int64_t forme
   std::erase_if(history, [&](const Part& part) { return part.id == id; });
   if (!former.is_zero() && !knows(former)) history.push_back({former, former_until});
   history.push_back({id, kOpen});
-  if (history.size() > kMostParts) history.erase(history.begin(), history.end() - kMostParts);
+  if (history.size() > kMaxParts) history.erase(history.begin(), history.end() - kMaxParts);
 }
 
 std::string ReplicaRecord::text() const {

@@ -17,7 +17,7 @@
 namespace holdfast::node {
 
 struct ReplicaRecord {
-  static constexpr size_t kMostParts = 64;
+  static constexpr size_t kMaxParts = 64;
   static constexpr int64_t kOpen = std::numeric_limits<int64_t>::max();
 
   // A replication id, and up to which offset the data set belongs to it.

@@ -9,7 +9,7 @@
 #include "common/base/endpoint.h"
 #include "node/replication/replication.h"
 #include "node/replication/replication_log.h"
-#include "node/role/failover.h"
+#include "node/role/handover.h"
 
 namespace holdfast::node {
 

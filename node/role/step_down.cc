@@ -31,7 +31,7 @@ void StepDown::note_ours(const Hello& hello) {
     return;
   }
   groups_.push_back({hello.primary_name, hello.config_epoch});
-  if (groups_.size() > kMostGroups) groups_.pop_front();
+  if (groups_.size() > kMaxGroups) groups_.pop_front();
 }
 
 void StepDown::note_replicas(std::span<const Endpoint> replicas) {
@@ -39,7 +39,7 @@ void StepDown::note_replicas(std::span<const Endpoint> replicas) {
     Endpoint replica = in_one_spelling(told);
     if (std::ranges::find(replicas_, replica) != replicas_.end()) continue;
     replicas_.push_back(std::move(replica));
-    if (replicas_.size() > kMostReplicas) replicas_.pop_front();
+    if (replicas_.size() > kMaxReplicas) replicas_.pop_front();
   }
 }
 
@@ -58,7 +58,7 @@ std::optional<Endpoint> StepDown::heard(const Hello& hello, bool names_us, std::
     looked_at_ = std::move(announced);
     looks_ = 0;
   }
-  if (looks_ == kMostLooks) return std::nullopt;
+  if (looks_ == kMaxLooks) return std::nullopt;
   ++looks_;
   looking_ = true;
   return hello.primary;

@@ -8,7 +8,7 @@
 //     a stranger could make it connect, and send its password, to any address.
 //   - The successor must itself report that it is a primary (ROLE), of a history that was ours up to an offset that we
 //     have reached (master_replid2 and second_repl_offset of INFO): it was promoted while we were its primary.
-// It looks once at a time, again kPause after a failed look, and at most kMostLooks times for one announcement. If it
+// It looks once at a time, again kPause after a failed look, and at most kMaxLooks times for one announcement. If it
 // knows too little, it does nothing: the sentinels demote it as they would any other node.
 #pragma once
 
@@ -31,9 +31,9 @@ namespace holdfast::node {
 class StepDown {
  public:
   static constexpr Seconds kPause{1};
-  static constexpr unsigned kMostLooks = 10;
-  static constexpr size_t kMostGroups = 16;     // remembered, the newest ones
-  static constexpr size_t kMostReplicas = 256;  // likewise
+  static constexpr unsigned kMaxLooks = 10;
+  static constexpr size_t kMaxGroups = 16;     // remembered, the newest ones
+  static constexpr size_t kMaxReplicas = 256;  // likewise
 
   // Processes a hello that was published on this node, which is a primary. `names_us`: its primary has our address.
   // `replicas` are those attached now. Returns the successor to look at, if there is reason to. The look ends with

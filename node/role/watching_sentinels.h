@@ -20,7 +20,7 @@ class WatchingSentinels {
 
   // `connection`: the id of the client that published the hello.
   void heard(uint64_t connection, const Hello& hello) {
-    if (sentinels_.size() >= kMost && !sentinels_.contains(connection)) return;
+    if (sentinels_.size() >= kMax && !sentinels_.contains(connection)) return;
     sentinels_[connection] = {hello.run_id, hello.sentinel};
   }
   void closed(uint64_t connection) {
@@ -38,7 +38,7 @@ class WatchingSentinels {
   }
 
  private:
-  static constexpr size_t kMost = 256;  // anybody may publish hellos
+  static constexpr size_t kMax = 256;  // anybody may publish hellos
 
   std::map<uint64_t, Sentinel> sentinels_;
 };

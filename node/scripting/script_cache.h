@@ -29,7 +29,7 @@ struct Script final : Program {
 
 class ScriptCache {
  public:
-  static constexpr size_t kMostEvaluated = 500;
+  static constexpr size_t kMaxEvaluated = 500;
 
   explicit ScriptCache(RandomSource& random) : interpreter_(random, Interpreter::Runs::scripts) {}
   ScriptCache(const ScriptCache&) = delete;

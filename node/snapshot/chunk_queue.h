@@ -20,7 +20,7 @@ namespace holdfast::node {
 
 class ChunkQueue {
  public:
-  static constexpr size_t kMost = 64;  // capacity in chunks
+  static constexpr size_t kMax = 64;  // capacity in chunks
   using Handed = std::shared_ptr<Chunk>;
 
   ChunkQueue();
@@ -50,8 +50,8 @@ class ChunkQueue {
   template <size_t N>
   using Ring = boost::lockfree::spsc_queue<Handed, boost::lockfree::capacity<N>>;
 
-  Ring<kMost> queue_;
-  Ring<2 * kMost> used_;
+  Ring<kMax> queue_;
+  Ring<2 * kMax> used_;
   std::counting_semaphore<> tokens_{0};  // one for each chunk in queue_, for the end, and for each wake()
   ::sem_t worked_off_;  // posted for an executor that waits; the standard's would yield the processor before it sleeps
   std::atomic<bool> executor_waits_{false};

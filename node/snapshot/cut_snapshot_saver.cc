@@ -172,7 +172,7 @@ void CutSnapshotSaver::abandon() {
   on_finished_ = nullptr;
   if (writer_->abort()) abandoned_.push_back(std::move(writer_));
   writer_.reset();
-  if (abandoned_.size() > kMostAbandoned) abandoned_.erase(abandoned_.begin());
+  if (abandoned_.size() > kMaxAbandoned) abandoned_.erase(abandoned_.begin());
 }
 
 void CutSnapshotSaver::stop() {

@@ -58,7 +58,7 @@ class CutSnapshotSaver final : public SnapshotSaver {
  private:
   static constexpr size_t kQueue = 4;  // chunks that wait for the writer, unless writes hand over more
   static constexpr size_t kPressingBytes = 24 * 1024 * 1024;
-  static constexpr size_t kMostAbandoned = 4;
+  static constexpr size_t kMaxAbandoned = 4;
 
   void copy(Instant until);
   void hand_over(RecordStream& records, bool all);

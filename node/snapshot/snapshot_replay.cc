@@ -16,7 +16,7 @@ namespace {
 
 // Long strings of up to this size are put together again, so that they can be compressed; longer ones are written as
 // they come.
-constexpr uint64_t kMostCompressed = 16 * 1024 * 1024;
+constexpr uint64_t kMaxCompressed = 16 * 1024 * 1024;
 
 class RdbReplay final : public SnapshotReplay {
  public:
@@ -56,7 +56,7 @@ class RdbReplay final : public SnapshotReplay {
   }
   void on_string(std::string_view text) override { writer_.encoder().put_string(text); }
   void on_long_text(uint64_t bytes) override {
-    if (bytes > kMostCompressed) return writer_.encoder().put_length(bytes);
+    if (bytes > kMaxCompressed) return writer_.encoder().put_length(bytes);
     missing_ = bytes;
     long_text_.reserve(bytes);
   }

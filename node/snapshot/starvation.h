@@ -13,10 +13,10 @@ namespace holdfast::node {
 class Starvation {
  public:
   static constexpr Millis kBetweenLooks{50}, kWindow{1000};
-  static constexpr Millis kLongest{1500};  // between looks; after more the process stood still, which proves nothing
-  static constexpr int kLooks = 3;         // in a window, at least
-  static constexpr double kLeast = 0.3;    // of the time left to it ...
-  static constexpr double kLeastOfAll = 0.01;  // ... and of the time that passes, if any was left
+  static constexpr Millis kLongest{1500};    // between looks; after more the process stood still, which proves nothing
+  static constexpr int kLooks = 3;           // in a window, at least
+  static constexpr double kMin = 0.3;        // of the time left to it ...
+  static constexpr double kMinOfAll = 0.01;  // ... and of the time that passes, if any was left
 
   explicit Starvation(Instant now) : looked_at_(now), since_(now) {}
   bool due(Instant now) const { return now - looked_at_ >= kBetweenLooks; }
@@ -33,7 +33,7 @@ class Starvation {
     if (++looks_ < kLooks || now - since_ < kWindow) return false;
     const auto seconds = [](Nanos time) { return static_cast<double>(time.count()) / 1e9; };
     const double was_left = seconds(left - left_then_);
-    const double due = std::max(kLeast * was_left, kLeastOfAll * seconds(now - since_));
+    const double due = std::max(kMin * was_left, kMinOfAll * seconds(now - since_));
     const bool starved = wanted_ * 2 > looks_ && was_left > 0 && seconds(cpu - cpu_then_) < due;
     begin(now, cpu, left);
     return starved;

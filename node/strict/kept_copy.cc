@@ -9,7 +9,7 @@ namespace holdfast::node {
 void KeptCopy::mark(const Mark& newest) {
   if (!marks.empty() && marks.back().epoch == newest.epoch) return;
   marks.push_back(newest);
-  if (marks.size() > kMostMarks) marks.erase(marks.begin());
+  if (marks.size() > kMaxMarks) marks.erase(marks.begin());
 }
 
 std::optional<EpochPromise::Kept> KeptCopy::at(int64_t offset) const {
@@ -37,7 +37,7 @@ std::optional<KeptCopy> parse_kept_copy(std::string_view text) {
   if (!text.ends_with('\n')) return std::nullopt;
   text.remove_suffix(1);
   const auto words = split(text, ' ');
-  if (words.size() < 6 || words.size() > 5 + KeptCopy::kMostMarks || words[0] != kFormat) return std::nullopt;
+  if (words.size() < 6 || words.size() > 5 + KeptCopy::kMaxMarks || words[0] != kFormat) return std::nullopt;
   const auto copy = RunId::parse(words[1]), leader = RunId::parse(words[3]);
   const auto promised = parse_uint64(words[2]), accepted = parse_uint64(words[4]);
   if (!copy || !leader || !promised || !accepted) return std::nullopt;

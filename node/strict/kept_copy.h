@@ -20,7 +20,7 @@ struct KeptCopy {
     int64_t offset = 0;
     bool operator==(const Mark&) const = default;
   };
-  static constexpr size_t kMostMarks = 8;
+  static constexpr size_t kMaxMarks = 8;
 
   EpochPromise::Kept promise;
   std::vector<Mark> marks;  // of the last epochs in the data, the newest last

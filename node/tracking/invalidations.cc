@@ -116,7 +116,7 @@ void Invalidations::inherit_prefixes(server::Session& listener, Heir& heir, cons
   for (const std::string& prefix : from.prefixes) {
     if (heir.prefixes.insert(prefix).second) broadcasts_.add_heir(prefix, listener);
   }
-  if (heir.prefixes.size() <= kMostInheritedPrefixes) return;
+  if (heir.prefixes.size() <= kMaxInheritedPrefixes) return;
   for (const std::string& prefix : std::exchange(heir.prefixes, {})) broadcasts_.remove_heir(prefix, listener);
   server::broadcast(receivers({}, {&listener}), 0, server_->output_memory,
                     [](resp::Writer& writer) { write_message(writer, {}); });

@@ -99,7 +99,7 @@ class Invalidations final : public KeyspaceObserver {
     std::set<std::string, std::less<>> prefixes;
   };
   static constexpr size_t kFewChanges = 1024;
-  static constexpr size_t kMostInheritedPrefixes = 1000;
+  static constexpr size_t kMaxInheritedPrefixes = 1000;
   using Clients = Broadcasts::Clients;
   using Keys = Broadcasts::Keys;
   bool over_limit() const { return most_keys_ != 0 && keys_.size() > most_keys_; }

@@ -19,7 +19,7 @@ constexpr int kZstdLevel = 3;
 constexpr size_t kDictionaryBytes = 32 * 1024;
 
 // By their number; the first stays null.
-constinit std::array<std::atomic<const ZSTD_DDict*>, TextCompressor::kMostDictionaries + 1> dictionaries{};
+constinit std::array<std::atomic<const ZSTD_DDict*>, TextCompressor::kMaxDictionaries + 1> dictionaries{};
 constinit std::atomic<size_t> dictionary_count{0};
 
 template <class Made>
@@ -67,7 +67,7 @@ std::optional<std::string_view> TextCompressor::compress(std::string_view text, 
 
 bool TextCompressor::publish() {
   if (dictionary_.empty() || number_ != 0) return true;
-  if (published() == kMostDictionaries) return false;
+  if (published() == kMaxDictionaries) return false;
   const ZSTD_DDict* digested = allocated(ZSTD_createDDict(dictionary_.data(), dictionary_.size()));
   number_ = static_cast<uint8_t>(++dictionary_count);
   dictionaries[number_].store(digested, std::memory_order_release);
@@ -81,7 +81,7 @@ size_t TextCompressor::published() { return dictionary_count.load(); }
 void TextSamples::add(std::string_view text) {
   constexpr size_t kLongest = 4096;  // behind that, a string is its own dictionary
   bytes_ += texts_.emplace_back(text.substr(0, kLongest)).size();
-  if (bytes_ < kMostBytes) return;
+  if (bytes_ < kMaxBytes) return;
   stride_ *= 2;
   bytes_ = 0;
   for (size_t i = 0; 2 * i < texts_.size(); ++i) {

@@ -26,7 +26,7 @@ void decompress(std::string_view compressed, std::span<char> to);
 // Compresses with one dictionary, or without. One thread at a time.
 class TextCompressor {
  public:
-  static constexpr size_t kMostDictionaries = 63;  // of the process
+  static constexpr size_t kMaxDictionaries = 63;  // of the process
 
   explicit TextCompressor(std::string dictionary = {});
 
@@ -69,7 +69,7 @@ class TextSamples {
   std::unique_ptr<TextCompressor> train(const std::string& present) const;
 
  private:
-  static constexpr size_t kFewest = 100, kMostBytes = size_t{2} << 20;
+  static constexpr size_t kFewest = 100, kMaxBytes = size_t{2} << 20;
 
   std::vector<std::string> texts_;
   size_t bytes_ = 0;

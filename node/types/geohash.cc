@@ -19,8 +19,8 @@ struct Range {
   double min, max;
   double extent() const { return max - min; }
 };
-constexpr Range kLongitudes{-kMostLongitude, kMostLongitude};
-constexpr Range kLatitudes{-kMostLatitude, kMostLatitude};
+constexpr Range kLongitudes{-kMaxLongitude, kMaxLongitude};
+constexpr Range kLatitudes{-kMaxLatitude, kMaxLatitude};
 
 // Moves bit i to bit 2i.
 uint64_t spread(uint32_t bits) {
@@ -76,14 +76,14 @@ double latitude_distance(double a, double b) { return kEarthRadius * std::fabs(r
 
 // Returns a level at which the nine boxes around a point are likely to cover everything within this distance.
 unsigned steps_for(double distance, double latitude) {
-  if (distance == 0) return kMostSteps;
+  if (distance == 0) return kMaxSteps;
   int steps = 1;
   for (; distance < kMercatorMost; distance *= 2) ++steps;
   steps -= 2;  // so that the distance fits into a box in most cases
   // Boxes get narrower towards the poles.
   if (std::fabs(latitude) > 66) --steps;
   if (std::fabs(latitude) > 80) --steps;
-  return static_cast<unsigned>(std::clamp(steps, 1, static_cast<int>(kMostSteps)));
+  return static_cast<unsigned>(std::clamp(steps, 1, static_cast<int>(kMaxSteps)));
 }
 
 Box bounds_of(std::span<const Point> points) {
@@ -157,7 +157,7 @@ Cover cover_polygon(std::span<const Point> vertices) {
     return kLongitudes.extent() / cells * 2 >= bounds.longitudes.extent() &&
            kLatitudes.extent() / cells * 2 >= bounds.latitudes.extent();
   };
-  unsigned steps = kMostSteps;
+  unsigned steps = kMaxSteps;
   while (steps > 1 && !fits(steps)) --steps;
   const Point centre{(bounds.longitudes.min + bounds.longitudes.max) / 2,
                      (bounds.latitudes.min + bounds.latitudes.max) / 2};
@@ -182,20 +182,20 @@ bool is_within(std::span<const Point> vertices, Point point) {
 }  // namespace
 
 bool is_valid(Point point) {
-  return std::fabs(point.longitude) <= kMostLongitude && std::fabs(point.latitude) <= kMostLatitude;
+  return std::fabs(point.longitude) <= kMaxLongitude && std::fabs(point.latitude) <= kMaxLatitude;
 }
 
-uint64_t encode(Point point) { return encode_in(point, kLongitudes, kLatitudes, kMostSteps); }
+uint64_t encode(Point point) { return encode_in(point, kLongitudes, kLatitudes, kMaxSteps); }
 
 Point decode(double score) {
-  const Box box = box_of(bits_of(score), kMostSteps);
+  const Box box = box_of(bits_of(score), kMaxSteps);
   const auto middle = [](Range range, double most) { return std::clamp((range.min + range.max) / 2, -most, most); };
-  return {middle(box.longitudes, kMostLongitude), middle(box.latitudes, kMostLatitude)};
+  return {middle(box.longitudes, kMaxLongitude), middle(box.latitudes, kMaxLatitude)};
 }
 
 Text text_of(double score) {
   constexpr std::string_view kAlphabet = "0123456789bcdefghjkmnpqrstuvwxyz";
-  const uint64_t hash = encode_in(decode(score), kLongitudes, {-90, 90}, kMostSteps);
+  const uint64_t hash = encode_in(decode(score), kLongitudes, {-90, 90}, kMaxSteps);
   Text text;
   for (unsigned i = 0; i < 10; ++i) text[i] = kAlphabet[hash >> (52 - (i + 1) * 5) & 31];
   text[10] = '0';  // 52 bits fill only ten characters of five bits

@@ -21,8 +21,8 @@ struct Point {
   double latitude = 0;
 };
 
-inline constexpr double kMostLongitude = 180, kMostLatitude = 85.05112878;
-inline constexpr unsigned kMostSteps = 26;
+inline constexpr double kMaxLongitude = 180, kMaxLatitude = 85.05112878;
+inline constexpr unsigned kMaxSteps = 26;
 
 // Returns whether a point can be stored.
 bool is_valid(Point point);

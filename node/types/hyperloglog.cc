@@ -18,8 +18,8 @@ constexpr unsigned kHashBits = 64 - kIndexBits;  // remaining bits, for the run 
 constexpr uint64_t kHashSeed = 0xadc83b19;
 constexpr size_t kEncodingAt = 4, kCountAt = 8;
 constexpr char kDense = 0, kSparse = 1;
-constexpr unsigned kMostSparseValue = 32;
-constexpr uint32_t kMostZeros = 64, kMostValues = 4;  // in an opcode of one byte
+constexpr unsigned kMaxSparseValue = 32;
+constexpr uint32_t kMaxZeros = 64, kMaxValues = 4;  // in an opcode of one byte
 
 // MurmurHash64A, by Austin Appleby (public domain).
 uint64_t hash_of(std::string_view bytes) {
@@ -90,7 +90,7 @@ char value_run(uint8_t value, uint32_t length) {
 
 void append_zeros(std::string& runs, uint32_t length) {
   if (length == 0) return;
-  if (length > kMostZeros) {
+  if (length > kMaxZeros) {
     runs += static_cast<char>(0x40 | (length - 1) >> 8);
     runs += static_cast<char>(length - 1);
   } else {
@@ -207,7 +207,7 @@ void join_runs(std::string& sketch, size_t at) {
     const Run run = run_at(sketch, at);
     if (run.value > 0 && at + 1 < sketch.size()) {
       const Run next = run_at(sketch, at + 1);
-      if (next.value == run.value && run.length + next.length <= kMostValues) {
+      if (next.value == run.value && run.length + next.length <= kMaxValues) {
         sketch[at + 1] = value_run(run.value, run.length + next.length);
         sketch.erase(at, 1);
         continue;  // try to merge the next run too
@@ -223,7 +223,7 @@ Raised raise_sparse(std::string& sketch, Rank rank, const Place& place, uint64_t
   const Run& run = place.run;
   if (run.value >= rank.value) return Raised::no;
   const auto promote = [&] { return make_dense(sketch) ? raise_dense(sketch.data(), rank) : Raised::corrupt; };
-  if (rank.value > kMostSparseValue) return promote();
+  if (rank.value > kMaxSparseValue) return promote();
   if (run.length == 1 && run.bytes == 1) {
     sketch[place.at] = value_run(rank.value, 1);
   } else {
@@ -462,12 +462,12 @@ std::optional<std::string> test_registers() {
 
 // Checks that sparse and dense sketches of the same elements agree, and that their counts are accurate enough.
 std::optional<std::string> test_estimates() {
-  constexpr uint64_t kMost = 1'000'000, kSparseBytes = 3000;
+  constexpr uint64_t kMax = 1'000'000, kSparseBytes = 3000;
   const double error = 1.04 / std::sqrt(static_cast<double>(kRegisters));
   std::string sparse = empty_sketch(), dense = empty_sketch();
   if (!make_dense(dense)) return "TESTFAILED an empty sketch does not become dense";
   uint64_t checkpoint = 1;
-  for (uint64_t i = 1; i <= kMost; ++i) {
+  for (uint64_t i = 1; i <= kMax; ++i) {
     const uint64_t element = i * 0x9e3779b97f4a7c15;
     const Rank rank = rank_of({reinterpret_cast<const char*>(&element), sizeof element});
     raise(dense, rank, kSparseBytes);

@@ -297,7 +297,7 @@ Listpack::Position Listpack::find(Position from, std::string_view value, size_t 
 Listpack::Position Listpack::splice(Position at, size_t removed, std::string_view encoded, int64_t count_change) {
   const size_t before = size_bytes();
   const size_t after = before - removed + encoded.size();
-  HOLDFAST_ASSERT(after <= kMostBytes + 16);
+  HOLDFAST_ASSERT(after <= kMaxBytes + 16);
   const ptrdiff_t growth = static_cast<ptrdiff_t>(encoded.size()) - static_cast<ptrdiff_t>(removed);
   const size_t behind = before - at - removed;
   if (growth > 0 && at == kHeaderBytes && behind > 1) reserve_front(static_cast<size_t>(growth));
@@ -331,7 +331,7 @@ Listpack::Position Listpack::insert(Position at, const Encoded& value) {
 void Listpack::append_pair(std::string_view first, std::string_view second) {
   const Encoded one(first), other(second);
   const size_t before = size_bytes(), after = before + one.bytes().size() + other.bytes().size();
-  HOLDFAST_ASSERT(after <= kMostBytes + 32);
+  HOLDFAST_ASSERT(after <= kMaxBytes + 32);
   reserve(after);
   uint8_t* at = data_ + before - 1;
   at = std::copy_n(reinterpret_cast<const uint8_t*>(one.bytes().data()), one.bytes().size(), at);
@@ -386,7 +386,7 @@ Listpack::Position Listpack::replace(Position at, int64_t value) {
 
 Listpack::Appender::Appender(Listpack& pack, size_t bytes) : pack_(pack) {
   const size_t needed = pack.size_bytes() + bytes;
-  HOLDFAST_ASSERT(needed <= kMostBytes + kMostBytes / 2);
+  HOLDFAST_ASSERT(needed <= kMaxBytes + kMaxBytes / 2);
   const size_t larger = size_t{pack.capacity_} + pack.capacity_ / 2;
   if (needed > pack.room()) pack.reserve(needed <= pack.capacity_ ? needed : std::max(needed, larger));
   at_ = pack.data_ + pack.end_offset();

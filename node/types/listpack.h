@@ -39,7 +39,7 @@ class Listpack {
  public:
   static constexpr size_t kHeaderBytes = 6;
   static constexpr size_t kPrefetchedBytes = 768;  // to prefetch of a small collection that will probably be searched
-  static constexpr size_t kMostBytes = size_t{1} << 30;
+  static constexpr size_t kMaxBytes = size_t{1} << 30;
   static constexpr std::string_view kEmptyBytes{"\7\0\0\0\0\0\xff", kHeaderBytes + 1};
   // Room for the text of an integer element.
   struct Scratch {
@@ -74,7 +74,7 @@ class Listpack {
     if (lent()) *this = clone();
   }
   // Returns the block as a packed value, if it has at most `most` bytes.
-  std::optional<Packed> as(ValueForm form, size_t most = Packed::kMostBytes) const {
+  std::optional<Packed> as(ValueForm form, size_t most = Packed::kMaxBytes) const {
     if (size_bytes() > most) return std::nullopt;
     return Packed{form, bytes()};
   }
@@ -162,7 +162,7 @@ class Listpack {
   };
 
   // Returns whether the block stays within Redis's limit for one listpack (1 GB) with `bytes` more.
-  bool has_room_for(size_t bytes) const { return size_bytes() + bytes <= kMostBytes; }
+  bool has_room_for(size_t bytes) const { return size_bytes() + bytes <= kMaxBytes; }
 
   // How a value is encoded: whether as an integer, and its sizes. Computed once for several calls.
   struct Form {

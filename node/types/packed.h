@@ -27,7 +27,7 @@ enum class ValueForm : uint8_t {
 
 struct Packed {
   // The longest that are kept in a key's block. Each change copies all bytes twice; a hash may gain most, by its shape.
-  static constexpr size_t kMostBytes = 256, kMostHashBytes = 1024;
+  static constexpr size_t kMaxBytes = 256, kMaxHashBytes = 1024;
 
   ValueForm form;
   std::string_view bytes;

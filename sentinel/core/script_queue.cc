@@ -33,7 +33,7 @@ std::optional<ScriptQueue::Script> ScriptQueue::add(Kind kind, std::vector<std::
     if (same_primary(script, added) && !script.superseded_at) script.superseded_at = now;
   }
   scripts_.push_back(std::move(added));
-  if (scripts_.size() <= kMostHeld) return std::nullopt;
+  if (scripts_.size() <= kMaxHeld) return std::nullopt;
   const auto oldest = std::find_if(scripts_.begin(), scripts_.end(),
                                    [](const Script& s) { return waits(s) && s.kind == Kind::notification; });
   if (oldest == scripts_.end()) return std::nullopt;
@@ -44,7 +44,7 @@ std::optional<ScriptQueue::Script> ScriptQueue::add(Kind kind, std::vector<std::
 
 const ScriptQueue::Script* ScriptQueue::next_to_start(Instant now) const {
   for (const Kind kind : {Kind::reconfiguration, Kind::notification}) {
-    if (running(kind) >= kMostRunning) continue;
+    if (running(kind) >= kMaxRunning) continue;
     const auto found =
         std::ranges::find_if(scripts_, [&](const Script& s) { return s.kind == kind && may_start(s, now); });
     if (found != scripts_.end()) return &*found;
@@ -83,7 +83,7 @@ std::optional<ScriptQueue::Script> ScriptQueue::ended(uint64_t id, const End& en
     scripts_.erase(script);
     return std::nullopt;
   }
-  const bool again = (end.by_signal || end.code == 1) && script->tries < kMostTries;
+  const bool again = (end.by_signal || end.code == 1) && script->tries < kMaxTries;
   if (again) {
     script->pid = 0;
     script->since = now + limits.retry_delay * (int64_t{1} << std::max(0, script->tries - 1));
@@ -98,7 +98,7 @@ std::optional<ScriptQueue::Script> ScriptQueue::ended(uint64_t id, const End& en
 std::optional<Instant> ScriptQueue::next_deadline(const Limits& limits) const {
   std::optional<Instant> next;
   for (const Script& script : scripts_) {
-    const bool held = running(script.kind) >= kMostRunning || !may_start(script, script.since);
+    const bool held = running(script.kind) >= kMaxRunning || !may_start(script, script.since);
     if (waits(script) ? held : script.killed) continue;
     const Instant at = waits(script) ? script.since : end_of(script, limits);
     if (!next || at < *next) next = at;

@@ -27,9 +27,9 @@ namespace holdfast::sentinel {
 
 class ScriptQueue {
  public:
-  static constexpr size_t kMostRunning = 16;  // of each kind
-  static constexpr size_t kMostHeld = 256;
-  static constexpr int kMostTries = 10;
+  static constexpr size_t kMaxRunning = 16;  // of each kind
+  static constexpr size_t kMaxHeld = 256;
+  static constexpr int kMaxTries = 10;
 
   struct Limits {
     Nanos retry_delay;  // before the second try

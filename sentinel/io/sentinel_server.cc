@@ -27,7 +27,7 @@ constexpr Millis kPublishPause{100};  // facts are published no more often than 
 constexpr std::chrono::seconds kHousekeeping{1};
 constexpr Millis kSlice{1};  // of collecting the facts, before others have their turn
 constexpr Millis kBetweenSlices{1};
-constexpr int kLeastRest = 50;  // for so many times as long as it took to collect the facts, nobody collects them again
+constexpr int kMinRest = 50;  // for so many times as long as it took to collect the facts, nobody collects them again
 constexpr std::chrono::seconds kSweep{60};     // texts of INFO of nodes that are not watched any more go
 constexpr std::chrono::hours kLongestWait{1};  // the timer looks again after this, whatever the core said
 constexpr Millis kStall{1};
@@ -340,7 +340,7 @@ void SentinelServer::look_soon() {
   look_again_ = collection_.has_value();  // what has been collected already may have changed
   if (look_planned_) return;
   look_planned_ = true;
-  look_after(std::max(Nanos(0), looked_ + std::max<Nanos>(kPublishPause, kLeastRest * look_took_) - clock_.now()));
+  look_after(std::max(Nanos(0), looked_ + std::max<Nanos>(kPublishPause, kMinRest * look_took_) - clock_.now()));
 }
 
 void SentinelServer::look_after(Nanos pause) {

@@ -13,7 +13,7 @@ namespace {
 constexpr Millis kRefresh{10000};
 constexpr Millis kRetry{1000};        // of a name that has no address yet
 constexpr size_t kLongestName = 253;  // RFC 1035
-constexpr size_t kMostNames = 10000;  // names also come from hello messages, which anybody may publish
+constexpr size_t kMaxNames = 10000;   // names also come from hello messages, which anybody may publish
 
 }  // namespace
 
@@ -60,7 +60,7 @@ Endpoint HostNames::known(const Endpoint& given, const Globals& globals) {
   if (!globals.resolve_hostnames || given.host.empty()) return given;
   auto found = names_.find(given.host);
   if (found == names_.end()) {
-    if (names_.size() >= kMostNames) return given;
+    if (names_.size() >= kMaxNames) return given;
     found = names_.emplace(given.host, Name{.address = {}, .due = Instant{}}).first;
     next_ = Instant{};
   }

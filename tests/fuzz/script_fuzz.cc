@@ -19,7 +19,7 @@ namespace {
 using node::test::call;
 using node::testing::NodeTest;
 
-constexpr size_t kMostMemory = 32 << 20;
+constexpr size_t kMaxMemory = 32 << 20;
 
 // Tells all that a script can see of what it shares with others.
 constexpr std::string_view kWitness = R"(
@@ -62,7 +62,7 @@ class Subject final : public NodeTest {
     changed.busy_reply_threshold = Millis(-1);  // at the first tick, whatever the clock says
     node.configure(changed);
     server.settings.max_bulk_bytes = changed.max_bulk_bytes;
-    node.scripts().interpreter().limit_memory(kMostMemory);
+    node.scripts().interpreter().limit_memory(kMaxMemory);
     other_ = call(node, client, {"SCRIPT", "LOAD", std::string(kOther)}).substr(5, 40);
     before_ = witness();
   }
@@ -100,8 +100,8 @@ class Subject final : public NodeTest {
     return call(node, client, {"EVAL", std::string(kWitness), "0"}) + call(node, client, {"EVALSHA", other_, "0"});
   }
   static void check_reply(std::string_view reply) {
-    constexpr size_t kMost = 2 * kMostMemory;
-    resp::ReplyParser parser({.max_bulk = kMost, .max_line = kMost, .max_items = kMost, .max_depth = kMost});
+    constexpr size_t kMax = 2 * kMaxMemory;
+    resp::ReplyParser parser({.max_bulk = kMax, .max_line = kMax, .max_items = kMax, .max_depth = kMax});
     std::string_view rest = reply;
     const auto parsed = parser.parse(rest);
     if (!parsed || !*parsed || !rest.empty()) throw Finding("no whole reply: " + shown(reply.substr(0, 1000)));

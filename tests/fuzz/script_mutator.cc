@@ -55,7 +55,7 @@ constexpr std::string_view kValues[] = {
 };
 // clang-format on
 
-constexpr int kMostDepth = 5;
+constexpr int kMaxDepth = 5;
 
 template <class Range>
 std::string_view pick(const Range& range, RandomSource& random) {
@@ -66,10 +66,10 @@ std::string fill(std::string_view pattern, RandomSource& random, int depth) {
   std::string text;
   for (const char c : pattern) {
     if (c == '?') {
-      const bool simple = depth >= kMostDepth || random.below(5) < 3;
+      const bool simple = depth >= kMaxDepth || random.below(5) < 3;
       text += simple ? std::string(pick(kValues, random)) : fill(pick(kExpressions, random), random, depth + 1);
     } else if (c == '@') {
-      if (depth < kMostDepth) text += fill(pick(kStatements, random), random, depth + 1);
+      if (depth < kMaxDepth) text += fill(pick(kStatements, random), random, depth + 1);
     } else {
       text += c;
     }
@@ -94,7 +94,7 @@ void replace_word(std::string& text, RandomSource& random) {
     while (begin > 0 && in_word(text[begin - 1])) --begin;
     while (end < text.size() && in_word(text[end])) ++end;
   }
-  text.replace(begin, end - begin, fill("?", random, kMostDepth - 2));
+  text.replace(begin, end - begin, fill("?", random, kMaxDepth - 2));
 }
 
 void change(std::string& text, RandomSource& random) {

@@ -24,7 +24,7 @@ constexpr Millis kLongestPause{100};
 constexpr Nanos kHeadStart = Millis(250);
 constexpr Nanos kShortestTry = Millis(100);
 constexpr Nanos kLongestFirstTry = Seconds(1);
-constexpr unsigned kMostDoublings = 5;
+constexpr unsigned kMaxDoublings = 5;
 
 // How old this replica's data is; nothing: it cannot be told.
 std::optional<Nanos> data_age(const Step& step) {
@@ -68,7 +68,7 @@ int64_t shards_ahead(const Shared& s, const Member& primary) {
 
 Nanos patience(const Shared& s, unsigned tries) {
   const Nanos first = std::clamp<Nanos>(s.timeout() / 4, kShortestTry, kLongestFirstTry);
-  return std::min<Nanos>(first * (1 << std::min(tries, kMostDoublings)), std::max<Nanos>(2 * s.timeout(), Seconds(2)));
+  return std::min<Nanos>(first * (1 << std::min(tries, kMaxDoublings)), std::max<Nanos>(2 * s.timeout(), Seconds(2)));
 }
 
 // Whether a majority can still come about.

@@ -15,7 +15,7 @@ namespace {
 using Level = Notice::Level;
 
 // Two nodes may both have imported a slot. The earlier one has the lower epoch, so it begins to outbid and gives up first.
-constexpr unsigned kMostOutbid = 8;
+constexpr unsigned kMaxOutbid = 8;
 
 void take_next_epoch(Step& step) {
   Shared& s = step.s;
@@ -55,7 +55,7 @@ void defend_imports(Step& step) {
   step.notify(Level::notice, fmt::format("{} could win slots that were moved here: this node takes epoch {}",
                                          rival->id.view(), s.table.myself().config_epoch));
   step.announce();
-  if (++s.imports->outbid == kMostOutbid) s.imports.reset();
+  if (++s.imports->outbid == kMaxOutbid) s.imports.reset();
 }
 
 // A replica may have won an election and died before it said so. It must not come back and undo what is written from now on.

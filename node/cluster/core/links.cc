@@ -9,7 +9,7 @@ namespace {
 constexpr Nanos kBetweenAttempts = Millis(100);
 constexpr Nanos kShortestAttempt = Millis(100);
 constexpr Nanos kLongestAttempt = Seconds(2);
-constexpr size_t kMostUnanswered = 8;
+constexpr size_t kMaxUnanswered = 8;
 
 void reconnect(Step& step, const Member& member, Peer& peer) {
   step.disconnect(peer);
@@ -37,7 +37,7 @@ void watch_links(Step& step) {
     }
     if (s.withheld_since) continue;
     const bool wanted = peer.ping_now || step.due(peer.pinged + s.ping_interval(member));
-    if (wanted && peer.pings.size() < kMostUnanswered) step.ping(peer);
+    if (wanted && peer.pings.size() < kMaxUnanswered) step.ping(peer);
     if (peer.pings.empty()) continue;
     // The network may have lost it without a word, or the member an answer. What it owes stays as it is.
     const Instant silent = std::max(peer.pings.front(), peer.heard) + timeout / 2;

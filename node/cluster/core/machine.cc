@@ -22,7 +22,7 @@ namespace {
 using Level = Notice::Level;
 
 // If looks keep finding work, they go on a moment later, so that the driver can serve its sockets.
-constexpr int kMostLooks = 16;
+constexpr int kMaxLooks = 16;
 constexpr Nanos kLookPause = Millis(1);
 // A timer that is so late shows that this process was stalled.
 constexpr Nanos kLate = Millis(50);
@@ -198,7 +198,7 @@ void Machine::look(Step& step) {
 Actions Machine::finish(Step& step) {
   int looks = 0;
   while (step.begin_look()) {
-    if (++looks > kMostLooks) {
+    if (++looks > kMaxLooks) {
       step.due(step.now + kLookPause);
       break;
     }

@@ -11,7 +11,7 @@ namespace holdfast::cluster {
 
 namespace {
 
-constexpr size_t kLeastGossip = 3;
+constexpr size_t kMinGossip = 3;
 constexpr size_t kGossipShare = 10;  // one in so many members
 // Slots may be moved as soon as a new node says that it is ok: all must know it by then, and it them.
 constexpr size_t kGossipToStranger = 100;
@@ -70,7 +70,7 @@ Gossip Step::gossip(const NodeId& to) {
       others.push_back(&member);
     }
   }
-  size_t wanted = std::max(kLeastGossip, (s.peers.size() + 1) / kGossipShare);
+  size_t wanted = std::max(kMinGossip, (s.peers.size() + 1) / kGossipShare);
   if (to.is_zero()) wanted = std::max(wanted, kGossipToStranger);
   for (; wanted > 0 && !others.empty(); --wanted) {
     std::swap(others[s.random.below(others.size())], others.back());

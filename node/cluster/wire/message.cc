@@ -17,7 +17,7 @@ constexpr size_t kHeaderPadding = 30;
 constexpr size_t kGossipEntryBytes = 104;
 constexpr size_t kExtensionHead = 8;  // length, type and two zeros; every extension's length is a multiple of this
 constexpr uint16_t kHostnameExtension = 0;
-constexpr size_t kMostHostname = 255;
+constexpr size_t kMaxHostname = 255;
 
 template <std::unsigned_integral Number>
 Number big_endian(Number number) {
@@ -103,7 +103,7 @@ bool is_host(std::string_view text) {
   return std::ranges::all_of(text, [](char c) { return is_plain(c) || std::string_view(".-_:%").contains(c); });
 }
 bool is_hostname(std::string_view text) {
-  return text.size() <= kMostHostname &&
+  return text.size() <= kMaxHostname &&
          std::ranges::all_of(text, [](char c) { return is_plain(c) || c == '.' || c == '-'; });
 }
 
@@ -309,7 +309,7 @@ Parsed parse(std::string_view input) {
   if (input.size() < kSignature.size() + sizeof(uint32_t)) return parsed;
   Reader in(input.substr(begun));
   const size_t length = in.number<uint32_t>();
-  if (length < kHeaderBytes || length > kMostMessageBytes) {
+  if (length < kHeaderBytes || length > kMaxMessageBytes) {
     parsed.status = Parsed::Status::broken;
     return parsed;
   }

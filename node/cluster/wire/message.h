@@ -101,7 +101,7 @@ struct Message {
 inline constexpr size_t kHeaderBytes = 2256;
 // A PUBLISH with a channel and a message of 512 MB each, which is what Redis accepts of its clients. The bus itself has no
 // limit. Whoever collects a message's bytes should let the memory grow with what has come, not with what is announced.
-inline constexpr size_t kMostMessageBytes = kHeaderBytes + 8 + 2 * size_t{512} * 1024 * 1024;
+inline constexpr size_t kMaxMessageBytes = kHeaderBytes + 8 + 2 * size_t{512} * 1024 * 1024;
 
 // PING, PONG and MEET always say kHasExtensions, whether there are any or not: members later than 7.0 tell their host names
 // only to those who have said so. The body must fit the header's type, and have 65535 gossip entries at most.

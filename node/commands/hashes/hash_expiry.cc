@@ -7,7 +7,7 @@
 namespace holdfast::node {
 
 std::optional<int64_t> read_field_expiry(Call& call, std::string_view text, ExpiryUnit unit) {
-  constexpr int64_t kMost = (int64_t{1} << 46) - 1;
+  constexpr int64_t kMax = (int64_t{1} << 46) - 1;
   const auto given = read_integer_in(call, text, INT64_MIN, INT64_MAX, kNotInteger);
   if (!given) return std::nullopt;
   if (*given < 0) {
@@ -17,11 +17,11 @@ std::optional<int64_t> read_field_expiry(Call& call, std::string_view text, Expi
   const bool seconds = unit == ExpiryUnit::ex || unit == ExpiryUnit::exat;
   const bool relative = unit == ExpiryUnit::ex || unit == ExpiryUnit::px;
   const int64_t base = relative ? call.now_ms() : 0;
-  if (*given <= (seconds ? kMost / 1000 : kMost)) {
+  if (*given <= (seconds ? kMax / 1000 : kMax)) {
     const int64_t milliseconds = seconds ? *given * 1000 : *given;
-    if (milliseconds <= kMost - base) return base + milliseconds;
+    if (milliseconds <= kMax - base) return base + milliseconds;
   }
-  if (call.origin != Origin::client) return kMost;  // a primary or log of Valkey, which takes later times
+  if (call.origin != Origin::client) return kMax;  // a primary or log of Valkey, which takes later times
   call.reply.error(fmt::format("ERR invalid expire time in '{}' command", call.command.name));
   return std::nullopt;
 }

@@ -42,19 +42,19 @@ bool parse_expire(Call& call, ExpireOptions& options) {
 std::optional<int64_t> read_moment(Call& call, ExpiryUnit unit) {
   const auto number = read_integer(call, call.args[2]);
   if (!number) return std::nullopt;
-  constexpr int64_t kMost = std::numeric_limits<int64_t>::max();
-  constexpr int64_t kLeast = std::numeric_limits<int64_t>::min();
+  constexpr int64_t kMax = std::numeric_limits<int64_t>::max();
+  constexpr int64_t kMin = std::numeric_limits<int64_t>::min();
   const bool seconds = unit == ExpiryUnit::ex || unit == ExpiryUnit::exat;
   const int64_t base = unit == ExpiryUnit::ex || unit == ExpiryUnit::px ? call.now_ms() : 0;
   int64_t when = *number;
-  const bool fits = !seconds || (when <= kMost / 1000 && when >= kLeast / 1000);
+  const bool fits = !seconds || (when <= kMax / 1000 && when >= kMin / 1000);
   if (fits && seconds) when *= 1000;
-  if (!fits || when > kMost - base) {
+  if (!fits || when > kMax - base) {
     call.reply.error(fmt::format("ERR invalid expire time in '{}' command", call.command.name));
     return std::nullopt;
   }
   // The keyspace uses the least number for "no expiry".
-  return std::max(when + base, kLeast + 1);
+  return std::max(when + base, kMin + 1);
 }
 
 bool wanted(const ExpireOptions& options, const Entry& entry, int64_t when) {

@@ -57,9 +57,9 @@ void debug_dict_resizing(Call& call) {
 }
 
 void debug_packed_threshold(Call& call) {
-  constexpr uint64_t kMost = (uint64_t{1} << 32) - 1;
+  constexpr uint64_t kMax = (uint64_t{1} << 32) - 1;
   const auto bytes = config::parse_memory(call.args[2]);
-  if (!bytes || *bytes >= kMost) {
+  if (!bytes || *bytes >= kMax) {
     return call.reply.error("ERR argument must be a memory value bigger than 1 and smaller than 4gb");
   }
   call.node.debug().packed_threshold = *bytes == 0 ? DebugSwitches::kPackedThreshold : *bytes;

@@ -10,7 +10,7 @@
 namespace holdfast::node {
 namespace {
 
-constexpr size_t kMostColumns = 79;
+constexpr size_t kMaxColumns = 79;
 constexpr size_t kGraphRows = 4;
 constexpr std::string_view kTops = "_o#";  // the top of a column, a third of a row each
 
@@ -35,7 +35,7 @@ std::string latency_graph(std::string_view name, const LatencyMonitor::Event& ev
   const int64_t high = highest(event), low = lowest(event);
   std::string text =
       fmt::format("{} - high {} ms, low {} ms (all time high {} ms)\n{:-<80}\n", name, high, low, event.most_ms, "");
-  const size_t columns = std::min(event.samples.size(), kMostColumns);
+  const size_t columns = std::min(event.samples.size(), kMaxColumns);
   const auto first = event.samples.end() - static_cast<std::ptrdiff_t>(columns);
   std::array<std::string, kGraphRows> rows;
   std::vector<std::string> ages;

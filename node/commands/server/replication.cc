@@ -143,10 +143,10 @@ void waitaof(Call& call) {
         "and "
         "are not propagated.");
   }
-  if (*local != 0 && !call.node.persistence().log_on()) return call.reply.error(kNoLog);
+  if (*local != 0 && !call.node.persistence().aof_enabled()) return call.reply.error(kNoLog);
 
   ClientState& client = ClientState::of(call.session);
-  const bool local_met = *local == 0 || call.node.persistence().synced_offset() >= client.logged_offset;
+  const bool local_met = *local == 0 || call.node.persistence().synced_offset() >= client.aof_offset;
   const size_t acked = call.node.replication().acked_synced(client.written_offset);
   if ((local_met && acked >= static_cast<size_t>(*replicas)) || call.in_exec)
     return call.node.answer_waitaof(call.session);
@@ -156,9 +156,9 @@ void waitaof(Call& call) {
              {.offset = client.written_offset,
               .replicas = static_cast<size_t>(*replicas),
               .synced = true,
-              .log_offset = *local != 0 ? client.logged_offset : 0},
+              .log_offset = *local != 0 ? client.aof_offset : 0},
              *timeout, [&node = call.node, local = *local != 0](server::Session& session, size_t) {
-               if (local && !node.persistence().log_on()) return session.reply().error(kNoLog);
+               if (local && !node.persistence().aof_enabled()) return session.reply().error(kNoLog);
                node.answer_waitaof(session);
              });
 }

@@ -65,7 +65,7 @@ void pop_all(Call& call, const SetObject& set) {
 
 // Pops `count` members; some must be left. Propagates SREM commands of limited length.
 void pop_some(Call& call, size_t count) {
-  constexpr size_t kMostInOne = 1024;
+  constexpr size_t kMaxInOne = 1024;
   const std::string_view key = call.args[1];
   const EncodingLimits& limits = call.node.config().encodings;
   std::vector<std::string> taken;
@@ -78,10 +78,10 @@ void pop_some(Call& call, size_t count) {
     if (left * 5 <= count) set.rebuild(limits);
     return count;
   });
-  for (size_t i = 0; i < taken.size(); i += kMostInOne) {
+  for (size_t i = 0; i < taken.size(); i += kMaxInOne) {
     std::vector<std::string_view> words{"SREM", key};
     words.insert(words.end(), taken.begin() + static_cast<ptrdiff_t>(i),
-                 taken.begin() + static_cast<ptrdiff_t>(std::min(i + kMostInOne, taken.size())));
+                 taken.begin() + static_cast<ptrdiff_t>(std::min(i + kMaxInOne, taken.size())));
     call.node.effects().push(call.db(), words);
   }
   call.no_propagation();

@@ -9,7 +9,7 @@ namespace holdfast::node {
 
 namespace {
 
-constexpr uint64_t kMostSeq = std::numeric_limits<uint64_t>::max();
+constexpr uint64_t kMaxSeq = std::numeric_limits<uint64_t>::max();
 
 // Reads one end of a range; sets `exclusive` if it begins with "(".
 std::optional<StreamId> read_end(Call& call, std::string_view text, uint64_t missing_seq, bool& exclusive) {
@@ -46,7 +46,7 @@ std::optional<StreamInterval> read_stream_interval(Call& call, std::string_view 
   const auto start = read_interval_start(call, first);
   if (!start) return std::nullopt;
   bool exclusive = false;
-  auto end = read_end(call, last, kMostSeq, exclusive);
+  auto end = read_end(call, last, kMaxSeq, exclusive);
   if (!end) return std::nullopt;
   if (exclusive && !(end = end->previous())) {
     call.reply.error("ERR invalid end ID for the interval");

@@ -112,7 +112,7 @@ class Claims {
       ++changes_;
     }
     if (!releases) consumer_->seen_ms = consumer_->active_ms = call_.now_ms();
-    deliveries = std::min(deliveries, PendingEntry::kMostDeliveries);
+    deliveries = std::min(deliveries, PendingEntry::kMaxDeliveries);
     group_.assign(id, *consumer_, delivered_ms, deliveries);
     if (just_id) {
       reply_stream_id(call_, id);

@@ -59,7 +59,7 @@ bool read_limits(Call& call, ProducerMemory& limits) {
     }
     const auto value = read_integer(call, call.args[i + 1]);
     if (!value) return false;
-    const int64_t most = seconds ? ProducerMemory::kMostSeconds : ProducerMemory::kMostEntries;
+    const int64_t most = seconds ? ProducerMemory::kMaxSeconds : ProducerMemory::kMaxEntries;
     if (*value < 1 || *value > most) {
       return refuse(seconds ? "ERR IDMP-DURATION must be between 1 and 86400 seconds"
                             : "ERR IDMP-MAXSIZE must be between 1 and 10000 entries");

@@ -229,7 +229,7 @@ void claim_idle(Call& call, const ReadRequest& request, std::string_view key, co
     reply_stream_entry(call, entry, 2);
     call.reply.integer(elapsed_ms(call.now_ms(), known.delivered_ms));
     call.reply.integer(static_cast<int64_t>(known.deliveries));
-    const uint64_t deliveries = std::min(known.deliveries + 1, PendingEntry::kMostDeliveries);
+    const uint64_t deliveries = std::min(known.deliveries + 1, PendingEntry::kMaxDeliveries);
     group.assign(id, consumer, call.now_ms(), deliveries);
     propagate_claim(call, key, request.group, group, consumer.name, id,
                     {.delivered_ms = call.now_ms(), .deliveries = deliveries});

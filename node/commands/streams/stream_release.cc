@@ -64,7 +64,7 @@ std::optional<ReleaseRequest> read_release(Call& call) {
 
 uint64_t deliveries_after(const ReleaseRequest& request, uint64_t before) {
   if (request.deliveries) return static_cast<uint64_t>(*request.deliveries);
-  if (request.how == Release::fatal) return PendingEntry::kMostDeliveries;
+  if (request.how == Release::fatal) return PendingEntry::kMaxDeliveries;
   return request.how == Release::silent && before > 0 ? before - 1 : before;
 }
 

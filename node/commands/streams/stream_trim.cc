@@ -118,9 +118,9 @@ class OptionsReader {
       if (!options_.approximate) return refuse("ERR syntax error, LIMIT cannot be used without the special ~ option");
       options_.trim.most = static_cast<uint64_t>(*limit_);
     } else if (options_.approximate) {
-      constexpr uint64_t kBlocks = 100, kUnlimitedBlocks = 10000, kMost = 1000000;
+      constexpr uint64_t kBlocks = 100, kUnlimitedBlocks = 10000, kMax = 1000000;
       const uint64_t entries = call_.node.config().encodings.stream_node_entries;
-      options_.trim.most = entries == 0 ? kUnlimitedBlocks : std::min(kMost, kBlocks * std::min(entries, kMost));
+      options_.trim.most = entries == 0 ? kUnlimitedBlocks : std::min(kMax, kBlocks * std::min(entries, kMax));
     }
     return true;
   }

@@ -64,7 +64,7 @@ bool parse_increx(std::span<const std::string_view> args, IncrexOptions& options
 struct Integers {
   using Number = int64_t;
   static constexpr std::string_view kEvent = "incrby", kWrong = kNotInteger, kKind = "an integer or out of range";
-  static constexpr Number kLeast = std::numeric_limits<int64_t>::min(), kMost = std::numeric_limits<int64_t>::max();
+  static constexpr Number kMin = std::numeric_limits<int64_t>::min(), kMax = std::numeric_limits<int64_t>::max();
   static std::optional<Number> parse(std::string_view text) { return parse_int64(text); }
   static __int128 sum(Number a, Number b) { return static_cast<__int128>(a) + b; }
   // Wraps around, as the difference of the ends of the range does.
@@ -79,7 +79,7 @@ struct Integers {
 struct Decimals {
   using Number = long double;
   static constexpr std::string_view kEvent = "incrbyfloat", kWrong = kNotFloat, kKind = "a valid float";
-  static constexpr Number kLeast = std::numeric_limits<Number>::lowest(), kMost = std::numeric_limits<Number>::max();
+  static constexpr Number kMin = std::numeric_limits<Number>::lowest(), kMax = std::numeric_limits<Number>::max();
   static std::optional<Number> parse(std::string_view text) { return parse_long_double(text); }
   static Number sum(Number a, Number b) { return a + b; }
   static Number difference(Number a, Number b) { return a - b; }
@@ -136,9 +136,9 @@ void increase(Call& call, const IncrexOptions& options) {
   if (options.floating && std::isinf(static_cast<long double>(*by))) {
     return call.reply.error("ERR BYFLOAT increment cannot be Infinity");
   }
-  const auto low = read_number<Kind>(call, options.low, Kind::kLeast, "LBOUND");
+  const auto low = read_number<Kind>(call, options.low, Kind::kMin, "LBOUND");
   if (!low) return;
-  const auto high = read_number<Kind>(call, options.high, Kind::kMost, "UBOUND");
+  const auto high = read_number<Kind>(call, options.high, Kind::kMax, "UBOUND");
   if (!high) return;
   if (*low > *high) return call.reply.error("ERR LBOUND can't be greater than UBOUND");
   if (options.only_without_expiry && !options.unit) return call.reply.error("ERR ENX flag requires an expiration");
@@ -158,7 +158,7 @@ void increase(Call& call, const IncrexOptions& options) {
     old = *parsed;
   }
   const auto sum = Kind::sum(old, *by);
-  const Number least = std::max(*low, Kind::kLeast), most = std::min(*high, Kind::kMost);
+  const Number least = std::max(*low, Kind::kMin), most = std::min(*high, Kind::kMax);
   Number result = old;
   if (sum >= least && sum <= most) {
     result = static_cast<Number>(sum);

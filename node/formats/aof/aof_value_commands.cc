@@ -68,9 +68,9 @@ void put_hash(CommandOutput& out, std::string_view key, const HashObject& hash) 
 }
 
 SlicedWrite put_entries(CommandOutput& out, std::string_view key, const StreamObject& stream) {
-  constexpr StreamId kLeast{0, 1};
+  constexpr StreamId kMin{0, 1};
   if (stream.size() == 0) {  // made by an entry that goes at once
-    const StreamId::Text id = std::max(stream.last_id(), kLeast).text();
+    const StreamId::Text id = std::max(stream.last_id(), kMin).text();
     out.put(std::array<std::string_view, 7>{"XADD", key, "MAXLEN", "0", id, "x", "y"});
     co_return;
   }

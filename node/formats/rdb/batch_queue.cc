@@ -7,7 +7,7 @@ namespace holdfast::node {
 
 Result<> BatchQueue::put(EntryBatch& batch, uint64_t bytes) {
   std::unique_lock lock(mutex_);
-  room_.wait(lock, [this] { return waiting_.size() < kMost || cancelled_; });
+  room_.wait(lock, [this] { return waiting_.size() < kMax || cancelled_; });
   if (cancelled_) return fail("the load was given up");
   EntryBatch next(rules_);
   if (!empty_.empty()) {

@@ -1,6 +1,6 @@
 // Passes batches of entries from the thread that decodes a file to the one that inserts them.
 //
-// Bounded: the decoder waits while kMost batches wait to be inserted. Empty batches go back to it. The decoder calls
+// Bounded: the decoder waits while kMax batches wait to be inserted. Empty batches go back to it. The decoder calls
 // put() and finish(); the executor calls everything else. Either side may end the exchange at any moment.
 #pragma once
 
@@ -35,7 +35,7 @@ class BatchQueue {
   void cancel();
 
  private:
-  static constexpr size_t kMost = 8;
+  static constexpr size_t kMax = 8;
   struct Filled {
     EntryBatch batch;
     uint64_t bytes;

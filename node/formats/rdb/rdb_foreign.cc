@@ -65,10 +65,10 @@ bool skip_rdb_module_aux(RdbDecoder& in, std::string& module) {
 }
 
 bool skip_rdb_key_metadata(RdbDecoder& in) {
-  constexpr uint64_t kMostClasses = 7;
+  constexpr uint64_t kMaxClasses = 7;
   uint64_t classes = 0;
   if (!in.read_length(classes)) return false;
-  if (classes > kMostClasses) return in.corrupt("Too many kinds of metadata for one key");
+  if (classes > kMaxClasses) return in.corrupt("Too many kinds of metadata for one key");
   for (; classes > 0; --classes) {
     if (!skip_bytes(in, 4) || !skip_rdb_module_values(in)) return false;
   }

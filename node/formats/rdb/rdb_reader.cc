@@ -213,10 +213,10 @@ bool Reader::read_aux() {
 bool Reader::read_function() { return in_.read_string(load_.libraries.emplace_back()); }
 
 bool Reader::read_module_aux() {
-  constexpr size_t kMostTold = 100;
+  constexpr size_t kMaxTold = 100;
   std::string module;
   if (!skip_rdb_module_aux(in_, module)) return false;
-  if (modules_.size() >= kMostTold || !modules_.insert(module).second) return true;
+  if (modules_.size() >= kMaxTold || !modules_.insert(module).second) return true;
   load_.warnings.push_back(fmt::format("Skipped data of the module {} that belongs to no key", module));
   return true;
 }

@@ -197,8 +197,8 @@ bool StreamReader::read_producers() {
   const auto within = [](uint64_t value, int64_t most) {
     return std::clamp<int64_t>(static_cast<int64_t>(std::min<uint64_t>(value, INT64_MAX)), 1, most);
   };
-  StreamProducers producers({.seconds = within(seconds, ProducerMemory::kMostSeconds),
-                             .entries = within(entries, ProducerMemory::kMostEntries)});
+  StreamProducers producers({.seconds = within(seconds, ProducerMemory::kMaxSeconds),
+                             .entries = within(entries, ProducerMemory::kMaxEntries)});
   for (; count > 0; --count) {
     if (!read_producer(producers)) return false;
   }

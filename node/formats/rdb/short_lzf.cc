@@ -9,7 +9,7 @@ namespace holdfast::node {
 
 namespace {
 
-constexpr size_t kLeastCopy = 3;
+constexpr size_t kMinCopy = 3;
 constexpr size_t kLongCopy = 9;  // from this length on, the length has a byte of its own
 
 template <typename Word>
@@ -75,7 +75,7 @@ std::string_view ShortLzf::compress(std::string_view text) {
       ++at;
       continue;
     }
-    const size_t length = kLeastCopy + equal_bytes(before + kLeastCopy, at + kLeastCopy, end);
+    const size_t length = kMinCopy + equal_bytes(before + kMinCopy, at + kMinCopy, end);
     out = put_literals(out, literals, at, kMaxLiterals);
     out = put_copy(out, static_cast<size_t>(at - before), length);
     at += length;

@@ -22,7 +22,7 @@ using cluster::LinkId;
 namespace {
 
 constexpr Millis kRecoveryLook{10};
-constexpr size_t kMostKeptBackBytes = size_t{64} << 20;
+constexpr size_t kMaxKeptBackBytes = size_t{64} << 20;
 
 std::string absolute(const std::string& path) {
   char folder[4096];
@@ -135,7 +135,7 @@ void ClusterDriver::configure() {
 // --- Events.
 
 cluster::Surroundings ClusterDriver::around() const {
-  const NodeReplication& replication = env_.replication;
+  const RoleDriver& replication = env_.replication;
   cluster::Surroundings around;
   around.now = env_.clock.now();
   around.wall = env_.clock.wall_now();
@@ -314,7 +314,7 @@ void ClusterDriver::carry_out(std::vector<Effect>& effects) {
 
 // While a disk hangs, links lose messages rather than that memory grows.
 void ClusterDriver::keep_back(std::vector<cluster::SendBytes>& queue, cluster::SendBytes send) {
-  if (kept_back_bytes_ + send.bytes->size() > kMostKeptBackBytes) {
+  if (kept_back_bytes_ + send.bytes->size() > kMaxKeptBackBytes) {
     lossy_.insert(send.link);
     return;
   }
@@ -391,7 +391,7 @@ void ClusterDriver::empty_returned_slots() {
 
 // Returns false while a received payload replaces the data set: the role cannot change then.
 bool ClusterDriver::take_role() {
-  NodeReplication& replication = env_.replication;
+  RoleDriver& replication = env_.replication;
   if (const auto* follow = std::get_if<cluster::FollowPrimary>(&*role_)) {
     const Endpoint primary = replication_address(follow->address);
     if (!replication.replicaof(primary.host, primary.port)) return false;

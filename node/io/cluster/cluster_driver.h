@@ -24,7 +24,7 @@
 #include "node/engine/node.h"
 #include "node/io/cluster/cluster_bus.h"
 #include "node/io/cluster/cluster_file.h"
-#include "node/io/role/node_replication.h"
+#include "node/io/role/role_driver.h"
 #include "node/options/node_options.h"
 
 namespace holdfast::node {
@@ -36,7 +36,7 @@ class ClusterDriver final : public ClusterControl, private ClusterBus::Handler {
     const Clock& clock;
     FileSystem& files;
     const NodeOptions& options;
-    NodeReplication& replication;
+    RoleDriver& replication;
     net::Encryption& encryption;  // used if the options say so
   };
 

@@ -13,7 +13,7 @@ namespace holdfast::node {
 namespace {
 
 constexpr Nanos kSlow = Millis(500);
-constexpr int kMostReplacements = 3;  // that may come between two calls; where locks do nothing, it looks as if one had
+constexpr int kMaxReplacements = 3;  // that may come between two calls; where locks do nothing, it looks as if one had
 
 }  // namespace
 
@@ -30,7 +30,7 @@ ClusterFile::~ClusterFile() {
 
 Result<std::string> ClusterFile::open(const std::string& path) {
   path_ = path;
-  for (int tries = 0; tries < kMostReplacements; ++tries) {
+  for (int tries = 0; tries < kMaxReplacements; ++tries) {
     auto file = fs_.open(path, FileSystem::Mode::update);
     if (!file) return std::unexpected(file.error());
     if (auto locked = (*file)->lock(); !locked) {

@@ -20,7 +20,7 @@ constexpr int kReadsInTurn = 16;  // then others get their turn
 constexpr size_t kPiecesAtOnce = 32;
 constexpr size_t kKeptInput = 16 * 1024;
 // Whoever has not said who it is can say that in less: gossip of 65535 members is 7 MB.
-constexpr size_t kMostFirstMessage = 16 * 1024 * 1024;
+constexpr size_t kMaxFirstMessage = 16 * 1024 * 1024;
 
 // Bytes are moved on at once, so all links of a thread share one buffer.
 thread_local std::array<char, kReadBuffer> received;
@@ -184,7 +184,7 @@ bool ClusterLink::take_message() {
     return false;
   }
   const Parsed parsed = cluster::parse(rest);
-  const bool too_long = !greeted_ && parsed.bytes > kMostFirstMessage;
+  const bool too_long = !greeted_ && parsed.bytes > kMaxFirstMessage;
   if (parsed.status == Parsed::Status::broken || too_long) {
     if (!end_) owner_->no_message(net::peer_name(stream_->fd()));
     input_.clear();

@@ -202,7 +202,7 @@ MigrationResult MigrationSockets::migrate(const Migration& migration) {
 }
 
 void MigrationSockets::keep(const std::string& name, std::unique_ptr<Connection> peer) {
-  if (peers_.size() >= kMostCached) {
+  if (peers_.size() >= kMaxCached) {
     peers_.erase(std::ranges::min_element(peers_, {}, [](const auto& known) { return known.second->last_use; }));
   }
   peer->last_use = clock_.now();

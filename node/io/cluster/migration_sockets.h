@@ -20,7 +20,7 @@ namespace holdfast::node {
 
 class MigrationSockets final : public MigrationPeers {
  public:
-  static constexpr size_t kMostCached = 64;
+  static constexpr size_t kMaxCached = 64;
   static constexpr Seconds kIdleLife{10};
 
   explicit MigrationSockets(const Clock& clock);

@@ -26,7 +26,7 @@ class FileClaims {
   // the name without one. Paths must be absolute.
   Result<> claim_dump(const std::string& path) { return claim(dump_, real(path), path, "dbfilename"); }
   Result<> claim_log(const std::string& folder, const std::string& filename) {
-    return claim(log_, aof_claim(real(folder), filename), folder, "appenddirname");
+    return claim(aof_, aof_claim(real(folder), filename), folder, "appenddirname");
   }
   void release_old() { old_.clear(); }
 
@@ -40,7 +40,7 @@ class FileClaims {
 
   FileSystem& fs_;
   const std::function<std::string()> owner_;
-  Claim dump_, log_;
+  Claim dump_, aof_;
   std::vector<std::unique_ptr<NameLock>> old_;
 };
 

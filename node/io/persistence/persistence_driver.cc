@@ -42,7 +42,7 @@ PersistenceDriver::PersistenceDriver(boost::asio::io_context& io, FileSystem& fs
               }),
       kept_data_(fs, clock, options.dir, options.kept_data),
       loader_(io, fs, clock, options),
-      log_(
+      aof_(
           fs, clock, kept_data_, log_options(),
           [this] { boost::asio::post(io_.get_executor(), [this] { log_progressed(); }); },
           [this] { return current_position(); }),
@@ -124,7 +124,7 @@ SnapshotRequest PersistenceDriver::dump_request(std::optional<ReplicationPositio
   request.encoding.checksum = options_.rdbchecksum;
   request.incremental_sync = options_.rdb_save_incremental_fsync;
   request.on_progress = process::ask_for_time;
-  request.before_replacing = [this] { keeper_.give_up(); };
+  request.before_replacing = [this] { installer_.give_up(); };
   return request;
 }
 
@@ -138,12 +138,12 @@ void PersistenceDriver::saved(int64_t dirty_left) {
   ++saves_;
   stranger_dump_ = false;
   known_dump_.note(dump_path());
-  if (log_.state() == AppendOnlyFile::State::on) note_own_dump(log_.files().back());
+  if (aof_.state() == AppendOnlyFile::State::on) note_own_dump(aof_.files().back());
   update_refusal();
 }
 
 bool PersistenceDriver::saves_at_end() const {
-  const bool all_logged = log_.state() == AppendOnlyFile::State::on && node_->keys().dirty() == 0;
+  const bool all_logged = aof_.state() == AppendOnlyFile::State::on && node_->keys().dirty() == 0;
   return has_save_points() && !(all_logged && stranger_dump_);
 }
 
@@ -237,7 +237,7 @@ Result<std::string> PersistenceDriver::background_save(bool schedule) {
 // dump has no position: the stream does not have the command yet, and replicas that miss it must not continue.
 void PersistenceDriver::flushed_all() {
   if (snapshots_->running() == SnapshotPurpose::rdb_file) snapshots_->end_now();
-  keeper_.give_up();
+  installer_.give_up();
   if (!has_save_points()) return;
   (void)write_dump(std::nullopt);  // logs a failure, and then keeps the count of unsaved changes
 }
@@ -317,8 +317,8 @@ void PersistenceDriver::keep_data_set(const KeptData::Piece& piece, std::functio
 
 void PersistenceDriver::update_refusal() {
   refusal_.reset();
-  if (log_.failed()) {
-    refusal_ = log_.misconf_text();
+  if (aof_.failed()) {
+    refusal_ = aof_.misconf_text();
   } else if (options_.stop_writes_on_bgsave_error && !last_background_save_ok_ && has_save_points()) {
     refusal_ = kSaveMisconf;
   }
@@ -327,20 +327,20 @@ void PersistenceDriver::update_refusal() {
 // --- What is due ---
 
 void PersistenceDriver::tick() {
-  write_log();
+  flush_aof();
   if (snapshots_->running() || node_->loading() || node_->in_transaction()) return;
-  if (!log_.between_folders()) claims_.release_old();
+  if (!aof_.between_folders()) claims_.release_old();
   const Instant now = clock_.now();
   if (now - kept_data_seen_ > kKeptDataPeriod) {
     kept_data_seen_ = now;
     kept_data_.refresh();
   }
-  if (log_.rewrite_wanted(now)) {
+  if (aof_.rewrite_wanted(now)) {
     if (!start_rewrite()) return;
   } else if (save_scheduled_) {
     save_scheduled_ = false;
     (void)start_background_save();
-  } else if (const auto growth = log_.automatic_rewrite_due(
+  } else if (const auto growth = aof_.automatic_rewrite_due(
                  {options_.auto_aof_rewrite_percentage, options_.auto_aof_rewrite_min_size}, now)) {
     log::notice("Starting automatic rewriting of AOF on {}% growth", *growth);
     (void)start_rewrite();
@@ -369,9 +369,9 @@ bool PersistenceDriver::finish(bool save_data, bool force, LastBase last_base) {
     }
   }
   all_on_disk_ = save_data && finished_whole_;
-  if (log_.state() == AppendOnlyFile::State::off) return true;
+  if (aof_.state() == AppendOnlyFile::State::off) return true;
   all_on_disk_ = false;  // the next start reads the log
-  if (log_.lacks_base()) {
+  if (aof_.lacks_base()) {
     if (last_base == LastBase::leave) {
       log::warning("The append-only file has no base of the present data. Exiting all the same: what it lacks is lost");
       finished_whole_ = false;
@@ -379,7 +379,7 @@ bool PersistenceDriver::finish(bool save_data, bool force, LastBase last_base) {
     }
     log::notice("The append-only file has no base of the present data: writing it before exiting.");
   }
-  if (auto closed = log_.close(source(), log_base_header()); !closed) {
+  if (auto closed = aof_.close(source(), log_base_header()); !closed) {
     log::warning("Error finishing the append-only file, {}: {}", force ? "but exiting all the same" : "can't exit",
                  closed.error().text);
     finished_whole_ = false;
@@ -391,7 +391,7 @@ bool PersistenceDriver::finish(bool save_data, bool force, LastBase last_base) {
 
 void PersistenceDriver::reset_stats() {
   saves_ = 0;
-  log_.reset_stats();
+  aof_.reset_stats();
 }
 
 // --- Loading ---
@@ -457,11 +457,11 @@ void PersistenceDriver::keep_second_name(const std::string& file, const KeptData
 
 // Returns false if there is no log.
 Result<bool> PersistenceDriver::replay_log() {
-  const auto loaded = loader_.replay(log_);
+  const auto loaded = loader_.replay(aof_);
   if (!loaded) return std::unexpected(loaded.error());
   if (!*loaded) return false;
   if ((*loaded)->keys_foreign > 0) {
-    const std::string base = log_.files().front();
+    const std::string base = aof_.files().front();
     keep_second_name(base, with_foreign_keys(base.substr(base.rfind('/') + 1)));
   }
   const auto& position = (*loaded)->replication;
@@ -472,7 +472,7 @@ Result<bool> PersistenceDriver::replay_log() {
 
 void PersistenceDriver::look_for_stranger_dump() {
   if (options_.dbfilename.empty()) return;
-  stranger_dump_ = dump_is_a_stranger(fs_, dump_path(), log_.files(), node_->keys());
+  stranger_dump_ = dump_is_a_stranger(fs_, dump_path(), aof_.files(), node_->keys());
   if (!stranger_dump_) return;
   log::warning(
       "WARNING: {} is newer than the append-only file, and was not read: with `appendonly yes` the log counts. To load "
@@ -492,7 +492,7 @@ Result<> PersistenceDriver::load_log() {
   }
   RdbHeader header = log_base_header();
   header.replication.reset();
-  if (auto opened = log_.open(node_->keys(), header); !opened) return opened;
+  if (auto opened = aof_.open(node_->keys(), header); !opened) return opened;
   connect_log();
   return {};
 }
@@ -520,13 +520,13 @@ Result<> PersistenceDriver::reload(const ReloadOptions& options) {
 }
 
 Result<> PersistenceDriver::reload_log() {
-  const bool on = log_.state() == AppendOnlyFile::State::on;
+  const bool on = aof_.state() == AppendOnlyFile::State::on;
   // BGREWRITEAOF writes a log even if the append-only file is off.
-  const bool written = log_.state() == AppendOnlyFile::State::off && !log_.manifest().empty();
+  const bool written = aof_.state() == AppendOnlyFile::State::off && !aof_.manifest().empty();
   if (!on && !written) return fail("ERR Append only file is not enabled");
   if (on) {
-    log_.flush();
-    log_.disable(*snapshots_);
+    aof_.flush();
+    aof_.disable(*snapshots_);
     connect_log();
   }
   node_->keys().flush(-1);
@@ -550,8 +550,8 @@ std::string PersistenceDriver::info() const {
   const auto running = snapshots_->running();
   const bool saving =
       running && *running != SnapshotPurpose::aof_base;  // includes snapshots for replicas: tools wait for both
-  const bool on = log_.state() != AppendOnlyFile::State::off;
-  const auto stats = log_.stats();
+  const bool on = aof_.state() != AppendOnlyFile::State::off;
+  const auto stats = aof_.stats();
   std::string out;
   const auto line = [&](std::string_view name, const auto& value) { out += fmt::format("{}:{}\r\n", name, value); };
   line("loading", node_->loading_in_place() || node_->replication().recovering() ? 1 : 0);
@@ -576,15 +576,15 @@ std::string PersistenceDriver::info() const {
   line("rdb_last_load_keys_loaded", loader_.keys_loaded());
   line("rdb_last_load_keys_left_out", loader_.keys_foreign());
   line("aof_enabled", on ? 1 : 0);
-  line("aof_rewrite_in_progress", log_.rewriting() ? 1 : 0);
-  const bool lacks_first = log_.state() == AppendOnlyFile::State::waiting_rewrite && !log_.rewriting();
-  line("aof_rewrite_scheduled", log_.rewrite_scheduled() || lacks_first ? 1 : 0);
+  line("aof_rewrite_in_progress", aof_.rewriting() ? 1 : 0);
+  const bool lacks_first = aof_.state() == AppendOnlyFile::State::waiting_rewrite && !aof_.rewriting();
+  line("aof_rewrite_scheduled", aof_.rewrite_scheduled() || lacks_first ? 1 : 0);
   line("aof_last_rewrite_time_sec", stats.last_rewrite_duration ? seconds(*stats.last_rewrite_duration) : -1);
   line("aof_current_rewrite_time_sec", stats.rewrite_started ? seconds(clock_.now() - *stats.rewrite_started) : -1);
   line("aof_last_bgrewrite_status", stats.last_rewrite_ok ? "ok" : "err");
   line("aof_rewrites", stats.rewrites);
   line("aof_rewrites_consecutive_failures", stats.consecutive_rewrite_failures);
-  line("aof_last_write_status", log_.failed() ? "err" : "ok");
+  line("aof_last_write_status", aof_.failed() ? "err" : "ok");
   line("aof_last_cow_size", last_cow_bytes_);
   const KeptData::Facts& kept = kept_data_.facts();
   line("kept_data_files", kept.files);
@@ -597,9 +597,9 @@ std::string PersistenceDriver::info() const {
   if (on || options_.appendonly) {  // also while it is loaded
     line("aof_current_size", stats.current_bytes);
     line("aof_base_size", stats.base_bytes);
-    line("aof_pending_rewrite", log_.rewrite_scheduled() ? 1 : 0);
-    line("aof_buffer_length", log_.buffered_bytes());
-    line("aof_pending_bio_fsync", log_.appended_offset() > log_.durable_offset() ? 1 : 0);
+    line("aof_pending_rewrite", aof_.rewrite_scheduled() ? 1 : 0);
+    line("aof_buffer_length", aof_.buffered_bytes());
+    line("aof_pending_bio_fsync", aof_.appended_offset() > aof_.durable_offset() ? 1 : 0);
     line("aof_delayed_fsync", stats.delayed_syncs);
   }
   if (const auto& loading = node_->loading()) {
@@ -633,48 +633,48 @@ AppendOnlyFile::Options PersistenceDriver::log_options() const {
 }
 
 void PersistenceDriver::LogSink::feed(int db, std::span<const std::string_view> argv) {
-  driver_.log_.feed(db, argv);
+  driver_.aof_.feed(db, argv);
   driver_.node_->server().request_turn_end();
 }
 
 void PersistenceDriver::update_gating() {
   CommitGate& gate = node_->commit_gate();
-  gate.wait_for(CommitGate::Keeper::log, log_.gates_replies());
-  gate.has(CommitGate::Keeper::log, log_.durable_offset());
+  gate.wait_for(CommitGate::Requirement::aof, aof_.gates_replies());
+  gate.has(CommitGate::Requirement::aof, aof_.durable_offset());
 }
 
 void PersistenceDriver::connect_log() {
-  const bool wanted = log_.state() != AppendOnlyFile::State::off;
+  const bool wanted = aof_.state() != AppendOnlyFile::State::off;
   if (wanted && !log_connected_) node_->effects().add_sink(log_sink_, Effects::SinkKind::log);
   if (!wanted && log_connected_) node_->effects().remove_sink(log_sink_);
   log_connected_ = wanted;
-  log_failure_known_ = log_.failed();
+  log_failure_known_ = aof_.failed();
   update_gating();
   if (!wanted) {
-    node_->commit_gate().gone(CommitGate::Keeper::log);
+    node_->commit_gate().gone(CommitGate::Requirement::aof);
     stream_positions_.clear();
     synced_stream_.reset();
-    node_->replication().log_synced(std::nullopt);
+    node_->replication().aof_synced(std::nullopt);
   } else {
-    node_->replication().log_synced(synced_);
+    node_->replication().aof_synced(synced_);
   }
   update_refusal();
 }
 
-void PersistenceDriver::write_log() {
+void PersistenceDriver::flush_aof() {
   if (!log_connected_) return;
   update_gating();
-  log_.note_place();
+  aof_.note_place();
   // Applies to snapshots of any kind: each writes much, and a sync would wait for it.
   const bool strict = options_.replication.strict;
-  log_.pause_syncs(options_.no_appendfsync_on_rewrite && !strict && snapshots_->running());
+  aof_.pause_syncs(options_.no_appendfsync_on_rewrite && !strict && snapshots_->running());
   if (std::exchange(sync_wanted_, false)) {
-    log_.sync_now();
+    aof_.sync_now();
   } else {
-    log_.flush();
+    aof_.flush();
   }
   if (strict || node_->is_replica()) note_stream_position();
-  if (log_.failed() != log_failure_known_) log_progressed();
+  if (aof_.failed() != log_failure_known_) log_progressed();
 }
 
 void PersistenceDriver::sync_log_soon() {
@@ -683,13 +683,13 @@ void PersistenceDriver::sync_log_soon() {
 }
 
 void PersistenceDriver::log_progressed() {
-  if (log_.failed()) {
+  if (aof_.failed()) {
     if (log_failure_known_) return;
     log_failure_known_ = true;
     ++failures_;
-    log::warning("{}", log_.misconf_text());
+    log::warning("{}", aof_.misconf_text());
     node_->commit_gate().disconnect_waiting();
-    node_->commit_gate().gone(CommitGate::Keeper::log);
+    node_->commit_gate().gone(CommitGate::Requirement::aof);
     update_gating();
     return update_refusal();
   }
@@ -699,15 +699,15 @@ void PersistenceDriver::log_progressed() {
     update_refusal();
   }
   node_->server().refresh_now();
-  node_->commit_gate().has(CommitGate::Keeper::log, log_.durable_offset());
+  node_->commit_gate().has(CommitGate::Requirement::aof, aof_.durable_offset());
   log_is_synced();
 }
 
 // Keeps only the last of the positions for which no sync has been requested yet, as the next sync covers them all.
 void PersistenceDriver::note_stream_position() {
-  const uint64_t logged = log_.appended_offset();
+  const uint64_t logged = aof_.appended_offset();
   const int64_t position = node_->replication().offset();
-  if (!stream_positions_.empty() && stream_positions_.back().first > log_.sync_requested_offset()) {
+  if (!stream_positions_.empty() && stream_positions_.back().first > aof_.sync_requested_offset()) {
     stream_positions_.back() = {logged, position};
   } else {
     stream_positions_.emplace_back(logged, position);
@@ -716,13 +716,13 @@ void PersistenceDriver::note_stream_position() {
 }
 
 void PersistenceDriver::log_is_synced() {
-  if (log_.state() != AppendOnlyFile::State::on) return;
-  synced_ = log_.durable_offset();
+  if (aof_.state() != AppendOnlyFile::State::on) return;
+  synced_ = aof_.durable_offset();
   while (!stream_positions_.empty() && stream_positions_.front().first <= synced_) {
     synced_stream_ = stream_positions_.front().second;
     stream_positions_.pop_front();
   }
-  node_->replication().log_synced(synced_);
+  node_->replication().aof_synced(synced_);
 }
 
 std::optional<int64_t> PersistenceDriver::synced_stream_offset() const {
@@ -730,13 +730,13 @@ std::optional<int64_t> PersistenceDriver::synced_stream_offset() const {
 }
 
 std::optional<int64_t> PersistenceDriver::whole_log_offset() const {
-  const bool whole = log_.state() == AppendOnlyFile::State::on && !log_.lacks_base();
+  const bool whole = aof_.state() == AppendOnlyFile::State::on && !aof_.lacks_base();
   return whole ? synced_stream_ : std::nullopt;
 }
 
 void PersistenceDriver::sync_each_write(bool on) {
   syncs_each_write_ = on;
-  log_.set_fsync_policy(log_options().fsync);
+  aof_.set_fsync_policy(log_options().fsync);
   update_gating();
 }
 
@@ -744,21 +744,21 @@ Result<> PersistenceDriver::apply_options() {
   if (!node_->loading()) {  // a replica's load continues in the folder where it began
     if (auto claimed = claim_files(); !claimed) return claimed;
   }
-  auto& options = log_.options();
+  auto& options = aof_.options();
   const auto wanted = log_options();
   options.directory = wanted.directory;
   options.rdb_base = wanted.rdb_base;
   options.encoding = wanted.encoding;
   options.incremental_sync = wanted.incremental_sync;
-  log_.set_timestamps(wanted.timestamps);
-  log_.set_fsync_policy(wanted.fsync);
+  aof_.set_timestamps(wanted.timestamps);
+  aof_.set_fsync_policy(wanted.fsync);
   update_gating();
   update_refusal();
-  const bool on = log_.state() != AppendOnlyFile::State::off;
+  const bool on = aof_.state() != AppendOnlyFile::State::off;
   if (options_.appendonly == on || log_suspended_ || node_->loading()) return {};
   if (options_.appendonly) {
-    if (log_.rewriting()) snapshots_->end_now();  // BGREWRITEAOF without a log: its base is older than the log will be
-    if (auto enabled = log_.enable(); !enabled) {
+    if (aof_.rewriting()) snapshots_->end_now();  // BGREWRITEAOF without a log: its base is older than the log will be
+    if (auto enabled = aof_.enable(); !enabled) {
       log::warning("Can't switch the append-only file on: {}", enabled.error().text);
       return fail("Unable to turn on AOF. Check server logs.");
     }
@@ -766,13 +766,13 @@ Result<> PersistenceDriver::apply_options() {
     if (snapshots_->running() || node_->in_transaction()) {
       log::notice("AOF was enabled but cannot begin at once. An AOF background was scheduled to start when possible.");
     } else if (!start_rewrite()) {
-      log_.disable(*snapshots_);
+      aof_.disable(*snapshots_);
       connect_log();
       return fail("Unable to turn on AOF. Check server logs.");
     }
     return {};
   }
-  log_.disable(*snapshots_);
+  aof_.disable(*snapshots_);
   connect_log();
   return {};
 }
@@ -780,11 +780,11 @@ Result<> PersistenceDriver::apply_options() {
 void PersistenceDriver::prepare_load() {
   // What they write would be older than what is loaded. The rewrite of a log that is on ends with the log.
   const auto running = snapshots_->running();
-  const bool lone_rewrite = running == SnapshotPurpose::aof_base && log_.state() == AppendOnlyFile::State::off;
+  const bool lone_rewrite = running == SnapshotPurpose::aof_base && aof_.state() == AppendOnlyFile::State::off;
   if (running == SnapshotPurpose::rdb_file || lone_rewrite) snapshots_->end_now();
-  log_suspended_ = log_.state() != AppendOnlyFile::State::off;
+  log_suspended_ = aof_.state() != AppendOnlyFile::State::off;
   if (!log_suspended_) return;
-  log_.disable(*snapshots_);
+  aof_.disable(*snapshots_);
   connect_log();
 }
 
@@ -792,12 +792,12 @@ void PersistenceDriver::resume_log() {
   if (!log_suspended_) return;
   log_suspended_ = false;
   if (!options_.appendonly) return;
-  log_.enable_in_any_case();
+  aof_.enable_in_any_case();
   connect_log();
 }
 
 void PersistenceDriver::note_identity(const ReplicationPosition& position) {
-  if (log_.state() != AppendOnlyFile::State::off) log_.annotate(position);
+  if (aof_.state() != AppendOnlyFile::State::off) aof_.annotate(position);
 }
 
 RdbHeader PersistenceDriver::log_base_header() const {
@@ -814,7 +814,7 @@ RdbHeader PersistenceDriver::log_base_header() const {
 
 Result<> PersistenceDriver::start_rewrite() {
   auto started = claim_log();
-  if (started) started = log_.start_rewrite(log_base_header(), *snapshots_);
+  if (started) started = aof_.start_rewrite(log_base_header(), *snapshots_);
   if (!started) {
     ++failures_;
     log::warning("Can't rewrite append only file in background: {}", started.error().text);
@@ -823,10 +823,10 @@ Result<> PersistenceDriver::start_rewrite() {
 }
 
 Result<std::string> PersistenceDriver::rewrite_log() {
-  if (log_.rewriting()) return fail("ERR Background append only file rewriting already in progress");
-  log_.try_again();
-  if (snapshots_->running() || node_->in_transaction() || log_.waits_for_room()) {
-    log_.schedule_rewrite();
+  if (aof_.rewriting()) return fail("ERR Background append only file rewriting already in progress");
+  aof_.try_again();
+  if (snapshots_->running() || node_->in_transaction() || aof_.waits_for_room()) {
+    aof_.schedule_rewrite();
     return "Background append only file rewriting scheduled";
   }
   if (!start_rewrite()) {

@@ -19,8 +19,8 @@
 #include "node/io/persistence/file_claims.h"
 #include "node/io/persistence/key_delay.h"
 #include "node/io/persistence/known_dump.h"
-#include "node/io/persistence/payload_keeper.h"
 #include "node/io/persistence/snapshot_runner.h"
+#include "node/io/persistence/sync_rdb_installer.h"
 #include "node/options/node_options.h"
 #include "node/persistence/append_only_file.h"
 #include "node/persistence/kept_data.h"
@@ -52,7 +52,7 @@ class PersistenceDriver final : public PersistenceControl {
   const std::optional<RunId>& loaded_history() const { return loaded_history_; }
 
   void tick();               // save points, rewrites that are due
-  void write_log();          // to be called at the end of each turn of the event loop
+  void flush_aof();          // to be called at the end of each turn of the event loop
   Result<> apply_options();  // after CONFIG SET appendonly, appendfsync, save ...
   // Saves if asked, and closes the log, before the process exits. Returns false if that failed and `force` is off. If
   // the log has no base of the present data, LastBase::write writes one, which takes as long as a save.
@@ -71,9 +71,9 @@ class PersistenceDriver final : public PersistenceControl {
     (void)fs_.remove(payload);
     save_scheduled_ = true;
   }
-  PayloadKeeper& payload_keeper() {
+  SyncRdbInstaller& rdb_installer() {
     known_dump_.forget();  // it will replace the dump
-    return keeper_;
+    return installer_;
   }
   // Writes the data set into the folder of kept data, in the background, unless the file is there already. Ends any other
   // snapshot first. Calls `done` later, also after a failure, which it logs. `interrupted`: something ended the snapshot.
@@ -91,7 +91,7 @@ class PersistenceDriver final : public PersistenceControl {
   Result<> reload(const ReloadOptions& options) override;
   Result<> reload_log() override;
 
-  metrics::LatencyHistogram fsync_durations() const { return log_.fsync_durations(); }
+  metrics::LatencyHistogram fsync_durations() const { return aof_.fsync_durations(); }
 
   // --- For replication ---
   // Starts the snapshot of a full resync, into a file or, if `path` is empty, into a descriptor.
@@ -111,11 +111,11 @@ class PersistenceDriver final : public PersistenceControl {
   void sync_each_write(bool on);
 
   // --- Facts ---
-  bool log_on() const override { return log_connected_; }
-  uint64_t logged_offset() const override { return log_connected_ ? log_.appended_offset() : 0; }
+  bool aof_enabled() const override { return log_connected_; }
+  uint64_t aof_offset() const override { return log_connected_ ? aof_.appended_offset() : 0; }
   uint64_t synced_offset() const override { return synced_; }
   void sync_log_soon() override;
-  uint64_t buffered_bytes() const override { return log_.buffered_bytes() + snapshots_->held_bytes(); }
+  uint64_t buffered_bytes() const override { return aof_.buffered_bytes() + snapshots_->held_bytes(); }
   uint64_t failures() const { return failures_; }
 
  private:
@@ -168,10 +168,10 @@ class PersistenceDriver final : public PersistenceControl {
   DatasetLoader loader_;
   Node* node_ = nullptr;
   std::unique_ptr<SlowDataSource> slow_source_;
-  PayloadKeeper keeper_{fs_};
+  SyncRdbInstaller installer_{fs_};
   SnapshotRunner* snapshots_ = nullptr;
-  bool syncs_each_write_ = false;  // see sync_each_write(); log_ is made with it
-  AppendOnlyFile log_;
+  bool syncs_each_write_ = false;  // see sync_each_write(); aof_ is made with it
+  AppendOnlyFile aof_;
   LogSink log_sink_{*this};
   bool log_connected_ = false;
   bool sync_wanted_ = false;  // at the end of this turn

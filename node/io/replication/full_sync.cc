@@ -21,7 +21,7 @@ namespace {
 constexpr uint64_t kStreamedAhead = 4 * 1024 * 1024;
 constexpr size_t kPipeBuffer = 1024 * 1024;
 // A waiting writer keeps in memory what clients overwrite. Beyond this many bytes, the snapshot spills to disk instead.
-constexpr uint64_t kMostHeld = 8 * 1024 * 1024;
+constexpr uint64_t kMaxHeld = 8 * 1024 * 1024;
 constexpr Seconds kPatience{3};  // with a replica that holds up others
 
 }  // namespace
@@ -194,7 +194,7 @@ void FullSync::fail_job(std::string_view reason) {
 bool FullSync::may_read_on() const {
   const StreamBacklog& bytes = job_->streamed->bytes;
   if (bytes.size() < kStreamedAhead) return true;
-  const bool pressed = job_->leaves_behind || env_.host.snapshot_held_bytes() >= kMostHeld;
+  const bool pressed = job_->leaves_behind || env_.host.snapshot_held_bytes() >= kMaxHeld;
   return pressed && bytes.can_spill() && bytes.unwritten() < kStreamedAhead;
 }
 

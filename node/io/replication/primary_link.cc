@@ -130,7 +130,7 @@ bool PrimaryLink::kill() {
 }
 
 int64_t PrimaryLink::read_offset() const {
-  int64_t offset = env_.log.offset() + static_cast<int64_t>(forwarder_.held());
+  int64_t offset = env_.stream.offset() + static_cast<int64_t>(forwarder_.held());
   if (connection_ && machine_.state() == LinkState::connected)
     offset += static_cast<int64_t>(connection_->unread().size() + connection_->long_arguments.bytes());
   return offset;
@@ -221,7 +221,7 @@ void PrimaryLink::connected(const std::shared_ptr<Connection>& connection, std::
   const auto greeting = env_.strict.greeting();
   greeted_as_ = greeting ? std::optional(greeting->copy) : std::nullopt;
   run([&](LinkActions& actions) {
-    machine_.connected(env_.clock.now(), env_.log.resume_position(), actions, env_.wants_takeover(), greeting);
+    machine_.connected(env_.clock.now(), env_.stream.resume_position(), actions, env_.wants_takeover(), greeting);
   });
 }
 
@@ -326,7 +326,7 @@ void PrimaryLink::perform(link_action::Load& action) {
   report_.end();
   loading_ = true;
   const uint64_t number = ++load_number_;
-  const auto present = env_.log.resume_position();
+  const auto present = env_.stream.resume_position();
   const bool suspect = env_.config.guard_empty_primary && guard_.suspects(present, action.position);
   if (suspect && guard_.refuses(action.position.id)) {
     asio::post(env_.io, [this, alive = alive_, number, position = action.position] {
@@ -340,7 +340,7 @@ void PrimaryLink::perform(link_action::Load& action) {
   }
   const ReplicationHost::LoadTerms terms{.same_history = present && present->id == action.position.id,
                                          .only_with_keys = suspect,
-                                         .present = env_.log.lineage(),
+                                         .present = env_.stream.lineage(),
                                          .payload = action.position,
                                          .loaded_up_to = [this](uint64_t bytes) { spool_.forget_below(bytes); }};
   env_.host.load_payload(spool_.path(), terms,
@@ -361,10 +361,10 @@ void PrimaryLink::payload_loaded(
   if (!loaded && loaded.error().refused) guard_.refuse(position.id);
   if (loaded || loaded.error().data_lost) {
     env_.disconnect_replicas("a full resync replaced the data set");
-    env_.log.forget_history();
+    env_.stream.forget_history();
   }
   if (loaded) {
-    env_.log.adopt(position);
+    env_.stream.adopt(position);
     env_.strict.copied(machine_.upstream());
     env_.unapplied.clear();
     guard_.following();
@@ -395,8 +395,8 @@ void PrimaryLink::keep_spool() {
 void PrimaryLink::perform(link_action::Resume& action) {
   guard_.following();
   env_.strict.resumes(machine_.upstream());
-  if (env_.log.continued_as(action.new_id)) {
-    log::notice("Master replication ID changed to {}", env_.log.id().view());
+  if (env_.stream.continued_as(action.new_id)) {
+    log::notice("Master replication ID changed to {}", env_.stream.id().view());
     env_.disconnect_replicas("the replication ID changed");
     env_.identity_changed();
   }
@@ -495,8 +495,8 @@ void PrimaryLink::acknowledge_request(std::span<const std::string_view> argv) {
   LinkActions actions{link_action::Acknowledge{}};
   perform(actions);
   const auto synced = env_.host.synced_offset();
-  if (!synced || *synced >= env_.log.offset()) return;
-  sync_awaited_ = env_.log.offset();
+  if (!synced || *synced >= env_.stream.offset()) return;
+  sync_awaited_ = env_.stream.offset();
   if (argv.size() > 2 && iequals(argv[2], kGetackSynced)) env_.host.sync_log_soon();
 }
 
@@ -516,7 +516,7 @@ void PrimaryLink::ask_commit() {
   perform(actions);
 }
 
-void PrimaryLink::log_synced() {
+void PrimaryLink::aof_synced() {
   acknowledge_batch();
   if (!sync_awaited_ || env_.host.synced_offset().value_or(-1) < *sync_awaited_) return;
   sync_awaited_.reset();
@@ -548,7 +548,7 @@ void PrimaryLink::execute(std::string_view raw, std::span<const std::string_view
 void PrimaryLink::forward(std::string_view raw, std::span<const std::string_view> argv) {
   const resp::LongArguments& apart = connection_->long_arguments;
   if (!apart.empty() && !forwarder_.in_transaction()) {
-    return apart.for_each_piece(raw, [&](std::string_view piece) { env_.log.forward(piece); });
+    return apart.for_each_piece(raw, [&](std::string_view piece) { env_.stream.forward(piece); });
   }
   std::string gathered;
   if (!apart.empty()) {
@@ -556,7 +556,7 @@ void PrimaryLink::forward(std::string_view raw, std::span<const std::string_view
     raw = gathered;
   }
   const std::string_view whole = forwarder_.take(raw, argv);
-  if (!whole.empty()) env_.log.forward(whole, changes_data(argv));
+  if (!whole.empty()) env_.stream.forward(whole, changes_data(argv));
 }
 
 // Ends the link for good. Part of a transaction may have been applied, so only a full resync makes the data whole.
@@ -569,7 +569,7 @@ void PrimaryLink::halt() {
                   actions);
   });
   env_.disconnect_replicas("a command of the primary could not be applied");
-  env_.log.forget_history();
+  env_.stream.forget_history();
 }
 
 }  // namespace holdfast::node

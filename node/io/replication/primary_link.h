@@ -44,7 +44,7 @@ class PrimaryLink {
     const Clock& clock;
     FileSystem& files;
     const ReplicationConfig& config;
-    ReplicationLog& log;
+    ReplicationLog& stream;
     ReplicationHost& host;
     ReplicationStats& stats;
     UnappliedCommands& unapplied;  // forgotten with the old data set
@@ -75,7 +75,7 @@ class PrimaryLink {
   bool halted() const { return machine_.halted(); }
 
   void ask_commit();   // strict mode: call when somebody may have begun to wait for a marker
-  void log_synced();   // call when more of the append-only file is on disk
+  void aof_synced();   // call when more of the append-only file is on disk
   void pause_ended();  // processes what arrived while ReplicationHost::stream_paused()
 
   LinkState state() const { return machine_.state(); }

@@ -41,14 +41,14 @@ ReplicaSender::ReplicaSender(Environment environment)
   next_cron_ = now + kCronPeriod;
   last_ping_ = now;
   alone_since_ = now;
-  env_.log.set_wake([this] { schedule_flush(); });
+  env_.stream.set_wake([this] { schedule_flush(); });
   arm_timer();
 }
 
 ReplicaSender::~ReplicaSender() {
   *alive_ = false;
-  env_.log.set_wake({});  // leaves the sessions alone: the server may be destroyed already
-  env_.log.stream().set_store(nullptr);
+  env_.stream.set_wake({});  // leaves the sessions alone: the server may be destroyed already
+  env_.stream.stream().set_store(nullptr);
 }
 
 // --- The protocol.
@@ -177,7 +177,7 @@ std::vector<RunId> ReplicaSender::copies() {
 ProtocolReply ReplicaSender::psync(server::Session& session, std::span<const std::string_view> argv) {
   const AttachedReplica* known = table_.find(session.id);
   if (known && known->attached()) return nothing();
-  if (env_.log.is_replica() && !env_.link_up()) {
+  if (env_.stream.is_replica() && !env_.link_up()) {
     return error("NOMASTERLINK Can't SYNC while not connected with my master");
   }
   // What it was told of the epoch's marker is not true any more.
@@ -189,7 +189,7 @@ ProtocolReply ReplicaSender::psync(server::Session& session, std::span<const std
   if (!old_sync) {
     const auto offset = parse_int64(argv[2]);
     if (!offset) return not_an_integer();
-    decision = decide_psync(env_.log, argv[1], *offset);
+    decision = decide_psync(env_.stream, argv[1], *offset);
     if (!decision.resume && argv[1] != "?") ++env_.stats.sync_partial_err;
   }
   AttachedReplica& replica = table_.enter(session.id, host_of(session.remote_address()));
@@ -205,12 +205,12 @@ ProtocolReply ReplicaSender::psync(server::Session& session, std::span<const std
   if (decision.resume) {
     ++env_.stats.sync_partial_ok;
     const std::string answer =
-        replica.psync2 ? fmt::format("+CONTINUE {}\r\n", env_.log.id().view()) : std::string("+CONTINUE\r\n");
+        replica.psync2 ? fmt::format("+CONTINUE {}\r\n", env_.stream.id().view()) : std::string("+CONTINUE\r\n");
     Attachment& attachment = attach(session, decision.position);
     table_.acknowledge(session.id, decision.position, now);
     log::notice(
         "Partial resynchronization request from {} accepted. Sending {} bytes of backlog starting from offset {}.",
-        name, env_.log.offset() - decision.position, decision.position + 1);
+        name, env_.stream.offset() - decision.position, decision.position + 1);
     send(attachment, answer);
     go_online(session.id);
     acknowledged();
@@ -218,15 +218,15 @@ ProtocolReply ReplicaSender::psync(server::Session& session, std::span<const std
   }
   ++env_.stats.sync_full;
   if (decision.reason.empty()) log::notice("Full resync requested by replica {}", name);
-  if (!env_.log.active()) {
-    env_.log.activate(RunId::random(env_.random));
-    log::notice("Replication backlog created, my new replication IDs are '{}' and '{}'", env_.log.id().view(),
-                env_.log.id2().view());
+  if (!env_.stream.active()) {
+    env_.stream.activate(RunId::random(env_.random));
+    log::notice("Replication backlog created, my new replication IDs are '{}' and '{}'", env_.stream.id().view(),
+                env_.stream.id2().view());
     env_.identity_changed();
   }
   replica.phase = ReplicaPhase::wait_snapshot_start;
   replica.old_sync = old_sync;
-  attach(session, env_.log.offset());
+  attach(session, env_.stream.offset());
   if (replica.without_keys) {
     full_sync_.send_without_keys(session.id, replica.with_functions);
   } else {
@@ -263,7 +263,7 @@ ReplicaSender::Attachment& ReplicaSender::attach(server::Session& session, int64
   Attachment& attachment = attachments_[id];
   attachment.session = &session;
   attachment.source = std::make_unique<ReplicaSource>(
-      env_.log.stream(), position,
+      env_.stream.stream(), position,
       ReplicaSource::Events{.progress =
                                 [this, id](size_t bytes) {
                                   env_.stats.net_repl_output_bytes += bytes;
@@ -351,12 +351,12 @@ void ReplicaSender::schedule_flush() {
 }
 
 void ReplicaSender::feed_getack() {
-  if (std::exchange(getack_wanted_, false)) env_.log.feed_getack(std::exchange(getack_synced_, false));
+  if (std::exchange(getack_wanted_, false)) env_.stream.feed_getack(std::exchange(getack_synced_, false));
 }
 
 void ReplicaSender::end_turn() {
   feed_getack();
-  const int64_t end = env_.log.offset(), appended = end - std::exchange(last_turns_end_, end);
+  const int64_t end = env_.stream.offset(), appended = end - std::exchange(last_turns_end_, end);
   if (appended == 0) return;
   for (auto& [id, attachment] : attachments_) {
     const ReplicaSource& source = *attachment.source;
@@ -376,14 +376,14 @@ void ReplicaSender::flush() {
   flush_scheduled_ = false;
   feed_getack();
   full_sync_.poll();
-  env_.log.rearm();
+  env_.stream.rearm();
   flush_scheduled_ = false;  // this flush also sends what was just fed
   const Instant now = env_.clock.now();
   std::vector<uint64_t> over_limit;
   for (auto& [id, attachment] : attachments_) {
     if (table_.over_limit(id, attachment.source->counted(), now, env_.config)) {
       over_limit.push_back(id);
-    } else if (!attachment.source->streams() || attachment.source->position() < env_.log.offset()) {
+    } else if (!attachment.source->streams() || attachment.source->position() < env_.stream.offset()) {
       attachment.session->output_ready();
     }
   }
@@ -432,7 +432,7 @@ void ReplicaSender::acknowledged() {
   if (!waits_.empty()) finish_waits(waits_.satisfied(table_, log_synced_));
 }
 
-void ReplicaSender::log_synced(std::optional<uint64_t> offset) {
+void ReplicaSender::aof_synced(std::optional<uint64_t> offset) {
   log_synced_ = offset;
   if (!waits_.empty()) finish_waits(waits_.satisfied(table_, log_synced_));
 }
@@ -443,11 +443,11 @@ void ReplicaSender::refresh_good() { good_ = table_.good(env_.clock.now(), env_.
 
 void ReplicaSender::settings_changed() {
   if (!spill_) {
-    spill_ = make_spill(env_.log.stream(), "stream");
-    env_.log.stream().set_store(spill_.get());
+    spill_ = make_spill(env_.stream.stream(), "stream");
+    env_.stream.stream().set_store(spill_.get());
   }
   spill_->set_directory(env_.config.directory);
-  env_.log.stream().set_spill_limit(env_.config.spill_limit_bytes);
+  env_.stream.stream().set_spill_limit(env_.config.spill_limit_bytes);
   refresh_good();
   arm_timer();
 }
@@ -487,16 +487,16 @@ void ReplicaSender::run_cron() {
   }
   full_sync_.each_second();
   for (const uint64_t id : table_.silent(now, env_.config.timeout)) drop(id, "it timed out");
-  env_.log.stream().each_second();
-  if (!env_.log.is_replica() && !attachments_.empty() && now - last_ping_ >= env_.config.ping_period) {
+  env_.stream.stream().each_second();
+  if (!env_.stream.is_replica() && !attachments_.empty() && now - last_ping_ >= env_.config.ping_period) {
     last_ping_ = now;
-    env_.log.feed_ping();
+    env_.stream.feed_ping();
   }
   if (!attachments_.empty()) schedule_flush();  // soft output limits expire even without appends
   const auto ttl = env_.config.backlog_ttl;
-  if (alone_since_ && ttl.count() > 0 && !env_.config.strict && now - *alone_since_ >= ttl && env_.log.active() &&
-      !env_.log.is_replica()) {
-    env_.log.deactivate(RunId::random(env_.random));
+  if (alone_since_ && ttl.count() > 0 && !env_.config.strict && now - *alone_since_ >= ttl && env_.stream.active() &&
+      !env_.stream.is_replica()) {
+    env_.stream.deactivate(RunId::random(env_.random));
     env_.identity_changed();
     log::notice("Replication backlog freed after {} seconds without connected replicas.", ttl.count());
   }
@@ -505,13 +505,13 @@ void ReplicaSender::run_cron() {
 // --- Full resyncs.
 
 Replication::SavedPosition ReplicaSender::cut_stream() {
-  Replication::SavedPosition position{env_.log.id(), env_.log.offset(), 0, env_.log.lineage().former};
-  if (env_.log.is_replica()) {
+  Replication::SavedPosition position{env_.stream.id(), env_.stream.offset(), 0, env_.stream.lineage().former};
+  if (env_.stream.is_replica()) {
     position.stream_db = env_.host.primary_stream_db();
   } else {
     // Replicas of this snapshot have no database selected yet: sends SELECT before the next command.
-    position.stream_db = std::max(0, env_.log.selected_db());
-    env_.log.select_again();
+    position.stream_db = std::max(0, env_.stream.selected_db());
+    env_.stream.select_again();
   }
   return position;
 }
@@ -640,7 +640,7 @@ void ReplicaSender::drop_lost(const std::string& reason) {
 std::string ReplicaSender::over_limit_reason() const {
   std::string reason = "it was closed for overcoming of output buffer limits";
   if (!spill_error_.empty()) return fmt::format("{}, as the disk could not take the stream: {}", reason, spill_error_);
-  const StreamBacklog& stream = env_.log.stream();
+  const StreamBacklog& stream = env_.stream.stream();
   if (env_.config.spill_limit_bytes > 0 && !stream.can_spill()) reason += "; repl-spill-limit is used up";
   return reason;
 }

@@ -44,7 +44,7 @@ class ReplicaSender final : private FullSyncReplicas {
     RandomSource& random;
     FileSystem& files;
     const ReplicationConfig& config;
-    ReplicationLog& log;
+    ReplicationLog& stream;
     ReplicationHost& host;
     ReplicationStats& stats;
     std::function<bool()> link_up;  // on a replica: whether the link to its primary is up
@@ -72,7 +72,7 @@ class ReplicaSender final : private FullSyncReplicas {
 
   size_t acked(int64_t offset) const { return table_.acked(offset); }
   size_t acked_synced(int64_t offset) const { return table_.acked_synced(offset); }
-  void log_synced(std::optional<uint64_t> offset);
+  void aof_synced(std::optional<uint64_t> offset);
   Replication::WaitToken wait(const AckTarget& target, std::optional<Millis> timeout,
                               std::function<void(std::optional<size_t>)> done);
   void cancel_wait(Replication::WaitToken token);

@@ -81,7 +81,7 @@ bool ReplicationHostDriver::stream_paused() const { return node_->server().pause
 int ReplicationHostDriver::primary_stream_db() const { return stream_ ? stream_->db : 0; }
 
 void ReplicationHostDriver::keep_payload(const std::string& file, const std::string& dump) {
-  if (payload_fits_) return persistence_->payload_keeper().keep(file, dump);
+  if (payload_fits_) return persistence_->rdb_installer().keep(file, dump);
   persistence_->save_instead_of(file);
   payload_not_kept();
 }
@@ -241,14 +241,14 @@ void ReplicationHostDriver::freeze_data(bool on) {
 
 void ReplicationHostDriver::wait_for_copies(bool on) {
   CommitGate& gate = node_->commit_gate();
-  if (on) gate.has(CommitGate::Keeper::voters, 0);
-  gate.wait_for(CommitGate::Keeper::voters, on);
-  if (!on) gate.gone(CommitGate::Keeper::voters);
+  if (on) gate.has(CommitGate::Requirement::voters, 0);
+  gate.wait_for(CommitGate::Requirement::voters, on);
+  if (!on) gate.gone(CommitGate::Requirement::voters);
 }
 
 void ReplicationHostDriver::copies_have(int64_t offset) {
   // One more than the offset: a node without data waits for the others, too.
-  node_->commit_gate().has(CommitGate::Keeper::voters, offset > 0 ? static_cast<uint64_t>(offset) + 1 : 0);
+  node_->commit_gate().has(CommitGate::Requirement::voters, offset > 0 ? static_cast<uint64_t>(offset) + 1 : 0);
 }
 
 bool ReplicationHostDriver::clients_wait() {

@@ -64,7 +64,7 @@ class ReplicationHostDriver final : public ReplicationHost {
   bool clients_wait() override;
   size_t disconnect_waiting() override;
   void tell_sentinels(const std::string& message) override;
-  std::optional<int64_t> logged_offset() const override { return persistence_->whole_log_offset(); }
+  std::optional<int64_t> durable_replication_offset() const override { return persistence_->whole_log_offset(); }
   void sync_each_write(bool on) override { persistence_->sync_each_write(on); }
 
   void role_changed(bool replica) override;

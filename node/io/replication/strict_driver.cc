@@ -37,7 +37,7 @@ void StrictDriver::configure() {
 
 // What this process has done before is not known to any record: it is a new copy.
 void StrictDriver::switch_on() {
-  const Role role = env_.log.is_replica() ? Role::following : Role::starting;
+  const Role role = env_.stream.is_replica() ? Role::following : Role::starting;
   EpochPromise::Kept nothing;
   nothing.copy = RunId::random(env_.random);
   promise_.emplace(nothing, role);
@@ -49,9 +49,9 @@ void StrictDriver::switch_on() {
 
 void StrictDriver::switch_off() {
   log::notice("Strict mode is off: writes are answered at once.");
-  if (list_) env_.log.feed_marker(0, 0);  // the replicas are free to follow a server without it
+  if (list_) env_.stream.feed_marker(0, 0);  // the replicas are free to follow a server without it
   leave_epoch();
-  (void)keeper_.forget();
+  (void)state_file_.forget();
   synced_from_.reset();
   if (std::exchange(syncs_, false)) env_.host.sync_each_write(false);
   promise_.reset();
@@ -64,18 +64,18 @@ void StrictDriver::switch_off() {
 
 void StrictDriver::begin(bool exact) {
   const bool starts = !std::exchange(started_, true);
-  if (starts && !on()) keeper_.discard();
+  if (starts && !on()) state_file_.discard();
   if (starts && on()) {
-    const auto kept = keeper_.take_over(exact ? std::optional(env_.log.offset()) : std::nullopt);
+    const auto kept = state_file_.take_over(exact ? std::optional(env_.stream.offset()) : std::nullopt);
     // A primary may have been replaced meanwhile, and waits for the sentinels.
-    if (kept) promise_.emplace(*kept, env_.log.is_replica() ? Role::following : Role::fenced);
+    if (kept) promise_.emplace(*kept, env_.stream.is_replica() ? Role::following : Role::fenced);
     if (kept) log::notice("This is copy {} of the data again, at {}.", copy().view(), text_of(position()));
   }
   if (!on()) return;
-  if (starts && env_.log.is_replica()) doubted_until_ = Instant::max();
-  if (!env_.log.is_replica()) {
-    if (!env_.log.active()) {
-      env_.log.activate(RunId::random(env_.random));
+  if (starts && env_.stream.is_replica()) doubted_until_ = Instant::max();
+  if (!env_.stream.is_replica()) {
+    if (!env_.stream.active()) {
+      env_.stream.activate(RunId::random(env_.random));
       env_.identity_changed();
     }
     hold_writes(kHold);
@@ -85,14 +85,14 @@ void StrictDriver::begin(bool exact) {
 }
 
 void StrictDriver::end() {
-  if (on()) (void)keeper_.keep(promise_->kept());
+  if (on()) (void)state_file_.keep(promise_->kept());
 }
 
 // --- The copy.
 
 // Puts a promise into force once it is on disk, if it must survive this process.
 Result<> StrictDriver::give(const EpochPromise& next) {
-  if (auto saved = keeper_.save(next.kept()); !saved) {
+  if (auto saved = state_file_.save(next.kept()); !saved) {
     return fail("ERR The promise cannot be saved: {}", saved.error().text);
   }
   promise_ = next;
@@ -102,7 +102,7 @@ Result<> StrictDriver::give(const EpochPromise& next) {
 // The group has no record any longer.
 void StrictDriver::release() {
   log::notice("Strict mode is off at the primary.");
-  (void)keeper_.forget();
+  (void)state_file_.forget();
   synced_from_.reset();
   EpochPromise::Kept nothing;
   nothing.copy = RunId::random(env_.random);
@@ -114,7 +114,7 @@ void StrictDriver::release() {
 
 // What is on disk may be found again as the old copy, but that has not acknowledged what follows.
 void StrictDriver::become_new_copy() {
-  (void)keeper_.forget();
+  (void)state_file_.forget();
   synced_from_.reset();
   if (promised() == 0) return promise_->lose_data(copy());  // no record names it so far
   promise_->lose_data(RunId::random(env_.random));
@@ -130,30 +130,30 @@ void StrictDriver::introduce_soon() {
 void StrictDriver::look_after_file(Instant now) {
   const bool alone = list_ && list_->must_keep_own_copy();
   if (std::exchange(syncs_, alone) != alone) env_.host.sync_each_write(alone);
-  const auto synced = env_.host.logged_offset();
+  const auto synced = env_.host.durable_replication_offset();
   const bool wanted = on() && synced && (alone || env_.config.syncs_each_write);
   // Nothing counts while the log takes no more, because the disk is full, say. What it has is all that ever counted, and the
   // next process must find its name with it.
-  const bool stays = alone && env_.config.has_log && keeper_.kept() && keeper_.in_place();
+  const bool stays = alone && env_.config.has_log && state_file_.kept() && state_file_.in_place();
   if (!wanted && stays) {
     // nothing to do
   } else if (!wanted) {
-    if (keeper_.forget()) synced_from_.reset();
+    if (state_file_.forget()) synced_from_.reset();
   } else if (!synced_from_) {
-    synced_from_ = env_.log.offset();
+    synced_from_ = env_.stream.offset();
   }
-  if (wanted && !keeper_.kept() && *synced >= *synced_from_ && now >= keep_again_) {
-    if (!keeper_.keep(promise_->kept())) keep_again_ = now + Seconds(1);
+  if (wanted && !state_file_.kept() && *synced >= *synced_from_ && now >= keep_again_) {
+    if (!state_file_.keep(promise_->kept())) keep_again_ = now + Seconds(1);
   }
   if (!list_) return;
   list_->own_log(synced);
-  list_->own_copy_kept(keeper_.kept());
+  list_->own_copy_kept(state_file_.kept());
   list_->own_copy_to_be_kept(wanted);
 }
 
 int64_t StrictDriver::countable() const {
-  const int64_t executed = env_.log.offset();
-  return synced_from_ ? std::min(executed, env_.host.logged_offset().value_or(0)) : executed;
+  const int64_t executed = env_.stream.offset();
+  return synced_from_ ? std::min(executed, env_.host.durable_replication_offset().value_or(0)) : executed;
 }
 
 // --- The role.
@@ -166,7 +166,7 @@ Result<> StrictDriver::permit(RoleCause cause, bool to_replica, uint64_t epoch) 
     EpochPromise next = *promise_;
     if (auto followed = next.follow(epoch); !followed) return followed;
     if (auto given = give(next); !given) return given;
-    if (gated_ && !env_.log.is_replica()) (void)env_.host.disconnect_waiting();
+    if (gated_ && !env_.stream.is_replica()) (void)env_.host.disconnect_waiting();
   } else {
     promise_.emplace(promise_->kept(), Role::starting);
     plain_until_confirmed_ = false;
@@ -198,7 +198,7 @@ Result<DataPosition> StrictDriver::fence(const FenceOrder& order) {
     return position();
   }
   EpochPromise next = *promise_;
-  const auto position = next.fence(order.epoch, order.leader, env_.log.offset());
+  const auto position = next.fence(order.epoch, order.leader, env_.stream.offset());
   if (!position) return position;
   if (auto given = give(next); !given) return std::unexpected(given.error());
   log::notice("Fenced in epoch {} by sentinel {}, at position {}.", order.epoch, order.leader.view(),
@@ -214,9 +214,10 @@ Result<> StrictDriver::promote(const PromoteOrder& order) {
   if (!order.record.has_voter(copy()))
     return fail("ERR The record does not name this copy of the data, {}", copy().view());
   EpochPromise next = *promise_;
-  if (auto promoted = next.promote(order.epoch, order.leader, order.at, env_.log.offset()); !promoted) return promoted;
+  if (auto promoted = next.promote(order.epoch, order.leader, order.at, env_.stream.offset()); !promoted)
+    return promoted;
   // The marker will be the next in the stream.
-  if (auto saved = keeper_.marked(next.kept(), env_.log.offset() + 1); !saved) return saved;
+  if (auto saved = state_file_.marked(next.kept(), env_.stream.offset() + 1); !saved) return saved;
   promise_ = next;
   return {};
 }
@@ -225,20 +226,20 @@ void StrictDriver::begin_epoch(const GroupRecord& record, const std::vector<RunI
   const Instant now = env_.clock.now();
   plain_until_confirmed_ = false;
   update_writes(now);  // the marker is the first that may be appended
-  if (!env_.log.active()) {
-    env_.log.activate(RunId::random(env_.random));
+  if (!env_.stream.active()) {
+    env_.stream.activate(RunId::random(env_.random));
     env_.identity_changed();
   }
-  begun_at_ = env_.log.offset();
-  env_.log.feed_marker(record.epoch, 0);
-  written_ = env_.log.written();
-  end_ = marker_end_ = env_.log.offset();
+  begun_at_ = env_.stream.offset();
+  env_.stream.feed_marker(record.epoch, 0);
+  written_ = env_.stream.written();
+  end_ = marker_end_ = env_.stream.offset();
   next_marker_ = now + kMarkPeriod;
   told_ = 0;
   wanted_ = INT64_MAX;
   keep_again_ = now;  // there is a marker now
   published_ = record.version;
-  list_.emplace(record, copy(), end_, keeper_.kept(), now);
+  list_.emplace(record, copy(), end_, state_file_.kept(), now);
   for (const RunId& other : copies) list_->attached(other, now);
   log::notice("The primary of epoch {}, with the copies {}.", record.epoch, names_of(record.voters));
   env_.voters_changed();
@@ -285,7 +286,7 @@ void StrictDriver::copied(const std::optional<Upstream>& from) {
   const bool whole = from && from->kind == Upstream::Kind::primary && from->epoch > 0;
   if (!whole) become_new_copy();
   promise_->marked(0);
-  keeper_.replaced();
+  state_file_.replaced();
   doubt_data();
   resumes(from);
 }
@@ -309,9 +310,9 @@ void StrictDriver::resumes(const std::optional<Upstream>& upstream) {
     update_clients();
   }
   if (!primary || upstream->epoch == 0) return;
-  if (env_.log.offset() < upstream->marker_end) return;  // it comes with the stream
+  if (env_.stream.offset() < upstream->marker_end) return;  // it comes with the stream
   promise_->marked(upstream->epoch);
-  if (!keeper_.marked(promise_->kept(), std::max(upstream->marker_end, int64_t{1}))) become_new_copy();
+  if (!state_file_.marked(promise_->kept(), std::max(upstream->marker_end, int64_t{1}))) become_new_copy();
 }
 
 void StrictDriver::lost_data() {
@@ -328,11 +329,11 @@ void StrictDriver::asked(std::string_view word) {
   if (!epoch) return;
   if (*epoch == 0) return release();
   promise_->marked(*epoch);
-  if (!keeper_.marked(promise_->kept(), env_.log.offset() + 1)) become_new_copy();
+  if (!state_file_.marked(promise_->kept(), env_.stream.offset() + 1)) become_new_copy();
   if (!known_) update_clients();
   const auto committed = parse_int64(word.substr(colon + 1));
   // No marker speaks of more than is before it.
-  if (!known_ || !committed || *committed > env_.log.offset() || !known_->committed(*committed, env_.clock.now()))
+  if (!known_ || !committed || *committed > env_.stream.offset() || !known_->committed(*committed, env_.clock.now()))
     return;
   wanted_below_ = false;  // it asks again if this is not enough
   env_.host.copies_have(*committed);
@@ -368,9 +369,9 @@ ProtocolReply StrictDriver::greeted(const CopyGreeting& greeting) {
 }
 
 int64_t StrictDriver::ask() {
-  if (!list_ || frozen_) return env_.log.offset() + 1;  // the next marker asks, if this stays the primary
+  if (!list_ || frozen_) return env_.stream.offset() + 1;  // the next marker asks, if this stays the primary
   mark(env_.clock.now());
-  return env_.log.offset();
+  return env_.stream.offset();
 }
 
 void StrictDriver::attached(const RunId& copy) {
@@ -402,15 +403,15 @@ void StrictDriver::wanted_by_replica(int64_t offset) {
 
 // Nothing is committed by this alone, and the next marker comes before its clients are given up.
 void StrictDriver::end_turn() {
-  if (known_ && env_.log.written() > known_->end()) {
+  if (known_ && env_.stream.written() > known_->end()) {
     const Instant now = env_.clock.now();
     note_standstill(now);
-    known_->executed(env_.log.written(), now);
+    known_->executed(env_.stream.written(), now);
     arm_timer(now);
   }
-  if (!list_ || env_.log.written() == written_) return;
-  written_ = env_.log.written();
-  end_ = env_.log.offset();
+  if (!list_ || env_.stream.written() == written_) return;
+  written_ = env_.stream.written();
+  end_ = env_.stream.offset();
   const Instant now = env_.clock.now();
   if (!timed_) timed_.emplace(end_, now);
   note_standstill(now);
@@ -488,13 +489,13 @@ void StrictDriver::advance(Instant now) {
 
 // Markers and pings behind the last write are as good as committed with it. A replica whose copy was cut there needs to know.
 int64_t StrictDriver::committed_stream() const {
-  const bool all = list_->committed() >= end_ && env_.log.written() == written_;
-  return all ? env_.log.offset() : list_->committed();
+  const bool all = list_->committed() >= end_ && env_.stream.written() == written_;
+  return all ? env_.stream.offset() : list_->committed();
 }
 
 void StrictDriver::mark(Instant now) {
   const int64_t committed = committed_stream();
-  env_.log.feed_marker(list_->record().epoch, committed);
+  env_.stream.feed_marker(list_->record().epoch, committed);
   if (!frozen_) told_ = committed;  // else the stream stands still
   wanted_ = INT64_MAX;
   marked_at_ = now;
@@ -504,13 +505,13 @@ void StrictDriver::mark(Instant now) {
 // What this node was told by a client or by its primary, or has read from disk, may be in no other copy.
 void StrictDriver::update_gate(Instant now) {
   if (doubted_until_ && (now >= *doubted_until_ || has_record())) doubted_until_.reset();
-  const bool replica = on() && (env_.log.is_replica() || promise_->role() == Role::following);
+  const bool replica = on() && (env_.stream.is_replica() || promise_->role() == Role::following);
   const bool gated =
       replica ? has_record() || doubted_until_ : on() && (promise_->role() != Role::starting || unconfirmed());
   if (!gated || !replica) {
     known_.reset();
   } else if (!known_) {
-    known_.emplace(std::max(env_.log.offset(), env_.log.written()), now);
+    known_.emplace(std::max(env_.stream.offset(), env_.stream.written()), now);
   }
   if (std::exchange(gated_, gated) != gated) env_.host.wait_for_copies(gated);
 }
@@ -527,7 +528,7 @@ void StrictDriver::update_writes(Instant now) {
   const bool gives_up = refused || unconfirmed_reads_;
   if (gives_up && (!refused_before || now >= give_up_at_)) {
     const size_t clients = env_.host.disconnect_waiting();
-    if (refused && !was_refused && !env_.log.is_replica()) {
+    if (refused && !was_refused && !env_.stream.is_replica()) {
       log::warning("Refusing writes, for want of this: {}. {} clients that waited are disconnected.", missing(),
                    clients);
     }
@@ -536,10 +537,10 @@ void StrictDriver::update_writes(Instant now) {
     give_up_at_ = Instant::max();
   }
   if (frozen == frozen_ && writes == writes_) return;
-  if (was_refused && writes == Writes::taken && !env_.log.is_replica()) log::notice("Taking writes again.");
+  if (was_refused && writes == Writes::taken && !env_.stream.is_replica()) log::notice("Taking writes again.");
   writes_ = writes;
   frozen_ = frozen;
-  env_.log.set_still(frozen);
+  env_.stream.set_still(frozen);
   env_.host.freeze_data(frozen || refused);  // while writes are refused, each read is looked at
 }
 
@@ -585,7 +586,7 @@ std::string_view StrictDriver::missing() const {
 
 std::string StrictDriver::info() const {
   if (!on()) return {};
-  const bool votes = !env_.log.is_replica() || (env_.config.may_vote && !behind_replica_);
+  const bool votes = !env_.stream.is_replica() || (env_.config.may_vote && !behind_replica_);
   std::string text = fmt::format(
       "strict_state:{}\r\nstrict_missing:{}\r\nstrict_copy:{}\r\nstrict_votes:{}\r\nstrict_promised:{}\r\n"
       "strict_position:{}\r\n",

@@ -1,7 +1,7 @@
 // This node in strict mode (docs/internals/strict-mode.md): passes what sentinels order, what replicas acknowledge and what
 // time it is to node/strict, and carries out what follows for the stream, the clients and the sentinels.
 //
-// NodeReplication owns the role and the links. It asks permit() before each change of the role, and has the orders of
+// RoleDriver owns the role and the links. It asks permit() before each change of the role, and has the orders of
 // sentinels decided here. Does nothing while `strict-mode` is off. Executor thread only.
 #pragma once
 
@@ -18,7 +18,7 @@
 #include "common/metrics/latency_histogram.h"
 #include "common/net/timer.h"
 #include "common/time/clock.h"
-#include "node/io/replication/copy_keeper.h"
+#include "node/io/replication/voter_state_file.h"
 #include "node/replication/config.h"
 #include "node/replication/host.h"
 #include "node/replication/replica_handshake.h"
@@ -53,7 +53,7 @@ class StrictDriver {
     RandomSource& random;
     FileSystem& files;
     const ReplicationConfig& config;
-    ReplicationLog& log;
+    ReplicationLog& stream;
     ReplicationHost& host;
     std::function<void()> identity_changed;
     std::function<void()> greet_again;     // as a replica: the link was made without the present greeting()
@@ -61,7 +61,7 @@ class StrictDriver {
   };
 
   explicit StrictDriver(Environment environment)
-      : env_(std::move(environment)), keeper_(env_.files, env_.config), timer_(env_.io), greeting_timer_(env_.io) {}
+      : env_(std::move(environment)), state_file_(env_.files, env_.config), timer_(env_.io), greeting_timer_(env_.io) {}
 
   // To be called when the options may have changed.
   void configure();
@@ -71,7 +71,7 @@ class StrictDriver {
   // To be called before an orderly end, once all of the data is on disk.
   void end();
   // To be called when more of the append-only file is on disk, or the file has been switched on or off.
-  void log_synced() {
+  void aof_synced() {
     if (on()) poll();
   }
 
@@ -94,7 +94,7 @@ class StrictDriver {
   void begin_epoch(const GroupRecord& record, const std::vector<RunId>& copies);
   Result<> heard(const RecordNews& news);
   const RunId& copy() const { return promise_->copy(); }
-  DataPosition position() const { return promise_->position(env_.log.offset()); }
+  DataPosition position() const { return promise_->position(env_.stream.offset()); }
   uint64_t promised() const { return on() ? promise_->promised() : 0; }
 
   // --- As a replica.
@@ -128,7 +128,7 @@ class StrictDriver {
   // --- As both.
   void wanted_by_replica(int64_t offset);  // see wanted()
   // Returns where the last turn ended that wrote.
-  int64_t changes_end() const { return list_ ? end_ : known_ ? env_.log.written() : env_.log.offset(); }
+  int64_t changes_end() const { return list_ ? end_ : known_ ? env_.stream.written() : env_.stream.offset(); }
   void end_turn();  // at the end of each turn of the event loop
 
   // Returns how long writes took to be committed: a sample.
@@ -161,7 +161,7 @@ class StrictDriver {
 
   Environment env_;
   std::optional<EpochPromise> promise_;  // nothing: the mode is off
-  CopyKeeper keeper_;
+  VoterStateFile state_file_;
   // Only what is on disk counts from now on, so that this copy can be kept once it has the stream up to here there.
   std::optional<int64_t> synced_from_;
   Instant keep_again_{};                // after a failure

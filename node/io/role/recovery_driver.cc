@@ -79,7 +79,7 @@ ProtocolReply RecoveryDriver::psync(server::Session& session, const Endpoint& re
 void RecoveryDriver::poll() {
   const WriteRecovery::Phase before = recovery_.phase();
   const Endpoint source = recovery_.source();
-  recovery_.poll(env_.log.offset(), link_works(), env_.clock.now());
+  recovery_.poll(env_.stream.offset(), link_works(), env_.clock.now());
   if (before == WriteRecovery::Phase::waiting && recovery_.missing() > 0 &&
       recovery_.phase() != WriteRecovery::Phase::waiting) {
     log::warning("{} of {} replicas have not come in time.", recovery_.missing(), record_.replicas.size());
@@ -111,7 +111,7 @@ void RecoveryDriver::arm_timer() {
 }
 
 void RecoveryDriver::finish() {
-  const int64_t offset = env_.log.offset();
+  const int64_t offset = env_.stream.offset();
   if (recovery_.missed()) {
     log::warning("Going on as the primary, although a replica has writes that this node lacks.");
   } else if (offset > begun_at_ && begun_at_ >= 0) {
@@ -120,7 +120,7 @@ void RecoveryDriver::finish() {
     log::notice("No replica has more than this primary.");
   }
   taken_back_bytes_ = std::max<int64_t>(0, offset - std::max<int64_t>(begun_at_, 0));
-  const bool replaced = follows_.has_value() && env_.log.resume_position() && !record_.knows(env_.log.id());
+  const bool replaced = follows_.has_value() && env_.stream.resume_position() && !record_.knows(env_.stream.id());
   const Endpoint source = follows_.value_or(Endpoint{});
   stop();
   if (!replaced) return env_.ended();
@@ -145,13 +145,13 @@ void RecoveryDriver::stop() {
 
 void RecoveryDriver::note() {
   if (active()) return;
-  if (env_.log.is_replica()) {
+  if (env_.stream.is_replica()) {
     seen_.clear();
     record_ = {};
     return file_.remove();
   }
-  const RunId& former = env_.log.id2();
-  record_.go_on_as(env_.log.id(), former, former.is_zero() ? -1 : env_.log.second_offset() - 1);
+  const RunId& former = env_.stream.id2();
+  record_.go_on_as(env_.stream.id(), former, former.is_zero() ? -1 : env_.stream.second_offset() - 1);
   const Instant now = env_.clock.now();
   for (const ReplicaRow& row : env_.replicas()) {
     if (row.state == "online") seen_[{row.ip, row.port}] = now;
@@ -170,8 +170,8 @@ void RecoveryDriver::note() {
 }
 
 void RecoveryDriver::flushed_all() {
-  if (env_.log.is_replica()) return;
-  record_.emptied_at = env_.log.offset() + 1;  // the command itself comes behind that
+  if (env_.stream.is_replica()) return;
+  record_.emptied_at = env_.stream.offset() + 1;  // the command itself comes behind that
   note();
   file_.finish();  // else a crash after the reply would bring back all keys from a replica that has missed it
 }

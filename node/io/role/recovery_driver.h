@@ -30,7 +30,7 @@ class RecoveryDriver {
     const Clock& clock;
     FileSystem& files;
     const ReplicationConfig& config;
-    const ReplicationLog& log;
+    const ReplicationLog& stream;
     std::function<std::vector<ReplicaRow>()> replicas;
     std::function<LinkState()> link;                     // to the replica that take_back() named
     std::function<std::optional<Instant>()> link_heard;  // when something came from it last

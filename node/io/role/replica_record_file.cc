@@ -9,11 +9,11 @@
 namespace holdfast::node {
 
 std::optional<ReplicaRecord> ReplicaRecordFile::read(const std::string& path) {
-  constexpr size_t kMostBytes = 64 * 1024;
+  constexpr size_t kMaxBytes = 64 * 1024;
   if (!files_.exists(path)) return std::nullopt;
   path_ = path;
   auto file = files_.open(path, FileSystem::Mode::read);
-  std::string text(kMostBytes, '\0');
+  std::string text(kMaxBytes, '\0');
   const auto got = file ? (*file)->read_at(0, text) : Result<size_t>(std::unexpected(file.error()));
   if (!got) {
     log::warning("Can't read {}: {}", path, got.error().text);

@@ -43,7 +43,7 @@ void StepDownDriver::look(const Endpoint& successor) {
 
 void StepDownDriver::answered(std::span<const resp::Reply> answers) {
   if (!env_.may_follow()) return give_up("another change of role is under way");
-  const HistoryPosition own{env_.log.id(), env_.log.offset()};
+  const HistoryPosition own{env_.stream.id(), env_.stream.offset()};
   if (auto confirmed = StepDown::confirm(answers, own); !confirmed) return give_up(confirmed.error().text);
   const Endpoint successor = successor_;
   log::warning("Stepping down: {}, and that node confirms that it was promoted from this node's data.", announcement_);

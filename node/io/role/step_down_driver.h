@@ -30,7 +30,7 @@ class StepDownDriver final : private net::RespLink::Handler {
     boost::asio::io_context& io;
     const Clock& clock;
     const ReplicationConfig& config;
-    const ReplicationLog& log;
+    const ReplicationLog& stream;
     std::function<std::vector<ReplicaRow>()> replicas;
     std::function<bool()> may_follow;  // no other change of role is under way
     std::function<Result<std::string>(const Endpoint& successor)> follow;

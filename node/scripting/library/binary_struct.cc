@@ -15,7 +15,7 @@ namespace {
 
 using lua::Stack;
 
-constexpr size_t kMostIntegerBytes = 32;
+constexpr size_t kMaxIntegerBytes = 32;
 
 // Reads the items of a format, and applies the letters that set byte order and alignment.
 class Format {
@@ -74,9 +74,9 @@ class Format {
       case 'i':
       case 'I': {
         const size_t size = number(4);
-        if (size > kMostIntegerBytes) {
+        if (size > kMaxIntegerBytes) {
           stack_.fail("integral size %d is larger than limit of %d", static_cast<int>(size),
-                      static_cast<int>(kMostIntegerBytes));
+                      static_cast<int>(kMaxIntegerBytes));
         }
         return size;
       }

@@ -16,7 +16,7 @@ namespace {
 using lua::Stack;
 using lua::Type;
 
-constexpr int kMostDepthWritten = 16;
+constexpr int kMaxDepthWritten = 16;
 
 template <std::unsigned_integral Number>
 Number big_endian(Number number) {
@@ -43,7 +43,7 @@ class Packer {
       case Type::boolean:
         return byte(stack_.to_boolean(-1) ? 0xc3 : 0xc2);
       case Type::table:
-        if (depth < kMostDepthWritten) return table(depth + 1);
+        if (depth < kMaxDepthWritten) return table(depth + 1);
         break;
       default:
         break;

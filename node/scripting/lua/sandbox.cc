@@ -223,7 +223,7 @@ int load_pieces(Stack stack) {
   luaL_checktype(stack.raw(), 1, LUA_TFUNCTION);
   const char* name = luaL_optstring(stack.raw(), 2, "=(load)");
   std::string source;
-  while (source.size() <= State::kMostSourceBytes) {
+  while (source.size() <= State::kMaxSourceBytes) {
     stack.push_copy(1);
     lua_call(stack.raw(), 0, 1);
     if (stack.type(-1) == Type::nil) break;

@@ -15,7 +15,7 @@ namespace {
 // How often the tick function is called if the system has no timer. Counting slows scripts down.
 constexpr int kTickInstructions = 100'000;
 
-constexpr size_t kMostNameBytes = 100;  // a chunk's name may be its whole source
+constexpr size_t kMaxNameBytes = 100;  // a chunk's name may be its whole source
 
 // The interpreter that runs on this thread. A signal handler reads it.
 thread_local State* volatile running = nullptr;
@@ -147,7 +147,7 @@ void State::tick(Stack stack) {
 }
 
 bool State::compile(Stack stack, std::string_view source, const char* name) {
-  if (source.size() > kMostSourceBytes) {
+  if (source.size() > kMaxSourceBytes) {
     stack.push("the source is too long");
     return false;
   }
@@ -172,7 +172,7 @@ int State::note_place(lua_State* state) {
   for (int level = 1; lua_getstack(state, level, &frame) != 0; ++level) {
     lua_getinfo(state, "Sl", &frame);
     if (frame.currentline <= 0) continue;
-    place.chunk = std::string_view(frame.source).substr(0, kMostNameBytes);
+    place.chunk = std::string_view(frame.source).substr(0, kMaxNameBytes);
     place.line = frame.currentline;
     break;
   }

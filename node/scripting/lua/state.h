@@ -18,7 +18,7 @@ namespace holdfast::node::lua {
 
 class State {
  public:
-  static constexpr size_t kMostSourceBytes = 16 * 1024 * 1024;
+  static constexpr size_t kMaxSourceBytes = 16 * 1024 * 1024;
 
   State();
   ~State();
@@ -52,7 +52,7 @@ class State {
   // regularly if a script can make them run for long, or recurse through a callback or a nested table.
   void check(Stack stack) {
     if (tick_due_ != 0) tick(stack);
-    if (stack_begin_ - static_cast<const char*>(__builtin_frame_address(0)) > kMostStackBytes) {
+    if (stack_begin_ - static_cast<const char*>(__builtin_frame_address(0)) > kMaxStackBytes) {
       stack.fail("C stack overflow");
     }
   }
@@ -104,7 +104,7 @@ class State {
   static int note_place(lua_State* state);
 
   // Limits the use of the thread's own stack, which has 8 MB by default.
-  static constexpr ptrdiff_t kMostStackBytes = 1024 * 1024;
+  static constexpr ptrdiff_t kMaxStackBytes = 1024 * 1024;
 
   static constexpr size_t kLitter = 1024 * 1024;  // not worth a collection
 

@@ -11,7 +11,7 @@
 namespace holdfast::node::lua {
 namespace {
 
-constexpr size_t kMostElements = 4'000'000;  // bounds the memory beside the script's own
+constexpr size_t kMaxElements = 4'000'000;  // bounds the memory beside the script's own
 
 bool sort_numbers(Stack stack, int at, int count) {
   std::vector<double> numbers;
@@ -83,7 +83,7 @@ bool sort_texts(Stack stack, int at, int count) {
 
 bool sort_alike(Stack stack, int at) {
   const size_t length = stack.length(at);
-  if (length > kMostElements) return false;
+  if (length > kMaxElements) return false;
   const int count = static_cast<int>(length);
   if (count < 2) return true;
   stack.get_item(at, 1);

@@ -11,7 +11,7 @@ namespace holdfast::sentinel {
 namespace {
 
 constexpr Millis kAskAgain{500};  // peers that did not confirm our configuration are asked again
-constexpr int kMostDoublings = 3;
+constexpr int kMaxDoublings = 3;
 constexpr Millis kLeaderGoesFirst{1000};  // strict mode: who has led the failover gives the orders
 constexpr Millis kOrderAgain{500};        // to the primary: it may have been loading its data
 
@@ -35,7 +35,7 @@ void RoleFixer::fix(Step& step, MonitoredPrimary& p) {
     if (p.is_strict() && replica.info.strict) {  // the order has its epoch, so it cannot undo a newer one
       if (!step.due(since + kLeaderGoesFirst) || !step.due(change.next_order)) continue;
       orders_.follow_primary(step, p, replica);
-      change.next_order = step.now + (1 << std::min(change.orders++, kMostDoublings)) * kLeaderGoesFirst;
+      change.next_order = step.now + (1 << std::min(change.orders++, kMaxDoublings)) * kLeaderGoesFirst;
       step.due(change.next_order);
       step.notify(as_primary ? Event::convert_to_slave : Event::fix_slave_config, p, replica);
       continue;
@@ -47,7 +47,7 @@ void RoleFixer::fix(Step& step, MonitoredPrimary& p) {
                                         ConfigurationSurvey::is_newest_by_hellos(step, p, since));
     if ((!waited && !confirmed) || !step.due(p.candidacy->next_attempt_at) || !step.due(change.next_order)) continue;
     orders_.follow_primary(step, p, replica);
-    change.next_order = step.now + (4 << std::min(change.orders++, kMostDoublings)) * step.timings.publish_period;
+    change.next_order = step.now + (4 << std::min(change.orders++, kMaxDoublings)) * step.timings.publish_period;
     misplaced_since = step.now;
     step.due(step.now + 4 * step.timings.publish_period);
     step.notify(as_primary ? Event::convert_to_slave : Event::fix_slave_config, p, replica);

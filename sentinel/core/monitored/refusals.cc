@@ -8,7 +8,7 @@ namespace holdfast::sentinel {
 
 namespace {
 
-constexpr size_t kMostWords = 200;
+constexpr size_t kMaxWords = 200;
 
 }  // namespace
 
@@ -16,7 +16,7 @@ void Refusals::note(Of what, std::string_view words) {
   if (words.empty()) {
     if (!known_.empty()) known_.erase(what);
   } else {
-    known_[what] = words.substr(0, kMostWords);
+    known_[what] = words.substr(0, kMaxWords);
   }
 }
 

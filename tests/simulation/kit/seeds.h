@@ -37,9 +37,9 @@ std::string report(uint64_t seed, const Outcome& outcome) {
 // goes on after a failure, and names the first ten seeds that fail.
 template <class Run, class Take>
 void run_seeds(uint64_t first, uint64_t count, const Run& run, const Take& take) {
-  constexpr int kMostFailures = 10;
+  constexpr int kMaxFailures = 10;
   int failures = 0;
-  for (uint64_t seed = first; seed < first + count && failures < kMostFailures; ++seed) {
+  for (uint64_t seed = first; seed < first + count && failures < kMaxFailures; ++seed) {
     const auto outcome = run(seed, false);
     if (!outcome.failure) {
       take(outcome);

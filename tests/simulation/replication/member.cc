@@ -22,7 +22,7 @@ Member::Member(World& world, size_t index, uint64_t incarnation, const Replicati
       index_(index),
       incarnation_(incarnation),
       config_(config),
-      log_(RunId::random(world.random()), config.backlog_size_bytes),
+      stream_(RunId::random(world.random()), config.backlog_size_bytes),
       machine_(config_) {
   alone_since_ = last_ping_ = data_since_ = world_.events().now();
   after(Seconds(1), [this] { cron(); });
@@ -35,20 +35,20 @@ void Member::boot(const Disk& disk) {
   if (disk.position) {
     const HistoryPosition position{disk.position->id, disk.position->offset};
     if (disk.follows) {
-      log_.restore_as_replica(position);
-      stream_ = StreamSession(std::max(0, disk.position->stream_db));
+      stream_.restore_as_replica(position);
+      primary_session_ = StreamSession(std::max(0, disk.position->stream_db));
     } else {
       const RunId fresh = world_.faults().keep_id_over_restart ? position.id : RunId::random(world_.random());
-      log_.restore_as_primary(position, fresh);
+      stream_.restore_as_primary(position, fresh);
       former_until_ = position.offset;
-      world_.history().branch(log_.id(), position.id, position.offset, data_.digest());
+      world_.history().branch(stream_.id(), position.id, position.offset, data_.digest());
     }
     check_against_history("the start from its files");
   }
   if (!disk.follows) return;
-  if (!log_.is_replica()) {
-    log_.become_replica();
-    log_.forget_history();
+  if (!stream_.is_replica()) {
+    stream_.become_replica();
+    stream_.forget_history();
   }
   follows_ = disk.follows;
   run([&](LinkActions& actions) {
@@ -70,7 +70,7 @@ void Member::follow(size_t primary) {
     after_load_ = std::optional(primary);
     return;
   }
-  if (follows_ == primary || failover_.state() != FailoverState::none) return;
+  if (follows_ == primary || handover_.state() != FailoverState::none) return;
   abandon_load();
   follow_now(primary);
 }
@@ -78,11 +78,11 @@ void Member::follow(size_t primary) {
 void Member::follow_now(size_t primary) {
   world_.note(index_, "REPLICAOF member {}", primary);
   follows_ = primary;
-  if (!log_.is_replica()) {
-    const int db = std::max(0, log_.selected_db());
-    if (!log_.active()) world_.history().begin(log_.id(), log_.offset(), data_.digest());
-    log_.become_replica();
-    stream_ = StreamSession(db);
+  if (!stream_.is_replica()) {
+    const int db = std::max(0, stream_.selected_db());
+    if (!stream_.active()) world_.history().begin(stream_.id(), stream_.offset(), data_.digest());
+    stream_.become_replica();
+    primary_session_ = StreamSession(db);
   }
   run([&](LinkActions& actions) {
     machine_.start({"member", static_cast<uint16_t>(primary)}, world_.events().now(), actions);
@@ -90,7 +90,7 @@ void Member::follow_now(size_t primary) {
 }
 
 void Member::promote() {
-  if (!log_.is_replica() || failover_.state() != FailoverState::none) return;
+  if (!stream_.is_replica() || handover_.state() != FailoverState::none) return;
   if (!abandon_load()) {
     after_load_ = std::optional<size_t>();
     return;
@@ -101,13 +101,13 @@ void Member::promote() {
 void Member::become_primary() {
   run([&](LinkActions& actions) { machine_.stop(actions); });
   follows_.reset();
-  const RunId former = log_.id();
-  former_until_ = log_.offset();
-  log_.become_primary(RunId::random(world_.random()));
+  const RunId former = stream_.id();
+  former_until_ = stream_.offset();
+  stream_.become_primary(RunId::random(world_.random()));
   world_.note(index_, "promoted at {}: {} goes on as {}", former_until_, former.view().substr(0, 6),
-              log_.id().view().substr(0, 6));
+              stream_.id().view().substr(0, 6));
   // Else its id begins when something is first said about it: until then its data changes without a trace.
-  if (log_.active()) world_.history().branch(log_.id(), former, former_until_, data_.digest());
+  if (stream_.active()) world_.history().branch(stream_.id(), former, former_until_, data_.digest());
   if (!world_.faults().keep_replicas_on_new_id) disconnect_replicas();
   end_failover();
 }
@@ -115,16 +115,17 @@ void Member::become_primary() {
 void Member::save(Disk& disk) const {
   disk.data = data_;
   disk.position.reset();
-  if (!log_.active()) return;
-  disk.position = {log_.id(), log_.offset(), log_.is_replica() ? stream_.db() : log_.selected_db()};
+  if (!stream_.active()) return;
+  disk.position = {stream_.id(), stream_.offset(),
+                   stream_.is_replica() ? primary_session_.db() : stream_.selected_db()};
 }
 
 void Member::check_against_history(std::string_view when) {
-  const auto wanted = world_.history().digest_at(log_.id(), log_.offset());
+  const auto wanted = world_.history().digest_at(stream_.id(), stream_.offset());
   if (wanted == data_.digest()) return;
   world_.fail("member {} after {}: {} at {}:{}", index_, when,
               wanted ? "its data is not what that history holds" : "no history has a state",
-              log_.id().view().substr(0, 6), log_.offset());
+              stream_.id().view().substr(0, 6), stream_.offset());
 }
 
 // --- The link to the primary.
@@ -163,7 +164,7 @@ void Member::perform(link_action::Close&) {
 void Member::perform(link_action::Send& action) { world_.wires().send(primary_wire_, index_, action.bytes); }
 
 void Member::perform(link_action::Acknowledge&) {
-  int64_t offset = log_.offset();
+  int64_t offset = stream_.offset();
   if (world_.faults().acknowledge_received) offset += static_cast<int64_t>(forwarder_.held() + input_.size());
   const std::string number = std::to_string(offset);
   const std::string_view argv[] = {"REPLCONF", "ACK", number};
@@ -186,7 +187,7 @@ void Member::check_replacement(const HistoryPosition& position) {
   const auto words = split(std::string_view(spool_).substr(0, spool_.find('\n')), ' ');
   Lineage payload{.present = position};
   if (words.size() == 3) payload.former = {*RunId::parse(words[1]), parse_int64(words[2]).value_or(0)};
-  const Lineage own = log_.lineage();
+  const Lineage own = stream_.lineage();
   const HistoryPosition name = own.oldest_name();
   if (!payload.includes(own) && !world_.faults().replace_unkept) {
     if (world_.history().is_prefix(position.id, name.id, name.offset)) ++world_.outcome().kept_in_vain;
@@ -226,7 +227,7 @@ void Member::finish_load(const HistoryPosition& position, bool succeeds, bool lo
   const std::string payload = std::exchange(spool_, {});
   if (succeeds || lost) {
     disconnect_replicas();
-    log_.forget_history();
+    stream_.forget_history();
   }
   if (succeeds) {
     const size_t line = payload.find('\n');
@@ -235,11 +236,11 @@ void Member::finish_load(const HistoryPosition& position, bool succeeds, bool lo
       return;
     }
     data_ = DataSet::parse(std::string_view(payload).substr(line + 1));
-    log_.adopt(position);
+    stream_.adopt(position);
     data_since_ = world_.events().now();
     former_until_ = -1;
     parser_ = {};
-    stream_ = StreamSession(
+    primary_session_ = StreamSession(
         static_cast<int>(parse_int64(std::string_view(payload).substr(0, payload.find(' '))).value_or(0)));
     check_against_history("a full resync");
     run([&](LinkActions& actions) { machine_.loaded(world_.events().now(), actions); });
@@ -257,21 +258,21 @@ void Member::finish_load(const HistoryPosition& position, bool succeeds, bool lo
 }
 
 void Member::perform(link_action::Resume& action) {
-  const RunId former = log_.id();
-  if (log_.continued_as(action.new_id)) {
-    former_until_ = log_.offset();
-    world_.note(index_, "continues {} as {} from {}", former.view().substr(0, 6), log_.id().view().substr(0, 6),
-                log_.offset());
+  const RunId former = stream_.id();
+  if (stream_.continued_as(action.new_id)) {
+    former_until_ = stream_.offset();
+    world_.note(index_, "continues {} as {} from {}", former.view().substr(0, 6), stream_.id().view().substr(0, 6),
+                stream_.offset());
     if (!world_.faults().keep_replicas_on_new_id) disconnect_replicas();
   }
-  stream_ = StreamSession(stream_.db());
+  primary_session_ = StreamSession(primary_session_.db());
   check_against_history("a partial resync");
 }
 
 void Member::wire_connected(WireId wire) {
   if (wire != primary_wire_) return;
   run([&](LinkActions& actions) {
-    machine_.connected(world_.events().now(), log_.resume_position(), actions, failover_.wants_takeover());
+    machine_.connected(world_.events().now(), stream_.resume_position(), actions, handover_.wants_takeover());
   });
 }
 
@@ -319,11 +320,11 @@ void Member::execute(std::string_view raw, std::span<const std::string_view> arg
     LinkActions actions{link_action::Acknowledge{}};
     perform(actions);
   } else if (!argv.empty()) {
-    stream_.execute(data_, argv);
+    primary_session_.execute(data_, argv);
   }
   const std::string_view whole = world_.faults().forward_inside_transaction ? raw : forwarder_.take(raw, argv);
   if (whole.empty()) return;
-  log_.forward(whole, !argv.empty() && !iequals(argv[0], "ping") && !iequals(argv[0], "replconf"));
+  stream_.forward(whole, !argv.empty() && !iequals(argv[0], "ping") && !iequals(argv[0], "replconf"));
   if (!world_.faults().forward_inside_transaction) check_against_history("a command of the stream");
 }
 

@@ -19,7 +19,7 @@
 #include "node/replication/replica_table.h"
 #include "node/replication/replication_log.h"
 #include "node/replication/stream_forwarder.h"
-#include "node/role/failover.h"
+#include "node/role/handover.h"
 #include "tests/simulation/replication/data_set.h"
 #include "tests/simulation/replication/wire.h"
 
@@ -83,9 +83,9 @@ class Member final : public WireEnd {
   bool can_save() const { return !machine_.loading(); }
   void save(Disk& disk) const;
 
-  bool is_replica() const { return log_.is_replica(); }
-  bool link_up() const { return log_.is_replica() && machine_.state() == node::LinkState::connected; }
-  const node::ReplicationLog& log() const { return log_; }
+  bool is_replica() const { return stream_.is_replica(); }
+  bool link_up() const { return stream_.is_replica() && machine_.state() == node::LinkState::connected; }
+  const node::ReplicationLog& log() const { return stream_; }
   const DataSet& data() const { return data_; }
   std::optional<size_t> follows() const { return follows_; }
   size_t attached() const { return table_.attached(); }
@@ -141,7 +141,7 @@ class Member final : public WireEnd {
 
   // member_failover.cc
   void poll_failover();
-  void perform(const node::Failover::Step& step);
+  void perform(const node::Handover::Step& step);
   void end_failover();
   bool take_over(Session& session, std::string_view id, int64_t offset);
 
@@ -177,13 +177,13 @@ class Member final : public WireEnd {
   const size_t index_;
   const uint64_t incarnation_;
   node::ReplicationConfig config_;
-  node::ReplicationLog log_;
+  node::ReplicationLog stream_;
   node::PrimaryLinkMachine machine_;
   node::ReplicaTable table_;
   node::FullSyncScheduler scheduler_;
 
   DataSet data_;
-  StreamSession stream_;  // the primary's
+  StreamSession primary_session_;  // the primary's
   node::StreamForwarder forwarder_;
   std::optional<size_t> follows_;
   WireId primary_wire_ = 0;
@@ -201,7 +201,7 @@ class Member final : public WireEnd {
   std::map<WireId, Session> sessions_;
   std::shared_ptr<SnapshotJob> job_;
   std::set<WireId> job_members_;
-  node::Failover failover_;
+  node::Handover handover_;
   uint64_t failover_poll_ = 0;
   Instant failover_began_{};
   bool handed_over_whole_ = false;  // the target was seen to have everything

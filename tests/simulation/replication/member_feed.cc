@@ -21,26 +21,26 @@ constexpr size_t kWindow = 16 * 1024;  // what the network takes before the rece
 
 void Member::feed(int db, std::span<const std::string_view> argv, std::optional<uint64_t> before,
                   std::optional<uint64_t> digest) {
-  if (!log_.listening()) return;
+  if (!stream_.listening()) return;
   std::string encoded;
   resp::Writer(encoded).command(argv);
-  const int64_t begin = log_.offset();
-  log_.feed(db, argv);
-  const int64_t command = log_.offset() - static_cast<int64_t>(encoded.size());
+  const int64_t begin = stream_.offset();
+  stream_.feed(db, argv);
+  const int64_t command = stream_.offset() - static_cast<int64_t>(encoded.size());
   bool sound = true;
-  if (before && command > begin) sound = world_.history().write(log_.id(), command, *before);  // behind a SELECT
-  if (digest) sound = sound && world_.history().write(log_.id(), log_.offset(), *digest);
-  if (!sound) world_.fail("member {} writes {} a second time at {}", index_, log_.id().view().substr(0, 6), begin);
+  if (before && command > begin) sound = world_.history().write(stream_.id(), command, *before);  // behind a SELECT
+  if (digest) sound = sound && world_.history().write(stream_.id(), stream_.offset(), *digest);
+  if (!sound) world_.fail("member {} writes {} a second time at {}", index_, stream_.id().view().substr(0, 6), begin);
 }
 
 void Member::recorded() {
-  if (!world_.history().write(log_.id(), log_.offset(), data_.digest())) {
-    world_.fail("member {} writes {} a second time at {}", index_, log_.id().view().substr(0, 6), log_.offset());
+  if (!world_.history().write(stream_.id(), stream_.offset(), data_.digest())) {
+    world_.fail("member {} writes {} a second time at {}", index_, stream_.id().view().substr(0, 6), stream_.offset());
   }
 }
 
 void Member::write_something(size_t commands, bool transaction, size_t padding) {
-  if (log_.is_replica() || loading_ || failover_.state() != FailoverState::none) return;
+  if (stream_.is_replica() || loading_ || handover_.state() != FailoverState::none) return;
   RandomSource& random = world_.random();
   const auto any_db = [&] { return static_cast<int>(random.below(kDatabases)); };
   const std::string_view multi[] = {"MULTI"}, exec[] = {"EXEC"};
@@ -63,14 +63,14 @@ void Member::write_something(size_t commands, bool transaction, size_t padding) 
 }
 
 void Member::ask_for_acks() {
-  if (!log_.listening() || loading_) return;
-  log_.feed_getack(false);
+  if (!stream_.listening() || loading_) return;
+  stream_.feed_getack(false);
   recorded();
   pump_all();
 }
 
 void Member::feed_ping() {
-  log_.feed_ping();
+  stream_.feed_ping();
   recorded();
 }
 
@@ -149,7 +149,7 @@ void Member::replconf(Session& session, std::span<const std::string_view> argv) 
     }
     table_.acknowledge(session.wire, offset, now);
     if (replica->phase == ReplicaPhase::wait_ack) go_online(session);
-    if (failover_.state() == FailoverState::waiting_for_sync) poll_failover();
+    if (handover_.state() == FailoverState::waiting_for_sync) poll_failover();
     return;
   }
   for (size_t i = 1; i + 1 < argv.size(); i += 2) {
@@ -162,21 +162,21 @@ void Member::replconf(Session& session, std::span<const std::string_view> argv) 
 }
 
 PsyncDecision Member::decide(std::string_view id, int64_t offset) {
-  PsyncDecision decision = decide_psync(log_, id, offset);
-  const bool second = !log_.id2().is_zero() && id == log_.id2().view() && id != log_.id().view();
+  PsyncDecision decision = decide_psync(stream_, id, offset);
+  const bool second = !stream_.id2().is_zero() && id == stream_.id2().view() && id != stream_.id().view();
   if (world_.faults().second_offset_short && decision.resume && second && decision.position == former_until_)
     decision = {};
-  if (world_.faults().second_offset_ignored && second && log_.active() && offset > 0 &&
-      log_.stream().covers(offset - 1)) {
+  if (world_.faults().second_offset_ignored && second && stream_.active() && offset > 0 &&
+      stream_.stream().covers(offset - 1)) {
     decision = {.resume = true, .position = offset - 1};
   }
   const auto asked = RunId::parse(id);
-  if (decision.resume && !world_.history().is_prefix(log_.id(), *asked, decision.position)) {
+  if (decision.resume && !world_.history().is_prefix(stream_.id(), *asked, decision.position)) {
     world_.fail("member {} grants a partial resync from {}:{}, which its history {} does not hold", index_,
-                id.substr(0, 6), decision.position, log_.id().view().substr(0, 6));
+                id.substr(0, 6), decision.position, stream_.id().view().substr(0, 6));
   }
-  const bool known = asked && (asked == log_.id() || (second && offset - 1 <= former_until_));
-  if (!decision.resume && known && log_.active() && offset > 0 && log_.stream().covers(offset - 1)) {
+  const bool known = asked && (asked == stream_.id() || (second && offset - 1 <= former_until_));
+  if (!decision.resume && known && stream_.active() && offset > 0 && stream_.stream().covers(offset - 1)) {
     world_.fail("member {} refuses a partial resync from {}:{} that it could give", index_, id.substr(0, 6),
                 offset - 1);
   }
@@ -185,7 +185,7 @@ PsyncDecision Member::decide(std::string_view id, int64_t offset) {
 
 void Member::psync(Session& session, std::string_view id, int64_t offset) {
   const Instant now = world_.events().now();
-  if (log_.is_replica() && !link_up()) {
+  if (stream_.is_replica() && !link_up()) {
     session.text += "-NOMASTERLINK Can't SYNC while not connected with my master\r\n";
     return;
   }
@@ -197,17 +197,17 @@ void Member::psync(Session& session, std::string_view id, int64_t offset) {
     ++world_.outcome().partial;
     attach(session, decision.position);
     table_.acknowledge(session.wire, decision.position, now);
-    session.text += fmt::format("+CONTINUE {}\r\n", log_.id().view());
+    session.text += fmt::format("+CONTINUE {}\r\n", stream_.id().view());
     go_online(session);
     return;
   }
   ++world_.outcome().full;
-  if (!log_.active()) {
-    log_.activate(RunId::random(world_.random()));
-    if (!log_.is_replica()) world_.history().begin(log_.id(), log_.offset(), data_.digest());
+  if (!stream_.active()) {
+    stream_.activate(RunId::random(world_.random()));
+    if (!stream_.is_replica()) world_.history().begin(stream_.id(), stream_.offset(), data_.digest());
   }
   replica.phase = ReplicaPhase::wait_snapshot_start;
-  attach(session, log_.offset());
+  attach(session, stream_.offset());
   if (job_ && !job_->diskless) {
     join(session);
   } else {
@@ -217,17 +217,17 @@ void Member::psync(Session& session, std::string_view id, int64_t offset) {
 }
 
 void Member::attach(Session& session, int64_t place) {
-  if (session.attached) log_.stream().release(session.hold);
+  if (session.attached) stream_.stream().release(session.hold);
   session.attached = true;
   session.place = place;
-  session.hold = log_.stream().hold(place);
+  session.hold = stream_.stream().hold(place);
 }
 
 void Member::detach(Session& session) {
   scheduler_.remove(session.wire);
   if (!session.attached) return;
   session.attached = false;
-  log_.stream().release(session.hold);
+  stream_.stream().release(session.hold);
   if (table_.attached() <= 1) alone_since_ = world_.events().now();
   if (job_members_.erase(session.wire) == 1 && job_members_.empty()) job_.reset();
 }
@@ -268,12 +268,12 @@ void Member::pump(Session& session) {
   if (table_.find(session.wire)->phase == ReplicaPhase::sending) pump_payload(session);
   if (table_.find(session.wire)->phase != ReplicaPhase::online) return;
   while (wires.in_flight(session.wire, index_) < kWindow) {
-    const auto bytes = log_.stream().at(session.place);
+    const auto bytes = stream_.stream().at(session.place);
     const size_t count = std::min(bytes.size(), kWindow - wires.in_flight(session.wire, index_));
     if (count == 0) return;
     wires.send(session.wire, index_, {bytes.data(), count});
     session.place += static_cast<int64_t>(count);
-    log_.stream().move_hold(session.hold, session.place);
+    stream_.stream().move_hold(session.hold, session.place);
     if (wires.in_flight(session.wire, index_) == 0) return;  // it is gone, and does not know yet
   }
 }
@@ -316,17 +316,17 @@ void Member::poll_full_syncs() {
 }
 
 void Member::start_snapshot(const FullSyncScheduler::Start& start) {
-  int stream_db = log_.is_replica() ? stream_.db() : std::max(0, log_.selected_db());
+  int stream_db = stream_.is_replica() ? primary_session_.db() : std::max(0, stream_.selected_db());
   if (world_.faults().forget_select_after_snapshot) {
     stream_db = 0;
-  } else if (!log_.is_replica()) {
-    log_.select_again();
+  } else if (!stream_.is_replica()) {
+    stream_.select_again();
   }
   job_ = std::make_shared<SnapshotJob>();
   job_->diskless = start.diskless;
-  job_->position = {log_.id(), log_.offset()};
+  job_->position = {stream_.id(), stream_.offset()};
   job_->mark = RunId::random(world_.random()).str();
-  const HistoryPosition former = log_.lineage().former;
+  const HistoryPosition former = stream_.lineage().former;
   const auto content = [this, stream_db, former] {
     std::string text = fmt::format("{} {} {}\n{}", stream_db, former.id.view(), former.offset, data_.serialize());
     text += std::string(world_.random().below(world_.random().chance(0.2) ? 60000 : 500), 'p') + "\nend\n";
@@ -398,15 +398,15 @@ void Member::cron() {
     }
   }
   for (const WireId wire : table_.silent(now, config_.timeout)) drop(wire);
-  if (!log_.is_replica() && table_.attached() > 0 && now - last_ping_ >= config_.ping_period) {
+  if (!stream_.is_replica() && table_.attached() > 0 && now - last_ping_ >= config_.ping_period) {
     last_ping_ = now;
     feed_ping();
   }
   pump_all();
   poll_full_syncs();
   if (alone_since_ && table_.attached() == 0 && config_.backlog_ttl.count() > 0 &&
-      now - *alone_since_ >= config_.backlog_ttl && log_.active() && !log_.is_replica()) {
-    log_.deactivate(RunId::random(world_.random()));
+      now - *alone_since_ >= config_.backlog_ttl && stream_.active() && !stream_.is_replica()) {
+    stream_.deactivate(RunId::random(world_.random()));
     world_.note(index_, "backlog freed");
   }
 }

@@ -32,15 +32,15 @@ class SnapshotPaceTest : public testing::Test {
 };
 
 TEST_F(SnapshotPaceTest, IsSlowBesideABusyExecutorAndFastBesideAnIdleOne) {
-  EXPECT_EQ(share(), SnapshotPace::kLeast);
+  EXPECT_EQ(share(), SnapshotPace::kMin);
   settle(1);
-  EXPECT_EQ(share(), SnapshotPace::kLeast);
+  EXPECT_EQ(share(), SnapshotPace::kMin);
   settle(0.5);
   EXPECT_NEAR(share(), 0.35, 0.001);
   settle(0);
-  EXPECT_EQ(share(), SnapshotPace::kMost);
+  EXPECT_EQ(share(), SnapshotPace::kMax);
   settle(0.88);
-  EXPECT_EQ(share(), SnapshotPace::kLeast);
+  EXPECT_EQ(share(), SnapshotPace::kMin);
 }
 
 // They leave more the more it takes; it must not take that for its own.
@@ -57,7 +57,7 @@ TEST_F(SnapshotPaceTest, TakesHalfOfTheTimeWhereHandedOverDataPilesUp) {
 TEST_F(SnapshotPaceTest, DoesNotTakeAStandstillForTimeLeft) {
   settle(1);
   pass(Seconds(3), Millis(95), Millis(5));
-  EXPECT_EQ(share(), SnapshotPace::kLeast);
+  EXPECT_EQ(share(), SnapshotPace::kMin);
   pass(Millis(100), Millis(5), Millis(10));
   EXPECT_GT(share(), 0.5) << "it measures again from then on";
 }

@@ -141,9 +141,9 @@ TEST(Wire, RefusesWhatIsNoMessage) {
   EXPECT_EQ(parse("RX").status, Status::broken);
   put_number(bytes, 4, uint32_t{2255});
   EXPECT_EQ(parse(bytes).status, Status::broken);
-  put_number(bytes, 4, static_cast<uint32_t>(kMostMessageBytes + 1));
+  put_number(bytes, 4, static_cast<uint32_t>(kMaxMessageBytes + 1));
   EXPECT_EQ(parse(bytes).status, Status::broken);
-  put_number(bytes, 4, static_cast<uint32_t>(kMostMessageBytes));
+  put_number(bytes, 4, static_cast<uint32_t>(kMaxMessageBytes));
   EXPECT_EQ(parse(bytes).status, Status::incomplete);
 }
 

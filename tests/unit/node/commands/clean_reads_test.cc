@@ -96,14 +96,14 @@ struct Shadow {
 
 // A node with clients on sockets, and a log and voters that have its changes as far as the test says.
 struct World {
-  using Keeper = CommitGate::Keeper;
-  explicit World(uint64_t seed = 42, std::initializer_list<Keeper> waits_for = {Keeper::log}) : random(seed) {
+  using Requirement = CommitGate::Requirement;
+  explicit World(uint64_t seed = 42, std::initializer_list<Requirement> waits_for = {Requirement::aof}) : random(seed) {
     recorder.node = &node;
     recorder.log = &log;
     log.server = &server;
     node.attach(server);
     node.effects().add_sink(log, Effects::SinkKind::log);
-    for (const Keeper keeper : waits_for) node.commit_gate().wait_for(keeper, true);
+    for (const Requirement requirement : waits_for) node.commit_gate().wait_for(requirement, true);
     server.on_turn_end([this] {
       node.commit_gate().end_turn({log.records.size(), log.records.size()}, node.in_transaction());
       if (turns.empty() || turns.back() < log.records.size()) turns.push_back(log.records.size());
@@ -153,8 +153,8 @@ struct World {
   }
   // Everything logged by now, or up to the offset, is durable.
   void sync(uint64_t offset = UINT64_MAX) {
-    for (const Keeper keeper : {Keeper::log, Keeper::voters}) {
-      node.commit_gate().has(keeper, std::min<uint64_t>(offset, log.records.size()));
+    for (const Requirement requirement : {Requirement::aof, Requirement::voters}) {
+      node.commit_gate().has(requirement, std::min<uint64_t>(offset, log.records.size()));
     }
   }
 
@@ -280,12 +280,12 @@ TEST_F(CleanReads, AKeyThatExpiredIsReadOnceItsRemovalIsDurable) {
 }
 
 TEST_F(CleanReads, RepliesWaitForAllWhoAreToHaveTheWrite) {
-  node.commit_gate().wait_for(Keeper::voters, true);
+  node.commit_gate().wait_for(Requirement::voters, true);
   const int writer = connect(), reader = connect();
   EXPECT_EQ(ask(writer, "SET key 1"), "");
-  node.commit_gate().has(Keeper::log, 1);
+  node.commit_gate().has(Requirement::aof, 1);
   EXPECT_EQ(ask(reader, "GET key"), "");
-  node.commit_gate().has(Keeper::voters, 1);
+  node.commit_gate().has(Requirement::voters, 1);
   EXPECT_EQ(Replies::shown(received(writer)), "+OK|");
   EXPECT_EQ(Replies::shown(received(reader)), "$1|1|");
 }
@@ -293,8 +293,8 @@ TEST_F(CleanReads, RepliesWaitForAllWhoAreToHaveTheWrite) {
 TEST_F(CleanReads, WhatWaitedForTheLogGoesOnWithoutIt) {
   const int writer = connect();
   EXPECT_EQ(ask(writer, "SET key 1"), "");
-  node.commit_gate().gone(Keeper::log);
-  node.commit_gate().wait_for(Keeper::log, false);
+  node.commit_gate().gone(Requirement::aof);
+  node.commit_gate().wait_for(Requirement::aof, false);
   EXPECT_EQ(Replies::shown(received(writer)), "+OK|");
   EXPECT_EQ(ask(writer, "SET key 2"), "+OK|");
 }
@@ -430,9 +430,9 @@ struct Model : World {
       const int fd = connect();
       clients.push_back({fd, server.connections().rbegin()->first, ""});
     }
-    std::map<Keeper, uint64_t> safe;  // up to where each has it
-    for (const Keeper keeper : {Keeper::log, Keeper::voters}) {
-      if (node.commit_gate().waits_for(keeper)) safe[keeper] = 0;
+    std::map<Requirement, uint64_t> safe;  // up to where each has it
+    for (const Requirement requirement : {Requirement::aof, Requirement::voters}) {
+      if (node.commit_gate().waits_for(requirement)) safe[requirement] = 0;
     }
     uint64_t durable = 0;
     const auto look = [&] {
@@ -463,7 +463,7 @@ struct Model : World {
   uint64_t early = 0;  // answers that came before all that was logged then was durable
 };
 
-void run_model(std::initializer_list<World::Keeper> waits_for) {
+void run_model(std::initializer_list<World::Requirement> waits_for) {
   uint64_t early = 0;
   for (uint64_t seed = 1; seed <= 20 && !::testing::Test::HasFailure(); ++seed) {
     SCOPED_TRACE(fmt::format("seed {}", seed));
@@ -474,9 +474,11 @@ void run_model(std::initializer_list<World::Keeper> waits_for) {
   EXPECT_GT(early, 150U) << "reads of clean data do not wait";
 }
 
-TEST(CleanReadsModel, NoClientSeesWhatACrashCouldTakeBack) { run_model({World::Keeper::log}); }
-TEST(CleanReadsModel, NoClientSeesWhatAFailoverCouldTakeBack) { run_model({World::Keeper::voters}); }
-TEST(CleanReadsModel, NoClientSeesWhatEitherCouldTakeBack) { run_model({World::Keeper::log, World::Keeper::voters}); }
+TEST(CleanReadsModel, NoClientSeesWhatACrashCouldTakeBack) { run_model({World::Requirement::aof}); }
+TEST(CleanReadsModel, NoClientSeesWhatAFailoverCouldTakeBack) { run_model({World::Requirement::voters}); }
+TEST(CleanReadsModel, NoClientSeesWhatEitherCouldTakeBack) {
+  run_model({World::Requirement::aof, World::Requirement::voters});
+}
 
 }  // namespace
 }  // namespace holdfast::node::testing

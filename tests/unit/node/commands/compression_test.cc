@@ -25,7 +25,7 @@ class Compression : public testing::NodeTest {
   void put(std::string_view key, std::string_view text) { node.keys().set(0, key, Value::borrowed_string(text)); }
   // Lets the time pass until the next round, and does that. Returns whether there was one.
   bool round() {
-    clock.advance(CompressionCycle::kLeastRest);
+    clock.advance(CompressionCycle::kMinRest);
     for (bool walked = false;; walked = true) {
       if (const auto training = cycle.take_training()) cycle.trained(training->run());
       if (!cycle.tick(clock.now())) return walked;

@@ -66,7 +66,7 @@ class FakeReplication final : public Replication {
   bool enough_good_replicas() const override { return enough; }
   size_t acked(int64_t) const override { return acknowledged; }
   size_t acked_synced(int64_t) const override { return synced; }
-  void log_synced(std::optional<uint64_t>) override {}
+  void aof_synced(std::optional<uint64_t>) override {}
   std::vector<std::string> not_applied;
   WaitToken wait(const AckTarget& target, std::optional<Millis> timeout,
                  std::function<void(std::optional<size_t>)> done) override {
@@ -124,8 +124,8 @@ class FakePersistence final : public PersistenceControl {
   WallTime last_save() const override { return from_unix_ms(1'700'000'000'000); }
   void flushed_all() override { ++flushes; }
   const std::optional<std::string>& write_refusal() const override { return refusal; }
-  bool log_on() const override { return logging; }
-  uint64_t logged_offset() const override { return logging ? logged : 0; }
+  bool aof_enabled() const override { return logging; }
+  uint64_t aof_offset() const override { return logging ? logged : 0; }
   uint64_t synced_offset() const override { return synced; }
   void sync_log_soon() override { ++syncs_asked; }
   uint64_t buffered_bytes() const override { return buffered; }

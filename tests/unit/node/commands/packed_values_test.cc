@@ -135,12 +135,12 @@ TEST_F(PackedValues, ShapedValuesMayGrowBeyondTheBlock) {
   config.encodings.hash_value_bytes = 10'000;
   node.configure(config);
   teach("title a body b");
-  for (const size_t length : {Packed::kMostHashBytes / 2, Packed::kMostHashBytes, PackRoom::kBytes}) {
+  for (const size_t length : {Packed::kMaxHashBytes / 2, Packed::kMaxHashBytes, PackRoom::kBytes}) {
     const std::string body(length, 'b');
     run("DEL h");
     run("HSET h title a body b");
     run("HSET h body " + body);
-    EXPECT_EQ(shaped("h"), length < Packed::kMostHashBytes);
+    EXPECT_EQ(shaped("h"), length < Packed::kMaxHashBytes);
     EXPECT_EQ(run("HVALS h"), fmt::format("*2|$1|a|${}|{}|", length, body));
     EXPECT_EQ(run("OBJECT ENCODING h"), "$8|listpack|");
     expect_exact_count();

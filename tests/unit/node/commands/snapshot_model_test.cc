@@ -203,7 +203,7 @@ class SnapshotModel : public NodeTest {
   }
 
   void compress_some() {
-    compression_time_.advance(CompressionCycle::kLeastRest);
+    compression_time_.advance(CompressionCycle::kMinRest);
     if (compression_.take_training()) compression_.trained(nullptr);
     if (!compression_.tick(compression_time_.now())) return;
     for (uint64_t i = random_.below(100); i > 0 && compression_.slice(compression_time_, compression_time_.now());) --i;

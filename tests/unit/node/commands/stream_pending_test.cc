@@ -13,7 +13,7 @@ using test::call;
 using test::kFooterBytes;
 using test::sealed;
 
-constexpr int64_t kLeast = INT64_MIN, kMost = INT64_MAX;
+constexpr int64_t kMin = INT64_MIN, kMax = INT64_MAX;
 
 class StreamPending : public NodeTest {
  protected:
@@ -48,7 +48,7 @@ class StreamPending : public NodeTest {
 
 // What redis-server 7.0 answers to each.
 TEST_F(StreamPending, TimesThatNoDifferenceHoldsAreNotIdle) {
-  for (const int64_t ms : {kLeast, kLeast + (int64_t{1} << 40), kMost / 2, kMost}) {
+  for (const int64_t ms : {kMin, kMin + (int64_t{1} << 40), kMax / 2, kMax}) {
     ASSERT_NO_FATAL_FAILURE(make_stream_of(ms));
     EXPECT_EQ(run("XPENDING s g - + 10"), "*1|*4|$3|1-1|$1|c|:0|:1|") << ms;
     EXPECT_EQ(run("XPENDING s g IDLE 1 - + 10"), "*0|") << ms;

@@ -33,7 +33,7 @@ TEST(EvictionPool, KeepsTheBestOfAllThatWereOffered) {
     pool.offer(scores.back(), 0, "key" + std::to_string(i));
   }
   std::ranges::sort(scores, std::greater<>());
-  for (size_t i = 0; i < EvictionPool::kMost; ++i) EXPECT_EQ(pool.take()->score, scores[i]);
+  for (size_t i = 0; i < EvictionPool::kMax; ++i) EXPECT_EQ(pool.take()->score, scores[i]);
   EXPECT_EQ(pool.size(), 0U);
 }
 
@@ -53,11 +53,11 @@ TEST(EvictionPool, AKeyIsInItOnlyOnceWithItsLatestScore) {
 
 TEST(EvictionPool, AFullPoolRefusesWhatIsNoBetterThanItsWorst) {
   EvictionPool pool;
-  for (size_t i = 0; i < EvictionPool::kMost; ++i) pool.offer(10 + i, 0, "key" + std::to_string(i));
+  for (size_t i = 0; i < EvictionPool::kMax; ++i) pool.offer(10 + i, 0, "key" + std::to_string(i));
   pool.offer(10, 0, "same");
   pool.offer(3, 0, "worse");
   pool.offer(100, 0, "better");
-  EXPECT_EQ(pool.size(), EvictionPool::kMost);
+  EXPECT_EQ(pool.size(), EvictionPool::kMax);
   EXPECT_EQ(pool.take()->key, "better");
   std::vector<std::string> rest;
   while (auto next = pool.take()) rest.push_back(next->key);

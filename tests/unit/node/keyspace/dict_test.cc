@@ -369,8 +369,8 @@ TEST_F(SmallDictTest, StartsWithOneBucket) {
 }
 
 TEST_F(SmallDictTest, GrowsAndShrinksThroughEverySize) {
-  constexpr int kMost = 20000;
-  for (int i = 0; i < kMost; ++i) {
+  constexpr int kMax = 20000;
+  for (int i = 0; i < kMax; ++i) {
     fill(i, i + 1);
     if (i < 1000 || i % 1000 == 0) expect_counters_match_a_walk();
     ASSERT_NE(dict.find("key" + std::to_string(i / 2)), nullptr) << i;
@@ -379,14 +379,14 @@ TEST_F(SmallDictTest, GrowsAndShrinksThroughEverySize) {
   uint64_t cursor = 0;
   do cursor = dict.scan(cursor, [&](Entry& entry) { seen.emplace(entry.key()); });
   while (cursor != 0);
-  EXPECT_EQ(seen.size(), static_cast<size_t>(kMost));
-  for (int i = 0; i < kMost; ++i) {
+  EXPECT_EQ(seen.size(), static_cast<size_t>(kMax));
+  for (int i = 0; i < kMax; ++i) {
     const Dict::Place place = dict.locate("key" + std::to_string(i));
     ASSERT_NE(place.entry, nullptr) << i;
     dict.release(place);
-    if (kMost - i < 1000 || i % 1000 == 0) expect_counters_match_a_walk();
-    if (i + 1 < kMost) {
-      ASSERT_NE(dict.find("key" + std::to_string(i + (kMost - i) / 2)), nullptr) << i;
+    if (kMax - i < 1000 || i % 1000 == 0) expect_counters_match_a_walk();
+    if (i + 1 < kMax) {
+      ASSERT_NE(dict.find("key" + std::to_string(i + (kMax - i) / 2)), nullptr) << i;
     }
   }
   EXPECT_EQ(dict.size(), 0U);

@@ -7,7 +7,7 @@
 #include <chrono>
 
 #include "common/base/random.h"
-#include "node/persistence/aof_log.h"
+#include "node/persistence/aof_writer.h"
 #include "tests/support/faulty_file_system.h"
 #include "tests/unit/node/persistence/test_util.h"
 
@@ -23,17 +23,17 @@ class AofJournalTest : public testing::Test {
  protected:
   void start(uint64_t journal_bytes = kSmall) {
     fs_.put("aof/1.incr", "");
-    log_ = std::make_unique<AppendOnlyLog>(std::move(*fs_.open("aof/1.incr", FileSystem::Mode::append)), 0, clock_,
-                                           AppendOnlyLog::Options{.policy = FsyncPolicy::always}, [] {});
-    log_->use_journal(fs_, "aof/journal", "1.incr", journal_bytes);
+    writer_ = std::make_unique<AofWriter>(std::move(*fs_.open("aof/1.incr", FileSystem::Mode::append)), 0, clock_,
+                                          AofWriter::Options{.policy = FsyncPolicy::always}, [] {});
+    writer_->use_journal(fs_, "aof/journal", "1.incr", journal_bytes);
     ASSERT_TRUE(eventually([&] { return fs_.content("aof/journal").size() > journal_bytes; }));
   }
   void write(std::string_view value) {
-    feed(*log_, 0, {"SET", "key", value});
-    log_->flush();
+    feed(*writer_, 0, {"SET", "key", value});
+    writer_->flush();
   }
   bool all_durable() {
-    return eventually([&] { return log_->durable_offset() == log_->appended_offset(); });
+    return eventually([&] { return writer_->durable_offset() == writer_->appended_offset(); });
   }
   // Until a write has gone by the journal: it may be made, and not yet in use.
   void write_by_the_journal() {
@@ -46,7 +46,7 @@ class AofJournalTest : public testing::Test {
 
   FaultyFileSystem fs_;
   ManualClock clock_;
-  std::unique_ptr<AppendOnlyLog> log_;
+  std::unique_ptr<AofWriter> writer_;
 };
 
 TEST_F(AofJournalTest, GivesBackWhatAPowerCutTookFromTheFile) {
@@ -71,13 +71,13 @@ TEST_F(AofJournalTest, TheFileItselfIsSyncedOnceASecond) {
   write("one");
   ASSERT_TRUE(all_durable());
   clock_.advance(Seconds(1));
-  log_->flush();
+  writer_->flush();
   const std::string whole = fs_.content("aof/1.incr");
   EXPECT_TRUE(eventually([&] {
-    log_->flush();
-    return fs_.sync_count() > 0 && log_->durable_offset() == whole.size();
+    writer_->flush();
+    return fs_.sync_count() > 0 && writer_->durable_offset() == whole.size();
   }));
-  ASSERT_TRUE(log_->close());
+  ASSERT_TRUE(writer_->close());
   fs_.crash();
   EXPECT_EQ(fs_.content("aof/1.incr"), whole);
 }
@@ -85,31 +85,31 @@ TEST_F(AofJournalTest, TheFileItselfIsSyncedOnceASecond) {
 TEST_F(AofJournalTest, GoesWithACleanEndAndStaysAfterAFailure) {
   start();
   write_by_the_journal();
-  ASSERT_TRUE(log_->close());
+  ASSERT_TRUE(writer_->close());
   EXPECT_FALSE(fs_.exists("aof/journal"));
   start();
   write_by_the_journal();
   fs_.fail_operation(Operation::sync, EIO, 0, 1, "1.incr");  // of the file: its end is only in the journal then
-  EXPECT_FALSE(log_->close());
+  EXPECT_FALSE(writer_->close());
   EXPECT_TRUE(fs_.exists("aof/journal"));
 }
 
 TEST_F(AofJournalTest, AFailedSyncOfItFailsTheLog) {
   start();
   write_by_the_journal();
-  const uint64_t durable = log_->durable_offset();
+  const uint64_t durable = writer_->durable_offset();
   fs_.fail_operation(Operation::sync, EIO, 0, 1, "journal");
   write("lost");
-  EXPECT_TRUE(eventually([&] { return log_->failed(); }));
-  EXPECT_EQ(log_->durable_offset(), durable);
+  EXPECT_TRUE(eventually([&] { return writer_->failed(); }));
+  EXPECT_EQ(writer_->durable_offset(), durable);
 }
 
 TEST_F(AofJournalTest, WithoutRoomForItTheFileIsSynced) {
   fs_.set_capacity(kSmall / 2);
   fs_.put("aof/1.incr", "");
-  log_ = std::make_unique<AppendOnlyLog>(std::move(*fs_.open("aof/1.incr", FileSystem::Mode::append)), 0, clock_,
-                                         AppendOnlyLog::Options{.policy = FsyncPolicy::always}, [] {});
-  log_->use_journal(fs_, "aof/journal", "1.incr", kSmall);
+  writer_ = std::make_unique<AofWriter>(std::move(*fs_.open("aof/1.incr", FileSystem::Mode::append)), 0, clock_,
+                                        AofWriter::Options{.policy = FsyncPolicy::always}, [] {});
+  writer_->use_journal(fs_, "aof/journal", "1.incr", kSmall);
   write("one");
   ASSERT_TRUE(all_durable());
   const std::string whole = fs_.content("aof/1.incr");
@@ -172,9 +172,9 @@ TEST_F(AofJournalTest, ARestartAfterAFailedSyncMakesAllDurable) {
   const std::string whole = fs_.content("aof/1.incr");
   fs_.fail_operation(Operation::sync, EIO, 0, 1, "1.incr");
   clock_.advance(Seconds(1));
-  log_->flush();
-  ASSERT_TRUE(eventually([&] { return log_->failed(); }));
-  (void)log_->close();
+  writer_->flush();
+  ASSERT_TRUE(eventually([&] { return writer_->failed(); }));
+  (void)writer_->close();
   fs_.restart();
   ASSERT_TRUE(replay());
   fs_.crash();
@@ -184,7 +184,7 @@ TEST_F(AofJournalTest, ARestartAfterAFailedSyncMakesAllDurable) {
 // Each sync of the file has another behind it: there would be no moment at which the file lacks nothing.
 TEST_F(AofJournalTest, IsGoneBackToUnderLoad) {
   start();
-  write(std::string(AofJournal::kMostRecord, 'v'));  // goes without it
+  write(std::string(AofJournal::kMaxRecord, 'v'));  // goes without it
   std::string journal;
   EXPECT_TRUE(eventually([&] {
     for (int i = 0; i < 20; ++i) write("small");
@@ -212,7 +212,7 @@ TEST_F(AofJournalTest, IsGoneBackToAfterASlowSyncOfTheFile) {
     for (int i = 0; i < 20; ++i) write("quick");
     return fs_.content("aof/journal").find("quick") != std::string::npos;
   }));
-  log_.reset();  // while the hook can still be called
+  writer_.reset();  // while the hook can still be called
 }
 
 // Records whose loss nobody would notice yet are not written over: what a power cut leaves says from where on the file
@@ -274,31 +274,31 @@ TEST_F(AofJournalTest, WithItDurableOffsetsSurviveACrash) {
     for (uint64_t turn = 0; turn < turns; ++turn) {
       for (uint64_t i = random.below(3); i > 0; --i) {
         const std::string value(random.below(random.chance(0.1) ? 14000 : 200), 'v');
-        feed(*log_, 0, {"SET", "key", value});
+        feed(*writer_, 0, {"SET", "key", value});
         if (fed.empty()) fed = command({"SELECT", "0"});
         fed += command({"SET", "key", value});
       }
-      log_->flush();
-      if (log_->policy() == FsyncPolicy::always && random.chance(0.3)) {
-        (void)eventually([&] { return log_->failed() || log_->durable_offset() == log_->appended_offset(); });
+      writer_->flush();
+      if (writer_->policy() == FsyncPolicy::always && random.chance(0.3)) {
+        (void)eventually([&] { return writer_->failed() || writer_->durable_offset() == writer_->appended_offset(); });
       }
       if (random.chance(0.05)) clock_.advance(Seconds(1));
       if (random.chance(0.03)) {
-        log_->set_sync_paused(true);  // what is written counts as durable now
+        writer_->set_sync_paused(true);  // what is written counts as durable now
         promised = false;
       }
-      if (random.chance(0.2)) log_->set_sync_paused(false);
-      if (random.chance(0.05)) log_->set_policy(FsyncPolicy::everysec);
-      if (random.chance(0.3)) log_->set_policy(FsyncPolicy::always);
+      if (random.chance(0.2)) writer_->set_sync_paused(false);
+      if (random.chance(0.05)) writer_->set_policy(FsyncPolicy::everysec);
+      if (random.chance(0.3)) writer_->set_policy(FsyncPolicy::always);
       if (!rotated && random.chance(0.05)) {
         fs_.put("aof/2.incr", "");
-        log_->rotate(std::move(*fs_.open("aof/2.incr", FileSystem::Mode::append)), {});
-        if (log_->policy() == FsyncPolicy::always) log_->use_journal(fs_, "aof/journal", "2.incr", kSmall);
+        writer_->rotate(std::move(*fs_.open("aof/2.incr", FileSystem::Mode::append)), {});
+        if (writer_->policy() == FsyncPolicy::always) writer_->use_journal(fs_, "aof/journal", "2.incr", kSmall);
         earlier = std::exchange(fed, "");
         rotated = true;
       }
     }
-    const uint64_t durable = log_->durable_offset();
+    const uint64_t durable = writer_->durable_offset();
     fs_.crash(&random);
     fs_.clear_failures();
     const auto restored = replay();
@@ -316,8 +316,8 @@ TEST_F(AofJournalTest, WithItDurableOffsetsSurviveACrash) {
       ASSERT_GE(left.size(), durable) << "seed " << seed;
     }
     ASSERT_EQ(left, (earlier + fed).substr(0, left.size())) << "seed " << seed;
-    (void)log_->close();
-    log_.reset();
+    (void)writer_->close();
+    writer_.reset();
     fs_.clear_failures();
     (void)fs_.remove("aof/journal");
     (void)fs_.remove("aof/2.incr");

@@ -123,7 +123,7 @@ class RedisFiles : public testing::Test {
     options.directory = folder_.path();
     options.rdb_base = rdb_base;
     options.timestamps = timestamps;
-    auto aof = std::make_unique<AppendOnlyFile>(fs_, clock_, kept_, options, AppendOnlyLog::Notify{}, [] {
+    auto aof = std::make_unique<AppendOnlyFile>(fs_, clock_, kept_, options, AofWriter::Notify{}, [] {
       return ReplicationPosition{*RunId::parse(std::string(40, 'c')), 12345, 0};
     });
     const auto opened = aof->open(data, {});

@@ -147,39 +147,39 @@ TEST(ReplicationLog, RestartedPrimaryContinuesTheOldHistoryUnderANewName) {
 
 class Psync : public testing::Test {
  protected:
-  Psync() : log_(id_of('a'), 16 * 1024) {
-    log_.become_replica();
-    log_.forget_history();
-    log_.adopt({id_of('b'), 100});
-    log_.forward(std::string(50, 'x'));
-    log_.become_primary(id_of('c'));
-    log_.feed_ping();
+  Psync() : stream_(id_of('a'), 16 * 1024) {
+    stream_.become_replica();
+    stream_.forget_history();
+    stream_.adopt({id_of('b'), 100});
+    stream_.forward(std::string(50, 'x'));
+    stream_.become_primary(id_of('c'));
+    stream_.feed_ping();
   }
-  ReplicationLog log_;
+  ReplicationLog stream_;
 };
 
 TEST_F(Psync, ContinuesInTheCurrentHistory) {
   for (const int64_t offset : {101, 150, 151, 165}) {
-    const auto decision = decide_psync(log_, id_of('c').view(), offset);
+    const auto decision = decide_psync(stream_, id_of('c').view(), offset);
     EXPECT_TRUE(decision.resume) << offset;
     EXPECT_EQ(decision.position, offset - 1);
   }
 }
 
 TEST_F(Psync, ContinuesInTheFormerHistoryUpToTheSwitch) {
-  EXPECT_TRUE(decide_psync(log_, id_of('b').view(), 151).resume);
-  const auto past = decide_psync(log_, id_of('b').view(), 152);
+  EXPECT_TRUE(decide_psync(stream_, id_of('b').view(), 151).resume);
+  const auto past = decide_psync(stream_, id_of('b').view(), 152);
   EXPECT_FALSE(past.resume);
   EXPECT_NE(past.reason.find("Requested offset for second ID was 152, but I can reply up to 151"), std::string::npos);
 }
 
 TEST_F(Psync, RefusesOtherHistoriesAndMissingBytes) {
-  EXPECT_FALSE(decide_psync(log_, id_of('f').view(), 120).resume);
-  EXPECT_FALSE(decide_psync(log_, std::string(40, '0'), 120).resume);  // "no id" is not a history
+  EXPECT_FALSE(decide_psync(stream_, id_of('f').view(), 120).resume);
+  EXPECT_FALSE(decide_psync(stream_, std::string(40, '0'), 120).resume);  // "no id" is not a history
   for (const int64_t offset : {INT64_MIN, int64_t{-1}, int64_t{0}, int64_t{100}, int64_t{166}, INT64_MAX}) {
-    EXPECT_FALSE(decide_psync(log_, id_of('c').view(), offset).resume) << offset;
+    EXPECT_FALSE(decide_psync(stream_, id_of('c').view(), offset).resume) << offset;
   }
-  EXPECT_EQ(decide_psync(log_, "?", -1).reason, "");
+  EXPECT_EQ(decide_psync(stream_, "?", -1).reason, "");
 }
 
 TEST(ReplicationLog, NamesTheHistoryOfItsFilesUntilItsDataIsReplaced) {

@@ -54,7 +54,7 @@ TEST_F(StepDownTest, IgnoresOldConfigurationsOtherGroupsAndWhatItDoesNotKnow) {
 
 TEST_F(StepDownTest, LooksOnceAtATimeWithPausesAndNotForEver) {
   hear(kUs, 1);
-  for (unsigned i = 0; i < StepDown::kMostLooks; ++i) {
+  for (unsigned i = 0; i < StepDown::kMaxLooks; ++i) {
     EXPECT_EQ(hear(kReplica, 2), kReplica);
     EXPECT_FALSE(hear(kReplica, 2)) << "it is looking";
     step_down_.failed(now_);
@@ -72,7 +72,7 @@ TEST_F(StepDownTest, ForgetsWhatItKnewAsAPrimary) {
 }
 
 TEST_F(StepDownTest, RemembersABoundedNumberOfGroups) {
-  for (size_t i = 0; i <= StepDown::kMostGroups; ++i) hear(kUs, 1, fmt::format("g{}", i));
+  for (size_t i = 0; i <= StepDown::kMaxGroups; ++i) hear(kUs, 1, fmt::format("g{}", i));
   EXPECT_FALSE(hear(kReplica, 2, "g0"));
   EXPECT_EQ(hear(kReplica, 2, "g1"), kReplica);
 }

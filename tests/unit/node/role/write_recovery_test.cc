@@ -147,10 +147,10 @@ TEST(ReplicaRecord, KeepsTheNewestIds) {
   ReplicaRecord record;
   SeededRandom random(1);
   std::vector<RunId> ids;
-  for (size_t i = 0; i < ReplicaRecord::kMostParts + 10; ++i) {
+  for (size_t i = 0; i < ReplicaRecord::kMaxParts + 10; ++i) {
     record.go_on_as(ids.emplace_back(RunId::random(random)), i == 0 ? RunId() : ids[i - 1], 10);
   }
-  EXPECT_EQ(record.history.size(), ReplicaRecord::kMostParts);
+  EXPECT_EQ(record.history.size(), ReplicaRecord::kMaxParts);
   EXPECT_TRUE(record.knows(ids.back()));
   EXPECT_FALSE(record.knows(ids.front()));
 }

@@ -13,15 +13,15 @@ TEST_F(ScriptCaches, ThoseUsedLastStayAndThoseLoadedAlways) {
   const Digest loaded = (*scripts.load("return 'loaded'"))->digest;
   const Digest first = (*scripts.evaluate("return 'first'"))->digest;
   const Digest second = (*scripts.evaluate("return 'second'"))->digest;
-  for (size_t i = 2; i < ScriptCache::kMostEvaluated; ++i) ASSERT_TRUE(scripts.evaluate(fmt::format("return {}", i)));
+  for (size_t i = 2; i < ScriptCache::kMaxEvaluated; ++i) ASSERT_TRUE(scripts.evaluate(fmt::format("return {}", i)));
   EXPECT_NE(scripts.find(first), nullptr);
   ASSERT_TRUE(scripts.evaluate("return 'one more'"));
   EXPECT_TRUE(scripts.knows(loaded) && scripts.knows(first));
   EXPECT_FALSE(scripts.knows(second));
-  EXPECT_EQ(scripts.size(), ScriptCache::kMostEvaluated + 1);
+  EXPECT_EQ(scripts.size(), ScriptCache::kMaxEvaluated + 1);
   // An evaluated script that is loaded as well leaves its place to others.
   ASSERT_TRUE(scripts.load("return 'first'"));
-  for (size_t i = 0; i < 2 * ScriptCache::kMostEvaluated; ++i)
+  for (size_t i = 0; i < 2 * ScriptCache::kMaxEvaluated; ++i)
     ASSERT_TRUE(scripts.evaluate(fmt::format("return -{}", i)));
   EXPECT_TRUE(scripts.knows(first));
 }

@@ -25,18 +25,18 @@ size_t value_of(const Chunk& chunk) {
 
 TEST(ChunkQueue, KeepsTheOrderAndTellsTheEnd) {
   ChunkQueue queue;
-  for (size_t i = 0; i < ChunkQueue::kMost; ++i) {
+  for (size_t i = 0; i < ChunkQueue::kMax; ++i) {
     ASSERT_TRUE(queue.has_room());
     queue.push(chunk(i, 64));
   }
   EXPECT_FALSE(queue.has_room());
   queue.end();
-  for (size_t i = 0; i < ChunkQueue::kMost; ++i) {
+  for (size_t i = 0; i < ChunkQueue::kMax; ++i) {
     EXPECT_FALSE(queue.at_end());
     auto next = queue.pop();
     ASSERT_TRUE(next);
     EXPECT_EQ(value_of(*next), i);
-    EXPECT_EQ(queue.waiting(), ChunkQueue::kMost - i) << "the one in hand counts";
+    EXPECT_EQ(queue.waiting(), ChunkQueue::kMax - i) << "the one in hand counts";
     queue.worked_off(std::move(next));
   }
   EXPECT_TRUE(queue.at_end());
@@ -77,7 +77,7 @@ TEST(ChunkQueue, GivesBackWhatIsUsedUp) {
 
 TEST(ChunkQueue, MayBeWorkedOffFarBeyondWhatIsTakenBack) {
   ChunkQueue queue;
-  for (size_t i = 0; i < 10 * ChunkQueue::kMost; ++i) {
+  for (size_t i = 0; i < 10 * ChunkQueue::kMax; ++i) {
     queue.push(chunk(i, 64));
     queue.worked_off(queue.pop());
   }

@@ -182,14 +182,14 @@ TEST_F(BackgroundSnapshot, StreamsIntoADescriptor) {
 // More than the writer's queue takes at once.
 TEST_F(BackgroundSnapshot, MuchMayChangeBeforeItsFirstSlice) {
   constexpr int kKeys = 20'000;
-  static_assert(size_t{kKeys} * 1000 > ChunkQueue::kMost * Chunk::kBytes);
+  static_assert(size_t{kKeys} * 1000 > ChunkQueue::kMax * Chunk::kBytes);
   fill(kKeys, std::string(1000, 'x'));
   const auto before = shown(keys_);
   const std::string path = folder_.path() + "/dump.rdb";
   ASSERT_TRUE(saver_.start(to_file(path), keep()));
   fill(kKeys, "later");
   saver_.step(clock_.now() + Micros(1));
-  EXPECT_GT(saver_.held_bytes(), ChunkQueue::kMost * Chunk::kBytes);
+  EXPECT_GT(saver_.held_bytes(), ChunkQueue::kMax * Chunk::kBytes);
   ASSERT_TRUE(finish());
   ASSERT_TRUE(result_->outcome) << result_->outcome.error().text;
   MemoryDataSet back;

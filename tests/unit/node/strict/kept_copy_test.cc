@@ -29,7 +29,7 @@ TEST(KeptCopy, ForgetsOldMarks) {
   copy.mark({7, 700});
   EXPECT_EQ(copy, kOnDisk) << "a marker is repeated each second";
   for (uint64_t epoch = 8; epoch < 40; ++epoch) copy.mark({epoch, static_cast<int64_t>(100 * epoch)});
-  EXPECT_EQ(copy.marks.size(), KeptCopy::kMostMarks);
+  EXPECT_EQ(copy.marks.size(), KeptCopy::kMaxMarks);
   EXPECT_EQ(copy.marks.back().epoch, 39u);
 }
 

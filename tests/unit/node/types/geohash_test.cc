@@ -19,8 +19,7 @@ double random_between(RandomSource& random, double low, double high) {
 }
 
 Point random_point(RandomSource& random) {
-  return {random_between(random, -kMostLongitude, kMostLongitude),
-          random_between(random, -kMostLatitude, kMostLatitude)};
+  return {random_between(random, -kMaxLongitude, kMaxLongitude), random_between(random, -kMaxLatitude, kMaxLatitude)};
 }
 
 TEST(Geohash, GivesTheScoresThatRedisDocuments) {

@@ -62,7 +62,7 @@ class NodeReplicationTest : public testing::Test {
            a.replication().replication_id() == b.replication().replication_id() && a.data.databases == b.data.databases;
   }
   bool settle(ReplicationTestNode& a, ReplicationTestNode& b) {
-    return until([&] { return same(a, b) && a.replication().log().active(); });
+    return until([&] { return same(a, b) && a.replication().stream().active(); });
   }
 
   boost::asio::io_context io_{net::kOneThread};

@@ -121,7 +121,7 @@ TEST_F(NodeReplicationTest, ChainKeepsIdsAndOffsetsAndSurvivesPromotion) {
   middle.set(4, "c", "3");
   ASSERT_TRUE(settle(middle, bottom));
   EXPECT_NE(middle.replication().replication_id(), old);
-  EXPECT_EQ(bottom.replication().log().id2(), old);
+  EXPECT_EQ(bottom.replication().stream().id2(), old);
   EXPECT_EQ(bottom.loads, 1) << "it continued";
   // The old primary comes back as a replica and continues too: it wrote nothing since.
   follow(top, middle);
@@ -210,7 +210,7 @@ TEST_F(NodeReplicationTest, WaitForLogsHasTheReplicaSyncAtOnceAndSaySo) {
   ASSERT_TRUE(until([&] { return replica.syncs_asked == 1; }));
   const Instant begin = clock_.now();
   replica.synced = replica.replication().offset();
-  replica.replication().log_synced(1);
+  replica.replication().aof_synced(1);
   ASSERT_TRUE(until([&] { return count.has_value(); }));
   EXPECT_EQ(count, 1u);
   EXPECT_LT(clock_.now() - begin, Millis(500)) << "not by the acknowledgement of each second";
@@ -222,15 +222,15 @@ TEST_F(NodeReplicationTest, WaitForTheOwnLogEndsWhenItIsSyncedOrSwitchedOff) {
   const auto wait = [&] {
     primary.replication().wait({.synced = true, .log_offset = 100}, std::nullopt, [&](auto) { ++ended; });
   };
-  primary.replication().log_synced(50);
+  primary.replication().aof_synced(50);
   wait();
-  primary.replication().log_synced(99);
+  primary.replication().aof_synced(99);
   EXPECT_EQ(ended, 0);
-  primary.replication().log_synced(100);
+  primary.replication().aof_synced(100);
   EXPECT_EQ(ended, 1);
-  primary.replication().log_synced(50);
+  primary.replication().aof_synced(50);
   wait();
-  primary.replication().log_synced(std::nullopt);
+  primary.replication().aof_synced(std::nullopt);
   EXPECT_EQ(ended, 2);
 }
 

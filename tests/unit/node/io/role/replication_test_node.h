@@ -16,7 +16,7 @@
 #include "node/formats/rdb/byte_stream.h"
 #include "node/formats/rdb/rdb_reader.h"
 #include "node/formats/rdb/rdb_writer.h"
-#include "node/io/role/node_replication.h"
+#include "node/io/role/role_driver.h"
 #include "tests/support/memory_data_set.h"
 
 namespace holdfast::test {
@@ -40,7 +40,7 @@ class ReplicationTestNode final : public server::RequestHandler, public node::Re
   }
 
   bool listen() { return server_.listen_tcp({"127.0.0.1"}, port_, 16).has_value(); }
-  node::NodeReplication& replication() { return replication_; }
+  node::RoleDriver& replication() { return replication_; }
   void stop_listening() { server_.stop_listening(); }
   uint16_t port() const { return port_; }
 
@@ -173,7 +173,7 @@ class ReplicationTestNode final : public server::RequestHandler, public node::Re
   void role_changed(bool replica) override { is_replica = replica; }
   void identity_changed(const node::Replication::SavedPosition& position) override { identity = position; }
   std::optional<int64_t> synced_offset() const override { return synced; }
-  std::optional<int64_t> logged_offset() const override { return logged; }
+  std::optional<int64_t> durable_replication_offset() const override { return logged; }
   void sync_log_soon() override { ++syncs_asked; }
 
   node::ReplicationConfig config;
@@ -226,7 +226,7 @@ class ReplicationTestNode final : public server::RequestHandler, public node::Re
   SeededRandom random_;
   PosixFileSystem files_;
   server::Server server_;
-  node::NodeReplication replication_;
+  node::RoleDriver replication_;
   const uint16_t port_;
   int stream_db_ = 0;
   bool in_multi_ = false;

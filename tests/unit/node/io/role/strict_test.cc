@@ -136,7 +136,7 @@ TEST_F(StrictTest, ANewCopyThatContinuesBehindTheMarkerHasItAtOnce) {
   }
   EXPECT_NE(field(replica, "copy"), before);
   EXPECT_TRUE(field(replica, "position").starts_with("0:"));
-  primary.replication().log().set_still(true);  // the marker is not repeated
+  primary.replication().stream().set_still(true);  // the marker is not repeated
   ASSERT_TRUE(until([&] { return field(replica, "position").starts_with("1:"); }));
   EXPECT_EQ(primary.replication().stats().sync_full, 1u);
 }
@@ -179,12 +179,12 @@ TEST_F(StrictTest, ACopyAloneKeepsItsNameWhileItsDiskIsFull) {
   ASSERT_TRUE(until([&] { return std::filesystem::exists(file); }));
   primary.logged.reset();
   write(primary, "a", "1");
-  primary.replication().log_synced({});
+  primary.replication().aof_synced({});
   EXPECT_TRUE(std::filesystem::exists(file)) << "else the group could never go on after a restart";
   EXPECT_NE(field(primary, "uncommitted_bytes"), "0");
   primary.config.has_log = false;  // the next process would not read what is on the disk
   primary.replication().configure(primary.config);
-  primary.replication().log_synced({});
+  primary.replication().aof_synced({});
   EXPECT_FALSE(std::filesystem::exists(file));
 }
 

@@ -1,4 +1,4 @@
-#include "node/role/failover.h"
+#include "node/role/handover.h"
 
 #include <gtest/gtest.h>
 
@@ -7,7 +7,7 @@
 namespace holdfast::node {
 namespace {
 
-using Act = Failover::Step::Act;
+using Act = Handover::Step::Act;
 
 constexpr Millis kPatience{60000};
 
@@ -23,18 +23,18 @@ ReplicaRow row(uint16_t port, int64_t offset, std::string_view state = "online")
 class FailoverTest : public testing::Test {
  protected:
   Result<> start(std::string_view line, const std::vector<ReplicaRow>& rows) {
-    return failover_.start(*parse(line), false, rows, now_);
+    return handover_.start(*parse(line), false, rows, now_);
   }
-  Failover::Step poll(int64_t offset, const std::vector<ReplicaRow>& rows) {
-    return failover_.poll(now_, kPatience, offset, rows);
+  Handover::Step poll(int64_t offset, const std::vector<ReplicaRow>& rows) {
+    return handover_.poll(now_, kPatience, offset, rows);
   }
   // Two requests for acknowledgement of 37 bytes each behind `offset`.
   void ask(int64_t offset) {
     EXPECT_EQ(poll(offset, {row(1, 0), row(2, 0)}).act, Act::ask);
-    failover_.asked(offset + 37, offset + 74);
+    handover_.asked(offset + 37, offset + 74);
   }
 
-  Failover failover_;
+  Handover handover_;
   Instant now_{Seconds(1000)};
 };
 
@@ -62,16 +62,16 @@ TEST(FailoverArguments, AreRefusedAsRedisRefusesThem) {
 
 TEST_F(FailoverTest, StartsOnlyWhereItCanEnd) {
   EXPECT_EQ(start("", {}).error().text, "ERR FAILOVER requires connected replicas.");
-  EXPECT_EQ(failover_.start({}, true, {row(1, 0)}, now_).error().text,
+  EXPECT_EQ(handover_.start({}, true, {row(1, 0)}, now_).error().text,
             "ERR FAILOVER is not valid when server is a replica.");
   EXPECT_EQ(start("force", {row(1, 0)}).error().text,
             "ERR FAILOVER with force option requires both a timeout and target HOST and IP.");
   EXPECT_EQ(start("to 10.0.0.1 9", {row(1, 0)}).error().text, "ERR FAILOVER target HOST and PORT is not a replica.");
   EXPECT_EQ(start("to 10.0.0.1 1", {row(1, 0, "send_bulk")}).error().text,
             "ERR FAILOVER target replica is not online.");
-  EXPECT_EQ(failover_.state(), FailoverState::none);
+  EXPECT_EQ(handover_.state(), FailoverState::none);
   ASSERT_TRUE(start("", {row(1, 0)}));
-  EXPECT_EQ(failover_.state(), FailoverState::waiting_for_sync);
+  EXPECT_EQ(handover_.state(), FailoverState::waiting_for_sync);
   EXPECT_EQ(start("", {row(1, 0)}).error().text, "ERR FAILOVER already in progress.");
 }
 
@@ -79,7 +79,7 @@ TEST_F(FailoverTest, KnowsItsTargetByAnySpelling) {
   ReplicaRow replica = row(1, 1037);
   replica.ip = "::1";
   ASSERT_TRUE(start("to 0:0:0:0:0:0:0:1 1", {replica}));
-  failover_.asked(1037, 1074);
+  handover_.asked(1037, 1074);
   const auto step = poll(1074, {replica});
   EXPECT_EQ(step.act, Act::hand_over);
   EXPECT_EQ(step.target, (Endpoint{"::1", 1}));
@@ -93,8 +93,8 @@ TEST_F(FailoverTest, HandsOverToTheFirstReplicaThatHasEverything) {
   const auto step = poll(1074, {row(1, 1000), row(2, 1037)});
   EXPECT_EQ(step.act, Act::hand_over);
   EXPECT_EQ(step.target, (Endpoint{"10.0.0.1", 2}));
-  EXPECT_EQ(failover_.state(), FailoverState::in_progress);
-  EXPECT_TRUE(failover_.wants_takeover());
+  EXPECT_EQ(handover_.state(), FailoverState::in_progress);
+  EXPECT_TRUE(handover_.wants_takeover());
 }
 
 TEST_F(FailoverTest, WaitsForItsTargetAlone) {
@@ -116,13 +116,13 @@ TEST_F(FailoverTest, AsksAgainWhenSomethingWasWrittenAllTheSame) {
 TEST_F(FailoverTest, GivesUpAtItsTimeout) {
   ASSERT_TRUE(start("timeout 100", {row(1, 0)}));
   ask(1000);
-  EXPECT_EQ(failover_.deadline(), now_ + Millis(100));
+  EXPECT_EQ(handover_.deadline(), now_ + Millis(100));
   now_ += Millis(100);
   const auto step = poll(1074, {row(1, 1000)});
   EXPECT_EQ(step.act, Act::give_up);
   EXPECT_FALSE(step.demoted);
   EXPECT_EQ(step.reason, "Replica never caught up before timeout");
-  EXPECT_EQ(failover_.state(), FailoverState::none);
+  EXPECT_EQ(handover_.state(), FailoverState::none);
 }
 
 TEST_F(FailoverTest, IsForcedAtItsTimeout) {
@@ -138,8 +138,8 @@ TEST_F(FailoverTest, IsThePrimaryAgainWhenTheTargetRefuses) {
   ASSERT_TRUE(start("", {row(1, 0)}));
   ask(0);
   poll(74, {row(1, 74)});
-  failover_.takeover_asked();
-  const auto step = failover_.refused("-ERR PSYNC FAILOVER can't be sent to a master.");
+  handover_.takeover_asked();
+  const auto step = handover_.refused("-ERR PSYNC FAILOVER can't be sent to a master.");
   EXPECT_EQ(step.act, Act::give_up);
   EXPECT_TRUE(step.demoted);
 }
@@ -148,12 +148,12 @@ TEST_F(FailoverTest, FollowsATargetWhoseAnswerWasLost) {
   ASSERT_TRUE(start("", {row(1, 0)}));
   ask(0);
   poll(74, {row(1, 74)});
-  failover_.takeover_asked();
-  failover_.takeover_asked();  // over another connection
-  EXPECT_EQ(failover_.refused("-ERR PSYNC FAILOVER can't be sent to a master.").act, Act::none);
-  EXPECT_EQ(failover_.state(), FailoverState::in_progress);
-  EXPECT_FALSE(failover_.wants_takeover());
-  EXPECT_EQ(failover_.deadline(), Instant::max());
+  handover_.takeover_asked();
+  handover_.takeover_asked();  // over another connection
+  EXPECT_EQ(handover_.refused("-ERR PSYNC FAILOVER can't be sent to a master.").act, Act::none);
+  EXPECT_EQ(handover_.state(), FailoverState::in_progress);
+  EXPECT_FALSE(handover_.wants_takeover());
+  EXPECT_EQ(handover_.deadline(), Instant::max());
 }
 
 TEST_F(FailoverTest, GivesUpATargetThatCannotBeReached) {
@@ -172,20 +172,20 @@ TEST_F(FailoverTest, WaitsForATargetThatWasAskedAndMayHaveTakenOver) {
   ASSERT_TRUE(start("", {row(1, 0)}));
   ask(0);
   poll(74, {row(1, 74)});
-  failover_.takeover_asked();
+  handover_.takeover_asked();
   now_ += kPatience * 10;
   EXPECT_EQ(poll(74, {}).act, Act::none);
 }
 
 TEST_F(FailoverTest, IsAbortedInEitherState) {
-  EXPECT_EQ(failover_.abort().error().text, "ERR No failover in progress.");
+  EXPECT_EQ(handover_.abort().error().text, "ERR No failover in progress.");
   ASSERT_TRUE(start("", {row(1, 0)}));
-  EXPECT_FALSE(failover_.abort()->demoted);
+  EXPECT_FALSE(handover_.abort()->demoted);
   ASSERT_TRUE(start("", {row(1, 0)}));
   ask(0);
   poll(74, {row(1, 74)});
-  EXPECT_TRUE(failover_.abort()->demoted);
-  EXPECT_EQ(failover_.state(), FailoverState::none);
+  EXPECT_TRUE(handover_.abort()->demoted);
+  EXPECT_EQ(handover_.state(), FailoverState::none);
 }
 
 }  // namespace

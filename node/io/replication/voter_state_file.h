@@ -13,9 +13,9 @@
 
 namespace holdfast::node {
 
-class CopyKeeper {
+class VoterStateFile {
  public:
-  CopyKeeper(FileSystem& files, const ReplicationConfig& config) : files_(files), config_(config) {}
+  VoterStateFile(FileSystem& files, const ReplicationConfig& config) : files_(files), config_(config) {}
 
   // Returns what the last process has left, if the loaded data ends at `offset` and is that copy; nothing: it is a new one.
   // After the first, kept() is true.

@@ -1,4 +1,4 @@
-#include "node/role/failover.h"
+#include "node/role/handover.h"
 
 #include <algorithm>
 
@@ -59,7 +59,7 @@ Result<FailoverRequest> parse_failover(std::span<const std::string_view> argumen
   return request;
 }
 
-Result<> Failover::start(const FailoverRequest& request, bool is_replica, const std::vector<ReplicaRow>& replicas,
+Result<> Handover::start(const FailoverRequest& request, bool is_replica, const std::vector<ReplicaRow>& replicas,
                          Instant now) {
   if (state_ != FailoverState::none) return fail("ERR FAILOVER already in progress.");
   if (is_replica) return fail("ERR FAILOVER is not valid when server is a replica.");
@@ -80,20 +80,20 @@ Result<> Failover::start(const FailoverRequest& request, bool is_replica, const 
   return {};
 }
 
-void Failover::end() { *this = Failover(); }
+void Handover::end() { *this = Handover(); }
 
-void Failover::asked(int64_t first, int64_t second) {
+void Handover::asked(int64_t first, int64_t second) {
   wanted_ = first;
   asked_end_ = second;
 }
 
-Failover::Step Failover::give_up(std::string reason) {
+Handover::Step Handover::give_up(std::string reason) {
   Step step{.act = Step::Act::give_up, .demoted = state_ == FailoverState::in_progress, .reason = std::move(reason)};
   end();
   return step;
 }
 
-Failover::Step Failover::poll(Instant now, Millis patience, int64_t offset, const std::vector<ReplicaRow>& replicas) {
+Handover::Step Handover::poll(Instant now, Millis patience, int64_t offset, const std::vector<ReplicaRow>& replicas) {
   if (state_ == FailoverState::none) return {};
   if (state_ == FailoverState::in_progress) {
     if (requests_ == 0 && now >= deadline_) return give_up("The target could not be reached");
@@ -119,7 +119,7 @@ Failover::Step Failover::poll(Instant now, Millis patience, int64_t offset, cons
   return give_up("Replica never caught up before timeout");
 }
 
-Failover::Step Failover::refused(std::string_view answer) {
+Handover::Step Handover::refused(std::string_view answer) {
   if (state_ != FailoverState::in_progress) return {};
   // An earlier request did arrive, and made the target a primary.
   if (requests_ > 1 && answer.find("can't be sent to a master") != std::string_view::npos) {
@@ -129,7 +129,7 @@ Failover::Step Failover::refused(std::string_view answer) {
   return give_up("Failover target rejected psync request");
 }
 
-Result<Failover::Step> Failover::abort() {
+Result<Handover::Step> Handover::abort() {
   if (state_ == FailoverState::none) return fail("ERR No failover in progress.");
   return give_up("Failover manually aborted");
 }

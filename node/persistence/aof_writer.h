@@ -29,7 +29,7 @@
 // A failed sync is never retried: the kernel may have dropped the pages and report success the next time. The log is
 // then broken: it accepts no more bytes, durable_offset() stands still, and only a new log with a new base recovers.
 // After a failed write, the file is cut back to the last whole command or transaction if possible. A write that found
-// no room loses nothing: the log keeps what the file lacks, up to kMostKept bytes, and writes it once there is room. It
+// no room loses nothing: the log keeps what the file lacks, up to kMaxKept bytes, and writes it once there is room. It
 // tries once a second, and on try_again(). Until then it counts as failed.
 //
 // Each overlapping sync has its own handle of the file, because the kernel reports a failure to each handle, and only
@@ -66,12 +66,12 @@
 
 namespace holdfast::node {
 
-class AppendOnlyLog final : public EffectSink {
+class AofWriter final : public EffectSink {
  public:
   static constexpr size_t kSyncs = 6;  // that may overlap
   // Syncs overlap only if each takes at least this long: one costs 0.1 to 0.2 ms of processor time, and delays others.
   static constexpr Nanos kSlowSync = std::chrono::microseconds(300);
-  static constexpr uint64_t kMostKept = 64 * 1024 * 1024;    // if more waits for room, the log is broken
+  static constexpr uint64_t kMaxKept = 64 * 1024 * 1024;     // if more waits for room, the log is broken
   static constexpr std::chrono::milliseconds kPatience{20};  // with a disk that holds a write back
 
   struct Options {
@@ -82,8 +82,8 @@ class AppendOnlyLog final : public EffectSink {
   using Notify = std::function<void()>;
 
   // Requires `file` to be open for appending, with `file_bytes` bytes.
-  AppendOnlyLog(std::unique_ptr<File> file, uint64_t file_bytes, const Clock& clock, Options options, Notify notify);
-  ~AppendOnlyLog() override;  // calls close() if that was not done
+  AofWriter(std::unique_ptr<File> file, uint64_t file_bytes, const Clock& clock, Options options, Notify notify);
+  ~AofWriter() override;  // calls close() if that was not done
 
   void feed(int db, std::span<const std::string_view> argv) override;
   // Writes a `#` line, given with its line end. Not allowed inside a transaction.
@@ -154,7 +154,7 @@ class AppendOnlyLog final : public EffectSink {
     std::optional<JournalPlace> journal;
     bool mergeable() const { return !next_file && !apart; }
     bool only_writes() const { return !sync && !counts_as_durable && !apart; }
-    bool brief() const { return mergeable() && !sync_file && bytes.size() <= AofJournal::kMostRecord; }
+    bool brief() const { return mergeable() && !sync_file && bytes.size() <= AofJournal::kMaxRecord; }
     // Returns whether syncs that are under way must end first.
     bool waits_for_others() const { return next_file || (counts_as_durable && !sync); }
   };

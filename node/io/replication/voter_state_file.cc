@@ -1,4 +1,4 @@
-#include "node/io/replication/copy_keeper.h"
+#include "node/io/replication/voter_state_file.h"
 
 #include <fmt/format.h>
 
@@ -6,11 +6,11 @@
 
 namespace holdfast::node {
 
-std::string CopyKeeper::path() const {
+std::string VoterStateFile::path() const {
   return join_path(config_.directory, fmt::format("strict-{}.copy", config_.port));
 }
 
-std::optional<EpochPromise::Kept> CopyKeeper::take_over(std::optional<int64_t> offset) {
+std::optional<EpochPromise::Kept> VoterStateFile::take_over(std::optional<int64_t> offset) {
   if (!files_.exists(path())) return std::nullopt;
   path_ = path();
   kept_ = true;
@@ -28,7 +28,7 @@ std::optional<EpochPromise::Kept> CopyKeeper::take_over(std::optional<int64_t> o
   return std::nullopt;
 }
 
-Result<> CopyKeeper::marked(const EpochPromise::Kept& promise, int64_t offset) {
+Result<> VoterStateFile::marked(const EpochPromise::Kept& promise, int64_t offset) {
   const std::vector<KeptCopy::Mark> before = copy_.marks;
   copy_.mark({promise.marked, offset});
   auto saved = save(promise);
@@ -36,7 +36,7 @@ Result<> CopyKeeper::marked(const EpochPromise::Kept& promise, int64_t offset) {
   return saved;
 }
 
-Result<> CopyKeeper::keep(const EpochPromise::Kept& promise) {
+Result<> VoterStateFile::keep(const EpochPromise::Kept& promise) {
   if (copy_.marks.empty()) return fail("no marker is in the data");
   copy_.promise = promise;
   if (kept_ && written_ == copy_ && in_place()) return {};
@@ -52,7 +52,7 @@ Result<> CopyKeeper::keep(const EpochPromise::Kept& promise) {
   return {};
 }
 
-bool CopyKeeper::forget() {
+bool VoterStateFile::forget() {
   if (path_.empty()) return true;
   auto removed = files_.exists(path_) ? files_.remove(path_) : Result<>();
   if (removed) removed = files_.sync_directory(directory_of(path_));

@@ -1,4 +1,4 @@
-#include "node/io/persistence/payload_keeper.h"
+#include "node/io/persistence/sync_rdb_installer.h"
 
 #include "common/log/log.h"
 #include "common/memory/usage.h"
@@ -6,7 +6,7 @@
 
 namespace holdfast::node {
 
-Result<> PayloadKeeper::put_in_place(const std::string& from, const std::string& to) {
+Result<> SyncRdbInstaller::put_in_place(const std::string& from, const std::string& to) {
   auto file = files_.open(from, FileSystem::Mode::append);
   if (!file) return std::unexpected(file.error());
   if (auto synced = (*file)->sync(); !synced) return synced;
@@ -18,12 +18,12 @@ Result<> PayloadKeeper::put_in_place(const std::string& from, const std::string&
   return files_.sync_directory(directory_of(to));
 }
 
-void PayloadKeeper::give_up() {
+void SyncRdbInstaller::give_up() {
   const std::lock_guard lock(mutex_);
   given_up_ = true;
 }
 
-void PayloadKeeper::keep(const std::string& spool, const std::string& path) {
+void SyncRdbInstaller::keep(const std::string& spool, const std::string& path) {
   finish();
   {
     const std::lock_guard lock(mutex_);

@@ -26,16 +26,16 @@
 #include "node/replication/host.h"
 #include "node/replication/replication.h"
 #include "node/replication/replication_log.h"
-#include "node/role/failover.h"
+#include "node/role/handover.h"
 #include "node/role/watching_sentinels.h"
 
 namespace holdfast::node {
 
-class NodeReplication final : public Replication {
+class RoleDriver final : public Replication {
  public:
-  NodeReplication(boost::asio::io_context& io, const Clock& clock, RandomSource& random, FileSystem& files,
-                  ReplicationHost& host);
-  ~NodeReplication() override;
+  RoleDriver(boost::asio::io_context& io, const Clock& clock, RandomSource& random, FileSystem& files,
+             ReplicationHost& host);
+  ~RoleDriver() override;
 
   // Makes this new node a replica of `primary`, to which it does not connect before begin_link().
   void become_replica(const Endpoint& primary);
@@ -46,7 +46,7 @@ class NodeReplication final : public Replication {
   void restore(const SavedPosition& position);
   // For files that name a history, but not the offset. A primary begins one of its own.
   void restore_part_of(const RunId& history) {
-    if (log_.is_replica()) log_.restore_part_of(history);
+    if (stream_.is_replica()) stream_.restore_part_of(history);
   }
   // Begins to follow the primary, or to take back from replicas what the loaded data lacks. `position_tells`: the data
   // ends at the restored position, or has none because it is older than the first replica.
@@ -56,17 +56,17 @@ class NodeReplication final : public Replication {
     recovery_.shut_down();
     if (whole) strict_.end();
   }
-  ReplicationLog& log() { return log_; }
+  ReplicationLog& stream() { return stream_; }
   // To be called when a snapshot other than replication's own has ended, so that full resyncs can start.
   void save_ended() { sender_.settings_changed(); }
   // Returns up to where this node has the stream's data; 0: a replica that has none yet.
-  int64_t data_offset() const { return log_.is_replica() && !log_.resume_position() ? 0 : log_.offset(); }
+  int64_t data_offset() const { return stream_.is_replica() && !stream_.resume_position() ? 0 : stream_.offset(); }
   // Returns since when a replica's link does not carry the stream; nothing while it does, and until it has done so once.
   std::optional<Instant> link_down_since() const { return link_.machine().down_since(); }
   // Returns whether this replica has had its present primary's data since it follows that.
-  bool synced() const { return log_.is_replica() && link_.machine().synced(); }
+  bool synced() const { return stream_.is_replica() && link_.machine().synced(); }
   // Returns whether this replica refuses the data of its primary, which has lost what is here.
-  bool refuses_primary() const { return log_.is_replica() && link_.refusing(); }
+  bool refuses_primary() const { return stream_.is_replica() && link_.refusing(); }
   const metrics::LatencyHistogram& commit_times() const { return strict_.commit_times(); }
   // To be called at the end of each turn of the event loop.
   void end_turn() {
@@ -82,14 +82,14 @@ class NodeReplication final : public Replication {
   void pause_ended() { link_.pause_ended(); }
 
   void configure(const ReplicationConfig& config) override;
-  bool is_replica() const override { return log_.is_replica(); }
+  bool is_replica() const override { return stream_.is_replica(); }
   bool recovering() const override { return recovery_.active(); }
-  bool link_up() const override { return log_.is_replica() && link_.state() == LinkState::connected; }
+  bool link_up() const override { return stream_.is_replica() && link_.state() == LinkState::connected; }
   Endpoint primary() const override { return primary_.value_or(Endpoint{}); }
   Result<std::string> replicaof(std::string_view host, uint16_t port) override;
   Result<> replicaof_no_one() override;
   Result<> failover(std::span<const std::string_view> arguments) override;
-  bool failing_over() const override { return failover_.state() != FailoverState::none; }
+  bool failing_over() const override { return handover_.state() != FailoverState::none; }
   bool takes_order(size_t words) const override { return strict_.on() && may_be_sentinel_order(words); }
   ProtocolReply obey(std::span<const std::string_view> argv) override;
   // At a replica `refused` concerns only the reads that would have to wait for a commit.
@@ -99,9 +99,9 @@ class NodeReplication final : public Replication {
   ReplicationStats stats() const override { return stats_; }
   void reset_stats() override { stats_ = {}; }
   ReplicationMemory memory() const override;
-  EffectSink& sink() override { return log_; }
-  int64_t offset() const override { return log_.offset(); }
-  RunId replication_id() const override { return log_.id(); }
+  EffectSink& sink() override { return stream_; }
+  int64_t offset() const override { return stream_.offset(); }
+  RunId replication_id() const override { return stream_.id(); }
   void command_not_applied(std::string_view name, std::string_view error) override;
   void change_id() override;
   void flushed_all() override { recovery_.flushed_all(); }
@@ -114,10 +114,10 @@ class NodeReplication final : public Replication {
   bool asks_anew() const override { return strict_.leads() || strict_.fenced(); }
   WaitToken wait(const AckTarget& target, std::optional<Millis> timeout,
                  std::function<void(std::optional<size_t>)> done) override;
-  void log_synced(std::optional<uint64_t> offset) override {
-    sender_.log_synced(offset);
-    strict_.log_synced();
-    link_.log_synced();
+  void aof_synced(std::optional<uint64_t> offset) override {
+    sender_.aof_synced(offset);
+    strict_.aof_synced();
+    link_.aof_synced();
   }
   void cancel_wait(WaitToken token) override { sender_.cancel_wait(token); }
   ProtocolReply replconf(server::Session& session, std::span<const std::string_view> argv) override;
@@ -150,7 +150,7 @@ class NodeReplication final : public Replication {
   void identity_changed();
   // FAILOVER
   void poll_failover();
-  void perform(const Failover::Step& step);
+  void perform(const Handover::Step& step);
   void end_failover();
   void on_takeover(const link_action::Takeover& news);
   std::optional<ProtocolReply> take_over(const server::Session& session, std::span<const std::string_view> argv);
@@ -161,12 +161,12 @@ class NodeReplication final : public Replication {
   ReplicationConfig config_;
   ReplicationStats stats_;
   UnappliedCommands unapplied_;
-  ReplicationLog log_;
+  ReplicationLog stream_;
   std::optional<Endpoint> primary_;
   StrictDriver strict_;
   ReplicaSender sender_;
   PrimaryLink link_;
-  Failover failover_;
+  Handover handover_;
   boost::asio::steady_timer failover_timer_;
   StepDownDriver step_down_;
   IsolationDriver isolation_;

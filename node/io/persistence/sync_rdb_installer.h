@@ -12,10 +12,10 @@
 
 namespace holdfast::node {
 
-class PayloadKeeper {
+class SyncRdbInstaller {
  public:
-  explicit PayloadKeeper(FileSystem& files) : files_(files) {}
-  ~PayloadKeeper() { finish(); }
+  explicit SyncRdbInstaller(FileSystem& files) : files_(files) {}
+  ~SyncRdbInstaller() { finish(); }
 
   // Syncs the file `spool` and renames it to `path`, in the same folder. `path` always has either the old or the new
   // content, complete. Removes the name `spool` at once, even after a failure. Logs failures; `path` then keeps its old

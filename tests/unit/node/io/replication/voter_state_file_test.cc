@@ -1,4 +1,4 @@
-#include "node/io/replication/copy_keeper.h"
+#include "node/io/replication/voter_state_file.h"
 
 #include <gtest/gtest.h>
 
@@ -9,18 +9,18 @@ namespace {
 
 const RunId kCopyId = *RunId::parse(std::string(RunId::kLength, '1'));
 
-class CopyKeeperTest : public testing::Test {
+class VoterStateFileTest : public testing::Test {
  protected:
   std::optional<EpochPromise::Kept> found(std::optional<int64_t> offset) {
-    return CopyKeeper(files, config).take_over(offset);
+    return VoterStateFile(files, config).take_over(offset);
   }
   test::FaultyFileSystem files;
   ReplicationConfig config;
-  CopyKeeper keeper{files, config};
+  VoterStateFile keeper{files, config};
   EpochPromise::Kept promise{kCopyId, 7, {}, 0, 7};
 };
 
-TEST_F(CopyKeeperTest, TheNextProcessIsTheSameCopyIfItsDataIs) {
+TEST_F(VoterStateFileTest, TheNextProcessIsTheSameCopyIfItsDataIs) {
   EXPECT_FALSE(keeper.keep(promise)) << "nobody could tell which epochs the data has";
   ASSERT_TRUE(keeper.marked(promise, 500));
   EXPECT_FALSE(found(500)) << "it is not kept so far";
@@ -32,14 +32,14 @@ TEST_F(CopyKeeperTest, TheNextProcessIsTheSameCopyIfItsDataIs) {
   EXPECT_FALSE(found(500)) << "another copy has begun";
 }
 
-TEST_F(CopyKeeperTest, DataAtAnUnknownPlaceIsANewCopy) {
+TEST_F(VoterStateFileTest, DataAtAnUnknownPlaceIsANewCopy) {
   ASSERT_TRUE(keeper.marked(promise, 500));
   ASSERT_TRUE(keeper.keep(promise));
   EXPECT_FALSE(found(std::nullopt));
 }
 
 // Else the next process would not know what this one has promised.
-TEST_F(CopyKeeperTest, APromiseThatWasNotWrittenIsWrittenWhenItIsGivenAgain) {
+TEST_F(VoterStateFileTest, APromiseThatWasNotWrittenIsWrittenWhenItIsGivenAgain) {
   ASSERT_TRUE(keeper.marked(promise, 500));
   ASSERT_TRUE(keeper.keep(promise));
   promise.promised = 8;
@@ -50,12 +50,12 @@ TEST_F(CopyKeeperTest, APromiseThatWasNotWrittenIsWrittenWhenItIsGivenAgain) {
     EXPECT_FALSE(marks ? keeper.marked(promise, 700) : keeper.save(promise));
     files.set_capacity(1'000'000);
     ASSERT_TRUE(marks ? keeper.marked(promise, 800) : keeper.save(promise));
-    EXPECT_EQ(CopyKeeper(files, config).take_over(800), promise);
+    EXPECT_EQ(VoterStateFile(files, config).take_over(800), promise);
   }
   EXPECT_EQ(found(799)->marked, 7u) << "the marker came later";
 }
 
-TEST_F(CopyKeeperTest, NothingIsLeftOfACopyThatIsForgotten) {
+TEST_F(VoterStateFileTest, NothingIsLeftOfACopyThatIsForgotten) {
   ASSERT_TRUE(keeper.marked(promise, 500));
   ASSERT_TRUE(keeper.keep(promise));
   EXPECT_TRUE(keeper.forget());

@@ -1,4 +1,4 @@
-#include "node/persistence/aof_log.h"
+#include "node/persistence/aof_writer.h"
 
 #include <unistd.h>
 
@@ -38,8 +38,8 @@ std::string aof_misconf_text(const Error& error) {
          (error.code != 0 ? std::string(std::strerror(error.code)) : error.text);
 }
 
-AppendOnlyLog::AppendOnlyLog(std::unique_ptr<File> file, uint64_t file_bytes, const Clock& clock, Options options,
-                             Notify notify)
+AofWriter::AofWriter(std::unique_ptr<File> file, uint64_t file_bytes, const Clock& clock, Options options,
+                     Notify notify)
     : clock_(clock),
       notify_(std::move(notify)),
       policy_(options.policy),
@@ -52,9 +52,9 @@ AppendOnlyLog::AppendOnlyLog(std::unique_ptr<File> file, uint64_t file_bytes, co
   if (threads_stay_) start_threads();
 }
 
-AppendOnlyLog::~AppendOnlyLog() { (void)close(); }
+AofWriter::~AofWriter() { (void)close(); }
 
-void AppendOnlyLog::feed(int db, std::span<const std::string_view> argv) {
+void AofWriter::feed(int db, std::span<const std::string_view> argv) {
   HOLDFAST_ASSERT(!argv.empty() && !closed_);
   const size_t before = buffer_.size();
   if (timestamps_ && !in_transaction_) write_timestamp();
@@ -73,14 +73,14 @@ void AppendOnlyLog::feed(int db, std::span<const std::string_view> argv) {
   file_bytes_ += buffer_.size() - before;
 }
 
-void AppendOnlyLog::write_timestamp() {
+void AofWriter::write_timestamp() {
   const int64_t second = to_unix_ms(clock_.wall_now()) / 1000;
   if (second <= last_timestamp_) return;
   last_timestamp_ = second;
   buffer_.text += fmt::format("#{}{}\r\n", aof::kTimestamp, second);
 }
 
-void AppendOnlyLog::annotate(std::string_view line) {
+void AofWriter::annotate(std::string_view line) {
   HOLDFAST_ASSERT(!in_transaction_ && line.starts_with('#') && line.ends_with("\r\n"));
   buffer_.text.append(line);
   appended_ += line.size();
@@ -88,7 +88,7 @@ void AppendOnlyLog::annotate(std::string_view line) {
   ahead_.reset();
 }
 
-void AppendOnlyLog::note_place(const std::optional<aof::StreamPlace>& place) {
+void AofWriter::note_place(const std::optional<aof::StreamPlace>& place) {
   noted_bytes_ = command_bytes_;
   std::optional<int64_t> ahead;
   if (place) ahead = place->offset - static_cast<int64_t>(command_bytes_);
@@ -103,7 +103,7 @@ void AppendOnlyLog::note_place(const std::optional<aof::StreamPlace>& place) {
   ahead_ = ahead;
 }
 
-void AppendOnlyLog::flush() {
+void AofWriter::flush() {
   if (broken()) {
     buffer_.clear();
     return;
@@ -144,10 +144,10 @@ void AppendOnlyLog::flush() {
 }
 
 // Not for the write that is held back, nor for a disk that holds back one after the other.
-bool AppendOnlyLog::worth_waiting() const { return given_up_ == 0 || (given_up_ == 1 && written_ != held_up_at_); }
+bool AofWriter::worth_waiting() const { return given_up_ == 0 || (given_up_ == 1 && written_ != held_up_at_); }
 
 // Call it when a log thread writes.
-void AppendOnlyLog::wait_for_write() {
+void AofWriter::wait_for_write() {
   std::unique_lock lock(mutex_);
   for (int asleep = 0; asleep < kLooks;) {
     const uint64_t before = written_;
@@ -164,7 +164,7 @@ void AppendOnlyLog::wait_for_write() {
 }
 
 // Requires the lock, and releases it meanwhile: else a thread might sleep for that.
-bool AppendOnlyLog::threads_sleep(std::unique_lock<std::mutex>& lock) const {
+bool AofWriter::threads_sleep(std::unique_lock<std::mutex>& lock) const {
   if (begun_.size() < running_) return false;
   const std::vector<int> threads = begun_;
   lock.unlock();
@@ -173,7 +173,7 @@ bool AppendOnlyLog::threads_sleep(std::unique_lock<std::mutex>& lock) const {
   return sleep;
 }
 
-void AppendOnlyLog::try_again() {
+void AofWriter::try_again() {
   last_try_ = clock_.now();
   {
     const std::lock_guard lock(mutex_);
@@ -184,13 +184,13 @@ void AppendOnlyLog::try_again() {
   start_threads();
 }
 
-void AppendOnlyLog::sync_now() {
+void AofWriter::sync_now() {
   flush();
   if (policy_ != FsyncPolicy::everysec || failed() || sync_paused_ || sync_requested_ == appended_) return;
   request_sync(clock_.now());
 }
 
-void AppendOnlyLog::request_sync(Instant now) {
+void AofWriter::request_sync(Instant now) {
   last_sync_ = now;
   delay_counted_ = false;
   sync_requested_ = appended_;
@@ -202,7 +202,7 @@ void AppendOnlyLog::request_sync(Instant now) {
   start_threads();
 }
 
-void AppendOnlyLog::sync_each_second(Instant now) {
+void AofWriter::sync_each_second(Instant now) {
   if (sync_requested_ > durable_offset()) {  // a sync is under way
     if (now - last_sync_ > kDelayedSync && !delay_counted_) {
       delay_counted_ = true;
@@ -217,31 +217,31 @@ void AppendOnlyLog::sync_each_second(Instant now) {
 }
 
 // Everything in the journal is durable, but a reader that loads the file without it must not lack more than a second.
-void AppendOnlyLog::sync_file_each_second(Instant now) {
+void AofWriter::sync_file_each_second(Instant now) {
   if (file_sync_requested_ == appended_ || sync_paused_ || now - last_sync_ < kSyncInterval) return;
   last_sync_ = now;
   file_sync_requested_ = appended_;
   enqueue({.end_offset = appended_, .sync = true, .sync_file = true, .apart = true});
 }
 
-bool AppendOnlyLog::idle() const {
+bool AofWriter::idle() const {
   const std::lock_guard lock(mutex_);
   return busy_ == 0 && jobs_.empty() && !wants_sync();
 }
 
-std::optional<Error> AppendOnlyLog::last_error() const {
+std::optional<Error> AofWriter::last_error() const {
   const std::lock_guard lock(mutex_);
   return failure_;
 }
 
-uint64_t AppendOnlyLog::buffered_bytes() const {
+uint64_t AofWriter::buffered_bytes() const {
   const std::lock_guard lock(mutex_);
   uint64_t bytes = buffer_.capacity() + busy_bytes_;
   for (const Job& job : jobs_) bytes += job.bytes.capacity();
   return bytes;
 }
 
-void AppendOnlyLog::enqueue(Job job) {
+void AofWriter::enqueue(Job job) {
   bool wake, start;
   {
     const std::lock_guard lock(mutex_);
@@ -264,15 +264,15 @@ void AppendOnlyLog::enqueue(Job job) {
   if (start) start_threads();
 }
 
-void AppendOnlyLog::use_journal(FileSystem& fs, std::string path, std::string file_name, uint64_t bytes) {
+void AofWriter::use_journal(FileSystem& fs, std::string path, std::string file_name, uint64_t bytes) {
   HOLDFAST_ASSERT(policy_ == FsyncPolicy::always);
   if (std::exchange(journal_wanted_, true)) return;
   enqueue({.apart = true, .journal = JournalPlace{&fs, std::move(path), std::move(file_name), bytes}});
 }
 
-bool AppendOnlyLog::rotates_before_sync() const { return policy_ != FsyncPolicy::always && !journal_wanted_; }
+bool AofWriter::rotates_before_sync() const { return policy_ != FsyncPolicy::always && !journal_wanted_; }
 
-void AppendOnlyLog::rotate(std::unique_ptr<File> next, std::string_view head) {
+void AofWriter::rotate(std::unique_ptr<File> next, std::string_view head) {
   HOLDFAST_ASSERT(!closed_ && !in_transaction_);
   sync_requested_ = appended_;
   const bool sync_first = !rotates_before_sync();
@@ -290,7 +290,7 @@ void AppendOnlyLog::rotate(std::unique_ptr<File> next, std::string_view head) {
   if (!head.empty()) annotate(head);
 }
 
-void AppendOnlyLog::set_policy(FsyncPolicy policy) {
+void AofWriter::set_policy(FsyncPolicy policy) {
   const FsyncPolicy old = policy_;
   flush();
   policy_ = policy;
@@ -313,13 +313,13 @@ void AppendOnlyLog::set_policy(FsyncPolicy policy) {
   enqueue({.end_offset = appended_, .sync = true});
 }
 
-void AppendOnlyLog::set_sync_paused(bool paused) {
+void AofWriter::set_sync_paused(bool paused) {
   if (sync_paused_ == paused) return;
   flush();
   sync_paused_ = paused;
 }
 
-void AppendOnlyLog::dispose(std::unique_ptr<File> file) {
+void AofWriter::dispose(std::unique_ptr<File> file) {
   if (failed()) return;  // closing it may free the room that the log waits for
   {
     const std::lock_guard lock(mutex_);
@@ -329,7 +329,7 @@ void AppendOnlyLog::dispose(std::unique_ptr<File> file) {
   start_threads();
 }
 
-Result<> AppendOnlyLog::close() {
+Result<> AofWriter::close() {
   if (!closed_) {
     closed_ = true;
     if (!broken()) {
@@ -350,14 +350,14 @@ Result<> AppendOnlyLog::close() {
 }
 
 // Under `always`, every thread may sync. Else one writes, and one does what may take long.
-size_t AppendOnlyLog::threads_needed() const {
+size_t AofWriter::threads_needed() const {
   if (threads_stay_) return kSyncs;
   const bool jobs = busy_ > 0 || (!jobs_.empty() && !stalled_);
   return (jobs ? 1 : 0) + (aside_ || may_work_aside() ? 1 : 0);
 }
 
 // If no thread can be created, the executor does the work.
-void AppendOnlyLog::start_threads() {
+void AofWriter::start_threads() {
   std::unique_lock lock(mutex_);
   for (const std::thread::id id : std::exchange(ended_, {})) {
     const auto ended = std::ranges::find(threads_, id, &std::thread::get_id);
@@ -379,7 +379,7 @@ void AppendOnlyLog::start_threads() {
   }
 }
 
-// The log threads' side of AppendOnlyLog: which thread writes and syncs what, and by which handle.
+// The log threads' side of AofWriter: which thread writes and syncs what, and by which handle.
 
 namespace {
 
@@ -415,7 +415,7 @@ size_t whole_commands(std::string_view bytes, size_t limit) {
 
 }  // namespace
 
-void AppendOnlyLog::take_file(std::unique_ptr<File> file, uint64_t bytes) {
+void AofWriter::take_file(std::unique_ptr<File> file, uint64_t bytes) {
   handles_.clear();
   handles_.push_back(file.get());
   files_.clear();
@@ -429,7 +429,7 @@ void AppendOnlyLog::take_file(std::unique_ptr<File> file, uint64_t bytes) {
   }
 }
 
-bool AppendOnlyLog::may_begin() const {
+bool AofWriter::may_begin() const {
   if (jobs_.empty() || stalled_ || writing_) return false;
   const Job& next = jobs_.front();
   if (next.only_writes()) return !next.next_file || busy_ == 0;
@@ -439,19 +439,19 @@ bool AppendOnlyLog::may_begin() const {
   return next.apart || stopping_ || enough_to_overlap();
 }
 
-bool AppendOnlyLog::enough_to_overlap() const {
+bool AofWriter::enough_to_overlap() const {
   if (syncing_bytes_ == 0) return true;
   return slow_disk() && jobs_.front().bytes.size() * kShare >= syncing_bytes_;
 }
 
 // A sync aside covers what was asked for only once that is written. It uses the current file, which must stay meanwhile.
-bool AppendOnlyLog::may_work_aside() const { return !aside_ && !alone_ && (!disposed_.empty() || may_sync_aside()); }
+bool AofWriter::may_work_aside() const { return !aside_ && !alone_ && (!disposed_.empty() || may_sync_aside()); }
 
-bool AppendOnlyLog::may_sync_aside() const {
+bool AofWriter::may_sync_aside() const {
   return !broken() && (!left_.empty() || (sync_wanted_ > durable_offset() && written_ >= sync_wanted_));
 }
 
-void AppendOnlyLog::run() {
+void AofWriter::run() {
   const memory::ThreadAccount account;
   process::Urgency urgency;
   const int thread = ::gettid();
@@ -470,7 +470,7 @@ void AppendOnlyLog::run() {
 }
 
 // Requires the lock, and that there is something to do. A lone thread writes first.
-void AppendOnlyLog::work(std::unique_lock<std::mutex>& lock) {
+void AofWriter::work(std::unique_lock<std::mutex>& lock) {
   if (may_begin() && (running_ <= 1 || !may_work_aside())) {
     work_off_job(lock);
   } else {
@@ -478,7 +478,7 @@ void AppendOnlyLog::work(std::unique_lock<std::mutex>& lock) {
   }
 }
 
-void AppendOnlyLog::work_off_job(std::unique_lock<std::mutex>& lock) {
+void AofWriter::work_off_job(std::unique_lock<std::mutex>& lock) {
   Job job = std::move(jobs_.front());
   jobs_.pop_front();
   const uint64_t bytes = job.bytes.capacity();
@@ -493,7 +493,7 @@ void AppendOnlyLog::work_off_job(std::unique_lock<std::mutex>& lock) {
   lock.lock();
 }
 
-void AppendOnlyLog::work_aside(std::unique_lock<std::mutex>& lock) {
+void AofWriter::work_aside(std::unique_lock<std::mutex>& lock) {
   aside_ = true;
   bool changed = false;
   if (may_sync_aside()) {
@@ -515,7 +515,7 @@ void AppendOnlyLog::work_aside(std::unique_lock<std::mutex>& lock) {
 
 // Syncs the oldest file that was left, or else the current one. Returns whether durable_offset() or failed() has
 // changed. Requires the lock, and returns with it held.
-bool AppendOnlyLog::sync_aside(std::unique_lock<std::mutex>& lock) {
+bool AofWriter::sync_aside(std::unique_lock<std::mutex>& lock) {
   const bool left = !left_.empty();
   File& file = left ? *left_.front().handles.front() : *files_.front();
   const uint64_t end = left ? left_.front().end_offset : written_.load();
@@ -534,7 +534,7 @@ bool AppendOnlyLog::sync_aside(std::unique_lock<std::mutex>& lock) {
 }
 
 // Returns false if the thread must end.
-bool AppendOnlyLog::wait_for_work(std::unique_lock<std::mutex>& lock) {
+bool AofWriter::wait_for_work(std::unique_lock<std::mutex>& lock) {
   const auto idle = [this] { return stalled_ || jobs_.empty(); };
   while (!may_begin() && !may_work_aside()) {
     if (stopping_ && idle()) return false;
@@ -547,13 +547,13 @@ bool AppendOnlyLog::wait_for_work(std::unique_lock<std::mutex>& lock) {
   return true;
 }
 
-metrics::LatencyHistogram AppendOnlyLog::fsync_durations() const {
+metrics::LatencyHistogram AofWriter::fsync_durations() const {
   const std::lock_guard lock(mutex_);
   return fsync_durations_;
 }
 
 // Returns whether durable_offset() or failed() has changed. Requires the lock, and returns with it held.
-bool AppendOnlyLog::perform(Job& job, std::unique_lock<std::mutex>& lock) {
+bool AofWriter::perform(Job& job, std::unique_lock<std::mutex>& lock) {
   if (broken()) return false;
   if (job.only_writes()) return perform_write(job, lock);
   if (job.journal) {
@@ -607,7 +607,7 @@ bool AppendOnlyLog::perform(Job& job, std::unique_lock<std::mutex>& lock) {
 }
 
 // The same for a job that no sync follows.
-bool AppendOnlyLog::perform_write(Job& job, std::unique_lock<std::mutex>& lock) {
+bool AofWriter::perform_write(Job& job, std::unique_lock<std::mutex>& lock) {
   writing_ = true;
   lock.unlock();
   Result<> done;
@@ -628,7 +628,7 @@ bool AppendOnlyLog::perform_write(Job& job, std::unique_lock<std::mutex>& lock) 
 }
 
 // Returns whether the bytes are in the journal as well; then the journal must be synced for them.
-bool AppendOnlyLog::write(Job& job, bool journal, std::unique_lock<std::mutex>& lock, Result<>& done) {
+bool AofWriter::write(Job& job, bool journal, std::unique_lock<std::mutex>& lock, Result<>& done) {
   const uint64_t file_durable = file_durable_, known_durable = known_durable_;
   const bool follows = file_durable >= written_without_journal_;
   journal = journal && threads_stay_ && job.sync && !job.sync_file;
@@ -638,7 +638,7 @@ bool AppendOnlyLog::write(Job& job, bool journal, std::unique_lock<std::mutex>& 
   if (done) done = write(job.bytes);
   job.written = done.has_value();
   if (done) written_ = job.end_offset;
-  journal = journal && done && job.bytes.size() <= AofJournal::kMostRecord;
+  journal = journal && done && job.bytes.size() <= AofJournal::kMaxRecord;
   const bool journaled = journal && follows && journal_->has_room(job.bytes.size(), place, known_durable);
   if (journaled) done = journal_->add(job.bytes.whole(), place);
   lock.lock();
@@ -654,7 +654,7 @@ bool AppendOnlyLog::write(Job& job, bool journal, std::unique_lock<std::mutex>& 
 }
 
 // Requires the lock, and returns with it held. Meanwhile other threads use the file alone.
-void AppendOnlyLog::make_journal(const JournalPlace& place, std::unique_lock<std::mutex>& lock) {
+void AofWriter::make_journal(const JournalPlace& place, std::unique_lock<std::mutex>& lock) {
   lock.unlock();
   auto made = AofJournal::create(*place.fs, place.path, place.file_name, place.bytes);
   std::vector<std::unique_ptr<File>> files;
@@ -674,7 +674,7 @@ void AppendOnlyLog::make_journal(const JournalPlace& place, std::unique_lock<std
 }
 
 // Call it without the lock, when the file has been synced and no other thread works or can begin to.
-void AppendOnlyLog::drop_journal() {
+void AofWriter::drop_journal() {
   if (!journal_) return;
   journal_handles_.clear();
   journal_files_.clear();
@@ -683,21 +683,21 @@ void AppendOnlyLog::drop_journal() {
 }
 
 // Call it when the current file has been synced up to `offset`. Returns whether durable_offset() has changed.
-bool AppendOnlyLog::advance(uint64_t offset) {
+bool AofWriter::advance(uint64_t offset) {
   if (left_.empty()) return set_durable(offset);
   behind_left_ = std::max(behind_left_, offset);
   return false;
 }
 
 // Once the log is broken, nothing counts any more.
-bool AppendOnlyLog::set_durable(uint64_t offset) {
+bool AofWriter::set_durable(uint64_t offset) {
   if (broken() || offset <= durable_offset()) return false;
   durable_.store(offset, std::memory_order_release);
   return true;
 }
 
 // After a failure, `bytes` holds what the file lacks.
-Result<> AppendOnlyLog::write(resp::GatheredText& bytes) {
+Result<> AofWriter::write(resp::GatheredText& bytes) {
   Result<> written;
   bytes.for_each_piece([&](std::string_view piece) {
     written = files_.front()->append(piece);
@@ -715,7 +715,7 @@ Result<> AppendOnlyLog::write(resp::GatheredText& bytes) {
 }
 
 // Removes half a command or transaction from the file's end. Returns how much of `bytes` stays.
-size_t AppendOnlyLog::cut_back(std::string_view bytes) {
+size_t AofWriter::cut_back(std::string_view bytes) {
   const auto size = files_.front()->size();
   if (!size || *size <= written_bytes_) return 0;
   const size_t kept = whole_commands(bytes, std::min<uint64_t>(*size - written_bytes_, bytes.size()));
@@ -729,14 +729,14 @@ size_t AppendOnlyLog::cut_back(std::string_view bytes) {
 }
 
 // Call it before a second try: nothing may be written after half a command that could not be cut off.
-Result<> AppendOnlyLog::cut_to_commands() {
+Result<> AofWriter::cut_to_commands() {
   const auto size = files_.front()->size();
   if (!size) return std::unexpected(size.error());
   return *size == written_bytes_ ? Result<>() : files_.front()->truncate(written_bytes_);
 }
 
 // Requires the lock. Returns false if the log was already broken.
-bool AppendOnlyLog::fail_with(Error error) {
+bool AofWriter::fail_with(Error error) {
   if (broken()) return false;
   log::warning("Error writing to the append-only file: {}. It needs a new base", error.text);
   failure_ = std::move(error);
@@ -749,7 +749,7 @@ bool AppendOnlyLog::fail_with(Error error) {
 
 // Requires the lock. `job` found no room: it is the next one to run when there is some, and nothing else runs until
 // then. Returns whether failed() has changed.
-bool AppendOnlyLog::stall(Job job, const Error& error) {
+bool AofWriter::stall(Job job, const Error& error) {
   if (broken()) return false;
   const bool news = !failed();
   if (news) {
@@ -764,14 +764,14 @@ bool AppendOnlyLog::stall(Job job, const Error& error) {
   return news;
 }
 
-bool AppendOnlyLog::kept_too_much() const {
+bool AofWriter::kept_too_much() const {
   uint64_t bytes = 0;
   for (const Job& job : jobs_) bytes += job.bytes.size();
-  return bytes > kMostKept;
+  return bytes > kMaxKept;
 }
 
 // Requires the lock. Call it after writing what found no room, and syncing it if that was requested.
-void AppendOnlyLog::resume() {
+void AofWriter::resume() {
   if (broken() || stalled_) return;
   log::notice("The append-only file has what found no room before");
   failure_.reset();

@@ -39,7 +39,7 @@ struct FailoverRequest {
 // Parses the arguments that follow the command's name.
 Result<FailoverRequest> parse_failover(std::span<const std::string_view> arguments);
 
-class Failover {
+class Handover {
  public:
   struct Step {
     enum class Act : uint8_t {
