@@ -357,7 +357,7 @@ void ClusterDriver::look_up(const std::string& hostname) try {
 // Replication pings would move the offset at which the successor takes over.
 void ClusterDriver::hold_writes(const cluster::WritePause& pause) {
   using server::Server;
-  env_.replication.log().set_quiet(pause.on);
+  env_.replication.stream().set_quiet(pause.on);
   if (pause.on) {
     node_->server().pause(Server::Pause::writes, pause.until, Server::PausePurpose::failover);
   } else {
