@@ -14,10 +14,6 @@ namespace {
 // The number of bytes written at once.
 constexpr size_t kPiece = 64 * 1024;
 
-int64_t expiry_of(const Entry& entry) {
-  return entry.has_expiry() ? to_unix_ms(*entry.expires_at()) : Entry::kNoExpiry;
-}
-
 // --- Strings ---
 
 class LargeText final : public LargeValue {

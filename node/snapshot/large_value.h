@@ -16,6 +16,10 @@
 
 namespace holdfast::node {
 
+inline int64_t expiry_of(const Entry& entry) {
+  return entry.has_expiry() ? to_unix_ms(*entry.expires_at()) : Entry::kNoExpiry;
+}
+
 class LargeValue {
  public:
   virtual ~LargeValue() = default;

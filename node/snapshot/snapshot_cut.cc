@@ -16,10 +16,6 @@ constexpr size_t kLargeEffort = 256;
 constexpr unsigned kVisitsInTime = 16;
 constexpr size_t kBytesInTime = 64 * 1024;
 
-int64_t expiry_of(const Entry& entry) {
-  return entry.has_expiry() ? to_unix_ms(*entry.expires_at()) : Entry::kNoExpiry;
-}
-
 }  // namespace
 
 SnapshotCut::SnapshotCut(Keyspace& keys, std::unique_ptr<SnapshotFormat> format, UseRules uses)
