@@ -18,7 +18,7 @@ constexpr Seconds kMarkPeriod{1};  // replicas learn what is committed
 
 // They learn it sooner if it is more than they know: it is all that they can show once the primary is gone.
 constexpr Millis kNewsPeriod{100};
-constexpr Millis kLook{100};  // while anything waits: a timer that comes later than this tells of a standstill
+constexpr Millis kStandstill{100};  // while anything waits: a timer that comes later than this tells of a standstill
 
 std::string names_of(const std::vector<RunId>& ids) {
   std::string text;
@@ -444,7 +444,7 @@ void StrictDriver::update_clients() {
 // During a slow command or a pause of this process, what it waits for cannot be sent, and the answer cannot be read.
 void StrictDriver::note_standstill(Instant now) {
   const Instant expected = std::max(armed_, std::exchange(awake_at_, now));
-  if (expected > now - kLook) return;
+  if (expected > now - kStandstill) return;
   if (list_) list_->stood_still(now - expected, now);
   if (known_) known_->stood_still(now - expected, now);
 }
@@ -456,7 +456,7 @@ void StrictDriver::arm_timer(Instant now) {
   if (known_ && !unconfirmed_reads_) next = std::min(next, known_->stalls_at());
   const bool waits =
       list_ ? list_->committed() < end_ && !list_->stalled() : known_ && known_->behind() && !unconfirmed_reads_;
-  if (waits) next = std::min(next, now + kLook);
+  if (waits) next = std::min(next, now + kStandstill);
   next = std::min({next, give_up_at_, doubted_until_.value_or(Instant::max())});
   if (next >= armed_) return;
   armed_ = next;
