@@ -23,8 +23,8 @@ holdfast_library(node/snapshot DEPENDS common/base common/memory common/time com
 holdfast_library(node/persistence DEPENDS common/base common/memory common/time common/fs common/log common/resp
                  common/process common/metrics node/keyspace node/formats/rdb node/formats/aof node/snapshot)
 holdfast_library(node/replication DEPENDS common/base common/memory common/time common/resp node/keyspace)
-# strict/ is pure: what a copy of the data has promised, and which copies count.
-holdfast_library(node/strict DEPENDS common/base common/time common/quorum)
+# strict/ decides what a voter has promised and which voters count. It reaches the disk only through a FileSystem.
+holdfast_library(node/strict DEPENDS common/base common/time common/quorum common/fs common/log node/replication)
 # role/ is pure: whether this node is a primary or a replica, and what may change that.
 holdfast_library(node/role DEPENDS common/base common/time common/resp common/hello node/replication)
 holdfast_library(node/transactions DEPENDS common/memory common/time node/keyspace)

@@ -18,7 +18,6 @@
 #include "common/metrics/latency_histogram.h"
 #include "common/net/timer.h"
 #include "common/time/clock.h"
-#include "node/io/replication/voter_state_file.h"
 #include "node/replication/config.h"
 #include "node/replication/host.h"
 #include "node/replication/replica_handshake.h"
@@ -28,6 +27,7 @@
 #include "node/strict/known_commit.h"
 #include "node/strict/sentinel_order.h"
 #include "node/strict/voter_list.h"
+#include "node/strict/voter_state_file.h"
 
 namespace holdfast::node {
 

@@ -1,4 +1,4 @@
-#include "node/io/replication/voter_state_file.h"
+#include "node/strict/voter_state_file.h"
 
 #include <gtest/gtest.h>
 
