@@ -24,7 +24,8 @@ holdfast_library(node/persistence DEPENDS common/base common/memory common/time 
                  common/process common/metrics node/keyspace node/formats/rdb node/formats/aof node/snapshot)
 holdfast_library(node/replication DEPENDS common/base common/memory common/time common/resp node/keyspace)
 # strict/ decides what a voter has promised and which voters count. It reaches the disk only through a FileSystem.
-holdfast_library(node/strict DEPENDS common/base common/time common/quorum common/fs common/log node/replication)
+holdfast_library(node/strict DEPENDS common/base common/time common/quorum common/fs common/log common/process
+                 node/replication)
 # role/ is pure: whether this node is a primary or a replica, and what may change that.
 holdfast_library(node/role DEPENDS common/base common/time common/resp common/hello node/replication)
 holdfast_library(node/transactions DEPENDS common/memory common/time node/keyspace)
@@ -61,14 +62,14 @@ holdfast_library(node/io/persistence ASIO DEPENDS common/base common/memory comm
 holdfast_library(node/io/replication ASIO DEPENDS common/base common/memory common/time common/fs common/log common/resp
                  common/process common/hello common/metrics common/net common/session node/formats/rdb node/replication
                  node/strict node/engine node/io/persistence)
-holdfast_library(node/io/role ASIO DEPENDS common/base common/memory common/time common/fs common/log common/process
-                 common/hello common/net common/session node/replication node/role node/io/replication)
+holdfast_library(node/io/role ASIO DEPENDS common/base common/time common/fs common/log common/process common/hello
+                 common/net common/session node/replication node/role node/io/replication)
 holdfast_library(node/io/process ASIO DEPENDS common/base common/memory common/time common/fs common/log common/process
                  common/config common/hello common/tls node/cluster/core node/snapshot node/replication node/role
                  node/metrics node/options node/engine node/io/background node/io/persistence)
-holdfast_library(node/io/cluster ASIO DEPENDS common/base common/memory common/time common/fs common/log common/resp
-                 common/process common/config common/net common/server node/cluster/slots node/cluster/wire
-                 node/cluster/core node/options node/engine node/io/role node/io/process)
+holdfast_library(node/io/cluster ASIO DEPENDS common/base common/time common/fs common/log common/resp common/process
+                 common/config common/net common/server node/cluster/slots node/cluster/wire node/cluster/core
+                 node/options node/engine node/io/role node/io/process)
 holdfast_library(node/io ASIO DEPENDS common/base common/time common/fs common/log common/process common/config
                  common/metrics common/net common/tls common/http common/server common/handlers node/cluster/core
                  node/tracking node/metrics node/page node/background node/options node/engine node/commands/server

@@ -81,7 +81,7 @@ void KeptData::remove(std::vector<Entry>& entries, size_t index, std::string_vie
     log::warning("Can't remove the kept file {}: {}", path, removed.error().text);
   } else {
     log::notice("Removed the kept file {} ({})", path, why);
-    if (file) finisher_.close(std::move(*file));
+    if (file) finisher_.add([last = std::move(*file)]() mutable { last.reset(); });  // closing it frees the disk space
   }
   entries.erase(entries.begin() + static_cast<std::ptrdiff_t>(index));
 }
@@ -228,7 +228,11 @@ Result<std::string> KeptData::take(const std::string& file, const Piece& piece) 
   auto from = fs_.open(file, FileSystem::Mode::append);
   Result<> done = from ? fs_.rename(file, *path) : std::unexpected(from.error());
   if (done) {
-    finisher_.sync(std::move(*from), *path);
+    finisher_.add([moved = std::move(*from), path = *path] {
+      if (const auto synced = moved->sync(); !synced) {
+        log::warning("Can't sync {}, so a power cut may damage it: {}", path, synced.error().text);
+      }
+    });
   } else if (done.error().code == EXDEV) {
     done = store(content_of(**from, 0), *path);
     if (done) done = fs_.remove(file);

@@ -16,8 +16,8 @@
 
 #include "common/base/result.h"
 #include "common/fs/file_system.h"
+#include "common/process/job_thread.h"
 #include "common/time/clock.h"
-#include "node/persistence/file_finisher.h"
 
 namespace holdfast::node {
 
@@ -100,7 +100,7 @@ class KeptData {
   const std::string& directory_;
   const KeptDataOptions& options_;
   Facts facts_;
-  FileFinisher finisher_;
+  process::JobThread finisher_{"finish_files"};  // syncs and closes files, which can take seconds for a large one
 };
 
 }  // namespace holdfast::node

@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include "common/log/log.h"
+#include "common/process/state_file.h"
 
 namespace holdfast::node {
 
@@ -14,7 +15,7 @@ std::optional<EpochPromise::Kept> VoterStateFile::take_over(std::optional<int64_
   if (!files_.exists(path())) return std::nullopt;
   path_ = path();
   kept_ = true;
-  const auto text = read_whole_file(files_, path_);
+  const auto text = process::StateFile(files_, path_).read();
   const auto found = text ? parse_kept_copy(*text) : std::nullopt;
   const auto promise = found && offset ? found->at(*offset) : std::nullopt;
   if (promise) {
@@ -41,7 +42,7 @@ Result<> VoterStateFile::keep(const EpochPromise::Kept& promise) {
   copy_.promise = promise;
   if (kept_ && written_ == copy_ && in_place()) return {};
   if (!path_.empty() && !in_place() && !forget()) return fail("cannot remove {}", path_);
-  const auto written = atomic_replace(files_, path(), text_of(copy_));
+  const auto written = process::StateFile(files_, path()).write(text_of(copy_));
   if (!written) {
     log::warning("Can't write {}: {}", path(), written.error().text);
     return written;
@@ -54,9 +55,7 @@ Result<> VoterStateFile::keep(const EpochPromise::Kept& promise) {
 
 bool VoterStateFile::forget() {
   if (path_.empty()) return true;
-  auto removed = files_.exists(path_) ? files_.remove(path_) : Result<>();
-  if (removed) removed = files_.sync_directory(directory_of(path_));
-  if (!removed) {
+  if (const auto removed = process::StateFile(files_, path_).remove(); !removed) {
     log::warning("Can't remove {}: {}", path_, removed.error().text);
     return false;
   }

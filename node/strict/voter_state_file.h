@@ -1,5 +1,5 @@
-// Keeps the file of node/strict/kept_copy.h true: it exists only while all that this copy of the data has counted for is on
-// disk, and has each promise before that is given. Executor thread only. Waits for the disk, which happens once in an epoch.
+// Maintains the voter state file (node/strict/kept_copy.h). The file exists only while every write that this voter has
+// acknowledged is durable, and it holds each promise before that is given. Calls wait for the disk, about once an epoch.
 #pragma once
 
 #include <cstdint>

@@ -2,6 +2,7 @@
 
 #include <unistd.h>
 #include <algorithm>
+#include <boost/asio/post.hpp>
 #include <iterator>
 #include <set>
 #include <utility>
@@ -22,6 +23,7 @@ using cluster::LinkId;
 namespace {
 
 constexpr Millis kRecoveryLook{10};
+constexpr Millis kSlowSave{500};
 constexpr size_t kMaxKeptBackBytes = size_t{64} << 20;
 
 std::string absolute(const std::string& path) {
@@ -59,7 +61,7 @@ bool is_one_of_many(const cluster::Order& order) {
 
 ClusterDriver::ClusterDriver(const Environment& environment)
     : env_(environment),
-      file_(env_.io, env_.files, env_.clock),
+      file_(env_.files, absolute(env_.options.cluster.config_file), "cluster-file"),
       bus_(env_.io, env_.clock, *this),
       resolver_(env_.io.get_executor()),
       timer_(env_.io),
@@ -70,8 +72,12 @@ ClusterDriver::~ClusterDriver() = default;
 // --- The start.
 
 Result<> ClusterDriver::open() {
-  const std::string path = absolute(env_.options.cluster.config_file);
-  const auto text = file_.open(path);
+  const std::string& path = file_.path();
+  const auto locked = file_.lock();
+  if (!locked) return std::unexpected(locked.error());
+  if (!*locked)
+    return fail("{} belongs to another node that is running: each needs a cluster-config-file of its own", path);
+  const auto text = file_.read();
   if (!text) return std::unexpected(text.error());
   auto opened = cluster::Cluster::open(*text, cluster_options(env_.options), system_random(), around());
   if (!opened) return fail("{}: {}", path, opened.error().text);
@@ -244,7 +250,7 @@ void ClusterDriver::act(Actions actions) {
     content_binds_ = content_binds_ || actions.binding;
   }
   carry_out(actions.after_persist);
-  if (content_ != nullptr && !file_.saving()) save();
+  if (content_ != nullptr && running_save_ == nullptr) save();
   finish(actions);
   arm_timer();
 }
@@ -252,10 +258,23 @@ void ClusterDriver::act(Actions actions) {
 void ClusterDriver::save() {
   behind_save_ = std::exchange(behind_content_, {});
   save_binds_ = std::exchange(content_binds_, false);
-  file_.save(std::exchange(content_, nullptr), [this](const Result<>& result) { saved(result); });
+  running_save_ = std::make_shared<Instant>(env_.clock.now());
+  const auto done = [this, executor = env_.io.get_executor(),
+                     save = std::weak_ptr(running_save_)](const Result<>& result) {
+    boost::asio::post(executor, [this, save, result] {
+      if (!save.expired()) saved(result);  // otherwise finish_saving() has handled it, or the driver is gone
+    });
+  };
+  file_.write_in_background(*std::exchange(content_, nullptr), done);
 }
 
 void ClusterDriver::saved(const Result<>& result) {
+  const Nanos took = env_.clock.now() - *running_save_;
+  running_save_.reset();
+  if (took > kSlowSave) {
+    log::warning("Saving {} took {} ms: the cluster waits for a slow disk", file_.path(),
+                 std::chrono::duration_cast<Millis>(took).count());
+  }
   save_error_ = result ? std::nullopt : std::optional(result.error());
   if (save_fails_ != save_error_.has_value()) {
     save_fails_ = !save_fails_;
@@ -304,7 +323,7 @@ void ClusterDriver::carry_out(std::vector<Effect>& effects) {
       bus_.close(close->link);
     } else if (auto& send = std::get<cluster::SendBytes>(effect); content_ != nullptr && content_binds_) {
       keep_back(behind_content_, std::move(send));
-    } else if (file_.saving() && save_binds_) {
+    } else if (running_save_ != nullptr && save_binds_) {
       keep_back(behind_save_, std::move(send));
     } else {
       bus_.send(send.link, std::move(send.bytes));
@@ -405,7 +424,7 @@ bool ClusterDriver::take_role() {
 }
 
 void ClusterDriver::finish_saving() {
-  while (file_.saving()) file_.finish();
+  while (running_save_ != nullptr) saved(file_.finish());
 }
 
 }  // namespace holdfast::node

@@ -16,6 +16,7 @@
 #include "common/base/endpoint.h"
 #include "common/fs/file_system.h"
 #include "common/net/timer.h"
+#include "common/process/state_file.h"
 #include "common/time/clock.h"
 #include "node/cluster/core/cluster.h"
 #include "node/cluster/slots/slot_set.h"
@@ -23,7 +24,6 @@
 #include "node/engine/lost_slots.h"
 #include "node/engine/node.h"
 #include "node/io/cluster/cluster_bus.h"
-#include "node/io/cluster/cluster_file.h"
 #include "node/io/role/role_driver.h"
 #include "node/options/node_options.h"
 
@@ -100,7 +100,8 @@ class ClusterDriver final : public ClusterControl, private ClusterBus::Handler {
 
   Environment env_;
   Node* node_ = nullptr;
-  ClusterFile file_;
+  process::StateFile file_;                // nodes.conf, locked against other processes, including redis-server
+  std::shared_ptr<Instant> running_save_;  // when it began; null while no save runs
   ClusterBus bus_;
   std::unique_ptr<cluster::Cluster> core_;
   bool started_ = false;

@@ -1,15 +1,13 @@
-// Keeps the file of node/role/replica_record.h up to date without holding up the executor, which is the only
-// thread to make calls: each change is written and synced by a thread of its own. The first record is also written at once,
-// without a sync; and the executor waits for one with a new replication id, as after a crash.
+// Keeps the file of node/role/replica_record.h up to date. Changes are written in the background, with two exceptions:
+// the first record is also written immediately, without a sync, and write() waits for a record with a new replication ID.
+// Executor thread only.
 #pragma once
 
 #include <atomic>
-#include <mutex>
 #include <optional>
 #include <string>
-#include <thread>
 
-#include "common/fs/file_system.h"
+#include "common/process/state_file.h"
 #include "node/role/replica_record.h"
 
 namespace holdfast::node {
@@ -17,35 +15,23 @@ namespace holdfast::node {
 class ReplicaRecordFile {
  public:
   explicit ReplicaRecordFile(FileSystem& files) : files_(files) {}
-  ~ReplicaRecordFile() { finish(); }
 
-  // Returns what the last run of this node left behind.
+  // Returns the record that the previous run of this node left.
   std::optional<ReplicaRecord> read(const std::string& path);
-  // Replaces the file soon, if it holds anything else. The first failure in a row is logged.
+  // Replaces the file soon, unless it already holds this record. Logs the first of consecutive failures.
   void write(const std::string& path, const ReplicaRecord& record);
-  // Returns when all that write() was given is on disk, or has failed.
+  // Waits until the last record given to write() is on disk, or its write has failed.
   void finish() {
-    if (thread_.joinable()) thread_.join();
+    if (file_) (void)file_->finish();
   }
-  // Removes the file that was read or written last, before it returns.
+  // Removes the file that was last read or written. The removal is not synced, so that a failover does not wait for it.
   void remove();
 
  private:
-  struct Job {
-    std::string path;
-    std::string text;
-  };
-  void begin(Job job);
-  void run();
-
   FileSystem& files_;
-  std::string path_;  // of the last record; empty if there is none
   ReplicaRecord last_;
-  std::thread thread_;
-  std::atomic<bool> failed_{false};  // the last write
-  std::mutex mutex_;                 // guards what follows
-  std::optional<Job> next_;
-  bool running_ = false;
+  std::atomic<bool> failed_{false};  // the last write failed; set by the background thread
+  std::optional<process::StateFile> file_;
 };
 
 }  // namespace holdfast::node
