@@ -6,7 +6,8 @@ holdfast_library(node/scripting DEPENDS common/base common/resp node/scripting/l
 # cluster/ is pure: the bus's messages, the machine that decides, and the redirections; io/ drives it.
 holdfast_library(node/cluster/slots)
 holdfast_library(node/cluster/wire DEPENDS common/base node/cluster/slots)
-holdfast_library(node/cluster/core DEPENDS common/base common/time common/quorum node/cluster/slots node/cluster/wire)
+holdfast_library(node/cluster/core DEPENDS common/base common/time common/quorum common/log node/cluster/slots
+                 node/cluster/wire)
 holdfast_library(node/cluster/routing DEPENDS node/cluster/core)
 holdfast_library(node/cluster DEPENDS node/cluster/slots node/cluster/wire node/cluster/core node/cluster/routing)
 holdfast_library(node/keyspace DEPENDS common/base common/memory common/time node/types node/cluster/slots)
@@ -22,7 +23,7 @@ holdfast_library(node/snapshot DEPENDS common/base common/memory common/time com
                  node/types node/keyspace node/collections node/formats/rdb node/formats/aof)
 holdfast_library(node/persistence DEPENDS common/base common/memory common/time common/fs common/log common/resp
                  common/process common/metrics node/keyspace node/formats/rdb node/formats/aof node/snapshot)
-holdfast_library(node/replication DEPENDS common/base common/memory common/time common/resp node/keyspace)
+holdfast_library(node/replication DEPENDS common/base common/memory common/time common/log common/resp node/keyspace)
 # strict/ decides what a voter has promised and which voters count. It reaches the disk only through a FileSystem.
 holdfast_library(node/strict DEPENDS common/base common/time common/quorum common/fs common/log common/process
                  node/replication)

@@ -20,9 +20,9 @@
 #include <vector>
 
 #include "common/base/endpoint.h"
+#include "common/log/notice.h"
 #include "common/time/clock.h"
 #include "node/replication/config.h"
-#include "node/replication/notice.h"
 #include "node/replication/payload_reader.h"
 #include "node/replication/replica_handshake.h"
 #include "node/replication/replication.h"

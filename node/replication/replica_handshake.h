@@ -17,7 +17,7 @@
 #include <vector>
 
 #include "common/base/run_id.h"
-#include "node/replication/notice.h"
+#include "common/log/notice.h"
 #include "node/replication/replication_log.h"
 
 namespace holdfast::node {

@@ -17,6 +17,7 @@
 #include <vector>
 
 #include "common/base/endpoint.h"
+#include "common/log/notice.h"
 #include "common/time/clock.h"
 #include "node/cluster/core/table.h"
 
@@ -52,12 +53,6 @@ using RoleChange = std::variant<FollowPrimary, BecomePrimary>;
 struct WritePause {
   bool on = false;
   Instant until{};  // then it ends by itself
-};
-
-struct Notice {
-  enum class Level : uint8_t { debug, notice, warning };
-  Level level = Level::notice;
-  std::string text;
 };
 
 struct Actions {

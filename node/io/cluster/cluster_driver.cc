@@ -40,17 +40,6 @@ void flush(Node& node) {
   node.persistence().flushed_all();
 }
 
-void tell(const cluster::Notice& notice) {
-  switch (notice.level) {
-    case cluster::Notice::Level::debug:
-      return log::debug("{}", notice.text);
-    case cluster::Notice::Level::notice:
-      return log::notice("{}", notice.text);
-    case cluster::Notice::Level::warning:
-      return log::warning("{}", notice.text);
-  }
-}
-
 // redis-cli gives such orders for each of thousands of slots: what they change is saved together, after the replies.
 bool is_one_of_many(const cluster::Order& order) {
   return std::holds_alternative<cluster::SetSlot>(order) || std::holds_alternative<cluster::AddSlots>(order) ||
@@ -357,7 +346,7 @@ void ClusterDriver::finish(Actions& actions) {
              : pubsub.publish(publication.channel, publication.message);
   }
   for (const std::string& hostname : actions.look_ups) look_up(hostname);
-  for (const cluster::Notice& notice : actions.notices) tell(notice);
+  for (const Notice& notice : actions.notices) log::write(notice.level, notice.text);
 }
 
 void ClusterDriver::look_up(const std::string& hostname) try {

@@ -153,9 +153,7 @@ void PrimaryLink::perform(LinkActions& actions) {
   }
 }
 
-void PrimaryLink::perform(Notice& notice) {
-  log::write(notice.level == Notice::Level::warning ? log::Level::warning : log::Level::notice, notice.text);
-}
+void PrimaryLink::perform(Notice& notice) { log::write(notice.level, notice.text); }
 
 void PrimaryLink::perform(link_action::Connect& action) {
   const auto connection = std::make_shared<Connection>(*this);

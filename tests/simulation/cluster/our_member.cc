@@ -124,7 +124,7 @@ bool OurMember::save(const std::string& text) {
 }
 
 void OurMember::perform(Actions actions) {
-  for (const cluster::Notice& notice : actions.notices) {
+  for (const Notice& notice : actions.notices) {
     world_.note(fmt::format("{}: {}", host(), notice.text));
     if (notice.text.starts_with("Elected in epoch")) world_.invariants.elected(id, config_epoch(), true);
   }

@@ -125,7 +125,7 @@ class Member final : public WireEnd {
   void perform(node::link_action::Load& action);
   void perform(node::link_action::Resume& action);
   void perform(node::link_action::Takeover& action);
-  void perform(node::Notice& action);
+  void perform(Notice& action);
   void follow_now(size_t primary);
   void become_primary();
   void payload_loaded(const node::HistoryPosition& position);
