@@ -31,11 +31,11 @@ def test_prometheus_accepts_its_files():
 
 def test_the_guide_says_what_this_version_needs():
     version = re.search(r"^project\(holdfast VERSION (\S+)", (ROOT / "CMakeLists.txt").read_text(), re.M)[1]
-    assert f"| {version} |" in (ROOT / "docs/operating/upgrading.md").read_text()
+    assert f"| {version} |" in (ROOT / "docs/operating/maintenance.md").read_text()
 
 
 def test_the_guide_has_prometheus_scrape_often_enough():
-    guide = (ROOT / "docs/operating/metrics.md").read_text()
+    guide = (ROOT / "docs/operating/monitoring.md").read_text()
     config = next(yaml.safe_load(text) for text in re.findall(r"```yaml\n(.*?)```", guide, re.S) if "scrape_configs" in text)
     seconds = int(re.fullmatch(r"(\d+)s", config["global"]["scrape_interval"])[1])
     looks_back = [int(minutes) * 60 for minutes in re.findall(r"\[(\d+)m\]", (DEPLOY / "prometheus/alerts.yml").read_text())]

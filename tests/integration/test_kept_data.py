@@ -7,7 +7,7 @@ import pytest
 from faulty_disk import Disk
 from harness import HOLDFAST, REDIS, poll
 from client_load import PASSWORD
-from guides import follow
+from guides import follow, section
 from machine_network import Machines, start_holdfast
 from machines import available
 from test_full_resync import Writer, populate, wait_up
@@ -194,5 +194,6 @@ def test_the_guide_brings_keys_back():
                           f"redis-cli replicaof {second.address} 6379; "
                           "until redis-cli info replication | grep master_link_status:up; do sleep 0.1; done")
         assert first.run(login + "redis-cli exists cart:1") == "0\n"
-        follow("docs/operating/kept-data.md", machines, password=PASSWORD)
+        page = "docs/operating/backups.md"
+        follow(page, machines, password=PASSWORD, only=section(page, "Kept data"))
         assert second.run(login + "redis-cli mget cart:1 cart:2") == "apples\npears\n"

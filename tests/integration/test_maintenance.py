@@ -3,13 +3,13 @@
 import pytest
 
 from client_load import PASSWORD, Load
-from guides import blocks, follow
+from guides import blocks, follow, outside
 from machine_network import Machines
 from machines import available
 
 pytestmark = [pytest.mark.ours, pytest.mark.skipif(available() is not None, reason=str(available()))]
 PAGE = "docs/operating/maintenance.md"
-STEPS = {block.number: block.text for block in blocks(PAGE)}
+STEPS = {block.number: block.text for block in blocks(PAGE) if block.number in outside(PAGE, "Upgrade")}  # see test_upgrading.py
 PASSWORD_STEPS = [number for number, text in STEPS.items() if "another-password" in text]
 
 

@@ -6,7 +6,7 @@ import subprocess
 import pytest
 
 from client_load import PASSWORD, Load
-from guides import blocks, follow
+from guides import blocks, follow, outside
 from harness import BIN, REDIS
 from machine_network import Machines
 from machines import available
@@ -44,7 +44,7 @@ def test_moving_to_holdfast_and_back_loses_no_write():
     with Machines("db1", "db2", "db3") as machines:
         start_redis(machines)
         load = Load(machines)
-        follow(PAGE, machines, password=PASSWORD)
+        follow(PAGE, machines, password=PASSWORD, only=outside(PAGE, "A single node"))  # see test_package.py
         load.check()
         for machine in machines:
             running = machine.run("systemctl --plain --no-legend list-units 'redis-*' 'holdfast-*@*'")

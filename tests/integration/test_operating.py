@@ -7,7 +7,7 @@ import pytest
 
 from certificates import Certificates
 from client_load import PASSWORD
-from guides import blocks, follow
+from guides import blocks, follow, outside
 from machine_network import Machines, start_holdfast
 from machines import available
 
@@ -38,7 +38,8 @@ def test_backups_bring_the_data_back():
         some_keys = '[ "$(redis-cli mget cart:1 cart:2 other | xargs)" = "apples pears" ]'
         # The log tells seconds apart, no less: the mistake has to come in a later one than the data.
         mistake = "written=$(date +%s); until [ $(date +%s) -gt $written ]; do sleep 0.1; done; redis-cli flushall"
-        follow("docs/operating/backups.md", [machine], {4: mistake, 7: some_keys}, PASSWORD)
+        page = "docs/operating/backups.md"
+        follow(page, [machine], {4: mistake, 7: some_keys}, PASSWORD, only=outside(page, "Kept data"))
         assert machine.run(login + "redis-cli mget cart:1 cart:2 other") == "apples\npears\n3\n"
 
 

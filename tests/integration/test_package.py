@@ -13,7 +13,7 @@ import pytest
 import yaml
 
 import machines
-from guides import blocks
+from guides import blocks, section
 from harness import BIN, ROOT, poll
 from packages import make_packages
 from released_files import HERE as RELEASED
@@ -24,7 +24,9 @@ pytestmark = [
 ]
 without_machine = machines.available()
 PROJECT_VERSION = re.search(r"^project\(holdfast VERSION (\S+)", (ROOT / "CMakeLists.txt").read_text(), re.M)[1]
-_, START, INSTANCES, _, FROM_REDIS, SOCKET, TO_REDIS = (block.text for block in blocks("docs/operating/install.md"))
+_, START, INSTANCES, _ = (block.text for block in blocks("docs/operating/install.md"))
+MOVING = "docs/operating/moving.md"
+FROM_REDIS, SOCKET, TO_REDIS = (block.text for block in blocks(MOVING) if block.number in section(MOVING, "A single node"))
 
 
 def run(*argv, **options):

@@ -1,9 +1,9 @@
-"""docs/operating/upgrading.md as typed: another version on every machine of a group, while clients write."""
+"""The upgrade in docs/operating/maintenance.md as typed: another version on every machine of a group, while clients write."""
 
 import pytest
 
 from client_load import PASSWORD, Load
-from guides import follow
+from guides import follow, section
 from harness import BIN
 from machine_network import Machines, start_holdfast
 from machines import available
@@ -25,7 +25,8 @@ def test_an_upgrade_loses_no_write():
             machine.run("until redis-cli -p 26379 sentinel ckquorum mymaster | grep '^OK 3'; do sleep 0.1; done")
             (machine.root / "root" / new.name).write_bytes(new.read_bytes())
         load = Load(machines)
-        follow("docs/operating/upgrading.md", machines, password=PASSWORD)
+        page = "docs/operating/maintenance.md"
+        follow(page, machines, password=PASSWORD, only=section(page, "Upgrade"))
         load.check()
         for machine in machines:
             assert machine.run("dpkg-query -W -f '${Version}' holdfast") != "0.0.1"

@@ -20,9 +20,28 @@ class Block(NamedTuple):
 
 def blocks(page):
     """The page's command blocks in the order in which its reader types them."""
+    return _blocks_in((ROOT / page).read_text())
+
+
+def section(page, heading):
+    """The numbers of the blocks under a second-level heading, including its subsections."""
+    before, found, rest = (ROOT / page).read_text().partition(f"\n## {heading}\n")
+    assert found, f"{page} has no section {heading}"
+    earlier = {block.number for block in _blocks_in(before)}
+    numbers = {block.number for block in _blocks_in(before + found + rest.partition("\n## ")[0])} - earlier
+    assert numbers, f"{page} has no commands under {heading}"
+    return numbers
+
+
+def outside(page, heading):
+    """The numbers of all blocks that are not in this section."""
+    return {block.number for block in blocks(page)} - section(page, heading)
+
+
+def _blocks_in(text):
     found = []
     pattern = r"^```(?P<language>\w*)(?: on (?P<place>[\w ]+))?\n(?P<text>.*?)^```$|^<!-- repeat (?P<number>\d+) on the other host -->$"
-    for match in re.finditer(pattern, (ROOT / page).read_text(), re.M | re.S):
+    for match in re.finditer(pattern, text, re.M | re.S):
         if match["number"]:
             again = next(block for block in found if block.number == int(match["number"]))
             found.append(again._replace(place="the other host"))
