@@ -6,7 +6,7 @@
   homes       clocks, random numbers, files and threads only where they live
   headers     each header compiles alone: its .cc includes it first (the build proves the rest), or it is compiled here
   docs        each path that README.md and docs/ name exists, and each heading that they link to
-  skips       docs/differences.md shows the skips of the public suite that tests/yardstick/skips.txt lists
+  skips       tests/yardstick/README.md shows the skips of the public suite that tests/yardstick/skips.txt lists
   words       no unfinished-work marks, no paths of somebody's machine
   format      all C++ is as clang-format writes it (clang-format -i FILE mends it)
   types       mypy finds nothing in the Python outside tests/, and new files there have annotations

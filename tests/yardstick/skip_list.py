@@ -1,5 +1,5 @@
 """The tests of the public suite that are skipped, with a reason each: tests/yardstick/skips.txt, and the table of them in
-docs/differences.md. tests/tidy/check.py holds the two against each other; `skip_list.py` by itself rewrites the table.
+tests/yardstick/README.md. tests/tidy/check.py holds the two against each other; `skip_list.py` by itself rewrites the table.
 """
 
 import collections
@@ -8,7 +8,7 @@ import sys
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 SKIPS = ROOT / "tests/yardstick/skips.txt"
-DOCUMENT = ROOT / "docs/differences.md"
+DOCUMENT = ROOT / "tests/yardstick/README.md"
 BEGIN, END = "<!-- skips begin -->", "<!-- skips end -->"
 
 Skip = collections.namedtuple("Skip", "unit test reason")
@@ -58,9 +58,9 @@ def breaches():
         return [f"tests/yardstick/{error}"]
     found = documented(DOCUMENT.read_text())
     if found is None:
-        return [f"docs/differences.md:1: the marks {BEGIN} and {END} are missing"]
+        return [f"tests/yardstick/README.md:1: the marks {BEGIN} and {END} are missing"]
     if found != wanted:
-        return ["docs/differences.md:1: the table of skips is not that of tests/yardstick/skips.txt (run tests/yardstick/skip_list.py)"]
+        return ["tests/yardstick/README.md:1: the table of skips is not that of tests/yardstick/skips.txt (run tests/yardstick/skip_list.py)"]
     return []
 
 
