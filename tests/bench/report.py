@@ -1,6 +1,7 @@
 """Writes docs/benchmarks.md from the samples and rows in results.json. Nothing is measured here."""
 
 import json
+import re
 import statistics
 import textwrap
 
@@ -12,70 +13,49 @@ from works import GROUPS
 
 # Metric: heading, format. The order is that of the columns. Other metrics serve goals only.
 METRICS = {
-    "cpu_us": ("server CPU, µs a request", "{:.2f}"),
-    "per_second": ("thousand a second", "k"),
+    "cpu_us": ("server CPU, µs/request", "{:.2f}"),
+    "per_second": ("1000 requests/s", "k"),
     "p50_us": ("p50, µs", "{:.0f}"),
     "p99_us": ("p99, µs", "{:.0f}"),
     "p999_us": ("p99.9, µs", "{:.0f}"),
-    "bytes_per_key": ("resident bytes a key", "{:.0f}"),
-    "bytes_each": ("resident bytes a connection", "{:.0f}"),
+    "bytes_per_key": ("resident bytes/key", "{:.0f}"),
+    "bytes_each": ("resident bytes/connection", "{:.0f}"),
     "count": ("connections", "{:.0f}"),
     "max_ms": ("longest stall, ms", "{:.1f}"),
-    "p999_ms": ("p99.9 of the pings, ms", "{:.2f}"),
-    "work_seconds": ("seconds of the work", "{:.1f}"),
-    "load_seconds": ("seconds to load", "{:.1f}"),
-    "start_cpu_seconds": ("CPU seconds since the start", "{:.1f}"),
-    "save_seconds": ("seconds", "{:.1f}"),
-    "of_throughput": ("throughput, of that without it", "{:.2f}"),
+    "p999_ms": ("PING p99.9, ms", "{:.2f}"),
+    "work_seconds": ("duration, s", "{:.1f}"),
+    "load_seconds": ("load time, s", "{:.1f}"),
+    "start_cpu_seconds": ("CPU time, s", "{:.1f}"),
+    "save_seconds": ("duration, s", "{:.1f}"),
+    "of_throughput": ("relative throughput", "{:.2f}"),
     "extra_mb": ("extra memory, MB", "{:.0f}"),
-    "sync_seconds": ("seconds until the replica follows", "{:.1f}"),
-    "caught_up_seconds": ("has caught up", "{:.1f}"),
-    "sync_extra_mb": ("the primary's extra memory, MB", "{:.0f}"),
-    "writes_per_second": ("thousand writes a second", "k"),
-    "of_file_off": ("throughput, of that with the file off", "{:.2f}"),
-    "of_live_data": ("resident memory, of a fresh server's", "{:.2f}"),
+    "sync_seconds": ("link up after, s", "{:.1f}"),
+    "caught_up_seconds": ("in sync after, s", "{:.1f}"),
+    "sync_extra_mb": ("primary's extra memory, MB", "{:.0f}"),
+    "writes_per_second": ("1000 writes/s", "k"),
+    "of_file_off": ("throughput relative to no AOF", "{:.2f}"),
+    "of_live_data": ("resident memory relative to a fresh server", "{:.2f}"),
 }
 INTRODUCTION = """# Benchmarks
 
-Holdfast beside Debian's redis-server{valkey} and redis-sentinel. `tests/bench/run` measures, and writes this page; nothing else may run
-meanwhile. A section is a group: name groups to measure only these anew.
+This page compares Holdfast with {peers}. **The figures do not come from one release.** Each section names the
+development commit and the date of its measurement. Some of those commits were rebased and are no longer in the history, and many sections have
+only one or two rounds, so treat small differences as noise.
 
-```
-tests/bench/run                 # the servers: from string to aof, one and a half hours; --quick: in small, 15 minutes
-tests/bench/run string save     # some groups; the other sections keep their figures
-tests/bench/run failover        # the sentinels' groups run only when they are named; client-failover needs `npm ci` in tests/interop
-tests/bench/run report          # no measurement: writes the page again, tells how each goal is met
-```
-
-A cell is Holdfast/redis-server{by_valkey} and **their ratio**: medians of the rounds, and of the ratios within a round. `~`: other
-processes, or the machine's other guests, took more than {noise:.0f} % of the two cores in some round. All samples are in
-[results.json](benchmarks/results.json).
+`tests/bench/run` takes the measurements and generates this page. [Its README](../tests/bench/README.md) explains how to run it, and
+[results.json](benchmarks/results.json) contains all samples.
 
 ## Method
-- The server with all its threads and children runs on core 0, the load on core 1 (or both on both, where it says so), over loopback TCP.
-  Servers hold the same data; those that are not measured are stopped. They come in turn within a round.
-- Server CPU is user and system time of all threads over exactly the measured requests.
-- The floor is a server that only does the system calls, and under `always` the writes and syncs of a log: what lies above it is what a
-  server does itself.
-- Load is closed-loop; latency in a pipeline is from the write of all of it to each reply. Warm-up is discarded.
-- A stall is the longest time to the reply of a ping, sent every 0.5 ms.
-- Time in which the machine's host stopped a processor is in no figure (`tests/bench/standstill.h`). Only redis-benchmark cannot leave it
-  out, and shows a worse p99 for the server that makes more of the machine.
-- Snapshots are off, and so is the append-only file but where it is measured; all else is each server's default.
-"""
-# Compares builds of Holdfast with each other, which tests/bench/run does not.
-LONE_REQUEST = """## A lone request
-One client without a pipeline on the server's own core, 1M keys: `bench_load --connections=1 --server=PID 'GET key:{key}'
-'SET key:{key} {value}'`, medians of 60 turns with each build. With none of the following a request takes 2.35 µs of CPU above the
-floor's 8.5. With 50 clients only the last one shows (0.2 of 1.1 µs).
+A cell such as 5.87/7.17 **0.83** shows the medians for Holdfast/Redis{by_valkey}, and then the median ratio of Holdfast to Redis within a
+round. `~` marks rows where other processes or virtual machines used more than {noise:.0f}% of the two cores.
 
-|  | saves, µs | in use |
-|---|---|---|
-| one `epoll_wait` for the request instead of two | 0.26 | always |
-| the request's way compiled by a profile | 0.32 | in the packages of `deploy/package/guided` |
-| on top of that, the hot functions side by side | 0.0 | no |
-| the program's text in pages of 2 MB | 0.08, within the noise | no |
-| the data in pages of 2 MB | 0.36 | no: memory would be taken in steps of 2 MB. `MALLOC_CONF=thp:always` with `disable-thp no` |
+- The server runs on core 0 and the load generator on core 1, over loopback TCP. The servers hold the same data and take turns.
+- Persistence is off unless it is being measured. All other options have their defaults.
+- The load is closed-loop, and the warm-up is discarded. In a pipeline, latency runs from sending the whole batch to each reply.
+- Server CPU is the user and system time of all threads.
+- The **floor** is a minimal server that makes only the necessary system calls.
+- A **stall** is the longest reply time of a PING that is sent every 0.5 ms.
+- Time during which the hypervisor paused a core is excluded, except in the redis-benchmark rows.
 """
 
 
@@ -183,12 +163,12 @@ def table(figures, works, metrics, makes):
 
 
 def opening(name, method, group, more=""):
-    return [f"## {name}", *textwrap.wrap(f"{method} Commit {group['commit']}, {group['date'][:10]}{more}.", 130)]
+    return [f"## {name}", *textwrap.wrap(f"{method} Commit {group['commit']}, {group['date'][:10]}{more}.", 130, break_on_hyphens=False)]
 
 
 def section(name, group):
     figures = Figures({name: group})
-    small = "" if group["scale"] == "full" else f", **{group['scale']}: small sizes and short runs, a look rather than a claim**"
+    small = "" if group["scale"] == "full" else f", **{group['scale']} run with small sizes, indicative only**"
     nice = f", at niceness {group['niceness']}" if group["niceness"] else ""
     rounds = "1 round" if group["rounds"] == 1 else f"{group['rounds']} rounds"
     lines = opening(name, GROUPS[name][1], group, f", {rounds}{small}{nice}")
@@ -219,14 +199,14 @@ def machine_lines(results):
     return ["## Machine and versions", "", *lines, *(f"- {version}" for version in servers), ""]
 
 
-def goal_lines(judged):
-    missed = [(goal, measured) for goal, measured, met in judged if not met]
-    if not judged:
-        return []
-    if not missed:
-        return [f"All {len(judged)} goals of [goals.py](../tests/bench/goals.py) are met.", ""]
-    lines = [f"{len(judged) - len(missed)} of the {len(judged)} goals of [goals.py](../tests/bench/goals.py) are met. Missed:", ""]
-    return lines + ["| goal | measured |", "|---|---|", *(f"| {goal} | {measured} |" for goal, measured in missed), ""]
+def peers(results):
+    """The names and versions of the servers that Holdfast was compared with."""
+    names = {REDIS: "Redis", VALKEY: "Valkey"}
+    found = {
+        f"{names[make]} {re.search(r'v=([0-9.]+)', version)[1]}"
+        for group in results.values() for make, version in group.get("versions", {}).items() if make in names
+    }  # fmt: skip
+    return " and ".join(sorted(found)) or "Redis"
 
 
 def write(results, folder):
@@ -234,13 +214,9 @@ def write(results, folder):
     of_servers = {name: group for name, group in results.items() if name not in measuring_tests.GROUPS}
     valkey = any(VALKEY in group["versions"] for group in of_servers.values())
     judged = list(goals.goals(Figures(of_servers)))
-    lines = INTRODUCTION.format(
-        valkey=", Valkey's server" if valkey else "", by_valkey="/valkey-server" if valkey else "", noise=100 * NoiseWatch.LIMIT
-    ).split("\n")
-    lines += goal_lines(judged)
+    lines = INTRODUCTION.format(peers=peers(results), by_valkey="/Valkey" if valkey else "", noise=100 * NoiseWatch.LIMIT).split("\n")
     for name, group in results.items():
         lines += (section_of_tests if name in measuring_tests.GROUPS else section)(name, group)
-    lines += LONE_REQUEST.split("\n")
     lines += machine_lines(results)
     folder.mkdir(parents=True, exist_ok=True)
     (folder / "benchmarks.md").write_text("\n".join(lines).rstrip("\n") + "\n")

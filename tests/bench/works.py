@@ -294,23 +294,19 @@ GROUPS = {
     "scripts": (scripts, "Lua scripts: 50 clients."),
     "clients": (clients, "Many busy clients: no pipeline, 64-byte values, 1M keys."),
     "tls": (tls, "TLS: 50 clients with certificates, 64-byte values, 1M keys."),
-    "caching": (caching, "Client-side caching: what the server notes about who has read which of 1M keys; 50 clients, 64-byte values."),
-    "memory": (memory, "Memory for each key."),
-    "memory-large": (memory_large, "Memory for each key, larger values."),
-    "memory-types": (memory_types, "Memory of values with elements, for each of them."),
-    "memory-kinds": (memory_kinds, "Memory for what applications keep: 200,000 keys like `user:123456` and `session:<32 hex digits>`, "
-                     "a fresh server for each row. The data: [memory_kinds.py](../tests/bench/memory_kinds.py). A key takes 8 bytes of header "
-                     "and 12 in the table, and its block is rounded up to 16 bytes, a long string to a class of the allocator. A list or "
-                     "sorted set also keeps a listpack's 7 bytes and 2 for each element, so that commands read it where it lies."),
-    "connections": (connections, "Idle connections, and how many are served."),
-    "stalls": (stalls, "Background work beside a client that pings. Keys are of 16 + 100 B. The two rows of \"nothing\" show what the "
-               "machine and the load cause by themselves. FLUSHALL without ASYNC frees all keys before it replies, and a hash frees "
-               "the long value that HSET replaces at once; a rewrite ends with five syncs of its manifest and folder."),
-    "load": (loading, "Loading at start."),
-    "save": (saving, "Background saves beside 50 clients writing. A second server of the same data and load does not save and takes turns of two "
-             "seconds with the first, for the throughput without a save."),
-    "sync": (syncing, "Full syncs beside 50,000 writes a second."),
-    "churn": (churn, "Memory after churn."),
-    "aof": (aof, "The append-only file: no pipeline, 64-byte values, 1M keys. With `always` each fsync takes 1 ms longer, but where said "
-                 "otherwise."),
+    "caching": (caching, "The cost of tracking 1M keys for client-side caching: 50 clients, 64-byte values."),
+    "memory": (memory, "Memory per key."),
+    "memory-large": (memory_large, "Memory per key with larger values."),
+    "memory-types": (memory_types, "Memory per member of a large collection."),
+    "memory-kinds": (memory_kinds, "Memory for [typical application data](../tests/bench/memory_kinds.py): 200,000 keys such as `user:123456`, "
+                     "on a fresh server for each row."),
+    "connections": (connections, "The cost of idle connections, and how many the server accepts."),
+    "stalls": (stalls, "How long background work delays a client, with 16-byte keys and 100-byte values. The \"nothing\" rows are the baseline. "
+               "FLUSHALL without ASYNC and an HSET that replaces a large value free memory synchronously."),
+    "load": (loading, "Loading the data at startup."),
+    "save": (saving, "Background saves while 50 clients write. Throughput is relative to an identical server that is not saving."),
+    "sync": (syncing, "A full sync under write load."),
+    "churn": (churn, "Memory after most keys have been deleted."),
+    "aof": (aof, "AOF throughput: no pipelining, 64-byte values, 1M keys. With `always`, 1 ms is added to each fsync, except in the rows marked "
+                 "\"fsync as it is\"."),
 }
