@@ -44,8 +44,8 @@ only one or two rounds, so treat small differences as noise.
 
 `tests/bench/run` takes the measurements and generates this page. [Its README](../tests/bench/README.md) explains how to run it, and
 [results.json](benchmarks/results.json) contains all samples.
-
-## Method
+"""
+METHOD = """## Method
 A cell such as 5.87/7.17 **0.83** shows the medians for Holdfast/Redis{by_valkey}, and then the median ratio of Holdfast to Redis within a
 round. `~` marks rows where other processes or virtual machines used more than {noise:.0f}% of the two cores.
 
@@ -57,6 +57,15 @@ round. `~` marks rows where other processes or virtual machines used more than {
 - A **stall** is the longest reply time of a PING that is sent every 0.5 ms.
 - Time during which the hypervisor paused a core is excluded, except in the redis-benchmark rows.
 """
+# The results that open the page, besides failover and strict mode: label, group, work and metric.
+HEADLINES = (
+    ("SET, 1000 requests/s", "string", "SET", "per_second"),
+    ("SET in pipelines of 32, 1000 requests/s", "string", "SET, pipeline 32", "per_second"),
+    ("SET with `appendfsync always` and 1 ms added per fsync, 1000 requests/s", "aof", "`always`, 50 clients writing", "per_second"),
+    ("Bytes per key with a 16-byte name and value", "memory", "2M keys of 16 + 16 B", "bytes_per_key"),
+    ("Extra memory for BGSAVE of 10M keys, MB", "save", "BGSAVE of 10M keys of 16 + 100 B under random writes", "extra_mb"),
+    ("Longest stall during BGSAVE, ms", "stalls", "BGSAVE, under these writes", "max_ms"),
+)
 
 
 class Figures:
@@ -199,6 +208,32 @@ def machine_lines(results):
     return ["## Machine and versions", "", *lines, *(f"- {version}" for version in servers), ""]
 
 
+def headline_rows(results):
+    """Yields a label, its group, and the figures of Holdfast and Redis. A figure that was not measured is None."""
+
+    def measured(group, first, second, column):
+        return next((row[column] for row in results.get(group, {}).get("rows", ()) if row[:2] == [first, second]), None)
+
+    for group, label in (("failover", "Write outage after `kill -9`"), ("cluster-failover", "Write outage in a cluster")):
+        beyond_timeout = [measured(group, "kill-1000", make, 2) for make in (OURS, REDIS)]
+        yield f"{label}, including a timeout of 1 s, ms", group, [None if ms is None else 1000 + ms for ms in beyond_timeout]
+    for label, group, work, metric in HEADLINES:
+        figures = Figures({group: results[group]} if group in results else {})
+        medians = [figures.median(work, make, metric) for make in (OURS, REDIS)]
+        yield label, group, [None if median is None else number(metric, median) for median in medians]
+    for load in ("1 client", "50 clients, pipeline 32"):
+        rates = [measured("strict", load, mode, 3) for mode in ("strict", "redis-server, WAIT")]
+        yield f"SET in strict mode against Redis with WAIT, {load}, 1000 requests/s", "strict", rates
+
+
+def summary_lines(results):
+    rows = [
+        f"| [{label}](#{group}) | {ours} | {theirs} |"
+        for label, group, (ours, theirs) in headline_rows(results) if ours is not None and theirs is not None
+    ]  # fmt: skip
+    return ["## Summary", "", "| Median | Holdfast | Redis |", "|---|---|---|", *rows, ""] if rows else []
+
+
 def peers(results):
     """The names and versions of the servers that Holdfast was compared with."""
     names = {REDIS: "Redis", VALKEY: "Valkey"}
@@ -214,7 +249,9 @@ def write(results, folder):
     of_servers = {name: group for name, group in results.items() if name not in measuring_tests.GROUPS}
     valkey = any(VALKEY in group["versions"] for group in of_servers.values())
     judged = list(goals.goals(Figures(of_servers)))
-    lines = INTRODUCTION.format(peers=peers(results), by_valkey="/Valkey" if valkey else "", noise=100 * NoiseWatch.LIMIT).split("\n")
+    lines = INTRODUCTION.format(peers=peers(results)).split("\n")
+    lines += summary_lines(results)
+    lines += METHOD.format(by_valkey="/Valkey" if valkey else "", noise=100 * NoiseWatch.LIMIT).split("\n")
     for name, group in results.items():
         lines += (section_of_tests if name in measuring_tests.GROUPS else section)(name, group)
     lines += machine_lines(results)
