@@ -58,27 +58,7 @@ add_custom_target(short_tier DEPENDS holdfast-node holdfast-sentinel faulty_disk
                   bench_stall bench_slow_fsync test_common_memory test_tests_bench test_simulation test_replication_simulation
                   test_cluster_simulation test_strict_simulation)
 
-# The simulators: the sentinels', that of replication, the clusters', and that of groups in strict mode.
-set(simulation_libraries sentinel_core sentinel_state)
-set(replication_simulation_libraries node_replication node_role common_resp)
-set(cluster_simulation_libraries node_cluster_core)
-set(strict_simulation_libraries sentinel_core sentinel_state node_strict)
-foreach(extra simulation replication_simulation cluster_simulation strict_simulation)
-  string(REGEX REPLACE "_?simulation" "" folder ${extra})
-  if(NOT folder)
-    set(folder sentinel)
-  endif()
-  file(GLOB sources CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/simulation/${folder}/*.cc)
-  if(extra STREQUAL "strict_simulation")  # the same sentinels' processes, and what a node is to them
-    list(APPEND sources simulation/sentinel/sentinel_process.cc simulation/sentinel/planted_faults.cc
-         simulation/sentinel/data_node.cc)
-  endif()
-  add_executable(test_${extra} ${sources})
-  target_precompile_headers(test_${extra} REUSE_FROM holdfast_pch_test)
-  target_link_libraries(test_${extra} PRIVATE tests_support ${${extra}_libraries} GTest::gtest GTest::gtest_main)
-  gtest_discover_tests(test_${extra} ${discovery} TEST_PREFIX ${extra}. PROPERTIES TIMEOUT 3600)
-endforeach()
-
+add_subdirectory(simulation)
 add_subdirectory(fuzz)
 
 # All but the benchmarks and the simulators, for the address and undefined-behaviour sanitizers.

@@ -10,13 +10,17 @@
 #include "common/base/text.h"
 #include "node/cluster/core/orders.h"
 #include "node/cluster/core/table.h"
-#include "tests/simulation/cluster/sockets.h"
+#include "tests/simulation/kit/sockets.h"
 
 namespace holdfast::cluster_simulation {
 
 using cluster::kSlots;
 using cluster::NodeId;
 using cluster::SlotSet;
+using simulation::Bytes;
+using simulation::Connection;
+using simulation::Simulation;
+using simulation::Sockets;
 
 // All that was written, the newest first: copies share what they have in common.
 struct Write {
@@ -51,14 +55,17 @@ inline bool is_down(const cluster::Table& table, const NodeId& id) {
   return member != nullptr && member->has(cluster::node_flag::kFailed | cluster::node_flag::kSuspected);
 }
 
-class Member : public Process {
+class Member : public simulation::SocketProcess {
  public:
-  Member(size_t host, NodeId id) : Process(host), id(id) {}
+  Member(size_t on_host, NodeId id) : id(id) {
+    host = on_host;
+    up = false;
+  }
 
   static std::string ip_of(size_t host) { return "10.0.0." + std::to_string(host + 1); }
   static size_t host_of(const std::string& ip) { return *parse_uint64(ip.substr(ip.rfind('.') + 1)) - 1; }
   static constexpr uint16_t kPort = 7000, kBusPort = 17000;
-  Endpoint address() const { return {ip_of(host()), kPort}; }
+  Endpoint address() const { return {ip_of(host), kPort}; }
 
   const NodeId id;
   std::string disk;  // nodes.conf

@@ -16,7 +16,7 @@ constexpr int64_t kWallAtStart = 1'700'000'000'000;
 }  // namespace
 
 cluster::Surroundings OurMember::around() const {
-  const Instant now = world_.events.now();
+  const Instant now = world_.simulation.now();
   cluster::Surroundings around{.now = now,
                                .wall = from_unix_ms(kWallAtStart + count_ms(now.time_since_epoch())),
                                .offset = data.offset(),
@@ -29,7 +29,7 @@ cluster::Surroundings OurMember::around() const {
 }
 
 void OurMember::start() {
-  set_up(true, true);
+  mark_started();
   if (!data_survives) data = {};
   data_survives = true;
   link_up = refuses_empty = paused_ = unsaved_ = false;
@@ -41,24 +41,24 @@ void OurMember::start() {
   hosts_.clear();
   timer_ = Instant::max();
   fault_ = world_.plant == nullptr ? nullptr : world_.plant();
-  auto opened = cluster::Cluster::open(disk, options_, world_.random.next(), around());
-  if (!opened) return world_.note(fmt::format("{} cannot read its nodes.conf: {}", host(), opened.error().text));
+  auto opened = cluster::Cluster::open(disk, options_, world_.simulation.random().next(), around());
+  if (!opened) return world_.simulation.note("{} cannot read its nodes.conf: {}", host, opened.error().text);
   core_ = std::move(*opened);
   world_.invariants.saved(id, core_->table());
   perform(core_->start(SlotSet(), around()));
 }
 
 void OurMember::crash(bool with_host) {
-  set_up(false, !with_host);
+  mark_crashed(with_host);
   link_up = false;
   world_.sockets.crashed(*this);
 }
 
 std::optional<std::string> OurMember::order(const cluster::Order& order) {
-  if (!up() || stalled_until > world_.events.now()) return "it is down";
+  if (!is_running(world_.simulation.now())) return "it is down";
   auto outcome = core_->order(order, around());
   perform(std::move(outcome.actions));
-  if (!up()) return "it has crashed";
+  if (!up) return "it has crashed";
   if (!outcome.result) return outcome.result.error().text;
   if (!unsaved_ || !cluster::must_be_saved(order, id)) return std::nullopt;
   perform(core_->take_back(around()));
@@ -70,12 +70,12 @@ void OurMember::accepted(Connection connection, size_t from) {
   connections_[link] = connection;
   links_[connection] = link;
   hosts_[link] = from;
-  perform(core_->accepted(link, ip_of(from), ip_of(host()), around()));
+  perform(core_->accepted(link, ip_of(from), ip_of(host), around()));
 }
 
 void OurMember::opened(Connection connection) {
   const auto link = links_.find(connection);
-  if (link != links_.end()) perform(core_->link_up(link->second, ip_of(host()), around()));
+  if (link != links_.end()) perform(core_->link_up(link->second, ip_of(host), around()));
 }
 
 void OurMember::ended(Connection connection, bool refused) {
@@ -93,10 +93,10 @@ void OurMember::received(Connection connection, const Bytes& bytes) {
   const LinkId link = it->second;
   cluster::Parsed parsed = cluster::parse(*bytes);
   if (parsed.status != cluster::Parsed::Status::whole) return;
-  core_->heard(link, world_.events.now());
+  core_->heard(link, world_.simulation.now());
   if (fault_ && !fault_->hear(*core_, parsed.message)) return;
   perform(core_->received(link, parsed.message, around()));
-  if (!fault_ || !up()) return;
+  if (!fault_ || !up) return;
   const auto answer = fault_->answer(*core_, parsed.message);
   if (!answer) return;
   for (const cluster::LinkFacts& facts : core_->links()) {
@@ -109,9 +109,9 @@ void OurMember::received(Connection connection, const Bytes& bytes) {
 }
 
 bool OurMember::save(const std::string& text) {
-  if (world_.crash_on_save > 0 && world_.random.chance(world_.crash_on_save)) {
-    const bool written = world_.random.chance(0.5);
-    world_.note(fmt::format("{} crashes {} a save", host(), written ? "after" : "before"));
+  if (world_.crash_on_save > 0 && world_.simulation.random().chance(world_.crash_on_save)) {
+    const bool written = world_.simulation.random().chance(0.5);
+    world_.simulation.note("{} crashes {} a save", host, written ? "after" : "before");
     if (written) disk = text;
     if (written) world_.invariants.saved(id, core_->table());
     crash(false);
@@ -125,11 +125,13 @@ bool OurMember::save(const std::string& text) {
 
 void OurMember::perform(Actions actions) {
   for (const Notice& notice : actions.notices) {
-    world_.note(fmt::format("{}: {}", host(), notice.text));
-    if (notice.text.starts_with("Elected in epoch")) world_.invariants.elected(id, config_epoch(), true);
+    world_.simulation.note("{}: {}", host, notice.text);
+    if (!notice.text.starts_with("Elected in epoch")) continue;
+    ++world_.takeovers;
+    world_.invariants.elected(id, config_epoch(), true);
   }
   const bool saved = !actions.persist_first || save(*actions.persist_first);
-  if (!up()) return;
+  if (!up) return;
   for (const cluster::Effect& effect : actions.sends) perform(effect);
   if (saved || (fault_ && fault_->sends_unsaved())) {
     for (const cluster::Effect& effect : actions.after_persist) perform(effect);
@@ -141,7 +143,7 @@ void OurMember::perform(Actions actions) {
     const auto* primary = std::get_if<cluster::FollowPrimary>(&*actions.role);
     const std::optional<Endpoint> now_follows = primary == nullptr ? std::nullopt : std::optional(primary->address);
     if (now_follows != follows) {
-      if (link_up) link_down_since = world_.events.now();
+      if (link_up) link_down_since = world_.simulation.now();
       link_up = refuses_empty = false;
       full_sync_since.reset();
     }
@@ -154,7 +156,7 @@ void OurMember::perform(Actions actions) {
 void OurMember::perform(const cluster::Effect& effect) {
   if (const auto* connect = std::get_if<cluster::ConnectLink>(&effect)) {
     const size_t to = host_of(connect->ip);
-    const Connection connection = world_.sockets.connect(host(), to);
+    const Connection connection = world_.sockets.connect(host, to);
     connections_[connect->link] = connection;
     links_[connection] = connect->link;
     hosts_[connect->link] = to;
@@ -163,7 +165,7 @@ void OurMember::perform(const cluster::Effect& effect) {
   if (const auto* close = std::get_if<cluster::CloseLink>(&effect)) {
     const auto it = connections_.find(close->link);
     if (it == connections_.end()) return;
-    world_.sockets.close(it->second, host());
+    world_.sockets.close(it->second, host);
     links_.erase(it->second);
     connections_.erase(it);
     return;
@@ -172,12 +174,11 @@ void OurMember::perform(const cluster::Effect& effect) {
   const auto it = connections_.find(send.link);
   if (it == connections_.end()) return;
   world_.invariants.sent(id, send.type, *send.bytes, world_.id_of(hosts_[send.link]));
-  world_.sockets.send(it->second, host(), send.bytes);
+  world_.sockets.send(it->second, host, send.bytes);
   if (!fault_ || send.type != cluster::MessageType::vote_request) return;
   if (const auto echo = fault_->echo(*core_, cluster::parse(*send.bytes).message)) {
-    world_.events.after(Micros(1), [this, link = send.link, echo = *echo, meant = incarnation()] {
-      world_.sockets.execute(*this, meant, [&] { perform(core_->received(link, echo, around())); });
-    });
+    after(world_.simulation.events(), Micros(1),
+          [this, link = send.link, echo = *echo] { perform(core_->received(link, echo, around())); });
   }
 }
 
@@ -185,18 +186,16 @@ void OurMember::set_timer() {
   const Instant next = core_->next_deadline();
   if (next >= timer_ || next == Instant::max()) return;
   timer_ = next;
-  world_.events.at(next, [this, next, meant = incarnation()] {
-    world_.sockets.execute(*this, meant, [this, next] {
-      if (timer_ != next) return;
-      timer_ = Instant::max();
-      if (core_->next_deadline() <= world_.events.now()) return perform(core_->advance(around()));
-      set_timer();
-    });
+  at(world_.simulation.events(), next, [this, next] {
+    if (timer_ != next) return;
+    timer_ = Instant::max();
+    if (core_->next_deadline() <= world_.simulation.now()) return perform(core_->advance(around()));
+    set_timer();
   });
 }
 
 bool OurMember::serves(unsigned slot) const {
-  if (!up() || stalled_until > world_.events.now() || paused_ || !is_primary()) return false;
+  if (!is_running(world_.simulation.now()) || paused_ || !is_primary()) return false;
   const cluster::Table& table = core_->table();
   if (table.owner(slot) != &table.myself()) return false;
   return table.ok() || (fault_ && fault_->serves_without_majority());

@@ -14,11 +14,10 @@ namespace holdfast::cluster_simulation {
 class OurMember final : public Member {
  public:
   struct World {
-    EventQueue& events;
+    Simulation& simulation;
     Sockets& sockets;
-    RandomSource& random;
     Invariants& invariants;
-    std::function<void(std::string)> note;
+    uint64_t& takeovers;  // counts the elections that were won
     std::function<NodeId(size_t host)> id_of;
     Plant plant = nullptr;
     double crash_on_save = 0;  // the chance

@@ -22,7 +22,7 @@ constexpr Nanos kManualLimit = Seconds(5);
 }  // namespace
 
 void ReferenceMember::start() {
-  set_up(true, true);
+  mark_started();
   if (!data_survives) data = {};
   data_survives = true;
   link_up = false;
@@ -40,7 +40,7 @@ void ReferenceMember::start() {
   next_try_ = Instant();
 
   const auto saved = cluster::read_nodes(disk);
-  if (!saved) return world_.note(saved.error().text);
+  if (!saved) return world_.simulation.note("{}", saved.error().text);
   for (const bool self : {true, false}) {
     for (const cluster::Member& read : saved->members) {
       if ((read.id == saved->myself) != self) continue;
@@ -62,13 +62,13 @@ void ReferenceMember::start() {
   if (const cluster::Member* head = head_of(me()); me().is_replica() && head != nullptr) {
     follows = {head->address.ip, head->address.port};
   }
-  const auto begin = [this, meant = incarnation()] { world_.sockets.execute(*this, meant, [this] { tick(); }); };
-  if (world_.tick_offset == Millis(0)) return begin();
-  world_.events.after(world_.tick_offset * static_cast<int64_t>(host()), begin);
+  simulation::EventQueue& events = world_.simulation.events();
+  if (world_.tick_offset == Millis(0)) return execute(events, incarnation, [this] { tick(); });
+  after(events, world_.tick_offset * static_cast<int64_t>(host), [this] { tick(); });
 }
 
 void ReferenceMember::crash(bool with_host) {
-  set_up(false, !with_host);
+  mark_crashed(with_host);
   link_up = false;
   world_.sockets.crashed(*this);
 }
@@ -127,7 +127,7 @@ void ReferenceMember::send(Connection connection, MessageType type, decltype(clu
       }
     }
     for (int i = 0; i < 3 && !others.empty(); ++i) {
-      std::swap(others[world_.random.below(others.size())], others.back());
+      std::swap(others[world_.simulation.random().below(others.size())], others.back());
       add(*others.back());
       others.pop_back();
     }
@@ -135,7 +135,7 @@ void ReferenceMember::send(Connection connection, MessageType type, decltype(clu
   }
   cluster::Message message{.header = header(type), .body = std::move(body)};
   message.header.message_flags |= flags;
-  world_.sockets.send(connection, host(), std::make_shared<const std::string>(encode(message)));
+  world_.sockets.send(connection, host, std::make_shared<const std::string>(encode(message)));
 }
 
 void ReferenceMember::send_all(MessageType type, const decltype(cluster::Message::body)& body, uint8_t flags) {
@@ -166,8 +166,7 @@ void ReferenceMember::ended(Connection connection, bool /*refused*/) {
 }
 
 void ReferenceMember::tick() {
-  world_.events.after(kCronPeriod,
-                      [this, meant = incarnation()] { world_.sockets.execute(*this, meant, [this] { tick(); }); });
+  after(world_.simulation.events(), kCronPeriod, [this] { tick(); });
   ++ticks_;
   tend_links();
   if (writes_held_until_ && now() >= *writes_held_until_) writes_held_until_.reset();
@@ -195,7 +194,7 @@ void ReferenceMember::tend_links() {
   if (ticks_ % 10 == 0 && !ids.empty()) {
     Peer* longest = nullptr;
     for (int i = 0; i < 5; ++i) {
-      Peer& peer = peers_.at(ids[world_.random.below(ids.size())]);
+      Peer& peer = peers_.at(ids[world_.simulation.random().below(ids.size())]);
       if (!peer.up || peer.ping_sent) continue;
       if (longest == nullptr || peer.pong_received < longest->pong_received) longest = &peer;
     }
@@ -207,7 +206,7 @@ void ReferenceMember::tend_links() {
   for (auto& [other, peer] : peers_) {
     cluster::Member& member = *edit_->find(other);
     if (peer.link == 0) {
-      peer.link = world_.sockets.connect(host(), host_of(member.address.ip));
+      peer.link = world_.sockets.connect(host, host_of(member.address.ip));
       peer.link_made = now();
       links_[peer.link] = other;
       if (!peer.ping_sent) peer.ping_sent = now();
@@ -217,7 +216,7 @@ void ReferenceMember::tend_links() {
     // Redis keeps a link whose other end is gone with its host for as long as the member speaks on its own.
     const bool half_open = peer.ping_sent && now() - std::max(*peer.ping_sent, peer.link_made) > 10 * timeout_;
     if (half_open || (half_silent && now() - peer.link_made > timeout_)) {
-      world_.sockets.close(peer.link, host());
+      world_.sockets.close(peer.link, host);
       links_.erase(peer.link);
       peer.link = 0;
       peer.up = false;
@@ -282,7 +281,8 @@ void ReferenceMember::stand_for_election() {
     asked_ = false;
     votes_ = 0;
     rank_ = count_rank();
-    stand_at_ = now() + Millis(500) + Millis(static_cast<int64_t>(world_.random.below(500))) + rank_ * Seconds(1);
+    stand_at_ =
+        now() + Millis(500) + Millis(static_cast<int64_t>(world_.simulation.random().below(500))) + rank_ * Seconds(1);
     if (manual_ready_) {
       stand_at_ = now();
       rank_ = 0;
@@ -308,7 +308,7 @@ void ReferenceMember::stand_for_election() {
   election_ = table_->current_epoch();
   save();
   asked_ = true;
-  world_.note(fmt::format("{} asks for votes in epoch {}", host(), election_));
+  world_.simulation.note("{} asks for votes in epoch {}", host, election_);
   send_all(MessageType::vote_request, {}, manual_ready_ ? message_flag::kForcedVote : uint8_t{0});
 }
 
@@ -325,7 +325,8 @@ void ReferenceMember::win() {
   manual_ready_ = false;
   stand_at_.reset();
   save();
-  world_.note(fmt::format("{} is elected in epoch {}", host(), election_));
+  world_.simulation.note("{} is elected in epoch {}", host, election_);
+  ++world_.takeovers;
   world_.invariants.elected(id, election_, false);
   send_all(MessageType::pong);
   update_state();
@@ -362,8 +363,7 @@ void ReferenceMember::vote(cluster::Member& candidate, const Header& header) {
   if (of != peers_.end()) of->second.voted_at = now();
   edit_->set_last_vote(table_->current_epoch());
   save();
-  world_.note(
-      fmt::format("{} votes for {} in epoch {}", host(), candidate.id.view().substr(0, 8), header.current_epoch));
+  world_.simulation.note("{} votes for {} in epoch {}", host, candidate.id.view().substr(0, 8), header.current_epoch);
   const Peer& peer = peers_.at(candidate.id);
   if (!peer.up) return;
   world_.invariants.voted(id, candidate.id, header.current_epoch);
@@ -483,7 +483,7 @@ void ReferenceMember::received(Connection connection, const Bytes& bytes) {
 }
 
 std::optional<std::string> ReferenceMember::order(const cluster::Order& order) {
-  if (!up() || stalled_until > now()) return "it is down";
+  if (!is_running(now())) return "it is down";
   if (const auto* take_over = std::get_if<cluster::TakeOver>(&order)) {
     cluster::Member* head = me().is_replica() ? head_of(me()) : nullptr;
     if (head == nullptr || take_over->how == cluster::TakeOver::How::takeover) return "not here";
@@ -526,7 +526,7 @@ std::optional<std::string> ReferenceMember::order(const cluster::Order& order) {
 }
 
 bool ReferenceMember::serves(unsigned slot) const {
-  return up() && stalled_until <= now() && !writes_held_until_ && is_primary() && table_->ok() &&
+  return is_running(now()) && !writes_held_until_ && is_primary() && table_->ok() &&
          table_->owner(slot) == &table_->myself();
 }
 

@@ -3,7 +3,6 @@
 #pragma once
 
 #include <array>
-#include <functional>
 #include <map>
 #include <set>
 
@@ -16,11 +15,10 @@ namespace holdfast::cluster_simulation {
 class ReferenceMember final : public Member {
  public:
   struct World {
-    EventQueue& events;
+    Simulation& simulation;
     Sockets& sockets;
-    RandomSource& random;
     Invariants& invariants;
-    std::function<void(std::string)> note;
+    uint64_t& takeovers;    // counts the elections that were won
     Millis tick_offset{0};  // between the timers of two hosts that start together
   };
 
@@ -56,7 +54,7 @@ class ReferenceMember final : public Member {
     SlotSet disowned;
   };
 
-  Instant now() const { return world_.events.now(); }
+  Instant now() const { return world_.simulation.now(); }
   cluster::Member& me() { return edit_->myself(); }
   cluster::Member* head_of(cluster::Member& member);
   bool is_voter(const cluster::Member& member) const { return !member.is_replica() && member.slot_count > 0; }

@@ -1,7 +1,5 @@
-// Many seeds, each a history of faults (see world.h). HOLDFAST_SIM_SEEDS is how many, HOLDFAST_SIM_FIRST_SEED the first.
-// A failure prints its seed and commit: the same two give the same history, with its trace.
+// Runs many seeds, each a history of faults (see world.h and docs/internals/simulators.md).
 #include <fmt/format.h>
-#include <fmt/ranges.h>
 #include <gtest/gtest.h>
 
 #include <algorithm>
@@ -13,11 +11,14 @@
 namespace holdfast::cluster_simulation {
 namespace {
 
-using simulation::from_environment;
+using simulation::chosen_seeds;
+using simulation::expect_deterministic;
+using simulation::expect_found;
+using simulation::percentile;
 using simulation::run_seeds;
+using simulation::seed_count;
 
-uint64_t seed_count() { return from_environment("HOLDFAST_SIM_SEEDS", 2000); }
-uint64_t first_seed() { return from_environment("HOLDFAST_SIM_FIRST_SEED", 1); }
+uint64_t total_seeds() { return seed_count(2000); }
 
 using Run = Outcome (World::*)();
 
@@ -26,7 +27,7 @@ void expect_all_well(Run run, uint64_t count, std::string_view what) {
   uint64_t events = 0, takeovers = 0;
   Nanos slowest{0}, healing{0};
   const auto history = [&](uint64_t seed, bool traced) { return (World(seed, nullptr, traced).*run)(); };
-  run_seeds(first_seed(), count, history, [&](const Outcome& outcome) {
+  run_seeds(chosen_seeds(count), history, [&](const Outcome& outcome) {
     events += outcome.events;
     takeovers += outcome.takeovers;
     slowest = std::max(slowest, outcome.healing);
@@ -39,63 +40,49 @@ void expect_all_well(Run run, uint64_t count, std::string_view what) {
   EXPECT_GT(takeovers, count / 4);  // the histories are worth something
 }
 
-TEST(ClusterSimulation, EveryHistoryIsSafeAndHeals) { expect_all_well(&World::run, seed_count(), "faults"); }
+TEST(ClusterSimulation, EveryHistoryIsSafeAndHeals) { expect_all_well(&World::run, total_seeds(), "faults"); }
 
 TEST(ClusterSimulation, SlotsThatMoveAmidFaultsKeepTheirKeys) {
-  expect_all_well(&World::run_resharded, std::max<uint64_t>(seed_count() / 5, 20), "reshards");
+  expect_all_well(&World::run_resharded, std::max<uint64_t>(total_seeds() / 5, 20), "reshards");
 }
 
 TEST(ClusterSimulation, ALostPrimaryIsReplacedSoon) {
-  expect_all_well(&World::run_deaths, std::max<uint64_t>(seed_count() / 10, 20), "deaths");
+  expect_all_well(&World::run_deaths, std::max<uint64_t>(total_seeds() / 10, 20), "deaths");
 }
 
 TEST(ClusterSimulation, AnOrderedFailoverLosesNothing) {
-  expect_all_well(&World::run_ordered, std::max<uint64_t>(seed_count() / 10, 20), "ordered failovers");
+  expect_all_well(&World::run_ordered, std::max<uint64_t>(total_seeds() / 10, 20), "ordered failovers");
 }
 
 // The primary that hands over has one of the votes, and others may not be enough.
 TEST(ClusterSimulation, OneOrTwoShardsFailOverOnOrder) {
   for (const size_t shards : {1, 2}) {
     uint64_t takeovers = 0;
-    for (uint64_t seed = 1; seed <= 10; ++seed) {
-      const Outcome outcome = World(seed, Shape{.shards = shards}, true).run_ordered();
-      EXPECT_FALSE(outcome.failure) << fmt::format("seed {}: {}\n{}", seed, *outcome.failure,
-                                                   fmt::join(outcome.trace, "\n"));
-      takeovers += outcome.takeovers;
-    }
+    const auto history = [&](uint64_t seed, bool traced) {
+      return World(seed, Shape{.shards = shards}, traced).run_ordered();
+    };
+    run_seeds({1, 10}, history, [&](const Outcome& outcome) { takeovers += outcome.takeovers; });
     EXPECT_GT(takeovers, 5u) << shards;
   }
 }
 
 TEST(ClusterSimulation, AReplicasCopyIsSavedFromAPrimaryThatComesBackEmpty) {
-  expect_all_well(&World::run_emptied, std::max<uint64_t>(seed_count() / 20, 20), "emptied primaries");
+  expect_all_well(&World::run_emptied, std::max<uint64_t>(total_seeds() / 20, 20), "emptied primaries");
 }
 
 TEST(ClusterSimulation, NobodyStandsWithTheDataOfAnotherShard) {
-  for (uint64_t seed = 1; seed <= 40; ++seed) {
-    const Outcome outcome = World(seed, Shape{.replicas = 1 + seed % 2}, true).run_resettled();
-    EXPECT_FALSE(outcome.failure) << fmt::format("seed {}: {}\n{}", seed, *outcome.failure,
-                                                 fmt::join(outcome.trace, "\n"));
-  }
+  run_seeds({1, 40}, [](uint64_t seed, bool traced) {
+    return World(seed, Shape{.replicas = 1 + seed % 2}, traced).run_resettled();
+  });
 }
 
 TEST(ClusterSimulation, AClusterIsFormedOfNodesThatKnowNobody) {
-  for (uint64_t seed = 1; seed <= 5; ++seed) {
-    const Outcome outcome = World(seed, Shape{.shards = 3 + seed}, true).run_formed();
-    EXPECT_FALSE(outcome.failure) << fmt::format("seed {}: {}\n{}", seed, *outcome.failure,
-                                                 fmt::join(outcome.trace, "\n"));
-  }
+  run_seeds({1, 5},
+            [](uint64_t seed, bool traced) { return World(seed, Shape{.shards = 3 + seed}, traced).run_formed(); });
 }
 
 TEST(ClusterSimulation, OneSeedIsOneHistory) {
-  for (uint64_t seed = 1; seed <= 3; ++seed) {
-    EXPECT_EQ(World(seed, nullptr, true).run().trace, World(seed, nullptr, true).run().trace);
-  }
-}
-
-Nanos percentile(std::vector<Nanos>& values, size_t percent) {
-  std::ranges::sort(values);
-  return values[std::min(values.size() - 1, values.size() * percent / 100)];
+  expect_deterministic({1, 3}, [](uint64_t seed, bool traced) { return World(seed, nullptr, traced).run(); });
 }
 
 std::vector<Nanos> time_failovers(const Shape& shape, size_t primaries, uint64_t rounds) {
@@ -110,7 +97,7 @@ std::vector<Nanos> time_failovers(const Shape& shape, size_t primaries, uint64_t
 
 // The network here takes 0.2 to 0.5 ms each way, and a save no time.
 TEST(ClusterSimulation, FailoverIsDoneSoonAfterTheTimeout) {
-  const uint64_t rounds = std::clamp<uint64_t>(seed_count() / 20, 10, 100);
+  const uint64_t rounds = std::clamp<uint64_t>(total_seeds() / 20, 10, 100);
   for (const Millis timeout : {Millis(1000), Millis(5000)}) {
     for (const bool vanish : {false, true}) {
       auto times = time_failovers({.node_timeout = timeout, .hosts_vanish = vanish}, 1, rounds);
@@ -134,7 +121,7 @@ TEST(ClusterSimulation, ACrashThatShowsItselfIsNotWaitedFor) {
 // With many voters PINGs are sparser: silence counts from the first that is not answered.
 TEST(ClusterSimulation, ManyLostPrimariesDoNotSpoilEachOthersElections) {
   for (const size_t shards : {30, 60}) {
-    if (shards > 30 && seed_count() <= 2000) break;  // takes long
+    if (shards > 30 && total_seeds() <= 2000) break;  // takes long
     auto times = time_failovers({.shards = shards, .hosts_vanish = true}, shards / 3, 1);
     fmt::print("{} of {} primaries at once: all slots are served {} ms after the timeout\n", shards / 3, shards,
                count_ms(times.at(0)));
@@ -167,19 +154,11 @@ const Mistake kMistakes[] = {
 class Planted : public testing::TestWithParam<Mistake> {};
 
 TEST_P(Planted, IsFound) {
-  for (uint64_t seed = 1; seed <= kSeedsToFind; ++seed) {
-    const auto& shape = GetParam().shape;
-    const auto world = shape ? std::make_unique<World>(seed, *shape, false, GetParam().plant)
-                             : std::make_unique<World>(seed, GetParam().plant, false);
-    const Outcome outcome = (*world.*GetParam().run)();
-    if (!outcome.failure) continue;
-    fmt::print("found by seed {}: {}\n", seed, *outcome.failure);
-    EXPECT_TRUE(std::ranges::any_of(GetParam().signs, [&](std::string_view sign) {
-      return outcome.failure->find(sign) != std::string::npos;
-    })) << *outcome.failure;
-    return;
-  }
-  FAIL() << "not found in " << kSeedsToFind << " seeds";
+  const Mistake& mistake = GetParam();
+  expect_found({1, kSeedsToFind}, mistake.signs, [&](uint64_t seed, bool traced) {
+    if (mistake.shape) return (World(seed, *mistake.shape, traced, mistake.plant).*mistake.run)();
+    return (World(seed, mistake.plant, traced).*mistake.run)();
+  });
 }
 
 INSTANTIATE_TEST_SUITE_P(ClusterSimulation, Planted, testing::ValuesIn(kMistakes),

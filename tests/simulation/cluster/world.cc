@@ -24,13 +24,12 @@ Shape random_shape(RandomSource& random) {
 
 }  // namespace
 
-World::World(uint64_t seed, Plant plant, bool traced) : random_(seed), traced_(traced), shape_(random_shape(random_)) {
+World::World(uint64_t seed, Plant plant, bool traced) : Simulation(seed, traced), shape_(random_shape(random())) {
   ours_.plant = plant;
   build();
 }
 
-World::World(uint64_t seed, const Shape& shape, bool traced, Plant plant)
-    : random_(seed), traced_(traced), shape_(shape) {
+World::World(uint64_t seed, const Shape& shape, bool traced, Plant plant) : Simulation(seed, traced), shape_(shape) {
   ours_.plant = plant;
   build();
 }
@@ -43,9 +42,10 @@ void World::build() {
                                  .fast_failover = shape_.fast_failover,
                                  .port = Member::kPort,
                                  .bus_port = Member::kBusPort};
+  network().set_hosts(count);
   for (size_t host = 0; host < count; ++host) {
-    const NodeId id = NodeId::random(random_);
-    if (random_.chance(shape_.ours)) {
+    const NodeId id = NodeId::random(random());
+    if (chance(shape_.ours)) {
       members_.push_back(std::make_unique<OurMember>(host, id, options, ours_));
     } else {
       members_.push_back(std::make_unique<ReferenceMember>(host, id, shape_.node_timeout, reference_));
@@ -74,37 +74,22 @@ void World::build() {
   }
 }
 
-void World::note(std::string text) {
-  if (traced_) {
-    outcome_.trace.push_back(
-        fmt::format("{:9.3f} {}", static_cast<double>(events_.now().time_since_epoch().count()) / 1e9 - 3600, text));
-  }
-  if (text.find("Elected in epoch") != std::string::npos || text.find("is elected in epoch") != std::string::npos) {
-    ++outcome_.takeovers;
-  }
-}
-
-void World::fail(const std::string& text) {
-  if (outcome_.failure) return;
+void World::note_state() {
   for (const auto& member : members_) {
-    if (traced_ && member->up()) note(fmt::format("{} knows:\n{}", member->host(), member->shown()));
+    if (member->up) note("{} knows:\n{}", member->host, member->shown());
   }
-  note("FAILURE: " + text);
-  outcome_.failure = text;
 }
 
 void World::start(Member& member) {
-  note(fmt::format("{} starts", member.host()));
+  note("{} starts", member.host);
   member.start();
 }
 
 void World::crash(Member& member, bool with_host, Millis for_time) {
-  if (!member.up()) return;
-  note(fmt::format("{} {}", member.host(), with_host ? "vanishes" : "crashes"));
+  if (!member.up) return;
+  note("{} {}", member.host, with_host ? "vanishes" : "crashes");
   member.crash(with_host);
-  events_.after(for_time, [this, &member, meant = member.incarnation()] {
-    if (!member.up() && member.incarnation() == meant) start(member);
-  });
+  member.restart_after(events(), for_time, [this, &member] { start(member); });
 }
 
 void World::warm_up() {
@@ -116,13 +101,13 @@ void World::warm_up() {
     members_[host]->data = members_[host % shape_.shards]->data;
   }
   tick();
-  events_.run_until(events_.now() + Millis(2500));
+  run_for(Millis(2500));
   std::string why;
   if (!agreed(&why)) fail("no agreement after the start: " + why);
 }
 
 void World::tick() {
-  events_.after(kClientPeriod, [this] { tick(); });
+  events().after(kClientPeriod, [this] { tick(); });
   check_imports();  // while `primary_since` of one that has just been replaced is still that of its reign
   for (const auto& member : members_) replicate(*member);
   if (writes_) write();  // what replicas lack until the next tick
@@ -132,17 +117,16 @@ void World::tick() {
 // A moment of a node's replication: its link comes and goes, its data follows.
 void World::replicate(Member& member) {
   if (member.follows) {
-    member.primary_since = events_.now();
+    member.primary_since = now();
     member.followed = Member::host_of(member.follows->host);
   }
-  if (!member.up() || member.stalled_until > events_.now()) return;
+  if (!member.is_running(now())) return;
   Member* source = nullptr;
   if (member.follows) {
     source = members_[Member::host_of(member.follows->host)].get();
   }
-  const bool connected = source != nullptr && source->up() && source->stalled_until <= events_.now() &&
-                         source != &member && sockets_.reaches(member.host(), source->host()) &&
-                         sockets_.reaches(source->host(), member.host()) && source->takes_replicas() &&
+  const bool connected = source != nullptr && source->is_running(now()) && source != &member &&
+                         network().connected(member.host, source->host) && source->takes_replicas() &&
                          (source->is_primary() || source->link_up);
   if (connected && member.is_ours() && source->data.last == nullptr && member.data.last != nullptr) {
     member.refuses_empty = true;
@@ -152,16 +136,16 @@ void World::replicate(Member& member) {
   if (!connected || member.link_up || continues) {
     member.full_sync_since.reset();
   } else if (!member.full_sync_since) {
-    member.full_sync_since = events_.now();
+    member.full_sync_since = now();
   }
-  if (member.full_sync_since && events_.now() - *member.full_sync_since < kFullSync) return;
+  if (member.full_sync_since && now() - *member.full_sync_since < kFullSync) return;
   if (connected) {
     member.data = source->data;
     member.refuses_empty = false;
     member.link_up = true;
   } else if (member.link_up) {
     member.link_up = false;
-    member.link_down_since = events_.now();
+    member.link_down_since = now();
   }
 }
 
@@ -178,7 +162,7 @@ void World::write() {
     if (member == nullptr) continue;
     // Among nodes by Redis's rules the higher epoch wins, however old its data is.
     if (shape_.ours == 1) {
-      invariants_.writes(shard, member->host(), member->primary_since, events_.now(), 2 * shape_.node_timeout);
+      invariants_.writes(shard, member->host, member->primary_since, now(), 2 * shape_.node_timeout);
     }
     member->data.add(++last_write_);
     acknowledged_[shard].push_back(last_write_);
@@ -186,7 +170,6 @@ void World::write() {
 }
 
 void World::check_serving() {
-  const Instant now = events_.now();
   for (const unsigned slot : watched_) {
     if (forced_slots_.contains(slot)) continue;
     std::vector<std::string> who;
@@ -194,9 +177,9 @@ void World::check_serving() {
       if (!member->is_ours() || !member->serves(slot)) continue;
       // Slots move without keys here, and for a key that it lacks the source sends clients to the target.
       const bool sends_on = static_cast<const OurMember&>(*member).core().table().migrating_to(slot) != nullptr;
-      if (!sends_on) who.push_back(std::to_string(member->host()));
+      if (!sends_on) who.push_back(std::to_string(member->host));
     }
-    if (now >= forced_until_) invariants_.serving(slot, who, now, 3 * slowest_ + Millis(10));
+    if (now() >= forced_until_) invariants_.serving(slot, who, now(), 3 * slowest_ + Millis(10));
   }
 }
 
@@ -205,13 +188,12 @@ void World::check_imports() {
   std::erase_if(imports_, [&](const auto& entry) {
     const auto& [slot, import] = entry;
     const Member& target = *import.target;
-    if (!target.up() || target.incarnation() != import.incarnation) return true;
+    if (!target.is_alive(import.incarnation)) return true;
     const bool replaced = std::ranges::any_of(members_, [&](const auto& member) {
-      return member->is_primary() && member->followed == target.host() && member->primary_since >= target.primary_since;
+      return member->is_primary() && member->followed == target.host && member->primary_since >= target.primary_since;
     });
     if (!replaced && target.owner(slot) != target.id) {
-      fail(fmt::format("{} has lost slot {}, which it had imported, to {}", target.host(), slot,
-                       target.owner(slot).view()));
+      fail("{} has lost slot {}, which it had imported, to {}", target.host, slot, target.owner(slot).view());
     }
     return replaced;
   });
@@ -224,14 +206,14 @@ bool World::all_served() {
 bool World::agreed(std::string* why) {
   const Member& first = *members_[0];
   for (const auto& member : members_) {
-    if (!member->up()) return *why = fmt::format("{} is down", member->host()), false;
-    if (!member->state_ok()) return *why = fmt::format("the state is not ok at {}", member->host()), false;
-    if (member->follows && !member->link_up) return *why = fmt::format("{} has no data", member->host()), false;
+    if (!member->up) return *why = fmt::format("{} is down", member->host), false;
+    if (!member->state_ok()) return *why = fmt::format("the state is not ok at {}", member->host), false;
+    if (member->follows && !member->link_up) return *why = fmt::format("{} has no data", member->host), false;
   }
   for (const auto& member : members_) {
     for (const auto& other : members_) {
       if (member == other || !member->sees_down(other->id)) continue;
-      return *why = fmt::format("{} takes {} for dead", member->host(), other->host()), false;
+      return *why = fmt::format("{} takes {} for dead", member->host, other->host), false;
     }
   }
   const auto agree_on = [&](unsigned slot) {
@@ -239,10 +221,10 @@ bool World::agreed(std::string* why) {
     const auto claimant = std::ranges::find(members_, owner, [](const auto& member) { return member->id; });
     if (claimant == members_.end()) return *why = fmt::format("slot {} has no owner", slot), false;
     if (!(*claimant)->is_primary())
-      return *why = fmt::format("{} owns {} and is a replica", (*claimant)->host(), slot), false;
+      return *why = fmt::format("{} owns {} and is a replica", (*claimant)->host, slot), false;
     for (const auto& member : members_) {
       if (member->owner(slot) == owner) continue;
-      *why = fmt::format("{} and {} differ about slot {}", first.host(), member->host(), slot);
+      *why = fmt::format("{} and {} differ about slot {}", first.host, member->host, slot);
       return false;
     }
     return true;
@@ -254,49 +236,47 @@ bool World::agreed(std::string* why) {
 }
 
 void World::wait_for_agreement() {
-  const Instant since = events_.now();
+  const Instant since = now();
   std::string why;
-  while (!outcome_.failure && !agreed(&why)) {
-    if (events_.now() - since > kLimit) return fail("no agreement after the healing: " + why);
-    if (events_.now() - since > kLimit / 2) fix_dropped_slots();
-    events_.run_until(events_.now() + Millis(100));
+  while (!failed() && !agreed(&why)) {
+    if (now() - since > kLimit) return fail("no agreement after the healing: " + why);
+    if (now() - since > kLimit / 2) fix_dropped_slots();
+    run_for(Millis(100));
   }
-  outcome_.healing = events_.now() - since;
+  outcome_.healing = now() - since;
 }
 
 Outcome World::run() {
   warm_up();
   writes_ = true;
-  const int rounds = static_cast<int>(5 + random_.below(8));
-  for (int round = 0; round < rounds && !outcome_.failure; ++round) {
+  const int rounds = static_cast<int>(5 + random().below(8));
+  for (int round = 0; round < rounds && !failed(); ++round) {
     inject();
-    events_.run_until(events_.now() + between(10, chance(0.5) ? 300 : 3000));
+    run_for(between(10, chance(0.5) ? 300 : 3000));
   }
   heal();
   wait_for_agreement();
-  outcome_.events = events_.executed();
-  return std::move(outcome_);
+  return finish(outcome_);
 }
 
 Outcome World::run_resharded() {
   warm_up();
   slowest_ = between(1, 40);
-  sockets_.set_delay(Micros(200), slowest_);
-  for (int round = 0; round < 40 && !outcome_.failure; ++round) {
+  network().set_profile({.delay = Micros(200), .jitter = slowest_});
+  for (int round = 0; round < 40 && !failed(); ++round) {
     chance(0.85) ? move_slot() : inject();
-    events_.run_until(events_.now() + between(0, chance(0.8) ? 50 : 600));
+    run_for(between(0, chance(0.8) ? 50 : 600));
   }
   heal();
   wait_for_agreement();
-  outcome_.events = events_.executed();
-  return std::move(outcome_);
+  return finish(outcome_);
 }
 
 Outcome World::run_deaths() {
   reference_.tick_offset = Millis(7);  // in step, two candidates split the votes in one try of five, again and again
   warm_up();
   const size_t most = (shape_.shards - 1) / 2;
-  const size_t deaths = 1 + random_.below(most);
+  const size_t deaths = 1 + random().below(most);
   // Who imports a slot of the dead goes on with its own. (A node by Redis's rules does not.)
   Member& target = *members_[shape_.shards - 1];
   if (target.is_ours()) {
@@ -308,15 +288,15 @@ Outcome World::run_deaths() {
   }
   for (size_t i = 0; i < deaths; ++i) {
     crash(*members_[i], chance(0.5), kForGood);
-    events_.run_until(events_.now() + between(0, 100));
+    run_for(between(0, 100));
   }
-  const Instant since = events_.now();
-  while (!outcome_.failure && !all_served()) {
-    if (events_.now() - since > Seconds(20)) fail("nobody has taken over");
-    events_.run_until(events_.now() + Millis(20));
+  const Instant since = now();
+  while (!failed() && !all_served()) {
+    if (now() - since > Seconds(20)) fail("nobody has taken over");
+    run_for(Millis(20));
   }
-  outcome_.healing = events_.now() - since;
-  return std::move(outcome_);
+  outcome_.healing = now() - since;
+  return finish(outcome_);
 }
 
 Outcome World::run_ordered() {
@@ -324,22 +304,22 @@ Outcome World::run_ordered() {
   writes_ = true;
   if (chance(0.5)) {
     slowest_ = Millis(20);
-    sockets_.set_delay(Millis(1), slowest_);
+    network().set_profile({.delay = Millis(1), .jitter = slowest_});
   }
-  for (int round = 0; round < 4 && !outcome_.failure; ++round) {
+  for (int round = 0; round < 4 && !failed(); ++round) {
     Member& member = any();
     if (member.order(cluster::TakeOver{})) continue;
-    note(fmt::format("{} is told to take over", member.host()));
+    note("{} is told to take over", member.host);
     if (chance(0.3)) {
-      events_.run_until(events_.now() + between(0, 30));
+      run_for(between(0, 30));
       sockets_.reset_any();
     }
-    events_.run_until(events_.now() + between(100, 7000));
+    run_for(between(100, 7000));
   }
   writes_ = false;
   wait_for_agreement();
-  events_.run_until(events_.now() + Millis(100));
-  for (size_t shard = 0; shard < shape_.shards && !outcome_.failure; ++shard) {
+  run_for(Millis(100));
+  for (size_t shard = 0; shard < shape_.shards && !failed(); ++shard) {
     const Member* kept = serving(watched_[shard]);
     if (kept == nullptr) continue;
     size_t lost = 0;
@@ -347,48 +327,48 @@ Outcome World::run_ordered() {
     for (const Write* at = kept->data.last.get(); at != nullptr; at = at->before.get()) numbers.push_back(at->number);
     std::ranges::reverse(numbers);
     for (const uint64_t number : acknowledged_[shard]) lost += std::ranges::binary_search(numbers, number) ? 0 : 1;
-    if (lost > 0) fail(fmt::format("{} acknowledged writes of shard {} are lost", lost, shard));
+    if (lost > 0) fail("{} acknowledged writes of shard {} are lost", lost, shard);
   }
-  return std::move(outcome_);
+  return finish(outcome_);
 }
 
 Outcome World::run_emptied() {
   warm_up();
-  events_.run_until(events_.now() + Seconds(1));
-  const size_t shard = random_.below(shape_.shards);
+  run_for(Seconds(1));
+  const size_t shard = random().below(shape_.shards);
   Member& old = *members_[shard];
-  if (!old.is_ours()) return std::move(outcome_);  // then its replicas' data is lost
+  if (!old.is_ours()) return finish(outcome_);  // then its replicas' data is lost
   const uint64_t kept = old.data.last->number;
   old.data_survives = false;
   crash(old, chance(0.5), between(10, 3000));
-  events_.run_until(events_.now() + Seconds(4));
+  run_for(Seconds(4));
   wait_for_agreement();
   const Member* now_serves = serving(watched_[shard]);
-  if (!outcome_.failure && (now_serves == nullptr || !now_serves->data.has(kept))) fail("the data is gone");
-  return std::move(outcome_);
+  if (!failed() && (now_serves == nullptr || !now_serves->data.has(kept))) fail("the data is gone");
+  return finish(outcome_);
 }
 
 Outcome World::run_resettled() {
   warm_up();
-  const size_t shard = random_.below(shape_.shards), from = (shard + 1) % shape_.shards;
+  const size_t shard = random().below(shape_.shards), from = (shard + 1) % shape_.shards;
   const uint64_t kept = members_[shard]->data.last->number;
   Member& settler = *members_[shape_.shards + from];
   if (const auto error = settler.order(cluster::Replicate{members_[shard]->id})) fail(*error);
-  note(fmt::format("{} is to follow {}", settler.host(), shard));
-  events_.run_until(events_.now() + between(0, 150));
+  note("{} is to follow {}", settler.host, shard);
+  run_for(between(0, 150));
   crash(*members_[shard], chance(0.5), between(2000, 5000));
-  events_.run_until(events_.now() + Seconds(6));
+  run_for(Seconds(6));
   wait_for_agreement();
   const Member* now_serves = serving(watched_[shard]);
-  if (!outcome_.failure && (now_serves == nullptr || !now_serves->data.has(kept))) fail("the data is gone");
-  return std::move(outcome_);
+  if (!failed() && (now_serves == nullptr || !now_serves->data.has(kept))) fail("the data is gone");
+  return finish(outcome_);
 }
 
 void World::wait_until(Seconds limit, std::string_view what, const std::function<bool()>& condition) {
-  const Instant since = events_.now();
-  while (!outcome_.failure && !condition()) {
-    if (events_.now() - since > limit) return fail(fmt::format("not in time: {}", what));
-    events_.run_until(events_.now() + Millis(20));
+  const Instant since = now();
+  while (!failed() && !condition()) {
+    if (now() - since > limit) return fail("not in time: {}", what);
+    run_for(Millis(20));
   }
 }
 
@@ -429,25 +409,25 @@ Outcome World::run_formed() {
   for (const auto& member : members_) {
     if (member.get() != &last && member->order(cluster::Forget{last.id})) fail("FORGET is refused");
   }
-  events_.run_until(events_.now() + Seconds(5));
+  run_for(Seconds(5));
   if (std::ranges::any_of(members_, [&](const auto& member) {
         return member.get() != &last && known_by(*member) != members_.size() - 1;
       })) {
     fail("a forgotten member is back");
   }
-  return std::move(outcome_);
+  return finish(outcome_);
 }
 
 std::optional<Nanos> World::time_failover(size_t primaries) {
   warm_up();
-  events_.run_until(events_.now() + Micros(random_.below(1000000)));
+  run_for(Micros(random().below(1000000)));
   for (size_t i = 0; i < primaries; ++i) crash(*members_[i], shape_.hosts_vanish, kForGood);
-  const Instant since = events_.now();
+  const Instant since = now();
   while (!all_served()) {
-    if (events_.now() - since > kLimit) return std::nullopt;
-    events_.run_until(events_.now() + Millis(1));
+    if (now() - since > kLimit) return std::nullopt;
+    run_for(Millis(1));
   }
-  return events_.now() - since;
+  return now() - since;
 }
 
 }  // namespace holdfast::cluster_simulation

@@ -22,18 +22,16 @@ struct Shape {
   bool hosts_vanish = false;  // in time_failover: nothing refuses connections to a dead primary
 };
 
-struct Outcome {
-  std::optional<std::string> failure;
-  std::vector<std::string> trace;
-  uint64_t events = 0, takeovers = 0;
+struct Outcome : simulation::BasicOutcome {
+  uint64_t takeovers = 0;
   Nanos healing{0};
 };
 
-class World {
+class World final : public Simulation {
  public:
   World(uint64_t seed, Plant plant, bool traced);  // of a random shape
   World(uint64_t seed, const Shape& shape, bool traced = false, Plant plant = nullptr);
-  ~World();
+  ~World() override;
 
   // Faults of all kinds; then they end, and all must agree.
   Outcome run();
@@ -78,33 +76,22 @@ class World {
   bool all_served();
 
   Member* serving(unsigned slot);
-  Member& any() { return *members_[random_.below(members_.size())]; }
+  Member& any() { return *members_[random().below(members_.size())]; }
   Member* primary_of(size_t shard);
-  bool chance(double probability) { return random_.chance(probability); }
-  Millis between(int64_t from, int64_t to) {
-    return Millis(from + static_cast<int64_t>(random_.below(static_cast<uint64_t>(to - from + 1))));
-  }
-  void note(std::string text);
-  void fail(const std::string& text);
+  void note_state() override;
   static unsigned slot_of_shard(size_t shard, size_t shards) { return static_cast<unsigned>(shard * kSlots / shards); }
 
-  SeededRandom random_;
-  const bool traced_;
   Shape shape_;
-  EventQueue events_;
-  Sockets sockets_{events_, random_};
+  Outcome outcome_;
+  Sockets sockets_{*this};
   Invariants invariants_{shape_.shards, [this](const std::string& text) { fail(text); }};
-  OurMember::World ours_{.events = events_,
+  OurMember::World ours_{.simulation = *this,
                          .sockets = sockets_,
-                         .random = random_,
                          .invariants = invariants_,
-                         .note = [this](std::string text) { note(std::move(text)); },
+                         .takeovers = outcome_.takeovers,
                          .id_of = [this](size_t host) { return members_[host]->id; }};
-  ReferenceMember::World reference_{.events = events_,
-                                    .sockets = sockets_,
-                                    .random = random_,
-                                    .invariants = invariants_,
-                                    .note = [this](std::string text) { note(std::move(text)); }};
+  ReferenceMember::World reference_{
+      .simulation = *this, .sockets = sockets_, .invariants = invariants_, .takeovers = outcome_.takeovers};
   std::vector<std::unique_ptr<Member>> members_;
   std::vector<unsigned> watched_;  // slots, of which the first ones are one a shard
   std::vector<unsigned> moved_;
@@ -123,7 +110,6 @@ class World {
   bool writes_ = false;
   std::vector<std::vector<uint64_t>> acknowledged_;  // by shard
   uint64_t last_write_ = 0;
-  Outcome outcome_;
 };
 
 }  // namespace holdfast::cluster_simulation

@@ -12,42 +12,42 @@ using cluster::SetSlot;
 
 void World::inject() {
   Member& member = any();
-  const uint64_t kind = random_.below(100);
+  const uint64_t kind = random().below(100);
   if (kind < 25) return crash(member, chance(0.3), between(20, chance(0.7) ? 2000 : 8000));
   if (kind < 45) return partition();
   if (kind < 53) {
     slowest_ = between(1, 40);
-    note(fmt::format("messages take up to {} ms", slowest_.count() / 1000));
-    return sockets_.set_delay(Micros(200), slowest_);
+    note("messages take up to {} ms", slowest_.count() / 1000);
+    return network().set_profile({.delay = Micros(200), .jitter = slowest_});
   }
   if (kind < 60) {
-    for (uint64_t i = 1 + random_.below(5); i > 0; --i) sockets_.reset_any();
+    for (uint64_t i = 1 + random().below(5); i > 0; --i) sockets_.reset_any();
     return note("connections break");
   }
   if (kind < 70) {
     // Its events are parked until the end that was known, so that cannot come sooner.
-    member.stalled_until = std::max(member.stalled_until, events_.now() + between(20, chance(0.7) ? 1500 : 5000));
-    return note(fmt::format("{} stands still", member.host()));
+    member.stalled_until = std::max(member.stalled_until, now() + between(20, chance(0.7) ? 1500 : 5000));
+    return note("{} stands still", member.host);
   }
   if (kind < 76) {
-    note(fmt::format("{}: the disk fails", member.host()));
+    note("{}: the disk fails", member.host);
     member.disk_fails = true;
-    return events_.after(between(100, 3000), [&member] { member.disk_fails = false; });
+    return events().after(between(100, 3000), [&member] { member.disk_fails = false; });
   }
   if (kind < 80) {
     ours_.crash_on_save = 0.2;
-    return events_.after(between(100, 3000), [this] { ours_.crash_on_save = 0; });
+    return events().after(between(100, 3000), [this] { ours_.crash_on_save = 0; });
   }
   if (kind < 90) return order_failover();
   move_slot();
 }
 
 void World::partition() {
-  const uint64_t kind = random_.below(4);
+  const uint64_t kind = random().below(4);
   const size_t count = members_.size();
   std::vector<bool> side(count);
-  for (size_t host = 0; host < count; ++host) side[host] = random_.chance(0.4);
-  const size_t one = random_.below(count), other = random_.below(count);
+  for (size_t host = 0; host < count; ++host) side[host] = chance(0.4);
+  const size_t one = random().below(count), other = random().below(count);
   std::string names;
   for (size_t from = 0; from < count; ++from) {
     for (size_t to = 0; to < count; ++to) {
@@ -56,15 +56,15 @@ void World::partition() {
                        : kind == 2 ? side[from] && !side[to]       // one way
                                    : from == one && to == other;   // one direction of a pair
       if (from == to || !cut) continue;
-      sockets_.cut(from, to, true);
-      names += fmt::format(" {}>{}", from, to);
+      network().cut(from, to, true);
+      if (traced()) names += fmt::format(" {}>{}", from, to);
     }
   }
-  note("cut:" + names);
+  note("cut:{}", names);
   if (chance(0.7)) {
-    events_.after(between(100, 6000), [this] {
+    events().after(between(100, 6000), [this] {
       note("the network is whole");
-      sockets_.heal();
+      network().heal();
     });
   }
 }
@@ -74,15 +74,15 @@ void World::order_failover() {
   const bool forced = chance(0.2);
   const auto how = forced ? cluster::TakeOver::How::force : cluster::TakeOver::How::agreed;
   if (member.order(cluster::TakeOver{how})) return;
-  note(fmt::format("{} is told to take over{}", member.host(), forced ? " by force" : ""));
-  if (forced) forced_until_ = events_.now() + Seconds(7);
+  note("{} is told to take over{}", member.host, forced ? " by force" : "");
+  if (forced) forced_until_ = now() + Seconds(7);
 }
 
 // As redis-cli moves one, without its keys.
 void World::move_slot() {
-  const unsigned slot = watched_[random_.below(shape_.shards)] + 1 + static_cast<unsigned>(random_.below(3));
+  const unsigned slot = watched_[random().below(shape_.shards)] + 1 + static_cast<unsigned>(random().below(3));
   Member* source = serving(slot);
-  Member* target = serving(watched_[random_.below(shape_.shards)]);
+  Member* target = serving(watched_[random().below(shape_.shards)]);
   if (source == nullptr || target == nullptr || source == target) return;
   if (!moving_.insert(slot).second) return;  // two operators who move it at once leave it to `redis-cli --cluster fix`
   const auto number = static_cast<uint16_t>(slot);
@@ -93,11 +93,11 @@ void World::move_slot() {
   if (std::ranges::find(watched_, slot) == watched_.end()) watched_.push_back(slot);
   moved_.push_back(slot);
   imports_.erase(slot);
-  note(fmt::format("slot {} is to move from {} to {}", slot, source->host(), target->host()));
+  note("slot {} is to move from {} to {}", slot, source->host, target->host);
   // If the source refuses, or an earlier move has left the keys elsewhere, redis-cli stops. This operator goes on without them.
   const auto refused = source->order(SetSlot{.slot = number, .to = SetSlot::To::migrating, .node = target->id});
   const bool with_keys = !refused && !broken_off_.contains(slot);
-  events_.after(between(1, 300), [this, number, source, target, with_keys] {
+  events().after(between(1, 300), [this, number, source, target, with_keys] {
     const SetSlot assign{.slot = number, .to = SetSlot::To::node, .node = target->id};
     if (!with_keys) forced_slots_.insert(number);  // a target that crashes may have saved it
     if (target->order(assign)) {
@@ -105,20 +105,20 @@ void World::move_slot() {
       moving_.erase(number);
       return;
     }
-    note(fmt::format("slot {} is given to {}", number, target->host()));
+    note("slot {} is given to {}", number, target->host);
     if (!target->is_ours()) {
       given_to_reference_.insert(number);
     } else if (with_keys) {
-      imports_[number] = {.target = target, .incarnation = target->incarnation()};
+      imports_[number] = {.target = target, .incarnation = target->incarnation};
     }
     // If the source is being replaced, its successor knows nothing of this unless it hears the target.
     const Nanos unsure = Millis(100) + (source->serves(number) ? Millis(0) : shape_.node_timeout);
-    forced_until_ = std::max(forced_until_, events_.now() + unsure);
-    events_.after(between(1, 5), [this, assign, source, target] {
+    forced_until_ = std::max(forced_until_, now() + unsure);
+    events().after(between(1, 5), [this, assign, source, target] {
       moving_.erase(assign.slot);
       source->order(assign);
       for (const auto& member : members_) {
-        if (member.get() != source && member.get() != target && member->up() && member->is_primary())
+        if (member.get() != source && member.get() != target && member->up && member->is_primary())
           member->order(assign);
       }
     });
@@ -127,16 +127,16 @@ void World::move_slot() {
 
 void World::heal() {
   note("--- healing ---");
-  sockets_.heal();
+  network().heal();
   slowest_ = Micros(500);
-  sockets_.set_delay(Micros(200), Micros(300));
+  network().set_profile({});
   ours_.crash_on_save = 0;
   for (const auto& member : members_) {
     member->disk_fails = false;
-    if (!member->up()) start(*member);
+    if (!member->up) start(*member);
   }
-  events_.run_until(events_.now() + Seconds(1));
-  for (const auto& member : members_) events_.run_until(std::max(events_.now(), member->stalled_until));
+  run_for(Seconds(1));
+  for (const auto& member : members_) events().run_until(std::max(now(), member->stalled_until));
   // Moves that were broken off are ended by the operator.
   for (const unsigned slot : moved_) {
     for (const auto& member : members_) {
@@ -152,9 +152,9 @@ void World::fix_dropped_slots() {
     if (std::ranges::any_of(members_, [&](const auto& member) { return member->owner(slot) == member->id; })) continue;
     std::vector<Member*> primaries;
     for (const auto& member : members_) {
-      if (member->up() && member->is_primary()) primaries.push_back(member.get());
+      if (member->up && member->is_primary()) primaries.push_back(member.get());
     }
-    note(fmt::format("slot {} is fixed: it goes to {}", slot, primaries.at(0)->host()));
+    note("slot {} is fixed: it goes to {}", slot, primaries.at(0)->host);
     const auto number = static_cast<uint16_t>(slot);
     primaries[0]->order(SetSlot{.slot = number, .to = SetSlot::To::importing, .node = primaries.at(1)->id});
     for (Member* primary : primaries) {

@@ -1,54 +1,50 @@
-// Runs of a simulator over many seeds, and how a failure is told: with its seed and commit, which give the same history again.
+// Runs a simulator over many seeds in a test. A failure is reported with its seed and commit, which together reproduce
+// the history. docs/internals/simulators.md lists the environment variables.
 #pragma once
 
-#include <fmt/format.h>
-#include <gtest/gtest.h>
-
-#include <algorithm>
 #include <cstdint>
-#include <cstdlib>
-#include <string>
+#include <functional>
+#include <string_view>
+#include <vector>
 
-#include "common/base/text.h"
-#include "common/base/version.h"
+#include "tests/simulation/kit/simulation.h"
 
 namespace holdfast::simulation {
 
-inline uint64_t from_environment(const char* name, uint64_t otherwise) {
-  const char* value = std::getenv(name);
-  return value == nullptr ? otherwise : parse_uint64(value).value_or(otherwise);
-}
+struct Seeds {
+  uint64_t first = 1;
+  uint64_t count = 0;
+};
 
-// The failure of a traced history, and the lines that lead to it: HOLDFAST_SIM_TRACE says how many.
-template <class Outcome>
-std::string report(uint64_t seed, const Outcome& outcome) {
-  constexpr uint64_t kLinesBefore = 200, kLinesAfter = 20;
-  std::string text = fmt::format("seed {} of commit {}: {}\n", seed, build_commit(),
-                                 outcome.failure.value_or("did not fail again: the simulation is not deterministic"));
-  const auto& trace = outcome.trace;
-  const auto is_failure = [](const std::string& line) { return line.contains("FAILURE"); };
-  const auto at = static_cast<uint64_t>(std::ranges::find_if(trace, is_failure) - trace.begin());
-  const uint64_t from = at - std::min(at, from_environment("HOLDFAST_SIM_TRACE", kLinesBefore));
-  for (uint64_t i = from; i < std::min<uint64_t>(trace.size(), at + kLinesAfter); ++i) text += trace[i] + "\n";
-  return text;
-}
+// Returns HOLDFAST_SIM_SEEDS, or `otherwise` if it is not set.
+uint64_t seed_count(uint64_t otherwise);
+// Returns `count` seeds that start at HOLDFAST_SIM_FIRST_SEED.
+Seeds chosen_seeds(uint64_t count);
 
-// `run(seed, traced)` returns the outcome of a history; those without a failure go to `take`. A long run takes an hour, so it
-// goes on after a failure, and names the first ten seeds that fail.
+// Runs the history of one seed.
+using RunSeed = std::function<BasicOutcome(uint64_t seed, bool traced)>;
+
+// Expects that no seed fails. The first failing seed runs again and is reported with its trace. A long run takes an hour,
+// so it continues after a failure, until ten seeds have failed.
+void run_seeds(Seeds seeds, const RunSeed& run);
+
+// The same, and passes the outcome of each successful history to `take`.
 template <class Run, class Take>
-void run_seeds(uint64_t first, uint64_t count, const Run& run, const Take& take) {
-  constexpr int kMaxFailures = 10;
-  int failures = 0;
-  for (uint64_t seed = first; seed < first + count && failures < kMaxFailures; ++seed) {
-    const auto outcome = run(seed, false);
-    if (!outcome.failure) {
-      take(outcome);
-    } else if (failures++ == 0) {
-      ADD_FAILURE() << report(seed, run(seed, true));
-    } else {
-      ADD_FAILURE() << fmt::format("seed {}: {}", seed, *outcome.failure);
-    }
-  }
+void run_seeds(Seeds seeds, const Run& run, const Take& take) {
+  run_seeds(seeds, [&](uint64_t seed, bool traced) {
+    auto outcome = run(seed, traced);
+    if (!outcome.failure && !traced) take(outcome);
+    return outcome;
+  });
 }
+
+// Expects that each seed produces the same trace twice.
+void expect_deterministic(Seeds seeds, const RunSeed& run);
+
+// Expects that some seed finds a planted fault, and that the first failure mentions one of `signs`, if any are given.
+void expect_found(Seeds seeds, const std::vector<std::string_view>& signs, const RunSeed& run);
+
+// Sorts `values`, which must not be empty.
+Nanos percentile(std::vector<Nanos>& values, size_t percent);
 
 }  // namespace holdfast::simulation

@@ -17,10 +17,9 @@ constexpr std::string_view kEnd = "end\n";
 
 }  // namespace
 
-Member::Member(World& world, size_t index, uint64_t incarnation, const ReplicationConfig& config)
+Member::Member(World& world, size_t index, const ReplicationConfig& config)
     : world_(world),
       index_(index),
-      incarnation_(incarnation),
       config_(config),
       stream_(RunId::random(world.random()), config.backlog_size_bytes),
       machine_(config_) {

@@ -20,10 +20,14 @@
 #include "node/replication/replication_log.h"
 #include "node/replication/stream_forwarder.h"
 #include "node/role/handover.h"
+#include "tests/simulation/kit/wires.h"
 #include "tests/simulation/replication/data_set.h"
-#include "tests/simulation/replication/wire.h"
 
 namespace holdfast::replication_simulation {
+
+using simulation::WireEnd;
+using simulation::WireId;
+using simulation::Wires;
 
 class World;
 
@@ -67,7 +71,7 @@ struct SnapshotJob {
 
 class Member final : public WireEnd {
  public:
-  Member(World& world, size_t index, uint64_t incarnation, const node::ReplicationConfig& config);
+  Member(World& world, size_t index, const node::ReplicationConfig& config);
   ~Member() override;
   void boot(const Disk& disk);
   void load_slowly(Nanos longest) { longest_load_ = longest; }
@@ -175,7 +179,6 @@ class Member final : public WireEnd {
 
   World& world_;
   const size_t index_;
-  const uint64_t incarnation_;
   node::ReplicationConfig config_;
   node::ReplicationLog stream_;
   node::PrimaryLinkMachine machine_;

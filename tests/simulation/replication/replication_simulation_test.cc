@@ -1,26 +1,27 @@
-// Many seeds, each a history of faults (see world.h). HOLDFAST_REPLICATION_SEEDS is how many, HOLDFAST_REPLICATION_FIRST_SEED
-// the first. A failure prints its seed and commit: the same two give the same history, with its trace.
+// Runs many seeds, each a history of faults (see world.h and docs/internals/simulators.md).
 #include <fmt/format.h>
 #include <gtest/gtest.h>
 
 #include <algorithm>
 
+#include "common/base/version.h"
 #include "tests/simulation/kit/seeds.h"
 #include "tests/simulation/replication/world.h"
 
 namespace holdfast::replication_simulation {
 namespace {
 
-using simulation::from_environment;
+using simulation::chosen_seeds;
+using simulation::expect_deterministic;
 using simulation::run_seeds;
+using simulation::seed_count;
 
 TEST(ReplicationSimulation, EveryHistoryIsKeptAndHeals) {
-  const uint64_t first = from_environment("HOLDFAST_REPLICATION_FIRST_SEED", 1);
-  const uint64_t count = from_environment("HOLDFAST_REPLICATION_SEEDS", 2000);
+  const uint64_t count = seed_count(2000);
   uint64_t events = 0, partial = 0, full = 0, commands = 0, failovers = 0, replaced = 0, kept = 0, vain = 0;
   Nanos slowest{0}, healing{0};
   const auto history = [](uint64_t seed, bool traced) { return World(seed, {}, traced).run(); };
-  run_seeds(first, count, history, [&](const Outcome& outcome) {
+  run_seeds(chosen_seeds(count), history, [&](const Outcome& outcome) {
     events += outcome.events;
     partial += outcome.partial;
     full += outcome.full;
@@ -34,8 +35,8 @@ TEST(ReplicationSimulation, EveryHistoryIsKeptAndHeals) {
   });
   fmt::print(
       "{} seeds from {} of commit {}: {} events, {} writes, {} partial and {} full resyncs, {} failovers, {} of {} replaced data sets kept, {} in vain; healing {} ms on average, {} ms at most\n",
-      count, first, build_commit(), events, commands, partial, full, failovers, kept, replaced, vain,
-      count_ms(healing) / static_cast<int64_t>(std::max<uint64_t>(count, 1)), count_ms(slowest));
+      count, chosen_seeds(count).first, build_commit(), events, commands, partial, full, failovers, kept, replaced,
+      vain, count_ms(healing) / static_cast<int64_t>(std::max<uint64_t>(count, 1)), count_ms(slowest));
   // The histories are worth something: both kinds of resync happen in them.
   if (count >= 100) {
     EXPECT_GT(partial, count * 5);
@@ -48,24 +49,15 @@ TEST(ReplicationSimulation, EveryHistoryIsKeptAndHeals) {
 }
 
 TEST(ReplicationSimulation, OneSeedIsOneHistory) {
-  for (uint64_t seed = 1; seed <= 5; ++seed) {
-    EXPECT_EQ(World(seed, {}, true).run().trace, World(seed, {}, true).run().trace);
-  }
+  expect_deterministic({1, 5}, [](uint64_t seed, bool traced) { return World(seed, {}, traced).run(); });
 }
 
 // A simulator that finds nothing proves nothing: each planted fault must be found, and for what it is.
 constexpr uint64_t kSeedsToFind = 1000;
 
-void expect_found(const Faults& faults, std::initializer_list<std::string_view> texts) {
-  for (uint64_t seed = 1; seed <= kSeedsToFind; ++seed) {
-    const Outcome outcome = World(seed, faults, false).run();
-    if (!outcome.failure) continue;
-    fmt::print("found by seed {}: {}\n", seed, *outcome.failure);
-    EXPECT_TRUE(std::ranges::any_of(texts, [&](auto text) { return outcome.failure->find(text) != std::string::npos; }))
-        << *outcome.failure;
-    return;
-  }
-  FAIL() << "not found by " << kSeedsToFind << " seeds";
+void expect_found(const Faults& faults, const std::vector<std::string_view>& signs) {
+  simulation::expect_found({1, kSeedsToFind}, signs,
+                           [&](uint64_t seed, bool traced) { return World(seed, faults, traced).run(); });
 }
 
 TEST(ReplicationSimulation, FindsASecondOffsetThatIsOneShort) {

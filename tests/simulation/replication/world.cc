@@ -16,32 +16,35 @@ constexpr Nanos kAbortHeard = Seconds(1);  // no request to take over is on its 
 }  // namespace
 
 World::World(uint64_t seed, const Faults& faults, bool traced)
-    : faults_(faults),
-      traced_(traced),
-      random_(seed),
-      count_(2 + random_.below(4)),
-      wires_(events_, random_, count_, [this](size_t index) { return static_cast<WireEnd*>(members_[index].get()); }),
+    : Simulation(seed, traced),
+      faults_(faults),
+      count_(2 + random().below(4)),
+      wires_(*this, [this](size_t index) { return static_cast<WireEnd*>(members_[index].get()); }),
       disks_(count_),
-      incarnations_(count_, 0) {
+      processes_(count_) {
+  network().set_hosts(count_);
+  set_slow(false);
   for (size_t i = 0; i < count_; ++i) {
+    processes_[i].host = i;
+    processes_[i].up = false;
     configs_.push_back(draw_config());
     members_.emplace_back();
     // Behind the first, or in a chain.
-    if (i > 0) disks_[i].follows = random_.chance(0.6) ? 0 : random_.below(i);
+    if (i > 0) disks_[i].follows = chance(0.6) ? 0 : random().below(i);
   }
-  if (random_.chance(0.3)) slow_loader_ = any_member();
+  if (chance(0.3)) slow_loader_ = any_member();
 }
 
 node::ReplicationConfig World::draw_config() {
   node::ReplicationConfig config;
   config.port = static_cast<uint16_t>(configs_.size());
-  config.timeout = Seconds(2 + random_.below(3));
+  config.timeout = Seconds(2 + random().below(3));
   config.ping_period = Seconds(1);
-  config.backlog_size_bytes = 16 * 1024 * (1 + random_.below(4));
-  config.backlog_ttl = Seconds(random_.chance(0.3) ? 1 + random_.below(4) : 0);
-  config.diskless_sync = random_.chance(0.6);
-  config.diskless_delay = Seconds(random_.chance(0.3) ? 1 : 0);
-  config.diskless_max_replicas = static_cast<int>(random_.below(3));
+  config.backlog_size_bytes = 16 * 1024 * (1 + random().below(4));
+  config.backlog_ttl = Seconds(chance(0.3) ? 1 + random().below(4) : 0);
+  config.diskless_sync = chance(0.6);
+  config.diskless_delay = Seconds(chance(0.3) ? 1 : 0);
+  config.diskless_max_replicas = static_cast<int>(random().below(3));
   return config;
 }
 
@@ -52,14 +55,15 @@ Member* World::peer(WireId wire, const Member& of) {
   return nullptr;
 }
 
-void World::add_note(size_t index, std::string text) {
-  const int64_t ms = count_ms(events_.now().time_since_epoch()) % 1000000;
-  outcome_.trace.push_back(fmt::format("{:>7}  {}  {}", ms, index, text));
+void World::set_slow(bool slow) {
+  network().set_profile(
+      {.delay = Micros(100), .jitter = Micros(899), .spike = slow ? 0.1 : 0, .spike_limit = Millis(300)});
 }
 
 void World::boot(size_t index) {
   if (members_[index]) return;
-  members_[index] = std::make_unique<Member>(*this, index, ++incarnations_[index], configs_[index]);
+  processes_[index].mark_started();
+  members_[index] = std::make_unique<Member>(*this, index, configs_[index]);
   const Disk& disk = disks_[index];
   note(index, "starts {}, {}", disk.follows ? fmt::format("as a replica of {}", *disk.follows) : "as a primary",
        disk.position ? fmt::format("from {}:{}", disk.position->id.view().substr(0, 6), disk.position->offset)
@@ -73,35 +77,40 @@ void World::boot(size_t index) {
 void World::kill(size_t index, bool cleanly) {
   Member* member = members_[index].get();
   if (!member) return;
-  const bool log_only = !cleanly && random_.chance(0.3);
+  const bool log_only = !cleanly && chance(0.3);
   if ((cleanly || log_only) && member->can_save()) {
     member->save(disks_[index]);
     if (log_only) disks_[index].position.reset();
   }
-  if (random_.chance(0.8)) disks_[index].follows = member->follows();  // the configuration was rewritten
+  if (chance(0.8)) disks_[index].follows = member->follows();  // the configuration was rewritten
   note(index, "is killed");
+  stop(index);
+}
+
+void World::stop(size_t index) {
+  processes_[index].mark_crashed();
   members_[index].reset();
-  wires_.member_vanished(index);
+  wires_.process_crashed(index);
 }
 
 void World::one_fault() {
   const size_t one = any_member(), other = any_member();
   Member* member = members_[one].get();
-  const uint64_t kind = random_.below(108);
+  const uint64_t kind = random().below(108);
   if (kind < 35) {
     if (wires_.cut_one()) note(one, "(a connection is cut)");
   } else if (kind < 45) {
-    const bool both = random_.chance(0.5);
-    wires_.block(one, other, true);
-    if (both) wires_.block(other, one, true);
+    const bool both = chance(0.5);
+    network().cut(one, other, true);
+    if (both) network().cut(other, one, true);
     note(one, "(no way to {})", other);
-    events_.after(Millis(50 + random_.below(3500)), [this, one, other] {
-      wires_.block(one, other, false);
-      wires_.block(other, one, false);
+    events().after(Millis(50 + random().below(3500)), [this, one, other] {
+      network().cut(one, other, false);
+      network().cut(other, one, false);
     });
   } else if (kind < 57) {
-    kill(one, random_.chance(0.4));
-    events_.after(Millis(random_.below(1500)), [this, one] { boot(one); });
+    kill(one, chance(0.4));
+    events().after(Millis(random().below(1500)), [this, one] { boot(one); });
   } else if (kind < 63) {
     if (member) member->promote();
   } else if (kind < 71) {
@@ -111,18 +120,18 @@ void World::one_fault() {
     if (member) member->promote();
     for (size_t i = 0; i < count_; ++i) {
       if (i == one) continue;
-      events_.after(Millis(random_.below(200)), [this, i, one] {
+      events().after(Millis(random().below(200)), [this, i, one] {
         if (members_[i]) members_[i]->follow(one);
       });
     }
   } else if (kind < 88) {
     if (member && member->can_save()) member->save(disks_[one]);
   } else if (kind < 92) {
-    if (member) member->pause_stream(Millis(random_.below(500)));
+    if (member) member->pause_stream(Millis(random().below(500)));
   } else if (kind < 96) {
-    if (member) member->write_something(20, random_.chance(0.3), 6000);
+    if (member) member->write_something(20, chance(0.3), 6000);
   } else if (kind < 100) {
-    wires_.set_slow(random_.chance(0.5));
+    set_slow(chance(0.5));
   } else {
     one_failover();
   }
@@ -133,12 +142,12 @@ void World::one_failover() {
   for (size_t i = 0; i < count_; ++i) {
     if (!members_[i] || members_[i]->is_replica() || members_[i]->attached() == 0) continue;
     node::FailoverRequest request;
-    if (random_.chance(0.6)) request.target = Endpoint{"member", static_cast<uint16_t>(any_member())};
-    if (random_.chance(0.6)) request.timeout = Millis(1 + random_.below(3000));
-    request.force = request.target && request.timeout && random_.chance(0.4);
+    if (chance(0.6)) request.target = Endpoint{"member", static_cast<uint16_t>(any_member())};
+    if (chance(0.6)) request.timeout = Millis(1 + random().below(3000));
+    request.force = request.target && request.timeout && chance(0.4);
     members_[i]->fail_over(request);
-    if (random_.chance(0.7)) continue;
-    events_.after(Millis(random_.below(1000)), [this, i] {
+    if (chance(0.7)) continue;
+    events().after(Millis(random().below(1000)), [this, i] {
       if (members_[i]) members_[i]->abort_failover();
     });
   }
@@ -146,35 +155,35 @@ void World::one_failover() {
 
 void World::one_write() {
   for (auto& member : members_) {
-    if (!member || !random_.chance(0.7)) continue;
-    member->write_something(1 + random_.below(4), random_.chance(0.35), random_.chance(0.1) ? 2000 : 20);
-    if (random_.chance(0.1)) member->ask_for_acks();
+    if (!member || !chance(0.7)) continue;
+    member->write_something(1 + random().below(4), chance(0.35), chance(0.1) ? 2000 : 20);
+    if (chance(0.1)) member->ask_for_acks();
   }
 }
 
 void World::write_for(Nanos duration, Nanos pause) {
-  const Instant end = events_.now() + duration;
-  while (events_.now() < end && !outcome_.failure) {
+  const Instant end = now() + duration;
+  while (now() < end && !failed()) {
     one_write();
-    events_.run_until(events_.now() + Millis(1) + Nanos(random_.below(static_cast<uint64_t>(pause.count()))));
+    run_for(Millis(1) + Nanos(random().below(static_cast<uint64_t>(pause.count()))));
   }
 }
 
 // One of them is the primary, the others follow it or one another.
 void World::heal() {
-  wires_.heal();
-  wires_.set_slow(false);
+  network().heal();
+  set_slow(false);
   faulty_time_ = false;
   for (auto& member : members_) {
     if (member) member->abort_failover();
   }
-  events_.run_until(events_.now() + kAbortHeard);
+  run_for(kAbortHeard);
   std::vector<size_t> order(count_);
   std::iota(order.begin(), order.end(), 0u);
-  for (size_t i = count_; i > 1; --i) std::swap(order[i - 1], order[random_.below(i)]);
+  for (size_t i = count_; i > 1; --i) std::swap(order[i - 1], order[random().below(i)]);
   for (size_t i = 0; i < count_; ++i) boot(order[i]);
   members_[order[0]]->promote();
-  for (size_t i = 1; i < count_; ++i) members_[order[i]]->follow(order[random_.chance(0.5) ? 0 : random_.below(i)]);
+  for (size_t i = 1; i < count_; ++i) members_[order[i]]->follow(order[chance(0.5) ? 0 : random().below(i)]);
   note(order[0], "(healed: this is the primary)");
 }
 
@@ -186,8 +195,7 @@ void World::join_anew() {
     if (members_[i]->is_replica() && !followed) newcomer = i;
   }
   disks_[newcomer] = {.follows = members_[newcomer]->follows()};
-  members_[newcomer].reset();
-  wires_.member_vanished(newcomer);
+  stop(newcomer);
   slow_loader_ = newcomer;
   boot(newcomer);
   write_for(kSlowLoad + Seconds(2), Millis(20));
@@ -218,37 +226,36 @@ Outcome World::run() {
   for (size_t i = 0; i < count_; ++i) boot(i);
   write_for(Seconds(1), Millis(40));
   faulty_time_ = true;
-  const Instant end = events_.now() + kFaultyTime;
-  while (events_.now() < end && !outcome_.failure) {
+  const Instant end = now() + kFaultyTime;
+  while (now() < end && !failed()) {
     one_fault();
-    write_for(Millis(random_.below(random_.chance(0.2) ? 1500 : 250)), Millis(30));
+    write_for(Millis(random().below(chance(0.2) ? 1500 : 250)), Millis(30));
   }
   heal();
   const auto converges = [this](Nanos limit, std::string_view when) {
-    const Instant begin = events_.now();
+    const Instant begin = now();
     auto why = difference();
-    while (why && events_.now() - begin < limit && !outcome_.failure) {
-      events_.run_until(events_.now() + kLook);
+    while (why && now() - begin < limit && !failed()) {
+      run_for(kLook);
       why = difference();
     }
     if (why) fail("{}, {} ms {}", *why, count_ms(limit), when);
-    return events_.now() - begin;
+    return now() - begin;
   };
   outcome_.healing = converges(kLongestHealing, "after the healing");
-  if (!outcome_.failure) {
+  if (!failed()) {
     const uint64_t full = outcome_.full;
     write_for(Millis(500), Millis(20));
     converges(kLongestCatchUp, "after the last writes");
     if (outcome_.full != full) fail("a full resync without any fault");
   }
-  if (!outcome_.failure && random_.chance(0.3)) {
+  if (!failed() && chance(0.3)) {
     const uint64_t full = outcome_.full;
     join_anew();
     converges(kLongestHealing, "after one came without data");
     if (outcome_.full != full + 1) fail("a replica without data needed {} full resyncs", outcome_.full - full);
   }
-  outcome_.events = events_.executed();
-  return std::move(outcome_);
+  return finish(outcome_);
 }
 
 }  // namespace holdfast::replication_simulation

@@ -17,58 +17,51 @@
 #include <string>
 #include <vector>
 
-#include "common/base/random.h"
-#include "tests/simulation/kit/event_queue.h"
+#include "tests/simulation/kit/simulation.h"
+#include "tests/simulation/kit/wires.h"
 #include "tests/simulation/replication/history.h"
 #include "tests/simulation/replication/member.h"
-#include "tests/simulation/replication/wire.h"
 
 namespace holdfast::replication_simulation {
 
-struct Outcome {
-  std::optional<std::string> failure;
-  uint64_t events = 0;
+struct Outcome : simulation::BasicOutcome {
   uint64_t partial = 0, full = 0;
   uint64_t failovers = 0;  // that came to their end
   uint64_t commands = 0;
   uint64_t replaced = 0, kept = 0;  // data sets, by a full resync; of these, kept for what their successor lacked
   uint64_t kept_in_vain = 0;        // of these: the successor had it all, by way of histories that it could not name
   Nanos healing{0};
-  std::vector<std::string> trace;
 };
 
-class World {
+class World final : public simulation::Simulation {
  public:
   World(uint64_t seed, const Faults& faults, bool traced);
   Outcome run();
 
   // For the members.
-  EventQueue& events() { return events_; }
-  RandomSource& random() { return random_; }
   Wires& wires() { return wires_; }
   History& history() { return history_; }
   Outcome& outcome() { return outcome_; }
   const Faults& faults() const { return faults_; }
   Member* member(size_t index) { return members_[index].get(); }
-  uint64_t incarnation(size_t index) const { return incarnations_[index]; }
+  simulation::Process& process(size_t index) { return processes_[index]; }
   // The member at the other end of a wire.
   Member* peer(WireId wire, const Member& of);
   bool faulty_time() const { return faulty_time_; }
   // Loads may take longer than any timeout.
   static constexpr Nanos kSlowLoad = Seconds(6);
-  template <class... Args>
-  void fail(fmt::format_string<Args...> format, Args&&... args) {
-    if (!outcome_.failure) outcome_.failure = fmt::format(format, std::forward<Args>(args)...);
-  }
+  // Adds a line about one member to the trace.
   template <class... Args>
   void note(size_t index, fmt::format_string<Args...> format, Args&&... args) {
-    if (traced_) add_note(index, fmt::format(format, std::forward<Args>(args)...));
+    if (traced()) Simulation::note("{}  {}", index, fmt::format(format, std::forward<Args>(args)...));
   }
 
  private:
   node::ReplicationConfig draw_config();
   void boot(size_t index);
   void kill(size_t index, bool cleanly);
+  void stop(size_t index);
+  void set_slow(bool slow);
   void one_fault();
   void one_failover();
   void one_write();
@@ -76,20 +69,16 @@ class World {
   void heal();
   void join_anew();
   std::optional<std::string> difference() const;
-  void add_note(size_t index, std::string text);
-  size_t any_member() { return random_.below(members_.size()); }
+  size_t any_member() { return random().below(members_.size()); }
 
   const Faults faults_;
-  const bool traced_;
-  SeededRandom random_;
-  EventQueue events_;
   const size_t count_;
   Wires wires_;
   History history_;
   std::vector<node::ReplicationConfig> configs_;
   std::vector<Disk> disks_;
-  std::vector<uint64_t> incarnations_;
-  std::vector<std::unique_ptr<Member>> members_;
+  std::vector<simulation::Process> processes_;
+  std::vector<std::unique_ptr<Member>> members_;  // null while the process is down
   bool faulty_time_ = false;
   std::optional<size_t> slow_loader_;
   Outcome outcome_;
@@ -105,10 +94,7 @@ void Member::run(Event event) {
 
 template <class Action>
 void Member::after(Nanos delay, Action action) {
-  world_.events().after(delay,
-                        [&world = world_, index = index_, incarnation = incarnation_, action = std::move(action)] {
-                          if (world.member(index) && world.incarnation(index) == incarnation) action();
-                        });
+  world_.process(index_).after(world_.events(), delay, std::move(action));
 }
 
 }  // namespace holdfast::replication_simulation

@@ -12,7 +12,7 @@
 #include "common/base/run_id.h"
 #include "sentinel/model/actions.h"
 #include "sentinel/model/reply.h"
-#include "tests/simulation/sentinel/process.h"
+#include "tests/simulation/sentinel/server.h"
 
 namespace holdfast::simulation {
 
@@ -26,7 +26,7 @@ struct HandingOver {
   unsigned asked = 0;
 };
 
-struct DataNode : Process {
+struct DataNode : Server {
   size_t group = 0;
   RunId run_id;
   bool is_primary = false;

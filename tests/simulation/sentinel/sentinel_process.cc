@@ -22,7 +22,7 @@ void SentinelProcess::boot(const std::string& config_text) {
 }
 
 void SentinelProcess::start() {
-  up = true;
+  mark_started();
   fault_ = world_.plant();
   asked_.clear();
   if (fault_) fault_->before_start(files_, kConfigPath);
@@ -34,30 +34,27 @@ void SentinelProcess::start() {
                                                                            .listen_port = address.port,
                                                                            .seed = world_.random().next(),
                                                                            .timings = world_.timings()},
-                                               world_.events().now());
+                                               world_.now());
   (void)store_->settle();  // as the driver does
-  perform(core_->start(world_.events().now()));
+  perform(core_->start(world_.now()));
   settle_later();
 }
 
 // The configuration file catches up with the journal now and then.
 void SentinelProcess::settle_later() {
-  world_.events().after(Millis(100 + static_cast<int64_t>(world_.random().below(900))), [this, meant = incarnation] {
-    execute(world_.events(), meant, [this] {
-      if (!store_->settled()) {
-        if (world_.crashes_now(*this)) return;
-        (void)store_->settle();
-        if (world_.crashes_now(*this)) return;
-      }
-      settle_later();
-    });
+  after(world_.events(), world_.between(100, 999), [this] {
+    if (!store_->settled()) {
+      if (world_.crashes_now(*this)) return;
+      (void)store_->settle();
+      if (world_.crashes_now(*this)) return;
+    }
+    settle_later();
   });
 }
 
 void SentinelProcess::crash() {
   if (!up) return;
-  up = false;
-  ++incarnation;
+  mark_crashed();
   world_.sentinel_crashed(*this);
   for (const auto& [link, outgoing] : links_) world_.client_closed(*this, *outgoing.server, link);
   world_.server_vanished(*this);
@@ -96,7 +93,7 @@ void SentinelProcess::perform(sentinel::Actions actions, std::function<void(bool
   }
   if (actions.persist_first && world_.crashes_now(*this)) return;
   if (incarnation != alive) return;
-  if (!saved) return perform(core_->persist_failed(world_.events().now()));
+  if (!saved) return perform(core_->persist_failed(world_.now()));
   set_timer();
 }
 
@@ -114,24 +111,21 @@ void SentinelProcess::perform_effect(sentinel::Effect& effect) {
 }
 
 void SentinelProcess::connect(const sentinel::ConnectLink& connect) {
-  Process* server = world_.process_at(connect.address);
+  Server* server = world_.process_at(connect.address);
   links_[connect.link] = Outgoing{.server = server, .kind = connect.kind};
   HOLDFAST_ASSERT(server != nullptr);
   const ClientLink client{index_, incarnation, connect.link, connect.kind};
   world_.network().send(host, server->host, [this, server, client] {
     if (!server->up) {
       const auto how = server->vanished ? sentinel::LinkEnd::lost : sentinel::LinkEnd::refused;
-      return world_.network().send(server->host, host, [this, client, how] {
-        execute(world_.events(), client.incarnation, [this, client, how] { link_down(client.link, how); });
-      });
+      return world_.network().send(server->host, *this, client.incarnation,
+                                   [this, client, how] { link_down(client.link, how); });
     }
     // The kernel accepts also for a process that is stalled.
     const uint64_t server_incarnation = server->incarnation;
     world_.accepted(*server, client);
-    world_.network().send(server->host, host, [this, client, server_incarnation] {
-      execute(world_.events(), client.incarnation,
-              [this, client, server_incarnation] { link_up(client.link, server_incarnation); });
-    });
+    world_.network().send(server->host, *this, client.incarnation,
+                          [this, client, server_incarnation] { link_up(client.link, server_incarnation); });
   });
 }
 
@@ -146,17 +140,16 @@ void SentinelProcess::send(sentinel::SendRequest& send) {
 void SentinelProcess::transmit(const sentinel::SendRequest& send) {
   const auto found = links_.find(send.link);
   if (found == links_.end()) return;
-  Process* server = found->second.server;
+  Server* server = found->second.server;
   world_.sending(*this, *server, send.request);
   const uint64_t meant = found->second.server_incarnation;
   const ClientLink client{index_, incarnation, send.link, found->second.kind};
-  world_.network().send(host, server->host, [this, server, meant, client, send] {
-    if (!server->up || server->incarnation != meant) {  // its kernel knows no such connection
-      return world_.network().send(server->host, host, [this, client] {
-        execute(world_.events(), client.incarnation, [this, client] { link_down(client.link); });
-      });
+  world_.network().send(host, server->host, [this, server, meant, client, request = send]() mutable {
+    if (!server->is_alive(meant)) {  // its kernel knows no such connection
+      return world_.network().send(server->host, *this, client.incarnation, [this, client] { link_down(client.link); });
     }
-    server->execute(world_.events(), meant, [this, server, client, send] { world_.serve(*server, client, send); });
+    server->execute(world_.events(), meant,
+                    [this, server, client, request = std::move(request)] { world_.serve(*server, client, request); });
   });
 }
 
@@ -164,32 +157,32 @@ void SentinelProcess::link_up(sentinel::LinkId link, uint64_t server_incarnation
   const auto found = links_.find(link);
   if (found == links_.end() || found->second.server_incarnation != 0) return;
   found->second.server_incarnation = server_incarnation;
-  perform(core_->link_up(link, address.host, world_.events().now()));
+  perform(core_->link_up(link, address.host, world_.now()));
 }
 
 void SentinelProcess::link_down(sentinel::LinkId link, sentinel::LinkEnd how) {
   if (links_.erase(link) == 0) return;
-  perform(core_->link_down(link, world_.events().now(), how));
+  perform(core_->link_down(link, world_.now(), how));
 }
 
 void SentinelProcess::replied(sentinel::LinkId link, sentinel::RequestId id, std::vector<sentinel::Reply> replies) {
   if (!links_.contains(link)) return;
   if (const auto asked = asked_.find(id); asked != asked_.end()) fault_->hear(*this, asked->second, replies);
-  perform(core_->replied(link, id, replies, world_.events().now()));
+  perform(core_->replied(link, id, replies, world_.now()));
 }
 
 void SentinelProcess::hello(sentinel::LinkId link, const std::string& text) {
   if (!links_.contains(link)) return;
   if (fault_) fault_->hear_hello(*this, text);
-  perform(core_->hello_on_link(link, text, world_.events().now()));
+  perform(core_->hello_on_link(link, text, world_.now()));
 }
 
 void SentinelProcess::failover(const std::string& name, const sentinel::FailoverOrder& order) {
-  perform(core_->failover(name, order, world_.events().now()).actions);
+  perform(core_->failover(name, order, world_.now()).actions);
 }
 
 std::vector<sentinel::InstanceFields> SentinelProcess::replicas(const std::string& primary) const {
-  auto replicas = core_->replica_fields(primary, world_.events().now());
+  auto replicas = core_->replica_fields(primary, world_.now());
   if (!replicas) return {};
   for (sentinel::InstanceFields& replica : *replicas) {
     if (fault_) fault_->correct(replica);
@@ -199,13 +192,13 @@ std::vector<sentinel::InstanceFields> SentinelProcess::replicas(const std::strin
 
 bool SentinelProcess::is_forcing_failover() const {
   return std::ranges::any_of(core_->primary_names(), [&](const std::string& name) {
-    const auto failover = core_->open_failover(name, world_.events().now());
+    const auto failover = core_->open_failover(name, world_.now());
     return failover && failover->trigger == "forced";
   });
 }
 
 void SentinelProcess::send_to(const Endpoint& node, const sentinel::Request& request) {
-  const Process* server = world_.process_at(node);
+  const Server* server = world_.process_at(node);
   for (const auto& [link, outgoing] : links_) {
     const bool up = outgoing.server_incarnation != 0 && outgoing.kind == sentinel::LinkKind::command;
     if (up && outgoing.server == server) return transmit({link, kOfFault, request});
@@ -213,7 +206,7 @@ void SentinelProcess::send_to(const Endpoint& node, const sentinel::Request& req
 }
 
 void SentinelProcess::monitor_anew(const std::string& name, const Endpoint& primary, uint32_t quorum) {
-  const Instant now = world_.events().now();
+  const Instant now = world_.now();
   perform(core_->remove(name, now).actions);
   perform(core_->monitor(name, primary.host, std::to_string(primary.port), std::to_string(quorum), now).actions);
 }
@@ -231,7 +224,7 @@ void SentinelProcess::serve(const ClientLink& client, const sentinel::SendReques
     case sentinel::Request::Kind::publish_hello:
       reply(Reply::number(1));
       if (fault_) fault_->hear_hello(*this, request.text);
-      return perform(core_->hello_published(request.text, world_.events().now()));
+      return perform(core_->hello_published(request.text, world_.now()));
     case sentinel::Request::Kind::ask_master_down: {
       const sentinel::Ballot ballot{
           .address = request.target,
@@ -239,7 +232,7 @@ void SentinelProcess::serve(const ClientLink& client, const sentinel::SendReques
           .candidate = request.candidate,
           .asks_record = request.strict != nullptr,
           .record = request.strict == nullptr ? std::nullopt : parse_group_record(request.strict->record)};
-      auto [answer, actions] = core_->ask(ballot, world_.events().now());
+      auto [answer, actions] = core_->ask(ballot, world_.now());
       return perform(std::move(actions), [&, answer = answer](bool saved) {
         sentinel::BallotAnswer given = saved ? answer : answer.without_vote();
         if (fault_) fault_->vote(ballot, given);
@@ -260,7 +253,7 @@ void SentinelProcess::serve(const ClientLink& client, const sentinel::SendReques
 
 void SentinelProcess::serve_configuration(const ClientLink& client, const sentinel::SendRequest& send) {
   using sentinel::Reply;
-  const auto fields = core_->primary_fields(send.request.text, world_.events().now());
+  const auto fields = core_->primary_fields(send.request.text, world_.now());
   const auto address = core_->primary_address(send.request.text);
   if (!fields || !address) return;
   std::vector<Reply> map;
@@ -268,8 +261,7 @@ void SentinelProcess::serve_configuration(const ClientLink& client, const sentin
     map.push_back(Reply::bulk(std::string(name)));
     map.push_back(Reply::bulk(value));
   }
-  auto [answer, actions] =
-      core_->ask({send.request.target, sentinel::Epoch{}, send.request.candidate}, world_.events().now());
+  auto [answer, actions] = core_->ask({send.request.target, sentinel::Epoch{}, send.request.candidate}, world_.now());
   perform(std::move(actions), [&, answer = answer](bool saved) {
     const sentinel::BallotAnswer given = saved ? answer : answer.without_vote();
     world_.reply(
@@ -284,16 +276,14 @@ void SentinelProcess::set_timer() {
   const Instant deadline = core_->next_deadline();
   if (deadline >= timer_at_) return;
   timer_at_ = deadline;
-  world_.events().at(deadline, [this, meant = incarnation, deadline] {
-    execute(world_.events(), meant, [this, deadline] { on_timer(deadline); });
-  });
+  at(world_.events(), deadline, [this, deadline] { on_timer(deadline); });
 }
 
 void SentinelProcess::on_timer(Instant when) {
   if (when != timer_at_) return;  // an earlier one took its place
   timer_at_ = Instant::max();
-  if (core_->next_deadline() <= world_.events().now()) {
-    perform(core_->advance(world_.events().now()));
+  if (core_->next_deadline() <= world_.now()) {
+    perform(core_->advance(world_.now()));
   } else {
     set_timer();
   }

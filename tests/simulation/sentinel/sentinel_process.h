@@ -10,13 +10,13 @@
 #include "sentinel/core/sentinel.h"
 #include "sentinel/state/state_store.h"
 #include "tests/simulation/sentinel/planted_faults.h"
-#include "tests/simulation/sentinel/process.h"
+#include "tests/simulation/sentinel/server.h"
 #include "tests/simulation/sentinel/surroundings.h"
 #include "tests/support/faulty_file_system.h"
 
 namespace holdfast::simulation {
 
-class SentinelProcess : public Process {
+class SentinelProcess : public Server {
  public:
   SentinelProcess(Surroundings& world, size_t index) : world_(world), index_(index) { is_sentinel = true; }
 
@@ -47,7 +47,7 @@ class SentinelProcess : public Process {
 
  private:
   struct Outgoing {
-    Process* server = nullptr;
+    Server* server = nullptr;
     uint64_t server_incarnation = 0;  // 0: not connected yet
     sentinel::LinkKind kind = sentinel::LinkKind::command;
   };

@@ -1,5 +1,4 @@
-// Many seeds, each a history of faults (see world.h). HOLDFAST_SIM_SEEDS is how many, HOLDFAST_SIM_FIRST_SEED the first.
-// A failure prints its seed and commit: the same two give the same history, with its trace.
+// Runs many seeds, each a history of faults (see world.h and docs/internals/simulators.md).
 #include <fmt/format.h>
 #include <gtest/gtest.h>
 
@@ -14,18 +13,17 @@
 namespace holdfast::simulation {
 namespace {
 
-uint64_t seed_count() { return from_environment("HOLDFAST_SIM_SEEDS", 10000); }
+uint64_t total_seeds() { return seed_count(10000); }
 
 // How often a thing is timed: fewer times where fewer seeds are asked for (sanitizers).
-uint64_t timing_rounds() { return std::clamp<uint64_t>(seed_count() / 10, 20, 200); }
+uint64_t timing_rounds() { return std::clamp<uint64_t>(total_seeds() / 10, 20, 200); }
 
 TEST(Simulation, EveryHistoryIsSafeAndHeals) {
-  const uint64_t first = from_environment("HOLDFAST_SIM_FIRST_SEED", 1);
-  const uint64_t count = seed_count();
+  const uint64_t count = total_seeds();
   uint64_t events = 0, elections = 0, switches = 0;
   Nanos slowest{0}, healing{0};
   const auto history = [](uint64_t seed, bool traced) { return World(seed, nullptr, traced).run(); };
-  run_seeds(first, count, history, [&](const Outcome& outcome) {
+  run_seeds(chosen_seeds(count), history, [&](const Outcome& outcome) {
     events += outcome.events;
     elections += outcome.elections;
     switches += outcome.switches;
@@ -43,14 +41,7 @@ TEST(Simulation, EveryHistoryIsSafeAndHeals) {
 }
 
 TEST(Simulation, OneSeedIsOneHistory) {
-  for (uint64_t seed = 1; seed <= 5; ++seed) {
-    EXPECT_EQ(World(seed, nullptr, true).run().trace, World(seed, nullptr, true).run().trace);
-  }
-}
-
-Nanos percentile(std::vector<Nanos>& values, size_t percent) {
-  std::sort(values.begin(), values.end());
-  return values[std::min(values.size() - 1, values.size() * percent / 100)];
+  expect_deterministic({1, 5}, [](uint64_t seed, bool traced) { return World(seed, nullptr, traced).run(); });
 }
 
 // Target: at most 60 ms past down-after at the median and 150 ms at the 99th percentile. The network here takes 0.2 to
@@ -128,54 +119,38 @@ TEST(Simulation, AFailoverGoesByTheTranscript) {
   EXPECT_EQ(text, std::string(std::istreambuf_iterator<char>(file), {}));
 }
 
-// Runs so many seeds; the first failure is told with its whole history. Each is to have had so many switches, on average.
-void expect_all_well(Outcome (World::*run)(), uint64_t count, std::string_view what, uint64_t least_switches = 3) {
-  const uint64_t first = from_environment("HOLDFAST_SIM_FIRST_SEED", 1);
+using Scenario = Outcome (World::*)();
+
+auto history_of(Scenario scenario, Plant plant = nullptr) {
+  return [=](uint64_t seed, bool traced) { return (World(seed, plant, traced).*scenario)(); };
+}
+
+// Expects that no seed fails, and that a history has at least `least_switches` switches on average.
+void expect_all_well(Scenario scenario, uint64_t count, std::string_view what, uint64_t least_switches = 3) {
   uint64_t switches = 0;
-  for (uint64_t seed = first; seed < first + count; ++seed) {
-    const Outcome outcome = (World(seed, nullptr, false).*run)();
-    if (outcome.failure) {
-      const Outcome again = (World(seed, nullptr, true).*run)();
-      std::string text = fmt::format("seed {} of commit {}: {}\n", seed, build_commit(), *outcome.failure);
-      for (const std::string& line : again.trace) text += line + "\n";
-      FAIL() << text;
-    }
-    switches += outcome.switches;
-  }
+  run_seeds(chosen_seeds(count), history_of(scenario), [&](const Outcome& outcome) { switches += outcome.switches; });
   fmt::print("{} seeds with {}: {} switches\n", count, what, switches);
   EXPECT_GE(switches, count * least_switches);
 }
 
 TEST(Simulation, PlannedFailoversLoseNothingThoughSentinelsFail) {
-  expect_all_well(&World::run_planned, std::max<uint64_t>(seed_count() / 10, 20), "planned failovers");
+  expect_all_well(&World::run_planned, std::max<uint64_t>(total_seeds() / 10, 20), "planned failovers");
 }
 
 TEST(Simulation, AReplicasCopyIsSavedFromAPrimaryThatComesBackEmpty) {
-  expect_all_well(&World::run_emptied, std::max<uint64_t>(seed_count() / 20, 20), "emptied primaries");
+  expect_all_well(&World::run_emptied, std::max<uint64_t>(total_seeds() / 20, 20), "emptied primaries");
 }
 
 TEST(Simulation, PowerCutsLoseNothingThatANodeHasKept) {
-  expect_all_well(&World::run_reboots, std::max<uint64_t>(seed_count() / 100, 4), "power cuts", 0);
+  expect_all_well(&World::run_reboots, std::max<uint64_t>(total_seeds() / 100, 4), "power cuts", 0);
 }
 
 TEST(Simulation, FindsThatNewerDataIsNotWaitedFor) {
-  std::optional<std::string> failure;
-  for (uint64_t seed = 1; seed <= 100 && !failure; ++seed) {
-    failure = World(seed, ignores_newer_data, false).run_reboots().failure;
-  }
-  ASSERT_TRUE(failure);
-  EXPECT_NE(failure->find("is lost, though a node had kept it"), std::string::npos) << *failure;
+  expect_found({1, 100}, {"is lost, though a node had kept it"}, history_of(&World::run_reboots, ignores_newer_data));
 }
 
 TEST(Simulation, SomebodyTakesOverFromAPrimaryThatServesNobody) {
-  const uint64_t first = from_environment("HOLDFAST_SIM_FIRST_SEED", 1);
-  for (uint64_t seed = first; seed < first + std::max<uint64_t>(seed_count() / 20, 20); ++seed) {
-    const Outcome outcome = World(seed, nullptr, false).run_unserved();
-    if (!outcome.failure) continue;
-    std::string text = fmt::format("seed {} of commit {}: {}\n", seed, build_commit(), *outcome.failure);
-    for (const std::string& line : World(seed, nullptr, true).run_unserved().trace) text += line + "\n";
-    FAIL() << text;
-  }
+  run_seeds(chosen_seeds(std::max<uint64_t>(total_seeds() / 20, 20)), history_of(&World::run_unserved));
 }
 
 // A simulator that finds nothing proves nothing: each planted fault must be found, and for what it is.
@@ -210,46 +185,25 @@ const Mistake kMistakes[] = {
 class Planted : public testing::TestWithParam<Mistake> {};
 
 TEST_P(Planted, IsFound) {
-  const uint64_t first = GetParam().first_seed;
-  for (uint64_t seed = first; seed < first + kSeedsToFind; ++seed) {
-    const Outcome outcome = World(seed, GetParam().plant, false).run();
-    if (!outcome.failure) continue;
-    fmt::print("found by seed {}: {}\n", seed, *outcome.failure);
-    EXPECT_TRUE(std::any_of(GetParam().signs.begin(), GetParam().signs.end(), [&](std::string_view sign) {
-      return outcome.failure->find(sign) != std::string::npos;
-    })) << *outcome.failure;
-    return;
-  }
-  FAIL() << "not found in " << kSeedsToFind << " seeds";
+  const Mistake& mistake = GetParam();
+  expect_found({mistake.first_seed, kSeedsToFind}, mistake.signs, history_of(&World::run, mistake.plant));
 }
 
 INSTANTIATE_TEST_SUITE_P(Simulation, Planted, testing::ValuesIn(kMistakes),
                          [](const auto& info) { return std::string(info.param.name); });
 
 TEST(Simulation, FindsAnEmptyPrimaryThatIsAccepted) {
-  std::optional<std::string> failure;
-  for (uint64_t seed = 1; seed <= 100 && !failure; ++seed) {
-    failure = World(seed, accepts_empty_primary, false).run_emptied().failure;
-  }
-  ASSERT_TRUE(failure);
-  EXPECT_NE(failure->find("is gone"), std::string::npos) << *failure;
+  expect_found({1, 100}, {"is gone"}, history_of(&World::run_emptied, accepts_empty_primary));
 }
 
 TEST(Simulation, FindsThatNobodyTakesOver) {
   for (const Plant plant : {takes_any_answer, refuses_old_links}) {
-    std::optional<std::string> failure;
-    for (uint64_t seed = 1; seed <= 100 && !failure; ++seed) failure = World(seed, plant, false).run_unserved().failure;
-    ASSERT_TRUE(failure);
-    EXPECT_NE(failure->find("nobody has taken over"), std::string::npos) << *failure;
+    expect_found({1, 100}, {"nobody has taken over"}, history_of(&World::run_unserved, plant));
   }
 }
 
 TEST(Simulation, FindsAPromotionWithoutTheHandover) {
-  std::optional<std::string> failure;
-  for (uint64_t seed = 1; seed <= 100 && !failure; ++seed)
-    failure = World(seed, promotes_at_once, false).run_planned().failure;
-  ASSERT_TRUE(failure);
-  EXPECT_TRUE(failure->find("two primaries") != std::string::npos || failure->find("is lost") != std::string::npos);
+  expect_found({1, 100}, {"two primaries", "is lost"}, history_of(&World::run_planned, promotes_at_once));
 }
 
 }  // namespace

@@ -1,46 +1,58 @@
-// What a simulated sentinel process finds around it: time, the network, the other processes, and who watches what it does.
+// The base of the worlds that contain sentinels. It owns the sentinel processes and carries the traffic on their
+// connections. The derived world supplies the data nodes and observes what the sentinels do.
 #pragma once
 
+#include <map>
 #include <memory>
 #include <string>
 #include <vector>
 
-#include "common/base/random.h"
 #include "sentinel/model/actions.h"
-#include "tests/simulation/kit/event_queue.h"
-#include "tests/simulation/sentinel/network.h"
+#include "tests/simulation/kit/simulation.h"
 #include "tests/simulation/sentinel/planted_faults.h"
-#include "tests/simulation/sentinel/process.h"
+#include "tests/simulation/sentinel/server.h"
 
 namespace holdfast::simulation {
 
 class SentinelProcess;
 
-class Surroundings {
+class Surroundings : public Simulation {
  public:
-  virtual ~Surroundings() = default;
-  virtual EventQueue& events() = 0;
-  virtual Network& network() = 0;
-  virtual RandomSource& random() = 0;
-  virtual std::unique_ptr<PlantedFault> plant() const = 0;  // null: none
-  virtual const sentinel::Timings& timings() const = 0;
-  virtual void fail(const std::string& text) = 0;
-  virtual Process* process_at(const Endpoint& address) = 0;
+  Surroundings(uint64_t seed, bool traced);
+  ~Surroundings() override;
 
-  void accepted(Process& server, const ClientLink& client) { server.clients.push_back(client); }
-  virtual void client_closed(SentinelProcess& client, Process& server, sentinel::LinkId link) = 0;
-  virtual void server_vanished(Process& server) = 0;
-  virtual void serve(Process& server, const ClientLink& client, const sentinel::SendRequest& request) = 0;
-  virtual void reply(Process& server, const ClientLink& client, sentinel::RequestId id,
-                     std::vector<sentinel::Reply> replies) = 0;
+  virtual std::unique_ptr<PlantedFault> plant() const = 0;  // null if no fault is planted
+  const sentinel::Timings& timings() const { return timings_; }
+  Server* process_at(const Endpoint& address);
 
-  // Returns whether the process crashes here, between two steps that must not be told apart.
+  void accepted(Server& server, const ClientLink& client) { server.clients.push_back(client); }
+  void client_closed(SentinelProcess& client, Server& server, sentinel::LinkId link);
+  void server_vanished(Server& server);
+  virtual void serve(Server& server, const ClientLink& client, const sentinel::SendRequest& request) = 0;
+  void reply(Server& server, const ClientLink& client, sentinel::RequestId id, std::vector<sentinel::Reply> replies);
+  // Sends a message on the hello channel to the sentinels that have subscribed to it on this node.
+  void tell_sentinels(Server& node, const std::string& text);
+
+  // Returns whether the process crashes here, between two steps that must appear atomic.
   virtual bool crashes_now(SentinelProcess& process) = 0;
   virtual void saved(SentinelProcess& process, const sentinel::PersistentState& state) = 0;
   virtual void voted(SentinelProcess& process, const RunId& leader, sentinel::Epoch epoch, const Endpoint& primary) = 0;
   virtual void noticed(SentinelProcess& process, const sentinel::Notice& notice) = 0;
-  virtual void sending(SentinelProcess& process, Process& server, const sentinel::Request& request) = 0;
+  virtual void sending(SentinelProcess& process, Server& server, const sentinel::Request& request) = 0;
+  virtual void replying(Server& server, SentinelProcess& client, const std::vector<sentinel::Reply>& replies) = 0;
   virtual void sentinel_crashed(SentinelProcess& process) = 0;
+
+ protected:
+  void add_server(Server& server) { by_address_[server.address] = &server; }
+  SentinelProcess& add_sentinel(size_t host);
+  void restart_later(SentinelProcess& process, Nanos down_for);
+  void drop_client(Server& server, const ClientLink& client);
+
+  sentinel::Timings timings_;
+  std::vector<std::unique_ptr<SentinelProcess>> sentinels_;
+
+ private:
+  std::map<Endpoint, Server*> by_address_;
 };
 
 }  // namespace holdfast::simulation

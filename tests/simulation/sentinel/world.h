@@ -4,17 +4,14 @@
 // name.
 #pragma once
 
-#include <map>
 #include <memory>
 #include <optional>
 #include <string>
 #include <vector>
 
 #include "common/base/random.h"
-#include "tests/simulation/kit/event_queue.h"
 #include "tests/simulation/sentinel/data_node.h"
 #include "tests/simulation/sentinel/invariants.h"
-#include "tests/simulation/sentinel/network.h"
 #include "tests/simulation/sentinel/planted_faults.h"
 #include "tests/simulation/sentinel/sentinel_process.h"
 #include "tests/simulation/sentinel/surroundings.h"
@@ -33,13 +30,10 @@ struct Shape {
   Millis full_sync{0};  // a replica that cannot continue the primary's stream waits so long for its data
 };
 
-struct Outcome {
-  std::optional<std::string> failure;
-  uint64_t events = 0;
+struct Outcome : BasicOutcome {
   uint64_t elections = 0;
   uint64_t switches = 0;
   Nanos healing{0};  // from the end of the faults to the agreement
-  std::vector<std::string> trace;
 };
 
 class World final : public Surroundings {
@@ -87,23 +81,14 @@ class World final : public Surroundings {
   std::optional<FailoverTimes> time_ordered_failover(const sentinel::FailoverOrder& order);
 
   // --- Surroundings ---
-  EventQueue& events() override { return events_; }
-  Network& network() override { return *network_; }
-  RandomSource& random() override { return random_; }
   std::unique_ptr<PlantedFault> plant() const override { return plant_ == nullptr ? nullptr : plant_(); }
-  const sentinel::Timings& timings() const override { return timings_; }
-  void fail(const std::string& text) override;
-  Process* process_at(const Endpoint& address) override;
-  void client_closed(SentinelProcess& client, Process& server, sentinel::LinkId link) override;
-  void server_vanished(Process& server) override;
-  void serve(Process& server, const ClientLink& client, const sentinel::SendRequest& request) override;
-  void reply(Process& server, const ClientLink& client, sentinel::RequestId id,
-             std::vector<sentinel::Reply> replies) override;
+  void serve(Server& server, const ClientLink& client, const sentinel::SendRequest& request) override;
   bool crashes_now(SentinelProcess& process) override;
   void saved(SentinelProcess& process, const sentinel::PersistentState& state) override;
   void voted(SentinelProcess& process, const RunId& leader, sentinel::Epoch epoch, const Endpoint& primary) override;
   void noticed(SentinelProcess& process, const sentinel::Notice& notice) override;
-  void sending(SentinelProcess& process, Process& server, const sentinel::Request& request) override;
+  void sending(SentinelProcess& process, Server& server, const sentinel::Request& request) override;
+  void replying(Server& server, SentinelProcess& client, const std::vector<sentinel::Reply>& replies) override;
   void sentinel_crashed(SentinelProcess& process) override;
 
  private:
@@ -127,13 +112,11 @@ class World final : public Surroundings {
   bool wait_for_agreement(Nanos limit);
   bool has_successor(const DataNode& old) const;
   std::string group_name(const Endpoint& node);
-  void restart_later(SentinelProcess& process, Nanos down_for);
   void cut_someone();
   void partition();
   void heal();
   bool agreed(std::string* why) const;
   void serve_node(DataNode& node, const ClientLink& client, const sentinel::SendRequest& request);
-  void drop_client(Process& server, const ClientLink& client);
   void tick_replication();
   void tick_clients();
   // world_handover.cc
@@ -142,24 +125,12 @@ class World final : public Surroundings {
   void ask_to_take_over(DataNode& node, uint64_t number);
   void taken_over(DataNode& node, uint64_t number, bool accepted);
   void keep_role(DataNode& node, const ClientLink& client, const sentinel::SendRequest& request);
-  void note(std::string line);
-  static std::string name_of(const Process& process);
-  DataNode& random_node() { return nodes_[random_.below(nodes_.size())]; }
-  SentinelProcess& random_sentinel() { return *sentinels_[random_.below(sentinels_.size())]; }
-  bool chance(double probability) { return random_.chance(probability); }
-  Millis between(int64_t low, int64_t high) {
-    return Millis(low + static_cast<int64_t>(random_.below(static_cast<uint64_t>(high - low + 1))));
-  }
+  static std::string name_of(const Server& process);
+  DataNode& random_node() { return nodes_[random().below(nodes_.size())]; }
+  SentinelProcess& random_sentinel() { return *sentinels_[random().below(sentinels_.size())]; }
 
   const Plant plant_;
-  const bool traced_;
-  SeededRandom random_;
-  EventQueue events_;
-  sentinel::Timings timings_;
-  std::unique_ptr<Network> network_;
   std::vector<DataNode> nodes_;
-  std::vector<std::unique_ptr<SentinelProcess>> sentinels_;
-  std::map<Endpoint, Process*> by_address_;
   size_t groups_ = 1;
   Shape shape_;
   bool faulty_time_ = false;

@@ -17,7 +17,7 @@ constexpr Millis kSettled{60000};
 
 // A dump is what a node restarts with, where it has no log.
 void World::restore_dump(DataNode& node, const Dump& dump) {
-  note(fmt::format("{} has only an older dump", node.address.host));
+  note("{} has only an older dump", node.address.host);
   node.history = dump.history;
   node.previous_history = dump.previous_history;
   node.fork = dump.fork;
@@ -31,44 +31,44 @@ Outcome World::run_reboots() {
   warm_up();
   write_period_ = Millis(100);
   counts_writes_ = true;
-  for (int round = 0; round < 3 && !outcome_.failure; ++round) {
+  for (int round = 0; round < 3 && !failed(); ++round) {
     std::vector<Dump> dumps;
     for (const DataNode& node : nodes_) {
       dumps.push_back({node.history, node.previous_history, node.fork, node.offset, node.log});
     }
     DataNode& old = random_node();
     crash_node(old, chance(0.3), kSettled * 100);
-    events_.run_until(events_.now() + between(15000, 60000));  // a failover among it, if that was the primary
+    run_for(between(15000, 60000));  // a failover among it, if that was the primary
     const size_t safe = acknowledged_.size();
-    events_.run_until(events_.now() + kLastMoments);
+    run_for(kLastMoments);
 
     note("--- the power fails ---");
     for (DataNode& node : nodes_) crash_node(node, chance(0.3), kSettled * 100);
     for (auto& process : sentinels_) {
       if (!chance(0.3)) continue;
-      note(fmt::format("s{} crashes", process->index()));
+      note("s{} crashes", process->index());
       process->crash();
       restart_later(*process, between(1, 3000));
     }
-    events_.run_until(events_.now() + between(500, 10000));
+    run_for(between(500, 10000));
     for (size_t i = 0; i < nodes_.size(); ++i) {
       DataNode& node = nodes_[i];
       // A primary with an older dump takes back from its replicas what it lacks, which is not simulated.
       if (!node.is_primary && chance(0.3)) restore_dump(node, dumps[i]);
       // Half the time that a replica which lacks data waits.
       const Nanos delay = &node == &old ? between(0, 1000) : between(0, shape_.failover_timeout.count());
-      events_.after(delay, [this, &node] { restart_node(node); });
+      events().after(delay, [this, &node] { restart_node(node); });
     }
-    events_.run_until(events_.now() + shape_.failover_timeout);
+    run_for(shape_.failover_timeout);
     if (!wait_for_agreement(kSettled)) break;
     const auto& kept = static_cast<DataNode&>(*process_at(*sentinels_[0]->core().primary_address("g0"))).log;
-    for (size_t i = 0; i < safe && !outcome_.failure; ++i) {
+    for (size_t i = 0; i < safe && !failed(); ++i) {
       if (std::ranges::binary_search(kept, acknowledged_[i])) continue;
-      fail(fmt::format("write {} of {} is lost, though a node had kept it", acknowledged_[i], acknowledged_.size()));
+      fail("write {} of {} is lost, though a node had kept it", acknowledged_[i], acknowledged_.size());
     }
     acknowledged_ = kept;  // what was lost of the last moments is not looked for again
   }
-  return std::move(outcome_);
+  return finish(outcome_);
 }
 
 }  // namespace holdfast::simulation

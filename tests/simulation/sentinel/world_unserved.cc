@@ -29,10 +29,10 @@ bool World::has_successor(const DataNode& old) const {
 Outcome World::run_unserved() {
   warm_up();
   DataNode& old = nodes_[0];
-  const uint64_t kind = random_.below(3);
+  const uint64_t kind = random().below(3);
   const Millis absence = between(0, 60000);
   if (kind == 0) {
-    note(fmt::format("{}: the disk fails", old.address.host));
+    note("{}: the disk fails", old.address.host);
     old.disk_fails = true;
     if (chance(0.3)) nodes_[1].disk_fails = true;  // of a replica as well, but not of all
   } else if (kind == 1) {
@@ -42,21 +42,21 @@ Outcome World::run_unserved() {
     for (DataNode& node : nodes_) {
       if (node.group == old.group && &node != &old && chance(0.5)) crash_node(node, false, between(10, 3000));
     }
-    events_.run_until(events_.now() + absence);
+    run_for(absence);
     for (auto& process : sentinels_) restart_later(*process, between(0, 1000));
-    events_.run_until(events_.now() + Millis(1000));
+    run_for(Millis(1000));
   } else {
     note("the sentinels stand still");
-    for (auto& process : sentinels_) process->stalled_until = events_.now() + absence;
+    for (auto& process : sentinels_) process->stalled_until = now() + absence;
     crash_node(old, chance(0.3), kForGood);
-    events_.run_until(events_.now() + absence);
+    run_for(absence);
   }
-  const Instant end = events_.now() + kLimit;
-  while (!outcome_.failure && !has_successor(old)) {
-    if (events_.now() > end) fail(fmt::format("nobody has taken over from {}", old.address.host));
-    events_.run_until(events_.now() + Millis(50));
+  const Instant end = now() + kLimit;
+  while (!failed() && !has_successor(old)) {
+    if (now() > end) fail("nobody has taken over from {}", old.address.host);
+    run_for(Millis(50));
   }
-  return std::move(outcome_);
+  return finish(outcome_);
 }
 
 }  // namespace holdfast::simulation

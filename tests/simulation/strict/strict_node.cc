@@ -22,7 +22,7 @@ sentinel::Reply error_of(const Error& error) { return sentinel::Reply::error(err
 // --- The process.
 
 void StrictNode::start() {
-  up = true;
+  mark_started();
   stalled_until = Instant{};
   run_id = RunId::random(world_.random());
   restore_role();
@@ -71,8 +71,7 @@ void StrictNode::crash(Crash how) {
   if (!up) return;
   if (how == Crash::killed && logs) synced_ = log.size();  // the kernel has it
   if (!logs) synced_ = 0;
-  up = false;
-  ++incarnation;
+  mark_crashed();
   last_promise_ = promise_->kept();
   last_list_.reset();
   if (list_) last_list_.emplace(*list_);
@@ -81,21 +80,19 @@ void StrictNode::crash(Crash how) {
 }
 
 void StrictNode::tick() {
-  world_.events().after(kTick, [this, meant = incarnation] {
-    execute(world_.events(), meant, [this] {
-      look();
-      if (!is_primary && promise_->role() != Role::fenced) {
-        if (link_ == 0 || !linked_) {
-          greet();
-        } else if (world_.chance(0.02)) {
-          if (StrictNode* primary = world_.node_at(follows)) acknowledge(*primary);
-        }
+  after(world_.events(), kTick, [this] {
+    look();
+    if (!is_primary && promise_->role() != Role::fenced) {
+      if (link_ == 0 || !linked_) {
+        greet();
+      } else if (world_.chance(0.02)) {
+        if (StrictNode* primary = world_.node_at(follows)) acknowledge(*primary);
       }
-      for (auto& [replica, attachment] : attached_) {
-        if (attachment.has < length() || !attachment.up) feed(replica);  // what was lost on the way comes again
-      }
-      tick();
-    });
+    }
+    for (auto& [replica, attachment] : attached_) {
+      if (attachment.has < length() || !attachment.up) feed(replica);  // what was lost on the way comes again
+    }
+    tick();
   });
 }
 
@@ -328,8 +325,7 @@ sentinel::Reply StrictNode::obey(const node::FenceOrder& order) {
   leave_epoch();
   if (!is_primary && !world_.makes(Mistake::follows_a_lower_epoch)) unlink();
   if (world_.makes(Mistake::prefers_the_longest_log)) at->epoch = 0;
-  world_.note(
-      fmt::format("{} is fenced at {}, synced {}, kept {}", address.host, text_of(*at), synced_, file_.has_value()));
+  world_.note("{} is fenced at {}, synced {}, kept {}", address.host, text_of(*at), synced_, file_.has_value());
   return sentinel::Reply::status(fmt::format("FENCED {} {}", promise_->copy().view(), text_of(*at)));
 }
 
@@ -436,9 +432,7 @@ void StrictNode::note_replicas() {
 
 template <class Action>
 void StrictNode::tell(StrictNode& other, Action action) {
-  world_.network().send(host, other.host, [this, &other, action, meant = other.incarnation] {
-    other.execute(world_.events(), meant, [&other, action] { action(other); });
-  });
+  world_.network().send(host, other, other.incarnation, [&other, action = std::move(action)] { action(other); });
 }
 
 void StrictNode::unlink() {

@@ -1,5 +1,4 @@
-// Many seeds, each a history of faults in a group in strict mode (see strict_world.h). HOLDFAST_SIM_SEEDS is how many,
-// HOLDFAST_SIM_FIRST_SEED the first. A failure prints its seed and commit: the same two give the same history.
+// Runs many seeds, each a history of faults (see strict_world.h and docs/internals/simulators.md).
 #include <fmt/format.h>
 #include <gtest/gtest.h>
 
@@ -12,12 +11,11 @@ namespace holdfast::simulation {
 namespace {
 
 TEST(StrictSimulation, NoAnsweredWriteIsLostAndTheServiceReturns) {
-  const uint64_t first = from_environment("HOLDFAST_SIM_FIRST_SEED", 1);
-  const uint64_t count = from_environment("HOLDFAST_SIM_SEEDS", 2000);
+  const uint64_t count = seed_count(2000);
   uint64_t epochs = 0, answered = 0;
   Nanos slowest{0};
   const auto history = [](uint64_t seed, bool traced) { return StrictWorld(seed, traced).run(); };
-  run_seeds(first, count, history, [&](const StrictWorld::Outcome& outcome) {
+  run_seeds(chosen_seeds(count), history, [&](const StrictWorld::Outcome& outcome) {
     epochs += outcome.epochs;
     answered += outcome.answered;
     slowest = std::max(slowest, outcome.slowest_return);
@@ -29,22 +27,15 @@ TEST(StrictSimulation, NoAnsweredWriteIsLostAndTheServiceReturns) {
 }
 
 TEST(StrictSimulation, OneSeedIsOneHistory) {
-  for (uint64_t seed = 1; seed <= 3; ++seed) {
-    EXPECT_EQ(StrictWorld(seed, true).run().trace, StrictWorld(seed, true).run().trace);
-  }
+  expect_deterministic({1, 3}, [](uint64_t seed, bool traced) { return StrictWorld(seed, traced).run(); });
 }
 
 class Planted : public testing::TestWithParam<PlantedMistake> {};
 
 TEST_P(Planted, IsFound) {
   constexpr uint64_t kSeedsToFind = 1000;
-  for (uint64_t seed = 1; seed <= kSeedsToFind; ++seed) {
-    const auto outcome = StrictWorld(seed, false, GetParam().mistake).run();
-    if (!outcome.failure) continue;
-    fmt::print("found by seed {}: {}\n", seed, *outcome.failure);
-    return;
-  }
-  FAIL() << "not found in " << kSeedsToFind << " seeds";
+  expect_found({1, kSeedsToFind}, {},
+               [](uint64_t seed, bool traced) { return StrictWorld(seed, traced, GetParam().mistake).run(); });
 }
 
 INSTANTIATE_TEST_SUITE_P(StrictSimulation, Planted, testing::ValuesIn(kMistakes),

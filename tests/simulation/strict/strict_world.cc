@@ -5,7 +5,6 @@
 #include <algorithm>
 #include <utility>
 
-#include "common/base/ip_address.h"
 #include "common/quorum/majority.h"
 
 namespace holdfast::simulation {
@@ -14,17 +13,17 @@ namespace {
 
 constexpr Seconds kReturn{30};  // after the faults, a write must be answered within this
 
-std::string name_of(const Process& process) { return process.address.host; }
+std::string name_of(const Server& process) { return process.address.host; }
 
 }  // namespace
 
 StrictWorld::StrictWorld(uint64_t seed, bool traced, Mistake mistake)
-    : traced_(traced), mistake_(mistake), random_(seed), shape_(draw_shape(random_)) {
+    : Surroundings(seed, traced), mistake_(mistake), shape_(draw_shape(random())) {
   build();
 }
 
 StrictWorld::StrictWorld(uint64_t seed, const Shape& shape, bool traced)
-    : traced_(traced), mistake_(Mistake::none), random_(seed), shape_(shape) {
+    : Surroundings(seed, traced), mistake_(Mistake::none), shape_(shape) {
   build();
 }
 
@@ -46,7 +45,7 @@ StrictWorld::Shape StrictWorld::draw_shape(RandomSource& random) {
 void StrictWorld::build() {
   timings_.tilt_period = Millis(4000);
   const size_t hosts = shape_.together ? std::max(shape_.nodes, shape_.sentinels) : shape_.nodes + shape_.sentinels;
-  network_ = std::make_unique<Network>(events_, random_, hosts);
+  network().set_hosts(hosts);
   for (size_t i = 0; i < shape_.nodes; ++i) {
     auto& node = nodes_.emplace_back(std::make_unique<StrictNode>(*this, i));
     node->host = i;
@@ -56,43 +55,29 @@ void StrictWorld::build() {
     node->is_primary = i == 0;
     node->keys = 1000;
     if (i != 0) node->follows = nodes_[0]->address;
-    node->history = RunId::random(random_);
+    node->history = RunId::random(random());
     node->save_role();
-    by_address_[node->address] = node.get();
+    add_server(*node);
   }
   for (auto& node : nodes_) node->start();
   for (size_t i = 0; i < shape_.sentinels; ++i) {
-    auto& process = sentinels_.emplace_back(std::make_unique<SentinelProcess>(*this, i));
-    process->host = shape_.together ? i : shape_.nodes + i;
-    process->address = {fmt::format("10.0.1.{}", i + 1), 26379};
-    by_address_[process->address] = process.get();
+    SentinelProcess& process = add_sentinel(shape_.together ? i : shape_.nodes + i);
     const std::string config = fmt::format(
         "port 26379\nsentinel monitor g {} 6379 {}\nsentinel down-after-milliseconds g {}\n"
         "sentinel failover-timeout g 10000\n",
         nodes_[0]->address.host, shape_.sentinels / 2 + 1, shape_.down_after.count());
-    events_.after(between(0, 300), [&process = *process, config] { process.boot(config); });
+    events().after(between(0, 300), [&process, config] { process.boot(config); });
   }
   clients_write();
-}
-
-void StrictWorld::note(std::string line) {
-  if (!traced_) return;
-  const auto ms = std::chrono::duration_cast<Micros>(events_.now().time_since_epoch()).count() - 3'600'000'000;
-  outcome_.trace.push_back(fmt::format("{:>10.4f}s {}", static_cast<double>(ms) / 1e6, line));
-}
-
-void StrictWorld::fail(const std::string& text) {
-  if (!outcome_.failure) outcome_.failure = text;
-  note("FAILURE " + text);
 }
 
 // --- What clients see.
 
 void StrictWorld::clients_write() {
   for (auto& node : nodes_) {
-    if (node->up && node->stalled_until <= now() && node->takes_writes()) node->write(++writes_);
+    if (node->is_running(now()) && node->takes_writes()) node->write(++writes_);
   }
-  events_.after(Millis(5 + static_cast<int64_t>(random_.below(20))), [this] { clients_write(); });
+  events().after(Millis(5 + static_cast<int64_t>(random().below(20))), [this] { clients_write(); });
 }
 
 void StrictWorld::answered() {
@@ -102,21 +87,21 @@ void StrictWorld::answered() {
 
 Nanos StrictWorld::sync_time() {
   if (slow_disks_ && chance(0.05)) return between(100, 1500);
-  return Micros(200 + random_.below(4000));
+  return Micros(200 + random().below(4000));
 }
 
 // --- What must hold.
 
 void StrictWorld::begins(const StrictNode& primary, const node::PromoteOrder& order) {
-  note(fmt::format("{} begins epoch {} with {} entries", name_of(primary), order.epoch, primary.entries().size()));
+  note("{} begins epoch {} with {} entries", name_of(primary), order.epoch, primary.entries().size());
   ++outcome_.epochs;
   invariants_.begins(primary, order.record, order.at);
   if (!std::exchange(stops_successor_, false) || !faulty_time_) return;
-  events_.after(between(0, 100), [this, &successor = node(primary.index())] {
+  events().after(between(0, 100), [this, &successor = node(primary.index())] {
     if (!faulty_time_) return;
-    note(fmt::format("{} stands still, and the network heals", name_of(successor)));
+    note("{} stands still, and the network heals", name_of(successor));
     successor.stalled_until = now() + Seconds(3);
-    network_->heal();
+    network().heal();
   });
 }
 
@@ -126,8 +111,8 @@ void StrictWorld::check_positions() {
     if (!node->up || node->position().epoch == 0) continue;
     const auto [other, added] = seen.try_emplace(node->position(), node.get());
     if (!added && other->second->entries() != node->entries()) {
-      fail(fmt::format("{} and {} are both at {}, with different data", name_of(*node), name_of(*other->second),
-                       text_of(node->position())));
+      fail("{} and {} are both at {}, with different data", name_of(*node), name_of(*other->second),
+           text_of(node->position()));
     }
   }
 }
@@ -168,32 +153,28 @@ bool StrictWorld::may_lose(const StrictNode& victim) const {
 
 void StrictWorld::crash(StrictNode& node, StrictNode::Crash how, bool silently, Nanos down_for) {
   if (!node.up || !may_lose(node)) return;
-  note(fmt::format("{} {}{}", name_of(node), how == StrictNode::Crash::power ? "loses power" : "is killed",
-                   silently ? ", silently" : ""));
+  note("{} {}{}", name_of(node), how == StrictNode::Crash::power ? "loses power" : "is killed",
+       silently ? ", silently" : "");
   node.crash(how);
   node.vanished = silently;
   if (!silently) {
     server_vanished(node);
     for (auto& other : nodes_) {
       if (other.get() == &node) continue;
-      network_->send(node.host, other->host,
-                     [this, &node, &other = *other, meant = other->incarnation, process = node.incarnation - 1] {
-                       other.execute(events_, meant, [&node, &other, process] { other.reset_by(node, process); });
-                     });
+      network().send(node.host, *other, other->incarnation,
+                     [&node, &other = *other, process = node.incarnation - 1] { other.reset_by(node, process); });
     }
   }
   node.clients.clear();
-  events_.after(down_for, [this, &node, meant = node.incarnation] {
-    if (node.up || node.incarnation != meant) return;
-    note(fmt::format("{} starts", name_of(node)));
-    node.vanished = false;
+  node.restart_after(events(), down_for, [this, &node] {
+    note("{} starts", name_of(node));
     node.start();
   });
 }
 
 bool StrictWorld::loses_power(StrictNode& node, double probability) {
   if (!faulty_time_ || !node.is_kept() || !chance(probability)) return false;
-  events_.after(Nanos(0), [this, &node] { crash(node, StrictNode::Crash::power, false, between(10, 300)); });
+  events().after(Nanos(0), [this, &node] { crash(node, StrictNode::Crash::power, false, between(10, 300)); });
   return true;
 }
 
@@ -201,9 +182,9 @@ bool StrictWorld::loses_power(StrictNode& node, double probability) {
 void StrictWorld::forget_keeper(const SentinelProcess& keeper) {
   // Two keepers must both report each record. They repeat a report on a new connection, and these lose it without ending.
   if (lossy_) return;
-  note(fmt::format("s{} is to be no keeper", keeper.index()));
+  note("s{} is to be no keeper", keeper.index());
   for (auto& node : nodes_) {
-    if (node->up && node->stalled_until <= now()) node->forget_keeper(keeper.core().run_id());
+    if (node->is_running(now())) node->forget_keeper(keeper.core().run_id());
   }
 }
 
@@ -215,18 +196,12 @@ StrictNode* StrictWorld::newest_primary() const {
   return primary;
 }
 
-void StrictWorld::cut_both_ways(size_t host, size_t other) {
-  if (host == other) return;
-  network_->cut(host, other, true);
-  network_->cut(other, host, true);
-}
-
 // The first is back for the second failover, with more entries than the others and an older marker.
 void StrictWorld::lose_two_primaries() {
   const StrictNode* primary = newest_primary();
   if (primary == nullptr) return;
-  note(fmt::format("{} is cut off until it has a successor", name_of(*primary)));
-  for (size_t host = 0; host < network_->hosts(); ++host) cut_both_ways(host, primary->host);
+  note("{} is cut off until it has a successor", name_of(*primary));
+  network().isolate(primary->host);
   stops_successor_ = true;
 }
 
@@ -234,27 +209,27 @@ void StrictWorld::lose_two_primaries() {
 void StrictWorld::change_list_unseen(const SentinelProcess& blind, StrictNode& victim) {
   StrictNode* primary = newest_primary();
   if (primary == nullptr || primary == &victim) return;
-  note(fmt::format("s{} is cut off from {}, which will stand still", blind.index(), name_of(*primary)));
-  cut_both_ways(blind.host, primary->host);
+  note("s{} is cut off from {}, which will stand still", blind.index(), name_of(*primary));
+  network().cut_both_ways(blind.host, primary->host);
   crash(victim, StrictNode::Crash::killed, false, between(300, 1000));
-  events_.after(Millis(200), [this, primary] {
+  events().after(Millis(200), [this, primary] {
     if (faulty_time_) primary->stalled_until = now() + Seconds(3);
   });
 }
 
 // The successor is chosen for entries that it has not synced.
 void StrictWorld::fail_over_on_busy_disks(SentinelProcess& leader) {
-  note(fmt::format("no disk syncs, and s{} will be ordered to fail over", leader.index()));
+  note("no disk syncs, and s{} will be ordered to fail over", leader.index());
   for (auto& node : nodes_) node->disk_busy_until = now() + Millis(500);
-  events_.after(Millis(50), [this, &leader] {
+  events().after(Millis(50), [this, &leader] {
     if (faulty_time_ && leader.up) leader.failover("g", {});
   });
 }
 
 void StrictWorld::one_fault() {
-  StrictNode& node = *nodes_[random_.below(nodes_.size())];
-  SentinelProcess& sentinel = *sentinels_[random_.below(sentinels_.size())];
-  switch (random_.below(15)) {
+  StrictNode& node = *nodes_[random().below(nodes_.size())];
+  SentinelProcess& sentinel = *sentinels_[random().below(sentinels_.size())];
+  switch (random().below(15)) {
     case 14:
       return fail_over_on_busy_disks(sentinel);
     case 13:
@@ -265,8 +240,7 @@ void StrictWorld::one_fault() {
       return forget_keeper(sentinel);
     case 10:
       node.disk_busy_until = now() + between(50, 3000);
-      return note(
-          fmt::format("the disk of {} syncs nothing for {} ms", name_of(node), count_ms(node.disk_busy_until - now())));
+      return note("the disk of {} syncs nothing for {} ms", name_of(node), count_ms(node.disk_busy_until - now()));
     case 9:  // the whole site; what is on disk must suffice
       if (!std::ranges::all_of(nodes_, [](const auto& each) { return each->up && each->is_kept(); })) return;
       for (auto& each : nodes_) crash(*each, StrictNode::Crash::power, chance(0.2), between(10, 3000));
@@ -277,38 +251,33 @@ void StrictWorld::one_fault() {
                    between(10, chance(0.5) ? 500 : 8000));
     case 2:
       node.stalled_until = now() + between(50, 6000);
-      return note(fmt::format("{} stands still for {} ms", name_of(node), count_ms(node.stalled_until - now())));
+      return note("{} stands still for {} ms", name_of(node), count_ms(node.stalled_until - now()));
     case 3:
       if (!sentinel.up) return;
-      note(fmt::format("s{} crashes", sentinel.index()));
+      note("s{} crashes", sentinel.index());
       sentinel.crash();
-      events_.after(between(10, 4000), [this, &sentinel, meant = sentinel.incarnation] {
-        if (sentinel.up || sentinel.incarnation != meant) return;
-        note(fmt::format("s{} starts", sentinel.index()));
-        sentinel.start();
-      });
-      return;
+      return restart_later(sentinel, between(10, 4000));
     case 4:
     case 5:
       return partition();
     case 6:
       note("the network heals");
-      return network_->heal();
+      return network().heal();
     case 7:
       slow_disks_ = !slow_disks_;
       return;
     default:
       if (!sentinel.up) return;
-      note(fmt::format("s{} is ordered to fail over", sentinel.index()));
+      note("s{} is ordered to fail over", sentinel.index());
       return sentinel.failover("g", {});
   }
 }
 
 // Any number of directions between hosts are cut: a host alone, two sides, one way, halves that a third host joins.
 void StrictWorld::partition() {
-  const size_t hosts = network_->hosts();
+  const size_t hosts = network().hosts();
   std::vector<int> side(hosts);
-  const size_t alone = random_.below(hosts);
+  const size_t alone = random().below(hosts);
   const bool one = chance(0.5), bridge = chance(0.2), one_way = chance(0.2);
   for (size_t i = 0; i < hosts; ++i) side[i] = one ? i == alone : chance(0.5);
   std::string names;
@@ -316,23 +285,20 @@ void StrictWorld::partition() {
     if (side[a] != 0) names += fmt::format(" {}", a);
     for (size_t b = 0; b < hosts; ++b) {
       if (side[a] == 0 || side[b] != 0 || (bridge && (a == alone || b == alone))) continue;
-      network_->cut(a, b, true);
-      if (!one_way) network_->cut(b, a, true);
+      network().cut(a, b, true);
+      if (!one_way) network().cut(b, a, true);
     }
   }
-  note(fmt::format("a partition{}{}:{}", one_way ? " (one way)" : "", bridge ? " (with a bridge)" : "", names));
+  note("a partition{}{}:{}", one_way ? " (one way)" : "", bridge ? " (with a bridge)" : "", names);
 }
 
 void StrictWorld::heal() {
   note("--- healing ---");
   faulty_time_ = slow_disks_ = false;
-  network_->heal();
-  network_->set_profile(NetworkProfile{});
+  network().heal();
+  network().set_profile(NetworkProfile{});
   for (auto& node : nodes_) {
-    if (!node->up) {
-      node->vanished = false;
-      node->start();
-    }
+    if (!node->up) node->start();
     node->stalled_until = std::min(node->stalled_until, now());
   }
   for (auto& process : sentinels_) {
@@ -345,8 +311,8 @@ void StrictWorld::heal() {
 
 bool StrictWorld::wait_for_answer(Nanos limit) {
   const Instant begin = now();
-  while (!outcome_.failure && now() - begin < limit) {
-    events_.run_until(now() + Millis(10));
+  while (!failed() && now() - begin < limit) {
+    run_for(Millis(10));
     if (answered_at_ > begin) return true;
   }
   return false;
@@ -377,19 +343,18 @@ bool StrictWorld::agreed(std::string* why) const {
 StrictWorld::Outcome StrictWorld::run() {
   if (!wait_for_answer(kReturn)) {
     fail("the mode was never switched on");
-    return std::move(outcome_);
+    return finish(outcome_);
   }
-  events_.run_until(now() + between(1000, 4000));
+  run_for(between(1000, 4000));
   faulty_time_ = true;
   crash_on_save_ = chance(0.3) ? 0.02 : 0;
   lossy_ = chance(0.3);
-  if (lossy_) network_->set_profile({.slow = 0.05, .slow_by = Millis(300), .loss = 0.01, .duplicate = 0.02});
+  if (lossy_) network().set_profile({.slow = 0.05, .slow_by = Millis(300), .loss = 0.01, .duplicate = 0.02});
   const Instant end = now() + (shape_.hasty ? between(3000, 10000) : between(5000, 30000));
-  while (now() < end && !outcome_.failure) {
+  while (now() < end && !failed()) {
     one_fault();
     if (chance(0.2)) one_fault();
-    events_.run_until(now() +
-                      (shape_.hasty ? between(5, chance(0.8) ? 300 : 1500) : between(50, chance(0.5) ? 1000 : 5000)));
+    run_for(shape_.hasty ? between(5, chance(0.8) ? 300 : 1500) : between(50, chance(0.5) ? 1000 : 5000));
     check_positions();
   }
   heal();
@@ -397,24 +362,24 @@ StrictWorld::Outcome StrictWorld::run() {
   if (!wait_for_answer(kReturn)) fail("no write is answered after the healing");
   outcome_.slowest_return = now() - healed;
   std::string why;
-  for (int i = 0; i < 600 && !outcome_.failure; ++i) {
-    events_.run_until(now() + Millis(100));
+  for (int i = 0; i < 600 && !failed(); ++i) {
+    run_for(Millis(100));
     if (agreed(&why)) break;
   }
-  if (!outcome_.failure && !agreed(&why)) fail("no agreement: " + why);
+  if (!failed() && !agreed(&why)) fail("no agreement: " + why);
   check_positions();
   for (const auto& node : nodes_) {
-    if (!outcome_.failure && node->list() != nullptr) invariants_.check_in_the_end(*node);
+    if (!failed() && node->list() != nullptr) invariants_.check_in_the_end(*node);
   }
-  if (outcome_.failure) {
-    for (const auto& node : nodes_) note(node->summary());
+  if (failed()) {
+    for (const auto& node : nodes_) note("{}", node->summary());
   }
-  return std::move(outcome_);
+  return finish(outcome_);
 }
 
 std::optional<Nanos> StrictWorld::time_one(Fault fault) {
   if (!wait_for_answer(kReturn)) return std::nullopt;
-  events_.run_until(now() + Seconds(5));
+  run_for(Seconds(5));
   StrictNode* primary = nullptr;
   for (auto& node : nodes_) {
     if (node->list() != nullptr) primary = node.get();
@@ -427,7 +392,7 @@ std::optional<Nanos> StrictWorld::time_one(Fault fault) {
       crash(*primary, StrictNode::Crash::killed, false, Seconds(60));
       break;
     case Fault::cut_primary_off:
-      for (size_t host = 0; host < network_->hosts(); ++host) cut_both_ways(host, primary->host);
+      network().isolate(primary->host);
       break;
     case Fault::kill_replica:
       crash(replica, StrictNode::Crash::killed, false, Seconds(60));
@@ -440,75 +405,32 @@ std::optional<Nanos> StrictWorld::time_one(Fault fault) {
   Nanos longest{0};
   Instant last = begin;
   while (now() - begin < Seconds(8)) {
-    events_.run_until(now() + Millis(1));
+    run_for(Millis(1));
     if (answered_at_ > last) {
       longest = std::max(longest, answered_at_ - last);
       last = answered_at_;
     }
   }
   longest = std::max(longest, now() - last);
-  if (outcome_.failure) return std::nullopt;
+  if (failed()) return std::nullopt;
   return longest;
 }
 
 // --- Surroundings.
 
 StrictNode* StrictWorld::node_at(const Endpoint& address) {
-  Process* found = process_at(address);
+  Server* found = process_at(address);
   return found == nullptr || found->is_sentinel ? nullptr : static_cast<StrictNode*>(found);
 }
 
-Process* StrictWorld::process_at(const Endpoint& address) {
-  const auto found = by_address_.find(in_one_spelling(address));
-  return found == by_address_.end() ? nullptr : found->second;
-}
-
-void StrictWorld::client_closed(SentinelProcess& client, Process& server, sentinel::LinkId link) {
-  network_->send(client.host, server.host,
-                 [&server, sentinel = client.index(), link, incarnation = client.incarnation] {
-                   std::erase_if(server.clients, [&](const ClientLink& known) {
-                     return known.sentinel == sentinel && known.link == link && known.incarnation <= incarnation;
-                   });
-                 });
-}
-
-void StrictWorld::drop_client(Process& server, const ClientLink& client) {
-  SentinelProcess& sentinel = *sentinels_[client.sentinel];
-  network_->send(server.host, sentinel.host, [this, &sentinel, client] {
-    sentinel.execute(events_, client.incarnation, [&sentinel, client] { sentinel.link_down(client.link); });
-  });
-}
-
-void StrictWorld::server_vanished(Process& server) {
-  for (const ClientLink& client : server.clients) drop_client(server, client);
-  server.clients.clear();
-}
-
-void StrictWorld::reply(Process& server, const ClientLink& client, sentinel::RequestId id,
-                        std::vector<sentinel::Reply> replies) {
+void StrictWorld::replying(Server& server, SentinelProcess& /*client*/, const std::vector<sentinel::Reply>& replies) {
   if (server.is_sentinel && replies.front().elements.size() == 4) {  // a vote, with a record
     const RunId& keeper = static_cast<SentinelProcess&>(server).core().run_id();
     if (const auto record = parse_group_record(replies.front().elements[3].text)) invariants_.tells(keeper, *record);
   }
-  SentinelProcess& sentinel = *sentinels_[client.sentinel];
-  network_->send(server.host, sentinel.host, [this, &sentinel, client, id, replies = std::move(replies)] {
-    sentinel.execute(events_, client.incarnation,
-                     [&sentinel, client, id, replies] { sentinel.replied(client.link, id, replies); });
-  });
 }
 
-void StrictWorld::tell_sentinels(StrictNode& node, const std::string& text) {
-  for (const ClientLink& subscriber : node.clients) {
-    if (subscriber.kind != sentinel::LinkKind::pubsub) continue;
-    SentinelProcess& sentinel = *sentinels_[subscriber.sentinel];
-    network_->send(node.host, sentinel.host, [this, &sentinel, subscriber, text] {
-      sentinel.execute(events_, subscriber.incarnation,
-                       [&sentinel, subscriber, text] { sentinel.hello(subscriber.link, text); });
-    });
-  }
-}
-
-void StrictWorld::serve(Process& server, const ClientLink& client, const sentinel::SendRequest& request) {
+void StrictWorld::serve(Server& server, const ClientLink& client, const sentinel::SendRequest& request) {
   using sentinel::Reply;
   using Kind = sentinel::Request::Kind;
   if (server.is_sentinel) return static_cast<SentinelProcess&>(server).serve(client, request);
@@ -537,25 +459,23 @@ void StrictWorld::serve(Process& server, const ClientLink& client, const sentine
 
 bool StrictWorld::crashes_now(SentinelProcess& process) {
   if (!faulty_time_ || crash_on_save_ == 0 || !chance(crash_on_save_)) return false;
-  note(fmt::format("s{} crashes at a save", process.index()));
+  note("s{} crashes at a save", process.index());
   process.crash();
-  events_.after(between(1, 3000), [this, &process, meant = process.incarnation] {
-    if (!process.up && process.incarnation == meant) process.start();
-  });
+  restart_later(process, between(1, 3000));
   return true;
 }
 
 void StrictWorld::noticed(SentinelProcess& process, const sentinel::Notice& notice) {
-  if (traced_) note(fmt::format("s{} {}", process.index(), notice.log_line()));
+  if (traced()) note("s{} {}", process.index(), notice.log_line());
 }
 
-void StrictWorld::sending(SentinelProcess& process, Process& server, const sentinel::Request& request) {
+void StrictWorld::sending(SentinelProcess& process, Server& server, const sentinel::Request& request) {
   using Kind = sentinel::Request::Kind;
   const bool routine = request.kind == Kind::ping || request.kind == Kind::info || request.kind == Kind::publish_hello;
-  if (!traced_ || routine || server.is_sentinel) return;
+  if (!traced() || routine || server.is_sentinel) return;
   std::string text;
   for (const auto& command : commands_of(request)) text += fmt::format(" {};", fmt::join(command, " "));
-  note(fmt::format("s{} -> {}:{}", process.index(), name_of(server), text));
+  note("s{} -> {}:{}", process.index(), name_of(server), text);
 }
 
 }  // namespace holdfast::simulation

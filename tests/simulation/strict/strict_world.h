@@ -13,8 +13,6 @@
 #include <vector>
 
 #include "common/base/random.h"
-#include "tests/simulation/kit/event_queue.h"
-#include "tests/simulation/sentinel/network.h"
 #include "tests/simulation/sentinel/sentinel_process.h"
 #include "tests/simulation/sentinel/surroundings.h"
 #include "tests/simulation/strict/invariants.h"
@@ -34,11 +32,9 @@ class StrictWorld final : public Surroundings {
     Millis down_after{1000};
     bool hasty = false;  // faults follow each other within one failover
   };
-  struct Outcome {
-    std::optional<std::string> failure;
+  struct Outcome : BasicOutcome {
     uint64_t epochs = 0, answered = 0, refused = 0;
     Nanos slowest_return{0};  // from the end of the faults to the next answered write
-    std::vector<std::string> trace;
   };
 
   StrictWorld(uint64_t seed, bool traced, Mistake mistake = Mistake::none);
@@ -51,9 +47,6 @@ class StrictWorld final : public Surroundings {
 
   // For the nodes.
   bool makes(Mistake mistake) const { return mistake_ == mistake; }
-  void note(std::string line);
-  Instant now() const { return events_.now(); }
-  bool chance(double probability) { return random_.chance(probability); }
   Nanos sync_time();
   StrictNode& node(size_t index) { return *nodes_[index]; }
   StrictNode* node_at(const Endpoint& address);
@@ -62,26 +55,16 @@ class StrictWorld final : public Surroundings {
   void begins(const StrictNode& primary, const node::PromoteOrder& order);
   // Returns whether this node loses its power in a moment.
   bool loses_power(StrictNode& node, double probability);
-  void tell_sentinels(StrictNode& node, const std::string& text);
 
   // --- Surroundings ---
-  EventQueue& events() override { return events_; }
-  Network& network() override { return *network_; }
-  RandomSource& random() override { return random_; }
   std::unique_ptr<PlantedFault> plant() const override { return fault_of(mistake_); }
-  const sentinel::Timings& timings() const override { return timings_; }
-  void fail(const std::string& text) override;
-  Process* process_at(const Endpoint& address) override;
-  void client_closed(SentinelProcess& client, Process& server, sentinel::LinkId link) override;
-  void server_vanished(Process& server) override;
-  void serve(Process& server, const ClientLink& client, const sentinel::SendRequest& request) override;
-  void reply(Process& server, const ClientLink& client, sentinel::RequestId id,
-             std::vector<sentinel::Reply> replies) override;
+  void serve(Server& server, const ClientLink& client, const sentinel::SendRequest& request) override;
   bool crashes_now(SentinelProcess& process) override;
   void saved(SentinelProcess& process, const sentinel::PersistentState& state) override;
   void voted(SentinelProcess&, const RunId&, sentinel::Epoch, const Endpoint&) override {}
   void noticed(SentinelProcess& process, const sentinel::Notice& notice) override;
-  void sending(SentinelProcess& process, Process& server, const sentinel::Request& request) override;
+  void sending(SentinelProcess& process, Server& server, const sentinel::Request& request) override;
+  void replying(Server& server, SentinelProcess& client, const std::vector<sentinel::Reply>& replies) override;
   void sentinel_crashed(SentinelProcess&) override {}
 
  private:
@@ -94,7 +77,6 @@ class StrictWorld final : public Surroundings {
   void crash(StrictNode& node, StrictNode::Crash how, bool silently, Nanos down_for);
   void forget_keeper(const SentinelProcess& keeper);
   StrictNode* newest_primary() const;
-  void cut_both_ways(size_t host, size_t other);
   void lose_two_primaries();
   void fail_over_on_busy_disks(SentinelProcess& leader);
   void change_list_unseen(const SentinelProcess& blind, StrictNode& victim);
@@ -102,21 +84,10 @@ class StrictWorld final : public Surroundings {
   void heal();
   void check_positions();
   bool agreed(std::string* why) const;
-  void drop_client(Process& server, const ClientLink& client);
-  Millis between(int64_t low, int64_t high) {
-    return Millis(low + static_cast<int64_t>(random_.below(static_cast<uint64_t>(high - low + 1))));
-  }
 
-  const bool traced_;
   const Mistake mistake_;
-  SeededRandom random_;
-  EventQueue events_;
-  sentinel::Timings timings_;
   Shape shape_;
-  std::unique_ptr<Network> network_;
   std::vector<std::unique_ptr<StrictNode>> nodes_;
-  std::vector<std::unique_ptr<SentinelProcess>> sentinels_;
-  std::map<Endpoint, Process*> by_address_;
   bool faulty_time_ = false;
   bool slow_disks_ = false;
   bool stops_successor_ = false;  // see lose_two_primaries()

@@ -1,29 +1,21 @@
-#include "tests/simulation/cluster/sockets.h"
+#include "tests/simulation/kit/sockets.h"
 
 #include <algorithm>
 
-namespace holdfast::cluster_simulation {
+namespace holdfast::simulation {
 
 namespace {
 
-constexpr Millis kRetransmit{100};
+constexpr Millis kSocketRetransmit{100};
 
 }  // namespace
-
-void Sockets::execute(Process& process, uint64_t incarnation, EventQueue::Action action) {
-  if (!process.up() || process.incarnation() != incarnation) return;
-  if (process.stalled_until <= events_.now()) return action();
-  events_.at(process.stalled_until, [this, &process, incarnation, action = std::move(action)]() mutable {
-    execute(process, incarnation, std::move(action));
-  });
-}
 
 Connection Sockets::connect(size_t client, size_t server) {
   const Connection connection = ++last_;
   Pair& pair = pairs_[connection];
-  pair.ends[0] = {.host = client, .incarnation = processes_[client]->incarnation(), .open = true, .to_it = {}};
+  pair.ends[0] = {.host = client, .incarnation = processes_[client]->incarnation, .open = true, .to_it = {}};
   pair.ends[1] = {.host = server, .incarnation = 0, .open = false, .to_it = {}};
-  events_.after(delay(), [this, connection] { handshake(connection); });
+  events_.after(network_.delay(), [this, connection] { handshake(connection); });
   return connection;
 }
 
@@ -36,20 +28,20 @@ void Sockets::handshake(Connection connection) {
     pairs_.erase(it);
     return;
   }
-  Process& target = *processes_[server.host];
-  if (!reaches(client.host, server.host) || !reaches(server.host, client.host) || !target.host_up()) {
-    events_.after(kRetransmit * 2, [this, connection] { handshake(connection); });
+  SocketProcess& target = *processes_[server.host];
+  if (!network_.connected(client.host, server.host) || target.vanished) {
+    events_.after(kSocketRetransmit * 2, [this, connection] { handshake(connection); });
     return;
   }
-  if (!target.up()) return end(connection, 0, true);
-  server.incarnation = target.incarnation();
+  if (!target.up) return end(connection, 0, true);
+  server.incarnation = target.incarnation;
   server.open = true;
-  execute(target, server.incarnation, [this, connection, &target, from = client.host] {
+  target.execute(events_, server.incarnation, [this, connection, &target, from = client.host] {
     if (pairs_.contains(connection)) target.accepted(connection, from);
   });
-  Process& source = *processes_[client.host];
-  events_.after(delay(), [this, connection, &source, incarnation = client.incarnation] {
-    execute(source, incarnation, [this, connection, &source] {
+  SocketProcess& source = *processes_[client.host];
+  events_.after(network_.delay(), [this, connection, &source, incarnation = client.incarnation] {
+    source.execute(events_, incarnation, [this, connection, &source] {
       const auto pair = pairs_.find(connection);
       if (pair != pairs_.end() && pair->second.ends[0].open) source.opened(connection);
     });
@@ -73,7 +65,7 @@ void Sockets::close(Connection connection, size_t by) {
 
 void Sockets::push(Connection connection, int to, Bytes bytes) {
   End& end = pairs_.at(connection).ends[to];
-  Instant when = events_.now() + delay();
+  Instant when = events_.now() + network_.delay();
   if (!end.to_it.empty()) when = std::max(when, end.to_it.back().first);
   end.to_it.emplace_back(when, std::move(bytes));
   if (end.pumped) return;
@@ -88,9 +80,9 @@ void Sockets::pump(Connection connection, int to) {
   End& source = it->second.ends[1 - to];
   target.pumped = false;
   if (target.to_it.empty()) return;
-  if (!reaches(source.host, target.host) || !processes_[target.host]->host_up()) {
+  if (!network_.reaches(source.host, target.host) || processes_[target.host]->vanished) {
     target.pumped = true;
-    events_.after(kRetransmit, [this, connection, to] { pump(connection, to); });
+    events_.after(kSocketRetransmit, [this, connection, to] { pump(connection, to); });
     return;
   }
   if (target.incarnation != 0 && is_gone(target)) {
@@ -105,8 +97,8 @@ void Sockets::pump(Connection connection, int to) {
   }
   if (bytes == nullptr) return end(connection, to, false);
   if (!target.open) return;
-  Process& process = *processes_[target.host];
-  execute(process, target.incarnation, [this, connection, to, &process, bytes] {
+  SocketProcess& process = *processes_[target.host];
+  process.execute(events_, target.incarnation, [this, connection, to, &process, bytes] {
     const auto pair = pairs_.find(connection);
     if (pair != pairs_.end() && pair->second.ends[to].open) process.received(connection, bytes);
   });
@@ -119,16 +111,16 @@ void Sockets::end(Connection connection, int which, bool refused) {
   const End end = it->second.ends[which];
   pairs_.erase(it);
   if (!end.open || is_gone(end)) return;
-  Process& process = *processes_[end.host];
-  execute(process, end.incarnation, [connection, &process, refused] { process.ended(connection, refused); });
+  SocketProcess& process = *processes_[end.host];
+  process.execute(events_, end.incarnation, [connection, &process, refused] { process.ended(connection, refused); });
 }
 
 void Sockets::crashed(const Process& process) {
-  if (!process.host_up()) return;
+  if (process.vanished) return;
   for (auto& [connection, pair] : pairs_) {
     for (int which = 0; which < 2; ++which) {
       End& end = pair.ends[which];
-      if (end.host != process.host() || !end.open) continue;
+      if (end.host != process.host || !end.open) continue;
       end.open = false;
       push(connection, 1 - which, nullptr);
     }
@@ -144,9 +136,9 @@ void Sockets::reset_any() {
   pairs_.erase(it);
   for (const End& end : pair.ends) {
     if (!end.open || is_gone(end)) continue;
-    Process& process = *processes_[end.host];
-    execute(process, end.incarnation, [connection, &process] { process.ended(connection, false); });
+    SocketProcess& process = *processes_[end.host];
+    process.execute(events_, end.incarnation, [connection, &process] { process.ended(connection, false); });
   }
 }
 
-}  // namespace holdfast::cluster_simulation
+}  // namespace holdfast::simulation

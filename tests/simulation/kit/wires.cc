@@ -1,28 +1,23 @@
-#include "tests/simulation/replication/wire.h"
+#include "tests/simulation/kit/wires.h"
 
 #include <algorithm>
 
-namespace holdfast::replication_simulation {
+namespace holdfast::simulation {
 
 namespace {
 
 constexpr size_t kPiece = 8192;
-constexpr Millis kRetransmit{50};
+constexpr Millis kWireRetransmit{50};
 constexpr double kSilent = 0.3;  // the chance that a side is not told of an end
 
 }  // namespace
 
-Nanos Wires::delay() {
-  if (slow_ && random_.chance(0.1)) return Millis(random_.below(300));
-  return Micros(100 + random_.below(900));
-}
-
 WireId Wires::connect(size_t from, size_t to) {
   const WireId id = next_++;
   Wire& wire = wires_[id];
-  wire.member[0] = from;
-  wire.member[1] = to;
-  events_.after(delay(), [this, id] { establish(id); });
+  wire.host[0] = from;
+  wire.host[1] = to;
+  events_.after(network_.delay(), [this, id] { establish(id); });
   return id;
 }
 
@@ -30,9 +25,9 @@ void Wires::establish(WireId id) {
   const auto it = wires_.find(id);
   if (it == wires_.end() || !it->second.open[0]) return;
   Wire& wire = it->second;
-  const size_t from = wire.member[0], to = wire.member[1];
-  if (!reaches(from, to) || !reaches(to, from)) {
-    events_.after(kRetransmit, [this, id] { establish(id); });
+  const size_t from = wire.host[0], to = wire.host[1];
+  if (!network_.connected(from, to)) {
+    events_.after(kWireRetransmit, [this, id] { establish(id); });
     return;
   }
   WireEnd* server = end_of_(to);
@@ -75,16 +70,16 @@ size_t Wires::in_flight(WireId id, size_t from) const {
   return it == wires_.end() ? 0 : it->second.towards[1 - side_of(it->second, from)].bytes.size();
 }
 
-size_t Wires::other(WireId id, size_t member) const {
+size_t Wires::other(WireId id, size_t host) const {
   const Wire& wire = wires_.at(id);
-  return wire.member[1 - side_of(wire, member)];
+  return wire.host[1 - side_of(wire, host)];
 }
 
 void Wires::schedule(WireId id, int side) {
   Pipe& pipe = wires_[id].towards[side];
   if (pipe.scheduled) return;
   pipe.scheduled = true;
-  events_.after(delay(), [this, id, side] { deliver(id, side); });
+  events_.after(network_.delay(), [this, id, side] { deliver(id, side); });
 }
 
 void Wires::deliver(WireId id, int side) {
@@ -93,16 +88,16 @@ void Wires::deliver(WireId id, int side) {
   Wire& wire = it->second;
   Pipe& pipe = wire.towards[side];
   pipe.scheduled = false;
-  const size_t to = wire.member[side], from = wire.member[1 - side];
+  const size_t to = wire.host[side], from = wire.host[1 - side];
   if (!wire.open[side]) {
     pipe.bytes.clear();
     forget_if_over(id);
     return;
   }
   if (pipe.silent) return;
-  if (!reaches(from, to)) {
+  if (!network_.reaches(from, to)) {
     pipe.scheduled = true;
-    events_.after(kRetransmit, [this, id, side] { deliver(id, side); });
+    events_.after(kWireRetransmit, [this, id, side] { deliver(id, side); });
     return;
   }
   WireEnd* end = end_of_(to);
@@ -144,10 +139,10 @@ bool Wires::cut_one() {
   return true;
 }
 
-void Wires::member_vanished(size_t member) {
+void Wires::process_crashed(size_t host) {
   for (auto& [id, wire] : wires_) {
     for (const int side : {0, 1}) {
-      if (wire.member[side] != member || !wire.open[side]) continue;
+      if (wire.host[side] != host || !wire.open[side]) continue;
       wire.open[side] = false;
       Pipe& pipe = wire.towards[1 - side];
       truncate(pipe);
@@ -158,4 +153,4 @@ void Wires::member_vanished(size_t member) {
   }
 }
 
-}  // namespace holdfast::replication_simulation
+}  // namespace holdfast::simulation

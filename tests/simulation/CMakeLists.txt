@@ -1,0 +1,34 @@
+# The four simulators and the kit that they share. See docs/internals/simulators.md.
+
+function(simulation_library name)
+  cmake_parse_arguments(ARG "" "" "SOURCES;LIBRARIES" ${ARGN})
+  add_library(${name} STATIC ${ARG_SOURCES})
+  target_precompile_headers(${name} REUSE_FROM holdfast_pch_test)
+  target_link_libraries(${name} PUBLIC ${ARG_LIBRARIES})
+endfunction()
+
+# Builds test_<name> from the sources of a directory, except those that are part of the simulated_sentinels library.
+function(simulator name directory)
+  file(GLOB sources CONFIGURE_DEPENDS RELATIVE ${CMAKE_CURRENT_SOURCE_DIR} ${directory}/*.cc)
+  list(REMOVE_ITEM sources ${sentinel_sources})
+  add_executable(test_${name} ${sources})
+  target_precompile_headers(test_${name} REUSE_FROM holdfast_pch_test)
+  target_link_libraries(test_${name} PRIVATE simulation_kit ${ARGN} GTest::gtest_main)
+  gtest_discover_tests(test_${name} ${discovery} TEST_PREFIX ${name}. PROPERTIES TIMEOUT 3600)
+endfunction()
+
+simulation_library(simulation_kit SOURCES kit/network.cc kit/seeds.cc kit/simulation.cc kit/sockets.cc kit/wires.cc
+                   LIBRARIES common_base common_time GTest::gtest)
+
+# The sentinel processes, and data nodes as they see them. The strict simulator uses these too.
+set(sentinel_sources sentinel/data_node.cc sentinel/planted_faults.cc sentinel/sentinel_process.cc sentinel/surroundings.cc)
+simulation_library(simulated_sentinels SOURCES ${sentinel_sources}
+                   LIBRARIES simulation_kit tests_support sentinel_core sentinel_state)
+
+simulator(simulation sentinel simulated_sentinels)
+simulator(replication_simulation replication node_replication node_role common_resp)
+simulator(strict_simulation strict simulated_sentinels node_strict)
+simulator(cluster_simulation cluster node_cluster_core)
+
+# The kit's own tests are too small for a binary of their own.
+target_sources(test_simulation PRIVATE kit/kit_test.cc)
