@@ -165,10 +165,10 @@ struct Mistake {
 
 const Mistake kMistakes[] = {
     {"VotesTwice", votes_twice, {"voted twice", "two leaders"}},
-    {"ForgetsVotesOnRestart", forgets_votes, {"voted twice", "two leaders"}},
+    {"ForgetsVotesOnRestart", forgets_votes, {"voted twice", "two leaders"}, 700},
     {"DoesNotReadItsJournal", ignores_journal, {"voted", "two leaders", "configuration epoch"}},
     {"MajorityOneShort", needs_one_vote_less, {"two leaders", "promotes in epoch"}},
-    {"CountsTheSharedEpoch", asks_in_shared_epoch, {"promotes in epoch", "two leaders", "before that was saved"}},
+    {"CountsTheSharedEpoch", asks_in_shared_epoch, {"promotes in epoch", "two leaders", "before that was saved"}, 330},
     {"SharesASpentEpoch", asks_in_spent_epoch, {"voted twice", "two leaders"}},
     {"ForcesWithoutVotes", forces_without_votes, {"promotes in epoch", "two leaders"}},
     {"AnswersBeforeItSaves", answers_before_save, {"before that was saved"}},
@@ -177,7 +177,7 @@ const Mistake kMistakes[] = {
     {"IgnoresPriorityAndOffset", prefers_worst_replica, {"chose"}},
     {"AdoptsOlderConfigurations", adopts_older, {"went back", "configuration epoch"}},
     {"MakesTheNewPrimaryFollowItself", moves_primary_too, {"told to follow itself"}},
-    {"NeverTriesAgain", never_tries_again, {"no agreement"}, 540},
+    {"NeverTriesAgain", never_tries_again, {"no agreement"}, 1265},
     {"CallsAnyRestartEmpty", calls_restarts_empty, {"is said to be empty"}},
     {"AnnouncesWhatIsNotSaved", announces_unsaved, {"announced"}},
 };
