@@ -32,8 +32,8 @@ holdfast_library(node/role DEPENDS common/base common/time common/resp common/he
 holdfast_library(node/transactions DEPENDS common/memory common/time node/keyspace)
 holdfast_library(node/tracking ASIO DEPENDS common/base common/time common/command common/session common/server
                  node/keyspace)
-holdfast_library(node/metrics DEPENDS common/base common/time common/config common/metrics common/http
-                 node/cluster/core)
+holdfast_library(node/metrics DEPENDS common/base common/time common/config common/metrics common/http node/cluster/core
+                 node/replication)
 holdfast_library(node/page DEPENDS common/metrics common/http common/page node/metrics)
 holdfast_library(node/background DEPENDS common/base common/time)
 holdfast_library(node/options DEPENDS common/base common/config node/cluster/routing node/keyspace node/eviction
@@ -66,16 +66,16 @@ holdfast_library(node/io/replication ASIO DEPENDS common/base common/memory comm
 holdfast_library(node/io/role ASIO DEPENDS common/base common/time common/fs common/log common/process common/hello
                  common/net common/session node/replication node/role node/io/replication)
 holdfast_library(node/io/process ASIO DEPENDS common/base common/memory common/time common/fs common/log common/process
-                 common/config common/hello common/tls node/cluster/core node/snapshot node/replication node/role
-                 node/metrics node/options node/engine node/io/background node/io/persistence)
+                 common/config common/hello common/tls common/http node/cluster/core node/snapshot node/replication
+                 node/role node/metrics node/page node/options node/engine node/commands/server node/io/background
+                 node/io/persistence node/io/role)
 holdfast_library(node/io/cluster ASIO DEPENDS common/base common/time common/fs common/log common/resp common/process
                  common/config common/net common/server node/cluster/slots node/cluster/wire node/cluster/core
                  node/options node/engine node/io/role node/io/process)
 holdfast_library(node/io ASIO DEPENDS common/base common/time common/fs common/log common/process common/config
-                 common/metrics common/net common/tls common/http common/server common/handlers node/cluster/core
-                 node/tracking node/metrics node/page node/background node/options node/engine node/commands/server
-                 node/commands node/io/background node/io/persistence node/io/replication node/io/role node/io/process
-                 node/io/cluster)
+                 common/net common/tls common/http common/server common/handlers node/tracking node/background
+                 node/options node/engine node/commands node/io/background node/io/persistence node/io/replication
+                 node/io/role node/io/process node/io/cluster)
 
 if(EXISTS ${CMAKE_CURRENT_SOURCE_DIR}/main.cc)
   add_executable(holdfast-node main.cc)

@@ -131,7 +131,7 @@ groups:
           runbook_url: "file:///usr/share/doc/holdfast/operating/alerts.md#holdfaststatenotsaved"
 
       - alert: HoldfastWritesRefused
-        expr: holdfast_writes_refused == 1
+        expr: holdfast_writes_refused{reason!~"cluster|loading"} == 1
         for: 10s
         labels: {severity: critical}
         annotations:

@@ -43,9 +43,19 @@ bool Admission::find_unhindered(const server::Session& session, const command::C
     return false;
   }
   if (node_.config().max_memory_bytes != 0 && node_.evictor().wanted()) return false;
-  if ((flags & (command::kWrite | command::kFailsWithDisk)) == 0) return true;
-  return !node_.persistence().write_refusal() && node_.replication().enough_good_replicas() &&
-         !node_.replication().isolated(node_.server().now());
+  return (flags & (command::kWrite | command::kFailsWithDisk)) == 0 || write_status().accepted();
+}
+
+WriteStatus Admission::write_status() const {
+  return node_.replication()
+      .write_status(node_.server().now())
+      .add(Obstacle::loading, node_.loading_in_place())
+      .add(Obstacle::read_only, node_.is_replica() && node_.config().replica_read_only)
+      .add(Obstacle::busy, !busy_.empty())
+      .add(Obstacle::cluster_down, node_.cluster() != nullptr && !node_.cluster()->table().ok())
+      .add(Obstacle::memory, node_.evictor().exhausted())
+      .add(Obstacle::disk, node_.persistence().write_refusal().has_value())
+      .add(Obstacle::paused, node_.server().paused() >= server::Pause::writes);
 }
 
 // The one list of refusals, in Redis's order. A script is judged in the same order, but for a stale replica's data,
@@ -78,24 +88,26 @@ std::optional<std::string> Admission::refusal(const Request& request) {
                                                                                       request.flags, request.args);
     if (redirected) return redirected;
   }
-  if (client) {
-    if (out_of_memory(request, in_multi)) return std::string(kOutOfMemory);
-    if (replication.recovering() && !spec.has(command::kLoading | command::kWhileRecovering)) {
-      return std::string(kRecoveringError);
-    }
+  const bool takes_memory = needs_memory(request, in_multi);
+  if (config.max_memory_bytes != 0 && (client || takes_memory)) node_.evictor().make_room();
+  // Reading the status may disconnect the writers of an isolated primary, so a script that has begun to write skips it.
+  const bool concerned = client || takes_memory || (request.flags & command::kWrite) != 0;
+  const WriteStatus status = concerned ? write_status() : WriteStatus();
+  const bool out_of_memory = takes_memory && status.has(Obstacle::memory);
+  if (client && out_of_memory) return std::string(kOutOfMemory);
+  if (client && status.has(Obstacle::recovering) && !spec.has(command::kLoading | command::kWhileRecovering)) {
+    return std::string(kRecoveringError);
   }
-  if (auto refused = refusal_to_write(request)) return refused;
-  if (!client) return out_of_memory(request, in_multi) ? std::optional(std::string(kOutOfMemory)) : std::nullopt;
+  if (auto refused = refusal_to_write(request, status)) return refused;
+  if (!client) return out_of_memory ? std::optional(std::string(kOutOfMemory)) : std::nullopt;
   if (auto refused = server::refusal_while_subscribed(request.session, request.command)) return refused;
   if (stale) return std::string(kMasterDown);
-  if (node_.loading_in_place() && needs_data(request)) return std::string(kLoadingError);
+  if (status.has(Obstacle::loading) && needs_data(request)) return std::string(kLoadingError);
   if (node_.loading() && !node_.loading_in_place() && (request.flags & command::kNoAsyncLoading) != 0) {
     return std::string(kLoadingError);
   }
-  if (!busy_.empty() && !spec.has(command::kAllowBusy)) return busy_;
-  if (replication.writes() == Replication::Writes::refused && shows_unconfirmed(request)) {
-    return std::string(kUnconfirmedValue);
-  }
+  if (status.has(Obstacle::busy) && !spec.has(command::kAllowBusy)) return busy_;
+  if (status.has(Obstacle::unconfirmed) && shows_unconfirmed(request)) return std::string(kUnconfirmedValue);
   return std::nullopt;
 }
 
@@ -153,7 +165,7 @@ std::optional<std::string> Admission::redirection(const Request& request) const 
   return fmt::format("REDIRECT {}:{}", primary.host, primary.port);
 }
 
-std::optional<std::string> Admission::refusal_to_write(const Request& request) const {
+std::optional<std::string> Admission::refusal_to_write(const Request& request, WriteStatus status) const {
   const command::CommandSpec& spec = *request.command.spec;
   const bool client = request.from == Request::From::client;
   const bool writes = (request.flags & command::kWrite) != 0;
@@ -164,19 +176,17 @@ std::optional<std::string> Admission::refusal_to_write(const Request& request) c
       spec.has(command::kWrite | command::kMayReplicate)) {
     return "ERR Write commands are not allowed from read-only scripts.";
   }
-  const bool replica = node_.is_replica();
   // Comes before the check of the disk: client libraries look for the new primary only after READONLY.
-  if (writes && replica && node_.config().replica_read_only) return std::string(kReadOnly);
-  if (writes || (client && spec.has(command::kFailsWithDisk))) {
-    if (const auto& text = node_.persistence().write_refusal()) return *text;
+  if (writes && status.has(Obstacle::read_only)) return std::string(kReadOnly);
+  if (status.has(Obstacle::disk) && (writes || (client && spec.has(command::kFailsWithDisk)))) {
+    return node_.persistence().write_refusal();
   }
-  if (!writes || replica) return std::nullopt;
+  if (!writes || node_.is_replica()) return std::nullopt;
   // A write that a script would make cannot wait.
-  const Replication::Writes taken = node_.replication().writes();
-  const bool cannot_wait = taken == Replication::Writes::held && request.from == Request::From::script;
-  if (taken == Replication::Writes::refused || cannot_wait) return std::string(kUnconfirmed);
-  if (!node_.replication().enough_good_replicas()) return std::string(kNoReplicas);
-  if (node_.replication().isolated(node_.server().now())) return std::string(kIsolated);
+  const bool cannot_wait = status.has(Obstacle::fenced, Obstacle::draining) && request.from == Request::From::script;
+  if (status.has(Obstacle::unconfirmed) || cannot_wait) return std::string(kUnconfirmed);
+  if (status.has(Obstacle::min_replicas)) return std::string(kNoReplicas);
+  if (status.has(Obstacle::isolated)) return std::string(kIsolated);
   return std::nullopt;
 }
 
@@ -188,13 +198,9 @@ bool Admission::needs_data(const Request& request) const {
   return cluster == nullptr || !cluster->joined() || !node_.is_replica() || request.command.spec->group != "cluster";
 }
 
-bool Admission::out_of_memory(const Request& request, bool in_multi) {
-  if (node_.config().max_memory_bytes == 0) return false;
-  // Queued commands take memory too, whatever they do; the commands that end MULTI stay allowed.
-  const bool needs_memory =
-      (request.flags & command::kDenyOom) != 0 || (in_multi && !request.command.spec->has(command::kNeverQueued));
-  if (request.from != Request::From::client && !needs_memory) return false;
-  return node_.evictor().make_room() == Evictor::Outcome::nothing_left && needs_memory;
+// Queued commands take memory too, whatever they do; the commands that end MULTI stay allowed.
+bool Admission::needs_memory(const Request& request, bool in_multi) {
+  return (request.flags & command::kDenyOom) != 0 || (in_multi && !request.command.spec->has(command::kNeverQueued));
 }
 
 bool Admission::paused(const server::Session& session, uint64_t flags, std::span<const std::string_view> args) const {
@@ -207,7 +213,7 @@ bool Admission::paused(const server::Session& session, uint64_t flags, std::span
     case server::Server::Pause::data: {
       // The order that ends this pause comes behind the sentinel's hellos.
       const bool hello = args.size() == 3 && iequals(args[0], "publish") && args[1] == kHelloChannel;
-      if (hello || node_.replication().writes() != Replication::Writes::held) return false;
+      if (hello || !write_status().has(Obstacle::fenced, Obstacle::draining)) return false;
       break;
     }
     case server::Server::Pause::writes:

@@ -10,6 +10,7 @@
 
 #include "common/command/command_table.h"
 #include "common/session/session.h"
+#include "node/replication/write_status.h"
 #include "node/scripting/script_flags.h"
 
 namespace holdfast::node {
@@ -40,6 +41,9 @@ class Admission {
   }
   // Returns the last result of unhindered().
   bool was_unhindered() const { return unhindered_; }
+
+  // Returns whether this node accepts writes now. Memory counts as of the last Evictor::make_room().
+  WriteStatus write_status() const;
 
   // A command that somebody wants to run.
   struct Request {
@@ -80,14 +84,14 @@ class Admission {
   // by the permissions of its user; because this node takes no writes.
   std::optional<std::string> refusal_by_row(const Request& request, bool in_multi) const;
   std::optional<std::string> refusal_by_user(const Request& request, bool in_multi) const;
-  std::optional<std::string> refusal_to_write(const Request& request) const;
+  std::optional<std::string> refusal_to_write(const Request& request, WriteStatus status) const;
   bool shows_unconfirmed(const Request& request) const;
   // Returns the word that sends a client to this replica's primary (CLIENT CAPA redirect), or nullopt.
   std::optional<std::string> redirection(const Request& request) const;
   // Returns whether a load of the data set refuses this command of a client.
   bool needs_data(const Request& request) const;
-  // Frees memory if there is too little. Returns true if that failed and this command would need more.
-  bool out_of_memory(const Request& request, bool in_multi);
+  // Returns whether this request is refused while memory is full.
+  static bool needs_memory(const Request& request, bool in_multi);
 
   bool find_unhindered(const server::Session& session, const command::CommandInfo& command) const;
 

@@ -29,6 +29,7 @@ class Evictor {
   // Evicts keys while the data set is over the limit. Evicts nothing in the middle of a transaction or a script, and
   // then returns the result from before it.
   Outcome make_room();
+  bool exhausted() const { return outcome_ == Outcome::nothing_left; }  // as of the last make_room()
   // To be called after maxmemory has changed. Begins to evict in the background, not at once, since CONFIG SET may be a
   // command of a transaction.
   void limit_changed();

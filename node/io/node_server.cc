@@ -13,21 +13,16 @@
 #include "common/config/exit_code.h"
 #include "common/handlers/renamed_commands.h"
 #include "common/log/log.h"
-#include "common/metrics/info_text.h"
 #include "common/process/process.h"
 #include "common/server/client_settings.h"
 #include "common/server/process_title.h"
 #include "node/background/effective_hz.h"
-#include "node/cluster/core/reports.h"
 #include "node/commands/all_commands.h"
-#include "node/commands/server/info.h"
 #include "node/engine/active_expiry.h"
 #include "node/engine/blocking.h"
 #include "node/engine/commit_gate.h"
 #include "node/engine/statistics.h"
 #include "node/io/process/settings.h"
-#include "node/metrics/node_health.h"
-#include "node/page/node_page.h"
 #include "node/tracking/invalidations.h"
 
 namespace holdfast::node {
@@ -41,23 +36,6 @@ constexpr double kCollectingShare = 0.1;  // for the garbage of scripts
 RunId new_run_id() {
   SeededRandom random(system_random());
   return RunId::random(random);
-}
-
-// Returns how many bytes of the primary's stream a replica has received and not yet applied. The replica cannot know
-// what else the primary has written; the link notices a silent primary.
-std::optional<uint64_t> unapplied_bytes(std::string_view info_text) {
-  const metrics::InfoText info(info_text);
-  const auto read = info.number("slave_read_repl_offset"), applied = info.number("slave_repl_offset");
-  if (!read || !applied) return std::nullopt;
-  return static_cast<uint64_t>(std::max(*read - *applied, 0.0));
-}
-
-void note_sync(NodeHealth& health, std::string_view info_text) {
-  const metrics::InfoText info(info_text);
-  if (info.number("master_sync_in_progress").value_or(0) == 0) return;
-  health.sync_read_bytes = static_cast<uint64_t>(info.number("master_sync_read_bytes").value_or(0));
-  const double total = info.number("master_sync_total_bytes").value_or(0);
-  if (total > 0) health.sync_total_bytes = static_cast<uint64_t>(total);
 }
 
 }  // namespace
@@ -97,13 +75,7 @@ NodeServer::NodeServer(NodeOptions& options, config::Registry& registry, std::st
   if (cluster_ != nullptr) cluster_->attach(node_);
   config_.attach(node_);
   persistence_.attach(node_, snapshots_);
-  server_.on_turn_end([this] {
-    node_.end_turn();
-    persistence_.flush_aof();
-    replication_.end_turn();
-    node_.commit_gate().end_turn({persistence_.aof_offset(), static_cast<uint64_t>(replication_.changes_end() + 1)},
-                                 node_.in_transaction());
-  });
+  server_.on_turn_end([this] { end_turn(); });
   process_.attach(node_, persistence_);
   replication_host_.attach(node_, persistence_, snapshots_);
   replication_host_.on_primary_change([this](const auto& primary) { options_.replicaof = primary; });
@@ -406,6 +378,15 @@ void NodeServer::register_changes() {
   });
 }
 
+// Passes this turn's writes to the AOF and to the replicas before their replies leave.
+void NodeServer::end_turn() {
+  node_.end_turn();
+  persistence_.flush_aof();
+  replication_.end_turn();
+  node_.commit_gate().end_turn({persistence_.aof_offset(), static_cast<uint64_t>(replication_.changes_end() + 1)},
+                               node_.in_transaction());
+}
+
 void NodeServer::start_ticking() {
   hz_ = effective_hz(options_.hz, options_.dynamic_hz, server_.connections().size());
   node_.set_hz(hz_);
@@ -423,7 +404,7 @@ void NodeServer::tick() {
   // The delay of the tick is the time for which the loop was busy with something else.
   const Instant now = server_.refresh_now();
   const Nanos late = now - tick_due_;
-  if (late >= Millis(1)) stalls_.observe(late);
+  if (late >= Millis(1)) publisher_.note_stall(late);
   if (!node_.loading_in_place()) node_.tick();
   if (node_.active_expiry().running()) background_.want(expiry_, ExpiryCycle::share(options_.engine.expire_effort));
   if (node_.invalidations().must_tidy()) background_.want(tracked_keys_, kTidyingShare);
@@ -445,57 +426,11 @@ void NodeServer::start_publishing() {
   publish_timer_.cancel();
   if (http_waits_) (void)start_http();
   if (options_.http_port == 0 || (http_ == nullptr && !http_waits_)) return;
-  if (http_ != nullptr) publish_facts();
+  if (http_ != nullptr) publisher_.publish(*http_, started_, process_.shutting_down());
   publish_timer_.expires_after(kPublishPeriod);
   publish_timer_.async_wait([this](boost::system::error_code error) {
     if (!error) start_publishing();
   });
-}
-
-void NodeServer::publish_facts() {
-  auto facts = std::make_shared<NodeFacts>();
-  NodeHealth& health = facts->health;
-  health.isolated = replication_.isolated(clock_.now());
-  health.role = replication_.role().replica ? NodeHealth::Role::replica : NodeHealth::Role::primary;
-  health.loading = node_.loading_in_place() || replication_.recovering();
-  health.started = started_;
-  health.stopping = process_.shutting_down();
-  health.link_up = replication_.link_up();
-  // Received data is applied at once, and only the primary knows what has not arrived yet.
-  if (health.link_up) health.lag_bytes = 0;
-  health.accepts_writes = !persistence_.write_refusal() && replication_.enough_good_replicas();
-  if (const auto& loading = node_.loading(); loading && loading->total_bytes > 0) {
-    health.loading_progress = static_cast<double>(loading->loaded_bytes) / static_cast<double>(loading->total_bytes);
-  }
-  const std::string_view everything[] = {"everything"};
-  facts->info = info_text(node_, everything);
-  facts->databases = node_.keys().database_count();
-  if (cluster_ != nullptr) {
-    facts->info += cluster::info_text(cluster_->cluster());
-    facts->cluster = cluster_facts(cluster_->table());
-  }
-  facts->disk_refuses = persistence_.write_refusal().has_value();
-  facts->replicas_refuse = !replication_.enough_good_replicas();
-  if (node_.is_replica() && health.link_up && !replication_.recovering())
-    health.lag_bytes = unapplied_bytes(facts->info);
-  if (node_.is_replica()) note_sync(health, facts->info);
-  latencies_.fill(*facts, node_, clock_.now());
-  facts->io_threads = options_.io_threads;
-  facts->output_buffer_limits = options_.client_output_buffer_limit;
-  facts->aof_fsync = persistence_.fsync_durations();
-  facts->event_loop_stall = stalls_;
-  facts->strict_commit = replication_.commit_times();
-  facts->state_save_errors = persistence_.failures();
-  if (options_.uses_tls()) facts->certificate_validity = tls_.certificate_validity();
-  if (const auto running = snapshots_.running()) {
-    const char* kind = *running == SnapshotPurpose::rdb_file   ? "rdb"
-                       : *running == SnapshotPurpose::aof_base ? "aof"
-                                                               : "sync";
-    facts->snapshot_progress.emplace_back(kind, snapshots_.keys_done().ratio().value_or(0));
-  }
-  const auto snapshot = node_snapshot(facts);
-  add_page(*snapshot, facts);
-  http_->publish(snapshot);
 }
 
 void NodeServer::wait_for_signals() {

@@ -30,11 +30,10 @@
 #include "node/io/persistence/persistence_driver.h"
 #include "node/io/persistence/snapshot_runner.h"
 #include "node/io/process/config_driver.h"
-#include "node/io/process/latency_facts.h"
+#include "node/io/process/facts_publisher.h"
 #include "node/io/process/process_driver.h"
 #include "node/io/replication/replication_host.h"
 #include "node/io/role/role_driver.h"
-#include "node/metrics/node_facts.h"
 #include "node/options/node_options.h"
 
 namespace holdfast::node {
@@ -72,8 +71,8 @@ class NodeServer {
   std::vector<config::LateMistake> load_access();
   void start_ticking();
   void tick();
+  void end_turn();
   void start_publishing();
-  void publish_facts();
   void wait_for_signals();
   void log_ready() const;
 
@@ -113,8 +112,7 @@ class NodeServer {
   bool interrupted_ = false;
   bool few_clients_fit_ = false;  // beside the cluster's links
   Result<> cluster_joined_;
-  metrics::LatencyHistogram stalls_;
-  LatencyFacts latencies_;
+  FactsPublisher publisher_{{options_, node_, replication_, persistence_, snapshots_, tls_}};
   Instant tick_due_;
   int hz_ = 10;  // in effect
 };

@@ -15,22 +15,23 @@
 #include "common/metrics/latency_histogram.h"
 #include "common/time/wall_span.h"
 #include "node/metrics/cluster_facts.h"
+#include "node/replication/write_status.h"
 
 namespace holdfast::node {
 
 struct NodeHealth {
   enum class Role : uint8_t { primary, replica };
   Role role = Role::primary;
-  bool loading = false;        // reading the data set from disk, or from a primary into an empty data set
-  bool started = false;        // the load at start-up is over (it stays true)
-  bool stopping = false;       // SHUTDOWN has begun
-  bool link_up = false;        // a replica's link to its primary
-  bool accepts_writes = true;  // false after a failed save or log write (MISCONF), or below min-replicas-to-write
-  bool isolated = false;       // a primary that refuses writes because it is cut off
+  bool started = false;   // the load at start-up is over (it stays true)
+  bool stopping = false;  // SHUTDOWN has begun
+  bool link_up = false;   // a replica's link to its primary
+  WriteStatus writes;
   std::optional<uint64_t> lag_bytes;       // a replica's distance behind its primary; nullopt if unknown
   std::optional<double> loading_progress;  // 0 to 1, while loading
   // While a full sync is received: the bytes that have come, and their total if the primary tells it.
   std::optional<uint64_t> sync_read_bytes, sync_total_bytes;
+
+  bool loading() const { return writes.has(Obstacle::loading, Obstacle::recovering); }
 };
 
 // The last time that an event took longer than latency-monitor-threshold.
@@ -52,9 +53,6 @@ struct CommandLatencies {
 
 struct NodeFacts {
   NodeHealth health;
-  // Whether this node refuses writes, or would as a primary: after a failed save or log write (MISCONF); below
-  // min-replicas-to-write, or while too few copies could confirm them in strict mode (NOREPLICAS).
-  bool disk_refuses = false, replicas_refuse = false;
   std::string info;    // the text of INFO everything, and of CLUSTER INFO in a cluster
   int databases = 16;  // redis_db_keys has a series for each
   std::optional<int64_t> slowlog_length;

@@ -2,7 +2,7 @@
 
 #include <nlohmann/json.hpp>
 
-#include "common/base/text.h"
+#include "common/config/values.h"
 #include "node/metrics/node_metrics.h"
 
 namespace holdfast::node {
@@ -10,30 +10,10 @@ namespace {
 
 using Role = NodeHealth::Role;
 
-// A size as redis.conf writes it: 10mb is 10*1024*1024, 10m is 10*1000*1000.
-std::optional<uint64_t> parse_size(std::string_view text) {
-  size_t digits = 0;
-  while (digits < text.size() && text[digits] >= '0' && text[digits] <= '9') ++digits;
-  const auto number = parse_uint64(text.substr(0, digits));
-  if (!number) return std::nullopt;
-  const std::string unit = to_lower(text.substr(digits));
-  uint64_t scale = 0;
-  if (unit.empty() || unit == "b") scale = 1;
-  if (unit == "k") scale = 1000;
-  if (unit == "kb") scale = 1024;
-  if (unit == "m") scale = 1000 * 1000;
-  if (unit == "mb") scale = 1024 * 1024;
-  if (unit == "g") scale = 1000 * 1000 * 1000;
-  if (unit == "gb") scale = 1024 * 1024 * 1024;
-  uint64_t size = 0;
-  if (scale == 0 || __builtin_mul_overflow(*number, scale, &size)) return std::nullopt;
-  return size;
-}
-
 // Returns why the node serves no clients at all; empty if it does.
 std::string why_unavailable(const NodeHealth& facts, const http::Request& request) {
   if (facts.stopping) return "shutting down";
-  if (facts.loading) return "loading the data set";
+  if (facts.loading()) return "loading the data set";
   if (request.snapshot_age > kSilent)
     return "the event loop has not answered for " + std::to_string(request.snapshot_age.count()) + " ms";
   return "";
@@ -51,7 +31,7 @@ std::string why_not_replica(const NodeHealth& facts, std::optional<uint64_t> mos
 std::string why_not(HealthCheck check, const NodeHealth& facts, const http::Request& request,
                     std::optional<uint64_t> most_lag) {
   const std::string unavailable = why_unavailable(facts, request);
-  const bool hung = request.snapshot_age > kHung && !facts.loading;
+  const bool hung = request.snapshot_age > kHung && !facts.loading();
   const bool out_of_step = facts.role == Role::replica && !facts.link_up;
   switch (check) {
     case HealthCheck::live:
@@ -65,11 +45,12 @@ std::string why_not(HealthCheck check, const NodeHealth& facts, const http::Requ
   switch (check) {
     case HealthCheck::primary:
       if (facts.role == Role::replica) return "this is a replica";
-      return facts.isolated ? "cut off, and perhaps replaced" : "";
+      return facts.writes.may_be_replaced() ? "cut off, and perhaps replaced" : "";
     case HealthCheck::replica:
       return why_not_replica(facts, most_lag);
     case HealthCheck::health:
-      return facts.role == Role::primary && (!facts.accepts_writes || facts.isolated) ? "writes are refused" : "";
+      if (facts.role == Role::replica) return "";
+      return facts.writes.refused() || facts.writes.may_be_replaced() ? "writes are refused" : "";
     default:  // read_only, ready
       return out_of_step ? "the link to the primary is down" : "";
   }
@@ -80,14 +61,14 @@ std::string why_not(HealthCheck check, const NodeHealth& facts, const http::Requ
 http::Response node_health(HealthCheck check, const NodeHealth& facts, const http::Request& request) {
   std::optional<uint64_t> most_lag;
   if (const auto lag = request.parameter("lag"); lag && check == HealthCheck::replica) {
-    most_lag = parse_size(*lag);
+    if (!lag->empty()) most_lag = config::parse_memory(*lag);
     if (!most_lag) return http::error_response(400, "lag must be a size such as 10mb");
   }
   const std::string reason = why_not(check, facts, request, most_lag);
   nlohmann::ordered_json body = {{"status", reason.empty() ? "ok" : "unavailable"},
                                  {"role", facts.role == Role::primary ? "primary" : "replica"}};
   if (!reason.empty()) body["reason"] = reason;
-  if (facts.loading) body["loading"] = facts.loading_progress.value_or(0);
+  if (facts.loading()) body["loading"] = facts.loading_progress.value_or(0);
   if (facts.role == Role::replica) {
     body["link"] = facts.link_up ? "up" : "down";
     if (facts.lag_bytes) body["lag_bytes"] = *facts.lag_bytes;

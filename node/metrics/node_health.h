@@ -1,6 +1,6 @@
 // A node's health endpoints: 200 or 503 with a JSON body that says why. Pure functions of facts and request.
 //
-//   /primary         it is the primary and takes requests
+//   /primary         it is the primary, and no other node may have replaced it
 //   /replica         it is a replica in step with its primary; ?lag=10mb: and at most that far behind (units as in redis.conf)
 //   /read-only       it serves reads: a primary, or a replica in step
 //   /health          it serves clients, whatever its role, and takes writes if it is the primary

@@ -9,18 +9,16 @@ namespace holdfast::node {
 
 namespace {
 
-// Returns whether memory is over `maxmemory` and nothing can be evicted.
-bool memory_refuses(const metrics::InfoText& info) {
-  const double limit = info.number("maxmemory").value_or(0);
-  const double counted = info.number("used_memory").value_or(0) - info.number("mem_not_counted_for_evict").value_or(0);
-  return limit > 0 && counted > limit && info.text("maxmemory_policy") == "noeviction";
-}
-
-void add_refusals(metrics::MetricSet& set, const NodeFacts& facts, const metrics::InfoText& info) {
-  const std::pair<const char*, bool> reasons[] = {{"disk", facts.disk_refuses},
-                                                  {"memory", memory_refuses(info)},
-                                                  {"replicas", facts.replicas_refuse},
-                                                  {"isolation", facts.health.isolated}};
+void add_refusals(metrics::MetricSet& set, const NodeFacts& facts) {
+  const WriteStatus writes = facts.health.writes;
+  const std::pair<const char*, bool> reasons[] = {
+      {"disk", writes.has(Obstacle::disk)},
+      {"memory", writes.has(Obstacle::memory)},
+      {"replicas", writes.has(Obstacle::min_replicas, Obstacle::unconfirmed)},
+      {"isolation", writes.has(Obstacle::isolated)},
+      {"cluster", writes.has(Obstacle::cluster_down)},
+      {"script", writes.has(Obstacle::busy)},
+      {"loading", facts.health.loading()}};
   for (const auto& [reason, refuses] : reasons) {
     const bool primary = facts.health.role == NodeHealth::Role::primary;
     set.gauge("holdfast_writes_refused", "Whether this primary refuses writes now, and why.",
@@ -142,12 +140,12 @@ metrics::MetricSet node_metrics(const NodeFacts& facts, bool answers) {
     set.gauge("holdfast_tls_certificate_start_timestamp_seconds", "From when on that certificate is valid.",
               static_cast<double>(to_unix_ms(facts.certificate_validity->begin)) / 1000);
   }
-  add_refusals(set, facts, info);
+  add_refusals(set, facts);
   add_strict_mode(set, facts, info);
   add_kept_data(set, info);
   if (facts.cluster) add_cluster(set, *facts.cluster);
   set.gauge("holdfast_loading_progress_ratio", "How much of the data set is loaded; 1 when not loading.",
-            facts.health.loading ? facts.health.loading_progress.value_or(0) : 1);
+            facts.health.loading() ? facts.health.loading_progress.value_or(0) : 1);
   for (const auto& [kind, progress] : facts.snapshot_progress) {
     set.gauge("holdfast_snapshot_progress_ratio", "How far a running save is.", progress, {{"kind", kind}});
   }

@@ -24,12 +24,23 @@ struct State {
   std::string reason;
 };
 
-State state_of(const NodeFacts& facts, const NodeCondition& condition) {
+constexpr std::pair<Obstacle, std::string_view> kReasons[] = {
+    {Obstacle::fenced, "it is waiting for the sentinels to name a primary (strict-mode)"},
+    {Obstacle::unconfirmed, "too few voters can confirm a write (strict-mode)"},
+    {Obstacle::partitioned, "too few voters are reachable (strict-mode)"},
+    {Obstacle::min_replicas, "too few replicas are in sync (min-replicas-to-write)"},
+    {Obstacle::disk, "its last save or AOF write failed"},
+    {Obstacle::isolated, "it is isolated and may have been replaced"},
+    {Obstacle::memory, "its memory is full"},
+    {Obstacle::cluster_down, "the cluster is down"},
+    {Obstacle::busy, "it is busy running a script"}};
+
+State state_of(const NodeFacts& facts) {
   const NodeHealth& health = facts.health;
   const bool primary = health.role == NodeHealth::Role::primary;
   const std::string_view role = primary ? "Primary" : "Replica";
   if (health.stopping) return {"not_writable", page::Sign::bad, role, "SHUTTING DOWN", ""};
-  if (health.loading) {
+  if (health.loading()) {
     const int percent = static_cast<int>(health.loading_progress.value_or(0) * 100);
     return {"failing_over", page::Sign::moving, role, "loading its data", fmt::format("{} %", percent)};
   }
@@ -37,15 +48,12 @@ State state_of(const NodeFacts& facts, const NodeCondition& condition) {
     if (health.link_up) return {"writable", page::Sign::well, role, "in step", ""};
     return {"not_writable", page::Sign::bad, role, "NOT LINKED", "it has no link to its primary"};
   }
-  std::string reason(condition.refuses_writes());
-  if (facts.disk_refuses) reason = "its disk fails";
-  if (facts.replicas_refuse) {
-    const bool strict = !InfoText(facts.info).text("strict_state").empty();
-    reason = strict ? "too few copies could confirm a write (strict-mode)"
-                    : "too few replicas are linked (min-replicas-to-write)";
+  for (const auto& [obstacle, reason] : kReasons) {
+    if (health.writes.has(obstacle))
+      return {"not_writable", page::Sign::bad, role, "NOT WRITABLE", std::string(reason)};
   }
-  if (reason.empty()) return {"writable", page::Sign::well, role, "writable", ""};
-  return {"not_writable", page::Sign::bad, role, "NOT WRITABLE", std::move(reason)};
+  if (health.writes.held()) return {"failing_over", page::Sign::moving, role, "writes are paused", ""};
+  return {"writable", page::Sign::well, role, "writable", ""};
 }
 
 Html now_section(const State& state, const InfoText& info, const NodeCondition& condition) {
@@ -78,7 +86,7 @@ Html links_section(const NodeFacts& facts, const InfoText& info, const NodeCondi
 page::Page node_page(const NodeFacts& facts) {
   const InfoText info(facts.info);
   const NodeCondition condition = metrics::condition_of(facts.info);
-  const State state = state_of(facts, condition);
+  const State state = state_of(facts);
   std::vector<page::Section> sections{{"now", now_section(state, info, condition)},
                                       {"links", links_section(facts, info, condition)}};
   if (facts.cluster) sections.push_back({"cluster", cluster_section(*facts.cluster)});

@@ -85,7 +85,7 @@ class ReplicationHost : public FullSyncHost {
   virtual void pause_writes(bool on) = 0;
 
   // Strict mode. Keeps the data set from changing by itself, and clients that write waiting as long as
-  // Replication::writes() says so. With `on` again, those that wait are looked at anew.
+  // the WriteStatus says so. With `on` again, those that wait are looked at anew.
   virtual void freeze_data(bool on) { (void)on; }
   // Returns up to where an append-only file that has all of the data has the stream on disk; nothing: there is no such file.
   virtual std::optional<int64_t> durable_replication_offset() const { return std::nullopt; }

@@ -20,6 +20,7 @@
 #include "node/keyspace/effect_sink.h"
 #include "node/replication/config.h"
 #include "node/replication/lineage.h"
+#include "node/replication/write_status.h"
 
 namespace holdfast::server {
 class Session;  // passed through by reference only
@@ -120,9 +121,8 @@ class Replication {
     (void)argv;
     return {};
   }
-  // What happens to writes now. `refused`: too few copies of the data could confirm them; enough_good_replicas() is false.
-  enum class Writes : uint8_t { taken, held, refused };
-  virtual Writes writes() const { return Writes::taken; }
+  // Returns the obstacles to writes that follow from the role, the replicas and strict mode.
+  virtual WriteStatus write_status(Instant now) = 0;
 
   virtual RoleReport role() const = 0;
   virtual std::string info() const = 0;  // the lines of INFO replication, each with CRLF, without the heading
@@ -153,14 +153,6 @@ class Replication {
     HistoryPosition former = {};  // the history before, in a payload for replicas (see lineage.h)
   };
   virtual std::optional<SavedPosition> saved_position() const = 0;
-
-  // min-replicas-to-write and strict mode. If false, refuse writes with "NOREPLICAS ...".
-  virtual bool enough_good_replicas() const = 0;
-  // isolated-primary-timeout. If true, refuse writes: this primary is cut off and may have been replaced.
-  virtual bool isolated(Instant now) {
-    (void)now;
-    return false;
-  }
 
   // WAIT and WAITAOF. acked() returns how many online replicas have acknowledged at least `offset`, acked_synced() how
   // many report that it is on their disks. wait() asks the replicas for their offsets at once. It calls `done` with the

@@ -167,9 +167,8 @@ std::optional<RunId> VoterList::settled_copy(Instant now) {
   return std::nullopt;
 }
 
-void VoterList::propose(Instant now) {
+void VoterList::propose(const std::vector<RunId>& lost, Instant now) {
   // One of the lost may be the only one that has all that was committed: then another goes first.
-  const std::vector<RunId> lost = lost_voters(now);
   for (const RunId& voter : lost) {
     auto rest = without(record_.voters, voter);
     if (rest.size() == 1) must_keep_ = own_synced_.has_value();
@@ -203,7 +202,11 @@ void VoterList::advance(Instant now) {
     must_keep_ = record_.voters.size() == 1;
     commit(now);
   }
-  if (!next_) propose(now);
+  const std::vector<RunId> lost = lost_voters(now);
+  const bool too_few = record_.voters.size() - 1 - lost.size() < acks_needed(record_.voters.size());
+  short_of_voters_since_ = too_few ? std::optional(short_of_voters_since_.value_or(now)) : std::nullopt;
+  partitioned_ = too_few && now - *short_of_voters_since_ >= kStall;
+  if (!next_) propose(lost, now);
   if (!waits_since_) return;
   if (now - waits_since_->at >= kStall) stalled_ = true;
   if (!stalled_) due(waits_since_->at + kStall);

@@ -79,6 +79,8 @@ class VoterList {
   // Nothing was committed for kStall although something waits: its clients are to be disconnected, and writes refused,
   // until all of it is committed.
   bool stalled() const { return stalled_; }
+  // Returns whether too few voters have been reachable for kStall, even if no write waits for them.
+  bool partitioned() const { return partitioned_; }
 
  private:
   struct Copy {
@@ -94,7 +96,7 @@ class VoterList {
 
   int64_t held_by(const std::vector<RunId>& voters) const;
   void commit(Instant now);
-  void propose(Instant now);
+  void propose(const std::vector<RunId>& lost, Instant now);
   bool publish(std::vector<RunId> voters, std::vector<RunId> keepers);
   bool is_saved() const;
   std::vector<RunId> lost_voters(Instant now);
@@ -121,7 +123,8 @@ class VoterList {
   int64_t committed_ = 0;
   Sample newer_, older_;               // where the stream ended a while ago
   std::optional<Sample> waits_since_;  // the first end of the stream that is not committed
-  bool stalled_ = false;
+  bool stalled_ = false, partitioned_ = false;
+  std::optional<Instant> short_of_voters_since_;
   Instant awake_since_{};  // the end of the last long standstill
   Instant deadline_ = Instant::max();
 };

@@ -5,17 +5,9 @@ import time
 import pytest
 import redis
 from harness import Workspace, free_port, poll
+from strict_orders import KEEPERS, LEADER, ask, fence, order, record
 
 CONF = 'strict-mode yes\nsave ""\nrepl-diskless-sync-delay 0\nshutdown-timeout 0\n'
-KEEPERS = ["a" * 40, "b" * 40, "c" * 40]
-LEADER = KEEPERS[0]
-
-
-def ask(node, *words, timeout=20):
-    """The reply to one command, as the node gives it; an error as an exception."""
-    with node.client(timeout) as client:
-        client.response_callbacks.clear()
-        return client.execute_command(*words)
 
 
 def refuses(node, *words):
@@ -27,24 +19,9 @@ def refuses(node, *words):
     return False
 
 
-def order(node, *words):
-    return ask(node, "SLAVEOF", *words)
-
-
 def strict(node):
     """The strict_* fields of INFO, without their prefix."""
     return {name[7:]: str(value) for name, value in node.info("replication").items() if name.startswith("strict_")}
-
-
-def fence(node, epoch, leader=LEADER):
-    """The copy's id and its position."""
-    word, copy, position = order(node, "FENCE", epoch, leader).split()
-    assert word == "FENCED"
-    return copy, position
-
-
-def record(epoch, copies, version=0):
-    return f"1:{epoch}:{version}:{','.join(sorted(copies))}:{','.join(KEEPERS)}"
 
 
 class Group:

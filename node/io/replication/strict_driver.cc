@@ -546,6 +546,12 @@ void StrictDriver::update_writes(Instant now) {
 
 // --- Reports.
 
+WriteStatus StrictDriver::write_status() const {
+  if (refuses_unconfirmed()) return WriteStatus().add(Obstacle::unconfirmed);
+  if (writes_ == Writes::held) return WriteStatus().add(drained_until_ ? Obstacle::draining : Obstacle::fenced);
+  return WriteStatus().add(Obstacle::partitioned, list_ && list_->partitioned());
+}
+
 std::string_view StrictDriver::state() const {
   switch (promise_->role()) {
     case Role::starting:

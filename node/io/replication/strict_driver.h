@@ -45,7 +45,6 @@ inline constexpr std::string_view kSentinelsDecide =
 class StrictDriver {
  public:
   using Role = EpochPromise::Role;
-  using Writes = Replication::Writes;
 
   struct Environment {
     boost::asio::io_context& io;
@@ -79,7 +78,7 @@ class StrictDriver {
   bool fenced() const { return on() && promise_->role() == Role::fenced; }
   // Returns whether this copy belongs to a group that has a record: only sentinels change its role from then on.
   bool has_record() const { return on() && promise_->promised() > 0; }
-  Writes writes() const { return writes_; }
+  WriteStatus write_status() const;
   // Returns whether this node follows the primary of this epoch, or is about to.
   bool follows(uint64_t epoch) const { return promise_->role() == Role::following && promised() == epoch; }
 
@@ -136,6 +135,8 @@ class StrictDriver {
   std::string info() const;  // lines for INFO replication; empty while the mode is off
 
  private:
+  enum class Writes : uint8_t { taken, held, refused };
+
   Result<> give(const EpochPromise& next);
   void become_new_copy();
   void introduce_soon();

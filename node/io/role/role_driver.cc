@@ -9,7 +9,6 @@
 #include "common/hello/hello.h"
 #include "common/log/log.h"
 #include "node/io/role/own_address.h"
-#include "node/role/replication_info.h"
 
 namespace holdfast::node {
 
@@ -316,6 +315,12 @@ std::optional<Replication::SavedPosition> RoleDriver::saved_position() const {
 
 // --- Reports.
 
+WriteStatus RoleDriver::write_status(Instant now) {
+  WriteStatus status = strict_.write_status();
+  if (stream_.is_replica()) return status.add(Obstacle::recovering, recovering());
+  return status.add(Obstacle::min_replicas, !sender_.enough_good()).add(Obstacle::isolated, isolation_.refuses(now));
+}
+
 RoleReport RoleDriver::role() const {
   RoleReport report;
   report.replica = stream_.is_replica() && !recovering();
@@ -330,7 +335,7 @@ RoleReport RoleDriver::role() const {
   return report;
 }
 
-std::string RoleDriver::info() const {
+std::optional<ReplicaFacts> RoleDriver::replica_facts() const {
   std::optional<ReplicaFacts> facts;
   if (stream_.is_replica() && !recovering()) {
     const Instant now = clock_.now();
@@ -352,7 +357,11 @@ std::string RoleDriver::info() const {
     facts->unapplied = unapplied_.count();
     facts->last_unapplied = unapplied_.last();
   }
-  return replication_info(stream_, config_, facts, sender_.rows(), sender_.good(), handover_.state()) +
+  return facts;
+}
+
+std::string RoleDriver::info() const {
+  return replication_info(stream_, config_, replica_facts(), sender_.rows(), sender_.good(), handover_.state()) +
          isolation_.info() + recovery_.info() + strict_.info();
 }
 

@@ -27,6 +27,7 @@
 #include "node/replication/replication.h"
 #include "node/replication/replication_log.h"
 #include "node/role/handover.h"
+#include "node/role/replication_info.h"
 #include "node/role/watching_sentinels.h"
 
 namespace holdfast::node {
@@ -92,10 +93,10 @@ class RoleDriver final : public Replication {
   bool failing_over() const override { return handover_.state() != FailoverState::none; }
   bool takes_order(size_t words) const override { return strict_.on() && may_be_sentinel_order(words); }
   ProtocolReply obey(std::span<const std::string_view> argv) override;
-  // At a replica `refused` concerns only the reads that would have to wait for a commit.
-  Writes writes() const override { return strict_.refuses_unconfirmed() ? Writes::refused : strict_.writes(); }
+  WriteStatus write_status(Instant now) override;
   RoleReport role() const override;
   std::string info() const override;
+  std::optional<ReplicaFacts> replica_facts() const;  // empty for a primary
   ReplicationStats stats() const override { return stats_; }
   void reset_stats() override { stats_ = {}; }
   ReplicationMemory memory() const override;
@@ -106,8 +107,6 @@ class RoleDriver final : public Replication {
   void change_id() override;
   void flushed_all() override { recovery_.flushed_all(); }
   std::optional<SavedPosition> saved_position() const override;
-  bool enough_good_replicas() const override { return sender_.enough_good() && strict_.writes() != Writes::refused; }
-  bool isolated(Instant now) override { return isolation_.refuses(now); }
   bool may_acknowledge() { return isolation_.may_acknowledge(); }
   size_t acked(int64_t offset) const override { return sender_.acked(offset); }
   size_t acked_synced(int64_t offset) const override { return sender_.acked_synced(offset); }

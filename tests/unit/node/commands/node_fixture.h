@@ -63,7 +63,6 @@ class FakeReplication final : public Replication {
   void change_id() override { ++renames; }
   void command_not_applied(std::string_view name, std::string_view) override { not_applied.emplace_back(name); }
   std::optional<SavedPosition> saved_position() const override { return std::nullopt; }
-  bool enough_good_replicas() const override { return enough; }
   size_t acked(int64_t) const override { return acknowledged; }
   size_t acked_synced(int64_t) const override { return synced; }
   void aof_synced(std::optional<uint64_t>) override {}
@@ -86,15 +85,18 @@ class FakeReplication final : public Replication {
   void session_closed(server::Session&) override {}
   void heard_hello(const server::Session&, std::string_view message) override { hellos.emplace_back(message); }
   bool kill_primary_link() override { return false; }
-  bool isolated(Instant) override { return cut_off; }
   bool takes_order(size_t words) const override { return strict && words > 3; }
   ProtocolReply obey(std::span<const std::string_view> argv) override {
     return {ProtocolReply::Kind::status, fmt::format("obeyed {}", fmt::join(argv.subspan(1), " "))};
   }
-  Writes writes() const override { return taking; }
+  WriteStatus write_status(Instant) override {
+    return WriteStatus(obstacles)
+        .add(Obstacle::min_replicas, !replica && !enough)
+        .add(Obstacle::isolated, !replica && cut_off);
+  }
 
   bool strict = false;
-  Writes taking = Writes::taken;
+  WriteStatus obstacles;
   bool replica = false, up = true, enough = true, cut_off = false, failing = false;
   int64_t current_offset = 0;
   size_t acknowledged = 0, synced = 0;

@@ -3,12 +3,10 @@
 namespace holdfast::node {
 namespace {
 
-using Writes = Replication::Writes;
-
 class StrictMode : public testing::NodeTest {
  protected:
   void hold() {
-    replication.taking = Writes::held;
+    replication.obstacles.add(Obstacle::fenced);
     server.pause(server::Pause::data, Instant::max(), server::PausePurpose::fence);
   }
 };
@@ -34,7 +32,7 @@ TEST_F(StrictMode, AFencedPrimaryHoldsWhatMayChangeItsData) {
   }
   EXPECT_EQ(run("GET a"), "$1|1|");
   EXPECT_EQ(run("PUBLISH __sentinel__:hello hi"), ":0|") << "an order may come behind it";
-  replication.taking = Writes::refused;
+  replication.obstacles = WriteStatus().add(Obstacle::unconfirmed);
   EXPECT_TRUE(run("SET a 2").starts_with("-NOREPLICAS"));
   EXPECT_TRUE(run("EVAL \"return redis.call('set', 'a', 2)\" 0").starts_with("-NOREPLICAS"));
   EXPECT_EQ(run("EVAL \"return redis.call('get', 'a')\" 0"), "$1|1|");

@@ -59,14 +59,12 @@ TEST(NodeMetrics, OutputBufferLimitsAreThereByClass) {
 
 TEST(NodeMetrics, TellsWhyAPrimaryRefusesWrites) {
   NodeFacts facts;
-  facts.info = "used_memory:200\r\nmem_not_counted_for_evict:50\r\nmaxmemory:150\r\nmaxmemory_policy:noeviction\r\n";
   const auto refuses = [&](std::string_view reason, int value) {
     EXPECT_THAT(node_metrics(facts).text(),
                 HasSubstr(fmt::format("holdfast_writes_refused{{reason=\"{}\"}} {}\n", reason, value)));
   };
   for (const char* reason : {"disk", "memory", "replicas", "isolation"}) refuses(reason, 0);
-  facts.disk_refuses = facts.replicas_refuse = facts.health.isolated = true;
-  facts.info += "used_memory:201\r\n";
+  facts.health.writes.add(Obstacle::disk).add(Obstacle::memory).add(Obstacle::min_replicas).add(Obstacle::isolated);
   for (const char* reason : {"disk", "memory", "replicas", "isolation"}) refuses(reason, 1);
   facts.health.role = Role::replica;
   for (const char* reason : {"disk", "memory", "replicas", "isolation"}) refuses(reason, 0);
@@ -170,7 +168,7 @@ TEST(NodeMetrics, WhatGoesOnTellsHowLongItWillTake) {
 
 TEST(NodeHealth, LivenessPassesWhileLoading) {
   NodeHealth facts;
-  facts.loading = true;
+  facts.writes.add(Obstacle::loading);
   facts.loading_progress = 0.25;
   for (HealthCheck check :
        {HealthCheck::primary, HealthCheck::read_only, HealthCheck::health, HealthCheck::ready, HealthCheck::startup}) {
@@ -190,7 +188,7 @@ TEST(NodeHealth, ASilentLoopServesNobodyButLivesOn) {
 
 TEST(NodeHealth, RefusedWritesFailHealthOfAPrimaryOnly) {
   NodeHealth facts;
-  facts.accepts_writes = false;
+  facts.writes.add(Obstacle::disk);
   EXPECT_EQ(status(HealthCheck::health, facts), 503u);
   facts.role = Role::replica;
   EXPECT_EQ(status(HealthCheck::health, facts), 200u);
@@ -198,7 +196,8 @@ TEST(NodeHealth, RefusedWritesFailHealthOfAPrimaryOnly) {
 
 TEST(NodeHealth, AnIsolatedPrimaryIsNoneToALoadBalancer) {
   NodeHealth facts;
-  facts.started = facts.isolated = true;
+  facts.started = true;
+  facts.writes.add(Obstacle::isolated);
   EXPECT_EQ(status(HealthCheck::primary, facts), 503u);
   EXPECT_EQ(status(HealthCheck::read_only, facts), 200u);
 }

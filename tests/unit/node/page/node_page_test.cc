@@ -19,9 +19,9 @@ TEST(NodePage, TellsWhetherAPrimaryTakesWrites) {
   facts.info = "tcp_port:6379\r\nmaster_repl_offset:9\r\nslave0:ip=10.0.0.2,port=6379,state=online,offset=9,lag=0\r\n";
   EXPECT_THAT(page_of(facts), HasSubstr("<span>Primary</span> <strong>writable</strong>"));
   EXPECT_THAT(page_of(facts), HasSubstr("<b>10.0.0.2:6379</b> in step"));
-  facts.disk_refuses = true;
+  facts.health.writes.add(Obstacle::disk);
   EXPECT_THAT(page_of(facts), HasSubstr("<strong>NOT WRITABLE</strong>"));
-  EXPECT_THAT(page_of(facts), HasSubstr("its disk fails"));
+  EXPECT_THAT(page_of(facts), HasSubstr("its last save or AOF write failed"));
 }
 
 TEST(NodePage, TellsAReplicasLink) {

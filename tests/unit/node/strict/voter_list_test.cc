@@ -50,6 +50,21 @@ TEST_F(VoterListTest, OneOfTwoReplicasIsEnough) {
   EXPECT_EQ(ack(kB, 230), 200);  // pings count in the stream, not as writes
 }
 
+TEST_F(VoterListTest, AnIdlePrimaryNoticesAPartition) {
+  begin({kSelf, kA, kB});
+  ack(kA, 100);
+  list_->detached(kB, now_);
+  look(VoterList::kReconnect);
+  look(VoterList::kStall);
+  EXPECT_FALSE(list_->partitioned()) << "one of two replicas is enough";
+  look(VoterList::kSilence);
+  look(VoterList::kStall);
+  EXPECT_TRUE(list_->partitioned());
+  EXPECT_FALSE(list_->stalled()) << "no write is waiting";
+  ack(kA, 100);
+  EXPECT_FALSE(list_->partitioned());
+}
+
 TEST_F(VoterListTest, OfSeveralLostVotersTheOneThatFellSilentFirstLeavesFirst) {
   begin({kSelf, kA, kB});
   ack(kB, 100);

@@ -248,12 +248,12 @@ TEST_F(NodeReplicationTest, GoodReplicasGateWrites) {
   auto &primary = node(), &replica = node();
   primary.config.min_replicas_to_write = 1;
   primary.replication().configure(primary.config);
-  EXPECT_FALSE(primary.replication().enough_good_replicas());
+  EXPECT_TRUE(primary.writes().has(node::Obstacle::min_replicas));
   follow(replica, primary);
-  ASSERT_TRUE(until([&] { return primary.replication().enough_good_replicas(); }));
+  ASSERT_TRUE(until([&] { return primary.writes().accepted(); }));
   EXPECT_NE(primary.replication().info().find("min_slaves_good_slaves:1\r\n"), std::string::npos);
   ASSERT_TRUE(replica.replication().replicaof_no_one());
-  ASSERT_TRUE(until([&] { return !primary.replication().enough_good_replicas(); }));
+  ASSERT_TRUE(until([&] { return primary.writes().has(node::Obstacle::min_replicas); }));
 }
 
 TEST_F(NodeReplicationTest, RefusesToFollowItself) {

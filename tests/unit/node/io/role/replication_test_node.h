@@ -41,6 +41,7 @@ class ReplicationTestNode final : public server::RequestHandler, public node::Re
 
   bool listen() { return server_.listen_tcp({"127.0.0.1"}, port_, 16).has_value(); }
   node::RoleDriver& replication() { return replication_; }
+  node::WriteStatus writes() { return replication_.write_status(server_.clock().now()); }
   void stop_listening() { server_.stop_listening(); }
   uint16_t port() const { return port_; }
 

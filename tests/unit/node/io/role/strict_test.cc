@@ -7,8 +7,6 @@
 namespace holdfast::test {
 namespace {
 
-using node::Replication;
-using Writes = Replication::Writes;
 using ::testing::HasSubstr;
 using ::testing::StartsWith;
 
@@ -63,14 +61,14 @@ class StrictTest : public NodeReplicationTest {
 TEST_F(StrictTest, TakesNoWriteBeforeASentinelHasConfirmedIt) {
   auto &primary = strict_node(), &replica = strict_node();
   EXPECT_EQ(field(primary, "state"), "starting");
-  EXPECT_EQ(primary.replication().writes(), Writes::held);
+  EXPECT_TRUE(primary.writes().held());
   EXPECT_TRUE(primary.frozen);
-  EXPECT_TRUE(until([&] { return primary.replication().writes() == Writes::refused; }));
-  EXPECT_FALSE(primary.replication().enough_good_replicas());
+  EXPECT_TRUE(until([&] { return primary.writes().refused(); }));
+  EXPECT_TRUE(primary.writes().has(node::Obstacle::unconfirmed));
   follow(replica, primary);
   ASSERT_TRUE(settle(primary, replica));
   elect(1, {&primary, &replica});
-  EXPECT_EQ(primary.replication().writes(), Writes::taken);
+  EXPECT_TRUE(primary.writes().accepted());
   EXPECT_FALSE(primary.frozen);
   EXPECT_TRUE(all_committed(primary));
   EXPECT_EQ(field(primary, "state"), "on");
@@ -88,7 +86,7 @@ TEST_F(StrictTest, ARunningPrimaryGoesOnUntilItIsConfirmed) {
     each->replication().configure(each->config);
   }
   EXPECT_EQ(field(primary, "state"), "starting");
-  EXPECT_EQ(primary.replication().writes(), Writes::taken);
+  EXPECT_TRUE(primary.writes().accepted());
   elect(1, {&primary, &replica});
   EXPECT_TRUE(all_committed(primary));
   EXPECT_EQ(primary.replication().stats().sync_full, 1u);
@@ -104,7 +102,7 @@ TEST_F(StrictTest, CommitsWhatAReplicaHasExecuted) {
   // Without replicas nothing is confirmed, and after a second writes are refused.
   for (auto* replica : {&first, &second}) order(*replica, "FENCE 2 " + kLeader);
   write(primary, "a", "2");
-  EXPECT_TRUE(until([&] { return primary.replication().writes() == Writes::refused; }));
+  EXPECT_TRUE(until([&] { return primary.writes().refused(); }));
   EXPECT_EQ(field(primary, "state"), "waiting");
   EXPECT_GT(primary.given_up, 0u);
 }
@@ -230,12 +228,12 @@ TEST_F(StrictTest, ADrainHoldsWritesForAWhile) {
   ASSERT_TRUE(settle(primary, replica));
   const std::string drain = "FENCE 2 " + kLeader + " DRAIN";
   EXPECT_EQ(order(primary, drain), "DRAINING " + field(primary, "position"));
-  EXPECT_EQ(primary.replication().writes(), Writes::held);
+  EXPECT_TRUE(primary.writes().held());
   bool proven = false;  // that this is still the primary, as WAIT tells
   primary.replication().wait({.offset = 0, .replicas = 1}, std::nullopt, [&](auto) { proven = true; });
   EXPECT_TRUE(until([&] { return field(primary, "position") == field(replica, "position"); }));
   EXPECT_FALSE(proven) << "the replica has not been asked since";
-  EXPECT_TRUE(until([&] { return primary.replication().writes() == Writes::taken; }));
+  EXPECT_TRUE(until([&] { return primary.writes().accepted(); }));
   EXPECT_FALSE(primary.frozen);
   EXPECT_EQ(field(primary, "promised"), "1");
   EXPECT_TRUE(until([&] { return proven; }));
