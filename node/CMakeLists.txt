@@ -26,9 +26,10 @@ holdfast_library(node/persistence DEPENDS common/base common/memory common/time 
 holdfast_library(node/replication DEPENDS common/base common/memory common/time common/log common/resp node/keyspace)
 # strict/ decides what a voter has promised and which voters count. It reaches the disk only through a FileSystem.
 holdfast_library(node/strict DEPENDS common/base common/time common/quorum common/fs common/log common/process
-                 node/replication)
+                 common/metrics node/replication)
 # role/ is pure: whether this node is a primary or a replica, and what may change that.
-holdfast_library(node/role DEPENDS common/base common/time common/resp common/hello node/replication)
+holdfast_library(node/role DEPENDS common/base common/time common/fs common/resp common/hello node/replication
+                 node/strict)
 holdfast_library(node/transactions DEPENDS common/memory common/time node/keyspace)
 holdfast_library(node/tracking ASIO DEPENDS common/base common/time common/command common/session common/server
                  node/keyspace)
@@ -43,8 +44,8 @@ holdfast_library(node/options DEPENDS common/base common/config node/cluster/rou
 holdfast_library(node/engine ASIO DEPENDS common/base common/time common/log common/resp common/command common/access
                  common/config common/hello common/session common/server common/handlers node/types
                  node/scripting/library node/scripting node/cluster/slots node/cluster/core node/cluster/routing
-                 node/keyspace node/eviction node/collections node/formats/rdb node/replication node/transactions
-                 node/tracking node/options)
+                 node/keyspace node/eviction node/collections node/formats/rdb node/replication node/role
+                 node/transactions node/tracking node/options)
 holdfast_library(node/commands/support ASIO DEPENDS common/base node/types node/collections node/engine)
 set(command_families strings keys lists hashes sets sorted_sets streams transactions scripting server cluster)
 list(TRANSFORM command_families PREPEND node/commands/)
@@ -61,10 +62,10 @@ holdfast_library(node/io/persistence ASIO DEPENDS common/base common/memory comm
                  common/process common/net node/keyspace node/formats/rdb node/formats/aof node/snapshot
                  node/persistence node/background node/options node/engine node/io/background)
 holdfast_library(node/io/replication ASIO DEPENDS common/base common/memory common/time common/fs common/log common/resp
-                 common/process common/hello common/metrics common/net common/session node/formats/rdb node/replication
-                 node/strict node/engine node/io/persistence)
-holdfast_library(node/io/role ASIO DEPENDS common/base common/time common/fs common/log common/process common/hello
-                 common/net common/session node/replication node/role node/io/replication)
+                 common/process common/hello common/net common/session node/formats/rdb node/replication node/engine
+                 node/io/persistence)
+holdfast_library(node/io/role ASIO DEPENDS common/base common/log common/process common/net node/replication node/role
+                 node/io/replication)
 holdfast_library(node/io/process ASIO DEPENDS common/base common/memory common/time common/fs common/log common/process
                  common/config common/hello common/tls common/http node/cluster/core node/snapshot node/replication
                  node/role node/metrics node/page node/options node/engine node/commands/server node/io/background

@@ -47,7 +47,7 @@ bool Admission::find_unhindered(const server::Session& session, const command::C
 }
 
 WriteStatus Admission::write_status() const {
-  return node_.replication()
+  return node_.role_control()
       .write_status(node_.server().now())
       .add(Obstacle::loading, node_.loading_in_place())
       .add(Obstacle::read_only, node_.is_replica() && node_.config().replica_read_only)
@@ -64,10 +64,9 @@ std::optional<std::string> Admission::refusal(const Request& request) {
   using From = Request::From;
   const command::CommandSpec& spec = *request.command.spec;
   const NodeConfig& config = node_.config();
-  const Replication& replication = node_.replication();
   const bool client = request.from == From::client;
   const bool stale = node_.is_replica() && !config.serve_stale_data && (request.flags & command::kStale) == 0 &&
-                     !replication.link_up();
+                     !node_.role_control().link_up();
   bool in_multi = false;
   if (client) {
     const ClientState* state = ClientState::if_any(request.session);
@@ -161,7 +160,7 @@ std::optional<std::string> Admission::redirection(const Request& request) const 
   const bool may_read = state != nullptr && state->reads_replicas;
   const bool reads = request.command.spec->has(command::kReadonly) && !may_read;
   if ((request.flags & command::kWrite) == 0 && !reads) return std::nullopt;
-  const Endpoint primary = node_.replication().primary();
+  const Endpoint primary = node_.role_control().primary();
   return fmt::format("REDIRECT {}:{}", primary.host, primary.port);
 }
 

@@ -5,7 +5,7 @@
 #include <cstdint>
 
 #include "common/session/session.h"
-#include "node/replication/replication.h"
+#include "node/replication/acknowledgements.h"
 #include "node/transactions/transaction.h"
 
 namespace holdfast::node {
@@ -33,12 +33,12 @@ class ClientState final : public server::SessionData {
   }
 
   Transaction transaction;
-  uint8_t asking = 0;                     // for how many commands, with the present one, ASKING holds
-  bool reads_replicas = false;            // READONLY
-  int64_t written_offset = 0;             // the replication offset after this client's last write: WAIT's target
-  uint64_t aof_offset = 0;                // and that of the append-only file: WAITAOF's
-  Replication::WaitToken wait_token = 0;  // in WAIT or WAITAOF
-  bool waits_for_logs = false;            // in WAITAOF
+  uint8_t asking = 0;                          // for how many commands, with the present one, ASKING holds
+  bool reads_replicas = false;                 // READONLY
+  int64_t written_offset = 0;                  // the replication offset after this client's last write: WAIT's target
+  uint64_t aof_offset = 0;                     // and that of the append-only file: WAITAOF's
+  Acknowledgements::WaitToken wait_token = 0;  // in WAIT or WAITAOF
+  bool waits_for_logs = false;                 // in WAITAOF
   struct InTimedWait;
   server::CountedState<InTimedWait> wait_ends;  // WAIT or WAITAOF has a timeout
 };

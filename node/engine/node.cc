@@ -77,7 +77,7 @@ void Node::attach(server::Server& server) {
 // --- The path of a request ---
 
 CommandTable::Entry* Node::look_up_order(std::span<const std::string_view> args) const {
-  if (!parts_.replication.takes_order(args.size())) return nullptr;
+  if (!parts_.role.takes_order(args.size())) return nullptr;
   CommandTable::Entry* entry = commands_.table().find(args[0]);
   return entry != nullptr && entry->spec->name == "slaveof" ? entry : nullptr;
 }
@@ -328,7 +328,7 @@ void Node::closed(server::Session& session) {
   if (session.data != nullptr) {
     ClientState& client = ClientState::of(session);
     watches_->unwatch(client.transaction);
-    if (client.wait_token != 0) parts_.replication.cancel_wait(client.wait_token);
+    if (client.wait_token != 0) parts_.acknowledgements.cancel_wait(client.wait_token);
     client.wait_token = 0;
     client.wait_ends = false;
   }
@@ -358,7 +358,7 @@ bool Node::unblock(server::Session& session, bool with_error) {
   }
   if (session.data == nullptr || ClientState::of(session).wait_token == 0) return false;
   ClientState& client = ClientState::of(session);
-  parts_.replication.cancel_wait(std::exchange(client.wait_token, 0));
+  parts_.acknowledgements.cancel_wait(std::exchange(client.wait_token, 0));
   client.wait_ends = false;
   session.answer([&](resp::Writer& reply) {
     if (with_error) {
@@ -368,7 +368,7 @@ bool Node::unblock(server::Session& session, bool with_error) {
     } else if (client.waits_for_logs) {
       answer_waitaof(session);
     } else {
-      reply.integer(static_cast<int64_t>(parts_.replication.acked(client.written_offset)));
+      reply.integer(static_cast<int64_t>(parts_.acknowledgements.acked(client.written_offset)));
     }
   });
   return true;
@@ -384,7 +384,7 @@ void Node::answer_waitaof(server::Session& session) {
   const bool local = parts_.persistence.aof_enabled() && parts_.persistence.synced_offset() >= client.aof_offset;
   session.reply().array(2);
   session.reply().integer(local ? 1 : 0);
-  session.reply().integer(static_cast<int64_t>(parts_.replication.acked_synced(client.written_offset)));
+  session.reply().integer(static_cast<int64_t>(parts_.acknowledgements.acked_synced(client.written_offset)));
 }
 
 int64_t Node::queued_commands(const server::Session& session) const {

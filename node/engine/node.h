@@ -22,7 +22,8 @@
 #include "node/engine/config.h"
 #include "node/engine/effects.h"
 #include "node/keyspace/keyspace.h"
-#include "node/replication/replication.h"
+#include "node/replication/acknowledgements.h"
+#include "node/role/role_control.h"
 
 namespace holdfast {
 class RandomSource;
@@ -73,6 +74,8 @@ class Node final : public server::RequestHandler, private KeyspaceObserver {
   struct Parts {
     const Clock& clock;
     RandomSource& random;
+    RoleControl& role;
+    Acknowledgements& acknowledgements;
     Replication& replication;
     PersistenceControl& persistence;
     ProcessControl& process;
@@ -102,7 +105,7 @@ class Node final : public server::RequestHandler, private KeyspaceObserver {
   std::string_view mode() const override { return parts_.cluster == nullptr ? "standalone" : "cluster"; }
   std::string_view availability_zone() const override { return config_.availability_zone; }
   std::string_view role() const override { return is_replica() ? "replica" : "master"; }
-  server::Session* primary_link() override { return parts_.replication.link_up() ? primary_session_ : nullptr; }
+  server::Session* primary_link() override { return parts_.role.link_up() ? primary_session_ : nullptr; }
   bool kill_primary_link() override { return parts_.replication.kill_primary_link(); }
   bool unblock(server::Session& session, bool with_error) override;
   int64_t queued_commands(const server::Session& session) const override;
@@ -188,6 +191,8 @@ class Node final : public server::RequestHandler, private KeyspaceObserver {
   // --- What it was given ---
   const Clock& clock() const { return parts_.clock; }
   RandomSource& random() { return parts_.random; }
+  RoleControl& role_control() { return parts_.role; }
+  Acknowledgements& acknowledgements() { return parts_.acknowledgements; }
   Replication& replication() { return parts_.replication; }
   PersistenceControl& persistence() { return parts_.persistence; }
   ProcessControl& process() { return parts_.process; }
@@ -196,7 +201,7 @@ class Node final : public server::RequestHandler, private KeyspaceObserver {
   // Return null if the node is not in cluster mode.
   ClusterControl* cluster() const { return parts_.cluster; }
   Redirections* redirections() const { return redirections_.get(); }
-  bool is_replica() const { return parts_.replication.is_replica(); }
+  bool is_replica() const { return parts_.role.is_replica(); }
 
   // --- For handlers ---
   // Records the offsets of this client's last write, for WAIT and WAITAOF.

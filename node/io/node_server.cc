@@ -56,7 +56,8 @@ NodeServer::NodeServer(NodeOptions& options, config::Registry& registry, std::st
                                              ClusterDriver::Environment{io_, clock_, fs_, options, replication_, tls_})
                                        : nullptr),
       node_(options.databases, node_config(options), all_commands(),
-            {clock_, random_, replication_, persistence_, process_, config_, migration_, cluster_.get()}),
+            {clock_, random_, replication_.role(), replication_.acknowledgements(), replication_, persistence_,
+             process_, config_, migration_, cluster_.get()}),
       server_(io_, clock_, node_),
       acl_file_(fs_, options.aclfile),
       background_(io_, clock_),
@@ -80,9 +81,9 @@ NodeServer::NodeServer(NodeOptions& options, config::Registry& registry, std::st
   replication_host_.attach(node_, persistence_, snapshots_);
   replication_host_.on_primary_change([this](const auto& primary) { options_.replicaof = primary; });
   server_.on_unpause([this] { replication_.pause_ended(); });
-  server_.on_acknowledge([this] { return replication_.may_acknowledge(); });
+  server_.on_acknowledge([this] { return replication_.role().may_acknowledge(); });
   snapshots_.on_idle([this] { replication_.save_ended(); });
-  node_.effects().add_sink(replication_.sink(), Effects::SinkKind::stream);
+  node_.effects().add_sink(replication_.stream(), Effects::SinkKind::stream);
 }
 
 // Applies oom-score-adj for a role, which is an index into its values: 0 for a primary, 1 for a replica (2 is for
@@ -131,7 +132,7 @@ Result<> NodeServer::run() {
   }
   if (auto configured = configure_tls(); !configured) return configured;
   if (auto opened = open_cluster(); !opened) return opened;
-  options_.replicaof ? replication_.become_replica(*options_.replicaof) : replication_.prepare_recovery();
+  replication_.role().start(options_.replicaof);
   if (auto listening = listen(); !listening) return listening;
   if (auto started = start_http(); !started) return started;
   // Write the pid file only now, so that a node that fails to start does not replace the file of a running one.
@@ -157,7 +158,7 @@ Result<> NodeServer::open_cluster() {
     return opened;
   }
   share_connections();
-  replication_.withhold_data([this] { return cluster_->cluster().withheld(); });
+  replication_.role().withhold_data([this] { return cluster_->cluster().withheld(); });
   options_.replicaof = cluster_->primary();
   return {};
 }
@@ -201,20 +202,20 @@ Result<> NodeServer::serve() {
   if (io_.stopped()) return {};
   started_ = true;
   if (const auto& position = persistence_.loaded_position()) {
-    replication_.restore({position->id, position->offset, position->stream_db});
+    replication_.role().restore({position->id, position->offset, position->stream_db});
   } else if (const auto& history = persistence_.loaded_history()) {
-    replication_.restore_part_of(*history);
+    if (node_.is_replica()) replication_.stream().restore_part_of(*history);  // a primary begins its own history
     replication_.stream().note_loaded(*history);
   }
   persistence_.flush_aof();  // notes up to where it has the stream
-  replication_.begin_link(!persistence_.loaded_history());
+  replication_.role().loaded(!persistence_.loaded_history());
   log_ready();
   start_ticking();
   join_cluster();
   io_.run();
   if (cluster_ != nullptr) cluster_->finish_saving();
   if (!cluster_joined_) return cluster_joined_;
-  if (persistence_.finished_whole()) replication_.shut_down(persistence_.all_on_disk());
+  if (persistence_.finished_whole()) replication_.role().shut_down(persistence_.all_on_disk());
   return {};
 }
 
@@ -383,8 +384,9 @@ void NodeServer::end_turn() {
   node_.end_turn();
   persistence_.flush_aof();
   replication_.end_turn();
-  node_.commit_gate().end_turn({persistence_.aof_offset(), static_cast<uint64_t>(replication_.changes_end() + 1)},
-                               node_.in_transaction());
+  node_.commit_gate().end_turn(
+      {persistence_.aof_offset(), static_cast<uint64_t>(replication_.role().strict().changes_end() + 1)},
+      node_.in_transaction());
 }
 
 void NodeServer::start_ticking() {

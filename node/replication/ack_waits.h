@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "common/time/clock.h"
+#include "node/replication/acknowledgements.h"
 #include "node/replication/replica_table.h"
 
 namespace holdfast::node {

@@ -108,7 +108,7 @@ void flushall(Call& call) {
   call.keys.flush(-1, *how);
   call.force_propagation();
   if (call.origin != Origin::log) {
-    call.node.replication().flushed_all();
+    call.node.role_control().flushed_all();
     call.node.persistence().flushed_all();
   }
   call.reply.ok();

@@ -26,23 +26,23 @@ void send(Call& call, const ProtocolReply& reply) {
 
 void replicaof(Call& call) {
   if (call.node.cluster() != nullptr) return call.reply.error("ERR REPLICAOF not allowed in cluster mode.");
-  Replication& replication = call.node.replication();
+  RoleControl& role = call.node.role_control();
   if (call.argc() > 3) {
     // What the transaction has changed so far is not in the stream, and so not in the position that is answered.
     if (call.in_exec && iequals(call.args[1], "fence")) return call.reply.error("ERR FENCE is for no transaction");
-    return send(call, replication.obey(call.args));
+    return send(call, role.obey(call.args));
   }
-  if (replication.failing_over()) return call.reply.error("ERR REPLICAOF not allowed while failing over.");
+  if (role.failing_over()) return call.reply.error("ERR REPLICAOF not allowed while failing over.");
   if (iequals(call.args[1], "no") && iequals(call.args[2], "one")) {
-    const Result<> done = replication.replicaof_no_one();
+    const Result<> done = role.replicaof_no_one();
     return done ? call.reply.ok() : call.reply.error(done.error().text);
   }
-  if (replication.is_attached_replica(call.session)) {
+  if (call.node.replication().is_attached_replica(call.session)) {
     return call.reply.error("ERR Command is not valid when client is a replica.");
   }
   const auto port = read_integer_in(call, call.args[2], 0, 65535, "ERR Invalid master port");
   if (!port) return;
-  const Result<std::string> status = replication.replicaof(call.args[1], static_cast<uint16_t>(*port));
+  const Result<std::string> status = role.replicaof(call.args[1], static_cast<uint16_t>(*port));
   status ? call.reply.simple(*status) : call.reply.error(status.error().text);
 }
 
@@ -50,12 +50,12 @@ void failover(Call& call) {
   if (call.node.cluster() != nullptr) {
     return call.reply.error("ERR FAILOVER not allowed in cluster mode. Use CLUSTER FAILOVER command instead.");
   }
-  const Result<> done = call.node.replication().failover(call.args.subspan(1));
+  const Result<> done = call.node.role_control().failover(call.args.subspan(1));
   done ? call.reply.ok() : call.reply.error(done.error().text);
 }
 
 void role(Call& call) {
-  const RoleReport report = call.node.replication().role();
+  const RoleReport report = call.node.role_control().report();
   if (report.replica) {
     call.reply.array(5);
     call.reply.bulk("slave");
@@ -88,7 +88,7 @@ void begin_wait(Call& call, const AckTarget& target, int64_t timeout_ms,
   call.session.answer_later();
   ClientState& client = ClientState::of(call.session);
   client.wait_ends = timeout_ms != 0;
-  client.wait_token = node.replication().wait(
+  client.wait_token = node.acknowledgements().wait(
       target, timeout_ms == 0 ? std::nullopt : std::optional(Millis(timeout_ms)),
       [&node, id, answer = std::move(answer)](std::optional<size_t> count) {
         server::Session* session = node.server().find(id);
@@ -116,10 +116,10 @@ void wait(Call& call) {
   if (!timeout) return;
   if (*timeout < 0) return call.reply.error("ERR timeout is negative");
 
-  Replication& replication = call.node.replication();
+  const Acknowledgements& acks = call.node.acknowledgements();
   ClientState& client = ClientState::of(call.session);
-  const size_t acked = replication.acked(client.written_offset);
-  const bool reached = acked >= static_cast<size_t>(*replicas) && !replication.asks_anew();
+  const size_t acked = acks.acked(client.written_offset);
+  const bool reached = acked >= static_cast<size_t>(*replicas) && !acks.asks_again();
   if (*replicas <= 0 || reached || call.in_exec) {
     return call.reply.integer(static_cast<int64_t>(acked));
   }
@@ -147,7 +147,7 @@ void waitaof(Call& call) {
 
   ClientState& client = ClientState::of(call.session);
   const bool local_met = *local == 0 || call.node.persistence().synced_offset() >= client.aof_offset;
-  const size_t acked = call.node.replication().acked_synced(client.written_offset);
+  const size_t acked = call.node.acknowledgements().acked_synced(client.written_offset);
   if ((local_met && acked >= static_cast<size_t>(*replicas)) || call.in_exec)
     return call.node.answer_waitaof(call.session);
   client.waits_for_logs = true;

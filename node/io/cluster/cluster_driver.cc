@@ -36,7 +36,7 @@ void flush(Node& node) {
   constexpr std::string_view kFlushAll[] = {"FLUSHALL"};
   node.effects().push_always(0, kFlushAll);
   node.pass_on_removals();
-  node.replication().flushed_all();
+  node.role_control().flushed_all();
   node.persistence().flushed_all();
 }
 
@@ -97,7 +97,7 @@ Endpoint ClusterDriver::replication_address(const Endpoint& primary) const {
 }
 
 void ClusterDriver::start(std::function<void(const Error&)> failed) {
-  if (env_.replication.recovering()) {
+  if (env_.replication.role().recovering()) {
     return start_timer_.start(kRecoveryLook, [this, failed = std::move(failed)] { start(failed); });
   }
   if (const auto joined = join(); !joined) failed(joined.error());
@@ -130,19 +130,20 @@ void ClusterDriver::configure() {
 // --- Events.
 
 cluster::Surroundings ClusterDriver::around() const {
-  const RoleDriver& replication = env_.replication;
+  const ReplicationLog& stream = env_.replication.stream();
+  const PrimaryLink& link = env_.replication.primary_link();
   cluster::Surroundings around;
   around.now = env_.clock.now();
   around.wall = env_.clock.wall_now();
-  around.offset = replication.data_offset();
+  around.offset = stream.is_replica() && !stream.resume_position() ? 0 : stream.offset();
   around.has_keys = node_->keys().key_count(0) > 0;
   around.loading = node_->loading().has_value();
   if (!role_) {  // else the link is still that to the primary before
-    around.link_up = replication.link_up();
-    around.synced = replication.synced();
+    around.link_up = env_.replication.role().link_up();
+    around.synced = stream.is_replica() && link.machine().synced();
   }
-  around.link_down_since = replication.link_down_since();
-  around.primary_is_empty = replication.refuses_primary();
+  around.link_down_since = link.machine().down_since();
+  around.primary_is_empty = stream.is_replica() && link.refusing();
   return around;
 }
 
@@ -362,15 +363,8 @@ void ClusterDriver::look_up(const std::string& hostname) try {
   log::warning("Cannot look up {}: {}", hostname, error.what());
 }
 
-// Replication pings would move the offset at which the successor takes over.
 void ClusterDriver::hold_writes(const cluster::WritePause& pause) {
-  using server::Server;
-  env_.replication.stream().set_quiet(pause.on);
-  if (pause.on) {
-    node_->server().pause(Server::Pause::writes, pause.until, Server::PausePurpose::failover);
-  } else {
-    node_->server().unpause(Server::PausePurpose::failover);
-  }
+  env_.replication.role().pause_writes(pause.on ? std::optional(pause.until) : std::nullopt);
 }
 
 // A command that has not ended, though it lets the event loop go on, would see its data change.
@@ -399,13 +393,12 @@ void ClusterDriver::empty_returned_slots() {
 
 // Returns false while a received payload replaces the data set: the role cannot change then.
 bool ClusterDriver::take_role() {
-  RoleDriver& replication = env_.replication;
+  RoleMachine& role = env_.replication.role();
   if (const auto* follow = std::get_if<cluster::FollowPrimary>(&*role_)) {
-    const Endpoint primary = replication_address(follow->address);
-    if (!replication.replicaof(primary.host, primary.port)) return false;
-  } else if (!replication.recovering()) {
-    const bool was_replica = replication.is_replica();
-    if (!replication.replicaof_no_one()) return false;
+    if (!role.follow(RoleCause::cluster, replication_address(follow->address))) return false;
+  } else if (!role.recovering()) {
+    const bool was_replica = role.is_replica();
+    if (!role.promote(RoleCause::cluster)) return false;
     promoted_ = was_replica;
   }
   role_.reset();

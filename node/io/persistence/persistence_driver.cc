@@ -554,7 +554,7 @@ std::string PersistenceDriver::info() const {
   const auto stats = aof_.stats();
   std::string out;
   const auto line = [&](std::string_view name, const auto& value) { out += fmt::format("{}:{}\r\n", name, value); };
-  line("loading", node_->loading_in_place() || node_->replication().recovering() ? 1 : 0);
+  line("loading", node_->loading_in_place() || node_->role_control().recovering() ? 1 : 0);
   line("async_loading", node_->loading() && !node_->loading_in_place() ? 1 : 0);
   line("current_cow_peak", 0);
   line("current_cow_size", running ? snapshots_->held_bytes() : 0);

@@ -48,7 +48,7 @@ void FactsPublisher::publish(http::Server& http, bool started, bool stopping) {
   facts->output_buffer_limits = from_.options.client_output_buffer_limit;
   facts->aof_fsync = from_.persistence.fsync_durations();
   facts->event_loop_stall = stalls_;
-  facts->strict_commit = from_.role.commit_times();
+  facts->strict_commit = from_.replication.role().strict().commit_times();
   facts->state_save_errors = from_.persistence.failures();
   if (from_.options.uses_tls()) facts->certificate_validity = from_.tls.certificate_validity();
   if (const auto running = from_.snapshots.running()) {
@@ -71,12 +71,12 @@ void FactsPublisher::add_health(NodeHealth& health) {
   if (const auto& loading = node.loading(); loading && loading->total_bytes > 0) {
     health.loading_progress = static_cast<double>(loading->loaded_bytes) / static_cast<double>(loading->total_bytes);
   }
-  const std::optional<ReplicaFacts> replica = from_.role.replica_facts();
+  const std::optional<ReplicaFacts> replica = from_.replication.replica_facts();
   if (!replica) return;
   health.role = NodeHealth::Role::replica;
   health.link_up = replica->link_up;
   // A replica knows only what it has received and not yet applied. The link notices a silent primary.
-  if (replica->link_up) health.lag_bytes = std::max<int64_t>(replica->read_offset - from_.role.offset(), 0);
+  if (replica->link_up) health.lag_bytes = std::max<int64_t>(replica->read_offset - from_.replication.offset(), 0);
   if (!replica->sync_in_progress) return;
   health.sync_read_bytes = replica->sync_read_bytes;
   if (replica->sync_total_bytes > 0) health.sync_total_bytes = replica->sync_total_bytes;

@@ -20,7 +20,7 @@ class FactsPublisher {
   struct Sources {
     const NodeOptions& options;
     Node& node;
-    const RoleDriver& role;
+    const RoleDriver& replication;
     const PersistenceDriver& persistence;
     const SnapshotRunner& snapshots;
     tls::Service& tls;

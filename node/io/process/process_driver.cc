@@ -150,14 +150,14 @@ void ProcessDriver::shutdown(const ShutdownRequest& request, std::function<void(
     return;
   }
   log::warning("User requested shutdown...");
-  node_->replication().set_leaving(true);
+  node_->role_control().set_leaving(true);
   if (!begin_handover()) wait_for_replicas();
 }
 
 bool ProcessDriver::begin_handover() {
-  Replication& replication = node_->replication();
+  RoleControl& role = node_->role_control();
   const Nanos timeout = options_.shutdown_handover_timeout;
-  if (request_.now || request_.force || timeout == Nanos(0) || replication.is_replica()) return false;
+  if (request_.now || request_.force || timeout == Nanos(0) || role.is_replica()) return false;
   if (ClusterControl* cluster = node_->cluster(); cluster != nullptr) {
     cluster->leave();
     if (!cluster->leaving()) return false;
@@ -166,8 +166,8 @@ bool ProcessDriver::begin_handover() {
     return true;
   }
   const auto is_online = [](const ReplicaRow& row) { return row.state == "online"; };
-  if (std::ranges::none_of(replication.role().replicas, is_online)) return false;
-  auto sentinels = replication.watching_sentinels();
+  if (std::ranges::none_of(role.report().replicas, is_online)) return false;
+  auto sentinels = role.watching_sentinels();
   if (sentinels.empty()) return false;
   stage_ = Stage::handing_over;
   resignation_.emplace(std::move(sentinels), clock_.now(), timeout);
@@ -184,15 +184,15 @@ void ProcessDriver::look_again_at_handover() {
 }
 
 void ProcessDriver::go_on_handing_over() {
-  Replication& replication = node_->replication();
+  RoleControl& role = node_->role_control();
   if (const ClusterControl* cluster = node_->cluster(); cluster != nullptr) {
     if (cluster->leaving()) return look_again_at_handover();
-    log::notice("Before the end: {}.", replication.is_replica() ? "a replica has taken over" : "no replica takes over");
+    log::notice("Before the end: {}.", role.is_replica() ? "a replica has taken over" : "no replica takes over");
     return wait_for_replicas();
   }
-  const Resignation::Step step = resignation_->poll(clock_.now(), {.replica = replication.is_replica(),
-                                                                   .failing_over = replication.failing_over(),
-                                                                   .confirmed = replication.handover_confirmed()});
+  const Resignation::Step step = resignation_->poll(
+      clock_.now(),
+      {.replica = role.is_replica(), .failing_over = role.failing_over(), .confirmed = role.handover_confirmed()});
   switch (step.act) {
     case Resignation::Act::wait:
       break;
@@ -204,7 +204,7 @@ void ProcessDriver::go_on_handing_over() {
       // What FAILOVER has held back stays so until the end: nobody would wait for it to reach the replicas.
       node_->server().pause(server::Server::Pause::writes, Instant::max(), server::Server::PausePurpose::shutdown);
       const std::string_view words[] = {"abort"};
-      (void)replication.failover(words);
+      (void)role.failover(words);
       return go_on_handing_over();
     }
     case Resignation::Act::end:
@@ -215,8 +215,7 @@ void ProcessDriver::go_on_handing_over() {
 }
 
 void ProcessDriver::wait_for_replicas() {
-  Replication& replication = node_->replication();
-  last_offset_ = replication.offset();
+  last_offset_ = node_->replication().offset();
   const auto patience = std::chrono::duration_cast<Millis>(options_.shutdown_timeout);
   if (request_.now || patience.count() == 0 || replicas_have_all()) return save_and_leave();
   stage_ = Stage::waiting_for_replicas;
@@ -225,8 +224,8 @@ void ProcessDriver::wait_for_replicas() {
   auto& server = node_->server();
   server.pause(server::Server::Pause::writes, clock_.now() + patience + Seconds(1),
                server::Server::PausePurpose::shutdown);
-  const AckTarget target{.offset = last_offset_, .replicas = replication.role().replicas.size()};
-  replica_wait_ = replication.wait(target, patience, [this](std::optional<size_t> count) {
+  const AckTarget target{.offset = last_offset_, .replicas = node_->role_control().report().replicas.size()};
+  replica_wait_ = node_->acknowledgements().wait(target, patience, [this](std::optional<size_t> count) {
     replica_wait_ = 0;
     // REPLICAOF ends all waits, but its client still gets the answer, and may send CONFIG REWRITE: tick() goes on.
     if (count && stage_ == Stage::waiting_for_replicas) save_and_leave();
@@ -234,12 +233,12 @@ void ProcessDriver::wait_for_replicas() {
 }
 
 bool ProcessDriver::replicas_have_all() const {
-  const RoleReport role = node_->replication().role();
+  const RoleReport role = node_->role_control().report();
   return std::ranges::all_of(role.replicas, [this](const ReplicaRow& row) { return row.offset >= last_offset_; });
 }
 
 void ProcessDriver::log_replicas() const {
-  const RoleReport role = node_->replication().role();
+  const RoleReport role = node_->role_control().report();
   if (role.replicas.empty()) return;
   size_t in_sync = 0;
   for (const ReplicaRow& row : role.replicas) {
@@ -309,8 +308,8 @@ void ProcessDriver::panic(std::string_view why) {
 void ProcessDriver::call_off(std::string_view error) {
   stage_ = Stage::none;
   resignation_.reset();
-  node_->replication().set_leaving(false);
-  if (replica_wait_ != 0) node_->replication().cancel_wait(replica_wait_);
+  node_->role_control().set_leaving(false);
+  if (replica_wait_ != 0) node_->acknowledgements().cancel_wait(replica_wait_);
   replica_wait_ = 0;
   node_->server().unpause(server::Server::PausePurpose::shutdown);
   for (const auto& failed : std::exchange(failed_, {})) failed(error);
@@ -318,7 +317,7 @@ void ProcessDriver::call_off(std::string_view error) {
 
 void ProcessDriver::save_and_leave() {
   stage_ = Stage::leaving;
-  if (replica_wait_ != 0) node_->replication().cancel_wait(replica_wait_);
+  if (replica_wait_ != 0) node_->acknowledgements().cancel_wait(replica_wait_);
   replica_wait_ = 0;
   log_replicas();
   process::notify_systemd("STATUS=Saving before the end\n");

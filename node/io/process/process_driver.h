@@ -90,7 +90,7 @@ class ProcessDriver final : public ProcessControl {
   int64_t last_offset_ = 0;  // of the stream when the shutdown began; only pings and GETACKs follow
   Instant patience_ends_;    // when to stop waiting for lagging replicas
   std::vector<std::function<void(std::string_view)>> failed_;  // callbacks of all shutdown requests
-  Replication::WaitToken replica_wait_ = 0;
+  Acknowledgements::WaitToken replica_wait_ = 0;
   std::optional<Resignation> resignation_;  // while handing over
   boost::asio::steady_timer handover_timer_;
 };

@@ -216,7 +216,7 @@ void PrimaryLink::connected(const std::shared_ptr<Connection>& connection, std::
   connection->stream = std::make_unique<net::Stream>(env_.io, std::move(transport), *connection);
   if (connection->stream->fd() < 0) return lost(connection, "no room to watch the socket");
   connection->stream->start();
-  const auto greeting = env_.strict.greeting();
+  const auto greeting = env_.commits.greeting();
   greeted_as_ = greeting ? std::optional(greeting->copy) : std::nullopt;
   run([&](LinkActions& actions) {
     machine_.connected(env_.clock.now(), env_.stream.resume_position(), actions, env_.wants_takeover(), greeting);
@@ -247,7 +247,7 @@ void PrimaryLink::perform(link_action::Send& action) { send(std::move(action.byt
 
 void PrimaryLink::perform(link_action::Acknowledge&) {
   std::string bytes;
-  acknowledged_ = env_.strict.countable();
+  acknowledged_ = env_.commits.countable();
   const std::string offset = std::to_string(acknowledged_);
   std::array<std::string_view, 7> argv{"REPLCONF", "ACK", offset};
   size_t words = 3;
@@ -259,7 +259,7 @@ void PrimaryLink::perform(link_action::Acknowledge&) {
   };
   std::string synced, wanted;
   add("FACK", env_.host.synced_offset(), synced);
-  add("WANT", env_.strict.wanted(), wanted);
+  add("WANT", env_.commits.wanted(), wanted);
   asked_commit_ = !wanted.empty();
   resp::Writer(bytes).command(std::span<const std::string_view>(argv.data(), words));
   send(std::move(bytes));
@@ -363,7 +363,7 @@ void PrimaryLink::payload_loaded(
   }
   if (loaded) {
     env_.stream.adopt(position);
-    env_.strict.copied(machine_.upstream());
+    env_.commits.full_sync_loaded(machine_.upstream());
     env_.unapplied.clear();
     guard_.following();
     parser_ = {};
@@ -372,11 +372,11 @@ void PrimaryLink::payload_loaded(
     env_.identity_changed();
     run([&](LinkActions& actions) { machine_.loaded(env_.clock.now(), actions); });
     // The mode was switched on meanwhile, or off, or this is another copy now.
-    const auto greeting = env_.strict.greeting();
+    const auto greeting = env_.commits.greeting();
     if (greeted_as_ != (greeting ? std::optional(greeting->copy) : std::nullopt)) kill();
     if (connection_) process(connection_);
   } else {
-    if (loaded.error().data_lost) env_.strict.lost_data();
+    if (loaded.error().data_lost) env_.commits.data_lost();
     run([&](LinkActions& actions) { machine_.load_failed(env_.clock.now(), loaded.error().text, actions); });
     if (guard_.refusing()) retry_load_soon();  // the primary may get its data back at any moment
   }
@@ -392,7 +392,7 @@ void PrimaryLink::keep_spool() {
 
 void PrimaryLink::perform(link_action::Resume& action) {
   guard_.following();
-  env_.strict.resumes(machine_.upstream());
+  env_.commits.stream_resumed(machine_.upstream());
   if (env_.stream.continued_as(action.new_id)) {
     log::notice("Master replication ID changed to {}", env_.stream.id().view());
     env_.disconnect_replicas("the replication ID changed");
@@ -404,7 +404,7 @@ void PrimaryLink::perform(link_action::Resume& action) {
 
 void PrimaryLink::perform(link_action::Takeover& action) {
   if (action.what == link_action::Takeover::What::followed && machine_.upstream())
-    env_.strict.follows(*machine_.upstream());
+    env_.commits.primary_answered(*machine_.upstream());
   env_.takeover(action);
 }
 
@@ -489,7 +489,7 @@ void PrimaryLink::pause_ended() {
 // Acknowledges the offset before the request itself, as Redis does. If the log is behind, acknowledges again once it is
 // synced, as a Redis primary does not say which of the two it waits for.
 void PrimaryLink::acknowledge_request(std::span<const std::string_view> argv) {
-  if (argv.size() > 2) env_.strict.asked(argv[2]);
+  if (argv.size() > 2) env_.commits.getack_received(argv[2]);
   LinkActions actions{link_action::Acknowledge{}};
   perform(actions);
   const auto synced = env_.host.synced_offset();
@@ -502,14 +502,14 @@ void PrimaryLink::acknowledge_request(std::span<const std::string_view> argv) {
 void PrimaryLink::acknowledge_batch() {
   const auto& upstream = machine_.upstream();
   const bool counts = upstream && upstream->kind == Upstream::Kind::primary;
-  if (!counts || machine_.state() != LinkState::connected || env_.strict.countable() == acknowledged_) return;
+  if (!counts || machine_.state() != LinkState::connected || env_.commits.countable() == acknowledged_) return;
   LinkActions actions{link_action::Acknowledge{}};
   perform(actions);
 }
 
 // One question at a time: the marker that answers it is acknowledged, with the next one.
 void PrimaryLink::ask_commit() {
-  if (asked_commit_ || machine_.state() != LinkState::connected || !env_.strict.wanted()) return;
+  if (asked_commit_ || machine_.state() != LinkState::connected || !env_.commits.wanted()) return;
   LinkActions actions{link_action::Acknowledge{}};
   perform(actions);
 }

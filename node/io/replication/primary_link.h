@@ -22,7 +22,7 @@
 #include "common/time/progress.h"
 #include "node/io/persistence/progress_report.h"
 #include "node/io/replication/payload_spool.h"
-#include "node/io/replication/strict_driver.h"
+#include "node/replication/commit_listener.h"
 #include "node/replication/config.h"
 #include "node/replication/empty_primary_guard.h"
 #include "node/replication/host.h"
@@ -52,7 +52,7 @@ class PrimaryLink {
     std::function<void()> identity_changed;
     std::function<bool()> wants_takeover;  // whether to send PSYNC ... FAILOVER, which promotes the peer
     std::function<void(const link_action::Takeover&)> takeover;
-    StrictDriver& strict;
+    CommitListener& commits;
   };
 
   explicit PrimaryLink(Environment environment);

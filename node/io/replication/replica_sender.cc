@@ -55,7 +55,7 @@ ReplicaSender::~ReplicaSender() {
 
 ProtocolReply ReplicaSender::replconf(server::Session& session, std::span<const std::string_view> argv) {
   if (argv.size() % 2 == 0) return error("ERR syntax error");
-  if (argv.size() == 5 && iequals(argv[1], "voter") && env_.strict.on()) return greeted(session, argv);
+  if (argv.size() == 5 && iequals(argv[1], "voter") && env_.commits.on()) return greeted(session, argv);
   for (size_t i = 1; i + 1 < argv.size(); i += 2) {
     const std::string_view option = argv[i], value = argv[i + 1];
     if (iequals(option, "ack")) {
@@ -69,9 +69,9 @@ ProtocolReply ReplicaSender::replconf(server::Session& session, std::span<const 
       }
       // The first ACK after a streamed payload: the replica has loaded it and is ready for the stream.
       if (replica->phase == ReplicaPhase::wait_ack) go_online(session.id);
-      if (replica->copy && replica->phase == ReplicaPhase::online) env_.strict.acknowledged(*replica->copy, *offset);
+      if (replica->copy && replica->phase == ReplicaPhase::online) env_.commits.acknowledged(*replica->copy, *offset);
       if (argv.size() > i + 3 && iequals(argv[argv.size() - 2], "want")) {
-        if (const auto wanted = parse_int64(argv.back())) env_.strict.wanted_by_replica(*wanted);
+        if (const auto wanted = parse_int64(argv.back())) env_.commits.wanted_by_replica(*wanted);
       }
       acknowledged();
       return nothing();
@@ -135,26 +135,25 @@ ProtocolReply ReplicaSender::greeted(server::Session& session, std::span<const s
   for (const uint64_t id : former) drop(id, "it has connected again");
   AttachedReplica& replica = table_.enter(session.id, host_of(session.remote_address()));
   replica.copy = copy;
-  replica.greeted_in = env_.strict.promised();
+  replica.greeted_in = env_.commits.promised();
   const CopyGreeting greeting{*copy, *promised};
-  const ProtocolReply reply = env_.strict.greeted(greeting);
+  const ProtocolReply reply = env_.commits.greeted(greeting);
   if (reply.kind == ProtocolReply::Kind::none) greetings_[session.id] = {&session, greeting};
   return reply;
 }
 
-// In the epoch of a primary in strict mode, WAIT counts voters only.
 void ReplicaSender::refresh_voters() {
   for (const auto& [id, replica] : table_.all()) {
-    table_.find(id)->counts = !env_.strict.leads() || (replica.copy && env_.strict.is_voter(*replica.copy));
+    table_.find(id)->counts = env_.commits.counts_for_wait(replica.copy);
   }
 }
 
 void ReplicaSender::answer_greetings() {
   std::erase_if(greetings_, [this](const auto& entry) {
     const auto& [session, greeting] = entry.second;
-    const ProtocolReply reply = env_.strict.greeted(greeting);
+    const ProtocolReply reply = env_.commits.greeted(greeting);
     if (reply.kind == ProtocolReply::Kind::none) return false;
-    table_.enter(session->id, host_of(session->remote_address())).greeted_in = env_.strict.promised();
+    table_.enter(session->id, host_of(session->remote_address())).greeted_in = env_.commits.promised();
     session->reply().simple(reply.text);
     session->output_ready();
     return true;
@@ -181,7 +180,7 @@ ProtocolReply ReplicaSender::psync(server::Session& session, std::span<const std
     return error("NOMASTERLINK Can't SYNC while not connected with my master");
   }
   // What it was told of the epoch's marker is not true any more.
-  if (known && known->copy && known->greeted_in != env_.strict.promised()) {
+  if (known && known->copy && known->greeted_in != env_.commits.promised()) {
     return error("NOMASTERLINK A failover has begun since the greeting");
   }
   const bool old_sync = iequals(argv[0], "sync");
@@ -236,13 +235,12 @@ ProtocolReply ReplicaSender::psync(server::Session& session, std::span<const std
   return nothing();
 }
 
-std::vector<const server::Session*> ReplicaSender::sessions() const {
-  std::vector<const server::Session*> sessions;
-  for (const auto& [id, attachment] : attachments_) {
-    const AttachedReplica* replica = table_.find(id);
-    if (replica != nullptr && !replica->payload_only) sessions.push_back(attachment.session);
+std::vector<uint64_t> ReplicaSender::connections() const {
+  std::vector<uint64_t> ids;
+  for (const auto& [id, replica] : table_.all()) {
+    if (attachments_.contains(id) && !replica.payload_only) ids.push_back(id);
   }
-  return sessions;
+  return ids;
 }
 
 void ReplicaSender::ask_for_acks() {
@@ -305,7 +303,7 @@ void ReplicaSender::detach(uint64_t id) {
   it->second.session->set_output_source(nullptr);
   attachments_.erase(it);
   const AttachedReplica* replica = table_.find(id);
-  if (replica && replica->copy && replica->phase == ReplicaPhase::online) env_.strict.detached(*replica->copy);
+  if (replica && replica->copy && replica->phase == ReplicaPhase::online) env_.commits.detached(*replica->copy);
   if (attachments_.empty()) alone_since_ = env_.clock.now();
   full_sync_.remove(id);
 }
@@ -340,7 +338,7 @@ void ReplicaSender::go_online(uint64_t id) {
   refresh_good();
   refresh_voters();
   env_.replicas_known();
-  if (replica->copy) env_.strict.attached(*replica->copy);
+  if (replica->copy) env_.commits.attached(*replica->copy);
 }
 
 void ReplicaSender::schedule_flush() {
@@ -393,11 +391,13 @@ void ReplicaSender::flush() {
 
 // --- WAIT.
 
-Replication::WaitToken ReplicaSender::wait(const AckTarget& target, std::optional<Millis> timeout,
-                                           std::function<void(std::optional<size_t>)> done) {
+Acknowledgements::WaitToken ReplicaSender::wait(const AckTarget& target, std::optional<Millis> timeout,
+                                                std::function<void(std::optional<size_t>)> done) {
   std::optional<Instant> deadline;
   if (timeout) deadline = env_.clock.now() + *timeout;
-  const auto token = waits_.add(target, deadline);
+  AckTarget awaited = target;
+  if (asks_again() && !target.synced) awaited.offset = env_.commits.ask();
+  const auto token = waits_.add(awaited, deadline);
   wait_callbacks_.emplace(token, std::move(done));
   if (target.replicas > 0) {
     getack_synced_ |= target.synced;
@@ -407,7 +407,7 @@ Replication::WaitToken ReplicaSender::wait(const AckTarget& target, std::optiona
   return token;
 }
 
-void ReplicaSender::cancel_wait(Replication::WaitToken token) {
+void ReplicaSender::cancel_wait(WaitToken token) {
   waits_.cancel(token);
   wait_callbacks_.erase(token);
 }

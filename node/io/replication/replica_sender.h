@@ -26,8 +26,8 @@
 #include "node/io/replication/full_sync_replicas.h"
 #include "node/io/replication/replica_source.h"
 #include "node/io/replication/stream_spill.h"
-#include "node/io/replication/strict_driver.h"
 #include "node/replication/ack_waits.h"
+#include "node/replication/commit_listener.h"
 #include "node/replication/config.h"
 #include "node/replication/host.h"
 #include "node/replication/replica_table.h"
@@ -36,7 +36,7 @@
 
 namespace holdfast::node {
 
-class ReplicaSender final : private FullSyncReplicas {
+class ReplicaSender final : public Acknowledgements, private FullSyncReplicas {
  public:
   struct Environment {
     boost::asio::io_context& io;
@@ -50,7 +50,7 @@ class ReplicaSender final : private FullSyncReplicas {
     std::function<bool()> link_up;  // on a replica: whether the link to its primary is up
     std::function<void()> identity_changed;
     std::function<void()> replicas_known;  // called when a replica goes online, and each second
-    StrictDriver& strict;
+    CommitListener& commits;
   };
 
   explicit ReplicaSender(Environment environment);
@@ -70,12 +70,13 @@ class ReplicaSender final : private FullSyncReplicas {
   // Disconnects all replicas after the history changed or ended. They reconnect, and can usually continue.
   void disconnect_all(std::string_view reason);
 
-  size_t acked(int64_t offset) const { return table_.acked(offset); }
-  size_t acked_synced(int64_t offset) const { return table_.acked_synced(offset); }
+  size_t acked(int64_t offset) const override { return table_.acked(offset); }
+  size_t acked_synced(int64_t offset) const override { return table_.acked_synced(offset); }
+  bool asks_again() const override { return env_.commits.asks_again(); }
+  WaitToken wait(const AckTarget& target, std::optional<Millis> timeout,
+                 std::function<void(std::optional<size_t>)> done) override;
+  void cancel_wait(WaitToken token) override;
   void aof_synced(std::optional<uint64_t> offset);
-  Replication::WaitToken wait(const AckTarget& target, std::optional<Millis> timeout,
-                              std::function<void(std::optional<size_t>)> done);
-  void cancel_wait(Replication::WaitToken token);
   void end_waits();  // call when this node becomes a replica
 
   size_t attached() const { return table_.attached(); }
@@ -85,7 +86,7 @@ class ReplicaSender final : private FullSyncReplicas {
            good_ >= static_cast<size_t>(env_.config.min_replicas_to_write);
   }
   std::vector<ReplicaRow> rows() const { return table_.rows(env_.clock.now()); }
-  std::vector<const server::Session*> sessions() const;  // of the attached replicas
+  std::vector<uint64_t> connections() const;  // the client IDs of the attached replicas
   void ask_for_acks();
   // Strict mode. Returns the copies of the data that are online. Disconnects the replicas that are not, or that have not
   // said what copy they have: they come back and say so.
@@ -142,7 +143,7 @@ class ReplicaSender final : private FullSyncReplicas {
   std::map<uint64_t, Attachment> attachments_;
   std::map<uint64_t, std::pair<server::Session*, CopyGreeting>> greetings_;  // unanswered
   AckWaits waits_;
-  std::map<Replication::WaitToken, std::function<void(std::optional<size_t>)>> wait_callbacks_;
+  std::map<WaitToken, std::function<void(std::optional<size_t>)>> wait_callbacks_;
   std::optional<uint64_t> log_synced_;  // offset in the append-only file; nullopt while it is off
   bool getack_wanted_ = false;
   bool getack_synced_ = false;  // for a WAITAOF

@@ -54,7 +54,7 @@ void ReplicationHostDriver::attach(Node& node, PersistenceDriver& persistence, S
 
 void ReplicationHostDriver::begin_primary_stream(int db) {
   if (stream_) node_->closed(*stream_);
-  stream_ = std::make_unique<PrimarySession>(node_->server().next_client_id(), node_->replication().primary(),
+  stream_ = std::make_unique<PrimarySession>(node_->server().next_client_id(), node_->role_control().primary(),
                                              node_->server().now());
   stream_->db = db < 0 ? 0 : db;
   node_->set_primary_session(stream_.get());
@@ -148,7 +148,7 @@ void ReplicationHostDriver::check_and_load(const std::string& path, const LoadTe
 void ReplicationHostDriver::keep_and_load(const std::string& path, const LoadTerms& terms, const LoadDone& done) {
   const HistoryPosition name = terms.present.oldest_name();
   const std::string_view history = name.id.view().substr(0, 8);
-  const Endpoint primary = node_->replication().primary();
+  const Endpoint primary = node_->role_control().primary();
   const KeptData::Piece piece{
       .kind = "replaced",
       .label = fmt::format("{}-{}.rdb", history, name.offset),
@@ -224,10 +224,10 @@ void ReplicationHostDriver::cancel_save() {
   if (snapshots_->running() == SnapshotPurpose::transfer) snapshots_->cancel();
 }
 
-void ReplicationHostDriver::pause_writes(bool on) {
+void ReplicationHostDriver::pause_writes(std::optional<Instant> until) {
   using server::Server;
-  if (on) {
-    node_->server().pause(Server::Pause::writes, Instant::max(), Server::PausePurpose::failover);
+  if (until) {
+    node_->server().pause(Server::Pause::writes, *until, Server::PausePurpose::failover);
   } else {
     node_->server().unpause(Server::PausePurpose::failover);
   }

@@ -57,7 +57,7 @@ class ReplicationHostDriver final : public ReplicationHost {
   uint64_t snapshot_held_bytes() const override { return snapshots_->held_bytes(); }
   void cancel_save() override;
   size_t disown_writes() override { return node_->server().disown_writes(); }
-  void pause_writes(bool on) override;
+  void pause_writes(std::optional<Instant> until) override;
   void freeze_data(bool on) override;
   void wait_for_copies(bool on) override;
   void copies_have(int64_t offset) override;

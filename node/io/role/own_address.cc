@@ -29,14 +29,4 @@ bool is_own_address(std::string_view host) {
   return found;
 }
 
-bool is_this_node(const Endpoint& address, const ReplicationConfig& config) {
-  const uint16_t announced = config.announce_port != 0 ? config.announce_port : config.port;
-  if (!config.announce_ip.empty() && address == Endpoint{config.announce_ip, announced}) return true;
-  return (address.port == announced || has_own_port(address, config)) && is_own_address(address.host);
-}
-
-bool has_own_port(const Endpoint& address, const ReplicationConfig& config) {
-  return address.port != 0 && (address.port == config.port || address.port == config.other_port);
-}
-
 }  // namespace holdfast::node

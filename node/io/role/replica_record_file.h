@@ -8,24 +8,21 @@
 #include <string>
 
 #include "common/process/state_file.h"
-#include "node/role/replica_record.h"
+#include "node/role/crash_recovery.h"
 
 namespace holdfast::node {
 
-class ReplicaRecordFile {
+class ReplicaRecordFile final : public RecordStore {
  public:
   explicit ReplicaRecordFile(FileSystem& files) : files_(files) {}
 
-  // Returns the record that the previous run of this node left.
-  std::optional<ReplicaRecord> read(const std::string& path);
-  // Replaces the file soon, unless it already holds this record. Logs the first of consecutive failures.
-  void write(const std::string& path, const ReplicaRecord& record);
-  // Waits until the last record given to write() is on disk, or its write has failed.
-  void finish() {
+  std::optional<ReplicaRecord> read(const std::string& path) override;
+  // Does nothing if the file already holds this record. Logs the first of consecutive failures.
+  void write(const std::string& path, const ReplicaRecord& record) override;
+  void finish() override {
     if (file_) (void)file_->finish();
   }
-  // Removes the file that was last read or written. The removal is not synced, so that a failover does not wait for it.
-  void remove();
+  void remove() override;  // is not synced, so that a failover does not wait for it
 
  private:
   FileSystem& files_;

@@ -60,7 +60,8 @@ class Recorder final : public server::RequestHandler {
 struct Shadow {
   explicit Shadow(ManualClock& clock)
       : random(7),
-        node(4, {}, all_commands(), Node::Parts{clock, random, replication, persistence, process, options, peers}),
+        node(4, {}, all_commands(),
+             Node::Parts{clock, random, replication, replication, replication, persistence, process, options, peers}),
         server(io, clock, node) {
     node.attach(server);
   }
@@ -169,7 +170,10 @@ struct World {
   HeldLog log;
   std::vector<uint64_t> turns;  // where a sync may end
   Recorder recorder;
-  Node node{4, {}, all_commands(), Node::Parts{clock, random, replication, persistence, process, options, peers}};
+  Node node{4,
+            {},
+            all_commands(),
+            Node::Parts{clock, random, replication, replication, replication, persistence, process, options, peers}};
   server::Server server{io, clock, recorder};
   std::vector<int> fds;
 };

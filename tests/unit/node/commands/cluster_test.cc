@@ -71,7 +71,8 @@ class ClusterTest : public testing::NodeTest {
 
   FakeCluster control;
   Node member{16, config, all_commands(),
-              Node::Parts{clock, random, replication, persistence, process, options, peers, &control}};
+              Node::Parts{clock, random, replication, replication, replication, persistence, process, options, peers,
+                          &control}};
   server::Server members_server{io, clock, member};
   struct Attach {
     Attach(Node& node, server::Server& server, testing::FakeSink& log) {

@@ -32,9 +32,8 @@ class FakeSink final : public EffectSink {
   bool deaf = false;
 };
 
-class FakeReplication final : public Replication {
+class FakeReplication final : public RoleControl, public Acknowledgements, public Replication {
  public:
-  void configure(const ReplicationConfig&) override {}
   bool is_replica() const override { return replica; }
   bool link_up() const override { return up; }
   Endpoint primary() const override { return {"10.0.0.1", 6379}; }
@@ -52,14 +51,12 @@ class FakeReplication final : public Replication {
     return {};
   }
   bool failing_over() const override { return failing; }
-  RoleReport role() const override { return report; }
+  RoleReport report() const override { return role; }
   std::string info() const override { return "role:master\r\n"; }
   ReplicationStats stats() const override { return {}; }
   void reset_stats() override {}
   ReplicationMemory memory() const override { return measure ? measure() : buffers; }
-  EffectSink& sink() override { return stream; }
   int64_t offset() const override { return current_offset; }
-  RunId replication_id() const override { return {}; }
   void change_id() override { ++renames; }
   void command_not_applied(std::string_view name, std::string_view) override { not_applied.emplace_back(name); }
   std::optional<SavedPosition> saved_position() const override { return std::nullopt; }
@@ -83,7 +80,7 @@ class FakeReplication final : public Replication {
   }
   bool is_attached_replica(const server::Session&) const override { return false; }
   void session_closed(server::Session&) override {}
-  void heard_hello(const server::Session&, std::string_view message) override { hellos.emplace_back(message); }
+  void heard_hello(server::Session&, std::string_view message) override { hellos.emplace_back(message); }
   bool kill_primary_link() override { return false; }
   bool takes_order(size_t words) const override { return strict && words > 3; }
   ProtocolReply obey(std::span<const std::string_view> argv) override {
@@ -104,7 +101,7 @@ class FakeReplication final : public Replication {
   int renames = 0;
   std::string asked, waited;
   WaitToken cancelled = 0;
-  RoleReport report;
+  RoleReport role;
   ReplicationMemory buffers;
   std::function<ReplicationMemory()> measure;  // in place of `buffers`
   FakeSink stream;
@@ -262,7 +259,8 @@ class NodeTest : public ::testing::Test {
   FakeConfig options;
   FakePeers peers;
   FakeSink log;
-  Node node{16, config, all_commands(), Node::Parts{clock, random, replication, persistence, process, options, peers}};
+  Node node{16, config, all_commands(),
+            Node::Parts{clock, random, replication, replication, replication, persistence, process, options, peers}};
   server::Server server{io, clock, node};
   std::vector<std::unique_ptr<server::Session>> sessions;
   server::Session& client = connect();

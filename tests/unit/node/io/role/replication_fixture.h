@@ -55,11 +55,11 @@ class NodeReplicationTest : public testing::Test {
     return true;
   }
   void follow(ReplicationTestNode& replica, ReplicationTestNode& primary) {
-    ASSERT_TRUE(replica.replication().replicaof("127.0.0.1", primary.port()));
+    ASSERT_TRUE(replica.role_machine().replicaof("127.0.0.1", primary.port()));
   }
   static bool same(ReplicationTestNode& a, ReplicationTestNode& b) {
-    return b.replication().link_up() && a.replication().offset() == b.replication().offset() &&
-           a.replication().replication_id() == b.replication().replication_id() && a.data.databases == b.data.databases;
+    return b.role_machine().link_up() && a.replication().offset() == b.replication().offset() &&
+           a.replication().stream().id() == b.replication().stream().id() && a.data.databases == b.data.databases;
   }
   bool settle(ReplicationTestNode& a, ReplicationTestNode& b) {
     return until([&] { return same(a, b) && a.replication().stream().active(); });

@@ -14,7 +14,8 @@ TEST_F(NodeReplicationTest, FullResyncThroughAFileThenStream) {
   ASSERT_TRUE(settle(primary, replica));
   EXPECT_EQ(replica.data.databases[0]["after"].bytes, "2");
   EXPECT_EQ(primary.replication().stats().sync_full, 1u);
-  EXPECT_TRUE(until([&] { return primary.replication().acked(primary.replication().offset()) == 1; }));
+  EXPECT_TRUE(
+      until([&] { return primary.replication().acknowledgements().acked(primary.replication().offset()) == 1; }));
   for (const auto& entry : std::filesystem::directory_iterator(folder_)) {
     EXPECT_EQ(entry.path().extension(), ".record") << "payloads are removed";
   }
@@ -54,7 +55,7 @@ TEST_F(NodeReplicationTest, BrokenLinkContinues) {
   primary.set(5, "a", "1");
   ASSERT_TRUE(settle(primary, replica));
   ASSERT_TRUE(replica.replication().kill_primary_link());
-  EXPECT_FALSE(replica.replication().link_up());
+  EXPECT_FALSE(replica.role_machine().link_up());
   primary.set(5, "b", "2");  // no SELECT goes before it: the database is still selected
   ASSERT_TRUE(settle(primary, replica));
   EXPECT_EQ(replica.data.databases[5]["b"].bytes, "2");
@@ -113,14 +114,14 @@ TEST_F(NodeReplicationTest, ChainKeepsIdsAndOffsetsAndSurvivesPromotion) {
   top.set(4, "b", "2");
   ASSERT_TRUE(settle(top, middle));
   ASSERT_TRUE(settle(middle, bottom));
-  const RunId old = top.replication().replication_id();
+  const RunId old = top.replication().stream().id();
 
-  ASSERT_TRUE(middle.replication().replicaof_no_one());
-  EXPECT_FALSE(middle.replication().is_replica());
-  EXPECT_EQ(middle.identity->id, middle.replication().replication_id());
+  ASSERT_TRUE(middle.role_machine().replicaof_no_one());
+  EXPECT_FALSE(middle.role_machine().is_replica());
+  EXPECT_EQ(middle.identity->id, middle.replication().stream().id());
   middle.set(4, "c", "3");
   ASSERT_TRUE(settle(middle, bottom));
-  EXPECT_NE(middle.replication().replication_id(), old);
+  EXPECT_NE(middle.replication().stream().id(), old);
   EXPECT_EQ(bottom.replication().stream().id2(), old);
   EXPECT_EQ(bottom.loads, 1) << "it continued";
   // The old primary comes back as a replica and continues too: it wrote nothing since.
@@ -135,8 +136,8 @@ TEST_F(NodeReplicationTest, OldPrimaryThatWroteOnIsResynced) {
   auto &top = node(), &other = node();
   follow(other, top);
   ASSERT_TRUE(settle(top, other));
-  ASSERT_TRUE(other.replication().replicaof_no_one());
-  ASSERT_TRUE(until([&] { return top.replication().role().replicas.empty(); }));
+  ASSERT_TRUE(other.role_machine().replicaof_no_one());
+  ASSERT_TRUE(until([&] { return top.role_machine().report().replicas.empty(); }));
   top.set(0, "lost", "1");
   other.set(0, "kept", "1");
   follow(top, other);
@@ -155,7 +156,7 @@ TEST_F(NodeReplicationTest, WaitAsksAtOnceAndCountsAcknowledgements) {
   std::optional<size_t> count;
   const auto wait = [&](size_t replicas, std::optional<Millis> timeout) {
     const node::AckTarget target{.offset = primary.replication().offset(), .replicas = replicas};
-    primary.replication().wait(target, timeout, [&](auto acked) { count = acked; });
+    primary.replication().acknowledgements().wait(target, timeout, [&](auto acked) { count = acked; });
   };
   wait(1, std::nullopt);
   ASSERT_TRUE(until([&] { return count.has_value(); }));
@@ -177,8 +178,8 @@ TEST_F(NodeReplicationTest, WaitForLogsCountsOnlyReplicasThatHaveItOnTheirDisks)
   std::optional<size_t> count;
   const auto wait = [&](std::optional<Millis> timeout) {
     count.reset();
-    primary.replication().wait({.offset = offset, .replicas = 1, .synced = true}, timeout,
-                               [&](auto acked) { count = acked; });
+    primary.replication().acknowledgements().wait({.offset = offset, .replicas = 1, .synced = true}, timeout,
+                                                  [&](auto acked) { count = acked; });
     return until([&] { return count.has_value(); });
   };
   ASSERT_TRUE(wait(Millis(50)));
@@ -189,7 +190,7 @@ TEST_F(NodeReplicationTest, WaitForLogsCountsOnlyReplicasThatHaveItOnTheirDisks)
   replica.synced = offset;
   ASSERT_TRUE(wait(std::nullopt));
   EXPECT_EQ(count, 1u);
-  EXPECT_EQ(primary.replication().acked_synced(offset), 1u);
+  EXPECT_EQ(primary.replication().acknowledgements().acked_synced(offset), 1u);
 }
 
 TEST_F(NodeReplicationTest, WaitForLogsHasTheReplicaSyncAtOnceAndSaySo) {
@@ -201,12 +202,13 @@ TEST_F(NodeReplicationTest, WaitForLogsHasTheReplicaSyncAtOnceAndSaySo) {
   const int64_t offset = primary.replication().offset();
   std::optional<size_t> count;
   const auto counted = [&](auto acked) { count = acked; };
-  primary.replication().wait({.offset = offset, .replicas = 1}, std::nullopt, counted);
+  primary.replication().acknowledgements().wait({.offset = offset, .replicas = 1}, std::nullopt, counted);
   ASSERT_TRUE(until([&] { return count.has_value(); }));
   EXPECT_EQ(replica.syncs_asked, 0) << "WAIT does not ask for it";
 
   count.reset();
-  primary.replication().wait({.offset = offset, .replicas = 1, .synced = true}, std::nullopt, counted);
+  primary.replication().acknowledgements().wait({.offset = offset, .replicas = 1, .synced = true}, std::nullopt,
+                                                counted);
   ASSERT_TRUE(until([&] { return replica.syncs_asked == 1; }));
   const Instant begin = clock_.now();
   replica.synced = replica.replication().offset();
@@ -220,7 +222,8 @@ TEST_F(NodeReplicationTest, WaitForTheOwnLogEndsWhenItIsSyncedOrSwitchedOff) {
   auto& primary = node();
   int ended = 0;
   const auto wait = [&] {
-    primary.replication().wait({.synced = true, .log_offset = 100}, std::nullopt, [&](auto) { ++ended; });
+    primary.replication().acknowledgements().wait({.synced = true, .log_offset = 100}, std::nullopt,
+                                                  [&](auto) { ++ended; });
   };
   primary.replication().aof_synced(50);
   wait();
@@ -252,17 +255,17 @@ TEST_F(NodeReplicationTest, GoodReplicasGateWrites) {
   follow(replica, primary);
   ASSERT_TRUE(until([&] { return primary.writes().accepted(); }));
   EXPECT_NE(primary.replication().info().find("min_slaves_good_slaves:1\r\n"), std::string::npos);
-  ASSERT_TRUE(replica.replication().replicaof_no_one());
+  ASSERT_TRUE(replica.role_machine().replicaof_no_one());
   ASSERT_TRUE(until([&] { return primary.writes().has(node::Obstacle::min_replicas); }));
 }
 
 TEST_F(NodeReplicationTest, RefusesToFollowItself) {
   auto& alone = node();
-  EXPECT_FALSE(alone.replication().replicaof("localhost", alone.port()));
-  EXPECT_FALSE(alone.replication().is_replica());
+  EXPECT_FALSE(alone.role_machine().replicaof("localhost", alone.port()));
+  EXPECT_FALSE(alone.role_machine().is_replica());
   auto& other = node();
   follow(alone, other);
-  EXPECT_EQ(*alone.replication().replicaof("127.0.0.1", other.port()), "OK Already connected to specified master");
+  EXPECT_EQ(*alone.role_machine().replicaof("127.0.0.1", other.port()), "OK Already connected to specified master");
 }
 
 TEST_F(NodeReplicationTest, DoesNotBecomeThePrimaryAgainAtItsEndIfTheTargetMayHaveTakenOver) {
@@ -270,16 +273,16 @@ TEST_F(NodeReplicationTest, DoesNotBecomeThePrimaryAgainAtItsEndIfTheTargetMayHa
   follow(replica, primary);
   ASSERT_TRUE(settle(primary, replica));
   replica.ignores_takeovers = true;
-  primary.replication().set_leaving(true);
-  ASSERT_TRUE(until([&] { return primary.replication().failover({}).has_value(); }));
+  primary.role_machine().set_leaving(true);
+  ASSERT_TRUE(until([&] { return primary.role_machine().failover({}).has_value(); }));
   ASSERT_TRUE(until([&] { return replica.takeovers_ignored > 0; }));
   const std::string_view abort[] = {"abort"};
-  EXPECT_FALSE(primary.replication().failover(abort));
-  EXPECT_TRUE(primary.replication().is_replica());
+  EXPECT_FALSE(primary.role_machine().failover(abort));
+  EXPECT_TRUE(primary.role_machine().is_replica());
   EXPECT_TRUE(primary.writes_paused);
-  primary.replication().set_leaving(false);
-  EXPECT_TRUE(primary.replication().failover(abort));
-  EXPECT_FALSE(primary.replication().is_replica());
+  primary.role_machine().set_leaving(false);
+  EXPECT_TRUE(primary.role_machine().failover(abort));
+  EXPECT_FALSE(primary.role_machine().is_replica());
 }
 
 TEST_F(NodeReplicationTest, IsPromotedWhileItChecksAPayload) {
@@ -289,14 +292,14 @@ TEST_F(NodeReplicationTest, IsPromotedWhileItChecksAPayload) {
   replica.holds_load = true;
   follow(replica, primary);
   ASSERT_TRUE(until([&] { return replica.held_load != nullptr; }));
-  ASSERT_TRUE(replica.replication().replicaof_no_one());
-  EXPECT_FALSE(replica.replication().is_replica());
+  ASSERT_TRUE(replica.role_machine().replicaof_no_one());
+  EXPECT_FALSE(replica.role_machine().is_replica());
   EXPECT_FALSE(replica.is_replica);
-  const RunId id = replica.replication().replication_id();
+  const RunId id = replica.replication().stream().id();
 
   replica.held_load();  // it ends after all
   io_.poll();
-  EXPECT_EQ(replica.replication().replication_id(), id);
+  EXPECT_EQ(replica.replication().stream().id(), id);
   follow(replica, primary);
   ASSERT_TRUE(settle(primary, replica));
 }
@@ -306,11 +309,11 @@ TEST_F(NodeReplicationTest, KeepsItsRoleWhileAPayloadReplacesTheData) {
   replica.holds_load = replica.replaces_data = true;
   follow(replica, primary);
   ASSERT_TRUE(until([&] { return replica.held_load != nullptr; }));
-  for (const auto& refused : {replica.replication().replicaof_no_one().error().text,
-                              replica.replication().replicaof("127.0.0.1", other.port()).error().text}) {
+  for (const auto& refused : {replica.role_machine().replicaof_no_one().error().text,
+                              replica.role_machine().replicaof("127.0.0.1", other.port()).error().text}) {
     EXPECT_EQ(refused, "LOADING Redis is loading the dataset in memory");
   }
-  EXPECT_EQ(replica.replication().primary().port, primary.port());
+  EXPECT_EQ(replica.role_machine().primary().port, primary.port());
   replica.held_load();
   ASSERT_TRUE(settle(primary, replica));
 }
@@ -327,9 +330,9 @@ TEST_F(NodeReplicationTest, RestartedReplicaContinuesFromItsFile) {
   EXPECT_EQ(position->stream_db, 7);
   auto& restarted = node();
   restarted.data.databases = replica.data.databases;
-  restarted.replication().become_replica({"127.0.0.1", primary.port()});
-  restarted.replication().restore(*position);
-  restarted.replication().begin_link(true);
+  restarted.role_machine().start(Endpoint{"127.0.0.1", primary.port()});
+  restarted.role_machine().restore(*position);
+  restarted.role_machine().loaded(true);
   primary.set(7, "c", "3");
   ASSERT_TRUE(settle(primary, restarted));
   EXPECT_EQ(restarted.loads, 0);
@@ -344,8 +347,8 @@ TEST_F(NodeReplicationTest, RestartedPrimaryKeepsItsReplicasUpToWhatItLoaded) {
   ASSERT_TRUE(settle(primary, replica));
   auto& restarted = node();
   restarted.data.databases = primary.data.databases;
-  restarted.replication().restore(*primary.replication().saved_position());
-  EXPECT_NE(restarted.replication().replication_id(), primary.replication().replication_id());
+  restarted.role_machine().restore(*primary.replication().saved_position());
+  EXPECT_NE(restarted.replication().stream().id(), primary.replication().stream().id());
   follow(replica, restarted);
   ASSERT_TRUE(settle(restarted, replica));
   EXPECT_EQ(replica.loads, 1) << "the first one only";

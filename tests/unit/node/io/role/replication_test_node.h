@@ -41,7 +41,8 @@ class ReplicationTestNode final : public server::RequestHandler, public node::Re
 
   bool listen() { return server_.listen_tcp({"127.0.0.1"}, port_, 16).has_value(); }
   node::RoleDriver& replication() { return replication_; }
-  node::WriteStatus writes() { return replication_.write_status(server_.clock().now()); }
+  node::RoleMachine& role_machine() { return replication_.role(); }
+  node::WriteStatus writes() { return replication_.role().write_status(server_.clock().now()); }
   void stop_listening() { server_.stop_listening(); }
   uint16_t port() const { return port_; }
 
@@ -49,11 +50,11 @@ class ReplicationTestNode final : public server::RequestHandler, public node::Re
   void set(int db, std::string_view key, std::string_view value) {
     data.put(db, std::string(key), std::string(value));
     const std::string_view argv[] = {"SET", key, value};
-    replication_.sink().feed(db, argv);
+    replication_.stream().feed(db, argv);
   }
   void feed_bare(std::string_view name) {
     const std::string_view argv[] = {name};
-    replication_.sink().feed(-1, argv);
+    replication_.stream().feed(-1, argv);
   }
 
   server::Outcome handle(server::Session& session, std::span<const std::string_view> args) override {
@@ -76,10 +77,10 @@ class ReplicationTestNode final : public server::RequestHandler, public node::Re
       session.reply().ok();
     } else if (name == "replicaof") {
       if (iequals(args[1], "no")) {
-        const auto done = replication_.replicaof_no_one();
+        const auto done = replication_.role().replicaof_no_one();
         done ? session.reply().ok() : session.reply().error(done.error().text);
       } else {
-        const auto done = replication_.replicaof(args[1], static_cast<uint16_t>(*parse_int64(args[2])));
+        const auto done = replication_.role().replicaof(args[1], static_cast<uint16_t>(*parse_int64(args[2])));
         done ? session.reply().simple(*done) : session.reply().error(done.error().text);
       }
     } else {
@@ -164,7 +165,7 @@ class ReplicationTestNode final : public server::RequestHandler, public node::Re
     });
     return {};
   }
-  void pause_writes(bool on) override { writes_paused = on; }
+  void pause_writes(std::optional<Instant> until) override { writes_paused = until.has_value(); }
   void freeze_data(bool on) override { frozen = on; }
   void tell_sentinels(const std::string& message) override { told.push_back(message); }
   void wait_for_copies(bool on) override { replies_wait = on; }

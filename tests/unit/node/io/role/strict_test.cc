@@ -18,12 +18,12 @@ class StrictTest : public NodeReplicationTest {
     ReplicationTestNode& made = node();
     made.config.strict = true;
     made.replication().configure(made.config);
-    made.replication().begin_link(true);
+    made.role_machine().loaded(true);
     return made;
   }
   static std::string order(ReplicationTestNode& to, const std::string& words) {
     const auto owned = *split_args("SLAVEOF " + words);
-    return to.replication().obey(std::vector<std::string_view>(owned.begin(), owned.end())).text;
+    return to.role_machine().obey(std::vector<std::string_view>(owned.begin(), owned.end())).text;
   }
   static std::string field(ReplicationTestNode& of, std::string_view name) {
     const std::string info = of.replication().info(), start = fmt::format("\nstrict_{}:", name);
@@ -77,7 +77,7 @@ TEST_F(StrictTest, TakesNoWriteBeforeASentinelHasConfirmedIt) {
 
 TEST_F(StrictTest, ARunningPrimaryGoesOnUntilItIsConfirmed) {
   auto &primary = node(), &replica = node();
-  for (auto* each : {&primary, &replica}) each->replication().begin_link(true);
+  for (auto* each : {&primary, &replica}) each->role_machine().loaded(true);
   follow(replica, primary);
   ASSERT_TRUE(settle(primary, replica));
   write(primary, "a", "1");
@@ -147,7 +147,7 @@ TEST_F(StrictTest, AReplicaLeavesAPrimaryOfALowerEpoch) {
   old.told.clear();
   EXPECT_EQ(order(replica, fmt::format("127.0.0.1 {} 3", old.port())), "OK");
   EXPECT_TRUE(until([&] { return !old.told.empty(); })) << "the primary learns of the epoch, and calls the sentinels";
-  EXPECT_FALSE(replica.replication().link_up());
+  EXPECT_FALSE(replica.role_machine().link_up());
   EXPECT_EQ(field(old, "promised"), "3");
 }
 
@@ -217,9 +217,9 @@ TEST_F(StrictTest, AReplicaGreetsAnewAfterAFailover) {
 TEST_F(StrictTest, OnlySentinelsChangeTheRoleOfACopyInARecord) {
   auto &primary = strict_node(), &replica = strict_node();
   elect(1, {&primary, &replica});
-  EXPECT_THAT(replica.replication().replicaof_no_one().error().text, HasSubstr("SENTINEL FAILOVER"));
-  EXPECT_THAT(replica.replication().replicaof("127.0.0.1", 1).error().text, HasSubstr("SENTINEL FAILOVER"));
-  EXPECT_THAT(primary.replication().failover({}).error().text, HasSubstr("SENTINEL FAILOVER"));
+  EXPECT_THAT(replica.role_machine().replicaof_no_one().error().text, HasSubstr("SENTINEL FAILOVER"));
+  EXPECT_THAT(replica.role_machine().replicaof("127.0.0.1", 1).error().text, HasSubstr("SENTINEL FAILOVER"));
+  EXPECT_THAT(primary.role_machine().failover({}).error().text, HasSubstr("SENTINEL FAILOVER"));
 }
 
 TEST_F(StrictTest, ADrainHoldsWritesForAWhile) {
@@ -230,7 +230,8 @@ TEST_F(StrictTest, ADrainHoldsWritesForAWhile) {
   EXPECT_EQ(order(primary, drain), "DRAINING " + field(primary, "position"));
   EXPECT_TRUE(primary.writes().held());
   bool proven = false;  // that this is still the primary, as WAIT tells
-  primary.replication().wait({.offset = 0, .replicas = 1}, std::nullopt, [&](auto) { proven = true; });
+  primary.replication().acknowledgements().wait({.offset = 0, .replicas = 1}, std::nullopt,
+                                                [&](auto) { proven = true; });
   EXPECT_TRUE(until([&] { return field(primary, "position") == field(replica, "position"); }));
   EXPECT_FALSE(proven) << "the replica has not been asked since";
   EXPECT_TRUE(until([&] { return primary.writes().accepted(); }));

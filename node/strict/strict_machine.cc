@@ -1,4 +1,4 @@
-#include "node/io/replication/strict_driver.h"
+#include "node/strict/strict_machine.h"
 
 #include <fmt/format.h>
 
@@ -6,19 +6,18 @@
 #include <utility>
 
 #include "common/base/text.h"
-#include "common/log/log.h"
 
 namespace holdfast::node {
 
 namespace {
 
-constexpr Seconds kHold{1};        // writes wait so long for the outcome of a failover
-constexpr Seconds kDrain{2};       // and so long for a planned one to begin
-constexpr Seconds kMarkPeriod{1};  // replicas learn what is committed
-
-// They learn it sooner if it is more than they know: it is all that they can show once the primary is gone.
+constexpr Seconds kHold{1};        // how long writes wait for the outcome of a failover
+constexpr Seconds kDrain{2};       // how long they wait for a planned failover to begin
+constexpr Seconds kMarkPeriod{1};  // how often markers report the committed offset to the replicas
+// Once the primary is gone, replicas can show only what they know is committed, so news is sent sooner.
 constexpr Millis kNewsPeriod{100};
-constexpr Millis kStandstill{100};  // while anything waits: a timer that comes later than this tells of a standstill
+// While anything waits, the timer runs this often. If it is late by as much, the process has stalled.
+constexpr Millis kStandstill{100};
 
 std::string names_of(const std::vector<RunId>& ids) {
   std::string text;
@@ -30,26 +29,34 @@ std::string names_of(const std::vector<RunId>& ids) {
 
 // --- The mode.
 
-void StrictDriver::configure() {
+void StrictMachine::configure() {
   if (env_.config.strict != on()) env_.config.strict ? switch_on() : switch_off();
-  if (std::exchange(greets_, greeting().has_value()) != greets_ && started_) env_.greet_again();
+  if (std::exchange(greets_, greeting().has_value()) != greets_ && started_) (void)env_.links.kill_primary_link();
 }
 
-// What this process has done before is not known to any record: it is a new copy.
-void StrictDriver::switch_on() {
+void StrictMachine::start_as_new_voter(Role role) {
+  promise_.emplace(EpochPromise::Kept{.copy = RunId::random(env_.random)}, role);
+}
+
+void StrictMachine::activate_stream() {
+  if (env_.stream.active()) return;
+  env_.stream.activate(RunId::random(env_.random));
+  identity_changed_();
+}
+
+// No record covers what this process has done so far, so it becomes a new voter.
+void StrictMachine::switch_on() {
   const Role role = env_.stream.is_replica() ? Role::following : Role::starting;
-  EpochPromise::Kept nothing;
-  nothing.copy = RunId::random(env_.random);
-  promise_.emplace(nothing, role);
-  // A node that starts with the option takes no write before it is confirmed: it may have lost its data.
+  start_as_new_voter(role);
+  // A node that starts in strict mode may have lost its data, so it accepts no write until a sentinel confirms it.
   plain_until_confirmed_ = started_ && role == Role::starting;
-  log::notice("Strict mode is on. This copy of the data is {}.", copy().view());
-  if (started_) begin(false);  // else clients get -LOADING until then
+  env_.notice("Strict mode is on. This copy of the data is {}.", copy().view());
+  if (started_) begin(false);  // otherwise clients get -LOADING until begin()
 }
 
-void StrictDriver::switch_off() {
-  log::notice("Strict mode is off: writes are answered at once.");
-  if (list_) env_.stream.feed_marker(0, 0);  // the replicas are free to follow a server without it
+void StrictMachine::switch_off() {
+  env_.notice("Strict mode is off: writes are answered at once.");
+  if (list_) env_.stream.feed_marker(0, 0);  // releases the replicas from their promises
   leave_epoch();
   (void)state_file_.forget();
   synced_from_.reset();
@@ -62,36 +69,33 @@ void StrictDriver::switch_off() {
   poll();
 }
 
-void StrictDriver::begin(bool exact) {
+void StrictMachine::begin(bool exact) {
   const bool starts = !std::exchange(started_, true);
   if (starts && !on()) state_file_.discard();
   if (starts && on()) {
     const auto kept = state_file_.take_over(exact ? std::optional(env_.stream.offset()) : std::nullopt);
     // A primary may have been replaced meanwhile, and waits for the sentinels.
     if (kept) promise_.emplace(*kept, env_.stream.is_replica() ? Role::following : Role::fenced);
-    if (kept) log::notice("This is copy {} of the data again, at {}.", copy().view(), text_of(position()));
+    if (kept) env_.notice("This is copy {} of the data again, at {}.", copy().view(), text_of(position()));
   }
   if (!on()) return;
   if (starts && env_.stream.is_replica()) doubted_until_ = Instant::max();
   if (!env_.stream.is_replica()) {
-    if (!env_.stream.active()) {
-      env_.stream.activate(RunId::random(env_.random));
-      env_.identity_changed();
-    }
+    activate_stream();
     hold_writes(kHold);
-    env_.host.tell_sentinels(fmt::format("strict {}", state()));  // it waits for them
+    env_.host.tell_sentinels(fmt::format("strict {}", state()));  // so that they confirm it soon
   }
   poll();
 }
 
-void StrictDriver::end() {
+void StrictMachine::end() {
   if (on()) (void)state_file_.keep(promise_->kept());
 }
 
-// --- The copy.
+// --- This node as a voter.
 
 // Puts a promise into force once it is on disk, if it must survive this process.
-Result<> StrictDriver::give(const EpochPromise& next) {
+Result<> StrictMachine::give(const EpochPromise& next) {
   if (auto saved = state_file_.save(next.kept()); !saved) {
     return fail("ERR The promise cannot be saved: {}", saved.error().text);
   }
@@ -99,21 +103,19 @@ Result<> StrictDriver::give(const EpochPromise& next) {
   return {};
 }
 
-// The group has no record any longer.
-void StrictDriver::release() {
-  log::notice("Strict mode is off at the primary.");
+// The primary has left strict mode, so the group no longer has a record.
+void StrictMachine::release() {
+  env_.notice("Strict mode is off at the primary.");
   (void)state_file_.forget();
   synced_from_.reset();
-  EpochPromise::Kept nothing;
-  nothing.copy = RunId::random(env_.random);
-  promise_.emplace(nothing, Role::following);
+  start_as_new_voter(Role::following);
   doubted_until_.reset();
   introduce_soon();
   update_clients();
 }
 
-// What is on disk may be found again as the old copy, but that has not acknowledged what follows.
-void StrictDriver::become_new_copy() {
+// Changes the voter ID, because this node can no longer vouch for what it acknowledged under the old one.
+void StrictMachine::become_new_copy() {
   (void)state_file_.forget();
   synced_from_.reset();
   if (promised() == 0) return promise_->lose_data(copy());  // no record names it so far
@@ -121,27 +123,23 @@ void StrictDriver::become_new_copy() {
   introduce_soon();
 }
 
-// The primary counts this copy by the name that it was greeted with. Not at once, because the link may be the caller.
-void StrictDriver::introduce_soon() {
-  if (greeting()) greeting_timer_.start(Nanos(0), env_.greet_again);
+// The primary knows a voter by the ID in its greeting, so reconnect. This is deferred because the link may be the caller.
+void StrictMachine::introduce_soon() {
+  if (!greeting()) return;
+  env_.links.start_timer(RoleLinks::Timer::greeting, Nanos(0), [this] { (void)env_.links.kill_primary_link(); });
 }
 
-// Keeps this copy if each write is synced before it counts, or if it is the only one.
-void StrictDriver::look_after_file(Instant now) {
+// The state file exists if each write is synced before it is acknowledged, which the only voter of a group must do.
+void StrictMachine::maintain_state_file(Instant now) {
   const bool alone = list_ && list_->must_keep_own_copy();
   if (std::exchange(syncs_, alone) != alone) env_.host.sync_each_write(alone);
   const auto synced = env_.host.durable_replication_offset();
   const bool wanted = on() && synced && (alone || env_.config.syncs_each_write);
-  // Nothing counts while the log takes no more, because the disk is full, say. What it has is all that ever counted, and the
-  // next process must find its name with it.
+  // While the AOF cannot be written, for example on a full disk, nothing more is acknowledged. The AOF then holds all that
+  // ever was, and a restarted process must still find its voter ID beside it.
   const bool stays = alone && env_.config.has_log && state_file_.kept() && state_file_.in_place();
-  if (!wanted && stays) {
-    // nothing to do
-  } else if (!wanted) {
-    if (state_file_.forget()) synced_from_.reset();
-  } else if (!synced_from_) {
-    synced_from_ = env_.stream.offset();
-  }
+  if (!wanted && !stays && state_file_.forget()) synced_from_.reset();
+  if (wanted && !synced_from_) synced_from_ = env_.stream.offset();
   if (wanted && !state_file_.kept() && *synced >= *synced_from_ && now >= keep_again_) {
     if (!state_file_.keep(promise_->kept())) keep_again_ = now + Seconds(1);
   }
@@ -151,66 +149,66 @@ void StrictDriver::look_after_file(Instant now) {
   list_->own_copy_to_be_kept(wanted);
 }
 
-int64_t StrictDriver::countable() const {
+int64_t StrictMachine::countable() const {
   const int64_t executed = env_.stream.offset();
   return synced_from_ ? std::min(executed, env_.host.durable_replication_offset().value_or(0)) : executed;
 }
 
 // --- The role.
 
-Result<> StrictDriver::permit(RoleCause cause, bool to_replica, uint64_t epoch) {
+Result<> StrictMachine::follow(uint64_t epoch) {
   if (!on()) return {};
-  if (cause != RoleCause::sentinel && has_record()) return fail("{}", kSentinelsDecide);
-  if (cause == RoleCause::sentinel && !to_replica) return {};  // promote() has decided
-  if (to_replica) {
-    EpochPromise next = *promise_;
-    if (auto followed = next.follow(epoch); !followed) return followed;
-    if (auto given = give(next); !given) return given;
-    if (gated_ && !env_.stream.is_replica()) (void)env_.host.disconnect_waiting();
-  } else {
-    promise_.emplace(promise_->kept(), Role::starting);
-    plain_until_confirmed_ = false;
-    hold_writes(kHold);
-  }
-  leave_epoch();
-  drained_until_.reset();
-  poll();
+  EpochPromise next = *promise_;
+  if (auto followed = next.follow(epoch); !followed) return followed;
+  if (auto given = give(next); !given) return given;
+  if (gated_ && !env_.stream.is_replica()) (void)env_.host.disconnect_waiting();
+  role_changed();
   return {};
 }
 
-void StrictDriver::leave_epoch() {
+void StrictMachine::await_confirmation() {
+  if (!on()) return;
+  promise_ = EpochPromise(promise_->kept(), Role::starting);
+  plain_until_confirmed_ = false;
+  hold_writes(kHold);
+  role_changed();
+}
+
+void StrictMachine::role_changed() {
+  leave_epoch();
+  drained_until_.reset();
+  poll();
+}
+
+void StrictMachine::leave_epoch() {
   if (!list_) return;
   list_.reset();
-  env_.voters_changed();
+  env_.links.voters_changed();
   timed_.reset();
   next_marker_ = Instant::max();
 }
 
-Result<DataPosition> StrictDriver::fence(const FenceOrder& order) {
-  if (order.drain) {
-    if (order.epoch < promised()) {
-      return fail("STALEEPOCH {} This node has promised to obey no lower epoch", promised());
-    }
-    if (!list_) return fail("ERR This node is not the primary of an epoch");
-    drained_until_ = env_.clock.now() + kDrain;
-    hold_writes(kDrain);
-    poll();
-    return position();
-  }
-  EpochPromise next = *promise_;
-  const auto position = next.fence(order.epoch, order.leader, env_.stream.offset());
-  if (!position) return position;
-  if (auto given = give(next); !given) return std::unexpected(given.error());
-  log::notice("Fenced in epoch {} by sentinel {}, at position {}.", order.epoch, order.leader.view(),
-              text_of(*position));
-  leave_epoch();
-  drained_until_.reset();
-  hold_writes(kHold);
+Result<> StrictMachine::drain(uint64_t epoch) {
+  if (epoch < promised()) return fail("STALEEPOCH {} This node has promised to obey no lower epoch", promised());
+  if (!list_) return fail("ERR This node is not the primary of an epoch");
+  drained_until_ = env_.clock.now() + kDrain;
+  hold_writes(kDrain);
   poll();
-  return position;
+  return {};
 }
 
-Result<> StrictDriver::promote(const PromoteOrder& order) {
+Result<> StrictMachine::fence(uint64_t epoch, const RunId& leader) {
+  EpochPromise next = *promise_;
+  const auto position = next.fence(epoch, leader, env_.stream.offset());
+  if (!position) return std::unexpected(position.error());
+  if (auto given = give(next); !given) return given;
+  env_.notice("Fenced in epoch {} by sentinel {}, at position {}.", epoch, leader.view(), text_of(*position));
+  hold_writes(kHold);
+  role_changed();
+  return {};
+}
+
+Result<> StrictMachine::promote(const PromoteOrder& order) {
   if (!order.record.has_voter(copy()))
     return fail("ERR The record does not name this copy of the data, {}", copy().view());
   EpochPromise next = *promise_;
@@ -222,18 +220,15 @@ Result<> StrictDriver::promote(const PromoteOrder& order) {
   return {};
 }
 
-void StrictDriver::begin_epoch(const GroupRecord& record, const std::vector<RunId>& copies) {
+void StrictMachine::begin_epoch(const GroupRecord& record, const std::vector<RunId>& copies) {
   const Instant now = env_.clock.now();
   plain_until_confirmed_ = false;
   update_writes(now);  // the marker is the first that may be appended
-  if (!env_.stream.active()) {
-    env_.stream.activate(RunId::random(env_.random));
-    env_.identity_changed();
-  }
+  activate_stream();
   begun_at_ = env_.stream.offset();
   env_.stream.feed_marker(record.epoch, 0);
   written_ = env_.stream.written();
-  end_ = marker_end_ = env_.stream.offset();
+  end_ = env_.stream.offset();
   next_marker_ = now + kMarkPeriod;
   told_ = 0;
   wanted_ = INT64_MAX;
@@ -241,12 +236,12 @@ void StrictDriver::begin_epoch(const GroupRecord& record, const std::vector<RunI
   published_ = record.version;
   list_.emplace(record, copy(), end_, state_file_.kept(), now);
   for (const RunId& other : copies) list_->attached(other, now);
-  log::notice("The primary of epoch {}, with the copies {}.", record.epoch, names_of(record.voters));
-  env_.voters_changed();
+  env_.notice("The primary of epoch {}, with the copies {}.", record.epoch, names_of(record.voters));
+  env_.links.voters_changed();
   poll();
 }
 
-Result<> StrictDriver::heard(const RecordNews& news) {
+Result<> StrictMachine::heard(const RecordNews& news) {
   heard_ = std::max({heard_, news.epoch, news.promised.value_or(0)});
   if (!list_ || news.epoch != list_->record().epoch) {
     return fail("STALEEPOCH {} This node is not the primary of epoch {}", promised(), news.epoch);
@@ -262,12 +257,12 @@ Result<> StrictDriver::heard(const RecordNews& news) {
 
 // --- As a replica.
 
-std::optional<CopyGreeting> StrictDriver::greeting() const {
+std::optional<CopyGreeting> StrictMachine::greeting() const {
   if (!on() || !env_.config.may_vote) return std::nullopt;
   return CopyGreeting{copy(), promised()};
 }
 
-void StrictDriver::follows(const Upstream& upstream) {
+void StrictMachine::primary_answered(const Upstream& upstream) {
   if (!on()) return;
   EpochPromise next = *promise_;
   (void)next.accept_primary(upstream.epoch);  // the handshake ends if it is too low
@@ -279,20 +274,20 @@ void StrictDriver::follows(const Upstream& upstream) {
   update_clients();
 }
 
-// The primary of an epoch has all that was ever answered in lower ones, so its data may take the place of what this copy has
-// acknowledged. Other data may not.
-void StrictDriver::copied(const std::optional<Upstream>& from) {
+// The primary of an epoch has every write that was acknowledged in earlier epochs, so its data may replace what this
+// voter has acknowledged. Any other data makes this a new voter.
+void StrictMachine::full_sync_loaded(const std::optional<Upstream>& from) {
   if (!on()) return;
   const bool whole = from && from->kind == Upstream::Kind::primary && from->epoch > 0;
   if (!whole) become_new_copy();
   promise_->marked(0);
   state_file_.replaced();
   doubt_data();
-  resumes(from);
+  stream_resumed(from);
 }
 
-// The data is replaced. What clients were to be told of the old data may be lost, and the offsets are those of another history.
-void StrictDriver::doubt_data() {
+// The dataset has been replaced. Waiting replies may show values that are now lost, and offsets belong to another history.
+void StrictMachine::doubt_data() {
   if (!known_) return;
   (void)env_.host.disconnect_waiting();
   env_.host.wait_for_copies(false);
@@ -301,8 +296,8 @@ void StrictDriver::doubt_data() {
   update_clients();
 }
 
-// What is behind the marker may count from the first acknowledgement on, so this copy's position must tell of it.
-void StrictDriver::resumes(const std::optional<Upstream>& upstream) {
+// The first acknowledgement may commit data after the epoch's marker, so this voter's position must already show it.
+void StrictMachine::stream_resumed(const std::optional<Upstream>& upstream) {
   if (!on()) return;
   const bool primary = upstream && upstream->kind == Upstream::Kind::primary;
   if (doubted_until_ && !primary) {  // without a greeting only the stream tells whether there are markers
@@ -315,24 +310,24 @@ void StrictDriver::resumes(const std::optional<Upstream>& upstream) {
   if (!state_file_.marked(promise_->kept(), std::max(upstream->marker_end, int64_t{1}))) become_new_copy();
 }
 
-void StrictDriver::lost_data() {
+void StrictMachine::data_lost() {
   if (!on()) return;
   become_new_copy();
   doubt_data();
 }
 
-void StrictDriver::asked(std::string_view word) {
+void StrictMachine::getack_received(std::string_view argument) {
   if (!on()) return;
-  const size_t colon = word.find(':');
+  const size_t colon = argument.find(':');
   if (colon == std::string_view::npos) return;
-  const auto epoch = parse_uint64(word.substr(0, colon));
+  const auto epoch = parse_uint64(argument.substr(0, colon));
   if (!epoch) return;
   if (*epoch == 0) return release();
   promise_->marked(*epoch);
   if (!state_file_.marked(promise_->kept(), env_.stream.offset() + 1)) become_new_copy();
   if (!known_) update_clients();
-  const auto committed = parse_int64(word.substr(colon + 1));
-  // No marker speaks of more than is before it.
+  const auto committed = parse_int64(argument.substr(colon + 1));
+  // A marker cannot commit data that comes after it.
   if (!known_ || !committed || *committed > env_.stream.offset() || !known_->committed(*committed, env_.clock.now()))
     return;
   wanted_below_ = false;  // it asks again if this is not enough
@@ -340,7 +335,7 @@ void StrictDriver::asked(std::string_view word) {
   if (unconfirmed_reads_) update_clients();
 }
 
-std::optional<int64_t> StrictDriver::wanted() const {
+std::optional<int64_t> StrictMachine::wanted() const {
   if (!known_ || !known_->behind()) return std::nullopt;
   const bool waits = !known_->knows_any() || unconfirmed_reads_ || wanted_below_ || env_.host.clients_wait();
   return waits ? std::optional(known_->end()) : std::nullopt;
@@ -348,45 +343,44 @@ std::optional<int64_t> StrictDriver::wanted() const {
 
 // --- As a primary.
 
-ProtocolReply StrictDriver::greeted(const CopyGreeting& greeting) {
+ProtocolReply StrictMachine::greeted(const CopyGreeting& greeting) {
   if (greeting.promised > std::max(promised(), heard_)) {
     heard_ = greeting.promised;  // this primary may have been replaced
     if (list_) env_.host.tell_sentinels("strict " + text_of(list_->published()));
   }
-  const auto answer = [](std::string text) { return ProtocolReply{ProtocolReply::Kind::status, std::move(text)}; };
-  if (!on()) return answer("OK");
+  if (!on()) return ProtocolReply::status("OK");
   switch (promise_->role()) {
     case Role::primary:
-      return answer(fmt::format("VOTER {} {}", list_->record().epoch, marker_end_));
+      return ProtocolReply::status(fmt::format("VOTER {} {}", list_->record().epoch, list_->marker_end()));
     case Role::starting:
-      return answer("VOTER 0 0");
+      return ProtocolReply::status("VOTER 0 0");
     case Role::following:
-      return answer(fmt::format("FOLLOWER {}", promise_->kept().marked));
+      return ProtocolReply::status(fmt::format("FOLLOWER {}", promise_->kept().marked));
     case Role::fenced:
       break;
   }
   return {};
 }
 
-int64_t StrictDriver::ask() {
+int64_t StrictMachine::ask() {
   if (!list_ || frozen_) return env_.stream.offset() + 1;  // the next marker asks, if this stays the primary
   mark(env_.clock.now());
   return env_.stream.offset();
 }
 
-void StrictDriver::attached(const RunId& copy) {
+void StrictMachine::attached(const RunId& copy) {
   if (!list_) return;
   list_->attached(copy, env_.clock.now());
   poll();
 }
 
-void StrictDriver::acknowledged(const RunId& copy, int64_t offset) {
+void StrictMachine::acknowledged(const RunId& copy, int64_t offset) {
   if (!list_) return;
   list_->acknowledged(copy, offset, env_.clock.now());
   poll();
 }
 
-void StrictDriver::detached(const RunId& copy) {
+void StrictMachine::detached(const RunId& copy) {
   if (!list_) return;
   list_->detached(copy, env_.clock.now());
   poll();
@@ -394,15 +388,15 @@ void StrictDriver::detached(const RunId& copy) {
 
 // --- As both.
 
-void StrictDriver::wanted_by_replica(int64_t offset) {
+void StrictMachine::wanted_by_replica(int64_t offset) {
   if (known_) wanted_below_ = true;
   if (!list_ || offset <= told_ || offset >= wanted_) return;
   wanted_ = offset;
   poll();
 }
 
-// Nothing is committed by this alone, and the next marker comes before its clients are given up.
-void StrictDriver::end_turn() {
+// This commits nothing by itself, so it needs no poll(). The next marker is due before waiting clients time out.
+void StrictMachine::end_turn() {
   if (known_ && env_.stream.written() > known_->end()) {
     const Instant now = env_.clock.now();
     note_standstill(now);
@@ -421,36 +415,35 @@ void StrictDriver::end_turn() {
 
 // --- Time.
 
-void StrictDriver::hold_writes(Nanos patience) { held_until_ = env_.clock.now() + patience; }
-
-void StrictDriver::poll() {
+void StrictMachine::poll() {
   const Instant now = env_.clock.now();
   note_standstill(now);
-  if (on()) look_after_file(now);
+  if (on()) maintain_state_file(now);
   if (list_) advance(now);
-  if (list_ && list_->must_keep_own_copy() != syncs_) look_after_file(now);
+  if (list_ && list_->must_keep_own_copy() != syncs_) maintain_state_file(now);
   update_writes(now);
   arm_timer(now);
 }
 
 // The part of poll() that decides who waits and who is refused.
-void StrictDriver::update_clients() {
+void StrictMachine::update_clients() {
   const Instant now = env_.clock.now();
   note_standstill(now);
   update_writes(now);
   arm_timer(now);
 }
 
-// During a slow command or a pause of this process, what it waits for cannot be sent, and the answer cannot be read.
-void StrictDriver::note_standstill(Instant now) {
+// While this process is paused or runs a slow command, it can neither send writes nor read acknowledgements. That time
+// must not count as the silence of its peers.
+void StrictMachine::note_standstill(Instant now) {
   const Instant expected = std::max(armed_, std::exchange(awake_at_, now));
   if (expected > now - kStandstill) return;
   if (list_) list_->stood_still(now - expected, now);
   if (known_) known_->stood_still(now - expected, now);
 }
 
-// A timer that is due too early does no harm, and most acknowledgements need no other one.
-void StrictDriver::arm_timer(Instant now) {
+// A timer that fires too early does no harm, so most acknowledgements leave it alone.
+void StrictMachine::arm_timer(Instant now) {
   Instant next = list_ ? std::min(list_->deadline(), next_marker_) : Instant::max();
   if (frozen_ && writes_ == Writes::held) next = std::min(next, held_until_);
   if (known_ && !unconfirmed_reads_) next = std::min(next, known_->stalls_at());
@@ -460,14 +453,14 @@ void StrictDriver::arm_timer(Instant now) {
   next = std::min({next, give_up_at_, doubted_until_.value_or(Instant::max())});
   if (next >= armed_) return;
   armed_ = next;
-  timer_.start(std::max(next - now, Nanos(0)), [this] {
+  env_.links.start_timer(RoleLinks::Timer::strict, std::max(next - now, Nanos(0)), [this] {
     note_standstill(env_.clock.now());
     armed_ = Instant::max();
     poll();
   });
 }
 
-void StrictDriver::advance(Instant now) {
+void StrictMachine::advance(Instant now) {
   const uint64_t version = list_->record().version;
   list_->advance(now);
   if (list_->committed() > told_) next_marker_ = std::min(next_marker_, marked_at_ + kNewsPeriod);
@@ -476,34 +469,34 @@ void StrictDriver::advance(Instant now) {
   if (timed_ && list_->committed() >= timed_->first) commit_times_.observe(now - std::exchange(timed_, {})->second);
   const GroupRecord& record = list_->record();
   if (record.version != version) {
-    log::notice("Record {}:{} is in force, with the copies {}.", record.epoch, record.version, names_of(record.voters));
-    env_.voters_changed();
+    env_.notice("Record {}:{} is in force, with the copies {}.", record.epoch, record.version, names_of(record.voters));
+    env_.links.voters_changed();
   }
   if (const GroupRecord& next = list_->published(); next.version != published_) {
     published_ = next.version;
-    log::notice("Record {}:{} is for the sentinels to save. Its copies: {}. Its sentinels: {}.", next.epoch,
+    env_.notice("Record {}:{} is for the sentinels to save. Its copies: {}. Its sentinels: {}.", next.epoch,
                 next.version, names_of(next.voters), names_of(next.keepers));
     env_.host.tell_sentinels("strict " + text_of(next));
   }
 }
 
-// Markers and pings behind the last write are as good as committed with it. A replica whose copy was cut there needs to know.
-int64_t StrictDriver::committed_stream() const {
+// Markers and pings after the last write count as committed with it. A replica whose full sync ended there waits for that.
+int64_t StrictMachine::committed_stream() const {
   const bool all = list_->committed() >= end_ && env_.stream.written() == written_;
   return all ? env_.stream.offset() : list_->committed();
 }
 
-void StrictDriver::mark(Instant now) {
+void StrictMachine::mark(Instant now) {
   const int64_t committed = committed_stream();
   env_.stream.feed_marker(list_->record().epoch, committed);
-  if (!frozen_) told_ = committed;  // else the stream stands still
+  if (!frozen_) told_ = committed;  // a frozen stream drops the marker
   wanted_ = INT64_MAX;
   marked_at_ = now;
   next_marker_ = now + kMarkPeriod;
 }
 
-// What this node was told by a client or by its primary, or has read from disk, may be in no other copy.
-void StrictDriver::update_gate(Instant now) {
+// Data that came from a client, from the primary or from disk may exist on no other voter, so replies must wait.
+void StrictMachine::update_gate(Instant now) {
   if (doubted_until_ && (now >= *doubted_until_ || has_record())) doubted_until_.reset();
   const bool replica = on() && (env_.stream.is_replica() || promise_->role() == Role::following);
   const bool gated =
@@ -516,7 +509,7 @@ void StrictDriver::update_gate(Instant now) {
   if (std::exchange(gated_, gated) != gated) env_.host.wait_for_copies(gated);
 }
 
-void StrictDriver::update_writes(Instant now) {
+void StrictMachine::update_writes(Instant now) {
   update_gate(now);
   if (drained_until_ && now >= *drained_until_) drained_until_.reset();
   const bool frozen = on() && (promise_->role() == Role::fenced || unconfirmed() || drained_until_);
@@ -529,7 +522,7 @@ void StrictDriver::update_writes(Instant now) {
   if (gives_up && (!refused_before || now >= give_up_at_)) {
     const size_t clients = env_.host.disconnect_waiting();
     if (refused && !was_refused && !env_.stream.is_replica()) {
-      log::warning("Refusing writes, for want of this: {}. {} clients that waited are disconnected.", missing(),
+      env_.warning("Refusing writes, for want of this: {}. {} clients that waited are disconnected.", missing(),
                    clients);
     }
     give_up_at_ = now + kHold;  // some commands begin to wait even so
@@ -537,22 +530,22 @@ void StrictDriver::update_writes(Instant now) {
     give_up_at_ = Instant::max();
   }
   if (frozen == frozen_ && writes == writes_) return;
-  if (was_refused && writes == Writes::taken && !env_.stream.is_replica()) log::notice("Taking writes again.");
+  if (was_refused && writes == Writes::taken && !env_.stream.is_replica()) env_.notice("Taking writes again.");
   writes_ = writes;
   frozen_ = frozen;
   env_.stream.set_still(frozen);
-  env_.host.freeze_data(frozen || refused);  // while writes are refused, each read is looked at
+  env_.host.freeze_data(frozen || refused);  // while writes are refused, each read is checked
 }
 
 // --- Reports.
 
-WriteStatus StrictDriver::write_status() const {
+WriteStatus StrictMachine::write_status() const {
   if (refuses_unconfirmed()) return WriteStatus().add(Obstacle::unconfirmed);
   if (writes_ == Writes::held) return WriteStatus().add(drained_until_ ? Obstacle::draining : Obstacle::fenced);
   return WriteStatus().add(Obstacle::partitioned, list_ && list_->partitioned());
 }
 
-std::string_view StrictDriver::state() const {
+std::string_view StrictMachine::state() const {
   switch (promise_->role()) {
     case Role::starting:
       return "starting";
@@ -574,7 +567,7 @@ std::string_view StrictDriver::state() const {
   return "waiting";
 }
 
-std::string_view StrictDriver::missing() const {
+std::string_view StrictMachine::missing() const {
   if (promise_->role() == Role::starting || promise_->role() == Role::fenced) return "sentinel";
   if (unconfirmed_reads_) return "primary";
   switch (list_ ? list_->missing() : VoterList::Missing::nothing) {
@@ -590,7 +583,7 @@ std::string_view StrictDriver::missing() const {
   return "log";
 }
 
-std::string StrictDriver::info() const {
+std::string StrictMachine::info() const {
   if (!on()) return {};
   const bool votes = !env_.stream.is_replica() || (env_.config.may_vote && !behind_replica_);
   std::string text = fmt::format(

@@ -1,11 +1,8 @@
-#include "node/io/role/isolation_driver.h"
+#include "node/role/isolation_watch.h"
 
 #include <fmt/format.h>
 
 #include <algorithm>
-
-#include "common/log/log.h"
-#include "common/net/socket.h"
 
 namespace holdfast::node {
 
@@ -21,84 +18,81 @@ std::string_view name_of(IsolationGuard::Cause cause) {
   return cause == IsolationGuard::Cause::standstill ? "standstill" : "silence";
 }
 
-// Adds when a peer was last heard. A peer that does not accept our data may not hear us, so it counts as silent.
-void add_sign(std::vector<IsolationGuard::Sign>& signs, const server::Session& session, Instant now) {
-  const auto silence = net::silence_of(session.file_descriptor());
-  if (silence) signs.push_back({session.id, now - *silence});
+// Returns when these peers were last heard. A peer that does not accept our data may not hear us, so it counts as silent.
+std::vector<IsolationGuard::Sign> signs_of(const RoleLinks& links, const std::vector<uint64_t>& peers, Instant now) {
+  std::vector<IsolationGuard::Sign> signs;
+  for (const uint64_t connection : peers) {
+    if (const auto silence = links.silence_of(connection)) signs.push_back({connection, now - *silence});
+  }
+  return signs;
 }
 
 }  // namespace
 
-void IsolationDriver::update() {
+void IsolationWatch::update(bool guarded) {
+  guarded_ = guarded;
   const Instant now = env_.clock.now();
   const bool refused = guard_.refusing(), watched = guard_.watching();
-  guard_.watch(env_.is_primary() ? patience(env_.config.isolation_timeout) : Nanos(0), now);
+  guard_.watch(guarded_ ? patience(env_.config.isolation_timeout) : Nanos(0), now);
   after(refused, now);
   if (guard_.watching() == watched) return;
-  timer_.cancel();
+  env_.links.stop_timer(RoleLinks::Timer::isolation);
   if (guard_.watching()) arm_timer();
 }
 
-void IsolationDriver::arm_timer() {
+void IsolationWatch::arm_timer() {
   const Nanos period = patience(env_.config.isolation_timeout) / 20;
-  timer_.expires_after(std::clamp<Nanos>(period, Millis(10), Millis(250)));
-  timer_.async_wait([this](boost::system::error_code cancelled) {
-    if (cancelled || !guard_.watching()) return;
+  env_.links.start_timer(RoleLinks::Timer::isolation, std::clamp<Nanos>(period, Millis(10), Millis(250)), [this] {
     look(env_.clock.now());
     arm_timer();
   });
 }
 
-void IsolationDriver::heard(const server::Session& session, const Hello& hello, bool names_us) {
+void IsolationWatch::heard(uint64_t connection, const Hello& hello, bool names_us) {
   const Instant now = env_.clock.now();
   if (guard_.watching()) look(now);  // notice a standstill of this node before trusting messages that piled up in it
-  sentinels_[session.id] = &session;
-  const auto silence = net::silence_of(session.file_descriptor());
+  const auto silence = env_.links.silence_of(connection);
   const bool refused = guard_.refusing();
-  guard_.hello(hello, {session.id, now - silence.value_or(Nanos(0))}, names_us, now);
+  guard_.hello(hello, {connection, now - silence.value_or(Nanos(0))}, names_us, now);
   after(refused, now);
 }
 
 // Updates the guard with the links' latest signs of life. Returns whether writes are refused.
-bool IsolationDriver::look(Instant now) {
+bool IsolationWatch::look(Instant now) {
   const bool refused = guard_.refusing();
-  std::vector<IsolationGuard::Sign> sentinels, replicas;
-  for (const uint64_t link : guard_.sentinel_links()) {
-    if (const auto found = sentinels_.find(link); found != sentinels_.end()) add_sign(sentinels, *found->second, now);
-  }
-  for (const server::Session* replica : env_.replicas()) add_sign(replicas, *replica, now);
-  guard_.look(sentinels, replicas, now);
+  const auto replicas = signs_of(env_.links, env_.links.replica_connections(), now);
+  guard_.look(signs_of(env_.links, guard_.sentinel_links(), now), replicas, now);
   after(refused, now);
   // Replicas that only speak each second would count as silent again between two signs, and could never vouch.
   const bool refuses = guard_.refusing();
   const bool short_period = patience(env_.config.isolation_timeout) < 2 * kReplicasSpeak;
   const bool soon_silent = refuses || good_until_ - now < kReplicasSpeak / 2;
-  if (short_period && soon_silent && !replicas.empty()) env_.ask_replicas();
+  if (short_period && soon_silent && !replicas.empty()) env_.links.ask_for_acks();
   return refuses;
 }
 
-void IsolationDriver::after(bool refused, Instant now) {
+void IsolationWatch::after(bool refused, Instant now) {
   good_until_ = guard_.good_until();
   if (guard_.refusing() == refused) return;
   const IsolationGuard::Report report = guard_.report(now);
   if (!refused) {
     const bool stood_still = report.cause == IsolationGuard::Cause::standstill;
-    const size_t disowned = env_.disown_writes();
-    log::warning(
+    const size_t disowned = env_.host.disown_writes();
+    env_.warning(
         "Refusing writes: {}, so this primary may have been replaced. Heard within {} ms: {} of {} sentinels. {} "
         "clients are disconnected because their writes were executed and not yet answered.",
         stood_still ? "this process stood still" : "cut off from all replicas and a majority of the sentinels",
         count_ms(patience(env_.config.isolation_timeout)), report.heard, report.sentinels, disowned);
   } else if (guard_.watching()) {
-    log::warning("Taking writes again: this node is still the primary. They were refused for {} ms in all.",
+    env_.warning("Taking writes again: this node is still the primary. They were refused for {} ms in all.",
                  count_ms(report.total));
   } else {
-    log::notice("Writes are no longer refused for being cut off: {}.",
-                env_.is_primary() ? "isolated-primary-timeout is 0" : "this node is a replica now");
+    env_.notice("Writes are no longer refused for being cut off: {}.",
+                guarded_ ? "isolated-primary-timeout is 0" : "this node is a replica now");
   }
 }
 
-std::string IsolationDriver::info() const {
+std::string IsolationWatch::info() const {
   if (!guard_.watching()) return {};
   const IsolationGuard::Report report = guard_.report(env_.clock.now());
   return fmt::format(

@@ -1,33 +1,33 @@
-#include "node/io/role/recovery_driver.h"
+#include "node/role/crash_recovery.h"
 
 #include <fmt/format.h>
 
 #include <algorithm>
 #include <utility>
 
-#include "common/log/log.h"
+#include "common/fs/file_system.h"
 
 namespace holdfast::node {
 
 namespace {
 
-constexpr Millis kLinkLook{20};         // while data is taken back
-constexpr Millis kHandshakeLasts{500};  // one that fails does so sooner
+constexpr Millis kLinkLook{20};         // how often the link is checked while data is recovered
+constexpr Millis kHandshakeLasts{500};  // a handshake that fails does so sooner
 constexpr Seconds kSilence{3};          // a replica that prepares a payload sends a sign of life each second
 
 }  // namespace
 
-std::optional<ReplicaRecord> RecoveryDriver::read_record() {
+std::optional<ReplicaRecord> CrashRecovery::read_record() {
   path_ = join_path(env_.config.directory, fmt::format("replicas-{}.record", env_.config.port));
   return file_.read(path_);
 }
 
-void RecoveryDriver::forget_crash() {
+void CrashRecovery::forget_crash() {
   (void)read_record();
   file_.remove();
 }
 
-bool RecoveryDriver::look_for_crash() {
+bool CrashRecovery::look_for_crash() {
   const auto crashed = read_record();
   if (!crashed) return false;
   record_ = *crashed;
@@ -36,18 +36,18 @@ bool RecoveryDriver::look_for_crash() {
   return loading_;
 }
 
-void RecoveryDriver::begin(const std::optional<HistoryPosition>& own, bool position_tells) {
+void CrashRecovery::begin(const std::optional<HistoryPosition>& own, bool position_tells) {
   loading_ = false;
   if (!position_tells) {
-    log::warning("The append-only file does not say up to where its data goes: nothing is taken back from replicas.");
+    env_.warning("The append-only file does not say up to where its data goes: nothing is taken back from replicas.");
     return;
   }
   const Millis patience = env_.config.recovery_timeout;
   if (own && !record_.knows(own->id)) {
-    log::notice("The files hold other data than this node had when it crashed: nothing is taken back from replicas.");
+    env_.notice("The files hold other data than this node had when it crashed: nothing is taken back from replicas.");
     return;
   }
-  log::warning(
+  env_.warning(
       "This primary had {} replicas when it crashed: it answers requests once they have said what they have, in {} ms at "
       "most (primary-recovery-timeout).",
       record_.replicas.size(), patience.count());
@@ -56,94 +56,93 @@ void RecoveryDriver::begin(const std::optional<HistoryPosition>& own, bool posit
   arm_timer();
 }
 
-ProtocolReply RecoveryDriver::psync(server::Session& session, const Endpoint& replica, std::string_view id,
-                                    int64_t offset) {
+ProtocolReply CrashRecovery::psync(uint64_t connection, const Endpoint& replica, std::string_view id, int64_t offset) {
   const auto history = RunId::parse(id);
   const bool ours = history && record_.covers(*history, offset);
-  log::notice("Replica {}:{} has {}", replica.host, replica.port,
+  env_.notice("Replica {}:{} has {}", replica.host, replica.port,
               ours ? fmt::format("the data up to offset {}", offset) : "no data of this history");
   const bool follows = recovery_.phase() == WriteRecovery::Phase::taking_back;
   const bool lends = recovery_.asked(replica, ours, offset, env_.clock.now()) == WriteRecovery::Answer::go_on;
-  if (lends) lent_[session.id] = &session;
+  if (lends) lent_.insert(connection);
   if (lends && !follows) {
-    log::warning("Taking back from replica {}:{} what this node lacks: offsets {} to {}.", replica.host, replica.port,
+    env_.warning("Taking back from replica {}:{} what this node lacks: offsets {} to {}.", replica.host, replica.port,
                  std::max<int64_t>(begun_at_, 0) + 1, recovery_.target());
     follows_ = replica;
-    env_.take_back(replica);
+    env_.links.start_link(replica);
   }
-  timer_.start(Nanos(0), [this] { poll(); });  // not from inside the command
+  env_.links.start_timer(RoleLinks::Timer::recovery, Nanos(0), [this] { poll(); });  // not from inside the command
   if (lends) return {ProtocolReply::Kind::status, "CONTINUE"};
   return {ProtocolReply::Kind::error, "LOADING This primary takes back what it lacks after a crash"};
 }
 
-void RecoveryDriver::poll() {
+void CrashRecovery::poll() {
   const WriteRecovery::Phase before = recovery_.phase();
   const Endpoint source = recovery_.source();
   recovery_.poll(env_.stream.offset(), link_works(), env_.clock.now());
   if (before == WriteRecovery::Phase::waiting && recovery_.missing() > 0 &&
       recovery_.phase() != WriteRecovery::Phase::waiting) {
-    log::warning("{} of {} replicas have not come in time.", recovery_.missing(), record_.replicas.size());
+    env_.warning("{} of {} replicas have not come in time.", recovery_.missing(), record_.replicas.size());
   }
   if (recovery_.missed() && recovery_.source() != source) {
-    log::warning("Replica {}:{} has more, and does not hand it over (masterauth?).", source.host, source.port);
+    env_.warning("Replica {}:{} has more, and does not hand it over (masterauth?).", source.host, source.port);
   }
   if (!active()) return finish();
   arm_timer();
 }
 
 // A replica that makes a payload begins to send it after its repl-diskless-sync-delay, or once another save has ended.
-bool RecoveryDriver::link_works() {
-  const LinkState link = env_.link();
+bool CrashRecovery::link_works() {
+  const LinkState link = env_.links.link().state;
   if (link != LinkState::handshake) {
     handshake_since_.reset();
     return link == LinkState::connected || link == LinkState::sync;
   }
   const Instant now = env_.clock.now();
   if (!handshake_since_) handshake_since_ = now;
-  const auto heard = env_.link_heard();
+  const auto heard = env_.links.link().last_io;
   return now - *handshake_since_ >= kHandshakeLasts && heard && now - *heard < kSilence;
 }
 
-void RecoveryDriver::arm_timer() {
+void CrashRecovery::arm_timer() {
   Nanos wait = std::max(recovery_.deadline() - env_.clock.now(), Nanos(0));
   if (recovery_.phase() == WriteRecovery::Phase::taking_back) wait = std::min<Nanos>(wait, kLinkLook);
-  timer_.start(wait, [this] { poll(); });
+  env_.links.start_timer(RoleLinks::Timer::recovery, wait, [this] { poll(); });
 }
 
-void RecoveryDriver::finish() {
+void CrashRecovery::finish() {
   const int64_t offset = env_.stream.offset();
   if (recovery_.missed()) {
-    log::warning("Going on as the primary, although a replica has writes that this node lacks.");
+    env_.warning("Going on as the primary, although a replica has writes that this node lacks.");
   } else if (offset > begun_at_ && begun_at_ >= 0) {
-    log::warning("This primary has taken back {} bytes of writes.", offset - begun_at_);
+    env_.warning("This primary has taken back {} bytes of writes.", offset - begun_at_);
   } else {
-    log::notice("No replica has more than this primary.");
+    env_.notice("No replica has more than this primary.");
   }
   taken_back_bytes_ = std::max<int64_t>(0, offset - std::max<int64_t>(begun_at_, 0));
   const bool replaced = follows_.has_value() && env_.stream.resume_position() && !record_.knows(env_.stream.id());
   const Endpoint source = follows_.value_or(Endpoint{});
   stop();
-  if (!replaced) return env_.ended();
-  log::warning("Replica {}:{} has been promoted meanwhile: it is followed.", source.host, source.port);
-  env_.replaced(source);
+  if (!replaced) return ended_(std::nullopt);
+  env_.warning("Replica {}:{} has been promoted meanwhile: it is followed.", source.host, source.port);
+  ended_(source);
 }
 
-void RecoveryDriver::call_off(std::string_view why) {
+void CrashRecovery::call_off(std::string_view why) {
   if (!active()) return;
-  log::warning("What this primary lacks after its crash is not taken back: {}.", why);
+  env_.warning("What this primary lacks after its crash is not taken back: {}.", why);
   stop();
 }
 
-void RecoveryDriver::stop() {
-  timer_.stop();
+void CrashRecovery::stop() {
+  env_.links.stop_timer(RoleLinks::Timer::recovery);
   loading_ = false;
   recovery_.end();
   follows_.reset();
   // They would wait for a stream that never comes.
-  for (const auto& [id, session] : std::exchange(lent_, {})) session->close_now();
+  for (const uint64_t connection : std::exchange(lent_, {})) env_.links.close_connection(connection);
 }
 
-void RecoveryDriver::note() {
+void CrashRecovery::note() {
   if (active()) return;
   if (env_.stream.is_replica()) {
     seen_.clear();
@@ -153,7 +152,7 @@ void RecoveryDriver::note() {
   const RunId& former = env_.stream.id2();
   record_.go_on_as(env_.stream.id(), former, former.is_zero() ? -1 : env_.stream.second_offset() - 1);
   const Instant now = env_.clock.now();
-  for (const ReplicaRow& row : env_.replicas()) {
+  for (const ReplicaRow& row : env_.links.replicas()) {
     if (row.state == "online") seen_[{row.ip, row.port}] = now;
   }
   // Later, the history has a new id (repl-backlog-ttl).
@@ -169,18 +168,18 @@ void RecoveryDriver::note() {
   file_.write(path_, record_);
 }
 
-void RecoveryDriver::flushed_all() {
+void CrashRecovery::flushed_all() {
   if (env_.stream.is_replica()) return;
-  record_.emptied_at = env_.stream.offset() + 1;  // the command itself comes behind that
+  record_.emptied_at = env_.stream.offset() + 1;  // the command itself comes after this offset
   note();
   file_.finish();  // else a crash after the reply would bring back all keys from a replica that has missed it
 }
 
-void RecoveryDriver::shut_down() {
+void CrashRecovery::shut_down() {
   if (!active()) file_.remove();
 }
 
-std::string RecoveryDriver::info() const {
+std::string CrashRecovery::info() const {
   const std::string_view state = recovery_.phase() == WriteRecovery::Phase::off       ? "none"
                                  : recovery_.phase() == WriteRecovery::Phase::waiting ? "waiting_for_replicas"
                                                                                       : "taking_back";

@@ -1,0 +1,49 @@
+// What the links between a primary and its replicas report to strict mode, and what they ask it. StrictMachine
+// implements this. While strict mode is off, the events have no effect.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string_view>
+
+#include "node/replication/replica_handshake.h"
+#include "node/replication/replication.h"
+
+namespace holdfast::node {
+
+class CommitListener {
+ public:
+  virtual ~CommitListener() = default;
+
+  // --- The link to the primary.
+  virtual std::optional<CopyGreeting> greeting() const = 0;  // for the handshake; empty unless this node may vote
+  virtual void primary_answered(const Upstream& upstream) = 0;
+  // Report a partial or a full resync. `upstream` is empty if the handshake had no greeting.
+  virtual void stream_resumed(const std::optional<Upstream>& upstream) = 0;
+  virtual void full_sync_loaded(const std::optional<Upstream>& upstream) = 0;
+  virtual void data_lost() = 0;  // a full sync failed after the old dataset was flushed
+  // Reports the last argument of the primary's GETACK, which may be a marker, before the command joins the stream.
+  virtual void getack_received(std::string_view argument) = 0;
+  virtual int64_t countable() const = 0;  // the offset that this replica may acknowledge
+  // Returns the offset whose commit the primary should report immediately, if a client is waiting for that.
+  virtual std::optional<int64_t> wanted() const = 0;
+
+  // --- The links to the replicas.
+  virtual bool on() const = 0;
+  virtual uint64_t promised() const = 0;  // the highest epoch that this node has promised to obey
+  // Returns the reply to a replica's greeting. A fenced node returns none, and is asked again later.
+  virtual ProtocolReply greeted(const CopyGreeting& greeting) = 0;
+  virtual void attached(const RunId& copy) = 0;
+  virtual void acknowledged(const RunId& copy, int64_t offset) = 0;
+  virtual void detached(const RunId& copy) = 0;
+  virtual void wanted_by_replica(int64_t offset) = 0;  // see wanted()
+
+  // --- WAIT.
+  virtual bool counts_for_wait(const std::optional<RunId>& copy) const = 0;
+  // Returns whether WAIT needs new acknowledgements, which prove that this node is still the primary.
+  virtual bool asks_again() const = 0;
+  // Asks for them. A replica that acknowledges the returned offset has replied after this call.
+  virtual int64_t ask() = 0;
+};
+
+}  // namespace holdfast::node

@@ -1,0 +1,136 @@
+// Everything that RoleMachine and StrictMachine can see and do. The node implements these interfaces in node/io, and
+// the simulators implement them over a simulated network, so both run the same decisions.
+//
+// Actions are calls rather than returned values, because a decision often depends on the outcome of the action before
+// it: a promise counts only once it is on disk, and a role cannot change if a load refuses to stop.
+#pragma once
+
+#include <fmt/format.h>
+
+#include <cstdint>
+#include <functional>
+#include <optional>
+#include <span>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "common/base/random.h"
+#include "common/log/notice.h"
+#include "common/resp/reply.h"
+#include "node/replication/replication.h"
+#include "node/replication/replication_log.h"
+
+namespace holdfast {
+class FileSystem;
+}
+
+namespace holdfast::node {
+
+// The node's clients, dataset and AOF.
+class RoleHost {
+ public:
+  virtual ~RoleHost() = default;
+
+  virtual void role_changed(bool replica) = 0;  // updates the server log's role letter, blocked clients and expiry
+  // Notes the primary that this node follows, if any, for CONFIG GET and CONFIG REWRITE.
+  virtual void primary_changed(const std::optional<Endpoint>& /*primary*/) {}
+  // Writes the new replication ID and offset to the AOF, so that a restart finds them.
+  virtual void identity_changed(const Replication::SavedPosition& position) = 0;
+  // Begins a new stream from the primary, with this database selected and no transaction open.
+  virtual void begin_primary_stream(int db) = 0;
+  virtual int primary_stream_db() const = 0;
+  // Returns whether the event loop runs inside an unfinished command, such as a long script or DEBUG RELOAD.
+  virtual bool in_command() const { return false; }
+  // Pauses writes for a handover, independently of all other pauses. An empty `until` ends the pause.
+  virtual void pause_writes(std::optional<Instant> until) = 0;
+  // Disconnects the clients whose writes were executed but not acknowledged, and returns their number.
+  virtual size_t disown_writes() { return 0; }
+
+  // --- Strict mode.
+  // Stops expiry and eviction, and makes writes wait while the WriteStatus says so. Each call re-examines them.
+  virtual void freeze_data(bool /*on*/) {}
+  // Returns the replication offset up to which the AOF is on disk; empty unless an AOF holds the whole dataset.
+  virtual std::optional<int64_t> durable_replication_offset() const { return std::nullopt; }
+  // Makes replies to writes wait for the AOF's fsync, whatever appendfsync says.
+  virtual void sync_each_write(bool /*on*/) {}
+  // Makes replies wait until enough voters have the data that they depend on. Turning this off releases them.
+  virtual void wait_for_copies(bool /*on*/) {}
+  virtual void copies_have(int64_t /*offset*/) {}  // enough voters have the stream up to this offset
+  virtual bool clients_wait() { return false; }    // some client's reply is waiting
+  // Disconnects the clients whose replies wait, since their outcome is unknown. Returns their number.
+  virtual size_t disconnect_waiting() { return 0; }
+  virtual void tell_sentinels(const std::string& /*message*/) {}  // publishes on the hello channel
+};
+
+// The node's connections to other processes, its timers and its server log.
+class RoleLinks {
+ public:
+  virtual ~RoleLinks() = default;
+
+  // --- The link to the primary.
+  struct Link {
+    LinkState state = LinkState::none;
+    bool loading = false;   // a full sync's RDB file is being checked or loaded
+    bool refusing = false;  // the primary has lost its data, and this replica keeps its own
+    bool halted = false;    // a command could not be applied (replica-stop-on-unapplied)
+    std::optional<Instant> last_io;
+  };
+  virtual Link link() const = 0;
+  virtual void start_link(const Endpoint& primary) = 0;
+  virtual void stop_link() = 0;
+  virtual bool kill_primary_link() = 0;  // the link reconnects; returns false if there is no connection
+  // Gives up a full sync; start_link() or stop_link() must follow. Returns false if it is already replacing the dataset.
+  virtual bool abandon_load() = 0;
+  virtual void retry_load_soon() {}  // the cause of a failed load may be gone
+  virtual void history_known() {}    // the loaded dataset already belongs to the primary's history
+
+  // --- The replicas.
+  virtual std::vector<ReplicaRow> replicas() const = 0;
+  virtual std::vector<uint64_t> replica_connections() const { return {}; }
+  virtual bool enough_good_replicas() const { return true; }  // min-replicas-to-write
+  virtual void disconnect_replicas(std::string_view reason) = 0;
+  virtual void ask_for_acks() {}
+  virtual void end_waits() {}  // ends WAIT and WAITAOF with an error
+  // Returns the voter IDs of the online replicas, and disconnects the others so that they introduce themselves again.
+  virtual std::vector<RunId> online_voters() { return {}; }
+  virtual void voters_changed() {}
+  virtual void answer_greetings() {}  // of the replicas that greeted this node while it was fenced
+
+  // --- Other connections, which are named by their client IDs.
+  // Returns how long ago this machine last heard from the peer, whether or not the process has read the bytes.
+  virtual std::optional<Nanos> silence_of(uint64_t /*connection*/) const { return std::nullopt; }
+  virtual void close_connection(uint64_t /*connection*/) {}
+  virtual bool is_own_host(std::string_view host) const = 0;
+  // Sends ROLE and INFO replication to another node. Calls `done` later, unless cancel_question() comes first.
+  using Answered = std::function<void(Result<std::span<const resp::Reply>>)>;
+  virtual void ask_role(const Endpoint& /*node*/, Answered /*done*/) {}
+  virtual void cancel_question() {}
+
+  // Calls `due` from the event loop after the delay, unless the same timer is started again or stopped first.
+  enum class Timer : uint8_t { strict, greeting, handover, takeover, recovery, isolation, count };
+  virtual void start_timer(Timer timer, Nanos delay, std::function<void()> due) = 0;
+  virtual void stop_timer(Timer timer) = 0;
+  virtual void report(const Notice& notice) = 0;
+};
+
+struct RoleEnvironment {
+  const Clock& clock;
+  RandomSource& random;
+  FileSystem& files;
+  const ReplicationConfig& config;
+  ReplicationLog& stream;
+  RoleHost& host;
+  RoleLinks& links;
+
+  template <class... Args>
+  void notice(fmt::format_string<Args...> format, Args&&... args) const {
+    links.report({Notice::Level::notice, fmt::format(format, std::forward<Args>(args)...)});
+  }
+  template <class... Args>
+  void warning(fmt::format_string<Args...> format, Args&&... args) const {
+    links.report({Notice::Level::warning, fmt::format(format, std::forward<Args>(args)...)});
+  }
+};
+
+}  // namespace holdfast::node

@@ -1,0 +1,449 @@
+#include "node/role/role_machine.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "common/base/text.h"
+
+namespace holdfast::node {
+
+namespace {
+
+constexpr std::string_view kLoading = "LOADING Redis is loading the dataset in memory";
+constexpr std::string_view kSentinelsDecide =
+    "ERR In strict mode the sentinels decide about this node's role: use SENTINEL FAILOVER";
+
+}  // namespace
+
+RoleMachine::RoleMachine(const RoleEnvironment& environment, RecordStore& records)
+    : env_(environment),
+      strict_(env_, [this] { identity_changed(); }),
+      recovery_(env_, records, [this](const auto& successor) { recovery_ended(successor); }),
+      isolation_(env_) {}
+
+// --- The states and the transitions between them.
+
+// The state is derived from the part that holds each fact, so there is no second copy that could disagree.
+RoleState RoleMachine::state() const {
+  if (recovering()) return RoleState::recovering;
+  if (!loaded_) return RoleState::loading;
+  if (strict_.fenced()) return RoleState::fenced;
+  if (failing_over()) return RoleState::handing_over;
+  return is_replica() ? RoleState::replica : RoleState::primary;
+}
+
+Result<> RoleMachine::transition(const Change& change) {
+  const bool ordered = change.cause == RoleCause::sentinel;
+  if (!ordered && strict_.has_record()) return fail("{}", kSentinelsDecide);
+  // A full sync that has begun to replace the dataset must finish first. A stale order, which fails below, must not
+  // disturb the sync, and a promotion or the end of a recovery has already been decided.
+  const bool stale = ordered && change.epoch < strict_.promised();
+  const bool decided = change.cause == RoleCause::recovery || (ordered && change.to == RoleState::primary);
+  if (!stale && !decided && !env_.links.abandon_load()) return fail("{}", kLoading);
+
+  switch (change.to) {
+    case RoleState::loading:
+      break;
+    case RoleState::recovering:
+      env_.stream.become_replica();  // until the recovery ends, this node follows its replicas
+      env_.stream.forget_history();
+      break;
+    case RoleState::primary:
+      if (!ordered) strict_.await_confirmation();
+      if (is_replica()) become_primary();
+      break;
+    case RoleState::handing_over:
+      pause_writes(Instant::max());
+      poll_handover();
+      break;
+    case RoleState::fenced:
+      if (auto fenced = strict_.fence(change.epoch, change.leader); !fenced) return fenced;
+      env_.links.stop_link();
+      break;
+    case RoleState::replica:
+      if (auto promised = strict_.follow(change.epoch); !promised) return promised;
+      become_replica(change.cause, change.primary);
+      break;
+  }
+  return {};
+}
+
+void RoleMachine::become_replica(RoleCause cause, const Endpoint& primary) {
+  // To its clients, a recovering node was a primary, although its stream was already a replica's.
+  const bool was_recovering = recovering() || cause == RoleCause::recovery, was_primary = !is_replica();
+  const int db = std::max(0, env_.stream.selected_db());
+  recovery_.call_off("it has another primary now");
+  set_primary(primary);
+  confirmed_ = false;
+  env_.links.cancel_question();
+  step_down_.forget();
+  if (was_primary) {
+    env_.stream.become_replica();
+    env_.links.end_waits();
+  }
+  if (was_primary || was_recovering) env_.host.role_changed(true);
+  update_isolation();
+  // Nothing has been replicated yet, so without restore() this node asks for a full sync. loaded() starts the link.
+  if (cause == RoleCause::startup) return env_.stream.forget_history();
+  if (was_primary) {
+    // Offer the history that this node wrote itself to the new primary, which may have been its replica.
+    env_.host.begin_primary_stream(db);
+    identity_changed();
+    env_.notice(
+        "Before turning into a replica, using my own master parameters to synthesize a cached master: I may be able "
+        "to synchronize with the new master with just a partial transfer.");
+  }
+  env_.links.start_link(primary);
+}
+
+void RoleMachine::become_primary() {
+  recovery_.call_off("it was told to go on as the primary");
+  env_.links.stop_link();
+  set_primary(std::nullopt);
+  ReplicationLog& stream = env_.stream;
+  stream.become_primary(RunId::random(env_.random));
+  env_.notice("Setting secondary replication ID to {}, valid up to offset: {}. New replication ID is {}",
+              stream.id2().view(), stream.second_offset(), stream.id().view());
+  // A replica that kept the old ID could continue with another node that still writes the old history. Disconnected
+  // replicas reconnect immediately, learn the new ID and continue.
+  env_.links.disconnect_replicas("the replication ID changed");
+  identity_changed();
+  env_.host.role_changed(false);
+  update_isolation();
+  end_handover();
+  env_.notice("MASTER MODE enabled");
+}
+
+void RoleMachine::set_primary(const std::optional<Endpoint>& primary) {
+  primary_ = primary;
+  env_.host.primary_changed(primary_);
+}
+
+// --- The process.
+
+void RoleMachine::configure() {
+  const bool fenced = strict_.fenced();
+  if (!recovering()) strict_.configure();
+  if (fenced && !strict_.on() && primary_) env_.links.start_link(*primary_);
+  update_isolation();
+  if (env_.links.link().halted && !env_.config.stop_on_unapplied && primary_) env_.links.start_link(*primary_);
+  env_.links.retry_load_soon();  // an option may have been the cause, such as load-foreign-values
+}
+
+void RoleMachine::start(const std::optional<Endpoint>& primary) {
+  // In strict mode, the sentinels know which node has the writes that this one may be missing.
+  if (primary || strict_.on()) {
+    recovery_.forget_crash();
+  } else if (recovery_.look_for_crash()) {
+    (void)transition({RoleState::recovering, RoleCause::startup});
+  }
+  if (primary) (void)transition({RoleState::replica, RoleCause::startup, *primary});
+}
+
+void RoleMachine::restore(const Replication::SavedPosition& position) {
+  if (is_replica()) {
+    env_.stream.restore_as_replica({position.id, position.offset});
+    env_.host.begin_primary_stream(std::max(0, position.stream_db));
+  } else {
+    env_.stream.restore_as_primary({position.id, position.offset}, RunId::random(env_.random));
+    env_.notice("Replication history {} is continued from offset {} as {}", position.id.view(), position.offset,
+                env_.stream.id().view());
+  }
+  identity_changed();
+}
+
+void RoleMachine::loaded(bool exact) {
+  loaded_ = true;
+  strict_.begin(exact && env_.stream.active());
+  if (recovering()) {
+    recovery_.begin(env_.stream.resume_position(), exact);
+    if (!recovering()) (void)transition({RoleState::primary, RoleCause::recovery});
+  } else if (primary_) {
+    env_.links.start_link(*primary_);
+    if (env_.stream.resume_position()) env_.links.history_known();
+  }
+}
+
+void RoleMachine::recovery_ended(const std::optional<Endpoint>& successor) {
+  if (successor) return (void)transition({RoleState::replica, RoleCause::recovery, *successor});
+  (void)transition({RoleState::primary, RoleCause::recovery});
+  strict_.configure();  // configure() left this out during the recovery
+}
+
+void RoleMachine::shut_down(bool all_saved) {
+  recovery_.shut_down();
+  if (all_saved) strict_.end();
+}
+
+// --- REPLICAOF and cluster mode.
+
+Result<std::string> RoleMachine::follow(RoleCause cause, const Endpoint& primary) {
+  if (listens_at(primary)) return fail("ERR REPLICAOF would make this server a replica of itself");
+  if (const RoleLinks::Link link = env_.links.link(); primary_ == primary && !link.refusing && !link.halted) {
+    confirmed_ = true;
+    env_.links.retry_load_soon();  // an operator may have removed what could not be loaded
+    env_.notice(
+        "REPLICAOF would result into synchronization with the master we are already connected with. No operation "
+        "performed.");
+    return "OK Already connected to specified master";
+  }
+  if (auto done = transition({RoleState::replica, cause, primary}); !done) return std::unexpected(done.error());
+  env_.notice("REPLICAOF {}:{} enabled", primary.host, primary.port);
+  return "OK";
+}
+
+Result<> RoleMachine::promote(RoleCause cause) {
+  return is_replica() ? transition({RoleState::primary, cause}) : Result<>();
+}
+
+bool RoleMachine::listens_at(const Endpoint& address) const {
+  const bool own_port = address.port == env_.config.port || address.port == env_.config.other_port;
+  return address.port != 0 && own_port && env_.links.is_own_host(address.host);
+}
+
+// Unlike listens_at(), this also recognizes the address that the node announces.
+bool RoleMachine::is_this_node(const Endpoint& address) const {
+  const ReplicationConfig& config = env_.config;
+  if (address.port != (config.announce_port != 0 ? config.announce_port : config.port)) return listens_at(address);
+  const bool announced = !config.announce_ip.empty() && address == Endpoint{config.announce_ip, address.port};
+  return announced || env_.links.is_own_host(address.host);
+}
+
+// --- The sentinels' orders in strict mode.
+
+ProtocolReply RoleMachine::obey(std::span<const std::string_view> argv) {
+  const auto order = parse_sentinel_order(argv);
+  if (!order) return ProtocolReply::error("ERR syntax error");
+  const Result<std::string> status = std::visit([this](const auto& each) { return obey(each); }, *order);
+  update_isolation();
+  env_.links.answer_greetings();
+  return status ? ProtocolReply::status(*status) : ProtocolReply::error(status.error().text);
+}
+
+Result<std::string> RoleMachine::obey(const FenceOrder& order) {
+  const Change change{
+      .to = RoleState::fenced, .cause = RoleCause::sentinel, .epoch = order.epoch, .leader = order.leader};
+  if (auto done = order.drain ? strict_.drain(order.epoch) : transition(change); !done) {
+    return std::unexpected(done.error());
+  }
+  const std::string position = text_of(strict_.position());
+  return order.drain ? "DRAINING " + position : fmt::format("FENCED {} {}", strict_.copy().view(), position);
+}
+
+Result<std::string> RoleMachine::obey(const PromoteOrder& order) {
+  if (auto promoted = strict_.promote(order); !promoted) return std::unexpected(promoted.error());
+  (void)transition({.to = RoleState::primary, .cause = RoleCause::sentinel, .epoch = order.epoch});
+  strict_.begin_epoch(order.record, env_.links.online_voters());
+  return "OK";
+}
+
+Result<std::string> RoleMachine::obey(const FollowOrder& order) {
+  const Endpoint& primary = order.primary;
+  if (listens_at(primary)) return fail("ERR SLAVEOF would make this server a replica of itself");
+  const RoleLinks::Link link = env_.links.link();
+  if (primary_ != primary || !strict_.follows(order.epoch) || link.refusing || link.halted) {
+    const auto done = transition({RoleState::replica, RoleCause::sentinel, primary, order.epoch});
+    if (!done) return std::unexpected(done.error());
+    env_.notice("Following {}:{}, the primary of epoch {}.", primary.host, primary.port, order.epoch);
+  }
+  confirmed_ = true;
+  return "OK";
+}
+
+Result<std::string> RoleMachine::obey(const RecordNews& news) {
+  if (auto heard = strict_.heard(news); !heard) return std::unexpected(heard.error());
+  return "OK";
+}
+
+// --- FAILOVER, as the primary that hands over and as the replica that takes over.
+
+Result<> RoleMachine::failover(std::span<const std::string_view> arguments) {
+  const auto request = parse_failover(arguments);
+  if (!request) return std::unexpected(request.error());
+  if (strict_.has_record()) return fail("{}", kSentinelsDecide);
+  if (request->abort) {
+    // Writes that this node accepted as the primary again would exit with it, and the target might never get them.
+    if (leaving_ && handover_.takeover_requested()) {
+      return fail("ERR The target may have taken over, and this server is shutting down.");
+    }
+    const auto step = handover_.abort();
+    if (!step) return std::unexpected(step.error());
+    perform(*step);
+    return {};
+  }
+  if (auto begun = handover_.start(*request, is_replica(), env_.links.replicas(), env_.clock.now()); !begun)
+    return begun;
+  env_.notice("FAILOVER requested{}.",
+              request->target ? fmt::format(" to {}:{}", request->target->host, request->target->port) : "");
+  return transition({RoleState::handing_over, RoleCause::handover});
+}
+
+void RoleMachine::pause_writes(std::optional<Instant> until) {
+  env_.stream.set_quiet(until.has_value());
+  env_.host.pause_writes(until);
+}
+
+void RoleMachine::replconf_received() {
+  if (handover_.state() == FailoverState::waiting_for_sync) poll_handover();
+}
+
+// An acknowledgement may be one of several pipelined requests, and the role must not change between them. So the
+// handover advances from the event loop.
+void RoleMachine::poll_handover() {
+  env_.links.start_timer(RoleLinks::Timer::handover, Nanos(0), [this] {
+    const auto patience = std::chrono::duration_cast<Millis>(env_.config.timeout);
+    perform(handover_.poll(env_.clock.now(), patience, env_.stream.offset(), env_.links.replicas()));
+    if (handover_.deadline() == Instant::max()) return;
+    const Nanos left = std::max(handover_.deadline() - env_.clock.now(), Nanos(0));
+    env_.links.start_timer(RoleLinks::Timer::handover, left, [this] { poll_handover(); });
+  });
+}
+
+void RoleMachine::perform(const Handover::Step& step) {
+  switch (step.act) {
+    case Handover::Step::Act::none:
+      return;
+    case Handover::Step::Act::ask: {
+      env_.stream.feed_getack(false);
+      const int64_t first = env_.stream.offset();
+      env_.stream.feed_getack(false);
+      return handover_.asked(first, env_.stream.offset());
+    }
+    case Handover::Step::Act::hand_over:
+      env_.notice("Failing over to {}:{}: {}.", step.target.host, step.target.port, step.reason);
+      env_.stream.set_quiet(false);
+      if (auto done = transition({RoleState::replica, RoleCause::handover, step.target}); !done) {
+        env_.warning("{}", done.error().text);
+        end_handover();
+      }
+      return;
+    case Handover::Step::Act::give_up:
+      env_.notice("Failover given up: {}.", step.reason);
+      if (!step.demoted || !transition({RoleState::primary, RoleCause::handover})) end_handover();
+      return;
+  }
+}
+
+void RoleMachine::end_handover() {
+  handover_.end();
+  env_.links.stop_timer(RoleLinks::Timer::handover);
+  pause_writes(std::nullopt);
+}
+
+void RoleMachine::takeover_progressed(const link_action::Takeover& news) {
+  using What = link_action::Takeover::What;
+  if (handover_.state() != FailoverState::in_progress) return;
+  if (news.what == What::asked) return handover_.takeover_asked();
+  // What follows may stop the link that is calling, or let clients continue.
+  env_.links.start_timer(RoleLinks::Timer::takeover, Nanos(0), [this, news] {
+    if (handover_.state() != FailoverState::in_progress) return;
+    if (news.what == What::refused) return perform(handover_.refused(news.answer));
+    env_.notice("The failover target is the primary now.");
+    end_handover();
+  });
+}
+
+// PSYNC ... FAILOVER: this replica's primary asks it to become the primary before it serves the PSYNC.
+Result<> RoleMachine::take_over(std::string_view replication_id) {
+  env_.notice("Failover request received for replid {}.", replication_id.substr(0, RunId::kLength));
+  if (!is_replica()) return fail("ERR PSYNC FAILOVER can't be sent to a master.");
+  if (leaving_) return fail("ERR PSYNC FAILOVER can't be sent to a server that shuts down.");
+  if (env_.links.link().loading || !iequals(replication_id, env_.stream.id().view())) {
+    return fail("ERR PSYNC FAILOVER replid must match my replid.");
+  }
+  if (auto done = transition({RoleState::primary, RoleCause::handover}); !done) return done;
+  env_.notice("Failover request was successful, promoting this server.");
+  return {};
+}
+
+// --- Replicas and sentinels that connect to this node.
+
+std::optional<ProtocolReply> RoleMachine::psync(const Requester& replica, std::span<const std::string_view> argv) {
+  if (recovering()) {
+    if (argv.size() != 3) return ProtocolReply::error("LOADING This primary is not ready");
+    return recovery_.psync(replica.connection, replica.address, argv[1], parse_int64(argv[2]).value_or(0) - 1);
+  }
+  if (withheld_ && withheld_()) return ProtocolReply::error(std::string(kLoading));
+  if (argv.size() > 3 && iequals(argv[3], "failover") && !replica.attached) {
+    if (auto taken = take_over(argv[1]); !taken) return ProtocolReply::error(taken.error().text);
+  }
+  return std::nullopt;
+}
+
+void RoleMachine::heard_hello(uint64_t connection, std::string_view message) {
+  const std::optional<Hello> hello = parse_hello(message);
+  if (!hello) return;
+  const bool names_us = is_this_node(hello->primary);
+  isolation_.heard(connection, *hello, names_us);
+  sentinels_.heard(connection, *hello);
+  if (env_.config.step_down_on_hello && !strict_.has_record() && may_step_down()) consider_step_down(*hello, names_us);
+}
+
+void RoleMachine::consider_step_down(const Hello& hello, bool names_us) {
+  std::vector<Endpoint> replicas;
+  for (ReplicaRow& row : env_.links.replicas()) replicas.push_back({std::move(row.ip), row.port});
+  const auto successor = step_down_.heard(hello, names_us, replicas, env_.clock.now());
+  if (!successor) return;
+  const std::string announcement =
+      fmt::format("sentinel {}:{} announces {}:{} as the primary of {} in config epoch {}", hello.sentinel.host,
+                  hello.sentinel.port, successor->host, successor->port, hello.primary_name, hello.config_epoch);
+  env_.links.ask_role(*successor, [this, successor, announcement](const Result<std::span<const resp::Reply>>& answers) {
+    const Result<> confirmed = !answers ? std::unexpected(answers.error())
+                               : !may_step_down()
+                                   ? fail("another change of role is under way")
+                                   : StepDown::confirm(*answers, {env_.stream.id(), env_.stream.offset()});
+    if (!confirmed) {
+      env_.notice("Not stepping down: {}, but: {}.", announcement, confirmed.error().text);
+      return step_down_.failed(env_.clock.now());
+    }
+    env_.warning("Stepping down: {}, and that node confirms that it was promoted from this node's data.", announcement);
+    step_down_.forget();
+    if (auto done = follow(RoleCause::step_down, *successor); !done)
+      env_.warning("Not stepping down: {}", done.error().text);
+  });
+}
+
+void RoleMachine::connection_closed(uint64_t connection) {
+  sentinels_.closed(connection);
+  recovery_.connection_closed(connection);
+}
+
+void RoleMachine::identity_changed() {
+  if (const auto position = saved_position()) env_.host.identity_changed(*position);
+  recovery_.note();
+}
+
+// --- Reports.
+
+WriteStatus RoleMachine::write_status(Instant now) {
+  WriteStatus status = strict_.on() ? strict_.write_status() : WriteStatus();
+  if (is_replica()) return status.add(Obstacle::recovering, recovering());
+  return status.add(Obstacle::min_replicas, env_.config.min_replicas_to_write > 0 && !env_.links.enough_good_replicas())
+      .add(Obstacle::isolated, isolation_.refuses(now));
+}
+
+RoleReport RoleMachine::report() const {
+  if (!is_replica() || recovering()) return {.offset = env_.stream.offset(), .replicas = env_.links.replicas()};
+  return {.replica = true,
+          .offset = link_up() ? env_.stream.offset() : -1,
+          .primary = primary(),
+          .link = std::max(env_.links.link().state, LinkState::connect)};  // before loaded(), it has yet to connect
+}
+
+std::optional<Replication::SavedPosition> RoleMachine::saved_position() const {
+  const ReplicationLog& stream = env_.stream;
+  if (!stream.active()) return std::nullopt;
+  return {{stream.id(), stream.offset(), is_replica() ? env_.host.primary_stream_db() : stream.selected_db()}};
+}
+
+std::vector<RunId> RoleMachine::watching_sentinels() const {
+  auto sentinels = sentinels_.all();
+  // A sentinel on this machine may be shutting down as well.
+  std::ranges::stable_partition(sentinels,
+                                [this](const auto& each) { return !env_.links.is_own_host(each.address.host); });
+  std::vector<RunId> ids;
+  for (const auto& sentinel : sentinels) ids.push_back(sentinel.id);
+  return ids;
+}
+
+}  // namespace holdfast::node

@@ -1,0 +1,161 @@
+// Owns the node's role. Every change of it, whatever the cause, passes through transition().
+//
+// The machine also owns what may cause or forbid a change (strict mode, FAILOVER, crash recovery, step-down and the
+// isolation guard), the list of sentinels that watch the node, and the write pause of a handover. It has no sockets,
+// threads or clock of its own: RoleDriver and the simulators run it through a RoleEnvironment. docs/ARCHITECTURE.md has
+// the state diagram.
+//
+// At startup, call configure() and start() before the first client connects. Once the dataset is loaded, call
+// restore() if its files contain a position, and then loaded().
+#pragma once
+
+#include <functional>
+#include <optional>
+#include <string>
+#include <string_view>
+
+#include "node/replication/primary_link_machine.h"
+#include "node/replication/role_environment.h"
+#include "node/role/crash_recovery.h"
+#include "node/role/handover.h"
+#include "node/role/isolation_watch.h"
+#include "node/role/role_control.h"
+#include "node/role/step_down.h"
+#include "node/role/watching_sentinels.h"
+#include "node/strict/strict_machine.h"
+
+namespace holdfast::node {
+
+enum class RoleState : uint8_t {
+  loading,       // the dataset has not been loaded yet
+  recovering,    // a primary that crashed is recovering missing writes from its replicas
+  primary,       //
+  handing_over,  // FAILOVER: writes are paused until a replica has caught up and taken over
+  fenced,        // strict mode: the data stands still until the sentinels name the next primary
+  replica,
+};
+
+enum class RoleCause : uint8_t {
+  startup,   // the config file, nodes.conf or the record of a crash
+  command,   // REPLICAOF, from an operator or from a sentinel that names no epoch
+  sentinel,  // an order in strict mode, which names its epoch
+  cluster,
+  handover,  // FAILOVER, at either end
+  step_down,
+  recovery,  // crash recovery has ended
+};
+
+class RoleMachine final : public RoleControl {
+ public:
+  RoleMachine(const RoleEnvironment& environment, RecordStore& records);
+
+  // --- The process.
+  void configure();  // the options may have changed
+  // Takes the configured role, without connecting yet. A primary that crashed while it had replicas starts recovering.
+  void start(const std::optional<Endpoint>& primary);
+  // Continues the history in the loaded files: a replica as it is, and a primary under a new replication ID.
+  void restore(const Replication::SavedPosition& position);
+  // Starts to replicate. `exact`: the data ends at the restored position, or is older than the first replica.
+  void loaded(bool exact);
+  // Call before a clean exit, after the last save. `all_saved`: the whole dataset is on disk.
+  void shut_down(bool all_saved);
+
+  // --- RoleControl.
+  bool is_replica() const override { return env_.stream.is_replica(); }
+  bool recovering() const override { return recovery_.active(); }
+  bool link_up() const override { return is_replica() && env_.links.link().state == LinkState::connected; }
+  Endpoint primary() const override { return primary_.value_or(Endpoint{}); }
+  RoleReport report() const override;
+  WriteStatus write_status(Instant now) override;
+  Result<std::string> replicaof(std::string_view host, uint16_t port) override {
+    return follow(RoleCause::command, {std::string(host), port});
+  }
+  Result<> replicaof_no_one() override { return promote(RoleCause::command); }
+  Result<> failover(std::span<const std::string_view> arguments) override;
+  bool failing_over() const override { return handover_.state() != FailoverState::none; }
+  bool takes_order(size_t count) const override { return strict_.on() && may_be_sentinel_order(count); }
+  ProtocolReply obey(std::span<const std::string_view> argv) override;
+  void flushed_all() override { recovery_.flushed_all(); }
+  std::vector<RunId> watching_sentinels() const override;
+  // In strict mode, the successor would wait a second for a voter that never connects, so this waits for the link.
+  bool handover_confirmed() const override { return confirmed_ && (!strict_.on() || link_up()); }
+  void set_leaving(bool leaving) override { leaving_ = leaving; }
+
+  // --- Cluster mode, whose core decides the role. REPLICAOF uses the first two as well.
+  Result<std::string> follow(RoleCause cause, const Endpoint& primary);
+  Result<> promote(RoleCause cause);
+  // Pauses writes and pings, so that a successor can reach this node's offset. An empty `until` ends the pause.
+  void pause_writes(std::optional<Instant> until);
+  // Refuses PSYNC for as long as `withheld` returns true.
+  void withhold_data(std::function<bool()> withheld) { withheld_ = std::move(withheld); }
+
+  // --- Events of the links.
+  struct Requester {
+    uint64_t connection = 0;
+    Endpoint address;       // where it listens
+    bool attached = false;  // it already receives the stream
+  };
+  // Sees a PSYNC or SYNC first. Returns its reply, or nullopt if the request is to be served as usual.
+  std::optional<ProtocolReply> psync(const Requester& replica, std::span<const std::string_view> argv);
+  void replconf_received();
+  void replicas_changed() { recovery_.note(); }  // a replica has come online; also called every second
+  void identity_changed();                       // the stream has a new replication ID
+  bool wants_takeover() const { return handover_.wants_takeover(); }  // whether to send PSYNC ... FAILOVER
+  void takeover_progressed(const link_action::Takeover& news);
+  void heard_hello(uint64_t connection, std::string_view message);
+  void connection_closed(uint64_t connection);
+  bool may_acknowledge() { return isolation_.may_acknowledge(); }  // whether the reply to a write may leave now
+
+  RoleState state() const;
+  StrictMachine& strict() { return strict_; }
+  const StrictMachine& strict() const { return strict_; }
+  FailoverState failover_state() const { return handover_.state(); }
+  bool leaving() const { return leaving_; }
+  std::optional<Replication::SavedPosition> saved_position() const;
+  std::string info() const { return isolation_.info() + recovery_.info() + strict_.info(); }  // our own INFO fields
+
+ private:
+  struct Change {
+    RoleState to;
+    RoleCause cause;
+    Endpoint primary{};  // for `replica`
+    uint64_t epoch = 0;  // of a sentinel's order
+    RunId leader{};      // for `fenced`: the sentinel that leads the failover
+  };
+  Result<> transition(const Change& change);
+  void become_replica(RoleCause cause, const Endpoint& primary);
+  void become_primary();
+  void set_primary(const std::optional<Endpoint>& primary);
+  void recovery_ended(const std::optional<Endpoint>& successor);
+  void update_isolation() { isolation_.update(!is_replica() && !strict_.has_record()); }
+  bool listens_at(const Endpoint& address) const;
+  bool is_this_node(const Endpoint& address) const;
+
+  Result<std::string> obey(const FenceOrder& order);
+  Result<std::string> obey(const PromoteOrder& order);
+  Result<std::string> obey(const FollowOrder& order);
+  Result<std::string> obey(const RecordNews& news);
+
+  void poll_handover();
+  void perform(const Handover::Step& step);
+  void end_handover();
+  Result<> take_over(std::string_view replication_id);
+
+  bool may_step_down() const { return state() == RoleState::primary && !env_.host.in_command(); }
+  void consider_step_down(const Hello& hello, bool names_us);
+
+  RoleEnvironment env_;
+  StrictMachine strict_;
+  Handover handover_;
+  CrashRecovery recovery_;
+  StepDown step_down_;
+  IsolationWatch isolation_;
+  WatchingSentinels sentinels_;
+  std::optional<Endpoint> primary_;
+  std::function<bool()> withheld_;
+  bool loaded_ = false;
+  bool confirmed_ = false;  // see handover_confirmed()
+  bool leaving_ = false;
+};
+
+}  // namespace holdfast::node

@@ -1,0 +1,168 @@
+// A node's decisions in strict mode (docs/internals/strict-mode.md): what it promises to sentinels, which offset it may
+// acknowledge, when a reply may leave, and when writes are held or refused.
+//
+// RoleMachine passes it the sentinels' orders and the changes of role, and the links report to it as a CommitListener.
+// It acts only through its RoleEnvironment, so the simulator runs this same code. It does nothing while strict mode is off.
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <optional>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "common/metrics/latency_histogram.h"
+#include "node/replication/commit_listener.h"
+#include "node/replication/role_environment.h"
+#include "node/replication/write_status.h"
+#include "node/strict/epoch_promise.h"
+#include "node/strict/known_commit.h"
+#include "node/strict/sentinel_order.h"
+#include "node/strict/voter_list.h"
+#include "node/strict/voter_state_file.h"
+
+namespace holdfast::node {
+
+class StrictMachine final : public CommitListener {
+ public:
+  using Role = EpochPromise::Role;
+
+  // `identity_changed` is called when this machine has started the stream under a new replication ID.
+  StrictMachine(const RoleEnvironment& environment, std::function<void()> identity_changed)
+      : env_(environment), identity_changed_(std::move(identity_changed)), state_file_(env_.files, env_.config) {}
+
+  // --- The process.
+  void configure();  // the options may have changed
+  // The dataset is loaded. `exact`: its replication offset is known, so this may be the same voter as before the restart.
+  void begin(bool exact);
+  void end();       // call before a clean exit, once the whole dataset is on disk
+  void end_turn();  // call at the end of each turn of the event loop
+  // Call when more of the AOF is on disk, or when the AOF has been turned on or off.
+  void aof_synced() {
+    if (on()) poll();
+  }
+
+  // --- Changes of role. If one of these fails, the role must stay as it is.
+  Result<> follow(uint64_t epoch);  // `epoch` is 0 unless a sentinel has named one
+  void await_confirmation();        // the node becomes a primary without a sentinel's order
+  Result<> drain(uint64_t epoch);   // holds new writes before a planned failover
+  Result<> fence(uint64_t epoch, const RunId& leader);
+  // After promote(), the caller makes the node a primary and calls begin_epoch() with its online replicas' voter IDs.
+  Result<> promote(const PromoteOrder& order);
+  void begin_epoch(const GroupRecord& record, const std::vector<RunId>& copies);
+  Result<> heard(const RecordNews& news);
+
+  // --- CommitListener.
+  std::optional<CopyGreeting> greeting() const override;
+  void primary_answered(const Upstream& upstream) override;
+  void stream_resumed(const std::optional<Upstream>& upstream) override;
+  void full_sync_loaded(const std::optional<Upstream>& from) override;
+  void data_lost() override;
+  void getack_received(std::string_view argument) override;
+  int64_t countable() const override;
+  std::optional<int64_t> wanted() const override;
+  bool on() const override { return promise_.has_value(); }
+  uint64_t promised() const override { return on() ? promise_->promised() : 0; }
+  ProtocolReply greeted(const CopyGreeting& greeting) override;
+  void attached(const RunId& copy) override;
+  void acknowledged(const RunId& copy, int64_t offset) override;
+  void detached(const RunId& copy) override;
+  void wanted_by_replica(int64_t offset) override;
+  bool counts_for_wait(const std::optional<RunId>& copy) const override {
+    return !list_ || (copy && list_->record().has_voter(*copy));
+  }
+  bool asks_again() const override { return list_ || fenced(); }
+  int64_t ask() override;
+
+  // --- The state.
+  bool fenced() const { return on() && promise_->role() == Role::fenced; }
+  // Returns whether this node's group has a membership record. From then on, only the sentinels change its role.
+  bool has_record() const { return promised() > 0; }
+  bool follows(uint64_t epoch) const { return promise_->role() == Role::following && promised() == epoch; }
+  const RunId& copy() const { return promise_->copy(); }  // this node's voter ID
+  DataPosition position() const { return promise_->position(env_.stream.offset()); }
+  const std::optional<VoterList>& voters() const { return list_; }  // empty unless this is the primary of an epoch
+  WriteStatus write_status() const;
+  // Returns the replication offset at the end of the last turn that changed data.
+  int64_t changes_end() const { return list_ ? end_ : known_ ? env_.stream.written() : env_.stream.offset(); }
+  const metrics::LatencyHistogram& commit_times() const { return commit_times_; }  // a sample
+  std::string info() const;  // lines for INFO replication; empty while the mode is off
+
+ private:
+  enum class Writes : uint8_t { taken, held, refused };
+
+  void switch_on();
+  void switch_off();
+  void start_as_new_voter(Role role);
+  void activate_stream();
+  Result<> give(const EpochPromise& next);
+  void release();
+  void become_new_copy();
+  void introduce_soon();
+  void maintain_state_file(Instant now);
+  void leave_epoch();
+  void role_changed();
+  void doubt_data();
+  bool unconfirmed() const { return promise_->role() == Role::starting && !plain_until_confirmed_; }
+  bool refuses_unconfirmed() const { return writes_ == Writes::refused || unconfirmed_reads_; }
+  void hold_writes(Nanos patience) { held_until_ = env_.clock.now() + patience; }
+  void poll();
+  void update_clients();
+  void note_standstill(Instant now);
+  void arm_timer(Instant now);
+  void advance(Instant now);
+  int64_t committed_stream() const;
+  void mark(Instant now);
+  void update_gate(Instant now);
+  void update_writes(Instant now);
+  std::string_view state() const;
+  std::string_view missing() const;
+
+  const RoleEnvironment& env_;
+  std::function<void()> identity_changed_;
+  std::optional<EpochPromise> promise_;  // empty while the mode is off
+  bool started_ = false;                 // begin() has been called
+  bool greets_ = false;                  // greeting() returned one at the last configure()
+  uint64_t heard_ = 0;                   // the highest epoch that a sentinel or a replica has mentioned
+
+  // The voter state file. It may be written once the AOF is on disk up to synced_from_; from that offset on, only
+  // synced data is acknowledged.
+  VoterStateFile state_file_;
+  std::optional<int64_t> synced_from_;
+  Instant keep_again_{};  // when to retry a failed write
+  bool syncs_ = false;    // the host was asked to sync each write
+
+  // The clients.
+  Writes writes_ = Writes::taken;
+  bool plain_until_confirmed_ = false;    // a running primary was switched to strict mode, and no sentinel has come yet
+  bool gated_ = false;                    // replies wait for the voters
+  bool frozen_ = false;                   // the dataset must not change
+  Instant held_until_{};                  // while frozen, writes wait until then and are refused afterwards
+  Instant give_up_at_ = Instant::max();   // while writes are refused: when to disconnect waiting clients again
+  std::optional<Instant> drained_until_;  // a sentinel is preparing a planned failover
+
+  // As the primary of an epoch. Offsets are those of the replication stream.
+  std::optional<VoterList> list_;
+  uint64_t published_ = 0;         // the version of the record that was last sent to the sentinels
+  int64_t begun_at_ = 0;           // where the epoch begins
+  int64_t written_ = 0, end_ = 0;  // the end of the last write, and of its turn
+  int64_t told_ = 0;               // the committed offset in the last marker
+  int64_t wanted_ = INT64_MAX;     // a marker is due once this offset is committed
+  Instant marked_at_{}, next_marker_ = Instant::max();
+  std::optional<std::pair<int64_t, Instant>> timed_;  // a write whose commit is being timed
+  metrics::LatencyHistogram commit_times_;
+
+  // As a replica.
+  std::optional<KnownCommit> known_;  // set while replies wait for the primary's markers
+  bool unconfirmed_reads_ = false;    // the markers have stalled
+  bool wanted_below_ = false;         // a replica of this replica is waiting for a marker
+  bool behind_replica_ = false;       // this is a replica of a replica, which the primary does not count
+  // A replica that starts in strict mode waits for markers too, until this time or until it knows that none will come.
+  std::optional<Instant> doubted_until_;
+
+  Instant armed_ = Instant::max();  // when the timer is due
+  Instant awake_at_{};              // stalls of this process have been accounted for up to here
+};
+
+}  // namespace holdfast::node
