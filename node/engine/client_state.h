@@ -36,7 +36,7 @@ class ClientState final : public server::SessionData {
   uint8_t asking = 0;                          // for how many commands, with the present one, ASKING holds
   bool reads_replicas = false;                 // READONLY
   int64_t written_offset = 0;                  // the replication offset after this client's last write: WAIT's target
-  uint64_t aof_offset = 0;                     // and that of the append-only file: WAITAOF's
+  AofOffset aof_offset{};                      // and that of the append-only file: WAITAOF's
   Acknowledgements::WaitToken wait_token = 0;  // in WAIT or WAITAOF
   bool waits_for_logs = false;                 // in WAITAOF
   struct InTimedWait;

@@ -37,8 +37,13 @@ void CommitGate::end_turn(const Offsets& ends, bool script_runs) {
   release();
 }
 
-void CommitGate::has(Requirement requirement, uint64_t offset) {
-  safe_[static_cast<size_t>(requirement)] = offset;
+void CommitGate::aof_has(AofOffset offset) {
+  safe_.aof = offset;
+  release();
+}
+
+void CommitGate::voters_have(uint64_t stream_offset) {
+  safe_.stream = stream_offset;
   release();
 }
 
@@ -49,10 +54,8 @@ void CommitGate::gone(Requirement requirement) {
 
 void CommitGate::release() {
   const auto is_safe = [&](const Turn& turn) {
-    for (size_t i = 0; i < safe_.size(); ++i) {
-      if ((turn.needed >> i & 1) != 0 && turn.ends[i] > safe_[i]) return false;
-    }
-    return true;
+    return ((turn.needed & bit(Requirement::aof)) == 0 || turn.ends.aof <= safe_.aof) &&
+           ((turn.needed & bit(Requirement::voters)) == 0 || turn.ends.stream <= safe_.stream);
   };
   uint64_t released = 0;
   while (!turns_.empty() && is_safe(turns_.front())) {

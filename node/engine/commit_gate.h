@@ -5,12 +5,12 @@
 // docs/internals/reply-gate.md.
 #pragma once
 
-#include <array>
 #include <cstdint>
 #include <deque>
 #include <span>
 #include <string_view>
 
+#include "node/keyspace/aof_offset.h"
 #include "node/keyspace/effect_sink.h"
 
 namespace holdfast::server {
@@ -25,7 +25,10 @@ class UnsyncedKeys;
 class CommitGate final : public EffectSink {
  public:
   enum class Requirement : uint8_t { aof, voters };
-  using Offsets = std::array<uint64_t, 2>;  // of the log and of the replication stream
+  struct Offsets {
+    AofOffset aof{};
+    uint64_t stream = 0;
+  };
 
   CommitGate(Effects& effects, UnsyncedKeys& unsynced) : effects_(effects), unsynced_(unsynced) {}
   void attach(server::Server& server) { server_ = &server; }
@@ -37,8 +40,9 @@ class CommitGate final : public EffectSink {
 
   // Ends a turn: all that was changed lies before these offsets, but for what a script has changed that still runs.
   void end_turn(const Offsets& ends, bool script_runs);
-  // Reports up to where this requirement has the changes, and releases replies.
-  void has(Requirement requirement, uint64_t offset);
+  // Report how far the changes are durable in the AOF, or acknowledged by the voters, and release replies.
+  void aof_has(AofOffset offset);
+  void voters_have(uint64_t stream_offset);
   // The requirement is gone: nothing waits for it any longer.
   void gone(Requirement requirement);
   // Disconnects the clients that wait, because what they wait for may never be safe. Whether reads of the same data wait

@@ -376,7 +376,8 @@ bool Node::unblock(server::Session& session, bool with_error) {
 
 void Node::note_write(server::Session& session) {
   if (const int64_t offset = parts_.replication.offset(); offset > 0) ClientState::of(session).written_offset = offset;
-  if (const uint64_t offset = parts_.persistence.aof_offset(); offset > 0) ClientState::of(session).aof_offset = offset;
+  if (const AofOffset end = parts_.persistence.aof_offset(); end > AofOffset{})
+    ClientState::of(session).aof_offset = end;
 }
 
 void Node::answer_waitaof(server::Session& session) {

@@ -9,6 +9,7 @@
 
 #include "common/base/result.h"
 #include "common/time/clock.h"
+#include "node/keyspace/aof_offset.h"
 
 namespace holdfast::node {
 
@@ -33,8 +34,8 @@ class PersistenceControl {
   // Return whether the append-only file is on; the offset up to which it has been fed; and the offset up to which it is
   // on disk (which says nothing while its first base is being written).
   virtual bool aof_enabled() const = 0;
-  virtual uint64_t aof_offset() const = 0;
-  virtual uint64_t synced_offset() const = 0;
+  virtual AofOffset aof_offset() const = 0;
+  virtual AofOffset synced_offset() const = 0;
   // Syncs the log at the end of this turn, even under `everysec`, because a client waits for it.
   virtual void sync_log_soon() = 0;
 

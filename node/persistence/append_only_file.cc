@@ -242,10 +242,6 @@ void AppendOnlyFile::note_place() {
   writer_->note_place(place);
 }
 
-uint64_t AppendOnlyFile::appended_offset() const { return offset_base_ + (writer_ ? writer_->appended_offset() : 0); }
-
-uint64_t AppendOnlyFile::durable_offset() const { return offset_base_ + (writer_ ? writer_->durable_offset() : 0); }
-
 std::string AppendOnlyFile::misconf_text() const {
   const auto error = failure_ || !writer_ ? failure_ : writer_->last_error();
   return error ? aof_misconf_text(*error) : std::string();

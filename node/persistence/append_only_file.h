@@ -28,6 +28,7 @@
 #include "common/fs/file_system.h"
 #include "common/time/clock.h"
 #include "node/formats/aof/aof_manifest.h"
+#include "node/keyspace/aof_offset.h"
 #include "node/keyspace/data_visitor.h"
 #include "node/keyspace/effect_sink.h"
 #include "node/persistence/aof_loader.h"
@@ -80,10 +81,10 @@ class AppendOnlyFile final : public EffectSink {
   void note_place();
   State state() const { return state_; }
   // Offsets grow for the life of this object, on or off. If nothing is logged, everything counts as durable.
-  uint64_t appended_offset() const;
-  uint64_t durable_offset() const;
+  AofOffset appended_offset() const { return offset_of(writer_ ? writer_->appended_offset() : 0); }
+  AofOffset durable_offset() const { return offset_of(writer_ ? writer_->durable_offset() : 0); }
   // Returns the offset up to which a sync is done or requested.
-  uint64_t sync_requested_offset() const { return offset_base_ + (writer_ ? writer_->sync_requested_offset() : 0); }
+  AofOffset sync_requested_offset() const { return offset_of(writer_ ? writer_->sync_requested_offset() : 0); }
   // Returns whether replies must wait for durable_offset(). Once the log has failed, there is nothing to wait for.
   bool gates_replies() const { return state_ == State::on && options_.fsync == FsyncPolicy::always && !failed(); }
   bool failed() const { return failure_ || (writer_ && writer_->failed()); }
@@ -146,6 +147,7 @@ class AppendOnlyFile final : public EffectSink {
   std::vector<std::string> files() const;  // the paths of what the log consists of, in order
 
  private:
+  AofOffset offset_of(uint64_t writer_bytes) const { return AofOffset{offset_base_ + writer_bytes}; }
   std::string path_of(std::string_view name) const { return join_path(folder_path(), name); }
   std::string temporary_base_path() const;
   Result<> read_manifest();

@@ -17,13 +17,13 @@ uint64_t AckWaits::add(const AckTarget& target, std::optional<Instant> deadline)
   return next_++;
 }
 
-std::vector<AckWaits::Over> AckWaits::satisfied(const ReplicaTable& table, std::optional<uint64_t> log) {
+std::vector<AckWaits::Over> AckWaits::satisfied(const ReplicaTable& table, std::optional<AofOffset> synced) {
   std::vector<Over> over;
   std::erase_if(waits_, [&](const auto& item) {
     const AckTarget& target = item.second.target;
     const size_t acked = count(table, target);
-    const bool no_log = target.log_offset > 0 && !log;
-    if (!no_log && (acked < target.replicas || log.value_or(0) < target.log_offset)) return false;
+    const bool aof_disabled = target.aof_offset > AofOffset{} && !synced;
+    if (!aof_disabled && (acked < target.replicas || synced.value_or(AofOffset{}) < target.aof_offset)) return false;
     over.push_back({item.first, acked});
     return true;
   });

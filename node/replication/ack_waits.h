@@ -28,9 +28,9 @@ class AckWaits {
   bool empty() const { return waits_.empty(); }
 
   // Returns the waits that are satisfied. Call it after acknowledgements, after losing a replica, and after a sync of
-  // the append-only file. `log` is the offset up to which that file is on disk; empty if the file is off, which also
+  // the append-only file. `synced` is the offset up to which that file is on disk; empty if the file is off, which also
   // ends the waits for it.
-  std::vector<Over> satisfied(const ReplicaTable& table, std::optional<uint64_t> log);
+  std::vector<Over> satisfied(const ReplicaTable& table, std::optional<AofOffset> synced);
   std::vector<Over> expired(const ReplicaTable& table, Instant now);
   std::vector<uint64_t> drain();  // ends all waits, on a change of role
   Instant deadline() const;       // Instant::max() if no wait has a deadline

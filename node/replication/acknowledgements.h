@@ -6,6 +6,7 @@
 #include <optional>
 
 #include "common/time/clock.h"
+#include "node/keyspace/aof_offset.h"
 
 namespace holdfast::node {
 
@@ -13,8 +14,8 @@ namespace holdfast::node {
 struct AckTarget {
   int64_t offset = 0;  // of the stream, to be acknowledged by `replicas` replicas
   size_t replicas = 0;
-  bool synced = false;      // also on disk, in the replicas' own AOFs
-  uint64_t log_offset = 0;  // of this node's AOF, to be on disk; 0: not required
+  bool synced = false;     // also on disk, in the replicas' own AOFs
+  AofOffset aof_offset{};  // of this node's AOF, to be on disk; 0: not required
 };
 
 class Acknowledgements {

@@ -13,6 +13,7 @@
 #include "common/base/result.h"
 #include "common/base/run_id.h"
 #include "common/time/clock.h"
+#include "node/keyspace/aof_offset.h"
 #include "node/replication/config.h"
 #include "node/replication/lineage.h"
 
@@ -103,7 +104,7 @@ class Replication {
   virtual std::optional<SavedPosition> saved_position() const = 0;  // empty until the first replica
   virtual void change_id() = 0;                                     // DEBUG CHANGE-REPL-ID
   // Reports the offset up to which the AOF is on disk; empty if the AOF is off.
-  virtual void aof_synced(std::optional<uint64_t> offset) = 0;
+  virtual void aof_synced(std::optional<AofOffset> offset) = 0;
 
   virtual std::string info() const = 0;  // the lines of INFO replication, each with CRLF, without the heading
   virtual ReplicationStats stats() const = 0;

@@ -156,7 +156,7 @@ void waitaof(Call& call) {
              {.offset = client.written_offset,
               .replicas = static_cast<size_t>(*replicas),
               .synced = true,
-              .log_offset = *local != 0 ? client.aof_offset : 0},
+              .aof_offset = *local != 0 ? client.aof_offset : AofOffset{}},
              *timeout, [&node = call.node, local = *local != 0](server::Session& session, size_t) {
                if (local && !node.persistence().aof_enabled()) return session.reply().error(kNoLog);
                node.answer_waitaof(session);

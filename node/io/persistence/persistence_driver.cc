@@ -640,7 +640,7 @@ void PersistenceDriver::LogSink::feed(int db, std::span<const std::string_view> 
 void PersistenceDriver::update_gating() {
   CommitGate& gate = node_->commit_gate();
   gate.wait_for(CommitGate::Requirement::aof, aof_.gates_replies());
-  gate.has(CommitGate::Requirement::aof, aof_.durable_offset());
+  gate.aof_has(aof_.durable_offset());
 }
 
 void PersistenceDriver::connect_log() {
@@ -699,13 +699,13 @@ void PersistenceDriver::log_progressed() {
     update_refusal();
   }
   node_->server().refresh_now();
-  node_->commit_gate().has(CommitGate::Requirement::aof, aof_.durable_offset());
+  node_->commit_gate().aof_has(aof_.durable_offset());
   log_is_synced();
 }
 
 // Keeps only the last of the positions for which no sync has been requested yet, as the next sync covers them all.
 void PersistenceDriver::note_stream_position() {
-  const uint64_t logged = aof_.appended_offset();
+  const AofOffset logged = aof_.appended_offset();
   const int64_t position = node_->replication().offset();
   if (!stream_positions_.empty() && stream_positions_.back().first > aof_.sync_requested_offset()) {
     stream_positions_.back() = {logged, position};

@@ -112,8 +112,8 @@ class PersistenceDriver final : public PersistenceControl {
 
   // --- Facts ---
   bool aof_enabled() const override { return log_connected_; }
-  uint64_t aof_offset() const override { return log_connected_ ? aof_.appended_offset() : 0; }
-  uint64_t synced_offset() const override { return synced_; }
+  AofOffset aof_offset() const override { return log_connected_ ? aof_.appended_offset() : AofOffset{}; }
+  AofOffset synced_offset() const override { return synced_; }
   void sync_log_soon() override;
   uint64_t buffered_bytes() const override { return aof_.buffered_bytes() + snapshots_->held_bytes(); }
   uint64_t failures() const { return failures_; }
@@ -175,9 +175,9 @@ class PersistenceDriver final : public PersistenceControl {
   LogSink log_sink_{*this};
   bool log_connected_ = false;
   bool sync_wanted_ = false;  // at the end of this turn
-  uint64_t synced_ = 0;       // of the log
+  AofOffset synced_{};        // of the log
   // On a replica, and in strict mode: log offsets that are not yet on disk, each with the replication offset it corresponds to.
-  std::deque<std::pair<uint64_t, int64_t>> stream_positions_;
+  std::deque<std::pair<AofOffset, int64_t>> stream_positions_;
   std::optional<int64_t> synced_stream_;
   bool log_failure_known_ = false;
   bool finished_whole_ = true;

@@ -429,12 +429,12 @@ void ReplicaSender::end_waits() {
 
 void ReplicaSender::acknowledged() {
   refresh_good();
-  if (!waits_.empty()) finish_waits(waits_.satisfied(table_, log_synced_));
+  if (!waits_.empty()) finish_waits(waits_.satisfied(table_, aof_synced_));
 }
 
-void ReplicaSender::aof_synced(std::optional<uint64_t> offset) {
-  log_synced_ = offset;
-  if (!waits_.empty()) finish_waits(waits_.satisfied(table_, log_synced_));
+void ReplicaSender::aof_synced(std::optional<AofOffset> offset) {
+  aof_synced_ = offset;
+  if (!waits_.empty()) finish_waits(waits_.satisfied(table_, aof_synced_));
 }
 
 void ReplicaSender::refresh_good() { good_ = table_.good(env_.clock.now(), env_.config.min_replicas_max_lag); }

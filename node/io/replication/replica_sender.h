@@ -76,7 +76,7 @@ class ReplicaSender final : public Acknowledgements, private FullSyncReplicas {
   WaitToken wait(const AckTarget& target, std::optional<Millis> timeout,
                  std::function<void(std::optional<size_t>)> done) override;
   void cancel_wait(WaitToken token) override;
-  void aof_synced(std::optional<uint64_t> offset);
+  void aof_synced(std::optional<AofOffset> offset);
   void end_waits();  // call when this node becomes a replica
 
   size_t attached() const { return table_.attached(); }
@@ -144,7 +144,7 @@ class ReplicaSender final : public Acknowledgements, private FullSyncReplicas {
   std::map<uint64_t, std::pair<server::Session*, CopyGreeting>> greetings_;  // unanswered
   AckWaits waits_;
   std::map<WaitToken, std::function<void(std::optional<size_t>)>> wait_callbacks_;
-  std::optional<uint64_t> log_synced_;  // offset in the append-only file; nullopt while it is off
+  std::optional<AofOffset> aof_synced_;  // offset in the append-only file; nullopt while it is off
   bool getack_wanted_ = false;
   bool getack_synced_ = false;  // for a WAITAOF
   bool flush_scheduled_ = false;

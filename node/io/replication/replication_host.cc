@@ -241,14 +241,14 @@ void ReplicationHostDriver::freeze_data(bool on) {
 
 void ReplicationHostDriver::wait_for_copies(bool on) {
   CommitGate& gate = node_->commit_gate();
-  if (on) gate.has(CommitGate::Requirement::voters, 0);
+  if (on) gate.voters_have(0);
   gate.wait_for(CommitGate::Requirement::voters, on);
   if (!on) gate.gone(CommitGate::Requirement::voters);
 }
 
 void ReplicationHostDriver::copies_have(int64_t offset) {
   // One more than the offset: a node without data waits for the others, too.
-  node_->commit_gate().has(CommitGate::Requirement::voters, offset > 0 ? static_cast<uint64_t>(offset) + 1 : 0);
+  node_->commit_gate().voters_have(offset > 0 ? static_cast<uint64_t>(offset) + 1 : 0);
 }
 
 bool ReplicationHostDriver::clients_wait() {

@@ -54,7 +54,7 @@ void RoleDriver::end_turn() {
   if (role_.strict().on()) link_.ask_commit();
 }
 
-void RoleDriver::aof_synced(std::optional<uint64_t> offset) {
+void RoleDriver::aof_synced(std::optional<AofOffset> offset) {
   sender_.aof_synced(offset);
   role_.strict().aof_synced();
   link_.aof_synced();

@@ -44,7 +44,7 @@ class RoleDriver final : public Replication, private RoleLinks {
   int64_t offset() const override { return stream_.offset(); }
   std::optional<SavedPosition> saved_position() const override { return role_.saved_position(); }
   void change_id() override;
-  void aof_synced(std::optional<uint64_t> offset) override;
+  void aof_synced(std::optional<AofOffset> offset) override;
   std::string info() const override;
   ReplicationStats stats() const override { return stats_; }
   void reset_stats() override { stats_ = {}; }

@@ -106,7 +106,7 @@ struct World {
     node.effects().add_sink(log, Effects::SinkKind::log);
     for (const Requirement requirement : waits_for) node.commit_gate().wait_for(requirement, true);
     server.on_turn_end([this] {
-      node.commit_gate().end_turn({log.records.size(), log.records.size()}, node.in_transaction());
+      node.commit_gate().end_turn({AofOffset{log.records.size()}, log.records.size()}, node.in_transaction());
       if (turns.empty() || turns.back() < log.records.size()) turns.push_back(log.records.size());
     });
   }
@@ -152,10 +152,15 @@ struct World {
     send(fd, {line});
     return Replies::shown(received(fd));
   }
+  // In these tests, both the AOF and the replication stream count records.
+  void has(Requirement requirement, uint64_t records) {
+    CommitGate& gate = node.commit_gate();
+    requirement == Requirement::aof ? gate.aof_has(AofOffset{records}) : gate.voters_have(records);
+  }
   // Everything logged by now, or up to the offset, is durable.
   void sync(uint64_t offset = UINT64_MAX) {
     for (const Requirement requirement : {Requirement::aof, Requirement::voters}) {
-      node.commit_gate().has(requirement, std::min<uint64_t>(offset, log.records.size()));
+      has(requirement, std::min<uint64_t>(offset, log.records.size()));
     }
   }
 
@@ -287,9 +292,9 @@ TEST_F(CleanReads, RepliesWaitForAllWhoAreToHaveTheWrite) {
   node.commit_gate().wait_for(Requirement::voters, true);
   const int writer = connect(), reader = connect();
   EXPECT_EQ(ask(writer, "SET key 1"), "");
-  node.commit_gate().has(Requirement::aof, 1);
+  has(Requirement::aof, 1);
   EXPECT_EQ(ask(reader, "GET key"), "");
-  node.commit_gate().has(Requirement::voters, 1);
+  has(Requirement::voters, 1);
   EXPECT_EQ(Replies::shown(received(writer)), "+OK|");
   EXPECT_EQ(Replies::shown(received(reader)), "$1|1|");
 }
@@ -454,7 +459,7 @@ struct Model : World {
       const auto gains = std::next(safe.begin(), static_cast<int64_t>(random.below(safe.size())));
       gains->second = std::max(gains->second, turns[random.below(turns.size())]);
       durable = std::ranges::min(safe | std::views::values);
-      node.commit_gate().has(gains->first, gains->second);
+      has(gains->first, gains->second);
       if (!look()) return;
     }
     settle();

@@ -62,12 +62,12 @@ class FakeReplication final : public RoleControl, public Acknowledgements, publi
   std::optional<SavedPosition> saved_position() const override { return std::nullopt; }
   size_t acked(int64_t) const override { return acknowledged; }
   size_t acked_synced(int64_t) const override { return synced; }
-  void aof_synced(std::optional<uint64_t>) override {}
+  void aof_synced(std::optional<AofOffset>) override {}
   std::vector<std::string> not_applied;
   WaitToken wait(const AckTarget& target, std::optional<Millis> timeout,
                  std::function<void(std::optional<size_t>)> done) override {
     waited = fmt::format("{} {} {}", target.offset, target.replicas, timeout ? timeout->count() : -1);
-    if (target.synced) waited += fmt::format(" synced {}", target.log_offset);
+    if (target.synced) waited += fmt::format(" synced {}", static_cast<uint64_t>(target.aof_offset));
     wait_done = std::move(done);
     return 7;
   }
@@ -124,8 +124,8 @@ class FakePersistence final : public PersistenceControl {
   void flushed_all() override { ++flushes; }
   const std::optional<std::string>& write_refusal() const override { return refusal; }
   bool aof_enabled() const override { return logging; }
-  uint64_t aof_offset() const override { return logging ? logged : 0; }
-  uint64_t synced_offset() const override { return synced; }
+  AofOffset aof_offset() const override { return AofOffset{logging ? logged : 0}; }
+  AofOffset synced_offset() const override { return AofOffset{synced}; }
   void sync_log_soon() override { ++syncs_asked; }
   uint64_t buffered_bytes() const override { return buffered; }
   std::string info() const override { return "rdb_saves:0\r\n"; }

@@ -36,7 +36,7 @@ class LoggedNode {
     EXPECT_TRUE(replay_(std::vector<std::string_view>(argv)));
     feed(*aof, 0, argv);
     aof->flush();
-    const uint64_t offset = aof->appended_offset();
+    const AofOffset offset = aof->appended_offset();
     if (!aof->gates_replies()) return false;
     EXPECT_TRUE(eventually([&] { return aof->failed() || aof->durable_offset() >= offset; }));
     return aof->durable_offset() >= offset;

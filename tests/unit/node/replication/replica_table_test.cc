@@ -141,14 +141,18 @@ TEST(AckWaits, ForLogsCountWhatReplicasHaveOnTheirDisks) {
   EXPECT_EQ(over[0].acked, 1u);
 }
 
+static_assert(!std::is_convertible_v<int64_t, AofOffset> && !std::is_convertible_v<AofOffset, int64_t> &&
+                  !std::is_invocable_v<std::less<>, AofOffset, int64_t>,
+              "AOF offsets and replication offsets must not mix");
+
 TEST(AckWaits, ForTheOwnLogEndWhenItIsOnTheDiskOrSwitchedOff) {
   ReplicaTable table;
   AckWaits waits;
-  waits.add({.synced = true, .log_offset = 100}, std::nullopt);
-  EXPECT_TRUE(waits.satisfied(table, 99).empty());
-  EXPECT_EQ(waits.satisfied(table, 100).size(), 1u);
-  waits.add({.replicas = 1, .synced = true, .log_offset = 100}, std::nullopt);
-  EXPECT_TRUE(waits.satisfied(table, 100).empty()) << "no replica yet";
+  waits.add({.synced = true, .aof_offset = AofOffset{100}}, std::nullopt);
+  EXPECT_TRUE(waits.satisfied(table, AofOffset{99}).empty());
+  EXPECT_EQ(waits.satisfied(table, AofOffset{100}).size(), 1u);
+  waits.add({.replicas = 1, .synced = true, .aof_offset = AofOffset{100}}, std::nullopt);
+  EXPECT_TRUE(waits.satisfied(table, AofOffset{100}).empty()) << "no replica yet";
   EXPECT_EQ(waits.satisfied(table, std::nullopt).size(), 1u);
 }
 

@@ -212,7 +212,7 @@ TEST_F(NodeReplicationTest, WaitForLogsHasTheReplicaSyncAtOnceAndSaySo) {
   ASSERT_TRUE(until([&] { return replica.syncs_asked == 1; }));
   const Instant begin = clock_.now();
   replica.synced = replica.replication().offset();
-  replica.replication().aof_synced(1);
+  replica.replication().aof_synced(node::AofOffset{1});
   ASSERT_TRUE(until([&] { return count.has_value(); }));
   EXPECT_EQ(count, 1u);
   EXPECT_LT(clock_.now() - begin, Millis(500)) << "not by the acknowledgement of each second";
@@ -222,16 +222,16 @@ TEST_F(NodeReplicationTest, WaitForTheOwnLogEndsWhenItIsSyncedOrSwitchedOff) {
   auto& primary = node();
   int ended = 0;
   const auto wait = [&] {
-    primary.replication().acknowledgements().wait({.synced = true, .log_offset = 100}, std::nullopt,
+    primary.replication().acknowledgements().wait({.synced = true, .aof_offset = node::AofOffset{100}}, std::nullopt,
                                                   [&](auto) { ++ended; });
   };
-  primary.replication().aof_synced(50);
+  primary.replication().aof_synced(node::AofOffset{50});
   wait();
-  primary.replication().aof_synced(99);
+  primary.replication().aof_synced(node::AofOffset{99});
   EXPECT_EQ(ended, 0);
-  primary.replication().aof_synced(100);
+  primary.replication().aof_synced(node::AofOffset{100});
   EXPECT_EQ(ended, 1);
-  primary.replication().aof_synced(50);
+  primary.replication().aof_synced(node::AofOffset{50});
   wait();
   primary.replication().aof_synced(std::nullopt);
   EXPECT_EQ(ended, 2);
