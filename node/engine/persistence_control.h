@@ -1,6 +1,6 @@
 // The persistence that commands use: SAVE, BGSAVE, BGREWRITEAOF, LASTSAVE, INFO, the MISCONF check, DEBUG RELOAD.
 //
-// Implemented where snapshots and logs are driven (node/io); a fake in tests. Executor thread only. Errors are the
+// Implemented where snapshots and the AOF are driven (node/io); a fake in tests. Executor thread only. Errors are the
 // whole text a client sees, code first ("ERR Background save already in progress").
 #pragma once
 
@@ -18,16 +18,16 @@ class PersistenceControl {
   virtual ~PersistenceControl() = default;
 
   virtual Result<> save() = 0;  // blocks until written
-  // Returns the status to reply: "Background saving started" or, with `schedule` while a log is rewritten, "Background
+  // Returns the status to reply: "Background saving started" or, with `schedule` while the AOF is rewritten, "Background
   // saving scheduled".
   virtual Result<std::string> background_save(bool schedule) = 0;
-  virtual Result<std::string> rewrite_log() = 0;  // "Background append only file rewriting started" or "... scheduled"
+  virtual Result<std::string> rewrite_aof() = 0;  // "Background append only file rewriting started" or "... scheduled"
   virtual WallTime last_save() const = 0;
   // To be called after FLUSHALL has emptied the data set. Stops a running save, which is pointless now, and if there
   // are save points writes the file anew at once, as Redis does.
   virtual void flushed_all() = 0;
 
-  // Returns why writes are refused now (stop-writes-on-bgsave-error after a failed save, or a failed log write), as the
+  // Returns why writes are refused now (stop-writes-on-bgsave-error after a failed save, or a failed AOF write), as the
   // whole MISCONF text; nullopt if they are not.
   virtual const std::optional<std::string>& write_refusal() const = 0;
 
@@ -36,10 +36,10 @@ class PersistenceControl {
   virtual bool aof_enabled() const = 0;
   virtual AofOffset aof_offset() const = 0;
   virtual AofOffset synced_offset() const = 0;
-  // Syncs the log at the end of this turn, even under `everysec`, because a client waits for it.
-  virtual void sync_log_soon() = 0;
+  // Syncs the AOF at the end of this turn, even under `everysec`, because a client waits for it.
+  virtual void sync_aof_soon() = 0;
 
-  // Returns the bytes of the log that are not written yet.
+  // Returns the bytes of the AOF that are not written yet.
   virtual uint64_t buffered_bytes() const = 0;
 
   // Returns the lines of INFO persistence, each with CRLF, without the heading.
@@ -51,7 +51,7 @@ class PersistenceControl {
     bool save = true, flush = true, merge = false;
   };
   virtual Result<> reload(const ReloadOptions& options) = 0;
-  virtual Result<> reload_log() = 0;  // DEBUG LOADAOF
+  virtual Result<> reload_aof() = 0;  // DEBUG LOADAOF
 };
 
 }  // namespace holdfast::node

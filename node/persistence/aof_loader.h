@@ -38,7 +38,7 @@ struct AofPipeline {
 
 struct AofLoadOptions {
   std::optional<AofPipeline> pipeline;
-  bool beside_dump = false;    // a dump is there: it is loaded rather than a base that no manifest names
+  bool beside_rdb = false;     // a dump is there: it is loaded rather than a base that no manifest names
   bool load_truncated = true;  // aof-load-truncated
   KeptData* kept = nullptr;    // takes what is cut off, unless that is only the first bytes of a command
   std::function<void(const std::vector<std::string>& codes)> on_libraries;  // a base's libraries, before its commands

@@ -24,13 +24,13 @@ AppendOnlyFile::AppendOnlyFile(FileSystem& fs, const Clock& clock, KeptData& kep
       notify_(std::move(notify)),
       position_(std::move(position)) {}
 
-AppendOnlyFile::~AppendOnlyFile() { stop_log(); }
+AppendOnlyFile::~AppendOnlyFile() { stop_writer(); }
 
 Result<std::optional<AofLoad>> AppendOnlyFile::load(DataLoader& loader, const AofExecutor& execute,
                                                     const AofLoadOptions& options) {
   if (auto read = read_manifest(); !read) return std::unexpected(std::move(read.error()));
   if (manifest_.empty()) {
-    if (auto done = do_without_manifest(options.beside_dump); !done) return std::unexpected(std::move(done.error()));
+    if (auto done = do_without_manifest(options.beside_rdb); !done) return std::unexpected(std::move(done.error()));
     if (manifest_.empty()) return std::optional<AofLoad>();
   }
   if (auto restored = restore_from_journal(); !restored) return std::unexpected(std::move(restored.error()));
@@ -130,7 +130,7 @@ Result<> AppendOnlyFile::open(const DataSource& source, const RdbHeader& header)
   rewrite_base_bytes_ += new_base_bytes;
   earlier_bytes_ = rewrite_base_bytes_ - std::min(*bytes, rewrite_base_bytes_);
   state_ = State::on;
-  start_log(std::move(file), *bytes);
+  start_writer(std::move(file), *bytes);
   if (const std::string head = file_head(); !head.empty()) writer_->annotate(head);
   remove_history();
   use_journal();
@@ -196,7 +196,7 @@ std::string AppendOnlyFile::file_head() const {
   return position ? aof::format_replication(*position) : std::string();
 }
 
-void AppendOnlyFile::start_log(std::unique_ptr<File> file, uint64_t bytes) {
+void AppendOnlyFile::start_writer(std::unique_ptr<File> file, uint64_t bytes) {
   writer_ = std::make_unique<AofWriter>(std::move(file), bytes, clock_,
                                         AofWriter::Options{.policy = options_.fsync, .timestamps = options_.timestamps},
                                         notify_);
@@ -208,7 +208,7 @@ void AppendOnlyFile::use_journal() {
   writer_->use_journal(fs_, path_of(names_.journal()), manifest_.incrementals().back().name, options_.journal_bytes);
 }
 
-void AppendOnlyFile::stop_log() {
+void AppendOnlyFile::stop_writer() {
   if (!writer_) return;
   (void)writer_->close();  // its failure was reported when it happened
   offset_base_ += writer_->appended_offset();
@@ -283,7 +283,7 @@ void AppendOnlyFile::disable(SnapshotSaver& saver) {
     saver.abandon();
   }
   const bool waiting = state_ == State::waiting_rewrite;
-  stop_log();
+  stop_writer();
   if (rewriting_) (void)fs_.remove(temporary_base_path());
   if (waiting) (void)fs_.remove(path_of(names_.temporary_incremental()));
   rewriting_ = base_elsewhere_ = false;
@@ -300,11 +300,11 @@ Result<> AppendOnlyFile::close(const DataSource& source, const RdbHeader& header
       writer_->note_place({{header.replication->offset, std::max(0, header.replication->stream_db)}});
     }
     if (writer_->close() && !base_elsewhere_) {
-      stop_log();
+      stop_writer();
       state_ = State::off;
       return {};
     }
-    give_up_log();
+    give_up_writer();
   }
   auto done = write_last_base(source, header);
   if (done) {
@@ -362,7 +362,7 @@ void AppendOnlyFile::reset_stats() {
 // Without a manifest: a first base with nothing behind it is whole, whether a crash of the very first start left it or
 // the manifest was lost later. But beside a dump it may be older than that. Other files hold data that only the manifest
 // can put in order, and a new log would overwrite them.
-Result<> AppendOnlyFile::do_without_manifest(bool beside_dump) {
+Result<> AppendOnlyFile::do_without_manifest(bool beside_rdb) {
   if (fs_.exists(path_of(names_.manifest()))) return {};
   if (!fs_.exists(folder_path())) return {};
   // Under `always` the increment's last commands may be here.
@@ -391,7 +391,7 @@ Result<> AppendOnlyFile::do_without_manifest(bool beside_dump) {
         "manifest, or move these files away to start without them.",
         names_.manifest(), options_.folder, found);
   }
-  if (base.empty() || beside_dump) return {};
+  if (base.empty() || beside_rdb) return {};
   log::notice("There is no AOF manifest file {}: starting with the base {}", names_.manifest(), base);
   manifest_ = AofManifest::of_base(base);
   return {};
@@ -512,7 +512,7 @@ Result<> AppendOnlyFile::start_rewrite(const RdbHeader& header, SnapshotSaver& s
   if (writer_ && writer_->failed() && !writer_->broken()) return fail("There is no room on the disk");
   rewrite_scheduled_ = false;
   rewrite_started_ = clock_.now();
-  if (writer_ && writer_->broken()) give_up_log();
+  if (writer_ && writer_->broken()) give_up_writer();
   const std::string before = directory_;
   auto begun = enter_directory();
   if (begun) begun = begin_files();
@@ -540,9 +540,9 @@ Result<> AppendOnlyFile::start_rewrite(const RdbHeader& header, SnapshotSaver& s
 }
 
 // Stops the log. The files stay as they are until there is a new base.
-void AppendOnlyFile::give_up_log() {
+void AppendOnlyFile::give_up_writer() {
   failure_ = writer_->last_error();
-  stop_log();
+  stop_writer();
   state_ = State::waiting_rewrite;
 }
 
@@ -586,7 +586,7 @@ Result<> AppendOnlyFile::begin_temporary_increment() {
   log::notice("Creating AOF incr file {} on background rewrite", name);
   auto file = create_file(path_of(name));
   if (!file) return std::unexpected(std::move(file.error()));
-  start_log(std::move(*file), 0);
+  start_writer(std::move(*file), 0);
   if (const std::string head = file_head(); !head.empty()) writer_->annotate(head);
   return {};
 }
@@ -660,7 +660,7 @@ void AppendOnlyFile::abandon_rewrite() {
   last_rewrite_failure_ = clock_.now();
   backoff_.failed(clock_.now());
   if (state_ != State::waiting_rewrite) return;
-  stop_log();
+  stop_writer();
   (void)fs_.remove(path_of(names_.temporary_incremental()));
 }
 

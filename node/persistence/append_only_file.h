@@ -152,7 +152,7 @@ class AppendOnlyFile final : public EffectSink {
   std::string temporary_base_path() const;
   Result<> read_manifest();
   Result<> take_over_old_file();
-  Result<> do_without_manifest(bool beside_dump);
+  Result<> do_without_manifest(bool beside_rdb);
   Result<> restore_from_journal();
   void leave_out_what_follows_a_gap();
   Result<> sync_loaded();
@@ -163,10 +163,10 @@ class AppendOnlyFile final : public EffectSink {
   Result<> persist(const AofManifest& manifest);
   Result<std::unique_ptr<File>> create_file(const std::string& path);
   std::string file_head() const;
-  void start_log(std::unique_ptr<File> file, uint64_t bytes);
-  void stop_log();
+  void start_writer(std::unique_ptr<File> file, uint64_t bytes);
+  void stop_writer();
   void use_journal();
-  void give_up_log();
+  void give_up_writer();
   Result<uint64_t> write_base(AofManifest& manifest, const DataSource& source, const RdbHeader& header);
   Result<> write_last_base(const DataSource& source, const RdbHeader& header);
   Result<> begin_files();

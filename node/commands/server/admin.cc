@@ -33,7 +33,7 @@ void bgsave(Call& call) {
   reply_status(call, call.node.persistence().background_save(schedule));
 }
 
-void bgrewriteaof(Call& call) { reply_status(call, call.node.persistence().rewrite_log()); }
+void bgrewriteaof(Call& call) { reply_status(call, call.node.persistence().rewrite_aof()); }
 
 void shutdown(Call& call) {
   ShutdownRequest request;

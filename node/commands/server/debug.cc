@@ -157,7 +157,7 @@ void debug_reload(Call& call) {
 
 void debug_loadaof(Call& call) {
   call.no_propagation();
-  const Result<> loaded = call.node.persistence().reload_log();
+  const Result<> loaded = call.node.persistence().reload_aof();
   loaded ? call.reply.ok() : call.reply.error(loaded.error().text);
 }
 

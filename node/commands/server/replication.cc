@@ -151,7 +151,7 @@ void waitaof(Call& call) {
   if ((local_met && acked >= static_cast<size_t>(*replicas)) || call.in_exec)
     return call.node.answer_waitaof(call.session);
   client.waits_for_logs = true;
-  if (!local_met) call.node.persistence().sync_log_soon();
+  if (!local_met) call.node.persistence().sync_aof_soon();
   begin_wait(call,
              {.offset = client.written_offset,
               .replicas = static_cast<size_t>(*replicas),

@@ -82,13 +82,13 @@ class MergingLoader final : public DataLoader {
 
 }  // namespace
 
-Result<RdbLoad> DatasetLoader::load_dump(const std::string& path, Expired expired, bool merge,
-                                         const LoadedUpTo& loaded_up_to) {
+Result<RdbLoad> DatasetLoader::load_rdb(const std::string& path, Expired expired, bool merge,
+                                        const LoadedUpTo& loaded_up_to) {
   return load_into(node_->keys(), path, expired, merge, loaded_up_to);
 }
 
-Result<RdbLoad> DatasetLoader::load_dump_aside(const std::string& path, Keyspace& aside,
-                                               const LoadedUpTo& loaded_up_to) {
+Result<RdbLoad> DatasetLoader::load_rdb_aside(const std::string& path, Keyspace& aside,
+                                              const LoadedUpTo& loaded_up_to) {
   aside.set_access_rules(node_->keys().access_rules());
   return load_into(aside, path, Expired::keep, false, loaded_up_to);
 }
@@ -142,7 +142,7 @@ class NullLoader final : public DataLoader {
 
 }  // namespace
 
-Result<RdbLoad> DatasetLoader::check_dump(const std::string& path, const std::function<bool()>& wanted) {
+Result<RdbLoad> DatasetLoader::check_rdb(const std::string& path, const std::function<bool()>& wanted) {
   NullLoader nowhere;
   RdbLoadOptions options;
   options.databases = node_->keys().database_count();
@@ -179,7 +179,7 @@ std::string why_not_executed(std::span<const std::string_view> argv, std::string
 
 }  // namespace
 
-Result<std::optional<AofLoad>> DatasetLoader::replay(AppendOnlyFile& log) {
+Result<std::optional<AofLoad>> DatasetLoader::replay(AppendOnlyFile& aof) {
   server::Session session(node_->server().next_client_id());
   SlowLoader slow(node_->keys(), options_.key_load_delay);
   DataLoader& loader = options_.key_load_delay.count() != 0 ? slow : static_cast<DataLoader&>(node_->keys());
@@ -190,7 +190,7 @@ Result<std::optional<AofLoad>> DatasetLoader::replay(AppendOnlyFile& log) {
     return node_->execute_from_log(session, argv) ? Result<>() : refused(argv);
   };
   AofLoadOptions options;
-  options.beside_dump = !options_.dbfilename.empty() && fs_.exists(join_path(options_.dir, options_.dbfilename));
+  options.beside_rdb = !options_.dbfilename.empty() && fs_.exists(join_path(options_.dir, options_.dbfilename));
   options.pipeline = AofPipeline{.prefetch =
                                      [&](std::span<const std::span<const std::string_view>> commands) {
                                        std::array<Node::Upcoming, Node::kMaxPrefetched> requests;
@@ -220,7 +220,7 @@ Result<std::optional<AofLoad>> DatasetLoader::replay(AppendOnlyFile& log) {
   };
   options.rdb.progress_interval_bytes = std::min(options_.loading_process_events_interval_bytes, kLookBytes);
   node_->keys().begin(clock_.wall_now(), ExpiryMode::ignore);
-  auto loaded = log.load(loader, execute, options);
+  auto loaded = aof.load(loader, execute, options);
   loading_ended();
   node_->closed(session);
   if (loaded && *loaded) {

@@ -1,4 +1,4 @@
-// Loads dumps and logs on the executor, and answers clients meanwhile (-LOADING, INFO).
+// Loads RDB files and AOFs on the executor, and answers clients meanwhile (-LOADING, INFO).
 //
 // Executor thread only.
 #pragma once
@@ -28,17 +28,17 @@ class DatasetLoader {
   void attach(Node& node) { node_ = &node; }  // call before any load
 
   // Returns what a load would find. Fails soon after `wanted` returns false; clients are served meanwhile.
-  Result<RdbLoad> check_dump(const std::string& path, const std::function<bool()>& wanted);
+  Result<RdbLoad> check_rdb(const std::string& path, const std::function<bool()>& wanted);
   enum class Expired : uint8_t { keep, drop };
   // `merge`: overwrites existing keys with the file's values; without it, an existing key is an error.
   // `loaded_up_to`: called during the load with the offset below which the file will not be read again.
   using LoadedUpTo = std::function<void(uint64_t bytes)>;
-  Result<RdbLoad> load_dump(const std::string& path, Expired expired, bool merge = false,
-                            const LoadedUpTo& loaded_up_to = {});
-  // Loads a dump into `aside`, which must be empty, while the node keeps serving its own data set.
-  Result<RdbLoad> load_dump_aside(const std::string& path, Keyspace& aside, const LoadedUpTo& loaded_up_to);
-  // Executes the commands of the log. Returns nullopt if there is no log.
-  Result<std::optional<AofLoad>> replay(AppendOnlyFile& log);
+  Result<RdbLoad> load_rdb(const std::string& path, Expired expired, bool merge = false,
+                           const LoadedUpTo& loaded_up_to = {});
+  // Loads an RDB file into `aside`, which must be empty, while the node keeps serving its own data set.
+  Result<RdbLoad> load_rdb_aside(const std::string& path, Keyspace& aside, const LoadedUpTo& loaded_up_to);
+  // Executes the commands of the AOF. Returns nullopt if there is no AOF.
+  Result<std::optional<AofLoad>> replay(AppendOnlyFile& aof);
 
   // Of the last load.
   uint64_t keys_loaded() const { return keys_loaded_; }
@@ -62,7 +62,7 @@ class DatasetLoader {
   const NodeOptions& options_;
   Node* node_ = nullptr;
   ProgressReport report_;
-  std::atomic<uint64_t> used_memory_{0};  // of the server that wrote the dump being loaded
+  std::atomic<uint64_t> used_memory_{0};  // of the server that wrote the RDB file being loaded
   uint64_t keys_loaded_ = 0, keys_expired_ = 0, keys_foreign_ = 0;
 };
 

@@ -1,4 +1,4 @@
-// Locks the names of the files that only one node may write: the dump and the append-only file. Nodes can share a
+// Locks the names of the files that only one node may write: the RDB file and the AOF. Nodes can share a
 // folder if these names differ. Follows links.
 //
 // An old name stays locked until release_old(), so that a write in progress can finish first.
@@ -24,8 +24,8 @@ class FileClaims {
 
   // Fail if another node has claimed the name; the error names that node. If locks are not available, log that and use
   // the name without one. Paths must be absolute.
-  Result<> claim_dump(const std::string& path) { return claim(dump_, real(path), path, "dbfilename"); }
-  Result<> claim_log(const std::string& folder, const std::string& filename) {
+  Result<> claim_rdb(const std::string& path) { return claim(rdb_, real(path), path, "dbfilename"); }
+  Result<> claim_aof(const std::string& folder, const std::string& filename) {
     return claim(aof_, aof_claim(real(folder), filename), folder, "appenddirname");
   }
   void release_old() { old_.clear(); }
@@ -40,7 +40,7 @@ class FileClaims {
 
   FileSystem& fs_;
   const std::function<std::string()> owner_;
-  Claim dump_, aof_;
+  Claim rdb_, aof_;
   std::vector<std::unique_ptr<NameLock>> old_;
 };
 

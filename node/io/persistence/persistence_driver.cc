@@ -65,23 +65,23 @@ Result<> PersistenceDriver::claim_first_files() {
 
 Result<> PersistenceDriver::claim_files() {
   if (options_.appendonly) {
-    if (auto claimed = claim_log(); !claimed) return claimed;
+    if (auto claimed = claim_aof(); !claimed) return claimed;
   }
   if (!has_save_points()) return {};
-  if (!options_.dbfilename.empty()) return claim_dump();
+  if (!options_.dbfilename.empty()) return claim_rdb();
   log::warning(
       "WARNING: `save` asks for dumps, but dbfilename is empty: each will fail, also the one at the end, without "
       "which only SHUTDOWN NOSAVE ends the node.");
   return {};
 }
 
-Result<> PersistenceDriver::claim_dump() {
+Result<> PersistenceDriver::claim_rdb() {
   if (options_.dbfilename.empty()) return fail("dbfilename is empty: there is no dump");
-  return claims_.claim_dump(join_path(options_.dir, options_.dbfilename));
+  return claims_.claim_rdb(join_path(options_.dir, options_.dbfilename));
 }
 
-Result<> PersistenceDriver::claim_log() {
-  return claims_.claim_log(join_path(options_.dir, options_.appenddirname), options_.appendfilename);
+Result<> PersistenceDriver::claim_aof() {
+  return claims_.claim_aof(join_path(options_.dir, options_.appenddirname), options_.appendfilename);
 }
 
 const DataSource& PersistenceDriver::source() const {
@@ -174,7 +174,7 @@ KeptData::Piece PersistenceDriver::dump_of_others() const {
 }
 
 Result<> PersistenceDriver::may_replace_dump() {
-  if (auto claimed = claim_dump(); !claimed) return claimed;
+  if (auto claimed = claim_rdb(); !claimed) return claimed;
   return keep_dump_of_others();
 }
 
@@ -430,7 +430,7 @@ Result<> PersistenceDriver::load_dump_at_start() {
   }
   // Other copies have what has expired until the primary removes it.
   const bool keeps = node_->is_replica() || options_.replication.strict;
-  auto loaded = loader_.load_dump(dump_path(), keeps ? DatasetLoader::Expired::keep : DatasetLoader::Expired::drop);
+  auto loaded = loader_.load_rdb(dump_path(), keeps ? DatasetLoader::Expired::keep : DatasetLoader::Expired::drop);
   if (!loaded) {
     if (!io_.stopped()) log::warning("Fatal error loading the DB, check server logs. Exiting.");
     return fail("{}", loaded.error().text);
@@ -507,7 +507,7 @@ Result<> PersistenceDriver::reload(const ReloadOptions& options) {
   if (options.flush) node_->keys().flush(-1);
   const bool only_new = !options.flush && !options.merge;
   const bool had_functions = node_->libraries().set().function_count() > 0;
-  auto loaded = loader_.load_dump(dump_path(), DatasetLoader::Expired::drop, options.merge);
+  auto loaded = loader_.load_rdb(dump_path(), DatasetLoader::Expired::drop, options.merge);
   if (loaded && only_new && had_functions && !loaded->libraries.empty()) loaded = fail("there are functions already");
   resume_log();
   node_->keys().set_dirty(dirty);
@@ -519,7 +519,7 @@ Result<> PersistenceDriver::reload(const ReloadOptions& options) {
   return {};
 }
 
-Result<> PersistenceDriver::reload_log() {
+Result<> PersistenceDriver::reload_aof() {
   const bool on = aof_.state() == AppendOnlyFile::State::on;
   // BGREWRITEAOF writes a log even if the append-only file is off.
   const bool written = aof_.state() == AppendOnlyFile::State::off && !aof_.manifest().empty();
@@ -677,7 +677,7 @@ void PersistenceDriver::flush_aof() {
   if (aof_.failed() != log_failure_known_) log_progressed();
 }
 
-void PersistenceDriver::sync_log_soon() {
+void PersistenceDriver::sync_aof_soon() {
   sync_wanted_ = true;
   node_->server().request_turn_end();
 }
@@ -813,7 +813,7 @@ RdbHeader PersistenceDriver::log_base_header() const {
 }
 
 Result<> PersistenceDriver::start_rewrite() {
-  auto started = claim_log();
+  auto started = claim_aof();
   if (started) started = aof_.start_rewrite(log_base_header(), *snapshots_);
   if (!started) {
     ++failures_;
@@ -822,7 +822,7 @@ Result<> PersistenceDriver::start_rewrite() {
   return started;
 }
 
-Result<std::string> PersistenceDriver::rewrite_log() {
+Result<std::string> PersistenceDriver::rewrite_aof() {
   if (aof_.rewriting()) return fail("ERR Background append only file rewriting already in progress");
   aof_.try_again();
   if (snapshots_->running() || node_->in_transaction() || aof_.waits_for_room()) {

@@ -39,7 +39,7 @@ class PersistenceDriver final : public PersistenceControl {
   // dump's name is a folder's.
   Result<> claim_first_files();
   // Claims the dump file. Must succeed before the dump is replaced.
-  Result<> claim_dump();
+  Result<> claim_rdb();
   // Claims the dump file, and keeps one that this node did not write.
   Result<> may_replace_dump();
 
@@ -82,14 +82,14 @@ class PersistenceDriver final : public PersistenceControl {
   // --- PersistenceControl ---
   Result<> save() override;
   Result<std::string> background_save(bool schedule) override;
-  Result<std::string> rewrite_log() override;
+  Result<std::string> rewrite_aof() override;
   WallTime last_save() const override { return last_save_wall_; }
   void flushed_all() override;
   const std::optional<std::string>& write_refusal() const override { return refusal_; }
   std::string info() const override;
   void reset_stats() override;
   Result<> reload(const ReloadOptions& options) override;
-  Result<> reload_log() override;
+  Result<> reload_aof() override;
 
   metrics::LatencyHistogram fsync_durations() const { return aof_.fsync_durations(); }
 
@@ -114,7 +114,7 @@ class PersistenceDriver final : public PersistenceControl {
   bool aof_enabled() const override { return log_connected_; }
   AofOffset aof_offset() const override { return log_connected_ ? aof_.appended_offset() : AofOffset{}; }
   AofOffset synced_offset() const override { return synced_; }
-  void sync_log_soon() override;
+  void sync_aof_soon() override;
   uint64_t buffered_bytes() const override { return aof_.buffered_bytes() + snapshots_->held_bytes(); }
   uint64_t failures() const { return failures_; }
 
@@ -130,7 +130,7 @@ class PersistenceDriver final : public PersistenceControl {
   };
 
   Result<> claim_files();  // those that the options name now
-  Result<> claim_log();
+  Result<> claim_aof();
   AppendOnlyFile::Options log_options() const;
   Result<bool> replay_log();  // returns false if there is no log
   Result<> load_log();

@@ -129,7 +129,7 @@ uint64_t ReplicationHostDriver::key_count() const {
 void ReplicationHostDriver::check_and_load(const std::string& path, const LoadTerms& terms, const LoadDone& done) {
   const uint64_t keys = key_count();
   if (keys == 0) return done(load(path, terms));  // without keys to lose, the load itself is the check
-  const auto sound = persistence_->loader().check_dump(path, [this] { return !abandoned_; });
+  const auto sound = persistence_->loader().check_rdb(path, [this] { return !abandoned_; });
   if (!sound) return done(std::unexpected(LoadError{sound.error().text, false}));
   if (sound->keys_loaded == 0) {
     if (terms.only_with_keys) {
@@ -170,7 +170,7 @@ std::expected<ReplicationHost::LoadedPayload, ReplicationHost::LoadError> Replic
   log::notice("MASTER <-> REPLICA sync: Flushing old data");
   const auto how = node_->config().lazyfree_replica_flush ? Keyspace::Free::lazily : Keyspace::Free::now;
   node_->keys().flush(-1, how);
-  const auto loaded = persistence_->loader().load_dump(path, DatasetLoader::Expired::keep, false, terms.loaded_up_to);
+  const auto loaded = persistence_->loader().load_rdb(path, DatasetLoader::Expired::keep, false, terms.loaded_up_to);
   if (!loaded) {
     node_->keys().flush(-1, how);
     persistence_->resume_log();
@@ -188,7 +188,7 @@ std::expected<ReplicationHost::LoadedPayload, ReplicationHost::LoadError> Replic
   SeededRandom random(system_random());
   Keyspace aside(node_->keys().database_count(), random, node_->keys().by_slot());
   aside.set_arrivals(node_->keys().arrivals());
-  const auto loaded = persistence_->loader().load_dump_aside(path, aside, terms.loaded_up_to);
+  const auto loaded = persistence_->loader().load_rdb_aside(path, aside, terms.loaded_up_to);
   if (!loaded) {
     aside.set_reclaimer(node_->keys().reclaimer());
     aside.flush(-1, Keyspace::Free::lazily);

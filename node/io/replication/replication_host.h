@@ -43,7 +43,7 @@ class ReplicationHostDriver final : public ReplicationHost {
     node_->keys().set_dirty(node_->keys().dirty() + static_cast<int64_t>(key_count()));  // a save point may be due
   }
   void keep_payload(const std::string& file, const std::string& dump) override;
-  void sync_log_soon() override { persistence_->sync_log_soon(); }
+  void sync_log_soon() override { persistence_->sync_aof_soon(); }
   void load_payload(const std::string& path, LoadTerms terms,
                     std::function<void(std::expected<LoadedPayload, LoadError>)> done) override;
   bool abandon_load() override;

@@ -117,7 +117,7 @@ class FakePersistence final : public PersistenceControl {
   Result<std::string> background_save(bool schedule) override {
     return schedule ? "Background saving scheduled" : "Background saving started";
   }
-  Result<std::string> rewrite_log() override {
+  Result<std::string> rewrite_aof() override {
     return fail("ERR Background append only file rewriting already in progress");
   }
   WallTime last_save() const override { return from_unix_ms(1'700'000'000'000); }
@@ -126,12 +126,12 @@ class FakePersistence final : public PersistenceControl {
   bool aof_enabled() const override { return logging; }
   AofOffset aof_offset() const override { return AofOffset{logging ? logged : 0}; }
   AofOffset synced_offset() const override { return AofOffset{synced}; }
-  void sync_log_soon() override { ++syncs_asked; }
+  void sync_aof_soon() override { ++syncs_asked; }
   uint64_t buffered_bytes() const override { return buffered; }
   std::string info() const override { return "rdb_saves:0\r\n"; }
   void reset_stats() override {}
   Result<> reload(const ReloadOptions&) override { return {}; }
-  Result<> reload_log() override { return {}; }
+  Result<> reload_aof() override { return {}; }
 
   std::optional<std::string> refusal;
   int flushes = 0, syncs_asked = 0;
