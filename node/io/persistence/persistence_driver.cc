@@ -13,7 +13,6 @@
 #include "node/engine/libraries.h"
 #include "node/formats/rdb/rdb_format.h"
 #include "node/io/persistence/counted_source.h"
-#include "node/io/persistence/dump_beside_log.h"
 #include "node/io/persistence/progress_report.h"
 
 namespace holdfast::node {
@@ -136,15 +135,14 @@ void PersistenceDriver::saved(int64_t dirty_left) {
   last_save_wall_ = clock_.wall_now();
   last_background_save_ok_ = true;
   ++saves_;
-  stranger_dump_ = false;
-  known_dump_.note(dump_path());
-  if (aof_.state() == AppendOnlyFile::State::on) note_own_dump(aof_.files().back());
+  foreign_.clear(dump_path());
+  if (aof_.state() == AppendOnlyFile::State::on) ForeignRdb::touch_aof(aof_.files().back());
   update_refusal();
 }
 
 bool PersistenceDriver::saves_at_end() const {
   const bool all_logged = aof_.state() == AppendOnlyFile::State::on && node_->keys().dirty() == 0;
-  return has_save_points() && !(all_logged && stranger_dump_);
+  return has_save_points() && !(all_logged && foreign_.beside_aof());
 }
 
 Result<> PersistenceDriver::save() {
@@ -156,14 +154,13 @@ Result<> PersistenceDriver::save() {
 
 // A backup that somebody has put in the dump's place is not overwritten, unless it has another name.
 Result<> PersistenceDriver::keep_dump_of_others() {
-  if (!stranger_dump_ && !known_dump_.replaced(dump_path())) return {};
+  if (!foreign_.is_at(dump_path())) return {};
   const std::string path = fs_.real_path(dump_path()).value_or(dump_path());  // a link stays where it is
   std::error_code error;
   if (!std::filesystem::is_regular_file(path, error) || std::filesystem::hard_link_count(path, error) != 1) return {};
   const auto kept = kept_data_.take(path, dump_of_others());
   if (!kept) return std::unexpected(kept.error());
-  stranger_dump_ = false;
-  known_dump_.note(dump_path());
+  foreign_.clear(dump_path());
   return {};
 }
 
@@ -407,7 +404,7 @@ Result<> PersistenceDriver::load() {
     return {};
   }
   if (!loaded) return loaded;
-  known_dump_.note(dump_path());
+  foreign_.remember(dump_path());
   node_->keys().set_dirty(0);
   last_save_ = clock_.now();
   last_save_wall_ = clock_.wall_now();
@@ -472,8 +469,7 @@ Result<bool> PersistenceDriver::replay_log() {
 
 void PersistenceDriver::look_for_stranger_dump() {
   if (options_.dbfilename.empty()) return;
-  stranger_dump_ = dump_is_a_stranger(fs_, dump_path(), aof_.files(), node_->keys());
-  if (!stranger_dump_) return;
+  if (!foreign_.check_beside_aof(fs_, dump_path(), aof_.files(), node_->keys())) return;
   log::warning(
       "WARNING: {} is newer than the append-only file, and was not read: with `appendonly yes` the log counts. To load "
       "the dump instead, stop the node before it writes, and move {} away",

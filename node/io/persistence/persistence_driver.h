@@ -17,8 +17,8 @@
 #include "node/engine/persistence_control.h"
 #include "node/io/persistence/dataset_loader.h"
 #include "node/io/persistence/file_claims.h"
+#include "node/io/persistence/foreign_rdb.h"
 #include "node/io/persistence/key_delay.h"
-#include "node/io/persistence/known_dump.h"
 #include "node/io/persistence/snapshot_runner.h"
 #include "node/io/persistence/sync_rdb_installer.h"
 #include "node/options/node_options.h"
@@ -72,7 +72,7 @@ class PersistenceDriver final : public PersistenceControl {
     save_scheduled_ = true;
   }
   SyncRdbInstaller& rdb_installer() {
-    known_dump_.forget();  // it will replace the dump
+    foreign_.forget();  // it will replace the dump
     return installer_;
   }
   // Writes the data set into the folder of kept data, in the background, unless the file is there already. Ends any other
@@ -190,8 +190,7 @@ class PersistenceDriver final : public PersistenceControl {
   WallTime last_save_wall_;
   std::optional<Instant> last_try_;
   bool last_background_save_ok_ = true;
-  bool stranger_dump_ = false;  // somebody has put the dump beside the log that was loaded
-  KnownDump known_dump_;
+  ForeignRdb foreign_;
   Seconds last_save_duration_{-1};
   uint64_t saves_ = 0, failures_ = 0;
   uint64_t last_cow_bytes_ = 0;
