@@ -19,15 +19,10 @@
 #include "node/options/notify_events.h"
 #include "node/persistence/fsync_policy.h"
 #include "node/persistence/kept_data.h"
+#include "node/persistence/save_policy.h"
 #include "node/replication/config.h"
 
 namespace holdfast::node {
-
-struct SavePoint {
-  std::chrono::seconds after{0};
-  int64_t changes = 0;
-  bool operator==(const SavePoint&) const = default;
-};
 
 enum class DisklessLoad : uint8_t { disabled, on_empty_db, swapdb };
 enum class ForeignValues : uint8_t { refuse, skip };

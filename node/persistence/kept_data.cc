@@ -6,6 +6,7 @@
 #include <algorithm>
 #include <array>
 #include <cerrno>
+#include <filesystem>
 #include <optional>
 #include <utility>
 
@@ -238,6 +239,16 @@ Result<std::string> KeptData::take(const std::string& file, const Piece& piece) 
     if (done) done = fs_.remove(file);
   }
   return finish(done, *path, piece);
+}
+
+void KeptData::link(const std::string& file, const Piece& piece) {
+  std::error_code error;
+  const std::string path = fs_.real_path(file).value_or(file);
+  if (std::filesystem::hard_link_count(path, error) != 1 || error) return;
+  const auto name = prepare(piece, 0);
+  if (!name || name->empty()) return;
+  std::filesystem::create_hard_link(path, *name, error);
+  if (!error) added(*name, piece);
 }
 
 Result<std::string> KeptData::write(std::string_view bytes, const Piece& piece) {

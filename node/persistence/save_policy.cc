@@ -10,10 +10,10 @@ constexpr int kTolerated = 3;
 constexpr int64_t kMaxDelayMinutes = 60;
 }  // namespace
 
-const SaveRule* due_save_rule(std::span<const SaveRule> rules, const SaveState& state, Instant now) {
+const SavePoint* due_save_point(std::span<const SavePoint> points, const SaveState& state, Instant now) {
   if (!state.last_ok && state.last_try && now - *state.last_try <= kRetryDelay) return nullptr;
-  for (const SaveRule& rule : rules) {
-    if (state.dirty >= rule.changes && now - state.last_save > Seconds(rule.seconds)) return &rule;
+  for (const SavePoint& point : points) {
+    if (state.dirty >= point.changes && now - state.last_save > point.after) return &point;
   }
   return nullptr;
 }

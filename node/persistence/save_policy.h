@@ -1,4 +1,4 @@
-// Decides when a save or a rewrite of the log is due. Pure.
+// Decides when a save or a rewrite of the AOF is due. Pure.
 #pragma once
 
 #include <cstdint>
@@ -10,10 +10,10 @@
 namespace holdfast::node {
 
 // `save <seconds> <changes>`.
-struct SaveRule {
-  int64_t seconds = 0;
+struct SavePoint {
+  Seconds after{0};
   int64_t changes = 0;
-  bool operator==(const SaveRule&) const = default;
+  bool operator==(const SavePoint&) const = default;
 };
 
 struct SaveState {
@@ -23,8 +23,8 @@ struct SaveState {
   bool last_ok = true;
 };
 
-// Returns the first rule that requires a save now; null if there is none. After a failure the next try waits 5 seconds.
-const SaveRule* due_save_rule(std::span<const SaveRule> rules, const SaveState& state, Instant now);
+// Returns the first save point that requires a save now; null if there is none. After a failure the next try waits 5 seconds.
+const SavePoint* due_save_point(std::span<const SavePoint> points, const SaveState& state, Instant now);
 
 // auto-aof-rewrite-percentage and auto-aof-rewrite-min-size.
 struct RewriteRule {

@@ -1,20 +1,23 @@
-// A data set that counts the keys as they are read, so that a save in the foreground can tell how far it is.
+// The dataset as a foreground save reads it: counts the keys for progress reports, and applies rdb-key-save-delay.
 #pragma once
 
+#include "node/io/persistence/key_delay.h"
 #include "node/keyspace/data_visitor.h"
 
 namespace holdfast::node {
 
+inline uint64_t total_keys(const DataSource& source) {
+  uint64_t keys = 0;
+  for (int db = 0; db < source.database_count(); ++db) keys += source.key_count(db);
+  return keys;
+}
+
 class CountedSource final : public DataSource {
  public:
-  explicit CountedSource(const DataSource& source) : source_(source) {}  // which must outlive this
+  // `source` must outlive this object.
+  CountedSource(const DataSource& source, Micros key_delay) : source_(source), delay_(key_delay) {}
 
   uint64_t seen() const { return seen_; }
-  uint64_t total() const {
-    uint64_t keys = 0;
-    for (int db = 0; db < database_count(); ++db) keys += key_count(db);
-    return keys;
-  }
 
   size_t key_count(int db) const override { return source_.key_count(db); }
   size_t expire_count(int db) const override { return source_.expire_count(db); }
@@ -23,12 +26,14 @@ class CountedSource final : public DataSource {
   Result<> for_each(const std::function<Result<>(const EntryView&)>& visit) const override {
     return source_.for_each([&](const EntryView& entry) {
       ++seen_;
+      delay_.wait();
       return visit(entry);
     });
   }
 
  private:
   const DataSource& source_;
+  mutable KeyDelay delay_;
   mutable uint64_t seen_ = 0;
 };
 

@@ -22,14 +22,6 @@ void KeyDelay::wait() {
   }
 }
 
-Result<> SlowDataSource::for_each(const std::function<Result<>(const EntryView&)>& visit) const {
-  KeyDelay delay(delay_);
-  return source_.for_each([&](const EntryView& entry) {
-    delay.wait();
-    return visit(entry);
-  });
-}
-
 void SlowLoader::wait() {
   key_delay_.set(delay_);
   key_delay_.wait();

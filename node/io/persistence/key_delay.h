@@ -23,20 +23,6 @@ class KeyDelay {
   SeededRandom random_;
 };
 
-class SlowDataSource final : public DataSource {
- public:
-  // Both arguments must outlive this. Reads the delay at the beginning of each walk.
-  SlowDataSource(const DataSource& source, const std::chrono::microseconds& delay) : source_(source), delay_(delay) {}
-  size_t key_count(int db) const override { return source_.key_count(db); }
-  size_t expire_count(int db) const override { return source_.expire_count(db); }
-  int database_count() const override { return source_.database_count(); }
-  Result<> for_each(const std::function<Result<>(const EntryView&)>& visit) const override;
-
- private:
-  const DataSource& source_;
-  const std::chrono::microseconds& delay_;
-};
-
 class SlowLoader final : public DataLoader {
  public:
   // Both arguments must outlive this. A delay that is changed during the load counts from the next key on.

@@ -323,8 +323,9 @@ void ProcessDriver::save_and_leave() {
   process::notify_systemd("STATUS=Saving before the end\n");
   // Half of a data set that is being loaded must not replace the whole one on disk.
   const bool whole = !node_->loading_in_place();
-  const bool save = whole && (request_.save == ShutdownRequest::Save::always ||
-                              (request_.save == ShutdownRequest::Save::by_save_points && persistence_->saves_at_end()));
+  const bool save =
+      whole && (request_.save == ShutdownRequest::Save::always ||
+                (request_.save == ShutdownRequest::Save::by_save_points && persistence_->rdb().saves_at_shutdown()));
   const InsistentInterrupt interrupt(temporary_rdb_path(".", ::getpid()), options_.pidfile);
   // SHUTDOWN NOSAVE FORCE exits at once, even if the log lacks a base.
   const bool leave = !whole || (request_.save == ShutdownRequest::Save::never && request_.force);

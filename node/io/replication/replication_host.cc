@@ -81,8 +81,8 @@ bool ReplicationHostDriver::stream_paused() const { return node_->server().pause
 int ReplicationHostDriver::primary_stream_db() const { return stream_ ? stream_->db : 0; }
 
 void ReplicationHostDriver::keep_payload(const std::string& file, const std::string& dump) {
-  if (payload_fits_) return persistence_->rdb_installer().keep(file, dump);
-  persistence_->save_instead_of(file);
+  if (payload_fits_) return persistence_->rdb().install_payload(file, dump);
+  persistence_->rdb().save_instead_of(file);
   payload_not_kept();
 }
 
@@ -155,7 +155,7 @@ void ReplicationHostDriver::keep_and_load(const std::string& path, const LoadTer
       .reason = fmt::format("a full resync from {}:{} replaces {} keys, and lacks writes that this node has",
                             primary.host, primary.port, key_count()),
       .includes = fmt::format("{}-", history)};
-  persistence_->keep_data_set(piece, [this, path, terms, done, number = load_number_](bool interrupted) {
+  persistence_->rdb().keep_dataset(piece, [this, path, terms, done, number = load_number_](bool interrupted) {
     if (number != load_number_) return;
     load_ = [this, path, terms, done, interrupted] {
       interrupted ? keep_and_load(path, terms, done) : done(load(path, terms));
@@ -166,19 +166,19 @@ void ReplicationHostDriver::keep_and_load(const std::string& path, const LoadTer
 
 std::expected<ReplicationHost::LoadedPayload, ReplicationHost::LoadError> ReplicationHostDriver::load(
     const std::string& path, const LoadTerms& terms) {
-  persistence_->prepare_load();  // resume_log() restarts it with a base of the new data
+  persistence_->prepare_load();  // finish_load() restarts the AOF with a base of the new data
   log::notice("MASTER <-> REPLICA sync: Flushing old data");
   const auto how = node_->config().lazyfree_replica_flush ? Keyspace::Free::lazily : Keyspace::Free::now;
   node_->keys().flush(-1, how);
   const auto loaded = persistence_->loader().load_rdb(path, DatasetLoader::Expired::keep, false, terms.loaded_up_to);
   if (!loaded) {
     node_->keys().flush(-1, how);
-    persistence_->resume_log();
+    persistence_->finish_load();
     return std::unexpected(LoadError{loaded.error().text, true});
   }
   payload_fits_ = fits_dumps(*loaded, node_->config().rdb_dialect);
   node_->keys().set_dirty(0);
-  persistence_->resume_log();
+  persistence_->finish_load();
   return LoadedPayload{loaded->replication ? std::max(0, loaded->replication->stream_db) : 0};
 }
 
@@ -201,7 +201,7 @@ std::expected<ReplicationHost::LoadedPayload, ReplicationHost::LoadError> Replic
   node_->libraries().replace(loaded->libraries);
   payload_fits_ = fits_dumps(*loaded, node_->config().rdb_dialect);
   node_->keys().set_dirty(0);
-  persistence_->resume_log();
+  persistence_->finish_load();
   return LoadedPayload{loaded->replication ? std::max(0, loaded->replication->stream_db) : 0};
 }
 
@@ -212,12 +212,12 @@ bool ReplicationHostDriver::save_running() const {
 
 Result<> ReplicationHostDriver::save_to_file(const std::string& path, const Replication::SavedPosition& position,
                                              bool for_valkey, std::function<void(Result<>)> done) {
-  return persistence_->snapshot_for_replicas(path, -1, position_of(position), for_valkey, std::move(done));
+  return persistence_->rdb().snapshot_for_replicas(path, -1, position_of(position), for_valkey, std::move(done));
 }
 
 Result<> ReplicationHostDriver::save_to_descriptor(int descriptor, const Replication::SavedPosition& position,
                                                    bool for_valkey, std::function<void(Result<>)> done) {
-  return persistence_->snapshot_for_replicas("", descriptor, position_of(position), for_valkey, std::move(done));
+  return persistence_->rdb().snapshot_for_replicas("", descriptor, position_of(position), for_valkey, std::move(done));
 }
 
 void ReplicationHostDriver::cancel_save() {
@@ -271,7 +271,7 @@ void ReplicationHostDriver::role_changed(bool replica) {
 }
 
 void ReplicationHostDriver::identity_changed(const Replication::SavedPosition& position) {
-  persistence_->note_identity(position_of(position));
+  persistence_->aof().note_identity(position_of(position));
 }
 
 }  // namespace holdfast::node

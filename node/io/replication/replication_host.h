@@ -36,10 +36,10 @@ class ReplicationHostDriver final : public ReplicationHost {
   bool in_command() const override;
   void command_ended() override { begin_load(); }
   int primary_stream_db() const override;
-  std::optional<int64_t> synced_offset() const override { return persistence_->synced_stream_offset(); }
-  bool may_keep_payload() override { return persistence_->may_replace_dump().has_value(); }
+  std::optional<int64_t> synced_offset() const override { return persistence_->aof().synced_replication_offset(); }
+  bool may_keep_payload() override { return persistence_->rdb().prepare_replacement().has_value(); }
   void payload_not_kept() override {
-    if (!persistence_->has_save_points()) return;
+    if (!persistence_->rdb().has_save_points()) return;
     node_->keys().set_dirty(node_->keys().dirty() + static_cast<int64_t>(key_count()));  // a save point may be due
   }
   void keep_payload(const std::string& file, const std::string& dump) override;
@@ -64,8 +64,10 @@ class ReplicationHostDriver final : public ReplicationHost {
   bool clients_wait() override;
   size_t disconnect_waiting() override;
   void tell_sentinels(const std::string& message) override;
-  std::optional<int64_t> durable_replication_offset() const override { return persistence_->whole_log_offset(); }
-  void sync_each_write(bool on) override { persistence_->sync_each_write(on); }
+  std::optional<int64_t> durable_replication_offset() const override {
+    return persistence_->aof().durable_replication_offset();
+  }
+  void sync_each_write(bool on) override { persistence_->aof().sync_each_write(on); }
 
   void role_changed(bool replica) override;
   void primary_changed(const std::optional<Endpoint>& primary) override { on_primary_change_(primary); }

@@ -10,26 +10,26 @@ namespace {
 const Instant kStart{Seconds(1000)};
 
 TEST(SavePoints, AreDueWhenTimeAndChangesAreReached) {
-  const std::vector<SaveRule> rules = {{3600, 1}, {300, 100}, {60, 10'000}};
+  const std::vector<SavePoint> rules = {{Seconds(3600), 1}, {Seconds(300), 100}, {Seconds(60), 10'000}};
   SaveState state{.dirty = 0, .last_save = kStart};
-  EXPECT_EQ(due_save_rule(rules, state, kStart + Seconds(100'000)), nullptr);
+  EXPECT_EQ(due_save_point(rules, state, kStart + Seconds(100'000)), nullptr);
   state.dirty = 1;
-  EXPECT_EQ(due_save_rule(rules, state, kStart + Seconds(3600)), nullptr);
-  EXPECT_EQ(due_save_rule(rules, state, kStart + Seconds(3601)), &rules[0]);
+  EXPECT_EQ(due_save_point(rules, state, kStart + Seconds(3600)), nullptr);
+  EXPECT_EQ(due_save_point(rules, state, kStart + Seconds(3601)), &rules[0]);
   state.dirty = 100;
-  EXPECT_EQ(due_save_rule(rules, state, kStart + Seconds(301)), &rules[1]);
+  EXPECT_EQ(due_save_point(rules, state, kStart + Seconds(301)), &rules[1]);
   state.dirty = 10'000;
-  EXPECT_EQ(due_save_rule(rules, state, kStart + Seconds(61)), &rules[2]);
-  EXPECT_EQ(due_save_rule({}, state, kStart + Seconds(10'000)), nullptr);
+  EXPECT_EQ(due_save_point(rules, state, kStart + Seconds(61)), &rules[2]);
+  EXPECT_EQ(due_save_point({}, state, kStart + Seconds(10'000)), nullptr);
 }
 
 TEST(SavePoints, WaitFiveSecondsAfterAFailure) {
-  const std::vector<SaveRule> rules = {{1, 1}};
+  const std::vector<SavePoint> rules = {{Seconds(1), 1}};
   SaveState state{.dirty = 5, .last_save = kStart, .last_try = kStart + Seconds(10), .last_ok = false};
-  EXPECT_EQ(due_save_rule(rules, state, kStart + Seconds(15)), nullptr);
-  EXPECT_NE(due_save_rule(rules, state, kStart + Seconds(16)), nullptr);
+  EXPECT_EQ(due_save_point(rules, state, kStart + Seconds(15)), nullptr);
+  EXPECT_NE(due_save_point(rules, state, kStart + Seconds(16)), nullptr);
   state.last_ok = true;
-  EXPECT_NE(due_save_rule(rules, state, kStart + Seconds(11)), nullptr);
+  EXPECT_NE(due_save_point(rules, state, kStart + Seconds(11)), nullptr);
 }
 
 TEST(AutomaticRewrite, IsDueByGrowthBeyondTheMinimum) {

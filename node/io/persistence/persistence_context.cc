@@ -1,0 +1,30 @@
+#include "node/io/persistence/persistence_context.h"
+
+#include "common/memory/usage.h"
+#include "node/engine/libraries.h"
+#include "node/formats/rdb/rdb_format.h"
+
+namespace holdfast::node {
+
+std::optional<ReplicationPosition> PersistenceContext::current_position() const {
+  if (node == nullptr) return std::nullopt;
+  const auto saved = node->replication().saved_position();
+  if (!saved) return std::nullopt;
+  return ReplicationPosition{saved->id, saved->offset, saved->stream_db};
+}
+
+RdbHeader PersistenceContext::snapshot_header(std::optional<ReplicationPosition> position) const {
+  RdbHeader header;
+  header.created = clock.wall_now();
+  header.used_memory = memory::used_bytes();
+  header.replication = position;
+  header.libraries = node->libraries().codes();
+  header.dialect = options.engine.rdb_dialect;
+  // As in Redis, each key carries its idle time or its access frequency if the eviction policy uses that.
+  const EvictionPolicy policy = options.engine.eviction_policy;
+  const uint8_t opcode = by_recency(policy) ? rdb::kIdle : by_frequency(policy) ? rdb::kFreq : 0;
+  header.uses = {opcode, options.engine.access.decay_minutes};
+  return header;
+}
+
+}  // namespace holdfast::node
