@@ -127,7 +127,6 @@ Result<> Loader::load_file(const AofFile& entry, bool last) {
   const auto size = (*file)->size();
   if (!size) return std::unexpected(size.error());
   load_.total_bytes += *size;
-  if (entry.type == AofFile::Type::base) load_.base_bytes = *size;
   return {};
 }
 

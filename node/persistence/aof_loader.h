@@ -50,8 +50,7 @@ struct AofLoad {
   uint64_t commands = 0;
   uint64_t keys = 0;          // from RDB bases
   uint64_t keys_foreign = 0;  // left out of these
-  uint64_t base_bytes = 0;
-  uint64_t total_bytes = 0;  // base and increments, after a torn tail was cut off
+  uint64_t total_bytes = 0;   // base and increments, after a torn tail was cut off
   uint64_t truncated_bytes = 0;
   uint64_t torn_transactions = 0;  // in the middle of the log. Redis would drop what follows them
   // The last replication position in the log, from an RDB base or a `#REPL:` line. It is exact only if no command

@@ -197,30 +197,22 @@ Result<std::string> KeptData::finish(Result<> done, const std::string& path, con
   return path;
 }
 
-Result<> KeptData::store(const Source& source, const std::string& path) {
+Result<> KeptData::copy(File& from, uint64_t offset, const std::string& path) {
   const std::string temporary = temporary_rdb_path(folder(), ::getpid());
   auto to = fs_.open(temporary, FileSystem::Mode::create);
   if (!to) return std::unexpected(to.error());
   Result<> done;
-  for (uint64_t bytes = 0; done;) {
-    const auto part = source(bytes);
-    if (!part) done = std::unexpected(part.error());
-    if (!part || part->empty()) break;
-    done = (*to)->append(*part);
-    bytes += part->size();
+  for (std::vector<char> buffer(kCopyBytes); done;) {
+    const auto count = from.read_at(offset, buffer);
+    if (!count) done = std::unexpected(count.error());
+    if (!count || *count == 0) break;
+    done = (*to)->append({buffer.data(), *count});
+    offset += *count;
   }
   if (done) done = (*to)->sync();
   if (done) done = fs_.rename(temporary, path);
   if (!done) (void)fs_.remove(temporary);
   return done;
-}
-
-KeptData::Source KeptData::content_of(File& file, uint64_t offset) {
-  return [&file, offset, buffer = std::vector<char>(kCopyBytes)](uint64_t done) mutable -> Result<std::string_view> {
-    const auto count = file.read_at(offset + done, buffer);
-    if (!count) return std::unexpected(count.error());
-    return std::string_view(buffer.data(), *count);
-  };
 }
 
 Result<std::string> KeptData::take(const std::string& file, const Piece& piece) {
@@ -235,7 +227,7 @@ Result<std::string> KeptData::take(const std::string& file, const Piece& piece) 
       }
     });
   } else if (done.error().code == EXDEV) {
-    done = store(content_of(**from, 0), *path);
+    done = copy(**from, 0, *path);
     if (done) done = fs_.remove(file);
   }
   return finish(done, *path, piece);
@@ -251,13 +243,6 @@ void KeptData::link(const std::string& file, const Piece& piece) {
   if (!error) added(*name, piece);
 }
 
-Result<std::string> KeptData::write(std::string_view bytes, const Piece& piece) {
-  const auto path = prepare(piece, bytes.size());
-  if (!path || path->empty()) return path;
-  const auto source = [&](uint64_t done) -> Result<std::string_view> { return bytes.substr(done); };
-  return finish(store(source, *path), *path, piece);
-}
-
 Result<std::string> KeptData::copy_tail(const std::string& file, uint64_t offset, const Piece& piece) {
   auto from = fs_.open(file, FileSystem::Mode::read);
   if (!from) {
@@ -267,7 +252,7 @@ Result<std::string> KeptData::copy_tail(const std::string& file, uint64_t offset
   const uint64_t size = (*from)->size().value_or(0);
   const auto path = prepare(piece, size > offset ? size - offset : 0);
   if (!path || path->empty()) return path;
-  return finish(store(content_of(**from, offset), *path), *path, piece);
+  return finish(copy(**from, offset, *path), *path, piece);
 }
 
 }  // namespace holdfast::node

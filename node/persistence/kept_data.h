@@ -9,7 +9,6 @@
 #pragma once
 
 #include <cstdint>
-#include <functional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -52,7 +51,6 @@ class KeptData {
   // Moves an existing file here, which takes no room unless it is on another file system. Syncs it later, on another
   // thread: it may be large, and whoever wrote it need not have synced it.
   Result<std::string> take(const std::string& file, const Piece& piece);
-  Result<std::string> write(std::string_view bytes, const Piece& piece);
   // Copies what a file holds from `offset` on.
   Result<std::string> copy_tail(const std::string& file, uint64_t offset, const Piece& piece);
 
@@ -92,10 +90,7 @@ class KeptData {
   void remove_earlier_states(std::string_view newest, std::string_view labels);
   void prune(std::string_view newest);
   Result<> make_room(uint64_t bytes);
-  // Returns what follows the first `done` bytes, or nothing at the end. The text is valid until the next call.
-  using Source = std::function<Result<std::string_view>(uint64_t done)>;
-  static Source content_of(File& file, uint64_t offset);
-  Result<> store(const Source& source, const std::string& path);
+  Result<> copy(File& from, uint64_t offset, const std::string& path);
   Result<std::string> finish(Result<> done, const std::string& path, const Piece& piece);
 
   FileSystem& fs_;

@@ -75,10 +75,6 @@ std::string temporary_rdb_path(const std::string& directory, int id) {
 }
 
 Result<SaveStats> write_snapshot(FileSystem& fs, const DataSource& source, const SnapshotRequest& request) {
-  if (request.descriptor >= 0) {
-    DescriptorSink sink(request.descriptor);
-    return write_to(sink, source, request);
-  }
   HOLDFAST_ASSERT(!request.path.empty());
   const std::string directory = directory_of(request.path);
   const std::string temporary = temporary_rdb_path(directory, ::getpid());

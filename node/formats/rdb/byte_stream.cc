@@ -1,10 +1,6 @@
 #include "node/formats/rdb/byte_stream.h"
 
-#include <poll.h>
-#include <unistd.h>
-
 #include <algorithm>
-#include <cerrno>
 #include <cstdlib>
 #include <cstring>
 #include <utility>
@@ -51,21 +47,6 @@ Result<size_t> FileSource::read(std::span<char> buffer) {
   auto count = file_.read_at(offset_, buffer);
   if (count) offset_ += *count;
   return count;
-}
-
-Result<> DescriptorSink::write(std::string_view bytes) {
-  while (!bytes.empty()) {
-    const ssize_t count = ::write(fd_, bytes.data(), bytes.size());
-    if (count >= 0) {
-      bytes.remove_prefix(static_cast<size_t>(count));
-    } else if (errno == EAGAIN) {
-      pollfd entry{.fd = fd_, .events = POLLOUT, .revents = 0};
-      if (::poll(&entry, 1, -1) < 0 && errno != EINTR) return fail_errno(errno, "poll");
-    } else if (errno != EINTR) {
-      return fail_errno(errno, "write");
-    }
-  }
-  return {};
 }
 
 Result<size_t> StringSource::read(std::span<char> buffer) {

@@ -1,4 +1,4 @@
-// Byte streams that the file formats are written to and read from: a file, a descriptor (pipe or socket), memory.
+// Byte streams that the file formats are written to and read from: a file, or memory.
 //
 // One thread at a time. Do not use a stream after it has failed.
 #pragma once
@@ -67,16 +67,6 @@ class FileSource final : public ByteSource {
  private:
   File& file_;
   uint64_t offset_;
-};
-
-// Writes to a descriptor that the caller owns. If it does not block and is full, waits for it.
-class DescriptorSink final : public ByteSink {
- public:
-  explicit DescriptorSink(int fd) : fd_(fd) {}
-  Result<> write(std::string_view bytes) override;
-
- private:
-  const int fd_;
 };
 
 class StringSink final : public ByteSink {

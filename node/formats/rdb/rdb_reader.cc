@@ -361,7 +361,8 @@ bool Reader::read_checksum() {
     return true;
   }
   if (stored == computed) return true;
-  return in_.failed(wrong_rdb_checksum(computed, stored).error());
+  return in_.failed(
+      {fmt::format("Wrong RDB checksum expected: ({:x}) but got ({:x}). Aborting now.", computed, stored), 0});
 }
 
 Result<> Reader::report_if_due() {
@@ -413,10 +414,6 @@ Result<int> rdb_version(std::string_view header) {
                 valkey ? " of Valkey" : "", least, most);
   }
   return version;
-}
-
-std::unexpected<Error> wrong_rdb_checksum(uint64_t computed, uint64_t stored) {
-  return fail("Wrong RDB checksum expected: ({:x}) but got ({:x}). Aborting now.", computed, stored);
 }
 
 namespace {

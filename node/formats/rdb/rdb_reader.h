@@ -71,16 +71,11 @@ Result<RdbLoad> load_rdb_file(FileSystem& fs, const std::string& path, DataLoade
 // Writes to the log how a load went, in the words that tools look for.
 void log_rdb_load(const RdbLoad& loaded);
 
-// Checks a file that contains only an RDB, without loading it: signature, version, end mark, and the checksum if it has
-// one. A full synchronisation does this before it drops the old data set.
-Result<> verify_rdb_file(FileSystem& fs, const std::string& path);
-
 // Returns whether a file with these first bytes, at least kRdbMarkBytes, is or begins with an RDB.
 inline constexpr size_t kRdbMarkBytes = 6;
 bool begins_as_rdb(std::string_view first_bytes);
 
 // Returns the version in a header of kHeaderBytes. Fails if this reader does not support it.
 Result<int> rdb_version(std::string_view header);
-std::unexpected<Error> wrong_rdb_checksum(uint64_t computed, uint64_t stored);
 
 }  // namespace holdfast::node

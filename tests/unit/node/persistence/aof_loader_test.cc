@@ -63,7 +63,6 @@ TEST_F(AofLoader, RunsBaseAndIncrementsInOrder) {
   EXPECT_EQ(value("b"), "1");
   EXPECT_EQ(value("c", 3).size(), 700'000U);
   EXPECT_EQ(loaded->commands, 9U);
-  EXPECT_EQ(loaded->base_bytes, fs_.content("d/base").size());
   EXPECT_EQ(loaded->total_bytes,
             fs_.content("d/base").size() + fs_.content("d/i1").size() + fs_.content("d/i2").size());
 }

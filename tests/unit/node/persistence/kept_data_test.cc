@@ -4,6 +4,8 @@
 
 #include <atomic>
 #include <cerrno>
+#include <cstdlib>
+#include <filesystem>
 #include <thread>
 
 #include "tests/support/eventually.h"
@@ -20,10 +22,18 @@ constexpr uint64_t kMegabyte = 1 << 20;
 class KeptDataTest : public testing::Test {
  protected:
   KeptData::Piece piece(std::string_view kind = "tail") { return {kind, "log.aof", "a test cuts it off"}; }
+  // Adds a file the way a caller does that writes it itself.
+  Result<std::string> add(std::string_view bytes, const KeptData::Piece& what) {
+    auto path = kept_.prepare(what, bytes.size());
+    if (!path || path->empty()) return path;
+    fs_.put(*path, std::string(bytes));
+    kept_.added(*path, what);
+    return path;
+  }
   // Writes one piece a second, as names have that resolution.
   std::string write(std::string_view bytes, std::string_view kind = "tail") {
     clock_.advance(Seconds(1));
-    const auto kept = kept_.write(bytes, piece(kind));
+    const auto kept = add(bytes, piece(kind));
     return kept ? *kept : "failed: " + kept.error().text;
   }
   std::vector<std::string> contents() {
@@ -49,8 +59,8 @@ TEST_F(KeptDataTest, NamesAFileForItsTimeAndKind) {
 }
 
 TEST_F(KeptDataTest, KeepsTwoOfOneSecondApart) {
-  ASSERT_TRUE(kept_.write("a", piece()));
-  ASSERT_TRUE(kept_.write("b", piece()));
+  ASSERT_TRUE(add("a", piece()));
+  ASSERT_TRUE(add("b", piece()));
   EXPECT_EQ(contents(), (Texts{"a", "b"}));
 }
 
@@ -95,13 +105,29 @@ TEST_F(KeptDataTest, CopiesTheTailOfAFile) {
 }
 
 TEST_F(KeptDataTest, KeptDataSurvivesAPowerCut) {
-  write("a");
+  fs_.put("log/0.aof", "a");
+  ASSERT_TRUE(kept_.copy_tail("log/0.aof", 0, piece()));
   fs_.put("log/1.aof", "b");
   const uint64_t syncs = fs_.sync_count();
   ASSERT_TRUE(kept_.take("log/1.aof", piece()));
   ASSERT_TRUE(eventually([&] { return fs_.sync_count() > syncs; }));
   fs_.crash();
   EXPECT_EQ(contents(), (Texts{"a", "b"}));
+}
+
+TEST_F(KeptDataTest, LinksAFileOnceSoThatItSurvivesItsReplacement) {
+  std::string directory = "/tmp/holdfast-kept-XXXXXX";
+  ASSERT_NE(::mkdtemp(directory.data()), nullptr);
+  PosixFileSystem disk;
+  KeptData kept(disk, clock_, directory, options_);
+  const std::string path = directory + "/dump.rdb";
+  ASSERT_TRUE(atomic_replace(disk, path, "old data"));
+  kept.link(path, piece());
+  kept.link(path, piece());
+  ASSERT_TRUE(atomic_replace(disk, path, "new data"));
+  ASSERT_EQ(kept.names().size(), 1U);
+  EXPECT_EQ(read_whole_file(disk, join_path(kept.folder(), kept.names().front())).value(), "old data");
+  std::filesystem::remove_all(directory);
 }
 
 TEST_F(KeptDataTest, RemovesTheOldestOfAKindBeyondItsCount) {
@@ -114,7 +140,7 @@ TEST_F(KeptDataTest, RemovesTheOldestOfAKindBeyondItsCount) {
 TEST_F(KeptDataTest, RemovesEarlierStatesOfTheSameData) {
   const auto keep = [&](const char* kind, const char* label, const char* text) {
     clock_.advance(Seconds(1));
-    ASSERT_TRUE(kept_.write(text, {kind, label, "a test replaces it", std::string(label, 3)}));
+    ASSERT_TRUE(add(text, {kind, label, "a test replaces it", std::string(label, 3)}));
   };
   keep("replaced", "aa-100.rdb", "1");
   keep("replaced", "ab-100.rdb", "2");
@@ -161,7 +187,7 @@ TEST_F(KeptDataTest, KeepsNothingIfAskedTo) {
   options_.files_max = 0;
   fs_.put("data/dump.rdb", "old data");
   EXPECT_EQ(kept_.take("data/dump.rdb", piece()).value(), "");
-  EXPECT_EQ(kept_.write("a", piece()).value(), "");
+  EXPECT_EQ(kept_.copy_tail("data/dump.rdb", 0, piece()).value(), "");
   EXPECT_EQ(fs_.paths(), Texts{"data/dump.rdb"});
 }
 
@@ -186,8 +212,8 @@ TEST_F(KeptDataTest, LeavesNothingBehindAfterAFailure) {
   fs_.put("data/dump.rdb", "old data");
   for (const auto operation :
        {Operation::make_directory, Operation::open, Operation::append, Operation::sync, Operation::rename}) {
-    fs_.fail_operation(operation, EROFS);
-    EXPECT_TRUE(write("a").starts_with("failed: "));
+    fs_.fail_operation(operation, EROFS, 0, 1, "kept-data");
+    EXPECT_FALSE(kept_.copy_tail("data/dump.rdb", 0, piece()));
     fs_.clear_failures();
     EXPECT_EQ(fs_.paths(), Texts{"data/dump.rdb"});
   }

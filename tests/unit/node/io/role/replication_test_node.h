@@ -2,9 +2,11 @@
 // server, replication and RDB codec around it.
 #pragma once
 
+#include <poll.h>
 #include <unistd.h>
 
 #include <boost/asio/post.hpp>
+#include <cerrno>
 #include <memory>
 #include <string>
 #include <string_view>
@@ -20,6 +22,22 @@
 #include "tests/support/memory_data_set.h"
 
 namespace holdfast::test {
+
+// Writes all bytes, and waits whenever a non-blocking descriptor is full.
+inline Result<> write_fully(int fd, std::string_view bytes) {
+  while (!bytes.empty()) {
+    const ssize_t count = ::write(fd, bytes.data(), bytes.size());
+    if (count >= 0) {
+      bytes.remove_prefix(static_cast<size_t>(count));
+    } else if (errno == EAGAIN) {
+      pollfd entry{.fd = fd, .events = POLLOUT, .revents = 0};
+      (void)::poll(&entry, 1, -1);
+    } else if (errno != EINTR) {
+      return fail_errno(errno, "write");
+    }
+  }
+  return {};
+}
 
 class ReplicationTestNode final : public server::RequestHandler, public node::ReplicationHost {
  public:
@@ -155,8 +173,7 @@ class ReplicationTestNode final : public server::RequestHandler, public node::Re
     ++saves;
     if (writer_.joinable()) writer_.join();
     writer_ = std::thread([this, text = bytes.text(), fd = ::dup(descriptor), done = std::move(done)] {
-      node::DescriptorSink sink(fd);
-      const auto written = sink.write(text);
+      const auto written = write_fully(fd, text);
       ::close(fd);
       boost::asio::post(io_, [this, done, written] {
         saving_ = false;
