@@ -137,17 +137,20 @@ Result<> AppendOnlyFile::open(const DataSource& source, const RdbHeader& header)
   return {};
 }
 
+SnapshotRequest AppendOnlyFile::base_request(std::string path, RdbHeader header) const {
+  header.aof_base = true;
+  return {.purpose = SnapshotPurpose::aof_base,
+          .format = options_.rdb_base ? SnapshotRequest::Format::rdb : SnapshotRequest::Format::commands,
+          .path = std::move(path),
+          .header = std::move(header),
+          .encoding = options_.encoding};
+}
+
 // Writes a base now, and returns its size. `manifest` then names it alone.
 Result<uint64_t> AppendOnlyFile::write_base(AofManifest& manifest, const DataSource& source, const RdbHeader& header) {
   const std::string name = manifest.replace_base(names_, options_.rdb_base, 0);
   log::notice("Creating AOF base file {}", name);
-  SnapshotRequest request;
-  request.purpose = SnapshotPurpose::aof_base;
-  request.format = options_.rdb_base ? SnapshotRequest::Format::rdb : SnapshotRequest::Format::commands;
-  request.path = path_of(name);
-  request.header = header;
-  request.header.aof_base = true;
-  request.encoding = options_.encoding;
+  SnapshotRequest request = base_request(path_of(name), header);
   request.on_progress = options_.on_progress;
   const auto written = write_snapshot(fs_, source, request);
   if (!written) return fail("Error writing the AOF base file {}: {}", name, written.error().text);
@@ -429,12 +432,7 @@ Result<> AppendOnlyFile::restore_from_journal() {
 Result<> AppendOnlyFile::sync_loaded() {
   for (const AofFile& entry : manifest_.load_order()) {
     auto file = fs_.open(path_of(entry.name), FileSystem::Mode::read);
-    Result<> done;
-    if (file) {
-      done = (*file)->sync();
-    } else {
-      done = std::unexpected(file.error());
-    }
+    const Result<> done = file ? (*file)->sync() : std::unexpected(file.error());
     if (!done) return fail("Can't sync the append-only file {}: {}", entry.name, done.error().text);
   }
   auto done = fs_.sync_directory(folder_path());
@@ -521,13 +519,7 @@ Result<> AppendOnlyFile::start_rewrite(const RdbHeader& header, SnapshotSaver& s
   if (begun) {
     rewriting_ = true;
     rewrite_rdb_ = options_.rdb_base;
-    SnapshotRequest request;
-    request.purpose = SnapshotPurpose::aof_base;
-    request.format = rewrite_rdb_ ? SnapshotRequest::Format::rdb : SnapshotRequest::Format::commands;
-    request.path = temporary_base_path();
-    request.header = header;
-    request.header.aof_base = true;
-    request.encoding = options_.encoding;
+    SnapshotRequest request = base_request(temporary_base_path(), header);
     request.incremental_sync = options_.incremental_sync;
     begun = saver.start(request, [this](const SnapshotResult& result) { rewrite_finished(result); });
   }

@@ -167,6 +167,7 @@ class AppendOnlyFile final : public EffectSink {
   void stop_writer();
   void use_journal();
   void give_up_writer();
+  SnapshotRequest base_request(std::string path, RdbHeader header) const;
   Result<uint64_t> write_base(AofManifest& manifest, const DataSource& source, const RdbHeader& header);
   Result<> write_last_base(const DataSource& source, const RdbHeader& header);
   Result<> begin_files();

@@ -32,8 +32,8 @@ class CutSnapshotSaver final : public SnapshotSaver {
 
   Result<> start(const SnapshotRequest& request, OnFinished on_finished) override;
   std::optional<SnapshotPurpose> running() const override;
-  SaveStats progress() const override { return writer_ ? writer_->stats() : SaveStats{}; }
-  void cancel() override;
+  SaveStats progress() const { return writer_ ? writer_->stats() : SaveStats{}; }
+  void cancel();  // ends the running snapshot soon, with a result that is marked as cancelled
   // Does not wait for the writer, which may have no processor just now, unless its file is about to take its place.
   void abandon() override;
   // Call it about ten times a second.

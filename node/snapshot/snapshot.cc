@@ -20,7 +20,7 @@ class ReportingSink final : public ByteSink {
  public:
   ReportingSink(ByteSink& sink, const std::function<void()>& report) : sink_(sink), report_(report) {}
   Result<> write(std::string_view bytes) override {
-    report_();
+    if (report_) report_();
     return sink_.write(bytes);
   }
 
@@ -29,30 +29,14 @@ class ReportingSink final : public ByteSink {
   const std::function<void()>& report_;
 };
 
-Result<SaveStats> write_to(ByteSink& sink, const DataSource& source, const SnapshotRequest& request) {
-  if (request.format == SnapshotRequest::Format::commands) {
-    return save_commands(source, sink, request.header);
-  }
-  return save_rdb(source, sink, request.header, request.encoding, request.use_of);
-}
-
-Result<SaveStats> write_synced_file(FileSystem& fs, const std::string& path, const DataSource& source,
-                                    const SnapshotRequest& request) {
+Result<> write_synced_file(FileSystem& fs, const std::string& path, const SnapshotRequest& request,
+                           const WriteContent& write) {
   auto file = fs.open(path, FileSystem::Mode::create);
   if (!file) return std::unexpected(std::move(file.error()));
   FileSink sink(**file, request.incremental_sync ? kSyncEveryBytes : 0,
                 request.purpose == SnapshotPurpose::transfer ? FileSink::Cached::yes : FileSink::Cached::no);
-  Result<SaveStats> stats;
-  if (request.on_progress) {
-    ReportingSink reporting(sink, request.on_progress);
-    stats = write_to(reporting, source, request);
-    request.on_progress();
-  } else {
-    stats = write_to(sink, source, request);
-  }
-  if (!stats) return stats;
-  if (auto synced = sink.finish(); !synced) return std::unexpected(std::move(synced.error()));
-  return stats;
+  if (auto written = write(sink); !written) return written;
+  return sink.finish();
 }
 
 // Returns the pid in the name of a temporary file, if there is one.
@@ -74,22 +58,31 @@ std::string temporary_rdb_path(const std::string& directory, int id) {
   return join_path(directory, fmt::format("temp-{}.rdb", id));
 }
 
-Result<SaveStats> write_snapshot(FileSystem& fs, const DataSource& source, const SnapshotRequest& request) {
+Result<> write_snapshot_file(FileSystem& fs, const SnapshotRequest& request, int id, const WriteContent& write,
+                             const std::function<bool()>& wanted) {
   HOLDFAST_ASSERT(!request.path.empty());
   const std::string directory = directory_of(request.path);
-  const std::string temporary = temporary_rdb_path(directory, ::getpid());
-  auto stats = write_synced_file(fs, temporary, source, request);
-  Result<> done;
-  if (!stats) {
-    done = std::unexpected(stats.error());
-  } else {
-    if (request.before_replacing) request.before_replacing();
-    done = fs.rename(temporary, request.path);
-    if (done) done = fs.sync_directory(directory);
-  }
-  if (done) return stats;
+  const std::string temporary = temporary_rdb_path(directory, id);
+  Result<> done = write_synced_file(fs, temporary, request, write);
+  if (done && wanted && !wanted()) done = fail("cancelled");
+  if (done && request.before_replacing) request.before_replacing();
+  if (done) done = fs.rename(temporary, request.path);
+  if (done) return fs.sync_directory(directory);
   (void)fs.remove(temporary);
-  return std::unexpected(std::move(done.error()));
+  return done;
+}
+
+Result<SaveStats> write_snapshot(FileSystem& fs, const DataSource& source, const SnapshotRequest& request) {
+  Result<SaveStats> stats;
+  const auto done = write_snapshot_file(fs, request, ::getpid(), [&](ByteSink& file) {
+    ReportingSink sink(file, request.on_progress);
+    stats = request.format == SnapshotRequest::Format::commands
+                ? save_commands(source, sink, request.header)
+                : save_rdb(source, sink, request.header, request.encoding, request.use_of);
+    if (request.on_progress) request.on_progress();
+    return stats ? Result<>() : std::unexpected(stats.error());
+  });
+  return done ? stats : std::unexpected(done.error());
 }
 
 void remove_stale_temporaries(FileSystem& fs, const std::string& directory) {

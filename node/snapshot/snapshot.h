@@ -30,8 +30,8 @@ struct SnapshotRequest {
 
   SnapshotPurpose purpose = SnapshotPurpose::rdb_file;
   Format format = Format::rdb;
-  // The target: a file, which is replaced as a whole and durably, or an open descriptor (pipe or socket) that the
-  // caller owns.
+  // The target: a file, which is replaced as a whole and durably, or, in the background only, an open descriptor
+  // (pipe or socket) that the caller owns.
   std::string path;
   int descriptor = -1;
   RdbHeader header;
@@ -52,8 +52,13 @@ struct SnapshotResult {
   uint64_t copied_bytes = 0;  // kept for it because clients changed the data
 };
 
-// Writes the snapshot before it returns (SAVE). A file is written under a temporary name beside the target, synced and
-// renamed, and its folder is synced. A failure removes the temporary file.
+// Writes a snapshot's file under a temporary name (with `id`) beside the target, syncs and renames it, and syncs its
+// directory. `wanted` may cancel it just before the rename. A failure removes the temporary file.
+using WriteContent = std::function<Result<>(ByteSink&)>;
+Result<> write_snapshot_file(FileSystem& fs, const SnapshotRequest& request, int id, const WriteContent& write,
+                             const std::function<bool()>& wanted = nullptr);
+
+// Writes the snapshot to a file before it returns (SAVE).
 Result<SaveStats> write_snapshot(FileSystem& fs, const DataSource& source, const SnapshotRequest& request);
 
 // Returns the path of a process's or thread's temporary file in `directory`: temp-<id>.rdb, as in Redis.
@@ -71,9 +76,6 @@ class SnapshotSaver {
   // Starts a snapshot of the present data set. If it fails (one is running), on_finished is not called.
   virtual Result<> start(const SnapshotRequest& request, OnFinished on_finished) = 0;
   virtual std::optional<SnapshotPurpose> running() const = 0;
-  virtual SaveStats progress() const = 0;  // of the running one
-  // Ends the running snapshot soon. Its result is marked as cancelled.
-  virtual void cancel() = 0;
   // Drops the running snapshot at once: its file will not appear, and on_finished is not called.
   virtual void abandon() = 0;
   // Call it after a notification and a few times a second.

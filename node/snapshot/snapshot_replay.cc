@@ -80,12 +80,7 @@ class CommandReplay final : public SnapshotReplay {
   uint64_t bytes_put() const override { return out_.bytes_put(); }
 
  private:
-  void on_database(int db) override {
-    if (db == db_) return;
-    db_ = db;
-    const std::string number = std::to_string(db);
-    out_.put(std::array<std::string_view, 2>{"SELECT", number});
-  }
+  void on_database(int db) override { out_.select(db); }
   void on_text(std::string_view key, std::string_view text, int64_t expires_ms) override {
     out_.put(std::array<std::string_view, 3>{"SET", key, text});
     if (expires_ms != Entry::kNoExpiry) {
@@ -101,7 +96,6 @@ class CommandReplay final : public SnapshotReplay {
 
   const RdbHeader& header_;
   CommandOutput out_;
-  int db_ = -1;
 };
 
 }  // namespace

@@ -122,27 +122,11 @@ Result<> SnapshotWriter::write_records(ByteSink& sink) {
   return finished;
 }
 
-Result<> SnapshotWriter::write_file() {
-  const std::string directory = directory_of(request_.path);
-  const std::string temporary = temporary_rdb_path(directory, ::gettid());
-  auto file = fs_.open(temporary, FileSystem::Mode::create);
-  if (!file) return std::unexpected(std::move(file.error()));
-  FileSink sink(**file, request_.incremental_sync ? kSyncEveryBytes : 0,
-                request_.purpose == SnapshotPurpose::transfer ? FileSink::Cached::yes : FileSink::Cached::no);
-  Result<> done = write_records(sink);
-  if (done) done = sink.finish();
-  file->reset();
-  if (done && !settle(Fate::kept)) done = fail("cancelled");
-  if (done && request_.before_replacing) request_.before_replacing();
-  if (done) done = fs_.rename(temporary, request_.path);
-  if (done) return fs_.sync_directory(directory);
-  (void)fs_.remove(temporary);
-  return done;
-}
-
 Result<> SnapshotWriter::write() {
-  if (request_.descriptor < 0) return write_file();
-  if (descriptor_ < 0) return fail("Can't duplicate the snapshot's descriptor");
+  if (request_.descriptor < 0) {
+    const auto content = [this](ByteSink& file) { return write_records(file); };
+    return write_snapshot_file(fs_, request_, ::gettid(), content, [this] { return settle(Fate::kept); });
+  }
   Sink sink(*this);
   auto written = write_records(sink);
   ::close(std::exchange(descriptor_, -1));  // tells the reader that this is the end

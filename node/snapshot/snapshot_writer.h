@@ -1,9 +1,8 @@
 // The thread that writes a snapshot: takes records, encodes them, and writes the file to disk.
 //
-// A file is written under a temporary name beside the target (temp-<thread>.rdb), synced and renamed, and its folder is
-// synced; a failure removes the temporary file. A process::IdlePriorityThread works on the records, so that neither the
-// executor nor its clients have to wait. The executor must make sure that this thread gets time (queue().wait(),
-// cpu_time(), runnable(), hurry()).
+// A file is written by write_snapshot_file(), as temp-<thread>.rdb. A process::IdlePriorityThread works on the records,
+// so that neither the executor nor its clients have to wait. The executor must make sure that this thread gets time
+// (queue().wait(), cpu_time(), runnable(), hurry()).
 //
 // Threads: the executor makes all calls. `notify` and `on_start` run on the writer's thread. `notify` may only post to
 // the executor's loop: there is room again, or the writer is done().
@@ -65,7 +64,6 @@ class SnapshotWriter {
   enum class Fate : uint8_t { open, aborted, kept };  // the file takes its place only once `kept` is settled
   void run();
   Result<> write();
-  Result<> write_file();
   Result<> write_records(ByteSink& sink);
   Result<> replay_chunks(SnapshotReplay& replay);
   bool aborted() const { return fate_.load(std::memory_order_relaxed) == Fate::aborted; }

@@ -27,12 +27,6 @@ class InlineSnapshotSaver final : public node::SnapshotSaver {
     return {};
   }
   std::optional<node::SnapshotPurpose> running() const override { return running_; }
-  node::SaveStats progress() const override { return result_.stats; }
-  void cancel() override {
-    if (!running_) return;
-    result_.cancelled = true;
-    result_.outcome = fail("cancelled");
-  }
   void abandon() override { running_.reset(); }
   void poll() override {
     if (!running_) return;

@@ -30,13 +30,8 @@ Result<SaveStats> save_commands(const DataSource& source, ByteSink& sink, const 
   SaveStats stats;
   CommandOutput out(sink);
   put_command_header(out, header);
-  int selected = -1;
   auto done = source.for_each([&](const EntryView& entry) -> Result<> {
-    if (entry.db != selected) {
-      selected = entry.db;
-      const std::string number = std::to_string(selected);
-      out.put(std::array<std::string_view, 2>{"SELECT", number});
-    }
+    out.select(entry.db);
     put_entry(out, entry);
     if (!out.status()) return out.status();
     ++stats.keys;

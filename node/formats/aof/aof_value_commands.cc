@@ -1,6 +1,7 @@
 #include "node/formats/aof/aof_value_commands.h"
 
 #include <algorithm>
+#include <utility>
 
 #include "common/base/text.h"
 #include "node/collections/hash_object.h"
@@ -15,6 +16,10 @@ namespace holdfast::node {
 void CommandOutput::put(std::span<const std::string_view> argv) {
   writer_.command(argv);
   end();
+}
+
+void CommandOutput::select(int db) {
+  if (std::exchange(db_, db) != db) put(std::array<std::string_view, 2>{"SELECT", std::to_string(db)});
 }
 
 void CommandOutput::put_raw(std::string_view bytes) {

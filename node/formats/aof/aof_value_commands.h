@@ -27,6 +27,7 @@ class CommandOutput {
 
   void put(std::span<const std::string_view> argv);
   void put_raw(std::string_view bytes);
+  void select(int db);  // writes SELECT, unless this database is already selected
   // Write a command word by word: first the number of words, then each word.
   void begin(size_t words) { writer_.array(words); }
   void word(std::string_view text) { writer_.bulk(text); }
@@ -44,6 +45,7 @@ class CommandOutput {
   std::string block_;
   resp::Writer writer_;
   uint64_t flushed_ = 0;
+  int db_ = -1;
   Result<> status_;
 };
 

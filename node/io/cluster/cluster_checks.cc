@@ -20,10 +20,7 @@ using config::LateMistake;
 
 constexpr int kBusAbove = 10000, kLastPort = 65535;
 
-std::string nodes_path(const NodeOptions& options) {
-  const std::string& path = options.cluster.config_file;
-  return path.starts_with('/') ? path : join_path(options.dir, path);
-}
+std::string nodes_path(const NodeOptions& options) { return join_path(options.dir, options.cluster.config_file); }
 
 // Returns where the node was that has written this file; nothing if it does not say.
 std::optional<cluster::Address> writer_of(const Result<cluster::SavedNodes>& saved) {

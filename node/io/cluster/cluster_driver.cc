@@ -1,6 +1,5 @@
 #include "node/io/cluster/cluster_driver.h"
 
-#include <unistd.h>
 #include <algorithm>
 #include <boost/asio/post.hpp>
 #include <iterator>
@@ -26,11 +25,6 @@ constexpr Millis kRecoveryLook{10};
 constexpr Millis kSlowSave{500};
 constexpr size_t kMaxKeptBackBytes = size_t{64} << 20;
 
-std::string absolute(const std::string& path) {
-  char folder[4096];
-  return path.starts_with('/') || ::getcwd(folder, sizeof folder) == nullptr ? path : join_path(folder, path);
-}
-
 void flush(Node& node) {
   node.keys().flush(-1, Keyspace::Free::lazily);
   constexpr std::string_view kFlushAll[] = {"FLUSHALL"};
@@ -50,7 +44,7 @@ bool is_one_of_many(const cluster::Order& order) {
 
 ClusterDriver::ClusterDriver(const Environment& environment)
     : env_(environment),
-      file_(env_.files, absolute(env_.options.cluster.config_file), "cluster-file"),
+      file_(env_.files, join_path(env_.options.dir, env_.options.cluster.config_file), "cluster-file"),
       bus_(env_.io, env_.clock, *this),
       resolver_(env_.io.get_executor()),
       timer_(env_.io),
@@ -265,16 +259,13 @@ void ClusterDriver::saved(const Result<>& result) {
     log::warning("Saving {} took {} ms: the cluster waits for a slow disk", file_.path(),
                  std::chrono::duration_cast<Millis>(took).count());
   }
-  save_error_ = result ? std::nullopt : std::optional(result.error());
-  if (save_fails_ != save_error_.has_value()) {
-    save_fails_ = !save_fails_;
-    if (save_fails_) {
-      log::warning("The cluster's state cannot be saved. What others must rely on is not sent until it is: {}",
-                   save_error_->text);
-    } else {
-      log::notice("The cluster's state can be saved again");
-    }
+  if (!result && !save_error_) {
+    log::warning("The cluster's state cannot be saved. What others must rely on is not sent until it is: {}",
+                 result.error().text);
+  } else if (result && save_error_) {
+    log::notice("The cluster's state can be saved again");
   }
+  save_error_ = result ? std::nullopt : std::optional(result.error());
   std::vector<cluster::SendBytes> sends = std::exchange(behind_save_, {});
   if (!result && content_ != nullptr) {  // has all that this one had
     std::ranges::move(behind_content_, std::back_inserter(sends));

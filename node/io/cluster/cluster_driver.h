@@ -107,10 +107,9 @@ class ClusterDriver final : public ClusterControl, private ClusterBus::Handler {
   bool started_ = false;
   std::optional<cluster::RoleChange> role_;  // ordered, and not taken yet
   std::unique_ptr<LostSlots> lost_slots_;
-  cluster::SlotSet losing_;  // what they get once the role is taken
-  bool flushes_ = false;     // once the role is taken
-  bool promoted_ = false;    // since the last tick
-  bool save_fails_ = false;
+  cluster::SlotSet losing_;                                       // what they get once the role is taken
+  bool flushes_ = false;                                          // once the role is taken
+  bool promoted_ = false;                                         // since the last tick
   std::optional<Error> save_error_;                               // of the last save
   std::shared_ptr<const std::string> content_;                    // to be saved once the save that runs has ended
   std::vector<cluster::SendBytes> behind_save_, behind_content_;  // what leaves after these

@@ -59,6 +59,17 @@ LoadProgress DatasetLoader::serve_while_loading(uint64_t total_bytes, bool aside
   };
 }
 
+RdbLoadOptions DatasetLoader::load_options() {
+  return {.verify_checksum = options_.rdbchecksum,
+          .databases = node_->keys().database_count(),
+          .uses_until = clock_.wall_now(),
+          .leave_out_foreign = leaves_out_foreign(),
+          .limits = node_->config().encodings,
+          .decode_aside = has_processors_to_spare(),
+          .used_memory = &used_memory_,
+          .progress_interval_bytes = std::min(options_.loading_process_events_interval_bytes, kLookBytes)};
+}
+
 void DatasetLoader::loading_ended() {
   node_->set_loading(std::nullopt);
   report_.end();
@@ -99,20 +110,12 @@ Result<RdbLoad> DatasetLoader::load_into(Keyspace& keys, const std::string& path
   if (!file) return std::unexpected(file.error());
   const uint64_t size = (*file)->size().value_or(0);
   file->reset();
-  RdbLoadOptions load;
-  load.verify_checksum = options_.rdbchecksum;
-  load.databases = keys.database_count();
-  load.limits = node_->config().encodings;
-  load.leave_out_foreign = leaves_out_foreign();
-  load.uses_until = clock_.wall_now();
+  RdbLoadOptions load = load_options();
   if (expired == Expired::drop) load.drop_expired_at = clock_.wall_now();
   load.on_progress = [serve = serve_while_loading(size, &keys != &node_->keys()), &loaded_up_to](uint64_t bytes) {
     if (loaded_up_to) loaded_up_to(bytes);
     return serve(bytes);
   };
-  load.progress_interval_bytes = std::min(options_.loading_process_events_interval_bytes, kLookBytes);
-  load.used_memory = &used_memory_;
-  load.decode_aside = has_processors_to_spare();
   keys.begin(clock_.wall_now(), ExpiryMode::ignore);
   MergingLoader merging(keys);
   DataLoader& target = merge ? static_cast<DataLoader&>(merging) : keys;
@@ -205,20 +208,13 @@ Result<std::optional<AofLoad>> DatasetLoader::replay(AppendOnlyFile& aof) {
                                  }};
   options.load_truncated = options_.aof_load_truncated;
   options.on_libraries = [this](const std::vector<std::string>& codes) { node_->libraries().replace(codes); };
-  options.rdb.verify_checksum = options_.rdbchecksum;
-  options.rdb.databases = node_->keys().database_count();
-  options.rdb.limits = node_->config().encodings;
-  options.rdb.leave_out_foreign = leaves_out_foreign();
-  options.rdb.uses_until = clock_.wall_now();
-  options.rdb.decode_aside = has_processors_to_spare();
+  options.rdb = load_options();
   options.rdb.on_progress = serve_while_loading(0);
-  options.rdb.used_memory = &used_memory_;
   options.on_size = [this](uint64_t bytes) {
     LoadingState loading = *node_->loading();
     loading.total_bytes = bytes;
     node_->set_loading(loading);
   };
-  options.rdb.progress_interval_bytes = std::min(options_.loading_process_events_interval_bytes, kLookBytes);
   node_->keys().begin(clock_.wall_now(), ExpiryMode::ignore);
   auto loaded = aof.load(loader, execute, options);
   loading_ended();

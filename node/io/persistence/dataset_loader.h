@@ -53,6 +53,7 @@ class DatasetLoader {
   LoadProgress serve_while_loading(uint64_t total_bytes, bool aside = false);
   Result<RdbLoad> load_into(Keyspace& keys, const std::string& path, Expired expired, bool merge,
                             const LoadedUpTo& loaded_up_to);
+  RdbLoadOptions load_options();
   void loading_ended();
   bool leaves_out_foreign() const { return options_.load_foreign_values == ForeignValues::skip; }
 

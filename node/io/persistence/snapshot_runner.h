@@ -48,11 +48,10 @@ class SnapshotRunner final : public SnapshotSaver {
   // --- SnapshotSaver
   Result<> start(const SnapshotRequest& request, OnFinished on_finished) override;
   std::optional<SnapshotPurpose> running() const override { return saver_.running(); }
-  SaveStats progress() const override { return saver_.progress(); }
-  void cancel() override { saver_.cancel(); }
   void abandon() override { saver_.abandon(); }
   void poll() override;
 
+  void cancel() { saver_.cancel(); }
   // Ends the running snapshot, if any, and calls its on_finished; for a full resync it is called later, as one of the
   // replicas may be the client that is being served.
   void end_now();

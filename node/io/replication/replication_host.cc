@@ -120,12 +120,6 @@ void ReplicationHostDriver::begin_load() {
   if (load_) boost::asio::post(io_.get_executor(), [this] { begin_load(); });
 }
 
-uint64_t ReplicationHostDriver::key_count() const {
-  uint64_t keys = 0;
-  for (int db = 0; db < node_->keys().database_count(); ++db) keys += node_->keys().key_count(db);
-  return keys;
-}
-
 void ReplicationHostDriver::check_and_load(const std::string& path, const LoadTerms& terms, const LoadDone& done) {
   const uint64_t keys = key_count();
   if (keys == 0) return done(load(path, terms));  // without keys to lose, the load itself is the check

@@ -11,6 +11,7 @@
 
 #include "node/engine/admission.h"
 #include "node/engine/node.h"
+#include "node/io/persistence/counted_source.h"
 #include "node/io/persistence/persistence_driver.h"
 #include "node/io/persistence/snapshot_runner.h"
 #include "node/io/replication/primary_session.h"
@@ -74,7 +75,7 @@ class ReplicationHostDriver final : public ReplicationHost {
   void identity_changed(const Replication::SavedPosition& position) override;
 
  private:
-  uint64_t key_count() const;
+  uint64_t key_count() const { return total_keys(node_->keys()); }
   void begin_load();
   using LoadDone = std::function<void(std::expected<LoadedPayload, LoadError>)>;
   void check_and_load(const std::string& path, const LoadTerms& terms, const LoadDone& done);
