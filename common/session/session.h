@@ -112,6 +112,8 @@ class Session {
   virtual int file_descriptor() const { return -1; }
   virtual bool from_loopback() const { return true; }
   virtual bool from_unix_socket() const { return false; }
+  // Returns whether the client is on this machine, for the options that say "local".
+  bool is_local() const { return from_loopback() || from_unix_socket(); }
   virtual bool encrypted() const { return false; }
   virtual size_t input_bytes() const { return 0; }
   virtual size_t input_free_bytes() const { return 0; }

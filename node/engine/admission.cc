@@ -6,7 +6,6 @@
 #include "common/handlers/dispatcher.h"
 #include "common/handlers/permissions.h"
 #include "common/hello/hello.h"
-#include "node/engine/arguments.h"
 #include "node/engine/client_state.h"
 #include "node/engine/cluster_control.h"
 #include "node/engine/debug_switches.h"
@@ -124,7 +123,7 @@ std::optional<std::string> Admission::refusal_by_row(const Request& request, boo
     const auto allow = node_.config().debug;
     const bool sleep = request.args.size() > 1 && iequals(request.args[1], "sleep");
     const bool allowed =
-        allow == NodeConfig::Allow::yes || ((sleep || allow == NodeConfig::Allow::local) && is_local(request.session));
+        allow == NodeConfig::Allow::yes || ((sleep || allow == NodeConfig::Allow::local) && request.session.is_local());
     if (!allowed) {
       return fmt::format(
           "ERR {} command not allowed. If the enable-debug-command option is set to \"local\", you can run it from a "

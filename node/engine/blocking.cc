@@ -1,9 +1,8 @@
 #include "node/engine/blocking.h"
 
-#include <cmath>
+#include <algorithm>
 
 #include "node/collections/stream_object.h"
-#include "node/engine/arguments.h"
 #include "node/engine/execution_unit.h"
 #include "node/engine/node.h"
 #include "node/engine/process_control.h"
@@ -11,27 +10,6 @@
 #include "node/engine/statistics.h"
 
 namespace holdfast::node {
-
-std::optional<Millis> read_timeout(Call& call, std::string_view text) {
-  const auto seconds = parse_long_double(text);
-  if (!seconds || std::isnan(*seconds)) {
-    call.reply.error("ERR timeout is not a float or out of range");
-    return std::nullopt;
-  }
-  const long double milliseconds = std::ceil(*seconds * 1000);
-  constexpr int kNamesLongTimeouts = 0x070200;
-  if (milliseconds > static_cast<long double>(INT64_MAX - call.now_ms()) &&
-      call.node.config().answers_as >= kNamesLongTimeouts) {
-    call.reply.error("ERR timeout is out of range");
-    return std::nullopt;
-  }
-  // In Redis 7.0, more than 64 bits of milliseconds wrap around to a negative number.
-  if (*seconds < 0 || milliseconds > static_cast<long double>(INT64_MAX)) {
-    call.reply.error("ERR timeout is negative");
-    return std::nullopt;
-  }
-  return Millis(static_cast<int64_t>(milliseconds));
-}
 
 namespace {
 

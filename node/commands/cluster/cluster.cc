@@ -5,7 +5,7 @@
 #include "common/handlers/connection_commands.h"
 #include "node/cluster/core/reports.h"
 #include "node/commands/cluster/in_cluster.h"
-#include "node/engine/arguments.h"
+#include "node/commands/support/arguments.h"
 #include "node/engine/client_state.h"
 
 namespace holdfast::node {

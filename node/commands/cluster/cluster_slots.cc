@@ -5,7 +5,7 @@
 
 #include "common/base/text.h"
 #include "node/commands/cluster/in_cluster.h"
-#include "node/engine/arguments.h"
+#include "node/commands/support/arguments.h"
 
 namespace holdfast::node {
 namespace {

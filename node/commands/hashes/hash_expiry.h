@@ -8,7 +8,7 @@
 #include <vector>
 
 #include "node/commands/hashes/hash_edit.h"
-#include "node/engine/arguments.h"
+#include "node/commands/support/arguments.h"
 
 namespace holdfast::node {
 

@@ -6,9 +6,9 @@
 #include "common/base/random.h"
 #include "common/base/text.h"
 #include "node/commands/hashes/hash_edit.h"
+#include "node/commands/support/arguments.h"
 #include "node/commands/support/random_picks.h"
 #include "node/commands/support/scan_options.h"
-#include "node/engine/arguments.h"
 
 namespace holdfast::node {
 namespace {

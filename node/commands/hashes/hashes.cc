@@ -4,7 +4,7 @@
 
 #include "common/base/text.h"
 #include "node/commands/hashes/hash_expiry.h"
-#include "node/engine/arguments.h"
+#include "node/commands/support/arguments.h"
 
 namespace holdfast::node {
 

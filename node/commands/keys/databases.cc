@@ -4,8 +4,8 @@
 
 #include "common/base/random.h"
 #include "common/base/text.h"
+#include "node/commands/support/arguments.h"
 #include "node/commands/support/scan_options.h"
-#include "node/engine/arguments.h"
 #include "node/engine/node.h"
 #include "node/engine/persistence_control.h"
 

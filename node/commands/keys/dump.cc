@@ -1,6 +1,6 @@
 // DUMP and RESTORE: convert a value to a payload that other servers can read, and back.
 #include "node/collections/hash_object.h"
-#include "node/engine/arguments.h"
+#include "node/commands/support/arguments.h"
 #include "node/engine/debug_switches.h"
 #include "node/engine/node.h"
 #include "node/formats/rdb/dump_payload.h"

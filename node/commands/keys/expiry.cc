@@ -1,7 +1,7 @@
 // Commands that set and show when keys expire: EXPIRE and its relatives, TTL and its relatives, PERSIST.
 #include <limits>
 
-#include "node/engine/arguments.h"
+#include "node/commands/support/arguments.h"
 #include "node/engine/node.h"
 
 namespace holdfast::node {

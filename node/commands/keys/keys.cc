@@ -1,7 +1,7 @@
 // Commands on keys of any type: DEL, UNLINK, EXISTS, TYPE, RENAME, COPY, MOVE, TOUCH, OBJECT.
 #include "common/command/command_replies.h"
 #include "common/handlers/connection_commands.h"
-#include "node/engine/arguments.h"
+#include "node/commands/support/arguments.h"
 #include "node/engine/node.h"
 
 namespace holdfast::node {

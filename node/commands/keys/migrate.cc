@@ -2,7 +2,7 @@
 #include <algorithm>
 
 #include "common/base/text.h"
-#include "node/engine/arguments.h"
+#include "node/commands/support/arguments.h"
 #include "node/engine/migration_peers.h"
 #include "node/engine/node.h"
 #include "node/formats/rdb/dump_payload.h"

@@ -3,7 +3,7 @@
 
 #include "common/command/command_replies.h"
 #include "node/commands/lists/lists.h"
-#include "node/engine/arguments.h"
+#include "node/commands/support/arguments.h"
 #include "node/engine/blocking.h"
 #include "node/engine/node.h"
 

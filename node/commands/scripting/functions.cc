@@ -2,7 +2,7 @@
 #include "common/base/text.h"
 #include "common/handlers/connection_commands.h"
 #include "node/commands/scripting/invocation.h"
-#include "node/engine/arguments.h"
+#include "node/commands/support/arguments.h"
 #include "node/engine/libraries.h"
 #include "node/engine/running_script.h"
 #include "node/engine/unsynced_keys.h"

@@ -2,7 +2,7 @@
 
 #include "common/base/text.h"
 #include "node/cluster/slots/slot.h"
-#include "node/engine/arguments.h"
+#include "node/commands/support/arguments.h"
 #include "node/engine/running_script.h"
 
 namespace holdfast::node {

@@ -3,7 +3,7 @@
 #include "common/handlers/command_context.h"
 #include "common/handlers/connection_commands.h"
 #include "node/commands/scripting/invocation.h"
-#include "node/engine/arguments.h"
+#include "node/commands/support/arguments.h"
 #include "node/scripting/script_cache.h"
 
 namespace holdfast::node {

@@ -1,6 +1,6 @@
 // Commands for operators: TIME, SAVE and its relatives, SHUTDOWN, MONITOR.
+#include "node/commands/support/arguments.h"
 #include "node/engine/admission.h"
-#include "node/engine/arguments.h"
 #include "node/engine/monitors.h"
 #include "node/engine/node.h"
 #include "node/engine/persistence_control.h"

@@ -1,7 +1,7 @@
 // CONFIG: reads and changes options through ConfigControl.
 #include "common/command/command_replies.h"
 #include "common/handlers/connection_commands.h"
-#include "node/engine/arguments.h"
+#include "node/commands/support/arguments.h"
 #include "node/engine/node.h"
 #include "node/engine/process_control.h"
 
@@ -19,7 +19,7 @@ void config_get(Call& call) {
 
 void config_set(Call& call) {
   if (call.argc() % 2 != 0) return call.reply.error(kSyntaxError);
-  const Result<> set = call.node.config_control().set(call.args.subspan(2), is_local(call.session));
+  const Result<> set = call.node.config_control().set(call.args.subspan(2), call.session.is_local());
   set ? call.reply.ok() : call.reply.error(set.error().text);
 }
 

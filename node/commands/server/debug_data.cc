@@ -7,7 +7,7 @@
 #include "node/collections/zset_object.h"
 #include "node/commands/server/debug.h"
 #include "node/commands/server/digest.h"
-#include "node/engine/arguments.h"
+#include "node/commands/support/arguments.h"
 #include "node/engine/node.h"
 #include "node/formats/rdb/dump_payload.h"
 

@@ -20,7 +20,6 @@
 #include "node/engine/persistence_control.h"
 #include "node/engine/process_control.h"
 #include "node/engine/statistics.h"
-#include "node/engine/stats.h"
 #include "node/keyspace/compression_cycle.h"
 #include "node/scripting/script_cache.h"
 #include "node/tracking/invalidations.h"

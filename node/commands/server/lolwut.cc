@@ -3,7 +3,7 @@
 
 #include "common/base/random.h"
 #include "common/base/version.h"
-#include "node/engine/arguments.h"
+#include "node/commands/support/arguments.h"
 #include "node/engine/node.h"
 
 namespace holdfast::node {

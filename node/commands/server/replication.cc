@@ -1,7 +1,7 @@
 // Commands of replication: REPLICAOF, FAILOVER, ROLE, WAIT, WAITAOF, and what replicas send. node/replication does the
 // work.
 #include "node/replication/replication.h"
-#include "node/engine/arguments.h"
+#include "node/commands/support/arguments.h"
 #include "node/engine/client_state.h"
 #include "node/engine/node.h"
 #include "node/engine/persistence_control.h"

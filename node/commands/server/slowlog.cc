@@ -1,7 +1,7 @@
 // SLOWLOG: shows and clears the log of slow commands. COMMANDLOG does so for large requests and replies too.
 #include "common/command/command_replies.h"
 #include "common/handlers/connection_commands.h"
-#include "node/engine/arguments.h"
+#include "node/commands/support/arguments.h"
 #include "node/engine/node.h"
 #include "node/engine/statistics.h"
 

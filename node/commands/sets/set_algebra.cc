@@ -8,8 +8,8 @@
 
 #include "common/base/text.h"
 #include "node/collections/set_object.h"
+#include "node/commands/support/arguments.h"
 #include "node/commands/support/objects.h"
-#include "node/engine/arguments.h"
 #include "node/engine/node.h"
 
 namespace holdfast::node {

@@ -5,9 +5,9 @@
 
 #include "common/base/random.h"
 #include "node/collections/set_object.h"
+#include "node/commands/support/arguments.h"
 #include "node/commands/support/objects.h"
 #include "node/commands/support/random_picks.h"
-#include "node/engine/arguments.h"
 #include "node/engine/node.h"
 
 namespace holdfast::node {

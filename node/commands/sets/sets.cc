@@ -1,8 +1,8 @@
 // Commands on the members of one set: SADD, SREM, SISMEMBER, SMISMEMBER, SCARD, SMEMBERS, SMOVE, SSCAN.
 #include "node/collections/set_object.h"
+#include "node/commands/support/arguments.h"
 #include "node/commands/support/objects.h"
 #include "node/commands/support/scan_options.h"
-#include "node/engine/arguments.h"
 #include "node/engine/node.h"
 
 namespace holdfast::node {

@@ -5,8 +5,8 @@
 
 #include "node/collections/zset_object.h"
 #include "node/commands/sorted_sets/zsets.h"
+#include "node/commands/support/arguments.h"
 #include "node/commands/support/objects.h"
-#include "node/engine/arguments.h"
 #include "node/engine/node.h"
 
 namespace holdfast::node {

@@ -10,8 +10,8 @@
 #include "node/commands/sorted_sets/geo.h"
 #include "node/commands/sorted_sets/zset_ranges.h"
 #include "node/commands/sorted_sets/zsets.h"
+#include "node/commands/support/arguments.h"
 #include "node/commands/support/objects.h"
-#include "node/engine/arguments.h"
 #include "node/engine/node.h"
 
 namespace holdfast::node {

@@ -7,8 +7,8 @@
 
 #include "common/base/random.h"
 #include "node/commands/sorted_sets/zset_ranges.h"
+#include "node/commands/support/arguments.h"
 #include "node/commands/support/objects.h"
-#include "node/engine/arguments.h"
 #include "node/engine/blocking.h"
 #include "node/engine/node.h"
 

@@ -6,8 +6,8 @@
 #include <string>
 
 #include "node/commands/sorted_sets/zsets.h"
+#include "node/commands/support/arguments.h"
 #include "node/commands/support/objects.h"
-#include "node/engine/arguments.h"
 #include "node/engine/node.h"
 
 namespace holdfast::node {

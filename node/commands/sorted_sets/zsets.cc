@@ -5,9 +5,9 @@
 
 #include "common/base/text.h"
 #include "common/command/command_replies.h"
+#include "node/commands/support/arguments.h"
 #include "node/commands/support/objects.h"
 #include "node/commands/support/scan_options.h"
-#include "node/engine/arguments.h"
 #include "node/engine/node.h"
 #include "node/formats/rdb/dump_payload.h"
 

@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "node/engine/arguments.h"
+#include "node/commands/support/arguments.h"
 #include "node/engine/node.h"
 
 namespace holdfast::node {

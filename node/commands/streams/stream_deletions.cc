@@ -1,7 +1,7 @@
 // XDELEX and XACKDEL: delete entries, and say for each what became of it.
 #include "node/commands/streams/stream_arguments.h"
 #include "node/commands/streams/stream_references.h"
-#include "node/engine/arguments.h"
+#include "node/commands/support/arguments.h"
 #include "node/engine/node.h"
 
 namespace holdfast::node {

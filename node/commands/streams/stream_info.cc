@@ -2,7 +2,7 @@
 #include "common/command/command_replies.h"
 #include "common/handlers/connection_commands.h"
 #include "node/commands/streams/stream_arguments.h"
-#include "node/engine/arguments.h"
+#include "node/commands/support/arguments.h"
 #include "node/engine/node.h"
 
 namespace holdfast::node {

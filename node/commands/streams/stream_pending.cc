@@ -1,6 +1,6 @@
 // Commands on pending entries, which were delivered but not acknowledged: XPENDING, XCLAIM, XAUTOCLAIM.
 #include "node/commands/streams/stream_arguments.h"
-#include "node/engine/arguments.h"
+#include "node/commands/support/arguments.h"
 #include "node/engine/node.h"
 
 namespace holdfast::node {

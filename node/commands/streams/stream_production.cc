@@ -4,7 +4,7 @@
 
 #include "common/base/text.h"
 #include "node/commands/streams/stream_arguments.h"
-#include "node/engine/arguments.h"
+#include "node/commands/support/arguments.h"
 #include "node/engine/node.h"
 #include "node/types/text_digest.h"
 

@@ -3,7 +3,7 @@
 
 #include "common/base/text.h"
 #include "node/commands/streams/stream_arguments.h"
-#include "node/engine/arguments.h"
+#include "node/commands/support/arguments.h"
 #include "node/engine/blocking.h"
 #include "node/engine/node.h"
 

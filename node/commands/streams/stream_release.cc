@@ -1,6 +1,6 @@
 // XNACK: gives pending entries back, for any consumer to take (XREADGROUP CLAIM, XAUTOCLAIM).
 #include "node/commands/streams/stream_arguments.h"
-#include "node/engine/arguments.h"
+#include "node/commands/support/arguments.h"
 #include "node/engine/blocking.h"
 #include "node/engine/node.h"
 

@@ -3,7 +3,7 @@
 #include "node/commands/streams/stream_arguments.h"
 #include "node/commands/streams/stream_production.h"
 #include "node/commands/streams/stream_trim.h"
-#include "node/engine/arguments.h"
+#include "node/commands/support/arguments.h"
 #include "node/engine/node.h"
 
 namespace holdfast::node {

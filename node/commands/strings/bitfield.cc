@@ -2,7 +2,7 @@
 #include <vector>
 
 #include "common/base/text.h"
-#include "node/engine/arguments.h"
+#include "node/commands/support/arguments.h"
 #include "node/engine/node.h"
 #include "node/types/string_bits.h"
 

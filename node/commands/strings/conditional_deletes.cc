@@ -1,6 +1,6 @@
 // DIGEST, and the commands that delete a key if its value is the expected one: DELEX, DELIFEQ.
 #include "node/commands/strings/value_condition.h"
-#include "node/engine/arguments.h"
+#include "node/commands/support/arguments.h"
 #include "node/engine/node.h"
 #include "node/types/text_digest.h"
 

@@ -3,7 +3,7 @@
 
 #include <vector>
 
-#include "node/engine/arguments.h"
+#include "node/commands/support/arguments.h"
 #include "node/engine/node.h"
 
 namespace holdfast::node {

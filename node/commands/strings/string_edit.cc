@@ -4,7 +4,7 @@
 #include <limits>
 
 #include "common/base/text.h"
-#include "node/engine/arguments.h"
+#include "node/commands/support/arguments.h"
 #include "node/engine/node.h"
 #include "node/types/string_lcs.h"
 

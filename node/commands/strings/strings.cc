@@ -4,7 +4,7 @@
 
 #include "common/base/text.h"
 #include "node/commands/strings/value_condition.h"
-#include "node/engine/arguments.h"
+#include "node/commands/support/arguments.h"
 #include "node/engine/node.h"
 
 namespace holdfast::node {

@@ -7,7 +7,7 @@
 
 #include "node/collections/list_object.h"
 #include "node/collections/opened.h"
-#include "node/engine/arguments.h"
+#include "node/commands/support/arguments.h"
 #include "node/engine/call.h"
 #include "node/engine/node.h"
 #include "node/types/object.h"

@@ -5,7 +5,7 @@
 #include <vector>
 
 #include "common/base/text.h"
-#include "node/engine/arguments.h"
+#include "node/commands/support/arguments.h"
 
 namespace holdfast::node {
 

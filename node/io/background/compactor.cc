@@ -4,7 +4,6 @@
 
 #include "common/log/log.h"
 #include "node/engine/statistics.h"
-#include "node/engine/stats.h"
 #include "node/io/background/process_facts.h"
 
 namespace holdfast::node {

@@ -34,7 +34,7 @@ inline bool string_or_none(Call& call, const Entry* entry) {
   return false;
 }
 
-// Reads how long a blocking command waits, in seconds with a fraction; 0: for ever. (blocking.cc)
+// Reads how long a blocking command waits, in seconds with a fraction; 0: for ever.
 std::optional<Millis> read_timeout(Call& call, std::string_view text);
 
 // How an expiry argument is given: relative or absolute, in seconds or milliseconds.
@@ -45,9 +45,6 @@ std::optional<int64_t> read_expiry(Call& call, std::string_view text, ExpiryUnit
 // Returns whether the key must be deleted at once because its expiry has passed. Always false where keys may not be
 // deleted: on replicas and in a replay.
 bool already_expired(Call& call, int64_t expires_ms);
-
-// Returns whether the client is on this machine, for the options that say "local".
-inline bool is_local(const server::Session& session) { return session.from_loopback() || session.from_unix_socket(); }
 
 // Returns the reference count for OBJECT REFCOUNT. Values have one owner here, but small integers get the count of
 // Redis's shared ones, unless maxmemory makes Redis keep an idle time or a frequency for each.

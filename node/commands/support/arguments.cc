@@ -1,5 +1,6 @@
-#include "node/engine/arguments.h"
+#include "node/commands/support/arguments.h"
 
+#include <cmath>
 #include <limits>
 
 #include "node/collections/list_object.h"
@@ -37,6 +38,27 @@ std::optional<int> read_database(Call& call, std::string_view text, std::string_
     return std::nullopt;
   }
   return static_cast<int>(*number);
+}
+
+std::optional<Millis> read_timeout(Call& call, std::string_view text) {
+  const auto seconds = parse_long_double(text);
+  if (!seconds || std::isnan(*seconds)) {
+    call.reply.error("ERR timeout is not a float or out of range");
+    return std::nullopt;
+  }
+  const long double milliseconds = std::ceil(*seconds * 1000);
+  constexpr int kNamesLongTimeouts = 0x070200;
+  if (milliseconds > static_cast<long double>(INT64_MAX - call.now_ms()) &&
+      call.node.config().answers_as >= kNamesLongTimeouts) {
+    call.reply.error("ERR timeout is out of range");
+    return std::nullopt;
+  }
+  // In Redis 7.0, more than 64 bits of milliseconds wrap around to a negative number.
+  if (*seconds < 0 || milliseconds > static_cast<long double>(INT64_MAX)) {
+    call.reply.error("ERR timeout is negative");
+    return std::nullopt;
+  }
+  return Millis(static_cast<int64_t>(milliseconds));
 }
 
 std::optional<int64_t> read_expiry(Call& call, std::string_view text, ExpiryUnit unit) {
