@@ -58,6 +58,10 @@ struct Call : server::CommandContext {
   int64_t now_ms() const { return to_unix_ms(keys.now()); }
   size_t argc() const { return args.size(); }
 
+  // Returns an effect of this command, to be pushed to Node::effects() while `argv` is still alive.
+  Effect effect(std::span<const std::string_view> argv) const { return {db(), argv}; }
+  Effect effect(std::initializer_list<std::string_view> argv) const { return effect(std::span(argv)); }
+
   // Copies the words, but for arguments of this command, which may be long.
   void rewrite(std::span<const std::string_view> argv);
   void rewrite(std::initializer_list<std::string_view> argv) { rewrite(std::span(argv.begin(), argv.size())); }

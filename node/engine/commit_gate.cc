@@ -27,8 +27,6 @@ void CommitGate::changed() {
   server_->request_turn_end();
 }
 
-void CommitGate::feed(int, std::span<const std::string_view>) { changed(); }
-
 void CommitGate::end_turn(const Offsets& ends, bool script_runs) {
   if (!script_runs) unsynced_.end_turn(changed_ ? turn_ : turn_ - 1);
   if (!changed_) return;

@@ -7,8 +7,6 @@
 
 #include <cstdint>
 #include <deque>
-#include <span>
-#include <string_view>
 
 #include "node/keyspace/aof_offset.h"
 #include "node/keyspace/effect_sink.h"
@@ -49,7 +47,7 @@ class CommitGate final : public EffectSink {
   // is not changed by that. Returns how many.
   size_t disconnect_waiting();
 
-  void feed(int db, std::span<const std::string_view> argv) override;
+  void feed(const Effect&) override { changed(); }
 
  private:
   struct Turn {

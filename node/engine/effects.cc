@@ -17,34 +17,25 @@ constexpr Reach joined_reach(Reach a, Reach b) {
 
 }  // namespace
 
-void Effects::feed(int db, std::span<const std::string_view> argv, Reach reach) {
+void Effects::feed(const Effect& effect, Reach reach) {
   for (const Sink& sink : sinks_) {
     const Reach kind = sink.kind == SinkKind::log ? Reach::log : Reach::replicas;
-    if (common_reach(reach, kind) != Reach::none) sink.sink->feed(db, argv);
+    if (common_reach(reach, kind) != Reach::none) sink.sink->feed(effect);
   }
 }
 
-void Effects::push(int db, std::span<const std::string_view> argv, Reach reach) {
-  reach = common_reach(reach, most_reach_);
-  if (reach != Reach::none && wanted()) pending_.push_back({db, reach, OwnedCommand(argv)});
+void Effects::keep(const Effect& effect, Reach reach, bool behind) {
+  if (reach != Reach::none && wanted()) pending_.push_back({effect.db, reach, OwnedCommand(effect.argv), behind});
 }
 
-void Effects::push_behind(int db, std::initializer_list<std::string_view> argv) {
-  if (most_reach_ != Reach::none && wanted()) {
-    pending_.push_back({db, most_reach_, OwnedCommand(std::span(argv.begin(), argv.size())), true});
-  }
-}
+void Effects::push(const Effect& effect, Reach reach) { keep(effect, common_reach(reach, most_reach_), false); }
 
-void Effects::push_always(int db, std::span<const std::string_view> argv) {
-  if (wanted()) pending_.push_back({db, Reach::all, OwnedCommand(argv)});
-}
-
-void Effects::push_last(int db, std::span<const std::string_view> argv, Reach reach) {
+void Effects::push_last(const Effect& effect, Reach reach) {
   if (!enabled_) return;
   if (pending_.empty() && !held()) {
-    feed(db, argv, common_reach(reach, most_reach_));
+    feed(effect, common_reach(reach, most_reach_));
   } else {
-    push(db, argv, reach);
+    push(effect, reach);
   }
 }
 
@@ -62,15 +53,15 @@ void Effects::flush_pending(Wrap wrap) {
   for (const Pending& effect : together) reach = joined_reach(reach, effect.reach);
   // MULTI belongs to the first command's database: SELECT comes before it, as in Redis.
   const auto first = std::ranges::find_if(together, [](const Pending& effect) { return effect.db >= 0; });
-  if (wrapped) feed(first == together.end() ? -1 : first->db, kMulti, reach);
+  if (wrapped) feed({first == together.end() ? Effect::kNoDb : first->db, kMulti}, reach);
   const auto feed_all = [&](std::span<const Pending> effects) {
     for (const Pending& effect : effects) {
       effect.command.views(scratch_);
-      feed(effect.db, scratch_, effect.reach);
+      feed({effect.db, scratch_}, effect.reach);
     }
   };
   feed_all(together);
-  if (wrapped) feed(-1, kExec, reach);
+  if (wrapped) feed({Effect::kNoDb, kExec}, reach);
   feed_all(std::span(behind.begin(), behind.end()));
 }
 

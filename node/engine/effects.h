@@ -1,13 +1,11 @@
-// Passes on what executed commands did to the data set, to the append-only file and the replicas.
+// Propagates the effects of executed commands to the AOF and the replicas.
 //
-// Executor thread only. Effects are gathered over one execution unit (a command from a client, a whole EXEC, one slice
-// of the active expiry) and fed to every sink exactly once, in order, when the unit ends. More than one effect of a
-// unit is wrapped in MULTI/EXEC, so that a replica or a restart sees all of it or nothing; the active expiry's deletes
-// are not, since each stands alone.
+// Effects are gathered over one execution unit (a client's command, a whole EXEC, one slice of the active expiry) and
+// fed to every sink exactly once, in order, when the unit ends. If a unit has several effects, they are wrapped in
+// MULTI/EXEC, so that a replica or a restart sees all of them or none. The active expiry's deletions are not wrapped,
+// since each stands alone. Executor thread only.
 #pragma once
 
-#include <initializer_list>
-#include <span>
 #include <string_view>
 #include <vector>
 
@@ -24,7 +22,7 @@ class Effects {
   void remove_sink(EffectSink& sink) {
     std::erase_if(sinks_, [&](const Sink& known) { return known.sink == &sink; });
   }
-  // Off while a log is replayed: its commands are in the log already.
+  // Off while the AOF is replayed, since it already contains those commands.
   void set_enabled(bool enabled) { enabled_ = enabled; }
 
   // Returns whether any sink listens. If none does, callers need not create effects.
@@ -39,15 +37,15 @@ class Effects {
   // Which kinds of sinks an effect is for, as bits.
   enum class Reach : uint8_t { none = 0, log = 1, replicas = 2, all = 3 };
 
-  // The arguments are copied.
-  void push(int db, std::span<const std::string_view> argv, Reach reach = Reach::all);
-  void push(int db, std::initializer_list<std::string_view> argv) { push(db, std::span(argv.begin(), argv.size())); }
-  // Adds what no script can keep from anybody: the end of an expired key.
-  void push_always(int db, std::span<const std::string_view> argv);
-  // Adds what earlier versions refuse and can do without: it follows the unit's transaction, which they would drop whole.
-  void push_behind(int db, std::initializer_list<std::string_view> argv);
-  // Adds what is probably the unit's only effect. Feeds it at once, without a copy, if nothing else is pending or held.
-  void push_last(int db, std::span<const std::string_view> argv, Reach reach = Reach::all);
+  // Adds an effect to the current unit. The arguments are copied.
+  void push(const Effect& effect, Reach reach = Reach::all);
+  // Adds an effect that limit_reach() cannot suppress, such as the deletion of an expired key.
+  void push_always(const Effect& effect) { keep(effect, Reach::all, false); }
+  // Adds an optional effect that earlier versions reject. It follows the unit's transaction, because inside it they
+  // would drop the whole transaction.
+  void push_behind(const Effect& effect) { keep(effect, most_reach_, true); }
+  // Adds what is probably the unit's only effect. Feeds it immediately, without a copy, if nothing is pending or held.
+  void push_last(const Effect& effect, Reach reach = Reach::all);
 
   // Hold effects back between the two calls, since what several commands do (EXEC's, a script's) belongs together. May
   // be nested.
@@ -55,7 +53,7 @@ class Effects {
   void release() { --holds_; }
   bool held() const { return holds_ > 0; }
 
-  // Narrows the reach of all that follows, until the next call (a script may keep effects from the log or the replicas).
+  // Narrows the reach of all that follows, until the next call (a script may keep effects from the AOF or the replicas).
   void limit_reach(Reach most) { most_reach_ = most; }
 
   // Drops pending effects, for a process that ends in the middle of a script.
@@ -78,8 +76,9 @@ class Effects {
     OwnedCommand command;
     bool behind = false;
   };
+  void keep(const Effect& effect, Reach reach, bool behind);
   void flush_pending(Wrap wrap);
-  void feed(int db, std::span<const std::string_view> argv, Reach reach);
+  void feed(const Effect& effect, Reach reach);
 
   bool enabled_ = true;
   Reach most_reach_ = Reach::all;

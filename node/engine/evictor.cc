@@ -135,7 +135,8 @@ uint64_t Evictor::evict(const EvictionChooser::Victim& victim) {
   const uint64_t after = node_.process().used_memory();
   if (timed) node_.statistics().note_latency("eviction-del", node_.clock().now() - start);
   node_.notify(kNotifyEvicted, "evicted", victim.db, victim.key);
-  node_.effects().push(victim.db, {node_.config().lazyfree_eviction ? "UNLINK" : "DEL", victim.key});
+  const std::string_view deletion[] = {node_.config().lazyfree_eviction ? "UNLINK" : "DEL", victim.key};
+  node_.effects().push({victim.db, deletion});
   return std::max(before > after ? before - after : 0, promised);
 }
 

@@ -15,15 +15,9 @@ namespace {
 constexpr uint64_t kAllThatIsLogged = UINT64_MAX;
 
 void propagate(const Call& call) {
-  switch (call.propagation) {
-    case Call::Propagation::none:
-      return;
-    case Call::Propagation::rewritten:
-      return call.node.effects().push_last(call.db(), call.rewritten(), call.reach);
-    case Call::Propagation::if_dirty:
-    case Call::Propagation::forced:
-      return call.node.effects().push_last(call.db(), call.args, call.reach);
-  }
+  if (call.propagation == Call::Propagation::none) return;
+  const bool rewritten = call.propagation == Call::Propagation::rewritten;
+  call.node.effects().push_last(call.effect(rewritten ? call.rewritten() : call.args), call.reach);
 }
 
 }  // namespace

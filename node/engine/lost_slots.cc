@@ -54,7 +54,7 @@ bool LostSlots::delete_some(unsigned slot) {
     node_.notify(kNotifyGeneric, "del", 0, key);
     words.push_back(key);
   }
-  node_.effects().push_always(0, words);
+  node_.effects().push_always({0, words});
   node_.pass_on_removals();
   return true;
 }

@@ -1,4 +1,4 @@
-// Receives the effects of executed commands: the append-only file and the replication stream.
+// Receives the effects of executed commands. The sinks are the AOF, the replication stream and the commit gate.
 //
 // A transaction's effects arrive as MULTI, the commands, EXEC. Each sink keeps its own selected database and writes
 // SELECT where it changes. Executor thread only.
@@ -9,11 +9,19 @@
 
 namespace holdfast::node {
 
+// A command that reproduces a change of the dataset. It does not own its arguments.
+struct Effect {
+  static constexpr int kNoDb = -1;  // for commands that need no SELECT (MULTI, EXEC, PING, PUBLISH)
+
+  int db = kNoDb;
+  std::span<const std::string_view> argv;
+};
+
 class EffectSink {
  public:
   virtual ~EffectSink() = default;
-  // Takes one command. `db` is -1 for commands without a database (MULTI, EXEC, PING, PUBLISH), which need no SELECT.
-  virtual void feed(int db, std::span<const std::string_view> argv) = 0;
+  // The effect's arguments are valid only during the call.
+  virtual void feed(const Effect& effect) = 0;
   // Returns false while the sink discards everything.
   virtual bool listening() const { return true; }
 };

@@ -54,20 +54,20 @@ AofWriter::AofWriter(std::unique_ptr<File> file, uint64_t file_bytes, const Cloc
 
 AofWriter::~AofWriter() { (void)close(); }
 
-void AofWriter::feed(int db, std::span<const std::string_view> argv) {
-  HOLDFAST_ASSERT(!argv.empty() && !closed_);
+void AofWriter::feed(const Effect& effect) {
+  HOLDFAST_ASSERT(!effect.argv.empty() && !closed_);
   const size_t before = buffer_.size();
   if (timestamps_ && !in_transaction_) write_timestamp();
   const size_t begin = buffer_.size();
-  if (db >= 0 && db != selected_db_) {
-    aof::append_select(buffer_.text, db);
-    selected_db_ = db;
+  if (effect.db >= 0 && effect.db != selected_db_) {
+    aof::append_select(buffer_.text, effect.db);
+    selected_db_ = effect.db;
   }
-  aof::append_command(buffer_, argv);
+  aof::append_command(buffer_, effect.argv);
   command_bytes_ += buffer_.size() - begin;
-  if (argv.size() == 1) {
-    if (iequals(argv[0], "MULTI")) in_transaction_ = true;
-    if (iequals(argv[0], "EXEC")) in_transaction_ = false;
+  if (effect.argv.size() == 1) {
+    if (iequals(effect.argv[0], "MULTI")) in_transaction_ = true;
+    if (iequals(effect.argv[0], "EXEC")) in_transaction_ = false;
   }
   appended_ += buffer_.size() - before;
   file_bytes_ += buffer_.size() - before;

@@ -85,7 +85,7 @@ class AofWriter final : public EffectSink {
   AofWriter(std::unique_ptr<File> file, uint64_t file_bytes, const Clock& clock, Options options, Notify notify);
   ~AofWriter() override;  // calls close() if that was not done
 
-  void feed(int db, std::span<const std::string_view> argv) override;
+  void feed(const Effect& effect) override;
   // Writes a `#` line, given with its line end. Not allowed inside a transaction.
   void annotate(std::string_view line);
   // Returns whether commands were fed since the last call of note_place(). Not inside a transaction, whose place is

@@ -225,8 +225,8 @@ metrics::LatencyHistogram AppendOnlyFile::fsync_durations() const {
   return all;
 }
 
-void AppendOnlyFile::feed(int db, std::span<const std::string_view> argv) {
-  if (writer_) writer_->feed(db, argv);
+void AppendOnlyFile::feed(const Effect& effect) {
+  if (writer_) writer_->feed(effect);
 }
 
 void AppendOnlyFile::flush() {

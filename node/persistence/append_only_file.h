@@ -70,7 +70,7 @@ class AppendOnlyFile final : public EffectSink {
   Result<> open(const DataSource& source, const RdbHeader& header);
 
   // --- Logging.
-  void feed(int db, std::span<const std::string_view> argv) override;
+  void feed(const Effect& effect) override;
   void flush();  // at the end of a turn, and a few times a second when idle; check failed() afterwards
   // Call it at the end of a turn in which somebody began to wait for the disk. See AofWriter::sync_now().
   void sync_now() {

@@ -9,18 +9,18 @@ namespace holdfast::node {
 
 ReplicationLog::ReplicationLog(const RunId& id, uint64_t backlog_bytes) : id_(id), stream_(backlog_bytes) {}
 
-void ReplicationLog::feed(int db, std::span<const std::string_view> argv) {
+void ReplicationLog::feed(const Effect& effect) {
   if (!listening()) return;
   scratch_.clear();
   resp::Writer writer(scratch_.text);
   writer.gather(scratch_.parts);
-  if (db >= 0 && db != selected_db_) {
-    const std::string number = std::to_string(db);
+  if (effect.db >= 0 && effect.db != selected_db_) {
+    const std::string number = std::to_string(effect.db);
     const std::string_view select[] = {"SELECT", number};
     writer.command(select);
-    selected_db_ = db;
+    selected_db_ = effect.db;
   }
-  writer.command(argv);
+  writer.command(effect.argv);
   scratch_.for_each_piece([&](std::string_view piece) {
     stream_.append(piece);
     return true;

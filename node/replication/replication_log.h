@@ -45,7 +45,7 @@ class ReplicationLog final : public EffectSink {
   void set_backlog_size(uint64_t bytes) { stream_.set_history(bytes); }
 
   // --- The stream of a primary. A replica drops what it is fed.
-  void feed(int db, std::span<const std::string_view> argv) override;
+  void feed(const Effect& effect) override;
   bool listening() const override { return active_ && !replica_ && !still_; }
   void feed_ping();
   // Asks all replicas for their offsets. `synced` also asks them to get what they have onto their disks and to report

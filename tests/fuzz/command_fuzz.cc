@@ -35,9 +35,9 @@ bool passed_over(const Request& request) {
 // Keeps the effects as words.
 class Recorder final : public node::EffectSink {
  public:
-  void feed(int db, std::span<const std::string_view> argv) override {
-    if (db >= 0 && db != db_) commands.push_back({"SELECT", std::to_string(db_ = db)});
-    commands.emplace_back(argv.begin(), argv.end());
+  void feed(const node::Effect& effect) override {
+    if (effect.db >= 0 && effect.db != db_) commands.push_back({"SELECT", std::to_string(db_ = effect.db)});
+    commands.emplace_back(effect.argv.begin(), effect.argv.end());
   }
   std::vector<Request> commands;
 

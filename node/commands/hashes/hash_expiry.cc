@@ -49,7 +49,7 @@ void propagate_fields(Call& call, std::string_view key, const FieldChanges& chan
     const std::string count = fmt::format_int(fields.size()).str();
     if (counted) words.insert(words.end(), {"FIELDS", count});
     words.insert(words.end(), fields.begin(), fields.end());
-    call.node.effects().push(call.db(), words);
+    call.node.effects().push(call.effect(words));
   };
   const std::string time = fmt::format_int(changes.expires_ms).str();
   push({"HPEXPIREAT", key, time}, changes.expiring, true);
@@ -69,12 +69,12 @@ void propagate_set(Call& call, std::string_view key, const std::vector<SetField>
     words.insert(words.end(), {field.name, field.value});
     if (field.expires_ms != HashObject::kNoExpiry) expiring[field.expires_ms].push_back(field.name);
   }
-  call.node.effects().push(call.db(), words);
+  call.node.effects().push(call.effect(words));
   for (const auto& [expires_ms, names] : expiring) {
     const std::string time = fmt::format_int(expires_ms).str(), count = fmt::format_int(names.size()).str();
     words = {"HPEXPIREAT", key, time, "FIELDS", count};
     words.insert(words.end(), names.begin(), names.end());
-    call.node.effects().push(call.db(), words);
+    call.node.effects().push(call.effect(words));
   }
 }
 

@@ -80,11 +80,11 @@ void rewrite_restore(Call& call, std::optional<int64_t> expires_ms, const Restor
   if (restored.expiring == nullptr) return call.rewrite(std::span(words));
   call.no_propagation();
   Effects& effects = call.node.effects();
-  effects.push(call.db(), std::span(words));
+  effects.push(call.effect(words));
   restored.expiring->for_each([&](std::string_view field, std::string_view, int64_t field_expires_ms) {
     if (field_expires_ms == HashObject::kNoExpiry) return;
     const std::string at = fmt::format_int(field_expires_ms).str();
-    effects.push(call.db(), {"HPEXPIREAT", call.args[1], at, "FIELDS", "1", field});
+    effects.push(call.effect({"HPEXPIREAT", call.args[1], at, "FIELDS", "1", field}));
   });
 }
 

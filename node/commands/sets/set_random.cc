@@ -82,7 +82,7 @@ void pop_some(Call& call, size_t count) {
     std::vector<std::string_view> words{"SREM", key};
     words.insert(words.end(), taken.begin() + static_cast<ptrdiff_t>(i),
                  taken.begin() + static_cast<ptrdiff_t>(std::min(i + kMaxInOne, taken.size())));
-    call.node.effects().push(call.db(), words);
+    call.node.effects().push(call.effect(words));
   }
   call.no_propagation();
   notify_edit(call, edited, kNotifySet, "spop", key);

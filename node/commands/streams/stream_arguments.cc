@@ -21,7 +21,7 @@ std::optional<StreamId> read_end(Call& call, std::string_view text, uint64_t mis
 }
 
 void push_effect(Call& call, std::initializer_list<std::string_view> words) {
-  if (call.node.effects().wanted()) call.node.effects().push(call.db(), words);
+  if (call.node.effects().wanted()) call.node.effects().push(call.effect(words));
 }
 
 }  // namespace

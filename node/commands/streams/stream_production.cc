@@ -37,8 +37,8 @@ void remember_production(Call& call, StreamObject& stream, const Production& pro
   stream.change_producers(call.node.config().producer_memory, [&](StreamProducers& producers) {
     producers.add(production.producer, production.name, id, call.now_ms());
   });
-  call.node.effects().push_behind(call.db(),
-                                  {"XIDMPRECORD", call.args[1], production.producer, production.name, id.text()});
+  call.node.effects().push_behind(
+      call.effect({"XIDMPRECORD", call.args[1], production.producer, production.name, id.text()}));
 }
 
 namespace {
@@ -86,8 +86,8 @@ void xcfgset(Call& call) {
     return size_t{1};
   });
   call.node.effects().push_behind(
-      call.db(), {"XCFGSET", call.args[1], "IDMP-DURATION", fmt::format_int(limits.seconds).c_str(), "IDMP-MAXSIZE",
-                  fmt::format_int(limits.entries).c_str()});
+      call.effect({"XCFGSET", call.args[1], "IDMP-DURATION", fmt::format_int(limits.seconds).c_str(), "IDMP-MAXSIZE",
+                   fmt::format_int(limits.entries).c_str()}));
 }
 
 void xidmprecord(Call& call) {

@@ -87,7 +87,7 @@ void propagate_ids(Call& call, std::initializer_list<std::string_view> command, 
   for (const StreamId id : ids) texts.emplace_back(std::string_view(id.text()));
   std::vector<std::string_view> words(command);
   words.insert(words.end(), texts.begin(), texts.end());
-  call.node.effects().push(call.db(), words);
+  call.node.effects().push(call.effect(words));
 }
 
 }  // namespace holdfast::node

@@ -45,7 +45,7 @@ size_t tell_and_trim_acked(Call& call, const StreamAddOptions& options, StreamOb
   words.emplace_back(text);
   const auto fields = call.args.subspan(options.id_argument + 1);
   words.insert(words.end(), fields.begin(), fields.end());
-  call.node.effects().push(call.db(), words);
+  call.node.effects().push(call.effect(words));
   call.no_propagation();
   return trim_with_references(call, call.args[1], stream, options.trim, options.references);
 }

@@ -248,12 +248,12 @@ void propagate_pairs(Call& call, std::span<const std::string_view> pairs, const 
   if (!options.unit && !options.keep_ttl) {
     std::vector<std::string_view> words{"MSET"};
     words.insert(words.end(), pairs.begin(), pairs.end());
-    return effects.push(call.db(), words);
+    return effects.push(call.effect(words));
   }
   const fmt::format_int expiry(expires_ms);
   for (size_t i = 0; i < pairs.size(); i += 2) {
-    options.unit ? effects.push(call.db(), {"SET", pairs[i], pairs[i + 1], "PXAT", expiry.c_str()})
-                 : effects.push(call.db(), {"SET", pairs[i], pairs[i + 1], "KEEPTTL"});
+    options.unit ? effects.push(call.effect({"SET", pairs[i], pairs[i + 1], "PXAT", expiry.c_str()}))
+                 : effects.push(call.effect({"SET", pairs[i], pairs[i + 1], "KEEPTTL"}));
   }
 }
 

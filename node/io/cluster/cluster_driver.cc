@@ -16,7 +16,6 @@
 namespace holdfast::node {
 
 using cluster::Actions;
-using cluster::Effect;
 using cluster::LinkId;
 
 namespace {
@@ -28,7 +27,7 @@ constexpr size_t kMaxKeptBackBytes = size_t{64} << 20;
 void flush(Node& node) {
   node.keys().flush(-1, Keyspace::Free::lazily);
   constexpr std::string_view kFlushAll[] = {"FLUSHALL"};
-  node.effects().push_always(0, kFlushAll);
+  node.effects().push_always({0, kFlushAll});
   node.pass_on_removals();
   node.role_control().flushed_all();
   node.persistence().flushed_all();
@@ -296,8 +295,8 @@ void ClusterDriver::break_links(std::set<LinkId> links) {
 }
 
 // A message shows this node's votes, epochs and slots, so it must not overtake a save of these.
-void ClusterDriver::carry_out(std::vector<Effect>& effects) {
-  for (Effect& effect : effects) {
+void ClusterDriver::carry_out(std::vector<cluster::Effect>& effects) {
+  for (cluster::Effect& effect : effects) {
     if (const auto* connect = std::get_if<cluster::ConnectLink>(&effect)) {
       bus_.connect(connect->link, connect->ip, connect->port);
     } else if (const auto* close = std::get_if<cluster::CloseLink>(&effect)) {

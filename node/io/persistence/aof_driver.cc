@@ -125,8 +125,8 @@ void AofDriver::update_connection() {
 
 // --- Appending and syncing ---
 
-void AofDriver::feed(int db, std::span<const std::string_view> argv) {
-  file_.feed(db, argv);
+void AofDriver::feed(const Effect& effect) {
+  file_.feed(effect);
   context_.node->server().request_turn_end();
 }
 

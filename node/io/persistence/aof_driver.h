@@ -31,7 +31,7 @@ class AofDriver final : public EffectSink {
   void suspend();
   void resume();
 
-  void feed(int db, std::span<const std::string_view> argv) override;
+  void feed(const Effect& effect) override;
   void flush();      // call it at the end of each turn of the event loop
   void sync_soon();  // makes this turn's flush() sync, whatever appendfsync says
   // Makes replies to writes wait for the disk, whatever appendfsync says.

@@ -25,7 +25,7 @@ void Member::feed(int db, std::span<const std::string_view> argv, std::optional<
   std::string encoded;
   resp::Writer(encoded).command(argv);
   const int64_t begin = stream_.offset();
-  stream_.feed(db, argv);
+  stream_.feed({db, argv});
   const int64_t command = stream_.offset() - static_cast<int64_t>(encoded.size());
   bool sound = true;
   if (before && command > begin) sound = world_.history().write(stream_.id(), command, *before);  // behind a SELECT

@@ -27,8 +27,8 @@ class HeldLog final : public EffectSink {
     int db;
     std::vector<std::string> words;
   };
-  void feed(int db, std::span<const std::string_view> argv) override {
-    records.push_back({db, {argv.begin(), argv.end()}});
+  void feed(const Effect& effect) override {
+    records.push_back({effect.db, {effect.argv.begin(), effect.argv.end()}});
     server->request_turn_end();
   }
   std::vector<Record> records;

@@ -21,9 +21,9 @@ namespace holdfast::node::testing {
 
 class FakeSink final : public EffectSink {
  public:
-  void feed(int db, std::span<const std::string_view> argv) override {
-    std::string line = std::to_string(db) + ":";
-    for (const auto word : argv) line += " " + std::string(word);
+  void feed(const Effect& effect) override {
+    std::string line = std::to_string(effect.db) + ":";
+    for (const auto word : effect.argv) line += " " + std::string(word);
     lines.push_back(line);
   }
   bool listening() const override { return !deaf; }

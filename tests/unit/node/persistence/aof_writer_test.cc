@@ -93,8 +93,8 @@ TEST_F(AofWriterTest, WritesLongValuesFromWhereTheyLie) {
     for (const char letter : {'a', 'b'}) {
       const memory::MutableText value(std::string(5 << 20, letter));
       const std::string_view words[] = {"SET", "k", std::as_const(value)}, next[] = {"GET", "k"};
-      writer_->feed(-1, words);
-      writer_->feed(-1, next);
+      writer_->feed({Effect::kNoDb, words});
+      writer_->feed({Effect::kNoDb, next});
       EXPECT_LT(writer_->buffered_bytes(), 1U << 20);
       aof::append_command(expected, words);
       aof::append_command(expected, next);
@@ -113,7 +113,7 @@ TEST_F(AofWriterTest, NotesItsPlaceInTheStreamWhereBothGrowApart) {
     const size_t before = fs_.content("log").size();
     stream.append(others, 'x');  // what the log does not have
     const std::string_view set[] = {"SET", "k", value};
-    writer_->feed(-1, set);
+    writer_->feed({Effect::kNoDb, set});
     aof::append_command(stream, set);
     EXPECT_TRUE(writer_->has_news());
     writer_->note_place({{static_cast<int64_t>(stream.size()), 0}});
@@ -409,7 +409,7 @@ TEST_F(AofWriterTest, AWriteThatOnlyNeedsTheProcessorIsWaitedFor) {
   fs_.set_append_hook([](const std::string&) { be_slow_and_awake(); });
   const memory::MutableText value(std::string(5 << 20, 'a'));
   const std::string_view words[] = {"SET", "k", std::as_const(value)};
-  writer_->feed(-1, words);
+  writer_->feed({Effect::kNoDb, words});
   clock_.advance(Seconds(1));
   writer_->flush();
   EXPECT_EQ(fs_.content("log").size(), writer_->appended_offset()) << "a long value";

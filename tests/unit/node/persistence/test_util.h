@@ -57,7 +57,7 @@ inline std::string command(std::initializer_list<std::string_view> argv) {
 }
 
 inline void feed(EffectSink& sink, int db, std::initializer_list<std::string_view> argv) {
-  sink.feed(db, std::vector<std::string_view>(argv));
+  sink.feed({db, std::vector<std::string_view>(argv)});
 }
 
 using test::eventually;

@@ -11,7 +11,7 @@ namespace {
 
 void write(ReplicationLog& log) {
   const std::string_view argv[] = {"SET", "key", "value"};
-  log.feed(0, argv);
+  log.feed({0, argv});
 }
 
 // A primary with a replica, and that replica, at one offset of history `a`.

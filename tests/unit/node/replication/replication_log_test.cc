@@ -23,7 +23,7 @@ std::string stream_text(const ReplicationLog& log) {
 
 void set(ReplicationLog& log, int db, std::string_view key) {
   const std::string_view argv[] = {"SET", key, "v"};
-  log.feed(db, argv);
+  log.feed({db, argv});
 }
 
 constexpr std::string_view kSelect0 = "*2\r\n$6\r\nSELECT\r\n$1\r\n0\r\n";
@@ -51,7 +51,7 @@ TEST(ReplicationLog, WritesSelectOnlyWhereTheDatabaseChanges) {
   set(log, 0, "a");
   set(log, 0, "b");
   const std::string_view multi[] = {"MULTI"};
-  log.feed(-1, multi);
+  log.feed({Effect::kNoDb, multi});
   set(log, 10, "c");
   log.feed_ping();
   set(log, 10, "d");

@@ -68,11 +68,11 @@ class ReplicationTestNode final : public server::RequestHandler, public node::Re
   void set(int db, std::string_view key, std::string_view value) {
     data.put(db, std::string(key), std::string(value));
     const std::string_view argv[] = {"SET", key, value};
-    replication_.stream().feed(db, argv);
+    replication_.stream().feed({db, argv});
   }
   void feed_bare(std::string_view name) {
     const std::string_view argv[] = {name};
-    replication_.stream().feed(-1, argv);
+    replication_.stream().feed({node::Effect::kNoDb, argv});
   }
 
   server::Outcome handle(server::Session& session, std::span<const std::string_view> args) override {
