@@ -113,7 +113,7 @@ void Connection::count_input(size_t bytes) {
 void Connection::read_ahead(ReadAhead& ahead) {
   ahead.received = {.status = net::IoStatus::wants_read};
   ahead.requests = 0;
-  ahead.number = kAlone;
+  ahead.number = RequestHandler::kAlone;
   if (closing || read_far_enough()) return;
   ahead.received = input_.receive(stream_);
   if (ahead.received.count > 0 && !suspended) ahead.requests = parse_batch(ahead.parsed).count;
@@ -176,9 +176,9 @@ RequestInput::Batch Connection::parse_batch(std::span<ParsedRequest> parsed) {
 bool Connection::execute(std::span<const ParsedRequest> parsed) {
   if (parsed.size() > 1) return execute_pipeline(parsed);
   if (input_.long_texts().empty()) [[likely]]
-    return execute_one(parsed.front(), kAlone);
+    return execute_one(parsed.front(), RequestHandler::kAlone);
   const memory::TextOffer offer(input_.long_texts());
-  return execute_one(parsed.front(), kAlone);
+  return execute_one(parsed.front(), RequestHandler::kAlone);
 }
 
 [[gnu::always_inline]] inline bool Connection::execute_one(const ParsedRequest& parsed, size_t number) {
@@ -222,9 +222,7 @@ bool Connection::handle_request(std::span<const std::string_view> args, size_t n
   const size_t output_before = output_.size();
   const ReplyMode mode_before = reply_mode;
   in_request_ = true;
-  RequestHandler& handler = server_.handler();
-  const Outcome outcome =
-      number == kAlone ? handler.handle(*this, args) : handler.handle_prefetched(*this, args, number);
+  const Outcome outcome = server_.handler().handle(*this, args, number);
   in_request_ = false;
   if (listed.to_close) turn_.request_end();  // a turn that ended meanwhile could not close it
   if (outcome == Outcome::retry_later) {

@@ -22,14 +22,11 @@ class Turn;
 
 class Connection final : public Session, private net::StreamEvents {
  public:
-  // The number of a request that the handler has not prefetched.
-  static constexpr size_t kAlone = SIZE_MAX;
-
   // Requests that are received and parsed ahead of their execution, in a group with other clients.
   struct ReadAhead {
     net::Transfer received;
-    size_t requests = 0;     // in `parsed`
-    size_t number = kAlone;  // of its only request, in the prefetched group
+    size_t requests = 0;                     // in `parsed`
+    size_t number = RequestHandler::kAlone;  // of its only request, in the prefetched group
     std::array<ParsedRequest, RequestInput::kBatch> parsed;
   };
 
@@ -124,8 +121,8 @@ class Connection final : public Session, private net::StreamEvents {
   bool execute_one(const ParsedRequest& parsed, size_t number);
   void refuse_input();
   void start_tls();
-  // `number` is the request's place among those prefetched, or kAlone. Returns false if it must be handed over again
-  // later.
+  // `number` is the request's place among those prefetched (RequestHandler::handle()). Returns false if it must be
+  // handed over again later.
   bool handle_request(std::span<const std::string_view> args, size_t number);
   void apply_reply_mode(ReplyMode before, size_t output_before);
   void finish_batch();

@@ -19,59 +19,45 @@ enum class Outcome : uint8_t {
 
 class RequestHandler {
  public:
+  static constexpr size_t kMaxPrefetched = 32;
+  static constexpr size_t kAlone = kMaxPrefetched;  // the number of a request that has not been prefetched
+
   virtual ~RequestHandler() = default;
-  // `args` has at least one element; the views are valid during the call.
-  virtual Outcome handle(Session& session, std::span<const std::string_view> args) = 0;
-  // Prefetches what these requests will touch (kMaxPrefetched at most): a pipeline, or one request each of several
-  // clients. handle_prefetched() gets them next, in this order and with their number, unless one of them stops its
-  // client. Must change nothing. If one of them lets other clients be served meanwhile, other requests are prefetched
-  // before the rest is handled.
+  // `args` has at least one element; the views are valid during the call. `number` is the request's position in the
+  // batch that prefetch() has received, or kAlone.
+  virtual Outcome handle(Session& session, std::span<const std::string_view> args, size_t number) = 0;
+  // Prefetches the memory that these requests will touch (kMaxPrefetched at most): a pipeline, or one request each of
+  // several clients. handle() gets them next, in this order, unless one of them stops its client. Must change nothing.
+  // If one of them lets other clients be served meanwhile, other batches are prefetched before the rest is handled.
   struct Upcoming {
     Session* session;
     std::span<const std::string_view> args;
   };
-  static constexpr size_t kMaxPrefetched = 32;
-  virtual void prefetch(std::span<const Upcoming> requests) { (void)requests; }
-  virtual Outcome handle_prefetched(Session& session, std::span<const std::string_view> args, size_t number) {
-    (void)number;
-    return handle(session, args);
-  }
-  // Called when a client has gone; `session` is destroyed soon after.
-  virtual void closed(Session& session) { (void)session; }
+  virtual void prefetch(std::span<const Upcoming>) {}
+  // Called when a client has gone; its session is destroyed soon after.
+  virtual void closed(Session&) {}
   // Fields of HELLO's reply. An empty role or zone leaves the field out.
   virtual std::string_view mode() const { return "standalone"; }
   virtual std::string_view role() const { return ""; }
   virtual std::string_view availability_zone() const { return ""; }
   // Called when CLIENT TRACKING has set session.tracking, or changed it, and before it is taken away. closed() ends it
   // as well.
-  virtual void tracking_set(Session& session) { (void)session; }
-  virtual void tracking_ends(Session& session) { (void)session; }
+  virtual void tracking_set(Session&) {}
+  virtual void tracking_ends(Session&) {}
   // Resets what the binary keeps for the client beside the session (RESET).
-  virtual void reset(Session& session) { (void)session; }
+  virtual void reset(Session&) {}
   // Ends a blocking command as its timeout would, or with an error (CLIENT UNBLOCK). Returns false if the client is in
   // none.
-  virtual bool unblock(Session& session, bool with_error) {
-    (void)session, (void)with_error;
-    return false;
-  }
+  virtual bool unblock(Session&, bool /*with_error*/) { return false; }
   // Returns the link to the primary, which is listed as a client though it is not a connection of the server; null if
   // it is down.
   virtual Session* primary_link() { return nullptr; }
   // Drops that link, which then reconnects. Returns false if there is none.
   virtual bool kill_primary_link() { return false; }
   // For CLIENT LIST: the number of commands queued in MULTI, or -1; of keys that WATCH observes; further flag letters.
-  virtual int64_t queued_commands(const Session& session) const {
-    (void)session;
-    return -1;
-  }
-  virtual size_t watched_keys(const Session& session) const {
-    (void)session;
-    return 0;
-  }
-  virtual std::string client_flags(const Session& session) const {
-    (void)session;
-    return "";
-  }
+  virtual int64_t queued_commands(const Session&) const { return -1; }
+  virtual size_t watched_keys(const Session&) const { return 0; }
+  virtual std::string client_flags(const Session&) const { return ""; }
 };
 
 }  // namespace holdfast::server

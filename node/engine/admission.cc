@@ -34,8 +34,9 @@ constexpr std::string_view kIsolated =
 
 }  // namespace
 
-bool Admission::find_unhindered(const server::Session& session, const command::CommandInfo& command) const {
-  const uint64_t flags = command.spec->flags;
+bool Admission::unhindered(const Request& request) const {
+  const server::Session& session = request.session;
+  const uint64_t flags = request.flags;
   if (!session.authenticated || server::restricted(session) || node_.loading() ||
       node_.server().paused() != server::Server::Pause::none || node_.is_replica() || node_.in_transaction() ||
       (flags & command::kProtected) != 0 || (session.protocol() == 2 && session.subscribed())) {
@@ -81,10 +82,8 @@ std::optional<std::string> Admission::refusal(const Request& request) {
   if (auto refused = refusal_by_user(request, in_multi)) return refused;
   if (request.from == From::queue) return std::nullopt;
   if (client) {
-    auto redirected = node_.redirections() == nullptr ? redirection(request)
-                                                      : node_.redirections()->refusal(request.session, request.command,
-                                                                                      request.flags, request.args);
-    if (redirected) return redirected;
+    const Redirections* cluster = node_.redirections();
+    if (auto redirected = cluster == nullptr ? redirection(request) : cluster->refusal(request)) return redirected;
   }
   const bool takes_memory = needs_memory(request, in_multi);
   if (config.max_memory_bytes != 0 && (client || takes_memory)) node_.evictor().make_room();
@@ -114,7 +113,7 @@ bool Admission::shows_unconfirmed(const Request& request) const {
   const server::ReplyGate& gate = node_.server().gate();
   if (!gate.holding()) return false;
   if (request.command.spec->has(command::kRunsTransaction)) return (request.flags & command::kReadonly) != 0;
-  return ExecutionUnit::dependence_of(node_, request.session.db, *request.command.spec, request.args) > gate.released();
+  return ExecutionUnit::dependence_of(node_, request) > gate.released();
 }
 
 std::optional<std::string> Admission::refusal_by_row(const Request& request, bool in_multi) const {
@@ -201,13 +200,14 @@ bool Admission::needs_memory(const Request& request, bool in_multi) {
   return (request.flags & command::kDenyOom) != 0 || (in_multi && !request.command.spec->has(command::kNeverQueued));
 }
 
-bool Admission::paused(const server::Session& session, uint64_t flags, std::span<const std::string_view> args) const {
-  const bool may_change = (flags & (command::kWrite | command::kMayReplicate)) != 0;
+bool Admission::paused(const Request& request) const {
+  const auto args = request.args;
+  const bool may_change = (request.flags & (command::kWrite | command::kMayReplicate)) != 0;
   switch (node_.server().paused()) {
     case server::Server::Pause::none:
       return false;
     case server::Server::Pause::all:
-      return session.type != server::ClientType::replica;
+      return request.session.type != server::ClientType::replica;
     case server::Server::Pause::data: {
       // The order that ends this pause comes behind the sentinel's hellos.
       const bool hello = args.size() == 3 && iequals(args[0], "publish") && args[1] == kHelloChannel;
@@ -217,52 +217,43 @@ bool Admission::paused(const server::Session& session, uint64_t flags, std::span
     case server::Server::Pause::writes:
       break;
   }
-  return session.type != server::ClientType::replica && may_change;
+  return request.session.type != server::ClientType::replica && may_change;
 }
 
-std::optional<std::string> Admission::refusal_to_start(const Call& call, const scripting::ScriptFlags& declared,
+std::optional<std::string> Admission::refusal_to_start(Request request, const scripting::ScriptFlags& declared,
                                                        bool read_only) {
   if (declared.no_cluster && node_.redirections() != nullptr) {
     return "ERR Can not run script on cluster, 'no-cluster' flag is set.";
   }
-  uint64_t flags = 0;
-  if (declared.allow_stale) flags |= command::kStale;
-  if (declared.declared && !declared.no_writes) flags |= command::kWrite;
-  if (declared.declared && !declared.needs_no_memory()) flags |= command::kDenyOom;
-  return refusal({.from = Request::From::script_start,
-                  .session = call.session,
-                  .command = call.command,
-                  .flags = flags,
-                  .args = call.args,
-                  .read_only = read_only});
+  request.from = Request::From::script_start;
+  request.read_only = read_only;
+  request.flags = 0;
+  if (declared.allow_stale) request.flags |= command::kStale;
+  if (declared.declared && !declared.no_writes) request.flags |= command::kWrite;
+  if (declared.declared && !declared.needs_no_memory()) request.flags |= command::kDenyOom;
+  return refusal(request);
 }
 
-std::optional<std::string> Admission::script_refusal(ScriptRights& rights, const server::Session& caller,
-                                                     command::CommandInfo* command,
+std::optional<std::string> Admission::script_refusal(ScriptRights& rights, server::Session& caller,
+                                                     CommandTable::Entry* command,
                                                      std::span<const std::string_view> args) {
   std::optional<std::string> refused;
+  command::CommandInfo* rejected = command;
   if (command != nullptr) {
-    uint64_t flags = command->spec->flags;
-    if (rights.has_written) flags &= ~uint64_t{command::kWrite | command::kDenyOom};
-    if (rights.allow_oom) flags &= ~uint64_t{command::kDenyOom};
-    refused = refusal({.from = Request::From::script,
-                       .session = caller,
-                       .command = *command,
-                       .flags = flags,
-                       .args = args,
-                       .read_only = rights.read_only});
-    if (!refused && node_.redirections() != nullptr) {
-      refused = node_.redirections()->refusal_in_script(rights, caller, *command, args);
-    }
+    Request request(caller, args, *command, Origin::client, Request::From::script);
+    request.read_only = rights.read_only;
+    if (rights.has_written) request.flags &= ~uint64_t{command::kWrite | command::kDenyOom};
+    if (rights.allow_oom) request.flags &= ~uint64_t{command::kDenyOom};
+    refused = refusal(request);
+    if (!refused && node_.redirections() != nullptr) refused = node_.redirections()->refusal_in_script(rights, request);
+  } else if (const auto error = node_.table().lookup_error(args); error.reason == command::LookupError::Reason::arity) {
+    refused = "ERR Wrong number of args calling Redis command from script";
+    rejected = error.command;
   } else {
-    const command::LookupError error = node_.lookup_error(args);
-    const bool known = error.reason == command::LookupError::Reason::arity;
-    refused = known ? "ERR Wrong number of args calling Redis command from script"
-                    : "ERR Unknown Redis command called from script";
-    if (known) command = error.command;
+    refused = "ERR Unknown Redis command called from script";
   }
   if (refused) {
-    if (command != nullptr) ++command->stats.rejected;
+    if (rejected != nullptr) ++rejected->stats.rejected;
     node_.statistics().count_error("-" + *refused);
   } else if (command->spec->has(command::kWrite)) {
     rights.has_written = true;

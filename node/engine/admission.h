@@ -8,15 +8,13 @@
 #include <string>
 #include <string_view>
 
-#include "common/command/command_table.h"
-#include "common/session/session.h"
+#include "node/engine/request.h"
 #include "node/replication/write_status.h"
 #include "node/scripting/script_flags.h"
 
 namespace holdfast::node {
 
 class Node;
-struct Call;
 
 inline constexpr std::string_view kLoadingError = "LOADING Redis is loading the dataset in memory";
 
@@ -34,46 +32,23 @@ class Admission {
  public:
   explicit Admission(Node& node) : node_(node) {}
 
-  // Returns true if neither refusal() nor a pause can hold this command of a client back. This is the usual case, and
-  // takes a few comparisons.
-  bool unhindered(const server::Session& session, const command::CommandInfo& command) {
-    return unhindered_ = find_unhindered(session, command);
-  }
-  // Returns the last result of unhindered().
-  bool was_unhindered() const { return unhindered_; }
-
   // Returns whether this node accepts writes now. Memory counts as of the last Evictor::make_room().
   WriteStatus write_status() const;
-
-  // A command that somebody wants to run.
-  struct Request {
-    enum class From : uint8_t {
-      client,
-      queue,   // of a transaction: EXEC, which has been judged by the flags of all its commands, is about to run it
-      script,  // a running script calls it
-      script_start,  // the command that runs a script, judged once more by what the script declares
-    };
-    From from = From::client;
-    const server::Session& session;
-    const command::CommandInfo& command;
-    // The row's flags, as far as they apply: a script that has begun to write needs no leave for it. For EXEC, those of
-    // all its commands.
-    uint64_t flags = 0;
-    std::span<const std::string_view> args;
-    bool read_only = false;  // the script may not write
-  };
+  // Returns true if neither refusal() nor a pause can hold this request of a client back. This is the usual case, and
+  // takes a few comparisons.
+  bool unhindered(const Request& request) const;
   // Returns why the command is refused, or nullopt if it may run. May evict keys.
   std::optional<std::string> refusal(const Request& request);
   // Returns whether a pause holds this request back. It must then be tried again when the pause has ended.
-  bool paused(const server::Session& session, uint64_t flags, std::span<const std::string_view> args) const;
+  bool paused(const Request& request) const;
 
   // Returns why a script may not call this command, or nullopt if it may. `command` is the result of Node::look_up(),
   // which may be null; `caller` is the client that the script runs for. Counts a refusal.
-  std::optional<std::string> script_refusal(ScriptRights& rights, const server::Session& caller,
-                                            command::CommandInfo* command, std::span<const std::string_view> args);
-  // Returns why the script that `call` names may not start, or nullopt if it may, judging by the flags that it declares.
+  std::optional<std::string> script_refusal(ScriptRights& rights, server::Session& caller, CommandTable::Entry* command,
+                                            std::span<const std::string_view> args);
+  // Returns why the script that this request names may not start, or nullopt if it may, judging by the flags that it declares.
   // `read_only`: EVAL_RO, FCALL_RO.
-  std::optional<std::string> refusal_to_start(const Call& call, const scripting::ScriptFlags& declared, bool read_only);
+  std::optional<std::string> refusal_to_start(Request request, const scripting::ScriptFlags& declared, bool read_only);
   // Sets the error that clients get while a script runs for long, unless the command's row has kAllowBusy. Empty if no
   // script does.
   void set_busy(std::string error) { busy_ = std::move(error); }
@@ -93,10 +68,7 @@ class Admission {
   // Returns whether this request is refused while memory is full.
   static bool needs_memory(const Request& request, bool in_multi);
 
-  bool find_unhindered(const server::Session& session, const command::CommandInfo& command) const;
-
   Node& node_;
-  bool unhindered_ = false;
   std::string busy_;
 };
 

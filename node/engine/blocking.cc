@@ -119,11 +119,8 @@ void Blocking::try_again(uint64_t client, std::string_view key) {
   CommandTable::Entry* command = node_.look_up(args);
   if (command == nullptr) return end_wait(*session, "ERR command not available");  // renamed since
   node_.server().refresh_now();
-  bool served = false;
-  {
-    ExecutionUnit unit(node_, *session, Origin::client);
-    served = unit.run_woken(args, *command, key);
-  }
+  const Request request(*session, args, *command, Origin::client);
+  const bool served = ExecutionUnit(node_, request).run(request, &key);
   if (!served) return session->output_ready();
   forget(client);
   session->go_on();
@@ -194,9 +191,9 @@ void Blocking::end_redirected() {
     server::Session* session = waiting_session(id);
     if (session == nullptr) continue;
     clients_.find(id)->command.views(args);
-    const CommandTable::Entry* command = node_.look_up(args);
+    CommandTable::Entry* command = node_.look_up(args);
     if (command == nullptr) continue;
-    if (const auto refused = node_.redirections()->refusal_to_wait(*session, *command, args)) {
+    if (const auto refused = node_.redirections()->refusal_to_wait({*session, args, *command, Origin::client})) {
       end_wait(*session, *refused);
     }
   }

@@ -2,9 +2,9 @@
 //
 // Executor thread only; lives for the duration of the command. args[0] is the command's name as the client wrote it.
 // Each command of a transaction has a Call of its own. A handler replies exactly once (later, if it calls
-// Blocking::block()), and changes data through `keys` only. If data has changed, the log and the replicas get the
+// Blocking::block()), and changes data through `keys` only. If data has changed, the AOF and the replicas get the
 // command as it came, unless the handler says otherwise:
-//   rewrite(...)       these words instead (a relative expiry made absolute);
+//   rewrite(...)       these arguments instead (a relative expiry made absolute);
 //   no_propagation()   nothing (the effects were fed in another way);
 //   force_propagation() even without a change (FLUSHALL of nothing; PUBLISH, to replicas only).
 #pragma once
@@ -23,6 +23,7 @@
 #include "common/resp/writer.h"
 #include "common/session/session.h"
 #include "node/engine/effects.h"
+#include "node/engine/request.h"
 #include "node/keyspace/keyspace.h"
 #include "node/options/notify_events.h"
 
@@ -30,21 +31,18 @@ namespace holdfast::node {
 
 class Node;
 
-// Where a command comes from: a client; the primary's stream (never refused, passed on to our own log and replicas);
-// the replay of a log (never refused, not passed on).
-enum class Origin : uint8_t { client, primary, log };
-
 struct Call : server::CommandContext {
-  Call(Node& node, server::Server& server, Keyspace& keys, server::Session& session,
-       std::span<const std::string_view> args, const command::CommandInfo& command, Origin origin)
-      : CommandContext{server, session, args, session.reply()},
+  Call(Node& node, server::Server& server, Keyspace& keys, const Request& request)
+      : CommandContext{server, request.session, request.args, request.session.reply()},
         node(node),
         keys(keys),
-        command(command),
-        origin(origin) {}
+        request(request),
+        command(request.command),
+        origin(request.origin) {}
 
   Node& node;
   Keyspace& keys;
+  const Request& request;
   const command::CommandInfo& command;  // `name` is the full one: "config|get"
   Origin origin;
   bool in_exec = false;       // one of a transaction's or a script's commands
@@ -62,7 +60,7 @@ struct Call : server::CommandContext {
   Effect effect(std::span<const std::string_view> argv) const { return {db(), argv}; }
   Effect effect(std::initializer_list<std::string_view> argv) const { return effect(std::span(argv)); }
 
-  // Copies the words, but for arguments of this command, which may be long.
+  // Copies `argv`, except for this command's own arguments, which may be long.
   void rewrite(std::span<const std::string_view> argv);
   void rewrite(std::initializer_list<std::string_view> argv) { rewrite(std::span(argv.begin(), argv.size())); }
   void rewrite(const std::vector<std::string>& argv) {
@@ -97,7 +95,6 @@ struct Call : server::CommandContext {
   std::unique_ptr<char[]> copied_;   // else
 };
 
-using CommandTable = command::CommandTable<Call>;
 using CommandRow = command::CommandRow<Call>;
 
 }  // namespace holdfast::node

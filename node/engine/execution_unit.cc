@@ -34,11 +34,13 @@ void ExecutionUnit::open_keyspace(Node& node, Origin origin) {
   open_keyspace(node, mode, client && replica);
 }
 
-bool ExecutionUnit::execute(std::span<const std::string_view> args, Command& command,
-                            const std::string_view* woken_by) {
+bool ExecutionUnit::run(const Request& request, const std::string_view* woken_by) {
   server::Server& server = node_.server();
+  server::Session& session = request.session;
+  CommandTable::Entry& command = request.command;
   Keyspace& keys = node_.keys();
-  Call call(node_, server, keys, session_, args, command, origin_);
+  const KeyScope scope(request.context);
+  Call call(node_, server, keys, request);
   call.in_exec = container_ != nullptr;
   if (woken_by != nullptr) {
     call.woken = call.monitored = true;
@@ -47,16 +49,10 @@ bool ExecutionUnit::execute(std::span<const std::string_view> args, Command& com
   const Instant start = server.now();
   const size_t reply_begin = call.reply.buffer().size();
   const int64_t changes = keys.changes();
-  keys.set_marking(!session_.no_touch);
-  const bool tracking = node_.invalidations().on();
-  if (tracking && command.spec->has(command::kWrite)) [[unlikely]]
-    node_.invalidations().set_author(session_.id);
-  const bool was_replying = std::exchange(session_.replying, true);
+  const bool was_replying = std::exchange(session.replying, true);
   command.handler(call);
-  session_.replying = was_replying;
-  if (tracking) [[unlikely]]
-    node_.invalidations().set_author(Broadcasts::kNobody);
-  if (session_.tracking != nullptr) [[unlikely]]
+  session.replying = was_replying;
+  if (session.tracking != nullptr) [[unlikely]]
     note_tracked(call);
   changed_ = keys.changes() != changes;
   if (call.blocked) {
@@ -65,15 +61,15 @@ bool ExecutionUnit::execute(std::span<const std::string_view> args, Command& com
     return false;
   }
   if (changed_ && command.spec->has(command::kWrite)) {
-    session_.write_unanswered = true;
+    session.write_unanswered = true;
     if (container_ != nullptr) container_->session.write_unanswered = true;
   }
   if (changed_ || call.propagation == Call::Propagation::forced) propagate(call);
   if (command.spec->has(command::kArbitraryKeys)) wrap_ = Effects::Wrap::none;
   if (server.gate().holding()) note_dependence(call);
-  if (origin_ == Origin::log) return true;
+  if (call.origin == Origin::log) return true;
   node_.statistics().executed(call, command, server.refresh_now() - start, reply_begin);
-  if (call.woken) session_.answered_late(reply_begin);
+  if (call.woken) session.answered_late(reply_begin);
   node_.monitors().feed(call);
   return true;
 }
@@ -82,20 +78,20 @@ void ExecutionUnit::note_tracked(const Call& call) {
   const command::CommandInfo& command = call.command;
   constexpr uint32_t kRunsAny = command::kRunsScript | command::kRunsFunction;
   if (command.spec->has(command::kReadonly) && !command.spec->has(kRunsAny)) {
-    node_.invalidations().note_read(session_, *command.spec, call.args);
+    node_.invalidations().note_read(call.session, *command.spec, call.args);
     // What a script returns may depend on all its keys, once it has read any.
     if (container_ != nullptr && container_->command.spec->has(kRunsAny)) {
-      node_.invalidations().note_read(session_, *container_->command.spec, container_->args);
+      node_.invalidations().note_read(call.session, *container_->command.spec, container_->args);
     }
   }
   // The client still has to get what it reads by a command that waits.
-  const bool reads_later = call.blocked && session_.tracking->mode == server::ClientTracking::Mode::opt_in;
-  if (container_ == nullptr && !reads_later) node_.end_caching(session_, &command);
+  const bool reads_later = call.blocked && call.session.tracking->mode == server::ClientTracking::Mode::opt_in;
+  if (container_ == nullptr && !reads_later) node_.end_caching(call.session, &command);
 }
 
 void ExecutionUnit::note_dependence(const Call& call) {
   reply_dependence_ = std::max(reply_dependence_, dependence(call));
-  if (container_ == nullptr && origin_ == Origin::client && !call.woken) {
+  if (container_ == nullptr && call.origin == Origin::client && !call.woken) {
     node_.server().gate().depend_on(reply_dependence_);
   }
 }
@@ -103,14 +99,14 @@ void ExecutionUnit::note_dependence(const Call& call) {
 uint64_t ExecutionUnit::dependence(const Call& call) const {
   if (!node_.unsynced().on() || call.woken || changed_) return kAllThatIsLogged;
   const command::CommandSpec& spec = *call.command.spec;
-  if (!call.reply_dependence) return dependence_of(node_, call.db(), spec, call.args);
+  if (!call.reply_dependence) return dependence_of(node_, call.request);
   return std::max(*call.reply_dependence,
                   spec.has(command::kRunsFunction) ? node_.unsynced().needed_for_functions() : 0);
 }
 
 // Reads of keys that have not changed since what the gate has released, and commands that show no data, need not wait.
-uint64_t ExecutionUnit::dependence_of(const Node& node, int db, const command::CommandSpec& spec,
-                                      std::span<const std::string_view> args) {
+uint64_t ExecutionUnit::dependence_of(const Node& node, const Request& request) {
+  const command::CommandSpec& spec = request.spec();
   const UnsyncedKeys& unsynced = node.unsynced();
   constexpr uint32_t kMayShowData =
       command::kReadonly | command::kWrite | command::kMayReplicate | command::kRunsTransaction | command::kProtected;
@@ -120,18 +116,15 @@ uint64_t ExecutionUnit::dependence_of(const Node& node, int db, const command::C
   }
   if (!shows_data || spec.has(command::kPubsub) || (spec.categories & command::kConnection) != 0) return 0;
   if (!spec.has(command::kReadonly)) return kAllThatIsLogged;
-  const auto hash = [&](int at) { return node.keys().key_hash(db, args[static_cast<size_t>(at)]); };
-  using Find = command::KeyRange::Find;
-  if (spec.find_keys == nullptr && spec.keys.find == Find::range && spec.keys2.flags == 0) {
-    const command::KeyRange& range = spec.keys;
-    if (range.first == 0) return kAllThatIsLogged;  // it may read any key
-    if (range.last == range.first) return unsynced.needed(hash(range.first));
-  }
+  const auto hash = [&](int at) {
+    return node.keys().key_hash(request.session.db, request.args[static_cast<size_t>(at)]);
+  };
+  if (request.has_one_key()) return unsynced.needed(hash(spec.keys.first));
   for (const command::KeyRange& range : {spec.keys, spec.keys2, spec.keys3}) {
-    if (range.find == Find::unknown && range.flags != 0) return kAllThatIsLogged;
+    if (range.find == command::KeyRange::Find::unknown && range.flags != 0) return kAllThatIsLogged;
   }
-  const command::KeyPositions keys = command::key_positions(spec, args);
-  uint64_t needed = keys.empty() ? kAllThatIsLogged : 0;
+  const command::KeyPositions keys = request.key_positions();
+  uint64_t needed = keys.empty() ? kAllThatIsLogged : 0;  // without keys, it may read any
   if (spec.has(command::kRunsFunction)) needed = std::max(needed, unsynced.needed_for_functions());
   for (const int at : keys) needed = std::max(needed, unsynced.needed(hash(at)));
   return needed;

@@ -1,36 +1,23 @@
-// The only way to run commands, whatever their source: a client, the primary's stream, a log being replayed, a key that
-// a client has waited for, EXEC, a script.
+// The only way to run requests, whatever their source: a client, the primary, the AOF, a blocked client that is woken,
+// EXEC or a script.
 //
-// The log and the replicas get a unit whole or not at all. It begins by setting the time, which decides until its end
-// whether a key is expired; runs commands; and closes once, in its destructor: it flushes the effects (as one
-// transaction if there are several), notes the offsets of the client's writes, serves the clients that wait for keys,
-// and tells the reply gate what the reply depends on.
+// The AOF and the replicas get all effects of a unit or none. A unit begins by setting the time that decides, until its
+// end, whether a key is expired. It closes in its destructor: it flushes the effects (as one transaction if there are
+// several), records the offsets of the client's writes, sends invalidations and serves blocked clients.
 //
-//   ExecutionUnit unit(node, session, Origin::client);
-//   unit.run(args, *command);
+//   ExecutionUnit unit(node, request);
+//   unit.run(request);
 //
-// EXEC and scripts open a unit inside of the one that runs them. Such a unit only runs commands: the outermost one
-// opens and closes. Until it closes, no snapshot begins, no effects are flushed, no keys are evicted or expired, no
-// client that waits for a key is served, and the keyspace's time stands still. That also holds for requests of other
-// clients that are served during a long script (Server::serve_meanwhile). A script runs its commands like this:
-//
-//   void eval(Call& call) {
-//     call.no_propagation();                  // its commands are propagated instead
-//     ScriptRights rights{...};               // lives as long as the script runs
-//     ExecutionUnit unit(call, caller);       // `caller`: a plain session with the user and database of call.session
-//     // redis.call(args):
-//     if (auto refused = call.node.admission().script_refusal(rights, caller, args)) ...  // an error for the script
-//     unit.run(args, *call.node.look_up(args));
-//     // The reply is in caller.reply().buffer(): read it, then clear it.
-//     call.reply_dependence = unit.reply_dependence();  // at the end: a script that only read clean keys need not wait
-//   }
+// EXEC and scripts open a nested unit, which only runs requests; the outermost unit opens and closes. Until it closes,
+// no snapshot begins, no effects are flushed, no keys are evicted or expired, no blocked client is served, and the
+// keyspace's time does not advance. That also holds for requests of other clients that are served during a long script
+// (Server::serve_meanwhile). running_script.h is the example to follow.
 //
 // Executor thread only.
 #pragma once
 
 #include <algorithm>
 #include <cstdint>
-#include <span>
 #include <string_view>
 
 #include "node/engine/blocking.h"
@@ -43,23 +30,21 @@ namespace holdfast::node {
 
 class ExecutionUnit {
  public:
-  using Command = CommandTable::Entry;
-
-  // Opens a unit for a command of `session`. `unhindered`: Admission::unhindered() has returned true, so the special
-  // cases need no second check.
-  ExecutionUnit(Node& node, server::Session& session, Origin origin, bool unhindered = false)
-      : node_(node), session_(session), container_(nullptr), origin_(origin) {
+  // Opens the outermost unit for a request. `unhindered`: Admission::unhindered() has returned true, so the special cases
+  // need no second check.
+  ExecutionUnit(Node& node, const Request& request, bool unhindered = false)
+      : node_(node), request_(request), container_(nullptr) {
     if (unhindered) {
       open_keyspace(node, ExpiryMode::remove, false);
       return;
     }
-    if (origin == Origin::log) node.effects().set_enabled(false);  // they are in the log already
-    // A log that is loaded by a command of EXEC (DEBUG LOADAOF) has its own rules for what is expired.
-    if (!node.effects().held() || origin == Origin::log) open_keyspace(node, origin);
+    const bool from_aof = request.origin == Origin::log;
+    if (from_aof) node.effects().set_enabled(false);
+    // An AOF that is loaded inside EXEC (DEBUG LOADAOF) has its own rules for expired keys.
+    if (!node.effects().held() || from_aof) open_keyspace(node, request.origin);
   }
-  // Opens a unit for the commands that `container` runs in the name of `session`: the container's, or a script's own.
-  ExecutionUnit(Call& container, server::Session& session)
-      : node_(container.node), session_(session), container_(&container), origin_(container.origin) {
+  // Opens a nested unit for the requests that EXEC or a script runs.
+  explicit ExecutionUnit(Call& container) : node_(container.node), request_(container.request), container_(&container) {
     node_.effects().hold();
     // MONITOR shows a script before its commands, but EXEC after them.
     if (!container.command.spec->has(command::kRunsTransaction)) node_.monitors().feed(container);
@@ -69,25 +54,20 @@ class ExecutionUnit {
       node_.effects().release();
       return;
     }
-    if (origin_ == Origin::log) node_.effects().set_enabled(true);
+    if (request_.origin == Origin::log) node_.effects().set_enabled(true);
     close();
   }
   ExecutionUnit(const ExecutionUnit&) = delete;
   ExecutionUnit& operator=(const ExecutionUnit&) = delete;
 
-  // Runs a command that Node::look_up() has found for these arguments. The reply goes to the session.
-  void run(std::span<const std::string_view> args, Command& command) { execute(args, command, nullptr); }
-  // Does the same for a client that has waited for `key`. Returns false if the command found nothing there: it has not
-  // replied, and the client waits on.
-  bool run_woken(std::span<const std::string_view> args, Command& command, std::string_view key) {
-    return execute(args, command, &key);
-  }
+  // Runs a request and writes the reply to its session. `woken_by` is the key that has woken a blocked client. Returns
+  // false if the client is blocked now, or still is, and has no reply.
+  bool run(const Request& request, const std::string_view* woken_by = nullptr);
 
   // Returns what the replies so far depend on, as an offset of the reply gate; UINT64_MAX: all that was changed.
   uint64_t reply_dependence() const { return reply_dependence_; }
   // Returns the same for the reply of a command that changes nothing.
-  static uint64_t dependence_of(const Node& node, int db, const command::CommandSpec& spec,
-                                std::span<const std::string_view> args);
+  static uint64_t dependence_of(const Node& node, const Request& request);
 
   // Sets the keyspace's time to the server's, and how commands of this origin treat expired keys. (A unit does this by
   // itself.)
@@ -98,7 +78,6 @@ class ExecutionUnit {
     node.local_expiries().set_client_writes(client_of_replica);
     node.keys().begin(node.clock().wall_at(node.server().now()), mode);
   }
-  bool execute(std::span<const std::string_view> args, Command& command, const std::string_view* woken_by);
   // Records what a client that tracks keys has read.
   void note_tracked(const Call& call);
   void note_dependence(const Call& call);
@@ -107,17 +86,16 @@ class ExecutionUnit {
   // Does nothing for a request that is served while another unit is running.
   void close() {
     node_.effects().flush(wrap_);
-    if (changed_ && origin_ == Origin::client) node_.note_write(session_);
+    if (changed_ && request_.origin == Origin::client) node_.note_write(request_.session);
     if (node_.invalidations().any() && !node_.effects().held()) [[unlikely]]
       node_.invalidations().tell();
     node_.blocking().serve();
   }
 
   Node& node_;
-  server::Session& session_;
-  Call* const container_;  // null: not inside of another unit
-  const Origin origin_;
-  bool changed_ = false;  // the data, by the last command
+  const Request& request_;  // that the unit was opened for
+  Call* const container_;   // null: not inside of another unit
+  bool changed_ = false;    // the data, by the last command
   Effects::Wrap wrap_ = Effects::Wrap::transaction;
   uint64_t reply_dependence_ = 0;
 };

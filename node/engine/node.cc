@@ -82,86 +82,79 @@ CommandTable::Entry* Node::look_up_order(std::span<const std::string_view> args)
   return entry != nullptr && entry->spec->name == "slaveof" ? entry : nullptr;
 }
 
-server::Outcome Node::handle(server::Session& session, std::span<const std::string_view> args) {
-  // In cluster mode the key's hash is needed twice, for its slot and for the table. Is not inlined, to keep the other case
-  // short.
-  const auto execute_hashed = [this](server::Session & client, std::span<const std::string_view> words,
-                                     CommandTable::Entry & command) __attribute__((noinline)) {
-    const Prefetcher::Known known = prefetcher_->look_at(client, words, command);
-    if (!known.hashed) return execute(client, words, command, Origin::client);
-    const Prefetcher::Loan loan(keys_, client.db, words, known);
-    return execute(client, words, command, Origin::client);
-  };
-  if (CommandTable::Entry* command = look_up(args)) {
-    if (redirections_ != nullptr) [[unlikely]]
-      return execute_hashed(session, args, *command);
-    return execute(session, args, *command, Origin::client);
-  }
-  if (server::is_http_word(args[0])) return server_->refuse_http(session), server::Outcome::done;
-  reject_unknown(session, args);
-  return server::Outcome::done;
+server::Outcome Node::handle(server::Session& session, std::span<const std::string_view> args, size_t number) {
+  return dispatch(session, args, number, Origin::client);
 }
 
 void Node::prefetch(std::span<const Upcoming> requests) { prefetcher_->prefetch(requests); }
 
-server::Outcome Node::handle_prefetched(server::Session& session, std::span<const std::string_view> args,
-                                        size_t number) {
-  const Prefetcher::Known* known = prefetcher_->find(session, number);
-  if (known == nullptr) return handle(session, args);
-  if (!known->hashed) return execute(session, args, *known->command, Origin::client);
-  const Prefetcher::Loan loan(keys_, session.db, args, *known);
-  return execute(session, args, *known->command, Origin::client);
-}
-
-server::Outcome Node::execute(server::Session& session, std::span<const std::string_view> args,
-                              CommandTable::Entry& command, Origin origin) {
-  session.last_command = command.name;
+// Inlined into dispatch(), its only caller, to save every request a stack frame.
+[[gnu::always_inline]] inline server::Outcome Node::execute(Request& request) {
+  server::Session& session = request.session;
+  session.last_command = request.command.name;
   ClientState* client = session.data == nullptr ? nullptr : &ClientState::of(session);
   const bool in_multi = client != nullptr && client->transaction.open();
-  if (origin == Origin::primary && config_.max_memory_bytes != 0) evictor_->make_room();
-  if (redirections_ != nullptr && origin == Origin::client) [[unlikely]]
-    parts_.cluster->catch_up(server_->now());
-  uint64_t flags = command.spec->flags;
-  if (origin == Origin::client && (in_multi || !admission_->unhindered(session, command) ||
-                                   (redirections_ != nullptr && !redirections_->serves(session, command, args)))) {
-    flags = flags_of(session, args, command);
-    if (client != nullptr) client->begin_command();
-    if (const auto refused =
-            admission_->refusal({.session = session, .command = command, .flags = flags, .args = args})) {
-      reject(session, &command, *refused);
-      return server::Outcome::done;
+  bool unhindered = false;
+  if (request.origin == Origin::client) {
+    if (redirections_ != nullptr) [[unlikely]]
+      parts_.cluster->catch_up(server_->now());
+    unhindered = !in_multi && admission_->unhindered(request);
+    if (!unhindered || (redirections_ != nullptr && !redirections_->serves(request))) {
+      request.flags = flags_of(request);
+      if (client != nullptr) client->begin_command();
+      if (const auto refused = admission_->refusal(request)) {
+        reject(session, &request.command, *refused);
+        return server::Outcome::done;
+      }
+      if (admission_->paused(request)) {
+        server_->hold_until_unpaused(session);
+        return server::Outcome::retry_later;
+      }
     }
-    if (admission_->paused(session, flags, args)) {
-      server_->hold_until_unpaused(session);
-      return server::Outcome::retry_later;
-    }
+  } else if (request.origin == Origin::primary && config_.max_memory_bytes != 0) {
+    evictor_->make_room();
   }
-  if (in_multi && !command.spec->has(command::kNeverQueued)) {
-    client->transaction.queue(args, flags);
+  if (in_multi && !request.spec().has(command::kNeverQueued)) {
+    client->transaction.queue(request.args, request.flags);
     session.reply().simple("QUEUED");
     if (server_->gate().holding()) server_->gate().depend_on(0);
     return server::Outcome::done;
   }
-  // A client's command begins where the one before it ended, which saves a look at the clock. The code that replays a
-  // log refreshes the time now and then.
-  if (origin == Origin::primary) server_->refresh_now();
-  ExecutionUnit unit(*this, session, origin, origin == Origin::client && !in_multi && admission_->was_unhindered());
-  unit.run(args, command);
+  // A client's command begins where the previous one ended, which saves reading the clock. The AOF loader refreshes the
+  // time periodically.
+  if (request.origin == Origin::primary) server_->refresh_now();
+  ExecutionUnit(*this, request, unhindered).run(request);
   return server::Outcome::done;
 }
 
-uint64_t Node::flags_of(server::Session& session, std::span<const std::string_view> args,
-                        const CommandTable::Entry& command) {
-  uint64_t flags = command.spec->flags;
-  if (command.spec->has(command::kRunsTransaction)) {
-    // What allows a command when others are refused must hold for all of them.
+server::Outcome Node::dispatch(server::Session& session, std::span<const std::string_view> args, size_t number,
+                               Origin origin) {
+  const Prefetcher::Known& known = prefetcher_->find(session, number);
+  CommandTable::Entry* command = known.command != nullptr ? known.command : look_up(args);
+  if (command == nullptr) {
+    reject_unknown(session, args, origin);
+    return server::Outcome::done;
+  }
+  Request request(session, args, *command, origin, Request::From::client, known.hashes);
+  // In cluster mode the key's hash is needed twice, for its slot and for the table.
+  if (KnownHash& key = request.context.hashes.key; redirections_ != nullptr && key.data == nullptr) [[unlikely]] {
+    if (const size_t at = first_key_position(request.spec(), args); at != 0) key = keys_.hash_ahead(0, args[at]);
+  }
+  return execute(request);
+}
+
+uint64_t Node::flags_of(const Request& request) {
+  const command::CommandSpec& spec = request.spec();
+  uint64_t flags = spec.flags;
+  if (spec.has(command::kRunsTransaction)) {
+    // A flag that exempts a command from a refusal counts only if all queued commands have it.
     constexpr uint64_t kAllowing = command::kStale | command::kLoading;
-    const Transaction& transaction = ClientState::of(session).transaction;
+    const Transaction& transaction = ClientState::of(request.session).transaction;
     flags = ((flags | transaction.flags()) & ~kAllowing) | (flags & transaction.common_flags() & kAllowing);
   }
   scripting::ScriptFlags declared;
-  if (command.spec->has(command::kRunsScript)) declared = scripts().flags_of(args[1]);
-  if (command.spec->has(command::kRunsFunction)) declared = libraries_->flags_of(args[1]);
+  if (spec.has(command::kRunsScript)) declared = scripts().flags_of(request.args[1]);
+  if (spec.has(command::kRunsFunction)) declared = libraries_->flags_of(request.args[1]);
   if (!declared.declared) return flags;
   flags &= ~uint64_t{command::kMayReplicate};
   if (!declared.no_writes) flags |= command::kWrite;
@@ -194,21 +187,19 @@ void Node::reject(server::Session& session, command::CommandInfo* command, std::
   statistics_->counters.reject(session, command, fmt::format("EXECABORT Transaction discarded because of: {}", error));
 }
 
-void Node::reject_unknown(server::Session& session, std::span<const std::string_view> args) {
-  const command::LookupError error = lookup_error(args);
-  reject(session, error.command, command::lookup_error_text(error, args));
+void Node::reject_unknown(server::Session& session, std::span<const std::string_view> args, Origin origin) {
+  if (origin == Origin::client && server::is_http_word(args[0])) return server_->refuse_http(session);
+  const command::LookupError error = table().lookup_error(args);
+  const std::string text = command::lookup_error_text(error, args);
+  // A transaction from the primary stays open, so that its other commands are still applied.
+  if (origin == Origin::primary) return statistics_->counters.reject(session, error.command, text);
+  reject(session, error.command, text);
 }
 
-// --- Logs and the primary's stream ---
+// --- The AOF and the replication stream ---
 
 void Node::execute_from_primary(server::Session& session, std::span<const std::string_view> args) {
-  if (CommandTable::Entry* command = look_up(args)) {
-    execute(session, args, *command, Origin::primary);
-  } else {
-    // Unlike reject(), this does not end an open transaction: what can be applied of it is.
-    const command::LookupError error = lookup_error(args);
-    statistics_->counters.reject(session, error.command, command::lookup_error_text(error, args));
-  }
+  dispatch(session, args, kAlone, Origin::primary);
   check_primary_reply(session.reply().buffer(), args);
   session.reply().buffer().clear();
 }
@@ -226,28 +217,8 @@ void Node::check_primary_reply(std::string_view reply, std::span<const std::stri
   }
 }
 
-bool Node::execute_from_log(server::Session& session, std::span<const std::string_view> args) {
-  if (CommandTable::Entry* command = look_up(args)) {
-    execute(session, args, *command, Origin::log);
-  } else {
-    reject_unknown(session, args);
-  }
-  return finish_logged(session, args);
-}
-
 bool Node::execute_from_log(server::Session& session, std::span<const std::string_view> args, size_t number) {
-  const Prefetcher::Known* known = prefetcher_->find(session, number);
-  if (known == nullptr) return execute_from_log(session, args);
-  if (known->hashed) {
-    const Prefetcher::Loan loan(keys_, session.db, args, *known);
-    execute(session, args, *known->command, Origin::log);
-  } else {
-    execute(session, args, *known->command, Origin::log);
-  }
-  return finish_logged(session, args);
-}
-
-bool Node::finish_logged(server::Session& session, std::span<const std::string_view> args) {
+  dispatch(session, args, number, Origin::log);
   if (session.reply().buffer().starts_with('-')) [[unlikely]] {
     if (!take_logged_error(session.reply().buffer(), args)) return false;
   }
@@ -255,14 +226,14 @@ bool Node::finish_logged(server::Session& session, std::span<const std::string_v
   return true;
 }
 
-// Returns whether the load may go on.
+// Returns whether the load may continue.
 bool Node::take_logged_error(std::string_view reply, std::span<const std::string_view> args) {
   if (config_.panic_on_logged_errors) {
     parts_.process.panic(
         fmt::format("This server panicked sending an error to its AOF-loading-client after processing the command '{}'",
                     args[0].substr(0, 128)));
   }
-  // Nobody logs a command that has such an error, so another version has accepted it. In a script it may have come up
+  // No server writes a command with such an error to its AOF, so another version has accepted it. In a script it may have come up
   // there too: "ERR syntax error script: <digest>, on @user_script:1."
   constexpr std::array<std::string_view, 5> kOfOtherVersions = {"-ERR unknown command", "-ERR unknown subcommand",
                                                                 "-ERR wrong number of arguments", "-ERR syntax error",

@@ -94,10 +94,9 @@ class Node final : public server::RequestHandler, private KeyspaceObserver {
   const server::Server& server() const { return *server_; }
 
   // --- RequestHandler ---
-  server::Outcome handle(server::Session& session, std::span<const std::string_view> args) override;
+  server::Outcome handle(server::Session& session, std::span<const std::string_view> args,
+                         size_t number = kAlone) override;
   void prefetch(std::span<const Upcoming> requests) override;
-  server::Outcome handle_prefetched(server::Session& session, std::span<const std::string_view> args,
-                                    size_t number) override;
   void closed(server::Session& session) override;
   void tracking_set(server::Session& session) override;
   void tracking_ends(server::Session& session) override;
@@ -112,28 +111,24 @@ class Node final : public server::RequestHandler, private KeyspaceObserver {
   size_t watched_keys(const server::Session& session) const override;
   std::string client_flags(const server::Session& session) const override;
 
-  // Executes a command of the primary's stream; execute_from_log() does so for a log being replayed. The command takes
-  // a client's path, but is never refused, and its reply is dropped. `session` is a plain one that keeps the selected
-  // database and an open MULTI; reset() it for a new stream.
+  // Executes a command of the replication stream. The command takes the same path as a client's, but is never refused,
+  // and its reply is dropped. `session` is a plain one that keeps the selected database and an open MULTI; reset() it
+  // for a new stream.
   void execute_from_primary(server::Session& session, std::span<const std::string_view> args);
   // Notes a reply of that stream that is an error. Called for each command, those of a transaction included.
   void check_primary_reply(std::string_view reply, std::span<const std::string_view> args);
   // Sets the session for the primary's stream, which is listed among the clients while the link is up.
   void set_primary_session(server::Session* session) { primary_session_ = session; }
-  // Returns false if this version cannot apply the command: it does not know the command, its script or one of its
-  // options, or has no such database. Then session.reply() says why, until the caller clears it. Counts and logs other
-  // errors, which do not change what later commands do.
-  bool execute_from_log(server::Session& session, std::span<const std::string_view> args);
-  // Does the same for a command that was prefetched under this number.
-  bool execute_from_log(server::Session& session, std::span<const std::string_view> args, size_t number);
+  // Executes a command of the AOF in the same way; `number` is as for handle(). Returns false if this version cannot apply
+  // the command: it does not know the command, its script or one of its options, or has no such database. Then
+  // session.reply() says why, until the caller clears it. Other errors are counted and logged, since they do not change
+  // what later commands do.
+  bool execute_from_log(server::Session& session, std::span<const std::string_view> args, size_t number = kAlone);
 
-  // Returns the row of the command or subcommand that handles this request. If null, lookup_error() says why.
+  // Returns the row of the command or subcommand that handles this request. If null, table().lookup_error() says why.
   CommandTable::Entry* look_up(std::span<const std::string_view> args) const {
     CommandTable::Entry* entry = commands_.look_up(args);
     return entry != nullptr ? entry : look_up_order(args);
-  }
-  command::LookupError lookup_error(std::span<const std::string_view> args) const {
-    return commands_.lookup_error(args);
   }
 
   // --- What happens without a request ---
@@ -237,17 +232,17 @@ class Node final : public server::RequestHandler, private KeyspaceObserver {
   // Returns whether events are enabled that only the keyspace notices.
   bool publishes_of_keys() const { return (config_.notify_events & (kNotifyNew | kNotifyKeyMiss)) != 0; }
 
-  server::Outcome execute(server::Session& session, std::span<const std::string_view> args,
-                          CommandTable::Entry& command, Origin origin);
-  // Returns the flags by which a client's request is judged: the row's; for a script or function, with those it
-  // declares; for EXEC, with those of the commands that it will execute (Admission::Request).
-  uint64_t flags_of(server::Session& session, std::span<const std::string_view> args,
-                    const CommandTable::Entry& command);
+  // Builds the Request for these arguments and executes it.
+  server::Outcome dispatch(server::Session& session, std::span<const std::string_view> args, size_t number,
+                           Origin origin);
+  server::Outcome execute(Request& request);
+  // Returns Request::flags for a client's request: the row's, with those that a script or function declares, or with
+  // those of the commands that EXEC will execute.
+  uint64_t flags_of(const Request& request);
   // Replies with an error instead of executing the command, and makes an open transaction fail. `command` may be null.
   void reject(server::Session& session, command::CommandInfo* command, std::string_view error);
   // Does the same for a request without a matching row.
-  void reject_unknown(server::Session& session, std::span<const std::string_view> args);
-  bool finish_logged(server::Session& session, std::span<const std::string_view> args);
+  void reject_unknown(server::Session& session, std::span<const std::string_view> args, Origin origin);
   bool take_logged_error(std::string_view reply, std::span<const std::string_view> args);
   void publish_event(std::string_view event, int db, std::string_view key);
 

@@ -18,12 +18,6 @@ std::optional<ListEnd> end_of(const command::CommandSpec& spec) {
   return spec.list_side == command::ListSide::head ? ListEnd::head : ListEnd::tail;
 }
 
-// Returns the position of the key that is hashed; 0: there is none.
-size_t hashed_key(const command::CommandSpec& spec, std::span<const std::string_view> args) {
-  const auto first = static_cast<size_t>(spec.keys.first);
-  return spec.keys.find == command::KeyRange::Find::range && first < args.size() ? first : 0;
-}
-
 constexpr uint32_t kOfObjects =
     command::kList | command::kSet | command::kSortedSet | command::kHash | command::kStream;
 
@@ -33,58 +27,43 @@ constexpr uint32_t kOfObjects =
 void Prefetcher::prefetch(std::span<const Upcoming> requests) {
   uint32_t categories = 0;
   std::array<const Bucket*, server::RequestHandler::kMaxPrefetched> buckets;
-  std::string_view object_key;  // named last, by the request `object_at`
-  size_t object_at = 0;
+  const KnownHash* object_key = nullptr;  // the last key that a command for collections has named
   for (size_t i = 0; i < requests.size(); ++i) {
     const auto args = requests[i].args;
     const int db = requests[i].session->db;
     Known& known = batch_[i];
+    KnownHash& key = known.hashes.key;
     known.client = requests[i].session->id;
     known.command = args.empty() ? nullptr : table_.look_up(args);
-    known.hashed = known.element_hashed = false;
-    if (known.command == nullptr) continue;
-    const size_t first = hashed_key(*known.command->spec, args);
+    key.data = known.hashes.element.data = nullptr;
+    buckets[i] = nullptr;
+    const size_t first = known.command == nullptr ? 0 : first_key_position(*known.command->spec, args);
     if (first == 0) continue;
-    known.hashed = true;
-    known.seed = keys_.seed_mark(db);
     categories |= known.command->spec->categories;
     if ((known.command->spec->categories & kOfObjects) != 0) {
-      // Often many requests are for one large value: its key is hashed once.
-      const bool again =
-          object_key.data() != nullptr && object_key == args[first] && batch_[object_at].seed == known.seed;
-      object_key = args[first];
-      const size_t before = std::exchange(object_at, i);
-      if (again) {
-        known.hash = batch_[before].hash;
-        buckets[i] = nullptr;
+      // Many requests are often for one large value, so its key is hashed only once.
+      const KnownHash* before = std::exchange(object_key, &key);
+      if (before != nullptr && before->seed == keys_.table(db).seed().k0 &&
+          std::string_view(before->data, before->size) == args[first]) {
+        key = *before;
+        key.data = args[first].data();
         continue;
       }
     }
-    known.hash = keys_.key_hash(db, args[first]);
-    buckets[i] = keys_.prefetch_bucket(db, known.hash);
+    key = keys_.hash_ahead(db, args[first]);
+    buckets[i] = keys_.prefetch_bucket(db, key.hash);
   }
   std::array<const Entry*, server::RequestHandler::kMaxPrefetched> entries;
   std::array<size_t, server::RequestHandler::kMaxPrefetched> displaced;
   size_t count = 0;
   for (size_t i = 0; i < requests.size(); ++i) {
-    entries[i] = batch_[i].hashed ? Keyspace::prefetch_entry(buckets[i], batch_[i].hash) : nullptr;
-    if (entries[i] == nullptr && batch_[i].hashed && Dict::may_be_displaced(buckets[i])) displaced[count++] = i;
+    entries[i] = Keyspace::prefetch_entry(buckets[i], batch_[i].hashes.key.hash);
+    if (entries[i] == nullptr && Dict::may_be_displaced(buckets[i])) displaced[count++] = i;
   }
   for (const size_t i : std::span(displaced).first(count)) {
-    entries[i] = keys_.prefetch_displaced(requests[i].session->db, batch_[i].hash);
+    entries[i] = keys_.prefetch_displaced(requests[i].session->db, batch_[i].hashes.key.hash);
   }
   if ((categories & kOfObjects) != 0) prefetch_objects(requests, entries);
-}
-
-Prefetcher::Known Prefetcher::look_at(const server::Session& session, std::span<const std::string_view> args,
-                                      CommandTable::Entry& command) const {
-  Known known{.client = session.id, .command = &command};
-  const size_t first = hashed_key(*command.spec, args);
-  if (first == 0) return known;
-  known.hashed = true;
-  known.seed = keys_.seed_mark(session.db);
-  known.hash = keys_.key_hash(session.db, args[first]);
-  return known;
 }
 
 // Goes on from each entry to its object. From there the object itself prefetches the rest, or the table of its elements
@@ -105,8 +84,8 @@ void Prefetcher::prefetch_objects(std::span<const Upcoming> requests, std::span<
   const Object* object = nullptr;
   for (size_t i = 0; i < requests.size(); ++i) {
     Known& known = batch_[i];
-    if (!known.hashed || (known.command->spec->categories & kOfObjects) == 0) continue;
-    const bool again = before != nullptr && before->hash == known.hash;
+    if (known.hashes.key.data == nullptr || (known.command->spec->categories & kOfObjects) == 0) continue;
+    const bool again = before != nullptr && before->hashes.key.hash == known.hashes.key.hash;
     if (!again) object = entries[i] == nullptr ? nullptr : Dict::object_of(*entries[i]);
     before = &known;
     if (object == nullptr) {
@@ -123,8 +102,8 @@ void Prefetcher::prefetch_objects(std::span<const Upcoming> requests, std::span<
     if (it.end && it.object->type() != ValueType::list) it.end.reset();
     const auto element = static_cast<size_t>(known.command->spec->element);
     if (element == 0 || element >= args.size() || (it.table = it.object->table()) == nullptr) continue;
-    it.trail.hash = known.element_hash = it.table->hash(args[element]);
-    known.element_hashed = true;
+    known.hashes.element = it.table->hash_ahead(args[element]);
+    it.trail.hash = known.hashes.element.hash;
   }
   // Takes one step. Returns false after the last one.
   const auto advance = [](Awaited& it, unsigned step) {

@@ -48,7 +48,7 @@ RunningScript::RunningScript(Call& call, const scripting::Program& program, Scri
       program_(program),
       caller_(call.session),
       rights_(rights),
-      unit_(call, caller_),
+      unit_(call),
       started_(call.node.clock().now()),
       next_look_(first_look(started_, call.node.config().busy_reply_threshold)) {
   call.node.set_running_script(this);
@@ -102,7 +102,7 @@ std::string_view RunningScript::call(Words words, int protocol) {
   if (refused) {
     caller_.reply().error(*refused);
   } else {
-    unit_.run(words, *command);
+    unit_.run({caller_, words, *command, call_.origin, Request::From::script});
   }
   last_error_.clear();
   if (reply.starts_with('-')) last_error_.assign(reply, 0, reply.find('\r'));

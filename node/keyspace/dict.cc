@@ -41,7 +41,6 @@ Dict& Dict::operator=(Dict&& other) noexcept {
   seed_ = other.seed_;
   part_bits_ = std::exchange(other.part_bits_, uint8_t{0});
   scale_ = other.scale_;
-  known_ = {};
   shrinking_ = other.shrinking_;
   size_ = std::exchange(other.size_, 0);
   expiring_ = std::exchange(other.expiring_, 0);

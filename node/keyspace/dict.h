@@ -29,6 +29,7 @@
 
 #include "common/base/random.h"
 #include "node/keyspace/entry.h"
+#include "node/keyspace/key_context.h"
 #include "node/keyspace/seeded_hash.h"
 #include "node/keyspace/segment.h"
 #include "node/keyspace/slot_counts.h"
@@ -44,13 +45,6 @@ struct DictStatistics {
   size_t segments = 0, buckets = 0;
   size_t displaced = 0;                           // entries outside their home bucket
   std::array<size_t, Bucket::kSlots + 1> fill{};  // number of buckets, indexed by how many slots are in use
-};
-
-// The cached hash of the bytes at one address.
-struct KnownHash {
-  const char* data = nullptr;
-  size_t size = SIZE_MAX;  // matches no key
-  uint64_t hash = 0;
 };
 
 class Dict {
@@ -74,22 +68,18 @@ class Dict {
   // While off, sparse segments are neither shrunk nor merged (DEBUG DICT-RESIZING).
   void set_shrinking(bool on) { shrinking_ = on; }
 
+  // Returns the hash that the current request carries for this key, or computes it.
   uint64_t hash(std::string_view key) const {
-    const KnownHash& known = scale_ == Scale::collection ? known_element_ : known_;
-    if (key.data() == known.data && key.size() == known.size) return known.hash;
+    const KnownHashes& hashes = KeyScope::current().hashes;
+    const KnownHash& known = scale_ == Scale::collection ? hashes.element : hashes.key;
+    if (key.data() == known.data && key.size() == known.size && seed_.k0 == known.seed) return known.hash;
     return seeded_hash(key, seed_);
   }
-  HashSeed seed() const { return seed_; }
-  // Identifies the seed: hashes of tables with different marks are not comparable.
-  uint64_t seed_mark() const { return seed_.k0; }
-  // Caches the hash of the bytes at this address until forget_hash(), which must come before they change.
-  void know_hash(std::string_view key, uint64_t hash) { known_ = {key.data(), key.size(), hash}; }
-  void forget_hash() { known_ = {}; }
-  // The same for the tables of values with elements, which share one seed.
-  static void know_element_hash(std::string_view element, uint64_t hash) {
-    known_element_ = {element.data(), element.size(), hash};
+  // Computes a hash for a request to carry.
+  KnownHash hash_ahead(std::string_view key) const {
+    return {key.data(), key.size(), seed_.k0, seeded_hash(key, seed_)};
   }
-  static void forget_element_hash() { known_element_ = {}; }
+  HashSeed seed() const { return seed_; }
   // Prefetch the memory of a batch of look-ups. Call prefetch_bucket for all hashes, then prefetch_entry for all, then
   // prefetch_displaced for those without an entry that may_be_displaced, then do the look-ups. The bucket is valid
   // until the table changes, and null if the table is empty. prefetch_entry and prefetch_displaced return the entry
@@ -400,9 +390,6 @@ class Dict {
   bool has_cut_values_ = false;  // or had
   bool shrinking_ = true;
   HashSeed seed_;
-  KnownHash known_;
-  // Per thread, because the thread that decodes a file makes objects too.
-  static inline constinit thread_local KnownHash known_element_;
   size_t size_ = 0;
   size_t expiring_ = 0;
   size_t segments_ = 0;

@@ -147,7 +147,7 @@ void Keyspace::put(int db, std::string_view key, Value&& value, int64_t expires_
     forget_elements(databases_[db], *place.entry);
     if (reclaimer_ != nullptr && place.entry->may_be_large()) hand_over_value(dict, place);
     entry = &dict.assign(place, std::move(value), expires_ms == kKeepExpiry ? place.entry->expires_ms() : expires_ms);
-    if (marking_) {
+    if (!KeyScope::current().no_touch) {
       mark_access(*entry);
     } else if (!rules_.count_frequency) {
       entry->set_access(last_use_);

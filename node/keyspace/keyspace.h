@@ -79,9 +79,6 @@ class Keyspace final : public DataSource, public DataLoader {
   // Sets how later accesses are recorded in the entries.
   void set_access_rules(const AccessRules& rules) { rules_ = rules; }
   const AccessRules& access_rules() const { return rules_; }
-  // Sets whether look-ups record the access (off for CLIENT NO-TOUCH), and returns the old setting. Writing a value
-  // always records it.
-  bool set_marking(bool on) { return std::exchange(marking_, on); }
 
   // --- Look-ups ---
   // For commands that read. `read` counts a hit or miss, reports a miss to the observers and records the access.
@@ -226,14 +223,10 @@ class Keyspace final : public DataSource, public DataLoader {
 
   // --- Batches of look-ups (a pipeline's keys): all hashes, then all buckets, then all entries, then the commands ---
   uint64_t key_hash(int db, std::string_view key) const { return databases_[db].dict.hash(key); }
+  KnownHash hash_ahead(int db, std::string_view key) const { return databases_[db].dict.hash_ahead(key); }
   const Bucket* prefetch_bucket(int db, uint64_t hash) const { return databases_[db].dict.prefetch_bucket(hash); }
   static const Entry* prefetch_entry(const Bucket* bucket, uint64_t hash) { return Dict::prefetch_entry(bucket, hash); }
   const Entry* prefetch_displaced(int db, uint64_t hash) const { return databases_[db].dict.prefetch_displaced(hash); }
-  // Returns a mark of the table's seed. If it has changed (after SWAPDB), hashes computed earlier are invalid.
-  uint64_t seed_mark(int db) const { return databases_[db].dict.seed_mark(); }
-  // Lets the next look-ups of this key reuse the batch's hash. Call forget_hash() before the key's bytes move.
-  void know_hash(int db, std::string_view key, uint64_t hash) { databases_[db].dict.know_hash(key, hash); }
-  void forget_hash(int db) { databases_[db].dict.forget_hash(); }
   // Does all of these steps for up to kPrefetch keys: every `step`th of the words.
   static constexpr size_t kPrefetch = 32;
   void prefetch(int db, std::span<const std::string_view> words, size_t step = 1) const;
@@ -315,7 +308,7 @@ class Keyspace final : public DataSource, public DataLoader {
 
   Entry* lookup(int db, std::string_view key);
   void mark_access(Entry& entry) {
-    if (!marking_) return;
+    if (KeyScope::current().no_touch) return;
     entry.set_access(rules_.count_frequency ? entry.access().counted_again(to_unix_ms(now_), rules_, random_)
                                             : last_use_);
   }
@@ -388,7 +381,6 @@ class Keyspace final : public DataSource, public DataLoader {
   ExpiryMode mode_ = ExpiryMode::remove;
   RandomSource& random_;
   AccessRules rules_;
-  bool marking_ = true;
   Access last_use_{0};
   int64_t changes_ = 0;
   int64_t saved_changes_ = 0;

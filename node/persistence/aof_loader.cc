@@ -27,7 +27,7 @@ class HeldCommands {
     std::vector<std::string_view> argv;
     for (const auto& command : commands_) {
       argv.assign(command.begin(), command.end());
-      if (auto done = execute(argv); !done) return std::unexpected(std::move(done.error()));
+      if (auto done = execute(argv, std::nullopt); !done) return std::unexpected(std::move(done.error()));
     }
     const uint64_t count = commands_.size();
     clear();
@@ -172,7 +172,7 @@ Result<> Loader::load_commands(File& file, uint64_t offset, bool last) {
     if (auto done = progress(reader.offset()); !done) return done;
     switch (*item) {
       case AofCommandReader::Item::command:
-        if (options_.pipeline && !reader.batch().empty()) options_.pipeline->prefetch(reader.batch());
+        if (options_.prefetch && !reader.batch().empty()) options_.prefetch(reader.batch());
         if (auto done = load_command(reader); !done) return done;
         break;
       case AofCommandReader::Item::annotation:
@@ -235,8 +235,7 @@ Result<> Loader::load_command(AofCommandReader& reader) {
       ++load_.torn_transactions;
       [[fallthrough]];
     case AofTransactions::Place::outside: {
-      auto executed =
-          options_.pipeline && reader.number() ? options_.pipeline->execute(argv, *reader.number()) : execute_(argv);
+      auto executed = execute_(argv, reader.number());
       if (!executed) done = std::unexpected(std::move(executed.error()));
     }
   }

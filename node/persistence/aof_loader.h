@@ -25,19 +25,14 @@
 
 namespace holdfast::node {
 
-// Executes one logged command, SELECT included. An error (unknown command, wrong arity) ends the load.
-using AofExecutor = std::function<Result<>(std::span<const std::string_view> argv)>;
-
-// An executor that prefetches the memory for the next commands. prefetch() gets a batch of commands. Each of them that
-// is not in a transaction is then passed to execute(), with its number in the batch and the same views. A command that
-// lies across two blocks of the file is not announced, and goes to the plain executor.
-struct AofPipeline {
-  std::function<void(std::span<const std::span<const std::string_view>> commands)> prefetch;
-  std::function<Result<>(std::span<const std::string_view> argv, size_t number)> execute;
-};
+// Executes one command of the AOF, SELECT included. An error (unknown command, wrong arity) ends the load. `number` is
+// the command's position in the batch that AofLoadOptions::prefetch has received. Commands in a transaction have none,
+// nor has a command that spans two blocks of the file.
+using AofExecutor = std::function<Result<>(std::span<const std::string_view> argv, std::optional<size_t> number)>;
 
 struct AofLoadOptions {
-  std::optional<AofPipeline> pipeline;
+  // Receives each batch of commands before they are executed with the same views.
+  std::function<void(std::span<const std::span<const std::string_view>> commands)> prefetch;
   bool beside_rdb = false;     // a dump is there: it is loaded rather than a base that no manifest names
   bool load_truncated = true;  // aof-load-truncated
   KeptData* kept = nullptr;    // takes what is cut off, unless that is only the first bytes of a command

@@ -49,8 +49,6 @@ class Invalidations final : public KeyspaceObserver {
   // To be called when a client goes, or becomes like a new one (RESET).
   void dismiss(server::Session& client);
 
-  // Sets who makes the changes from now on, a client or nobody.
-  void set_author(uint64_t client) { author_ = client; }
   // Records that this client has read the keys of a command, if it tracks them.
   void note_read(const server::Session& client, const command::CommandSpec& spec,
                  std::span<const std::string_view> args);
@@ -76,7 +74,8 @@ class Invalidations final : public KeyspaceObserver {
   size_t prefixes() const { return broadcasts_.size(); }
 
   // KeyspaceObserver
-  void touched(int db, std::string_view key) override { changed(db, key, author_); }
+  static_assert(KeyContext{}.author == Broadcasts::kNobody);
+  void touched(int db, std::string_view key) override { changed(db, key, KeyScope::current().author); }
   void expired(int db, std::string_view key) override {
     if (on()) changed(db, key, Broadcasts::kNobody);  // whoever found it expired
   }
@@ -129,7 +128,6 @@ class Invalidations final : public KeyspaceObserver {
   std::unordered_map<uint64_t, Heir> heirs_;  // by the client's id
   size_t enlisted_ = 0;
   uint64_t most_keys_ = 0;
-  uint64_t author_ = Broadcasts::kNobody;
 
   std::vector<Change> changes_;
   size_t merge_at_ = kFewChanges;

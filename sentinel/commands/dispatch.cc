@@ -44,7 +44,7 @@ void Dispatcher::attach(server::Server& server) {
   commands_.attach(server);
 }
 
-server::Outcome Dispatcher::handle(server::Session& session, std::span<const std::string_view> args) {
+server::Outcome Dispatcher::handle(server::Session& session, std::span<const std::string_view> args, size_t) {
   Command* command = commands_.look_up(asks_record(args) ? args.first(kMasterDownWords) : args);
   if (command == nullptr) {
     if (server::is_http_word(args[0])) return server_->refuse_http(session), server::Outcome::done;

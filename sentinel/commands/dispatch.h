@@ -38,7 +38,7 @@ class Dispatcher final : public server::RequestHandler {
   // rename-command; "" switches the command off. False: no such command, or the new name is taken.
   bool rename(std::string_view from, std::string_view to) { return commands_.rename(from, to); }
 
-  server::Outcome handle(server::Session& session, std::span<const std::string_view> args) override;
+  server::Outcome handle(server::Session& session, std::span<const std::string_view> args, size_t number) override;
   // The held requests are taken up again: call it when Host::catching_up() has become false.
   void resume_held();
   std::string_view mode() const override { return "sentinel"; }

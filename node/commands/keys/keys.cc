@@ -46,13 +46,14 @@ void exists(Call& call) {
   call.reply.integer(count);
 }
 
+// TOUCH counts as an access in spite of CLIENT NO-TOUCH.
 void touch(Call& call) {
-  const bool marking = call.keys.set_marking(true);  // TOUCH counts as an access in spite of CLIENT NO-TOUCH
+  const KeyContext touching{.hashes = call.request.context.hashes, .no_touch = false};
+  const KeyScope scope(touching);
   int64_t count = 0;
   for (const std::string_view key : call.args.subspan(1)) {
     if (call.keys.read(call.db(), key) != nullptr) ++count;
   }
-  call.keys.set_marking(marking);
   call.reply.integer(count);
 }
 

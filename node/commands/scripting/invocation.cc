@@ -27,7 +27,7 @@ void run_program(Call& call, scripting::Interpreter& interpreter, const scriptin
                  bool read_only) {
   const scripting::ScriptFlags& flags = program.flags;
   if (call.origin == Origin::client) {
-    const auto refused = call.node.admission().refusal_to_start(call, flags, read_only);
+    const auto refused = call.node.admission().refusal_to_start(call.request, flags, read_only);
     if (refused) return call.reply.error(*refused);
   }
   call.no_propagation();  // its commands tell what they do

@@ -61,7 +61,7 @@ class Input {
   const SetObject* set_ = nullptr;
 };
 
-struct Request {
+struct AlgebraRequest {
   Operation operation = Operation::unite;
   bool store = false, only_count = false;
   std::vector<Input> inputs;
@@ -90,7 +90,7 @@ struct SeededHash {
   size_t operator()(const std::string& member) const { return seeded_hash(member, collection_seed()); }
 };
 
-Scored unite(const Request& request) {
+Scored unite(const AlgebraRequest& request) {
   std::unordered_map<std::string, double, SeededHash> scores;
   for (const Input& input : request.inputs) {
     input.for_each_while([&](std::string_view member, double score) {
@@ -111,7 +111,7 @@ Scored unite(const Request& request) {
 
 // Calls found(member, score) for each common member until it returns false.
 template <class Found>
-void intersect(const Request& request, Found&& found) {
+void intersect(const AlgebraRequest& request, Found&& found) {
   const Input& first = request.inputs.front();
   first.for_each_while([&](std::string_view member, double score) {
     double result = defined(request.weigh(first, score));
@@ -124,7 +124,7 @@ void intersect(const Request& request, Found&& found) {
   });
 }
 
-Scored subtract(const Request& request) {
+Scored subtract(const AlgebraRequest& request) {
   Scored result;
   request.inputs.front().for_each_while([&](std::string_view member, double score) {
     const auto others = std::span(request.inputs).subspan(1);
@@ -136,7 +136,7 @@ Scored subtract(const Request& request) {
   return result;
 }
 
-Scored evaluate(const Request& request) {
+Scored evaluate(const AlgebraRequest& request) {
   Scored result;
   if (request.operation == Operation::unite) result = unite(request);
   if (request.operation == Operation::subtract) result = subtract(request);
@@ -152,7 +152,7 @@ Scored evaluate(const Request& request) {
 
 // Reads numkeys and the keys from argument `at` on. Returns the first argument behind them, or 0 after replying an
 // error.
-size_t read_inputs(Call& call, size_t at, Request& request) {
+size_t read_inputs(Call& call, size_t at, AlgebraRequest& request) {
   const auto count = read_integer(call, call.args[at]);
   if (!count) return 0;
   const auto refuse = [&](std::string_view error) {
@@ -171,7 +171,7 @@ size_t read_inputs(Call& call, size_t at, Request& request) {
   return at + 1 + keys.size();
 }
 
-bool read_weights(Call& call, size_t at, Request& request) {
+bool read_weights(Call& call, size_t at, AlgebraRequest& request) {
   for (Input& input : request.inputs) {
     const auto weight = parse_double(call.args[at++]);
     if (!weight) {
@@ -183,7 +183,7 @@ bool read_weights(Call& call, size_t at, Request& request) {
   return true;
 }
 
-bool read_aggregate(Call& call, std::string_view word, Request& request) {
+bool read_aggregate(Call& call, std::string_view word, AlgebraRequest& request) {
   if (iequals(word, "SUM")) {
     request.aggregate = Aggregate::sum;
   } else if (iequals(word, "MIN")) {
@@ -200,7 +200,7 @@ bool read_aggregate(Call& call, std::string_view word, Request& request) {
 }
 
 // Returns false after replying an error.
-bool read_options(Call& call, size_t at, Request& request) {
+bool read_options(Call& call, size_t at, AlgebraRequest& request) {
   const bool weighs = request.operation != Operation::subtract && !request.only_count;
   while (at < call.argc()) {
     const std::string_view word = call.args[at++];
@@ -225,7 +225,7 @@ bool read_options(Call& call, size_t at, Request& request) {
 }
 
 // Reads all arguments. Returns false after replying an error.
-bool read_request(Call& call, size_t at, Request& request) {
+bool read_request(Call& call, size_t at, AlgebraRequest& request) {
   const size_t options = read_inputs(call, at, request);
   if (options == 0 || !read_options(call, options, request)) return false;
   // Sums of floating point depend on the order. Redis adds the smallest inputs first.
@@ -236,7 +236,7 @@ bool read_request(Call& call, size_t at, Request& request) {
 }
 
 void reply_result(Call& call, Operation operation) {
-  Request request{.operation = operation};
+  AlgebraRequest request{.operation = operation};
   if (!read_request(call, 1, request)) return;
   const Scored result = evaluate(request);
   reply_elements(call.reply, result.size(), request.with_scores);
@@ -244,7 +244,7 @@ void reply_result(Call& call, Operation operation) {
 }
 
 void store_result(Call& call, Operation operation, std::string_view event) {
-  Request request{.operation = operation, .store = true};
+  AlgebraRequest request{.operation = operation, .store = true};
   if (!read_request(call, 2, request)) return;
   auto made = std::make_unique<ZsetObject>();
   const EncodingLimits& limits = call.node.config().encodings;
@@ -265,7 +265,7 @@ void zinterstore(Call& call) { store_result(call, Operation::intersect, "zinters
 void zdiffstore(Call& call) { store_result(call, Operation::subtract, "zdiffstore"); }
 
 void zintercard(Call& call) {
-  Request request{.operation = Operation::intersect, .only_count = true};
+  AlgebraRequest request{.operation = Operation::intersect, .only_count = true};
   if (!read_request(call, 1, request)) return;
   size_t count = 0;
   intersect(request, [&](std::string_view, double) { return ++count != request.limit; });

@@ -18,28 +18,25 @@ void multi(Call& call) {
 
 void run_queued(Call& exec, std::vector<OwnedCommand>& commands) {
   exec.reply.array(commands.size());
-  ExecutionUnit unit(exec, exec.session);
+  ExecutionUnit unit(exec);
   std::vector<std::string_view> args;
   for (OwnedCommand& queued : commands) {
     queued.views(args);
     const memory::TextOffer offer(queued.texts());
-    ExecutionUnit::Command* command = exec.node.look_up(args);
+    CommandTable::Entry* command = exec.node.look_up(args);
     if (command == nullptr) {  // renamed or removed since it was queued
-      exec.reply.error(command::lookup_error_text(exec.node.lookup_error(args), args));
+      exec.reply.error(command::lookup_error_text(exec.node.table().lookup_error(args), args));
       continue;
     }
+    const Request request(exec.session, args, *command, exec.origin, Request::From::queue);
     if (exec.origin == Origin::client) {
-      if (const auto refused = exec.node.admission().refusal({.from = Admission::Request::From::queue,
-                                                              .session = exec.session,
-                                                              .command = *command,
-                                                              .flags = command->spec->flags,
-                                                              .args = args})) {
+      if (const auto refused = exec.node.admission().refusal(request)) {
         exec.reply.error(*refused);
         continue;
       }
     }
     const size_t reply_begin = exec.reply.buffer().size();
-    unit.run(args, *command);
+    unit.run(request);
     if (exec.origin == Origin::primary) {
       exec.node.check_primary_reply(std::string_view(exec.reply.buffer()).substr(reply_begin), args);
     }

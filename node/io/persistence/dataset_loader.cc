@@ -186,26 +186,19 @@ Result<std::optional<AofLoad>> DatasetLoader::replay(AppendOnlyFile& aof) {
   server::Session session(node_->server().next_client_id());
   SlowLoader slow(node_->keys(), options_.key_load_delay);
   DataLoader& loader = options_.key_load_delay.count() != 0 ? slow : static_cast<DataLoader&>(node_->keys());
-  const auto refused = [&](std::span<const std::string_view> argv) -> Result<> {
+  const AofExecutor execute = [&](std::span<const std::string_view> argv, std::optional<size_t> number) -> Result<> {
+    if (options_.key_load_delay.count() != 0 && number) [[unlikely]]
+      slow.wait();
+    if (node_->execute_from_log(session, argv, number.value_or(Node::kAlone))) return {};
     return fail("{}", why_not_executed(argv, session.reply().buffer(), node_->keys().database_count()));
-  };
-  const AofExecutor execute = [&](std::span<const std::string_view> argv) -> Result<> {
-    return node_->execute_from_log(session, argv) ? Result<>() : refused(argv);
   };
   AofLoadOptions options;
   options.beside_rdb = !options_.dbfilename.empty() && fs_.exists(join_path(options_.dir, options_.dbfilename));
-  options.pipeline = AofPipeline{.prefetch =
-                                     [&](std::span<const std::span<const std::string_view>> commands) {
-                                       std::array<Node::Upcoming, Node::kMaxPrefetched> requests;
-                                       for (size_t i = 0; i < commands.size(); ++i)
-                                         requests[i] = {&session, commands[i]};
-                                       node_->prefetch({requests.data(), commands.size()});
-                                     },
-                                 .execute = [&](std::span<const std::string_view> argv, size_t number) -> Result<> {
-                                   if (options_.key_load_delay.count() != 0) [[unlikely]]
-                                     slow.wait();
-                                   return node_->execute_from_log(session, argv, number) ? Result<>() : refused(argv);
-                                 }};
+  options.prefetch = [&](std::span<const std::span<const std::string_view>> commands) {
+    std::array<Node::Upcoming, Node::kMaxPrefetched> requests;
+    for (size_t i = 0; i < commands.size(); ++i) requests[i] = {&session, commands[i]};
+    node_->prefetch({requests.data(), commands.size()});
+  };
   options.load_truncated = options_.aof_load_truncated;
   options.on_libraries = [this](const std::vector<std::string>& codes) { node_->libraries().replace(codes); };
   options.rdb = load_options();

@@ -28,7 +28,7 @@ class TestHandler : public RequestHandler {
   std::function<void()> nest;  // what NEST does
   std::function<void()> when_closed;
 
-  Outcome handle(Session& session, std::span<const std::string_view> args) override {
+  Outcome handle(Session& session, std::span<const std::string_view> args, size_t) override {
     if (iequals(args[0], "WRITE")) {
       if (server->paused() != Server::Pause::none) {
         server->hold_until_unpaused(session);

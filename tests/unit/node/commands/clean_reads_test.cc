@@ -43,7 +43,7 @@ class Recorder final : public server::RequestHandler {
     int db;
     uint64_t logged;  // when it had been executed
   };
-  server::Outcome handle(server::Session& session, std::span<const std::string_view> args) override {
+  server::Outcome handle(server::Session& session, std::span<const std::string_view> args, size_t) override {
     Request request{{args.begin(), args.end()}, session.db, 0};
     const server::Outcome outcome = node->handle(session, args);
     request.logged = log->records.size();

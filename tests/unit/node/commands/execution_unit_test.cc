@@ -11,18 +11,19 @@ namespace {
 // A command of the client that runs others in the name of a session of its own.
 class NestedUnit : public testing::NodeTest {
  protected:
-  using Request = std::vector<std::string_view>;
+  using Args = std::vector<std::string_view>;
 
   template <class Body>
   void run_container(Body&& body) {
-    const Request echo{"ECHO", "script"};
-    ExecutionUnit outer(node, client, Origin::client);
-    Call container(node, server, node.keys(), client, echo, *node.look_up(echo), Origin::client);
-    ExecutionUnit unit(container, script);
+    const Args echo{"ECHO", "script"};
+    const Request request(client, echo, *node.look_up(echo), Origin::client);
+    ExecutionUnit outer(node, request);
+    Call container(node, server, node.keys(), request);
+    ExecutionUnit unit(container);
     body(unit);
   }
-  std::string call(ExecutionUnit& unit, const Request& args) {
-    unit.run(args, *node.look_up(args));
+  std::string call(ExecutionUnit& unit, const Args& args) {
+    unit.run({script, args, *node.look_up(args), Origin::client, Request::From::script});
     return shown(std::exchange(script.reply().buffer(), {}));
   }
 
@@ -80,7 +81,7 @@ TEST_F(NestedUnit, MonitorsSeeItBeforeItsCommands) {
 
 TEST_F(NestedUnit, AScriptIsRefusedInRedissOrder) {
   ScriptRights rights;
-  const auto refused = [&](const Request& args) {
+  const auto refused = [&](const Args& args) {
     return node.admission().script_refusal(rights, client, node.look_up(args), args).value_or("");
   };
   EXPECT_EQ(refused({"NOPE"}), "ERR Unknown Redis command called from script");
@@ -117,7 +118,7 @@ TEST_F(NestedUnit, AScriptMayDoWhatItsCallerMay) {
   EXPECT_EQ(run("ACL SETUSER few on >x ~a* &ch +@all -del"), "+OK|");
   EXPECT_EQ(run(few, "AUTH few x"), "+OK|");
   ScriptRights rights;
-  const auto refused = [&](const Request& args) {
+  const auto refused = [&](const Args& args) {
     return node.admission().script_refusal(rights, few, node.look_up(args), args).value_or("");
   };
   EXPECT_EQ(refused({"SET", "a", "1"}), "");

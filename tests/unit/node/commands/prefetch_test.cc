@@ -28,7 +28,7 @@ class Side : public NodeTest {
     for (const auto& line : args) requests.push_back({&client, line});
     node.prefetch(requests);
     for (size_t i = 0; i < requests.size(); ++i) {
-      EXPECT_EQ(node.handle_prefetched(client, requests[i].args, i), server::Outcome::done);
+      EXPECT_EQ(node.handle(client, requests[i].args, i), server::Outcome::done);
     }
     return shown(std::exchange(client.reply().buffer(), {}));
   }
@@ -45,9 +45,7 @@ class Side : public NodeTest {
     std::string replies;
     for (size_t i = 0; i < requests.size(); ++i) {
       server::Session& session = *requests[i].session;
-      EXPECT_EQ(
-          prefetched ? node.handle_prefetched(session, requests[i].args, i) : node.handle(session, requests[i].args),
-          server::Outcome::done);
+      EXPECT_EQ(node.handle(session, requests[i].args, prefetched ? i : Node::kAlone), server::Outcome::done);
       replies += shown(std::exchange(session.reply().buffer(), {}));
     }
     return replies;
@@ -179,9 +177,9 @@ TEST_F(NodeTest, APipelineThatWasExpectedMeanwhileIsNotTakenForThisOne) {
   const std::vector<std::string_view> ping{"PING"}, range{"GETRANGE", "key", "0", "1"};
   const std::vector<Node::Upcoming> ours{{&client, ping}, {&client, ping}}, theirs{{&other, ping}, {&other, range}};
   node.prefetch(ours);
-  EXPECT_EQ(node.handle_prefetched(client, ping, 0), server::Outcome::done);
+  EXPECT_EQ(node.handle(client, ping, 0), server::Outcome::done);
   node.prefetch(theirs);
-  EXPECT_EQ(node.handle_prefetched(client, ping, 1), server::Outcome::done);
+  EXPECT_EQ(node.handle(client, ping, 1), server::Outcome::done);
   EXPECT_EQ(client.reply().buffer(), "+PONG\r\n+PONG\r\n");
 }
 

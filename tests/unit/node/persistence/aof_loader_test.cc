@@ -336,21 +336,20 @@ TEST_F(AofLoader, TellsTheExecutorWhatComesNext) {
   Replayer replayer(data_);
   std::vector<std::span<const std::string_view>> expected;
   size_t batches = 0, by_number = 0;
-  options_.pipeline = AofPipeline{.prefetch =
-                                      [&](std::span<const std::span<const std::string_view>> commands) {
-                                        expected.assign(commands.begin(), commands.end());
-                                        ++batches;
-                                      },
-                                  .execute =
-                                      [&](std::span<const std::string_view> argv, size_t number) {
-                                        EXPECT_LT(number, expected.size());
-                                        EXPECT_EQ(expected[number].data(), argv.data());
-                                        ++by_number;
-                                        return replayer(argv);
-                                      }};
+  options_.prefetch = [&](std::span<const std::span<const std::string_view>> commands) {
+    expected.assign(commands.begin(), commands.end());
+    ++batches;
+  };
+  const auto execute = [&](std::span<const std::string_view> argv, std::optional<size_t> number) {
+    if (number) {
+      EXPECT_EQ(expected.at(*number).data(), argv.data());
+      ++by_number;
+    }
+    return replayer(argv);
+  };
   data_ = {};
   const auto manifest = AofManifest::parse("file i1 seq 1 type i\n");
-  const auto loaded = load_aof(fs_, clock_, "d", *manifest, data_, std::ref(replayer), options_);
+  const auto loaded = load_aof(fs_, clock_, "d", *manifest, data_, execute, options_);
   ASSERT_TRUE(loaded) << loaded.error().text;
   EXPECT_EQ(data_.databases, plain);
   EXPECT_EQ(replayer.commands, 3001U + 2 * 43);

@@ -21,7 +21,7 @@ class Replayer {
  public:
   explicit Replayer(test::MemoryDataSet& data) : data_(data) {}
 
-  Result<> operator()(std::span<const std::string_view> argv) {
+  Result<> operator()(std::span<const std::string_view> argv, std::optional<size_t> /*number*/ = {}) {
     ++commands;
     auto& keys = data_.databases[db_];
     const auto key = [&] { return std::string(argv[1]); };

@@ -94,7 +94,7 @@ class CommandsTest : public testing::Test {
     const std::vector<std::string_view> args(words.begin(), words.end());
     std::string& output = session_.reply().buffer();
     output.clear();
-    EXPECT_EQ(dispatcher_.handle(session_, args), server::Outcome::done);
+    EXPECT_EQ(dispatcher_.handle(session_, args, server::RequestHandler::kAlone), server::Outcome::done);
     return output;
   }
 
@@ -152,7 +152,7 @@ TEST_F(CommandsTest, HoldsClientsWhileItCatchesUp) {
   const auto outcome = [&](std::initializer_list<std::string_view> words) {
     const std::vector<std::string_view> args(words);
     session_.suspended = false;
-    return dispatcher_.handle(session_, args);
+    return dispatcher_.handle(session_, args, server::RequestHandler::kAlone);
   };
   host_.behind = true;
   for (const char* command : {"get-master-addr-by-name", "master", "replicas"}) {

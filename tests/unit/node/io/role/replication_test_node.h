@@ -75,7 +75,7 @@ class ReplicationTestNode final : public server::RequestHandler, public node::Re
     replication_.stream().feed({node::Effect::kNoDb, argv});
   }
 
-  server::Outcome handle(server::Session& session, std::span<const std::string_view> args) override {
+  server::Outcome handle(server::Session& session, std::span<const std::string_view> args, size_t) override {
     const std::string name = to_lower(args[0]);
     if (name == "replconf") {
       answer(session, replication_.replconf(session, args));
