@@ -29,5 +29,5 @@ target_sources(common_page PRIVATE ${page_assets})
 holdfast_library(common/session DEPENDS common/base common/memory common/time common/resp common/access common/net)
 holdfast_library(common/server ASIO DEPENDS common/base common/memory common/time common/fs common/log common/resp
                  common/command common/access common/process common/config common/hello common/net common/session)
-holdfast_library(common/handlers ASIO DEPENDS common/base common/log common/command common/access common/config
+holdfast_library(common/handlers DEPENDS common/base common/log common/command common/access common/config
                  common/session common/server)

@@ -31,7 +31,7 @@ holdfast_library(node/strict DEPENDS common/base common/time common/quorum commo
 holdfast_library(node/role DEPENDS common/base common/time common/fs common/resp common/hello node/replication
                  node/strict)
 holdfast_library(node/transactions DEPENDS common/memory common/time node/keyspace)
-holdfast_library(node/tracking ASIO DEPENDS common/base common/time common/command common/session common/server
+holdfast_library(node/tracking DEPENDS common/base common/time common/command common/session common/server
                  node/keyspace)
 holdfast_library(node/metrics DEPENDS common/base common/time common/config common/metrics common/http node/cluster/core
                  node/replication)
@@ -41,21 +41,21 @@ holdfast_library(node/options DEPENDS common/base common/config node/cluster/rou
                  node/collections node/formats/rdb node/persistence node/replication node/background)
 # engine/ executes requests against the data set; commands/ has a folder for each family of commands; io/ owns the event
 # loop, sockets, files and threads.
-holdfast_library(node/engine ASIO DEPENDS common/base common/time common/log common/resp common/command common/access
+holdfast_library(node/engine DEPENDS common/base common/time common/log common/resp common/command common/access
                  common/config common/hello common/session common/server common/handlers node/types
                  node/scripting/library node/scripting node/cluster/slots node/cluster/core node/cluster/routing
                  node/keyspace node/eviction node/collections node/formats/rdb node/replication node/role
                  node/transactions node/tracking node/options)
-holdfast_library(node/commands/support ASIO DEPENDS common/base node/types node/collections node/engine)
+holdfast_library(node/commands/support DEPENDS common/base node/types node/collections node/engine)
 set(command_families strings keys lists hashes sets sorted_sets streams transactions scripting server cluster)
 list(TRANSFORM command_families PREPEND node/commands/)
 foreach(family ${command_families})
-  holdfast_library(${family} ASIO DEPENDS common/base common/log common/resp common/command common/config common/hello
+  holdfast_library(${family} DEPENDS common/base common/log common/resp common/command common/config common/hello
                    common/session common/server common/handlers node/types node/scripting node/cluster/slots
                    node/cluster/core node/cluster/routing node/keyspace node/collections node/formats/rdb
                    node/replication node/transactions node/tracking node/engine node/commands/support)
 endforeach()
-holdfast_library(node/commands ASIO DEPENDS common/server common/handlers node/engine ${command_families})
+holdfast_library(node/commands DEPENDS common/server common/handlers node/engine ${command_families})
 holdfast_library(node/io/background ASIO DEPENDS common/memory common/time common/log common/process common/net
                  node/types node/keyspace node/background node/engine)
 holdfast_library(node/io/persistence ASIO DEPENDS common/base common/memory common/time common/fs common/log common/resp
@@ -80,6 +80,7 @@ holdfast_library(node/io ASIO DEPENDS common/base common/time common/fs common/l
 
 if(EXISTS ${CMAKE_CURRENT_SOURCE_DIR}/main.cc)
   add_executable(holdfast-node main.cc)
+  target_precompile_headers(holdfast-node REUSE_FROM holdfast_pch_asio)
   target_link_libraries(holdfast-node PRIVATE node_io)
   if(HOLDFAST_JEMALLOC)
     target_link_libraries(holdfast-node PRIVATE jemalloc)

@@ -20,7 +20,7 @@ holdfast_library(sentinel/metrics DEPENDS common/base common/time common/metrics
 holdfast_library(sentinel/page DEPENDS common/base common/http common/page sentinel/model sentinel/metrics)
 # What people read on a terminal; io/ asks a running sentinel for it.
 holdfast_library(sentinel/status DEPENDS common/base common/page sentinel/metrics sentinel/page)
-holdfast_library(sentinel/commands ASIO DEPENDS common/base common/time common/command common/hello common/server
+holdfast_library(sentinel/commands DEPENDS common/base common/time common/command common/hello common/server
                  common/handlers sentinel/model sentinel/core sentinel/options)
 holdfast_library(sentinel/io ASIO DEPENDS common/base common/time common/fs common/log common/access common/config
                  common/hello common/metrics common/net common/http common/tls common/page common/server common/handlers
@@ -29,5 +29,6 @@ holdfast_library(sentinel/io ASIO DEPENDS common/base common/time common/fs comm
 
 if(EXISTS ${CMAKE_CURRENT_SOURCE_DIR}/main.cc)
   add_executable(holdfast-sentinel main.cc)
+  target_precompile_headers(holdfast-sentinel REUSE_FROM holdfast_pch_asio)
   target_link_libraries(holdfast-sentinel PRIVATE sentinel_io sentinel_options common_process common_tls)
 endif()

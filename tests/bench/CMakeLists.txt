@@ -11,6 +11,9 @@ add_executable(bench_load load_main.cc)
 target_link_libraries(bench_load PRIVATE tests_bench nlohmann_json::nlohmann_json)
 add_executable(bench_stall stall_main.cc)
 target_link_libraries(bench_stall PRIVATE tests_bench nlohmann_json::nlohmann_json)
+foreach(target tests_bench bench_floor bench_fake_nodes bench_load bench_stall)
+  target_precompile_headers(${target} REUSE_FROM holdfast_pch_std)
+endforeach()
 
 # Preloaded into the servers that are measured with a slow disk.
 add_library(bench_slow_fsync SHARED slow_fsync.cc)

@@ -3,6 +3,7 @@
 add_library(fuzz_targets OBJECT command_fuzz.cc command_mutator.cc command_examples.cc data_text.cc restore_fuzz.cc
                                 script_fuzz.cc script_mutator.cc bus_fuzz.cc)
 set_target_properties(fuzz_targets PROPERTIES UNITY_BUILD OFF)  # each target has its own `Subject`
+target_precompile_headers(fuzz_targets REUSE_FROM holdfast_pch_test)
 target_link_libraries(fuzz_targets PUBLIC node_commands node_cluster_wire tests_support GTest::gtest GTest::gmock)
 
 if(HOLDFAST_FUZZ)
@@ -13,6 +14,7 @@ if(HOLDFAST_FUZZ)
   endforeach()
 else()
   add_executable(test_fuzz_replay replay_test.cc)
+  target_precompile_headers(test_fuzz_replay REUSE_FROM holdfast_pch_test)
   target_compile_definitions(test_fuzz_replay PRIVATE "HOLDFAST_CORPUS=\"${CMAKE_CURRENT_SOURCE_DIR}/corpus\"")
   target_link_libraries(test_fuzz_replay PRIVATE fuzz_targets GTest::gtest_main)
   gtest_discover_tests(test_fuzz_replay ${discovery} TEST_PREFIX fuzz.)
