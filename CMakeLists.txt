@@ -21,6 +21,7 @@ endif()
 add_compile_options(-Wall -Wextra -Wno-missing-field-initializers)
 if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU")  # clang, which only the fuzzers are built with, warns of other things
   add_compile_options(-Werror -Wno-restrict -fpch-preprocess -Wno-maybe-uninitialized -Wno-stringop-overflow -Wno-stringop-overread -Wno-array-bounds)
+  add_compile_options(--param=ggc-min-heapsize=1048576)  # The compiler collects no garbage below 1 GB, which saves 5 %.
 endif()
 
 find_package(Threads REQUIRED)

@@ -26,7 +26,7 @@ void release_member(const TestMember& member) {
 namespace {
 
 using Tree = ScoreTree<TestMember>;
-using Pairs = std::set<std::pair<double, std::string>>;
+using SortedPairs = std::set<std::pair<double, std::string>>;
 
 // Members live as long as the fixture, so that a reference too many or too few is seen.
 class ScoreTreeTest : public ::testing::Test {
@@ -37,8 +37,8 @@ class ScoreTreeTest : public ::testing::Test {
     return *known;
   }
 
-  static Pairs pairs(const Tree& tree) {
-    Pairs all;
+  static SortedPairs pairs(const Tree& tree) {
+    SortedPairs all;
     for (auto cursor = tree.first(); cursor; cursor.next()) all.emplace(cursor->score, cursor->member->key());
     return all;
   }
@@ -82,7 +82,7 @@ TEST_F(ScoreTreeTest, DoesWhatAnOrderedSetDoes) {
     SeededRandom random(seed);
     Tree tree;
     std::map<std::string, double> scores;
-    Pairs model;
+    SortedPairs model;
     const uint64_t members = seed % 2 == 0 ? 5'000 : 300, different = seed % 3 == 0 ? 5 : 100'000;
     for (int step = 0; step < 30'000; ++step) {
       const bool growing = step % 10'000 < 6'000;
@@ -148,8 +148,8 @@ TEST_F(ScoreTreeTest, CountsByMemberWhereScoresAreTheSame) {
 TEST_F(ScoreTreeTest, ACopyKeepsItsPairsWhateverHappensToTheOriginal) {
   SeededRandom random(7);
   Tree tree;
-  Pairs model;
-  std::vector<std::pair<Tree, Pairs>> copies;
+  SortedPairs model;
+  std::vector<std::pair<Tree, SortedPairs>> copies;
   for (int step = 0; step < 20'000; ++step) {
     const std::string name = "m" + std::to_string(random.below(2'000));
     const double score = static_cast<double>(name.size() * 1'000) + static_cast<double>(name.back());
