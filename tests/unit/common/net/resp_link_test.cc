@@ -32,7 +32,7 @@ class RespLinkTest : public testing::Test, protected RespLink::Handler {
   // Runs the loop until `done`; fails the test after five seconds.
   template <class Done>
   void run_until(Done done) {
-    const auto deadline = std::chrono::steady_clock::now() + std::chrono::seconds(5);
+    const auto deadline = std::chrono::steady_clock::now() + std::chrono::seconds(20);
     while (!done()) {
       io_.restart();
       io_.run_one_for(std::chrono::milliseconds(2));

@@ -25,8 +25,12 @@ TEST(BusyTime, IsAlsoTheTimeInWhichOthersHaveTheProcessor) {
     const SystemClock clock;
     const Instant begin = clock.now();
     const Nanos cpu = thread_cpu_time(), busy = thread_busy_time();
-    while (thread_cpu_time() - cpu < Millis(100)) continue;
-    const Nanos passed = clock.now() - begin, waited = thread_busy_time() - busy - (thread_cpu_time() - cpu);
+    Nanos waited{0};
+    while (waited <= Millis(30) && thread_cpu_time() - cpu < Seconds(10)) {
+      const Nanos busy_since = thread_busy_time() - busy;
+      waited = busy_since - (thread_cpu_time() - cpu);
+    }
+    const Nanos passed = clock.now() - begin;  // Read last, so that it includes all of the waiting.
     done = true;
     other.join();
     EXPECT_GT(waited, Millis(30));

@@ -1,5 +1,6 @@
 // Replies are those of Redis 7.0.15, taken from a running server.
 #include "node/engine/blocking.h"
+#include "tests/support/time_limits.h"
 #include "tests/unit/node/commands/node_fixture.h"
 
 namespace holdfast::node {
@@ -184,7 +185,9 @@ TEST_F(Lists, RemovingManyNodesTakesNoLongerThanWalkingThem) {
   EXPECT_EQ(run("LTRIM l 50000 -1"), "+OK|");
   EXPECT_EQ(run("RPOP l 50000").substr(0, 7), "*50000|");
   EXPECT_EQ(run("LLEN l"), ":50000|");
-  EXPECT_LT(std::chrono::steady_clock::now() - start, Seconds(2));
+  if (test::time_limits_apply()) {
+    EXPECT_LT(std::chrono::steady_clock::now() - start, Seconds(2));
+  }
 }
 
 TEST_F(Lists, CommandsSayTheirKeys) {

@@ -4,6 +4,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 #include <sched.h>
+#include <sys/resource.h>
 #include <unistd.h>
 
 #include <array>
@@ -387,12 +388,17 @@ TEST_F(AofWriterTest, CountsASyncAsDelayedAfterTwoSeconds) {
 TEST_F(AofWriterTest, AWriteThatIsHeldBackMakesTheCallerWaitOnlyOnce) {
   start_with_a_sync_that_hangs();
   fs_.set_append_hook([this](const std::string&) { disk_.wait(); });
-  const auto begin = std::chrono::steady_clock::now();
+  const auto times_blocked = [] {
+    rusage usage{};
+    ::getrusage(RUSAGE_THREAD, &usage);
+    return usage.ru_nvcsw;
+  };
+  const auto before = times_blocked();
   for (int i = 0; i < 1000; ++i) {
     feed(*writer_, 0, {"SET", "a", std::to_string(i)});
     writer_->flush();
   }
-  EXPECT_LT(std::chrono::steady_clock::now() - begin, 100 * AofWriter::kPatience);
+  EXPECT_LT(times_blocked() - before, 1000) << "a flush that waits blocks several times";
   disk_.open();
   EXPECT_TRUE(eventually([&] { return fs_.content("log").size() == writer_->appended_offset(); }));
 }

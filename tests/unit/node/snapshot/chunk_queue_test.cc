@@ -120,16 +120,13 @@ TEST(ChunkQueue, TwoThreads) {
 
 TEST(ChunkQueue, AWaitEndsWithAChunkOrItsTime) {
   ChunkQueue queue;
-  const SystemClock clock;
-  queue.wait(Seconds(100));  // nothing is to be worked off
+  constexpr std::chrono::hours kForever{24};
+  queue.wait(kForever);  // Returns because the queue is empty.
   queue.push(chunk(1));
-  Instant begin = clock.now();
-  queue.wait(Millis(20));
-  EXPECT_GE(clock.now() - begin, Millis(20));
+  queue.wait(Millis(20));  // Returns although the chunk is still there.
+  EXPECT_GT(queue.waiting(), 0u);
   std::thread writer([&] { queue.worked_off(queue.pop()); });
-  begin = clock.now();
-  while (queue.waiting() > 0) queue.wait(Seconds(100));
-  EXPECT_LT(clock.now() - begin, Seconds(50));
+  while (queue.waiting() > 0) queue.wait(kForever);
   writer.join();
 }
 

@@ -243,14 +243,12 @@ TEST_F(BackgroundSnapshot, TheFileOfOneThatIsAbandonedDoesNotComeLater) {
 TEST_F(BackgroundSnapshot, OneThatWaitsAtEachKeyEndsAtOnceAllTheSame) {
   fill(100, "value");
   CutSnapshotSaver::Hooks slow = hooks_;
-  slow.key_delay = [] { return [] { return Micros(Seconds(5)); }; };
+  slow.key_delay = [] { return [] { return Micros(std::chrono::hours(24)); }; };
   CutSnapshotSaver saver(fs_, clock_, keys_, slow);
   ASSERT_TRUE(saver.start(to_file(folder_.path() + "/dump.rdb"), keep()));
   while (saver.step(clock_.now() + Micros(200))) {
   }
-  const Instant begin = clock_.now();
-  saver.stop();
-  EXPECT_LT(clock_.now() - begin, Seconds(4));
+  saver.stop();  // This would never return if it waited for the delay.
   EXPECT_TRUE(fs_.list(folder_.path())->empty());
 }
 

@@ -11,7 +11,7 @@ namespace {
 class BackgroundDriverTest : public ::testing::Test {
  protected:
   boost::asio::io_context io;
-  SystemClock clock;
+  ManualClock clock;
   BackgroundDriver driver{io, clock};
 };
 
@@ -39,36 +39,32 @@ TEST_F(BackgroundDriverTest, OtherWorkRunsBetweenTwoSlices) {
 }
 
 TEST_F(BackgroundDriverTest, ShareIsKeptOverManySlices) {
-  const Instant begin = clock.now();
-  Nanos spent{0};
+  std::vector<Instant> starts;
   const auto task = driver.add([&](Instant until) {
-    const Instant start = clock.now();
-    while (clock.now() < until) {
-    }
-    spent += clock.now() - start;
-    return spent < Millis(5);
+    starts.push_back(clock.now());
+    clock.advance(until - clock.now());
+    return starts.size() < 25;
   });
-  driver.want(task, 0.2);
-  io.run();
-  // Less is possible on a busy machine, more is not; the last slice is not paid for any more.
-  EXPECT_GE(clock.now() - begin, Millis(5) * 4);
+  driver.want(task, 0.25);
+  while (io.run_one() > 0) clock.advance(BackgroundDriver::kSlice / 2);
+  ASSERT_EQ(starts.size(), 25u);
+  for (size_t i = 1; i < starts.size(); ++i) EXPECT_EQ(starts[i] - starts[i - 1], 4 * BackgroundDriver::kSlice) << i;
 }
 
 TEST_F(BackgroundDriverTest, EarlierTaskDoesNotWaitForALaterOne) {
-  bool slow_again = false;
-  int fast = 0;
+  int slow_slices = 0, quick_slices = 0;
   const auto slow = driver.add([&](Instant until) {
-    while (clock.now() < until) {
-    }
-    return !std::exchange(slow_again, true);
+    clock.advance(until - clock.now());
+    ++slow_slices;
+    return true;
   });
-  const auto quick = driver.add([&](Instant) { return ++fast < 3; });
-  driver.want(slow, 0.0005);  // its second slice comes after 400 ms
-  boost::asio::post(io.get_executor(), [&] { driver.want(quick, 1.0); });
-  const Instant begin = clock.now();
-  while (fast < 3) io.run_one();
-  EXPECT_LT(clock.now() - begin, Millis(300));
-  while (fast == 3 && !slow_again) io.run_one();
+  const auto quick = driver.add([&](Instant) { return ++quick_slices < 3; });
+  driver.want(slow, 1e-7);  // Its second slice is due after half an hour.
+  io.poll();
+  driver.want(quick, 1.0);
+  io.poll();
+  EXPECT_EQ(quick_slices, 3);
+  EXPECT_EQ(slow_slices, 1);
 }
 
 }  // namespace

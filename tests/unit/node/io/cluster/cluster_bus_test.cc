@@ -143,6 +143,7 @@ TEST_F(ClusterBusTest, TakesMessagesInPiecesAndTogether) {
     rest.remove_prefix(piece);
     run_for(Millis(2));
   }
+  run_until([&] { return here_.texts.size() >= 2; });
   EXPECT_THAT(here_.texts, ElementsAre("first", ""));
   std::thread sender([&] { stranger.send(rest); });
   run_until([&] { return here_.texts.size() == 4; });

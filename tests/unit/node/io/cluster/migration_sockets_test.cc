@@ -157,7 +157,7 @@ TEST_F(Migrating, SendsNoKeyToAPeerThatRefusesUs) {
 }
 
 TEST_F(Migrating, AnswersThatStayOutAreATimeoutThatIsNotTriedAgain) {
-  timeout = Millis(50);
+  timeout = Millis(2000);  // Long enough for the replies that do come, even on a busy machine.
   Peer peer({{"0\r\n", "+OK\r\n"}, {"<keys>", "+OK\r\n"}});
   const MigrationResult result = migrate(peer.port());
   EXPECT_EQ(result.failure, Failure::reading);

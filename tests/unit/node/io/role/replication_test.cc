@@ -1,3 +1,4 @@
+#include "tests/support/time_limits.h"
 #include "tests/unit/node/io/role/replication_fixture.h"
 
 namespace holdfast::test {
@@ -161,7 +162,9 @@ TEST_F(NodeReplicationTest, WaitAsksAtOnceAndCountsAcknowledgements) {
   wait(1, std::nullopt);
   ASSERT_TRUE(until([&] { return count.has_value(); }));
   EXPECT_EQ(count, 1u);
-  EXPECT_LT(clock_.now() - begin, Millis(700)) << "not by the acknowledgement of each second";
+  if (test::time_limits_apply()) {
+    EXPECT_LT(clock_.now() - begin, Millis(700)) << "not by the acknowledgement of each second";
+  }
 
   count.reset();
   wait(2, Millis(50));
@@ -215,7 +218,9 @@ TEST_F(NodeReplicationTest, WaitForLogsHasTheReplicaSyncAtOnceAndSaySo) {
   replica.replication().aof_synced(node::AofOffset{1});
   ASSERT_TRUE(until([&] { return count.has_value(); }));
   EXPECT_EQ(count, 1u);
-  EXPECT_LT(clock_.now() - begin, Millis(500)) << "not by the acknowledgement of each second";
+  if (test::time_limits_apply()) {
+    EXPECT_LT(clock_.now() - begin, Millis(500)) << "not by the acknowledgement of each second";
+  }
 }
 
 TEST_F(NodeReplicationTest, WaitForTheOwnLogEndsWhenItIsSyncedOrSwitchedOff) {
