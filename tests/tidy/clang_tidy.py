@@ -1,86 +1,69 @@
-#!/usr/bin/env python3
-"""Runs clang-tidy-19 over the sources: clang_tidy.py --all | --changed | <file>...
+"""Runs clang-tidy on selected lines of C++ files.
 
---changed takes the .cc files that differ from HEAD or are new. The commands are those of the release preset, one for each
-file; they are for GCC: what Clang does not understand (precompiled headers, some warning flags) is left out. Exit 1 on any
-finding.
+Most of its time goes into the libraries' headers, so the files of a directory are checked as one translation unit.
 """
 
 import concurrent.futures
+import itertools
 import json
 import os
 import pathlib
 import shlex
 import subprocess
-import sys
 import tempfile
 
-ROOT = pathlib.Path(__file__).resolve().parents[2]
-BUILD = ROOT / "build/tidy"  # only configured, never built
-FOLDERS = ("common", "node", "sentinel")
+PROGRAM = "clang-tidy-19"  # Older versions cannot parse std::expected.
+# Together these make a translation unit about five times faster. The first leaves out templates that nothing instantiates,
+# and the others keep the static analyzer from following calls deep into the libraries.
+FOR_SPEED = ["-fdelayed-template-parsing", "-Xclang", "-analyzer-config", "-Xclang", "mode=shallow,max-nodes=10000"]
 
 
-def clang_command(words):
-    kept, skip = [], False
-    for word in words:
-        if skip:
-            skip = False
-        elif word == "-include":
-            skip = True
-        elif word in ("-fpch-preprocess", "-Winvalid-pch", "-Werror") or word.startswith(("-Wno-", "CCACHE_")):
-            continue
-        else:
-            kept.append(word)
-    compiler = next(i for i, word in enumerate(kept) if word.endswith(("c++", "g++")))
-    return ["clang++", *kept[compiler + 1:], "-Wno-everything"]
+def compiler_flags(root: pathlib.Path) -> list[str]:
+    """Returns the language standard, and every definition and include path that the release build uses."""
+    build = root / "build/tidy"  # This is only configured, never built.
+    subprocess.run(["cmake", "--preset", "release", "-B", build], cwd=root, stdout=subprocess.DEVNULL, check=True)
+    flags = set()
+    for entry in json.loads((build / "compile_commands.json").read_text()):
+        words = shlex.split(entry["command"].replace("-isystem ", "-isystem"))
+        flags |= {word for word in words if word.startswith(("-D", "-I", "-isystem", "-std="))}
+    return sorted(flags)
 
 
-def changed_files():
-    listed = subprocess.run(
-        ["git", "status", "--porcelain", "--untracked-files=all", "--no-renames"], cwd=ROOT, capture_output=True, text=True, check=True
-    )
-    return {line[3:] for line in listed.stdout.splitlines()}
+def ranges(lines: list[int]) -> list[list[int]]:
+    """Turns [1, 2, 3, 7] into [[1, 3], [7, 7]]."""
+    runs = [[line for _, line in run] for _, run in itertools.groupby(enumerate(lines), lambda pair: pair[1] - pair[0])]
+    return [[run[0], run[-1]] for run in runs]
 
 
-def main():
-    arguments = sys.argv[1:]
-    if not arguments or set(arguments) & {"-h", "--help"}:
-        print(__doc__)
-        return 2
-    subprocess.run(
-        ["cmake", "--preset", "release", "-B", BUILD, "-DCMAKE_UNITY_BUILD=OFF"], cwd=ROOT, stdout=subprocess.DEVNULL, check=True
-    )
-    database = json.loads((BUILD / "compile_commands.json").read_text())
-    wanted = changed_files() if arguments == ["--changed"] else set(arguments)
-    files, commands = [], []
-    for entry in database:
-        name = os.path.relpath(entry["file"], ROOT)
-        if not name.startswith(FOLDERS) or pathlib.Path(name).stem == "pch":
-            continue
-        if arguments != ["--all"] and name not in wanted:
-            continue
-        words = shlex.split(entry["command"])
-        commands.append({"directory": entry["directory"], "file": entry["file"], "arguments": clang_command(words)})
-        files.append(entry["file"])
-    if not files:
-        print("nothing to check")
-        return 0
-    with tempfile.TemporaryDirectory() as folder:
-        (pathlib.Path(folder) / "compile_commands.json").write_text(json.dumps(commands))
-
-        def check(file):
-            done = subprocess.run(
-                ["clang-tidy-19", "--quiet", "-p", folder, file], cwd=ROOT, capture_output=True, text=True, check=False
-            )
-            if done.returncode != 0:
-                print(done.stdout + done.stderr, flush=True)
-            return done.returncode
-
-        with concurrent.futures.ThreadPoolExecutor(int(os.environ.get("JOBS", "2"))) as pool:
-            bad = sum(1 for code in pool.map(check, files) if code != 0)
-    print(f"{len(files)} files checked, {bad} with findings")
-    return 1 if bad else 0
+def check_together(root: pathlib.Path, names: list[str], lines: dict[str, list[int]], flags: list[str]) -> str:
+    """Returns the findings in these files of one directory, or an empty string."""
+    with tempfile.TemporaryDirectory() as directory:
+        # The static analyzer skips included .cc files unless the name of the main file contains "UnifiedSource".
+        unit = pathlib.Path(directory, "UnifiedSource.cc")
+        unit.write_text("".join(f'#include "{root / name}"\n' for name in names))
+        wanted = [{"name": str(root / name), "lines": ranges(lines[name])} for name in names]
+        command = [PROGRAM, "--quiet", f"--config-file={root}/.clang-tidy", "--header-filter=.*", f"--line-filter={json.dumps(wanted)}"]
+        if names[0].startswith("tests/"):
+            command.append("--checks=-clang-analyzer-*")  # It would spend seconds on the branches of each test's macros.
+        done = subprocess.run([*command, unit, "--", *flags, *FOR_SPEED, "-w"],
+                              capture_output=True, text=True, errors="replace", check=False)
+    if "[clang-diagnostic-error]" in done.stdout and len(names) > 1:  # Two files may define the same name, such as main().
+        half = len(names) // 2
+        return check_together(root, names[:half], lines, flags) + check_together(root, names[half:], lines, flags)
+    if done.returncode == 0:
+        return ""
+    return done.stdout or f"{PROGRAM} exited with {done.returncode} on {' '.join(names)}:\n{done.stderr}"
 
 
-if __name__ == "__main__":
-    sys.exit(main())
+def check(root: pathlib.Path, lines: dict[str, list[int]], flags: list[str]) -> bool:
+    """Prints the findings on these lines, and returns whether there are none."""
+    directories: dict[str, list[str]] = {}
+    for name in sorted(lines):
+        directories.setdefault(os.path.dirname(name), []).append(name)
+    clean = True
+    with concurrent.futures.ThreadPoolExecutor(int(os.environ.get("JOBS", "2"))) as pool:
+        largest_first = sorted(directories.values(), key=len, reverse=True)
+        for findings in pool.map(lambda names: check_together(root, names, lines, flags), largest_first):
+            print(findings, end="", flush=True)
+            clean = clean and not findings
+    return clean
