@@ -19,8 +19,6 @@ def pytest_addoption(parser):
 
 def pytest_configure(config):
     config.addinivalue_line("markers", "ours: needs something that only Holdfast has")
-    config.addinivalue_line("markers", "alone: measures times or the machine, so no other test runs beside it")
-    config.addinivalue_line("markers", "quiet: an `alone` one that even compilers at idle priority would disturb")
 
 
 @pytest.fixture(scope="session")

@@ -11,6 +11,10 @@ import tempfile
 import machine
 from servers import Failure
 
+# Tests assert durations on the real clock only with this in their environment.
+TIME_LIMITS = {"HOLDFAST_TIME_LIMITS": "1"}
+PYTEST = [sys.executable, "-m", "pytest", "-q", "-c", "tests/pytest.ini", "--rootdir", "tests"]
+
 
 @dataclasses.dataclass(frozen=True)
 class Group:
@@ -90,6 +94,17 @@ GROUPS = {
 }
 
 
+def hold_to_time_limits() -> bool:
+    """Runs the unit tests and the tests with real processes one at a time, with their time limits. Returns whether all passed."""
+    commands = (
+        [sys.executable, "tests/support/unit_tests.py", "build/release", "unit_tests"],
+        [*PYTEST, "tests/integration", "tests/interop"],
+    )
+    environment = {**os.environ, **TIME_LIMITS, "JOBS": "1"}
+    statuses = [subprocess.run(command, cwd=machine.ROOT, env=environment, check=False).returncode for command in commands]
+    return not any(statuses)
+
+
 def measure(name: str) -> dict:
     """Runs the group's test; raises Failure if it fails, for then its figures mean nothing."""
     group = GROUPS[name]
@@ -97,9 +112,9 @@ def measure(name: str) -> dict:
     with tempfile.TemporaryDirectory(prefix="bench-") as folder:
         file = pathlib.Path(folder, "rows")
         file.touch()
-        command = [sys.executable, "-m", "pytest", "-q", "-s", "-c", "tests/pytest.ini", "--rootdir", "tests", f"tests/{group.test}"]
+        command = [*PYTEST, "-s", f"tests/{group.test}"]
         done = subprocess.run(
-            command, cwd=machine.ROOT, env={**os.environ, **group.environment, "HOLDFAST_BENCH_ROWS": str(file)}, check=False
+            command, cwd=machine.ROOT, env={**os.environ, **TIME_LIMITS, **group.environment, "HOLDFAST_BENCH_ROWS": str(file)}, check=False
         )  # fmt: skip
         rows = [json.loads(line) for line in file.read_text(encoding="utf-8").splitlines()]
     if done.returncode != 0 or not rows:

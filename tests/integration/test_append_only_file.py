@@ -323,21 +323,24 @@ def test_a_killed_process_has_written_what_it_answered_also_during_a_slow_sync(q
     disk = quiet_disk
     node = disk.start(PLAIN)
     client = node.client()
-    disk.rules(f"sync delay {LOG} us=6000000")
-    began, written, slowest = time.time(), 0, 0
-    while time.time() - began < 3:  # after one second a sync begins
-        if rewrite and written == 1000:
-            client.bgrewriteaof()
-        asked = time.time()
+    disk.rules(f"sync delay {LOG} us=60000000")  # longer than the client's timeout, so a reply that waited for it fails
+    written = 0
+
+    def write():
+        nonlocal written
         client.set(f"key:{written}", written)
-        slowest = max(slowest, time.time() - asked)
         written += 1
-    assert client.info("persistence")["aof_pending_bio_fsync"] == 1
+        return client.info("persistence")
+
+    poll(lambda: write()["aof_pending_bio_fsync"] == 1, 20, "an fsync begins", 0)
+    if rewrite:
+        client.bgrewriteaof()
+    poll(lambda: write()["aof_delayed_fsync"] > 0, 20, "the fsync counts as delayed", 0)
+    assert write()["aof_pending_bio_fsync"] == 1
     node.kill()
     disk.ended(node)
     disk.rules()
     assert disk.start().client().dbsize() == written
-    assert slowest < 2, "nobody waits for the sync"
 
 
 @pytest.mark.ours

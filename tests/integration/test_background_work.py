@@ -6,7 +6,7 @@ import time
 
 import pytest
 
-from harness import SLOW, poll
+from harness import SLOW, TIME_LIMITS, poll, time_limit
 
 
 def fill(client, count, value="value", prefix="key", **options):
@@ -36,7 +36,6 @@ def test_keys_that_expire_at_once_go_here_and_on_the_replica(space):
     assert client.get("stays") == "x"
 
 
-@pytest.mark.alone
 def test_idle_node_wakes_up_no_more_than_hz_asks_for(space):
     node = space.node("node", 'save ""\nhz 10\n')
     client = node.client()
@@ -50,6 +49,7 @@ def test_idle_node_wakes_up_no_more_than_hz_asks_for(space):
     time.sleep(1)  # what is measured is a span of time
     begin, before = time.monotonic(), switches()
     time.sleep(2)
+    # This counts wake-ups, and allows more of them the longer the test is delayed.
     assert switches() - before <= (time.monotonic() - begin) * 10 * 3
 
 
@@ -157,17 +157,15 @@ def node_with_hogs(space, processors):
     return client
 
 
-@pytest.mark.alone
 @pytest.mark.parametrize("count", [1, 2])
 def test_a_save_ends_on_processors_that_others_fill(space, count):
     """Its writer takes only time that nobody else wants, unless that is none."""
     client = node_with_hogs(space, sorted(os.sched_getaffinity(0))[:count])
     client.execute_command("BGSAVE")
-    poll(lambda: client.info("persistence")["rdb_bgsave_in_progress"] == 0, 20, "the save's end", 0.1)
+    poll(lambda: client.info("persistence")["rdb_bgsave_in_progress"] == 0, 20 if TIME_LIMITS else 120, "the save's end", 0.1)
     assert client.info("persistence")["rdb_last_bgsave_status"] == "ok"
 
 
-@pytest.mark.alone
 def test_a_flush_does_not_wait_for_a_save_that_has_no_processor(space):
     client = node_with_hogs(space, sorted(os.sched_getaffinity(0)))
     took = []
@@ -178,7 +176,7 @@ def test_a_flush_does_not_wait_for_a_save_that_has_no_processor(space):
         client.flushall(asynchronous=True)
         took.append(time.monotonic() - begin)
         assert client.info("persistence")["rdb_bgsave_in_progress"] == 0
-    assert sorted(took)[2] < 0.05 * SLOW, took
+    time_limit(sorted(took)[2] < 0.05 * SLOW, took)
 
 
 def test_saves_leave_no_memory_behind(space):

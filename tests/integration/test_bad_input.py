@@ -17,7 +17,7 @@ import time
 import pytest
 
 import harness
-from harness import SLOW, free_port, poll
+from harness import SLOW, free_port, poll, time_limit
 
 
 class Raw:
@@ -157,7 +157,7 @@ def test_a_slow_client_harms_nobody(server):
             begin = time.monotonic()
             assert bystander.ping()
             took.append(time.monotonic() - begin)
-        assert statistics.median(took) < 0.1 * SLOW  # some of them may have met a busy machine
+        time_limit(statistics.median(took) < 0.1 * SLOW)  # some of them may have met a busy machine
         slow.socket.settimeout(0.1)
         with pytest.raises(TimeoutError):
             slow.socket.recv(1)  # not answered before its last byte is there

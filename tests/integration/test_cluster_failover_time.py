@@ -1,8 +1,9 @@
 """How long the slots of a dead primary take no writes in a cluster: ours, and redis-server beside it in the same run.
 
 3 shards with a replica each; `kill -9` of a primary. The figure is from the kill to the first accepted write to its slots, less
-cluster-node-timeout; with cluster-fast-failover from the kill itself. HOLDFAST_CLUSTER_ROUNDS has all cases run, each so many
-times, and holds them to the full goal: median at most 60 ms, most 200 ms.
+cluster-node-timeout; with cluster-fast-failover from the kill itself. Normally one failover runs, which only has to work.
+With HOLDFAST_TIME_LIMITS a few run and are compared with Redis's. HOLDFAST_CLUSTER_ROUNDS then sets their number, adds more cases
+and applies the full goal: a median of at most 60 ms and a maximum of 200 ms.
 """
 
 import os
@@ -14,7 +15,7 @@ import pytest
 import harness
 from bench_rows import record
 from cluster import Cluster, info
-from harness import HOLDFAST, REDIS, Workspace
+from harness import HOLDFAST, REDIS, TIME_LIMITS, Workspace, time_limit
 
 GOAL_MEDIAN_MS, GOAL_MAX_MS = 60, 200
 ASKED_ROUNDS = int(os.environ.get("HOLDFAST_CLUSTER_ROUNDS", "0"))
@@ -59,12 +60,11 @@ def accepts(client, key):
         return False
 
 
-@pytest.mark.alone
 @pytest.mark.parametrize("case", CASES, ids=lambda case: case[0])
 def test_a_replica_takes_over(case, capsys):
     name, timeout_ms, conf = case
-    rounds = {HOLDFAST: ASKED_ROUNDS or (3 if harness.SLOW == 1 else 1)}
-    if harness.SLOW == 1 and not conf:
+    rounds = {HOLDFAST: ASKED_ROUNDS or (3 if TIME_LIMITS else 1)}
+    if TIME_LIMITS and not conf:
         rounds[REDIS] = REDIS_ROUNDS
     samples = {kind: [] for kind in rounds}
     for turn in range(max(rounds.values())):
@@ -77,10 +77,8 @@ def test_a_replica_takes_over(case, capsys):
             print(f"{kind:9s} {name:15s} ms: median {statistics.median(taken):.0f}  all {' '.join(f'{x:.0f}' for x in taken)}")
             record(name, kind, *(round(f(taken)) for f in (statistics.median, min, max)), len(taken))
     ours = samples[HOLDFAST]
-    if harness.SLOW != 1:
-        return
     if ASKED_ROUNDS:
-        assert max(ours) <= GOAL_MAX_MS and (conf or statistics.median(ours) <= GOAL_MEDIAN_MS)
-    assert statistics.median(ours) <= GOAL_MAX_MS  # of a few rounds one may have met a busy machine
+        time_limit(max(ours) <= GOAL_MAX_MS and (conf or statistics.median(ours) <= GOAL_MEDIAN_MS))
+    time_limit(statistics.median(ours) <= GOAL_MAX_MS)  # of a few rounds one may have met a busy machine
     if REDIS in samples:
-        assert statistics.median(ours) < statistics.median(samples[REDIS])
+        time_limit(statistics.median(ours) < statistics.median(samples[REDIS]))

@@ -7,7 +7,7 @@ import pytest
 
 from cluster import PLAIN, Cluster, node_id, node_lines
 from faulty_disk import Disk, start_to_fail
-from harness import HOLDFAST, REDIS, free_port, poll
+from harness import HOLDFAST, REDIS, free_port, poll, time_limit
 
 ALL_SLOTS = ("CLUSTER", "ADDSLOTSRANGE", 0, 16383)
 
@@ -72,8 +72,18 @@ def test_clients_do_not_wait_for_a_slow_file(space):
             client.set("key", "value")
             longest = max(longest, time.monotonic() - begun)
     node.wait_log("slow disk", 5)
-    assert longest < 0.3, longest
-    disk.rules()
+    time_limit(longest < 0.3, longest)
+
+    # With an fsync that outlasts the test, writes are acknowledged while the next change is still unsaved.
+    disk.rules("sync delay *nodes.conf* us=600000000")
+    third = alone(space, "third")
+    name = third.cli("CLUSTER", "MYID").strip()
+    third.cli("CLUSTER", "MEET", "127.0.0.1", node.port, bus)
+    poll(lambda: any(name in path.read_text() for path in disk.data.glob("*nodes.conf*")), 20, "the node writes its new file")
+    with node.client() as client:
+        assert all(client.set("key", i) for i in range(100))
+    assert name not in (disk.data / "nodes.conf").read_text()
+    node.kill()
 
 
 @pytest.mark.ours
@@ -167,7 +177,6 @@ def test_strangers_at_the_bus_port_change_nothing(space, kind):
 
 
 @pytest.mark.ours
-@pytest.mark.alone
 def test_new_nodes_know_each_other_without_waiting_for_gossip(space):
     """The guide has slots moved once a new node says that it is ok. PINGs are a second apart here."""
     cluster = Cluster(space, [HOLDFAST] * 8, timeout=15000)

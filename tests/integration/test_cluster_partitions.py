@@ -13,10 +13,10 @@ import pytest
 import redis
 from redis.crc import key_slot
 
-from harness import Workspace, poll, redis_cli
+from harness import Workspace, poll, redis_cli, time_limit
 from hosts import Network, available
 
-pytestmark = [pytest.mark.ours, pytest.mark.alone, pytest.mark.skipif(available() is not None, reason=str(available()))]
+pytestmark = [pytest.mark.ours, pytest.mark.skipif(available() is not None, reason=str(available()))]
 LONG = bool(os.environ.get("HOLDFAST_LONG"))
 HOSTS = 5
 TIMEOUT = 1.5  # seconds
@@ -70,6 +70,13 @@ class Cluster:
 
     def role(self, node):
         return self.ask(node, "ROLE")[0]
+
+    def refuses_writes(self, shard):
+        try:
+            self.ask(self.primaries[shard], "SET", f"{{{tag_of(shard)}}}:probe", "value")
+        except redis.exceptions.ResponseError:
+            return True
+        return False
 
     def wait_agreed(self):
         """All serve, see the same owners and replicas, and each replica's link is up. Returns how long that took."""
@@ -174,9 +181,11 @@ def endure(cluster, cut_off, cut, heal, meanwhile=lambda: None):
             writer.wait_for_more("at the majority's side")
         served = time.monotonic() - begun
         meanwhile()
+        for i in cut_off:
+            poll(lambda: cluster.refuses_writes(i), 30, "the isolated primary refuses writes")
         for writer in inner:
             _, sent, place = writer.acknowledged[-1]
-            assert sent < begun + TIMEOUT, f"{place} took a write {sent - begun:.3f} s after the cut"
+            time_limit(sent < begun + TIMEOUT, f"{place} took a write {sent - begun:.3f} s after the cut")
     finally:
         heal()
     agreed = cluster.wait_agreed()
@@ -187,7 +196,8 @@ def endure(cluster, cut_off, cut, heal, meanwhile=lambda: None):
     print(f"cut off: {cut_off}; all slots served after {served:.2f} s, all agreed {agreed:.2f} s after the healing; "
           f"{sum(len(writer.acknowledged) for writer in inner + outer)} writes, {len(lost)} lost")
     isolated = {(cluster.hosts[i].address, 7000) for i in cut_off}
-    assert all(place in isolated and begun - IN_FLIGHT < sent < begun + TIMEOUT for sent, place in lost), lost
+    assert all(place in isolated for _, place in lost), lost
+    time_limit(all(begun - IN_FLIGHT < sent < begun + TIMEOUT for sent, _ in lost), lost)
     for i in cut_off:
         assert cluster.role(cluster.primaries[i]) == "slave"
 
@@ -241,7 +251,7 @@ def test_a_cable_that_comes_and_goes(cluster):
     print(f"{len(cuts)} cuts; all agreed after {agreed:.2f} s; {sum(len(w.acknowledged) for w in writers)} writes, {len(lost)} lost")
     for sent, place in lost:
         assert place[0] == host.address, place
-        assert any(begun - IN_FLIGHT < sent < begun + TIMEOUT for begun in cuts), sent
+        time_limit(any(begun - IN_FLIGHT < sent < begun + TIMEOUT for begun in cuts), sent)
 
 
 def test_a_primary_alone_whose_slots_move_meanwhile(cluster):

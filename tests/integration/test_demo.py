@@ -10,8 +10,9 @@ import urllib.request
 import pytest
 
 import harness
+from harness import time_limit
 
-pytestmark = [pytest.mark.ours, pytest.mark.alone]
+pytestmark = pytest.mark.ours
 
 
 def processes_with(word):
@@ -49,8 +50,9 @@ def test_says_what_a_failover_costs(demo):
         assert line, text
         text += line
     ours, theirs = map(float, re.search(r"writes stood still for +([\d.]+) s +([\d.]+) s", text).groups())
+    assert ours > 0 and theirs > 0, text
     # The wait of 1 s counts from the sentinels' last reply, which may be a ping or two before the death.
-    assert 0.8 <= ours < theirs, text
+    time_limit(0.8 <= ours < theirs, text)
     assert re.search(r"writes lost +\d+ of \d{3,} ", text), text
     assert re.search(r"old primary is back: .* the same \d+ keys", text), text
     with urllib.request.urlopen(re.search(r"http://\S+", text)[0], timeout=5) as answer:

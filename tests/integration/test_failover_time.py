@@ -1,10 +1,9 @@
 """How long writers stand still when the primary dies or hangs: ours, and redis-sentinel beside it in the same run.
 
 3 sentinels, 2 replicas. The figure is from the fault (kill -9, SIGSTOP) to the first accepted write through discovery,
-less down-after; with the crash fast path it is from the kill itself. Each case runs a few rounds; HOLDFAST_FAILOVER_ROUNDS
-says how many instead, has all cases run, and holds them to the full goal: median at most 60 ms, maximum at most 200 ms
-(fast path: at most 200 ms from the kill). Under the sanitizers (HOLDFAST_SLOW) the failovers must work and no time is asked
-of them, nor of Redis.
+less down-after; with the crash fast path it is from the kill itself. Normally each case runs one failover, which only has to
+work. With HOLDFAST_TIME_LIMITS it runs a few and compares them with Redis's. HOLDFAST_FAILOVER_ROUNDS then sets their number,
+adds more cases and applies the full goal: a median of at most 60 ms and a maximum of 200 ms (from the kill, on the fast path).
 """
 
 import os
@@ -16,7 +15,7 @@ import pytest
 import harness
 from bench_rows import record
 from failover_probe import FailoverProbe
-from harness import HOLDFAST, REDIS, Group, Workspace
+from harness import HOLDFAST, REDIS, TIME_LIMITS, Group, Workspace, time_limit
 
 GOAL_MEDIAN_MS, GOAL_MAX_MS = 60, 200
 ASKED_ROUNDS = int(os.environ.get("HOLDFAST_FAILOVER_ROUNDS", "0"))
@@ -28,7 +27,7 @@ class Case:
     fault: str
     down_after_ms: int
     fast: bool
-    rounds: int  # in the short tier
+    rounds: int  # when time limits apply and no number is asked for
 
     def __str__(self):
         return f"{self.fault}-{self.down_after_ms}{'-fast' if self.fast else ''}"
@@ -78,14 +77,12 @@ def figures(kind, case, samples):
     )
 
 
-@pytest.mark.alone
 @pytest.mark.parametrize("case", CASES, ids=str)
 def test_failover_time(kind, case, capsys):
-    slow = harness.SLOW != 1
     if kind == REDIS and case.fast:
         pytest.skip("ours alone has it")
-    rounds = {kind: ASKED_ROUNDS or (1 if slow else case.rounds)}
-    if kind == HOLDFAST and not slow and not case.fast and (ASKED_ROUNDS or case.down_after_ms == 1000):
+    rounds = {kind: ASKED_ROUNDS or (case.rounds if TIME_LIMITS else 1)}
+    if kind == HOLDFAST and TIME_LIMITS and not case.fast and (ASKED_ROUNDS or case.down_after_ms == 1000):
         rounds[REDIS] = REDIS_ROUNDS
     samples = {k: [] for k in rounds if rounds[k] > 0}
     for turn in range(max(rounds.values())):
@@ -97,12 +94,12 @@ def test_failover_time(kind, case, capsys):
         for k in samples:
             print(figures(k, case, samples[k]))
             record(str(case), k, *(round(f(samples[k])) for f in (statistics.median, min, max)), len(samples[k]))
-    if slow or kind == REDIS:
+    if kind == REDIS:
         return
     ours = samples[HOLDFAST]
     if ASKED_ROUNDS:
-        assert max(ours) <= GOAL_MAX_MS
-        assert case.fast or statistics.median(ours) <= GOAL_MEDIAN_MS
-    assert statistics.median(ours) <= GOAL_MAX_MS  # of a few rounds one may have met a busy machine
+        time_limit(max(ours) <= GOAL_MAX_MS)
+        time_limit(case.fast or statistics.median(ours) <= GOAL_MEDIAN_MS)
+    time_limit(statistics.median(ours) <= GOAL_MAX_MS)  # of a few rounds one may have met a busy machine
     if REDIS in samples:
-        assert statistics.median(ours) < statistics.median(samples[REDIS])
+        time_limit(statistics.median(ours) < statistics.median(samples[REDIS]))

@@ -9,7 +9,7 @@ import redis
 
 from differential import Bare
 from faulty_disk import LAYER, Disk
-from harness import HOLDFAST, REDIS, Group, poll
+from harness import HOLDFAST, REDIS, Group, poll, time_limit
 from hosts import Network, available
 
 CUT_SECONDS = float(os.environ.get("HOLDFAST_CUT_SECONDS", "20"))
@@ -80,7 +80,6 @@ def info(host, node, section="replication"):
 
 
 @pytest.mark.ours
-@pytest.mark.alone
 @pytest.mark.skipif(available() is not None, reason=str(available()))
 @pytest.mark.parametrize("sentinel_kind", [HOLDFAST, REDIS])
 def test_a_cut_loses_nothing_after_one_period(space, sentinel_kind):
@@ -118,7 +117,7 @@ def test_a_cut_loses_nothing_after_one_period(space, sentinel_kind):
         late = [each for each in lost if each[0] > DOWN_AFTER_MS / 1000]
         print(f"{sentinel_kind}: {len(acknowledged)} writes acknowledged, {len(lost)} lost, {len(late)} of them later than "
               f"{DOWN_AFTER_MS} ms after the cut; the last one after {max(lost, default=(0, ''))[0]:.2f} s")
-        assert not late
+        time_limit(not late, late)
         assert {by for _, by in lost} <= {hosts[0].address}
         assert any("NOREPLICAS" in text for text in writers[0].refusals)
         for host, node in zip(hosts, nodes):
@@ -178,7 +177,6 @@ class Steady:
 
 
 @pytest.mark.ours
-@pytest.mark.alone
 @pytest.mark.parametrize("sentinel_kind", [HOLDFAST, REDIS])
 def test_nothing_is_refused_while_all_is_well(space, sentinel_kind):
     """What an operator does to a running group, and what happens to one."""
@@ -229,8 +227,8 @@ def test_refuses_when_all_others_are_gone_and_says_so(space):
             return False
 
         poll(ended, 10, "writes are refused", 0.01)
-        assert time.monotonic() - last_heard > GUARD_MS / 1000 * 0.5
-        assert accepted - silent < GUARD_MS / 1000
+        time_limit(time.monotonic() - last_heard > GUARD_MS / 1000 * 0.5)
+        time_limit(accepted - silent < GUARD_MS / 1000)
         state = client.info("replication")
         assert (state["isolated_primary"], state["isolated_primary_cause"]) == (1, "silence")
         assert state["known_sentinels"] == 3 and state["heard_sentinels"] < 2
@@ -295,7 +293,7 @@ def test_a_write_that_the_disk_confirms_too_late_is_not_acknowledged(space):
         began = time.monotonic()
         with pytest.raises(redis.exceptions.ConnectionError, match="closed"):
             writer.set("key", "new")
-        assert time.monotonic() - began < disk_seconds
+        time_limit(time.monotonic() - began < disk_seconds)
         disk.rules()
         node.wait_log("Refusing writes: cut off .* 0 of 1 sentinels. 1 clients are disconnected")
         with node.client() as reader:

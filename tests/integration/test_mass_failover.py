@@ -99,7 +99,6 @@ def measure(kind):
 
 
 @pytest.mark.ours
-@pytest.mark.alone
 def test_primaries_that_die_together():
     measure(HOLDFAST)
     if ASKED:

@@ -11,7 +11,7 @@ import time
 import pytest
 
 from browser import browser
-from harness import BIN, ROOT, SLOW, Group, poll
+from harness import BIN, ROOT, SLOW, Group, poll, time_limit
 from test_prometheus import fetch
 
 pytestmark = pytest.mark.ours
@@ -92,7 +92,6 @@ def text_of(page, selector):
     return page.execute_script("return document.querySelector(arguments[0])?.textContent ?? ''", selector)
 
 
-@pytest.mark.alone
 def test_the_page_follows_a_failover_within_a_second(space):
     group = Group(space, name=NAME, http=True)
     sentinel = group.sentinels[0]
@@ -115,13 +114,14 @@ def test_the_page_follows_a_failover_within_a_second(space):
             new = "%s:%d" % group.address_by(sentinel)
             told_of_it = poll(lambda: said_at(page, ["writable"], new), 10, "the page tells of the new primary")
             told_of_fault = said_at(page, ["NOT WRITABLE", "failing over"])
-            assert told_of_fault and told_of_fault - killed < SLOW and told_of_it - switched < SLOW
+            assert told_of_fault
+            time_limit(told_of_fault - killed < SLOW and told_of_it - switched < SLOW)
             poll(lambda: f"→ {new}" in text_of(page, ".failovers"), 15, "the page shows the failover")
             scrape = scrapes.typical()
             poll(lambda: all(new.encode() in text for text in followers.received), 15, "every page tells of the new primary")
             # The sentinels take a primary for down after a second.
-            assert switched - killed < 1.5 * SLOW, f"the failover took {switched - killed:.2f} s"
-            assert scrape < 0.1 * SLOW, f"a scrape took {scrape:.2f} s"
+            time_limit(switched - killed < 1.5 * SLOW, f"the failover took {switched - killed:.2f} s")
+            time_limit(scrape < 0.1 * SLOW, f"a scrape took {scrape:.2f} s")
         finally:
             followers.close()
         complaints = [entry for entry in page.get_log("browser") if entry["level"] == "SEVERE"]

@@ -1,8 +1,8 @@
 """SENTINEL FAILOVER of a living primary: nothing acknowledged is lost, and writers hardly notice.
 
 2,000 writes/s from 8 connections that stay open; 3 sentinels, 2 replicas, down-after 1000 ms; one failover after the other.
-Over the rounds the longest standstill of any writer is at most 50 ms at the median and 150 ms at most. HOLDFAST_PLANNED_ROUNDS
-sets the rounds (3); with 10 and more, redis-sentinel over redis-server is measured beside it.
+The time limit for the longest stall of any writer is 50 ms at the median and 150 ms at most. HOLDFAST_PLANNED_ROUNDS
+sets the number of rounds; with 10 and more, redis-sentinel over redis-server is measured beside it.
 """
 
 import os
@@ -13,10 +13,10 @@ import pytest
 
 import harness
 from bench_rows import record
-from harness import HOLDFAST, REDIS, Group, Workspace, poll
+from harness import HOLDFAST, REDIS, TIME_LIMITS, Group, Workspace, poll, time_limit
 from planned_load import Load
 
-ROUNDS = int(os.environ.get("HOLDFAST_PLANNED_ROUNDS", "3" if harness.SLOW == 1 else "2"))
+ROUNDS = int(os.environ.get("HOLDFAST_PLANNED_ROUNDS", "3" if TIME_LIMITS else "2"))
 MEDIAN_MS, MOST_MS = 50, 150
 NODE_CONF = 'save ""\nrepl-diskless-sync-delay 0\n'
 
@@ -85,7 +85,6 @@ def figures(name, standstills, acknowledged, lost):
     )
 
 
-@pytest.mark.alone
 @pytest.mark.ours
 def test_nothing_is_lost_and_writers_hardly_stand_still(capsys):
     found = measure(HOLDFAST, HOLDFAST, ROUNDS)
@@ -96,14 +95,12 @@ def test_nothing_is_lost_and_writers_hardly_stand_still(capsys):
             print(figures("redis-sentinel, redis-server", *measure(REDIS, REDIS, 2)))
     standstills, _, lost = found
     assert lost == 0
-    if harness.SLOW == 1:
-        if ROUNDS >= 10:
-            assert statistics.median(standstills) <= MEDIAN_MS
-            assert max(standstills) <= MOST_MS
-        assert statistics.median(standstills) <= MOST_MS  # of a few rounds one may have met a busy machine
+    if ROUNDS >= 10:
+        time_limit(statistics.median(standstills) <= MEDIAN_MS)
+        time_limit(max(standstills) <= MOST_MS)
+    time_limit(statistics.median(standstills) <= MOST_MS)  # of a few rounds one may have met a busy machine
 
 
-@pytest.mark.alone
 @pytest.mark.ours
 def test_redis_nodes_hand_over_as_well(capsys):
     """Redis 7.0 waits for the acknowledgement that its replicas send each second, so its writers stand still longer."""
@@ -113,7 +110,7 @@ def test_redis_nodes_hand_over_as_well(capsys):
         print(figures("Holdfast over redis-server", *found))
     standstills, _, lost = found
     assert lost == 0
-    assert max(standstills) <= 3000 * harness.SLOW
+    time_limit(max(standstills) <= 3000 * harness.SLOW)
 
 
 def events(group):

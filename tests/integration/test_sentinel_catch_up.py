@@ -8,9 +8,7 @@ import urllib.request
 
 import pytest
 
-from harness import HOLDFAST, REDIS, SLOW, Group, Workspace, poll
-
-pytestmark = pytest.mark.alone  # most of them say how long something takes
+from harness import HOLDFAST, REDIS, SLOW, Group, Workspace, poll, time_limit
 
 
 @pytest.fixture
@@ -51,7 +49,7 @@ def test_its_first_answer_is_what_the_others_know(space, peers):
         30, "the others have failed over")  # fmt: skip
     address, seconds = first_answer(restart(space, ours), group.name)
     assert address == new
-    assert seconds < 2 * SLOW
+    time_limit(seconds < 2 * SLOW)
 
 
 def test_it_answers_from_its_file_where_no_peer_lives(space):
@@ -65,7 +63,7 @@ def test_it_answers_from_its_file_where_no_peer_lives(space):
         assert address == group.primary.address
         taken.append(seconds)
         again.kill()
-    assert min(taken) < 0.9 * SLOW
+    time_limit(min(taken) < 0.9 * SLOW)
 
 
 def test_a_peer_that_hangs_is_waited_for_a_second(space):
@@ -92,11 +90,11 @@ def test_a_peer_that_hangs_is_waited_for_a_second(space):
     with again.client() as client:
         assert client.ping() and client.execute_command("SENTINEL", "MYID")
     is_ready = ready()
-    assert not is_ready or time.monotonic() - started > 0.9, "a load balancer must not send clients yet"
+    time_limit(not is_ready or time.monotonic() - started > 0.9, "a load balancer must not send clients yet")
     answered = bool(select.select([held], [], [], 0)[0])
-    assert not answered or time.monotonic() - started > 0.9
+    time_limit(not answered or time.monotonic() - started > 0.9)
     assert str(group.primary.port).encode() in held.recv(1000)
-    assert 0.9 < time.monotonic() - started < 5 * SLOW
+    time_limit(0.9 < time.monotonic() - started < 5 * SLOW)
     poll(ready, 15, "ready once it answers")
     for other in others:
         other.resume()
@@ -111,7 +109,7 @@ def test_an_old_primary_that_returns_steps_down_at_once(space):
     returned = space.node("primary", port=group.primary.port)
     started = time.monotonic()
     poll(lambda: returned.info("replication")["role"] == "slave", 10, "the old primary steps down", 0.005)
-    assert time.monotonic() - started < 1.9 * SLOW  # by hellos it takes more than 2
+    time_limit(time.monotonic() - started < 1.9 * SLOW)  # by hellos it takes more than 2
     assert int(returned.info("replication")["master_port"]) == new.port
 
 

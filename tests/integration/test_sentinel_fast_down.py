@@ -6,7 +6,7 @@ import pytest
 
 from harness import HOLDFAST, REDIS, Group, Workspace, poll
 
-DOWN_AFTER_MS = 30000
+DOWN_AFTER_MS = 600_000  # far beyond any deadline here, so only fast-down can cause a failover
 
 
 @pytest.fixture
@@ -29,9 +29,7 @@ class FastGroup(Group):
 def test_a_killed_primary_is_not_waited_for(space, nodes):
     group = FastGroup(space, nodes)
     group.primary.kill()
-    killed = time.monotonic()
     group.wait_new_primary(group.primary, 20)
-    assert time.monotonic() - killed < 0.9 * DOWN_AFTER_MS / 1000
 
 
 def test_lost_connections_and_silence_are_no_crash(space):

@@ -8,7 +8,7 @@ import pytest
 import redis
 
 from differential import Bare
-from harness import HOLDFAST, REDIS, poll
+from harness import HOLDFAST, REDIS, poll, time_limit
 
 PLAIN = 'save ""\nrepl-diskless-sync-delay 0\nrepl-ping-replica-period 3600\n'
 LONG = 300  # seconds that no test waits for: it ends at once, or fails
@@ -74,7 +74,7 @@ def test_nobody_waits_longer_than_the_timeout(space):
     begin = time.monotonic()
     pair.ask()
     assert_ended(pair.primary)
-    assert time.monotonic() - begin > 0.9
+    time_limit(time.monotonic() - begin > 0.9)
     assert "Lagging replica 127.0.0.1:" in pair.primary.log()
     assert "0 of 1 replicas are in sync when shutting down." in pair.primary.log()
 

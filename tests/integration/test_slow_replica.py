@@ -161,7 +161,6 @@ def test_the_stream_of_a_long_full_sync_is_on_disk(space):
 
 
 @pytest.mark.ours
-@pytest.mark.alone  # the snapshot's thread only gets the time that others leave
 def test_a_streamed_snapshot_that_a_replica_takes_slowly_keeps_nothing_in_memory(space):
     """Its keys are all overwritten while it is on its way: that would be kept until it has gone out."""
     primary = space.node("primary", PRIMARY + LIMIT)

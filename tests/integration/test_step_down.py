@@ -6,7 +6,7 @@ import time
 import pytest
 
 from certificates import Certificates
-from harness import HOLDFAST, REDIS, SLOW, Group, free_port, poll
+from harness import HOLDFAST, REDIS, SLOW, Group, free_port, poll, time_limit
 
 PLAIN = 'save ""\nrepl-diskless-sync-delay 0\n'
 SECRET = PLAIN + "requirepass secret\nmasterauth secret\n"
@@ -156,7 +156,7 @@ def test_steps_down_when_it_goes_on(space, kind):
     poll(lambda: not is_primary(old), 15, "it is no primary any more", 0.005)
     took = time.monotonic() - began
     print(f"{kind}: {1000 * took:.0f} ms from going on to stepping down")
-    assert took < 8 * SLOW  # a hello each two seconds: the sentinels' order comes later
+    time_limit(took < 8 * SLOW)  # a hello each two seconds: the sentinels' order comes later
     if kind == REDIS:
         old.wait_log(STEPPED_DOWN.format("mymaster"), 1)
     poll(lambda: follows(old, new), 20, "it follows its successor")

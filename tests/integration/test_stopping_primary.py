@@ -7,7 +7,7 @@ import time
 import pytest
 import redis
 
-from harness import HOLDFAST, REDIS, SLOW, Group, poll
+from harness import HOLDFAST, REDIS, SLOW, Group, poll, time_limit
 from planned_load import Load
 from test_long_ends import Systemd
 
@@ -19,7 +19,6 @@ def replicaof_in_conf(node):
     return "\nreplicaof " in (node.folder / f"{node.name}.conf").read_text()
 
 
-@pytest.mark.alone
 @pytest.mark.parametrize("how", ["SIGTERM", "SHUTDOWN"])
 def test_clients_go_on_elsewhere_and_lose_nothing(space, how):
     group = Group(space, down_after_ms=PATIENT)
@@ -36,7 +35,7 @@ def test_clients_go_on_elsewhere_and_lose_nothing(space, how):
         new = group.wait_new_primary(old, 5)
         before = load.count()
         poll(lambda: load.count() >= before + 1000, 10, "the writers go on")
-        assert load.take_outage() < 2 * SLOW
+        time_limit(load.take_outage() < 2 * SLOW)
     finally:
         load.stop()
     assert load.missing(new) == 0
@@ -88,7 +87,7 @@ def test_it_does_not_wait_for_those_who_cannot_help(space, why):
     begin = time.monotonic()
     group.primary.signal(signal.SIGTERM)
     assert group.primary.wait_exit(20) == 0
-    assert time.monotonic() - begin < (4 if why != "no replica answers" else 10) * SLOW
+    time_limit(time.monotonic() - begin < (4 if why != "no replica answers" else 10) * SLOW)
     for replica in group.nodes[1:]:
         replica.resume()
         poll(lambda: replica.client().get("last") == "write", 10, f"{replica.name} has the last write")

@@ -4,7 +4,7 @@ import time
 
 import pytest
 import redis
-from harness import Workspace, free_port, poll
+from harness import Workspace, free_port, poll, time_limit
 from strict_orders import KEEPERS, LEADER, ask, fence, order, record
 
 CONF = 'strict-mode yes\nsave ""\nrepl-diskless-sync-delay 0\nshutdown-timeout 0\n'
@@ -189,7 +189,7 @@ def test_a_replica_asks_what_is_committed_when_a_client_waits(space):
                 begin = time.monotonic()
                 poll(lambda value=value: reader.get("key") == value, 20, "the replica shows the write", 0.001)
                 waits.append(time.monotonic() - begin)
-        assert min(waits[1:]) < 0.05, "unasked, the primary tells it each 100 ms"
+        time_limit(min(waits[1:]) < 0.05, "unasked, the primary tells it each 100 ms")
 
 
 def test_a_replica_that_restarts_shows_nothing_until_its_primary_is_there(space):

@@ -16,7 +16,7 @@ import redis
 
 from certificates import Certificates
 from failover_probe import FailoverProbe
-from harness import HOLDFAST, REDIS, SLOW, Group, free_port, poll, redis_cli
+from harness import HOLDFAST, REDIS, SLOW, Group, free_port, poll, redis_cli, time_limit
 
 
 @pytest.fixture(scope="module")
@@ -129,7 +129,9 @@ def test_silent_and_slow_peers_delay_nobody(space, files):
     begin = time.monotonic()
     with node.client() as client:
         assert client.ping()
-    assert time.monotonic() - begin < 2 * SLOW
+    time_limit(time.monotonic() - begin < 2 * SLOW)
+    with pytest.raises(BlockingIOError):  # The client was served before the last handshake timed out.
+        silent[-1].recv(1, socket.MSG_DONTWAIT)
     for peer in silent:
         peer.close()
 

@@ -6,13 +6,11 @@ Ports 6379, 6380 and 5000-5002 become free ones; everything else is verbatim.
 import os
 import re
 import signal
-import subprocess
 import time
 
 import pytest
 
-import harness
-from harness import REDIS, Process, Workspace, free_port, poll, redis_cli
+from harness import REDIS, Workspace, free_port, poll, redis_cli, time_limit
 
 PASSWORD = "123456"
 
@@ -78,9 +76,8 @@ class Tutorial:
                 15, "SENTINEL get-master-addr-by-name answers the replica", 0.05,
             )
         took = time.monotonic() - fault_at
-        assert took > earliest, f"failed over {took:.1f} s after the fault: too early for down-after 5000"
-        if harness.SLOW == 1:
-            assert took < 10, f"failed over {took:.1f} s after the fault: too late for down-after 5000"
+        time_limit(took > earliest, f"failed over {took:.1f} s after the fault: too early for down-after 5000")
+        time_limit(took < 10, f"failed over {took:.1f} s after the fault: too late for down-after 5000")
         poll(lambda: self.replica.info("replication")["role"] == "master", 15, "the replica is a primary")
         assert self.replica.cli("SET", "after", "failover").strip() == "OK"
 

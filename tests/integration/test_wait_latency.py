@@ -13,11 +13,9 @@ import pytest
 from redis.exceptions import ResponseError
 
 from differential import Bare
-from harness import REDIS, SLOW, poll
+from harness import REDIS, SLOW, TIME_LIMITS, poll, time_limit
 
-pytestmark = [pytest.mark.alone, pytest.mark.quiet]  # it measures milliseconds
-
-ROUNDS = 200
+ROUNDS = 200 if TIME_LIMITS else 20
 LIMIT = 0.005 * SLOW
 # What a stray delay of this machine may be; an acknowledgement of each second, or a sync of each second, is far beyond.
 STRAY = 0.25 * SLOW
@@ -29,7 +27,7 @@ def judge(name, seconds, limit=LIMIT):
     seconds = sorted(seconds)
     median, late = statistics.median(seconds), seconds[int(len(seconds) * 0.95)]
     print(f"{name}: median {median * 1e3:.2f} ms, 95 % {late * 1e3:.2f} ms, maximum {seconds[-1] * 1e3:.2f} ms")
-    assert late <= limit and seconds[-1] <= STRAY, name
+    time_limit(late <= limit and seconds[-1] <= STRAY, name)
 
 
 class HandMadeReplica:

@@ -8,7 +8,7 @@ import pytest
 
 from certificates import Certificates
 from cluster import Cluster, Writer, info, node_id, node_lines, slots_of
-from harness import HOLDFAST, REDIS, free_port, poll
+from harness import HOLDFAST, REDIS, free_port, poll, time_limit
 
 KINDS = [(HOLDFAST,) * 6, (HOLDFAST, REDIS) * 3]
 
@@ -75,7 +75,7 @@ def test_a_primary_that_is_told_to_end_hands_over_first(space):
         cluster.wait_ok()
     writer.stop()
     assert writer.missing() == 0
-    assert writer.longest < 5
+    time_limit(writer.longest < 5)
     for node in cluster.nodes:  # all at once: nobody is left to take over
         node.child.terminate()
     assert [node.wait_exit(20) for node in cluster.nodes] == [0] * 6

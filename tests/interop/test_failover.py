@@ -7,7 +7,7 @@ import time
 import pytest
 import redis
 
-from harness import REDIS, free_port, poll
+from harness import REDIS, free_port, poll, time_limit
 
 PLAIN = 'save ""\nrepl-diskless-sync-delay 0\n'
 PAIRS = [(None, REDIS), (REDIS, None), (None, None)]
@@ -124,10 +124,10 @@ def test_switch_among_ours_holds_writes_up_for_a_moment(space):
                 client.execute_command("FAILOVER")
             poll(lambda: in_step(old, new) or replication(new)["role"] == "master" and
                  replication(old)["master_link_status"] == "up", 10, "switched", interval=0.005)
-            assert time.monotonic() - began < 5
+            time_limit(time.monotonic() - began < 5)
     finally:
         writer.finish()
-    assert writer.slowest < 2
+    time_limit(writer.slowest < 2)
 
 
 ERRORS = [

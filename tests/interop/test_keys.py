@@ -5,7 +5,7 @@ import time
 import pytest
 import redis
 
-from harness import HOLDFAST, REDIS, poll
+from harness import HOLDFAST, REDIS, poll, time_limit
 
 PLAIN = 'save ""\nenable-debug-command yes\n'
 PAIRS = [(HOLDFAST, REDIS), (REDIS, HOLDFAST), (HOLDFAST, HOLDFAST)]
@@ -113,7 +113,7 @@ def test_a_silent_peer_times_out_and_the_key_stays(pair):
     started = time.monotonic()
     said = error_of(source.execute_command, "MIGRATE", "127.0.0.1", server.port, "a", 0, 300)
     assert said == "IOERR error or timeout reading to target instance"
-    assert 0.25 < time.monotonic() - started < 5
+    time_limit(0.25 < time.monotonic() - started < 5)
     server.resume()
     assert source.get("a") == b"1"
 

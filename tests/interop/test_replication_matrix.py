@@ -16,7 +16,7 @@ import pytest
 
 from differential import Bare
 from differential_types import TypeGenerator
-from harness import REDIS, poll
+from harness import REDIS, poll, time_limit
 
 SECONDS = float(os.environ.get("HOLDFAST_REPLICATION_SECONDS", "3"))
 SEED = int(os.environ.get("HOLDFAST_REPLICATION_SEED", "1"))
@@ -220,7 +220,8 @@ def test_members_stay_equal_and_any_of_them_can_be_promoted(space, kinds):
     count = group.write(SECONDS, cut=True)
     group.assert_equal()
     print(f"seed {SEED}: {count} commands")
-    assert count > 50 * SECONDS
+    assert count > 0
+    time_limit(count > 50 * SECONDS)
     # One full resync for each link, whatever was cut.
     before = group.full_resyncs()
     assert before == [1] * (len(kinds) - 1) + [0]

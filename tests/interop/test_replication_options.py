@@ -197,7 +197,6 @@ def test_the_backlog_ends_when_nobody_comes_back(space):
     assert primary.info("stats")["sync_full"] == 2 and again.running()
 
 
-@pytest.mark.alone
 def test_silence_ends_a_link_on_both_sides(space):
     conf = "repl-timeout 2\nrepl-ping-slave-period 1\n"
     primary = space.node("primary", PLAIN + conf)

@@ -12,7 +12,7 @@ import urllib.request
 
 import pytest
 
-from harness import REDIS, poll
+from harness import REDIS, poll, time_limit
 from test_replication_options import PLAIN, Primary, fall_behind, follow, in_sync, replication
 
 
@@ -31,7 +31,8 @@ def test_replicas_that_come_within_the_delay_share_a_snapshot(space, replica_kin
     poll(lambda: replication(primary)["connected_slaves"] == 3, 10, "all have asked")
     assert {replication(primary)[f"slave{i}"]["state"] for i in range(3)} == {"wait_bgsave"}
     poll(lambda: all(in_sync(replica, primary) for replica in replicas), 20, "all are in sync")
-    assert time.monotonic() - begin >= 2 and starts(primary) == 1
+    time_limit(time.monotonic() - begin >= 2)
+    assert starts(primary) == 1
     assert primary.info("stats")["sync_full"] == 3
 
 

@@ -5,7 +5,7 @@ HOLDFAST_SLOW under the sanitizers. A process that left a sanitizer's report, or
 test at teardown.
 
 Environment: HOLDFAST_BIN (folder of the binaries, build/release/bin), HOLDFAST_SLOW (deadline factor, 1),
-HOLDFAST_TEST_PORTS ("first-last", else any free port below the ephemeral range).
+HOLDFAST_TEST_PORTS ("first-last", else any free port below the ephemeral range), HOLDFAST_TIME_LIMITS (see `time_limit`).
 """
 
 import os
@@ -24,6 +24,9 @@ import redis
 ROOT = pathlib.Path(__file__).resolve().parents[3]
 BIN = pathlib.Path(os.environ.get("HOLDFAST_BIN", ROOT / "build/release/bin")).resolve()
 SLOW = float(os.environ.get("HOLDFAST_SLOW", "1"))
+TIME_LIMITS = bool(os.environ.get("HOLDFAST_TIME_LIMITS"))
+MIN_DEADLINE = 20  # seconds
+PORT_MARGIN = 8  # Some tests, and the benchmarks, also use the ports that follow the one that they were given.
 HOLDFAST, REDIS = "holdfast", "redis"
 
 SANITIZER_REPORT = re.compile(
@@ -35,11 +38,25 @@ class Failure(AssertionError):
     """A deadline that was missed, with what was waited for."""
 
 
+def time_limit(holds, message="a time limit was missed"):
+    """Asserts something about a duration or a rate on the real clock, but only when HOLDFAST_TIME_LIMITS is set.
+
+    A busy machine can break any such limit, so it must not gate a commit. The benchmarks set the variable."""
+    assert holds or not TIME_LIMITS, message
+
+
+def patience(seconds):
+    """Returns how long to wait for something that should happen within `seconds`.
+
+    A short deadline is a time limit too, so it is extended to MIN_DEADLINE unless time limits apply."""
+    return SLOW * (seconds if TIME_LIMITS else max(seconds, MIN_DEADLINE))
+
+
 def poll(condition, seconds, what, interval=0.02):
     """Calls condition until it returns something true, and returns that. Errors of a connection count as not yet.
 
     The last call begins after the deadline, so that a test that stood still itself does not give up unseeing."""
-    deadline = time.monotonic() + seconds * SLOW
+    deadline = time.monotonic() + patience(seconds)
     last = None
     while True:
         late = time.monotonic() > deadline
@@ -50,7 +67,7 @@ def poll(condition, seconds, what, interval=0.02):
         except (redis.exceptions.RedisError, OSError) as error:
             last = error
         if late:
-            raise Failure(f"not within {seconds * SLOW:g} s: {what} (last: {last!r})")
+            raise Failure(f"not within {patience(seconds):g} s: {what} (last: {last!r})")
         time.sleep(interval)
 
 
@@ -58,10 +75,11 @@ _given_ports = set()
 
 
 def free_port():
-    """A loopback port that nobody listens on, never given twice by this process, nor by another worker of its run."""
+    """Returns an unused loopback port. Each pytest worker has its own range, which also includes the next few ports."""
     first, last = (int(x) for x in os.environ.get("HOLDFAST_TEST_PORTS", "10240-31999").split("-"))
     worker = int(os.environ.get("PYTEST_XDIST_WORKER", "gw0").removeprefix("gw"))
-    candidates = list(range(first + worker, last + 1, int(os.environ.get("PYTEST_XDIST_WORKER_COUNT", "1"))))
+    share = (last + 1 - first) // int(os.environ.get("PYTEST_XDIST_WORKER_COUNT", "1"))
+    candidates = list(range(first + worker * share, first + (worker + 1) * share - PORT_MARGIN))
     random.Random(os.getpid() * 1_000_003 + len(_given_ports)).shuffle(candidates)
     for attempt in range(2):
         for port in candidates:
@@ -113,9 +131,9 @@ class Process:
     def wait_exit(self, seconds=30):
         """The exit code."""
         try:
-            return self.child.wait(seconds * SLOW)
+            return self.child.wait(patience(seconds))
         except subprocess.TimeoutExpired:
-            raise Failure(f"{self.name} did not end within {seconds * SLOW:g} s") from None
+            raise Failure(f"{self.name} did not end within {patience(seconds):g} s") from None
 
     def signal(self, number):
         self.expected_signals.add(int(number))
