@@ -49,21 +49,29 @@ foreach(folder ${test_folders})
   list(APPEND unit_tests test_${name})
 endforeach()
 
-# What the thread sanitizer's build is for: the node, and the tests in which threads meet.
-add_custom_target(thread_tests DEPENDS holdfast-node test_common_http test_common_server test_common_tls
-                  test_node_io test_node_formats test_node_snapshot test_node_persistence)
-
-# What the short tier uses of the release build: whatever the tests with real processes start, and a few tests.
-add_custom_target(short_tier DEPENDS holdfast-node holdfast-sentinel faulty_disk faulty_clock bench_floor bench_fake_nodes bench_load
-                  bench_stall bench_slow_fsync test_common_memory test_tests_bench test_simulation test_replication_simulation
-                  test_cluster_simulation test_strict_simulation)
-
 add_subdirectory(simulation)
 add_subdirectory(fuzz)
 
-# All but the benchmarks and the simulators, for the address and undefined-behaviour sanitizers.
+# Everything that the tests with real processes start.
+add_custom_target(programs DEPENDS holdfast-node holdfast-sentinel faulty_disk faulty_clock bench_floor bench_fake_nodes
+                  bench_load bench_stall bench_slow_fsync)
+
+# test_set(<name> <test binary>... [WITH <target>...])
+# Adds a target that builds these, and lists the test binaries in <name>.txt for tests/support/unit_tests.py.
+function(test_set name)
+  cmake_parse_arguments(ARG "" "" "WITH" ${ARGN})
+  add_custom_target(${name} DEPENDS ${ARG_UNPARSED_ARGUMENTS} ${ARG_WITH})
+  list(JOIN ARG_UNPARSED_ARGUMENTS "\n" lines)
+  file(WRITE ${CMAKE_BINARY_DIR}/${name}.txt "${lines}\n")
+endfunction()
+
+test_set(unit_tests ${unit_tests} test_fuzz_replay)
+test_set(simulators test_simulation test_replication_simulation test_cluster_simulation test_strict_simulation)
 list(REMOVE_ITEM unit_tests test_tests_bench)
-add_custom_target(sanitized DEPENDS holdfast-node holdfast-sentinel faulty_disk faulty_clock ${unit_tests} test_fuzz_replay)
+test_set(asan_tests ${unit_tests} test_fuzz_replay WITH holdfast-node holdfast-sentinel faulty_disk faulty_clock)
+# Threads meet in these directories. A snapshot's thread also reads the values of node/types and node/collections.
+test_set(tsan_tests test_common_http test_common_server test_common_tls test_node_types test_node_collections
+         test_node_formats test_node_snapshot test_node_persistence test_node_io WITH holdfast-node)
 
 # Preloaded into nodes by the tests of crashes and failing disks. Never sanitized: it runs before the sanitizers' own start.
 file(GLOB sources CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/support/disk_shim/*.cc)

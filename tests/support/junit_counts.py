@@ -1,4 +1,4 @@
-"""Prints `passed failed skipped` of a JUnit file as CTest and pytest write them."""
+"""Prints `passed failed skipped` of a JUnit file as GoogleTest and pytest write them."""
 
 import sys
 import xml.etree.ElementTree

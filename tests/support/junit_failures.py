@@ -1,4 +1,4 @@
-"""Prints what a JUnit file, of CTest or pytest, says of each test that failed: the last lines of it."""
+"""Prints what a JUnit file, of GoogleTest or pytest, says of each test that failed: the last lines of it."""
 
 import sys
 import xml.etree.ElementTree

@@ -1,13 +1,10 @@
-#!/usr/bin/env python3
-"""Runs the unit tests of a build, each folder's in one process, or two: a process of its own for each test, as CTest has it,
-costs more under the sanitizers than most tests do.
+"""Runs GoogleTest binaries, JOBS (2) processes at a time, and prints the output of those that fail.
 
-  unit_tests.py <folder of the test binaries> <JUnit file> [further binary]...
-
-Each folder of tests/unit has a binary there, but for the benchmarks', which the sanitizers' builds do not have.
-JOBS (2) processes at a time. What a process printed is shown if a test in it failed, or if it ended before its tests did.
+Each binary runs as a few shards. CTest would start a process for each test, which costs more under the sanitizers than most
+tests do. A test set is a list of binaries that tests/CMakeLists.txt writes to the build directory.
 """
 
+import argparse
 import concurrent.futures
 import os
 import pathlib
@@ -16,17 +13,16 @@ import sys
 import tempfile
 import xml.etree.ElementTree
 
-UNIT = pathlib.Path(__file__).resolve().parents[1] / "unit"
 SHARDS = 2
 TIMEOUT = 900
 
 
-def run(binary: pathlib.Path, shard: int, folder: pathlib.Path) -> tuple[list[xml.etree.ElementTree.Element], str]:
+def run(binary: pathlib.Path, shard: int, skip: str, folder: pathlib.Path) -> tuple[list[xml.etree.ElementTree.Element], str]:
     """The test cases, and the output if anything went wrong. They work in `folder`."""
     folder.mkdir()
     report = folder / "report.xml"
     sharding = {"GTEST_TOTAL_SHARDS": str(SHARDS), "GTEST_SHARD_INDEX": str(shard)}
-    command = [str(binary), f"--gtest_output=xml:{report}", "--gtest_filter=-*/Planted.*"]
+    command = [str(binary), f"--gtest_output=xml:{report}", f"--gtest_filter=*-{skip}"]
     try:
         done = subprocess.run(command, cwd=folder, env=os.environ | sharding, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE,
                               stderr=subprocess.STDOUT, timeout=TIMEOUT, check=False)
@@ -44,15 +40,20 @@ def run(binary: pathlib.Path, shard: int, folder: pathlib.Path) -> tuple[list[xm
 
 
 def main() -> int:
-    binaries, junit = pathlib.Path(sys.argv[1]).resolve(), sys.argv[2]
-    tested = sorted({folder for folder in UNIT.glob("*/*") if any(folder.rglob("*.cc"))} - {UNIT / "tests/bench"})
-    names = ["test_" + "_".join(folder.relative_to(UNIT).parts) for folder in tested] + sys.argv[3:]
+    parser = argparse.ArgumentParser(description=__doc__)
+    parser.add_argument("--junit", help="write a JUnit report to this file")
+    parser.add_argument("--skip", default="", metavar="PATTERNS", help="tests to leave out, in the syntax of --gtest_filter")
+    parser.add_argument("build", type=pathlib.Path, help="such as build/release")
+    parser.add_argument("sets", nargs="+", metavar="SET", help="unit_tests, simulators, asan_tests or tsan_tests")
+    options = parser.parse_intermixed_args()
+    binaries = options.build.resolve() / "bin"
+    names = [name for each in options.sets for name in (options.build / f"{each}.txt").read_text().split()]
     names.sort(key=lambda name: -(binaries / name).stat().st_size)  # the longest first, roughly
     suite = xml.etree.ElementTree.Element("testsuite")
     failed = False
     with tempfile.TemporaryDirectory() as scratch, concurrent.futures.ThreadPoolExecutor(int(os.environ.get("JOBS", "2"))) as pool:
         runs = {
-            pool.submit(run, binaries / name, shard, pathlib.Path(scratch) / f"{name}.{shard}"): name
+            pool.submit(run, binaries / name, shard, options.skip, pathlib.Path(scratch) / f"{name}.{shard}"): name
             for name in names for shard in range(SHARDS)
         }
         for done in concurrent.futures.as_completed(runs):
@@ -62,7 +63,8 @@ def main() -> int:
             if output:
                 failed = True
                 print(output[-20000:], flush=True)
-    xml.etree.ElementTree.ElementTree(suite).write(junit)
+    if options.junit:
+        xml.etree.ElementTree.ElementTree(suite).write(options.junit)
     return 1 if failed else 0
 
 
