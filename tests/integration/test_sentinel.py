@@ -599,6 +599,9 @@ def test_what_is_gone_for_good_can_be_forgotten(space):
     gone.kill()
     # A hello of its last moment that a node has yet to read would make it known again.
     poll(lambda: not any(connections in x.cli("CLIENT", "LIST") for x in living), 10, "all that it sent has been read")
+    # The same goes for one that is still on its way to the replica.
+    sent = group.primary.info("replication")["master_repl_offset"]
+    poll(lambda: group.replicas[1].info("replication")["slave_repl_offset"] >= sent, 20, "the replica has received all of it")
     for sentinel in group.sentinels[:2]:
         for port in (replica.port, gone.port):
             assert sentinel.cli("SENTINEL", "FORGET", NAME, "127.0.0.1", str(port)).strip() == "OK"

@@ -55,7 +55,8 @@ def test_systemd_and_the_logs_tell_of_it(space, monkeypatch):
         group.primary.signal(signal.SIGTERM)
         systemd.said_until("STATUS=Handing over to a replica before the end")
         assert group.primary.wait_exit(10) == 0
-    assert "Before the end: a replica has taken over." in group.primary.log()
+    assert "Before the end: a replica has taken over" in group.primary.log()
+    time_limit("no sentinel has confirmed it" not in group.primary.log(), "the confirmation took more than two seconds")
     assert any("+leaving master" in sentinel.log() for sentinel in group.sentinels)
 
 

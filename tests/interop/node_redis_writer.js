@@ -9,7 +9,7 @@ const tls = require('./tls.js');
 const [name, ...ports] = process.argv.slice(2);
 const say = (line) => process.stdout.write(JSON.stringify(line) + '\n');
 const pause = () => new Promise((resolve) => setTimeout(resolve, 5));
-const reconnect = { socket: { reconnectStrategy: () => 50, connectTimeout: 1000, ...(tls && { tls: true, ...tls }) } };
+const reconnect = { socket: { reconnectStrategy: () => 50, connectTimeout: 20000, ...(tls && { tls: true, ...tls }) } };
 
 async function write(client) {
   for (let n = 1; ; ) {
