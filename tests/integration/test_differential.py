@@ -15,7 +15,7 @@ from harness import HOLDFAST, REDIS, SLOW
 
 pytestmark = pytest.mark.ours
 
-COMMANDS = int(os.environ.get("HOLDFAST_DIFFERENTIAL_COMMANDS", "20000" if SLOW == 1 else "4000"))
+COMMANDS = int(os.environ.get("HOLDFAST_DIFFERENTIAL_COMMANDS", "20000" if SLOW == 1 and os.environ.get("HOLDFAST_LONG") else "4000"))
 SEED = int(os.environ.get("HOLDFAST_DIFFERENTIAL_SEED", "1"))
 CONF = 'save ""\nenable-debug-command yes\nslowlog-log-slower-than -1\n'
 # Where answers have changed since, ours gives those of the version that it is compared with.

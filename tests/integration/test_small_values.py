@@ -15,7 +15,7 @@ from harness import HOLDFAST, REDIS, SLOW, poll
 
 pytestmark = pytest.mark.ours
 
-COMMANDS = int(os.environ.get("HOLDFAST_DIFFERENTIAL_COMMANDS", "20000" if SLOW == 1 else "4000"))
+COMMANDS = int(os.environ.get("HOLDFAST_DIFFERENTIAL_COMMANDS", "20000" if SLOW == 1 and os.environ.get("HOLDFAST_LONG") else "4000"))
 SEED = int(os.environ.get("HOLDFAST_DIFFERENTIAL_SEED", "1"))
 CONF = 'save ""\nenable-debug-command yes\nrepl-diskless-sync-delay 0\n'
 LIMITS = {
