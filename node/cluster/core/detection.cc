@@ -36,7 +36,7 @@ void suspect(Step& step, Member& member) {
   step.look_again();
 }
 
-void fail(Step& step, Member& member, Peer& peer) {
+void mark_failed(Step& step, Member& member, Peer& peer) {
   step.s.edit.set_flag(member, node_flag::kSuspected, false);
   step.s.edit.set_flag(member, node_flag::kFailed, true);
   peer.failed_since = step.now;
@@ -55,7 +55,7 @@ void judge(Step& step, Member& member, Peer& peer) {
   }
   if (against < majority_of(s.voters())) return;
   step.notify(Level::warning, fmt::format("{} has failed: {} primaries do not reach it", shown(member), against));
-  fail(step, member, peer);
+  mark_failed(step, member, peer);
   step.tell_all(MessageType::fail, FailNews{member.id});
 }
 
@@ -97,7 +97,7 @@ void hear_failure(Step& step, const NodeId& failed) {
   Member* member = s.edit.find(failed);
   if (member == nullptr || member->has(node_flag::kFailed | node_flag::kHandshake)) return;
   step.notify(Level::notice, fmt::format("{} has failed, as another member says", shown(*member)));
-  fail(step, *member, s.peers.at(failed));
+  mark_failed(step, *member, s.peers.at(failed));
 }
 
 void hear_answer(Step& step, Member& member, Peer& peer) {
