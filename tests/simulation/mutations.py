@@ -1,0 +1,156 @@
+#!/usr/bin/env python3
+"""Checks that the simulators find faults in the shipped state machines.
+
+Each mutation is a small change to one source file. This script compiles the changed file in a temporary directory,
+links it into a temporary copy of a simulator, and expects some seed to fail. It changes neither the checkout nor the
+build, in which the simulators must be up to date. The exit status is 1 if a mutation is not found or no longer applies.
+"""
+
+import argparse
+import dataclasses
+import json
+import os
+import pathlib
+import re
+import shlex
+import subprocess
+import sys
+import tempfile
+
+ROOT = pathlib.Path(__file__).resolve().parents[2]
+STRICT_MACHINE = "node/strict/strict_machine.cc"
+ROLE_MACHINE = "node/role/role_machine.cc"
+
+
+@dataclasses.dataclass(frozen=True)
+class Simulator:
+    target: str
+    tests: str  # a gtest filter for the tests that run seeds without planted faults
+
+
+STRICT = Simulator("test_strict_simulation", "StrictSimulation.NoAcknowledgedWrite*")
+
+
+@dataclasses.dataclass(frozen=True)
+class Mutation:
+    name: str
+    simulator: Simulator  # the one that must find it
+    path: str
+    old: str  # must occur exactly once in the file
+    new: str
+
+
+MUTATIONS = [
+    Mutation("fence-keeps-the-link", STRICT, ROLE_MACHINE,
+             "return fenced;\n      env_.links.stop_link();", "return fenced;"),
+    Mutation("promotion-cannot-be-refused", STRICT, ROLE_MACHINE,
+             "if (auto promoted = strict_.promote(order); !promoted) return std::unexpected(promoted.error());",
+             "(void)strict_.promote(order);"),
+    Mutation("countable-ignores-the-sync", STRICT, STRICT_MACHINE,
+             "return synced_from_ ? std::min(executed, env_.host.durable_replication_offset().value_or(0)) : executed;",
+             "return executed;"),
+    Mutation("promise-is-not-saved", STRICT, STRICT_MACHINE,
+             "auto saved = state_file_.save(next.kept());", "auto saved = Result<>();"),
+    Mutation("new-voter-keeps-its-id", STRICT, STRICT_MACHINE,
+             "EpochPromise::Kept{.copy = RunId::random(env_.random)}",
+             "EpochPromise::Kept{.copy = *RunId::parse(fmt::format(\"{:040}\", std::hash<std::string>()(env_.config.announce_ip)))}"),
+    Mutation("whole-stream-counts-as-committed", STRICT, STRICT_MACHINE,
+             "env_.host.copies_have(list_->committed());", "env_.host.copies_have(env_.stream.offset());"),
+    Mutation("markers-report-the-whole-stream", STRICT, STRICT_MACHINE,
+             "return all ? env_.stream.offset() : list_->committed();", "return env_.stream.offset();"),
+    Mutation("demotion-keeps-waiting-clients", STRICT, STRICT_MACHINE,
+             "if (gated_ && !env_.stream.is_replica()) (void)env_.host.disconnect_waiting();", ""),
+    Mutation("refused-record-counts-as-saved", STRICT, STRICT_MACHINE,
+             "} else if (!news.promised) {", "} else {"),
+    Mutation("state-file-is-never-removed", STRICT, STRICT_MACHINE,
+             "if (!wanted && !stays && state_file_.forget()) synced_from_.reset();",
+             "if (!wanted && !stays) synced_from_.reset();"),
+]
+
+
+class Failure(Exception):
+    pass
+
+
+def run(command: list[str], directory: pathlib.Path) -> str:
+    done = subprocess.run(command, cwd=directory, capture_output=True, text=True, check=False)
+    if done.returncode != 0:
+        raise Failure(f"{command[0]} failed:\n{done.stdout}{done.stderr}")
+    return done.stdout
+
+
+def mutated_source(mutation: Mutation) -> str:
+    text = (ROOT / mutation.path).read_text()
+    if (count := text.count(mutation.old)) != 1:
+        raise Failure(f"its text occurs {count} times in {mutation.path} instead of once; update the mutation")
+    return text.replace(mutation.old, mutation.new)
+
+
+def compile_command(build: pathlib.Path, path: str) -> tuple[list[str], str]:
+    """Returns the command that compiles this file, or the unity file that includes it, and the name of its input."""
+    for entry in json.loads((build / "compile_commands.json").read_text()):
+        source = pathlib.Path(entry["file"])
+        in_unity_file = source.parent.name == "Unity" and f'/{path}"' in source.read_text()
+        if in_unity_file or entry["file"].endswith(f"/{path}"):
+            return shlex.split(entry["command"]), entry["file"]
+    raise Failure(f"{build}/compile_commands.json has no command for {path}")
+
+
+def with_output(command: list[str], output: pathlib.Path) -> list[str]:
+    at = command.index("-o") + 1
+    return [*command[:at], str(output), *command[at + 1:]]
+
+
+def build_mutant(mutation: Mutation, build: pathlib.Path, scratch: pathlib.Path) -> pathlib.Path:
+    source, compiled, binary = scratch / "mutant.cc", scratch / "mutant.o", scratch / "simulator"
+    source.write_text(mutated_source(mutation))
+    command, original = compile_command(build, mutation.path)
+    command[command.index(original)] = str(source)
+    run([*with_output(command, compiled), "-w", "-Og", "-g0"], build)
+
+    steps = run(["ninja", "-t", "commands", "-s", f"bin/{mutation.simulator.target}"], build).split("&&")
+    linker, *arguments = with_output(shlex.split(next(step for step in steps if " -o " in step)), binary)
+    # In a unity build, the library's object file defines the same functions again. The first definition wins.
+    run([linker, str(compiled), "-Wl,--allow-multiple-definition", "-s", *arguments], build)
+    return binary
+
+
+def first_failure(binary: pathlib.Path, tests: str, seeds: int) -> str:
+    environment = {**os.environ, "HOLDFAST_SIM_SEEDS": str(seeds), "HOLDFAST_SIM_TRACE": "0"}
+    with subprocess.Popen([binary, f"--gtest_filter={tests}"], env=environment, stdout=subprocess.PIPE,
+                          stderr=subprocess.STDOUT, text=True) as simulator:
+        output = []
+        for line in simulator.stdout:
+            if match := re.match(r"(seed \d+) of commit \w+(: .*)", line):
+                simulator.kill()
+                return match[1] + match[2]
+            output.append(line)
+    raise Failure(f"none of {seeds} seeds failed (exit status {simulator.returncode}):\n{''.join(output[-10:])}")
+
+
+def main() -> int:
+    parser = argparse.ArgumentParser(description=__doc__)
+    parser.add_argument("names", nargs="*", help="the mutations to run (default: all)")
+    parser.add_argument("--build", type=pathlib.Path, default=ROOT / "build/release")
+    parser.add_argument("--seeds", type=int, default=2000)
+    options = parser.parse_args()
+    if unknown := set(options.names) - {mutation.name for mutation in MUTATIONS}:
+        parser.error(f"unknown mutations: {', '.join(sorted(unknown))}")
+
+    failures = 0
+    for mutation in MUTATIONS:
+        if options.names and mutation.name not in options.names:
+            continue
+        try:
+            with tempfile.TemporaryDirectory() as scratch:
+                binary = build_mutant(mutation, options.build.resolve(), pathlib.Path(scratch))
+                print(f"{mutation.name}: found by {first_failure(binary, mutation.simulator.tests, options.seeds)}",
+                      flush=True)
+        except Failure as failure:
+            failures += 1
+            print(f"{mutation.name}: FAILED: {failure}", flush=True)
+    return 1 if failures else 0
+
+
+if __name__ == "__main__":
+    sys.exit(main())
