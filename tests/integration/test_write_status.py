@@ -131,7 +131,7 @@ def test_loading(space):
         client.mset({f"key:{i}": i for i in range(10_000)})
         client.save()
     node.stop()
-    node = space.node("node", PLAIN + "key-load-delay 20000\n", http=True, wait=False)
+    node = space.node("node", PLAIN + "key-load-delay 20000\nloading-process-events-interval-bytes 1024\n", http=True, wait=False)
     expect(node, Reports(503, 503, {"loading"}, "loading its data"), "-LOADING")
 
 

@@ -67,7 +67,8 @@ void FactsPublisher::add_health(NodeHealth& health) {
   // Report what a write would meet if it arrived now, even when no client has sent a command for a while.
   node.server().refresh_now();
   node.evictor().make_room();
-  health.writes = node.admission().write_status();
+  health.writes =
+      node.admission().write_status().add(Obstacle::loading, !health.started);  // the load may not have begun
   if (const auto& loading = node.loading(); loading && loading->total_bytes > 0) {
     health.loading_progress = static_cast<double>(loading->loaded_bytes) / static_cast<double>(loading->total_bytes);
   }
