@@ -6,7 +6,6 @@
 #include <algorithm>
 #include <array>
 #include <cerrno>
-#include <filesystem>
 #include <optional>
 #include <utility>
 
@@ -231,16 +230,6 @@ Result<std::string> KeptData::take(const std::string& file, const Piece& piece) 
     if (done) done = fs_.remove(file);
   }
   return finish(done, *path, piece);
-}
-
-void KeptData::link(const std::string& file, const Piece& piece) {
-  std::error_code error;
-  const std::string path = fs_.real_path(file).value_or(file);
-  if (std::filesystem::hard_link_count(path, error) != 1 || error) return;
-  const auto name = prepare(piece, 0);
-  if (!name || name->empty()) return;
-  std::filesystem::create_hard_link(path, *name, error);
-  if (!error) added(*name, piece);
 }
 
 Result<std::string> KeptData::copy_tail(const std::string& file, uint64_t offset, const Piece& piece) {

@@ -54,9 +54,6 @@ class KeptData {
   // Copies what a file holds from `offset` on.
   Result<std::string> copy_tail(const std::string& file, uint64_t offset, const Piece& piece);
 
-  // Creates a hard link to a file here, so that its content survives a replacement. Does nothing if it already has one.
-  void link(const std::string& file, const Piece& piece);
-
   // For a file that the caller writes: returns a path to rename the complete file to. `bytes` is its expected size.
   // Removes the oldest files if the disk lacks room; fails if that does not suffice. Call added() or failed() then.
   Result<std::string> prepare(const Piece& piece, uint64_t bytes);

@@ -1,5 +1,7 @@
 #include "node/io/persistence/persistence_context.h"
 
+#include <filesystem>
+
 #include "common/memory/usage.h"
 #include "node/engine/libraries.h"
 #include "node/formats/rdb/rdb_format.h"
@@ -25,6 +27,16 @@ RdbHeader PersistenceContext::snapshot_header(std::optional<ReplicationPosition>
   const uint8_t opcode = by_recency(policy) ? rdb::kIdle : by_frequency(policy) ? rdb::kFreq : 0;
   header.uses = {opcode, options.engine.access.decay_minutes};
   return header;
+}
+
+void PersistenceContext::keep_link(const std::string& file, const KeptData::Piece& piece) {
+  std::error_code error;
+  const std::string path = files.real_path(file).value_or(file);
+  if (std::filesystem::hard_link_count(path, error) != 1 || error) return;
+  const auto name = kept_data.prepare(piece, 0);
+  if (!name || name->empty()) return;
+  std::filesystem::create_hard_link(path, *name, error);
+  if (!error) kept_data.added(*name, piece);
 }
 
 }  // namespace holdfast::node

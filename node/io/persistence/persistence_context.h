@@ -19,6 +19,8 @@ struct PersistenceContext {
   std::optional<ReplicationPosition> current_position() const;
   // Returns the header for an RDB file or an AOF base of the current dataset.
   RdbHeader snapshot_header(std::optional<ReplicationPosition> position) const;
+  // Creates a hard link to a file in the kept data, so that its content survives a replacement, unless it already has one.
+  void keep_link(const std::string& file, const KeptData::Piece& piece);
 
   boost::asio::io_context& io;
   FileSystem& files;

@@ -164,7 +164,7 @@ Result<> PersistenceDriver::load_rdb() {
 }
 
 void PersistenceDriver::keep_file_with_skipped_keys(const std::string& path, const std::string& name) {
-  context_.kept_data.link(path, {.kind = "dump", .label = name, .reason = "it holds the keys that were left out"});
+  context_.keep_link(path, {.kind = "dump", .label = name, .reason = "it holds the keys that were left out"});
 }
 
 Result<bool> PersistenceDriver::replay_aof() {

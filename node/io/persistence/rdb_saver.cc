@@ -59,7 +59,7 @@ void RdbSaver::check_beside_aof() {
       "WARNING: {} is newer than the append-only file, and was not read: with `appendonly yes` the log counts. To load "
       "the dump instead, stop the node before it writes, and move {} away",
       options_.dbfilename, options_.appenddirname);
-  context_.kept_data.link(path(), foreign_piece());
+  context_.keep_link(path(), foreign_piece());
 }
 
 void RdbSaver::dataset_loaded() {

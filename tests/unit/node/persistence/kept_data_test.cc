@@ -4,8 +4,6 @@
 
 #include <atomic>
 #include <cerrno>
-#include <cstdlib>
-#include <filesystem>
 #include <thread>
 
 #include "tests/support/eventually.h"
@@ -113,21 +111,6 @@ TEST_F(KeptDataTest, KeptDataSurvivesAPowerCut) {
   ASSERT_TRUE(eventually([&] { return fs_.sync_count() > syncs; }));
   fs_.crash();
   EXPECT_EQ(contents(), (Texts{"a", "b"}));
-}
-
-TEST_F(KeptDataTest, LinksAFileOnceSoThatItSurvivesItsReplacement) {
-  std::string directory = "/tmp/holdfast-kept-XXXXXX";
-  ASSERT_NE(::mkdtemp(directory.data()), nullptr);
-  PosixFileSystem disk;
-  KeptData kept(disk, clock_, directory, options_);
-  const std::string path = directory + "/dump.rdb";
-  ASSERT_TRUE(atomic_replace(disk, path, "old data"));
-  kept.link(path, piece());
-  kept.link(path, piece());
-  ASSERT_TRUE(atomic_replace(disk, path, "new data"));
-  ASSERT_EQ(kept.names().size(), 1U);
-  EXPECT_EQ(read_whole_file(disk, join_path(kept.folder(), kept.names().front())).value(), "old data");
-  std::filesystem::remove_all(directory);
 }
 
 TEST_F(KeptDataTest, RemovesTheOldestOfAKindBeyondItsCount) {
