@@ -8,7 +8,7 @@
 namespace holdfast::node {
 namespace {
 
-using Act = Resignation::Act;
+using Next = Resignation::Act;
 
 class ResignationTest : public testing::Test {
  protected:
@@ -23,43 +23,43 @@ class ResignationTest : public testing::Test {
 
 TEST_F(ResignationTest, EndsOnceTheNewRoleIsConfirmed) {
   const auto asked = poll(Nanos(0));
-  EXPECT_EQ(asked.act, Act::ask);
+  EXPECT_EQ(asked.act, Next::ask);
   EXPECT_EQ(asked.sentinel, id_of('1'));
-  EXPECT_EQ(poll(Millis(20)).act, Act::wait);
-  EXPECT_EQ(poll(Millis(20), {.failing_over = true}).act, Act::wait);
-  EXPECT_EQ(poll(Millis(20), {.replica = true, .failing_over = true}).act, Act::wait);
-  EXPECT_EQ(poll(Millis(20), {.replica = true}).act, Act::wait);
-  EXPECT_EQ(poll(Millis(20), {.replica = true, .confirmed = true}).act, Act::end);
+  EXPECT_EQ(poll(Millis(20)).act, Next::wait);
+  EXPECT_EQ(poll(Millis(20), {.failing_over = true}).act, Next::wait);
+  EXPECT_EQ(poll(Millis(20), {.replica = true, .failing_over = true}).act, Next::wait);
+  EXPECT_EQ(poll(Millis(20), {.replica = true}).act, Next::wait);
+  EXPECT_EQ(poll(Millis(20), {.replica = true, .confirmed = true}).act, Next::end);
 }
 
 TEST_F(ResignationTest, WaitsLongerForAConfirmationThanForTheHandoverButNotForEver) {
   poll(Nanos(0));
-  EXPECT_EQ(poll(Millis(4990), {.replica = true}).act, Act::wait);
-  EXPECT_EQ(poll(Millis(1990), {.replica = true}).act, Act::wait);
-  EXPECT_EQ(poll(Millis(10), {.replica = true}).act, Act::end);
+  EXPECT_EQ(poll(Millis(4990), {.replica = true}).act, Next::wait);
+  EXPECT_EQ(poll(Millis(1990), {.replica = true}).act, Next::wait);
+  EXPECT_EQ(poll(Millis(10), {.replica = true}).act, Next::end);
 }
 
 TEST_F(ResignationTest, DoesNotAbortWhatAReplicaWasAskedToTakeOver) {
   poll(Nanos(0));
-  EXPECT_EQ(poll(Millis(4000), {.replica = true, .failing_over = true}).act, Act::wait);
+  EXPECT_EQ(poll(Millis(4000), {.replica = true, .failing_over = true}).act, Next::wait);
   const auto last = poll(Resignation::kConfirmation, {.replica = true, .failing_over = true});
-  EXPECT_EQ(last.act, Act::end);
+  EXPECT_EQ(last.act, Next::end);
   EXPECT_EQ(last.reason, "a replica was asked to take over, and has not answered");
 }
 
 TEST_F(ResignationTest, AsksTheNextSentinelIfOneIsSilentOrFails) {
   poll(Nanos(0));
-  EXPECT_EQ(poll(Resignation::kResponse - Millis(1)).act, Act::wait);
+  EXPECT_EQ(poll(Resignation::kResponse - Millis(1)).act, Next::wait);
   EXPECT_EQ(poll(Millis(1)).sentinel, id_of('2'));
-  EXPECT_EQ(poll(Millis(10), {.failing_over = true}).act, Act::wait);
-  EXPECT_EQ(poll(Millis(10)).act, Act::end) << "that failed, and nobody else can be asked";
+  EXPECT_EQ(poll(Millis(10), {.failing_over = true}).act, Next::wait);
+  EXPECT_EQ(poll(Millis(10)).act, Next::end) << "that failed, and nobody else can be asked";
 }
 
 TEST_F(ResignationTest, EndsAFailoverThatTakesTooLong) {
   poll(Nanos(0));
-  EXPECT_EQ(poll(Millis(4999), {.failing_over = true}).act, Act::wait);
-  EXPECT_EQ(poll(Millis(1), {.failing_over = true}).act, Act::abort);
-  EXPECT_EQ(poll(Millis(1)).act, Act::end);
+  EXPECT_EQ(poll(Millis(4999), {.failing_over = true}).act, Next::wait);
+  EXPECT_EQ(poll(Millis(1), {.failing_over = true}).act, Next::abort);
+  EXPECT_EQ(poll(Millis(1)).act, Next::end);
 }
 
 TEST(WatchingSentinelsTest, KnowsEachOnceWhileItsConnectionIsOpen) {

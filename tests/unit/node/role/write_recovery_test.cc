@@ -10,14 +10,14 @@ namespace {
 using Phase = WriteRecovery::Phase;
 using Answer = WriteRecovery::Answer;
 
-constexpr Millis kPatience{3000};
+constexpr Millis kRecoveryTimeout{3000};
 const Endpoint kA{"10.0.0.2", 6379}, kB{"10.0.0.3", 6379};
 
 Instant at(int ms) { return Instant{} + Millis(ms); }
 
 WriteRecovery begun(std::vector<Endpoint> replicas, int64_t offset) {
   WriteRecovery recovery;
-  recovery.begin(std::move(replicas), offset, kPatience, at(0));
+  recovery.begin(std::move(replicas), offset, kRecoveryTimeout, at(0));
   return recovery;
 }
 
