@@ -26,7 +26,7 @@ simulation_library(simulated_sentinels SOURCES ${sentinel_sources}
                    LIBRARIES simulation_kit tests_support sentinel_core sentinel_state)
 
 simulator(simulation sentinel simulated_sentinels)
-simulator(replication_simulation replication node_replication node_role common_resp)
+simulator(replication_simulation replication node_replication node_role common_resp tests_support)
 simulator(strict_simulation strict simulated_sentinels node_strict)
 simulator(cluster_simulation cluster node_cluster_core)
 

@@ -17,107 +17,20 @@ constexpr std::string_view kEnd = "end\n";
 
 }  // namespace
 
-Member::Member(World& world, size_t index, const ReplicationConfig& config)
+Member::Member(World& world, size_t index, const ReplicationConfig& config, Disk& disk)
     : world_(world),
       index_(index),
       config_(config),
+      disk_(disk),
       stream_(RunId::random(world.random()), config.backlog_size_bytes),
+      role_({world.clock(), world.random(), files_, config_, stream_, *this, *this}, *this),
       machine_(config_) {
   alone_since_ = last_ping_ = data_since_ = world_.events().now();
+  stream_.set_wake([this] { stream_grew(); });
   after(Seconds(1), [this] { cron(); });
 }
 
 Member::~Member() = default;
-
-void Member::boot(const Disk& disk) {
-  data_ = disk.data;
-  if (disk.position) {
-    const HistoryPosition position{disk.position->id, disk.position->offset};
-    if (disk.follows) {
-      stream_.restore_as_replica(position);
-      primary_session_ = StreamSession(std::max(0, disk.position->stream_db));
-    } else {
-      const RunId fresh = world_.faults().keep_id_over_restart ? position.id : RunId::random(world_.random());
-      stream_.restore_as_primary(position, fresh);
-      former_until_ = position.offset;
-      world_.history().branch(stream_.id(), position.id, position.offset, data_.digest());
-    }
-    check_against_history("the start from its files");
-  }
-  if (!disk.follows) return;
-  if (!stream_.is_replica()) {
-    stream_.become_replica();
-    stream_.forget_history();
-  }
-  follows_ = disk.follows;
-  run([&](LinkActions& actions) {
-    machine_.start({"member", static_cast<uint16_t>(*follows_)}, world_.events().now(), actions);
-  });
-}
-
-// --- Changes of role.
-
-bool Member::abandon_load() {
-  if (loading_ && replaces_data_) return false;
-  loading_ = false;
-  ++load_number_;
-  return true;
-}
-
-void Member::follow(size_t primary) {
-  if (loading_ && replaces_data_) {
-    after_load_ = std::optional(primary);
-    return;
-  }
-  if (follows_ == primary || handover_.state() != FailoverState::none) return;
-  abandon_load();
-  follow_now(primary);
-}
-
-void Member::follow_now(size_t primary) {
-  world_.note(index_, "REPLICAOF member {}", primary);
-  follows_ = primary;
-  if (!stream_.is_replica()) {
-    const int db = std::max(0, stream_.selected_db());
-    if (!stream_.active()) world_.history().begin(stream_.id(), stream_.offset(), data_.digest());
-    stream_.become_replica();
-    primary_session_ = StreamSession(db);
-  }
-  run([&](LinkActions& actions) {
-    machine_.start({"member", static_cast<uint16_t>(primary)}, world_.events().now(), actions);
-  });
-}
-
-void Member::promote() {
-  if (!stream_.is_replica() || handover_.state() != FailoverState::none) return;
-  if (!abandon_load()) {
-    after_load_ = std::optional<size_t>();
-    return;
-  }
-  become_primary();
-}
-
-void Member::become_primary() {
-  run([&](LinkActions& actions) { machine_.stop(actions); });
-  follows_.reset();
-  const RunId former = stream_.id();
-  former_until_ = stream_.offset();
-  stream_.become_primary(RunId::random(world_.random()));
-  world_.note(index_, "promoted at {}: {} goes on as {}", former_until_, former.view().substr(0, 6),
-              stream_.id().view().substr(0, 6));
-  // Else its id begins when something is first said about it: until then its data changes without a trace.
-  if (stream_.active()) world_.history().branch(stream_.id(), former, former_until_, data_.digest());
-  if (!world_.faults().keep_replicas_on_new_id) disconnect_replicas();
-  end_failover();
-}
-
-void Member::save(Disk& disk) const {
-  disk.data = data_;
-  disk.position.reset();
-  if (!stream_.active()) return;
-  disk.position = {stream_.id(), stream_.offset(),
-                   stream_.is_replica() ? primary_session_.db() : stream_.selected_db()};
-}
 
 void Member::check_against_history(std::string_view when) {
   const auto wanted = world_.history().digest_at(stream_.id(), stream_.offset());
@@ -148,8 +61,6 @@ void Member::perform(LinkActions& actions) {
     std::visit([this](auto& action) { perform(action); }, actions[i]);
   }
 }
-
-void Member::perform(Notice& notice) { world_.note(index_, "{}", notice.text); }
 
 void Member::perform(link_action::Connect& action) { primary_wire_ = world_.wires().connect(index_, action.to.port); }
 
@@ -225,7 +136,7 @@ void Member::finish_load(const HistoryPosition& position, bool succeeds, bool lo
   loading_ = false;
   const std::string payload = std::exchange(spool_, {});
   if (succeeds || lost) {
-    disconnect_replicas();
+    drop_replicas();
     stream_.forget_history();
   }
   if (succeeds) {
@@ -241,19 +152,14 @@ void Member::finish_load(const HistoryPosition& position, bool succeeds, bool lo
     parser_ = {};
     primary_session_ = StreamSession(
         static_cast<int>(parse_int64(std::string_view(payload).substr(0, payload.find(' '))).value_or(0)));
+    role_.identity_changed();
     check_against_history("a full resync");
     run([&](LinkActions& actions) { machine_.loaded(world_.events().now(), actions); });
     process_primary();
   } else {
     run([&](LinkActions& actions) { machine_.load_failed(world_.events().now(), "the disk failed", actions); });
   }
-  if (!after_load_) return;
-  const auto next = *std::exchange(after_load_, std::nullopt);
-  if (next) {
-    follow(*next);
-  } else {
-    promote();
-  }
+  if (after_load_) replicaof(*after_load_);
 }
 
 void Member::perform(link_action::Resume& action) {
@@ -262,7 +168,8 @@ void Member::perform(link_action::Resume& action) {
     former_until_ = stream_.offset();
     world_.note(index_, "continues {} as {} from {}", former.view().substr(0, 6), stream_.id().view().substr(0, 6),
                 stream_.offset());
-    if (!world_.faults().keep_replicas_on_new_id) disconnect_replicas();
+    disconnect_replicas("the replication ID changed");
+    role_.identity_changed();
   }
   primary_session_ = StreamSession(primary_session_.db());
   check_against_history("a partial resync");
@@ -271,7 +178,7 @@ void Member::perform(link_action::Resume& action) {
 void Member::wire_connected(WireId wire) {
   if (wire != primary_wire_) return;
   run([&](LinkActions& actions) {
-    machine_.connected(world_.events().now(), stream_.resume_position(), actions, handover_.wants_takeover());
+    machine_.connected(world_.events().now(), stream_.resume_position(), actions, role_.wants_takeover());
   });
 }
 
@@ -298,7 +205,7 @@ bool Member::execute_stream() {
   machine_.stream_activity(now);
   size_t at = 0;
   bool more = true;
-  while (more && at < input_.size() && now >= paused_until_) {
+  while (more && at < input_.size() && now >= paused_until_ && !writes_paused_) {
     const std::string_view rest = std::string_view(input_).substr(at);
     const auto status = parser_.parse(rest, {});
     if (status == resp::RequestParser::Status::error) {

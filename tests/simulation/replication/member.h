@@ -1,9 +1,8 @@
-// One incarnation of a simulated node: the real machines of node/replication, wired as node/io wires them, over simulated
-// wires and a tiny data set. Each step is held against the History (see world.h).
-//
-// Faults are mistakes in this wiring, planted to show that the simulation finds them.
+// One incarnation of a simulated node. It runs the shipped RoleMachine and the machines of node/replication, connected as
+// node/io connects them, over simulated wires and a tiny dataset. Every step is checked against the History (see world.h).
 #pragma once
 
+#include <functional>
 #include <map>
 #include <memory>
 #include <optional>
@@ -19,9 +18,10 @@
 #include "node/replication/replica_table.h"
 #include "node/replication/replication_log.h"
 #include "node/replication/stream_forwarder.h"
-#include "node/role/handover.h"
+#include "node/role/role_machine.h"
 #include "tests/simulation/kit/wires.h"
 #include "tests/simulation/replication/data_set.h"
+#include "tests/support/faulty_file_system.h"
 
 namespace holdfast::replication_simulation {
 
@@ -31,6 +31,11 @@ using simulation::Wires;
 
 class World;
 
+// All members share one host name, and a member's port is its index.
+constexpr std::string_view kHost = "member";
+inline Endpoint address_of(size_t index) { return {std::string(kHost), static_cast<uint16_t>(index)}; }
+
+// Bugs that are planted around the shipped machines, to show that the simulation finds them.
 struct Faults {
   bool second_offset_short = false;    // the former id's last offset is refused
   bool second_offset_ignored = false;  // the former id is accepted at any offset
@@ -44,18 +49,16 @@ struct Faults {
   bool hand_over_unasked = false;  // FAILOVER waits for no acknowledgement
   bool replace_unkept = false;     // whatever a data set holds counts as held by its successor
   bool line_ends_unheard = false;  // a replica that loads after a payload from a file counts as silent
+  bool lose_record = false;        // a primary that crashed does not find the record of its replicas
 };
 
-// What is on the disk of a node: survives its incarnations.
+// A node's files, which survive its incarnations.
 struct Disk {
-  struct Position {
-    RunId id;
-    int64_t offset = 0;
-    int stream_db = 0;
-  };
   DataSet data;
-  std::optional<Position> position;
-  std::optional<size_t> follows;  // replicaof of the configuration
+  std::optional<node::Replication::SavedPosition> position;
+  bool position_lost = false;     // the data belongs to a replication history, but the files do not say where it ends
+  std::optional<size_t> follows;  // replicaof in the config file
+  std::optional<node::ReplicaRecord> record;
 };
 
 // A snapshot for replicas: made while time passes, then sent.
@@ -69,26 +72,28 @@ struct SnapshotJob {
   bool complete() const { return available == bytes.size(); }
 };
 
-class Member final : public WireEnd {
+class Member final : public WireEnd, private node::RoleHost, private node::RoleLinks, private node::RecordStore {
  public:
-  Member(World& world, size_t index, const node::ReplicationConfig& config);
+  Member(World& world, size_t index, const node::ReplicationConfig& config, Disk& disk);
   ~Member() override;
-  void boot(const Disk& disk);
+  void boot();
+  void shut_down() { role_.shut_down(true); }
   void load_slowly(Nanos longest) { longest_load_ = longest; }
 
   // Commands.
-  void follow(size_t primary);
-  void promote();
+  void follow(size_t primary) { replicaof(primary); }
+  void promote() { replicaof(std::nullopt); }
   void fail_over(const node::FailoverRequest& request);
   void abort_failover();
   void write_something(size_t commands, bool transaction, size_t padding);
   void pause_stream(Nanos duration);
-  void ask_for_acks();
+  void ask_for_acks() override;
   bool can_save() const { return !machine_.loading(); }
-  void save(Disk& disk) const;
+  void save();
 
-  bool is_replica() const { return stream_.is_replica(); }
-  bool link_up() const { return stream_.is_replica() && machine_.state() == node::LinkState::connected; }
+  bool is_replica() const { return role_.is_replica(); }
+  bool link_up() const { return role_.link_up(); }
+  bool accepts_writes();
   const node::ReplicationLog& log() const { return stream_; }
   const DataSet& data() const { return data_; }
   std::optional<size_t> follows() const { return follows_; }
@@ -116,6 +121,37 @@ class Member final : public WireEnd {
     bool header_sent = false;
   };
 
+  // member_role.cc: the commands that reach the RoleMachine, and its environment.
+  void replicaof(std::optional<size_t> primary);
+  bool admit_psync(Session& session, std::span<const std::string_view> argv);
+  void check_takeover(const Session& session, const node::HistoryPosition& end);
+
+  void role_changed(bool replica) override;
+  void primary_changed(const std::optional<Endpoint>& primary) override;
+  void identity_changed(const node::Replication::SavedPosition& position) override;
+  void begin_primary_stream(int db) override { primary_session_ = StreamSession(db); }
+  int primary_stream_db() const override { return primary_session_.db(); }
+  void pause_writes(std::optional<Instant> until) override;
+
+  Link link() const override;
+  void start_link(const Endpoint& primary) override;
+  void stop_link() override;
+  bool kill_primary_link() override;
+  bool abandon_load() override;
+  void retry_load_soon() override;
+  std::vector<node::ReplicaRow> replicas() const override;
+  void disconnect_replicas(std::string_view reason) override;
+  void close_connection(uint64_t connection) override { drop(connection); }
+  bool is_own_host(std::string_view host) const override { return host == kHost; }
+  void start_timer(Timer timer, Nanos delay, std::function<void()> due) override;
+  void stop_timer(Timer timer) override { ++timer_numbers_[timer]; }
+  void report(const Notice& notice) override;
+
+  std::optional<node::ReplicaRecord> read(const std::string& path) override;
+  void write(const std::string& path, const node::ReplicaRecord& record) override;
+  void finish() override;
+  void remove() override;
+
   // member.cc: as a replica.
   template <class Event>
   void run(Event event);
@@ -128,13 +164,9 @@ class Member final : public WireEnd {
   void perform(node::link_action::Spool& action);
   void perform(node::link_action::Load& action);
   void perform(node::link_action::Resume& action);
-  void perform(node::link_action::Takeover& action);
-  void perform(Notice& action);
-  void follow_now(size_t primary);
-  void become_primary();
-  void payload_loaded(const node::HistoryPosition& position);
+  void perform(node::link_action::Takeover& action) { role_.takeover_progressed(action); }
+  void perform(Notice& action) { report(action); }
   void check_replacement(const node::HistoryPosition& position);
-  bool abandon_load();
   void begin_load(const node::HistoryPosition& position);
   void finish_load(const node::HistoryPosition& position, bool succeeds, bool lost);
   void process_primary();
@@ -142,12 +174,6 @@ class Member final : public WireEnd {
   void execute(std::string_view raw, std::span<const std::string_view> argv);
   void arm_link_timer();
   void check_against_history(std::string_view when);
-
-  // member_failover.cc
-  void poll_failover();
-  void perform(const node::Handover::Step& step);
-  void end_failover();
-  bool take_over(Session& session, std::string_view id, int64_t offset);
 
   // member_feed.cc: as a primary.
   void serve(Session& session, std::span<const std::string_view> argv);
@@ -157,7 +183,8 @@ class Member final : public WireEnd {
   void attach(Session& session, int64_t place);
   void detach(Session& session);
   void drop(WireId wire);
-  void disconnect_replicas();
+  void forget(Session& session);
+  void drop_replicas();
   void pump(Session& session);
   void pump_payload(Session& session);
   void pump_all();
@@ -170,8 +197,7 @@ class Member final : public WireEnd {
   void cron();
   void feed(int db, std::span<const std::string_view> argv, std::optional<uint64_t> before,
             std::optional<uint64_t> after);
-  void feed_ping();
-  void recorded();
+  void stream_grew();
 
   // Later, in this incarnation only.
   template <class Action>
@@ -180,10 +206,19 @@ class Member final : public WireEnd {
   World& world_;
   const size_t index_;
   node::ReplicationConfig config_;
+  Disk& disk_;
+  test::FaultyFileSystem files_;  // only strict mode uses it
   node::ReplicationLog stream_;
+  node::RoleMachine role_;
   node::PrimaryLinkMachine machine_;
   node::ReplicaTable table_;
   node::FullSyncScheduler scheduler_;
+
+  std::map<Timer, uint64_t> timer_numbers_;  // only the latest start of each timer fires
+  std::optional<node::ReplicaRecord> unwritten_record_;
+  bool writes_paused_ = false;
+  bool leads_ = false;    // this node writes its own history
+  bool feeding_ = false;  // a client's write is being appended to the stream
 
   DataSet data_;
   StreamSession primary_session_;  // the primary's
@@ -204,12 +239,11 @@ class Member final : public WireEnd {
   std::map<WireId, Session> sessions_;
   std::shared_ptr<SnapshotJob> job_;
   std::set<WireId> job_members_;
-  node::Handover handover_;
-  uint64_t failover_poll_ = 0;
   Instant failover_began_{};
-  bool handed_over_whole_ = false;  // the target was seen to have everything
-  Instant data_since_{};            // this node's data has only grown since
-  int64_t former_until_ = -1;       // where the id was changed: the former id holds up to here
+  Instant forced_from_ = Instant::max();  // when FAILOVER ... FORCE stops waiting for its target
+  bool handed_over_whole_ = false;        // the handover was not forced
+  Instant data_since_{};                  // this node's data has only grown since
+  int64_t former_until_ = -1;             // where the id was changed: the former id holds up to here
   Instant last_ping_{};
   std::optional<Instant> alone_since_;
 };

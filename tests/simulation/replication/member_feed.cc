@@ -25,7 +25,9 @@ void Member::feed(int db, std::span<const std::string_view> argv, std::optional<
   std::string encoded;
   resp::Writer(encoded).command(argv);
   const int64_t begin = stream_.offset();
+  feeding_ = true;
   stream_.feed({db, argv});
+  feeding_ = false;
   const int64_t command = stream_.offset() - static_cast<int64_t>(encoded.size());
   bool sound = true;
   if (before && command > begin) sound = world_.history().write(stream_.id(), command, *before);  // behind a SELECT
@@ -33,14 +35,18 @@ void Member::feed(int db, std::span<const std::string_view> argv, std::optional<
   if (!sound) world_.fail("member {} writes {} a second time at {}", index_, stream_.id().view().substr(0, 6), begin);
 }
 
-void Member::recorded() {
+// Adds the pings and GETACKs of a primary to the history, including those that the RoleMachine appends.
+void Member::stream_grew() {
+  stream_.rearm();
+  if (feeding_ || is_replica()) return;
   if (!world_.history().write(stream_.id(), stream_.offset(), data_.digest())) {
     world_.fail("member {} writes {} a second time at {}", index_, stream_.id().view().substr(0, 6), stream_.offset());
   }
 }
 
 void Member::write_something(size_t commands, bool transaction, size_t padding) {
-  if (stream_.is_replica() || loading_ || handover_.state() != FailoverState::none) return;
+  if (!accepts_writes()) return;
+  if (role_.failing_over()) return world_.fail("member {} accepts a write during its FAILOVER", index_);
   RandomSource& random = world_.random();
   const auto any_db = [&] { return static_cast<int>(random.below(kDatabases)); };
   const std::string_view multi[] = {"MULTI"}, exec[] = {"EXEC"};
@@ -65,13 +71,7 @@ void Member::write_something(size_t commands, bool transaction, size_t padding) 
 void Member::ask_for_acks() {
   if (!stream_.listening() || loading_) return;
   stream_.feed_getack(false);
-  recorded();
   pump_all();
-}
-
-void Member::feed_ping() {
-  stream_.feed_ping();
-  recorded();
 }
 
 // --- Connections.
@@ -110,10 +110,7 @@ void Member::wire_closed(WireId wire) {
     return;
   }
   const auto it = sessions_.find(wire);
-  if (it == sessions_.end()) return;
-  detach(it->second);
-  table_.erase(wire);
-  sessions_.erase(wire);
+  if (it != sessions_.end()) forget(it->second);
 }
 
 void Member::wire_writable(WireId wire) {
@@ -126,13 +123,13 @@ void Member::wire_writable(WireId wire) {
 void Member::serve(Session& session, std::span<const std::string_view> argv) {
   if (argv[0] == "REPLCONF") {
     replconf(session, argv);
+    role_.replconf_received();
   } else if (loading_) {
     session.text += "-LOADING Redis is loading the dataset in memory\r\n";
   } else if (argv[0] == "PING") {
     session.text += "+PONG\r\n";
-  } else if (argv[0] == "PSYNC") {
-    const int64_t offset = parse_int64(argv[2]).value_or(0);
-    if (argv.size() == 3 || take_over(session, argv[1], offset)) psync(session, argv[1], offset);
+  } else if (argv[0] == "PSYNC" && admit_psync(session, argv)) {
+    psync(session, argv[1], parse_int64(argv[2]).value_or(0));
   }
   pump(session);
 }
@@ -149,11 +146,10 @@ void Member::replconf(Session& session, std::span<const std::string_view> argv) 
     }
     table_.acknowledge(session.wire, offset, now);
     if (replica->phase == ReplicaPhase::wait_ack) go_online(session);
-    if (handover_.state() == FailoverState::waiting_for_sync) poll_failover();
     return;
   }
   for (size_t i = 1; i + 1 < argv.size(); i += 2) {
-    AttachedReplica& replica = table_.enter(session.wire, "member");
+    AttachedReplica& replica = table_.enter(session.wire, kHost);
     if (argv[i] == "listening-port") replica.port = static_cast<uint16_t>(parse_uint64(argv[i + 1]).value_or(0));
     if (argv[i] == "capa" && argv[i + 1] == "eof") replica.eof = true;
     if (argv[i] == "capa" && argv[i + 1] == "psync2") replica.psync2 = true;
@@ -190,7 +186,7 @@ void Member::psync(Session& session, std::string_view id, int64_t offset) {
     return;
   }
   const PsyncDecision decision = decide(id, offset);
-  AttachedReplica& replica = table_.enter(session.wire, "member");
+  AttachedReplica& replica = table_.enter(session.wire, kHost);
   replica.last_sign = now;
   alone_since_.reset();
   if (decision.resume) {
@@ -205,6 +201,7 @@ void Member::psync(Session& session, std::string_view id, int64_t offset) {
   if (!stream_.active()) {
     stream_.activate(RunId::random(world_.random()));
     if (!stream_.is_replica()) world_.history().begin(stream_.id(), stream_.offset(), data_.digest());
+    role_.identity_changed();
   }
   replica.phase = ReplicaPhase::wait_snapshot_start;
   attach(session, stream_.offset());
@@ -236,12 +233,18 @@ void Member::drop(WireId wire) {
   const auto it = sessions_.find(wire);
   if (it == sessions_.end()) return;
   world_.wires().close(wire, index_);
-  detach(it->second);
-  table_.erase(wire);
-  sessions_.erase(it);
+  forget(it->second);
 }
 
-void Member::disconnect_replicas() {
+void Member::forget(Session& session) {
+  const WireId wire = session.wire;
+  detach(session);
+  table_.erase(wire);
+  sessions_.erase(wire);
+  role_.connection_closed(wire);
+}
+
+void Member::drop_replicas() {
   std::vector<WireId> attached;
   for (const auto& [wire, session] : sessions_) {
     if (session.attached) attached.push_back(wire);
@@ -254,6 +257,7 @@ void Member::go_online(Session& session) {
   replica.phase = ReplicaPhase::online;
   replica.last_sign = world_.events().now();
   session.payload.reset();
+  role_.replicas_changed();
   pump(session);
 }
 
@@ -332,13 +336,13 @@ void Member::start_snapshot(const FullSyncScheduler::Start& start) {
     text += std::string(world_.random().below(world_.random().chance(0.2) ? 60000 : 500), 'p') + "\nend\n";
     return text;
   };
-  if (!world_.faults().snapshot_of_later_data) job_->bytes = content();
+  job_->bytes = content();
   for (const uint64_t wire : start.members) {
     const auto it = sessions_.find(wire);
     if (it != sessions_.end() && it->second.attached) join(it->second);
   }
   after(Millis(1 + world_.random().below(40)), [this, job = job_, content] {
-    if (job->bytes.empty()) job->bytes = content();
+    if (world_.faults().snapshot_of_later_data) job->bytes = content();
     make_snapshot(job);
   });
 }
@@ -390,6 +394,7 @@ void Member::make_snapshot(std::shared_ptr<SnapshotJob> job) {
 void Member::cron() {
   const Instant now = world_.events().now();
   after(Seconds(1), [this] { cron(); });
+  role_.replicas_changed();
   for (auto& [wire, session] : sessions_) {
     const AttachedReplica* replica = table_.find(wire);
     if (!replica) continue;
@@ -400,13 +405,14 @@ void Member::cron() {
   for (const WireId wire : table_.silent(now, config_.timeout)) drop(wire);
   if (!stream_.is_replica() && table_.attached() > 0 && now - last_ping_ >= config_.ping_period) {
     last_ping_ = now;
-    feed_ping();
+    stream_.feed_ping();
   }
   pump_all();
   poll_full_syncs();
   if (alone_since_ && table_.attached() == 0 && config_.backlog_ttl.count() > 0 &&
       now - *alone_since_ >= config_.backlog_ttl && stream_.active() && !stream_.is_replica()) {
     stream_.deactivate(RunId::random(world_.random()));
+    role_.identity_changed();
     world_.note(index_, "backlog freed");
   }
 }

@@ -19,6 +19,7 @@ using simulation::seed_count;
 TEST(ReplicationSimulation, EveryHistoryIsKeptAndHeals) {
   const uint64_t count = seed_count(2000);
   uint64_t events = 0, partial = 0, full = 0, commands = 0, failovers = 0, replaced = 0, kept = 0, vain = 0;
+  uint64_t recoveries = 0, recovery_links = 0;
   Nanos slowest{0}, healing{0};
   const auto history = [](uint64_t seed, bool traced) { return World(seed, {}, traced).run(); };
   run_seeds(chosen_seeds(count), history, [&](const Outcome& outcome) {
@@ -27,6 +28,8 @@ TEST(ReplicationSimulation, EveryHistoryIsKeptAndHeals) {
     full += outcome.full;
     commands += outcome.commands;
     failovers += outcome.failovers;
+    recoveries += outcome.recoveries;
+    recovery_links += outcome.recovery_links;
     replaced += outcome.replaced;
     kept += outcome.kept;
     vain += outcome.kept_in_vain;
@@ -34,14 +37,17 @@ TEST(ReplicationSimulation, EveryHistoryIsKeptAndHeals) {
     healing += outcome.healing;
   });
   fmt::print(
-      "{} seeds from {} of commit {}: {} events, {} writes, {} partial and {} full resyncs, {} failovers, {} of {} replaced data sets kept, {} in vain; healing {} ms on average, {} ms at most\n",
-      count, chosen_seeds(count).first, build_commit(), events, commands, partial, full, failovers, kept, replaced,
-      vain, count_ms(healing) / static_cast<int64_t>(std::max<uint64_t>(count, 1)), count_ms(slowest));
+      "{} seeds from {} of commit {}: {} events, {} writes, {} partial and {} full resyncs, {} failovers, {} crash recoveries with {} links to replicas, {} of {} replaced data sets kept, {} in vain; healing {} ms on average, {} ms at most\n",
+      count, chosen_seeds(count).first, build_commit(), events, commands, partial, full, failovers, recoveries,
+      recovery_links, kept, replaced, vain, count_ms(healing) / static_cast<int64_t>(std::max<uint64_t>(count, 1)),
+      count_ms(slowest));
   // The histories are worth something: both kinds of resync happen in them.
   if (count >= 100) {
     EXPECT_GT(partial, count * 5);
     EXPECT_GT(full, count * 5);
     EXPECT_GT(failovers, count / 5);
+    EXPECT_GT(recoveries, count / 5);
+    EXPECT_GT(recovery_links, count / 5);
     EXPECT_GT(kept, count / 5);
     EXPECT_GT(replaced, kept + count / 5);
     EXPECT_LT(vain, kept / 5);
@@ -107,6 +113,10 @@ TEST(ReplicationSimulation, FindsALoadThatCountsAsSilence) {
 
 TEST(ReplicationSimulation, FindsAFailoverThatLosesWrites) {
   expect_found({.hand_over_unasked = true}, {"takes over at"});
+}
+
+TEST(ReplicationSimulation, FindsACrashRecoveryWithoutItsRecord) {
+  expect_found({.lose_record = true}, {"has lost writes that its replicas had"});
 }
 
 }  // namespace

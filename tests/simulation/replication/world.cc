@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <numeric>
+#include <utility>
 
 namespace holdfast::replication_simulation {
 
@@ -10,6 +11,7 @@ namespace {
 constexpr Nanos kFaultyTime = Seconds(12);
 constexpr Nanos kLongestHealing = Seconds(40);
 constexpr Nanos kLongestCatchUp = Seconds(3);  // without faults: nobody starts over
+constexpr Seconds kCrashNoticed{5};            // longer than any member's repl-timeout
 constexpr Millis kLook{10};
 constexpr Nanos kAbortHeard = Seconds(1);  // no request to take over is on its way any more
 
@@ -19,6 +21,7 @@ World::World(uint64_t seed, const Faults& faults, bool traced)
     : Simulation(seed, traced),
       faults_(faults),
       count_(2 + random().below(4)),
+      recovers_(chance(0.7)),
       wires_(*this, [this](size_t index) { return static_cast<WireEnd*>(members_[index].get()); }),
       disks_(count_),
       processes_(count_) {
@@ -45,6 +48,7 @@ node::ReplicationConfig World::draw_config() {
   config.diskless_sync = chance(0.6);
   config.diskless_delay = Seconds(chance(0.3) ? 1 : 0);
   config.diskless_max_replicas = static_cast<int>(random().below(3));
+  if (!recovers_) config.recovery_timeout = Millis(0);
   return config;
 }
 
@@ -63,13 +67,13 @@ void World::set_slow(bool slow) {
 void World::boot(size_t index) {
   if (members_[index]) return;
   processes_[index].mark_started();
-  members_[index] = std::make_unique<Member>(*this, index, configs_[index]);
+  members_[index] = std::make_unique<Member>(*this, index, configs_[index], disks_[index]);
   const Disk& disk = disks_[index];
   note(index, "starts {}, {}", disk.follows ? fmt::format("as a replica of {}", *disk.follows) : "as a primary",
        disk.position ? fmt::format("from {}:{}", disk.position->id.view().substr(0, 6), disk.position->offset)
                      : "without a position");
   if (slow_loader_ == index) members_[index]->load_slowly(kSlowLoad);
-  members_[index]->boot(disk);
+  members_[index]->boot();
 }
 
 // What the files then hold: the moment itself, what was saved earlier, or all data and no position (an append-only file
@@ -79,9 +83,10 @@ void World::kill(size_t index, bool cleanly) {
   if (!member) return;
   const bool log_only = !cleanly && chance(0.3);
   if ((cleanly || log_only) && member->can_save()) {
-    member->save(disks_[index]);
-    if (log_only) disks_[index].position.reset();
+    member->save();
+    if (log_only) disks_[index].position_lost = std::exchange(disks_[index].position, std::nullopt).has_value();
   }
+  if (cleanly) member->shut_down();
   if (chance(0.8)) disks_[index].follows = member->follows();  // the configuration was rewritten
   note(index, "is killed");
   stop(index);
@@ -125,7 +130,7 @@ void World::one_fault() {
       });
     }
   } else if (kind < 88) {
-    if (member && member->can_save()) member->save(disks_[one]);
+    if (member && member->can_save()) member->save();
   } else if (kind < 92) {
     if (member) member->pause_stream(Millis(random().below(500)));
   } else if (kind < 96) {
@@ -142,7 +147,7 @@ void World::one_failover() {
   for (size_t i = 0; i < count_; ++i) {
     if (!members_[i] || members_[i]->is_replica() || members_[i]->attached() == 0) continue;
     node::FailoverRequest request;
-    if (chance(0.6)) request.target = Endpoint{"member", static_cast<uint16_t>(any_member())};
+    if (chance(0.6)) request.target = address_of(any_member());
     if (chance(0.6)) request.timeout = Millis(1 + random().below(3000));
     request.force = request.target && request.timeout && chance(0.4);
     members_[i]->fail_over(request);
@@ -201,14 +206,34 @@ void World::join_anew() {
   write_for(kSlowLoad + Seconds(2), Millis(20));
 }
 
+// The primary crashes when its replicas have all of its writes. It restarts from an older save, or without a dataset.
+void World::crash_primary() {
+  const auto is_primary = [](const auto& member) { return !member->is_replica(); };
+  const auto primary = static_cast<size_t>(std::ranges::find_if(members_, is_primary) - members_.begin());
+  Disk& disk = disks_[primary];
+  members_[primary]->save();
+  disk.follows.reset();
+  if (chance(0.3)) disk = {.record = disk.record};
+  write_for(Millis(200), Millis(20));
+  converge(kLongestCatchUp, "before the crash of the primary");
+  const uint64_t digest = members_[primary]->data().digest();
+  note(primary, "crashes");
+  stop(primary);
+  run_for(kCrashNoticed);
+  boot(primary);
+  converge(kLongestHealing, "after the crash of the primary");
+  if (members_[primary]->data().digest() != digest) fail("the primary's crash has lost writes that its replicas had");
+}
+
 std::optional<std::string> World::difference() const {
-  const Member* primary = nullptr;
+  Member* primary = nullptr;
   for (const auto& member : members_) {
     if (member->is_replica()) continue;
     if (primary) return "there are two primaries";
     primary = member.get();
   }
   if (!primary) return "there is no primary";
+  if (!primary->accepts_writes()) return "the primary does not accept writes";
   for (size_t i = 0; i < count_; ++i) {
     const Member& member = *members_[i];
     if (&member == primary) continue;
@@ -222,6 +247,18 @@ std::optional<std::string> World::difference() const {
   return std::nullopt;
 }
 
+// Runs until all members agree, and returns how long that took.
+Nanos World::converge(Nanos limit, std::string_view when) {
+  const Instant begin = now();
+  auto why = difference();
+  while (why && now() - begin < limit && !failed()) {
+    run_for(kLook);
+    why = difference();
+  }
+  if (why) fail("{}, {} ms {}", *why, count_ms(limit), when);
+  return now() - begin;
+}
+
 Outcome World::run() {
   for (size_t i = 0; i < count_; ++i) boot(i);
   write_for(Seconds(1), Millis(40));
@@ -232,29 +269,20 @@ Outcome World::run() {
     write_for(Millis(random().below(chance(0.2) ? 1500 : 250)), Millis(30));
   }
   heal();
-  const auto converges = [this](Nanos limit, std::string_view when) {
-    const Instant begin = now();
-    auto why = difference();
-    while (why && now() - begin < limit && !failed()) {
-      run_for(kLook);
-      why = difference();
-    }
-    if (why) fail("{}, {} ms {}", *why, count_ms(limit), when);
-    return now() - begin;
-  };
-  outcome_.healing = converges(kLongestHealing, "after the healing");
+  outcome_.healing = converge(kLongestHealing, "after the healing");
   if (!failed()) {
     const uint64_t full = outcome_.full;
     write_for(Millis(500), Millis(20));
-    converges(kLongestCatchUp, "after the last writes");
+    converge(kLongestCatchUp, "after the last writes");
     if (outcome_.full != full) fail("a full resync without any fault");
   }
   if (!failed() && chance(0.3)) {
     const uint64_t full = outcome_.full;
     join_anew();
-    converges(kLongestHealing, "after one came without data");
+    converge(kLongestHealing, "after one came without data");
     if (outcome_.full != full + 1) fail("a replica without data needed {} full resyncs", outcome_.full - full);
   }
+  if (!failed() && recovers_ && chance(0.4)) crash_primary();
   return finish(outcome_);
 }
 

@@ -1,13 +1,16 @@
-// One simulated history of replication: members that are written to, cut off, restarted, promoted, re-targeted and
-// handed over and chained as a seed says; then the healing. What must hold:
-//   - a history id is written by one node, once;
-//   - data that stands at (id, offset) is what that history holds there: after every command of a primary's stream, every
-//     partial resync, every payload;
-//   - a partial resync is granted only to a prefix of the primary's history, and always when id, offset and backlog allow;
-//   - what a replica acknowledges is applied;
-//   - a switch by FAILOVER, unless forced, loses no write;
-//   - after the healing, within bounded time, all have the primary's data, id and offset;
-//   - then nobody needs a full resync, and one that comes without data needs one, however long it loads meanwhile.
+// One simulated history of replication. Depending on the seed, members are written to, partitioned, restarted, promoted,
+// chained and told to hand over. Then the faults are healed. The invariants are:
+//   - Only one node writes under a replication ID, and it writes each offset once.
+//   - A dataset at (ID, offset) equals what that history had there. This is checked after every replicated command,
+//     every partial resync and every full sync.
+//   - A partial resync is granted only for a prefix of the primary's history, and always if the backlog allows it.
+//   - A replica acknowledges only what it has applied.
+//   - A full sync replaces a dataset only if the new one includes it, or after it has been kept.
+//   - The link to the primary is neither started nor stopped while a full sync is loading.
+//   - A primary accepts no write during its FAILOVER, and the handover loses no write unless it is forced.
+//   - Within a bounded time after healing, one primary accepts writes, and all members have its data, ID and offset.
+//   - After that, no member needs a full sync. A new replica needs exactly one, however long it takes to load.
+//   - If the primary then crashes, crash recovery restores every write that its replicas have.
 #pragma once
 
 #include <fmt/format.h>
@@ -26,7 +29,9 @@ namespace holdfast::replication_simulation {
 
 struct Outcome : simulation::BasicOutcome {
   uint64_t partial = 0, full = 0;
-  uint64_t failovers = 0;  // that came to their end
+  uint64_t failovers = 0;       // that came to their end
+  uint64_t recoveries = 0;      // starts at which a primary waited for its replicas
+  uint64_t recovery_links = 0;  // links over which such a primary fetched missing writes
   uint64_t commands = 0;
   uint64_t replaced = 0, kept = 0;  // data sets, by a full resync; of these, kept for what their successor lacked
   uint64_t kept_in_vain = 0;        // of these: the successor had it all, by way of histories that it could not name
@@ -39,6 +44,7 @@ class World final : public simulation::Simulation {
   Outcome run();
 
   // For the members.
+  const Clock& clock() const { return clock_; }
   Wires& wires() { return wires_; }
   History& history() { return history_; }
   Outcome& outcome() { return outcome_; }
@@ -57,6 +63,13 @@ class World final : public simulation::Simulation {
   }
 
  private:
+  struct EventClock final : Clock {
+    explicit EventClock(const Simulation& of) : simulation(of) {}
+    Instant now() const override { return simulation.now(); }
+    WallTime wall_now() const override { return from_unix_ms(count_ms(now().time_since_epoch())); }
+    const Simulation& simulation;
+  };
+
   node::ReplicationConfig draw_config();
   void boot(size_t index);
   void kill(size_t index, bool cleanly);
@@ -68,11 +81,15 @@ class World final : public simulation::Simulation {
   void write_for(Nanos duration, Nanos pause);
   void heal();
   void join_anew();
+  void crash_primary();
+  Nanos converge(Nanos limit, std::string_view when);
   std::optional<std::string> difference() const;
   size_t any_member() { return random().below(members_.size()); }
 
   const Faults faults_;
   const size_t count_;
+  const bool recovers_;  // primary-recovery-timeout has its default, and is not 0
+  EventClock clock_{*this};
   Wires wires_;
   History history_;
   std::vector<node::ReplicationConfig> configs_;
