@@ -12,10 +12,10 @@ NAME = "mymaster"
 PERIOD_MS = 200  # of hellos; a misplaced replica is moved after four
 
 
-def monitor(space, name, primary):
+def monitor(space, name, primary, period_ms=PERIOD_MS):
     sentinel = space.sentinel(name, f"sentinel monitor {NAME} 127.0.0.1 {primary.port} 1\n")
     with sentinel.client() as client:
-        client.execute_command("SENTINEL", "DEBUG", "PUBLISH-PERIOD", PERIOD_MS, "INFO-PERIOD", 500)
+        client.execute_command("SENTINEL", "DEBUG", "PUBLISH-PERIOD", period_ms, "INFO-PERIOD", 500)
     return sentinel
 
 
@@ -63,7 +63,9 @@ def test_a_dead_primarys_address_brings_no_other_data(space, new):
             client.set("whose", node.name)
     replica = space.node("replica", NODE + f"replicaof 127.0.0.1 {ours.port}\n")
     other = space.node("other", NODE + f"replicaof 127.0.0.1 {theirs.port}\n")
-    our_sentinel, their_sentinel = monitor(space, "ours-s", ours), monitor(space, "theirs-s", theirs)
+    # A node that is told later has joined our group by then. It must get their data within four periods, or it is moved back.
+    period_ms = 10 * PERIOD_MS if new == "told later" else PERIOD_MS
+    our_sentinel, their_sentinel = monitor(space, "ours-s", ours, period_ms), monitor(space, "theirs-s", theirs)
     for sentinel, node in (our_sentinel, replica), (their_sentinel, other):
         poll(lambda: seen(sentinel, node.port).get("master-link-status") == "ok", 20, "the replica is known")
     conf = 'save ""\nrepl-diskless-sync-delay 3\n'  # as long as our replica has its own data
@@ -80,7 +82,7 @@ def test_a_dead_primarys_address_brings_no_other_data(space, new):
         with reused.client() as client:
             client.replicaof("127.0.0.1", theirs.port)
     poll(lambda: state(our_sentinel)["port"] == replica.port, 20, "our replica takes over")
-    end = time.monotonic() + 12 * PERIOD_MS / 1000
+    end = time.monotonic() + (4 * period_ms + 8 * PERIOD_MS) / 1000
     while time.monotonic() < end:
         assert state(our_sentinel)["num-other-sentinels"] == state(their_sentinel)["num-other-sentinels"] == 0
         assert state(our_sentinel)["port"] == replica.port and state(their_sentinel)["port"] == theirs.port
