@@ -279,11 +279,11 @@ class Life:
 
     def repair(self):
         """Where a node may refuse to start it has said what is wrong, and what it says to do helps."""
-        bad_file = re.search(r"Bad file format reading the append only file \S+: make a backup of your AOF file, then use "
+        bad_file = re.search(r"Bad file format reading the append only file (\S+): make a backup of your AOF file, then use "
                              r"\./redis-check-aof --fix <filename\.manifest> \(at offset \d+: .+\)", self.server.log())
         if not (self.holes and bad_file):  # a sector in the middle of the log's unsynced end
             return False
-        faulty_disk.fix_aof(self.disk.data / "appendonlydir")
+        faulty_disk.fix_aof(self.disk.data / "appendonlydir", bad_file[1])
         self.note(f"refused: {bad_file.group()}")
         self.disk.journal.unlink()  # begins again: the repaired files are durable
         self.holes = False

@@ -128,12 +128,13 @@ class Disk:
         return behind
 
 
-def fix_aof(folder):
-    """Cuts the log where its last command that makes sense ends. redis-check-aof does that only in the last file, so an
-    increment that was begun and never written to goes first."""
+def fix_aof(folder, damaged):
+    """Truncates the AOF after the last valid command of the file named `damaged`.
+
+    redis-check-aof only truncates the last file, so the increments after that one are removed from the manifest first."""
     manifest = folder / "appendonly.aof.manifest"
     lines = manifest.read_text().splitlines()
-    while (folder / lines[-1].split()[1]).stat().st_size == 0:
+    while lines[-1].split()[1] != damaged:
         lines.pop()
     manifest.write_text("".join(line + "\n" for line in lines))
     done = subprocess.run(["redis-check-aof", "--fix", str(manifest)], input="y\n", text=True, capture_output=True,
