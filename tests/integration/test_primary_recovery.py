@@ -234,8 +234,8 @@ def test_it_can_be_switched_off(space):
 def test_a_key_that_was_kept_from_expiring_after_the_dump(space):
     primary, replicas = group(space, replicas=1)
     with primary.client() as client:
-        client.set("kept", 1, px=1500)
-        client.set("gone", 1, px=1500)
+        client.set("kept", 1, px=5000)  # This leaves the SAVE enough time on a busy machine.
+        client.set("gone", 1, px=5000)
         client.save()
         client.persist("kept")
         assert client.wait(1, 10_000) == 1

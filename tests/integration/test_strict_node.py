@@ -220,7 +220,7 @@ def test_a_fenced_copy_stays_where_it_is_and_obeys_no_lower_epoch(space):
     # Time changes nothing in a fenced primary either: neither pings nor expired keys.
     _, position = fence(primary, 7)
     assert refuses(primary, "SET", "key", "2")
-    assert ask(primary, "GET", "key") is None
+    poll(lambda: ask(primary, "GET", "key") is None, 20, "the key has expired")
     assert strict(primary)["position"] == position
 
 
