@@ -12,6 +12,13 @@ sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent / "integration/su
 
 import harness  # noqa: E402
 
+# These start first, so that no worker is still busy with one of them when the others have finished.
+SLOW_FILES = (
+    "test_package.py", "test_upgrading.py", "test_later_servers.py", "test_isolated_primary.py", "test_cluster_clients.py",
+    "test_dump_exchange.py", "test_clients.py", "test_differential.py", "test_full_resync.py", "test_cluster.py",
+    "test_cluster_tools.py", "test_memory_limits.py", "test_caching.py", "test_tls.py", "test_alerts.py", "test_server_states.py",
+)
+
 
 def pytest_addoption(parser):
     parser.addoption("--kind", choices=[harness.HOLDFAST, harness.REDIS], default=harness.HOLDFAST)
@@ -19,6 +26,10 @@ def pytest_addoption(parser):
 
 def pytest_configure(config):
     config.addinivalue_line("markers", "ours: needs something that only Holdfast has")
+
+
+def pytest_collection_modifyitems(items):
+    items.sort(key=lambda item: SLOW_FILES.index(item.path.name) if item.path.name in SLOW_FILES else len(SLOW_FILES))
 
 
 @pytest.fixture(scope="session")
