@@ -185,7 +185,7 @@ TEST_F(Lists, RemovingManyNodesTakesNoLongerThanWalkingThem) {
   EXPECT_EQ(run("LTRIM l 50000 -1"), "+OK|");
   EXPECT_EQ(run("RPOP l 50000").substr(0, 7), "*50000|");
   EXPECT_EQ(run("LLEN l"), ":50000|");
-  if (test::time_limits_apply()) {
+  if (holdfast::test::time_limits_apply()) {
     EXPECT_LT(std::chrono::steady_clock::now() - start, Seconds(2));
   }
 }
