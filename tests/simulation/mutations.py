@@ -29,6 +29,7 @@ class Simulator:
 
 
 STRICT = Simulator("test_strict_simulation", "StrictSimulation.NoAcknowledgedWrite*")
+REPLICATION = Simulator("test_replication_simulation", "ReplicationSimulation.EveryHistory*")
 
 
 @dataclasses.dataclass(frozen=True)
@@ -65,6 +66,23 @@ MUTATIONS = [
     Mutation("state-file-is-never-removed", STRICT, STRICT_MACHINE,
              "if (!wanted && !stays && state_file_.forget()) synced_from_.reset();",
              "if (!wanted && !stays) synced_from_.reset();"),
+    Mutation("promotion-keeps-the-replicas", REPLICATION, ROLE_MACHINE,
+             'env_.links.disconnect_replicas("the replication ID changed");', ""),
+    Mutation("promotion-keeps-the-id", REPLICATION, ROLE_MACHINE,
+             "stream.become_primary(RunId::random(env_.random));", "stream.become_primary(RunId(stream.id()));"),
+    Mutation("restart-keeps-the-id", REPLICATION, ROLE_MACHINE,
+             "position.offset}, RunId::random(env_.random));", "position.offset}, position.id);"),
+    Mutation("restart-forgets-the-database", REPLICATION, ROLE_MACHINE,
+             "begin_primary_stream(std::max(0, position.stream_db));", "begin_primary_stream(0);"),
+    Mutation("role-changes-during-a-load", REPLICATION, ROLE_MACHINE,
+             'if (!stale && !decided && !env_.links.abandon_load()) return fail("{}", kLoading);', ""),
+    Mutation("handover-does-not-pause-writes", REPLICATION, ROLE_MACHINE, "pause_writes(Instant::max());", ""),
+    Mutation("handover-never-ends-its-pause", REPLICATION, ROLE_MACHINE, "pause_writes(std::nullopt);", ""),
+    Mutation("handover-does-not-wait", REPLICATION, ROLE_MACHINE,
+             "handover_.asked(first, env_.stream.offset());", "handover_.asked(0, env_.stream.offset());"),
+    Mutation("crash-is-not-recovered", REPLICATION, ROLE_MACHINE, "if (primary || strict_.on()) {", "if (true) {"),
+    Mutation("recovery-accepts-writes", REPLICATION, ROLE_MACHINE,
+             "return status.add(Obstacle::recovering, recovering());", "return status;"),
 ]
 
 
