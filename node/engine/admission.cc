@@ -34,7 +34,8 @@ constexpr std::string_view kIsolated =
 
 }  // namespace
 
-bool Admission::unhindered(const Request& request) const {
+// Flattened because every write passes through here and through write_status().
+[[gnu::flatten]] bool Admission::unhindered(const Request& request) const {
   const server::Session& session = request.session;
   const uint64_t flags = request.flags;
   if (!session.authenticated || server::restricted(session) || node_.loading() ||

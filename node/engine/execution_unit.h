@@ -49,7 +49,7 @@ class ExecutionUnit {
     // MONITOR shows a script before its commands, but EXEC after them.
     if (!container.command.spec->has(command::kRunsTransaction)) node_.monitors().feed(container);
   }
-  ~ExecutionUnit() {
+  [[gnu::always_inline]] ~ExecutionUnit() {
     if (container_ != nullptr) {
       node_.effects().release();
       return;
