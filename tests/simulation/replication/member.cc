@@ -133,6 +133,7 @@ void Member::begin_load(const HistoryPosition& position) {
 }
 
 void Member::finish_load(const HistoryPosition& position, bool succeeds, bool lost) {
+  if (world_.failed()) return;  // the role may have changed during the load, and an assertion would hide the seed
   loading_ = false;
   const std::string payload = std::exchange(spool_, {});
   if (succeeds || lost) {
