@@ -1,6 +1,6 @@
 """Runs clang-tidy on selected lines of C++ files.
 
-Most of its time goes into the libraries' headers, so the files of a directory are checked as one translation unit.
+Most of its time goes into the libraries' headers, so many files are checked together as one translation unit.
 """
 
 import concurrent.futures
@@ -8,11 +8,14 @@ import itertools
 import json
 import os
 import pathlib
+import re
 import shlex
 import subprocess
 import tempfile
 
 PROGRAM = "clang-tidy-19"  # Older versions cannot parse std::expected.
+COMPILER = "clang++-19"  # The package of clang-tidy depends on it.
+FILES_PER_UNIT = 40
 # Together these make a translation unit about five times faster. The first leaves out templates that nothing instantiates,
 # and the others keep the static analyzer from following calls deep into the libraries.
 FOR_SPEED = ["-fdelayed-template-parsing", "-Xclang", "-analyzer-config", "-Xclang", "mode=shallow,max-nodes=10000"]
@@ -35,21 +38,31 @@ def ranges(lines: list[int]) -> list[list[int]]:
     return [[run[0], run[-1]] for run in runs]
 
 
+def clashing(root: pathlib.Path, unit: pathlib.Path, names: list[str], flags: list[str]) -> list[str]:
+    """Returns the files that do not compile as part of this unit, usually because an earlier one defines the same name."""
+    command = [COMPILER, "-fsyntax-only", "-ferror-limit=0", *flags, unit]
+    done = subprocess.run(command, capture_output=True, text=True, errors="replace", check=False)
+    if done.returncode == 0:
+        return []
+    located = set(re.findall(r"^(.+?):\d+:\d+: (?:fatal )?error: ", done.stderr, re.M))
+    found = [name for name in names if str(root / name) in located]
+    return found if 0 < len(found) < len(names) else names[len(names) // 2:]
+
+
 def check_together(root: pathlib.Path, names: list[str], lines: dict[str, list[int]], flags: list[str]) -> str:
-    """Returns the findings in these files of one directory, or an empty string."""
+    """Returns the findings in these files, or an empty string."""
     with tempfile.TemporaryDirectory() as directory:
         # The static analyzer skips included .cc files unless the name of the main file contains "UnifiedSource".
         unit = pathlib.Path(directory, "UnifiedSource.cc")
         unit.write_text("".join(f'#include "{root / name}"\n' for name in names))
+        if len(names) > 1 and (apart := clashing(root, unit, names, flags)):
+            rest = [name for name in names if name not in apart]
+            return check_together(root, rest, lines, flags) + check_together(root, apart, lines, flags)
         wanted = [{"name": str(root / name), "lines": ranges(lines[name])} for name in names]
         command = [PROGRAM, "--quiet", f"--config-file={root}/.clang-tidy", "--header-filter=.*", f"--line-filter={json.dumps(wanted)}"]
         if names[0].startswith("tests/"):
             command.append("--checks=-clang-analyzer-*")  # It would spend seconds on the branches of each test's macros.
-        done = subprocess.run([*command, unit, "--", *flags, *FOR_SPEED, "-w"],
-                              capture_output=True, text=True, errors="replace", check=False)
-    if "[clang-diagnostic-error]" in done.stdout and len(names) > 1:  # Two files may define the same name, such as main().
-        half = len(names) // 2
-        return check_together(root, names[:half], lines, flags) + check_together(root, names[half:], lines, flags)
+        done = subprocess.run([*command, unit, "--", *flags], capture_output=True, text=True, errors="replace", check=False)
     if done.returncode == 0:
         return ""
     return done.stdout or f"{PROGRAM} exited with {done.returncode} on {' '.join(names)}:\n{done.stderr}"
@@ -57,13 +70,13 @@ def check_together(root: pathlib.Path, names: list[str], lines: dict[str, list[i
 
 def check(root: pathlib.Path, lines: dict[str, list[int]], flags: list[str]) -> bool:
     """Prints the findings on these lines, and returns whether there are none."""
-    directories: dict[str, list[str]] = {}
-    for name in sorted(lines):
-        directories.setdefault(os.path.dirname(name), []).append(name)
+    units = []
+    for _, group in itertools.groupby(sorted(lines), lambda name: name.split("/")[0]):
+        names = list(group)
+        units += [names[first:first + FILES_PER_UNIT] for first in range(0, len(names), FILES_PER_UNIT)]
     clean = True
     with concurrent.futures.ThreadPoolExecutor(int(os.environ.get("JOBS", "2"))) as pool:
-        largest_first = sorted(directories.values(), key=len, reverse=True)
-        for findings in pool.map(lambda names: check_together(root, names, lines, flags), largest_first):
+        for findings in pool.map(lambda names: check_together(root, names, lines, [*flags, *FOR_SPEED, "-w"]), units):
             print(findings, end="", flush=True)
             clean = clean and not findings
     return clean

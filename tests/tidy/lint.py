@@ -30,7 +30,7 @@ def main() -> int:
     parser.add_argument("--all", action="store_true", help="lint the whole product, and all Python")
     parser.add_argument("paths", nargs="*", metavar="PATH", help="only lint files whose paths begin with one of these")
     options = parser.parse_args()
-    if missing := [program for program in (clang_tidy.PROGRAM, PYFLAKES) if not shutil.which(program)]:
+    if missing := [program for program in (clang_tidy.PROGRAM, clang_tidy.COMPILER, PYFLAKES) if not shutil.which(program)]:
         parser.error(f"{' and '.join(missing)} not found: run `deploy/install-packages test`")
 
     if options.all:
