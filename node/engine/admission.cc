@@ -247,6 +247,7 @@ std::optional<std::string> Admission::script_refusal(ScriptRights& rights, serve
     if (rights.allow_oom) request.flags &= ~uint64_t{command::kDenyOom};
     refused = refusal(request);
     if (!refused && node_.redirections() != nullptr) refused = node_.redirections()->refusal_in_script(rights, request);
+    if (!refused && command->spec->has(command::kWrite)) rights.has_written = true;
   } else if (const auto error = node_.table().lookup_error(args); error.reason == command::LookupError::Reason::arity) {
     refused = "ERR Wrong number of args calling Redis command from script";
     rejected = error.command;
@@ -256,8 +257,6 @@ std::optional<std::string> Admission::script_refusal(ScriptRights& rights, serve
   if (refused) {
     if (rejected != nullptr) ++rejected->stats.rejected;
     node_.statistics().count_error("-" + *refused);
-  } else if (command->spec->has(command::kWrite)) {
-    rights.has_written = true;
   }
   return refused;
 }

@@ -158,7 +158,7 @@ bool CompressionCycle::adopt(std::unique_ptr<TextCompressor> better) {
 void CompressionCycle::arrived(Keyspace& keys, int db, const Entry& entry) {
   constexpr size_t kWindowBytes = size_t{1} << 20;
   if (!is_candidate(entry) || !loading_()) return;
-  Load& load = load_ ? *load_ : load_.emplace();
+  Load& load = load_ ? *load_ : load_.emplace(Load{});
   offer(load.samples, entry);
   load.plain_bytes += entry.text().size();
   const Entry& stored = compress(keys, db, entry);

@@ -77,7 +77,7 @@ Instant FullSync::deadline() const {
 
 void FullSync::start(const FullSyncScheduler::Start& due) {
   const Replication::SavedPosition position = env_.replicas.cut_stream();
-  Job& job = job_.emplace();
+  Job& job = job_.emplace(Job{});
   job.number = next_job_++;
   job.diskless = due.diskless;
   job.for_valkey = due.for_valkey;

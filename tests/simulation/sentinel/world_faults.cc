@@ -211,7 +211,7 @@ void World::one_fault() {
     case 10:
       replace_data();
       break;
-    case 11: {
+    default: {
       DataNode& node = random_node();
       if (node.up && node.is_primary) empty_primary(node);
       break;
