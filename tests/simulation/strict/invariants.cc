@@ -9,22 +9,14 @@
 
 namespace holdfast::simulation {
 
-namespace {
-
-bool begins_with(const std::vector<uint64_t>& data, const std::vector<uint64_t>& part) {
-  return part.size() <= data.size() && std::equal(part.begin(), part.end(), data.begin());
-}
-
-}  // namespace
-
 // --- Copies.
 
 void Invariants::check_copy(const StrictNode& node) {
-  Copy& copy = copies_[node.promise().copy()];
-  const std::string& name = node.address.host;
-  if (node.promise().promised() < copy.promised)
-    fail_(fmt::format("{} forgets its promise of {}", name, copy.promised));
-  copy.promised = node.promise().promised();
+  Copy& copy = copies_[node.copy()];
+  const std::string& name = node.name();
+  const uint64_t promised = node.role().strict().promised();
+  if (promised < copy.promised) fail_(fmt::format("{} forgets its promise of {}", name, copy.promised));
+  copy.promised = promised;
   if (node.position() < copy.counted) {
     fail_(fmt::format("{} has counted for {}, and is at {}", name, text_of(copy.counted), text_of(node.position())));
   }
@@ -48,7 +40,8 @@ void Invariants::counts(const RunId& id, const DataPosition& up_to) {
 
 // --- Primaries.
 
-void Invariants::begins(const StrictNode& primary, const GroupRecord& record, const DataPosition& at) {
+void Invariants::begins(const StrictNode& primary, const DataPosition& position, const GroupRecord& record,
+                        const DataPosition& at) {
   const uint64_t epoch = record.epoch;
   if (epochs_.contains(epoch)) return fail_(fmt::format("epoch {} has two primaries", epoch));
   for (const auto& [earlier, facts] : epochs_) {  // a late order may begin an epoch behind a later one
@@ -56,10 +49,10 @@ void Invariants::begins(const StrictNode& primary, const GroupRecord& record, co
       return fail_(fmt::format("epoch {} lacks what was committed in epoch {}", epoch, earlier));
     }
   }
-  if (primary.position() < at) fail_(fmt::format("epoch {} begins with less than its primary was chosen for", epoch));
+  if (position < at) fail_(fmt::format("epoch {} begins with less than its primary was chosen for", epoch));
   const auto covered = std::ranges::count_if(record.voters, [&](const RunId& voter) {
     const auto& fenced = copies_[voter].fenced;
-    return fenced.contains(epoch) && fenced.at(epoch) <= primary.position();
+    return fenced.contains(epoch) && fenced.at(epoch) <= position;
   });
   if (static_cast<size_t>(covered) < fences_needed(record.voters.size())) {
     fail_(fmt::format("epoch {} begins with the data of only {} fenced voters", epoch, covered));
@@ -69,32 +62,35 @@ void Invariants::begins(const StrictNode& primary, const GroupRecord& record, co
   epochs_[epoch].began_with = primary.entries();
 }
 
-void Invariants::commits(const StrictNode& primary, int64_t entries) {
+void Invariants::commits(const StrictNode& primary, int64_t offset) {
   const GroupRecord& record = primary.list()->record();
-  std::vector<uint64_t>& committed = epochs_[record.epoch].committed;
-  const auto before = static_cast<int64_t>(committed.size());
-  if (entries <= before) return;
-  committed.insert(committed.end(), primary.entries().begin() + before, primary.entries().begin() + entries);
+  Epoch& epoch = epochs_[record.epoch];
+  if (offset <= epoch.committed_offset) return;
+  epoch.committed_offset = offset;
+  Dataset& committed = epoch.committed;
+  const size_t entries = entries_up_to(primary.entries(), offset);
+  while (committed.size() < entries) committed.push_back(primary.entries()[committed.size()]);
   for (auto later = epochs_.upper_bound(record.epoch); later != epochs_.end(); ++later) {
     if (begins_with(later->second.began_with, committed)) continue;
     return fail_(fmt::format("epoch {} commits what epoch {} lacks", record.epoch, later->first));
   }
-  check_held(primary, record, entries);
+  check_held(primary, record, offset);
 }
 
 void Invariants::publishes(const StrictNode& primary) {
   const GroupRecord& record = primary.list()->published();
-  check_held(primary, record, static_cast<int64_t>(epochs_[record.epoch].committed.size()));
+  check_held(primary, record, epochs_[record.epoch].committed_offset);
 }
 
-void Invariants::check_held(const StrictNode& primary, const GroupRecord& record, int64_t entries) {
-  const DataPosition needed{record.epoch, std::max(entries, primary.list()->marker_end())};
-  counts(primary.promise().copy(), needed);
+void Invariants::check_held(const StrictNode& primary, const GroupRecord& record, int64_t offset) {
+  const DataPosition needed{record.epoch, std::max(offset, primary.list()->marker_end())};
+  counts(primary.copy(), needed);
   const auto holders =
       std::ranges::count_if(record.voters, [&](const RunId& id) { return copies_[id].counted >= needed; });
   if (static_cast<size_t>(holders) <= acks_needed(record.voters.size())) {
     fail_(fmt::format("only {} of {} voters have {}", holders, record.voters.size(), text_of(needed)));
   }
+  if (record.voters.size() == 1 && !primary.is_kept()) fail_("the only voter would not survive a power failure");
 }
 
 void Invariants::in_force(const GroupRecord& record) {
@@ -105,6 +101,25 @@ void Invariants::check_in_the_end(const StrictNode& primary) {
   for (const auto& [epoch, facts] : epochs_) {
     if (!begins_with(primary.entries(), facts.committed)) fail_(fmt::format("what epoch {} committed is gone", epoch));
   }
+}
+
+// --- Clients.
+
+bool Invariants::is_committed(size_t index, const Entry& entry) const {
+  return std::any_of(epochs_.rbegin(), epochs_.rend(), [&](const auto& epoch) {
+    const Dataset& committed = epoch.second.committed;
+    return index < committed.size() && committed[index] == entry;
+  });
+}
+
+void Invariants::acknowledges(const StrictNode& node, size_t index, const Entry& write) {
+  if (!is_committed(index, write)) fail_(fmt::format("{} acknowledges a write that is not committed", node.name()));
+}
+
+void Invariants::allows_reads(const StrictNode& replica, int64_t offset) {
+  const size_t entries = entries_up_to(replica.entries(), offset);
+  if (entries == 0 || is_committed(entries - 1, replica.entries()[entries - 1])) return;
+  fail_(fmt::format("{} allows reads of data that is not committed", replica.name()));
 }
 
 // --- Keepers.

@@ -1,11 +1,13 @@
-// What must hold in a group in strict mode, by an account of its own of what nodes and sentinels have done.
+// What must hold in a group in strict mode, checked against an independent account of what nodes and sentinels have done.
 //
-// The promise: what a primary has called committed begins the data of each later epoch. It takes several faults at the right
-// moments to break that, so the rules that it follows from are checked one by one as well:
-//   - a copy keeps its promise and all that it has counted for, on disk if it would survive its process;
-//   - enough voters have counted for what is committed, and so have enough of a list that is published;
-//   - a record comes into force when a majority of its keepers has saved it, and no keeper goes back to an older one;
-//   - an epoch has one primary and the voters of the newest record, enough of which were fenced no further than the primary.
+// The guarantee: only committed writes are acknowledged or readable on replicas, and the dataset of each later epoch
+// begins with them. Breaking that takes several faults at the right moments, so the rules behind it are checked too:
+//   - A voter keeps its promise and all that it has acknowledged, on disk if its voter ID would survive a crash.
+//   - Enough voters have acknowledged what is committed, in the record that is in force and in one that is published.
+//   - The only voter of a group would survive a power failure.
+//   - A record comes into force once a majority of its keepers has saved it, and no keeper returns to an older one.
+//   - An epoch has one primary and the voters of the newest record. Enough of them were fenced at or before the
+//     primary's position.
 #pragma once
 
 #include <cstdint>
@@ -14,9 +16,9 @@
 #include <set>
 #include <string>
 #include <utility>
-#include <vector>
 
 #include "common/quorum/group_record.h"
+#include "tests/simulation/strict/dataset.h"
 
 namespace holdfast::simulation {
 
@@ -32,12 +34,17 @@ class Invariants {
   void counts(const RunId& copy, const DataPosition& up_to);
 
   // --- Primaries.
-  // `at`: where the leader believes the primary to be. To be called before the marker is appended.
-  void begins(const StrictNode& primary, const GroupRecord& record, const DataPosition& at);
-  void commits(const StrictNode& primary, int64_t entries);
+  // Call before the marker is added to the dataset. The primary was at `position`, and its leader believed it to be `at`.
+  void begins(const StrictNode& primary, const DataPosition& position, const GroupRecord& record,
+              const DataPosition& at);
+  void commits(const StrictNode& primary, int64_t offset);
   void publishes(const StrictNode& primary);
   void in_force(const GroupRecord& record);
   void check_in_the_end(const StrictNode& primary);
+
+  // --- Clients.
+  void acknowledges(const StrictNode& node, size_t index, const Entry& write);
+  void allows_reads(const StrictNode& replica, int64_t offset);
 
   // --- Keepers.
   void saved(const RunId& sentinel, const GroupRecord& record);
@@ -50,7 +57,8 @@ class Invariants {
     std::map<uint64_t, DataPosition> fenced;  // by epoch
   };
   struct Epoch {
-    std::vector<uint64_t> began_with, committed;
+    Dataset began_with, committed;
+    int64_t committed_offset = 0;
   };
   struct Saved {
     GroupRecord record;
@@ -58,9 +66,10 @@ class Invariants {
   };
   using Version = std::pair<uint64_t, uint64_t>;
 
+  bool is_committed(size_t index, const Entry& entry) const;
   bool has_majority(const GroupRecord& record) const;
   bool continues_newest(const GroupRecord& record) const;
-  void check_held(const StrictNode& primary, const GroupRecord& record, int64_t entries);
+  void check_held(const StrictNode& primary, const GroupRecord& record, int64_t offset);
 
   std::function<void(const std::string&)> fail_;
   std::map<RunId, Copy> copies_;

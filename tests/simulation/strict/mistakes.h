@@ -4,38 +4,46 @@
 #include <array>
 #include <cstdint>
 #include <memory>
+#include <optional>
+#include <string>
 #include <string_view>
+#include <vector>
 
+#include "node/replication/replication.h"
+#include "node/strict/sentinel_order.h"
 #include "tests/simulation/sentinel/planted_faults.h"
 
 namespace holdfast::simulation {
 
 enum class Mistake : uint8_t {
   none,
-  answers_at_once,               // a primary, before any other copy has the write
-  needs_one_fence_less,          // a voter counts as fenced that is not
-  prefers_the_longest_log,       // whatever its epoch
-  needs_no_marker,               // to commit the entries of earlier epochs
-  forgets_its_promise,           // a kept copy, when its process restarts
-  keeps_its_id,                  // a copy whose data was in memory, when its process restarts
-  follows_a_lower_epoch,         // a voter, although it is fenced
-  stays_primary,                 // one that restarts without its data
-  uses_a_list_at_once,           // before any sentinel has the record
-  needs_one_keeper,              // for a new list
-  lists_copies_that_lack_data,   // a primary
-  saves_no_record,               // the leader of a new epoch, at the other keepers
-  saves_for_a_lower_epoch,       // a keeper says so to the primary, although it has voted since
-  uses_the_list_it_knew,         // a leader, in place of that of the votes
-  is_alone_without_a_disk,       // a primary
-  stays_kept,                    // a copy that is no longer alone, and syncs no more
-  forgets_records,               // a sentinel, when it restarts
-  drops_two_keepers_at_once,     // a primary
-  drops_its_data_first,          // a voter, before the new copy is whole
-  acknowledges_before_the_sync,  // a kept copy
-  is_promoted_twice,             // a kept copy that restarts, by the same order
-  keeps_an_older_list,           // a keeper, in place of the newer one of the epoch
-  is_promoted_for_what_it_had,   // a kept copy that has lost its unsynced end
-  publishes_before_its_sync,     // a primary that is kept
+  answers_at_once,               // a primary acknowledges a write that no other voter has
+  needs_one_fence_less,          // a voter claims to be fenced, but is not
+  prefers_the_longest_log,       // the leader promotes the highest offset, whatever its epoch
+  needs_no_marker,               // a primary commits the writes of earlier epochs before its own marker
+  forgets_its_promise,           // a durable voter forgets its promise when it restarts
+  keeps_its_id,                  // a voter whose data was only in memory restarts with the same voter ID
+  follows_a_lower_epoch,         // a fenced voter continues to replicate
+  stays_primary,                 // a primary that restarts as a new voter continues its epoch
+  uses_a_list_at_once,           // a primary uses a record before any sentinel has saved it
+  needs_one_keeper,              // a primary uses a record once one sentinel has saved it
+  lists_copies_that_lack_data,   // a primary adds a voter that is missing committed writes
+  saves_no_record,               // the leader of a new epoch does not have the other keepers save its record
+  saves_for_a_lower_epoch,       // a primary takes a keeper's refusal for a confirmation
+  uses_the_list_it_knew,         // a leader uses its own record instead of the newest among the votes
+  is_alone_without_a_disk,       // a primary without an AOF becomes the only voter
+  stays_kept,                    // a voter keeps its state file after it has stopped syncing each write
+  forgets_records,               // a sentinel forgets its record when it restarts
+  drops_two_keepers_at_once,     // a primary removes two keepers in one step
+  drops_its_data_first,          // a voter deletes its dataset before a full sync is complete
+  acknowledges_before_the_sync,  // a durable voter acknowledges what is not on disk
+  is_promoted_twice,             // a durable voter accepts the same promotion again after a restart
+  keeps_an_older_list,           // a keeper votes with an older record of the epoch
+  is_promoted_for_what_it_had,   // a durable voter accepts a promotion after losing its unsynced writes
+  publishes_before_its_sync,     // a durable primary publishes a record before its own AOF is synced
+  // A durable voter restarts without a marker that it has acknowledged, because no write followed it. The real AOF has this
+  // fault: see "Known gaps" in docs/internals/strict-mode.md.
+  loses_its_last_marker,
 };
 
 struct PlantedMistake {
@@ -67,9 +75,40 @@ inline constexpr std::array kMistakes{
     PlantedMistake{Mistake::keeps_an_older_list, "KeepsAnOlderList"},
     PlantedMistake{Mistake::is_promoted_for_what_it_had, "IsPromotedForWhatItHad"},
     PlantedMistake{Mistake::publishes_before_its_sync, "PublishesBeforeItsSync"},
+    PlantedMistake{Mistake::loses_its_last_marker, "LosesItsLastMarker"},
 };
 
-// Makes the fault of a sentinel's process; null: the mistake is a node's.
-std::unique_ptr<PlantedFault> fault_of(Mistake mistake);
+class StrictNode;
+
+using Words = std::vector<std::string>;  // a command
+std::optional<node::SentinelOrder> order_in(const Words& words);
+// Returns the command by which a keeper reports that it has saved this record.
+Words record_news(const GroupRecord& record, const RunId& keeper);
+
+// The places between a node's machines and their host at which a fault can be planted. This base class changes nothing.
+// Each node has its own object, which survives the node's crashes.
+class NodeFault {
+ public:
+  virtual ~NodeFault() = default;
+
+  virtual void before_start(StrictNode&) {}
+  virtual void after_start(StrictNode&) {}
+  virtual void after_turn(StrictNode&) {}
+  virtual void before_crash(StrictNode&) {}
+  virtual void full_sync_begins(StrictNode&) {}
+
+  // The machines' inputs.
+  virtual node::ProtocolReply obey(StrictNode& node, const Words& words);
+  virtual uint64_t seed_of_voter_id(StrictNode&, uint64_t seed) { return seed; }
+  virtual std::optional<int64_t> durable(std::optional<int64_t> offset, int64_t /*stream_end*/) { return offset; }
+
+  // Their outputs.
+  virtual int64_t committed(StrictNode&, int64_t offset) { return offset; }
+  virtual int64_t countable(StrictNode&, int64_t offset) { return offset; }
+  virtual bool stops_link(StrictNode&) { return true; }
+};
+
+std::unique_ptr<NodeFault> node_fault_of(Mistake mistake);
+std::unique_ptr<PlantedFault> sentinel_fault_of(Mistake mistake);  // null unless it is a sentinel's mistake
 
 }  // namespace holdfast::simulation

@@ -1,150 +1,167 @@
-// A simulated data node in strict mode: the parts of node/strict as they ship, over a list of writes in place of keys, with the
-// thinnest of drivers. What it has on disk forgets what was not synced when the power fails.
-//
-// A write is a number. A marker is kMarker with its epoch. The replication offset is the number of entries.
+// A simulated data node in strict mode. It hosts the shipped RoleMachine and StrictMachine, as RoleDriver and
+// ReplicationHostDriver do in a real node, and makes no decision itself. It provides a dataset, an AOF, files, links,
+// timers and a reply gate, and after each turn of its event loop it shows the invariants what the machines have done.
 #pragma once
 
+#include <array>
 #include <cstdint>
-#include <map>
+#include <deque>
+#include <functional>
 #include <memory>
 #include <optional>
-#include <span>
 #include <string>
 #include <vector>
 
-#include "node/strict/epoch_promise.h"
+#include "node/role/role_machine.h"
 #include "node/strict/kept_copy.h"
-#include "node/strict/sentinel_order.h"
-#include "node/strict/voter_list.h"
-#include "tests/simulation/sentinel/data_node.h"
+#include "sentinel/model/reply.h"
+#include "tests/simulation/sentinel/server.h"
+#include "tests/simulation/strict/dataset.h"
+#include "tests/simulation/strict/link_to_primary.h"
+#include "tests/simulation/strict/links_to_replicas.h"
+#include "tests/simulation/strict/mistakes.h"
+#include "tests/support/faulty_file_system.h"
 
 namespace holdfast::simulation {
 
 class StrictWorld;
 
-class StrictNode : public DataNode {
+class StrictNode final : public Server, private node::RoleHost, private node::RoleLinks {
  public:
-  using Role = node::EpochPromise::Role;
-  static constexpr uint64_t kMarker = uint64_t{1} << 63;
-
-  StrictNode(StrictWorld& world, size_t index) : world_(world), index_(index) {}
-  StrictNode(const StrictNode&) = delete;
-
-  // Its configuration: whether it has an append-only file, and whether each write is synced before it counts.
-  bool logs = true, syncs_always = false;
-  Instant disk_busy_until{};  // no sync ends before
-  size_t index() const { return index_; }
-
-  void start();
+  // What the node has when its process starts.
+  struct Disk {
+    test::FaultyFileSystem files;
+    std::optional<Aof> aof;           // empty without appendonly
+    std::optional<Endpoint> primary;  // in the config file
+    Instant busy_until{};             // no sync ends before this
+  };
   enum class Crash : uint8_t { killed, power };
-  void crash(Crash how);
-  // Whether all that it has counted for would survive its crash.
-  bool is_kept() const { return file_.has_value(); }
+  static constexpr const char* kStateFile = "/data/strict-6379.copy";
 
-  const std::vector<uint64_t>& entries() const { return log; }
-  DataPosition position() const { return promise_->position(length()); }
-  std::optional<DataPosition> position_on_disk() const;  // nothing: after a power cut this would be another copy
-  const node::EpochPromise& promise() const { return *promise_; }
-  const node::VoterList* list() const { return list_ ? &*list_ : nullptr; }
-  bool takes_writes() const;
+  // The node is alone on host `index`, apart from a sentinel.
+  StrictNode(StrictWorld& world, size_t index, bool has_aof, bool syncs_always, std::unique_ptr<NodeFault> fault);
+  StrictNode(const StrictNode&) = delete;
+  ~StrictNode() override;
 
-  // A client writes; the world hears of the answer.
+  // --- Events.
+  void start();
+  void crash(Crash how, bool with_host);
+  bool takes_writes();
   void write(uint64_t number);
-
-  // An operator has had this sentinel forgotten.
-  void forget_keeper(const RunId& keeper);
-
-  // What a sentinel sends, and the answers.
   std::vector<sentinel::Reply> serve(const sentinel::Request& request);
+  void forget_keeper(const RunId& keeper);  // an operator has removed this sentinel
+
+  // --- The state. Most of it exists only while the node is up.
+  const std::string& name() const { return address.host; }
+  Disk& disk() { return disk_; }
+  const Dataset& entries() const { return running_->data; }
+  const node::RoleMachine& role() const { return running_->role; }
+  const RunId& copy() const { return role().strict().copy(); }
+  DataPosition position() const { return role().strict().position(); }
+  const node::VoterList* list() const;  // null unless it is the running primary of an epoch
+  // Returns where this voter would be after a power failure. Empty if it would restart as a new voter.
+  std::optional<DataPosition> position_on_disk() const;
+  bool is_kept() const { return position_on_disk().has_value(); }
+  bool follows_over(Connection connection) const { return up && running_->link.uses(connection); }
   std::string info() const;
   std::string summary() const;  // for the report of a failure
-  // The process at the other end of its link is gone, and the kernel there says so.
-  void reset_by(const StrictNode& other, uint64_t process);
+
+  // --- For the links and the planted faults.
+  StrictWorld& world() const { return world_; }
+  NodeFault& fault() { return *fault_; }
+  node::RoleMachine& role() { return running_->role; }
+  node::CommitListener& commits() { return running_->role.strict(); }
+  node::ReplicationLog& stream() { return running_->stream; }
+  const LinksToReplicas& replica_links() const { return running_->replicas; }
+  int64_t countable() { return fault_->countable(*this, commits().countable()); }
+  bool has_late_order() const { return late_order_.has_value(); }
+  node::ProtocolReply obey(const Words& words);
+  void add_write(uint64_t number);  // call once it is in the stream
+  void add_marker(uint64_t epoch, int64_t end);
+  void replace_data(Dataset data);
+  void send(Connection connection, std::string bytes);
+  // Runs `action` in a turn of the event loop, unless the process has crashed by then.
+  void in_turn_after(Nanos delay, std::function<void()> action);
+  void disconnect_replicas(std::string_view) override { running_->replicas.disconnect_all(); }
+  void report(const Notice& notice) override;
 
  private:
-  // As a primary: a replica that gets the stream.
-  struct Attachment {
-    uint64_t link = 0;     // the replica's number for it
-    uint64_t process = 0;  // of the replica
-    RunId copy;
-    int64_t has = 0;  // entries that have arrived there
-    bool copies_all = false;
-    bool up = false;  // the replica has said that it follows the stream
+  class Kernel;
+  struct Waiting {
+    size_t index;  // in the dataset
+    Entry write;
+    int64_t needs;  // the offset that the voters must have
+  };
+  // What a crash destroys.
+  struct Running {
+    explicit Running(StrictNode& node);
+
+    RunId run_id;
+    node::ReplicationLog stream;
+    node::RoleMachine role;
+    LinkToPrimary link;
+    LinksToReplicas replicas;
+    Dataset data;
+    std::array<uint64_t, static_cast<size_t>(Timer::count)> timers{};  // how often each was started or stopped
+
+    // The reply gate.
+    bool gated = false;
+    int64_t committed = 0;
+    std::deque<Waiting> waiting;
+    std::vector<Waiting> released;  // in this turn
+
+    uint64_t version_in_force = 0, version_published = 0;  // at the end of the last turn
   };
 
-  // A part of the stream: what follows the replica's last entry, or all.
-  struct Part {
-    uint64_t link = 0;
-    int64_t at = 0;
-    bool all = false;
-    std::vector<uint64_t> entries;
-    RunId history, previous_history;
-    uint64_t fork = 0;
-  };
+  // --- RoleHost. The AOF notes the replication ID at the end of each turn.
+  void role_changed(bool) override {}
+  void identity_changed(const node::Replication::SavedPosition&) override {}
+  void begin_primary_stream(int) override {}
+  int primary_stream_db() const override { return 0; }
+  void pause_writes(std::optional<Instant>) override {}
+  std::optional<int64_t> durable_replication_offset() const override;
+  void wait_for_copies(bool on) override;
+  void copies_have(int64_t offset) override;
+  bool clients_wait() override { return !running_->waiting.empty(); }
+  size_t disconnect_waiting() override;
+  void tell_sentinels(const std::string& message) override;
 
-  int64_t length() const { return static_cast<int64_t>(log.size()); }
-  void append(uint64_t entry);
-  void sync_soon();
-  void tick();
-  void look();
-  void save(const node::EpochPromise& next);
-  void keep();
-  void forget();
-  void become_new_copy();
-  void look_after_file();
-  int64_t countable() const;
-  sentinel::Reply order(std::span<const std::string_view> words);
-  sentinel::Reply obey(const node::FenceOrder& order);
-  sentinel::Reply obey(const node::PromoteOrder& order);
-  sentinel::Reply obey(const node::FollowOrder& order);
-  sentinel::Reply obey(const node::RecordNews& news);
-  void leave_epoch();
-  void disown();
-  void answer();
-  int64_t committed() const;
-  void plant_at_start(std::optional<node::EpochPromise::Kept>& kept) const;
-  void publish();
+  // --- RoleLinks.
+  Link link() const override;
+  void start_link(const Endpoint& primary) override { running_->link.follow(primary); }
+  void stop_link() override;
+  bool kill_primary_link() override { return running_->link.kill(); }
+  bool abandon_load() override;
+  std::vector<node::ReplicaRow> replicas() const override { return running_->replicas.rows(); }
+  std::vector<RunId> online_voters() override;
+  void answer_greetings() override { running_->replicas.answer_greetings(); }
+  bool is_own_host(std::string_view other) const override { return other == address.host; }
+  void start_timer(Timer timer, Nanos delay, std::function<void()> due) override;
+  void stop_timer(Timer timer) override { ++running_->timers[static_cast<size_t>(timer)]; }
 
-  // Replication.
-  void unlink();
-  void greet();
-  void greeted(StrictNode& replica, uint64_t link, const RunId& copy, uint64_t promised);
-  void welcomed(uint64_t link, uint64_t epoch, int64_t marker_end, bool copies_all);
-  void feed(size_t replica);
-  void fed(StrictNode& from, const Part& part);
-  void acknowledge(StrictNode& to);
-  void acknowledged(size_t replica, uint64_t link, const RunId& copy, int64_t counts, int64_t has);
-  void detached(size_t replica, uint64_t link);
-  void lost(uint64_t link);
-  void note_replicas();
-  template <class Action>
-  void tell(StrictNode& other, Action action);
+  void end_turn();
+  void inspect();
+  void release_replies();
+  Aof::Place place() const;
+  Nanos sync_delay();
+  void flush_aof();
+  void aof_synced();
+  sentinel::Reply slaveof(const Words& words);
+  sentinel::Reply role_reply() const;
+  void rewrite_config();
 
   StrictWorld& world_;
-  const size_t index_;
-  std::optional<node::EpochPromise> promise_;
-  std::optional<node::VoterList> list_;
-  uint64_t published_ = 0;
-  std::map<size_t, Attachment> attached_;
-  std::vector<int64_t> waiting_;  // writes whose clients wait: the offset behind each
-  std::optional<Instant> drained_until_;
+  const std::unique_ptr<NodeFault> fault_;
+  const std::unique_ptr<Kernel> kernel_;
+  node::ReplicationConfig config_;
+  SeededRandom random_{0};
+  Disk disk_;
+  std::unique_ptr<Running> running_;
+  std::optional<Words> late_order_;  // a promotion that also reaches the next process
 
-  uint64_t link_ = 0;    // to the primary; 0: none
-  bool linked_ = false;  // the primary has answered
-  uint64_t next_link_ = 1;
-  uint64_t upstream_epoch_ = 0;
-  uint64_t upstream_process_ = 0;
-
-  // Of the process before.
-  node::EpochPromise::Kept last_promise_;
-  std::optional<node::VoterList> last_list_;
-  std::optional<node::PromoteOrder> late_order_;  // comes to the next one
-
-  // On disk.
-  size_t synced_ = 0;                   // entries
-  std::optional<node::KeptCopy> file_;  // says whose copy it is
-  std::optional<int64_t> synced_from_;
-  node::KeptCopy marks_;
+  // The voter state file as it was last parsed.
+  mutable std::string state_text_;
+  mutable std::optional<node::KeptCopy> state_;
 };
 
 }  // namespace holdfast::simulation

@@ -10,20 +10,20 @@
 namespace holdfast::simulation {
 namespace {
 
-TEST(StrictSimulation, NoAnsweredWriteIsLostAndTheServiceReturns) {
+TEST(StrictSimulation, NoAcknowledgedWriteIsLostAndTheServiceReturns) {
   const uint64_t count = seed_count(2000);
-  uint64_t epochs = 0, answered = 0;
+  uint64_t epochs = 0, acknowledged = 0;
   Nanos slowest{0};
   const auto history = [](uint64_t seed, bool traced) { return StrictWorld(seed, traced).run(); };
   run_seeds(chosen_seeds(count), history, [&](const StrictWorld::Outcome& outcome) {
     epochs += outcome.epochs;
-    answered += outcome.answered;
+    acknowledged += outcome.acknowledged;
     slowest = std::max(slowest, outcome.slowest_return);
   });
-  fmt::print("{} seeds: {} epochs, {} answered writes; the service was back {} ms after the faults at the latest\n",
-             count, epochs, answered, count_ms(slowest));
+  fmt::print("{} seeds: {} epochs, {} acknowledged writes; the service was back {} ms after the faults at the latest\n",
+             count, epochs, acknowledged, count_ms(slowest));
   EXPECT_GT(epochs, 2 * count);
-  EXPECT_GT(answered, 100 * count);
+  EXPECT_GT(acknowledged, 100 * count);
 }
 
 TEST(StrictSimulation, OneSeedIsOneHistory) {
@@ -41,7 +41,7 @@ TEST_P(Planted, IsFound) {
 INSTANTIATE_TEST_SUITE_P(StrictSimulation, Planted, testing::ValuesIn(kMistakes),
                          [](const auto& info) { return std::string(info.param.name); });
 
-// How long no write is answered after one fault, at the median and at most.
+// How long no write is acknowledged after one fault, at the median and at most.
 TEST(StrictSimulation, OneFaultIsSoonOver) {
   using Fault = StrictWorld::Fault;
   const struct {

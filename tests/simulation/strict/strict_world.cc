@@ -5,13 +5,14 @@
 #include <algorithm>
 #include <utility>
 
+#include "common/log/log.h"
 #include "common/quorum/majority.h"
 
 namespace holdfast::simulation {
 
 namespace {
 
-constexpr Seconds kReturn{30};  // after the faults, a write must be answered within this
+constexpr Seconds kReturn{30};  // after the faults, a write must be acknowledged within this
 
 std::string name_of(const Server& process) { return process.address.host; }
 
@@ -43,20 +44,14 @@ StrictWorld::Shape StrictWorld::draw_shape(RandomSource& random) {
 }
 
 void StrictWorld::build() {
+  log::set_level(log::Level::nothing);  // VoterStateFile writes to the server log
   timings_.tilt_period = Millis(4000);
   const size_t hosts = shape_.together ? std::max(shape_.nodes, shape_.sentinels) : shape_.nodes + shape_.sentinels;
   network().set_hosts(hosts);
   for (size_t i = 0; i < shape_.nodes; ++i) {
-    auto& node = nodes_.emplace_back(std::make_unique<StrictNode>(*this, i));
-    node->host = i;
-    node->address = {fmt::format("10.0.0.{}", i + 1), 6379};
-    node->logs = shape_.logs;
-    node->syncs_always = shape_.syncs_always;
-    node->is_primary = i == 0;
-    node->keys = 1000;
-    if (i != 0) node->follows = nodes_[0]->address;
-    node->history = RunId::random(random());
-    node->save_role();
+    auto& node = nodes_.emplace_back(
+        std::make_unique<StrictNode>(*this, i, shape_.logs, shape_.syncs_always, node_fault_of(mistake_)));
+    if (i != 0) node->disk().primary = nodes_[0]->address;
     add_server(*node);
   }
   for (auto& node : nodes_) node->start();
@@ -80,9 +75,9 @@ void StrictWorld::clients_write() {
   events().after(Millis(5 + static_cast<int64_t>(random().below(20))), [this] { clients_write(); });
 }
 
-void StrictWorld::answered() {
-  answered_at_ = now();
-  ++outcome_.answered;
+void StrictWorld::acknowledged() {
+  acknowledged_at_ = now();
+  ++outcome_.acknowledged;
 }
 
 Nanos StrictWorld::sync_time() {
@@ -92,12 +87,12 @@ Nanos StrictWorld::sync_time() {
 
 // --- What must hold.
 
-void StrictWorld::begins(const StrictNode& primary, const node::PromoteOrder& order) {
+void StrictWorld::begins(const StrictNode& primary, const DataPosition& position, const node::PromoteOrder& order) {
   note("{} begins epoch {} with {} entries", name_of(primary), order.epoch, primary.entries().size());
   ++outcome_.epochs;
-  invariants_.begins(primary, order.record, order.at);
+  invariants_.begins(primary, position, order.record, order.at);
   if (!std::exchange(stops_successor_, false) || !faulty_time_) return;
-  events().after(between(0, 100), [this, &successor = node(primary.index())] {
+  events().after(between(0, 100), [this, &successor = node(primary.host)] {
     if (!faulty_time_) return;
     note("{} stands still, and the network heals", name_of(successor));
     successor.stalled_until = now() + Seconds(3);
@@ -126,7 +121,7 @@ void StrictWorld::saved(SentinelProcess& process, const sentinel::PersistentStat
 }
 
 // With its data in memory, a copy is gone after a crash. The voters that are left must be enough to begin an epoch, and one
-// of them must have each answered write.
+// of them must have each acknowledged write.
 bool StrictWorld::may_lose(const StrictNode& victim) const {
   if (victim.is_kept()) return true;
   const GroupRecord* newest = nullptr;
@@ -139,12 +134,12 @@ bool StrictWorld::may_lose(const StrictNode& victim) const {
   if (static_cast<size_t>(saved) < majority_of(newest->keepers.size())) return false;
   size_t left = 0;
   for (const auto& node : nodes_) {
-    const bool counts = node->up && newest->has_voter(node->promise().copy());
+    const bool counts = node->up && newest->has_voter(node->copy());
     if (counts && node.get() != &victim && node->position().epoch >= newest->epoch) ++left;
     if (node->up && node->list() != nullptr && node->list()->published() != *newest) return false;
   }
   // The group has adapted to the last loss.
-  const size_t others = newest->voters.size() - (newest->has_voter(victim.promise().copy()) ? 1 : 0);
+  const size_t others = newest->voters.size() - (newest->has_voter(victim.copy()) ? 1 : 0);
   if (left < others) return false;
   return left >= std::max<size_t>(fences_needed(newest->voters.size()), newest->voters.size() > 1 ? 1 : 2);
 }
@@ -155,16 +150,8 @@ void StrictWorld::crash(StrictNode& node, StrictNode::Crash how, bool silently, 
   if (!node.up || !may_lose(node)) return;
   note("{} {}{}", name_of(node), how == StrictNode::Crash::power ? "loses power" : "is killed",
        silently ? ", silently" : "");
-  node.crash(how);
-  node.vanished = silently;
-  if (!silently) {
-    server_vanished(node);
-    for (auto& other : nodes_) {
-      if (other.get() == &node) continue;
-      network().send(node.host, *other, other->incarnation,
-                     [&node, &other = *other, process = node.incarnation - 1] { other.reset_by(node, process); });
-    }
-  }
+  node.crash(how, silently);
+  if (!silently) server_vanished(node);
   node.clients.clear();
   node.restart_after(events(), down_for, [this, &node] {
     note("{} starts", name_of(node));
@@ -220,7 +207,7 @@ void StrictWorld::change_list_unseen(const SentinelProcess& blind, StrictNode& v
 // The successor is chosen for entries that it has not synced.
 void StrictWorld::fail_over_on_busy_disks(SentinelProcess& leader) {
   note("no disk syncs, and s{} will be ordered to fail over", leader.index());
-  for (auto& node : nodes_) node->disk_busy_until = now() + Millis(500);
+  for (auto& node : nodes_) node->disk().busy_until = now() + Millis(500);
   events().after(Millis(50), [this, &leader] {
     if (faulty_time_ && leader.up) leader.failover("g", {});
   });
@@ -229,7 +216,10 @@ void StrictWorld::fail_over_on_busy_disks(SentinelProcess& leader) {
 void StrictWorld::one_fault() {
   StrictNode& node = *nodes_[random().below(nodes_.size())];
   SentinelProcess& sentinel = *sentinels_[random().below(sentinels_.size())];
-  switch (random().below(15)) {
+  switch (random().below(16)) {
+    case 15:
+      note("a replication link is reset");
+      return sockets_.reset_any();
     case 14:
       return fail_over_on_busy_disks(sentinel);
     case 13:
@@ -239,8 +229,8 @@ void StrictWorld::one_fault() {
     case 11:
       return forget_keeper(sentinel);
     case 10:
-      node.disk_busy_until = now() + between(50, 3000);
-      return note("the disk of {} syncs nothing for {} ms", name_of(node), count_ms(node.disk_busy_until - now()));
+      node.disk().busy_until = now() + between(50, 3000);
+      return note("the disk of {} syncs nothing for {} ms", name_of(node), count_ms(node.disk().busy_until - now()));
     case 9:  // the whole site; what is on disk must suffice
       if (!std::ranges::all_of(nodes_, [](const auto& each) { return each->up && each->is_kept(); })) return;
       for (auto& each : nodes_) crash(*each, StrictNode::Crash::power, chance(0.2), between(10, 3000));
@@ -309,11 +299,11 @@ void StrictWorld::heal() {
 
 // --- Runs.
 
-bool StrictWorld::wait_for_answer(Nanos limit) {
+bool StrictWorld::wait_for_write(Nanos limit) {
   const Instant begin = now();
   while (!failed() && now() - begin < limit) {
     run_for(Millis(10));
-    if (answered_at_ > begin) return true;
+    if (acknowledged_at_ > begin) return true;
   }
   return false;
 }
@@ -327,7 +317,7 @@ bool StrictWorld::agreed(std::string* why) const {
   if (primary == nullptr) return no("there is no primary");
   for (const auto& node : nodes_) {
     if (node.get() == primary) continue;
-    if (node->is_primary || node->follows != primary->address || !node->link_up) {
+    if (!node->up || node->role().primary() != primary->address || !node->role().link_up()) {
       return no(fmt::format("{} does not follow {}", name_of(*node), name_of(*primary)));
     }
   }
@@ -341,7 +331,7 @@ bool StrictWorld::agreed(std::string* why) const {
 }
 
 StrictWorld::Outcome StrictWorld::run() {
-  if (!wait_for_answer(kReturn)) {
+  if (!wait_for_write(kReturn)) {
     fail("the mode was never switched on");
     return finish(outcome_);
   }
@@ -359,7 +349,7 @@ StrictWorld::Outcome StrictWorld::run() {
   }
   heal();
   const Instant healed = now();
-  if (!wait_for_answer(kReturn)) fail("no write is answered after the healing");
+  if (!wait_for_write(kReturn)) fail("no write is acknowledged after the healing");
   outcome_.slowest_return = now() - healed;
   std::string why;
   for (int i = 0; i < 600 && !failed(); ++i) {
@@ -378,7 +368,7 @@ StrictWorld::Outcome StrictWorld::run() {
 }
 
 std::optional<Nanos> StrictWorld::time_one(Fault fault) {
-  if (!wait_for_answer(kReturn)) return std::nullopt;
+  if (!wait_for_write(kReturn)) return std::nullopt;
   run_for(Seconds(5));
   StrictNode* primary = nullptr;
   for (auto& node : nodes_) {
@@ -401,14 +391,14 @@ std::optional<Nanos> StrictWorld::time_one(Fault fault) {
       sentinels_[0]->failover("g", {});
       break;
   }
-  // The longest pause between two answers since then.
+  // The longest pause between two acknowledged writes since then.
   Nanos longest{0};
   Instant last = begin;
   while (now() - begin < Seconds(8)) {
     run_for(Millis(1));
-    if (answered_at_ > last) {
-      longest = std::max(longest, answered_at_ - last);
-      last = answered_at_;
+    if (acknowledged_at_ > last) {
+      longest = std::max(longest, acknowledged_at_ - last);
+      last = acknowledged_at_;
     }
   }
   longest = std::max(longest, now() - last);

@@ -1,9 +1,9 @@
-// One simulated history of a group in strict mode: data nodes (strict_node.h) and real sentinels, clients beside every
-// host, a plan of faults drawn from a seed, and the healing. Checked are invariants.h, as it happens, and:
-//   - two copies at one position have the same data;
-//   - after the healing, a write is answered within 30 s, and all agree.
+// One simulated history of a group in strict mode: data nodes (strict_node.h), real sentinels, a client beside each node,
+// faults drawn from a seed, and then the healing. Besides the rules in invariants.h, it checks that:
+//   - two voters at the same position have the same data, and so do a replica and the stream that it continues;
+//   - after the healing, a write is acknowledged within 30 s, and all nodes and sentinels agree.
 //
-// A copy whose data is in memory only may crash only while the group can stand it: see may_lose().
+// A voter whose data is only in memory crashes only when the group can survive that: see may_lose().
 #pragma once
 
 #include <map>
@@ -13,6 +13,7 @@
 #include <vector>
 
 #include "common/base/random.h"
+#include "tests/simulation/kit/sockets.h"
 #include "tests/simulation/sentinel/sentinel_process.h"
 #include "tests/simulation/sentinel/surroundings.h"
 #include "tests/simulation/strict/invariants.h"
@@ -33,31 +34,32 @@ class StrictWorld final : public Surroundings {
     bool hasty = false;  // faults follow each other within one failover
   };
   struct Outcome : BasicOutcome {
-    uint64_t epochs = 0, answered = 0, refused = 0;
-    Nanos slowest_return{0};  // from the end of the faults to the next answered write
+    uint64_t epochs = 0, acknowledged = 0;
+    Nanos slowest_return{0};  // from the end of the faults to the next acknowledged write
   };
 
   StrictWorld(uint64_t seed, bool traced, Mistake mistake = Mistake::none);
   StrictWorld(uint64_t seed, const Shape& shape, bool traced);
   ~StrictWorld() override;
   Outcome run();
-  // One fault, and nothing else: returns how long no write was answered after it.
+  // One fault, and nothing else: returns how long no write was acknowledged after it.
   enum class Fault : uint8_t { kill_primary, cut_primary_off, kill_replica, planned };
   std::optional<Nanos> time_one(Fault fault);
 
   // For the nodes.
-  bool makes(Mistake mistake) const { return mistake_ == mistake; }
+  const Clock& clock() const { return clock_; }
+  Sockets& sockets() { return sockets_; }
   Nanos sync_time();
   StrictNode& node(size_t index) { return *nodes_[index]; }
   StrictNode* node_at(const Endpoint& address);
   Invariants& invariants() { return invariants_; }
-  void answered();
-  void begins(const StrictNode& primary, const node::PromoteOrder& order);
+  void acknowledged();
+  void begins(const StrictNode& primary, const DataPosition& position, const node::PromoteOrder& order);
   // Returns whether this node loses its power in a moment.
   bool loses_power(StrictNode& node, double probability);
 
   // --- Surroundings ---
-  std::unique_ptr<PlantedFault> plant() const override { return fault_of(mistake_); }
+  std::unique_ptr<PlantedFault> plant() const override { return sentinel_fault_of(mistake_); }
   void serve(Server& server, const ClientLink& client, const sentinel::SendRequest& request) override;
   bool crashes_now(SentinelProcess& process) override;
   void saved(SentinelProcess& process, const sentinel::PersistentState& state) override;
@@ -68,9 +70,19 @@ class StrictWorld final : public Surroundings {
   void sentinel_crashed(SentinelProcess&) override {}
 
  private:
+  class EventClock final : public Clock {
+   public:
+    explicit EventClock(const EventQueue& events) : events_(events) {}
+    Instant now() const override { return events_.now(); }
+    WallTime wall_now() const override { return {}; }
+
+   private:
+    const EventQueue& events_;
+  };
+
   static Shape draw_shape(RandomSource& random);
   void build();
-  bool wait_for_answer(Nanos limit);
+  bool wait_for_write(Nanos limit);
   void clients_write();
   void one_fault();
   bool may_lose(const StrictNode& victim) const;
@@ -87,6 +99,8 @@ class StrictWorld final : public Surroundings {
 
   const Mistake mistake_;
   Shape shape_;
+  EventClock clock_{events()};
+  Sockets sockets_{*this};  // between the nodes
   std::vector<std::unique_ptr<StrictNode>> nodes_;
   bool faulty_time_ = false;
   bool slow_disks_ = false;
@@ -96,7 +110,7 @@ class StrictWorld final : public Surroundings {
   uint64_t writes_ = 0;
   Invariants invariants_{[this](const std::string& text) { fail(text); }};
   std::map<size_t, GroupRecord> records_;  // sentinel -> the newest it has saved
-  Instant answered_at_;
+  Instant acknowledged_at_;
   Outcome outcome_;
 };
 

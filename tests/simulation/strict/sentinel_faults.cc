@@ -1,10 +1,10 @@
-#include "tests/simulation/strict/mistakes.h"
-
+// The planted faults of sentinels in strict mode.
 #include <optional>
 #include <string>
 #include <utility>
 
 #include "common/base/text.h"
+#include "tests/simulation/strict/mistakes.h"
 
 namespace holdfast::simulation {
 
@@ -74,7 +74,7 @@ class KeepsAnOlderList final : public WatchesRecords {
 
 }  // namespace
 
-std::unique_ptr<PlantedFault> fault_of(Mistake mistake) {
+std::unique_ptr<PlantedFault> sentinel_fault_of(Mistake mistake) {
   if (mistake == Mistake::forgets_records) return std::make_unique<ForgetsRecords>();
   if (mistake == Mistake::saves_no_record) return std::make_unique<SavesNoRecord>();
   if (mistake == Mistake::uses_the_list_it_knew) return std::make_unique<UsesTheListItKnew>();

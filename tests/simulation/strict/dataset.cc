@@ -1,0 +1,48 @@
+#include "tests/simulation/strict/dataset.h"
+
+#include <algorithm>
+
+namespace holdfast::simulation {
+
+bool begins_with(const Dataset& data, const Dataset& part) {
+  return part.size() <= data.size() && std::equal(part.begin(), part.end(), data.begin());
+}
+
+size_t entries_up_to(const Dataset& data, int64_t offset) {
+  size_t count = data.size();
+  while (count > 0 && data[count - 1].end > offset) --count;  // most offsets are near the end
+  return count;
+}
+
+std::optional<Aof::Version> Aof::append(const Dataset& data, const Place& place) {
+  if (rewriting() || place == written_.place) return std::nullopt;
+  while (entries_.size() < data.size()) entries_.push_back(data[entries_.size()]);
+  written_ = {written_.number + 1, place};
+  return written_;
+}
+
+void Aof::synced(const Version& version) {
+  if (version.number > synced_.number) synced_ = version;
+}
+
+uint64_t Aof::begin_rewrite() { return rewrite_ = ++written_.number; }
+
+void Aof::end_rewrite(uint64_t rewrite, const Dataset& data, const Place& place) {
+  if (rewrite != rewrite_) return;
+  rewrite_ = 0;
+  entries_ = data;
+  synced_ = written_ = {written_.number + 1, place};
+}
+
+void Aof::crash(bool power_fails) {
+  rewrite_ = 0;
+  if (!power_fails) synced_ = written_;
+  cut_back_to(synced_.place.offset);
+}
+
+void Aof::cut_back_to(int64_t offset) {
+  entries_.resize(entries_up_to(entries_, offset));
+  synced_ = written_ = {written_.number + 1, {synced_.place.id, offset}};
+}
+
+}  // namespace holdfast::simulation

@@ -1,0 +1,60 @@
+// The dataset of a simulated node in strict mode, and its AOF.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <vector>
+
+#include "common/base/run_id.h"
+
+namespace holdfast::simulation {
+
+// A write, or the first marker of an epoch.
+struct Entry {
+  uint64_t epoch = 0;
+  uint64_t write = 0;  // a number that is unique in the history; 0 for a marker
+  int64_t end = 0;     // the replication offset after it
+  bool operator==(const Entry&) const = default;
+};
+using Dataset = std::vector<Entry>;
+
+inline uint64_t epoch_of(const Dataset& data) { return data.empty() ? 0 : data.back().epoch; }
+bool begins_with(const Dataset& data, const Dataset& part);
+// Returns the number of entries that end at or before this replication offset.
+size_t entries_up_to(const Dataset& data, int64_t offset);
+
+// A killed process keeps what it has written to this file. A power failure leaves only what was synced.
+class Aof {
+ public:
+  // A place in the replication history. `id` is zero if the node has no history.
+  struct Place {
+    RunId id;
+    int64_t offset = 0;
+    bool operator==(const Place&) const = default;
+  };
+  struct Version {
+    uint64_t number = 0;
+    Place place;
+  };
+
+  // Writes what is new in `data`, which ends at `place`. Returns the version to sync, if there is a new one.
+  std::optional<Version> append(const Dataset& data, const Place& place);
+  void synced(const Version& version);
+  // After a full sync, the file keeps the old dataset until the new one has been written.
+  uint64_t begin_rewrite();
+  void end_rewrite(uint64_t rewrite, const Dataset& data, const Place& place);
+
+  void crash(bool power_fails);
+  void cut_back_to(int64_t offset);
+
+  const Dataset& entries() const { return entries_; }
+  const Place& on_disk() const { return synced_.place; }
+  bool rewriting() const { return rewrite_ != 0; }
+
+ private:
+  Dataset entries_;
+  Version written_, synced_;
+  uint64_t rewrite_ = 0;  // the one that is running, if any
+};
+
+}  // namespace holdfast::simulation

@@ -1,0 +1,184 @@
+#include "tests/simulation/strict/link_to_primary.h"
+
+#include <cstring>
+#include <utility>
+
+#include "common/base/text.h"
+#include "common/resp/writer.h"
+#include "tests/simulation/strict/strict_world.h"
+
+namespace holdfast::simulation {
+
+namespace action = node::link_action;
+using node::LinkActions;
+
+template <class Event>
+void LinkToPrimary::run(Event event) {
+  LinkActions actions;
+  event(node_.world().now(), actions);
+  for (const node::LinkAction& action : actions) std::visit([this](const auto& each) { perform(each); }, action);
+  arm_timer();
+}
+
+void LinkToPrimary::arm_timer() {
+  const uint64_t number = ++timer_number_;
+  if (machine_.deadline() == Instant::max()) return;
+  node_.in_turn_after(machine_.deadline() - node_.world().now(), [this, number] {
+    if (number == timer_number_) run([this](Instant now, LinkActions& due) { machine_.tick(now, due); });
+  });
+}
+
+void LinkToPrimary::follow(const Endpoint& primary) {
+  run([&](Instant now, LinkActions& actions) { machine_.start(primary, now, actions); });
+}
+
+void LinkToPrimary::stop() {
+  run([this](Instant, LinkActions& actions) { machine_.stop(actions); });
+}
+
+bool LinkToPrimary::kill() {
+  if (connection_ == 0 || machine_.loading()) return false;
+  ended();
+  return true;
+}
+
+std::optional<RunId> LinkToPrimary::voter_id() const {
+  const auto greeting = node_.commits().greeting();
+  return greeting ? std::optional(greeting->copy) : std::nullopt;
+}
+
+// --- The connection.
+
+void LinkToPrimary::opened() {
+  greeted_as_ = voter_id();
+  run([this](Instant now, LinkActions& actions) {
+    machine_.connected(now, node_.stream().resume_position(), actions, false, node_.commits().greeting());
+  });
+}
+
+void LinkToPrimary::ended() {
+  run([this](Instant now, LinkActions& actions) { machine_.connection_lost(now, "closed", actions); });
+}
+
+void LinkToPrimary::received(std::string_view bytes) {
+  input_ += bytes;
+  process();
+}
+
+// The primary sends only whole replies and commands.
+void LinkToPrimary::process() {
+  const Connection connection = connection_;
+  const std::string input = std::exchange(input_, {});
+  std::string_view unread = input;
+  while (uses(connection) && !unread.empty() && !machine_.loading() && !streaming()) {
+    run([&](Instant now, LinkActions& actions) { unread.remove_prefix(machine_.received(now, unread, actions)); });
+  }
+  if (!uses(connection)) return;
+  if (!streaming()) {
+    input_ = unread;
+    return;
+  }
+  machine_.stream_activity(node_.world().now());
+  while (!unread.empty()) {
+    if (parser_.parse(unread, {}) != resp::RequestParser::Status::request) {
+      return node_.world().fail("{} cannot parse its primary's stream", node_.name());
+    }
+    execute(unread.substr(0, parser_.consumed()), parser_.args());
+    unread.remove_prefix(parser_.consumed());
+  }
+  acknowledge_batch();
+}
+
+// The stream consists of "SET <number>" and "REPLCONF GETACK <epoch>:<committed offset>".
+void LinkToPrimary::execute(std::string_view raw, std::span<const std::string_view> argv) {
+  const bool is_write = argv.size() == 2;
+  if (!is_write) {
+    node_.commits().getack_received(argv[2]);
+    perform(action::Acknowledge{});
+  }
+  node_.stream().forward(raw, is_write);
+  if (is_write) return node_.add_write(*parse_uint64(argv[1]));
+  node_.add_marker(*parse_uint64(argv[2].substr(0, argv[2].find(':'))), node_.stream().offset());
+}
+
+void LinkToPrimary::acknowledge_batch() {
+  const auto& upstream = machine_.upstream();
+  const bool counts = upstream && upstream->kind == node::Upstream::Kind::primary;
+  if (counts && streaming() && node_.countable() != acknowledged_) perform(action::Acknowledge{});
+}
+
+void LinkToPrimary::end_turn() {
+  if (!asked_commit_ && streaming() && node_.commits().wanted()) perform(action::Acknowledge{});
+}
+
+// --- Actions.
+
+void LinkToPrimary::perform(const action::Connect& action) {
+  connection_ = node_.world().sockets().connect(node_.host, node_.world().node_at(action.to)->host);
+}
+
+void LinkToPrimary::perform(const action::Close&) {
+  node_.world().sockets().close(std::exchange(connection_, 0), node_.host);
+  input_.clear();
+  asked_commit_ = false;
+}
+
+void LinkToPrimary::perform(const action::Send& action) { node_.send(connection_, action.bytes); }
+
+void LinkToPrimary::perform(const action::Acknowledge&) {
+  acknowledged_ = node_.countable();
+  const auto wanted = node_.commits().wanted();
+  asked_commit_ = wanted.has_value();
+  const std::string offset = std::to_string(acknowledged_), want = wanted ? std::to_string(*wanted) : std::string();
+  const std::string_view argv[] = {"REPLCONF", "ACK", offset, "WANT", want};
+  std::string bytes;
+  resp::Writer(bytes).command(std::span<const std::string_view>(argv, wanted ? 5 : 3));
+  node_.send(connection_, std::move(bytes));
+}
+
+void LinkToPrimary::perform(const action::Takeover& action) {
+  if (action.what == action::Takeover::What::followed && machine_.upstream()) {
+    node_.commits().primary_answered(*machine_.upstream());
+  }
+}
+
+void LinkToPrimary::perform(const action::Resume& action) {
+  node_.commits().stream_resumed(machine_.upstream());
+  if (!node_.stream().continued_as(action.new_id)) return;
+  node_.disconnect_replicas("the replication ID changed");
+  node_.role().identity_changed();
+}
+
+void LinkToPrimary::perform(const Notice& notice) { node_.report(notice); }
+
+// --- A full sync. Its payload is the bytes of the primary's entries.
+
+void LinkToPrimary::perform(const action::BeginSpool&) {
+  payload_.clear();
+  node_.fault().full_sync_begins(node_);
+}
+
+void LinkToPrimary::perform(const action::Spool& action) { payload_.append(action.held).append(action.data); }
+
+// The delay stands for the check of the RDB file, during which a sentinel's order can abandon the load.
+void LinkToPrimary::perform(const action::Load& action) {
+  node_.in_turn_after(node_.world().between(0, 10), [this, number = ++load_number_, position = action.position] {
+    if (number == load_number_ && machine_.loading()) load(position);
+  });
+}
+
+void LinkToPrimary::load(const node::HistoryPosition& position) {
+  Dataset data(payload_.size() / sizeof(Entry));
+  if (!data.empty()) std::memcpy(data.data(), payload_.data(), data.size() * sizeof(Entry));
+  node_.replace_data(std::move(data));
+  node_.disconnect_replicas("a full resync replaced the dataset");
+  node_.stream().forget_history();
+  node_.stream().adopt(position);
+  node_.commits().full_sync_loaded(machine_.upstream());
+  node_.role().identity_changed();
+  run([this](Instant now, LinkActions& actions) { machine_.loaded(now, actions); });
+  if (greeted_as_ != voter_id()) kill();
+  if (connection_ != 0) process();
+}
+
+}  // namespace holdfast::simulation

@@ -1,0 +1,70 @@
+// A simulated replica's link to its primary. Like node/io/replication/primary_link.h, it performs the actions of the
+// shipped PrimaryLinkMachine and reports to the CommitListener, in the same order.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <span>
+#include <string>
+#include <string_view>
+
+#include "common/resp/request_parser.h"
+#include "node/replication/primary_link_machine.h"
+#include "tests/simulation/kit/sockets.h"
+
+namespace holdfast::simulation {
+
+class StrictNode;
+
+class LinkToPrimary {
+ public:
+  LinkToPrimary(StrictNode& node, const node::ReplicationConfig& config) : node_(node), machine_(config) {}
+
+  const node::PrimaryLinkMachine& machine() const { return machine_; }
+  bool uses(Connection connection) const { return connection == connection_; }
+
+  void follow(const Endpoint& primary);
+  void stop();
+  bool kill();
+  void abandon_load() { ++load_number_; }
+  void aof_synced() { acknowledge_batch(); }
+  void end_turn();
+
+  // Events of its connection.
+  void opened();
+  void received(std::string_view bytes);
+  void ended();
+
+ private:
+  template <class Event>
+  void run(Event event);
+  void arm_timer();
+  void perform(const node::link_action::Connect& action);
+  void perform(const node::link_action::Close&);
+  void perform(const node::link_action::Send& action);
+  void perform(const node::link_action::Acknowledge&);
+  void perform(const node::link_action::BeginSpool&);
+  void perform(const node::link_action::Spool& action);
+  void perform(const node::link_action::Load& action);
+  void perform(const node::link_action::Resume& action);
+  void perform(const node::link_action::Takeover& action);
+  void perform(const Notice& notice);
+  void load(const node::HistoryPosition& position);
+  void process();
+  void execute(std::string_view raw, std::span<const std::string_view> argv);
+  void acknowledge_batch();
+  bool streaming() const { return machine_.state() == node::LinkState::connected; }
+  std::optional<RunId> voter_id() const;
+
+  StrictNode& node_;
+  node::PrimaryLinkMachine machine_;
+  resp::RequestParser parser_;
+  Connection connection_ = 0;
+  std::string input_, payload_;
+  std::optional<RunId> greeted_as_;
+  int64_t acknowledged_ = -1;
+  bool asked_commit_ = false;
+  uint64_t load_number_ = 0, timer_number_ = 0;  // a load or a timer with a lower number has been cancelled
+};
+
+}  // namespace holdfast::simulation

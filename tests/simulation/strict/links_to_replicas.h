@@ -1,0 +1,61 @@
+// The connections of a simulated node's replicas. Like node/io/replication/replica_sender.h, it serves the handshake,
+// PSYNC and the stream, and reports to the CommitListener, in the same order.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <span>
+#include <string_view>
+#include <vector>
+
+#include "common/resp/request_parser.h"
+#include "node/replication/commit_listener.h"
+#include "tests/simulation/kit/sockets.h"
+
+namespace holdfast::simulation {
+
+class StrictNode;
+
+class LinksToReplicas {
+ public:
+  explicit LinksToReplicas(StrictNode& node) : node_(node) {}
+
+  std::vector<node::ReplicaRow> rows() const;
+  std::vector<RunId> online_copies() const;
+  void disconnect_all();
+  void disconnect_syncing();
+  void answer_greetings();
+  void end_turn();  // sends what is new in the stream
+
+  // Events of the connections.
+  void accepted(Connection connection, StrictNode& from) { replicas_[connection].node = &from; }
+  void received(Connection connection, std::string_view bytes);
+  void ended(Connection connection);
+
+ private:
+  enum class Phase : uint8_t { handshake, syncing, online };
+  struct Replica {
+    StrictNode* node = nullptr;
+    Phase phase = Phase::handshake;
+    std::optional<node::CopyGreeting> greeting;
+    bool greeting_answered = false;
+    uint64_t greeted_in = 0;  // the epoch that this node had promised when it answered
+    int64_t sent = 0, acked = 0;
+  };
+  using Argv = std::span<const std::string_view>;
+
+  void greeted(Connection connection, Replica& replica, Argv argv);
+  void answer_greeting(Connection connection, Replica& replica);
+  void psync(Connection connection, Replica& replica, Argv argv);
+  void acknowledged(Replica& replica, Argv argv);
+  void go_online(Replica& replica);
+  template <class Predicate>
+  void disconnect_if(Predicate predicate);
+
+  StrictNode& node_;
+  resp::RequestParser parser_;
+  std::map<Connection, Replica> replicas_;
+};
+
+}  // namespace holdfast::simulation
