@@ -61,8 +61,10 @@ std::string why_not(HealthCheck check, const NodeHealth& facts, const http::Requ
 http::Response node_health(HealthCheck check, const NodeHealth& facts, const http::Request& request) {
   std::optional<uint64_t> most_lag;
   if (const auto lag = request.parameter("lag"); lag && check == HealthCheck::replica) {
-    if (!lag->empty()) most_lag = config::parse_memory(*lag);
-    if (!most_lag) return http::error_response(400, "lag must be a size such as 10mb");
+    most_lag = config::parse_memory(*lag);  // which reads "" as 0, and saturates
+    if (lag->empty() || !most_lag || *most_lag == UINT64_MAX) {
+      return http::error_response(400, "lag must be a size such as 10mb");
+    }
   }
   const std::string reason = why_not(check, facts, request, most_lag);
   nlohmann::ordered_json body = {{"status", reason.empty() ? "ok" : "unavailable"},
