@@ -76,9 +76,14 @@ ProtocolReply CrashRecovery::psync(uint64_t connection, const Endpoint& replica,
 }
 
 void CrashRecovery::poll() {
+  // A node that became the primary in the middle of a load would serve a partial dataset.
+  if (env_.links.link().loading)
+    return env_.links.start_timer(RoleLinks::Timer::recovery, kLinkLook, [this] { poll(); });
+  // A replica can hold data at offset 0, so a node without a position must not count as having reached that offset.
+  const int64_t offset = env_.stream.resume_position() ? env_.stream.offset() : -1;
   const WriteRecovery::Phase before = recovery_.phase();
   const Endpoint source = recovery_.source();
-  recovery_.poll(env_.stream.offset(), link_works(), env_.clock.now());
+  recovery_.poll(offset, link_works(), env_.clock.now());
   if (before == WriteRecovery::Phase::waiting && recovery_.missing() > 0 &&
       recovery_.phase() != WriteRecovery::Phase::waiting) {
     env_.warning("{} of {} replicas have not come in time.", recovery_.missing(), record_.replicas.size());

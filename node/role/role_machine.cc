@@ -36,10 +36,10 @@ Result<> RoleMachine::transition(const Change& change) {
   const bool ordered = change.cause == RoleCause::sentinel;
   if (!ordered && strict_.has_record()) return fail("{}", kSentinelsDecide);
   // A full sync that has begun to replace the dataset must finish first. A stale order, which fails below, must not
-  // disturb the sync, and a promotion or the end of a recovery has already been decided.
+  // disturb the sync, and a promotion has already been promised.
   const bool stale = ordered && change.epoch < strict_.promised();
-  const bool decided = change.cause == RoleCause::recovery || (ordered && change.to == RoleState::primary);
-  if (!stale && !decided && !env_.links.abandon_load()) return fail("{}", kLoading);
+  const bool promised = ordered && change.to == RoleState::primary;
+  if (!stale && !promised && !env_.links.abandon_load()) return fail("{}", kLoading);
 
   switch (change.to) {
     case RoleState::loading:
@@ -61,7 +61,7 @@ Result<> RoleMachine::transition(const Change& change) {
       env_.links.stop_link();
       break;
     case RoleState::replica:
-      if (auto promised = strict_.follow(change.epoch); !promised) return promised;
+      if (auto followed = strict_.follow(change.epoch); !followed) return followed;
       become_replica(change.cause, change.primary);
       break;
   }

@@ -55,6 +55,22 @@ def in_step(nodes, count):
     poll(same, 30, f"the replicas follow with {count} keys")
 
 
+@pytest.mark.ours
+def test_data_that_is_older_than_the_stream_comes_back(space):
+    """The replica has the keys from its full sync alone, so its offset is still 0."""
+    conf = SAVES_NOTHING + "repl-ping-replica-period 3600\n"
+    primary = space.node("primary", conf)
+    with primary.client() as client:
+        client.mset({"a": 1, "b": 2, "c": 3})
+    replica = space.node("replica", conf + f"replicaof 127.0.0.1 {primary.port}\n")
+    in_step([replica], 3)
+    poll(lambda: list(primary.folder.glob("*.record")), 20, "the primary has noted its replica")
+    assert replica.info("replication")["master_repl_offset"] == 0
+    primary = restart(space, primary)
+    assert keys(primary) == 3
+    in_step([replica], 3)
+
+
 @pytest.mark.parametrize("replicas_kind", [None, REDIS], ids=["ours", "redis"])
 def test_writes_behind_the_last_dump_come_back(space, replicas_kind):
     primary, replicas = group(space, kind=replicas_kind)

@@ -75,7 +75,7 @@ MUTATIONS = [
     Mutation("restart-forgets-the-database", REPLICATION, ROLE_MACHINE,
              "begin_primary_stream(std::max(0, position.stream_db));", "begin_primary_stream(0);"),
     Mutation("role-changes-during-a-load", REPLICATION, ROLE_MACHINE,
-             'if (!stale && !decided && !env_.links.abandon_load()) return fail("{}", kLoading);', ""),
+             'if (!stale && !promised && !env_.links.abandon_load()) return fail("{}", kLoading);', ""),
     Mutation("handover-does-not-pause-writes", REPLICATION, ROLE_MACHINE, "pause_writes(Instant::max());", ""),
     Mutation("handover-never-ends-its-pause", REPLICATION, ROLE_MACHINE, "pause_writes(std::nullopt);", ""),
     Mutation("handover-does-not-wait", REPLICATION, ROLE_MACHINE,

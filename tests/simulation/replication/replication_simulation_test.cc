@@ -54,6 +54,12 @@ TEST(ReplicationSimulation, EveryHistoryIsKeptAndHeals) {
   }
 }
 
+// In the first two, a replica holds data at offset 0. In the third, the recovery's time runs out during a load.
+TEST(ReplicationSimulation, CrashRecoveryWaitsForTheFullSync) {
+  for (const uint64_t seed : {14412, 22600, 26501})
+    EXPECT_EQ(World(seed, {}, false).run().failure, std::nullopt) << seed;
+}
+
 TEST(ReplicationSimulation, OneSeedIsOneHistory) {
   expect_deterministic({1, 5}, [](uint64_t seed, bool traced) { return World(seed, {}, traced).run(); });
 }
