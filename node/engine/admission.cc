@@ -212,7 +212,8 @@ bool Admission::paused(const Request& request) const {
     case server::Server::Pause::data: {
       // The order that ends this pause comes behind the sentinel's hellos.
       const bool hello = args.size() == 3 && iequals(args[0], "publish") && args[1] == kHelloChannel;
-      if (hello || !write_status().has(Obstacle::fenced, Obstacle::draining)) return false;
+      const WriteStatus status = write_status();
+      if (hello || !status.has(Obstacle::fenced, Obstacle::draining) || status.has(Obstacle::unconfirmed)) return false;
       break;
     }
     case server::Server::Pause::writes:

@@ -21,10 +21,10 @@ enum class Obstacle : uint16_t {
   min_replicas = 1 << 7,  // fewer replicas are in sync than min-replicas-to-write
   unconfirmed = 1 << 8,   // strict mode: the voters cannot confirm a write (on a replica: a value that is read)
   isolated = 1 << 9,      // isolated-primary-timeout has expired
-  // These make writes wait.
+  // These make writes wait, unless one of the above applies too.
   fenced = 1 << 10,       // strict mode: the node waits for the outcome of a failover, or for its first sentinel
   draining = 1 << 11,     // strict mode: a planned failover is about to begin
-  partitioned = 1 << 12,  // strict mode: too few voters are reachable, but no write has had to wait for them yet
+  partitioned = 1 << 12,  // strict mode: too few voters have been reachable for a second
   paused = 1 << 13,       // CLIENT PAUSE, a handover or a shutdown
 };
 
@@ -43,9 +43,7 @@ class WriteStatus {
   bool refused() const { return (obstacles_ & (static_cast<uint16_t>(Obstacle::fenced) - 1)) != 0; }
   bool held() const { return !accepted() && !refused(); }
   // Returns whether another node may be the primary by now, so that clients should not be sent here.
-  bool may_be_replaced() const {
-    return has(Obstacle::unconfirmed, Obstacle::isolated, Obstacle::fenced, Obstacle::partitioned);
-  }
+  bool may_be_replaced() const { return has(Obstacle::isolated, Obstacle::fenced, Obstacle::partitioned); }
 
  private:
   uint16_t obstacles_ = 0;

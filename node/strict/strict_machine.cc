@@ -540,9 +540,10 @@ void StrictMachine::update_writes(Instant now) {
 // --- Reports.
 
 WriteStatus StrictMachine::write_status() const {
-  if (refuses_unconfirmed()) return WriteStatus().add(Obstacle::unconfirmed);
-  if (writes_ == Writes::held) return WriteStatus().add(drained_until_ ? Obstacle::draining : Obstacle::fenced);
-  return WriteStatus().add(Obstacle::partitioned, list_ && list_->partitioned());
+  return WriteStatus()
+      .add(Obstacle::unconfirmed, refuses_unconfirmed())
+      .add(drained_until_ ? Obstacle::draining : Obstacle::fenced, frozen_)
+      .add(Obstacle::partitioned, list_ && list_->partitioned());
 }
 
 std::string_view StrictMachine::state() const {

@@ -206,6 +206,7 @@ void VoterList::advance(Instant now) {
   const bool too_few = record_.voters.size() - 1 - lost.size() < acks_needed(record_.voters.size());
   short_of_voters_since_ = too_few ? std::optional(short_of_voters_since_.value_or(now)) : std::nullopt;
   partitioned_ = too_few && now - *short_of_voters_since_ >= kStall;
+  if (too_few && !partitioned_) due(*short_of_voters_since_ + kStall);
   if (!next_) propose(lost, now);
   if (!waits_since_) return;
   if (now - waits_since_->at >= kStall) stalled_ = true;

@@ -197,7 +197,7 @@ def test_a_fenced_strict_primary(strict_pair):
 def test_a_partitioned_strict_primary(strict_pair):
     primary, replica = strict_pair
     replica.kill()
-    wait_for_reports(primary, Reports(503, 503, set(), "NOT WRITABLE"))  # although no client has tried to write
+    wait_for_reports(primary, refusing("replicas", primary=503))  # although no client has tried to write
     with primary.client() as client, pytest.raises(redis.exceptions.ConnectionError):
         client.set("key", "value")  # waits for the voter until it is disconnected
     expect(primary, refusing("replicas", primary=503), "-NOREPLICAS")

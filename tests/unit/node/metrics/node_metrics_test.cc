@@ -202,6 +202,17 @@ TEST(NodeHealth, AnIsolatedPrimaryIsNoneToALoadBalancer) {
   EXPECT_EQ(status(HealthCheck::read_only, facts), 200u);
 }
 
+// A two-node strict group refuses writes for a moment while it drops a dead voter. A load balancer must keep its primary.
+TEST(NodeHealth, AShortStallInStrictModeDoesNotFailThePrimaryCheck) {
+  NodeHealth facts;
+  facts.started = true;
+  facts.writes.add(Obstacle::unconfirmed);
+  EXPECT_EQ(status(HealthCheck::health, facts), 503u);
+  EXPECT_EQ(status(HealthCheck::primary, facts), 200u);
+  facts.writes.add(Obstacle::partitioned);
+  EXPECT_EQ(status(HealthCheck::primary, facts), 503u);
+}
+
 TEST(NodeSnapshot, HasAllPathsAndSaysWhy) {
   const auto snapshot = node_snapshot(std::make_shared<NodeFacts>(replica_facts()));
   for (const char* path : {"/metrics", "/replica", "/read-only", "/health", "/livez", "/readyz", "/startupz"}) {
