@@ -184,11 +184,11 @@ def test_saves_leave_no_memory_behind(space):
     with node.client() as client:
         client.mset({f"key:{i}": i for i in range(1000)})
 
-        def used_after(saves):
-            for _ in range(saves):
-                client.bgsave()
-                poll(lambda: not client.info("persistence")["rdb_bgsave_in_progress"], 20, "the dump")
+        def used_after_a_save():
+            client.bgsave()
+            poll(lambda: not client.info("persistence")["rdb_bgsave_in_progress"], 20, "the save")
             return client.info("memory")["used_memory"]
 
-        before = used_after(5)
-        assert used_after(20) - before < 20_000
+        # A reading can include a thread that has not exited yet, and the allocator's caches grow in steps of some 10 KB.
+        used = [used_after_a_save() for _ in range(65)]
+        assert min(used[60:]) - min(used[:5]) < 60 * 1000
