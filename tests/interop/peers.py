@@ -1,11 +1,15 @@
 """The servers that Holdfast is tried with: Debian's redis-server, and later ones of Redis and Valkey."""
 
+import os
+
 import pytest
 
 from harness import REDIS
 from newer_servers import newer_server
 
-RELEASES = ["redis=7.2.8", "redis=7.4.7", "redis=8.6.2", "redis=8.8.0", "valkey=9.0.3", "valkey=9.1.0"]
+RELEASES = ["redis=8.8.0", "valkey=9.1.0"]
+if os.environ.get("HOLDFAST_LONG"):
+    RELEASES += ["redis=7.2.8", "redis=7.4.7", "redis=8.6.2", "valkey=9.0.3"]
 EVERY = [REDIS, *RELEASES]
 
 
