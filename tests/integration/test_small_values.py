@@ -1,7 +1,7 @@
 """Random commands on values that hover about each size at which their form changes, to ours and to redis-server: replies, encodings
 and payloads must be the same, also on a replica and after a restart.
 
-HOLDFAST_DIFFERENTIAL_COMMANDS changes how many (4,000; 20,000 with --long), HOLDFAST_DIFFERENTIAL_SEED where they start.
+HOLDFAST_DIFFERENTIAL_COMMANDS changes how many (20,000), HOLDFAST_DIFFERENTIAL_SEED where they start.
 """
 
 import os
@@ -11,11 +11,11 @@ import pytest
 
 from differential import Pair
 from differential_types import comparable_types
-from harness import HOLDFAST, REDIS, SLOW, poll
+from harness import HOLDFAST, REDIS, poll
 
 pytestmark = pytest.mark.ours
 
-COMMANDS = int(os.environ.get("HOLDFAST_DIFFERENTIAL_COMMANDS", "20000" if SLOW == 1 and os.environ.get("HOLDFAST_LONG") else "4000"))
+COMMANDS = int(os.environ.get("HOLDFAST_DIFFERENTIAL_COMMANDS", "20000"))
 SEED = int(os.environ.get("HOLDFAST_DIFFERENTIAL_SEED", "1"))
 CONF = 'save ""\nenable-debug-command yes\nrepl-diskless-sync-delay 0\n'
 LIMITS = {
@@ -104,18 +104,15 @@ def test_values_about_each_threshold_are_as_in_redis(space, limits):
     replica = space.node("replica", conf, kind=HOLDFAST)
     pair, values = Pair(ours.port, theirs.port, 2, strictly), SmallValues(f"{SEED} {limits}")
     print(f"seed {SEED}, {COMMANDS} commands")
-    shapes = 0
     for count in range(COMMANDS // 2):
         pair.call_all(values.commands())
-        if count % 50 == 0:
-            shapes = max(shapes, ours.info()["hash_shapes"])
         if count % 500 == 499:
             pair.call("DEBUG", "DIGEST")
         if count == COMMANDS // 4:
             replica.cli("REPLICAOF", *ours.address)
             ours.cli("BGREWRITEAOF")
     pair.close()
-    assert shapes > 0, "the commands have made no hash that shares its field names"
+    assert ours.info()["hash_shapes"] > 0
     digest = theirs.cli("DEBUG", "DIGEST")
     poll(lambda: replica.cli("DEBUG", "DIGEST") == digest, 30, "the replica has the same data")
     ours.stop()
