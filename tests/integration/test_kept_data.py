@@ -105,6 +105,7 @@ def test_a_replica_that_lags_keeps_nothing(space, promoted):
 def test_a_replica_killed_while_it_follows_keeps_nothing(space):
     conf = CONF.replace('save ""', "appendonly yes")
     old, new = pair(space, conf)
+    new.wait_log("Background AOF rewrite finished successfully")  # until then, its AOF has nothing of the primary
     with Writer(old):
         poll(lambda: new.info("stats")["total_net_repl_input_bytes"] > 100_000, 20, "the replica follows")
         new.signal(signal.SIGKILL)
@@ -116,11 +117,11 @@ def test_a_replica_killed_while_it_follows_keeps_nothing(space):
 
 def test_clients_read_while_a_dump_is_kept_and_the_link_lasts(space):
     old, new = pair(space, CONF + "repl-timeout 2\nrepl-ping-replica-period 1\n")
-    populate(old, 4000)
+    populate(old, 200)
     with old.client() as mine, new.client() as other:
         other.replicaof("no", "one")
         mine.set("mine", "1")
-        mine.config_set("rdb-key-save-delay", 1000)  # 4 s: twice the timeout
+        mine.config_set("rdb-key-save-delay", 20_000)  # 4 s: twice the timeout
         mine.replicaof("127.0.0.1", new.port)
         poll(lambda: "Keeping the old data set started" in old.log(), 10, "the dump is written")
         reads = 0
