@@ -162,20 +162,25 @@ def test_the_stream_of_a_long_full_sync_is_on_disk(space):
 
 @pytest.mark.ours
 def test_a_streamed_snapshot_that_a_replica_takes_slowly_keeps_nothing_in_memory(space):
-    """Its keys are all overwritten while it is on its way: that would be kept until it has gone out."""
+    """All keys are overwritten while the snapshot is being sent. Their old values must not wait for the replica in memory.
+
+    The snapshot's thread uses only idle CPU time, so the client lets it catch up after each batch. The link is so slow that
+    this would take minutes if the values had to go through it.
+    """
     primary = space.node("primary", PRIMARY + LIMIT)
-    with primary.client() as client, slow_line(primary, 4 * MB) as link:
+    with primary.client() as client, slow_line(primary, MB // 4) as link:
         keys = 160 * MB // len(VALUE)
         client.execute_command("DEBUG", "POPULATE", keys, "key", len(VALUE))
         replica = space.node("replica", REPLICA)
         with Peak(primary) as peak, replica.client() as follower:
             follower.replicaof("127.0.0.1", link.port)
-            poll(lambda: link.carried > MB, 10, "the snapshot is on its way")
+            poll(lambda: link.carried > MB // 16, 10, "the snapshot is on its way")
             for begin in range(0, keys, 200):
                 pipe = client.pipeline(transaction=False)
                 for key in range(begin, min(begin + 200, keys)):
                     pipe.setrange(f"key:{key}", 0, "other")
                 pipe.execute()
+                poll(lambda: primary.info("persistence")["current_cow_size"] < 16 * MB, 30, "the old values have left the memory")
             assert replica.info("replication")["master_sync_in_progress"] == 1, "too late to tell anything"
             link.limit(None)
             wait_up(replica)

@@ -85,12 +85,19 @@ def environment(group):
     return {"HOLDFAST_GROUP": " ".join([group.name, *[str(s.port) for s in group.sentinels]]), "PYTHONPATH": os.path.dirname(__file__)}
 
 
+def attempt_before(job):
+    """The id of the attempt that this one retries, or None."""
+    name, _, attempt = str(job).rpartition("/")
+    return f"{name}/{int(attempt) - 1}" if name and attempt.isdigit() else None
+
+
 def check(added, workers, failover, lost=0, recovery=0):
     """Each job that was added has run, but for those that the dying primary may have taken along, and `lost` that the library may lose.
 
     No job has run twice, unless it was sent when the primary died, so that the library did not know whether it arrived; or it began
     before the failover was over, and the replicas did not know yet that it was done. `recovery` is how many seconds after a
-    failover the library needs to find out what became of its jobs.
+    failover the library needs to find out what became of its jobs. A failing job that runs twice is also retried twice, so an
+    attempt with the id "<job>/<n>" may run as often as attempt n - 1.
     """
     runs, done = {}, {}
     for worker in workers:
@@ -100,7 +107,7 @@ def check(added, workers, failover, lost=0, recovery=0):
             runs.setdefault(job, []).extend(times)
     missing = {job: at for job, at in added.items() if job not in runs}
     certain = [job for job, at in missing.items() if failover.strict or not failover.settled <= at <= failover.over]
-    twice = {job: sorted(times) for job, times in runs.items() if len(times) > 1}
+    twice = {job: sorted(times) for job, times in runs.items() if len(times) > max(1, len(runs.get(attempt_before(job), [])))}
     over = failover.over + recovery * 1000
     wrong = {job: times for job, times in twice.items() if not failover.settled <= added.get(job, 0) <= over
              and (times[0] > over or done.get(job, over) < failover.settled)}
