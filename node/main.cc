@@ -31,24 +31,25 @@ namespace {
 
 using namespace holdfast;
 
-constexpr std::string_view kUsage = R"(Usage: holdfast-node [CONF_FILE] [OPTION]... [-]
+constexpr std::string_view kUsage = R"(Usage: holdfast-node [CONFIG_FILE] [OPTION]... [-]
 
-Options are lines of the conf file: --port 7000 --replicaof 127.0.0.1 6379
-With "-" further lines come from standard input.
+Every directive of the config file is also an option:
+  --port 7000 --replicaof 127.0.0.1 6379
+With "-", more directives are read from standard input.
 
-  --help [WORD]            this text, or the options with WORD in their name
+  --help [WORD]            show this text, or the options with WORD in their name
                            (all of them with "")
   --version
-  --check-config           say every mistake in the configuration
+  --check-config           report every error in the configuration
   --print-config           show the value of every option
-  --check-system           say what this machine lacks
-  --test-memory MEGABYTES  look for broken memory
-  --check-rdb FILE         say what is in a dump, and what is wrong with it
-  --check-aof FILE         the same of an append-only file or its manifest
+  --check-system           check this host's kernel settings, memory and disk
+  --test-memory MEGABYTES  test the RAM for faults
+  --check-rdb FILE         validate an RDB file and summarize its contents
+  --check-aof FILE         validate an AOF, given a file or the manifest
   --check-aof --fix [--yes] FILE
-                           cut it off at the first fault; --yes does not ask
+                           truncate it at the first error; --yes skips the prompt
   --check-aof --truncate-to-timestamp SECONDS FILE
-                           cut off what came after that second
+                           remove everything written after that Unix time
   --sentinel               run as holdfast-sentinel
 )";
 
@@ -137,7 +138,7 @@ int serve(node::NodeOptions& options, config::Registry& registry, const std::str
   const bool supervised = process::find_supervisor(registry.find("supervised")->get()) != "no";
   if (options.daemonize && !supervised) {
     if (auto done = process::daemonize(); !done) {
-      fmt::print(stderr, "Can't go to the background: {}\n", done.error().text);
+      fmt::print(stderr, "Can't daemonize: {}\n", done.error().text);
       return 1;
     }
   }

@@ -70,19 +70,20 @@ void print_help(std::span<const std::string> part) {
     print(stdout, config::list_options(registry, part.front()));
     return;
   }
-  print(stdout, R"(Usage: holdfast-sentinel CONF_FILE [OPTION]...
+  print(stdout, R"(Usage: holdfast-sentinel CONFIG_FILE [OPTION]...
 
-The sentinel keeps its state in the conf file, so it must be able to write it.
-Options are lines of that file: --port 26380 --loglevel verbose
+The sentinel stores its state in the config file, so the file must be writable.
+Every directive of the config file is also an option:
+  --port 26380 --loglevel verbose
 
-  --help [WORD]            this text, or the options with WORD in their name
+  --help [WORD]            show this text, or the options with WORD in their name
                            (all of them with "")
   --version
   --status [HOST:PORT]     show what a running sentinel sees (--status --help)
-  --check-config           say every mistake in the configuration
+  --check-config           report every error in the configuration
   --print-config           show the value of every option
-  --check-system           say what this machine lacks
-  --test-memory MEGABYTES  look for broken memory
+  --check-system           check this host's kernel settings, memory and disk
+  --test-memory MEGABYTES  test the RAM for faults
 )");
 }
 
@@ -147,7 +148,7 @@ void drop_overruled_lines(Configuration& configuration) {
     const bool repeats = std::ranges::any_of(
         sourced, [&](const SourcedLine& line) { return line.in_own_file && line.words == sourced[i].words; });
     if (repeats) continue;
-    configuration.ignored.push_back(error_at(configuration, i, "ignored: the sentinel's own file overrules it"));
+    configuration.ignored.push_back(error_at(configuration, i, "ignored: the sentinel's own config file overrides it"));
   }
   lines = std::move(kept);
 }
@@ -420,7 +421,7 @@ int main_with(std::span<const std::string> arguments) {
     case config::Mode::check_aof:
       break;
   }
-  print(stderr, "This is a mode of holdfast-node.\n");
+  print(stderr, "Only holdfast-node supports this option.\n");
   return 1;
 }
 

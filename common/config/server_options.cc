@@ -23,38 +23,40 @@ void add_network_rows(Registry& r, ServerOptions& o) {
                                      "Addresses to listen on; a leading '-' tolerates an unavailable one.");
   r.text("bind-source-addr", o.bind_source_addr, kMutable, "Local address of outgoing connections.");
   r.boolean("protected-mode", o.protected_mode, kMutable,
-            "Refuse clients of other machines while the default user has no password.");
-  r.integer("port", o.port, 0, 65535, kMutable, "TCP port for clients; 0 listens on none.");
+            "Refuse clients from other hosts while the default user has no password.");
+  r.integer("port", o.port, 0, 65535, kMutable, "TCP port for clients; 0 disables it.");
   r.integer("tcp-backlog", o.tcp_backlog, 0, kIntMax, kImmutable, "Length of the queue of connections to accept.");
   r.text("unixsocket", o.unixsocket, kImmutable, "Path of a unix socket to listen on.");
   r.octal("unixsocketperm", o.unixsocketperm, 0777, kImmutable, "Permissions of the unix socket, in octal.");
-  r.integer("timeout", o.timeout, 0, kIntMax, kMutable, "Close clients idle for this many seconds; 0 never.");
-  r.integer("tcp-keepalive", o.tcp_keepalive, 0, kIntMax, kMutable, "Seconds between keepalive probes; 0 sends none.");
+  r.integer("timeout", o.timeout, 0, kIntMax, kMutable,
+            "Close clients that are idle for this many seconds; 0 means never.");
+  r.integer("tcp-keepalive", o.tcp_keepalive, 0, kIntMax, kMutable,
+            "Seconds between TCP keepalive probes; 0 disables them.");
   r.integer("socket-mark-id", o.socket_mark_id, 0, std::numeric_limits<uint32_t>::max(), kImmutable,
             "Mark set on listening sockets, for routing rules.");
   r.integer("http-port", o.http_port, 0, 65535, kOwn,
-            "TCP port for the live page, metrics and health over HTTP; 0 is off.");
+            "HTTP port for the live page, metrics and health checks; 0 disables it.");
   r.text("http-bind", o.http_bind, kOwn, "Address of the HTTP port.");
-  r.boolean("http-tls", o.http_tls, kOwn, "Serve the HTTP port over TLS, as the tls-* options say.");
+  r.boolean("http-tls", o.http_tls, kOwn, "Serve the HTTP port over TLS, using the tls-* options.");
 }
 
 void add_tls_rows(Registry& r, ServerOptions& o) {
-  r.integer("tls-port", o.tls_port, 0, 65535, kMutable, "TCP port for TLS clients; 0 listens on none.");
-  r.text("tls-cert-file", o.tls.cert_file, kNamesFile, "Certificate shown to clients (PEM).");
+  r.integer("tls-port", o.tls_port, 0, 65535, kMutable, "TCP port for TLS clients; 0 disables it.");
+  r.text("tls-cert-file", o.tls.cert_file, kNamesFile, "Certificate presented to clients (PEM).");
   r.text("tls-key-file", o.tls.key_file, kNamesFile, "Private key of tls-cert-file (PEM).");
   r.text("tls-key-file-pass", o.tls.key_file_pass, kSensitive, "Passphrase of tls-key-file.");
   r.text("tls-client-cert-file", o.tls.client_cert_file, kNamesFile, "Certificate of outgoing connections (PEM).");
   r.text("tls-client-key-file", o.tls.client_key_file, kNamesFile, "Private key of tls-client-cert-file (PEM).");
   r.text("tls-client-key-file-pass", o.tls.client_key_file_pass, kSensitive, "Passphrase of tls-client-key-file.");
   r.text("tls-dh-params-file", o.tls.dh_params_file, kNamesFile, "Diffie-Hellman parameters.");
-  r.text("tls-ca-cert-file", o.tls.ca_cert_file, kNamesFile, "Bundle of the authorities that are trusted.");
-  r.text("tls-ca-cert-dir", o.tls.ca_cert_dir, kNamesFile, "Folder of the authorities that are trusted.");
+  r.text("tls-ca-cert-file", o.tls.ca_cert_file, kNamesFile, "File of trusted CA certificates.");
+  r.text("tls-ca-cert-dir", o.tls.ca_cert_dir, kNamesFile, "Directory of trusted CA certificates.");
   r.enumeration<TlsAuthClients>(
       "tls-auth-clients", o.tls.auth_clients,
       {{"no", TlsAuthClients::no}, {"yes", TlsAuthClients::yes}, {"optional", TlsAuthClients::optional}}, kMutable,
-      "Whether TLS clients must show a certificate.");
-  r.boolean("tls-replication", o.tls.replication, kMutable, "Use TLS to the primary.");
-  r.boolean("tls-cluster", o.tls.cluster, kMutable, "Use TLS for MIGRATE.");
+      "Whether TLS clients must present a certificate.");
+  r.boolean("tls-replication", o.tls.replication, kMutable, "Use TLS for outgoing connections to nodes and sentinels.");
+  r.boolean("tls-cluster", o.tls.cluster, kMutable, "Use TLS for the cluster bus and MIGRATE.");
   r.text("tls-protocols", o.tls.protocols, kMutable, "TLS versions allowed, such as \"TLSv1.2 TLSv1.3\".");
   r.text("tls-ciphers", o.tls.ciphers, kMutable, "Ciphers allowed up to TLSv1.2.");
   r.text("tls-ciphersuites", o.tls.ciphersuites, kMutable, "Cipher suites allowed in TLSv1.3.");
@@ -62,7 +64,7 @@ void add_tls_rows(Registry& r, ServerOptions& o) {
             "Choose ciphers in the server's order, not the client's.");
   r.boolean("tls-session-caching", o.tls.session_caching, kMutable, "Let clients resume sessions.");
   r.integer("tls-session-cache-size", o.tls.session_cache_size, 0, kIntMax, kMutable,
-            "Sessions kept for resumption; 0 is no limit.");
+            "Number of TLS sessions cached for resumption; 0 means no limit.");
   r.integer("tls-session-cache-timeout", o.tls.session_cache_timeout, 0, kIntMax, kMutable,
             "Seconds a session can be resumed for.");
 }
@@ -74,12 +76,12 @@ void add_process_rows(Registry& r, ServerOptions& o) {
                              {"systemd", Supervised::systemd},
                              {"auto", Supervised::automatic},
                              {"no", Supervised::none}},
-                            kImmutable, "Service manager to tell when we are ready.");
+                            kImmutable, "Service manager to notify when the server is ready.");
   r.text("pidfile", o.pidfile, kImmutable, "File for the process id.");
   r.text("dir", o.dir, kProtected | kDirectory | kNotWhileLoading, "Working directory: data files are written here.");
   r.boolean("always-show-logo", o.always_show_logo, kImmutable | kNoEffect, "Print a logo at start.");
   r.boolean("set-proc-title", o.set_proc_title, kImmutable, "Show address and mode in the process list.");
-  r.text("proc-title-template", o.proc_title_template, kMutable, "What the process list shows.",
+  r.text("proc-title-template", o.proc_title_template, kMutable, "Template for the title in the process list.",
          check_proc_title_template);
   r.enumeration<OomScoreAdj>("oom-score-adj", o.oom_score_adj,
                              {{"no", OomScoreAdj::no},
@@ -89,17 +91,17 @@ void add_process_rows(Registry& r, ServerOptions& o) {
                              kMutable, "Tell the kernel which process to kill first when memory runs out.");
   r.custom<std::vector<int>>(
       "oom-score-adj-values", o.oom_score_adj_values, oom_values_codec(), kMultiArgument,
-      "Scores of a primary and a replica, from -2000 to 2000. The third has no use: nothing forks.");
+      "OOM scores of a primary and a replica, from -2000 to 2000. The third is unused, because nothing forks.");
   r.boolean("disable-thp", o.disable_thp, kImmutable, "Turn transparent huge pages off for this process.");
   r.integer("io-threads", o.io_threads, 1, 128, kImmutable, "Threads for socket input and output.");
   r.boolean("io-threads-do-reads", o.io_threads_do_reads, kImmutable, "Threads also read and parse.");
   r.text("server_cpulist", o.server_cpulist, kImmutable | kQuietAliases,
-         "CPUs of the main thread, as taskset writes them.")
+         "CPUs of the main thread, in the notation of taskset.")
       .alias("server-cpulist");
   r.text("bio_cpulist", o.bio_cpulist, kImmutable | kQuietAliases, "CPUs of the background threads.")
       .alias("bio-cpulist");
   r.text("aof_rewrite_cpulist", o.aof_rewrite_cpulist, kImmutable | kQuietAliases,
-         "CPUs of the append-only file's rewriter.")
+         "CPUs of the thread that rewrites the AOF.")
       .alias("aof-rewrite-cpulist");
   r.text("bgsave_cpulist", o.bgsave_cpulist, kImmutable | kQuietAliases, "CPUs of the thread that writes snapshots.")
       .alias("bgsave-cpulist");
@@ -107,7 +109,7 @@ void add_process_rows(Registry& r, ServerOptions& o) {
                      "How SIGINT shuts down: default, or any of save, nosave, now, force.");
   r.custom<unsigned>("shutdown-on-sigterm", o.shutdown_on_sigterm, shutdown_codec(), kMultiArgument,
                      "How SIGTERM shuts down: default, or any of save, nosave, now, force.");
-  r.text("ignore-warnings", o.ignore_warnings, kMutable, "System warnings not to repeat.");
+  r.text("ignore-warnings", o.ignore_warnings, kMutable, "System warnings to suppress.");
   r.boolean("jemalloc-bg-thread", o.jemalloc_bg_thread, kMutable, "Let a thread return freed memory to the kernel.");
 }
 
@@ -118,7 +120,7 @@ void add_log_rows(Registry& r, ServerOptions& o) {
                              {"notice", log::Level::notice},
                              {"warning", log::Level::warning},
                              {"nothing", log::Level::nothing}},
-                            kMutable, "The least level that is logged.");
+                            kMutable, "Minimum level of the messages in the server log.");
   r.text("logfile", o.logfile, kImmutable, "Log file; \"\" is standard output.");
   r.boolean("syslog-enabled", o.syslog_enabled, kImmutable, "Log to the system logger as well.");
   r.text("syslog-ident", o.syslog_ident, kImmutable, "Name in the system log.");
@@ -129,51 +131,53 @@ void add_log_rows(Registry& r, ServerOptions& o) {
   r.enumeration<std::string>("syslog-facility", o.syslog_facility, facilities, kImmutable,
                              "Facility in the system log.");
   r.boolean("crash-log-enabled", o.crash_log_enabled, kMutable,
-            "A report of a crash always goes to standard error, whatever this says.");
-  r.boolean("crash-memcheck-enabled", o.crash_memcheck_enabled, kMutable, "Test memory as part of that report.");
+            "Crash reports always go to standard error, regardless of this setting.");
+  r.boolean("crash-memcheck-enabled", o.crash_memcheck_enabled, kMutable, "Test memory as part of a crash report.");
 }
 
 void add_security_rows(Registry& r, ServerOptions& o) {
   r.text("requirepass", o.requirepass, kSensitive, "Password of the default user.");
-  r.text("aclfile", o.aclfile, kImmutable, "File of the users and their rights.");
+  r.text("aclfile", o.aclfile, kImmutable, "File that defines the ACL users.");
   r.integer("acllog-max-len", o.acllog_max_len, 0, kLongMax, kMutable, "Entries kept by ACL LOG.");
   r.enumeration<bool>("acl-pubsub-default", o.acl_pubsub_default_allchannels,
-                      {{"allchannels", true}, {"resetchannels", false}}, kMutable, "Channels a new user may use.");
+                      {{"allchannels", true}, {"resetchannels", false}}, kMutable,
+                      "Channels that a new user may access.");
   r.custom<access::DeclaredUsers>("user", o.users, users_codec(), kNoCommand | kSensitive | kRaw | kPreserve,
-                                  "A user and their rights, as ACL SETUSER takes them.");
+                                  "Defines an ACL user, in the syntax of ACL SETUSER.");
   r.custom<std::vector<std::pair<std::string, std::string>>>("rename-command", o.renamed_commands, rename_codec(),
                                                              kNoCommand | kPreserve | kRaw | kSensitive,
-                                                             "Gives a command another name; \"\" disables it.");
+                                                             "Renames a command; \"\" disables it.");
   r.refuse("loadmodule", "loadmodule is not supported: Holdfast loads no modules");
   r.enumeration<Allow>("enable-protected-configs", o.enable_protected_configs, kAllowNames, kImmutable,
                        "Who may CONFIG SET options that name files.");
   r.enumeration<Allow>("enable-debug-command", o.enable_debug_command, kAllowNames, kImmutable,
-                       "Who may use DEBUG (DEBUG SLEEP is allowed from loopback in any case).");
+                       "Who may use DEBUG (DEBUG SLEEP is always allowed from loopback).");
   r.enumeration<Allow>("enable-module-command", o.enable_module_command, kAllowNames, kImmutable | kNoEffect,
                        "Who may use MODULE; Holdfast loads no modules.");
 }
 
 void add_client_rows(Registry& r, ServerOptions& o) {
   r.integer("maxclients", o.maxclients, 1, std::numeric_limits<uint32_t>::max(), kMutable,
-            "Clients connected at the same time, at most.");
+            "Maximum number of connected clients.");
   r.custom<OutputBufferLimits>("client-output-buffer-limit", o.client_output_buffer_limit, output_limits_codec(),
                                kMultiArgument,
-                               "Output waiting for a client at most: class, hard limit, soft limit, soft seconds.");
+                               "Output buffer limits of a client: class, hard limit, soft limit, soft seconds.");
   r.memory("client-query-buffer-limit", o.client_query_buffer_limit, 1024 * 1024, kMemoryMax, kMutable,
-           "Input waiting to be executed for a client, at most.");
-  r.memory_or_percent("maxmemory-clients", o.maxmemory_clients, kMutable,
-                      "Memory of all clients together, or a percentage of maxmemory; 0 is no limit.");
+           "Maximum size of a client's query buffer.");
+  r.memory_or_percent(
+      "maxmemory-clients", o.maxmemory_clients, kMutable,
+      "Memory limit for all clients together, in bytes or as a percentage of maxmemory; 0 means no limit.");
   r.memory("proto-max-bulk-len", o.proto_max_bulk_len, 1024 * 1024, kMemoryMax, kMutable,
-           "Longest string in a request.");
-  r.custom<int>("hz", o.hz, hz_codec(), kMutable, "Rounds of background work a second, 1 to 500.");
-  r.boolean("dynamic-hz", o.dynamic_hz, kMutable, "More rounds with many clients.");
+           "Maximum length of a string in a request.");
+  r.custom<int>("hz", o.hz, hz_codec(), kMutable, "How many times per second background tasks run, from 1 to 500.");
+  r.boolean("dynamic-hz", o.dynamic_hz, kMutable, "Run background tasks more often when there are many clients.");
   r.integer("slowlog-log-slower-than", o.slowlog_log_slower_than, -1, kLongMax, kMutable,
-            "Microseconds above which a command is slow; -1 logs none.")
+            "Microseconds above which SLOWLOG records a command; -1 disables this.")
       .later_name("commandlog-execution-slower-than");
   r.integer("slowlog-max-len", o.slowlog_max_len, 0, kLongMax, kMutable, "Entries kept by SLOWLOG.")
       .later_name("commandlog-slow-execution-max-len");
   r.integer("latency-monitor-threshold", o.latency_monitor_threshold, 0, kLongMax, kMutable,
-            "Milliseconds above which an event is recorded; 0 is off.");
+            "Milliseconds above which LATENCY records an event; 0 disables this.");
   r.boolean("latency-tracking", o.latency_tracking, kMutable, "Keep latency histograms for each command.");
   r.custom<std::vector<double>>("latency-tracking-info-percentiles", o.latency_tracking_info_percentiles,
                                 percentiles_codec(), kMultiArgument, "Percentiles shown by INFO latencystats.");

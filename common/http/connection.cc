@@ -109,7 +109,7 @@ void Connection::answer(beast::error_code error) {
   const bhttp::verb method = message.method();
   const bool head = method == bhttp::verb::head, options = method == bhttp::verb::options;
   if (method != bhttp::verb::get && !head && !options) {
-    return respond(error_response(405, "only GET, HEAD and OPTIONS are answered"), false, false, keep_alive, true);
+    return respond(error_response(405, "only GET, HEAD and OPTIONS are supported"), false, false, keep_alive, true);
   }
   auto request = parse_target({message.target().data(), message.target().size()});
   if (options && message.target() == "*") {

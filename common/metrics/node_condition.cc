@@ -45,9 +45,9 @@ std::vector<NodeCondition::Replica> replicas_of(const InfoText& info) {
 
 std::string_view NodeCondition::refuses_writes() const {
   if (loading) return "it is loading its data";
-  if (cut_off) return "it refuses writes: it is cut off";
+  if (cut_off) return "it refuses writes: it is isolated";
   if (memory_full) return "it refuses writes: its memory is full";
-  if (short_of_replicas) return "it refuses writes: no replica follows (min-replicas-to-write)";
+  if (short_of_replicas) return "it refuses writes: no replica is in sync (min-replicas-to-write)";
   return "";
 }
 

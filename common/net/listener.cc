@@ -110,7 +110,7 @@ Result<std::vector<std::unique_ptr<Listener>>> Listener::all(boost::asio::io_con
     log::warning("Warning: Could not create server TCP listening socket {}", listener.error().text);
     return std::unexpected(listener.error());
   }
-  if (opened.empty()) return fail("no address could be listened on");
+  if (opened.empty()) return fail("could not listen on any address");
   return opened;
 }
 

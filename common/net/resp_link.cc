@@ -141,7 +141,7 @@ void RespLink::open_stream(std::unique_ptr<Transport> transport, const std::stri
   timer_.stop();
   StreamEvents& events = *this;
   stream_ = std::make_unique<Stream>(io_, std::move(transport), events);
-  if (stream_->fd() < 0) return fail_later({"connect: no room to watch the socket", ENOSPC});
+  if (stream_->fd() < 0) return fail_later({"connect: could not register the socket with the event loop", ENOSPC});
   state_ = State::up;
   stream_->start();
   flush();
@@ -193,7 +193,7 @@ void RespLink::take_input(std::string_view bytes) {
     if (is_push(**parsed)) {
       handler_->on_link_push(*this, **parsed);
     } else if (!answer(std::move(**parsed))) {
-      return die({"Protocol error: a reply that answers no command", EPROTO});
+      return die({"Protocol error: received a reply without a pending command", EPROTO});
     }
   }
   if (state_ == State::dead) return;

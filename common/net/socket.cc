@@ -88,8 +88,8 @@ void bind_source(int fd, const std::string& address) {
   static std::atomic<int> failing{0};  // errno of the last attempt; 0: it succeeded
   const int error = size == 0 ? EINVAL : ::bind(fd, &source.any, size) == 0 ? 0 : errno;
   if (failing.exchange(error) == error || error == 0) return;
-  log::warning("Cannot connect from bind-source-addr {}: {}. The system chooses the address", address,
-               std::strerror(error));
+  log::warning("Cannot connect from bind-source-addr {}: {}. Using the system's default source address instead",
+               address, std::strerror(error));
 }
 
 void set_no_delay(int fd, bool enabled) {

@@ -16,7 +16,7 @@ Html sign(Sign sign) {
 
 std::string lag_words(uint64_t bytes) {
   constexpr uint64_t kInStep = 1 << 20;  // replicas acknowledge once a second what has come all the time
-  return bytes < kInStep ? "in step" : size_words(bytes) + " behind";
+  return bytes < kInStep ? "in sync" : size_words(bytes) + " behind";
 }
 
 Html memory_words(const metrics::NodeCondition& node) {
@@ -32,14 +32,14 @@ Html memory_words(const metrics::NodeCondition& node) {
 Html disk_words(const metrics::NodeCondition& node) {
   Html shown;
   if (!node.last_save_ok) shown.add("<b class=\"bad\">✕ the last save failed</b> ");
-  if (!node.log_ok) shown.add("<b class=\"bad\">✕ the log cannot be written</b> ");
+  if (!node.log_ok) shown.add("<b class=\"bad\">✕ the AOF cannot be written</b> ");
   if (node.saving) {
     shown.add("saving now");
     if (node.save_progress) shown.add(", {:.0f} %", *node.save_progress * 100);
   } else if (node.last_save_ok) {
     shown.add("saved {}", page::time_ago(node.last_save_unix * 1000));
   }
-  return shown.add(" <span class=\"quiet\">{}</span>", node.logs_writes ? "and logs every write" : "no log");
+  return shown.add(" <span class=\"quiet\">{}</span>", node.logs_writes ? "AOF enabled" : "AOF disabled");
 }
 
 }  // namespace holdfast::page

@@ -175,11 +175,11 @@ function follow() {
     heardAt = performance.now();
     const beat = JSON.parse(data);
     ahead = beat.now - Date.now();
-    report(beat.silent_ms > kHungMs ? `This process has stood still for ${span(beat.silent_ms)}: the page is out of date` : "");
+    report(beat.silent_ms > kHungMs ? `This process has been stalled for ${span(beat.silent_ms)}: the page is out of date` : "");
     showTimes();
   });
   opened.onerror = () => {
-    report("No connection to the server of this page: what it shows is out of date");
+    report("The connection to the server is lost: this page is out of date");
     opened.close();
     source = undefined;
     setTimeout(returnToServer, kReconnectMs);
@@ -211,7 +211,7 @@ document.addEventListener("visibilitychange", () => {
 
 setInterval(() => {
   if (source && performance.now() - heardAt > kSilentMs) {
-    report(`The server of this page has been silent for ${span(performance.now() - heardAt)}`);
+    report(`The server has not responded for ${span(performance.now() - heardAt)}`);
   }
 }, 5000);
 

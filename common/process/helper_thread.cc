@@ -52,7 +52,7 @@ Result<std::thread> start_thread(std::function<void()> body) {
   } catch (const std::system_error& error) {
     const int code = error.code().value();
     return std::unexpected(
-        Error{fmt::format("no thread can be started{}: {}", thread_limits(), std::strerror(code)), code});
+        Error{fmt::format("cannot start a thread{}: {}", thread_limits(), std::strerror(code)), code});
   }
 }
 

@@ -55,16 +55,16 @@ std::optional<size_t> find_bad_word(std::span<uint64_t> words, uint64_t seed,
 }
 
 int run_memory_test(uint64_t megabytes) {
-  if (megabytes == 0) return refuse("There is nothing to test in 0 megabytes.");
+  if (megabytes == 0) return refuse("The amount of memory to test must be at least 1 megabyte.");
   // Linux would promise more than there is, and end a process at random when it is used.
   const uint64_t available = available_memory() >> kMegabyteBits;
   if (megabytes > available) return refuse(fmt::format("Only {} megabytes of memory are free.", available));
   const size_t bytes = megabytes << kMegabyteBits;
   void* memory = ::mmap(nullptr, bytes, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
-  if (memory == MAP_FAILED) return refuse(fmt::format("The system does not give {} megabytes.", megabytes));
+  if (memory == MAP_FAILED) return refuse(fmt::format("Could not allocate {} megabytes.", megabytes));
   const std::span words(static_cast<uint64_t*>(memory), bytes / sizeof(uint64_t));
   const bool shows_progress = ::isatty(STDOUT_FILENO) == 1;
-  fmt::print("Testing {} megabytes in {} rounds. Ctrl-C ends it.\n", megabytes, kRounds);
+  fmt::print("Testing {} megabytes in {} rounds. Press Ctrl-C to stop.\n", megabytes, kRounds);
   for (int round = 1; round <= kRounds; ++round) {
     const auto bad = find_bad_word(words, static_cast<uint64_t>(round), [&](int pattern) {
       if (!shows_progress) return;
@@ -78,7 +78,7 @@ int run_memory_test(uint64_t megabytes) {
       return 1;
     }
   }
-  fmt::print("{}Your memory passed this test. It saw only the part that was free; memtest86 sees all.\n",
+  fmt::print("{}Your memory passed this test. Only free memory was tested; use memtest86 to test all of it.\n",
              shows_progress ? "\r" : "");
   return 0;
 }

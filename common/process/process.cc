@@ -36,7 +36,7 @@ namespace {
   say({digits, sizeof digits});
   void* frames[64];
   ::backtrace_symbols_fd(frames, ::backtrace(frames, 64), STDERR_FILENO);
-  say("=== end of the report; please send it with the log\n");
+  say("=== end of the report; please include the server log when you report this crash\n");
   ::signal(number, SIG_DFL);
   ::raise(number);
 }

@@ -50,18 +50,19 @@ Finding setting(std::string subject, std::string_view name, std::optional<uint64
 Finding overcommit(const SystemFacts& facts) {
   if (facts.overcommit_memory == 0) return good("overcommit", "vm.overcommit_memory is 0");
   return setting("overcommit", "vm.overcommit_memory", facts.overcommit_memory, Rule::equal, 1,
-                 "the system refuses memory that is free");
+                 "otherwise allocations can fail although memory is free");
 }
 
 Finding huge_pages(const SystemFacts& facts, const SystemNeeds& needs) {
   const std::string subject = "huge pages";
   if (facts.huge_pages.empty()) return unknown(subject, "transparent_hugepage/enabled cannot be read here");
-  if (facts.huge_pages != "always") return good(subject, fmt::format("only where asked for ({})", facts.huge_pages));
+  if (facts.huge_pages != "always") return good(subject, fmt::format("only on request ({})", facts.huge_pages));
   if (needs.disable_huge_pages && facts.can_disable_huge_pages) {
-    return good(subject, "always, but the node does without them");
+    return good(subject, "always, but the node disables them for itself");
   }
   return lacking(subject, needs.disable_huge_pages ? "always" : "always, and disable-thp is no",
-                 "echo madvise > /sys/kernel/mm/transparent_hugepage/enabled", "they cost memory and latency");
+                 "echo madvise > /sys/kernel/mm/transparent_hugepage/enabled",
+                 "huge pages increase memory use and latency");
 }
 
 Finding open_files(const SystemFacts& facts, const SystemNeeds& needs) {
@@ -69,8 +70,9 @@ Finding open_files(const SystemFacts& facts, const SystemNeeds& needs) {
   std::string found = fmt::format("{} of the {} that maxclients {} needs", std::min(facts.open_files, wanted), wanted,
                                   needs.max_clients);
   if (facts.open_files >= wanted) return good("open files", std::move(found));
-  return lacking("open files", std::move(found), fmt::format("ulimit -n {}", wanted),
-                 fmt::format("in the shell that starts it, or LimitNOFILE={} in its unit: else fewer clients", wanted));
+  return lacking(
+      "open files", std::move(found), fmt::format("ulimit -n {}", wanted),
+      fmt::format("in the starting shell, or LimitNOFILE={} in the unit; otherwise maxclients is reduced", wanted));
 }
 
 Finding swap(const SystemFacts& facts) {
@@ -90,7 +92,7 @@ Finding clock_source(const SystemFacts& facts) {
   return lacking("clock", std::move(found),
                  facts.has_tsc && facts.clock_source != "tsc"
                      ? "echo tsc > /sys/devices/system/clocksource/clocksource0/current_clocksource"
-                     : "# ask the host of this virtual machine for a faster clock source",
+                     : "# ask the provider of this virtual machine for a faster clock source",
                  "every command reads the clock");
 }
 
@@ -101,17 +103,17 @@ Finding memory(const SystemFacts& facts, const SystemNeeds& needs) {
   if (needs.maxmemory == 0) return good("memory", found + ", no maxmemory is set");
   found += fmt::format(", maxmemory {}", readable(needs.maxmemory));
   if (needs.maxmemory <= most) return good("memory", std::move(found));
-  return lacking("memory", std::move(found), fmt::format("# in the conf file: maxmemory {}mb", most / kMegabyte),
-                 "replicas, clients and the system need a quarter");
+  return lacking("memory", std::move(found), fmt::format("# in the config file: maxmemory {}mb", most / kMegabyte),
+                 "leave a quarter of the memory for replication, clients and the system");
 }
 
 Finding disk_space(const SystemFacts& facts, const SystemNeeds& needs) {
   if (!facts.disk) return unknown("disk", facts.disk.error().text);
   std::string found = fmt::format("{} free in {}", readable(facts.disk->available), needs.directory);
   if (facts.disk->available >= needs.disk_bytes) return good("disk", std::move(found));
-  return lacking(
-      "disk", std::move(found), fmt::format("# make room for {}", readable(needs.disk_bytes)),
-      needs.keeps_data ? "a new dump is written beside the old one" : "votes are saved before they are sent");
+  return lacking("disk", std::move(found), fmt::format("# make room for {}", readable(needs.disk_bytes)),
+                 needs.keeps_data ? "a new RDB file is written before the old one is deleted"
+                                  : "votes are saved before they are sent");
 }
 
 Finding disk_speed(const SystemFacts& facts, const SystemNeeds& needs) {
@@ -120,8 +122,9 @@ Finding disk_speed(const SystemFacts& facts, const SystemNeeds& needs) {
   }
   std::string found = fmt::format("{:.1f} ms", std::chrono::duration<double, std::milli>(*facts.sync_time).count());
   if (*facts.sync_time < kSlowSync) return good("fsync", std::move(found));
-  return lacking("fsync", std::move(found), fmt::format("# use a faster disk for {}", needs.directory),
-                 needs.keeps_data ? "with appendfsync always each write waits for it" : "each vote waits for it");
+  return lacking(
+      "fsync", std::move(found), fmt::format("# use a faster disk for {}", needs.directory),
+      needs.keeps_data ? "with appendfsync always, every write waits for an fsync" : "every vote waits for an fsync");
 }
 
 std::string_view name_of(Finding::Verdict verdict) {
@@ -151,7 +154,7 @@ std::vector<Finding> check_system(const SystemFacts& facts, const SystemNeeds& n
   findings.push_back(open_files(facts, needs));
   findings.push_back(setting("backlog", "net.core.somaxconn", facts.somaxconn, Rule::at_least,
                              static_cast<uint64_t>(std::max(needs.tcp_backlog, 0)),
-                             "it cuts tcp-backlog: clients that come all at once are refused"));
+                             "it caps tcp-backlog, so a burst of connections may be refused"));
   findings.push_back(setting("SYN cookies", "net.ipv4.tcp_syncookies", facts.syncookies, Rule::at_least, 1,
                              "without them a flood of connections locks clients out"));
   findings.push_back(clock_source(facts));
@@ -172,10 +175,11 @@ std::string system_report(const std::vector<Finding>& findings) {
     remedies += fmt::format("  {:<{}}  # {}\n", finding.remedy, std::min<size_t>(width, 60), finding.reason);
   }
   if (lacking == 0) {
-    return fmt::format("{}\nThis machine lacks nothing{}.\n", table, unknown == 0 ? "" : " that can be seen from here");
+    return fmt::format("{}\nNo problems found{}.\n", table, unknown == 0 ? "" : " in the checks that could be run");
   }
   return fmt::format(
-      "{}\nTo mend, as root (for good: sysctl settings in a file of /etc/sysctl.d, lines with echo at each boot):\n{}",
+      "{}\nTo fix this, run as root (to persist, put sysctl settings in /etc/sysctl.d and run echo "
+      "lines at boot):\n{}",
       table, remedies);
 }
 

@@ -24,7 +24,7 @@ Result<int> read_score() {
   const ssize_t size = ::read(fd, text, sizeof text);
   ::close(fd);
   const auto score = parse_int64(trim(std::string_view(text, size > 0 ? static_cast<size_t>(size) : 0)));
-  if (!score) return fail("{}: no number", kScoreFile);
+  if (!score) return fail("{}: not a number", kScoreFile);
   return static_cast<int>(*score);
 }
 
@@ -76,7 +76,7 @@ Result<> use_cpus(std::string_view list) {
     const auto step =
         colon == std::string_view::npos ? std::optional<uint64_t>(1) : parse_uint64(part.substr(colon + 1));
     if (!first || !last || !step || *step == 0 || *first > *last || *last >= CPU_SETSIZE) {
-      return fail("'{}' is no list of CPUs", list);
+      return fail("'{}' is not a list of CPUs", list);
     }
     for (uint64_t cpu = *first; cpu <= *last; cpu += *step) CPU_SET(cpu, &cpus);
   }

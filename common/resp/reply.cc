@@ -33,7 +33,7 @@ Result<size_t> ReplyParser::read_bulk(std::string_view input, std::string_view h
   if (*length < 0) return size_t{0};
   const size_t size = static_cast<size_t>(*length);
   if (input.size() < size + 2) return kIncomplete;
-  if (input.substr(size, 2) != "\r\n") return bad("bulk string without its end");
+  if (input.substr(size, 2) != "\r\n") return bad("unterminated bulk string");
   reply.type = header[0] == '$' ? Reply::Type::bulk : header[0] == '=' ? Reply::Type::verbatim : Reply::Type::error;
   reply.text = input.substr(header[0] == '=' && size >= 4 ? 4 : 0, header[0] == '=' && size >= 4 ? size - 4 : size);
   return size + 2;
@@ -43,7 +43,7 @@ Result<size_t> ReplyParser::read_bulk(std::string_view input, std::string_view h
 Result<std::optional<ReplyParser::Token>> ReplyParser::read_token(std::string_view& input) const {
   const size_t end = input.find("\r\n");
   if (end == std::string_view::npos) {
-    if (input.size() > limits_.max_line) return bad("too long line in reply");
+    if (input.size() > limits_.max_line) return bad("line too long in reply");
     return std::optional<Token>();
   }
   if (end == 0) return bad("empty line in reply");

@@ -52,7 +52,7 @@ Result<> AclFile::load(access::Users& users) const {
     ++number;
     const auto is_unset = [](std::string_view rule) { return rule.starts_with('>') && config::has_placeholder(rule); };
     if (!std::ranges::any_of(split(line, ' '), is_unset)) continue;
-    log::warning("WARNING: line {} of {}: a password looks like a placeholder that nobody has replaced", number, path_);
+    log::warning("WARNING: line {} of {}: a password looks like a placeholder that was never replaced", number, path_);
   }
   return users.load_text(plain, path_);
 }
@@ -67,7 +67,7 @@ namespace {
 void warn_of_later_rules(const access::Users& users) {
   const auto rules = users.later_rules();
   if (rules.empty()) return;
-  log::warning("WARNING: rules of users that allow nothing, because only later versions have these commands: {}",
+  log::warning("WARNING: these ACL rules have no effect, because only later Redis versions have the commands: {}",
                fmt::join(rules, " "));
 }
 

@@ -37,7 +37,7 @@ IoThreads::IoThreads(unsigned threads) {
   for (unsigned i = 1; i < std::max(threads, 1u); ++i) {
     auto worker = process::start_thread([this] { serve(); });
     if (!worker) {
-      log::warning("io-threads: {} of {} are there: {}", i, threads, worker.error().text);
+      log::warning("io-threads: started only {} of {} threads: {}", i, threads, worker.error().text);
       break;
     }
     workers_.push_back(std::move(*worker));

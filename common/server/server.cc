@@ -97,7 +97,8 @@ Result<> Server::listen(TcpPort& on, const TcpAddresses& where) {
   if (auto done = open_tcp(where, on.encryption, opened); !done) {
     opened.clear();
     if (same_port && !open_tcp(on.where, on.encryption, on.listeners)) {
-      log::warning("The former addresses are lost as well");
+      log::warning(
+          "Could not listen on the previous addresses again either. Set bind and port to accept new connections.");
     }
     return done;
   }
@@ -207,15 +208,17 @@ void Server::refuse_http(Session& session) {
   if (http_told_ && now_ - *http_told_ < kToldAgain) return;
   http_told_ = now_;
   log::warning(
-      "Possible SECURITY ATTACK detected: an HTTP request (POST or Host:) came to this port, which may be a web page's "
-      "or a misused program's try to have commands executed. None were. Connection from {} aborted.",
+      "Possible SECURITY ATTACK detected: this port received an HTTP request (POST or Host:), which"
+      " may be an attempt to run commands through a web page or another service. No commands were "
+      "run. Connection from {} aborted.",
       session.remote_address());
 }
 
 void Server::tell_of_tls(const Session& session) {
   if (tls_told_ && now_ - *tls_told_ < kToldAgain) return;
   tls_told_ = now_;
-  log::warning("{} speaks TLS at a port without it: see tls-port", session.remote_address());
+  log::warning("{} attempted a TLS handshake on a plaintext port. Point the client at tls-port.",
+               session.remote_address());
 }
 
 void Server::on_turn_end(std::function<void()> hook) { turn_->on_end(std::move(hook)); }
@@ -308,7 +311,7 @@ void Server::shed_output(size_t most) {
   for (Connection* connection : still) {
     if (output_memory.all_waiting() <= most) return;
     ++stats.output_limit_disconnections;
-    log::warning("Client does not read its output, for which data would have to go. Closing it: {}",
+    log::warning("Closing a client that does not read its replies, because its output buffer would force evictions: {}",
                  client_line(*this, *connection));
     connection->close_now();
     connection->free_buffers(false);

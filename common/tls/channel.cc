@@ -135,8 +135,7 @@ IoStatus Channel::status_of(int result) {
 // The peer is gone, which is nothing to complain about. Yet clients that do not accept a certificate may just leave.
 IoStatus Channel::lose(int code) {
   if (!shaken_ && SSL_get_state(ssl_) != TLS_ST_BEFORE) {
-    return fail(code,
-                "it left during the handshake, perhaps since it does not accept our certificate or waited too long");
+    return fail(code, "the peer disconnected during the handshake; it may have rejected our certificate or timed out");
   }
   failed_ = true;
   problem_ = std::strerror(code);
@@ -272,7 +271,7 @@ Transfer Channel::read_some(std::span<char> to) {
     emptied = received == IoStatus::drained;
     status = decrypt(to, count);
     if (count == 0 && (without_data > kMaxWithoutData || unsent_.size() > kMaxWithoutData)) {
-      status = fail(EPROTO, "it sends no data, but asks for answers without end");
+      status = fail(EPROTO, "the peer keeps sending TLS control messages without any data");
     }
   }
   keep_received();

@@ -45,12 +45,12 @@ void check_dates(const SSL_CTX* context, const std::string& file, WallTime now, 
   int days = 0, seconds = 0;
   if (ASN1_TIME_diff(&days, &seconds, X509_get0_notBefore(certificate), today.get()) != 1) return;
   if (days < 0 || seconds < 0) {
-    warnings.push_back(fmt::format("The certificate {} is not valid yet: others refuse it until then", file));
+    warnings.push_back(fmt::format("The certificate {} is not valid yet: peers will reject it until it is", file));
     return;
   }
   if (ASN1_TIME_diff(&days, &seconds, today.get(), X509_get0_notAfter(certificate)) != 1) return;
   if (days < 0 || seconds < 0) {
-    warnings.push_back(fmt::format("The certificate {} has expired: others refuse it", file));
+    warnings.push_back(fmt::format("The certificate {} has expired: peers will reject it. Replace it.", file));
   } else if (days < kExpiresSoonDays) {
     warnings.push_back(fmt::format("The certificate {} expires in {} days", file, days));
   }
@@ -65,7 +65,7 @@ std::string why_trusts_nobody(const std::string& folder) {
     if (name.find_first_not_of("0123456789abcdef") == 8 && name[8] == '.') return "";
   }
   return error ? fmt::format("{}: {}", folder, error.message())
-               : folder + " has no links that are named for hashes (openssl rehash makes them)";
+               : folder + " contains no hash links (create them with openssl rehash)";
 }
 
 void use_protocols(SSL_CTX* context, const std::string& names, Problems& problems) {
@@ -84,7 +84,7 @@ void use_protocols(SSL_CTX* context, const std::string& names, Problems& problem
     const auto version = std::ranges::find_if(kVersions, [&](const Version& one) { return iequals(one.name, word); });
     if (version == kVersions.end()) {
       return add(problems, "tls-protocols",
-                 fmt::format("'{}' is no TLS version: TLSv1, TLSv1.1, TLSv1.2 and TLSv1.3 are", word));
+                 fmt::format("'{}' is not a TLS version: use TLSv1, TLSv1.1, TLSv1.2 or TLSv1.3", word));
     }
     without &= ~version->without;
     any = true;
@@ -96,23 +96,23 @@ void use_protocols(SSL_CTX* context, const std::string& names, Problems& problem
 void use_ciphers(SSL_CTX* context, const config::TlsOptions& options, Problems& problems) {
   if (!options.ciphers.empty() && SSL_CTX_set_cipher_list(context, options.ciphers.c_str()) != 1) {
     (void)take_errors();
-    add(problems, "tls-ciphers", fmt::format("'{}' names no cipher that is known", options.ciphers));
+    add(problems, "tls-ciphers", fmt::format("'{}' contains no known cipher", options.ciphers));
   }
   if (!options.ciphersuites.empty() && SSL_CTX_set_ciphersuites(context, options.ciphersuites.c_str()) != 1) {
     (void)take_errors();
-    add(problems, "tls-ciphersuites", fmt::format("'{}' names a cipher suite that is unknown", options.ciphersuites));
+    add(problems, "tls-ciphersuites", fmt::format("'{}' contains an unknown cipher suite", options.ciphersuites));
   }
 }
 
 void use_authorities(SSL_CTX* context, const config::TlsOptions& options, Problems& problems) {
   if (!options.ca_cert_file.empty() && SSL_CTX_load_verify_file(context, options.ca_cert_file.c_str()) != 1) {
     add(problems, "tls-ca-cert-file",
-        fmt::format("Failed to load the authorities {}: {}", options.ca_cert_file,
+        fmt::format("Failed to load the CA certificates {}: {}", options.ca_cert_file,
                     why_unreadable(options.ca_cert_file, "certificate")));
   }
   if (!options.ca_cert_dir.empty() && SSL_CTX_load_verify_dir(context, options.ca_cert_dir.c_str()) != 1) {
     add(problems, "tls-ca-cert-dir",
-        fmt::format("Failed to use the folder {}: {}", options.ca_cert_dir, take_errors()));
+        fmt::format("Failed to use the CA directory {}: {}", options.ca_cert_dir, take_errors()));
   }
 }
 
@@ -127,7 +127,7 @@ void use_dh_params(SSL_CTX* context, const std::string& file, Problems& problems
   if (params != nullptr && SSL_CTX_set0_tmp_dh_pkey(context, params) == 1) return;  // which owns them from now on
   EVP_PKEY_free(params);
   add(problems, "tls-dh-params-file",
-      fmt::format("Failed to load the parameters {}: {}", file, why_unreadable(file, "dh parameters")));
+      fmt::format("Failed to load the DH parameters {}: {}", file, why_unreadable(file, "dh parameters")));
 }
 
 void use_sessions(SSL_CTX* context, const config::TlsOptions& options) {
@@ -174,8 +174,8 @@ void check_complete(const config::TlsOptions& options, Problems& problems) {
   const bool verifies = options.replication || options.cluster || options.auth_clients != config::TlsAuthClients::no;
   if (verifies && options.ca_cert_file.empty() && options.ca_cert_dir.empty()) {
     add(problems, "tls-ca-cert-file",
-        "TLS needs to know whom to trust: set tls-ca-cert-file or tls-ca-cert-dir (or, for clients alone, "
-        "tls-auth-clients no)");
+        "TLS needs a CA to verify peers: set tls-ca-cert-file or tls-ca-cert-dir (or tls-auth-clients"
+        " no, if TLS is only used for clients)");
   }
 }
 
@@ -184,13 +184,13 @@ std::vector<std::string> find_without_effect(const config::TlsOptions& options) 
   std::vector<std::string> found;
   if (options.client_cert_file.empty() != options.client_key_file.empty()) {
     const bool has_key = options.client_cert_file.empty();
-    found.push_back(fmt::format("{} has no effect without {}: outgoing connections show tls-cert-file",
+    found.push_back(fmt::format("{} has no effect without {}: outgoing connections use tls-cert-file",
                                 has_key ? "tls-client-key-file" : "tls-client-cert-file",
                                 has_key ? "tls-client-cert-file" : "tls-client-key-file"));
   }
   for (const std::string_view folder : split(options.ca_cert_dir, ':')) {  // OpenSSL takes several
     const std::string reason = folder.empty() ? "" : why_trusts_nobody(std::string(folder));
-    if (!reason.empty()) found.push_back("tls-ca-cert-dir trusts nobody: " + reason);
+    if (!reason.empty()) found.push_back("tls-ca-cert-dir provides no CA certificates: " + reason);
   }
   return found;
 }
@@ -201,8 +201,9 @@ void check_purpose(const Context& context, const config::TlsOptions& options, st
   X509* const certificate = SSL_CTX_get0_certificate(context.for_servers());
   if (!shown || X509_check_purpose(certificate, X509_PURPOSE_SSL_CLIENT, 0) == 1) return;
   findings.push_back(
-      "The certificate for outgoing connections is none for clients (extended key usage): servers that want one refuse "
-      "it. Set another as tls-client-cert-file, or tls-auth-clients no at the servers");
+      "The certificate for outgoing connections is not valid for client authentication (extended "
+      "key usage), so servers that require one will reject it. Set tls-client-cert-file, or set "
+      "tls-auth-clients no on those servers");
 }
 
 }  // namespace

@@ -23,31 +23,31 @@ const char* explained(unsigned long code) {
     case SSL_R_WRONG_SSL_VERSION:
       return "the two sides have no TLS version in common (tls-protocols)";
     case SSL_R_TLSV1_ALERT_PROTOCOL_VERSION:
-      return "the other side refuses our TLS versions (tls-protocols)";
+      return "the peer rejected our TLS versions (tls-protocols)";
     case SSL_R_NO_SHARED_CIPHER:
     case SSL_R_NO_SUITABLE_SIGNATURE_ALGORITHM:
       return "the two sides have no cipher in common (tls-ciphers, tls-ciphersuites)";
     case SSL_R_SSLV3_ALERT_HANDSHAKE_FAILURE:
-      return "the other side refuses the handshake: no cipher in common, or it wants a certificate";
+      return "the peer rejected the handshake: there is no cipher in common, or it requires a certificate";
     case SSL_R_PEER_DID_NOT_RETURN_A_CERTIFICATE:
-      return "the other side showed no certificate (tls-auth-clients)";
+      return "the peer presented no certificate (tls-auth-clients)";
     case SSL_R_TLSV13_ALERT_CERTIFICATE_REQUIRED:
-      return "the other side wants a certificate of ours";
+      return "the peer requires a client certificate";
     case SSL_R_TLSV1_ALERT_UNKNOWN_CA:
-      return "the other side does not trust the authority of our certificate";
+      return "the peer does not trust the CA that signed our certificate";
     case SSL_R_SSLV3_ALERT_CERTIFICATE_EXPIRED:
-      return "our certificate has expired, says the other side";
+      return "the peer reports that our certificate has expired";
     case SSL_R_SSLV3_ALERT_UNSUPPORTED_CERTIFICATE:
-      return "our certificate is not for this purpose (extended key usage), says the other side";
+      return "the peer reports that our certificate is not valid for this purpose (extended key usage)";
     case SSL_R_SSLV3_ALERT_BAD_CERTIFICATE:
     case SSL_R_SSLV3_ALERT_CERTIFICATE_UNKNOWN:
-      return "the other side refuses our certificate: it may name another host, or not be valid yet";
+      return "the peer rejected our certificate: it may name another host, or not be valid yet";
     case SSL_R_HTTP_REQUEST:
     case SSL_R_WRONG_VERSION_NUMBER:
     case SSL_R_PACKET_LENGTH_TOO_LONG:
     case SSL_R_UNEXPECTED_MESSAGE:
     case SSL_R_BAD_RECORD_TYPE:
-      return "the other side does not speak TLS";
+      return "the peer does not speak TLS";
     case SSL_R_EE_KEY_TOO_SMALL:
     case SSL_R_CA_KEY_TOO_SMALL:
     case SSL_R_CA_MD_TOO_WEAK:
@@ -66,9 +66,9 @@ std::string explained_refusal(long code) {
     case X509_V_ERR_UNABLE_TO_GET_ISSUER_CERT:
     case X509_V_ERR_UNABLE_TO_GET_ISSUER_CERT_LOCALLY:
     case X509_V_ERR_UNABLE_TO_VERIFY_LEAF_SIGNATURE:
-      return fmt::format("tls-ca-cert-file does not have the authority that signed it ({})", reason);
+      return fmt::format("tls-ca-cert-file does not contain the CA that signed it ({})", reason);
     case X509_V_ERR_INVALID_PURPOSE:
-      return fmt::format("its extended key usage is not for this side ({})", reason);
+      return fmt::format("its extended key usage does not allow this role ({})", reason);
     default:
       return reason;
   }
@@ -100,7 +100,7 @@ std::string take_problem(const SSL* ssl) {
   if (ERR_GET_LIB(code) == ERR_LIB_SSL && ERR_GET_REASON(code) == SSL_R_CERTIFICATE_VERIFY_FAILED &&
       verified != X509_V_OK) {
     ERR_clear_error();
-    return fmt::format("its certificate is refused: {}", explained_refusal(verified));
+    return fmt::format("its certificate was rejected: {}", explained_refusal(verified));
   }
   std::string text = take_errors();
   return text.empty() ? "the connection is broken" : text;

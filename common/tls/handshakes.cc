@@ -24,8 +24,8 @@ namespace {
 constexpr Nanos kTimeout = Seconds(10);
 constexpr size_t kEvents = 64;
 constexpr Nanos kSilence = Seconds(1);  // after which whoever gives up has a reason
-constexpr const char* kGivenUp = "nobody waits for the TLS handshake any more";
-constexpr const char* kSilent = "no answer to the TLS handshake: its port may be a plain one";
+constexpr const char* kGivenUp = "the TLS handshake was abandoned";
+constexpr const char* kSilent = "no response to the TLS handshake: the port may not use TLS";
 
 }  // namespace
 
@@ -50,9 +50,9 @@ Result<> Handshakes::start() {
   if (poll_ < 0) poll_ = ::epoll_create1(EPOLL_CLOEXEC);
   if (wakeup_ < 0) wakeup_ = ::eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
   epoll_event event{.events = EPOLLIN, .data = {.ptr = nullptr}};
-  if (poll_ < 0 || wakeup_ < 0) return fail_errno(errno, "no handshakes are possible");
+  if (poll_ < 0 || wakeup_ < 0) return fail_errno(errno, "cannot set up TLS handshakes");
   if (::epoll_ctl(poll_, EPOLL_CTL_ADD, wakeup_, &event) != 0 && errno != EEXIST) {
-    return fail_errno(errno, "no handshakes are possible");
+    return fail_errno(errno, "cannot set up TLS handshakes");
   }
   auto thread = process::start_thread([this] {
     const memory::ThreadAccount account;
@@ -139,7 +139,7 @@ void Handshakes::take(std::vector<Handshake> begun) {
   for (Handshake& handshake : begun) {
     if (handshake.role == Channel::Role::accepts && ++clients_ > handshake.room) {
       const auto oldest = std::ranges::find(running_, Channel::Role::accepts, &Handshake::role);
-      if (oldest != running_.end()) end(oldest, "no TLS handshake while others waited for its place");
+      if (oldest != running_.end()) end(oldest, "too many TLS handshakes are pending, and this one was the oldest");
     }
     running_.push_back(std::move(handshake));
     running_.back().place = std::prev(running_.end());
@@ -160,7 +160,7 @@ void Handshakes::end_given_up(std::vector<Id> ids) {
 void Handshakes::go_on(Place at) {
   const net::IoStatus status = at->channel->handshake();
   if (status == net::IoStatus::done) return end(at, nullptr);
-  if (status == net::IoStatus::ended) return end(at, "the other side closed the connection during the TLS handshake");
+  if (status == net::IoStatus::ended) return end(at, "the peer closed the connection during the TLS handshake");
   if (status == net::IoStatus::failed) return end(at, "");
   const uint32_t awaited = status == net::IoStatus::wants_write ? EPOLLOUT : EPOLLIN;
   if (at->awaited == awaited) return;

@@ -42,7 +42,7 @@ std::expected<Key, Problem> read_key(const IdentityFiles& files) {
   if (passphrase.asked && files.passphrase.empty()) {
     reason = fmt::format("it has a passphrase: set {}", files.pass_option);
   } else if (passphrase.asked) {
-    reason = fmt::format("{} is not its passphrase, or it is damaged", files.pass_option);
+    reason = fmt::format("{} is wrong, or the key is damaged", files.pass_option);
   }
   return problem(files.key_option, fmt::format("Failed to load the key {}: {}", files.key_file, reason));
 }
@@ -79,7 +79,7 @@ void use_identity(SSL_CTX* context, const IdentityFiles& files, Problems& proble
   if (!certified) return;
   if (!belong_together(SSL_CTX_get0_certificate(context), key->get())) {
     const char* hint =
-        belongs_to_later(context, key->get()) ? ": the certificate that it belongs to must be the first one there" : "";
+        belongs_to_later(context, key->get()) ? ": the key's certificate must come first in the file" : "";
     return add(
         problems, files.key_option,
         fmt::format("The key {} does not belong to the certificate {}{}", files.key_file, files.cert_file, hint));

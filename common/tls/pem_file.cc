@@ -51,7 +51,7 @@ std::string why_unreadable(const std::string& file, std::string_view wanted) {
   if (ERR_SYSTEM_ERROR(code) || ERR_GET_LIB(code) == ERR_LIB_SSL) return reason;  // the file is not at fault
   const Contents contents = contents_of(file, wanted);
   if (contents.empty) return "it is empty";
-  if (contents.has_wanted) return fmt::format("its {} is damaged or cut off ({})", wanted, reason);
+  if (contents.has_wanted) return fmt::format("its {} is damaged or truncated ({})", wanted, reason);
   if (contents.other.empty()) return "it is not in PEM format";
   return fmt::format("it has no {}, only: {}", wanted, contents.other);
 }

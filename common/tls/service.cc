@@ -94,7 +94,7 @@ void Service::look_at_files() {
     if (context) context_ = *context;
   }
   if (!context) {
-    log::warning("The TLS files have changed and cannot be used, so the former ones stay in use: {}",
+    log::warning("The TLS files have changed but cannot be used, so the previous ones stay in use: {}",
                  context.error().text);
     return;
   }

@@ -103,7 +103,7 @@ void NodeServer::tune_process() {
   (void)apply_oom_score(options_.replicaof ? 1 : 0);
   const auto use_cpus = [](const std::string& list) {
     if (auto used = process::use_cpus(list); !used)
-      log::warning("Unable to use the CPUs asked for: {}", used.error().text);
+      log::warning("Unable to set the CPU affinity: {}", used.error().text);
   };
   use_cpus(options_.server_cpulist);
   snapshots_.on_writer_start([this, use_cpus](SnapshotPurpose purpose) {
@@ -154,7 +154,7 @@ Result<> NodeServer::run() {
 Result<> NodeServer::open_cluster() {
   if (cluster_ == nullptr) return {};
   if (auto opened = cluster_->open(); !opened) {
-    log::warning("Can't start as a node of a cluster: {}", opened.error().text);
+    log::warning("Can't start in cluster mode: {}", opened.error().text);
     return opened;
   }
   share_connections();
@@ -166,7 +166,7 @@ Result<> NodeServer::open_cluster() {
 void NodeServer::join_cluster() {
   if (cluster_ == nullptr) return;
   cluster_->start([this](const Error& error) {
-    log::warning("Can't go on as a node of a cluster: {}", error.text);
+    log::warning("Can't continue in cluster mode: {}", error.text);
     cluster_joined_ = std::unexpected(error);
     io_.stop();
   });
@@ -265,7 +265,7 @@ Result<> NodeServer::start_http() {
   auto started = http::Server::start(options);
   if (!started && started.error().code == EAGAIN) {  // no thread available: serve clients, try again later
     if (!std::exchange(http_waits_, true)) {
-      log::warning("http-port {} is not answered for now: {}", options_.http_port, started.error().text);
+      log::warning("http-port {} is temporarily unavailable: {}", options_.http_port, started.error().text);
     }
     return {};
   }

@@ -13,9 +13,9 @@ using Role = NodeHealth::Role;
 // Returns why the node serves no clients at all; empty if it does.
 std::string why_unavailable(const NodeHealth& facts, const http::Request& request) {
   if (facts.stopping) return "shutting down";
-  if (facts.loading()) return "loading the data set";
+  if (facts.loading()) return "loading the dataset";
   if (request.snapshot_age > kSilent)
-    return "the event loop has not answered for " + std::to_string(request.snapshot_age.count()) + " ms";
+    return "the event loop has been stalled for " + std::to_string(request.snapshot_age.count()) + " ms";
   return "";
 }
 
@@ -37,7 +37,7 @@ std::string why_not(HealthCheck check, const NodeHealth& facts, const http::Requ
     case HealthCheck::live:
       return hung ? unavailable : "";
     case HealthCheck::startup:
-      return facts.started ? "" : "loading the data set";
+      return facts.started ? "" : "loading the dataset";
     default:
       break;
   }
@@ -45,7 +45,7 @@ std::string why_not(HealthCheck check, const NodeHealth& facts, const http::Requ
   switch (check) {
     case HealthCheck::primary:
       if (facts.role == Role::replica) return "this is a replica";
-      return facts.writes.may_be_replaced() ? "cut off, and perhaps replaced" : "";
+      return facts.writes.may_be_replaced() ? "this primary is isolated and may have been replaced" : "";
     case HealthCheck::replica:
       return why_not_replica(facts, most_lag);
     case HealthCheck::health:

@@ -21,7 +21,7 @@ void add_refusals(metrics::MetricSet& set, const NodeFacts& facts) {
       {"loading", facts.health.loading()}};
   for (const auto& [reason, refuses] : reasons) {
     const bool primary = facts.health.role == NodeHealth::Role::primary;
-    set.gauge("holdfast_writes_refused", "Whether this primary refuses writes now, and why.",
+    set.gauge("holdfast_writes_refused", "1 if this primary is refusing writes for the given reason.",
               primary && refuses ? 1 : 0, {{"reason", reason}});
   }
 }
@@ -30,13 +30,14 @@ void add_strict_mode(metrics::MetricSet& set, const NodeFacts& facts, const metr
   const auto now = info.text("strict_state");
   if (now.empty()) return;
   for (const char* state : {"starting", "on", "alone", "waiting", "fenced", "following"}) {
-    set.gauge("holdfast_strict_state", "What this node does in strict mode.", now == state ? 1 : 0, {{"state", state}});
+    set.gauge("holdfast_strict_state", "1 for the node's current strict-mode state.", now == state ? 1 : 0,
+              {{"state", state}});
   }
   if (const auto voters = info.number("strict_voters")) {
-    set.gauge("holdfast_strict_voters", "How many copies of the data count, by the record in force.", *voters);
+    set.gauge("holdfast_strict_voters", "Number of voters in the current membership record.", *voters);
   }
-  set.histogram("holdfast_strict_commit_seconds", "From a write to its confirmation by enough copies; a sample.",
-                facts.strict_commit);
+  set.histogram("holdfast_strict_commit_seconds",
+                "Time from a write until enough voters have acknowledged it (sampled).", facts.strict_commit);
 }
 
 void add_latencies(metrics::MetricSet& set, const NodeFacts& facts) {
@@ -83,9 +84,9 @@ void add_kept_data(metrics::MetricSet& set, const metrics::InfoText& info) {
   const auto files = info.number("kept_data_files"), bytes = info.number("kept_data_bytes");
   const auto added = info.number("kept_data_added");
   if (!files || !bytes || !added) return;
-  set.gauge("holdfast_kept_data_files", "Files of data that was replaced or cut off, in the folder kept-data.", *files);
-  set.gauge("holdfast_kept_data_bytes", "Their size.", *bytes);
-  set.counter("holdfast_kept_data_added_total", "How often data was kept since the start.", *added);
+  set.gauge("holdfast_kept_data_files", "Number of files in the kept-data directory.", *files);
+  set.gauge("holdfast_kept_data_bytes", "Total size of the files in the kept-data directory.", *bytes);
+  set.counter("holdfast_kept_data_added_total", "Number of times the node has kept data since it started.", *added);
 }
 
 // How long what is going on will take, if it goes on as it did.
@@ -93,7 +94,7 @@ void add_time_left(metrics::MetricSet& set, const NodeFacts& facts, const metric
   const auto add = [&](const std::string& task, std::string_view field) {
     const double seconds = info.number(field).value_or(-1);
     if (seconds < 0) return;
-    set.gauge("holdfast_task_remaining_seconds", "How long a load, save or full sync will still take.", seconds,
+    set.gauge("holdfast_task_remaining_seconds", "Estimated time until a load, save or full sync completes.", seconds,
               {{"task", task}});
   };
   add("load", "loading_eta_seconds");
@@ -105,8 +106,9 @@ void add_cluster(metrics::MetricSet& set, const ClusterFacts& cluster) {
   const auto alone = [](const ClusterFacts::Shard& shard) {
     return std::ranges::none_of(shard.replicas, [](const auto& replica) { return replica.next; });
   };
-  set.gauge("holdfast_cluster_shards", "Primaries with slots.", static_cast<double>(cluster.shards.size()));
-  set.gauge("holdfast_cluster_shards_without_replica", "Primaries with slots from which no replica could take over.",
+  set.gauge("holdfast_cluster_shards", "Number of primaries that own slots.",
+            static_cast<double>(cluster.shards.size()));
+  set.gauge("holdfast_cluster_shards_without_replica", "Number of shards in which no replica could be promoted.",
             static_cast<double>(std::ranges::count_if(cluster.shards, alone)));
 }
 
@@ -123,48 +125,49 @@ metrics::MetricSet node_metrics(const NodeFacts& facts, bool answers) {
   set.gauge("redis_config_io_threads", "config_io_threads metric", facts.io_threads);
   add_output_buffer_limits(set, facts.output_buffer_limits);
 
-  set.gauge("holdfast_build_info", "What this process is; the value is always 1.", 1,
+  set.gauge("holdfast_build_info", "Component and version of this process, as labels; always 1.", 1,
             {{"component", "node"},
              {"version", std::string(holdfast_version())},
              {"commit", std::string(build_commit())},
              {"redis_version", std::string(reported_version())}});
-  set.histogram("holdfast_aof_fsync_duration_seconds", "Duration of each fsync of the append-only file.",
-                facts.aof_fsync);
-  set.histogram("holdfast_event_loop_stall_seconds", "Turns of the event loop that took 1 ms or more.",
+  set.histogram("holdfast_aof_fsync_duration_seconds", "Duration of each fsync of the AOF.", facts.aof_fsync);
+  set.histogram("holdfast_event_loop_stall_seconds", "Event loop iterations that took 1 ms or more.",
                 facts.event_loop_stall);
-  set.counter("holdfast_state_save_errors_total", "Failed saves, log writes and config rewrites.",
+  set.counter("holdfast_state_save_errors_total", "Failed RDB saves, AOF writes and config rewrites.",
               static_cast<double>(facts.state_save_errors));
   if (facts.certificate_validity) {
-    set.gauge("holdfast_tls_certificate_expiry_timestamp_seconds", "When the first of its TLS certificates expires.",
+    set.gauge("holdfast_tls_certificate_expiry_timestamp_seconds", "Earliest expiry of the TLS certificates.",
               static_cast<double>(to_unix_ms(facts.certificate_validity->end)) / 1000);
-    set.gauge("holdfast_tls_certificate_start_timestamp_seconds", "From when on that certificate is valid.",
+    set.gauge("holdfast_tls_certificate_start_timestamp_seconds",
+              "Start of validity of the TLS certificate that expires first.",
               static_cast<double>(to_unix_ms(facts.certificate_validity->begin)) / 1000);
   }
   add_refusals(set, facts);
   add_strict_mode(set, facts, info);
   add_kept_data(set, info);
   if (facts.cluster) add_cluster(set, *facts.cluster);
-  set.gauge("holdfast_loading_progress_ratio", "How much of the data set is loaded; 1 when not loading.",
+  set.gauge("holdfast_loading_progress_ratio", "Fraction of the dataset that is loaded; 1 when not loading.",
             facts.health.loading() ? facts.health.loading_progress.value_or(0) : 1);
   for (const auto& [kind, progress] : facts.snapshot_progress) {
-    set.gauge("holdfast_snapshot_progress_ratio", "How far a running save is.", progress, {{"kind", kind}});
+    set.gauge("holdfast_snapshot_progress_ratio", "Progress of a running snapshot, from 0 to 1.", progress,
+              {{"kind", kind}});
   }
   add_time_left(set, facts, info);
   if (facts.health.sync_read_bytes) {
     const double read = static_cast<double>(*facts.health.sync_read_bytes);
-    set.gauge("holdfast_replica_sync_received_bytes", "How much of a full sync has been received.", read);
+    set.gauge("holdfast_replica_sync_received_bytes", "Bytes received in the current full sync.", read);
     if (facts.health.sync_total_bytes) {
       set.gauge("holdfast_replica_sync_progress_ratio",
-                "How much of a full sync has been received; not told while streamed.",
+                "Progress of the current full sync, from 0 to 1; absent if its size is unknown.",
                 std::min(1.0, read / static_cast<double>(*facts.health.sync_total_bytes)));
     }
   }
   if (const auto isolated_ms = info.number("isolated_primary_total_ms")) {
-    set.counter("holdfast_isolated_primary_seconds_total", "For how long it has refused writes because it was cut off.",
-                *isolated_ms / 1000);
+    set.counter("holdfast_isolated_primary_seconds_total",
+                "Total time this primary has refused writes because it was isolated.", *isolated_ms / 1000);
   }
   if (facts.health.role == NodeHealth::Role::replica && facts.health.lag_bytes) {
-    set.gauge("holdfast_replica_lag_bytes", "How far this replica is behind its primary's replication stream.",
+    set.gauge("holdfast_replica_lag_bytes", "Bytes by which this replica is behind its primary.",
               static_cast<double>(*facts.health.lag_bytes));
   }
   return set;

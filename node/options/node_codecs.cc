@@ -159,7 +159,7 @@ Result<> check_announced_ip(const std::string& text) {
   constexpr size_t kMaxLength = 45;  // that fits into a message of the bus
   if (text.size() > kMaxLength) return fail("At most {} characters", kMaxLength);
   for (const char c : text) {
-    if (c <= ' ' || c > '~' || c == ',' || c == '@') return fail("Neither an address nor a name");
+    if (c <= ' ' || c > '~' || c == ',' || c == '@') return fail("Not a valid IP address or host name");
   }
   return {};
 }

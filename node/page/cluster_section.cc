@@ -17,7 +17,7 @@ std::string_view health_words(Health health) {
     case Health::up:
       return "";
     case Health::suspected:
-      return "does not answer this node";
+      return "does not respond to this node";
     case Health::failed:
       return "is down";
   }
@@ -28,7 +28,7 @@ Html replica_item(const ClusterFacts::Replica& replica) {
   const std::string_view trouble = health_words(replica.health);
   const std::string words = trouble.empty() ? page::lag_words(replica.behind_bytes) : std::string(trouble);
   return html("<li><b>{}</b> {}{}</li>", page::address_text(replica.address), words,
-              replica.next ? ", takes over next" : "");
+              replica.next ? ", next to be promoted" : "");
 }
 
 Html shard_row(const ClusterFacts::Shard& shard) {
@@ -39,7 +39,7 @@ Html shard_row(const ClusterFacts::Shard& shard) {
   if (!trouble.empty()) row.add(" <span class=\"bad\">{}</span>", trouble);
   row.add("</td><td>");
   if (shard.replicas.empty()) {
-    row.add("<span class=\"bad\">nobody would take over</span>");
+    row.add("<span class=\"bad\">no replica to promote</span>");
   } else {
     row.add("<ul>");
     for (const ClusterFacts::Replica& replica : shard.replicas) row.add(replica_item(replica));
@@ -51,11 +51,12 @@ Html shard_row(const ClusterFacts::Shard& shard) {
 }  // namespace
 
 Html cluster_section(const ClusterFacts& cluster) {
-  Html shown = html("<section><h2>Its cluster</h2><p class=\"answer{}\">{}</p>", cluster.ok ? "" : " bad",
-                    cluster.ok ? "Serves all requests for its slots."
-                               : "Serves no requests: slots lack a primary, or this node does not reach a majority.");
+  Html shown =
+      html("<section><h2>Cluster</h2><p class=\"answer{}\">{}</p>", cluster.ok ? "" : " bad",
+           cluster.ok ? "This node serves all requests for its slots."
+                      : "The cluster is down: some slots have no primary, or this node cannot reach a majority.");
   if (cluster.unowned_slots > 0) {
-    shown.add("<p class=\"bad\">No node has {}.</p>", page::count_words(cluster.unowned_slots, "slot"));
+    shown.add("<p class=\"bad\">No node owns {}.</p>", page::count_words(cluster.unowned_slots, "slot"));
   }
   if (cluster.shards.empty()) return shown.add("</section>");
   shown.add(

@@ -45,8 +45,8 @@ State state_of(const NodeFacts& facts) {
     return {"failing_over", page::Sign::moving, role, "loading its data", fmt::format("{} %", percent)};
   }
   if (!primary) {
-    if (health.link_up) return {"writable", page::Sign::well, role, "in step", ""};
-    return {"not_writable", page::Sign::bad, role, "NOT LINKED", "it has no link to its primary"};
+    if (health.link_up) return {"writable", page::Sign::well, role, "in sync", ""};
+    return {"not_writable", page::Sign::bad, role, "DISCONNECTED", "it is not connected to its primary"};
   }
   for (const auto& [obstacle, reason] : kReasons) {
     if (health.writes.has(obstacle))
@@ -68,14 +68,14 @@ Html links_section(const NodeFacts& facts, const InfoText& info, const NodeCondi
   if (facts.health.role == NodeHealth::Role::replica) {
     Html shown = html("<section><h2>Its primary</h2><p class=\"answer\"><b>{}:{}</b> {}</p>", info.text("master_host"),
                       info.text("master_port"),
-                      condition.syncing   ? "copying all data"
-                      : condition.link_up ? "linked"
-                                          : "no link");
+                      condition.syncing   ? "full sync in progress"
+                      : condition.link_up ? "connected"
+                                          : "disconnected");
     if (facts.health.lag_bytes) shown.add("<p>{}</p>", page::lag_words(*facts.health.lag_bytes));
     return shown.add("</section>");
   }
   Html shown = html("<section><h2>Its replicas</h2>");
-  if (condition.replicas.empty()) return shown.add("<p class=\"answer\">No replica is linked.</p></section>");
+  if (condition.replicas.empty()) return shown.add("<p class=\"answer\">No replica is connected.</p></section>");
   shown.add("<ul class=\"others\">");
   for (const NodeCondition::Replica& replica : condition.replicas) {
     shown.add("<li><b>{}</b> {}</li>", page::address_text(replica.address), page::lag_words(replica.behind_bytes));

@@ -20,7 +20,7 @@ std::string_view title(SnapshotPurpose purpose) {
     case SnapshotPurpose::transfer:
       return "Background RDB transfer";
     case SnapshotPurpose::kept:
-      return "Keeping the old data set";
+      return "Keeping the old dataset";
   }
   return "";
 }
@@ -154,7 +154,7 @@ void CutSnapshotSaver::look_at_writer() {
   const Instant now = clock_.now();
   if (!starvation_ || !starvation_->due(now)) return;
   if (!starvation_->look(now, writer_->cpu_time(), slept_, writer_->runnable())) return;
-  log::verbose("The snapshot gets too little of the processors that others use: it goes on at normal priority");
+  log::verbose("The snapshot thread is getting too little CPU time, so it continues at normal priority");
   writer_->hurry();
   starvation_.reset();
 }

@@ -113,7 +113,7 @@ void DataFile::keep(const std::vector<KnownData>& groups) {
   const Result<> done = lines_in_file_ > 4 * lines_.size() + kSpareLines ? rewrite() : append(lines);
   if (done || warned_) return;
   warned_ = true;
-  log::warning("How far the groups' data has come could not be written to {}: {}", path_, done.error().text);
+  log::warning("Could not save the groups' replication positions to {}: {}", path_, done.error().text);
 }
 
 Result<> DataFile::append(const std::string& lines) {

@@ -195,7 +195,8 @@ void Links::on_link_down(net::RespLink& link, const Error& error) {
   if (found == links_.end()) return;
   const bool mute = found->second.up && !found->second.answers && (error.code == 0 || error.code == ECONNRESET);
   links_.erase(found);
-  listener_.link_down(id, mute ? Error{"it closes each connection without a word (does it want TLS?)", EPROTO} : error);
+  listener_.link_down(
+      id, mute ? Error{"it closes every connection without replying (does it require TLS?)", EPROTO} : error);
 }
 
 void Links::on_link_push(net::RespLink& link, const resp::Reply& message) {

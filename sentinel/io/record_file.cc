@@ -40,7 +40,7 @@ void RecordFile::write(FileSystem::Mode mode, const std::string& lines) {
   }
   if (done || warned_) return;
   warned_ = true;
-  log::warning("The record of failovers could not be written to {}: {}", path_, done.error().text);
+  log::warning("Could not save the failover history to {}: {}", path_, done.error().text);
 }
 
 }  // namespace holdfast::sentinel

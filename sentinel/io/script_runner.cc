@@ -58,7 +58,7 @@ ScriptRunner::ScriptRunner(boost::asio::io_context& io, const Clock& clock, std:
 
 void ScriptRunner::run(ScriptQueue::Kind kind, std::vector<std::string> argv) {
   if (const auto given_up = queue_.add(kind, std::move(argv), clock_.now())) {
-    log::warning("Too many scripts wait. Will not run {}", fmt::join(given_up->argv, " "));
+    log::warning("The script queue is full. Will not run {}", fmt::join(given_up->argv, " "));
   }
   step();
 }

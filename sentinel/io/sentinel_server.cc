@@ -205,10 +205,11 @@ void SentinelServer::tell_of_place() {
   const auto reason = store_.in_place();
   if (reason.has_value() == told_of_place_) return;
   told_of_place_ = reason.has_value();
-  if (!reason) return log::notice("The config file can be replaced as a whole again");
+  if (!reason) return log::notice("The config file can be replaced atomically again");
   log::warning(
-      "WARNING: the config file can only be written in place ({}): a power cut during a write may damage it, and every vote "
-      "waits for the whole file. Let the sentinel create files in its folder, or mount the folder and not the file alone.",
+      "WARNING: the config file can only be written in place ({}). A power failure during a write "
+      "may damage it, and every vote waits for the whole file to be written. Let the sentinel "
+      "create files in its directory, or mount the directory instead of the file.",
       reason->text);
 }
 

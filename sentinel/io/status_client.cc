@@ -46,7 +46,7 @@ Result<std::vector<Json>> StatusClient::ask(const std::vector<std::string>& path
   for (const resp::Reply& reply : *replies) {
     if (reply.is_error()) return std::unexpected(explained_refusal(reply.text));
     answers.push_back(Json::parse(reply.text, nullptr, false));
-    if (answers.back().is_discarded()) return fail("{} gives an answer that is no JSON", page::address_text(sentinel_));
+    if (answers.back().is_discarded()) return fail("{} sent a reply that is not JSON", page::address_text(sentinel_));
   }
   return answers;
 }
@@ -82,9 +82,10 @@ Result<std::vector<resp::Reply>> StatusClient::execute(const std::vector<net::Re
 Error StatusClient::explained(const Error& error) const {
   const std::string where = printable(page::address_text(sentinel_));
   if (error.code == ECONNREFUSED) {
-    return {fmt::format("Nothing listens at {}: is the sentinel running, and is this its port?", where), error.code};
+    return {fmt::format("Nothing is listening on {}: is the sentinel running, and is this its port?", where),
+            error.code};
   }
-  if (error.code == ETIMEDOUT) return {fmt::format("{} does not answer", where), error.code};
+  if (error.code == ETIMEDOUT) return {fmt::format("{} does not respond", where), error.code};
   if (error.text.starts_with("Protocol error")) {
     return {fmt::format("{} does not speak Redis's protocol: is it another port, such as http-port?", where), 0};
   }
@@ -93,12 +94,13 @@ Error StatusClient::explained(const Error& error) const {
 
 Error StatusClient::explained_refusal(const std::string& reply) const {
   const std::string where = printable(page::address_text(sentinel_));
-  if (reply.starts_with("NOAUTH")) return {where + " wants a password: set REDISCLI_AUTH, or use --pass (and --user)"};
+  if (reply.starts_with("NOAUTH"))
+    return {where + " requires a password: set REDISCLI_AUTH, or use --pass (and --user)"};
   if (reply.starts_with("WRONGPASS")) return {where + " does not accept this user and password"};
-  if (reply.starts_with("NOPERM")) return {where + ": this user lacks the permission +sentinel|api"};
-  if (reply.find("No such master") != std::string::npos) return {where + " watches no group of this name"};
-  if (reply.find("nknown") != std::string::npos) return {where + " is not a sentinel of Holdfast"};
-  return {fmt::format("{} answers: {}", where, printable(reply))};
+  if (reply.starts_with("NOPERM")) return {where + ": this user needs the permission +sentinel|api"};
+  if (reply.find("No such master") != std::string::npos) return {where + " monitors no group with this name"};
+  if (reply.find("nknown") != std::string::npos) return {where + " is not a Holdfast sentinel"};
+  return {fmt::format("{} replied: {}", where, printable(reply))};
 }
 
 }  // namespace holdfast::sentinel

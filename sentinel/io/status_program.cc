@@ -88,7 +88,7 @@ Result<Answer> ask(StatusClient& client, const StatusRequest& request) {
 Result<Answer> ask_safely(StatusClient& client, const StatusRequest& request) try {
   return ask(client, request);
 } catch (const Json::exception& error) {
-  return fail("The sentinel's answer is not understood; is it of another version? ({})", error.what());
+  return fail("Could not parse the sentinel's reply; does it run another version? ({})", error.what());
 }
 
 void print(std::string_view text) {
@@ -123,7 +123,7 @@ int watch(boost::asio::io_context& io, StatusClient& client, const StatusRequest
     const auto answer = ask_safely(client, request);
     if (stopped) break;
     status = answer ? answer->status : kNoAnswer;
-    const std::string text = answer ? answer->text : answer.error().text + "; asking again\n";
+    const std::string text = answer ? answer->text : answer.error().text + "; retrying\n";
     print(draws ? drawn(text, terminal_size().ws_row) : request.json && !answer ? "" : text);
     io.restart();
     const auto next = std::chrono::steady_clock::now() + kWatchPeriod;

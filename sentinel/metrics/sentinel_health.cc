@@ -22,7 +22,7 @@ const MonitoredPrimaryFacts* find(const SentinelFacts& facts, std::string_view n
   return nullptr;
 }
 
-constexpr std::string_view kSilentReason = "the event loop does not answer";
+constexpr std::string_view kSilentReason = "the event loop is stalled";
 
 }  // namespace
 

@@ -53,42 +53,43 @@ void add_instances(metrics::MetricSet& set, const MonitoredPrimaryFacts& primary
     const metrics::Labels labels = {{"master_name", primary.name},
                                     {"instance_address", address_text(instance.address)},
                                     {"kind", std::string(kind_text(instance.kind))}};
-    set.gauge("holdfast_instance_up", "Whether this sentinel can reach the process.", instance.up ? 1 : 0, labels);
+    set.gauge("holdfast_instance_up", "1 if this sentinel can reach the instance.", instance.up ? 1 : 0, labels);
     if (instance.probe_rtt) {
-      set.gauge("holdfast_probe_rtt_seconds", "Round trip of the last answered PING.",
+      set.gauge("holdfast_probe_rtt_seconds", "Round-trip time of the last successful PING.",
                 std::chrono::duration<double>(*instance.probe_rtt).count(), labels);
     }
     if (instance.lag_bytes) {
-      set.gauge("holdfast_replica_lag_bytes", "How far the replica is behind its primary's replication stream.",
+      set.gauge("holdfast_replica_lag_bytes", "Bytes by which the replica is behind its primary.",
                 static_cast<double>(*instance.lag_bytes), labels);
     }
   }
 }
 
 void add_data_wait(metrics::MetricSet& set, const MonitoredPrimaryFacts& primary, const metrics::Labels& name) {
-  set.gauge("holdfast_data_wait", "Whether nobody is promoted because a node that is away has newer data.",
+  set.gauge("holdfast_data_wait", "1 while a failover waits for an unreachable node that has newer data.",
             primary.awaited ? 1 : 0, name);
   if (!primary.awaited) return;
   const AwaitedFacts& awaited = *primary.awaited;
   if (awaited.until_unix_ms) {
-    set.gauge("holdfast_data_wait_end_timestamp_seconds", "When a replica is promoted without that data.",
+    set.gauge("holdfast_data_wait_end_timestamp_seconds",
+              "When the wait for newer data ends and a replica is promoted.",
               static_cast<double>(*awaited.until_unix_ms) / 1000, name);
   }
   if (awaited.bytes) {
-    set.gauge("holdfast_data_wait_lacking_bytes", "What that replica lacks of the replication stream.",
+    set.gauge("holdfast_data_wait_lacking_bytes", "Bytes that the best reachable replica is missing.",
               static_cast<double>(*awaited.bytes), name);
   }
-  set.gauge("holdfast_data_wait_lacking_seconds", "The time within which what it lacks was written.",
+  set.gauge("holdfast_data_wait_lacking_seconds", "Time span of the writes that the best reachable replica is missing.",
             std::chrono::duration<double>(awaited.time).count(), name);
 }
 
 void add_strict(metrics::MetricSet& set, const MonitoredPrimaryFacts& primary, const metrics::Labels& name) {
   if (!primary.strict) return;
-  set.gauge("holdfast_strict_copies", "In strict mode: copies of the data that count.",
+  set.gauge("holdfast_strict_copies", "Number of voters in a strict-mode group.",
             static_cast<double>(primary.strict->voters), name);
-  set.gauge("holdfast_strict_copies_up", "How many of them this sentinel can reach.",
+  set.gauge("holdfast_strict_copies_up", "Number of voters that this sentinel can reach.",
             static_cast<double>(primary.strict->voters_up), name);
-  set.gauge("holdfast_strict_blocked", "Whether strict mode cannot begin, or no failover is possible.",
+  set.gauge("holdfast_strict_blocked", "1 if strict mode cannot start or no failover is possible.",
             primary.strict->missing.empty() ? 0 : 1, name);
 }
 
@@ -103,7 +104,7 @@ void add_failovers(metrics::MetricSet& set, const SentinelFacts& facts) {
     }
   }
   for (const auto& [key, count] : failovers) {
-    set.counter("holdfast_failovers_total", "Failovers that this sentinel led, by what began them and how they ended.",
+    set.counter("holdfast_failovers_total", "Failovers that this sentinel led, by trigger and result.",
                 static_cast<double>(count),
                 {{"master_name", key.master_name}, {"trigger", key.trigger}, {"result", key.result}});
   }
@@ -122,7 +123,7 @@ metrics::MetricSet sentinel_metrics(const SentinelFacts& facts, bool answers) {
   set.gauge("redis_sentinel_simulate_failure_flags", "Failures simulations", facts.simulate_failure_flags);
   for (const MonitoredPrimaryFacts& primary : facts.primaries) add_redis_primary(set, primary);
 
-  set.gauge("holdfast_build_info", "What this process is; the value is always 1.", 1,
+  set.gauge("holdfast_build_info", "Component and version of this process, as labels; always 1.", 1,
             {{"component", "sentinel"},
              {"version", std::string(holdfast_version())},
              {"commit", std::string(build_commit())},
@@ -130,13 +131,13 @@ metrics::MetricSet sentinel_metrics(const SentinelFacts& facts, bool answers) {
   for (const MonitoredPrimaryFacts& primary : facts.primaries) {
     add_instances(set, primary);
     const metrics::Labels name = {{"master_name", primary.name}};
-    set.gauge("holdfast_failover_in_progress", "Whether this sentinel is failing the primary over now.",
+    set.gauge("holdfast_failover_in_progress", "1 while this sentinel is running a failover of the group.",
               primary.failover_in_progress ? 1 : 0, name);
     if (primary.service.state != "unknown") {
-      set.gauge("holdfast_group_writable", "Whether clients can write to the group, as far as this sentinel can tell.",
+      set.gauge("holdfast_group_writable", "1 if clients can write to the group, as far as this sentinel knows.",
                 primary.service.state == "writable" ? 1 : 0, name);
     }
-    set.gauge("holdfast_config_epoch", "Epoch of the configuration that clients are told.",
+    set.gauge("holdfast_config_epoch", "Epoch of the configuration that is reported to clients.",
               static_cast<double>(primary.config_epoch), name);
     add_data_wait(set, primary, name);
     add_strict(set, primary, name);
@@ -145,20 +146,23 @@ metrics::MetricSet sentinel_metrics(const SentinelFacts& facts, bool answers) {
             static_cast<double>(facts.current_epoch));
   add_failovers(set, facts);
   for (const auto& [phase, durations] : facts.failover_phases) {
-    set.histogram("holdfast_failover_phase_duration_seconds", "Duration of each phase of the failovers it led.",
-                  durations, {{"phase", phase}});
+    set.histogram("holdfast_failover_phase_duration_seconds",
+                  "Duration of each phase of the failovers that this sentinel led.", durations, {{"phase", phase}});
   }
-  set.histogram("holdfast_failover_unavailability_seconds", "From the primary's last good answer to its successor.",
+  set.histogram("holdfast_failover_unavailability_seconds",
+                "Time from the old primary's last valid reply to the switch to its successor.",
                 facts.failover_unavailability);
-  set.counter("holdfast_votes_total", "Votes given in elections.", static_cast<double>(facts.votes));
+  set.counter("holdfast_votes_total", "Votes that this sentinel has cast in elections.",
+              static_cast<double>(facts.votes));
   set.counter("holdfast_state_save_errors_total", "Failed saves of the sentinel's state.",
               static_cast<double>(facts.state_save_errors));
-  set.histogram("holdfast_event_loop_stall_seconds", "Turns of the event loop that took 1 ms or more.",
+  set.histogram("holdfast_event_loop_stall_seconds", "Event loop iterations that took 1 ms or more.",
                 facts.event_loop_stall);
   if (facts.certificate_validity) {
-    set.gauge("holdfast_tls_certificate_expiry_timestamp_seconds", "When the first of its TLS certificates expires.",
+    set.gauge("holdfast_tls_certificate_expiry_timestamp_seconds", "Earliest expiry of the TLS certificates.",
               static_cast<double>(to_unix_ms(facts.certificate_validity->end)) / 1000);
-    set.gauge("holdfast_tls_certificate_start_timestamp_seconds", "From when on that certificate is valid.",
+    set.gauge("holdfast_tls_certificate_start_timestamp_seconds",
+              "Start of validity of the TLS certificate that expires first.",
               static_cast<double>(to_unix_ms(facts.certificate_validity->begin)) / 1000);
   }
   return set;

@@ -21,7 +21,7 @@ config::Flags flags_of(std::string_view directive) {
 void add_sentinel_rows(config::Registry& registry, SentinelOptions& options) {
   config::add_server_rows(registry, options);
   for (const std::string_view name : kNodeDirectives) {
-    registry.accept(std::string(name), flags_of(name), "An option of data nodes.");
+    registry.accept(std::string(name), flags_of(name), "Applies to data nodes only.");
   }
   registry.accept("sentinel", config::kSensitive, "What to monitor and how; see sentinel.conf.");
   registry.check_rows();

@@ -29,8 +29,8 @@ std::vector<Stretch> stretches_of(const FailoverRecord& record) {
     if (from && to && *to > *from) stretches.push_back({kind, says, *to - *from});
   };
   const auto silent = switched && record.unavailable ? std::optional(*switched - *record.unavailable) : std::nullopt;
-  add("silence", "silence", silent, down ? down : votes);
-  if (!record.leader) add("promotion", "another sentinel replaces it", down, switched);
+  add("silence", "detection", silent, down ? down : votes);
+  if (!record.leader) add("promotion", "failover by another sentinel", down, switched);
   add("agreement", "agreement", down, votes);
   add("election", "election", votes, elected);
   add("promotion", "promotion", elected, switched);
@@ -64,7 +64,7 @@ Html headline_of(const FailoverRecord& record) {
     line.add(" <b>{} → {}</b>", page::address_text(record.from), page::address_text(*record.to));
   } else {
     line.add(" <b>{} {}</b>", page::address_text(record.from),
-             record.result.empty() ? "is to be replaced" : "was not replaced");
+             record.result.empty() ? "is being replaced" : "was not replaced");
   }
   if (record.unavailable) line.add(" <span>no writes for <b>{}</b></span>", page::span_words(*record.unavailable));
   const std::string_view result = record.result.empty() ? "under way" : result_phrase(record.result);

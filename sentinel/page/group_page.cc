@@ -28,12 +28,12 @@ const CandidateVerdict* successor_of(const MonitoredPrimaryFacts& group) {
 // How far the failover is that this sentinel leads; else why clients cannot write, or what would happen next.
 std::string explanation(const MonitoredPrimaryFacts& group) {
   if (group.service.state == "writable") {
-    return group.quorum_reachable && successor_of(group) != nullptr ? "" : "but nobody could take over now";
+    return group.quorum_reachable && successor_of(group) != nullptr ? "" : "but no failover is possible now";
   }
   if (group.failover && !group.failover->phases.empty() && group.service.state == "failing_over") {
     return std::string(phase_phrase(group.failover->phases.back().name));
   }
-  if (group.service.state == "failing_over") return "another sentinel leads";
+  if (group.service.state == "failing_over") return "another sentinel leads the failover";
   return group.service.reason;
 }
 
@@ -56,21 +56,21 @@ Html now_section(const MonitoredPrimaryFacts& group) {
 Html picture_section(const MonitoredPrimaryFacts& group) {
   const Html missing = missing_lines(group);
   Html shown = html("<section><h2>The group</h2>{}", group_picture(group));
-  if (missing.empty()) return shown.add("<p class=\"quiet\">All connections are there.</p></section>");
+  if (missing.empty()) return shown.add("<p class=\"quiet\">All connections are up.</p></section>");
   return shown.add("<ul class=\"troubles\">{}</ul></section>", missing);
 }
 
 // Who is waited for, until when, and what it would cost not to.
 Html awaited_lines(const AwaitedFacts& awaited, const std::string& group) {
   Html shown =
-      html("<p class=\"answer bad\">Nobody takes over yet: <b>{}</b> has newer data and is waited for, {}.</p><p>",
+      html("<p class=\"answer bad\">The failover has been waiting for <b>{}</b>, which has newer data, {}.</p><p>",
            page::address_text(awaited.holder), page::time_since(awaited.since_unix_ms));
   shown.add("{}. ", lack_phrase(awaited));
   if (awaited.until_unix_ms) {
-    shown.add("It takes over {}, or at once by <code>SENTINEL FAILOVER {}</code>.</p>",
+    shown.add("It will be promoted at {}. To promote it now, run <code>SENTINEL FAILOVER {}</code>.</p>",
               page::moment(*awaited.until_unix_ms), group);
   } else {
-    shown.add("It takes over only by <code>SENTINEL FAILOVER {}</code>.</p>", group);
+    shown.add("To promote it, run <code>SENTINEL FAILOVER {}</code>.</p>", group);
   }
   return shown;
 }
@@ -78,20 +78,20 @@ Html awaited_lines(const AwaitedFacts& awaited, const std::string& group) {
 Html successor_section(const MonitoredPrimaryFacts& group) {
   Html shown = html("<section><h2>");
   if (group.service.state == "writable") {
-    shown.add("If {} died now</h2>", page::address_text(group.address));
+    shown.add("If {} failed now</h2>", page::address_text(group.address));
   } else {
-    shown.add("Who can take over</h2>");
+    shown.add("Failover candidates</h2>");
   }
   const CandidateVerdict* chosen = successor_of(group);
   if (!group.quorum_reachable) {
-    shown.add("<p class=\"answer bad\">Nobody would take over: too few sentinels are up.</p>");
+    shown.add("<p class=\"answer bad\">No replica would take over: too few sentinels are up.</p>");
     if (chosen != nullptr) {
-      shown.add("<p>With enough of them <b>{}</b> would.</p>", page::address_text(chosen->address));
+      shown.add("<p>With enough sentinels, <b>{}</b> would.</p>", page::address_text(chosen->address));
     }
   } else if (chosen == nullptr && group.awaited) {
     shown.add(awaited_lines(*group.awaited, group.name));
   } else if (chosen == nullptr) {
-    shown.add("<p class=\"answer bad\">Nobody could take over.</p>");
+    shown.add("<p class=\"answer bad\">No replica could take over.</p>");
   } else {
     shown.add("<p class=\"answer\"><b>{}</b> would take over.</p>", page::address_text(chosen->address));
   }
@@ -114,7 +114,9 @@ Html quorum_section(const SentinelFacts& facts, const MonitoredPrimaryFacts& gro
   if (spare == 0) shown.add(": <b>none</b> can be lost.</p>");
   if (spare < 0) shown.add(": <b>no failover is possible.</b></p>");
   if (facts.tilt) {
-    shown.add("<p class=\"bad\">This one takes no part for now: its clock or its process stood still (TILT).</p>");
+    shown.add(
+        "<p class=\"bad\">This sentinel is in TILT mode and only observes: its process stalled or its"
+        " clock jumped.</p>");
   }
   return shown.add("</section>");
 }
@@ -127,7 +129,7 @@ Html nodes_section(const MonitoredPrimaryFacts& group) {
     if (instance.kind == InstanceFacts::Kind::sentinel) continue;
     shown.add("<tr><th scope=\"row\">{}</th>", page::address_text(instance.address));
     if (instance.condition == nullptr || !instance.up) {
-      shown.add("<td colspan=\"2\" class=\"quiet\">{}</td></tr>", instance.up ? "has not told yet" : "down");
+      shown.add("<td colspan=\"2\" class=\"quiet\">{}</td></tr>", instance.up ? "not reported yet" : "down");
     } else {
       shown.add("<td>{}</td><td>{}</td></tr>", page::memory_words(*instance.condition),
                 page::disk_words(*instance.condition));

@@ -24,7 +24,7 @@ Html warnings_of(const MonitoredPrimaryFacts& group) {
   const auto fails = [](const InstanceFacts& node) {
     return node.condition != nullptr && !(node.condition->last_save_ok && node.condition->log_ok);
   };
-  if (std::ranges::any_of(group.instances, fails)) warnings.add("<li>a disk fails</li>");
+  if (std::ranges::any_of(group.instances, fails)) warnings.add("<li>disk errors</li>");
   return warnings;
 }
 
@@ -50,7 +50,7 @@ Html summary_of(const SentinelFacts& facts) {
       state, state_words({.state = state}).sign, text, state_words({.state = state}).text);
   if (!names.empty()) shown.add("<ul class=\"troubled\">{}</ul>", names);
   return shown.add("<p class=\"where\">{}</p></section>",
-                   warned == 0 ? "Each could fail over."
+                   warned == 0 ? "Every group can fail over."
                                : page::count_words(static_cast<size_t>(warned), "group") + " with warnings");
 }
 

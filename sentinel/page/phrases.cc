@@ -18,104 +18,104 @@ struct Phrase {
 constexpr Phrase kVerdicts[] = {
     {"chosen", "would take over"},
     {"down", "is down"},
-    {"disconnected", "this sentinel has no connection to it"},
-    {"stale-ping", "has not answered lately"},
-    {"stale-info", "has not told of itself lately"},
-    {"priority-zero", "is never to be promoted (replica-priority 0)"},
-    {"link-down-too-long", "lost the primary long ago: its data is old"},
+    {"disconnected", "is not connected to this sentinel"},
+    {"stale-ping", "has not replied to PING recently"},
+    {"stale-info", "has not replied to INFO recently"},
+    {"priority-zero", "is never promoted (replica-priority 0)"},
+    {"link-down-too-long", "has been disconnected from the primary for too long"},
     {"loading", "is still loading its data"},
-    {"refused", "has refused to be the primary"},
-    {"disk-fails", "its disk fails"},
+    {"refused", "refused to be promoted"},
+    {"disk-fails", "has disk errors"},
     {"foreign-lineage", "has the data of another group"},
     {"older-lineage", "has data from before the last failover"},
-    {"unknown-lineage", "was restarted, and cannot prove whose data it has"},
+    {"unknown-lineage", "was restarted, and the origin of its data is unknown"},
     {"no-data", "has no data yet"},
-    {"promoted-by-hand", "could, but another has been made the primary by hand"},
-    {"lacks-data", "lacks data that another node has"},
-    {"lower-priority", "could, but another is preferred (replica-priority)"},
-    {"lower-offset", "could, but has received less of the data"},
-    {"higher-runid", "could just as well"},
-    {"no-voter", "does not count in strict mode: it keeps up for a second first"},
+    {"promoted-by-hand", "is eligible, but another replica was promoted manually"},
+    {"lacks-data", "is missing data that another node has"},
+    {"lower-priority", "is eligible, but another replica is preferred (replica-priority)"},
+    {"lower-offset", "is eligible, but is further behind"},
+    {"higher-runid", "is equally eligible"},
+    {"no-voter", "is not a voter yet: it must stay in sync for a second first"},
 };
 
 constexpr Phrase kInstanceEvents[] = {
-    {"+monitor", "is watched from now on"},
+    {"+monitor", "is now monitored"},
     {"+sdown", "seems down to this sentinel"},
-    {"-sdown", "answers again"},
-    {"+odown", "is down: enough sentinels agree"},
-    {"-odown", "is not agreed to be down any more"},
+    {"-sdown", "responds again"},
+    {"+odown", "is down according to a quorum of sentinels"},
+    {"-odown", "is no longer down according to a quorum"},
     {"+selected-slave", "is chosen as the new primary"},
-    {"+failover-state-send-failover", "is to take over from the primary, which waits for it"},
-    {"+failover-state-wait-promotion", "is told to be the primary"},
+    {"+failover-state-send-failover", "is catching up for a handover"},
+    {"+failover-state-wait-promotion", "is being promoted"},
     {"+promoted-slave", "is the new primary"},
-    {"+switch-master", "is where clients are sent from now on"},
-    {"+slave-reconf-sent", "is told to follow the new primary"},
-    {"+slave-reconf-inprog", "moves to the new primary"},
-    {"+slave-reconf-done", "follows the new primary"},
-    {"+config-update-from", "tells of a new primary"},
+    {"+switch-master", "is now announced to clients as the primary"},
+    {"+slave-reconf-sent", "was told to replicate the new primary"},
+    {"+slave-reconf-inprog", "is syncing with the new primary"},
+    {"+slave-reconf-done", "now replicates the new primary"},
+    {"+config-update-from", "announced a new primary"},
     {"+slave", "is a new replica"},
-    {"-slave", "is a replica no more"},
+    {"-slave", "is no longer a replica"},
     {"+sentinel", "is a new sentinel"},
-    {"-sentinel", "is a sentinel no more"},
-    {"+convert-to-slave", "came back as a primary and is made a replica"},
-    {"+fix-slave-config", "follows the wrong primary, which is mended"},
-    {"-role-change", "reports to be something else than it should"},
-    {"+role-change", "reports to be what it should"},
+    {"-sentinel", "is no longer a sentinel of this group"},
+    {"+convert-to-slave", "came back as a primary and is being demoted"},
+    {"+fix-slave-config", "replicates the wrong primary and is being reconfigured"},
+    {"-role-change", "reports an unexpected role"},
+    {"+role-change", "reports the expected role"},
     {"+reboot", "was restarted"},
     {"+reboot-empty", "came back without its data"},
-    {"+leaving", "was told to stop, and hands over"},
+    {"+leaving", "is shutting down and handing over"},
     {"+address-reused", "is gone, and a node of another group has its address"},
-    {"+data-wait", "is down and has newer data than the replicas that are up: it is waited for"},
+    {"+data-wait", "is down and has newer data than the reachable replicas, so the failover waits for it"},
     {"-data-wait", "is back with the newest data"},
-    {"+late-guard", "would refuse writes too late when cut off"},
-    {"+strict-record", "has other copies of its data, or sentinels, that count"},
+    {"+late-guard", "would refuse writes too late in a partition"},
+    {"+strict-record", "has a new set of voters or member sentinels"},
     {"-strict-record", "has left strict mode"},
-    {"+strict-wait", "cannot be failed over, or begin strict mode, for want of others"},
+    {"+strict-wait", "cannot fail over or start strict mode: too few members are reachable"},
 };
 
 constexpr Phrase kOtherEvents[] = {
-    {"+new-epoch", "a new round of votes"},
-    {"+try-failover", "this sentinel stands for election"},
-    {"+vote-for-leader", "this sentinel has given its vote"},
+    {"+new-epoch", "a new election epoch began"},
+    {"+try-failover", "this sentinel started an election"},
+    {"+vote-for-leader", "this sentinel voted"},
     {"+elected-leader", "this sentinel is elected and leads the failover"},
-    {"+failover-state-select-slave", "this sentinel chooses a replica"},
-    {"+failover-state-reconf-slaves", "the other replicas are to follow"},
+    {"+failover-state-select-slave", "this sentinel is choosing a replica"},
+    {"+failover-state-reconf-slaves", "the other replicas are being reconfigured"},
     {"+failover-end", "the failover is over"},
-    {"+failover-end-for-timeout", "the failover is over, but not all replicas have moved"},
+    {"+failover-end-for-timeout", "the failover is over, but not all replicas were reconfigured"},
     {"-failover-abort-not-elected", "no majority of votes"},
     {"-failover-abort-no-good-slave", "no replica can take over"},
     {"-failover-abort-slave-timeout", "the chosen replica did not become a primary"},
     {"-failover-abort-coordinated", "the primary did not hand over"},
-    {"+tilt", "the clock or this process stood still: no failovers for a while"},
-    {"-tilt", "this sentinel takes part again"},
-    {"+duplicate-myid", "another sentinel has this one's id"},
+    {"+tilt", "this sentinel stalled or its clock jumped: it starts no failovers for now"},
+    {"-tilt", "this sentinel left TILT mode"},
+    {"+duplicate-myid", "another sentinel has this sentinel's ID"},
 };
 
 constexpr Phrase kPhases[] = {
     {"wait_start", "asking the other sentinels for their votes"},
     {"select_slave", "choosing a replica"},
-    {"send_failover", "the primary hands over"},
+    {"send_failover", "the primary is handing over"},
     {"send_slaveof_noone", "promoting the chosen replica"},
-    {"wait_promotion", "waiting for the replica to be a primary"},
-    {"reconf_slaves", "moving the other replicas"},
+    {"wait_promotion", "waiting for the replica to become a primary"},
+    {"reconf_slaves", "reconfiguring the other replicas"},
 };
 
 constexpr Phrase kResults[] = {
     {"success", ""},
-    {"timeout", "not all replicas have moved in time"},
+    {"timeout", "not all replicas were reconfigured in time"},
     {"not_elected", "no majority of votes"},
     {"no_good_replica", "no replica could take over"},
     {"replica_timeout", "the chosen replica did not become a primary"},
     {"not_coordinated", "the primary did not hand over"},
-    {"superseded", "replaced by another sentinel's"},
+    {"superseded", "superseded by another sentinel's failover"},
 };
 
 constexpr Phrase kTriggers[] = {
     {"crash", "the primary was down"},
     {"emptied", "the primary came back without its data"},
-    {"forced", "ordered"},
+    {"forced", "manual"},
     {"coordinated", "planned"},
-    {"strict", "strict mode began, or an election was finished"},
+    {"strict", "strict mode started, or an interrupted election was completed"},
     {"unknown", "led by another sentinel"},
 };
 
@@ -139,26 +139,29 @@ std::string_view trigger_phrase(std::string_view trigger) { return find(kTrigger
 std::string strict_phrase(const StrictView& strict) {
   std::string text;
   if (strict.state == "on") {
-    text = fmt::format("Every answered write is on {} machines.", strict.copies_of_write);
+    text = fmt::format("Every acknowledged write is on {} nodes.", strict.copies_of_write);
   } else if (strict.state == "alone") {
-    text = "Every answered write is on the disk of one machine. Start a second one: the next crash stops the service.";
+    text =
+        "Acknowledged writes are on the disk of only one node. Start a second node, or the next crash"
+        " will cause an outage.";
   } else if (strict.state == "waiting") {
-    text = "Writes are refused, because nobody could confirm them: the primary's INFO says what is missing.";
+    text = "Writes are refused because too few voters can confirm them. See INFO on the primary for the reason.";
   } else if (strict.state == "fenced") {
-    text = "Writes wait for a failover to end.";
+    text = "Writes are waiting for a failover to complete.";
   } else if (strict.state == "starting") {
-    text = strict.voters == 0 ? "Strict mode has not begun." : "The primary has restarted without its data.";
+    text = strict.voters == 0 ? "Strict mode has not started yet." : "The primary has restarted without its data.";
   } else {
-    text = "Nothing that was answered is given up.";
+    text = "No acknowledged write will be discarded.";
   }
   if (!strict.missing.empty()) text += fmt::format(" Missing: {}.", strict.missing);
   return text;
 }
 
 std::string lack_phrase(const AwaitedFacts& awaited) {
-  return fmt::format("{} lacks {}, written within {}; it has {}, {} had {}", page::address_text(awaited.next),
-                     awaited.bytes ? page::size_words(*awaited.bytes) : "data", page::span_words(awaited.time),
-                     page::count_words(awaited.keys, "key"), page::address_text(awaited.holder), awaited.newest_keys);
+  return fmt::format("{} is missing {}, written within {}; it has {}, while {} had {}",
+                     page::address_text(awaited.next), awaited.bytes ? page::size_words(*awaited.bytes) : "data",
+                     page::span_words(awaited.time), page::count_words(awaited.keys, "key"),
+                     page::address_text(awaited.holder), awaited.newest_keys);
 }
 
 }  // namespace holdfast::sentinel

@@ -59,14 +59,14 @@ std::string state_of(const InstanceFacts& instance) {
   const metrics::NodeCondition* node = instance.condition.get();
   if (!is_well(instance) && !instance.refusal.empty()) return "no access";
   if (!instance.up) return "down";
-  if (!instance.answers) return "does not answer";
+  if (!instance.answers) return "not responding";
   if (!instance.connected) return "not connected";
   if (instance.kind == InstanceFacts::Kind::sentinel) return "sentinel";
   if (node != nullptr && node->loading) return "loading its data";
   if (instance.kind == InstanceFacts::Kind::primary) return "primary";
   if (node == nullptr) return "replica";
-  if (node->syncing) return "copying all data";
-  if (!node->link_up) return "not linked";
+  if (node->syncing) return "full sync";
+  if (!node->link_up) return "link down";
   return "replica, " + page::lag_words(instance.lag_bytes.value_or(0));
 }
 
@@ -161,7 +161,7 @@ Html missing_lines(const MonitoredPrimaryFacts& group) {
     const auto sees = [&](const Box& sentinel) { return reaches(sentinel.instance, *node.instance); };
     const std::string address = page::address_text(node.instance->address);
     if (std::ranges::all_of(layout.sentinels, [&](const Box& each) { return sees(each) == false; })) {
-      list.add("<li>No sentinel reaches {}.</li>", address);
+      list.add("<li>No sentinel can reach {}.</li>", address);
       continue;
     }
     const bool reached = std::ranges::any_of(layout.sentinels, [&](const Box& each) { return sees(each) == true; });
@@ -170,18 +170,18 @@ Html missing_lines(const MonitoredPrimaryFacts& group) {
       continue;
     }
     for (const Box& sentinel : layout.sentinels) {
-      if (sees(sentinel) == false) list.add("<li>{} does not reach {}.</li>", name_of(sentinel), address);
+      if (sees(sentinel) == false) list.add("<li>{} cannot reach {}.</li>", name_of(sentinel), address);
     }
     if (node.instance->kind == InstanceFacts::Kind::replica && is_well(*node.instance) &&
         is_well(*layout.nodes.front().instance) && !follows(*node.instance, *layout.nodes.front().instance)) {
-      list.add("<li>{} has no link to its primary.</li>", address);
+      list.add("<li>{} is not connected to its primary.</li>", address);
     }
   }
   for (const Box& sentinel : layout.sentinels) {
     if (sentinel.instance == nullptr) continue;
     const bool silent = !is_well(*sentinel.instance) && sentinel.instance->refusal.empty();
-    if (silent) list.add("<li>{} does not answer this sentinel.</li>", name_of(sentinel));
-    if (sentinel.instance->sees_this == false) list.add("<li>{} does not reach this one.</li>", name_of(sentinel));
+    if (silent) list.add("<li>{} does not respond to this sentinel.</li>", name_of(sentinel));
+    if (sentinel.instance->sees_this == false) list.add("<li>{} cannot reach this sentinel.</li>", name_of(sentinel));
   }
   return list;
 }

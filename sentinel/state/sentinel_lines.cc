@@ -270,13 +270,13 @@ Problem read_monitor(PersistentState& state, const LineWords& words) {
 // say its own, such as `redis-cli --replica`) or no number, or the id is none. Or redis-sentinel wrote a password of "".
 std::optional<std::string> why_unusable(const std::string& option, const LineWords& words) {
   const bool is_login = option == "auth-pass" || option == "auth-user";
-  if (is_login && words.size() == 2) return "ignored: there is no value";
+  if (is_login && words.size() == 2) return "ignored: the value is missing";
   const bool is_sentinel = option == "known-sentinel";
   if (!is_sentinel && option != "known-replica" && option != "known-slave") return std::nullopt;
-  if (parse_number(words[3]).value_or(0) == 0) return "ignored: there is no such port";
+  if (parse_number(words[3]).value_or(0) == 0) return "ignored: the port is invalid";
   if (!is_sentinel || words.size() < 5) return std::nullopt;
   const auto id = parse_sentinel_id(words[4]);
-  return id && !id->is_zero() ? Problem() : "ignored: there is no such id";
+  return id && !id->is_zero() ? Problem() : "ignored: the ID is invalid";
 }
 
 // The name of a primary's line, and its number of words, must be right even if it is left out.

@@ -231,9 +231,9 @@ Result<std::string> ConfigFileStore::text_with(const PersistentState& state) {
   std::string text = config::rewrite_text(*original, key_of, wanted);
   // A file that does not read back as it was meant would lose votes at the next start.
   const auto again = read_sentinel_lines(sentinel_lines_of(text).words);
-  if (!again) return fail("the new text would not read back: {}", again.error().front().text);
+  if (!again) return fail("the rewritten config file would not parse: {}", again.error().front().text);
   if (words_of(write_sentinel_lines(*again)) != words_of(lines)) {
-    return fail("the new text would not read back to the same state");
+    return fail("the rewritten config file would not reproduce the current state");
   }
   return text;
 }

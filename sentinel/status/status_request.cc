@@ -11,16 +11,16 @@ namespace holdfast::sentinel {
 
 const std::string_view kStatusUsage =
     "Usage: holdfast-sentinel --status [host:port] [options]\n\n"
-    "Asks a running sentinel (127.0.0.1:26379) what it sees of its groups: whether clients can write, who is the\n"
-    "primary, how far replicas are behind, who would take over, and the last failovers.\n\n"
-    "  --group NAME      one group, if the sentinel watches several\n"
-    "  --history         only the last failovers, with all that is known of them\n"
-    "  --watch           again and again, until Ctrl-C\n"
-    "  --json            as JSON, the same as /api/v1 over HTTP\n"
-    "  --pass PASSWORD   the sentinel's password (or -a; better in REDISCLI_AUTH, where ps does not show it)\n"
+    "Asks a running sentinel (127.0.0.1:26379) for the state of its groups: whether clients can write, the\n"
+    "primary, the replicas' lag, which replica would take over, and the last failovers.\n\n"
+    "  --group NAME      show only this group\n"
+    "  --history         show only the last failovers, in full detail\n"
+    "  --watch           refresh until Ctrl-C is pressed\n"
+    "  --json            print JSON, the same as /api/v1 over HTTP\n"
+    "  --pass PASSWORD   the sentinel's password (also -a; prefer REDISCLI_AUTH, which ps does not show)\n"
     "  --user NAME       an ACL user\n"
-    "  --tls             encrypted, with --cacert FILE --cert FILE --key FILE\n\n"
-    "Exit status: 0 if clients can write to all groups shown, 1 if not, 2 if the sentinel could not be asked.\n";
+    "  --tls             use TLS, with --cacert FILE --cert FILE --key FILE\n\n"
+    "Exit status: 0 if clients can write to all groups shown, 1 if not, 2 if the sentinel could not be queried.\n";
 
 namespace {
 
@@ -73,7 +73,7 @@ Result<StatusRequest> parse_status_request(std::span<const std::string> words, s
       continue;
     }
     const bool is_address = !word.starts_with('-') && !has_address;
-    if (word != "-p" && !is_address) return fail("--status does not know '{}'", printable(word));
+    if (word != "-p" && !is_address) return fail("--status has no option '{}'", printable(word));
     has_address = has_address || is_address;
     const Result<> set = is_address ? set_address(request.sentinel, word) : set_port(request.sentinel, words[++i]);
     if (!set) return std::unexpected(set.error());

@@ -78,21 +78,21 @@ Table::Cell node_state(const Json& node) {
   const bool serves = node.at("up").get<bool>() && node.at("connected").get<bool>();
   if (!serves && !refusal_of(node).empty()) return {"no access", Tone::bad};
   if (!node.at("up").get<bool>()) return {"down", Tone::bad};
-  if (find(node, "answers") == false) return {"no answer", Tone::bad};
+  if (find(node, "answers") == false) return {"no reply", Tone::bad};
   if (!node.at("connected").get<bool>()) return {"no connection", Tone::warning};
   const Json& condition = find(node, "condition");
   if (find(condition, "loading") == true)
     return {"loading" + percent_of(find(condition, "loading_progress")), Tone::warning};
   const Json& link = find(node, "link");
-  if (find(link, "syncing") == true) return {"copies the data", Tone::warning};
-  if (find(link, "up") == false) return {"lost the primary", Tone::warning};
+  if (find(link, "syncing") == true) return {"full sync", Tone::warning};
+  if (find(link, "up") == false) return {"link down", Tone::warning};
   return {"up", Tone::good};
 }
 
 Table::Cell disk_state(const Json& node) {
   const Json& disk = find(find(node, "condition"), "disk");
   if (!disk.is_object() || !node.at("up").get<bool>()) return {};
-  if (disk.at("log_ok") == false) return {"log fails", Tone::bad};
+  if (disk.at("log_ok") == false) return {"AOF error", Tone::bad};
   if (disk.at("last_save_ok") == false) return {"save failed", Tone::bad};
   if (disk.at("saving") == true) return {"saving" + percent_of(find(disk, "save_progress"))};
   return {"ok"};
@@ -185,10 +185,10 @@ std::string awaited_text(const Json& group, const StatusView& view) {
   const Json& until = wait.at("until_unix_ms");
   const Millis waited(view.now_unix_ms - wait.at("since_unix_ms").get<int64_t>());
   return fmt::format(
-      "Waiting for {}, which has newer data, for {}.\n  {}.\n  It takes over {}.\n",
+      "Waiting for {}, which has newer data, for {}.\n  {}.\n  It will be promoted {}.\n",
       printable(page::address_text(awaited.holder)), page::span_words(waited), printable(lack_phrase(awaited)),
       until.is_number()
-          ? fmt::format("in {}, or at once by {}",
+          ? fmt::format("in {}, or immediately by {}",
                         page::span_words(Millis(std::max<int64_t>(0, until.get<int64_t>() - view.now_unix_ms))), order)
           : "only by " + order);
 }
@@ -208,13 +208,13 @@ std::string successor_text(const Json& group, const StatusView& view) {
   const Json& successor = group.at("would_promote");
   const bool agreed = group.at("quorum").at("reachable").get<bool>();
   const std::string awaited = awaited_text(group, view);
-  std::string text = awaited.empty() ? "If the primary died now, " : awaited;
+  std::string text = awaited.empty() ? "If the primary failed now, " : awaited;
   if (!awaited.empty()) {
     // says it all
   } else if (!agreed) {
-    text += "nobody would take over: too few sentinels are up.\n";
+    text += "no replica would take over: too few sentinels are up.\n";
   } else if (successor.is_null()) {
-    text += "nobody could take over.\n";
+    text += "no replica could take over.\n";
   } else {
     text += address_of(successor) + " would take over.\n";
   }
@@ -239,7 +239,7 @@ std::string failover_text(const Json& json, const StatusView& view, bool with_gr
   for (const Stretch& stretch : stretches_of(*record)) {
     phrases.push_back(fmt::format("{} {}", stretch.says, page::span_words(stretch.time)));
   }
-  if (goes_on) phrases.emplace_back("goes on");
+  if (goes_on) phrases.emplace_back("in progress");
   if (const auto result = result_phrase(record->result); !result.empty()) phrases.push_back(printable(result));
   return text + '\n' + paragraph(phrases, 4, view.width);
 }
@@ -282,9 +282,9 @@ bool all_writable(const Json& topology) {
 
 std::string doubts_text(const Json& topology) {
   if (find(topology, "ready") == false)
-    return "This sentinel has just started, or is ending: it may not know the latest.\n\n";
+    return "This sentinel is starting or shutting down, so its view may be out of date.\n\n";
   if (find(topology, "tilt") == true)
-    return "This sentinel stood still, or its clock jumped: it judges nobody for a while.\n\n";
+    return "This sentinel is in TILT mode after a stall or a clock jump, and starts no failovers for now.\n\n";
   return "";
 }
 
@@ -296,7 +296,7 @@ std::string overview_text(const Json& topology, const StatusView& view) {
     const State state = state_of(group);
     ++counts.try_emplace(state.rank, state, 0).first->second.second;
   }
-  if (groups.empty()) return "This sentinel watches nothing yet (SENTINEL MONITOR).\n";
+  if (groups.empty()) return "This sentinel monitors no groups yet. Add one with SENTINEL MONITOR.\n";
   std::ranges::stable_sort(groups, {}, [](const Json* group) { return state_of(*group).rank; });
   std::string text = page::count_words(groups.size(), "group") + ": ";
   for (const auto& [rank, count] : counts) {

@@ -245,7 +245,7 @@ def test_an_acl_file_may_be_of_a_later_version_and_its_unset_passwords_are_repor
     path.write_text("user default on nopass ~* &* +@all\nuser till on >${TILL_PASSWORD} ~shop:* +@read -@search +ft.search\n")
     node = space.node("node", f"aclfile {path}\n")
     assert "line 2 of" in node.log() and "placeholder" in node.log()
-    assert "only later versions have these commands: +ft.search -@search" in node.log()
+    assert "only later Redis versions have the commands: +ft.search -@search" in node.log()
     with node.client() as client:
         assert client.execute_command("ACL", "DRYRUN", "till", "GET", "shop:1") == "OK"
         client.acl_save()

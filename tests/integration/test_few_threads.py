@@ -52,7 +52,7 @@ def test_a_node_starts_with_its_data(space, conf, threads):
 def test_http_is_answered_once_there_is_a_thread(space):
     port = free_port()
     server = start(space, f'save ""\nhttp-port {port}\nhttp-bind 127.0.0.1\n', threads=1)
-    server.wait_log(f"http-port {port} is not answered for now: no thread can be started .ulimit -u is 1.")
+    server.wait_log(f"http-port {port} is temporarily unavailable: cannot start a thread .ulimit -u is 1.")
     subprocess.run(["prlimit", f"--pid={server.pid}", "--nproc=1000:"], user=USER, group=USER, extra_groups=[],
                    check=True)
 

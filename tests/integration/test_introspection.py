@@ -335,7 +335,7 @@ def test_the_latency_monitor_tells_of_slow_commands(space):
     with node.client() as client:
         assert "Latency monitoring is off" in client.execute_command("LATENCY DOCTOR")
         client.config_set("latency-monitor-threshold", 100)  # a busy machine is to make nothing else as slow
-        assert "Nothing took as long" in client.execute_command("LATENCY DOCTOR")
+        assert "No event has reached" in client.execute_command("LATENCY DOCTOR")
         client.execute_command("DEBUG SLEEP", 0.1)
         (event,) = client.execute_command("LATENCY LATEST")
         assert event[0] == "command" and event[2] >= 100 and event[3] == event[2]

@@ -123,7 +123,7 @@ def test_clients_read_while_a_dump_is_kept_and_the_link_lasts(space):
         mine.set("mine", "1")
         mine.config_set("rdb-key-save-delay", 20_000)  # 4 s: twice the timeout
         mine.replicaof("127.0.0.1", new.port)
-        poll(lambda: "Keeping the old data set started" in old.log(), 10, "the dump is written")
+        poll(lambda: "Keeping the old dataset started" in old.log(), 10, "the dump is written")
         reads = 0
         while not kept(old) or kept(old)[0].startswith("temp-"):
             assert mine.get("mine") == "1"

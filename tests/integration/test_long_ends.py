@@ -107,8 +107,8 @@ def test_a_node_that_cannot_save_tries_again_for_systemd(space, systemd):
         client.set("key", "value")
         (server.folder / "dump.rdb").mkdir()
         server.signal(signal.SIGTERM)
-        systemd.said_until("STATUS=Cannot save, so it does not end")
-        server.wait_log("systemd waits for the end: trying again in 5 s")
+        systemd.said_until("STATUS=Cannot shut down because saving failed")
+        server.wait_log("systemd is waiting for the shutdown: trying again in 5 s")
         client.set("key", "later")
         (server.folder / "dump.rdb").rmdir()
     assert server.wait_exit(20) == 0

@@ -64,7 +64,7 @@ def test_a_group_before_during_and_after_a_failover(space):
 
     def told_by_its_leader():
         texts = [status(space, sentinel.port, "--history")[1] for sentinel in group.sentinels]
-        return any(re.search(r"the primary was down, silence .*, election .*, promotion ", text, re.S) for text in texts)
+        return any(re.search(r"the primary was down, detection .*, election .*, promotion ", text, re.S) for text in texts)
 
     poll(told_by_its_leader, 20, "the leader's failover has ended, with the replicas moved, and is in its history")
     assert json.loads(status(space, port, "--json")[1])["masters"][0]["service"]["state"] == "writable"
@@ -83,7 +83,7 @@ def test_it_says_why_nodes_refuse_the_sentinel(space, nodes):
         "wrong": (node, "sentinel auth-pass wrong nonsense\n", "wrong user or password"),
         "none": (node, "", "it wants a password"),
         "limited": (node, "sentinel auth-user limited watcher\nsentinel auth-pass limited eye\n", "NOPERM .* 'ping' .*"),
-        "plain": (encrypted, "", ".* (want|speak) TLS.*|Protocol error.*"),
+        "plain": (encrypted, "", ".* (require|speak) TLS.*|Protocol error.*"),
         "deaf": (node, "sentinel auth-user deaf deaf\nsentinel auth-pass deaf eye\n", "NOPERM .* channel.*"),
     }
     conf = "".join(f"sentinel monitor {name} 127.0.0.1 {server.port} 1\nsentinel down-after-milliseconds {name} 500\n{more}"
@@ -103,9 +103,9 @@ def test_it_says_why_nodes_refuse_the_sentinel(space, nodes):
     for name, (_, _, words) in groups.items():
         poll(lambda: says(ours, name, words), 10, f"the cause of {name}")
     poll(lambda: says(theirs, "strange", "TLS: .*certificate.*"), 10, "the cause of a refused certificate")
-    poll(lambda: says(theirs, "open", "TLS: .*|no answer to the TLS handshake.*"), 10, "the cause of a plain port")
+    poll(lambda: says(theirs, "open", "TLS: .*|no response to the TLS handshake.*"), 10, "the cause of a plain port")
     if nodes == REDIS:
-        theirs.wait_log("no answer to the TLS handshake: its port may be a plain one")
+        theirs.wait_log("no response to the TLS handshake: the port may not use TLS")
     assert ours.cli("SENTINEL", "SET", "wrong", "auth-pass", "right").strip() == "OK"
     poll(lambda: "No access" not in status(space, ours.port, "--group", "wrong")[1], 10, "the right password is enough")
 
@@ -127,16 +127,16 @@ def test_what_else_may_be_asked_by_mistake(space):
     locked.wait_ready()
     nobody = free_port()
     for options, reason in {
-        (nobody,): f"Nothing listens at 127.0.0.1:{nobody}: is the sentinel running, and is this its port?",
-        (node.port,): f"127.0.0.1:{node.port} is not a sentinel of Holdfast",
+        (nobody,): f"Nothing is listening on 127.0.0.1:{nobody}: is the sentinel running, and is this its port?",
+        (node.port,): f"127.0.0.1:{node.port} is not a Holdfast sentinel",
         (locked.http_port,): f"127.0.0.1:{locked.http_port} does not speak Redis's protocol: is it another port, such as http-port?",
-        (locked.port,): f"127.0.0.1:{locked.port} wants a password: set REDISCLI_AUTH, or use --pass (and --user)",
+        (locked.port,): f"127.0.0.1:{locked.port} requires a password: set REDISCLI_AUTH, or use --pass (and --user)",
         (locked.port, "--pass", "wrong"): f"127.0.0.1:{locked.port} does not accept this user and password",
-        (locked.port, "--pass", "sesame", "--group", "x"): f"127.0.0.1:{locked.port} watches no group of this name",
-        ("--wach",): "--status does not know '--wach' (--status --help)",
+        (locked.port, "--pass", "sesame", "--group", "x"): f"127.0.0.1:{locked.port} monitors no group with this name",
+        ("--wach",): "--status has no option '--wach' (--status --help)",
     }.items():
         assert status(space, *options) == (2, reason + "\n")
-    nothing = (0, "This sentinel watches nothing yet (SENTINEL MONITOR).\n")
+    nothing = (0, "This sentinel monitors no groups yet. Add one with SENTINEL MONITOR.\n")
     assert status(space, locked.port, REDISCLI_AUTH="sesame") == nothing
     with locked.client() as client:
         client.execute_command("ACL", "SETUSER", "viewer", "on", ">eye", "+sentinel|api")

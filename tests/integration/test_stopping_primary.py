@@ -53,9 +53,9 @@ def test_systemd_and_the_logs_tell_of_it(space, monkeypatch):
             monkeypatch.setenv(name, value)
         group = Group(space, down_after_ms=PATIENT, node_conf='save ""\nrepl-diskless-sync-delay 0\nsupervised systemd\n')
         group.primary.signal(signal.SIGTERM)
-        systemd.said_until("STATUS=Handing over to a replica before the end")
+        systemd.said_until("STATUS=Handing over to a replica before shutdown")
         assert group.primary.wait_exit(10) == 0
-    assert "Before the end: a replica has taken over" in group.primary.log()
+    assert "Handover before shutdown: a replica has taken over" in group.primary.log()
     time_limit("no sentinel has confirmed it" not in group.primary.log(), "the confirmation took more than two seconds")
     assert any("+leaving master" in sentinel.log() for sentinel in group.sentinels)
 
@@ -70,7 +70,7 @@ def test_now_or_the_option_ends_it_as_the_primary(space):
     group.wait_settled()
     back.cli("SHUTDOWN", "NOW")
     assert back.wait_exit(5) == 0
-    assert "take over" not in back.log()
+    assert "to promote a replica" not in back.log() and "Handover before shutdown" not in back.log()
 
 
 @pytest.mark.parametrize("why", ["redis-sentinel", "no majority", "no replica answers"])

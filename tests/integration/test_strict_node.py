@@ -131,7 +131,7 @@ def test_is_refused_in_a_cluster_and_warns_of_eviction(space):
     node = space.node("node", CONF + "maxmemory 1gb\n")
     assert "evicted" not in node.log()
     ask(node, "CONFIG", "SET", "maxmemory-policy", "allkeys-lru")
-    node.wait_log("does not keep keys from being evicted")
+    node.wait_log("does not prevent eviction")
 
 
 def reader_of(space, upstream, name="reader", conf="replica-priority 0\n"):

@@ -89,10 +89,10 @@ def test_the_log_says_why_a_client_is_refused(space, files, tmp_path):
 
     read(open_tls(node.port, files))
     refused("certificate has expired", lambda: read(open_tls(node.port, files, "late")))
-    refused("showed no certificate", lambda: read(open_tls(node.port, files, None)))
+    refused("presented no certificate", lambda: read(open_tls(node.port, files, None)))
     refused("no TLS version in common", lambda: open_tls(node.port, files, version=ssl.TLSVersion.TLSv1_2))
     refused("does not speak TLS", lambda: redis.Redis("127.0.0.1", node.port).ping())
-    refused("does not trust the authority", lambda: open_tls(node.port, stranger))
+    refused("does not trust the CA", lambda: open_tls(node.port, stranger))
 
 
 @pytest.mark.parametrize("role", ["node", "sentinel"])
@@ -101,7 +101,7 @@ def test_both_sides_are_told_of_tls_at_a_plain_port(space, files, role):
     server = getattr(space, role)(role, "protected-mode no\n")
     with pytest.raises(ssl.SSLError, match="wrong version number"):
         open_tls(server.port, files)
-    server.wait_log(r"127\.0\.0\.1:\d+ speaks TLS at a port without it: see tls-port")
+    server.wait_log(r"127\.0\.0\.1:\d+ attempted a TLS handshake on a plaintext port")
     assert server.client().ping()
 
 
@@ -113,7 +113,7 @@ def test_a_certificate_that_expires_is_reported_while_the_server_runs(space, tmp
     files.sign_for("server", now - datetime.timedelta(days=1), now + datetime.timedelta(seconds=6 * SLOW))
     server = getattr(space, role)(role, f"tls-port {free_port()}\n{files.conf()}")
     server.wait_log(r"WARNING: The certificate \S+server.crt expires in 0 days")
-    server.wait_log(r"WARNING: The certificate \S+server.crt has expired: others refuse it", 15)
+    server.wait_log(r"WARNING: The certificate \S+server.crt has expired: peers will reject it", 15)
     assert server.log().count("has expired") == 1
     check = space.run("check", [space.binary(role), server.argv[1], "--check-config"])
     assert check.wait_exit() == 0
@@ -170,7 +170,7 @@ def test_a_start_names_the_line_at_fault(space, files, role):
     for lines, at_fault, reason in [
         (f"tls-key-file {other}", 5, "does not belong to the certificate"),
         ("tls-cert-file /nonexistent.crt", 5, "/nonexistent.crt: No such file or directory"),
-        ("tls-protocols SSLv3", 5, "'SSLv3' is no TLS version"),
+        ("tls-protocols SSLv3", 5, "'SSLv3' is not a TLS version"),
     ]:
         conf = space.folder / f"{role}.conf"
         conf.write_text(f"{files.conf()}{lines}\ntls-port {free_port()}\nport {free_port()}\n")
@@ -284,7 +284,7 @@ def test_replaced_files_are_used_without_a_restart(space, tmp_path, role):
     with server.client(single_connection_client=True) as client:
         certificate, key = files.sign("new")
         certificate.replace(tmp_path / "server.crt")
-        server.wait_log("cannot be used, so the former ones stay in use: The key .* does not belong", 15)
+        server.wait_log("cannot be used, so the previous ones stay in use: The key .* does not belong", 15)
         assert serial() == before
         key.replace(tmp_path / "server.key")
         poll(lambda: serial() != before, 15, "the new certificate is shown")

@@ -150,7 +150,7 @@ def test_recovery_after_a_crash(space):
 def test_a_replica(space):
     primary = space.node("primary", PLAIN)
     node = space.node("node", PLAIN + f"replicaof 127.0.0.1 {primary.port}\n", http=True)
-    expect(node, Reports(503, 200, set(), "in step"), "-READONLY")
+    expect(node, Reports(503, 200, set(), "in sync"), "-READONLY")
 
 
 def test_an_isolated_primary(space):

@@ -228,10 +228,10 @@ def test_keys_of_modules_are_refused_or_left_out(space, peer):  # noqa: F811
     shutil.copy(source.folder / "dump.rdb", space.subfolder("node") / "dump.rdb")
     refusing = space.node("node", PLAIN, kind=HOLDFAST, wait=False)
     assert refusing.wait_exit() == 1
-    assert "which this server does not have" in refusing.log()
+    assert "which this server does not support" in refusing.log()
     node = space.node("node", PLAIN + "load-foreign-values skip\n", kind=HOLDFAST)
     assert node.info("persistence")["rdb_last_load_keys_left_out"] == 2
-    assert node.log().count("Left out 2 keys") == 1
+    assert node.log().count("Skipped 2 keys") == 1
     with node.client() as client:
         assert client.keys() == ["key"]
         client.save()

@@ -375,8 +375,8 @@ std::vector<int> sort_keys(std::span<const std::string_view> args) {
 std::vector<int> sort_ro_keys(std::span<const std::string_view>) { return {1}; }
 
 constexpr std::string_view kPatternNotes =
-    "Keys that BY and GET make from the elements: unknown before the command runs";
-constexpr std::string_view kStoreNotes = "The key behind STORE, which may stand anywhere among the options";
+    "BY and GET derive key names from the elements, so they are unknown before the command runs";
+constexpr std::string_view kStoreNotes = "The key after STORE, which may appear anywhere among the options";
 
 constexpr CommandRow kSortRows[] = {
     {{.name = "sort",

@@ -71,7 +71,7 @@ void script_kill(Call& call) { end_program(call, ProgramKind::script); }
 void script_debug(Call& call) {
   if (iequals(call.args[2], "NO")) return call.reply.ok();
   const bool known = iequals(call.args[2], "YES") || iequals(call.args[2], "SYNC");
-  call.reply.error(known ? "ERR There is no debugger of scripts" : "ERR Use SCRIPT DEBUG YES/SYNC/NO");
+  call.reply.error(known ? "ERR The script debugger is not supported" : "ERR Use SCRIPT DEBUG YES/SYNC/NO");
 }
 
 using namespace command;  // the flags

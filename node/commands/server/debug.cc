@@ -82,7 +82,7 @@ void debug_mallctl(Call& call) {
   std::optional<int64_t> value;
   if (call.argc() == 4 && !(value = read_integer(call, call.args[3]))) return;
   const auto found = call.node.process().allocator_control(std::string(call.args[2]), value);
-  if (!found) return call.reply.error(fmt::format("ERR the allocator has no number named '{}'", call.args[2]));
+  if (!found) return call.reply.error(fmt::format("ERR the allocator has no numeric setting named '{}'", call.args[2]));
   call.reply.integer(*found);
 }
 
@@ -91,7 +91,7 @@ void debug_mallctl(Call& call) {
 void debug_mallctl_str(Call& call) {
   if (!iequals(call.args[3], "void")) return call.reply.error("ERR syntax error");
   if (!call.node.process().allocator_act(std::string(call.args[2]))) {
-    return call.reply.error(fmt::format("ERR the allocator can do nothing named '{}'", call.args[2]));
+    return call.reply.error(fmt::format("ERR the allocator has no operation named '{}'", call.args[2]));
   }
   call.reply.ok();
 }

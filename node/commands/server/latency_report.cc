@@ -91,23 +91,23 @@ std::string advices(const LatencyEvents& events, const DoctorFacts& facts) {
     if (given) text += fmt::format("- {}\n", advice);
   };
   advise(commands && slowlog_off,
-         fmt::format("Some commands take long, and the slow log, which would name them, is off: 'CONFIG SET "
-                     "slowlog-log-slower-than {}' turns it on.",
+         fmt::format("Some commands are slow, but the slow log is disabled. Enable it with 'CONFIG SET "
+                     "slowlog-log-slower-than {}'.",
                      slowlog_value));
   advise(commands && slowlog_late,
-         fmt::format("Some commands count as latency here and are too quick for the slow log: 'CONFIG SET "
-                     "slowlog-log-slower-than {}' has it note them too.",
+         fmt::format("Some commands exceed the latency threshold but not the slow log's. To record them too, run "
+                     "'CONFIG SET slowlog-log-slower-than {}'.",
                      slowlog_value));
-  advise(commands, "SLOWLOG GET lists the commands that took long, with their arguments.");
+  advise(commands, "SLOWLOG GET lists the slow commands with their arguments.");
   advise(any("fork"),
          "Saving and rewriting fork the process, which takes time in proportion to its memory. Save more seldom, or "
          "where fewer clients notice: on a replica.");
   advise(any("aof-fsync-always", "aof-write"),
-         "Writing the append-only file takes long: use a faster disk, or one that nothing else writes to, and see "
-         "whether 'appendfsync everysec' is enough for you.");
+         "AOF writes are slow. Use a faster or dedicated disk, and consider whether 'appendfsync "
+         "everysec' is enough.");
   advise(commands || any("expire-cycle", "eviction-cycle", "expire-del", "eviction-del"),
-         "A large value is deleted, expired or evicted in one go, and other clients wait for it: spread such values "
-         "over several keys.");
+         "Deleting, expiring or evicting a large value blocks other clients. Split such values across "
+         "several keys.");
   return text;
 }
 
@@ -115,13 +115,12 @@ std::string advices(const LatencyEvents& events, const DoctorFacts& facts) {
 
 std::string latency_doctor(const LatencyEvents& events, const DoctorFacts& facts) {
   if (events.empty() && facts.threshold_ms == 0) {
-    return "Latency monitoring is off. 'CONFIG SET latency-monitor-threshold <milliseconds>' has the node note what "
-           "takes that long.\n";
+    return "Latency monitoring is off. Enable it with 'CONFIG SET latency-monitor-threshold <milliseconds>'.\n";
   }
   if (events.empty()) {
-    return "Nothing took as long as latency-monitor-threshold so far.\n";
+    return "No event has reached latency-monitor-threshold so far.\n";
   }
-  std::string text = "What took longer than latency-monitor-threshold:\n\n";
+  std::string text = "Events that exceeded latency-monitor-threshold:\n\n";
   int number = 0;
   for (const auto& [name, event] : events) {
     const Summary summary = summary_of(event, facts.unix_seconds);

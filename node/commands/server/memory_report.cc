@@ -61,7 +61,8 @@ std::string memory_diagnosis(const MemoryReport& report, size_t clients, size_t 
                              const std::string& allocator) {
   constexpr uint64_t kSmall = 5 << 20, kNoteworthy = 10 << 20;
   if (report.used < kSmall) {
-    return "The node holds less than 5 MB, too little for its ratios to mean anything. Ask again once it has data.\n";
+    return "The node holds less than 5 MB, which is too little for a meaningful report. Try again when "
+           "it holds more data.\n";
   }
   std::string issues;
   const auto wasteful = [&](uint64_t held, uint64_t needed, double ratio) {
@@ -69,27 +70,27 @@ std::string memory_diagnosis(const MemoryReport& report, size_t clients, size_t 
   };
   if (memory_ratio(report.peak, report.used) > 1.5) {
     issues +=
-        " * Peak memory: The node once used more than 1.5 times the memory that it uses now. What the allocator keeps "
-        "of "
-        "that is taken again as the data grows; MEMORY PURGE hands back what it can.\n\n";
+        " * Peak memory: The node once used more than 1.5 times the memory that it uses now. The "
+        "allocator reuses the freed memory as the dataset grows, and MEMORY PURGE returns what it can"
+        " to the system.\n\n";
   }
   if (wasteful(report.rss, report.used, 1.4)) {
     issues += fmt::format(
-        " * High total RSS: The process holds more than 1.4 times the memory that its data and buffers need, after a "
-        "peak or because of fragmentation. The points below tell which part it is; the allocator is {}.\n\n",
+        " * High total RSS: The process holds more than 1.4 times the memory that its data and "
+        "buffers need, after a peak or because of fragmentation. The points below show the cause; the"
+        " allocator is {}.\n\n",
         allocator);
   }
   if (wasteful(report.active, report.allocated, 1.1)) {
     issues +=
-        " * High allocator fragmentation: The allocator's pages hold more than 1.1 times what is allocated in them. "
-        "This "
-        "follows a workload of keys of changing sizes; with 'activedefrag' on the memory is compacted by and by.\n\n";
+        " * High allocator fragmentation: The allocator's pages hold more than 1.1 times what is "
+        "allocated in them. This happens when values change in size. With 'activedefrag' enabled, "
+        "memory is compacted gradually.\n\n";
   }
   if (wasteful(report.resident, report.active, 1.1)) {
     issues +=
-        " * High allocator RSS overhead: The allocator keeps more than 1.1 times the pages that it uses, usually after "
-        "a "
-        "peak. The MEMORY PURGE command hands them back.\n\n";
+        " * High allocator RSS overhead: The allocator keeps more than 1.1 times the pages that it "
+        "uses, usually after a peak. The MEMORY PURGE command returns them to the system.\n\n";
   }
   if (wasteful(report.rss, report.resident, 1.1)) {
     issues +=
@@ -110,9 +111,9 @@ std::string memory_diagnosis(const MemoryReport& report, size_t clients, size_t 
         "slow, or its link.\n\n";
   }
   if (issues.empty()) {
-    return "Nothing about the memory of this node stands out.\n";
+    return "No memory problems were found on this node.\n";
   }
-  return "What stands out about the memory of this node:\n\n" + issues;
+  return "Possible memory problems on this node:\n\n" + issues;
 }
 
 }  // namespace holdfast::node

@@ -29,7 +29,8 @@ void replicaof(Call& call) {
   RoleControl& role = call.node.role_control();
   if (call.argc() > 3) {
     // What the transaction has changed so far is not in the stream, and so not in the position that is answered.
-    if (call.in_exec && iequals(call.args[1], "fence")) return call.reply.error("ERR FENCE is for no transaction");
+    if (call.in_exec && iequals(call.args[1], "fence"))
+      return call.reply.error("ERR FENCE is not allowed inside a transaction");
     return send(call, role.obey(call.args));
   }
   if (role.failing_over()) return call.reply.error("ERR REPLICAOF not allowed while failing over.");

@@ -8,7 +8,7 @@ namespace holdfast::node {
 Result<> BatchQueue::put(EntryBatch& batch, uint64_t bytes) {
   std::unique_lock lock(mutex_);
   room_.wait(lock, [this] { return waiting_.size() < kMax || cancelled_; });
-  if (cancelled_) return fail("the load was given up");
+  if (cancelled_) return fail("the load was aborted");
   EntryBatch next(rules_);
   if (!empty_.empty()) {
     next = std::move(empty_.back());

@@ -17,7 +17,7 @@ Result<DumpHead> read_dump_head(FileSystem& fs, const std::string& path) {
   RdbDecoder in(source, false);
   std::array<char, rdb::kHeaderBytes> magic;
   if (!in.read_bytes(magic.data(), magic.size())) return std::unexpected(in.error());
-  if (!begins_as_rdb({magic.data(), magic.size()})) return fail("{} is no dump", path);
+  if (!begins_as_rdb({magic.data(), magic.size()})) return fail("{} is not an RDB file", path);
   DumpHead head;
   std::string name, value;
   uint64_t number = 0;

@@ -102,7 +102,7 @@ Result<Value> restore_payload(std::string_view payload, const EncodingLimits& li
   const RdbValueType* row = find_rdb_value_type(type, parts->version);
   if (row == nullptr || row->read == nullptr || !row->read(in, limits, value) || !value) return bad();
   if (rare != nullptr) *rare = parts->version > rdb::kWriteVersion || !parts->summed || in.had_rare_form();
-  if (in.corrected()) log::warning("A value that is restored was corrected: {}", in.take_correction());
+  if (in.corrected()) log::warning("RESTORE corrected an inconsistent value: {}", in.take_correction());
   return std::move(*value);
 }
 

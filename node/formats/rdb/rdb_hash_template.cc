@@ -15,7 +15,7 @@ namespace holdfast::node {
 
 namespace {
 
-constexpr std::string_view kTemplateFault = "Hash by template with invalid fields";
+constexpr std::string_view kTemplateFault = "Template-encoded hash with invalid fields";
 
 using FieldNames = std::vector<std::string>;
 
@@ -45,7 +45,7 @@ bool read_names(RdbDecoder& in, FieldNames& names) {
 
 const FieldNames* find_names(RdbDecoder& in, uint64_t id) {
   const FieldNames* names = in.hash_template(id);
-  if (names == nullptr) (void)in.corrupt(fmt::format("Hash by the template {}, which the file does not hold", id));
+  if (names == nullptr) (void)in.corrupt(fmt::format("A hash refers to template {}, which is not in the file", id));
   return names;
 }
 

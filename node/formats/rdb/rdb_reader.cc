@@ -22,7 +22,7 @@ namespace holdfast::node {
 namespace {
 
 constexpr std::string_view kSlotImport =
-    "The file was saved while a cluster moved slots. Finish the migration there, and save again";
+    "The file was saved during a cluster slot migration. Finish the migration and save again";
 
 // Where a reader's entries go: to a loader, one by one, or by the batch.
 class Output {
@@ -150,7 +150,7 @@ bool Reader::read_opcode(uint8_t opcode, bool& ended) {
     case rdb::kKeepKey:
       return true;
     case rdb::kHashTemplate:
-      return valkey ? in_.corrupt("A command between the keys") : read_rdb_template(in_);
+      return valkey ? in_.corrupt("Unexpected command between keys") : read_rdb_template(in_);
     case rdb::kKeyMetadata:
       return valkey ? in_.failed({std::string(kSlotImport), 0}) : skip_rdb_key_metadata(in_);
     case rdb::kSlotInfo:
@@ -323,10 +323,10 @@ bool Reader::read_foreign_entry(const RdbValueType& type) {
   const bool expired = has_expired(std::exchange(expires_at_, std::nullopt));
   if ((!expired && !options_.leave_out_foreign) || type.skip == nullptr) {
     return in_.failed(
-        {fmt::format("Key {} in DB {} is {}, which this server does not have. Delete it on the server "
-                     "that wrote the file{}",
-                     quoted(key_), db_, description,
-                     type.skip != nullptr ? ", or set `load-foreign-values skip` to leave such keys out" : ""),
+        {fmt::format(
+             "Key {} in DB {} is {}, which this server does not support. Delete it on the server that wrote the file{}",
+             quoted(key_), db_, description,
+             type.skip != nullptr ? ", or set `load-foreign-values skip` to leave such keys out" : ""),
          0});
   }
   if (!type.skip(in_)) return false;
@@ -347,7 +347,7 @@ void Reader::tell_of_foreign() {
     kinds += fmt::format("{}{} ({})", kinds.empty() ? "" : ", ", description, keys);
   }
   load_.warnings.push_back(
-      fmt::format("Left out {} keys whose values this server does not have: {}", load_.keys_foreign, kinds));
+      fmt::format("Skipped {} keys whose value types this server does not support: {}", load_.keys_foreign, kinds));
 }
 
 bool Reader::read_checksum() {
@@ -456,7 +456,7 @@ std::optional<Result<RdbLoad>> load_by_two_threads(ByteSource& source, DataLoade
   };
   auto decoder = process::start_thread(decode);
   if (!decoder) {
-    log::notice("The file is decoded between requests: {}", decoder.error().text);
+    log::notice("Decoding the RDB file on the main thread, which is slower: {}", decoder.error().text);
     return std::nullopt;
   }
   const Result<> inserted = insert_queued(queue, loader, options);

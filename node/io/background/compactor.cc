@@ -61,7 +61,7 @@ void Compactor::end_run() {
   state.total_time += took;
   state.current_time = Nanos(0);
   const MemoryUse use = measure();
-  log::verbose("Compacted memory for {} ms: {} bytes allocated, {} in use for them", count_ms(took),
+  log::verbose("Compacted memory for {} ms: {} bytes allocated, {} bytes in active pages", count_ms(took),
                use.allocated_bytes, use.active_bytes);
 }
 

@@ -171,7 +171,7 @@ bool ProcessDriver::begin_handover() {
   if (sentinels.empty()) return false;
   stage_ = Stage::handing_over;
   resignation_.emplace(std::move(sentinels), clock_.now(), timeout);
-  process::notify_systemd("STATUS=Handing over to a replica before the end\n");
+  process::notify_systemd("STATUS=Handing over to a replica before shutdown\n");
   go_on_handing_over();
   return true;
 }
@@ -187,7 +187,8 @@ void ProcessDriver::go_on_handing_over() {
   RoleControl& role = node_->role_control();
   if (const ClusterControl* cluster = node_->cluster(); cluster != nullptr) {
     if (cluster->leaving()) return look_again_at_handover();
-    log::notice("Before the end: {}.", role.is_replica() ? "a replica has taken over" : "no replica takes over");
+    log::notice("Handover before shutdown: {}.",
+                role.is_replica() ? "a replica has taken over" : "no replica took over");
     return wait_for_replicas();
   }
   const Resignation::Step step = resignation_->poll(
@@ -197,7 +198,7 @@ void ProcessDriver::go_on_handing_over() {
     case Resignation::Act::wait:
       break;
     case Resignation::Act::ask:
-      log::notice("Asking sentinel {} to have a replica take over before this primary ends.", step.sentinel.view());
+      log::notice("Asking sentinel {} to promote a replica before this primary shuts down.", step.sentinel.view());
       node_->server().pubsub.publish(kHelloChannel, format_resignation(step.sentinel));
       break;
     case Resignation::Act::abort: {
@@ -208,7 +209,7 @@ void ProcessDriver::go_on_handing_over() {
       return go_on_handing_over();
     }
     case Resignation::Act::end:
-      log::notice("Before the end: {}.", step.reason);
+      log::notice("Handover before shutdown: {}.", step.reason);
       return wait_for_replicas();
   }
   look_again_at_handover();
@@ -269,8 +270,10 @@ void ProcessDriver::shutdown_by_signal(const ShutdownRequest& request) {
     const Instant now = clock_.now();
     const Nanos pause = std::max<Nanos>(kShutdownRetry, 10 * (now - begun));
     signalled_ = {request, now + pause};
-    log::warning("systemd waits for the end: trying again in {} s. SHUTDOWN NOSAVE FORCE ends without saving",
-                 std::chrono::duration_cast<Seconds>(pause).count());
+    log::warning(
+        "systemd is waiting for the shutdown: trying again in {} s. Use SHUTDOWN NOSAVE FORCE to exit"
+        " without saving",
+        std::chrono::duration_cast<Seconds>(pause).count());
   });
 }
 
@@ -300,7 +303,7 @@ bool ProcessDriver::abort_shutdown() {
 
 void ProcessDriver::panic(std::string_view why) {
   log::warning("Guru Meditation: {}", why);
-  log::warning("The process ends without saving, as propagation-error-behavior says");
+  log::warning("Exiting without saving, as propagation-error-behavior requires");
   if (!options_.pidfile.empty()) ::unlink(options_.pidfile.c_str());
   ::_exit(1);
 }
@@ -320,7 +323,7 @@ void ProcessDriver::save_and_leave() {
   if (replica_wait_ != 0) node_->acknowledgements().cancel_wait(replica_wait_);
   replica_wait_ = 0;
   log_replicas();
-  process::notify_systemd("STATUS=Saving before the end\n");
+  process::notify_systemd("STATUS=Saving before shutdown\n");
   // Half of a data set that is being loaded must not replace the whole one on disk.
   const bool whole = !node_->loading_in_place();
   const bool save =
@@ -332,10 +335,12 @@ void ProcessDriver::save_and_leave() {
   if (!persistence_->finish(save, request_.force,
                             leave ? PersistenceDriver::LastBase::leave : PersistenceDriver::LastBase::write)) {
     log::warning("Errors trying to shut down the server. Check the logs for more information.");
-    process::notify_systemd("STATUS=Cannot save, so it does not end. SHUTDOWN NOSAVE FORCE ends it all the same\n");
+    process::notify_systemd(
+        "STATUS=Cannot shut down because saving failed. Use SHUTDOWN NOSAVE FORCE to exit without saving\n");
     return call_off("ERR Errors trying to SHUTDOWN. Check logs.");
   }
-  process::notify_systemd("STATUS=Ending\nSTOPPING=1\n");  // only now: systemd would kill a node that failed to save
+  process::notify_systemd(
+      "STATUS=Shutting down\nSTOPPING=1\n");  // only now: systemd would kill a node that failed to save
   // Stops listening before connections close, so that clients cannot reconnect to this process.
   node_->server().stop_listening();
   log::warning("Redis is now ready to exit, bye bye...");

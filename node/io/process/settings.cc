@@ -46,7 +46,8 @@ Result<> check_strict_mode(const NodeOptions& options) {
   if (!options.replication.strict) return {};
   if (options.cluster.enabled) return fail("strict-mode needs sentinels, and does not work in a cluster");
   if (options.engine.max_memory_bytes != 0 && options.engine.eviction_policy != EvictionPolicy::noeviction) {
-    log::warning("Strict mode does not keep keys from being evicted: only maxmemory-policy noeviction does.");
+    log::warning(
+        "Strict mode does not prevent eviction. Set maxmemory-policy noeviction to keep every acknowledged write.");
   }
   return {};
 }

@@ -45,7 +45,7 @@ TEST_F(RegistryTest, GetAnswersGlobsAndExactNames) {
 
 TEST_F(RegistryTest, ListsOptionsWithTheirValuesAndWhatTheyDo) {
   EXPECT_EQ(list_options(registry, "SESSION-CACHE-"),
-            "tls-session-cache-size 20480\n    Sessions kept for resumption; 0 is no limit.\n"
+            "tls-session-cache-size 20480\n    Number of TLS sessions cached for resumption; 0 means no limit.\n"
             "tls-session-cache-timeout 300\n    Seconds a session can be resumed for.\n");
   EXPECT_EQ(list_options(registry, "no-such"), "No option has 'no-such' in its name.\n");
 }

@@ -41,13 +41,13 @@ std::string report(const SystemFacts& facts, const SystemNeeds& needs = kNode) {
 
 TEST(SystemCheck, SaysThatNothingIsLacking) {
   const std::string text = report(good_machine());
-  EXPECT_THAT(text, AllOf(HasSubstr("lacks nothing"), Not(HasSubstr("LACKING")), Not(HasSubstr("unknown"))));
+  EXPECT_THAT(text, AllOf(HasSubstr("No problems found"), Not(HasSubstr("LACKING")), Not(HasSubstr("unknown"))));
 }
 
 TEST(SystemCheck, AsksForNothingThatANodeCanDoWithout) {
   SystemFacts facts = good_machine();
   facts.overcommit_memory = 0;  // the kernel's default
-  EXPECT_THAT(report(facts), HasSubstr("lacks nothing"));
+  EXPECT_THAT(report(facts), HasSubstr("No problems found"));
 }
 
 TEST(SystemCheck, NamesWhatIsLackingAndTheCommandThatMendsIt) {

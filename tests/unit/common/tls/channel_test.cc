@@ -163,13 +163,13 @@ TEST_F(ChannelTest, SaysWhyAPeerIsRefused) {
   };
   EXPECT_EQ(problem("one"), "");
   EXPECT_EQ(problem("stranger"),
-            "its certificate is refused: tls-ca-cert-file does not have the authority "
+            "its certificate was rejected: tls-ca-cert-file does not contain the CA "
             "that signed it (self-signed certificate)");
   const auto ends = socket_pair();
   const auto server = channel(ends[1], Role::accepts);
   ASSERT_EQ(::write(ends[0], "PING\r\nPING\r\n", 12), 12);
   EXPECT_EQ(server->handshake(), IoStatus::failed);
-  EXPECT_EQ(server->problem(), "the other side does not speak TLS");
+  EXPECT_EQ(server->problem(), "the peer does not speak TLS");
   ::close(ends[0]);
 }
 
@@ -187,7 +187,7 @@ TEST_F(ChannelTest, SaysThatAPeerLeftDuringTheHandshake) {
   };
   EXPECT_EQ(problem(false), "");  // looks only whether the port is open
   EXPECT_EQ(problem(true),
-            "it left during the handshake, perhaps since it does not accept our certificate or waited too long");
+            "the peer disconnected during the handshake; it may have rejected our certificate or timed out");
 }
 
 }  // namespace

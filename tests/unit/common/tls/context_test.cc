@@ -56,11 +56,11 @@ TEST_F(ContextTest, NamesTheOptionAtFault) {
   EXPECT_EQ(problem(),
             "tls-cert-file: Failed to load the certificate " + options_.cert_file + ": No such file or directory");
   options_ = files_.options("one", "none");
-  EXPECT_EQ(problem(), "tls-ca-cert-file: Failed to load the authorities " + options_.ca_cert_file +
+  EXPECT_EQ(problem(), "tls-ca-cert-file: Failed to load the CA certificates " + options_.ca_cert_file +
                            ": No such file or directory");
   options_ = files_.options("one", "one");
   options_.protocols = "SSLv3";
-  EXPECT_TRUE(problem().starts_with("tls-protocols: 'SSLv3' is no TLS version")) << problem();
+  EXPECT_TRUE(problem().starts_with("tls-protocols: 'SSLv3' is not a TLS version")) << problem();
   options_.protocols = "";
   options_.ciphers = "nonsense";
   EXPECT_TRUE(problem().starts_with("tls-ciphers: ")) << problem();
@@ -75,14 +75,14 @@ TEST_F(ContextTest, SaysWhatIsWrongWithAFile) {
   options_ = files_.options("one", "one");
   files_.write("chain.crt", files_.text("other.crt") + files_.text("one.crt"));
   options_.cert_file = files_.path("chain.crt");
-  EXPECT_TRUE(problem().ends_with("the certificate that it belongs to must be the first one there")) << problem();
+  EXPECT_TRUE(problem().ends_with("the key's certificate must come first in the file")) << problem();
 
   options_ = files_.options("one", "one");
   files_.make_key("secret", "correct");
   options_.key_file = files_.path("secret.key");
   EXPECT_TRUE(problem().ends_with("it has a passphrase: set tls-key-file-pass")) << problem();
   options_.key_file_pass = "wrong";
-  EXPECT_TRUE(problem().ends_with("tls-key-file-pass is not its passphrase, or it is damaged")) << problem();
+  EXPECT_TRUE(problem().ends_with("tls-key-file-pass is wrong, or the key is damaged")) << problem();
   options_.key_file_pass = "correct";
   EXPECT_TRUE(problem().find("does not belong") != std::string::npos) << problem();
 
@@ -91,7 +91,7 @@ TEST_F(ContextTest, SaysWhatIsWrongWithAFile) {
       {"", ": it is empty"},
       {"0\x82\x01\x02", ": it is not in PEM format"},
       {files_.text("one.key"), ": it has no certificate, only: private key"},
-      {certificate.substr(0, certificate.size() / 2), ": its certificate is damaged or cut off (bad end line)"}};
+      {certificate.substr(0, certificate.size() / 2), ": its certificate is damaged or truncated (bad end line)"}};
   for (const auto& [text, reason] : bad) {
     files_.write("bad.pem", text);
     options_ = files_.options("one", "one");
@@ -112,10 +112,10 @@ TEST_F(ContextTest, SaysWhatIsWrongWithAFile) {
 TEST_F(ContextTest, HalfAnIdentityForOutgoingConnectionsHasNoEffect) {
   options_.client_cert_file = files_.path("none.crt");
   EXPECT_EQ(warnings(), std::vector<std::string>{"tls-client-cert-file has no effect without tls-client-key-file: "
-                                                 "outgoing connections show tls-cert-file"});
+                                                 "outgoing connections use tls-cert-file"});
   std::swap(options_.client_cert_file, options_.client_key_file);
   EXPECT_EQ(warnings(), std::vector<std::string>{"tls-client-key-file has no effect without tls-client-cert-file: "
-                                                 "outgoing connections show tls-cert-file"});
+                                                 "outgoing connections use tls-cert-file"});
 }
 
 TEST_F(ContextTest, WarnsOfCertificatesThatOthersRefuseNowOrSoon) {
@@ -123,10 +123,10 @@ TEST_F(ContextTest, WarnsOfCertificatesThatOthersRefuseNowOrSoon) {
   EXPECT_EQ(warnings(), std::vector<std::string>{});
   options_ = files_.options("other", "one");
   const std::string name = "The certificate " + options_.cert_file;
-  EXPECT_EQ(warnings(-day), std::vector<std::string>{name + " is not valid yet: others refuse it until then"});
+  EXPECT_EQ(warnings(-day), std::vector<std::string>{name + " is not valid yet: peers will reject it until it is"});
   EXPECT_EQ(warnings(), std::vector<std::string>{name + " expires in 11 days"});
   EXPECT_EQ(warnings(3 * day), std::vector<std::string>{name + " expires in 8 days"});
-  EXPECT_EQ(warnings(12 * day), std::vector<std::string>{name + " has expired: others refuse it"});
+  EXPECT_EQ(warnings(12 * day), std::vector<std::string>{name + " has expired: peers will reject it. Replace it."});
 }
 
 TEST_F(ContextTest, WarnsOfACertificateThatOtherServersRefuse) {
@@ -136,7 +136,8 @@ TEST_F(ContextTest, WarnsOfACertificateThatOtherServersRefuse) {
   EXPECT_EQ(warnings(), std::vector<std::string>{});
   options_.replication = true;
   ASSERT_EQ(warnings().size(), 1U);
-  EXPECT_TRUE(warnings()[0].starts_with("The certificate for outgoing connections is none for clients"));
+  EXPECT_TRUE(
+      warnings()[0].starts_with("The certificate for outgoing connections is not valid for client authentication"));
   options_.auth_clients = config::TlsAuthClients::no;
   EXPECT_EQ(warnings(), std::vector<std::string>{});
   options_.auth_clients = config::TlsAuthClients::yes;
@@ -147,13 +148,13 @@ TEST_F(ContextTest, WarnsOfACertificateThatOtherServersRefuse) {
 
 TEST_F(ContextTest, WarnsOfFoldersWithoutAuthorities) {
   options_.ca_cert_dir = files_.path("authorities");
-  EXPECT_EQ(warnings(), std::vector<std::string>{"tls-ca-cert-dir trusts nobody: " + options_.ca_cert_dir +
-                                                 ": No such file or directory"});
+  EXPECT_EQ(warnings(), std::vector<std::string>{"tls-ca-cert-dir provides no CA certificates: " +
+                                                 options_.ca_cert_dir + ": No such file or directory"});
   std::filesystem::create_directory(options_.ca_cert_dir);
   files_.write("authorities/ca.crt", files_.text("one.crt"));
   EXPECT_EQ(warnings(),
-            std::vector<std::string>{"tls-ca-cert-dir trusts nobody: " + options_.ca_cert_dir +
-                                     " has no links that are named for hashes (openssl rehash makes them)"});
+            std::vector<std::string>{"tls-ca-cert-dir provides no CA certificates: " + options_.ca_cert_dir +
+                                     " contains no hash links (create them with openssl rehash)"});
   files_.write("authorities/0123abcd.0", files_.text("one.crt"));
   EXPECT_EQ(warnings(), std::vector<std::string>{});
 }

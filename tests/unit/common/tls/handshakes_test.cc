@@ -98,7 +98,7 @@ TEST_F(HandshakesTest, WhoWaitsInVainForAPlainPortIsToldSo) {
   run_until([&] { return std::chrono::steady_clock::now() > patience; }, "a sentinel's patience ends");
   service_.give_up(id);
   run_until([&] { return !reason.empty(); }, "it is given up");
-  EXPECT_EQ(reason, "no answer to the TLS handshake: its port may be a plain one");
+  EXPECT_EQ(reason, "no response to the TLS handshake: the port may not use TLS");
   ::close(ends[1]);
 }
 

@@ -511,7 +511,7 @@ TEST_F(Eviction, MemoryCommandsAnswerInRedissShapes) {
   EXPECT_EQ(run("MEMORY USAGE none"), "$-1|");
   EXPECT_EQ(run("MEMORY USAGE key0 SAMPLES -1"), "-ERR syntax error|");
   EXPECT_TRUE(run("MEMORY USAGE key0 SAMPLES 0").starts_with(":"));
-  EXPECT_NE(run("MEMORY DOCTOR").find("too little for its ratios"), std::string::npos);
+  EXPECT_NE(run("MEMORY DOCTOR").find("too little for a meaningful report"), std::string::npos);
 }
 
 TEST_F(Eviction, DebugMallctlReadsAndWritesNumbers) {
@@ -520,10 +520,10 @@ TEST_F(Eviction, DebugMallctlReadsAndWritesNumbers) {
   EXPECT_EQ(run("DEBUG MALLCTL arenas.page"), ":4096|");
   EXPECT_EQ(run("DEBUG MALLCTL arenas.page 7"), ":4096|");
   EXPECT_EQ(run("DEBUG MALLCTL arenas.page"), ":7|");
-  EXPECT_EQ(run("DEBUG MALLCTL none"), "-ERR the allocator has no number named 'none'|");
+  EXPECT_EQ(run("DEBUG MALLCTL none"), "-ERR the allocator has no numeric setting named 'none'|");
   EXPECT_EQ(run("DEBUG MALLCTL arenas.page x"), "-ERR value is not an integer or out of range|");
   EXPECT_EQ(run("DEBUG MALLCTL-STR thread.tcache.flush VOID"), "+OK|");
-  EXPECT_EQ(run("DEBUG MALLCTL-STR none VOID"), "-ERR the allocator can do nothing named 'none'|");
+  EXPECT_EQ(run("DEBUG MALLCTL-STR none VOID"), "-ERR the allocator has no operation named 'none'|");
   EXPECT_EQ(run("DEBUG MALLCTL-STR opt.dss primary"), "-ERR syntax error|");
 }
 
@@ -533,7 +533,7 @@ TEST_F(Eviction, TheDoctorNamesAPastPeak) {
   extra = 20'000'000;
   EXPECT_NE(run("MEMORY DOCTOR").find(" * Peak memory: "), std::string::npos);
   extra = 90'000'000;
-  EXPECT_NE(run("MEMORY DOCTOR").find("Nothing about the memory"), std::string::npos);
+  EXPECT_NE(run("MEMORY DOCTOR").find("No memory problems"), std::string::npos);
 }
 
 }  // namespace

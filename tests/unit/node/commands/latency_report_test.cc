@@ -43,8 +43,7 @@ TEST(LatencyGraph, ShowsTheLastSamplesOnly) {
 
 TEST(LatencyDoctor, SaysWhenItSeesNothing) {
   EXPECT_TRUE(latency_doctor({}, {}).starts_with("Latency monitoring is off."));
-  EXPECT_TRUE(
-      latency_doctor({}, {.threshold_ms = 100}).starts_with("Nothing took as long as latency-monitor-threshold"));
+  EXPECT_TRUE(latency_doctor({}, {.threshold_ms = 100}).starts_with("No event has reached latency-monitor-threshold"));
 }
 
 TEST(LatencyDoctor, SumsUpAndAdvises) {
@@ -62,7 +61,7 @@ TEST(LatencyDoctor, SumsUpAndAdvises) {
   EXPECT_EQ(content.find("CONFIG SET slowlog-log-slower-than"), std::string::npos) << content;
   const std::string off =
       latency_doctor(events, {.unix_seconds = 1030, .threshold_ms = 50, .slowlog_slower_than_us = -1});
-  EXPECT_NE(off.find("the slow log, which would name them, is off"), std::string::npos) << off;
+  EXPECT_NE(off.find("the slow log is disabled"), std::string::npos) << off;
 }
 
 TEST(LatencyDoctor, KnowsNoRemedyForWhatItDoesNotKnow) {

@@ -262,7 +262,7 @@ TEST_F(LaterFormats, RefusesWhatIsOfAClusterOrDamaged) {
     return loaded ? std::string() : loaded.error().text;
   };
   EXPECT_THAT(error("VALKEY080", "\xf3" + std::string(40, 'x')), HasSubstr("Finish the migration"));
-  EXPECT_THAT(error("VALKEY081", "\xf2*1"), HasSubstr("A command between the keys"));
+  EXPECT_THAT(error("VALKEY081", "\xf2*1"), HasSubstr("Unexpected command between keys"));
   EXPECT_THAT(error("REDIS0015", key_record("h",
                                             "\x20\x07\x01"
                                             "1"s)),

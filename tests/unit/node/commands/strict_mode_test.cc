@@ -21,7 +21,7 @@ TEST_F(StrictMode, OrdersHaveMoreArgumentsThanRedisKnows) {
   run("MULTI");
   EXPECT_EQ(run("SLAVEOF 10.0.0.1 6379 7"), "+QUEUED|");
   EXPECT_EQ(run("SLAVEOF FENCE 7 leader"), "+QUEUED|");
-  EXPECT_EQ(run("EXEC"), "*2|+obeyed 10.0.0.1 6379 7|-ERR FENCE is for no transaction|");
+  EXPECT_EQ(run("EXEC"), "*2|+obeyed 10.0.0.1 6379 7|-ERR FENCE is not allowed inside a transaction|");
 }
 
 TEST_F(StrictMode, AFencedPrimaryHoldsWhatMayChangeItsData) {

@@ -61,7 +61,7 @@ TEST(Facts, GroupsMayComeAndGoWhileTheyAreCollected) {
 TEST(Facts, WhatInfoTellsForbidsWritesAsWell) {
   Collected group;
   group.infos[kPrimary] = {"isolated_primary:1\r\n", group.now};
-  EXPECT_EQ(group.service().reason, "it refuses writes: it is cut off");
+  EXPECT_EQ(group.service().reason, "it refuses writes: it is isolated");
   group.infos[kPrimary] = {"isolated_primary:0\r\n", group.now + 1ms};
   EXPECT_EQ(group.service().state, "writable");
 }

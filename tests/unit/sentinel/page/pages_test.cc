@@ -47,8 +47,8 @@ TEST(GroupPage, TellsTheFactsWithoutTheScript) {
   facts.history = std::make_shared<const std::vector<FailoverRecord>>(1, record);
   const std::string page = ask(facts, "/").body;
   for (const char* fact : {"<span>shop</span> <strong>writable</strong>", "<b>10.0.0.2:6379</b> would take over",
-                           "<b>none</b> can be lost", "no writes for <b>0.74 s</b>", "silence <b>0.71 s</b>",
-                           "election <b>3.0 ms</b>", "All connections are there"}) {
+                           "<b>none</b> can be lost", "no writes for <b>0.74 s</b>", "detection <b>0.71 s</b>",
+                           "election <b>3.0 ms</b>", "All connections are up"}) {
     EXPECT_THAT(page, HasSubstr(fact));
   }
 }
@@ -56,7 +56,7 @@ TEST(GroupPage, TellsTheFactsWithoutTheScript) {
 TEST(GroupPage, WarnsWhereNobodyCouldTakeOver) {
   SentinelFacts facts;
   facts.primaries = {group("shop")};
-  const std::string warning = "but nobody could take over now";
+  const std::string warning = "but no failover is possible now";
   EXPECT_THAT(ask(facts, "/").body, Not(HasSubstr(warning)));
   facts.primaries[0].candidates[0].verdict = "down";
   EXPECT_THAT(ask(facts, "/").body, HasSubstr(warning));
@@ -76,9 +76,10 @@ TEST(GroupPage, SaysWhoseDataIsWaitedFor) {
                                             .keys = 1,
                                             .newest_keys = 9};
   const std::string page = ask(facts, "/").body;
-  for (const char* fact : {"<b>10.0.0.1:6379</b> has newer data and is waited for",
-                           "10.0.0.2:6379 lacks 2.0 KB, written within 3.00 s; it has 1 key, 10.0.0.1:6379 had 9",
-                           "or at once by <code>SENTINEL FAILOVER shop</code>"}) {
+  for (const char* fact :
+       {"waiting for <b>10.0.0.1:6379</b>, which has newer data",
+        "10.0.0.2:6379 is missing 2.0 KB, written within 3.00 s; it has 1 key, while 10.0.0.1:6379 had 9",
+        "To promote it now, run <code>SENTINEL FAILOVER shop</code>"}) {
     EXPECT_THAT(page, HasSubstr(fact));
   }
 }
@@ -92,7 +93,7 @@ TEST(GroupPage, ShowsAFailoverThatIsUnderWay) {
   const std::string page = ask(facts, "/").body;
   EXPECT_THAT(page, HasSubstr("<strong>failing over</strong>"));
   EXPECT_THAT(page, HasSubstr("asking the other sentinels for their votes"));
-  EXPECT_THAT(page, HasSubstr("10.0.0.1:6379 is to be replaced</b>"));
+  EXPECT_THAT(page, HasSubstr("10.0.0.1:6379 is being replaced</b>"));
   EXPECT_THAT(page, HasSubstr("the primary was down; under way"));
 }
 
@@ -106,7 +107,7 @@ TEST(GroupPage, EventsAreSentencesAboutAnAddress) {
                              {4, "+sdown", "master other 10.9.9.9 6379", 8, "other"}});
   const std::string page = ask(facts, "/").body;
   EXPECT_THAT(page, HasSubstr("<b>10.0.0.1:6379</b> seems down to this sentinel"));
-  EXPECT_THAT(page, HasSubstr("<b>10.0.0.2:6379</b> is where clients are sent from now on"));
+  EXPECT_THAT(page, HasSubstr("<b>10.0.0.2:6379</b> is now announced to clients as the primary"));
   EXPECT_THAT(page, HasSubstr("<span>7</span><code title=\"7\">+tilt-free</code>"));
   EXPECT_THAT(page, Not(HasSubstr("10.9.9.9")));
 }
@@ -123,7 +124,7 @@ TEST(GroupPage, SaysWhoDoesNotReachWhom) {
   EXPECT_EQ(lines(), 4u);
   facts.primaries[0].instances[2].sees[0].reaches = false;
   EXPECT_EQ(lines(), 3u);
-  EXPECT_THAT(ask(facts, "/").body, HasSubstr("<li>10.0.1.1:26379 does not reach 10.0.0.1:6379.</li>"));
+  EXPECT_THAT(ask(facts, "/").body, HasSubstr("<li>10.0.1.1:26379 cannot reach 10.0.0.1:6379.</li>"));
 }
 
 TEST(GroupPage, SaysWhoRefusesThisSentinel) {
@@ -138,7 +139,7 @@ TEST(GroupPage, SaysWhoRefusesThisSentinel) {
   EXPECT_THAT(page, HasSubstr(">no access</text>"));
   EXPECT_THAT(page, HasSubstr("<li>No access to 10.0.0.1:6379: wrong &lt;password&gt;.</li>"));
   EXPECT_THAT(page, HasSubstr("<li>No access to 10.0.1.1:26379: wrong &lt;password&gt;.</li>"));
-  EXPECT_THAT(page, Not(HasSubstr("does not answer")));
+  EXPECT_THAT(page, Not(HasSubstr("not respond")));
 }
 
 TEST(GroupPage, ANameWithMarkupStaysText) {

@@ -40,8 +40,8 @@ TEST(StatusRequest, AnOptionOverridesThePasswordOfTheEnvironment) {
 
 TEST(StatusRequest, MistakesAreNamed) {
   const std::pair<std::vector<std::string>, const char*> rows[] = {
-      {{"--wach"}, "--status does not know '--wach'"},
-      {{"a", "b"}, "--status does not know 'b'"},
+      {{"--wach"}, "--status has no option '--wach'"},
+      {{"a", "b"}, "--status has no option 'b'"},
       {{"--group"}, "--group needs a value"},
       {{"--tls"}, "--tls needs --cacert, --cert and --key"},
       {{"a:0"}, "'0' is not a port"},
@@ -110,7 +110,7 @@ TEST(StatusText, AGroupIsToldInOneLook) {
   for (const char* part :
        {"shop: writable for 5.00 s, at 10.0.0.1:1\n",
         "10.0.0.1:1  primary  up     -       -        1.0 MB  saving 50 %\n", "10.0.0.1:2  replica  up     2.0 KB",
-        "10.0.0.1:3  replica  down", "If the primary died now, 10.0.0.1:2 would take over.\n  10.0.0.1:3 is down\n",
+        "10.0.0.1:3  replica  down", "If the primary failed now, 10.0.0.1:2 would take over.\n  10.0.0.1:3 is down\n",
         "10.0.0.9:9      up     not 10.0.0.1:1\n", "2 of 3 sentinels are up; a failover needs 2: none can be lost.\n",
         "10.0.0.1:4 -> 10.0.0.1:1  no writes for 1.03 s\n", "promotion 35 ms"}) {
     EXPECT_THAT(text, HasSubstr(part));
@@ -129,7 +129,7 @@ TEST(StatusText, ASilentPrimaryIsNotCalledUpAndItsSuccessorIsAnnounced) {
   const std::string text = group_text(shop, {{"failovers", Json::array()}}, {.now_unix_ms = 3000});
   for (const char* part :
        {"shop: NOT WRITABLE for 2.00 s, at 10.0.0.1:1 (it does not answer; a replica takes over in 3.80 s)\n",
-        "10.0.0.1:1  primary  no answer  -       0.2.0         1.0 MB", "  Redis 7.0.15  "}) {
+        "10.0.0.1:1  primary  no reply  -       0.2.0         1.0 MB", "  Redis 7.0.15  "}) {
     EXPECT_THAT(text, HasSubstr(part));
   }
   EXPECT_FALSE(all_writable({{"masters", {group("shop", "unknown")}}}));
@@ -155,11 +155,12 @@ TEST(StatusText, NewerDataThatIsWaitedForIsNamedWithItsPrice) {
   shop["data_wait"] = Json::parse(R"({"holder":{"ip":"10.0.0.1","port":1},"next":{"ip":"10.0.0.1","port":2},
       "since_unix_ms":2000,"until_unix_ms":66000,"lacking_bytes":2048,"lacking_ms":5000,"keys":1,"newest_keys":9})");
   const auto text = [&] { return group_text(shop, {{"failovers", Json::array()}}, {.now_unix_ms = 6000}); };
-  EXPECT_THAT(text(), HasSubstr("Waiting for 10.0.0.1:1, which has newer data, for 4.00 s.\n"
-                                "  10.0.0.1:2 lacks 2.0 KB, written within 5.00 s; it has 1 key, 10.0.0.1:1 had 9.\n"
-                                "  It takes over in 60 s, or at once by SENTINEL FAILOVER shop.\n"));
+  EXPECT_THAT(text(),
+              HasSubstr("Waiting for 10.0.0.1:1, which has newer data, for 4.00 s.\n"
+                        "  10.0.0.1:2 is missing 2.0 KB, written within 5.00 s; it has 1 key, while 10.0.0.1:1 had 9.\n"
+                        "  It will be promoted in 60 s, or immediately by SENTINEL FAILOVER shop.\n"));
   shop["data_wait"]["until_unix_ms"] = nullptr;
-  EXPECT_THAT(text(), HasSubstr("  It takes over only by SENTINEL FAILOVER shop.\n"));
+  EXPECT_THAT(text(), HasSubstr("  It will be promoted only by SENTINEL FAILOVER shop.\n"));
 }
 
 TEST(StatusText, TroubleComesFirstAmongManyGroups) {
@@ -170,7 +171,7 @@ TEST(StatusText, TroubleComesFirstAmongManyGroups) {
   EXPECT_FALSE(all_writable(topology));
   EXPECT_EQ(doubts_text(topology), "");
   topology["ready"] = false;
-  EXPECT_THAT(doubts_text(topology), HasSubstr("just started"));
+  EXPECT_THAT(doubts_text(topology), HasSubstr("is starting"));
   EXPECT_TRUE(all_writable({{"masters", {group("a", "writable")}}}));
 }
 

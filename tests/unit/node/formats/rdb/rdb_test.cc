@@ -200,7 +200,7 @@ TEST(RdbReader, RefusesWithClearTexts) {
   // "ReJSON-RL" version 3, as its type id.
   for (const char* type : {"\x06", "\x07"}) {
     EXPECT_THAT(error_of(file_of(type + "\x01k\x81\x45\xE2\x52\x38\xDF\x91\x2C\x03"s)),
-                HasSubstr("Key \"k\" in DB 0 is of the module ReJSON-RL, which this server does not have"));
+                HasSubstr("Key \"k\" in DB 0 is of the module ReJSON-RL, which this server does not support"));
   }
   EXPECT_THAT(error_of(file_of("\0\x01k\x01v\0\x01k\x01w"s)), HasSubstr("duplicated key 'k' in DB 0"));
 }
