@@ -7,19 +7,19 @@ std::string_view command_reference() {
 auth [username@6.0.0] password
   Logs in, as the default user or the one named
 client
-  Tells about client connections and changes them
+  Inspects and manages client connections
 client|caching mode=(YES | NO)
   Says whether the next command's keys are tracked
 client|capa capability...
-  Tells what this connection can do: `redirect`, go where a replica sends it
+  Declares a capability of this connection; with redirect, a replica redirects it to the primary
 client|getname
-  Tells this connection's name
+  Returns this connection's name
 client|getredir
-  Tells which client gets the invalidations of this one
+  Returns which client gets the invalidations of this one
 client|help
   Lists the subcommands
 client|id
-  Tells this connection's id
+  Returns this connection's id
 client|info
   Describes this connection
 client|kill filter=(ip:port | new-format=([ID client-id@2.8.12] | [TYPE normal_master_slave_pubsub=(NORMAL | MASTER@3.2.0 | SLAVE | REPLICA@5.0.0 | PUBSUB)@2.8.12] | [USER username] | [ADDR ip:port] | [LADDR ip:port@6.2.0] | [SKIPME yes/no] | [MAXAGE maxage:integer@7.4.0])...)
@@ -29,23 +29,23 @@ client|list [TYPE (NORMAL | MASTER | REPLICA | PUBSUB)@5.0.0] [ID id=(client-id.
   Describes the connections
   O(N), N the clients
 client|maint_notifications status=(ON | OFF) [MOVING-ENDPOINT-TYPE moving-endpoint-type]
-  Accepts what libraries ask of managed servers, and does nothing
+  Accepts the request that client libraries send to managed servers, and does nothing
 client|no-evict enabled=(ON | OFF)
   Keeps this connection when clients are evicted for their memory
 client|no-touch enabled=(ON | OFF)
-  Lets this connection's commands leave the keys' last use as it was
+  Stops this connection's commands from updating the LRU and LFU data of keys
 client|pause timeout:integer [mode=(WRITE | ALL)@6.2.0]
   Holds back the commands of all clients, or only the writes, for a while
 client|reply (ON | OFF | SKIP)
   Turns the replies to this connection off or on
 client|setinfo attr=(LIB-NAME libname | LIB-VER libver)
-  Tells which client library this connection uses
+  Sets the name or version of this connection's client library
 client|setname connection-name
   Names this connection
 client|tracking status=(ON | OFF) [REDIRECT client-id] [PREFIX prefix+...] [BCAST] [OPTIN] [OPTOUT] [NOLOOP]
   Turns client-side caching on or off
 client|trackinginfo
-  Tells how this connection uses client-side caching
+  Returns how this connection uses client-side caching
 client|unblock client-id [(TIMEOUT | ERROR)]
   Ends the wait of another client's blocking command
 client|unpause
@@ -78,7 +78,7 @@ echo message
 hello [arguments=(protover [AUTH (username password)] [SETNAME clientname])]
   Chooses the protocol's version, and may log in and name the connection
 ping [message]
-  Answers PONG, or the text it is given
+  Returns PONG, or the given text
 quit
   Closes the connection
 reset
@@ -87,7 +87,7 @@ psubscribe (pattern)...
   Subscribes to all channels that match patterns
   O(N), N the patterns given
 pubsub
-  Tells about channels and their subscribers
+  Inspects channels and their subscribers
 pubsub|channels [pattern]
   Lists the channels that have subscribers
   O(N), N the channels
@@ -127,7 +127,7 @@ acl|deluser username...
   Deletes users and closes their connections
   O(N), N the users given and the clients
 acl|dryrun username command [arg...]
-  Tells whether a user may run a command, without running it
+  Returns whether a user may run a command, without running it
 acl|genpass [bits]
   Makes a random password
 acl|getuser username
@@ -154,7 +154,7 @@ acl|users
   Lists the names of all users
   O(N), N the users
 acl|whoami
-  Tells the user of this connection
+  Returns the user of this connection
 )";
 }
 

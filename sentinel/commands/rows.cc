@@ -89,18 +89,18 @@ constexpr std::array<CommandRow, 5> kTop = {{
 
 constexpr std::string_view kReference = R"(
 info [section...]
-  Tells the state of the sentinel and of what it watches
+  Returns the state of the sentinel and of its groups
 publish channel message
-  Takes the hello message of another sentinel
+  Receives the hello message of another sentinel
 role
-  Names the primaries that are watched
+  Lists the monitored primaries
 sentinel
-  Manages what the sentinel watches and how
+  Manages the groups that the sentinel monitors
 sentinel|api path
-  Answers in JSON what the HTTP API answers at /api/v1/path
+  Returns the JSON that the HTTP API serves at /api/v1/path
   O(N), N the instances
 sentinel|ckquorum master-name
-  Tells whether enough sentinels are reachable to fail a primary over
+  Returns whether enough sentinels are reachable to fail a primary over
 sentinel|config set_or_get=(SET set_param_value=(parameter value)... | GET parameter...)
   Reads and changes options that concern all primaries
 sentinel|debug [(parameter value)...]
@@ -109,34 +109,34 @@ sentinel|debug [(parameter value)...]
 sentinel|failover master-name [COORDINATED] [TO (host port)] [ACCEPT-LOSS]
   Hands the primary's role to a replica
 sentinel|failover-history master-name
-  Lists a primary's last failovers, each with its steps and times
+  Lists a group's recent failovers with their phases and times
   O(N), N the failovers
 sentinel|flushconfig
-  Writes the conf file anew
+  Rewrites the config file
 sentinel|forget master-name host port
-  Forgets one replica or sentinel of a primary
+  Removes a replica or sentinel from a group
 sentinel|get-master-addr-by-name master-name
-  Tells the address of a primary
+  Returns the address of a primary
 sentinel|get-primary-addr-by-name master-name
-  Tells the address of a primary
+  Returns the address of a primary
 sentinel|help
   Lists the subcommands
 sentinel|info-cache nodename...
   Shows the last INFO of each node
   O(N), N the nodes
 sentinel|is-master-down-by-addr ip port current-epoch runid
-  Asks whether a primary is down, and for a vote; sentinels send it
+  Asks whether a primary is down, and requests a vote; used between sentinels
 sentinel|is-primary-down-by-addr ip port current-epoch runid
-  Asks whether a primary is down, and for a vote; sentinels send it
+  Asks whether a primary is down, and requests a vote; used between sentinels
 sentinel|master master-name
   Describes a primary
 sentinel|masters
   Describes all primaries
   O(N), N the primaries
 sentinel|monitor name ip port quorum
-  Starts to watch a primary
+  Starts monitoring a primary
 sentinel|myid
-  Tells the sentinel's id
+  Returns the sentinel's id
 sentinel|pending-scripts
   Lists the scripts that run or wait to be run
   O(N), N the scripts
@@ -146,7 +146,7 @@ sentinel|primaries
 sentinel|primary master-name
   Describes a primary
 sentinel|remove master-name
-  Stops watching a primary
+  Stops monitoring a primary
 sentinel|replicas master-name
   Describes the replicas of a primary
   O(N), N the replicas
@@ -157,15 +157,15 @@ sentinel|sentinels master-name
   Describes the other sentinels of a primary
   O(N), N the sentinels
 sentinel|set master-name (option value)...
-  Changes how a primary is watched
+  Changes the options of a monitored primary
 sentinel|simulate-failure mode=(CRASH-AFTER-ELECTION | CRASH-AFTER-PROMOTION | HELP)...
-  Makes the sentinel end in the middle of a failover, for tests
+  Makes the sentinel crash in the middle of a failover, for tests
 sentinel|slaves master-name
   Older name of SENTINEL REPLICAS
   O(N), N the replicas
   since 5.0.0 rather SENTINEL REPLICAS
 shutdown [(NOSAVE | SAVE)] [NOW@7.0.0] [FORCE@7.0.0] [ABORT@7.0.0]
-  Ends the sentinel
+  Shuts down the sentinel
 )";
 
 }  // namespace

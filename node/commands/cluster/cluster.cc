@@ -203,7 +203,7 @@ cluster|addslotsrange (start-slot:integer end-slot:integer)...
 cluster|bumpepoch
   Moves the configuration epoch forward
 cluster|count-failure-reports node-id
-  Counts who reports a node as failed
+  Counts the nodes that report a node as failed
   O(N), N the reports
 cluster|countkeysinslot slot:integer
   Counts the keys of a hash slot
@@ -225,9 +225,9 @@ cluster|getkeysinslot slot:integer count
 cluster|help
   Lists the subcommands
 cluster|info
-  Tells the state of the cluster
+  Returns the state of the cluster
 cluster|keyslot key:string
-  Tells the hash slot of a key
+  Returns the hash slot of a key
   O(N), N the bytes of the key
 cluster|links
   Lists the connections between the nodes
@@ -235,7 +235,7 @@ cluster|links
 cluster|meet ip port [cluster_bus_port:integer@4.0.0]
   Makes another node known
 cluster|myid
-  Tells this node's id
+  Returns this node's id
 cluster|nodes
   Lists the nodes of the cluster
   O(N), N the nodes
@@ -251,7 +251,7 @@ cluster|saveconfig
 cluster|set-config-epoch config-epoch:integer
   Sets the configuration epoch of a new node
 cluster|setslot slot:integer subcommand=(IMPORTING node-id | MIGRATING node-id | NODE node-id | STABLE)
-  Tells where a hash slot is, or is moving
+  Assigns a hash slot, or marks it as migrating or importing
 cluster|shards
   Lists the slots with the nodes that serve them
   O(N), N the nodes

@@ -299,31 +299,31 @@ constexpr CommandRow kHashExpiryRows[] = {
 
 constexpr std::string_view kHashExpiryReference = R"(
 hexpire key seconds [condition=(NX | XX | GT | LT)] FIELDS fields=(numfields field...)
-  Lets fields expire after some seconds
+  Sets the time to live of hash fields in seconds
   O(N), N the fields given
 hexpireat key unix-time-seconds [condition=(NX | XX | GT | LT)] FIELDS fields=(numfields field...)
-  Lets fields expire at a Unix time in seconds
+  Sets the expiry of hash fields as a Unix time in seconds
   O(N), N the fields given
 hexpiretime key FIELDS fields=(numfields field...)
-  Tells when fields expire, as Unix times in seconds
+  Returns the expiry of hash fields as Unix times in seconds
   O(N), N the fields given
 hpersist key FIELDS fields=(numfields field...)
-  Removes the expiry of fields
+  Removes the expiry of hash fields
   O(N), N the fields given
 hpexpire key milliseconds [condition=(NX | XX | GT | LT)] FIELDS fields=(numfields field...)
-  Lets fields expire after some milliseconds
+  Sets the time to live of hash fields in milliseconds
   O(N), N the fields given
 hpexpireat key unix-time-milliseconds [condition=(NX | XX | GT | LT)] FIELDS fields=(numfields field...)
-  Lets fields expire at a Unix time in milliseconds
+  Sets the expiry of hash fields as a Unix time in milliseconds
   O(N), N the fields given
 hpexpiretime key FIELDS fields=(numfields field...)
-  Tells when fields expire, as Unix times in milliseconds
+  Returns the expiry of hash fields as Unix times in milliseconds
   O(N), N the fields given
 hpttl key FIELDS fields=(numfields field...)
-  Tells how many milliseconds fields have left
+  Returns the time to live of hash fields in milliseconds
   O(N), N the fields given
 httl key FIELDS fields=(numfields field...)
-  Tells how many seconds fields have left
+  Returns the time to live of hash fields in seconds
   O(N), N the fields given
 )";
 

@@ -220,13 +220,13 @@ constexpr CommandRow kHashGetsetRows[] = {
 
 constexpr std::string_view kHashGetsetReference = R"(
 hgetdel key FIELDS fields=(numfields field...)
-  Reads fields and deletes them
+  Returns hash fields and deletes them
   O(N), N the fields given
 hgetex key [expiration=(EX seconds | PX milliseconds | EXAT unix-time-seconds | PXAT unix-time-milliseconds | PERSIST)] FIELDS fields=(numfields field...)
-  Reads fields and may set or remove their expiry
+  Returns hash fields, and optionally sets or removes their expiry
   O(N), N the fields given
 hsetex key [condition=(FNX | FXX)] [expiration=(EX seconds | PX milliseconds | EXAT unix-time-seconds | PXAT unix-time-milliseconds | KEEPTTL)] FIELDS fields=(numfields (field value)...)
-  Writes fields, with conditions and an expiry if wanted
+  Sets hash fields, optionally with a condition and an expiry
   O(N), N the fields given
 )";
 

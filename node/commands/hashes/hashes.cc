@@ -302,7 +302,7 @@ hdel key field...
   Deletes fields; a hash without fields is gone
   O(N), N the fields given
 hexists key field
-  Tells whether a field exists
+  Returns whether a field exists
 hget key field
   Reads one field
 hincrby key field increment

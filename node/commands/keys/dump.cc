@@ -180,7 +180,7 @@ restore key ttl serialized-value [REPLACE@3.0.0] [ABSTTL@5.0.0] [IDLETIME second
   Makes a key from what DUMP gave
   O(N), N the bytes of the value
 restore-asking key ttl serialized-value [REPLACE@3.0.0] [ABSTTL@5.0.0] [IDLETIME seconds@5.0.0] [FREQ frequency@5.0.0]
-  Does what RESTORE does: the name that tools use which move keys between the nodes of a cluster
+  Works like RESTORE; used to migrate keys between cluster nodes
   O(N), N the bytes of the value
 )";
 

@@ -206,7 +206,7 @@ expire key seconds [condition=(NX | XX | GT | LT)@7.0.0]
 expireat key unix-time-seconds [condition=(NX | XX | GT | LT)@7.0.0]
   Lets a key expire at a Unix time in seconds
 expiretime key
-  Tells when a key expires, as a Unix time in seconds
+  Returns when a key expires, as a Unix time in seconds
 persist key
   Removes a key's expiry
 pexpire key milliseconds [condition=(NX | XX | GT | LT)@7.0.0]
@@ -214,11 +214,11 @@ pexpire key milliseconds [condition=(NX | XX | GT | LT)@7.0.0]
 pexpireat key unix-time-milliseconds [condition=(NX | XX | GT | LT)@7.0.0]
   Lets a key expire at a Unix time in milliseconds
 pexpiretime key
-  Tells when a key expires, as a Unix time in milliseconds
+  Returns when a key expires, as a Unix time in milliseconds
 pttl key
-  Tells how many milliseconds a key has left
+  Returns how many milliseconds a key has left
 ttl key
-  Tells how many seconds a key has left
+  Returns how many seconds a key has left
 )";
 
 }  // namespace

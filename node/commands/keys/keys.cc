@@ -298,17 +298,17 @@ exists key...
 move key db
   Moves a key to another database
 object
-  Tells how a value is stored and used
+  Inspects how a value is stored and used
 object|encoding key
   Names the form in which a value is stored
 object|freq key
-  Tells how often a key is used, under an LFU policy
+  Returns how often a key is used, under an LFU policy
 object|help
   Lists the subcommands
 object|idletime key
-  Tells for how many seconds a key has not been used
+  Returns for how many seconds a key has not been used
 object|refcount key
-  Tells how many references a value has
+  Returns how many references a value has
 rename key newkey
   Gives a key another name, replacing what has that name
 renamenx key newkey

@@ -233,7 +233,7 @@ function|restore serialized-value [policy=(FLUSH | APPEND | REPLACE)]
   Adds the libraries that FUNCTION DUMP gave
   O(N), N the functions of the value
 function|stats
-  Tells which function is running, and how many there are
+  Returns which function is running, and how many there are
 )";
 
 }  // namespace

@@ -158,9 +158,9 @@ evalsha_ro sha1 numkeys [key...] [arg...]
 script
   Keeps and ends Lua scripts
 script|debug mode=(YES | SYNC | NO)
-  Has no debugger to switch on
+  Is accepted for compatibility; there is no script debugger
 script|exists sha1...
-  Tells which scripts the server knows
+  Returns which scripts the server knows
   O(N), N the scripts asked for
 script|flush [async=(ASYNC | SYNC)@6.2.0]
   Forgets all scripts

@@ -133,21 +133,21 @@ constexpr CommandRow kAdminRows[] = {
 
 constexpr std::string_view kAdminReference = R"(
 bgrewriteaof
-  Writes the append-only file anew, as short as the data allow, while clients go on
+  Rewrites the AOF in the background
 bgsave [SCHEDULE@3.2.2]
-  Saves the data to the dump file while clients go on
+  Saves an RDB file in the background
 lastsave
-  Tells the Unix time of the last save that succeeded
+  Returns the Unix time of the last save that succeeded
 monitor
   Shows this client every command that the server runs
 save
-  Saves the data to the dump file while all clients wait
+  Saves an RDB file and blocks all clients until it is done
   O(N), N the keys of all databases
 shutdown [(NOSAVE | SAVE)] [NOW@7.0.0] [FORCE@7.0.0] [ABORT@7.0.0]
-  Saves if it is configured to, and ends the server
+  Saves the data if configured to, and shuts down the server
   O(N), N the keys, where it saves
 time
-  Tells the server's time in seconds and microseconds
+  Returns the server's time in seconds and microseconds
 )";
 
 }  // namespace

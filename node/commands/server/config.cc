@@ -77,7 +77,7 @@ config|help
 config|resetstat
   Sets the counters of INFO back to zero
 config|rewrite
-  Writes the options in force into the conf file
+  Writes the current configuration to the config file
   O(N), N the lines of the file
 config|set parameter_value=(parameter value)...
   Changes options, all or none of them

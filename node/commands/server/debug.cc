@@ -206,9 +206,9 @@ object key
 set-active-expire (0 | 1)
   Turns the deletion of expired keys that nobody asks for off or on
 reload [option...]
-  Saves and loads the data; NOSAVE only loads, NOFLUSH keeps the keys there are, MERGE lets the dump's win
+  Saves and reloads the data; NOSAVE only loads, NOFLUSH keeps existing keys, MERGE lets the RDB file overwrite them
 loadaof
-  Loads the data anew from the append-only file
+  Reloads the data from the AOF
 populate count [prefix] [size]
   Makes string keys named key:0, key:1 and so on, here only
 digest
@@ -216,13 +216,13 @@ digest
 digest-value key...
   Shows a checksum of each value
 protocol type
-  Answers with an example of a type: string, integer, double, null, array, set, map, attrib, push, verbatim, true, false, bignum
+  Replies with an example of a type: string, integer, double, null, array, set, map, attrib, push, verbatim, true, false, bignum
 error message
-  Answers with that error
+  Replies with the given error
 log message
-  Writes a line to the log
+  Writes a line to the server log
 replybuffer (PEAK-RESET-TIME time | RESIZING (0 | 1))
-  Says when the peak of reply buffers is counted anew (NEVER, RESET or milliseconds), and whether they are resized
+  Sets when the peak size of reply buffers is reset (NEVER, RESET or milliseconds), and whether they are resized
 htstats dbid
   Shows how the table of a database is filled
 htstats-key key
@@ -248,7 +248,7 @@ clusterlink KILL (TO | FROM | ALL) node-id
 drop-cluster-packet-filter type
   Drops the cluster's messages of this type as they come; -1 drops none
 config-rewrite-force-all
-  Rewrites the conf file with every option
+  Rewrites the config file with every option
 structsize
   Shows the sizes of the program's main structures
 mallctl control [value]
@@ -256,7 +256,7 @@ mallctl control [value]
 mallctl-str control VOID
   Lets the allocator do what a control is for
 stringmatch-len pattern text
-  Answers 1 if the pattern matches all of the text, else 0
+  Returns 1 if the pattern matches the whole text, otherwise 0
 stringmatch-test
   Tries random patterns on random texts
 help

@@ -392,7 +392,7 @@ constexpr CommandRow kInfoRows[] = {
 
 constexpr std::string_view kInfoReference = R"(
 info [section...]
-  Tells the state of the server and its counters
+  Returns the state of the server and its counters
 )";
 
 }  // namespace

@@ -160,7 +160,7 @@ constexpr CommandRow kLatencyRows[] = {
 
 constexpr std::string_view kLatencyReference = R"(
 latency
-  Tells about commands and events that took long
+  Inspects slow commands and events
 latency|doctor
   Explains what took long and what may help
 latency|graph event

@@ -124,7 +124,7 @@ constexpr CommandRow kMemoryRows[] = {
 
 constexpr std::string_view kMemoryReference = R"(
 memory
-  Tells about memory
+  Inspects memory use
 memory|doctor
   Explains where memory is lost and what may help
 memory|help

@@ -238,7 +238,7 @@ replconf
 replicaof args=(host-port=(host port) | no-one=(NO ONE))
   Makes the server a replica of another, or a primary
 role
-  Tells whether the server is a primary or a replica, and of whom
+  Returns the server's replication role and state
 slaveof args=(host-port=(host port) | no-one=(NO ONE))
   Older name of REPLICAOF
   since 5.0.0 rather REPLICAOF
@@ -247,7 +247,7 @@ sync
 wait numreplicas timeout:integer
   Waits until enough replicas have all of this client's writes
 waitaof numlocal numreplicas timeout:integer
-  Waits until enough append-only files, here and on replicas, hold all of this client's writes
+  Waits until this client's writes are fsynced to the local AOF and to those of enough replicas
 )";
 
 }  // namespace

@@ -135,19 +135,19 @@ constexpr CommandRow kSlowlogRows[] = {
 
 constexpr std::string_view kSlowlogReference = R"(
 commandlog
-  Tells which commands ran for long, or had large requests or replies
+  Inspects commands that were slow or had large requests or replies
 commandlog|get count type=(SLOW | LARGE-REQUEST | LARGE-REPLY)
-  Lists the latest entries of a log
+  Returns the latest entries of a command log
   O(N), N the entries returned
 commandlog|help
   Lists the subcommands
 commandlog|len type=(SLOW | LARGE-REQUEST | LARGE-REPLY)
-  Counts the entries of a log
+  Counts the entries of a command log
 commandlog|reset type=(SLOW | LARGE-REQUEST | LARGE-REPLY)
-  Deletes the entries of a log
+  Deletes the entries of a command log
   O(N), N the entries
 slowlog
-  Tells which commands ran for long
+  Inspects slow commands
 slowlog|get [count]
   Lists the latest slow commands
   O(N), N the entries returned

@@ -176,12 +176,12 @@ sadd key member...
 scard key
   Counts the members
 sismember key member
-  Tells whether a set has a member
+  Returns whether a set has a member
 smembers key
   Lists the members
   O(N), N the members of the set
 smismember key member...
-  Tells of each value whether a set has it
+  Returns whether each value is a member of a set
   O(N), N the values given
 smove source destination member
   Moves a member to another set

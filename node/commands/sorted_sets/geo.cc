@@ -172,7 +172,7 @@ geoadd key [condition=(NX | XX)@6.2.0] [change=CH@6.2.0] (longitude latitude mem
   Adds or moves places, each with longitude and latitude
   O(N*log(M)), N the places given, M those in the key
 geodist key member1 member2 [unit=(M | KM | FT | MI)]
-  Tells the distance between two places
+  Returns the distance between two places
 geohash key member...
   Gives places as geohash strings
   O(N), N the places

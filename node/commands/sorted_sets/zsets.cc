@@ -336,13 +336,13 @@ zmscore key member...
   Reads the scores of members
   O(N), N the members given
 zrank key member [WITHSCORE@7.2.0]
-  Tells a member's place, the lowest score first
+  Returns a member's place, the lowest score first
   O(log(N)), N the members of the set
 zrem key member...
   Removes members
   O(N*log(M)), N the members given, M those of the set
 zrevrank key member [WITHSCORE@7.2.0]
-  Tells a member's place, the highest score first
+  Returns a member's place, the highest score first
   O(log(N)), N the members of the set
 zscan key cursor [MATCH pattern] [COUNT count]
   Walks the members and scores in steps

@@ -140,10 +140,10 @@ constexpr CommandRow kStreamDeletionRows[] = {
 
 constexpr std::string_view kStreamDeletionReference = R"(
 xackdel key group [references=(KEEPREF | DELREF | ACKED)] ids=(IDS numids id...)
-  Acknowledges entries for a group and deletes them, also for other groups or only once all have acknowledged them
+  Acknowledges and deletes stream entries, with a choice of how to treat other groups' references
   O(N*G), N the IDs given, G the groups
 xdelex key [references=(KEEPREF | DELREF | ACKED)] ids=(IDS numids id...)
-  Deletes entries, also for the groups that still refer to them, or only once all groups have acknowledged them
+  Deletes stream entries, with a choice of how to treat consumer groups' references
   O(N*G), N the IDs given, G the groups
 )";
 

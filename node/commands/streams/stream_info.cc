@@ -239,7 +239,7 @@ constexpr CommandRow kStreamInfoRows[] = {
 
 constexpr std::string_view kStreamInfoReference = R"(
 xinfo
-  Tells about streams, their groups and consumers
+  Inspects streams, their groups and consumers
 xinfo|consumers key groupname
   Lists the consumers of a group
   O(N), N the consumers
@@ -249,7 +249,7 @@ xinfo|groups key
 xinfo|help
   Lists the subcommands
 xinfo|stream key [FULL full=([COUNT count])]
-  Tells about a stream; FULL shows entries, groups and consumers
+  Describes a stream; FULL shows entries, groups and consumers
   O(N), N the entries shown
 )";
 

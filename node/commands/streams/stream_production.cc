@@ -142,9 +142,9 @@ constexpr CommandRow kStreamProductionRows[] = {
 
 constexpr std::string_view kStreamProductionReference = R"(
 xcfgset key [IDMP-DURATION idmp-duration:integer] [IDMP-MAXSIZE idmp-maxsize:integer]
-  Sets how long, and how many, entries of each producer a stream remembers, to add them once
+  Sets for how long, and how many, idempotent IDs a stream remembers per producer
 xidmprecord key pid iid stream-id
-  Notes under which name a producer has added an entry; replication uses it
+  Records the idempotent ID of a stream entry; used by replication
 )";
 
 }  // namespace

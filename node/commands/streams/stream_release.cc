@@ -114,7 +114,7 @@ constexpr CommandRow kStreamReleaseRows[] = {
 
 constexpr std::string_view kStreamReleaseReference = R"(
 xnack key group mode=(SILENT | FAIL | FATAL) ids=(IDS numids id...) [RETRYCOUNT count] [FORCE]
-  Gives entries back that a consumer cannot handle, for others to take
+  Releases pending entries so that other consumers can claim them
   O(N), N the IDs given
 )";
 

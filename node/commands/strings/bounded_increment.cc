@@ -193,7 +193,7 @@ constexpr CommandRow kBoundedIncrementRows[] = {
 
 constexpr std::string_view kBoundedIncrementReference = R"(
 increx key [increment=(BYINT byint:integer | BYFLOAT byfloat:double)] [LBOUND lbound] [UBOUND ubound] [SATURATE] [expiration=(EX seconds | PX milliseconds | EXAT unix-time-seconds | PXAT unix-time-milliseconds | PERSIST)] [ENX]
-  Adds to a number unless it would leave its bounds, and may set its expiry. Returns the number and what was added
+  Increments a number within bounds, and optionally sets its expiry. Returns the new value and the increment applied
 )";
 
 }  // namespace

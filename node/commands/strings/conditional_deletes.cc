@@ -86,12 +86,12 @@ constexpr CommandRow kConditionalDeleteRows[] = {
 
 constexpr std::string_view kConditionalDeleteReference = R"(
 delex key [condition=(IFEQ ifeq-value | IFNE ifne-value | IFDEQ ifdeq-digest | IFDNE ifdne-digest)]
-  Deletes a key, of a string only if its value or digest is, or is not, the given one
+  Deletes a key, optionally only if its string value or digest matches, or does not match, the given one
   O(1), with a digest O(N), N the bytes of the string
 delifeq key value
   Deletes a string if it is equal to the given one
 digest key
-  Returns the XXH3 digest of a string, which IFDEQ and IFDNE take
+  Returns the XXH3 digest of a string, for use with IFDEQ and IFDNE
   O(N), N the bytes of the string
 )";
 

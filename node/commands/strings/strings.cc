@@ -426,7 +426,7 @@ mset (key value)...
   Writes several strings at once
   O(N), N the keys
 msetex numkeys (key value)... [condition=(NX | XX)] [expiration=(EX seconds | PX milliseconds | EXAT unix-time-seconds | PXAT unix-time-milliseconds | KEEPTTL)]
-  Writes several strings with one expiry, or none if one of the keys exists, or is missing
+  Sets several strings with one expiry, optionally only if all or none of the keys exist
   O(N), N the keys
 msetnx (key value)...
   Writes several strings, or none if one of the keys exists
