@@ -26,7 +26,7 @@ set(CPACK_DEBIAN_HOLDFAST_PACKAGE_RECOMMENDS redis-tools)
 set(CPACK_DEBIAN_HOLDFAST_PACKAGE_SUGGESTS logrotate)
 set(CPACK_COMPONENT_HOLDFAST_DESCRIPTION "high-availability data store that speaks Redis
 holdfast-node and holdfast-sentinel take the place of redis-server and
-redis-sentinel 7.0, with the same conf files, data and client libraries.")
+redis-sentinel 7.0, with the same config files, data and client libraries.")
 set(control ${CMAKE_CURRENT_LIST_DIR}/holdfast)
 set(CPACK_DEBIAN_HOLDFAST_PACKAGE_CONTROL_EXTRA ${control}/conffiles ${control}/preinst ${control}/postinst
     ${control}/prerm ${control}/postrm)

@@ -1,11 +1,13 @@
-# Alerts for Holdfast groups. A dead process has no series of its own, so what a process cannot say of itself is asked of
-# the sentinels (holdfast_instance_up). The job may have any name: one that begins with "holdfast" is known from the first
-# scrape, others once a process has answered. What each alert means and what to do: docs/operating/alerts.md.
-# Check: promtool check rules; promtool test rules alerts_test.yml
+# Alerts for Holdfast groups. docs/operating/alerts.md explains each alert and what to do about it.
+#
+# A dead process exports nothing, so some rules use the sentinels' view of it (holdfast_instance_up). The scrape job may have
+# any name. If it starts with "holdfast", targets are checked from the first scrape; otherwise once they have responded.
+#
+# To check this file: promtool check rules; promtool test rules alerts_test.yml
 groups:
   - name: holdfast
     rules:
-      # As redis_exporter has it, so that rules made for it (redis_up == 0) see a dead process too.
+      # Records redis_up as redis_exporter does, so that existing rules (redis_up == 0) detect a dead process.
       - record: redis_up
         expr: up{job=~"holdfast.*"} == 0 or (up == 0 and on (job, instance) count_over_time(holdfast_build_info[1d]))
 
@@ -14,11 +16,11 @@ groups:
         for: 15s
         labels: {severity: critical}
         annotations:
-          summary: "{{ $labels.instance }} does not answer its scrape"
+          summary: "{{ $labels.instance }} is not responding to scrapes"
           runbook_url: "file:///usr/share/doc/holdfast/operating/alerts.md#holdfastprocessdown"
 
       - alert: HoldfastNoPrimary
-        # From the first silence on: until the sentinels fail over, they say that the primary is ok.
+        # This metric drops as soon as the primary stops responding, before the sentinels mark it as down.
         expr: max by (master_name) (holdfast_group_writable) == 0
         for: 10s
         labels: {severity: critical}
@@ -30,7 +32,7 @@ groups:
         expr: max by (master_name) (holdfast_data_wait) == 1
         labels: {severity: critical}
         annotations:
-          summary: "{{ $labels.master_name }} has no primary: a node that is away has newer data than the replicas that are up"
+          summary: "{{ $labels.master_name }} has no primary: the failover is waiting for an unreachable node with newer data"
           runbook_url: "file:///usr/share/doc/holdfast/operating/alerts.md#holdfastdatawait"
 
       - alert: HoldfastInstanceDown
@@ -38,7 +40,7 @@ groups:
         for: 15s
         labels: {severity: critical}
         annotations:
-          summary: "No sentinel of {{ $labels.master_name }} reaches {{ $labels.instance_address }}"
+          summary: "No sentinel of {{ $labels.master_name }} can reach {{ $labels.instance_address }}"
           runbook_url: "file:///usr/share/doc/holdfast/operating/alerts.md#holdfastinstancedown"
 
       - alert: HoldfastOneWayCut
@@ -48,7 +50,7 @@ groups:
         for: 1m
         labels: {severity: warning}
         annotations:
-          summary: "Some sentinels of {{ $labels.master_name }} reach {{ $labels.instance_address }} and some do not"
+          summary: "Some sentinels of {{ $labels.master_name }} can reach {{ $labels.instance_address }} and others cannot"
           runbook_url: "file:///usr/share/doc/holdfast/operating/alerts.md#holdfastonewaycut"
 
       - alert: HoldfastNoQuorum
@@ -56,7 +58,7 @@ groups:
         for: 15s
         labels: {severity: critical}
         annotations:
-          summary: "{{ $labels.master_name }} could not be failed over: a sentinel cannot reach the quorum or the majority"
+          summary: "{{ $labels.master_name }} may be unable to fail over: a sentinel cannot reach a quorum or a majority"
           runbook_url: "file:///usr/share/doc/holdfast/operating/alerts.md#holdfastnoquorum"
 
       - alert: HoldfastFailover
@@ -66,30 +68,30 @@ groups:
           summary: "{{ $labels.master_name }} was failed over"
           runbook_url: "file:///usr/share/doc/holdfast/operating/alerts.md#holdfastfailover"
 
-      # A sentinel that lost the election, or was overtaken, has not failed.
+      # A sentinel that lost the election, or was superseded by another one, does not count as a failure.
       - alert: HoldfastFailoversFail
         expr: >
           sum by (master_name) (increase(holdfast_failovers_total{result!~"success|timeout|superseded"}[10m])) > 0
           unless sum by (master_name) (increase(holdfast_failovers_total{result=~"success|timeout"}[10m])) > 0
         labels: {severity: critical}
         annotations:
-          summary: "A failover of {{ $labels.master_name }} came to nothing"
+          summary: "A failover of {{ $labels.master_name }} ended without a new primary"
           runbook_url: "file:///usr/share/doc/holdfast/operating/alerts.md#holdfastfailoversfail"
 
       - alert: HoldfastDataKept
         expr: increase(holdfast_kept_data_added_total[10m]) > 0
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.instance }} has kept data that was replaced"
+          summary: "{{ $labels.instance }} saved data to kept-data before discarding it"
           runbook_url: "file:///usr/share/doc/holdfast/operating/alerts.md#holdfastdatakept"
 
-      # Each node says so of itself: one that is cut off serves no requests while the others go on.
+      # This fires per node, because a partitioned node rejects requests while the others keep serving.
       - alert: HoldfastClusterDown
         expr: redis_cluster_state == 0
         for: 15s
         labels: {severity: critical}
         annotations:
-          summary: "{{ $labels.instance }} serves no requests of its cluster"
+          summary: "{{ $labels.instance }} is rejecting requests because it considers the cluster down"
           runbook_url: "file:///usr/share/doc/holdfast/operating/alerts.md#holdfastclusterdown"
 
       - alert: HoldfastShardWithoutReplica
@@ -97,7 +99,7 @@ groups:
         for: 1m
         labels: {severity: warning}
         annotations:
-          summary: "In {{ $value }} shards of the cluster no replica could take over"
+          summary: "Cluster shards without a replica to promote: {{ $value }}"
           runbook_url: "file:///usr/share/doc/holdfast/operating/alerts.md#holdfastshardwithoutreplica"
 
       - alert: HoldfastReplicaLinkDown
@@ -105,7 +107,7 @@ groups:
         for: 30s
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.instance }} has lost its primary {{ $labels.master_host }}:{{ $labels.master_port }}"
+          summary: "{{ $labels.instance }} is disconnected from its primary {{ $labels.master_host }}:{{ $labels.master_port }}"
           runbook_url: "file:///usr/share/doc/holdfast/operating/alerts.md#holdfastreplicalinkdown"
 
       - alert: HoldfastNoReplica
@@ -135,7 +137,7 @@ groups:
         for: 10s
         labels: {severity: critical}
         annotations:
-          summary: "{{ $labels.instance }} refuses writes: {{ $labels.reason }}"
+          summary: "{{ $labels.instance }} is rejecting writes: {{ $labels.reason }}"
           runbook_url: "file:///usr/share/doc/holdfast/operating/alerts.md#holdfastwritesrefused"
 
       - alert: HoldfastStrictModeDegraded
@@ -143,10 +145,10 @@ groups:
         for: 1m
         labels: {severity: critical}
         annotations:
-          summary: "Strict mode is {{ $labels.state }} at {{ $labels.instance }}"
+          summary: "Strict mode on {{ $labels.instance }} is in the state {{ $labels.state }}"
           runbook_url: "file:///usr/share/doc/holdfast/operating/alerts.md#holdfaststrictmodedegraded"
 
-      # Where keys are evicted, full is how it should be.
+      # A node that evicts keys is expected to be full.
       - alert: HoldfastMemoryNearlyFull
         expr: >
           redis_memory_used_bytes / (redis_memory_max_bytes > 0) > 0.9
@@ -154,7 +156,7 @@ groups:
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.instance }} will soon refuse writes: {{ $value | humanizePercentage }} of maxmemory is used"
+          summary: "{{ $labels.instance }} will soon reject writes: {{ $value | humanizePercentage }} of maxmemory is used"
           runbook_url: "file:///usr/share/doc/holdfast/operating/alerts.md#holdfastmemorynearlyfull"
 
       - alert: HoldfastClientsNearlyFull
@@ -162,11 +164,11 @@ groups:
         for: 1m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.instance }} will soon refuse clients: {{ $value | humanizePercentage }} of maxclients are connected"
+          summary: "{{ $labels.instance }} will soon reject clients: {{ $value | humanizePercentage }} of maxclients are connected"
           runbook_url: "file:///usr/share/doc/holdfast/operating/alerts.md#holdfastclientsnearlyfull"
 
       - alert: HoldfastCertificateExpires
-        # Some live only for days, and are renewed when half or a third of that is left.
+        # Short-lived certificates are renewed with a half or a third of their lifetime left, and must not fire this.
         expr: |
           holdfast_tls_certificate_expiry_timestamp_seconds - time() < 7 * 86400
           unless holdfast_tls_certificate_expiry_timestamp_seconds - time()
@@ -181,5 +183,5 @@ groups:
         for: 1m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.instance }} spends more than a fifth of its time in long turns of its event loop"
+          summary: "{{ $labels.instance }} spends more than 20% of its time in slow event loop iterations"
           runbook_url: "file:///usr/share/doc/holdfast/operating/alerts.md#holdfasteventloopstalls"

@@ -68,14 +68,14 @@ tests:
         exp_alerts:
           - exp_labels: {severity: critical, instance: c1}
             exp_annotations:
-              summary: "c1 serves no requests of its cluster"
+              summary: "c1 is rejecting requests because it considers the cluster down"
               runbook_url: "file:///usr/share/doc/holdfast/operating/alerts.md#holdfastclusterdown"
       - eval_time: 90s
         alertname: HoldfastShardWithoutReplica
         exp_alerts:
           - exp_labels: {severity: warning}
             exp_annotations:
-              summary: "In 2 shards of the cluster no replica could take over"
+              summary: "Cluster shards without a replica to promote: 2"
               runbook_url: "file:///usr/share/doc/holdfast/operating/alerts.md#holdfastshardwithoutreplica"
       - eval_time: 25s
         alertname: HoldfastNoPrimary
@@ -89,21 +89,21 @@ tests:
         exp_alerts:
           - exp_labels: {severity: critical, master_name: m}
             exp_annotations:
-              summary: "m has no primary: a node that is away has newer data than the replicas that are up"
+              summary: "m has no primary: the failover is waiting for an unreachable node with newer data"
               runbook_url: "file:///usr/share/doc/holdfast/operating/alerts.md#holdfastdatawait"
       - eval_time: 90s
         alertname: HoldfastStrictModeDegraded
         exp_alerts:
           - exp_labels: {severity: critical, instance: n1, state: alone}
             exp_annotations:
-              summary: "Strict mode is alone at n1"
+              summary: "Strict mode on n1 is in the state alone"
               runbook_url: "file:///usr/share/doc/holdfast/operating/alerts.md#holdfaststrictmodedegraded"
       - eval_time: 30s
         alertname: HoldfastWritesRefused
         exp_alerts:
           - exp_labels: {severity: critical, instance: n1, reason: isolation}
             exp_annotations:
-              summary: "n1 refuses writes: isolation"
+              summary: "n1 is rejecting writes: isolation"
               runbook_url: "file:///usr/share/doc/holdfast/operating/alerts.md#holdfastwritesrefused"
       - eval_time: 15s
         alertname: HoldfastInstanceDown
@@ -113,21 +113,21 @@ tests:
         exp_alerts:
           - exp_labels: {severity: critical, master_name: m, instance_address: "10.0.0.1:6379"}
             exp_annotations:
-              summary: "No sentinel of m reaches 10.0.0.1:6379"
+              summary: "No sentinel of m can reach 10.0.0.1:6379"
               runbook_url: "file:///usr/share/doc/holdfast/operating/alerts.md#holdfastinstancedown"
       - eval_time: 90s
         alertname: HoldfastOneWayCut
         exp_alerts:
           - exp_labels: {severity: warning, master_name: m, instance_address: "10.0.0.2:6379"}
             exp_annotations:
-              summary: "Some sentinels of m reach 10.0.0.2:6379 and some do not"
+              summary: "Some sentinels of m can reach 10.0.0.2:6379 and others cannot"
               runbook_url: "file:///usr/share/doc/holdfast/operating/alerts.md#holdfastonewaycut"
       - eval_time: 60s
         alertname: HoldfastNoQuorum
         exp_alerts:
           - exp_labels: {severity: critical, master_name: m}
             exp_annotations:
-              summary: "m could not be failed over: a sentinel cannot reach the quorum or the majority"
+              summary: "m may be unable to fail over: a sentinel cannot reach a quorum or a majority"
               runbook_url: "file:///usr/share/doc/holdfast/operating/alerts.md#holdfastnoquorum"
       - eval_time: 60s
         alertname: HoldfastFailover
@@ -141,18 +141,18 @@ tests:
         exp_alerts:
           - exp_labels: {severity: critical, master_name: n}
             exp_annotations:
-              summary: "A failover of n came to nothing"
+              summary: "A failover of n ended without a new primary"
               runbook_url: "file:///usr/share/doc/holdfast/operating/alerts.md#holdfastfailoversfail"
       - eval_time: 60s
         alertname: HoldfastProcessDown
         exp_alerts:
           - exp_labels: {severity: critical, instance: n1, job: holdfast}
             exp_annotations:
-              summary: "n1 does not answer its scrape"
+              summary: "n1 is not responding to scrapes"
               runbook_url: "file:///usr/share/doc/holdfast/operating/alerts.md#holdfastprocessdown"
           - exp_labels: {severity: critical, instance: n2, job: databases}
             exp_annotations:
-              summary: "n2 does not answer its scrape"
+              summary: "n2 is not responding to scrapes"
               runbook_url: "file:///usr/share/doc/holdfast/operating/alerts.md#holdfastprocessdown"
     promql_expr_test:
       - expr: redis_up == 0

@@ -39,8 +39,7 @@ METRICS = {
 INTRODUCTION = """# Benchmarks
 
 This page compares Holdfast with {peers}. **The figures do not come from one release.** Each section names the
-development commit and the date of its measurement. Some of those commits were rebased and are no longer in the history, and many sections have
-only one or two rounds, so treat small differences as noise.
+development build and the date of its measurement. Many sections have only one or two rounds, so treat small differences as noise.
 
 `tests/bench/run` takes the measurements and generates this page. [Its README](../tests/bench/README.md) explains how to run it, and
 [results.json](benchmarks/results.json) contains all samples.
