@@ -19,13 +19,13 @@ def table(outcomes: dict[str, Outcome]) -> str:
     wait = DOWN_AFTER_MS / 1000
     rows = {
         "": list(outcomes),
-        "writes stood still for": [f"{o.standstill:.2f} s" for o in outcomes.values()],
+        "writes unavailable for": [f"{o.standstill:.2f} s" for o in outcomes.values()],
         "  the configured wait (down-after)": [f"{wait:.2f} s" for _ in outcomes],
         "  the failover itself": [f"{max(o.standstill - wait, 0):.2f} s" for o in outcomes.values()],
         "acknowledged writes lost": [f"{o.lost} of {o.acknowledged}" for o in outcomes.values()],
     }
     lines = [f"  {name:36s}" + "".join(f"{cell:>16s}" for cell in cells) for name, cells in rows.items()]
-    lines += ["", "  after the primary's death"]
+    lines += ["", "  time since the primary was killed"]
     for event, meaning in PHASES.items():
         times = [o.phases.get(event) for o in outcomes.values()]
         cells = "".join(f"{'-' if at is None else f'{at:.2f} s':>16s}" for at in times)
@@ -40,7 +40,7 @@ def show(folder: pathlib.Path, binaries: pathlib.Path, groups: list[Group], inte
     groups += [holdfast, other]
     for group in groups:
         group.start()
-    print("Killing a primary while clients write, of Holdfast and of Redis. This takes some 20 s.")
+    print("Killing a Holdfast primary and a Redis primary while clients write. This takes about 20 s.")
     print(f"Live: http://127.0.0.1:{holdfast.page_port}/", flush=True)
     for group in groups:
         group.wait_settled()
@@ -52,8 +52,8 @@ def show(folder: pathlib.Path, binaries: pathlib.Path, groups: list[Group], inte
         print(f"\n  The old primary is back: a replica after {took:.1f} s, with the same {keys} keys as the new primary.", flush=True)
         if not interactive:
             return
-        print(f"  Conf files and logs, until the demo ends: {holdfast.folder}")
-        input("\n  Enter kills the primary again, to be watched on the page. Ctrl-C ends the demo.\n")
+        print(f"  Config files and logs, until the demo ends: {holdfast.folder}")
+        input("\n  Press Enter to kill the primary again and watch the live page, or Ctrl-C to stop.\n")
         holdfast.wait_settled()
         outcome, old = holdfast.fail_over()
         print(table({"Holdfast": outcome}))

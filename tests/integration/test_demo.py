@@ -49,7 +49,7 @@ def test_says_what_a_failover_costs(demo):
         line = demo.stdout.readline()
         assert line, text
         text += line
-    ours, theirs = map(float, re.search(r"writes stood still for +([\d.]+) s +([\d.]+) s", text).groups())
+    ours, theirs = map(float, re.search(r"writes unavailable for +([\d.]+) s +([\d.]+) s", text).groups())
     assert ours > 0 and theirs > 0, text
     # The wait of 1 s counts from the sentinels' last reply, which may be a ping or two before the death.
     time_limit(0.8 <= ours < theirs, text)
