@@ -14,11 +14,11 @@ WRITERS = 3
 
 # What the sentinels tell, in its order.
 PHASES = {
-    "+sdown": "a sentinel takes the primary for down",
+    "+sdown": "a sentinel marks it as down",
     "+odown": "a quorum agrees",
     "+elected-leader": "one sentinel is elected",
     "+promoted-slave": "the chosen replica is the primary",
-    "+switch-master": "clients are told",
+    "+switch-master": "clients are notified",
 }
 
 
