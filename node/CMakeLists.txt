@@ -23,7 +23,8 @@ holdfast_library(node/snapshot DEPENDS common/base common/memory common/time com
                  node/types node/keyspace node/collections node/formats/rdb node/formats/aof)
 holdfast_library(node/persistence DEPENDS common/base common/memory common/time common/fs common/log common/resp
                  common/process common/metrics node/keyspace node/formats/rdb node/formats/aof node/snapshot)
-holdfast_library(node/replication DEPENDS common/base common/memory common/time common/log common/resp node/keyspace)
+holdfast_library(node/replication DEPENDS common/base common/memory common/time common/quorum common/fs common/log
+                 common/resp node/keyspace)
 # strict/ decides what a voter has promised and which voters count. It reaches the disk only through a FileSystem.
 holdfast_library(node/strict DEPENDS common/base common/time common/quorum common/fs common/log common/process
                  common/metrics node/replication)
