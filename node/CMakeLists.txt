@@ -29,7 +29,7 @@ holdfast_library(node/replication DEPENDS common/base common/memory common/time 
 holdfast_library(node/strict DEPENDS common/base common/time common/quorum common/fs common/log common/process
                  common/metrics node/replication)
 # role/ is pure: whether this node is a primary or a replica, and what may change that.
-holdfast_library(node/role DEPENDS common/base common/time common/fs common/resp common/hello node/replication
+holdfast_library(node/role DEPENDS common/base common/time common/quorum common/resp common/hello node/replication
                  node/strict)
 holdfast_library(node/transactions DEPENDS common/memory common/time node/keyspace)
 holdfast_library(node/tracking DEPENDS common/base common/time common/command common/session common/server

@@ -93,8 +93,9 @@ std::optional<std::string> Admission::refusal(const Request& request) {
   const WriteStatus status = concerned ? write_status() : WriteStatus();
   const bool out_of_memory = takes_memory && status.has(Obstacle::memory);
   if (client && out_of_memory) return std::string(kOutOfMemory);
-  if (client && status.has(Obstacle::recovering) && !spec.has(command::kLoading | command::kWhileRecovering)) {
-    return std::string(kRecoveringError);
+  if (client && status.has(Obstacle::recovering) && !spec.has(command::kLoading)) {
+    const bool pings_in_vain = spec.name == "ping" && !node_.role_control().needs_pong();
+    if (!spec.has(command::kWhileRecovering) || pings_in_vain) return std::string(kRecoveringError);
   }
   if (auto refused = refusal_to_write(request, status)) return refused;
   if (!client) return out_of_memory ? std::optional(std::string(kOutOfMemory)) : std::nullopt;

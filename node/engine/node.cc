@@ -77,7 +77,7 @@ void Node::attach(server::Server& server) {
 // --- The path of a request ---
 
 CommandTable::Entry* Node::look_up_order(std::span<const std::string_view> args) const {
-  if (!parts_.role.takes_order(args.size())) return nullptr;
+  if (!parts_.role.takes_order(args)) return nullptr;
   CommandTable::Entry* entry = commands_.table().find(args[0]);
   return entry != nullptr && entry->spec->name == "slaveof" ? entry : nullptr;
 }

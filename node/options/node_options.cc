@@ -175,6 +175,12 @@ void add_replica_rows(Registry& r, NodeOptions& o) {
   r.integer("primary-recovery-timeout", o.replication.recovery_timeout, 0, 1LL << 40, kMutable | config::kOwn,
             "Milliseconds that a restarted primary waits to recover missing writes from its replicas; 0 "
             "disables this.");
+  r.text("group-name", o.replication.group_name, config::kOwn,
+         "Join the group of this name. The node serves nothing until that group's sentinels have given it a role.");
+  r.accept("group-members", config::kOwn,
+           "The DNS names of the group's members. Only sentinels use it, but nodes may have the same line.");
+  r.accept("group-size", config::kOwn,
+           "The number of members in the group. Only sentinels use it, but nodes may have the same line.");
   r.boolean("strict-mode", o.replication.strict, kMutable | config::kOwn,
             "Acknowledge a write only when enough nodes have it to survive a failover. Requires Holdfast sentinels.");
   r.integer("replica-priority", o.replication.priority, 0, kIntMax, kMutable,

@@ -45,12 +45,14 @@ struct ReplicationOptions {
   Millis isolation_timeout{0};    // isolated-primary-timeout; 0: off
   Millis recovery_timeout{3000};  // primary-recovery-timeout; 0: off
   bool strict = false;            // strict-mode
+  std::string group_name;         // "": the node has not joined a group by name
 };
 
 // Adds the values that derive from other options.
 struct ReplicationConfig : ReplicationOptions {
   bool may_vote = true;                   // in strict mode: this copy of the data may count
   bool has_log = false;                   // the next process reads the append-only file
+  bool cache = false;                     // the node has neither an AOF nor save points
   bool syncs_each_write = false;          // into that: appendfsync always
   uint16_t port = 6379;                   // the port announced to the primary if announce_port is 0
   uint16_t other_port = 0;                // of port and tls-port the one that is not announced; 0: none

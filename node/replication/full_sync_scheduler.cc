@@ -14,7 +14,8 @@ Instant FullSyncScheduler::due(const ReplicationConfig& config) const {
   for (const auto& [id, waiting] : waiting_) first = std::min(first, waiting.since);
   const bool enough =
       config.diskless_max_replicas > 0 && waiting_.size() >= static_cast<size_t>(config.diskless_max_replicas);
-  return diskless(config) && !enough ? first + config.diskless_delay : first;
+  const bool hurries = std::ranges::any_of(waiting_, [](const auto& item) { return item.second.hurries; });
+  return diskless(config) && !enough && !hurries ? first + config.diskless_delay : first;
 }
 
 std::optional<FullSyncScheduler::Start> FullSyncScheduler::poll(Instant now, const ReplicationConfig& config,

@@ -27,6 +27,10 @@ class FullSyncScheduler {
   void add(uint64_t id, bool eof_capable, Instant now, bool valkey = false) {
     waiting_[id] = {eof_capable, valkey, now};
   }
+  // Starts without the delay for this replica, which must become the primary before any other can come.
+  void hurry(uint64_t id) {
+    if (const auto found = waiting_.find(id); found != waiting_.end()) found->second.hurries = true;
+  }
   void remove(uint64_t id) { waiting_.erase(id); }
   bool empty() const { return waiting_.empty(); }
   // Pass true after a snapshot could not be written to disk, false after one has succeeded. While true, snapshots are
@@ -43,6 +47,7 @@ class FullSyncScheduler {
     bool eof_capable = false;
     bool valkey = false;
     Instant since{};
+    bool hurries = false;
   };
   bool diskless(const ReplicationConfig& config) const;
   Instant due(const ReplicationConfig& config) const;

@@ -18,7 +18,7 @@ constexpr Seconds kStreamLives{1};
 constexpr Millis kFirstPause{50};
 constexpr Millis kLongestPause{1000};
 constexpr Seconds kLongestLoadPause{240};
-constexpr size_t kLongestLine = 4096;
+constexpr size_t kLongestLine = Identity::kLongestText + 64;
 constexpr size_t kLongestReason = 512;  // it may quote a damaged file
 
 Notice note(std::string text) { return {Notice::Level::notice, std::move(text)}; }
@@ -114,7 +114,8 @@ void PrimaryLinkMachine::connected(Instant now, const std::optional<HistoryPosit
                                        .announce_ip = config_.announce_ip,
                                        .resume = resume,
                                        .takeover = takeover,
-                                       .greeting = greeting});
+                                       .greeting = greeting,
+                                       .judge = judge_});
   upstream_.reset();
   takeover_ = takeover && resume;
   line_.clear();

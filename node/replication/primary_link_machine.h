@@ -72,7 +72,8 @@ using LinkActions = std::vector<LinkAction>;
 class PrimaryLinkMachine {
  public:
   // Reads `config` at each event, so CONFIG SET needs no event of its own.
-  explicit PrimaryLinkMachine(const ReplicationConfig& config) : config_(config) {}
+  explicit PrimaryLinkMachine(const ReplicationConfig& config, SourceJudge* judge = nullptr)
+      : config_(config), judge_(judge) {}
 
   // Do not call these while loading(), unless the load was given up: the data set is between two histories.
   void start(Endpoint primary, Instant now, LinkActions& actions);  // also changes the primary
@@ -125,6 +126,7 @@ class PrimaryLinkMachine {
   void set_deadline(Instant now);
 
   const ReplicationConfig& config_;
+  SourceJudge* judge_;
   Phase phase_ = Phase::idle;
   Endpoint primary_;
   std::optional<ReplicaHandshake> handshake_;

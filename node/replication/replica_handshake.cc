@@ -2,6 +2,8 @@
 
 #include <fmt/format.h>
 
+#include <utility>
+
 #include "common/base/assert.h"
 #include "common/base/ip_address.h"
 #include "common/base/text.h"
@@ -13,6 +15,7 @@ namespace holdfast::node {
 namespace {
 
 constexpr std::string_view kReadsFormatOf = "9.0.0";  // of Valkey
+constexpr std::string_view kMemberReply = "+MEMBER ";
 
 bool starts(std::string_view line, std::string_view prefix) { return line.substr(0, prefix.size()) == prefix; }
 
@@ -29,6 +32,11 @@ void fail_with(HandshakeStep& step, std::string text) {
 }
 
 void note(HandshakeStep& step, std::string text) { step.notices.push_back({Notice::Level::notice, std::move(text)}); }
+
+void come_later(HandshakeStep& step, std::string_view reply) {
+  step.verdict = HandshakeStep::Verdict::retry_later;
+  note(step, fmt::format("The primary asks to come later: {}", reply));
+}
 
 }  // namespace
 
@@ -48,6 +56,7 @@ HandshakeStep ReplicaHandshake::line(std::string_view line) {
     on_psync_reply(line, step);
     return step;
   }
+  if (expect == Expect::node_id && line.front() == '$' && line != "$-1") return step;  // the ID is on the next line
   expected_.pop_front();
   const bool error = line.front() == '-';
   switch (expect) {
@@ -66,6 +75,16 @@ HandshakeStep ReplicaHandshake::line(std::string_view line) {
     case Expect::capa:
       if (error) note(step, fmt::format("(Non critical) Master does not understand REPLCONF capa: {}", line));
       break;
+    case Expect::member:
+      if (starts(line, kMemberReply)) source_.identity = parse_identity(line.substr(kMemberReply.size()));
+      if (source_.identity) source_.node = source_.identity->node;
+      // Mistaking the source for one without an identity would skip the checks.
+      if (must_wait(line) || starts(line, "-BUSY")) come_later(step, line);
+      break;
+    case Expect::node_id:
+      source_.node = RunId::parse(line);
+      if (must_wait(line) || starts(line, "-BUSY")) come_later(step, line);
+      break;
     case Expect::voter:
       on_voter_reply(line, step);
       break;
@@ -74,13 +93,26 @@ HandshakeStep ReplicaHandshake::line(std::string_view line) {
     case Expect::psync:
       break;
   }
-  if (step.verdict == HandshakeStep::Verdict::going_on && expected_.empty()) send_psync(step);
+  if (step.verdict == HandshakeStep::Verdict::going_on && expected_.empty()) options_answered(step);
   return step;
 }
 
+void ReplicaHandshake::options_answered(HandshakeStep& step) {
+  SourceJudge* judge = settings_.judge;
+  if (judge != nullptr && !source_.identity && judge->needs_node_id() && !std::exchange(asked_node_id_, true)) {
+    add_command(step.send, {"CLUSTER", "MYID"});
+    expected_.push_back(Expect::node_id);
+  } else if (judge != nullptr && !judge->accepts(source_)) {
+    step.verdict = HandshakeStep::Verdict::retry_later;
+  } else {
+    send_psync(step);
+  }
+}
+
 void ReplicaHandshake::on_pong(std::string_view line, HandshakeStep& step) {
-  // A primary that requires a password, or forbids its default user to PING, is alive all the same.
-  if (line.front() != '+' && !starts(line, "-NOAUTH") && !starts(line, "-NOPERM") &&
+  // A primary that requires a password, or forbids its default user to PING, is alive all the same. One that is
+  // unconfirmed replies -LOADING, but still wants to hear what its replicas have.
+  if (line.front() != '+' && !starts(line, "-LOADING") && !starts(line, "-NOAUTH") && !starts(line, "-NOPERM") &&
       !starts(line, "-ERR operation not permitted")) {
     fail_with(step, fmt::format("Error reply to PING from master: '{}'", line));
     return;
@@ -112,6 +144,10 @@ void ReplicaHandshake::send_options(HandshakeStep& step) {
   expected_.push_back(Expect::capa);
   add_command(step.send, {"REPLCONF", "version", kReadsFormatOf});
   expected_.push_back(Expect::version);
+  if (settings_.judge != nullptr) {
+    add_command(step.send, {"REPLCONF", "member", text_of(settings_.judge->identity())});
+    expected_.push_back(Expect::member);
+  }
   if (!settings_.greeting) return;
   const CopyGreeting& own = *settings_.greeting;
   add_command(step.send, {"REPLCONF", "voter", own.copy.view(), "epoch", std::to_string(own.promised)});
@@ -119,22 +155,19 @@ void ReplicaHandshake::send_options(HandshakeStep& step) {
 }
 
 void ReplicaHandshake::on_voter_reply(std::string_view line, HandshakeStep& step) {
-  const auto later = [&](std::string text) {
-    step.verdict = HandshakeStep::Verdict::retry_later;
-    note(step, std::move(text));
-  };
-  if (must_wait(line)) return later(fmt::format("The primary asks to come later: {}", line));
+  if (must_wait(line)) return come_later(step, line);
   const auto words = split(line, ' ');
-  upstream_.emplace();
+  Upstream& upstream = source_.upstream.emplace();
   const auto epoch = words.size() >= 2 ? parse_uint64(words[1]) : std::nullopt;
   const auto marker_end = words.size() == 3 ? parse_int64(words[2]) : std::nullopt;
-  if (words[0] == "+VOTER" && epoch && marker_end) upstream_ = {Upstream::Kind::primary, *epoch, *marker_end};
-  if (words[0] == "+FOLLOWER" && epoch) upstream_ = {Upstream::Kind::replica, *epoch, 0};
-  if (upstream_->epoch >= settings_.greeting->promised) return;
-  later(fmt::format(
-      "Not following this server: it is of epoch {}, and this replica has promised to follow none below {}. "
-      "Waiting for the sentinels",
-      upstream_->epoch, settings_.greeting->promised));
+  if (words[0] == "+VOTER" && epoch && marker_end) upstream = {Upstream::Kind::primary, *epoch, *marker_end};
+  if (words[0] == "+FOLLOWER" && epoch) upstream = {Upstream::Kind::replica, *epoch, 0};
+  if (upstream.epoch >= settings_.greeting->promised) return;
+  step.verdict = HandshakeStep::Verdict::retry_later;
+  note(step, fmt::format(
+                 "Not following this server: it is of epoch {}, and this replica has promised to follow none below {}. "
+                 "Waiting for the sentinels",
+                 upstream.epoch, settings_.greeting->promised));
 }
 
 void ReplicaHandshake::send_psync(HandshakeStep& step) {
@@ -164,9 +197,13 @@ void ReplicaHandshake::on_psync_reply(std::string_view line, HandshakeStep& step
       fail_with(step, "Master replied with wrong +FULLRESYNC syntax.");
       return;
     }
+    if (settings_.judge != nullptr && !settings_.judge->accepts_full_sync({*id, *offset})) {
+      step.verdict = HandshakeStep::Verdict::retry_later;
+      return;
+    }
     note(step, fmt::format("Full resync from master: {}:{}", id->view(), *offset));
     step.verdict = HandshakeStep::Verdict::full_resync;
-    step.upstream = upstream_;
+    step.upstream = source_.upstream;
     step.position = {*id, *offset};
     return;
   }
@@ -185,7 +222,7 @@ void ReplicaHandshake::on_psync_reply(std::string_view line, HandshakeStep& step
     note(step, "Successful partial resynchronization with master.");
     note(step, "MASTER <-> REPLICA sync: Master accepted a Partial Resynchronization.");
     step.verdict = HandshakeStep::Verdict::resumed;
-    step.upstream = upstream_;
+    step.upstream = source_.upstream;
     return;
   }
   if (must_wait(line)) {

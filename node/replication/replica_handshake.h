@@ -1,8 +1,8 @@
 // Runs the replica's side of the replication handshake: takes reply lines, returns bytes to send and a verdict. Pure.
 //
-//   PING -> [AUTH] REPLCONF listening-port [REPLCONF ip-address] REPLCONF capa, REPLCONF version [REPLCONF voter] (sent
-//           together)
-//        -> PSYNC -> verdict
+//   PING -> [AUTH] REPLCONF listening-port [REPLCONF ip-address] REPLCONF capa, REPLCONF version [REPLCONF member]
+//           [REPLCONF voter] (sent together)
+//        -> [CLUSTER MYID] -> PSYNC -> verdict
 //
 // The version tells Valkey which format of a payload is read here. Redis refuses the option.
 // Only PING, AUTH and PSYNC must succeed: an old primary may refuse the options. The primary sends empty lines as a
@@ -19,23 +19,14 @@
 #include "common/base/run_id.h"
 #include "common/log/notice.h"
 #include "node/replication/replication_log.h"
+#include "node/replication/source_judge.h"
 
 namespace holdfast::node {
 
-// Strict mode (docs/internals/strict-mode.md): what a replica says of its data, and what the other side is.
+// Strict mode (docs/internals/strict-mode.md): what a replica says of its data.
 struct CopyGreeting {
   RunId copy;
   uint64_t promised = 0;  // follow no primary of a lower epoch
-};
-struct Upstream {
-  enum class Kind : uint8_t {
-    primary,  // counts this copy
-    replica,
-    other,  // not in strict mode
-  };
-  Kind kind = Kind::other;
-  uint64_t epoch = 0;      // 0: of a primary that no sentinel has confirmed
-  int64_t marker_end = 0;  // of a primary: data that reaches this offset of the stream has the epoch's marker
 };
 
 struct HandshakeSettings {
@@ -47,6 +38,7 @@ struct HandshakeSettings {
   std::optional<HistoryPosition> resume;  // empty: request a full resync
   bool takeover = false;                  // ask the peer to become the primary first (FAILOVER)
   std::optional<CopyGreeting> greeting;   // in strict mode, if this copy may count
+  SourceJudge* judge = nullptr;           // null: tell no identity, and accept any source
 };
 
 struct HandshakeStep {
@@ -70,9 +62,10 @@ class ReplicaHandshake {
   HandshakeStep line(std::string_view line);  // takes one reply without its line end; not after a final verdict
 
  private:
-  enum class Expect : uint8_t { pong, auth, port, plain_port, ip, capa, version, voter, psync };
+  enum class Expect : uint8_t { pong, auth, port, plain_port, ip, capa, version, member, voter, node_id, psync };
 
   void send_options(HandshakeStep& step);
+  void options_answered(HandshakeStep& step);
   void send_psync(HandshakeStep& step);
   void on_pong(std::string_view line, HandshakeStep& step);
   void on_voter_reply(std::string_view line, HandshakeStep& step);
@@ -80,7 +73,8 @@ class ReplicaHandshake {
 
   HandshakeSettings settings_;
   std::deque<Expect> expected_;
-  std::optional<Upstream> upstream_;
+  Source source_;
+  bool asked_node_id_ = false;
 };
 
 }  // namespace holdfast::node

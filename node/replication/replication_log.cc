@@ -1,13 +1,25 @@
 #include "node/replication/replication_log.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "common/base/assert.h"
+#include "common/base/text.h"
 #include "common/resp/writer.h"
 
 namespace holdfast::node {
 
-ReplicationLog::ReplicationLog(const RunId& id, uint64_t backlog_bytes) : id_(id), stream_(backlog_bytes) {}
+StreamContent content_of(std::span<const std::string_view> argv) {
+  if (argv.empty()) return StreamContent::nothing;
+  const std::string_view name = argv[0];
+  if (name.size() == 3) return StreamContent::write;  // SET and DEL need no comparison
+  if (iequals(name, "ping") || iequals(name, "replconf")) return StreamContent::nothing;
+  const bool message = iequals(name, "publish") || iequals(name, "spublish") || iequals(name, "select");
+  return message ? StreamContent::message : StreamContent::write;
+}
+
+ReplicationLog::ReplicationLog(const RunId& id, uint64_t backlog_bytes)
+    : id_(id), history_{.branches = {{.id = id, .served_ms = 0}}}, stream_(backlog_bytes) {}
 
 void ReplicationLog::feed(const Effect& effect) {
   if (!listening()) return;
@@ -28,6 +40,19 @@ void ReplicationLog::feed(const Effect& effect) {
   scratch_.parts.clear();
   wake();
   written_ = stream_.end();
+  if (effect.db != Effect::kNoDb || content_of(effect.argv) == StreamContent::write) changed_ = written_;
+}
+
+History ReplicationLog::history() const { return {history_.branches, offset(), changed_}; }
+
+void ReplicationLog::served(Millis time) {
+  if (history_.empty() || history_.branches.back().served_ms == Branch::kUnknown) return;
+  history_.branches.back().served_ms += time.count();
+}
+
+void ReplicationLog::begin_branch(const RunId& id, bool supersedes) {
+  id_ = id;
+  history_.add({.id = id, .from = offset(), .served_ms = 0, .supersedes = supersedes});
 }
 
 Lineage ReplicationLog::lineage() const {
@@ -64,10 +89,11 @@ void ReplicationLog::wake() {
   if (!std::exchange(awake_, true) && wake_) wake_();
 }
 
-void ReplicationLog::forward(std::string_view bytes, bool changes) {
+void ReplicationLog::forward(std::string_view bytes, StreamContent content) {
   HOLDFAST_ASSERT(replica_ && active_);
   append(bytes);
-  if (changes) written_ = stream_.end();
+  if (content != StreamContent::nothing) written_ = stream_.end();
+  if (content == StreamContent::write) changed_ = written_;
 }
 
 void ReplicationLog::start_stream(int64_t position) {
@@ -78,11 +104,7 @@ void ReplicationLog::start_stream(int64_t position) {
 
 void ReplicationLog::activate(const RunId& fresh_id) {
   if (active_) return;
-  if (!replica_) {
-    id_ = fresh_id;
-    id2_ = RunId();
-    second_offset_ = -1;
-  }
+  if (!replica_) change_id(fresh_id);
   start_stream(offset_);
 }
 
@@ -91,9 +113,7 @@ void ReplicationLog::deactivate(const RunId& fresh_id) {
   offset_ = stream_.end();
   active_ = false;
   stream_.start(offset_);
-  id_ = fresh_id;
-  id2_ = RunId();
-  second_offset_ = -1;
+  change_id(fresh_id);
 }
 
 void ReplicationLog::become_primary(const RunId& fresh_id) {
@@ -104,15 +124,33 @@ void ReplicationLog::become_primary(const RunId& fresh_id) {
   id2_ = id_;
   second_offset_ = offset() + 1;
   // Without a stream nothing tells of its writes, so its data must not pass for the old history's.
-  if (!active_) written_ = second_offset_;
-  id_ = fresh_id;
+  if (!active_) changed_ = written_ = second_offset_;
+  begin_branch(fresh_id, false);
   selected_db_ = -1;  // replicas that continue have the database selected that the old primary selected last
 }
 
 void ReplicationLog::change_id(const RunId& fresh_id) {
-  id_ = fresh_id;
+  begin_branch(fresh_id, true);
+  changed_ = offset();
   id2_ = RunId();
   second_offset_ = -1;
+}
+
+void ReplicationLog::supersede(const RunId& fresh_id, const History& old, int64_t past) {
+  offset_ = std::max(offset(), past);
+  active_ = false;
+  history_.branches = old.branches;
+  change_id(fresh_id);
+  part_of_ = RunId();
+  loaded_id_.reset();
+  changed_ = written_ = ++offset_;
+  has_history_ = replica_;
+  start_stream(offset_);
+}
+
+void ReplicationLog::overrule(const History& old) {
+  history_.branches = old.branches;
+  begin_branch(id_, true);
 }
 
 void ReplicationLog::become_replica() {
@@ -133,11 +171,14 @@ bool ReplicationLog::continued_as(const std::optional<RunId>& id) {
   id2_ = id_;
   second_offset_ = offset() + 1;
   id_ = *id;
+  history_.add({.id = id_, .from = offset()});
   return true;
 }
 
 void ReplicationLog::forget_history() {
   has_history_ = false;
+  history_ = {};
+  changed_ = 0;
   loaded_id_.reset();
   offset_ = offset();
   active_ = false;
@@ -150,7 +191,8 @@ void ReplicationLog::adopt(const HistoryPosition& position) {
   id2_ = RunId();
   second_offset_ = -1;
   part_of_ = RunId();
-  offset_ = written_ = position.offset;
+  history_.branches = {{id_}};
+  offset_ = changed_ = written_ = position.offset;
   has_history_ = true;
   start_stream(offset_);
 }
@@ -158,10 +200,12 @@ void ReplicationLog::adopt(const HistoryPosition& position) {
 void ReplicationLog::restore_part_of(const RunId& history) {
   HOLDFAST_ASSERT(replica_ && !has_history_);
   part_of_ = history;
+  history_.branches = {{history}};
 }
 
 void ReplicationLog::restore_as_replica(const HistoryPosition& position) {
   replica_ = true;
+  loaded_position_ = position;
   adopt(position);
 }
 
@@ -169,8 +213,10 @@ void ReplicationLog::restore_as_primary(const HistoryPosition& position, const R
   HOLDFAST_ASSERT(!replica_ && !active_);
   id2_ = position.id;
   second_offset_ = position.offset + 1;
-  id_ = fresh_id;
-  offset_ = written_ = position.offset;
+  loaded_position_ = position;
+  offset_ = changed_ = written_ = position.offset;
+  history_.branches = {{position.id}};
+  begin_branch(fresh_id, false);
   start_stream(offset_);
 }
 

@@ -11,6 +11,7 @@
 // stands still. Pure: no clock, no I/O. Executor thread only.
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <functional>
 #include <optional>
@@ -19,7 +20,9 @@
 #include <string_view>
 
 #include "common/base/run_id.h"
+#include "common/quorum/history.h"
 #include "common/resp/gathered_text.h"
+#include "common/time/clock.h"
 #include "node/keyspace/effect_sink.h"
 #include "node/replication/lineage.h"
 #include "node/replication/stream_backlog.h"
@@ -27,6 +30,14 @@
 namespace holdfast::node {
 
 inline constexpr std::string_view kGetackSynced = "FACK";  // the last word of a REPLCONF GETACK for WAITAOF
+
+// What a command in the replication stream does.
+enum class StreamContent : uint8_t {
+  nothing,  // it keeps the link alive, or asks for an acknowledgement
+  message,  // clients may see it, but it changes no data
+  write,
+};
+StreamContent content_of(std::span<const std::string_view> argv);  // EXEC stands for its transaction
 
 class ReplicationLog final : public EffectSink {
  public:
@@ -38,6 +49,7 @@ class ReplicationLog final : public EffectSink {
   int64_t second_offset() const { return second_offset_; }  // -1: none
   // Returns where the data set stands. Pings and questions at the stream's end do not count.
   Lineage lineage() const;
+  History history() const;
   bool active() const { return active_; }
   bool is_replica() const { return replica_; }
   StreamBacklog& stream() { return stream_; }
@@ -64,8 +76,8 @@ class ReplicationLog final : public EffectSink {
   void set_wake(std::function<void()> wake) { wake_ = std::move(wake); }
   void rearm() { awake_ = false; }
 
-  // --- The stream of a replica: the primary's bytes, after they were applied. `changes`: they may hold a write.
-  void forward(std::string_view bytes, bool changes = true);
+  // --- The stream of a replica: the primary's bytes, after they were applied.
+  void forward(std::string_view bytes, StreamContent content = StreamContent::write);
 
   // Starts the stream for the first replica. A primary without a stream has no past to continue from, so its history
   // gets a new id.
@@ -75,6 +87,14 @@ class ReplicationLog final : public EffectSink {
 
   // Continues the history under a new id only: a replica that asks to continue the old one gets a full resync.
   void change_id(const RunId& fresh_id);
+
+  // Begins a branch after the last one of `old`, at an offset past `past`, for data that has replaced the old data. No
+  // replica can continue to it, so disconnect them.
+  void supersede(const RunId& fresh_id, const History& old, int64_t past);
+  // Has the present branch take the place of the last one of `old`, although the data may have less than that had.
+  void overrule(const History& old);
+  void inherit(const History& known) { history_.inherit(known); }  // learns the branches before those that it has
+  void served(Millis time);                                        // adds to the serving time of the newest branch
 
   // --- Changes of role.
   // REPLICAOF NO ONE: the old id becomes id2. Disconnect the replicas.
@@ -96,6 +116,9 @@ class ReplicationLog final : public EffectSink {
   void restore_part_of(const RunId& history);
   // Continues under a new id, because the tail of the old history may be lost.
   void restore_as_primary(const HistoryPosition& position, const RunId& fresh_id);
+  const std::optional<HistoryPosition>& loaded_position() const { return loaded_position_; }
+  // Notes that the loaded stream had only pings and messages after this offset.
+  void rewind_last_write(int64_t offset) { changed_ = std::min(changed_, offset); }
   // The files name this history, but not where in it they end, as after a crash with an append-only file: it cannot be
   // continued. INFO tells it, so that a sentinel knows whose data this is.
   void note_loaded(const RunId& id) { loaded_id_ = id; }
@@ -106,6 +129,7 @@ class ReplicationLog final : public EffectSink {
   void append(std::string_view bytes);
   void wake();
   void start_stream(int64_t position);
+  void begin_branch(const RunId& id, bool supersedes);
 
   RunId id_;
   RunId id2_;
@@ -113,7 +137,10 @@ class ReplicationLog final : public EffectSink {
   int64_t second_offset_ = -1;
   RunId part_of_;        // see Lineage
   int64_t offset_ = 0;   // while not active
-  int64_t written_ = 0;  // the offset behind the last write
+  int64_t written_ = 0;  // the offset after the last write or message
+  int64_t changed_ = 0;  // the offset after the last write
+  History history_;      // without its offsets
+  std::optional<HistoryPosition> loaded_position_;
   bool active_ = false;
   bool replica_ = false;
   bool has_history_ = false;  // as a replica: the data set is a prefix of history id_ at offset()

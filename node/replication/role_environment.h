@@ -17,7 +17,9 @@
 
 #include "common/base/random.h"
 #include "common/log/notice.h"
+#include "common/quorum/identity.h"
 #include "common/resp/reply.h"
+#include "node/replication/member_state.h"
 #include "node/replication/replication.h"
 #include "node/replication/replication_log.h"
 
@@ -40,6 +42,7 @@ class RoleHost {
   // Begins a new stream from the primary, with this database selected and no transaction open.
   virtual void begin_primary_stream(int db) = 0;
   virtual int primary_stream_db() const = 0;
+  virtual bool has_data() const { return false; }  // the dataset has keys
   // Returns whether the event loop runs inside an unfinished command, such as a long script or DEBUG RELOAD.
   virtual bool in_command() const { return false; }
   // Pauses writes for a handover, independently of all other pauses. An empty `until` ends the pause.
@@ -71,9 +74,8 @@ class RoleLinks {
   // --- The link to the primary.
   struct Link {
     LinkState state = LinkState::none;
-    bool loading = false;   // a full sync's RDB file is being checked or loaded
-    bool refusing = false;  // the primary has lost its data, and this replica keeps its own
-    bool halted = false;    // a command could not be applied (replica-stop-on-unapplied)
+    bool loading = false;  // a full sync's RDB file is being checked or loaded
+    bool halted = false;   // a command could not be applied (replica-stop-on-unapplied)
     std::optional<Instant> last_io;
   };
   virtual Link link() const = 0;
@@ -83,7 +85,6 @@ class RoleLinks {
   // Gives up a full sync; start_link() or stop_link() must follow. Returns false if it is already replacing the dataset.
   virtual bool abandon_load() = 0;
   virtual void retry_load_soon() {}  // the cause of a failed load may be gone
-  virtual void history_known() {}    // the loaded dataset already belongs to the primary's history
 
   // --- The replicas.
   virtual std::vector<ReplicaRow> replicas() const = 0;
@@ -122,6 +123,7 @@ struct RoleEnvironment {
   ReplicationLog& stream;
   RoleHost& host;
   RoleLinks& links;
+  MemberFile& member_file;
 
   template <class... Args>
   void notice(fmt::format_string<Args...> format, Args&&... args) const {

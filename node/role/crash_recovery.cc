@@ -3,9 +3,8 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <limits>
 #include <utility>
-
-#include "common/fs/file_system.h"
 
 namespace holdfast::node {
 
@@ -15,50 +14,45 @@ constexpr Millis kLinkLook{20};         // how often the link is checked while d
 constexpr Millis kHandshakeLasts{500};  // a handshake that fails does so sooner
 constexpr Seconds kSilence{3};          // a replica that prepares a payload sends a sign of life each second
 
+// Returns whether data at this position is a state of that dataset. Data that a restore has replaced is not.
+bool is_state_of(const History& history, const RunId& id, int64_t offset) {
+  const auto branch = std::ranges::find(history.branches, id, &Branch::id);
+  return history.passes_through(id, offset) &&
+         std::ranges::none_of(std::next(branch), history.branches.end(), &Branch::supersedes);
+}
+
 }  // namespace
 
-std::optional<ReplicaRecord> CrashRecovery::read_record() {
-  path_ = join_path(env_.config.directory, fmt::format("replicas-{}.record", env_.config.port));
-  return file_.read(path_);
-}
-
-void CrashRecovery::forget_crash() {
-  (void)read_record();
-  file_.remove();
-}
-
-bool CrashRecovery::look_for_crash() {
-  const auto crashed = read_record();
-  if (!crashed) return false;
-  record_ = *crashed;
-  loading_ = env_.config.recovery_timeout.count() > 0;
-  if (loading_) crashed_at_ = env_.clock.now();
-  return loading_;
-}
-
-void CrashRecovery::begin(const std::optional<HistoryPosition>& own, bool position_tells) {
-  loading_ = false;
-  if (!position_tells) {
-    env_.warning("The append-only file does not say up to where its data goes: nothing is taken back from replicas.");
-    return;
-  }
+void CrashRecovery::begin(const MemberState& before, bool take_back) {
+  constexpr int64_t kEndless = std::numeric_limits<int64_t>::max();
   const Millis patience = env_.config.recovery_timeout;
-  if (own && !record_.knows(own->id)) {
-    env_.notice("The files hold other data than this node had when it crashed: nothing is taken back from replicas.");
-    return;
+  known_ = before.history;
+  known_.offset = kEndless;
+  std::vector<Endpoint> replicas;
+  for (const auto& [address, foreign] : before.replicas) {
+    replicas.push_back(address);
+    foreign_ |= foreign;
   }
+  expected_ = replicas.size();
   env_.warning(
-      "This primary had {} replicas when it crashed: it answers requests once they have said what they have, in {} ms at "
-      "most (primary-recovery-timeout).",
-      record_.replicas.size(), patience.count());
-  begun_at_ = own ? own->offset : -1;
-  recovery_.begin(record_.replicas, std::max(begun_at_, record_.emptied_at), patience, env_.clock.now());
+      "This node may be missing writes, or may have been replaced while it was down. It answers requests once its {} "
+      "replicas have said what they have, after {} ms at most (primary-recovery-timeout).",
+      expected_, patience.count());
+  begun_at_ = env_.stream.resume_position() ? env_.stream.offset() : -1;
+  recovery_.begin(std::move(replicas), take_back ? std::max(begun_at_, before.stale_up_to) : kEndless, patience,
+                  env_.clock.now());
   arm_timer();
 }
 
-ProtocolReply CrashRecovery::psync(uint64_t connection, const Endpoint& replica, std::string_view id, int64_t offset) {
-  const auto history = RunId::parse(id);
-  const bool ours = history && record_.covers(*history, offset);
+ProtocolReply CrashRecovery::psync(uint64_t connection, const Endpoint& replica, const Identity* identity,
+                                   std::string_view id, int64_t offset) {
+  // The previous process may have crashed before its last branch reached the state file.
+  if (identity != nullptr && identity->history.has(known_.branch()) && !identity->restore_claim && !follows_) {
+    known_.branches = identity->history.branches;
+  }
+  const auto branch = RunId::parse(id);
+  const bool ours = branch && is_state_of(known_, *branch, offset);
+  if (ours) highest_ = std::max(highest_, offset);
   env_.notice("Replica {}:{} has {}", replica.host, replica.port,
               ours ? fmt::format("the data up to offset {}", offset) : "no data of this history");
   const bool follows = recovery_.phase() == WriteRecovery::Phase::taking_back;
@@ -86,7 +80,7 @@ void CrashRecovery::poll() {
   recovery_.poll(offset, link_works(), env_.clock.now());
   if (before == WriteRecovery::Phase::waiting && recovery_.missing() > 0 &&
       recovery_.phase() != WriteRecovery::Phase::waiting) {
-    env_.warning("{} of {} replicas have not come in time.", recovery_.missing(), record_.replicas.size());
+    env_.warning("{} of {} replicas have not come in time.", recovery_.missing(), expected_);
   }
   if (recovery_.missed() && recovery_.source() != source) {
     env_.warning("Replica {}:{} has more, and does not hand it over (masterauth?).", source.host, source.port);
@@ -95,7 +89,7 @@ void CrashRecovery::poll() {
   arm_timer();
 }
 
-// A replica that makes a payload begins to send it after its repl-diskless-sync-delay, or once another save has ended.
+// A replica may begin a full sync only after its repl-diskless-sync-delay, or once another save has ended.
 bool CrashRecovery::link_works() {
   const LinkState link = env_.links.link().state;
   if (link != LinkState::handshake) {
@@ -124,7 +118,7 @@ void CrashRecovery::finish() {
     env_.notice("No replica has more than this primary.");
   }
   taken_back_bytes_ = std::max<int64_t>(0, offset - std::max<int64_t>(begun_at_, 0));
-  const bool replaced = follows_.has_value() && env_.stream.resume_position() && !record_.knows(env_.stream.id());
+  const bool replaced = follows_.has_value() && env_.stream.resume_position() && !known_.has(env_.stream.id());
   const Endpoint source = follows_.value_or(Endpoint{});
   stop();
   if (!replaced) return ended_(std::nullopt);
@@ -134,54 +128,16 @@ void CrashRecovery::finish() {
 
 void CrashRecovery::call_off(std::string_view why) {
   if (!active()) return;
-  env_.warning("What this primary lacks after its crash is not taken back: {}.", why);
+  env_.notice("This node stops waiting for its replicas: {}.", why);
   stop();
 }
 
 void CrashRecovery::stop() {
   env_.links.stop_timer(RoleLinks::Timer::recovery);
-  loading_ = false;
   recovery_.end();
   follows_.reset();
   // They would wait for a stream that never comes.
   for (const uint64_t connection : std::exchange(lent_, {})) env_.links.close_connection(connection);
-}
-
-void CrashRecovery::note() {
-  if (active()) return;
-  if (env_.stream.is_replica()) {
-    seen_.clear();
-    record_ = {};
-    return file_.remove();
-  }
-  const RunId& former = env_.stream.id2();
-  record_.go_on_as(env_.stream.id(), former, former.is_zero() ? -1 : env_.stream.second_offset() - 1);
-  const Instant now = env_.clock.now();
-  for (const ReplicaRow& row : env_.links.replicas()) {
-    if (row.state == "online") seen_[{row.ip, row.port}] = now;
-  }
-  // Later, the history has a new id (repl-backlog-ttl).
-  const Seconds kept = env_.config.backlog_ttl;
-  const auto forgotten = [&](Instant last) { return kept.count() > 0 && now - last > kept; };
-  std::erase_if(seen_, [&](const auto& entry) { return forgotten(entry.second); });
-  if (!seen_.empty()) {
-    record_.replicas.clear();
-    for (const auto& [replica, last] : seen_) record_.replicas.push_back(replica);
-  } else if (!crashed_at_ || forgotten(*crashed_at_)) {  // else the replicas are about to come back
-    return file_.remove();
-  }
-  file_.write(path_, record_);
-}
-
-void CrashRecovery::flushed_all() {
-  if (env_.stream.is_replica()) return;
-  record_.emptied_at = env_.stream.offset() + 1;  // the command itself comes after this offset
-  note();
-  file_.finish();  // else a crash after the reply would bring back all keys from a replica that has missed it
-}
-
-void CrashRecovery::shut_down() {
-  if (!active()) file_.remove();
 }
 
 std::string CrashRecovery::info() const {

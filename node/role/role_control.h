@@ -15,11 +15,12 @@ class RoleControl {
  public:
   virtual ~RoleControl() = default;
 
-  // A primary that is recovering after a crash follows a replica meanwhile: is_replica() is true, but report() and INFO
-  // call it a primary, and clients get -LOADING.
+  // An unconfirmed node is "recovering". It may follow a replica meanwhile, so is_replica() is true, but report() and
+  // INFO call it a primary, and clients get -LOADING.
   virtual bool is_replica() const = 0;
   virtual bool recovering() const { return false; }
-  virtual bool link_up() const = 0;  // this replica's link carries the primary's live stream
+  virtual bool needs_pong() const { return false; }  // whether PING must succeed even so, for a replica's sake
+  virtual bool link_up() const = 0;                  // this replica's link carries the primary's live stream
   virtual Endpoint primary() const = 0;
   virtual RoleReport report() const = 0;
   // Returns the obstacles to writes that follow from the role, the replicas and strict mode.
@@ -31,11 +32,13 @@ class RoleControl {
   // FAILOVER. `arguments` follow the command's name.
   virtual Result<> failover(std::span<const std::string_view> arguments) = 0;
   virtual bool failing_over() const = 0;
-  // In strict mode, sentinels send SLAVEOF with more arguments than Redis knows (node/strict/sentinel_order.h).
-  virtual bool takes_order(size_t argument_count) const = 0;
+  // Sentinels send SLAVEOF with more arguments than Redis knows (group_order.h, node/strict/sentinel_order.h).
+  virtual bool takes_order(std::span<const std::string_view> argv) const = 0;
   virtual ProtocolReply obey(std::span<const std::string_view> argv) = 0;
-  // Reports FLUSHALL, so that recovery after a crash does not bring the flushed keys back from a replica.
-  virtual void flushed_all() {}
+  // Reports FLUSHALL or FLUSHDB, so that recovery after a crash does not bring the keys back from a replica.
+  virtual void flushed(bool /*all_databases*/) {}
+  // Reports that a primary has replaced its dataset with a backup. This begins a branch, and all replicas resync.
+  virtual void data_replaced() {}
 
   // --- For a shutdown.
   // Returns the sentinels that watch this node, with those on this machine last.

@@ -1,6 +1,7 @@
 #include "node/role/role_machine.h"
 
 #include <algorithm>
+#include <array>
 #include <utility>
 
 #include "common/base/text.h"
@@ -15,18 +16,25 @@ constexpr std::string_view kSentinelsDecide =
 
 }  // namespace
 
-RoleMachine::RoleMachine(const RoleEnvironment& environment, RecordStore& records)
+std::string_view name_of(RoleState state) {
+  constexpr std::array<std::string_view, 6> kNames{"loading",      "unconfirmed", "primary",
+                                                   "handing_over", "fenced",      "replica"};
+  return kNames.at(static_cast<size_t>(state));
+}
+
+RoleMachine::RoleMachine(const RoleEnvironment& environment)
     : env_(environment),
       strict_(env_, [this] { identity_changed(); }),
-      recovery_(env_, records, [this](const auto& successor) { recovery_ended(successor); }),
-      isolation_(env_) {}
+      recovery_(env_, [this](const auto& successor) { recovery_ended(successor); }),
+      isolation_(env_),
+      membership_(env_, sentinels_) {}
 
 // --- The states and the transitions between them.
 
 // The state is derived from the part that holds each fact, so there is no second copy that could disagree.
 RoleState RoleMachine::state() const {
-  if (recovering()) return RoleState::recovering;
   if (!loaded_) return RoleState::loading;
+  if (unconfirmed_) return RoleState::unconfirmed;
   if (strict_.fenced()) return RoleState::fenced;
   if (failing_over()) return RoleState::handing_over;
   return is_replica() ? RoleState::replica : RoleState::primary;
@@ -44,9 +52,11 @@ Result<> RoleMachine::transition(const Change& change) {
   switch (change.to) {
     case RoleState::loading:
       break;
-    case RoleState::recovering:
-      env_.stream.become_replica();  // until the recovery ends, this node follows its replicas
-      env_.stream.forget_history();
+    case RoleState::unconfirmed:
+      unconfirmed_ = true;
+      membership_.await_confirmation();
+      env_.stream.become_replica();  // it may have to follow one of its replicas, and must not expire keys
+      if (!loaded_) env_.stream.forget_history();
       break;
     case RoleState::primary:
       if (!ordered) strict_.await_confirmation();
@@ -70,9 +80,13 @@ Result<> RoleMachine::transition(const Change& change) {
 
 void RoleMachine::become_replica(RoleCause cause, const Endpoint& primary) {
   // To its clients, a recovering node was a primary, although its stream was already a replica's.
-  const bool was_recovering = recovering() || cause == RoleCause::recovery, was_primary = !is_replica();
+  const bool was_recovering = std::exchange(unconfirmed_, false), was_primary = !is_replica();
   const int db = std::max(0, env_.stream.selected_db());
   recovery_.call_off("it has another primary now");
+  awaits_supervisor_ = false;
+  membership_.follow(
+      primary,
+      {.permit = permit_for(cause, primary), .handing_over = leaving_, .catching_up = cause == RoleCause::catch_up});
   set_primary(primary);
   confirmed_ = false;
   env_.links.cancel_question();
@@ -93,7 +107,17 @@ void RoleMachine::become_replica(RoleCause cause, const Endpoint& primary) {
         "Before turning into a replica, using my own master parameters to synthesize a cached master: I may be able "
         "to synchronize with the new master with just a partial transfer.");
   }
+  if (was_recovering) strict_.configure();  // configure() left this out meanwhile
+  membership_.save();
   env_.links.start_link(primary);
+}
+
+// An operator's address permits any source, and so does an address that somebody has put into the config file.
+Permit RoleMachine::permit_for(RoleCause cause, const Endpoint& primary) const {
+  if (cause == RoleCause::command || cause == RoleCause::cluster) return Permit::anyone;
+  if (cause != RoleCause::startup) return Permit::member;
+  const bool edited = env_.member_file.found() && !membership_.has_followed(primary);
+  return edited && !membership_.joined() && !membership_.describe().node ? Permit::anyone : Permit::none;
 }
 
 void RoleMachine::become_primary() {
@@ -101,6 +125,12 @@ void RoleMachine::become_primary() {
   env_.links.stop_link();
   set_primary(std::nullopt);
   ReplicationLog& stream = env_.stream;
+  const bool restarted = std::exchange(unconfirmed_, false);
+  awaits_supervisor_ = false;
+  // A cache that has taken nothing back starts afresh, as on Redis. Its replicas must not bring old keys back later.
+  const bool afresh = membership_.is_stale() || (env_.config.cache && !stream.resume_position());
+  if (restarted && membership_.before().primary && afresh) membership_.supersede(recovery_.highest_offset());
+  membership_.lead();
   stream.become_primary(RunId::random(env_.random));
   env_.notice("Setting secondary replication ID to {}, valid up to offset: {}. New replication ID is {}",
               stream.id2().view(), stream.second_offset(), stream.id().view());
@@ -112,6 +142,9 @@ void RoleMachine::become_primary() {
   update_isolation();
   end_handover();
   env_.notice("MASTER MODE enabled");
+  if (!restarted) return;
+  membership_.save(true);  // unlike a failover, a restart can afford to wait for the new branch to be on disk
+  strict_.configure();     // configure() left this out meanwhile
 }
 
 void RoleMachine::set_primary(const std::optional<Endpoint>& primary) {
@@ -119,67 +152,14 @@ void RoleMachine::set_primary(const std::optional<Endpoint>& primary) {
   env_.host.primary_changed(primary_);
 }
 
-// --- The process.
-
-void RoleMachine::configure() {
-  const bool fenced = strict_.fenced();
-  if (!recovering()) strict_.configure();
-  if (fenced && !strict_.on() && primary_) env_.links.start_link(*primary_);
-  update_isolation();
-  if (env_.links.link().halted && !env_.config.stop_on_unapplied && primary_) env_.links.start_link(*primary_);
-  env_.links.retry_load_soon();  // an option may have been the cause, such as load-foreign-values
-}
-
-void RoleMachine::start(const std::optional<Endpoint>& primary) {
-  // In strict mode, the sentinels know which node has the writes that this one may be missing.
-  if (primary || strict_.on()) {
-    recovery_.forget_crash();
-  } else if (recovery_.look_for_crash()) {
-    (void)transition({RoleState::recovering, RoleCause::startup});
-  }
-  if (primary) (void)transition({RoleState::replica, RoleCause::startup, *primary});
-}
-
-void RoleMachine::restore(const Replication::SavedPosition& position) {
-  if (is_replica()) {
-    env_.stream.restore_as_replica({position.id, position.offset});
-    env_.host.begin_primary_stream(std::max(0, position.stream_db));
-  } else {
-    env_.stream.restore_as_primary({position.id, position.offset}, RunId::random(env_.random));
-    env_.notice("Replication history {} is continued from offset {} as {}", position.id.view(), position.offset,
-                env_.stream.id().view());
-  }
-  identity_changed();
-}
-
-void RoleMachine::loaded(bool exact) {
-  loaded_ = true;
-  strict_.begin(exact && env_.stream.active());
-  if (recovering()) {
-    recovery_.begin(env_.stream.resume_position(), exact);
-    if (!recovering()) (void)transition({RoleState::primary, RoleCause::recovery});
-  } else if (primary_) {
-    env_.links.start_link(*primary_);
-    if (env_.stream.resume_position()) env_.links.history_known();
-  }
-}
-
-void RoleMachine::recovery_ended(const std::optional<Endpoint>& successor) {
-  if (successor) return (void)transition({RoleState::replica, RoleCause::recovery, *successor});
-  (void)transition({RoleState::primary, RoleCause::recovery});
-  strict_.configure();  // configure() left this out during the recovery
-}
-
-void RoleMachine::shut_down(bool all_saved) {
-  recovery_.shut_down();
-  if (all_saved) strict_.end();
-}
-
 // --- REPLICAOF and cluster mode.
 
-Result<std::string> RoleMachine::follow(RoleCause cause, const Endpoint& primary) {
+Result<std::string> RoleMachine::follow(RoleCause cause, const Endpoint& primary, const std::optional<RunId>& node) {
   if (listens_at(primary)) return fail("ERR REPLICAOF would make this server a replica of itself");
-  if (const RoleLinks::Link link = env_.links.link(); primary_ == primary && !link.refusing && !link.halted) {
+  SourceGuard& guard = membership_.guard();
+  const bool same_node = node && guard.expected_node() == node;
+  const bool undecided = hold() != Hold::none || env_.links.link().halted || (node && !same_node);
+  if (primary_ == primary && !undecided) {
     confirmed_ = true;
     env_.links.retry_load_soon();  // an operator may have removed what could not be loaded
     env_.notice(
@@ -187,13 +167,35 @@ Result<std::string> RoleMachine::follow(RoleCause cause, const Endpoint& primary
         "performed.");
     return "OK Already connected to specified master";
   }
+  const Permit permitted = guard.permitted();
   if (auto done = transition({RoleState::replica, cause, primary}); !done) return std::unexpected(done.error());
+  guard.expect_node(node);
+  if (node) guard.permit(same_node ? permitted : Permit::none);
   env_.notice("REPLICAOF {}:{} enabled", primary.host, primary.port);
   return "OK";
 }
 
 Result<> RoleMachine::promote(RoleCause cause) {
   return is_replica() ? transition({RoleState::primary, cause}) : Result<>();
+}
+
+// A node that an operator detaches, for example to become a staging copy, no longer belongs to its group.
+Result<> RoleMachine::replicaof_no_one() {
+  const bool detaches = is_replica() && !unconfirmed_;
+  if (auto promoted = promote(RoleCause::command); !promoted || !detaches) return promoted;
+  membership_.leave_group();
+  membership_.save();
+  return {};
+}
+
+void RoleMachine::permit_sync() {
+  membership_.guard().permit(Permit::anyone);
+  retry_if_holding();
+}
+
+void RoleMachine::retry_if_holding() {
+  const RoleLinks::Link link = env_.links.link();
+  if (hold() != Hold::none && primary_ && link.state == LinkState::connect) env_.links.start_link(*primary_);
 }
 
 bool RoleMachine::listens_at(const Endpoint& address) const {
@@ -209,9 +211,39 @@ bool RoleMachine::is_this_node(const Endpoint& address) const {
   return announced || env_.links.is_own_host(address.host);
 }
 
-// --- The sentinels' orders in strict mode.
+// --- The sentinels' orders.
+
+bool RoleMachine::takes_order(std::span<const std::string_view> argv) const {
+  return is_group_order(argv) || is_catch_up_order(argv) || (strict_.on() && may_be_sentinel_order(argv.size()));
+}
+
+Result<std::string> RoleMachine::obey(const GroupOrder& order) {
+  if (unconfirmed_ && env_.links.link().loading) return fail("{}", kLoading);
+  if (auto obeyed = membership_.obey(order); !obeyed) return std::unexpected(obeyed.error());
+  if (unconfirmed_) (void)transition({RoleState::primary, RoleCause::recovery});
+  membership_.save();
+  retry_if_holding();
+  return "OK";
+}
+
+Result<std::string> RoleMachine::obey(const CatchUpOrder& order) {
+  if (!is_replica() || failing_over()) return fail("ERR Only a replica or an unconfirmed node can catch up");
+  if (primary_ == order.source && membership_.describe().catching_up) return "OK";
+  if (listens_at(order.source)) return fail("ERR SLAVEOF would make this server a replica of itself");
+  const auto done = transition({RoleState::replica, RoleCause::catch_up, order.source});
+  if (!done) return std::unexpected(done.error());
+  env_.notice("Catching up with {}:{}, which has newer data, in order to be promoted.", order.source.host,
+              order.source.port);
+  return "OK";
+}
 
 ProtocolReply RoleMachine::obey(std::span<const std::string_view> argv) {
+  const auto reply_to = [this](const auto& order) {
+    const Result<std::string> status = order ? obey(*order) : fail("ERR syntax error");
+    return status ? ProtocolReply::status(*status) : ProtocolReply::error(status.error().text);
+  };
+  if (is_group_order(argv)) return reply_to(parse_group_order(argv));
+  if (is_catch_up_order(argv)) return reply_to(parse_catch_up_order(argv));
   const auto order = parse_sentinel_order(argv);
   if (!order) return ProtocolReply::error("ERR syntax error");
   const Result<std::string> status = std::visit([this](const auto& each) { return obey(each); }, *order);
@@ -241,7 +273,7 @@ Result<std::string> RoleMachine::obey(const FollowOrder& order) {
   const Endpoint& primary = order.primary;
   if (listens_at(primary)) return fail("ERR SLAVEOF would make this server a replica of itself");
   const RoleLinks::Link link = env_.links.link();
-  if (primary_ != primary || !strict_.follows(order.epoch) || link.refusing || link.halted) {
+  if (primary_ != primary || !strict_.follows(order.epoch) || hold() != Hold::none || link.halted) {
     const auto done = transition({RoleState::replica, RoleCause::sentinel, primary, order.epoch});
     if (!done) return std::unexpected(done.error());
     env_.notice("Following {}:{}, the primary of epoch {}.", primary.host, primary.port, order.epoch);
@@ -359,15 +391,26 @@ Result<> RoleMachine::take_over(std::string_view replication_id) {
 // --- Replicas and sentinels that connect to this node.
 
 std::optional<ProtocolReply> RoleMachine::psync(const Requester& replica, std::span<const std::string_view> argv) {
-  if (recovering()) {
-    if (argv.size() != 3) return ProtocolReply::error("LOADING This primary is not ready");
-    return recovery_.psync(replica.connection, replica.address, argv[1], parse_int64(argv[2]).value_or(0) - 1);
+  if (unconfirmed_) {
+    if (!recovery_.active() && lends_to(replica.connection)) return std::nullopt;
+    if (!recovery_.active() || argv.size() != 3) return ProtocolReply::error("LOADING This primary is not ready");
+    return recovery_.psync(replica.connection, replica.address, membership_.peer(replica.connection), argv[1],
+                           parse_int64(argv[2]).value_or(0) - 1);
   }
   if (withheld_ && withheld_()) return ProtocolReply::error(std::string(kLoading));
   if (argv.size() > 3 && iequals(argv[3], "failover") && !replica.attached) {
     if (auto taken = take_over(argv[1]); !taken) return ProtocolReply::error(taken.error().text);
   }
   return std::nullopt;
+}
+
+ProtocolReply RoleMachine::greeted(const Requester& replica, std::string_view identity) {
+  auto parsed = parse_identity(identity);
+  if (!parsed) return ProtocolReply::error("ERR syntax error");
+  // The history would be out of date by the time of the PSYNC.
+  if (!loaded_ || env_.links.link().loading) return ProtocolReply::error(std::string(kLoading));
+  membership_.greeted(replica.connection, replica.address, std::move(*parsed));
+  return ProtocolReply::status("MEMBER " + text_of(membership_.identity()));
 }
 
 void RoleMachine::heard_hello(uint64_t connection, std::string_view message) {
@@ -406,11 +449,12 @@ void RoleMachine::consider_step_down(const Hello& hello, bool names_us) {
 void RoleMachine::connection_closed(uint64_t connection) {
   sentinels_.closed(connection);
   recovery_.connection_closed(connection);
+  membership_.closed(connection);
 }
 
 void RoleMachine::identity_changed() {
   if (const auto position = saved_position()) env_.host.identity_changed(*position);
-  recovery_.note();
+  membership_.save();
 }
 
 // --- Reports.
@@ -420,6 +464,12 @@ WriteStatus RoleMachine::write_status(Instant now) {
   if (is_replica()) return status.add(Obstacle::recovering, recovering());
   return status.add(Obstacle::min_replicas, env_.config.min_replicas_to_write > 0 && !env_.links.enough_good_replicas())
       .add(Obstacle::isolated, isolation_.refuses(now));
+}
+
+std::string RoleMachine::info() const {
+  const bool holds = state() == RoleState::replica && hold() != Hold::none;
+  return isolation_.info() + recovery_.info() + strict_.info() +
+         fmt::format("role_state:{}\r\n", holds ? "holding" : name_of(state())) + membership_.info();
 }
 
 RoleReport RoleMachine::report() const {

@@ -1,7 +1,7 @@
 // Owns the node's role. Every change of it, whatever the cause, passes through transition().
 //
-// The machine also owns what may cause or forbid a change (strict mode, FAILOVER, crash recovery, step-down and the
-// isolation guard), the list of sentinels that watch the node, and the write pause of a handover. It has no sockets,
+// The machine also owns what may cause or forbid a change (membership, strict mode, FAILOVER, crash recovery,
+// step-down and the isolation guard), the list of sentinels that watch the node, and the write pause of a handover. It has no sockets,
 // threads or clock of its own: RoleDriver and the simulators run it through a RoleEnvironment. docs/ARCHITECTURE.md has
 // the state diagram.
 //
@@ -19,6 +19,7 @@
 #include "node/role/crash_recovery.h"
 #include "node/role/handover.h"
 #include "node/role/isolation_watch.h"
+#include "node/role/membership.h"
 #include "node/role/role_control.h"
 #include "node/role/step_down.h"
 #include "node/role/watching_sentinels.h"
@@ -28,41 +29,44 @@ namespace holdfast::node {
 
 enum class RoleState : uint8_t {
   loading,       // the dataset has not been loaded yet
-  recovering,    // a primary that crashed is recovering missing writes from its replicas
+  unconfirmed,   // a restarted member does not act as the primary until its replicas or a supervisor have been heard
   primary,       //
   handing_over,  // FAILOVER: writes are paused until a replica has caught up and taken over
-  fenced,        // strict mode: the data stands still until the sentinels name the next primary
+  fenced,        // strict mode: the data does not change until the sentinels name the next primary
   replica,
 };
+std::string_view name_of(RoleState state);
 
 enum class RoleCause : uint8_t {
-  startup,   // the config file, nodes.conf or the record of a crash
+  startup,   // the config file, nodes.conf or the state file
   command,   // REPLICAOF, from an operator or from a sentinel that names no epoch
   sentinel,  // an order in strict mode, which names its epoch
   cluster,
   handover,  // FAILOVER, at either end
   step_down,
-  recovery,  // crash recovery has ended
+  recovery,  // an unconfirmed node has been confirmed, or has found its successor
+  catch_up,  // a sentinel has this node copy another member before it promotes it
 };
 
 class RoleMachine final : public RoleControl {
  public:
-  RoleMachine(const RoleEnvironment& environment, RecordStore& records);
+  explicit RoleMachine(const RoleEnvironment& environment);
 
   // --- The process.
   void configure();  // the options may have changed
-  // Takes the configured role, without connecting yet. A primary that crashed while it had replicas starts recovering.
+  // Takes the configured role, without connecting yet. A member that may be behind or replaced starts unconfirmed.
   void start(const std::optional<Endpoint>& primary);
   // Continues the history in the loaded files: a replica as it is, and a primary under a new replication ID.
   void restore(const Replication::SavedPosition& position);
   // Starts to replicate. `exact`: the data ends at the restored position, or is older than the first replica.
-  void loaded(bool exact);
+  void loaded(bool exact, DataOrigin origin = DataOrigin::own);
   // Call before a clean exit, after the last save. `all_saved`: the whole dataset is on disk.
   void shut_down(bool all_saved);
 
   // --- RoleControl.
   bool is_replica() const override { return env_.stream.is_replica(); }
-  bool recovering() const override { return recovery_.active(); }
+  bool recovering() const override { return unconfirmed_; }
+  bool needs_pong() const override { return recovery_.needs_pong(); }
   bool link_up() const override { return is_replica() && env_.links.link().state == LinkState::connected; }
   Endpoint primary() const override { return primary_.value_or(Endpoint{}); }
   RoleReport report() const override;
@@ -70,20 +74,32 @@ class RoleMachine final : public RoleControl {
   Result<std::string> replicaof(std::string_view host, uint16_t port) override {
     return follow(RoleCause::command, {std::string(host), port});
   }
-  Result<> replicaof_no_one() override { return promote(RoleCause::command); }
+  Result<> replicaof_no_one() override;
   Result<> failover(std::span<const std::string_view> arguments) override;
   bool failing_over() const override { return handover_.state() != FailoverState::none; }
-  bool takes_order(size_t count) const override { return strict_.on() && may_be_sentinel_order(count); }
+  bool takes_order(std::span<const std::string_view> argv) const override;
   ProtocolReply obey(std::span<const std::string_view> argv) override;
-  void flushed_all() override { recovery_.flushed_all(); }
+  void flushed(bool all_databases) override { membership_.flushed(all_databases); }
+  void data_replaced() override;
   std::vector<RunId> watching_sentinels() const override;
   // In strict mode, the successor would wait a second for a voter that never connects, so this waits for the link.
   bool handover_confirmed() const override { return confirmed_ && (!strict_.on() || link_up()); }
   void set_leaving(bool leaving) override { leaving_ = leaving; }
 
   // --- Cluster mode, whose core decides the role. REPLICAOF uses the first two as well.
-  Result<std::string> follow(RoleCause cause, const Endpoint& primary);
+  // A replica takes data only from the cluster node `node`, and gives up its own only after permit_sync().
+  Result<std::string> follow(RoleCause cause, const Endpoint& primary, const std::optional<RunId>& node = std::nullopt);
   Result<> promote(RoleCause cause);
+  // Call these two before start(), as nodes.conf says.
+  void set_cluster_node(const RunId& node) { membership_.set_cluster_node(node); }
+  void expect_source(const RunId& node) { membership_.guard().expect_node(node); }
+  void await_confirmation();  // makes a primary wait for confirm(), without a time limit
+  void confirm();             // takes effect once the node has finished catching up
+  bool catching_up() const { return recovery_.active(); }
+  Hold hold() const { return membership_.hold(); }
+  const Source& source() const { return membership_.source(); }
+  void permit_sync();  // ends a hold against the expected primary
+  Identity identity() { return membership_.identity(); }
   // Pauses writes and pings, so that a successor can reach this node's offset. An empty `until` ends the pause.
   void pause_writes(std::optional<Instant> until);
   // Refuses PSYNC for as long as `withheld` returns true.
@@ -97,9 +113,13 @@ class RoleMachine final : public RoleControl {
   };
   // Sees a PSYNC or SYNC first. Returns its reply, or nullopt if the request is to be served as usual.
   std::optional<ProtocolReply> psync(const Requester& replica, std::span<const std::string_view> argv);
+  ProtocolReply greeted(const Requester& replica, std::string_view identity);  // REPLCONF member
+  // Returns whether the requester catches up with this replica, which then serves it without a link of its own.
+  bool lends_to(uint64_t connection) const { return membership_.lends_to(connection); }
+  SourceJudge& source_judge() { return membership_; }
   void replconf_received();
-  void replicas_changed() { recovery_.note(); }  // a replica has come online; also called every second
-  void identity_changed();                       // the stream has a new replication ID
+  void replicas_changed() { membership_.note_replicas(); }  // a replica has come online; also called every second
+  void identity_changed();                                  // the stream has a new replication ID
   bool wants_takeover() const { return handover_.wants_takeover(); }  // whether to send PSYNC ... FAILOVER
   void takeover_progressed(const link_action::Takeover& news);
   void heard_hello(uint64_t connection, std::string_view message);
@@ -112,7 +132,7 @@ class RoleMachine final : public RoleControl {
   FailoverState failover_state() const { return handover_.state(); }
   bool leaving() const { return leaving_; }
   std::optional<Replication::SavedPosition> saved_position() const;
-  std::string info() const { return isolation_.info() + recovery_.info() + strict_.info(); }  // our own INFO fields
+  std::string info() const;  // our own INFO fields
 
  private:
   struct Change {
@@ -126,11 +146,16 @@ class RoleMachine final : public RoleControl {
   void become_replica(RoleCause cause, const Endpoint& primary);
   void become_primary();
   void set_primary(const std::optional<Endpoint>& primary);
+  Permit permit_for(RoleCause cause, const Endpoint& primary) const;
+  void begin_recovery(bool exact, bool restored);
+  void retry_if_holding();
   void recovery_ended(const std::optional<Endpoint>& successor);
   void update_isolation() { isolation_.update(!is_replica() && !strict_.has_record()); }
   bool listens_at(const Endpoint& address) const;
   bool is_this_node(const Endpoint& address) const;
 
+  Result<std::string> obey(const GroupOrder& order);
+  Result<std::string> obey(const CatchUpOrder& order);
   Result<std::string> obey(const FenceOrder& order);
   Result<std::string> obey(const PromoteOrder& order);
   Result<std::string> obey(const FollowOrder& order);
@@ -151,10 +176,13 @@ class RoleMachine final : public RoleControl {
   StepDown step_down_;
   IsolationWatch isolation_;
   WatchingSentinels sentinels_;
+  Membership membership_;
   std::optional<Endpoint> primary_;
   std::function<bool()> withheld_;
   bool loaded_ = false;
-  bool confirmed_ = false;  // see handover_confirmed()
+  bool unconfirmed_ = false;
+  bool awaits_supervisor_ = false;  // only a sentinel or the cluster can confirm this node
+  bool confirmed_ = false;          // see handover_confirmed()
   bool leaving_ = false;
 };
 

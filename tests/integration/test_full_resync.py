@@ -345,7 +345,7 @@ def test_a_replica_that_missed_flushall_gets_a_full_resync(space):
 @pytest.mark.ours
 def test_a_primary_that_crashes_just_after_its_first_replica_has_come_takes_its_data_back(space):
     disk = Disk(space, "primary")
-    disk.rules("sync delay *.record* us=3000000")
+    disk.rules("sync delay *.state* us=3000000")
     primary = disk.start(PRIMARY)
     replica = space.node("replica", f"repl-diskless-sync-delay 0\nreplicaof 127.0.0.1 {primary.port}\n")
     with primary.client() as client:
@@ -368,7 +368,7 @@ def test_a_primary_that_crashes_again_just_after_its_return_takes_its_data_back(
             client.set(key, 1)
             assert client.wait(1, 10_000) == 1
         primary.kill()
-        disk.rules(*(["sync delay *.record* us=1500000"] if key == "first" else []))
+        disk.rules(*(["sync delay *.state* us=1500000"] if key == "first" else []))
         primary = disk.start()
         poll(lambda: primary.info("replication")["primary_recovery"] == "none", 20, "the primary has heard its replica")
     assert sorted(primary.client().keys()) == sorted(replica.client().keys()) == ["first", "second"]
@@ -382,9 +382,9 @@ def test_a_crash_behind_flushall_takes_no_keys_back_though_the_disk_is_slow(spac
     wait_up(replica)
     primary.client().mset({n: n for n in range(100)})
     wait_same_keys(primary, replica)
-    poll(lambda: list(disk.data.glob("replicas-*.record")), 10, "the primary has noted its replica")
+    poll(lambda: list(disk.data.glob("node-*.state")), 10, "the primary has noted its replica")
     assert replica.stop() == 0
-    disk.rules("sync delay *.record* us=500000")
+    disk.rules("sync delay *.state* us=500000")
     primary.client().flushall()
     primary.kill()
     disk.rules()

@@ -64,7 +64,7 @@ def test_data_that_is_older_than_the_stream_comes_back(space):
         client.mset({"a": 1, "b": 2, "c": 3})
     replica = space.node("replica", conf + f"replicaof 127.0.0.1 {primary.port}\n")
     in_step([replica], 3)
-    poll(lambda: list(primary.folder.glob("*.record")), 20, "the primary has noted its replica")
+    poll(lambda: list(primary.folder.glob("*.state")), 20, "the primary has noted its replica")
     assert replica.info("replication")["master_repl_offset"] == 0
     primary = restart(space, primary)
     assert keys(primary) == 3
@@ -108,7 +108,6 @@ def test_a_replica_that_was_promoted_does_so_too(space):
         client.execute_command("REPLICAOF", "127.0.0.1", primary.port)
     poll(lambda: link(replica) == "up", 20, "it follows the new primary")
     write(primary, "new", 100, 1)
-    assert not list(replica.folder.glob("replicas-*.record"))
     primary.kill()
     primary = space.node("replica0", port=primary.port)
     assert keys(primary) == 200
@@ -116,9 +115,9 @@ def test_a_replica_that_was_promoted_does_so_too(space):
 
 
 def test_a_payload_that_takes_longer_than_the_wait_to_begin(space):
-    """A replica waits before it makes one, as long as it does by default."""
-    primary = space.node("primary", 'save ""\nprimary-recovery-timeout 1500\n')
-    replica = space.node("replica", f'save ""\nreplicaof 127.0.0.1 {primary.port}\n')
+    """Redis waits for its repl-diskless-sync-delay before it sends one."""
+    primary = space.node("primary", SAVES_NOTHING + "primary-recovery-timeout 1500\n")
+    replica = space.node("replica", f'save ""\nreplicaof 127.0.0.1 {primary.port}\n', kind=REDIS)
     poll(lambda: link(replica) == "up", 20, "in step")
     write(primary, "k", 300, 1)
     primary = restart(space, primary)
@@ -126,9 +125,34 @@ def test_a_payload_that_takes_longer_than_the_wait_to_begin(space):
     in_step([replica], 300)
 
 
+def test_a_replica_serves_a_recovery_without_its_sync_delay(space):
+    primary = space.node("primary", SAVES_NOTHING)
+    replica = space.node("replica", f'save ""\nrepl-diskless-sync-delay 3600\nreplicaof 127.0.0.1 {primary.port}\n')
+    write(primary, "k", 300, 1)
+    assert keys(restart(space, primary)) == 300
+    in_step([replica], 300)
+
+
+@pytest.mark.parametrize("command", [("DEL", "k:1"), ("FLUSHDB",)], ids=["del", "flushdb"])
+def test_a_cache_stays_empty_rather_than_copy_a_stale_replica(space, command):
+    primary, (replica,) = group(space, SAVES_NOTHING, replicas=1, primary_conf="primary-recovery-timeout 60000\n")
+    write(primary, "k", 100, 1)
+    replica.pause()
+    with primary.client() as client:
+        client.execute_command("CLIENT", "KILL", "TYPE", "replica")
+        client.execute_command(*command)
+        offset = primary.info("replication")["master_repl_offset"]
+    state = next(primary.folder.glob("node-*.state"))
+    poll(lambda: f"stale-up-to {offset - 1}\n" in state.read_text(), 20, "the primary has noted that its replica lags")
+    primary = restart(space, primary)
+    replica.resume()
+    assert keys(primary) == 0
+    in_step([replica], 0)
+
+
 def test_a_replica_that_is_promoted_meanwhile_stays_the_primary(space):
-    primary = space.node("primary", 'save ""\nprimary-recovery-timeout 30000\n')
-    replica = space.node("replica", f'save ""\nreplicaof 127.0.0.1 {primary.port}\n')
+    primary = space.node("primary", SAVES_NOTHING + "primary-recovery-timeout 30000\n")
+    replica = space.node("replica", f'save ""\nreplicaof 127.0.0.1 {primary.port}\n', kind=REDIS)  # which delays its sync
     poll(lambda: link(replica) == "up", 20, "in step")
     write(primary, "k", 300, 1)
     primary = restart(space, primary)
@@ -146,7 +170,7 @@ def test_it_is_no_primary_meanwhile(space):
     silent.pause()
     primary = restart(space, primary)
     with primary.client() as client:
-        for command in (["GET", "k:1"], ["SET", "k:1", "new"], ["EVAL", "return 1", "0"]):
+        for command in (["PING"], ["GET", "k:1"], ["SET", "k:1", "new"], ["EVAL", "return 1", "0"]):
             with pytest.raises(redis.exceptions.BusyLoadingError):
                 client.execute_command(*command)
         assert client.role()[0] == "master"
@@ -231,8 +255,7 @@ def test_what_flushall_took_does_not_come_back(space, conf):
     assert replica.stop() == 0
     with primary.client() as client:
         client.flushall()
-        record = next(primary.folder.glob("replicas-*.record"))
-        poll(lambda: "emptied" in record.read_text(), 10, "it is noted")
+        assert "stale-up-to" in next(primary.folder.glob("node-*.state")).read_text()
     primary = restart(space, primary)
     replica = space.node("replica0", port=replica.port)
     assert keys(primary) == 0

@@ -36,8 +36,8 @@ def group_with_data(space, kind, conf):
 def restart(space, group, kind):
     """With an empty disk, as a container without a volume has it."""
     group.primary.kill()
-    for record in group.primary.folder.glob("replicas-*.record"):
-        record.unlink()
+    for state in group.primary.folder.glob("node-*.state"):
+        state.unlink()
     group.primary = space.node("primary", port=group.primary.port, kind=kind)
     group.nodes[0] = group.primary
 

@@ -138,7 +138,7 @@ def test_loading(space):
 def test_recovery_after_a_crash(space):
     node = space.node("node", PLAIN + "primary-recovery-timeout 600000\n")
     replica = space.node("replica", PLAIN + f"replicaof 127.0.0.1 {node.port}\n")
-    poll(lambda: list(node.folder.glob("*.record")), 20, "the primary has noted its replica")
+    poll(lambda: list(node.folder.glob("*.state")), 20, "the primary has noted its replica")
     replica.pause()
     node.kill()
     node = space.node("node", port=node.port, http=True, wait=False)

@@ -26,8 +26,8 @@ def group(space, kind, conf):
 def restart_empty(space, primary, kind):
     """With an empty disk, as a container without a volume has it."""
     primary.kill()
-    for record in primary.folder.glob("replicas-*.record"):
-        record.unlink()
+    for state in primary.folder.glob("node-*.state"):
+        state.unlink()
     return space.node("primary", PLAIN, port=primary.port, kind=kind)
 
 
@@ -39,7 +39,8 @@ def test_data_is_kept_until_somebody_says_replicaof(space, primary_kind):
     with primary.client() as client, replica.client() as reader:
         assert reader.dbsize() == 100 and link(replica) == "down"
         client.set("written since", 1)
-        replica.wait_log("had come back without any keys")  # the same primary, though it has a key now
+        syncs = primary.info("stats")["sync_full"]
+        poll(lambda: primary.info("stats")["sync_full"] > syncs + 1, 30, "the replica has seen the primary with its key")
         assert reader.dbsize() == 100
         reader.execute_command("REPLICAOF", "127.0.0.1", primary.port)
         poll(lambda: link(replica) == "up", 20, "it follows")

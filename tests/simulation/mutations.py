@@ -20,6 +20,9 @@ import tempfile
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 STRICT_MACHINE = "node/strict/strict_machine.cc"
 ROLE_MACHINE = "node/role/role_machine.cc"
+ROLE_STARTUP = "node/role/role_startup.cc"
+MEMBERSHIP = "node/role/membership.cc"
+SOURCE_GUARD = "node/role/source_guard.cc"
 
 
 @dataclasses.dataclass(frozen=True)
@@ -70,9 +73,9 @@ MUTATIONS = [
              'env_.links.disconnect_replicas("the replication ID changed");', ""),
     Mutation("promotion-keeps-the-id", REPLICATION, ROLE_MACHINE,
              "stream.become_primary(RunId::random(env_.random));", "stream.become_primary(RunId(stream.id()));"),
-    Mutation("restart-keeps-the-id", REPLICATION, ROLE_MACHINE,
+    Mutation("restart-keeps-the-id", REPLICATION, ROLE_STARTUP,
              "position.offset}, RunId::random(env_.random));", "position.offset}, position.id);"),
-    Mutation("restart-forgets-the-database", REPLICATION, ROLE_MACHINE,
+    Mutation("restart-forgets-the-database", REPLICATION, ROLE_STARTUP,
              "begin_primary_stream(std::max(0, position.stream_db));", "begin_primary_stream(0);"),
     Mutation("role-changes-during-a-load", REPLICATION, ROLE_MACHINE,
              'if (!stale && !promised && !env_.links.abandon_load()) return fail("{}", kLoading);', ""),
@@ -80,9 +83,19 @@ MUTATIONS = [
     Mutation("handover-never-ends-its-pause", REPLICATION, ROLE_MACHINE, "pause_writes(std::nullopt);", ""),
     Mutation("handover-does-not-wait", REPLICATION, ROLE_MACHINE,
              "handover_.asked(first, env_.stream.offset());", "handover_.asked(0, env_.stream.offset());"),
-    Mutation("crash-is-not-recovered", REPLICATION, ROLE_MACHINE, "if (primary || strict_.on()) {", "if (true) {"),
+    Mutation("crash-is-not-recovered", REPLICATION, ROLE_STARTUP,
+             "const bool may_be_behind = crashed ||", "const bool may_be_behind = false &&"),
     Mutation("recovery-accepts-writes", REPLICATION, ROLE_MACHINE,
              "return status.add(Obstacle::recovering, recovering());", "return status;"),
+    Mutation("group-id-is-ignored", REPLICATION, SOURCE_GUARD,
+             "if (own.group && other.group && own.group != other.group) return Hold::unrelated;", ""),
+    Mutation("any-relative-is-followed", REPLICATION, SOURCE_GUARD,
+             "other.history.descends_from(own.history)", "other.history.related_to(own.history)"),
+    Mutation("descendant-is-refused", REPLICATION, SOURCE_GUARD,
+             "if (other.history.descends_from(own.history)) return Hold::none;", ""),
+    Mutation("stale-replica-of-a-cache-wins", REPLICATION, MEMBERSHIP, "if (env_.config.cache) note_stale_replicas(rows);", ""),
+    Mutation("planted-file-is-old-data", REPLICATION, MEMBERSHIP, "origin != DataOrigin::planted", "true"),
+    Mutation("restore-is-no-descendant", REPLICATION, ROLE_STARTUP, "env_.stream.history(), 0);", "History(), 0);"),
 ]
 
 

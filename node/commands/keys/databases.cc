@@ -99,6 +99,7 @@ void flushdb(Call& call) {
   if (!how) return;
   call.keys.flush(call.db(), *how);
   call.force_propagation();
+  if (call.origin != Origin::log) call.node.role_control().flushed(false);
   call.reply.ok();
 }
 
@@ -108,7 +109,7 @@ void flushall(Call& call) {
   call.keys.flush(-1, *how);
   call.force_propagation();
   if (call.origin != Origin::log) {
-    call.node.role_control().flushed_all();
+    call.node.role_control().flushed(true);
     call.node.persistence().flushed_all();
   }
   call.reply.ok();

@@ -29,7 +29,7 @@ void flush(Node& node) {
   constexpr std::string_view kFlushAll[] = {"FLUSHALL"};
   node.effects().push_always({0, kFlushAll});
   node.pass_on_removals();
-  node.role_control().flushed_all();
+  node.role_control().flushed(true);
   node.persistence().flushed_all();
 }
 
@@ -136,7 +136,7 @@ cluster::Surroundings ClusterDriver::around() const {
     around.synced = stream.is_replica() && link.machine().synced();
   }
   around.link_down_since = link.machine().down_since();
-  around.primary_is_empty = stream.is_replica() && link.refusing();
+  around.primary_is_empty = stream.is_replica() && env_.replication.role().hold() != Hold::none;
   return around;
 }
 

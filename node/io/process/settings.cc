@@ -55,11 +55,13 @@ Result<> check_strict_mode(const NodeOptions& options) {
 ReplicationConfig replication_config(const NodeOptions& options) {
   ReplicationConfig config{options.replication};
   if (options.cluster.enabled) config.step_down_on_hello = config.strict = false;  // sentinels have no say there
+  if (options.cluster.enabled) config.group_name.clear();
   config.has_log = options.appendonly;
   config.syncs_each_write = options.appendonly && options.appendfsync == FsyncPolicy::always;
   // What is written or evicted here alone is in no other copy.
   config.may_vote = config.priority > 0 && config.read_only && options.engine.replica_ignore_max_memory;
   const bool persistent = options.appendonly || !options.save.empty();
+  config.cache = !persistent;
   if (options.repl_diskless_load == DisklessLoad::disabled && (persistent || !options.rdb_del_sync_files)) {
     config.kept_payload = options.dbfilename;
   }

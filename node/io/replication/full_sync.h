@@ -51,6 +51,7 @@ class FullSync {
   // Gets this replica a payload: of the running snapshot if it can still be joined, else of one that poll() starts.
   // `eof`: the replica understands a streamed payload. `valkey`: it reads the format of Valkey 9.
   void add(uint64_t id, bool eof, bool valkey);
+  void hurry(uint64_t id) { scheduler_.hurry(id); }
   // Sends a payload without keys, for which no snapshot is needed.
   void send_without_keys(uint64_t id, bool with_functions);
   // Call it when a replica has gone. Cancels the snapshot if no other replica needs it.

@@ -30,11 +30,6 @@ constexpr size_t kKeepBuffer = 4 * 1024 * 1024;  // frees a buffer that grew bey
 // The primary has accepted these commands already, so this node refuses only sizes that it cannot hold.
 constexpr resp::RequestLimits kStreamLimits{.max_bulk = INT64_MAX / 2};
 
-// Returns false for what a primary sends to keep in touch. EXEC stands for its transaction.
-bool changes_data(std::span<const std::string_view> argv) {
-  return !argv.empty() && !iequals(argv[0], "ping") && !iequals(argv[0], "replconf");
-}
-
 std::string receiving_text(const Progress& bytes) {
   const auto ratio = bytes.ratio();
   const double megabytes = static_cast<double>(bytes.done) / 1e6;
@@ -87,7 +82,11 @@ struct PrimaryLink::Connection final : std::enable_shared_from_this<Connection>,
 };
 
 PrimaryLink::PrimaryLink(Environment environment)
-    : env_(std::move(environment)), machine_(env_.config), spool_(env_.files), resolver_(env_.io), timer_(env_.io) {}
+    : env_(std::move(environment)),
+      machine_(env_.config, &env_.judge),
+      spool_(env_.files),
+      resolver_(env_.io),
+      timer_(env_.io) {}
 
 PrimaryLink::~PrimaryLink() {
   *alive_ = false;
@@ -103,7 +102,6 @@ void PrimaryLink::run(Event event) {
 }
 
 void PrimaryLink::follow(const Endpoint& primary) {
-  guard_.ordered();
   run([&](LinkActions& actions) { machine_.start(primary, env_.clock.now(), actions); });
 }
 
@@ -325,19 +323,8 @@ void PrimaryLink::perform(link_action::Load& action) {
   loading_ = true;
   const uint64_t number = ++load_number_;
   const auto present = env_.stream.resume_position();
-  const bool suspect = env_.config.guard_empty_primary && guard_.suspects(present, action.position);
-  if (suspect && guard_.refuses(action.position.id)) {
-    asio::post(env_.io, [this, alive = alive_, number, position = action.position] {
-      if (!*alive || number != load_number_) return;
-      payload_loaded(position,
-                     std::unexpected(ReplicationHost::LoadError{
-                         .text = "The primary had come back without any keys: this replica keeps its own until "
-                                 "REPLICAOF (replica-guard-empty-primary)"}));
-    });
-    return;
-  }
   const ReplicationHost::LoadTerms terms{.same_history = present && present->id == action.position.id,
-                                         .only_with_keys = suspect,
+                                         .only_with_keys = env_.judge.needs_keys(),
                                          .present = env_.stream.lineage(),
                                          .payload = action.position,
                                          .loaded_up_to = [this](uint64_t bytes) { spool_.forget_below(bytes); }};
@@ -356,7 +343,7 @@ void PrimaryLink::payload_loaded(
   } else {
     spool_.remove();
   }
-  if (!loaded && loaded.error().refused) guard_.refuse(position.id);
+  if (!loaded && loaded.error().refused) env_.judge.refused_empty(position);
   if (loaded || loaded.error().data_lost) {
     env_.disconnect_replicas("a full resync replaced the data set");
     env_.stream.forget_history();
@@ -365,7 +352,7 @@ void PrimaryLink::payload_loaded(
     env_.stream.adopt(position);
     env_.commits.full_sync_loaded(machine_.upstream());
     env_.unapplied.clear();
-    guard_.following();
+    env_.judge.linked();
     parser_ = {};
     env_.host.begin_primary_stream(loaded->stream_db);
     if (connection_) env_.host.primary_connected(connection_->stream->fd());
@@ -378,7 +365,7 @@ void PrimaryLink::payload_loaded(
   } else {
     if (loaded.error().data_lost) env_.commits.data_lost();
     run([&](LinkActions& actions) { machine_.load_failed(env_.clock.now(), loaded.error().text, actions); });
-    if (guard_.refusing()) retry_load_soon();  // the primary may get its data back at any moment
+    if (loaded.error().refused) retry_load_soon();  // the primary may get its data back at any moment
   }
 }
 
@@ -391,9 +378,10 @@ void PrimaryLink::keep_spool() {
 }
 
 void PrimaryLink::perform(link_action::Resume& action) {
-  guard_.following();
   env_.commits.stream_resumed(machine_.upstream());
-  if (env_.stream.continued_as(action.new_id)) {
+  const bool new_id = env_.stream.continued_as(action.new_id);
+  env_.judge.linked();
+  if (new_id) {
     log::notice("Master replication ID changed to {}", env_.stream.id().view());
     env_.disconnect_replicas("the replication ID changed");
     env_.identity_changed();
@@ -554,7 +542,7 @@ void PrimaryLink::forward(std::string_view raw, std::span<const std::string_view
     raw = gathered;
   }
   const std::string_view whole = forwarder_.take(raw, argv);
-  if (!whole.empty()) env_.stream.forward(whole, changes_data(argv));
+  if (!whole.empty()) env_.stream.forward(whole, content_of(argv));
 }
 
 // Ends the link for good. Part of a transaction may have been applied, so only a full resync makes the data whole.

@@ -24,7 +24,6 @@
 #include "node/io/replication/payload_spool.h"
 #include "node/replication/commit_listener.h"
 #include "node/replication/config.h"
-#include "node/replication/empty_primary_guard.h"
 #include "node/replication/host.h"
 #include "node/replication/primary_link_machine.h"
 #include "node/replication/replication_log.h"
@@ -53,6 +52,7 @@ class PrimaryLink {
     std::function<bool()> wants_takeover;  // whether to send PSYNC ... FAILOVER, which promotes the peer
     std::function<void(const link_action::Takeover&)> takeover;
     CommitListener& commits;
+    SourceJudge& judge;
   };
 
   explicit PrimaryLink(Environment environment);
@@ -66,10 +66,6 @@ class PrimaryLink {
   bool abandon_load();
   bool kill();  // drops the connection; the link reconnects
 
-  // Call if the data set loaded from the files already belongs to a primary's history.
-  void history_known() { guard_.following(); }
-  // Returns true if this replica refuses the primary's data set. REPLICAOF to the same address is then not a no-op.
-  bool refusing() const { return guard_.refusing(); }
   // Returns true if a command of the primary could not be applied, and the link waits for follow() since
   // (replica-stop-on-unapplied).
   bool halted() const { return machine_.halted(); }
@@ -123,7 +119,6 @@ class PrimaryLink {
 
   Environment env_;
   PrimaryLinkMachine machine_;
-  EmptyPrimaryGuard guard_;
   std::shared_ptr<Connection> connection_;
   resp::RequestParser parser_;
   StreamForwarder forwarder_;

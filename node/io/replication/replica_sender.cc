@@ -176,7 +176,8 @@ std::vector<RunId> ReplicaSender::copies() {
 ProtocolReply ReplicaSender::psync(server::Session& session, std::span<const std::string_view> argv) {
   const AttachedReplica* known = table_.find(session.id);
   if (known && known->attached()) return nothing();
-  if (env_.stream.is_replica() && !env_.link_up()) {
+  const bool catches_up = env_.lends_to(session.id);
+  if (env_.stream.is_replica() && !env_.link_up() && !catches_up) {
     return error("NOMASTERLINK Can't SYNC while not connected with my master");
   }
   // What it was told of the epoch's marker is not true any more.
@@ -230,6 +231,7 @@ ProtocolReply ReplicaSender::psync(server::Session& session, std::span<const std
     full_sync_.send_without_keys(session.id, replica.with_functions);
   } else {
     full_sync_.add(session.id, replica.eof, replica.valkey);
+    if (catches_up) full_sync_.hurry(session.id);
     arm_timer();
   }
   return nothing();

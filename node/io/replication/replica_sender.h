@@ -47,7 +47,8 @@ class ReplicaSender final : public Acknowledgements, private FullSyncReplicas {
     ReplicationLog& stream;
     ReplicationHost& host;
     ReplicationStats& stats;
-    std::function<bool()> link_up;  // on a replica: whether the link to its primary is up
+    std::function<bool()> link_up;                      // on a replica: whether the link to its primary is up
+    std::function<bool(uint64_t connection)> lends_to;  // see RoleMachine
     std::function<void()> identity_changed;
     std::function<void()> replicas_known;  // called when a replica goes online, and each second
     CommitListener& commits;

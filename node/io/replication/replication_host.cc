@@ -129,7 +129,7 @@ void ReplicationHostDriver::check_and_load(const std::string& path, const LoadTe
     if (terms.only_with_keys) {
       return done(
           std::unexpected(LoadError{.text = fmt::format("The primary came back without any keys: the {} keys of "
-                                                        "this replica are kept (replica-guard-empty-primary)",
+                                                        "this replica are kept",
                                                         keys),
                                     .refused = true}));
     }

@@ -75,6 +75,7 @@ class ReplicationHostDriver final : public ReplicationHost {
   void identity_changed(const Replication::SavedPosition& position) override;
 
  private:
+  bool has_data() const override { return key_count() > 0; }
   uint64_t key_count() const { return total_keys(node_->keys()); }
   void begin_load();
   using LoadDone = std::function<void(std::expected<LoadedPayload, LoadError>)>;

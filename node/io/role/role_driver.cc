@@ -1,5 +1,6 @@
 #include "node/io/role/role_driver.h"
 
+#include "common/base/text.h"
 #include "common/log/log.h"
 #include "common/net/socket.h"
 #include "node/io/role/own_address.h"
@@ -12,8 +13,9 @@ RoleDriver::RoleDriver(boost::asio::io_context& io, const Clock& clock, RandomSo
       clock_(clock),
       random_(random),
       stream_(RunId::random(random), config_.backlog_size_bytes),
-      record_file_(files),
-      role_({clock, random, files, config_, stream_, host, *this}, record_file_),
+      state_writer_(files),
+      member_file_(state_writer_, config_),
+      role_({clock, random, files, config_, stream_, host, *this, member_file_}),
       sender_({.io = io,
                .clock = clock,
                .random = random,
@@ -23,6 +25,7 @@ RoleDriver::RoleDriver(boost::asio::io_context& io, const Clock& clock, RandomSo
                .host = host,
                .stats = stats_,
                .link_up = [this] { return role_.link_up(); },
+               .lends_to = [this](uint64_t connection) { return role_.lends_to(connection); },
                .identity_changed = [this] { role_.identity_changed(); },
                .replicas_known = [this] { role_.replicas_changed(); },
                .commits = role_.strict()}),
@@ -38,7 +41,8 @@ RoleDriver::RoleDriver(boost::asio::io_context& io, const Clock& clock, RandomSo
              .identity_changed = [this] { role_.identity_changed(); },
              .wants_takeover = [this] { return role_.wants_takeover(); },
              .takeover = [this](const link_action::Takeover& news) { role_.takeover_progressed(news); },
-             .commits = role_.strict()}),
+             .commits = role_.strict(),
+             .judge = role_.source_judge()}),
       step_down_(io, config_) {}
 
 void RoleDriver::configure(const ReplicationConfig& config) {
@@ -76,6 +80,10 @@ void RoleDriver::change_id() {
 // --- Replicas and sentinels.
 
 ProtocolReply RoleDriver::replconf(server::Session& session, std::span<const std::string_view> argv) {
+  if (argv.size() == 3 && iequals(argv[1], "member")) {
+    peers_[session.id] = &session;
+    return role_.greeted({session.id, sender_.address_of(session)}, argv[2]);
+  }
   const ProtocolReply reply = sender_.replconf(session, argv);
   role_.replconf_received();
   return reply;

@@ -9,7 +9,7 @@
 
 #include "node/io/replication/primary_link.h"
 #include "node/io/replication/replica_sender.h"
-#include "node/io/role/replica_record_file.h"
+#include "node/io/role/state_writer.h"
 #include "node/io/role/step_down_driver.h"
 #include "node/role/replication_info.h"
 #include "node/role/role_machine.h"
@@ -24,6 +24,7 @@ class RoleDriver final : public Replication, private RoleLinks {
   RoleMachine& role() { return role_; }
   const RoleMachine& role() const { return role_; }
   Acknowledgements& acknowledgements() { return sender_; }
+  MemberFile& member_file() { return member_file_; }
   ReplicationLog& stream() { return stream_; }
   const PrimaryLink& primary_link() const { return link_; }
   std::optional<ReplicaFacts> replica_facts() const;  // empty for a primary
@@ -52,14 +53,11 @@ class RoleDriver final : public Replication, private RoleLinks {
 
  private:
   // --- RoleLinks.
-  Link link() const override {
-    return {link_.state(), link_.loading(), link_.refusing(), link_.halted(), link_.machine().last_io()};
-  }
+  Link link() const override { return {link_.state(), link_.loading(), link_.halted(), link_.machine().last_io()}; }
   void start_link(const Endpoint& primary) override { link_.follow(primary); }
   void stop_link() override { link_.stop(); }
   bool abandon_load() override { return link_.abandon_load(); }
   void retry_load_soon() override { link_.retry_load_soon(); }
-  void history_known() override { link_.history_known(); }
   std::vector<ReplicaRow> replicas() const override { return sender_.rows(); }
   std::vector<uint64_t> replica_connections() const override { return sender_.connections(); }
   bool enough_good_replicas() const override { return sender_.enough_good(); }
@@ -87,13 +85,14 @@ class RoleDriver final : public Replication, private RoleLinks {
   ReplicationStats stats_;
   UnappliedCommands unapplied_;
   ReplicationLog stream_;
-  ReplicaRecordFile record_file_;
+  StateWriter state_writer_;
+  MemberFile member_file_;
   RoleMachine role_;
   ReplicaSender sender_;
   PrimaryLink link_;
   StepDownDriver step_down_;
   std::map<Timer, net::Timer> timers_;
-  std::map<uint64_t, server::Session*> peers_;  // the clients that have sent PSYNC or a hello, by ID
+  std::map<uint64_t, server::Session*> peers_;  // the clients that have sent PSYNC, an identity or a hello, by ID
 };
 
 }  // namespace holdfast::node

@@ -23,8 +23,9 @@ Member::Member(World& world, size_t index, const ReplicationConfig& config, Disk
       config_(config),
       disk_(disk),
       stream_(RunId::random(world.random()), config.backlog_size_bytes),
-      role_({world.clock(), world.random(), files_, config_, stream_, *this, *this}, *this),
-      machine_(config_) {
+      member_file_(*this, config_),
+      role_({world.clock(), world.random(), files_, config_, stream_, *this, *this, member_file_}),
+      machine_(config_, &role_.source_judge()) {
   alone_since_ = last_ping_ = data_since_ = world_.events().now();
   stream_.set_wake([this] { stream_grew(); });
   after(Seconds(1), [this] { cron(); });
@@ -148,6 +149,7 @@ void Member::finish_load(const HistoryPosition& position, bool succeeds, bool lo
     }
     data_ = DataSet::parse(std::string_view(payload).substr(line + 1));
     stream_.adopt(position);
+    role_.source_judge().linked();
     data_since_ = world_.events().now();
     former_until_ = -1;
     parser_ = {};
@@ -165,7 +167,9 @@ void Member::finish_load(const HistoryPosition& position, bool succeeds, bool lo
 
 void Member::perform(link_action::Resume& action) {
   const RunId former = stream_.id();
-  if (stream_.continued_as(action.new_id)) {
+  const bool new_id = stream_.continued_as(action.new_id);
+  role_.source_judge().linked();
+  if (new_id) {
     former_until_ = stream_.offset();
     world_.note(index_, "continues {} as {} from {}", former.view().substr(0, 6), stream_.id().view().substr(0, 6),
                 stream_.offset());
@@ -231,7 +235,7 @@ void Member::execute(std::string_view raw, std::span<const std::string_view> arg
   }
   const std::string_view whole = world_.faults().forward_inside_transaction ? raw : forwarder_.take(raw, argv);
   if (whole.empty()) return;
-  stream_.forward(whole, !argv.empty() && !iequals(argv[0], "ping") && !iequals(argv[0], "replconf"));
+  stream_.forward(whole, content_of(argv));
   if (!world_.faults().forward_inside_transaction) check_against_history("a command of the stream");
 }
 

@@ -49,7 +49,7 @@ struct Faults {
   bool hand_over_unasked = false;  // FAILOVER waits for no acknowledgement
   bool replace_unkept = false;     // whatever a data set holds counts as held by its successor
   bool line_ends_unheard = false;  // a replica that loads after a payload from a file counts as silent
-  bool lose_record = false;        // a primary that crashed does not find the record of its replicas
+  bool lose_record = false;        // a primary that crashed does not find its state file
 };
 
 // A node's files, which survive its incarnations.
@@ -58,7 +58,8 @@ struct Disk {
   std::optional<node::Replication::SavedPosition> position;
   bool position_lost = false;     // the data belongs to a replication history, but the files do not say where it ends
   std::optional<size_t> follows;  // replicaof in the config file
-  std::optional<node::ReplicaRecord> record;
+  std::optional<std::string> state;  // the state file
+  node::DataOrigin origin = node::DataOrigin::own;
 };
 
 // A snapshot for replicas: made while time passes, then sent.
@@ -72,7 +73,7 @@ struct SnapshotJob {
   bool complete() const { return available == bytes.size(); }
 };
 
-class Member final : public WireEnd, private node::RoleHost, private node::RoleLinks, private node::RecordStore {
+class Member final : public WireEnd, private node::RoleHost, private node::RoleLinks, private node::StateStore {
  public:
   Member(World& world, size_t index, const node::ReplicationConfig& config, Disk& disk);
   ~Member() override;
@@ -85,6 +86,9 @@ class Member final : public WireEnd, private node::RoleHost, private node::RoleL
   void promote() { replicaof(std::nullopt); }
   void fail_over(const node::FailoverRequest& request);
   void abort_failover();
+  void join(const RunId& group, uint64_t epoch, const RunId& branch);  // a sentinel's GROUP order
+  void restore(const DataSet& backup);
+  void set_cache(bool cache) { config_.cache = cache; }
   void write_something(size_t commands, bool transaction, size_t padding);
   void pause_stream(Nanos duration);
   void ask_for_acks() override;
@@ -92,6 +96,7 @@ class Member final : public WireEnd, private node::RoleHost, private node::RoleL
   void save();
 
   bool is_replica() const { return role_.is_replica(); }
+  bool unconfirmed() const { return role_.recovering(); }
   bool link_up() const { return role_.link_up(); }
   bool accepts_writes();
   const node::ReplicationLog& log() const { return stream_; }
@@ -130,6 +135,7 @@ class Member final : public WireEnd, private node::RoleHost, private node::RoleL
   void primary_changed(const std::optional<Endpoint>& primary) override;
   void identity_changed(const node::Replication::SavedPosition& position) override;
   void begin_primary_stream(int db) override { primary_session_ = StreamSession(db); }
+  bool has_data() const override { return data_.digest() != DataSet().digest(); }
   int primary_stream_db() const override { return primary_session_.db(); }
   void pause_writes(std::optional<Instant> until) override;
 
@@ -147,10 +153,10 @@ class Member final : public WireEnd, private node::RoleHost, private node::RoleL
   void stop_timer(Timer timer) override { ++timer_numbers_[timer]; }
   void report(const Notice& notice) override;
 
-  std::optional<node::ReplicaRecord> read(const std::string& path) override;
-  void write(const std::string& path, const node::ReplicaRecord& record) override;
-  void finish() override;
-  void remove() override;
+  std::optional<std::string> read(const std::string& path) override;
+  void write(const std::string& path, std::string text) override;
+  Result<> finish() override;
+  void remove(const std::string& /*path*/) override {}
 
   // member.cc: as a replica.
   template <class Event>
@@ -209,13 +215,14 @@ class Member final : public WireEnd, private node::RoleHost, private node::RoleL
   Disk& disk_;
   test::FaultyFileSystem files_;  // only strict mode uses it
   node::ReplicationLog stream_;
+  node::MemberFile member_file_;
   node::RoleMachine role_;
   node::PrimaryLinkMachine machine_;
   node::ReplicaTable table_;
   node::FullSyncScheduler scheduler_;
 
   std::map<Timer, uint64_t> timer_numbers_;  // only the latest start of each timer fires
-  std::optional<node::ReplicaRecord> unwritten_record_;
+  std::optional<std::string> unwritten_state_;
   bool writes_paused_ = false;
   bool leads_ = false;    // this node writes its own history
   bool feeding_ = false;  // a client's write is being appended to the stream

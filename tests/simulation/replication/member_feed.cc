@@ -121,7 +121,11 @@ void Member::wire_writable(WireId wire) {
 // --- The protocol.
 
 void Member::serve(Session& session, std::span<const std::string_view> argv) {
-  if (argv[0] == "REPLCONF") {
+  if (argv[0] == "REPLCONF" && argv[1] == "member") {
+    const ProtocolReply reply =
+        role_.greeted({session.wire, address_of(table_.enter(session.wire, kHost).port)}, argv[2]);
+    session.text += fmt::format("{}{}\r\n", reply.kind == ProtocolReply::Kind::error ? '-' : '+', reply.text);
+  } else if (argv[0] == "REPLCONF") {
     replconf(session, argv);
     role_.replconf_received();
   } else if (loading_) {
@@ -181,7 +185,9 @@ PsyncDecision Member::decide(std::string_view id, int64_t offset) {
 
 void Member::psync(Session& session, std::string_view id, int64_t offset) {
   const Instant now = world_.events().now();
-  if (stream_.is_replica() && !link_up()) {
+  if (unconfirmed() && !role_.lends_to(session.wire))
+    return world_.fail("member {} serves a sync while it is unconfirmed", index_);
+  if (stream_.is_replica() && !link_up() && !role_.lends_to(session.wire)) {
     session.text += "-NOMASTERLINK Can't SYNC while not connected with my master\r\n";
     return;
   }
@@ -209,6 +215,7 @@ void Member::psync(Session& session, std::string_view id, int64_t offset) {
     join(session);
   } else {
     scheduler_.add(session.wire, replica.eof, now);
+    if (role_.lends_to(session.wire)) scheduler_.hurry(session.wire);
     arm_sync_timer();
   }
 }

@@ -1,5 +1,5 @@
 // A simulated node's side of the RoleMachine: the process and the commands that drive the machine, and the host, links
-// and record store that it acts on. This corresponds to node/io/role, and makes no decision about the role.
+// and state file that it acts on. This corresponds to node/io/role, and makes no decision about the role.
 #include <algorithm>
 #include <utility>
 
@@ -27,7 +27,7 @@ void Member::boot() {
     }
     check_against_history("the start from its files");
   }
-  role_.loaded(!disk_.position_lost);
+  role_.loaded(!disk_.position_lost, std::exchange(disk_.origin, DataOrigin::own));
   if (role_.recovering()) ++world_.outcome().recoveries;
 }
 
@@ -60,6 +60,24 @@ void Member::fail_over(const FailoverRequest& request) {
   failover_began_ = world_.now();
   forced_from_ = request.force ? failover_began_ + *request.timeout : Instant::max();
   if (world_.faults().hand_over_unasked) after(Nanos(1), [this] { role_.replconf_received(); });
+}
+
+// After epoch 0, the sentinel stays connected, so that a replica would hold for a minute.
+void Member::join(const RunId& group, uint64_t epoch, const RunId& branch) {
+  constexpr uint64_t kSentinelConnection = UINT64_MAX;
+  const std::string order = fmt::format("SLAVEOF GROUP {} {} {} group -", group.view(), epoch, branch.view());
+  const ProtocolReply reply = role_.obey(split(order, ' '));
+  if (reply.text != "OK") return world_.fail("member {} refuses GROUP: {}", index_, reply.text);
+  if (epoch == 0) return;
+  const Endpoint primary = address_of(follows_.value_or(index_));
+  role_.heard_hello(kSentinelConnection, format_hello({{"sentinel", 1}, group, epoch, "group", primary, epoch}));
+}
+
+void Member::restore(const DataSet& backup) {
+  data_ = backup;
+  role_.data_replaced();
+  former_until_ = -1;
+  world_.history().begin(stream_.id(), stream_.offset(), data_.digest());
 }
 
 void Member::abort_failover() {
@@ -184,29 +202,22 @@ void Member::start_timer(Timer timer, Nanos delay, std::function<void()> due) {
 
 void Member::report(const Notice& notice) { world_.note(index_, "{}", notice.text); }
 
-// --- RecordStore.
+// --- StateStore.
 
-std::optional<ReplicaRecord> Member::read(const std::string&) {
-  if (!disk_.record || world_.faults().lose_record) return std::nullopt;
-  return ReplicaRecord::parse(disk_.record->text());
+std::optional<std::string> Member::read(const std::string& path) {
+  return path.ends_with(".state") && !world_.faults().lose_record ? disk_.state : std::nullopt;
 }
 
-// Like ReplicaRecordFile, this waits for the disk only if the record is new or its history has changed. A crash can
-// lose any other change.
-void Member::write(const std::string&, const ReplicaRecord& record) {
-  if (record == (unwritten_record_ ? unwritten_record_ : disk_.record)) return;
-  unwritten_record_ = record;
-  if (!disk_.record || disk_.record->history != record.history) return finish();
-  after(world_.between(1, 200), [this] { finish(); });
+// Like StateWriter, this creates the file at once. A crash can lose any later change.
+void Member::write(const std::string&, std::string text) {
+  unwritten_state_ = std::move(text);
+  if (!disk_.state) return void(finish());
+  after(world_.between(1, 200), [this] { (void)finish(); });
 }
 
-void Member::finish() {
-  if (unwritten_record_) disk_.record = std::exchange(unwritten_record_, std::nullopt);
-}
-
-void Member::remove() {
-  unwritten_record_.reset();
-  disk_.record.reset();
+Result<> Member::finish() {
+  if (unwritten_state_) disk_.state = std::exchange(unwritten_state_, std::nullopt);
+  return {};
 }
 
 }  // namespace holdfast::replication_simulation

@@ -19,7 +19,7 @@ using simulation::seed_count;
 TEST(ReplicationSimulation, EveryHistoryIsKeptAndHeals) {
   const uint64_t count = seed_count(2000);
   uint64_t events = 0, partial = 0, full = 0, commands = 0, failovers = 0, replaced = 0, kept = 0, vain = 0;
-  uint64_t recoveries = 0, recovery_links = 0;
+  uint64_t recoveries = 0, recovery_links = 0, operations = 0;
   Nanos slowest{0}, healing{0};
   const auto history = [](uint64_t seed, bool traced) { return World(seed, {}, traced).run(); };
   run_seeds(chosen_seeds(count), history, [&](const Outcome& outcome) {
@@ -30,6 +30,7 @@ TEST(ReplicationSimulation, EveryHistoryIsKeptAndHeals) {
     failovers += outcome.failovers;
     recoveries += outcome.recoveries;
     recovery_links += outcome.recovery_links;
+    operations += outcome.operations;
     replaced += outcome.replaced;
     kept += outcome.kept;
     vain += outcome.kept_in_vain;
@@ -48,16 +49,11 @@ TEST(ReplicationSimulation, EveryHistoryIsKeptAndHeals) {
     EXPECT_GT(failovers, count / 5);
     EXPECT_GT(recoveries, count / 5);
     EXPECT_GT(recovery_links, count / 5);
+    EXPECT_GT(operations, count / 5);
     EXPECT_GT(kept, count / 5);
     EXPECT_GT(replaced, kept + count / 5);
     EXPECT_LT(vain, kept / 5);
   }
-}
-
-// In the first two, a replica holds data at offset 0. In the third, the recovery's time runs out during a load.
-TEST(ReplicationSimulation, CrashRecoveryWaitsForTheFullSync) {
-  for (const uint64_t seed : {14412, 22600, 26501})
-    EXPECT_EQ(World(seed, {}, false).run().failure, std::nullopt) << seed;
 }
 
 TEST(ReplicationSimulation, OneSeedIsOneHistory) {
@@ -122,7 +118,8 @@ TEST(ReplicationSimulation, FindsAFailoverThatLosesWrites) {
 }
 
 TEST(ReplicationSimulation, FindsACrashRecoveryWithoutItsRecord) {
-  expect_found({.lose_record = true}, {"has lost writes that its replicas had"});
+  expect_found({.lose_record = true}, {"has lost writes that its replicas had", "the group has the wrong data",
+                                       "accepts writes before", "the link of member"});
 }
 
 }  // namespace

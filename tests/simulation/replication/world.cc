@@ -213,7 +213,7 @@ void World::crash_primary() {
   Disk& disk = disks_[primary];
   members_[primary]->save();
   disk.follows.reset();
-  if (chance(0.3)) disk = {.record = disk.record};
+  if (chance(0.3)) disk = {.state = disk.state};
   write_for(Millis(200), Millis(20));
   converge(kLongestCatchUp, "before the crash of the primary");
   const uint64_t digest = members_[primary]->data().digest();
@@ -228,6 +228,7 @@ void World::crash_primary() {
 std::optional<std::string> World::difference() const {
   Member* primary = nullptr;
   for (const auto& member : members_) {
+    if (member->unconfirmed()) return "a member is unconfirmed";
     if (member->is_replica()) continue;
     if (primary) return "there are two primaries";
     primary = member.get();
@@ -261,6 +262,7 @@ Nanos World::converge(Nanos limit, std::string_view when) {
 
 Outcome World::run() {
   for (size_t i = 0; i < count_; ++i) boot(i);
+  if (chance(0.5)) members_[0]->join(group_, 0, members_[0]->log().id());  // its replicas take the ID from it
   write_for(Seconds(1), Millis(40));
   faulty_time_ = true;
   const Instant end = now() + kFaultyTime;
@@ -283,6 +285,7 @@ Outcome World::run() {
     if (outcome_.full != full + 1) fail("a replica without data needed {} full resyncs", outcome_.full - full);
   }
   if (!failed() && recovers_ && chance(0.4)) crash_primary();
+  if (!failed() && recovers_ && chance(0.4)) operate();
   return finish(outcome_);
 }
 

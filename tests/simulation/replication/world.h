@@ -11,6 +11,7 @@
 //   - Within a bounded time after healing, one primary accepts writes, and all members have its data, ID and offset.
 //   - After that, no member needs a full sync. A new replica needs exactly one, however long it takes to load.
 //   - If the primary then crashes, crash recovery restores every write that its replicas have.
+//   - In a group with a group ID, operational events leave the data that operations.cc expects.
 #pragma once
 
 #include <fmt/format.h>
@@ -33,6 +34,7 @@ struct Outcome : simulation::BasicOutcome {
   uint64_t recoveries = 0;      // starts at which a primary waited for its replicas
   uint64_t recovery_links = 0;  // links over which such a primary fetched missing writes
   uint64_t commands = 0;
+  uint64_t operations = 0;
   uint64_t replaced = 0, kept = 0;  // data sets, by a full resync; of these, kept for what their successor lacked
   uint64_t kept_in_vain = 0;        // of these: the successor had it all, by way of histories that it could not name
   Nanos healing{0};
@@ -86,9 +88,29 @@ class World final : public simulation::Simulation {
   std::optional<std::string> difference() const;
   size_t any_member() { return random().below(members_.size()); }
 
+  // operations.cc
+  void operate();
+  void lose_the_primarys_directory();
+  void reuse_the_primarys_address();
+  void resume_behind_the_replicas();
+  void crash_and_catch_up();
+  void restore_a_backup();
+  void crash_a_cache_with_stale_replicas();
+  void fail_over(size_t to);
+  void isolate(size_t index, bool cut);
+  void restart_primary(Disk disk);
+  uint64_t write_and_settle();
+  void expect_everywhere(uint64_t digest, std::string_view when);
+  void expect_replicas_keep(uint64_t digest, std::string_view when);
+  void expect_hold_and_failover(uint64_t digest, std::string_view when);
+  size_t other_than_primary() { return (primary_ + 1 + random().below(count_ - 1)) % count_; }
+
   const Faults faults_;
   const size_t count_;
   const bool recovers_;  // primary-recovery-timeout has its default, and is not 0
+  const RunId group_ = RunId::random(random());
+  size_t primary_ = 0;  // these two are for operations.cc
+  uint64_t epoch_ = 0;
   EventClock clock_{*this};
   Wires wires_;
   History history_;

@@ -14,19 +14,6 @@ namespace holdfast::simulation {
 using node::ProtocolReply;
 using sentinel::Reply;
 
-namespace {
-
-// Crash recovery, which needs these records, is off in strict mode.
-class NoRecords final : public node::RecordStore {
- public:
-  std::optional<node::ReplicaRecord> read(const std::string&) override { return std::nullopt; }
-  void write(const std::string&, const node::ReplicaRecord&) override {}
-  void finish() override {}
-  void remove() override {}
-} no_records;
-
-}  // namespace
-
 // Owns the node's sockets. It continues to run while the process is stalled, and queues their events in order.
 class StrictNode::Kernel final : public SocketProcess {
  public:
@@ -99,7 +86,8 @@ StrictNode::~StrictNode() = default;
 StrictNode::Running::Running(StrictNode& node)
     : run_id(RunId::random(node.random_)),
       stream(RunId::random(node.random_), node.config_.backlog_size_bytes),
-      role({node.world_.clock(), node.random_, node.disk_.files, node.config_, stream, node, node}, no_records),
+      member_file(node.disk_.states, node.config_),
+      role({node.world_.clock(), node.random_, node.disk_.files, node.config_, stream, node, node, member_file}),
       link(node, node.config_),
       replicas(node) {}
 
@@ -338,7 +326,7 @@ std::vector<Reply> StrictNode::serve(const sentinel::Request& request) {
 }
 
 Reply StrictNode::slaveof(const Words& words) {
-  if (!role().takes_order(words.size())) {
+  if (!role().takes_order(words)) {
     const auto reply_to = [this](const auto& done) {
       end_turn();
       return done ? Reply::status("OK") : Reply::error(done.error().text);

@@ -21,6 +21,7 @@
 #include "tests/simulation/strict/links_to_replicas.h"
 #include "tests/simulation/strict/mistakes.h"
 #include "tests/support/faulty_file_system.h"
+#include "tests/support/memory_state_store.h"
 
 namespace holdfast::simulation {
 
@@ -31,6 +32,7 @@ class StrictNode final : public Server, private node::RoleHost, private node::Ro
   // What the node has when its process starts.
   struct Disk {
     test::FaultyFileSystem files;
+    test::MemoryStateStore states;
     std::optional<Aof> aof;           // empty without appendonly
     std::optional<Endpoint> primary;  // in the config file
     Instant busy_until{};             // no sync ends before this
@@ -98,6 +100,7 @@ class StrictNode final : public Server, private node::RoleHost, private node::Ro
 
     RunId run_id;
     node::ReplicationLog stream;
+    node::MemberFile member_file;
     node::RoleMachine role;
     LinkToPrimary link;
     LinksToReplicas replicas;

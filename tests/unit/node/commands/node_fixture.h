@@ -82,7 +82,7 @@ class FakeReplication final : public RoleControl, public Acknowledgements, publi
   void session_closed(server::Session&) override {}
   void heard_hello(server::Session&, std::string_view message) override { hellos.emplace_back(message); }
   bool kill_primary_link() override { return false; }
-  bool takes_order(size_t words) const override { return strict && words > 3; }
+  bool takes_order(std::span<const std::string_view> argv) const override { return strict && argv.size() > 3; }
   ProtocolReply obey(std::span<const std::string_view> argv) override {
     return {ProtocolReply::Kind::status, fmt::format("obeyed {}", fmt::join(argv.subspan(1), " "))};
   }

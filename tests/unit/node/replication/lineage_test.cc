@@ -48,7 +48,7 @@ TEST_F(LineageTest, PingsAreNoWrites) {
   EXPECT_TRUE(replica_.lineage().includes(primary_.lineage()));
   replica_.become_replica();
   replica_.adopt({id_of('a'), 500});
-  replica_.forward("*1\r\n$4\r\nPING\r\n", false);
+  replica_.forward("*1\r\n$4\r\nPING\r\n", StreamContent::nothing);
   EXPECT_EQ(replica_.lineage().present.offset, 500);
 }
 

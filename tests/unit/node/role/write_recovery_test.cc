@@ -2,8 +2,6 @@
 
 #include <gtest/gtest.h>
 
-#include "node/role/replica_record.h"
-
 namespace holdfast::node {
 namespace {
 
@@ -105,55 +103,6 @@ TEST(WriteRecovery, DataOfAnotherHistoryIsNotTaken) {
 
 const RunId kOld = *RunId::parse(std::string(40, 'a')), kNew = *RunId::parse(std::string(40, 'b')),
             kNewest = *RunId::parse(std::string(40, 'c'));
-
-TEST(ReplicaRecord, ReadsWhatItWrites) {
-  ReplicaRecord record;
-  record.go_on_as(kNew, kOld, 500);
-  record.emptied_at = 4711;
-  record.replicas = {kA, {"::1", 7000}};
-  EXPECT_EQ(ReplicaRecord::parse(record.text()), record);
-  std::string windows = record.text() + "a line of a later version\n";
-  for (size_t i = 0; (i = windows.find('\n', i)) != std::string::npos; i += 2) windows.replace(i, 1, "\r\n");
-  EXPECT_EQ(ReplicaRecord::parse(windows), record);
-  record.replicas.push_back({"two words\nreplica 1.2.3.4", 1});
-  EXPECT_EQ(ReplicaRecord::parse(record.text())->replicas.size(), 2u);
-}
-
-TEST(ReplicaRecord, IsNothingWithoutAHistoryOrReplicas) {
-  EXPECT_EQ(ReplicaRecord::parse(""), std::nullopt);
-  EXPECT_EQ(ReplicaRecord::parse("replica 10.0.0.2 6379\n"), std::nullopt);
-  EXPECT_EQ(ReplicaRecord::parse("history " + std::string(40, 'a') + " 1\nreplica 10.0.0.2 -1\n"), std::nullopt);
-  EXPECT_EQ(ReplicaRecord::parse(std::string(5000, '\0')), std::nullopt);
-}
-
-TEST(ReplicaRecord, ABranchThatWasLeftIsNotOurs) {
-  ReplicaRecord record;
-  record.go_on_as(kNew, kOld, 500);
-  EXPECT_TRUE(record.covers(kOld, 500));
-  EXPECT_FALSE(record.covers(kOld, 501)) << "an old primary went on alone";
-  EXPECT_TRUE(record.covers(kNew, 9000));
-  record.go_on_as(kNewest, kOld, 400);  // after a crash, from an old dump
-  EXPECT_FALSE(record.covers(kNew, 9000)) << "a replica that came too late";
-  EXPECT_TRUE(record.covers(kNewest, 9000));
-  record.emptied_at = 600;
-  record.go_on_as(kOld, {}, -1);  // without data
-  EXPECT_FALSE(record.covers(kNewest, 1));
-  EXPECT_TRUE(record.covers(kOld, 1));
-  EXPECT_TRUE(record.knows(kNew)) << "a dump may be of then";
-  EXPECT_EQ(record.emptied_at, -1);
-}
-
-TEST(ReplicaRecord, KeepsTheNewestIds) {
-  ReplicaRecord record;
-  SeededRandom random(1);
-  std::vector<RunId> ids;
-  for (size_t i = 0; i < ReplicaRecord::kMaxParts + 10; ++i) {
-    record.go_on_as(ids.emplace_back(RunId::random(random)), i == 0 ? RunId() : ids[i - 1], 10);
-  }
-  EXPECT_EQ(record.history.size(), ReplicaRecord::kMaxParts);
-  EXPECT_TRUE(record.knows(ids.back()));
-  EXPECT_FALSE(record.knows(ids.front()));
-}
 
 }  // namespace
 }  // namespace holdfast::node

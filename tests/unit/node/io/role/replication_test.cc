@@ -18,7 +18,7 @@ TEST_F(NodeReplicationTest, FullResyncThroughAFileThenStream) {
   EXPECT_TRUE(
       until([&] { return primary.replication().acknowledgements().acked(primary.replication().offset()) == 1; }));
   for (const auto& entry : std::filesystem::directory_iterator(folder_)) {
-    EXPECT_EQ(entry.path().extension(), ".record") << "payloads are removed";
+    EXPECT_TRUE(entry.path().string().contains(".state")) << "payloads are removed";
   }
 }
 

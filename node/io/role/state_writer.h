@@ -1,0 +1,29 @@
+// Reads and writes the node's state file. Writes happen on a background thread. Executor thread only.
+#pragma once
+
+#include <atomic>
+#include <optional>
+#include <string>
+
+#include "common/process/state_file.h"
+#include "node/replication/member_state.h"
+
+namespace holdfast::node {
+
+class StateWriter final : public StateStore {
+ public:
+  explicit StateWriter(FileSystem& files) : files_(files) {}
+
+  std::optional<std::string> read(const std::string& path) override;
+  void write(const std::string& path, std::string text) override;  // logs the first of consecutive failures
+  Result<> finish() override { return file_ ? file_->finish() : Result<>(); }
+  void remove(const std::string& path) override { (void)files_.remove(path); }
+  void unreadable(const std::string& path) override;
+
+ private:
+  FileSystem& files_;
+  std::atomic<bool> failed_{false};  // the last write failed; set by the background thread
+  std::optional<process::StateFile> file_;
+};
+
+}  // namespace holdfast::node

@@ -1,0 +1,48 @@
+// Decides whether a replica may take the data of the server that its link has reached. The handshake and the link's
+// driver ask; Membership (node/role) answers.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+
+#include "common/quorum/identity.h"
+#include "node/replication/lineage.h"
+
+namespace holdfast::node {
+
+// Strict mode (docs/internals/strict-mode.md): the source's reply to a voter's greeting.
+struct Upstream {
+  enum class Kind : uint8_t {
+    primary,  // counts this voter
+    replica,
+    other,  // not in strict mode
+  };
+  Kind kind = Kind::other;
+  uint64_t epoch = 0;      // 0: of a primary that no sentinel has confirmed
+  int64_t marker_end = 0;  // of a primary: data that reaches this offset of the stream has the epoch's marker
+};
+
+// What the handshake has learned before PSYNC.
+struct Source {
+  std::optional<Identity> identity;  // empty for Redis, Valkey and older versions of Holdfast
+  std::optional<RunId> node;         // its cluster node ID, if it has told it
+  std::optional<Upstream> upstream;
+};
+
+class SourceJudge {
+ public:
+  virtual ~SourceJudge() = default;
+
+  virtual Identity identity() = 0;
+  virtual bool needs_node_id() const = 0;  // whether to ask a source without an identity for CLUSTER MYID
+  // These two return false if the replica must drop the connection and try again later.
+  virtual bool accepts(const Source& source) = 0;
+  virtual bool accepts_full_sync(const HistoryPosition& payload) = 0;
+  // Returns whether the payload of that full sync must be refused if it turns out to have no keys.
+  virtual bool needs_keys() const = 0;
+  virtual void refused_empty(const HistoryPosition& payload) = 0;
+  // Call once the stream follows the source's history, after a full sync or +CONTINUE.
+  virtual void linked() = 0;
+};
+
+}  // namespace holdfast::node

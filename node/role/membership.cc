@@ -1,0 +1,372 @@
+#include "node/role/membership.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <utility>
+
+namespace holdfast::node {
+
+namespace {
+
+constexpr size_t kMaxFollowed = 16;
+constexpr size_t kMaxHolding = 64;
+constexpr Seconds kHoldingIsNews{3};  // a replica that holds connects every second
+
+std::string_view hold_cause(Hold hold) {
+  if (hold == Hold::restore) return "this node was started with a backup, which a sync would replace";
+  if (hold == Hold::behind) return "the primary is missing writes that this replica has";
+  return "the server at the primary's address belongs to another group, or has lost its data";
+}
+
+}  // namespace
+
+Membership::Membership(const RoleEnvironment& environment, const WatchingSentinels& sentinels)
+    : env_(environment),
+      sentinels_(sentinels),
+      run_(RunId::random(env_.random)),
+      guard_(env_.config),
+      counted_until_(env_.clock.now()) {}
+
+// --- The process.
+
+void Membership::start() {
+  env_.member_file.load();
+  if (const auto& found = env_.member_file.found()) state_ = before_ = *found;
+  // A node that is given another name has been moved to another group.
+  if (joined() && state_.name != env_.config.group_name) leave_group();
+  state_.end = MemberState::End::running;
+  for (const auto& [address, foreign] : state_.replicas) seen_[address] = {env_.clock.now(), foreign};
+}
+
+bool Membership::loaded(DataOrigin origin) {
+  loaded_ = true;
+  ReplicationLog& stream = env_.stream;
+  const History& old = before_.history;
+  const auto& position = stream.loaded_position();
+  stream.inherit(old);
+  if (origin == DataOrigin::own && position && position->id == old.branch() && position->offset == old.offset &&
+      before_.end != MemberState::End::running) {
+    stream.rewind_last_write(old.written);
+  }
+
+  // Redis users restore a backup by starting the primary with it. That works wherever Redis would not have failed over.
+  const bool classic = !joined() && !env_.config.strict;
+  if (classic && !env_.member_file.found() && role_ != Identity::Role::replica && env_.host.has_data()) {
+    claim_ = stream.id();  // a sentinel could not tell this node from one that was wiped otherwise
+  }
+  if (!classic || origin != DataOrigin::planted) return false;
+  if (before_.handed_over) {
+    claim_ = before_.handed_over;
+    History own{.branches = {{*claim_}}};
+    own.inherit(old);
+    stream.supersede(RunId::random(env_.random), own, old.offset);
+    env_.warning(
+        "The data files were replaced after this node handed over at its shutdown. They count as a restore if its "
+        "successor has served for less than the failover timeout.");
+    return true;
+  }
+  if (!before_.primary || role_ == Identity::Role::replica) return false;
+  env_.warning("The data files were replaced while this primary was down. They count as a restore.");
+  supersede();
+  return true;
+}
+
+void Membership::supersede(int64_t offset) {
+  const History& old = state_.history;
+  env_.stream.supersede(RunId::random(env_.random), old, std::max({offset, old.offset, state_.stale_up_to}));
+  state_.history = env_.stream.history();
+  state_.stale_up_to = -1;
+}
+
+// While the process runs, the file has no offsets and no current serving time, so that it changes only with events.
+// An unconfirmed node leaves the history and role as they were, since its next process will need them if it crashes.
+void Membership::save(bool wait) {
+  if (!loaded_) return;
+  state_.node = cluster_node_;
+  if (role_ != Identity::Role::unconfirmed) {
+    count_serving_time();
+    state_.primary = role_ == Identity::Role::primary;
+    const bool keeps_old = !state_.primary && (claim_ || env_.stream.history().empty());
+    if (!keeps_old) state_.history = env_.stream.history();
+    if (!keeps_old && state_.end == MemberState::End::running && !state_.history.empty()) {
+      state_.history.offset = state_.history.written = 0;
+      state_.history.branches.back().served_ms = Branch::kUnknown;
+    }
+  }
+  env_.member_file.put(state_);
+  if (state_.group || !state_.replicas.empty() || env_.links.link().state == LinkState::connected) {
+    env_.member_file.create();
+  }
+  if (wait && env_.member_file.exists()) (void)env_.member_file.sync();
+}
+
+void Membership::shut_down(bool all_saved) {
+  if (role_ == Identity::Role::unconfirmed) {
+    state_.end = before_.end == MemberState::End::running ? before_.end : MemberState::End::stopped;
+  } else {
+    state_.end = all_saved ? MemberState::End::saved : MemberState::End::stopped;
+  }
+  save(true);
+}
+
+void Membership::count_serving_time() {
+  const Millis elapsed = std::chrono::duration_cast<Millis>(env_.clock.now() - counted_until_);
+  counted_until_ += elapsed;
+  const bool follows = role_ == Identity::Role::replica && env_.links.link().state == LinkState::connected;
+  if (loaded_ && (role_ == Identity::Role::primary || follows)) env_.stream.served(elapsed);
+}
+
+// --- The role.
+
+void Membership::lead() {
+  count_serving_time();
+  if (role_ == Identity::Role::replica || state_.handed_over) claim_.reset();
+  role_ = Identity::Role::primary;
+  catching_up_ = false;
+  state_.handed_over.reset();
+  if (env_.stream.offset() < state_.stale_up_to) state_.stale_up_to = -1;  // those offsets will be used again
+  guard_.follow(Permit::none);
+  guard_.expect_node(std::nullopt);
+}
+
+void Membership::follow(const Endpoint& primary, const Following& how) {
+  count_serving_time();
+  if (role_ == Identity::Role::primary && loaded_) {
+    state_.handed_over = how.handing_over ? std::optional(env_.stream.id()) : std::nullopt;
+  }
+  if (!state_.handed_over) claim_.reset();
+  role_ = Identity::Role::replica;
+  catching_up_ = how.catching_up;
+  guard_.follow(how.permit);
+  seen_.clear();
+  state_.replicas.clear();
+  state_.stale_up_to = -1;
+  std::erase(state_.followed, primary);
+  state_.followed.push_back(primary);
+  if (state_.followed.size() > kMaxFollowed) state_.followed.erase(state_.followed.begin());
+}
+
+bool Membership::has_followed(const Endpoint& primary) const {
+  return std::ranges::find(state_.followed, primary) != state_.followed.end();
+}
+
+// --- The group.
+
+Result<> Membership::obey(const GroupOrder& order) {
+  if (joined() && order.name != env_.config.group_name) {
+    return fail("WRONGGROUP This node's group-name is {}", escape_word(env_.config.group_name));
+  }
+  const bool other_group = order.group && state_.group && order.group != state_.group;
+  if (other_group && !joined()) return fail("WRONGGROUP This node belongs to group {}", state_.group->view());
+  if (!other_group && state_.group && order.epoch < state_.epoch) {
+    return fail("STALEEPOCH {} This node has heard of a later epoch of its group", state_.epoch);
+  }
+  const ReplicationLog& stream = env_.stream;
+  if (role_ == Identity::Role::replica) {
+    if (order.branch) guard_.name(*order.branch);
+  } else if (order.branch && !stream.history().has(*order.branch) && order.branch != stream.id() &&
+             order.branch != stream.id2()) {
+    return fail("ERR This node's data has never had the replication ID {}", order.branch->view());
+  }
+
+  const auto former = state_.group;
+  if (order.group) state_.group = order.group;
+  if (!state_.group && role_ != Identity::Role::replica) state_.group = RunId::random(env_.random);
+  if (!state_.group) return {};
+  if (state_.group != former) {
+    env_.notice("This node is a member of the group {}, whose ID is {}.", escape_word(order.name),
+                state_.group->view());
+  }
+  if (!state_.handed_over) claim_.reset();
+  state_.name = order.name;
+  state_.epoch = order.epoch;
+  state_.members = order.members;
+  return {};
+}
+
+void Membership::leave_group() {
+  state_.group.reset();
+  state_.name.clear();
+  state_.epoch = 0;
+  state_.members.clear();
+}
+
+// --- The replicas.
+
+void Membership::greeted(uint64_t connection, const Endpoint& address, Identity identity) {
+  const Instant now = env_.clock.now();
+  std::erase_if(holding_,
+                [&](const auto& each) { return each.first == address || now - each.second > kHoldingIsNews; });
+  if (identity.holding && holding_.size() < kMaxHolding) holding_[address] = now;
+  peers_[connection] = {address, std::move(identity)};
+}
+
+const Identity* Membership::peer(uint64_t connection) const {
+  const auto found = peers_.find(connection);
+  return found == peers_.end() ? nullptr : &found->second.identity;
+}
+
+bool Membership::lends_to(uint64_t connection) const {
+  const Identity* other = peer(connection);
+  if (other == nullptr || !other->catching_up || !env_.stream.resume_position()) return false;
+  return !other->group || !state_.group || other->group == state_.group;
+}
+
+void Membership::note_replicas() {
+  if (role_ == Identity::Role::primary) {
+    const Instant now = env_.clock.now();
+    const std::vector<ReplicaRow> rows = env_.links.replicas();
+    for (const ReplicaRow& row : rows) {
+      if (row.state != "online") continue;
+      const Endpoint address{row.ip, row.port};
+      seen_[address] = {now, std::ranges::none_of(peers_, [&](const auto& p) { return p.second.address == address; })};
+    }
+    // After this long without a replica, the stream ends too.
+    const Seconds kept = env_.config.backlog_ttl;
+    std::erase_if(seen_, [&](const auto& each) { return kept.count() > 0 && now - each.second.at > kept; });
+    // The replicas from before a restart are expected back only until the first one is.
+    const auto is_back = [&](const auto& each) { return each.second.at == now; };
+    if (!before_.replicas.empty() && std::ranges::any_of(seen_, is_back)) {
+      std::erase_if(seen_, [&](const auto& each) { return !is_back(each); });
+      before_.replicas.clear();
+    }
+    state_.replicas.clear();
+    for (const auto& [address, seen] : seen_) state_.replicas.push_back({address, seen.foreign});
+    if (env_.config.cache) note_stale_replicas(rows);
+  }
+  save();
+}
+
+// A cache restarts without files, so only the state file can tell that a replica has keys which were deleted since.
+// Replicas acknowledge once a second, so they are compared with what had been written before that.
+void Membership::note_stale_replicas(const std::vector<ReplicaRow>& rows) {
+  const int64_t written = std::exchange(written_last_second_, env_.stream.history().written);
+  const auto in_sync = std::ranges::count_if(
+      rows, [&](const ReplicaRow& row) { return row.state == "online" && row.offset >= written; });
+  if (std::cmp_less(in_sync, seen_.size())) state_.stale_up_to = std::max(state_.stale_up_to, written - 1);
+}
+
+// The node waits for the disk, because a crash after the reply could otherwise bring the keys back from a replica. A
+// node with files must not do so for FLUSHDB, since it would then refuse the other databases' last writes too.
+void Membership::flushed(bool all_databases) {
+  if (role_ != Identity::Role::primary || state_.replicas.empty() || (!all_databases && !env_.config.cache)) return;
+  state_.stale_up_to = env_.stream.offset() + 1;  // the command itself ends after this offset
+  save(true);
+}
+
+// --- The source of a replica.
+
+Identity Membership::identity() {
+  count_serving_time();
+  return describe();
+}
+
+Identity Membership::describe() const {
+  return {.run = run_,
+          .role = role_,
+          .group = state_.group,
+          .name = joined() ? env_.config.group_name : state_.name,
+          .joined = joined(),
+          .epoch = state_.epoch,
+          .node = cluster_node_,
+          .history = loaded_ ? env_.stream.history() : History(),
+          .cache = env_.config.cache,
+          .restore_claim = claim_,
+          .named = guard_.named(),
+          .catching_up = catching_up_ || role_ == Identity::Role::unconfirmed,
+          .holding = guard_.hold() != Hold::none};
+}
+
+bool Membership::report(const SourceGuard::Verdict& verdict) {
+  if (verdict.hold == Hold::none) return true;
+  const Nanos wait = verdict.wait;
+  if (verdict.expired) {
+    if (!std::exchange(overruled_, true) && wait > Nanos(0)) {
+      env_.warning("Nobody has decided in time, so this replica syncs although {}.", hold_cause(verdict.hold));
+    }
+    return true;
+  }
+  overruled_ = false;
+  if (verdict.is_new) {
+    env_.warning(
+        "This replica keeps its data and does not sync, because {}. It waits for a failover{}. To sync anyway, send it {}.",
+        hold_cause(verdict.hold),
+        wait == Nanos::max() ? ""
+                             : fmt::format(", for {} ms at most", std::chrono::duration_cast<Millis>(wait).count()),
+        cluster_node_ ? "CLUSTER REPLICATE" : "REPLICAOF");
+  }
+  return false;
+}
+
+bool Membership::accepts(const Source& source) {
+  source_ = source;
+  needs_keys_ = false;
+  before_sync_ = env_.stream.history();
+  if (source.identity && source.identity->run == run_) {
+    env_.warning("The primary's address leads to this node itself. Check the address, or the name's DNS record.");
+    return false;
+  }
+  return report(guard_.judge(self(), source, env_.clock.now()));
+}
+
+bool Membership::accepts_full_sync(const HistoryPosition& payload) {
+  const SourceGuard::Self own = self();
+  // The source has been confirmed since it told its identity, so that has not been judged yet.
+  if (source_.identity && source_.identity->role == Identity::Role::unconfirmed && !own.identity.catching_up)
+    return false;
+  if (!guard_.suspects(own, source_, payload)) return true;
+  needs_keys_ = !guard_.was_empty(payload.id);
+  return needs_keys_ || report(guard_.found_empty(own, payload.id, env_.clock.now()));
+}
+
+void Membership::refused_empty(const HistoryPosition& payload) {
+  (void)report(guard_.found_empty(self(), payload.id, env_.clock.now()));
+}
+
+void Membership::linked() {
+  ReplicationLog& stream = env_.stream;
+  if (source_.identity) {
+    const Identity& source = *source_.identity;
+    History known = source.history;
+    // A primary begins a branch when its first replica asks for the stream.
+    if (source.role == Identity::Role::primary && !known.has(stream.id()) && stream.id2().is_zero()) {
+      known.add({.id = stream.id(), .from = known.offset, .served_ms = 0, .supersedes = true});
+    }
+    stream.inherit(known);
+    if (source.group != state_.group && role_ == Identity::Role::replica) leave_group();
+    if (source.group && role_ == Identity::Role::replica) {
+      state_.group = source.group;
+      state_.name = source.name;
+      state_.epoch = std::max(state_.epoch, source.epoch);
+    }
+  } else if (guard_.permitted() == Permit::anyone && stream.history().branches.size() == 1) {
+    leave_group();  // an operator has moved this node, and its new sentinels will tell it their group's ID
+  }
+  guard_.linked(stream.id(), !stream.history().descends_from(before_sync_));
+  counted_until_ = env_.clock.now();
+  overruled_ = false;
+  // A restore claim can arise only from the handover of the previous process.
+  if (state_.handed_over == before_.handed_over) state_.handed_over.reset();
+  claim_.reset();
+  env_.member_file.create();
+}
+
+std::string Membership::info() const {
+  std::vector<Endpoint> holding;
+  for (const auto& [address, at] : holding_) {
+    if (env_.clock.now() - at <= kHoldingIsNews) holding.push_back(address);
+  }
+  std::string text = fmt::format(
+      "identity:{}\r\ngroup_id:{}\r\ngroup_epoch:{}\r\ngroup_members:{}\r\nhold_reason:{}\r\nholding_replicas:{}\r\n",
+      text_of(describe()), state_.group ? state_.group->view() : "", state_.epoch, address_list(state_.members),
+      name_of(guard_.hold()), address_list(holding));
+  if (role_ != Identity::Role::unconfirmed) return text;
+  text += fmt::format("last_role:{}\r\n", !env_.member_file.found() ? "none" : before_.primary ? "master" : "slave");
+  if (state_.stale_up_to >= 0) {
+    text += fmt::format("lost_write:{}:{}\r\n", state_.history.branch().view(), state_.stale_up_to + 1);
+  }
+  return text;
+}
+
+}  // namespace holdfast::node

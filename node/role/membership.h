@@ -1,0 +1,115 @@
+// A node's place in its group: the group ID and epoch, the history of its data, and the members that it knows. It keeps
+// them in the state file, tells them to its peers, and judges a replica's source with them. RoleMachine owns this, and
+// docs/internals/identity.md explains the rules.
+#pragma once
+
+#include <map>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "node/replication/role_environment.h"
+#include "node/replication/source_judge.h"
+#include "node/role/group_order.h"
+#include "node/role/source_guard.h"
+#include "node/role/watching_sentinels.h"
+
+namespace holdfast::node {
+
+class Membership final : public SourceJudge {
+ public:
+  Membership(const RoleEnvironment& environment, const WatchingSentinels& sentinels);
+
+  // --- The process.
+  void start();  // reads the state file
+  // Returns what the previous process left. Without a state file, that is the state of a node that was stopped.
+  const MemberState& before() const { return before_; }
+  // Completes the history of the loaded data. Returns true if that is a backup which has replaced the primary's data.
+  bool loaded(DataOrigin origin);
+  // Updates the state file. `wait`: and waits for the disk.
+  void save(bool wait = false);
+  void shut_down(bool all_saved);
+
+  // --- The role.
+  void await_confirmation() { role_ = Identity::Role::unconfirmed; }
+  void lead();
+  // `handing_over`: a primary is shutting down. `catching_up`: the node copies a member in order to be promoted.
+  struct Following {
+    Permit permit = Permit::none;
+    bool handing_over = false;
+    bool catching_up = false;
+  };
+  void follow(const Endpoint& primary, const Following& how);
+  bool has_followed(const Endpoint& primary) const;
+  // Begins a branch that takes the place of all that the previous process wrote, up to `offset` as far as is known.
+  void supersede(int64_t offset = 0);
+  bool is_stale() const { return env_.stream.offset() <= state_.stale_up_to; }  // keys were deleted after this offset
+
+  // --- The group.
+  bool joined() const { return !env_.config.group_name.empty(); }
+  Result<> obey(const GroupOrder& order);
+  void leave_group();
+  void forget_members() { state_.members.clear(); }
+  void set_cluster_node(const RunId& node) { cluster_node_ = node; }
+  bool supervised() const { return state_.group || cluster_node_; }
+  SourceGuard& guard() { return guard_; }
+  const Source& source() const { return source_; }  // of the latest handshake
+  Hold hold() const { return guard_.hold(); }
+
+  // --- The replicas.
+  void greeted(uint64_t connection, const Endpoint& address, Identity identity);
+  const Identity* peer(uint64_t connection) const;
+  void closed(uint64_t connection) { peers_.erase(connection); }
+  // Returns whether the peer may copy this node's data although this node has no stream to offer.
+  bool lends_to(uint64_t connection) const;
+  void note_replicas();  // call when one has come online, and every second
+  void flushed(bool all_databases);
+
+  // --- SourceJudge.
+  Identity identity() override;
+  bool needs_node_id() const override { return guard_.expected_node().has_value(); }
+  bool accepts(const Source& source) override;
+  bool accepts_full_sync(const HistoryPosition& payload) override;
+  bool needs_keys() const override { return needs_keys_; }
+  void refused_empty(const HistoryPosition& payload) override;
+  void linked() override;
+
+  Identity describe() const;  // identity(), without updating the serving time
+  std::string info() const;   // lines for INFO replication, each with CRLF
+
+ private:
+  struct Peer {
+    Endpoint address;
+    Identity identity;
+  };
+  struct SeenReplica {
+    Instant at;
+    bool foreign = false;
+  };
+  SourceGuard::Self self() const { return {describe(), env_.host.has_data(), !sentinels_.all().empty()}; }
+  bool report(const SourceGuard::Verdict& verdict);
+  void count_serving_time();
+  void note_stale_replicas(const std::vector<ReplicaRow>& rows);
+
+  const RoleEnvironment& env_;
+  const WatchingSentinels& sentinels_;
+  const RunId run_;
+  MemberState before_{.end = MemberState::End::stopped}, state_;
+  SourceGuard guard_;
+  Identity::Role role_ = Identity::Role::primary;
+  std::optional<RunId> cluster_node_, claim_;
+  bool loaded_ = false, catching_up_ = false;
+  Instant counted_until_;
+
+  Source source_;           // of the present connection
+  History before_sync_;     // this node's history when that connection was made
+  bool overruled_ = false;  // a wait has expired
+  bool needs_keys_ = false;
+
+  std::map<uint64_t, Peer> peers_;        // by connection
+  std::map<Endpoint, SeenReplica> seen_;  // the replicas that have been online
+  std::map<Endpoint, Instant> holding_;   // the replicas that hold against this node, and when they last said so
+  int64_t written_last_second_ = 0;
+};
+
+}  // namespace holdfast::node

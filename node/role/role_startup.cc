@@ -1,0 +1,115 @@
+// The part of RoleMachine that follows the process: its options, its start, its confirmation and its shutdown.
+#include <algorithm>
+
+#include "node/role/role_machine.h"
+
+namespace holdfast::node {
+
+void RoleMachine::configure() {
+  const bool fenced = strict_.fenced();
+  if (!recovering()) strict_.configure();
+  if (fenced && !strict_.on() && primary_) env_.links.start_link(*primary_);
+  update_isolation();
+  if (env_.links.link().halted && !env_.config.stop_on_unapplied && primary_) env_.links.start_link(*primary_);
+  env_.links.retry_load_soon();  // an option may have been the cause, such as load-foreign-values
+}
+
+void RoleMachine::start(const std::optional<Endpoint>& primary) {
+  membership_.start();
+  const MemberState& before = membership_.before();
+  // A cloned volume must not lead the sentinels of another site to this group.
+  if (std::ranges::none_of(before.members, [this](const Endpoint& member) { return is_this_node(member); })) {
+    membership_.forget_members();
+  }
+  if (primary) return (void)transition({RoleState::replica, RoleCause::startup, *primary});
+  if (strict_.on()) return;  // StrictMachine waits for the sentinels, which know who has the newest data
+  awaits_supervisor_ |= membership_.joined();
+  const bool crashed = before.end == MemberState::End::running && before.primary && !before.replicas.empty();
+  const bool may_be_behind = crashed || (membership_.supervised() && env_.member_file.found());
+  if (awaits_supervisor_ || (may_be_behind && env_.config.recovery_timeout.count() > 0)) {
+    (void)transition({RoleState::unconfirmed, RoleCause::startup});
+  }
+}
+
+void RoleMachine::restore(const Replication::SavedPosition& position) {
+  if (is_replica()) {
+    env_.stream.restore_as_replica({position.id, position.offset});
+    env_.host.begin_primary_stream(std::max(0, position.stream_db));
+  } else {
+    env_.stream.restore_as_primary({position.id, position.offset}, RunId::random(env_.random));
+    env_.notice("Replication history {} is continued from offset {} as {}", position.id.view(), position.offset,
+                env_.stream.id().view());
+  }
+  identity_changed();
+}
+
+void RoleMachine::loaded(bool exact, DataOrigin origin) {
+  loaded_ = true;
+  const MemberState& before = membership_.before();
+  const bool restored = membership_.loaded(origin);
+  // For a classic primary that resumes without waiting, its files count, as on Redis.
+  if (!is_replica() && !strict_.on() && before.primary && !restored &&
+      (before.end == MemberState::End::running || !env_.stream.history().descends_from(before.history))) {
+    env_.stream.overrule(before.history);
+  }
+  strict_.begin(exact && env_.stream.active());
+  if (restored) identity_changed();
+  membership_.save(!unconfirmed_ && !is_replica());
+  if (unconfirmed_) {
+    begin_recovery(exact, restored);
+  } else if (primary_) {
+    env_.links.start_link(*primary_);
+  }
+}
+
+void RoleMachine::begin_recovery(bool exact, bool restored) {
+  const MemberState& before = membership_.before();
+  const auto own = env_.stream.resume_position();
+  const bool whole = own && own->id == before.history.branch() && own->offset >= before.history.written;
+  const bool as_it_ended = before.primary && before.end == MemberState::End::saved && (whole || restored);
+  const bool has_nobody = before.primary && before.replicas.empty() && before.members.size() <= 1;
+  const bool only_supervisor = awaits_supervisor_ && before.replicas.empty();
+  if (as_it_ended || has_nobody || only_supervisor || env_.config.recovery_timeout.count() == 0) {
+    return recovery_ended(std::nullopt);
+  }
+  const bool foreign = own && !restored && !before.history.has(own->id);
+  if (!exact) env_.warning("The AOF does not say up to where its data goes, so nothing is taken back from replicas.");
+  if (foreign) env_.notice("The files hold other data than this node had, so nothing is taken back from replicas.");
+  if ((!exact || foreign) && !membership_.supervised()) return recovery_ended(std::nullopt);
+  recovery_.begin(before, exact && !foreign && !restored);
+}
+
+void RoleMachine::recovery_ended(const std::optional<Endpoint>& successor) {
+  if (successor) return (void)transition({RoleState::replica, RoleCause::recovery, *successor});
+  if (!awaits_supervisor_) return (void)transition({RoleState::primary, RoleCause::recovery});
+  env_.links.stop_link();
+  // Data without a position must not look like no data to those who choose the primary.
+  if (env_.stream.history().empty() && env_.host.has_data()) env_.stream.supersede(RunId::random(env_.random), {}, 0);
+  if (membership_.joined()) env_.notice("This node serves nothing until the sentinels of its group give it a role.");
+}
+
+void RoleMachine::await_confirmation() {
+  awaits_supervisor_ = true;
+  if (state() != RoleState::primary) return;
+  env_.links.disconnect_replicas("this primary waits to be confirmed");
+  (void)transition({RoleState::unconfirmed, RoleCause::cluster});
+}
+
+void RoleMachine::confirm() {
+  awaits_supervisor_ = false;
+  if (unconfirmed_ && loaded_ && !recovery_.active()) (void)transition({RoleState::primary, RoleCause::recovery});
+}
+
+void RoleMachine::shut_down(bool all_saved) {
+  if (all_saved) strict_.end();
+  membership_.shut_down(all_saved);
+}
+
+void RoleMachine::data_replaced() {
+  env_.links.disconnect_replicas("a restore has replaced the dataset");
+  env_.stream.supersede(RunId::random(env_.random), env_.stream.history(), 0);
+  identity_changed();
+  membership_.save(true);
+}
+
+}  // namespace holdfast::node

@@ -1,0 +1,124 @@
+#include "node/role/source_guard.h"
+
+#include <algorithm>
+#include <iterator>
+#include <utility>
+
+namespace holdfast::node {
+
+namespace {
+
+// A branch that the node has itself names nothing: a source that has it too may still have less of it.
+bool is_named_source(const std::optional<RunId>& branch, const History& own, const History& source) {
+  return branch && source.has(*branch) && !own.has(*branch);
+}
+
+// In strict mode, the primary of an epoch has every write that was acknowledged before it.
+bool is_primary_of_epoch(const Source& source) {
+  return source.upstream && source.upstream->kind == Upstream::Kind::primary && source.upstream->epoch > 0;
+}
+
+}  // namespace
+
+std::string_view name_of(Hold hold) {
+  switch (hold) {
+    case Hold::unrelated:
+      return "unrelated";
+    case Hold::behind:
+      return "behind";
+    case Hold::restore:
+      return "restore";
+    case Hold::none:
+      break;
+  }
+  return "none";
+}
+
+void SourceGuard::follow(Permit permit) {
+  permit_ = permit;
+  named_.reset();
+  source_ = empty_ = {};
+}
+
+void SourceGuard::name(const RunId& branch) {
+  named_ = branch;
+  if (permit_ == Permit::anyone) permit_ = Permit::none;
+}
+
+Hold SourceGuard::objection(const Self& self, const Source& source) const {
+  const Identity& own = self.identity;
+  if (node_ && source.node != node_ && (source.node || source.identity)) return Hold::unrelated;
+  if (permit_ == Permit::anyone) return Hold::none;
+  if (!source.identity) return own.restore_claim && permit_ == Permit::none && !named_ ? Hold::restore : Hold::none;
+
+  const Identity& other = *source.identity;
+  if (is_named_source(named_, own.history, other.history)) return Hold::none;
+  if (own.joined && other.name != own.name) return Hold::unrelated;
+  // A replica that was moved to another group takes its own replicas along.
+  const bool passed_on = is_named_source(other.named, own.history, other.history);
+  if (passed_on && other.role == Identity::Role::replica && !own.joined &&
+      (own.group == other.group || !config_.strict))
+    return Hold::none;
+  if (own.group && other.group && own.group != other.group) return Hold::unrelated;
+
+  const bool member = !own.group || own.group == other.group;
+  if (member && (permit_ == Permit::member || is_primary_of_epoch(source))) return Hold::none;
+  // An unconfirmed source serves no data, but learns from PSYNC what this node has.
+  if (other.role == Identity::Role::unconfirmed && !own.catching_up) return Hold::none;
+  if (other.history.descends_from(own.history)) return Hold::none;
+  if (own.restore_claim) return Hold::restore;
+  if ((own.group && own.group == other.group) || own.history.related_to(other.history)) return Hold::behind;
+  return self.has_data ? Hold::unrelated : Hold::none;
+}
+
+Nanos SourceGuard::wait(const Self& self, Hold hold) const {
+  const Identity& own = self.identity;
+  if (own.node || own.joined) return Nanos::max();
+  if (!own.group) return Nanos(0);
+  if (config_.strict || (config_.guard_empty_primary && hold == Hold::unrelated)) return Nanos::max();
+  return self.supervised ? Nanos(kSupervisedWait) : Nanos(config_.recovery_timeout);
+}
+
+SourceGuard::Verdict SourceGuard::Holding::renew(const RunId& source, Hold reason, Nanos wait, Instant now) {
+  const bool is_new = std::exchange(against, source) != source;
+  if (is_new) since = now;
+  const bool expired = now - since >= wait;
+  hold = expired ? Hold::none : reason;
+  return {.hold = reason, .wait = wait, .is_new = is_new, .expired = expired};
+}
+
+SourceGuard::Verdict SourceGuard::judge(const Self& self, const Source& source, Instant now) {
+  const Hold hold = objection(self, source);
+  if (hold == Hold::none) {
+    source_ = {};
+    return {};
+  }
+  const RunId process = source.identity ? source.identity->run : source.node.value_or(RunId());
+  return source_.renew(process, hold, wait(self, hold), now);
+}
+
+bool SourceGuard::suspects(const Self& self, const Source& source, const HistoryPosition& payload) const {
+  const History& own = self.identity.history;
+  if (permit_ != Permit::none || named_ == payload.id || is_primary_of_epoch(source)) return false;
+  if (!self.has_data || own.empty() || own.branch() == payload.id) return false;
+  if (!config_.guard_empty_primary && (source.identity || wait(self, Hold::unrelated) == Nanos(0))) return false;
+  if (payload.offset < own.offset) return true;
+  if (!source.identity) return false;
+  // A cache that starts afresh continues its old offsets.
+  const auto& branches = source.identity->history.branches;
+  const auto common = std::ranges::find(branches, own.branch(), &Branch::id);
+  return common != branches.end() && std::ranges::any_of(std::next(common), branches.end(), &Branch::supersedes);
+}
+
+SourceGuard::Verdict SourceGuard::found_empty(const Self& self, const RunId& payload, Instant now) {
+  return empty_.renew(payload, Hold::unrelated,
+                      config_.guard_empty_primary ? Nanos::max() : wait(self, Hold::unrelated), now);
+}
+
+void SourceGuard::linked(const RunId& branch, bool gave_up_data) {
+  permit_ = Permit::none;
+  source_ = empty_ = {};
+  if (gave_up_data) named_ = branch;
+}
+
+}  // namespace holdfast::node

@@ -1,0 +1,309 @@
+// The rules of docs/internals/identity.md, as one node follows them.
+#include "node/role/membership.h"
+
+#include "tests/unit/node/role/role_fixture.h"
+
+namespace holdfast::node {
+namespace {
+
+using testing::HasSubstr;
+using testing::StartsWith;
+
+const RunId kGroup = id_of('6'), kOtherGroup = id_of('7'), kNewBranch = id_of('b');
+
+class MembershipTest : public RoleMachineTest {
+ protected:
+  MembershipTest() { env_.keys = true; }
+  static MemberState member(bool primary, MemberState::End end = MemberState::End::running) {
+    MemberState state{.group = kGroup,
+                      .name = "group",
+                      .epoch = 4,
+                      .members = {kThisNode, kPeer},
+                      .history = {{{kSavedId}}, kSavedOffset, kSavedOffset},
+                      .primary = primary,
+                      .end = end,
+                      .followed = {kPeer}};
+    if (primary) state.replicas = {{kPeer}};
+    return state;
+  }
+  void restart_as_replica(const Endpoint& primary = kPeer) {
+    leave_state(member(false));
+    start(primary);
+    load();
+    env_.primary_link.state = LinkState::connect;
+  }
+  void load_planted() {
+    role_.restore({kSavedId, 10, 0});
+    role_.loaded(true, DataOrigin::planted);
+  }
+  // A primary whose branch forks from the saved one at this offset.
+  static Source source_at(int64_t fork, const std::optional<RunId>& group = kGroup) {
+    return {Identity{.run = id_of('9'), .group = group, .history = {{{kSavedId}, {kNewBranch, fork, 0}}, 500, 500}}};
+  }
+  static Source wiped() { return {Identity{.run = id_of('9'), .history = {{{kNewBranch}}}}}; }
+  bool accepts(const Source& source) { return role_.source_judge().accepts(source); }
+  std::string order_group(const RunId& group, uint64_t epoch, const RunId& branch, std::string_view name = "group") {
+    return order(fmt::format("GROUP {} {} {} {} 10.0.0.1:6379,::1:7000", group.view(), epoch, branch.view(), name));
+  }
+  void sync_from(const Source& source) {
+    ASSERT_TRUE(accepts(source));
+    stream_.forget_history();
+    stream_.adopt({kNewBranch, 500});
+    role_.source_judge().linked();
+  }
+};
+
+TEST_F(MembershipTest, APrimaryDrawsAGroupIdOnceAndRefusesOtherGroupsAndOldEpochs) {
+  start_as_primary();
+  ASSERT_EQ(order("GROUP - 3 - group -"), "OK");
+  const RunId drawn = role_.identity().group.value_or(RunId());
+  EXPECT_FALSE(drawn.is_zero());
+  ASSERT_EQ(order("GROUP - 3 - group -"), "OK");
+  EXPECT_EQ(saved_state().value_or(MemberState()).group, drawn);
+  EXPECT_THAT(order_group(kGroup, 3, kSavedId), StartsWith("WRONGGROUP"));
+  EXPECT_THAT(order_group(drawn, 2, kSavedId), StartsWith("STALEEPOCH 3"));
+  EXPECT_THAT(order_group(drawn, 4, kNewBranch), StartsWith("ERR"));
+  EXPECT_EQ(order("GROUP x 3 - group -"), "ERR syntax error");
+  ASSERT_EQ(order_group(drawn, 4, kSavedId), "OK");
+  EXPECT_THAT(role_.info(), HasSubstr("group_epoch:4\r\ngroup_members:10.0.0.1:6379,::1:7000\r\n"));
+}
+
+TEST_F(MembershipTest, AReplicaFollowsOnlyADescendantInItsOwnGroup) {
+  restart_as_replica();
+  EXPECT_FALSE(accepts(source_at(kSavedOffset - 1)));
+  EXPECT_EQ(role_.hold(), Hold::behind);
+  EXPECT_FALSE(accepts(source_at(kSavedOffset, kOtherGroup)));
+  EXPECT_FALSE(accepts(wiped()));
+  EXPECT_THAT(role_.info(), HasSubstr("role_state:holding\r\n"));
+  EXPECT_THAT(role_.info(), HasSubstr("hold_reason:unrelated\r\n"));
+  EXPECT_TRUE(accepts(source_at(kSavedOffset)));
+  EXPECT_EQ(role_.hold(), Hold::none);
+}
+
+TEST_F(MembershipTest, AHoldLastsAMinuteWithASentinelAndTheRecoveryTimeoutWithout) {
+  restart_as_replica();
+  hear_hello(kPeer, 4);
+  EXPECT_FALSE(accepts(wiped()));
+  env_.run_for(SourceGuard::kSupervisedWait - Millis(1));
+  EXPECT_FALSE(accepts(wiped()));
+  role_.connection_closed(1);
+  EXPECT_TRUE(accepts(wiped()));
+  EXPECT_THAT(env_.log, HasSubstr("Nobody has decided in time"));
+}
+
+TEST_F(MembershipTest, AReplicaWithoutAGroupSyncsAtOnceUnlessItIsGuarded) {
+  start_as_replica();
+  EXPECT_TRUE(accepts(wiped()));
+  SourceJudge& judge = role_.source_judge();
+  EXPECT_TRUE(judge.accepts_full_sync({kNewBranch, 0}) && !judge.needs_keys());
+  config_.guard_empty_primary = true;
+  EXPECT_TRUE(judge.accepts_full_sync({kNewBranch, 0}) && judge.needs_keys());
+  judge.refused_empty({kNewBranch, 0});
+  env_.run_for(Seconds(3600));
+  EXPECT_TRUE(accepts(wiped()));
+  EXPECT_FALSE(judge.accepts_full_sync({kNewBranch, 0}));
+  EXPECT_EQ(role_.hold(), Hold::unrelated);
+}
+
+TEST_F(MembershipTest, ASentinelNamesABranchThatTheReplicaDoesNotHave) {
+  restart_as_replica();
+  ASSERT_EQ(order_group(kGroup, 4, kSavedId), "OK");
+  EXPECT_FALSE(accepts(source_at(5)));
+  ASSERT_EQ(order_group(kGroup, 5, kNewBranch), "OK");
+  sync_from(source_at(5));
+  EXPECT_EQ(role_.identity().named, kNewBranch) << "for its own replicas";
+  EXPECT_TRUE(stream_.history().has(kSavedId));
+}
+
+TEST_F(MembershipTest, ReplicaofPermitsOneSyncAndMovesTheNodeToItsSourcesGroup) {
+  restart_as_replica();
+  EXPECT_FALSE(accepts(source_at(5, kOtherGroup)));
+  ASSERT_TRUE(role_.replicaof(kPeer.host, kPeer.port));
+  sync_from(source_at(5, kOtherGroup));
+  EXPECT_EQ(role_.identity().group, kOtherGroup);
+  EXPECT_FALSE(accepts(source_at(5)));
+}
+
+TEST_F(MembershipTest, ASentinelsReplicaofPermitsOnlyTheBranchThatItNames) {
+  restart_as_replica();
+  ASSERT_TRUE(role_.replicaof(kOtherPeer.host, kOtherPeer.port));
+  ASSERT_EQ(order_group(kGroup, 5, id_of('c')), "OK");
+  EXPECT_FALSE(accepts(wiped()));
+}
+
+TEST_F(MembershipTest, AnEditedReplicaofLinePermitsASync) {
+  restart_as_replica(kOtherPeer);
+  EXPECT_TRUE(accepts(wiped()));
+}
+
+TEST_F(MembershipTest, AReplicaOfAReplicaFollowsWhereThatWasSent) {
+  restart_as_replica();
+  Identity upstream = source_at(5).identity.value_or(Identity());
+  upstream.role = Identity::Role::replica;
+  EXPECT_FALSE(accepts({upstream}));
+  upstream.named = kNewBranch;
+  EXPECT_TRUE(accepts({upstream}));
+}
+
+TEST_F(MembershipTest, RedisIsHeldAgainstOnceItHasSentNothingFromANewHistory) {
+  restart_as_replica();
+  SourceJudge& judge = role_.source_judge();
+  ASSERT_TRUE(judge.accepts({}));
+  ASSERT_TRUE(judge.accepts_full_sync({kNewBranch, 0}));
+  ASSERT_TRUE(judge.needs_keys());
+  judge.refused_empty({kNewBranch, 0});
+  ASSERT_TRUE(judge.accepts({}));
+  EXPECT_FALSE(judge.accepts_full_sync({kNewBranch, 50})) << "whatever has been written to it since";
+  env_.run_for(config_.recovery_timeout);
+  EXPECT_TRUE(judge.accepts_full_sync({kNewBranch, 50}));
+  EXPECT_FALSE(judge.needs_keys());
+}
+
+TEST_F(MembershipTest, AnUnconfirmedSourceHearsThePositionButIsJudgedBeforeAFullSync) {
+  restart_as_replica();
+  Identity unconfirmed = source_at(5).identity.value_or(Identity());
+  unconfirmed.role = Identity::Role::unconfirmed;
+  EXPECT_TRUE(accepts({unconfirmed}));
+  EXPECT_FALSE(role_.source_judge().accepts_full_sync({kNewBranch, 500}));
+}
+
+TEST_F(MembershipTest, ADetachedNodeLeavesItsGroup) {
+  restart_as_replica();
+  ASSERT_TRUE(role_.replicaof_no_one());
+  EXPECT_THAT(role_.info(), HasSubstr("group_id:\r\ngroup_epoch:0\r\ngroup_members:\r\n"));
+}
+
+TEST_F(MembershipTest, ACloneAtAnotherAddressDoesNotPublishTheMembers) {
+  MemberState state = member(false);
+  state.members = {kPeer, kOtherPeer};
+  leave_state(state);
+  start_as_replica();
+  EXPECT_THAT(role_.info(), HasSubstr("group_members:\r\n"));
+}
+
+TEST_F(MembershipTest, APrimaryThatSavedEverythingResumesAtOnce) {
+  leave_state(member(true, MemberState::End::saved));
+  start_as_primary();
+  expect_promoted_from(kSavedId);
+}
+
+TEST_F(MembershipTest, AFormerReplicaWithARegeneratedConfigWaitsBeforeItActsAsAPrimary) {
+  leave_state(member(false, MemberState::End::saved));
+  start_as_primary();
+  EXPECT_EQ(role_.state(), RoleState::unconfirmed);
+  EXPECT_THAT(role_.info(), HasSubstr("last_role:slave"));
+  ASSERT_EQ(order_group(kGroup, 5, kSavedId), "OK");
+  expect_promoted_from(kSavedId);
+}
+
+TEST_F(MembershipTest, AJoinedNodeWaitsForItsSentinelsEvenWithoutFiles) {
+  config_.group_name = "shop";
+  env_.keys = false;
+  start(std::nullopt);
+  role_.loaded(true);
+  env_.run_for(Seconds(3600));
+  EXPECT_TRUE(write_status().has(Obstacle::recovering));
+  EXPECT_THAT(psync(kSavedId, 0), StartsWith("LOADING"));
+  EXPECT_THAT(order_group(kGroup, 1, stream_.id()), StartsWith("WRONGGROUP"));
+  ASSERT_EQ(order_group(kGroup, 9, stream_.id(), "shop"), "OK");
+  EXPECT_TRUE(write_status().accepted());
+  ASSERT_EQ(order_group(kOtherGroup, 2, stream_.id(), "shop"), "OK");
+  EXPECT_EQ(role_.identity().epoch, 2U);
+}
+
+TEST_F(MembershipTest, APlantedFileSupersedesThePrimarysData) {
+  leave_state(member(true, MemberState::End::saved));
+  start(std::nullopt);
+  load_planted();
+  EXPECT_EQ(role_.state(), RoleState::primary);
+  EXPECT_TRUE(stream_.history().descends_from(member(true).history));
+  EXPECT_NE(stream_.id2(), kSavedId) << "no replica may continue";
+  EXPECT_GT(stream_.offset(), kSavedOffset);
+}
+
+TEST_F(MembershipTest, APlantedFileAfterAHandoverIsClaimed) {
+  MemberState state = member(false, MemberState::End::saved);
+  state.handed_over = kSavedId;
+  leave_state(state);
+  start(kPeer);
+  load_planted();
+  EXPECT_EQ(role_.identity().restore_claim, kSavedId);
+  EXPECT_FALSE(accepts(source_at(kSavedOffset)));
+  EXPECT_EQ(role_.hold(), Hold::restore);
+  ASSERT_TRUE(role_.replicaof_no_one());
+  EXPECT_FALSE(role_.identity().restore_claim);
+}
+
+TEST_F(MembershipTest, APlantedFileAtAnyOtherReplicaIsOldData) {
+  leave_state(member(false, MemberState::End::saved));
+  start(kPeer);
+  load_planted();
+  EXPECT_TRUE(accepts(source_at(kSavedOffset)));
+}
+
+TEST_F(MembershipTest, ACacheStaysEmptyRatherThanCopyAStaleReplica) {
+  config_.cache = true;
+  MemberState state = member(true);
+  state.stale_up_to = 200;
+  leave_state(state);
+  start(std::nullopt);
+  role_.loaded(true);
+  EXPECT_THAT(psync(kSavedId, 200), StartsWith("LOADING"));
+  env_.run_for(Nanos(0));
+  EXPECT_EQ(role_.state(), RoleState::primary);
+  EXPECT_TRUE(stream_.history().descends_from({{{kSavedId}}, 200, 200}));
+}
+
+TEST_F(MembershipTest, AReplicaWithoutALinkServesOnlyAMemberThatCatchesUp) {
+  restart_as_replica();
+  Identity other{.run = id_of('9'), .role = Identity::Role::replica, .group = kGroup, .holding = true};
+  EXPECT_THAT(role_.greeted({kPeerConnection, kOtherPeer}, text_of(other)).text, StartsWith("MEMBER run="));
+  EXPECT_FALSE(role_.lends_to(kPeerConnection));
+  EXPECT_THAT(role_.info(), HasSubstr("holding_replicas:10.0.0.3:6379\r\n"));
+  other.catching_up = true;
+  (void)role_.greeted({kPeerConnection, kOtherPeer}, text_of(other));
+  EXPECT_TRUE(role_.lends_to(kPeerConnection));
+  ASSERT_EQ(order("CATCHUP 10.0.0.3 6379"), "OK");
+  expect_follows(kOtherPeer);
+  EXPECT_TRUE(role_.identity().catching_up);
+}
+
+// --- The state file.
+
+TEST_F(MembershipTest, TheStateFileKeepsEverythingEvenWithOtherLineEnds) {
+  MemberState state = member(true, MemberState::End::stopped);
+  state.name = "a name\n";
+  state.node = id_of('3');
+  state.handed_over = kSavedId;
+  state.replicas.push_back({{"two words", 1}, true});
+  state.stale_up_to = 7;
+  member_file_.put(state);
+  member_file_.put_section("seal", "one line\nanother");
+  ASSERT_TRUE(member_file_.sync());
+  std::string& text = store_.files.begin()->second;
+  for (size_t at = text.find('\n'); at != std::string::npos; at = text.find('\n', at + 2)) text.insert(at, "\r");
+  MemberFile read(store_, config_);
+  read.load();
+  EXPECT_EQ(read.found(), state);
+  EXPECT_EQ(read.section("seal"), "one line\nanother\n");
+  text.resize(text.size() - 4);
+  EXPECT_FALSE(saved_state()) << "a file that has lost its end";
+}
+
+TEST_F(MembershipTest, TheReplicaRecordOfTheLastReleaseIsImported) {
+  store_.files[join_path(config_.directory, "replicas-6379.record")] = fmt::format(
+      "# Written by holdfast-node\nhistory {} 60\nhistory {} 9223372036854775807\nreplica 10.0.0.2 6379\nemptied 70\n",
+      kNewBranch.view(), kSavedId.view());
+  start(std::nullopt);
+  EXPECT_EQ(saved_state(), (MemberState{.history = {{{kNewBranch}, {kSavedId, 60}}},
+                                        .primary = true,
+                                        .replicas = {{kPeer, true}},
+                                        .stale_up_to = 70}));
+  EXPECT_EQ(store_.files.size(), 1U);
+  load();
+  EXPECT_TRUE(role_.needs_pong());
+  EXPECT_THAT(psync(kNewBranch, 900), StartsWith("LOADING")) << "a branch that was left";
+}
+
+}  // namespace
+}  // namespace holdfast::node
