@@ -90,7 +90,7 @@ class Checker {
         return true;
       case rdb::kHashTemplate:
         doing_ = "read-hash-template";
-        return valkey ? fault("A command between the keys") : read_rdb_template(in_);
+        return valkey ? fault("Unexpected command between keys") : read_rdb_template(in_);
       case rdb::kKeyMetadata:
         doing_ = "read-key-metadata";
         return valkey ? fault("The file was saved while a cluster moved slots") : skip_rdb_key_metadata(in_);

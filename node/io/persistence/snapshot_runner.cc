@@ -22,7 +22,7 @@ std::string_view title(SnapshotPurpose purpose) {
     case SnapshotPurpose::transfer:
       return "Saving for replicas";
     case SnapshotPurpose::kept:
-      return "Keeping the old data set";
+      return "Keeping the old dataset";
   }
   return "";
 }

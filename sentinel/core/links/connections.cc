@@ -10,7 +10,7 @@ namespace holdfast::sentinel {
 namespace {
 
 constexpr size_t kMaxPending = 100;
-constexpr std::string_view kNoHandshake = "no answer to the TLS handshake: its port may be a plain one";
+constexpr std::string_view kNoHandshake = "no response to the TLS handshake: the port may not use TLS";
 constexpr Millis kReconnectDenied{1000};  // nothing but an operator changes that
 
 }  // namespace

@@ -142,7 +142,7 @@ TEST(GroupView, APortThatAnswersNoTlsHandshakeIsNotCalledSilent) {
   group.server(kReplica1).no_handshake = true;
   group.disconnect(kReplica1);
   group.run_for(5s);
-  EXPECT_EQ(refusal(), "no answer to the TLS handshake: its port may be a plain one");
+  EXPECT_EQ(refusal(), "no response to the TLS handshake: the port may not use TLS");
   group.server(kReplica1).no_handshake = false;
   group.run_for(5s);
   EXPECT_EQ(refusal(), "");
