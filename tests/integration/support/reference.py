@@ -138,7 +138,7 @@ def info_fields(theirs):
     """Finds the fields in format strings such as "name:{}\\r\\n", and in calls such as field("name", value)."""
     names = set()
     for text in sources("common", "node", "sentinel"):
-        names.update(re.findall(r'(?:"|\\n)([a-z_0-9]+):(?=\{[^}]*\}\\r\\n)', text))
+        names.update(re.findall(r'(?:"|\\n)([a-z_0-9]+):(?=\{[^ "\\]*\\r\\n)', text))
         if r'"{}:{}\r\n"' in text:
             names.update(re.findall(r'\b(?:field|line|decimal|percent|bytes)\("([a-z_0-9]+)",', text))
     return [(code(name),) for name in sorted(names) if not theirs.has_info_field(name)]
