@@ -19,7 +19,7 @@
 namespace holdfast::node {
 namespace {
 
-constexpr std::string_view kRecoveringError = "LOADING This primary takes back from its replicas what it lacks";
+constexpr std::string_view kRecoveringError = "LOADING This node has restarted and is not yet confirmed as the primary";
 constexpr std::string_view kMasterDown =
     "MASTERDOWN Link with MASTER is down and replica-serve-stale-data is set to 'no'.";
 constexpr std::string_view kReadOnly = "READONLY You can't write against a read only replica.";

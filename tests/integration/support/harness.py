@@ -202,7 +202,12 @@ class Server(Process):
             if not self.running():
                 raise Failure(f"{self.name} ended with {self.child.returncode}:\n{self.log()[-3000:]}")
             with self.client(1) as client:
-                return client.ping()
+                try:
+                    return client.ping()
+                except redis.exceptions.BusyLoadingError:  # An unconfirmed node has started, and waits for its peers.
+                    if client.info("replication").get("role_state") == "unconfirmed":
+                        return True
+                    raise
 
         poll(ready, seconds, f"{self.name} answers PING at port {self.port}")
         return self

@@ -69,8 +69,7 @@ void Member::join(const RunId& group, uint64_t epoch, const RunId& branch) {
   const ProtocolReply reply = role_.obey(split(order, ' '));
   if (reply.text != "OK") return world_.fail("member {} refuses GROUP: {}", index_, reply.text);
   if (epoch == 0) return;
-  const Endpoint primary = address_of(follows_.value_or(index_));
-  role_.heard_hello(kSentinelConnection, format_hello({{"sentinel", 1}, group, epoch, "group", primary, epoch}));
+  role_.heard_hello(kSentinelConnection, format_hello({{"sentinel", 1}, group, epoch, "group", {"primary", 1}, epoch}));
 }
 
 void Member::restore(const DataSet& backup) {
