@@ -63,9 +63,15 @@ end
 
 def look
   sleep 0.1 while [Sidekiq::Queue.new, Sidekiq::ScheduledSet.new, Sidekiq::RetrySet.new, Sidekiq::Workers.new].sum(&:size).positive?
-  stats = Sidekiq::Stats.new
+  # The worker adds to both counters at each heartbeat, which may come between the two reads.
+  stats = today = nil
+  loop do
+    stats = Sidekiq::Stats.new
+    today = Sidekiq::Stats::History.new(1).processed.values.sum
+    break if Sidekiq::Stats.new.processed == stats.processed
+  end
   say('look', { processed: stats.processed, failed: stats.failed, dead: stats.dead_size, processes: Sidekiq::ProcessSet.new.size,
-                today: Sidekiq::Stats::History.new(1).processed.values.sum })
+                today: today })
 end
 
 case ARGV[0]
