@@ -254,6 +254,7 @@ void Connection::apply_reply_mode(ReplyMode before, size_t output_before) {
   if (drop) {
     cut_output(std::min(output_before, output_.size()));
     output_ += kept_messages_;
+    wait_without_reply();
   }
   kept_messages_.clear();
   if (reply_mode == ReplyMode::skip_next) {
@@ -332,6 +333,7 @@ void Connection::message_came(size_t begin) {
 void Connection::answered_late(size_t begin) {
   if (reply_mode == ReplyMode::on) return;
   cut_output(begin);
+  wait_without_reply();
   if (reply_mode == ReplyMode::skipping) reply_mode = ReplyMode::on;
 }
 
@@ -363,18 +365,28 @@ void Connection::cut_output(size_t begin) {
   output_.resize(begin);
 }
 
-// Replicas confirm what others wait for, and sentinels decide who does: nothing that these are sent may wait itself.
-bool Connection::needs_no_gate() const {
-  const bool hears_sentinels = channels.size() == 1 && patterns.empty() && shard_channels.empty() && protocol() == 2 &&
-                               channels.contains(std::string(kHelloChannel));
-  return hears_sentinels || type == ClientType::replica;
+bool Connection::waits_at_gate() const { return replies_.held() || dropped_offset_ > server_.gate().released(); }
+
+// A client takes any later reply as proof that its earlier commands have succeeded. So it waits at the gate, and may be
+// disconnected there, as if the dropped reply were still in its output.
+void Connection::wait_without_reply() {
+  ReplyGate& gate = server_.gate();
+  if (!gate.holding() || type == ClientType::replica) return;
+  dropped_offset_ = std::max(dropped_offset_, gate.take_dependence());
+  if (dropped_offset_ > gate.released() && !listed.at_gate) turn_.wait_at_gate(*this);
+}
+
+bool Connection::hears_only_sentinels() const {
+  return channels.size() == 1 && patterns.empty() && shard_channels.empty() && protocol() == 2 && !monitor &&
+         channels.contains(std::string(kHelloChannel));
 }
 
 void Connection::pass_gate() {
   if (server_.gate().holding()) {
-    uint64_t offset = server_.gate().take_dependence();
-    if (messages_unmarked_) offset = server_.gate().produced();
-    if (needs_no_gate()) offset = 0;
+    uint64_t offset = std::max(server_.gate().take_dependence(), dropped_offset_);
+    // The gate itself may be waiting for the replicas or the sentinels, so it must not hold the stream or the hellos.
+    if (messages_unmarked_) offset = hears_only_sentinels() ? dropped_offset_ : server_.gate().produced();
+    if (type == ClientType::replica) offset = 0;
     if (!replies_.checked() && offset > server_.gate().released()) {
       replies_.hold(offset);
       if (!listed.at_gate) turn_.wait_at_gate(*this);

@@ -68,7 +68,7 @@ class Connection final : public Session, private net::StreamEvents {
   void free_buffers(bool input_too);
 
   bool in_request() const { return in_request_; }
-  bool waits_at_gate() const { return replies_.held(); }
+  bool waits_at_gate() const;
   // Marks what the gate holds back of the output so far, unless a command is writing it.
   void mark_output() {
     if (!being_written() && !closing && !replies_.checked()) pass_gate();
@@ -133,7 +133,8 @@ class Connection final : public Session, private net::StreamEvents {
   void cut_output(size_t begin);
 
   void pass_gate();  // marks the output since the last call if the gate holds it
-  bool needs_no_gate() const;
+  void wait_without_reply();
+  bool hears_only_sentinels() const;
   size_t sendable_end();
   // Returns whether a command is writing into the buffer, and may remember places in it.
   void add_late_messages();
@@ -158,6 +159,7 @@ class Connection final : public Session, private net::StreamEvents {
   std::string late_messages_;       // that came during a reply
   std::string kept_messages_;       // of the current request, to be kept when its reply is dropped
   bool messages_unmarked_ = false;  // the output since pass_gate() has messages from other clients' requests
+  uint64_t dropped_offset_ = 0;     // the gate offset that the replies dropped by CLIENT REPLY would have waited for
   size_t messages_ = 0;             // bytes of messages in the output since it was last empty
   Instant full_since_{};            // the socket, if it waits to be writable
   OutputSource* source_ = nullptr;

@@ -55,6 +55,7 @@ class BlockedClients final : public KeyspaceObserver {
     std::optional<Instant> again{};  // when its command is run again; set by run_again_at()
     // CLAIM: it also takes entries of its groups that have been pending for so long.
     std::optional<Millis> claim_idle{};
+    std::string_view timeout_error{};  // a literal; if it is empty, a timeout is answered with a null
   };
 
   bool empty() const { return waiters_.empty(); }

@@ -30,8 +30,10 @@ void Blocking::block(Call& call, std::span<const std::string_view> keys, Millis 
   }
   std::vector<std::string_view> words(call.args.begin(), call.args.end());
   if (!options.run_as.empty()) words.assign(options.run_as.begin(), options.run_as.end());
-  BlockedClients::Waiter waiter{
-      .wishes = {}, .command = OwnedCommand(words, OwnedCommand::Long::taken), .claim_idle = options.claim_idle};
+  BlockedClients::Waiter waiter{.wishes = {},
+                                .command = OwnedCommand(words, OwnedCommand::Long::taken),
+                                .claim_idle = options.claim_idle,
+                                .timeout_error = options.timeout_error};
   waiter.wishes.reserve(keys.size());
   for (size_t i = 0; i < keys.size(); ++i) {
     BlockedClients::Need need{.type = options.type, .group = std::string(options.group)};
@@ -142,6 +144,9 @@ void Blocking::end_wait(server::Session& session, std::string_view error) {
   std::vector<std::string_view> args;
   waiter->command.views(args);
   command::CommandInfo* command = node_.look_up(args);
+  if (error.empty()) error = waiter->timeout_error;
+  // A pop that times out is a write that changed nothing.
+  if (error.empty() && command != nullptr && command->spec->has(command::kWrite)) ExecutionUnit::confirm_primary(node_);
   if (command != nullptr) ++command->stats.calls;
   if (command != nullptr && !error.empty()) ++command->stats.failed;
   forget(session.id);

@@ -28,7 +28,8 @@ class Blocking {
     std::span<const StreamId> after = {};  // if it only reads: for each key, behind which entry
     std::span<const std::string> run_as = {};  // these words instead of the command's (XREAD with its "$" resolved)
     std::optional<Millis> claim_idle = {};     // it also takes entries that have been pending for so long
-    std::optional<Millis> again_in = {};       // if it claims: it is run again then, even if no key has been touched
+    std::optional<Millis> again_in = {};       // it is run again then, even if no key has been touched
+    std::string_view timeout_error = {};       // a literal that replaces the null reply of a timeout
   };
   // Makes the client of `call` wait until one of the keys holds what it needs, for `timeout` at most (0: for ever). Its
   // command is then run again with call.woken set; if that calls block() again, the client keeps its place. Where a

@@ -27,6 +27,13 @@ void CommitGate::changed() {
   server_->request_turn_end();
 }
 
+bool CommitGate::confirm() {
+  if (!waits_for(Requirement::voters)) return false;
+  if (ask_) ask_();
+  changed();
+  return true;
+}
+
 void CommitGate::end_turn(const Offsets& ends, bool script_runs) {
   if (!script_runs) unsynced_.end_turn(changed_ ? turn_ : turn_ - 1);
   if (!changed_) return;

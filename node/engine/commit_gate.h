@@ -7,6 +7,8 @@
 
 #include <cstdint>
 #include <deque>
+#include <functional>
+#include <utility>
 
 #include "node/keyspace/aof_offset.h"
 #include "node/keyspace/effect_sink.h"
@@ -36,6 +38,12 @@ class CommitGate final : public EffectSink {
   void wait_for(Requirement requirement, bool on);
   bool waits_for(Requirement requirement) const { return (needed_ & bit(requirement)) != 0; }
 
+  // Makes the current reply wait until the voters have confirmed this primary, as if its command had changed data. Returns
+  // false, and does nothing, unless replies wait for the voters.
+  bool confirm();
+  // `ask` must raise the stream offset of the next end_turn() beyond everything that the voters have been sent so far.
+  void on_confirm(std::function<void()> ask) { ask_ = std::move(ask); }
+
   // Ends a turn: all that was changed lies before these offsets, but for what a script has changed that still runs.
   void end_turn(const Offsets& ends, bool script_runs);
   // Report how far the changes are durable in the AOF, or acknowledged by the voters, and release replies.
@@ -62,6 +70,7 @@ class CommitGate final : public EffectSink {
   Effects& effects_;
   UnsyncedKeys& unsynced_;
   server::Server* server_ = nullptr;
+  std::function<void()> ask_;
   uint8_t needed_ = 0;
   Offsets safe_{};
   uint64_t turn_ = 1;

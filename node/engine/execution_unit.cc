@@ -4,6 +4,7 @@
 
 #include "common/session/client_tracking.h"
 #include "node/engine/client_state.h"
+#include "node/engine/commit_gate.h"
 #include "node/engine/monitors.h"
 #include "node/engine/statistics.h"
 #include "node/engine/unsynced_keys.h"
@@ -14,8 +15,13 @@ namespace {
 
 constexpr uint64_t kAllThatIsLogged = UINT64_MAX;
 
+void confirm_write(const Call& call) {
+  if (call.origin == Origin::client && call.command.spec->has(command::kWrite))
+    ExecutionUnit::confirm_primary(call.node);
+}
+
 void propagate(const Call& call) {
-  if (call.propagation == Call::Propagation::none) return;
+  if (call.propagation == Call::Propagation::none) return confirm_write(call);  // it may have had no effect at all
   const bool rewritten = call.propagation == Call::Propagation::rewritten;
   call.node.effects().push_last(call.effect(rewritten ? call.rewritten() : call.args), call.reach);
 }
@@ -60,18 +66,36 @@ bool ExecutionUnit::run(const Request& request, const std::string_view* woken_by
     node_.monitors().feed(call);
     return false;
   }
-  if (changed_ && command.spec->has(command::kWrite)) {
-    session.write_unanswered = true;
-    if (container_ != nullptr) container_->session.write_unanswered = true;
+  if (changed_) {
+    if (command.spec->has(command::kWrite)) {
+      session.write_unanswered = true;
+      if (container_ != nullptr) container_->session.write_unanswered = true;
+    }
+    propagate(call);
+    if (command.spec->has(command::kArbitraryKeys)) wrap_ = Effects::Wrap::none;
+  } else if (call.propagation == Call::Propagation::forced ||
+             command.spec->has(command::kWrite | command::kArbitraryKeys)) {
+    finish_unchanged(call);
   }
-  if (changed_ || call.propagation == Call::Propagation::forced) propagate(call);
-  if (command.spec->has(command::kArbitraryKeys)) wrap_ = Effects::Wrap::none;
   if (server.gate().holding()) note_dependence(call);
   if (call.origin == Origin::log) return true;
   node_.statistics().executed(call, command, server.refresh_now() - start, reply_begin);
   if (call.woken) session.answered_late(reply_begin);
   node_.monitors().feed(call);
   return true;
+}
+
+// Kept apart from run(), so that a plain read pays nothing for these cases.
+[[gnu::noinline]] void ExecutionUnit::finish_unchanged(const Call& call) {
+  if (call.command.spec->has(command::kArbitraryKeys)) wrap_ = Effects::Wrap::none;
+  confirm_write(call);
+  if (call.propagation == Call::Propagation::forced) propagate(call);
+}
+
+// A replaced primary has outdated data, so a write that changes nothing there may well change the group's data.
+bool ExecutionUnit::confirm_primary(Node& node) {
+  return node.commit_gate().waits_for(CommitGate::Requirement::voters) && !node.is_replica() &&
+         node.commit_gate().confirm();
 }
 
 void ExecutionUnit::note_tracked(const Call& call) {

@@ -69,6 +69,10 @@ class ExecutionUnit {
   // Returns the same for the reply of a command that changes nothing.
   static uint64_t dependence_of(const Node& node, const Request& request);
 
+  // In strict mode, makes a client's reply wait until the voters have confirmed that this node is still the primary. A
+  // command that may write needs this when it changes nothing. Returns whether the reply waits.
+  static bool confirm_primary(Node& node);
+
   // Sets the keyspace's time to the server's, and how commands of this origin treat expired keys. (A unit does this by
   // itself.)
   static void open_keyspace(Node& node, Origin origin);
@@ -80,6 +84,7 @@ class ExecutionUnit {
   }
   // Records what a client that tracks keys has read.
   void note_tracked(const Call& call);
+  void finish_unchanged(const Call& call);
   void note_dependence(const Call& call);
   uint64_t dependence(const Call& call) const;
 

@@ -7,6 +7,7 @@
 #include "common/base/text.h"
 #include "common/handlers/permissions.h"
 #include "common/log/log.h"
+#include "node/engine/commit_gate.h"
 #include "node/engine/statistics.h"
 
 namespace holdfast::node {
@@ -120,6 +121,8 @@ std::optional<bool> RunningScript::permits(Words words) {
 }
 
 void RunningScript::propagate_to(bool log, bool replicas) {
+  // In strict mode, a write that missed the AOF or the replicas would be acknowledged and then lost.
+  if (call_.node.commit_gate().waits_for(CommitGate::Requirement::voters)) return;
   using Reach = Effects::Reach;
   const Reach both = log ? Reach::all : Reach::replicas;
   call_.node.effects().limit_reach(replicas ? both : log ? Reach::log : Reach::none);

@@ -82,6 +82,7 @@ NodeServer::NodeServer(NodeOptions& options, config::Registry& registry, std::st
   replication_host_.on_primary_change([this](const auto& primary) { options_.replicaof = primary; });
   server_.on_unpause([this] { replication_.pause_ended(); });
   server_.on_acknowledge([this] { return replication_.role().may_acknowledge(); });
+  node_.commit_gate().on_confirm([this] { replication_.role().strict().confirm(); });
   snapshots_.on_idle([this] { replication_.save_ended(); });
   node_.effects().add_sink(replication_.stream(), Effects::SinkKind::stream);
 }

@@ -9,6 +9,7 @@
 #include "common/log/log.h"
 #include "node/formats/aof/aof_command_reader.h"
 #include "node/formats/aof/aof_format.h"
+#include "node/formats/aof/aof_torn_turn.h"
 #include "node/formats/aof/aof_transactions.h"
 #include "node/formats/rdb/byte_stream.h"
 
@@ -57,7 +58,10 @@ class Loader {
   void follow_place(const AofCommandReader& reader, AofTransactions::Place place);
   Result<> refuse_corrupt(const AofCommandReader& reader, std::string_view reason) const;
   void load_annotation(std::string_view annotation, uint64_t at);
+  Result<bool> begins_torn_turn(const AofCommandReader& reader, TornTurnFinder& finder) const;
+  Result<> cut_turn(uint64_t valid_bytes);
   Result<> cut_tail(uint64_t valid_bytes, bool last);
+  Result<> truncate(uint64_t valid_bytes);
   Result<> keep_tail(uint64_t valid_bytes);
   Result<> progress(uint64_t file_bytes);
 
@@ -162,6 +166,7 @@ Result<uint64_t> Loader::load_preamble(File& file, const AofFile& entry) {
 
 Result<> Loader::load_commands(File& file, uint64_t offset, bool last) {
   AofCommandReader reader(file, offset);
+  TornTurnFinder finder(file);
   transactions_ = {};
   counts_ = false;  // a file that notes no place says nothing of how far its commands go
   while (true) {
@@ -176,6 +181,11 @@ Result<> Loader::load_commands(File& file, uint64_t offset, bool last) {
         if (auto done = load_command(reader); !done) return done;
         break;
       case AofCommandReader::Item::annotation:
+        if (const auto torn = last ? begins_torn_turn(reader, finder) : false; !torn) {
+          return fail("Unrecoverable error reading the append only file {}: {}", name_, torn.error().text);
+        } else if (*torn) {
+          return cut_turn(reader.offset());
+        }
         load_annotation(reader.annotation(), reader.offset());
         break;
       case AofCommandReader::Item::corrupt:
@@ -286,6 +296,22 @@ void Loader::load_annotation(std::string_view annotation, uint64_t at) {
   }
 }
 
+Result<bool> Loader::begins_torn_turn(const AofCommandReader& reader, TornTurnFinder& finder) const {
+  if (!options_.whole_turns || !options_.load_truncated || !load_.replication_exact || transactions_.open())
+    return false;
+  const auto bytes = aof::parse_turn(reader.annotation());
+  if (!bytes) return false;
+  return finder.is_torn(reader.end_offset(), *bytes, counts_ ? load_.replication->stream_db : -1);
+}
+
+// A full disk may have torn the turn, and must not keep the node from starting: no voter has acknowledged these bytes as
+// being on its disk.
+Result<> Loader::cut_turn(uint64_t valid_bytes) {
+  log::warning("The AOF file {} ends with writes that a crash interrupted. The dataset is loaded without them.", name_);
+  if (const auto kept = keep_tail(valid_bytes); !kept) log::warning("{}", kept.error().text);
+  return truncate(valid_bytes);
+}
+
 Result<> Loader::cut_tail(uint64_t valid_bytes, bool last) {
   log::warning("!!! Warning: short read while loading the AOF file {}!!!", name_);
   if (!last) return fail("Fatal error: the truncated file is not the last file ({} ends inside a command)", name_);
@@ -298,6 +324,10 @@ Result<> Loader::cut_tail(uint64_t valid_bytes, bool last) {
   }
   if (auto kept = keep_tail(valid_bytes); !kept) return kept;
   log::warning("AOF {} loaded anyway because aof-load-truncated is enabled", name_);
+  return truncate(valid_bytes);
+}
+
+Result<> Loader::truncate(uint64_t valid_bytes) {
   log::warning("Truncating the AOF {} at offset {}", name_, valid_bytes);
   auto file = fs_.open(join_path(directory_, name_), FileSystem::Mode::append);
   if (!file) return fail("Error truncating the AOF file {}: {}", name_, file.error().text);

@@ -35,7 +35,9 @@ struct AofLoadOptions {
   std::function<void(std::span<const std::span<const std::string_view>> commands)> prefetch;
   bool beside_rdb = false;     // a dump is there: it is loaded rather than a base that no manifest names
   bool load_truncated = true;  // aof-load-truncated
-  KeptData* kept = nullptr;    // takes what is cut off, unless that is only the first bytes of a command
+  // Also truncates the complete commands of a last turn that was written in part, so that the replication offset is known.
+  bool whole_turns = false;
+  KeptData* kept = nullptr;  // takes what is cut off, unless that is only the first bytes of a command
   std::function<void(const std::vector<std::string>& codes)> on_libraries;  // a base's libraries, before its commands
   std::function<void(uint64_t)> on_size;  // called with the size of all files before the first is read
   RdbLoadOptions rdb;                     // for bases; its on_progress gets the bytes of all files so far

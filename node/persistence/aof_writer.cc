@@ -94,12 +94,13 @@ void AofWriter::note_place(const std::optional<aof::StreamPlace>& place) {
   if (place) ahead = place->offset - static_cast<int64_t>(command_bytes_);
   if (ahead == ahead_ && !std::exchange(place_stands_, false)) return;
   // Of this turn's commands a power cut may leave some: their place is not known without the line behind them.
-  buffer_.prepend(aof::kUnknownPlace);
-  file_bytes_ += aof::kUnknownPlace.size();
+  const std::string unknown = place ? aof::format_turn(buffer_.size()) : std::string(aof::kUnknownPlace);
+  buffer_.prepend(unknown);
+  file_bytes_ += unknown.size();
   const std::string known = place ? aof::format_place(*place, file_bytes_) : std::string();
   buffer_.text += known;
   file_bytes_ += known.size();
-  appended_ += aof::kUnknownPlace.size() + known.size();
+  appended_ += unknown.size() + known.size();
   ahead_ = ahead;
 }
 

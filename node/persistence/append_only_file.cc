@@ -235,6 +235,11 @@ void AppendOnlyFile::flush() {
 
 void AppendOnlyFile::annotate(const ReplicationPosition& position) {
   if (writer_) writer_->annotate(aof::format_replication(position));
+  noted_offset_ = position.offset;
+}
+
+void AppendOnlyFile::note_position() {
+  if (const auto position = position_ ? position_() : std::nullopt) annotate(*position);
 }
 
 void AppendOnlyFile::note_place() {
@@ -243,6 +248,8 @@ void AppendOnlyFile::note_place() {
   std::optional<aof::StreamPlace> place;
   if (position && position->stream_db >= 0) place = {position->offset, position->stream_db};
   writer_->note_place(place);
+  if (position && !place) annotate(*position);  // only this line can say that the stream has no database selected
+  noted_offset_ = position ? position->offset : 0;
 }
 
 std::string AppendOnlyFile::misconf_text() const {
@@ -291,6 +298,7 @@ void AppendOnlyFile::disable(SnapshotSaver& saver) {
   if (waiting) (void)fs_.remove(path_of(names_.temporary_incremental()));
   rewriting_ = base_elsewhere_ = false;
   failure_.reset();
+  noted_offset_ = 0;
   state_ = State::off;
   rewrite_scheduled_ = false;
 }

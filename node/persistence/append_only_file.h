@@ -79,6 +79,10 @@ class AppendOnlyFile final : public EffectSink {
   void annotate(const ReplicationPosition& position);  // not inside a transaction
   // Notes the current position behind what was fed, if anything was (see AofWriter). Call it before flush().
   void note_place();
+  // Writes the current position even if nothing was fed. Call it after note_place().
+  void note_position();
+  // Returns the replication offset that a load would reach, at least, once everything fed so far is on disk.
+  int64_t noted_offset() const { return noted_offset_; }
   State state() const { return state_; }
   // Offsets grow for the life of this object, on or off. If nothing is logged, everything counts as durable.
   AofOffset appended_offset() const { return offset_of(writer_ ? writer_->appended_offset() : 0); }
@@ -194,6 +198,7 @@ class AppendOnlyFile final : public EffectSink {
   std::unique_ptr<AofWriter> writer_;
   std::optional<Error> failure_;  // of the previous log; in waiting_rewrite, nothing is accepted until there is a base
   uint64_t offset_base_ = 0;      // bytes fed before writer_ began
+  int64_t noted_offset_ = 0;
   metrics::LatencyHistogram earlier_fsyncs_;
   uint64_t earlier_bytes_ = 0;  // of the base and the increments before the current one
   uint64_t rewrite_base_bytes_ = 0;

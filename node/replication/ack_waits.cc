@@ -4,13 +4,10 @@
 
 namespace holdfast::node {
 
-namespace {
-
-size_t count(const ReplicaTable& table, const AckTarget& target) {
-  return target.synced ? table.acked_synced(target.offset) : table.acked(target.offset);
+size_t AckWaits::count(const ReplicaTable& table, const AckTarget& target) const {
+  if (target.synced) return table.acked_synced(target.offset);
+  return target.offset <= committed_ ? table.acked(target.offset) : 0;
 }
-
-}  // namespace
 
 uint64_t AckWaits::add(const AckTarget& target, std::optional<Instant> deadline) {
   waits_.emplace(next_, Wait{target, deadline.value_or(Instant::max())});

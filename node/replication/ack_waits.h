@@ -26,6 +26,8 @@ class AckWaits {
   uint64_t add(const AckTarget& target, std::optional<Instant> deadline);
   void cancel(uint64_t token) { waits_.erase(token); }
   bool empty() const { return waits_.empty(); }
+  // Strict mode: a WAIT for an offset beyond this one counts no replica, because a minority proves nothing.
+  void set_committed(int64_t offset) { committed_ = offset; }
 
   // Returns the waits that are satisfied. Call it after acknowledgements, after losing a replica, and after a sync of
   // the append-only file. `synced` is the offset up to which that file is on disk; empty if the file is off, which also
@@ -40,7 +42,10 @@ class AckWaits {
     AckTarget target;
     Instant deadline = Instant::max();
   };
+  size_t count(const ReplicaTable& table, const AckTarget& target) const;
+
   std::map<uint64_t, Wait> waits_;
+  int64_t committed_ = INT64_MAX;
   uint64_t next_ = 1;
 };
 

@@ -21,7 +21,7 @@ class CommitListener {
   // Report a partial or a full resync. `upstream` is empty if the handshake had no greeting.
   virtual void stream_resumed(const std::optional<Upstream>& upstream) = 0;
   virtual void full_sync_loaded(const std::optional<Upstream>& upstream) = 0;
-  virtual void data_lost() = 0;  // a full sync failed after the old dataset was flushed
+  virtual void data_lost() = 0;  // a full sync failed after the flush, or a command could not be applied
   // Reports the last argument of the primary's GETACK, which may be a marker, before the command joins the stream.
   virtual void getack_received(std::string_view argument) = 0;
   virtual int64_t countable() const = 0;  // the offset that this replica may acknowledge
@@ -34,7 +34,8 @@ class CommitListener {
   // Returns the reply to a replica's greeting. A fenced node returns none, and is asked again later.
   virtual ProtocolReply greeted(const CopyGreeting& greeting) = 0;
   virtual void attached(const RunId& copy) = 0;
-  virtual void acknowledged(const RunId& copy, int64_t offset) = 0;
+  // `received` exceeds `offset` while the replica is in the middle of a large command or transaction.
+  virtual void acknowledged(const RunId& copy, int64_t offset, int64_t received) = 0;
   virtual void detached(const RunId& copy) = 0;
   virtual void wanted_by_replica(int64_t offset) = 0;  // see wanted()
 
@@ -44,6 +45,7 @@ class CommitListener {
   virtual bool asks_again() const = 0;
   // Asks for them. A replica that acknowledges the returned offset has replied after this call.
   virtual int64_t ask() = 0;
+  virtual int64_t committed() const = 0;  // INT64_MAX unless this is the primary of an epoch
 };
 
 }  // namespace holdfast::node

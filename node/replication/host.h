@@ -34,8 +34,6 @@ class ReplicationHost : public FullSyncHost, public RoleHost {
   virtual void command_ended() {}
   // Returns the stream offset up to which the append-only file is on disk; empty if the file is off.
   virtual std::optional<int64_t> synced_offset() const { return std::nullopt; }
-  // Syncs the append-only file now, because the primary waits for it. Does nothing if the fsync policy never syncs.
-  virtual void sync_log_soon() {}
 
   struct LoadedPayload {
     int stream_db = 0;  // repl-stream-db of the file; 0 if it has none

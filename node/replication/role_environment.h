@@ -55,6 +55,12 @@ class RoleHost {
   virtual void freeze_data(bool /*on*/) {}
   // Returns the replication offset up to which the AOF is on disk; empty unless an AOF holds the whole dataset.
   virtual std::optional<int64_t> durable_replication_offset() const { return std::nullopt; }
+  // Returns the offset at which a restart would find that AOF. It can be lower, because the AOF has no markers or messages.
+  virtual int64_t recorded_replication_offset() const { return 0; }
+  // Makes the AOF record the replication offset at the end of this turn, even if no command has changed data.
+  virtual void record_position() {}
+  // Makes the AOF sync at the end of this turn, unless appendfsync is `no`, and updates the durable offset.
+  virtual void sync_log_soon() {}
   // Makes replies to writes wait for the AOF's fsync, whatever appendfsync says.
   virtual void sync_each_write(bool /*on*/) {}
   // Makes replies wait until enough voters have the data that they depend on. Turning this off releases them.

@@ -76,7 +76,10 @@ class CommandReplay final : public SnapshotReplay {
       : SnapshotReplay(progress), header_(request.header), out_(sink) {}
 
   void begin() override { put_command_header(out_, header_); }
-  Result<> finish() override { return out_.flush(); }
+  Result<> finish() override {
+    put_command_trailer(out_, header_);
+    return out_.flush();
+  }
   uint64_t bytes_put() const override { return out_.bytes_put(); }
 
  private:

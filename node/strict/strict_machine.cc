@@ -11,8 +11,11 @@ namespace holdfast::node {
 
 namespace {
 
-constexpr Seconds kHold{1};        // how long writes wait for the outcome of a failover
-constexpr Seconds kDrain{2};       // how long they wait for a planned failover to begin
+constexpr Seconds kHold{1};   // how long writes wait for the outcome of a failover
+constexpr Seconds kDrain{2};  // how long they wait for a planned failover to begin
+// A silent voter leaves the record just when writes begin to be refused. The writes that wait are committed as soon as the
+// sentinels have saved that change, so their clients get this much longer for each step of it.
+constexpr Seconds kRecordChange{1};
 constexpr Seconds kMarkPeriod{1};  // how often markers report the committed offset to the replicas
 // Once the primary is gone, replicas can show only what they know is committed, so news is sent sooner.
 constexpr Millis kNewsPeriod{100};
@@ -36,6 +39,7 @@ void StrictMachine::configure() {
 
 void StrictMachine::start_as_new_voter(Role role) {
   promise_.emplace(EpochPromise::Kept{.copy = RunId::random(env_.random)}, role);
+  state_file_.replaced();
 }
 
 void StrictMachine::activate_stream() {
@@ -66,6 +70,7 @@ void StrictMachine::switch_off() {
   doubted_until_.reset();
   behind_replica_ = false;
   heard_ = 0;
+  asked_ = 0;
   poll();
 }
 
@@ -162,6 +167,7 @@ Result<> StrictMachine::follow(uint64_t epoch) {
   if (auto followed = next.follow(epoch); !followed) return followed;
   if (auto given = give(next); !given) return given;
   if (gated_ && !env_.stream.is_replica()) (void)env_.host.disconnect_waiting();
+  asked_ = 0;
   role_changed();
   return {};
 }
@@ -227,6 +233,7 @@ void StrictMachine::begin_epoch(const GroupRecord& record, const std::vector<Run
   activate_stream();
   begun_at_ = env_.stream.offset();
   env_.stream.feed_marker(record.epoch, 0);
+  env_.host.record_position();
   written_ = env_.stream.written();
   end_ = env_.stream.offset();
   next_marker_ = now + kMarkPeriod;
@@ -306,8 +313,15 @@ void StrictMachine::stream_resumed(const std::optional<Upstream>& upstream) {
   }
   if (!primary || upstream->epoch == 0) return;
   if (env_.stream.offset() < upstream->marker_end) return;  // it comes with the stream
-  promise_->marked(upstream->epoch);
-  if (!state_file_.marked(promise_->kept(), std::max(upstream->marker_end, int64_t{1}))) become_new_copy();
+  note_marker(upstream->epoch, std::max(upstream->marker_end, int64_t{1}));
+}
+
+// An epoch's first marker commits the writes of earlier epochs, so a voter must not restart before it. The AOF has no
+// markers, and records the offset instead.
+void StrictMachine::note_marker(uint64_t epoch, int64_t offset) {
+  if (epoch != promise_->kept().marked) env_.host.record_position();
+  promise_->marked(epoch);
+  if (!state_file_.marked(promise_->kept(), offset)) become_new_copy();
 }
 
 void StrictMachine::data_lost() {
@@ -323,8 +337,7 @@ void StrictMachine::getack_received(std::string_view argument) {
   const auto epoch = parse_uint64(argument.substr(0, colon));
   if (!epoch) return;
   if (*epoch == 0) return release();
-  promise_->marked(*epoch);
-  if (!state_file_.marked(promise_->kept(), env_.stream.offset() + 1)) become_new_copy();
+  note_marker(*epoch, env_.stream.offset() + 1);
   if (!known_) update_clients();
   const auto committed = parse_int64(argument.substr(colon + 1));
   // A marker cannot commit data that comes after it.
@@ -363,9 +376,21 @@ ProtocolReply StrictMachine::greeted(const CopyGreeting& greeting) {
 }
 
 int64_t StrictMachine::ask() {
-  if (!list_ || frozen_) return env_.stream.offset() + 1;  // the next marker asks, if this stays the primary
-  mark(env_.clock.now());
-  return env_.stream.offset();
+  confirm();
+  if (list_) ask_voters(env_.clock.now());
+  return asked_;
+}
+
+// Any byte that joins the stream after a request will do, because a fenced voter acknowledges nothing. If no write has
+// followed the request, a marker does. A frozen stream takes none, so the request then waits for a later poll().
+void StrictMachine::ask_voters(Instant now) {
+  if (asked_ <= end_ || frozen_) return;
+  if (env_.stream.offset() < asked_) mark(now);
+  if (synced_from_) env_.host.sync_log_soon();
+  end_ = env_.stream.offset();
+  note_standstill(now);
+  list_->produced(end_, now);
+  arm_timer(now);
 }
 
 void StrictMachine::attached(const RunId& copy) {
@@ -374,9 +399,11 @@ void StrictMachine::attached(const RunId& copy) {
   poll();
 }
 
-void StrictMachine::acknowledged(const RunId& copy, int64_t offset) {
+void StrictMachine::acknowledged(const RunId& copy, int64_t offset, int64_t received) {
   if (!list_) return;
-  list_->acknowledged(copy, offset, env_.clock.now());
+  const Instant now = env_.clock.now();
+  list_->received(copy, received, now);
+  list_->acknowledged(copy, offset, now);
   poll();
 }
 
@@ -403,14 +430,17 @@ void StrictMachine::end_turn() {
     known_->executed(env_.stream.written(), now);
     arm_timer(now);
   }
-  if (!list_ || env_.stream.written() == written_) return;
-  written_ = env_.stream.written();
-  end_ = env_.stream.offset();
-  const Instant now = env_.clock.now();
-  if (!timed_) timed_.emplace(end_, now);
-  note_standstill(now);
-  list_->produced(end_, now);
-  arm_timer(now);
+  if (!list_) return;
+  if (env_.stream.written() != written_) {
+    written_ = env_.stream.written();
+    end_ = env_.stream.offset();
+    const Instant now = env_.clock.now();
+    if (!timed_) timed_.emplace(end_, now);
+    note_standstill(now);
+    list_->produced(end_, now);
+    arm_timer(now);
+  }
+  if (asked_ > end_) ask_voters(env_.clock.now());
 }
 
 // --- Time.
@@ -422,6 +452,7 @@ void StrictMachine::poll() {
   if (list_) advance(now);
   if (list_ && list_->must_keep_own_copy() != syncs_) maintain_state_file(now);
   update_writes(now);
+  if (list_) ask_voters(now);
   arm_timer(now);
 }
 
@@ -468,6 +499,8 @@ void StrictMachine::advance(Instant now) {
   env_.host.copies_have(list_->committed());
   if (timed_ && list_->committed() >= timed_->first) commit_times_.observe(now - std::exchange(timed_, {})->second);
   const GroupRecord& record = list_->record();
+  const bool record_changes = record.version != version || list_->published().version != published_;
+  if (record_changes && give_up_at_ != Instant::max()) give_up_at_ = now + kRecordChange;
   if (record.version != version) {
     env_.notice("Record {}:{} is in force, with the copies {}.", record.epoch, record.version, names_of(record.voters));
     env_.links.voters_changed();
@@ -518,19 +551,22 @@ void StrictMachine::update_writes(Instant now) {
   const bool refused = writes == Writes::refused, was_refused = writes_ == Writes::refused;
   const bool refused_before = refuses_unconfirmed();
   unconfirmed_reads_ = known_ && now >= known_->stalls_at();
-  const bool gives_up = refused || unconfirmed_reads_;
-  if (gives_up && (!refused_before || now >= give_up_at_)) {
-    const size_t clients = env_.host.disconnect_waiting();
-    if (refused && !was_refused && !env_.stream.is_replica()) {
-      env_.warning("Refusing writes, for want of this: {}. {} clients that waited are disconnected.", missing(),
+  if (refused && !was_refused && !env_.stream.is_replica()) {
+    env_.warning("Refusing writes, because they cannot be committed (strict_missing:{}).", missing());
+  }
+  if (!refused && !unconfirmed_reads_) {
+    give_up_at_ = Instant::max();
+  } else if (!refused_before && list_ && !frozen) {
+    give_up_at_ = now + kRecordChange;
+  } else if (!refused_before || now >= give_up_at_) {
+    if (const size_t clients = env_.host.disconnect_waiting(); clients > 0 && !env_.stream.is_replica()) {
+      env_.warning("Disconnected {} clients without a reply, because the outcome of their commands is unknown.",
                    clients);
     }
     give_up_at_ = now + kHold;  // some commands begin to wait even so
-  } else if (!gives_up) {
-    give_up_at_ = Instant::max();
   }
   if (frozen == frozen_ && writes == writes_) return;
-  if (was_refused && writes == Writes::taken && !env_.stream.is_replica()) env_.notice("Taking writes again.");
+  if (was_refused && writes == Writes::taken && !env_.stream.is_replica()) env_.notice("Accepting writes again.");
   writes_ = writes;
   frozen_ = frozen;
   env_.stream.set_still(frozen);

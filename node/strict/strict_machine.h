@@ -5,6 +5,7 @@
 // It acts only through its RoleEnvironment, so the simulator runs this same code. It does nothing while strict mode is off.
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <functional>
 #include <optional>
@@ -38,6 +39,8 @@ class StrictMachine final : public CommitListener {
   void begin(bool exact);
   void end();       // call before a clean exit, once the whole dataset is on disk
   void end_turn();  // call at the end of each turn of the event loop
+  // A client's reply must wait for proof that this node is still the primary. This raises changes_end() accordingly.
+  void confirm() { asked_ = env_.stream.offset() + 1; }
   // Call when more of the AOF is on disk, or when the AOF has been turned on or off.
   void aof_synced() {
     if (on()) poll();
@@ -66,7 +69,7 @@ class StrictMachine final : public CommitListener {
   uint64_t promised() const override { return on() ? promise_->promised() : 0; }
   ProtocolReply greeted(const CopyGreeting& greeting) override;
   void attached(const RunId& copy) override;
-  void acknowledged(const RunId& copy, int64_t offset) override;
+  void acknowledged(const RunId& copy, int64_t offset, int64_t received) override;
   void detached(const RunId& copy) override;
   void wanted_by_replica(int64_t offset) override;
   bool counts_for_wait(const std::optional<RunId>& copy) const override {
@@ -74,6 +77,7 @@ class StrictMachine final : public CommitListener {
   }
   bool asks_again() const override { return list_ || fenced(); }
   int64_t ask() override;
+  int64_t committed() const override { return list_ ? list_->committed() : INT64_MAX; }
 
   // --- The state.
   bool fenced() const { return on() && promise_->role() == Role::fenced; }
@@ -84,8 +88,11 @@ class StrictMachine final : public CommitListener {
   DataPosition position() const { return promise_->position(env_.stream.offset()); }
   const std::optional<VoterList>& voters() const { return list_; }  // empty unless this is the primary of an epoch
   WriteStatus write_status() const;
-  // Returns the replication offset at the end of the last turn that changed data.
-  int64_t changes_end() const { return list_ ? end_ : known_ ? env_.stream.written() : env_.stream.offset(); }
+  // Returns the replication offset that the voters must have before the replies of this turn may leave.
+  int64_t changes_end() const {
+    if (!on()) return env_.stream.offset();
+    return known_ ? env_.stream.written() : std::max(asked_, list_ ? end_ : env_.stream.offset());
+  }
   const metrics::LatencyHistogram& commit_times() const { return commit_times_; }  // a sample
   std::string info() const;  // lines for INFO replication; empty while the mode is off
 
@@ -114,6 +121,8 @@ class StrictMachine final : public CommitListener {
   void advance(Instant now);
   int64_t committed_stream() const;
   void mark(Instant now);
+  void ask_voters(Instant now);
+  void note_marker(uint64_t epoch, int64_t offset);
   void update_gate(Instant now);
   void update_writes(Instant now);
   std::string_view state() const;
@@ -139,7 +148,7 @@ class StrictMachine final : public CommitListener {
   bool gated_ = false;                    // replies wait for the voters
   bool frozen_ = false;                   // the dataset must not change
   Instant held_until_{};                  // while frozen, writes wait until then and are refused afterwards
-  Instant give_up_at_ = Instant::max();   // while writes are refused: when to disconnect waiting clients again
+  Instant give_up_at_ = Instant::max();   // while writes are refused: when to disconnect waiting clients
   std::optional<Instant> drained_until_;  // a sentinel is preparing a planned failover
 
   // As the primary of an epoch. Offsets are those of the replication stream.
@@ -147,6 +156,7 @@ class StrictMachine final : public CommitListener {
   uint64_t published_ = 0;         // the version of the record that was last sent to the sentinels
   int64_t begun_at_ = 0;           // where the epoch begins
   int64_t written_ = 0, end_ = 0;  // the end of the last write, and of its turn
+  int64_t asked_ = 0;              // a reply waits for this offset, which the stream may not have reached yet
   int64_t told_ = 0;               // the committed offset in the last marker
   int64_t wanted_ = INT64_MAX;     // a marker is due once this offset is committed
   Instant marked_at_{}, next_marker_ = Instant::max();

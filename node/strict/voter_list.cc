@@ -37,11 +37,16 @@ VoterList::VoterList(GroupRecord record, const RunId& self, int64_t marker_end, 
 
 void VoterList::produced(int64_t offset, Instant now) {
   end_ = offset;
-  if (!waits_since_) waits_since_ = Sample{offset, now};
+  if (!waits_since_) wait_for(offset, now);
+}
+
+void VoterList::wait_for(int64_t end, Instant now) {
+  const Millis allowance((end - std::max(committed_, marker_end_)) / kBytesPerMilli);
+  waits_since_ = Sample{end, now + std::min<Millis>(allowance, kSilence)};
 }
 
 void VoterList::stood_still(Nanos lost, Instant now) {
-  if (waits_since_) waits_since_->at = std::min(waits_since_->at + lost, now);
+  if (waits_since_ && waits_since_->at < now) waits_since_->at = std::min(waits_since_->at + lost, now);
   if (lost >= kStall) awake_since_ = now;
 }
 
@@ -58,6 +63,14 @@ void VoterList::acknowledged(const RunId& copy, int64_t offset, Instant now) {
   if (found == copies_.end() || !found->second.attached) return;
   found->second.acked = std::max(found->second.acked, offset);
   found->second.heard = now;
+}
+
+// Bytes beyond the awaited offset are no progress, or a voter with a stuck disk could keep the clients waiting for ever.
+void VoterList::received(const RunId& copy, int64_t offset, Instant now) {
+  const auto found = copies_.find(copy);
+  if (found == copies_.end() || offset <= found->second.received) return;
+  const int64_t before = std::exchange(found->second.received, offset);
+  if (waits_since_ && before < waits_since_->end && record_.has_voter(copy)) wait_for(waits_since_->end, now);
 }
 
 void VoterList::detached(const RunId& copy, Instant now) {
@@ -98,7 +111,7 @@ void VoterList::commit(Instant now) {
     waits_since_.reset();
     stalled_ = false;
   } else if (waits_since_ && committed_ >= waits_since_->end) {
-    waits_since_ = Sample{end_, now};
+    wait_for(end_, now);
   }
 }
 

@@ -33,6 +33,8 @@ class VoterList {
       10};  // a silent voter is dropped after this, or after kStall if a write waits for it
   static constexpr Seconds kSettled{1};    // a replica becomes a voter after keeping up for so long
   static constexpr Millis kChatter{1500};  // and if it was heard lately: this primary may have stood still
+  // Executing and syncing a large write shows no progress from outside, so it gets time as if at this speed (32 MB/s).
+  static constexpr int64_t kBytesPerMilli = 32 * 1024;
 
   // `marker_end`: the offset behind the marker. `kept`: see own_copy_kept().
   VoterList(GroupRecord record, const RunId& self, int64_t marker_end, bool kept, Instant now);
@@ -52,6 +54,8 @@ class VoterList {
   // A replica with this copy of the data executes the stream, and then has it up to `offset`.
   void attached(const RunId& copy, Instant now);
   void acknowledged(const RunId& copy, int64_t offset, Instant now);
+  // A replica has received the stream up to `offset`. That commits nothing, but it is progress.
+  void received(const RunId& copy, int64_t offset, Instant now);
   void detached(const RunId& copy, Instant now);
   // A sentinel has saved the record of this epoch with this version. One that is no keeper offers to be one by that.
   void saved(uint64_t version, const RunId& sentinel);
@@ -87,7 +91,7 @@ class VoterList {
     bool attached = false;
     Instant since{};                 // attached or detached
     std::optional<Instant> heard{};  // nothing: never in this epoch
-    int64_t acked = -1;
+    int64_t acked = -1, received = -1;
   };
   struct Sample {
     int64_t end = 0;
@@ -95,6 +99,7 @@ class VoterList {
   };
 
   int64_t held_by(const std::vector<RunId>& voters) const;
+  void wait_for(int64_t end, Instant now);
   void commit(Instant now);
   void propose(const std::vector<RunId>& lost, Instant now);
   bool publish(std::vector<RunId> voters, std::vector<RunId> keepers);
@@ -122,7 +127,7 @@ class VoterList {
   int64_t end_;
   int64_t committed_ = 0;
   Sample newer_, older_;               // where the stream ended a while ago
-  std::optional<Sample> waits_since_;  // the first end of the stream that is not committed
+  std::optional<Sample> waits_since_;  // the first end of the stream that is not committed, and its last progress
   bool stalled_ = false, partitioned_ = false;
   std::optional<Instant> short_of_voters_since_;
   Instant awake_since_{};  // the end of the last long standstill

@@ -3,8 +3,11 @@
 
 #include "common/base/text.h"
 #include "node/commands/support/arguments.h"
+#include "node/engine/blocking.h"
+#include "node/engine/commit_gate.h"
 #include "node/engine/migration_peers.h"
 #include "node/engine/node.h"
+#include "node/engine/unsynced_keys.h"
 #include "node/formats/rdb/dump_payload.h"
 
 namespace holdfast::node {
@@ -72,6 +75,25 @@ std::vector<std::string_view> encode_keys(Call& call, const MigrateOptions& opti
   return present;
 }
 
+// In strict mode the target must not get a value that a failover could still undo. Returns true if the command has to wait
+// for the voters, or has failed because it cannot.
+bool waits_for_commit(Call& call, std::span<const std::string_view> keys, Millis timeout) {
+  constexpr std::string_view kUncommitted =
+      "TRYAGAIN A key has changes that the voters have not confirmed yet, so nothing was migrated (strict-mode).";
+  if (!call.node.commit_gate().waits_for(CommitGate::Requirement::voters)) return false;
+  const auto uncommitted = [&](std::string_view key) {
+    return call.node.unsynced().needed(call.keys.key_hash(call.db(), key)) > call.server.gate().released();
+  };
+  if (!call.server.gate().holding() || std::ranges::none_of(keys, uncommitted)) return false;
+  if (call.in_exec) {
+    call.reply.error(kUncommitted);
+  } else {
+    call.node.blocking().block(call, keys.first(1), timeout, BlockedReply::null,
+                               {.type = ValueType::string, .again_in = Millis(1), .timeout_error = kUncommitted});
+  }
+  return true;
+}
+
 void reply_failure(Call& call, MigrationResult::Failure failure) {
   const std::string_view doing = failure == MigrationResult::Failure::connecting ? "connecting to the client"
                                  : failure == MigrationResult::Failure::writing  ? "writing to target instance"
@@ -93,6 +115,7 @@ void migrate(Call& call) {
                       .db = *db,
                       .credentials = options.credentials,
                       .timeout = Millis(*timeout <= 0 ? kDefaultTimeoutMs : std::min(*timeout, kLongestTimeoutMs))};
+  if (waits_for_commit(call, options.keys, migration.timeout)) return;
   const auto keys = encode_keys(call, options, migration);
   if (keys.empty()) return call.reply.simple("NOKEY");
 

@@ -40,7 +40,9 @@ void run_program(Call& call, scripting::Interpreter& interpreter, const scriptin
   call.ran_script = true;
   interpreter.run(program, {words.first(keys), words.subspan(keys)}, running, call.reply);
   call.error_counted = running.has_counted(std::string_view(call.reply.buffer()).substr(begin));
-  call.reply_dependence = running.reply_dependence();
+  // A script that may write can decide not to, on the basis of what it has read.
+  const bool confirms = !rights.read_only && call.origin == Origin::client && ExecutionUnit::confirm_primary(call.node);
+  call.reply_dependence = confirms ? UINT64_MAX : running.reply_dependence();
 }
 
 void end_program(Call& call, ProgramKind kind) {

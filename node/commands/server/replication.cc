@@ -3,6 +3,7 @@
 #include "node/replication/replication.h"
 #include "node/commands/support/arguments.h"
 #include "node/engine/client_state.h"
+#include "node/engine/execution_unit.h"
 #include "node/engine/node.h"
 #include "node/engine/persistence_control.h"
 
@@ -122,6 +123,8 @@ void wait(Call& call) {
   const size_t acked = acks.acked(client.written_offset);
   const bool reached = acked >= static_cast<size_t>(*replicas) && !acks.asks_again();
   if (*replicas <= 0 || reached || call.in_exec) {
+    // In strict mode, a positive count always proves that this node is still the primary.
+    if (acked > 0 && ExecutionUnit::confirm_primary(call.node)) call.reply_dependence = UINT64_MAX;
     return call.reply.integer(static_cast<int64_t>(acked));
   }
   client.waits_for_logs = false;

@@ -26,6 +26,10 @@ void put_command_header(CommandOutput& out, const RdbHeader& header) {
   }
 }
 
+void put_command_trailer(CommandOutput& out, const RdbHeader& header) {
+  if (header.replication) out.put_raw(aof::format_replication(*header.replication));
+}
+
 Result<SaveStats> save_commands(const DataSource& source, ByteSink& sink, const RdbHeader& header) {
   SaveStats stats;
   CommandOutput out(sink);
@@ -37,7 +41,10 @@ Result<SaveStats> save_commands(const DataSource& source, ByteSink& sink, const 
     ++stats.keys;
     return {};
   });
-  if (done) done = out.flush();
+  if (done) {
+    put_command_trailer(out, header);
+    done = out.flush();
+  }
   if (!done) return std::unexpected(std::move(done.error()));
   stats.bytes = out.bytes_put();
   return stats;

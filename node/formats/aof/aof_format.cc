@@ -22,6 +22,13 @@ std::optional<ReplicationPosition> parse_replication(std::string_view annotation
   return ReplicationPosition{*id, *offset, static_cast<int>(*db)};
 }
 
+std::string format_turn(uint64_t bytes) { return fmt::format("#{}+{}\r\n", kOffset, bytes); }
+
+std::optional<uint64_t> parse_turn(std::string_view annotation) {
+  if (!annotation.starts_with(kOffset) || !annotation.substr(kOffset.size()).starts_with('+')) return std::nullopt;
+  return parse_uint64(annotation.substr(kOffset.size() + 1));
+}
+
 std::string format_place(const StreamPlace& place, uint64_t at) {
   return fmt::format("#{}{} {} {}\r\n", kOffset, place.offset, place.db, at);
 }

@@ -31,6 +31,9 @@ struct StreamPlace {
   bool operator==(const StreamPlace&) const = default;
 };
 inline constexpr std::string_view kUnknownPlace = "#AT:\r\n";
+// Returns "#AT:+<bytes>\r\n", which also makes the place unknown, but promises that it follows after so many bytes.
+std::string format_turn(uint64_t bytes);
+std::optional<uint64_t> parse_turn(std::string_view annotation);
 // Returns "#AT:<offset> <selected database> <file offset>\r\n". `at`: where in the file the line begins, which tells
 // whether somebody has edited what stands before it.
 std::string format_place(const StreamPlace& place, uint64_t at);

@@ -116,6 +116,7 @@ void AofDriver::update_connection() {
     node.commit_gate().gone(CommitGate::Requirement::aof);
     stream_positions_.clear();
     synced_stream_.reset();
+    recorded_stream_ = 0;
     node.replication().aof_synced(std::nullopt);
   } else {
     node.replication().aof_synced(synced_);
@@ -138,6 +139,7 @@ void AofDriver::flush() {
   if (!connected_) return;
   update_gating();
   file_.note_place();
+  if (std::exchange(position_wanted_, false)) file_.note_position();
   // no-appendfsync-on-rewrite applies to every kind of snapshot, because a sync would wait for any of them.
   const bool strict = options_.replication.strict;
   file_.pause_syncs(options_.no_appendfsync_on_rewrite && !strict && context_.snapshots->running());
@@ -152,6 +154,11 @@ void AofDriver::flush() {
 
 void AofDriver::sync_soon() {
   sync_wanted_ = true;
+  context_.node->server().request_turn_end();
+}
+
+void AofDriver::record_position() {
+  position_wanted_ = true;
   context_.node->server().request_turn_end();
 }
 
@@ -192,8 +199,8 @@ void AofDriver::progressed() {
 
 // Of the positions for which no sync has been requested yet, keeps only the last, because the next sync covers them all.
 void AofDriver::note_stream_position() {
-  const std::pair position{file_.appended_offset(), context_.node->replication().offset()};
-  if (!stream_positions_.empty() && stream_positions_.back().first > file_.sync_requested_offset()) {
+  const StreamPosition position{file_.appended_offset(), context_.node->replication().offset(), file_.noted_offset()};
+  if (!stream_positions_.empty() && stream_positions_.back().aof > file_.sync_requested_offset()) {
     stream_positions_.back() = position;
   } else {
     stream_positions_.push_back(position);
@@ -204,8 +211,9 @@ void AofDriver::note_stream_position() {
 void AofDriver::report_synced() {
   if (file_.state() != AppendOnlyFile::State::on) return;
   synced_ = file_.durable_offset();
-  while (!stream_positions_.empty() && stream_positions_.front().first <= synced_) {
-    synced_stream_ = stream_positions_.front().second;
+  while (!stream_positions_.empty() && stream_positions_.front().aof <= synced_) {
+    synced_stream_ = stream_positions_.front().stream;
+    recorded_stream_ = stream_positions_.front().recorded;
     stream_positions_.pop_front();
   }
   context_.node->replication().aof_synced(synced_);

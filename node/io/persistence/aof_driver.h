@@ -45,6 +45,9 @@ class AofDriver final : public EffectSink {
   std::optional<int64_t> synced_replication_offset() const;
   // Returns the same offset, but only if it is known and the AOF holds the whole dataset. For strict mode.
   std::optional<int64_t> durable_replication_offset() const;
+  // See RoleHost for these two.
+  int64_t recorded_replication_offset() const { return recorded_stream_; }
+  void record_position();
 
   Result<std::string> background_rewrite();  // BGREWRITEAOF
   // These start a rewrite if one is due, and return whether it was. No snapshot may be running.
@@ -69,12 +72,18 @@ class AofDriver final : public EffectSink {
   bool connected_ = false;  // this object is one of the node's effect sinks
   bool suspended_ = false;
   bool sync_wanted_ = false;
+  bool position_wanted_ = false;
   bool failure_known_ = false;
   std::optional<std::string> refusal_;
   AofOffset synced_{};
   // On a replica and in strict mode: AOF offsets that are not durable yet, each with its replication offset.
-  std::deque<std::pair<AofOffset, int64_t>> stream_positions_;
+  struct StreamPosition {
+    AofOffset aof;
+    int64_t stream, recorded;
+  };
+  std::deque<StreamPosition> stream_positions_;
   std::optional<int64_t> synced_stream_;
+  int64_t recorded_stream_ = 0;
 };
 
 }  // namespace holdfast::node

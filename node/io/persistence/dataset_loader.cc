@@ -10,6 +10,7 @@
 #include "common/process/process.h"
 #include "common/resp/reply.h"
 #include "node/engine/libraries.h"
+#include "node/engine/statistics.h"
 #include "node/io/persistence/key_delay.h"
 
 namespace holdfast::node {
@@ -200,6 +201,7 @@ Result<std::optional<AofLoad>> DatasetLoader::replay(AppendOnlyFile& aof) {
     node_->prefetch({requests.data(), commands.size()});
   };
   options.load_truncated = options_.aof_load_truncated;
+  options.whole_turns = options_.replication.strict;
   options.on_libraries = [this](const std::vector<std::string>& codes) { node_->libraries().replace(codes); };
   options.rdb = load_options();
   options.rdb.on_progress = serve_while_loading(0);
@@ -209,12 +211,16 @@ Result<std::optional<AofLoad>> DatasetLoader::replay(AppendOnlyFile& aof) {
     node_->set_loading(loading);
   };
   node_->keys().begin(clock_.wall_now(), ExpiryMode::ignore);
+  const uint64_t errors = node_->statistics().counters.unexpected_error_replies;
   auto loaded = aof.load(loader, execute, options);
   loading_ended();
   node_->closed(session);
   if (loaded && *loaded) {
     keys_loaded_ = (*loaded)->keys;
     keys_foreign_ = (*loaded)->keys_foreign;
+    // After a command has failed, this is not the data that a voter had at that offset.
+    const bool failed = node_->statistics().counters.unexpected_error_replies > errors;
+    if (failed && options_.replication.strict) (*loaded)->replication_exact = false;
   }
   return loaded;
 }

@@ -27,6 +27,7 @@ namespace {
 
 constexpr size_t kReadBuffer = 256 * 1024;
 constexpr size_t kKeepBuffer = 4 * 1024 * 1024;  // frees a buffer that grew beyond this for a large command
+constexpr int64_t kProgressStep = 64 * 1024;     // bytes of a large command between two reports to a strict primary
 // The primary has accepted these commands already, so this node refuses only sizes that it cannot hold.
 constexpr resp::RequestLimits kStreamLimits{.max_bulk = INT64_MAX / 2};
 
@@ -215,6 +216,11 @@ void PrimaryLink::connected(const std::shared_ptr<Connection>& connection, std::
   if (connection->stream->fd() < 0) return lost(connection, "no room to watch the socket");
   connection->stream->start();
   const auto greeting = env_.commits.greeting();
+  // A voter must have exactly its primary's data, and this node may have diverged before strict mode was enabled.
+  if (greeting && greeting->promised > 0 && env_.unapplied.count() > 0 && env_.stream.resume_position()) {
+    env_.disconnect_replicas("a command of the primary could not be applied");
+    env_.stream.forget_history();
+  }
   greeted_as_ = greeting ? std::optional(greeting->copy) : std::nullopt;
   run([&](LinkActions& actions) {
     machine_.connected(env_.clock.now(), env_.stream.resume_position(), actions, env_.wants_takeover(), greeting);
@@ -233,6 +239,7 @@ void PrimaryLink::perform(link_action::Close&) {
   forwarder_.reset();
   sync_awaited_.reset();
   asked_commit_ = false;
+  reported_ = 0;
   report_.end();
 }
 
@@ -428,6 +435,7 @@ void PrimaryLink::process(const std::shared_ptr<Connection> connection) {
     if (machine_.state() == LinkState::connected) {
       const bool all = execute_stream(connection);
       acknowledge_batch();
+      if (has_strict_primary()) report_progress();
       if (!all) break;
       continue;
     }
@@ -486,11 +494,28 @@ void PrimaryLink::acknowledge_request(std::span<const std::string_view> argv) {
   if (argv.size() > 2 && iequals(argv[2], kGetackSynced)) env_.host.sync_log_soon();
 }
 
+bool PrimaryLink::has_strict_primary() const {
+  const auto& upstream = machine_.upstream();
+  return upstream && upstream->kind == Upstream::Kind::primary && machine_.state() == LinkState::connected;
+}
+
+// The primary gives up on a write after a second without progress, and a large value can take much longer to arrive.
+void PrimaryLink::report_progress() {
+  // A marker writes nothing to the AOF, so the durable offset would not pass it before the next tick.
+  if (acknowledged_ < env_.stream.offset() && env_.config.syncs_each_write) env_.host.sync_log_soon();
+  const int64_t received = read_offset();
+  if (received - std::max(env_.stream.offset(), reported_) < kProgressStep) return;
+  reported_ = received;
+  const std::string offset = std::to_string(env_.commits.countable()), got = std::to_string(received);
+  const std::string_view argv[] = {"REPLCONF", "ACK", offset, "GOT", got};
+  std::string bytes;
+  resp::Writer(bytes).command(argv);
+  send(std::move(bytes));
+}
+
 // In strict mode, clients of the primary wait for this.
 void PrimaryLink::acknowledge_batch() {
-  const auto& upstream = machine_.upstream();
-  const bool counts = upstream && upstream->kind == Upstream::Kind::primary;
-  if (!counts || machine_.state() != LinkState::connected || env_.commits.countable() == acknowledged_) return;
+  if (!has_strict_primary() || env_.commits.countable() == acknowledged_) return;
   LinkActions actions{link_action::Acknowledge{}};
   perform(actions);
 }
@@ -521,7 +546,12 @@ void PrimaryLink::execute(std::string_view raw, std::span<const std::string_view
     const uint64_t unapplied = env_.unapplied.count();
     const Result<> executed = env_.host.execute_from_primary(argv);
     if (connection != connection_) return;  // a command that ended the link is not counted
-    if (env_.config.stop_on_unapplied && env_.unapplied.count() > unapplied) return halt();
+    if (env_.unapplied.count() > unapplied) {
+      const bool voter = has_strict_primary();
+      if (voter) env_.commits.data_lost();
+      if (env_.config.stop_on_unapplied) return halt();
+      if (voter) return resync();
+    }
     if (!executed) {
       return run(
           [&](LinkActions& actions) { machine_.stream_broken(env_.clock.now(), executed.error().text, actions); });
@@ -543,6 +573,21 @@ void PrimaryLink::forward(std::string_view raw, std::span<const std::string_view
   }
   const std::string_view whole = forwarder_.take(raw, argv);
   if (!whole.empty()) env_.stream.forward(whole, content_of(argv));
+}
+
+// A voter must not acknowledge a command that it could not apply. A full sync brings the result of that command instead.
+void PrimaryLink::resync() {
+  env_.disconnect_replicas("a command of the primary could not be applied");
+  env_.stream.forget_history();
+  run([&](LinkActions& actions) {
+    machine_.stream_broken(
+        env_.clock.now(),
+        fmt::format(
+            "This replica could not apply the command '{}', so it loses its vote until a full sync has repaired "
+            "its data. Give all nodes the same version, rename-command, databases and proto-max-bulk-len",
+            env_.unapplied.last()),
+        actions);
+  });
 }
 
 // Ends the link for good. Part of a transaction may have been applied, so only a full resync makes the data whole.

@@ -107,6 +107,9 @@ class PrimaryLink {
   void execute(std::string_view raw, std::span<const std::string_view> argv);
   void forward(std::string_view raw, std::span<const std::string_view> argv);
   void halt();
+  void resync();
+  bool has_strict_primary() const;
+  void report_progress();
   void acknowledge_request(std::span<const std::string_view> argv);
   void acknowledge_batch();
   void send(std::string bytes);
@@ -123,6 +126,7 @@ class PrimaryLink {
   resp::RequestParser parser_;
   StreamForwarder forwarder_;
   int64_t acknowledged_ = -1;            // on this connection
+  int64_t reported_ = 0;                 // strict mode: the read offset in the last report of progress
   bool asked_commit_ = false;            // strict mode: by the last acknowledgement
   std::optional<RunId> greeted_as_;      // strict mode: the copy of the data that the primary takes this for
   std::optional<int64_t> sync_awaited_;  // acknowledge again once the log is on disk up to this offset

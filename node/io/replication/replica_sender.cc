@@ -69,7 +69,10 @@ ProtocolReply ReplicaSender::replconf(server::Session& session, std::span<const 
       }
       // The first ACK after a streamed payload: the replica has loaded it and is ready for the stream.
       if (replica->phase == ReplicaPhase::wait_ack) go_online(session.id);
-      if (replica->copy && replica->phase == ReplicaPhase::online) env_.commits.acknowledged(*replica->copy, *offset);
+      if (replica->copy && replica->phase == ReplicaPhase::online) {
+        const auto received = argv.size() == i + 4 && iequals(argv[i + 2], "got") ? parse_int64(argv[i + 3]) : offset;
+        env_.commits.acknowledged(*replica->copy, *offset, received.value_or(*offset));
+      }
       if (argv.size() > i + 3 && iequals(argv[argv.size() - 2], "want")) {
         if (const auto wanted = parse_int64(argv.back())) env_.commits.wanted_by_replica(*wanted);
       }
@@ -431,12 +434,18 @@ void ReplicaSender::end_waits() {
 
 void ReplicaSender::acknowledged() {
   refresh_good();
-  if (!waits_.empty()) finish_waits(waits_.satisfied(table_, aof_synced_));
+  finish_satisfied_waits();
+}
+
+void ReplicaSender::finish_satisfied_waits() {
+  if (waits_.empty()) return;
+  waits_.set_committed(env_.commits.committed());
+  finish_waits(waits_.satisfied(table_, aof_synced_));
 }
 
 void ReplicaSender::aof_synced(std::optional<AofOffset> offset) {
   aof_synced_ = offset;
-  if (!waits_.empty()) finish_waits(waits_.satisfied(table_, aof_synced_));
+  finish_satisfied_waits();
 }
 
 void ReplicaSender::refresh_good() { good_ = table_.good(env_.clock.now(), env_.config.min_replicas_max_lag); }
@@ -462,6 +471,7 @@ void ReplicaSender::arm_timer() {
 
 void ReplicaSender::on_timer() {
   const Instant now = env_.clock.now();
+  waits_.set_committed(env_.commits.committed());
   finish_waits(waits_.expired(table_, now));
   full_sync_.poll();
   if (now >= next_cron_) {

@@ -131,6 +131,7 @@ class ReplicaSender final : public Acknowledgements, private FullSyncReplicas {
   void acknowledged();
   void refresh_good();
   void finish_waits(const std::vector<AckWaits::Over>& over);
+  void finish_satisfied_waits();
   void detach(uint64_t id);
   ProtocolReply greeted(server::Session& session, std::span<const std::string_view> argv);
   Attachment& attach(server::Session& session, int64_t position);

@@ -68,6 +68,8 @@ class ReplicationHostDriver final : public ReplicationHost {
   std::optional<int64_t> durable_replication_offset() const override {
     return persistence_->aof().durable_replication_offset();
   }
+  int64_t recorded_replication_offset() const override { return persistence_->aof().recorded_replication_offset(); }
+  void record_position() override { persistence_->aof().record_position(); }
   void sync_each_write(bool on) override { persistence_->aof().sync_each_write(on); }
 
   void role_changed(bool replica) override;

@@ -59,8 +59,8 @@ void RoleDriver::end_turn() {
 }
 
 void RoleDriver::aof_synced(std::optional<AofOffset> offset) {
-  sender_.aof_synced(offset);
   role_.strict().aof_synced();
+  sender_.aof_synced(offset);
   link_.aof_synced();
 }
 

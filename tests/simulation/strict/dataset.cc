@@ -37,12 +37,12 @@ void Aof::end_rewrite(uint64_t rewrite, const Dataset& data, const Place& place)
 void Aof::crash(bool power_fails) {
   rewrite_ = 0;
   if (!power_fails) synced_ = written_;
-  cut_back_to(synced_.place.offset);
+  cut_back_to(synced_.place.recorded);
 }
 
 void Aof::cut_back_to(int64_t offset) {
   entries_.resize(entries_up_to(entries_, offset));
-  synced_ = written_ = {written_.number + 1, {synced_.place.id, offset}};
+  synced_ = written_ = {written_.number + 1, {synced_.place.id, offset, offset}};
 }
 
 }  // namespace holdfast::simulation

@@ -30,6 +30,7 @@ class Aof {
   struct Place {
     RunId id;
     int64_t offset = 0;
+    int64_t recorded = 0;  // what a restart finds, because the file has no markers
     bool operator==(const Place&) const = default;
   };
   struct Version {

@@ -17,20 +17,24 @@ void Invariants::check_copy(const StrictNode& node) {
   const uint64_t promised = node.role().strict().promised();
   if (promised < copy.promised) fail_(fmt::format("{} forgets its promise of {}", name, copy.promised));
   copy.promised = promised;
-  if (node.position() < copy.counted) {
-    fail_(fmt::format("{} has counted for {}, and is at {}", name, text_of(copy.counted), text_of(node.position())));
+  if (node.position() < copy.owed) {
+    fail_(fmt::format("{} has counted for {}, and is at {}", name, text_of(copy.owed), text_of(node.position())));
   }
-  if (const auto kept = node.position_on_disk(); kept && *kept < copy.counted) {
-    fail_(fmt::format("{} has counted for {}, and would restart at {}", name, text_of(copy.counted), text_of(*kept)));
+  if (const auto kept = node.position_on_disk(); kept && *kept < copy.owed) {
+    fail_(fmt::format("{} has counted for {}, and would restart at {}", name, text_of(copy.owed), text_of(*kept)));
   }
 }
 
 // A kept copy may be fenced again after a restart, without the end that it had not counted for.
 void Invariants::fenced(const RunId& copy, uint64_t epoch, const DataPosition& at) { copies_[copy].fenced[epoch] = at; }
 
-void Invariants::counts(const RunId& id, const DataPosition& up_to) {
+void Invariants::counts(const RunId& id, const StrictNode& primary, int64_t offset) {
   Copy& copy = copies_[id];
-  copy.counted = std::max(copy.counted, up_to);
+  const uint64_t epoch = primary.list()->record().epoch;
+  copy.counted = std::max(copy.counted, {epoch, offset});
+  const size_t entries = entries_up_to(primary.entries(), offset);
+  const DataPosition up_to{epoch, entries == 0 ? 0 : primary.entries()[entries - 1].end};
+  copy.owed = std::max(copy.owed, up_to);
   const auto later = copy.fenced.upper_bound(up_to.epoch);
   if (later != copy.fenced.end() && later->second < up_to) {
     fail_(fmt::format("a copy that was fenced at {} in epoch {} counts for {}", text_of(later->second), later->first,
@@ -84,7 +88,7 @@ void Invariants::publishes(const StrictNode& primary) {
 
 void Invariants::check_held(const StrictNode& primary, const GroupRecord& record, int64_t offset) {
   const DataPosition needed{record.epoch, std::max(offset, primary.list()->marker_end())};
-  counts(primary.copy(), needed);
+  counts(primary.copy(), primary, needed.offset);
   const auto holders =
       std::ranges::count_if(record.voters, [&](const RunId& id) { return copies_[id].counted >= needed; });
   if (static_cast<size_t>(holders) <= acks_needed(record.voters.size())) {
@@ -114,6 +118,17 @@ bool Invariants::is_committed(size_t index, const Entry& entry) const {
 
 void Invariants::acknowledges(const StrictNode& node, size_t index, const Entry& write) {
   if (!is_committed(index, write)) fail_(fmt::format("{} acknowledges a write that is not committed", node.name()));
+}
+
+uint64_t Invariants::newest_epoch_with_commits() const {
+  const auto found = std::find_if(epochs_.rbegin(), epochs_.rend(),
+                                  [](const auto& epoch) { return epoch.second.committed_offset > 0; });
+  return found == epochs_.rend() ? 0 : found->first;
+}
+
+void Invariants::confirms(const StrictNode& node, uint64_t epoch, uint64_t newest) {
+  if (epoch < newest)
+    fail_(fmt::format("{} acknowledges a write on the outdated data of epoch {}", node.name(), epoch));
 }
 
 void Invariants::allows_reads(const StrictNode& replica, int64_t offset) {

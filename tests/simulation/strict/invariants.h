@@ -4,6 +4,7 @@
 // begins with them. Breaking that takes several faults at the right moments, so the rules behind it are checked too:
 //   - A voter keeps its promise and all that it has acknowledged, on disk if its voter ID would survive a crash.
 //   - Enough voters have acknowledged what is committed, in the record that is in force and in one that is published.
+//   - A write that changed nothing is acknowledged only if no later epoch had committed anything before it.
 //   - The only voter of a group would survive a power failure.
 //   - A record comes into force once a majority of its keepers has saved it, and no keeper returns to an older one.
 //   - An epoch has one primary and the voters of the newest record. Enough of them were fenced at or before the
@@ -31,7 +32,7 @@ class Invariants {
   // --- Copies.
   void check_copy(const StrictNode& node);
   void fenced(const RunId& copy, uint64_t epoch, const DataPosition& at);
-  void counts(const RunId& copy, const DataPosition& up_to);
+  void counts(const RunId& copy, const StrictNode& primary, int64_t offset);
 
   // --- Primaries.
   // Call before the marker is added to the dataset. The primary was at `position`, and its leader believed it to be `at`.
@@ -44,6 +45,9 @@ class Invariants {
 
   // --- Clients.
   void acknowledges(const StrictNode& node, size_t index, const Entry& write);
+  uint64_t newest_epoch_with_commits() const;
+  // The primary of `epoch` acknowledges a write that changed nothing. The function above returned `newest` when it came.
+  void confirms(const StrictNode& node, uint64_t epoch, uint64_t newest);
   void allows_reads(const StrictNode& replica, int64_t offset);
 
   // --- Keepers.
@@ -54,6 +58,7 @@ class Invariants {
   struct Copy {
     uint64_t promised = 0;
     DataPosition counted;
+    DataPosition owed;  // the last entry in that; a restart may go back over the repeated markers after it
     std::map<uint64_t, DataPosition> fenced;  // by epoch
   };
   struct Epoch {

@@ -100,9 +100,9 @@ void LinksToReplicas::acknowledged(Replica& replica, Argv argv) {
   if (replica.phase == Phase::syncing) go_online(replica);
   if (replica.greeting) {
     if (const node::VoterList* list = node_.list(); list != nullptr && offset >= list->marker_end()) {
-      node_.world().invariants().counts(replica.greeting->copy, {list->record().epoch, offset});
+      node_.world().invariants().counts(replica.greeting->copy, node_, offset);
     }
-    node_.commits().acknowledged(replica.greeting->copy, offset);
+    node_.commits().acknowledged(replica.greeting->copy, offset, offset);
   }
   if (argv.size() == 5) node_.commits().wanted_by_replica(*parse_int64(argv[4]));
 }

@@ -41,9 +41,8 @@ enum class Mistake : uint8_t {
   keeps_an_older_list,           // a keeper votes with an older record of the epoch
   is_promoted_for_what_it_had,   // a durable voter accepts a promotion after losing its unsynced writes
   publishes_before_its_sync,     // a durable primary publishes a record before its own AOF is synced
-  // A durable voter restarts without a marker that it has acknowledged, because no write followed it. The real AOF has this
-  // fault: see "Known gaps" in docs/internals/strict-mode.md.
-  loses_its_last_marker,
+  loses_its_last_marker,  // a durable voter restarts before a marker that it acknowledged, because no write followed
+  trusts_its_own_data,    // a primary acknowledges a write that changed nothing without asking the voters
 };
 
 struct PlantedMistake {
@@ -76,6 +75,7 @@ inline constexpr std::array kMistakes{
     PlantedMistake{Mistake::is_promoted_for_what_it_had, "IsPromotedForWhatItHad"},
     PlantedMistake{Mistake::publishes_before_its_sync, "PublishesBeforeItsSync"},
     PlantedMistake{Mistake::loses_its_last_marker, "LosesItsLastMarker"},
+    PlantedMistake{Mistake::trusts_its_own_data, "TrustsItsOwnData"},
 };
 
 class StrictNode;
@@ -105,6 +105,8 @@ class NodeFault {
   // Their outputs.
   virtual int64_t committed(StrictNode&, int64_t offset) { return offset; }
   virtual int64_t countable(StrictNode&, int64_t offset) { return offset; }
+  virtual bool records_position() { return true; }
+  virtual bool confirms_unchanged_write() { return true; }
   virtual bool stops_link(StrictNode&) { return true; }
 };
 

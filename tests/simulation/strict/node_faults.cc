@@ -33,6 +33,10 @@ class AnswersAtOnce final : public NodeFault {
   int64_t committed(StrictNode& node, int64_t) override { return node.stream().offset(); }
 };
 
+class TrustsItsOwnData final : public NodeFault {
+  bool confirms_unchanged_write() override { return false; }
+};
+
 class NeedsNoMarker final : public NodeFault {
   int64_t committed(StrictNode& node, int64_t offset) override {
     const Dataset& data = node.entries();
@@ -155,8 +159,9 @@ class SavesForALowerEpoch final : public NodeFault {
 class ListsCopiesThatLackData final : public NodeFault {
   void after_turn(StrictNode& node) override {
     if (node.list() == nullptr) return;
+    const int64_t end = node.stream().offset();
     for (const RunId& copy : node.replica_links().online_copies()) {
-      if (!node.list()->published().has_voter(copy)) node.commits().acknowledged(copy, node.stream().offset());
+      if (!node.list()->published().has_voter(copy)) node.commits().acknowledged(copy, end, end);
     }
   }
 };
@@ -218,11 +223,7 @@ class PublishesBeforeItsSync final : public NodeFault {
 };
 
 class LosesItsLastMarker final : public NodeFault {
-  void before_start(StrictNode& node) override {
-    auto& aof = node.disk().aof;
-    if (!aof || aof->entries().size() < 2 || aof->entries().back().write != 0) return;
-    aof->cut_back_to(aof->entries()[aof->entries().size() - 2].end);
-  }
+  bool records_position() override { return false; }
 };
 
 }  // namespace
@@ -272,6 +273,8 @@ std::unique_ptr<NodeFault> node_fault_of(Mistake mistake) {
       return std::make_unique<PublishesBeforeItsSync>();
     case Mistake::loses_its_last_marker:
       return std::make_unique<LosesItsLastMarker>();
+    case Mistake::trusts_its_own_data:
+      return std::make_unique<TrustsItsOwnData>();
     default:
       return std::make_unique<NodeFault>();
   }

@@ -104,6 +104,7 @@ void StrictNode::start() {
   role().start(disk_.primary);
   if (disk_.aof && !disk_.aof->on_disk().id.is_zero()) {
     running_->data = disk_.aof->entries();
+    running_->recorded = disk_.aof->on_disk().offset;
     role().restore({disk_.aof->on_disk().id, disk_.aof->on_disk().offset});
   }
   role().loaded(true);
@@ -141,6 +142,7 @@ void StrictNode::start_timer(Timer timer, Nanos delay, std::function<void()> due
 void StrictNode::end_turn() {
   flush_aof();
   role().strict().end_turn();
+  flush_aof();  // a real node does this in its next turn
   running_->replicas.end_turn();
   running_->link.end_turn();
   inspect();
@@ -158,6 +160,10 @@ void StrictNode::inspect() {
     if (std::exchange(running.version_published, published) != published) invariants.publishes(*this);
   }
   for (const Waiting& reply : running.released) {
+    if (reply.unchanged_in) {
+      invariants.confirms(*this, reply.write.epoch, *reply.unchanged_in);
+      continue;
+    }
     invariants.acknowledges(*this, reply.index, reply.write);
     world_.acknowledged();
   }
@@ -173,7 +179,18 @@ bool StrictNode::takes_writes() {
   return !status.refused() && !status.has(node::Obstacle::fenced, node::Obstacle::draining);
 }
 
+void StrictNode::write_nothing() {
+  if (fault_->confirms_unchanged_write()) role().strict().confirm();
+  role().strict().end_turn();
+  running_->waiting.push_back({.write = {.epoch = epoch_of(entries())},
+                               .needs = role().strict().changes_end(),
+                               .unchanged_in = world_.invariants().newest_epoch_with_commits()});
+  release_replies();
+  end_turn();
+}
+
 void StrictNode::write(uint64_t number) {
+  if (number % 7 == 0) return write_nothing();
   const std::string text = std::to_string(number);
   const std::string_view argv[] = {"SET", text};
   stream().feed({.argv = argv});
@@ -186,6 +203,7 @@ void StrictNode::write(uint64_t number) {
 
 void StrictNode::add_write(uint64_t number) {
   running_->data.push_back({epoch_of(entries()), number, stream().offset()});
+  running_->records = true;
 }
 
 void StrictNode::add_marker(uint64_t epoch, int64_t end) {
@@ -218,13 +236,14 @@ size_t StrictNode::disconnect_waiting() { return std::exchange(running_->waiting
 
 Aof::Place StrictNode::place() const {
   const node::ReplicationLog& stream = running_->stream;
-  return stream.active() ? Aof::Place{stream.id(), stream.offset()} : Aof::Place{};
+  return stream.active() ? Aof::Place{stream.id(), stream.offset(), running_->recorded} : Aof::Place{};
 }
 
 Nanos StrictNode::sync_delay() { return std::max<Nanos>(world_.sync_time(), disk_.busy_until - world_.now()); }
 
 // Syncs overlap, and they complete even while the process is stalled.
 void StrictNode::flush_aof() {
+  if (std::exchange(running_->records, false)) running_->recorded = stream().offset();
   const auto version = disk_.aof ? disk_.aof->append(entries(), place()) : std::nullopt;
   if (!version) return;
   world_.events().after(sync_delay(), [this, meant = incarnation, version = *version] {
@@ -246,6 +265,7 @@ void StrictNode::aof_synced() {
 void StrictNode::replace_data(Dataset data) {
   if (disk_.aof) {
     in_turn_after(sync_delay(), [this, rewrite = disk_.aof->begin_rewrite()] {
+      running_->recorded = stream().offset();
       disk_.aof->end_rewrite(rewrite, entries(), place());
       aof_synced();
     });
@@ -266,7 +286,7 @@ std::optional<DataPosition> StrictNode::position_on_disk() const {
     state_ = node::parse_kept_copy(text);
     state_text_ = std::move(text);
   }
-  const int64_t offset = disk_.aof->on_disk().offset;
+  const int64_t offset = disk_.aof->on_disk().recorded;
   const auto promise = state_ ? state_->at(offset) : std::nullopt;
   return promise ? std::optional(DataPosition{promise->marked, offset}) : std::nullopt;
 }

@@ -92,7 +92,8 @@ class StrictNode final : public Server, private node::RoleHost, private node::Ro
   struct Waiting {
     size_t index;  // in the dataset
     Entry write;
-    int64_t needs;  // the offset that the voters must have
+    int64_t needs;                           // the offset that the voters must have
+    std::optional<uint64_t> unchanged_in{};  // of a write that changed nothing: the newest epoch with a commit by then
   };
   // What a crash destroys.
   struct Running {
@@ -107,6 +108,9 @@ class StrictNode final : public Server, private node::RoleHost, private node::Ro
     Dataset data;
     std::array<uint64_t, static_cast<size_t>(Timer::count)> timers{};  // how often each was started or stopped
 
+    int64_t recorded = 0;  // the offset that the AOF was last given
+    bool records = false;  // this turn gives it the current one
+
     // The reply gate.
     bool gated = false;
     int64_t committed = 0;
@@ -116,13 +120,15 @@ class StrictNode final : public Server, private node::RoleHost, private node::Ro
     uint64_t version_in_force = 0, version_published = 0;  // at the end of the last turn
   };
 
-  // --- RoleHost. The AOF notes the replication ID at the end of each turn.
+  // --- RoleHost. The AOF notes the replication ID at the end of each turn, and the offset after each write.
   void role_changed(bool) override {}
   void identity_changed(const node::Replication::SavedPosition&) override {}
   void begin_primary_stream(int) override {}
   int primary_stream_db() const override { return 0; }
   void pause_writes(std::optional<Instant>) override {}
   std::optional<int64_t> durable_replication_offset() const override;
+  int64_t recorded_replication_offset() const override { return disk_.aof ? disk_.aof->on_disk().recorded : 0; }
+  void record_position() override { running_->records |= fault_->records_position(); }
   void wait_for_copies(bool on) override;
   void copies_have(int64_t offset) override;
   bool clients_wait() override { return !running_->waiting.empty(); }
@@ -142,6 +148,7 @@ class StrictNode final : public Server, private node::RoleHost, private node::Ro
   void start_timer(Timer timer, Nanos delay, std::function<void()> due) override;
   void stop_timer(Timer timer) override { ++running_->timers[static_cast<size_t>(timer)]; }
 
+  void write_nothing();
   void end_turn();
   void inspect();
   void release_replies();

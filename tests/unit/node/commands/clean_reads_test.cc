@@ -10,6 +10,7 @@
 #include "common/net/socket.h"
 #include "common/net/transport.h"
 #include "common/resp/reply.h"
+#include "node/engine/blocking.h"
 #include "node/engine/commit_gate.h"
 #include "tests/unit/node/commands/node_fixture.h"
 
@@ -316,6 +317,89 @@ TEST_F(CleanReads, ThoseWhoWaitInVainAreDisconnectedAndTheDataStaysUncommitted) 
   char byte = 0;
   EXPECT_EQ(::read(writer, &byte, 1), 0);
   EXPECT_EQ(ask(connect(), "GET key"), "");
+}
+
+TEST_F(CleanReads, AReplyAfterADroppedReplyWaitsForThatCommand) {
+  const int skipping = connect(), silent = connect();
+  send(skipping, {"CLIENT REPLY SKIP", "SET a 1"});
+  send(silent, {"CLIENT REPLY OFF", "SET b 1"});
+  EXPECT_EQ(ask(skipping, "PING"), "");
+  EXPECT_EQ(ask(silent, "CLIENT REPLY ON"), "");
+  sync();
+  EXPECT_EQ(Replies::shown(received(skipping)), "+PONG|");
+  EXPECT_EQ(Replies::shown(received(silent)), "+OK|");
+}
+
+TEST_F(CleanReads, AClientWithoutRepliesIsDisconnectedWhenItsWriteIsGivenUp) {
+  const int early = connect(), late = connect();
+  send(early, {"CLIENT REPLY OFF", "SET a 1"});
+  send(late, {"CLIENT REPLY OFF", "SET b 1"});
+  sync(1);
+  EXPECT_EQ(node.commit_gate().disconnect_waiting(), 1U);
+  settle();
+  char byte = 0;
+  EXPECT_EQ(::read(late, &byte, 1), 0);
+}
+
+TEST_F(CleanReads, ASubscriberOfTheHelloChannelGetsOnlyItsMessagesEarly) {
+  const int sentinel = connect(), client = connect();
+  send(client, {"MULTI", "SET key 1", "SUBSCRIBE __sentinel__:hello", "EXEC"});
+  EXPECT_EQ(Replies::shown(received(client)), "+OK|+QUEUED|+QUEUED|");
+  EXPECT_NE(ask(sentinel, "SUBSCRIBE __sentinel__:hello"), "");
+  send(connect(), {"PUBLISH __sentinel__:hello news"});
+  EXPECT_THAT(received(sentinel), ::testing::HasSubstr("news"));
+  EXPECT_EQ(received(client), "");
+}
+
+// A primary in strict mode. A record in the log stands for the marker by which it asks the voters.
+class StrictReplies : public ::testing::Test, protected World {
+ protected:
+  StrictReplies() : World(42, {Requirement::voters}) {
+    node.commit_gate().on_confirm([this] { log.records.push_back({0, {"PING"}}); });
+    send(connect(), {"SET key 1"});
+    sync();
+  }
+};
+
+TEST_F(StrictReplies, AWriteThatChangesNothingWaitsForTheVoters) {
+  for (const std::string_view line : {"DEL missing", "SET key 2 NX", "LPOP missing", "PERSIST key", "LPUSH key a",
+                                      R"(EVAL "return redis.call('get', 'key') " 0)"}) {
+    const int client = connect();
+    EXPECT_EQ(ask(client, line), "") << line;
+    EXPECT_EQ(ask(connect(), "GET key"), "$1|1|") << line;
+    sync();
+    EXPECT_NE(received(client), "") << line;
+  }
+  const int client = connect();
+  send(client, {"MULTI", "DEL missing", "GET key", "EXEC"});
+  EXPECT_EQ(Replies::shown(received(client)), "+OK|+QUEUED|+QUEUED|");
+  EXPECT_EQ(ask(connect(), R"(EVAL_RO "return redis.call('get', 'key') " 0)"), "$1|1|");
+}
+
+TEST_F(StrictReplies, APopThatTimesOutWaitsForTheVoters) {
+  const int client = connect();
+  send(client, {"BLPOP missing 1"});
+  clock.advance(Seconds(2));
+  node.blocking().end_overdue();
+  EXPECT_EQ(received(client), "");
+  sync();
+  EXPECT_EQ(received(client), "*-1\r\n");
+}
+
+TEST_F(StrictReplies, AScriptCannotTurnReplicationOff) {
+  EXPECT_EQ(ask(connect(), R"(EVAL "redis.set_repl(redis.REPL_NONE) return redis.call('incr', 'key') " 0)"), "");
+  EXPECT_EQ(log.records.back().words, (std::vector<std::string>{"incr", "key"}));
+}
+
+TEST_F(StrictReplies, MigrateGivesUpOnAKeyThatStaysUncommitted) {
+  const int waiting = connect(), queued = connect();
+  send(waiting, {"SET key 2", "MIGRATE 127.0.0.1 1 key 0 100 COPY"});
+  send(queued, {"MULTI", "MIGRATE 127.0.0.1 1 key 0 100 COPY", "EXEC"});
+  clock.advance(Millis(101));
+  node.blocking().end_overdue();
+  settle();
+  sync();
+  for (const int client : {waiting, queued}) EXPECT_THAT(received(client), ::testing::HasSubstr("-TRYAGAIN"));
 }
 
 // Random clients against a log that becomes durable at random: whatever a client has received is true of every state

@@ -292,6 +292,50 @@ TEST_F(AofLoader, BehindANotedPlaceTheOffsetGrowsWithTheCommands) {
   EXPECT_FALSE(load()->replication_exact) << "another file begins with a place of its own";
 }
 
+class TornTurn : public AofLoader {
+ protected:
+  TornTurn() { options_.whole_turns = true; }
+  static std::string with_turn(std::string file, const std::string& commands, int64_t offset) {
+    file += aof::format_turn(commands.size()) + commands;
+    return file + aof::format_place({offset, 0}, file.size());
+  }
+  std::optional<int64_t> offset_of(const std::string& file) {
+    fs_.put("d/i1", file);
+    const auto loaded = load({"i1"});
+    return loaded && loaded->replication_exact ? std::optional(loaded->replication->offset) : std::nullopt;
+  }
+
+  const std::string head_ = with_turn(aof::format_replication({*RunId::parse(kReplId), 10, 0}),
+                                      command({"SELECT", "0"}) + command({"SET", "a", "1"}), 100);
+  const std::string whole_ =
+      with_turn(head_, command({"SET", "a", "2"}) + command({"SET", "b", std::string(200, 'x')}), 500);
+  const std::string torn_ = whole_.substr(0, whole_.find("*3", head_.size() + 20));  // after its first command
+};
+
+TEST_F(TornTurn, IsTruncatedWhereverItEnds) {
+  for (size_t size = head_.size(); size < whole_.size(); ++size) {
+    for (const size_t zeros : {0, 1000}) {
+      ASSERT_EQ(offset_of(whole_.substr(0, size) + std::string(zeros, '\0')), 100) << size << " " << zeros;
+      ASSERT_EQ(value("a"), "1");
+      ASSERT_EQ(fs_.content("d/i1"), head_);
+    }
+  }
+  EXPECT_EQ(offset_of(whole_), 500);
+}
+
+TEST_F(TornTurn, StaysOutsideStrictMode) {
+  options_.whole_turns = false;
+  EXPECT_EQ(offset_of(torn_), std::nullopt);
+  EXPECT_EQ(value("a"), "2");
+}
+
+TEST_F(TornTurn, StaysIfAnotherProcessHasContinuedTheFile) {
+  for (const std::string& start : {std::string(aof::kUnknownPlace), command({"SELECT", "0"})}) {
+    EXPECT_EQ(offset_of(torn_ + start + command({"SET", "c", "3"})), std::nullopt);
+    EXPECT_EQ(value("a") + value("c"), "23");
+  }
+}
+
 TEST(AofPlace, IsKnownWhereItWasWritten) {
   std::optional<aof::StreamPlace> place;
   const std::string line = aof::format_place({1LL << 60, 15}, 4711);

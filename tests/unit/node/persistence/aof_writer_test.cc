@@ -128,10 +128,10 @@ TEST_F(AofWriterTest, NotesItsPlaceInTheStreamWhereBothGrowApart) {
     return fmt::format("#AT:{} 0 {}\r\n", stream.size(), text.rfind('#'));
   };
   std::string written = turn("1", 7);
-  EXPECT_EQ(written, "#AT:\r\n" + set + "1\r\n" + place());
+  EXPECT_EQ(written, "#AT:+27\r\n" + set + "1\r\n" + place());
   EXPECT_EQ(turn("2", 0), set + "2\r\n");
   written = turn("3", 14);
-  EXPECT_EQ(written, "#AT:\r\n" + set + "3\r\n" + place());
+  EXPECT_EQ(written, "#AT:+27\r\n" + set + "3\r\n" + place());
   feed(*writer_, 0, {"SET", "k", "4"});
   writer_->note_place({});
   writer_->flush();

@@ -103,6 +103,34 @@ TEST_F(VoterListTest, ItsOwnStandstillIsNotHeldAgainstTheVoters) {
   EXPECT_TRUE(list_->stalled());
 }
 
+TEST_F(VoterListTest, AWriteWaitsAsLongAsAVoterReceivesMoreOfIt) {
+  begin({kSelf, kA});
+  ack(kA, 100);
+  list_->produced(1000, now_);
+  for (int64_t received = 200; received <= 1000; received += 100) {
+    look(Millis(900));
+    list_->received(kA, received, now_);
+    ack(kA, 100);
+  }
+  look(Millis(900));
+  EXPECT_FALSE(list_->stalled());
+  list_->produced(2000, now_);
+  list_->received(kA, 2000, now_);
+  look(Millis(100));
+  EXPECT_TRUE(list_->stalled()) << "it has had all of the first write for a second, and has not acknowledged it";
+}
+
+TEST_F(VoterListTest, ALargeWriteGetsTimeToBeExecutedAndSynced) {
+  begin({kSelf}, true);
+  list_->own_log(100);
+  look();
+  list_->produced(100 + 3000 * VoterList::kBytesPerMilli, now_);
+  look(Millis(3999));
+  EXPECT_FALSE(list_->stalled());
+  look(Millis(1));
+  EXPECT_TRUE(list_->stalled());
+}
+
 TEST_F(VoterListTest, ACopyThatIsAboutToBeKeptCountsWithItsDisk) {
   begin({kSelf, kA, kB});
   list_->own_log(120);

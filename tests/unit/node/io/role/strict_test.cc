@@ -104,7 +104,7 @@ TEST_F(StrictTest, CommitsWhatAReplicaHasExecuted) {
   write(primary, "a", "2");
   EXPECT_TRUE(until([&] { return primary.writes().refused(); }));
   EXPECT_EQ(field(primary, "state"), "waiting");
-  EXPECT_GT(primary.given_up, 0u);
+  EXPECT_TRUE(until([&] { return primary.given_up > 0; }));
 }
 
 TEST_F(StrictTest, AReplacedPrimaryFollowsItsSuccessor) {
