@@ -163,6 +163,13 @@ std::string_view MemberFile::section(std::string_view name) const {
   return found == sections_.end() ? std::string_view() : found->second;
 }
 
+Result<> MemberFile::erase_section(std::string_view name) {
+  put_section(name, "");
+  if (sync()) return {};
+  store_.remove(path_);
+  return store_.read(path_) ? fail("{} can be neither written nor removed", path_) : Result<>();
+}
+
 void MemberFile::create() {
   if (path_.empty()) path_ = path_of("node", "state");
   if (!std::exchange(exists_, true)) store_.write(path_, text());

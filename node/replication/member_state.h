@@ -80,6 +80,8 @@ class MemberFile {
   // Other parts of the node keep lines of text in named sections. An empty text removes the section.
   void put_section(std::string_view name, std::string text);
   std::string_view section(std::string_view name) const;
+  // Returns once no later process can find this section. If the disk is full, that takes removing the whole file.
+  Result<> erase_section(std::string_view name);
 
   void create();    // begins to keep the file, if it does not exist yet
   Result<> sync();  // does the same, and returns once the file is on disk

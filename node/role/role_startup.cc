@@ -52,7 +52,7 @@ void RoleMachine::loaded(bool exact, DataOrigin origin) {
       (before.end == MemberState::End::running || !env_.stream.history().descends_from(before.history))) {
     env_.stream.overrule(before.history);
   }
-  strict_.begin(exact && env_.stream.active());
+  strict_.begin(exact && env_.stream.active(), origin);
   if (restored) identity_changed();
   membership_.save(!unconfirmed_ && !is_replica());
   if (unconfirmed_) {

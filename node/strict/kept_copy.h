@@ -1,6 +1,5 @@
-// The small file by which a copy of the data is the same one after its process has ended: see epoch_promise.h. It lies in
-// `dir` as long as all that this copy has counted for is on disk, in an append-only file or a dump that tells its position.
-// Pure.
+// What a voter must remember to be the same voter after a restart: its promises (epoch_promise.h), and where each epoch's
+// marker lies in its data. voter_state_file.h stores it. Pure.
 #pragma once
 
 #include <cstdint>

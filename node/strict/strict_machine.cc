@@ -55,7 +55,7 @@ void StrictMachine::switch_on() {
   // A node that starts in strict mode may have lost its data, so it accepts no write until a sentinel confirms it.
   plain_until_confirmed_ = started_ && role == Role::starting;
   env_.notice("Strict mode is on. This copy of the data is {}.", copy().view());
-  if (started_) begin(false);  // otherwise clients get -LOADING until begin()
+  if (started_) begin(false, DataOrigin::own);  // otherwise clients get -LOADING until begin()
 }
 
 void StrictMachine::switch_off() {
@@ -74,15 +74,25 @@ void StrictMachine::switch_off() {
   poll();
 }
 
-void StrictMachine::begin(bool exact) {
-  const bool starts = !std::exchange(started_, true);
-  if (starts && !on()) state_file_.discard();
-  if (starts && on()) {
-    const auto kept = state_file_.take_over(exact ? std::optional(env_.stream.offset()) : std::nullopt);
-    // A primary may have been replaced meanwhile, and waits for the sentinels.
-    if (kept) promise_.emplace(*kept, env_.stream.is_replica() ? Role::following : Role::fenced);
-    if (kept) env_.notice("This is copy {} of the data again, at {}.", copy().view(), text_of(position()));
+void StrictMachine::resume_voter(bool exact, DataOrigin origin) {
+  Result<int64_t> offset = env_.stream.offset();
+  if (!exact) offset = fail("the data files do not say at which replication offset they end");
+  if (origin == DataOrigin::damaged) offset = fail("the data files are missing, were repaired or end too early");
+  if (origin == DataOrigin::planted) offset = fail("the data files have been replaced");
+  const auto kept = state_file_.take_over(offset);
+  if (!kept) {
+    return env_.warning("This node starts as a new voter, because {}. It gets its vote back once it has synced.",
+                        kept.error().text);
   }
+  if (!*kept) return;
+  // A primary may have been replaced meanwhile, and waits for the sentinels.
+  promise_.emplace(**kept, env_.stream.is_replica() ? Role::following : Role::fenced);
+  env_.notice("This node is voter {} again, at position {}.", copy().view(), text_of(position()));
+}
+
+void StrictMachine::begin(bool exact, DataOrigin origin) {
+  const bool starts = !std::exchange(started_, true);
+  if (starts) on() ? resume_voter(exact, origin) : state_file_.discard();
   if (!on()) return;
   if (starts && env_.stream.is_replica()) doubted_until_ = Instant::max();
   if (!env_.stream.is_replica()) {
@@ -94,7 +104,7 @@ void StrictMachine::begin(bool exact) {
 }
 
 void StrictMachine::end() {
-  if (on()) (void)state_file_.keep(promise_->kept());
+  if (on()) (void)state_file_.keep(promise_->kept(), std::min(env_.stream.written(), env_.stream.offset()));
 }
 
 // --- This node as a voter.
@@ -102,7 +112,9 @@ void StrictMachine::end() {
 // Puts a promise into force once it is on disk, if it must survive this process.
 Result<> StrictMachine::give(const EpochPromise& next) {
   if (auto saved = state_file_.save(next.kept()); !saved) {
-    return fail("ERR The promise cannot be saved: {}", saved.error().text);
+    // A full disk must not block a failover for the sake of a voter state that only a restart has left.
+    const bool optional = !list_ && !env_.config.syncs_each_write;
+    if (!optional || !state_file_.forget()) return fail("ERR The promise cannot be saved: {}", saved.error().text);
   }
   promise_ = next;
   return {};
@@ -142,11 +154,17 @@ void StrictMachine::maintain_state_file(Instant now) {
   const bool wanted = on() && synced && (alone || env_.config.syncs_each_write);
   // While the AOF cannot be written, for example on a full disk, nothing more is acknowledged. The AOF then holds all that
   // ever was, and a restarted process must still find its voter ID beside it.
-  const bool stays = alone && env_.config.has_log && state_file_.kept() && state_file_.in_place();
-  if (!wanted && !stays && state_file_.forget()) synced_from_.reset();
-  if (wanted && !synced_from_) synced_from_ = env_.stream.offset();
+  // A fenced voter acknowledges nothing either, and may be the only one: it must survive a second crash.
+  const bool stays = ((alone && env_.config.has_log) || fenced()) && state_file_.kept() && state_file_.in_place();
+  if (!wanted && !stays && now >= forget_again_ && !state_file_.forget()) forget_again_ = now + Seconds(1);
+  if (!wanted && !state_file_.kept()) synced_from_.reset();
+  if ((wanted || state_file_.kept()) && !synced_from_) synced_from_ = env_.stream.offset();
   if (wanted && !state_file_.kept() && *synced >= *synced_from_ && now >= keep_again_) {
-    if (!state_file_.keep(promise_->kept())) keep_again_ = now + Seconds(1);
+    if (!state_file_.keep(promise_->kept(), env_.host.recorded_replication_offset())) keep_again_ = now + Seconds(1);
+  }
+  if (wanted && now >= note_synced_at_) {
+    note_synced_at_ = now + Seconds(1);
+    state_file_.synced(env_.host.recorded_replication_offset());
   }
   if (!list_) return;
   list_->own_log(synced);

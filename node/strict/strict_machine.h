@@ -31,12 +31,14 @@ class StrictMachine final : public CommitListener {
 
   // `identity_changed` is called when this machine has started the stream under a new replication ID.
   StrictMachine(const RoleEnvironment& environment, std::function<void()> identity_changed)
-      : env_(environment), identity_changed_(std::move(identity_changed)), state_file_(env_.files, env_.config) {}
+      : env_(environment),
+        identity_changed_(std::move(identity_changed)),
+        state_file_(env_.member_file, env_.files, env_.config) {}
 
   // --- The process.
   void configure();  // the options may have changed
   // The dataset is loaded. `exact`: its replication offset is known, so this may be the same voter as before the restart.
-  void begin(bool exact);
+  void begin(bool exact, DataOrigin origin);
   void end();       // call before a clean exit, once the whole dataset is on disk
   void end_turn();  // call at the end of each turn of the event loop
   // A client's reply must wait for proof that this node is still the primary. This raises changes_end() accordingly.
@@ -102,6 +104,7 @@ class StrictMachine final : public CommitListener {
   void switch_on();
   void switch_off();
   void start_as_new_voter(Role role);
+  void resume_voter(bool exact, DataOrigin origin);
   void activate_stream();
   Result<> give(const EpochPromise& next);
   void release();
@@ -139,8 +142,9 @@ class StrictMachine final : public CommitListener {
   // synced data is acknowledged.
   VoterStateFile state_file_;
   std::optional<int64_t> synced_from_;
-  Instant keep_again_{};  // when to retry a failed write
-  bool syncs_ = false;    // the host was asked to sync each write
+  Instant keep_again_{}, forget_again_{};  // when to retry after a failure
+  Instant note_synced_at_{};               // when to save the synced offset again
+  bool syncs_ = false;                     // the host was asked to sync each write
 
   // The clients.
   Writes writes_ = Writes::taken;

@@ -291,8 +291,8 @@ def test_a_copy_that_syncs_each_write_survives_its_process(space):
     group.wait_state("on")
     ask(primary, "SET", "key", "1")
     replica = group.nodes[1]
-    files = replica.folder
-    poll(lambda: list(files.glob("strict-*.copy")), 20, "the file of the copy")
+    state = replica.folder / f"node-{replica.port}.state"
+    poll(lambda: state.exists() and "\nstrict: " in state.read_text(), 20, "the voter state is saved")
     poll(lambda: strict(replica)["position"] == strict(primary)["position"], 20, "the replica has all")
     before = strict(replica)
     replica.kill()
@@ -304,7 +304,7 @@ def test_a_copy_that_syncs_each_write_survives_its_process(space):
         order(again, "127.0.0.1", primary.port, 0)
     # Without the syncs it is a new copy after a crash.
     ask(again, "CONFIG", "SET", "appendfsync", "everysec")
-    poll(lambda: not list(files.glob("strict-*.copy")), 20, "the file is gone")
+    poll(lambda: "\nstrict: " not in state.read_text(), 20, "the voter state is gone")
     again.kill()
     assert strict(space.node(replica.name, "", port=replica.port))["copy"] != before["copy"]
 

@@ -1,5 +1,8 @@
 """What a primary in strict mode acknowledges, and what a voter still vouches for after a crash. The test plays the sentinels."""
 
+import os
+import re
+
 import pytest
 import redis
 from harness import Workspace, poll
@@ -123,7 +126,27 @@ def test_the_only_voter_survives_a_torn_write(space, preamble):
     with last_increment(primary).open("ab" if preamble == "yes" else "wb") as aof:
         if preamble == "yes":
             aof.write(b"#AT:+1000\r\n*2\r\n$3\r\nDEL\r\n$3\r\nkey\r\n*3\r\n$3\r\nSET\r\n$5\r\nlar")
+    restart(space, primary).kill()  # a second crash, before the sentinels have confirmed it
     group.nodes = [restart(space, primary)]
     assert strict(group.nodes[0])["copy"] == voter
     again = group.elect()
     assert poll(lambda: not refuses(again, "GET", "key") and ask(again, "GET", "key"), 20, "it serves again") == "1"
+
+
+@pytest.mark.parametrize("end", ["kill", "stop"])
+def test_a_voter_whose_aof_has_lost_its_end_is_a_new_voter(space, end):
+    group = Group(space, 1, ALWAYS)
+    primary = serving(group)
+    voter, size = strict(primary)["copy"], last_increment(primary).stat().st_size
+    state = primary.folder / f"node-{primary.port}.state"
+    ask(primary, "SET", "key", "2")
+    offset = primary.info("replication")["master_repl_offset"]
+    if end == "kill":
+        # A marker may have followed the write before INFO, so a later write must pass that offset.
+        ask(primary, "SET", "key", "3")
+        poll(lambda: int(re.search(r"strict: synced (\d+)", state.read_text())[1]) >= offset, 20, "the offset is saved")
+    getattr(primary, end)()
+    os.truncate(last_increment(primary), size)
+    again = restart(space, primary)
+    assert strict(again)["copy"] != voter
+    assert "starts as a new voter" in again.log()

@@ -17,7 +17,7 @@ class StateWriter final : public StateStore {
   std::optional<std::string> read(const std::string& path) override;
   void write(const std::string& path, std::string text) override;  // logs the first of consecutive failures
   Result<> finish() override { return file_ ? file_->finish() : Result<>(); }
-  void remove(const std::string& path) override { (void)files_.remove(path); }
+  void remove(const std::string& path) override { (void)process::StateFile(files_, path).remove(); }
   void unreadable(const std::string& path) override;
 
  private:

@@ -174,10 +174,10 @@ class EditsStateFile final : public NodeFault {
 
  private:
   void before_start(StrictNode& node) override {
-    auto state = node::parse_kept_copy(node.disk().files.content(StrictNode::kStateFile));
+    auto state = node.saved_voter();
     if (!state) return;
-    edit_(state->promise);
-    node.disk().files.put(StrictNode::kStateFile, text_of(*state));
+    edit_(state->copy.promise);
+    node.save_voter(*state);
   }
 
   void (*edit_)(node::EpochPromise::Kept&);
@@ -187,15 +187,14 @@ class KeepsItsId final : public NodeFault {
   uint64_t seed_of_voter_id(StrictNode& node, uint64_t) override { return node.host; }
 };
 
-// Puts the voter state file back when it has been removed.
+// Puts the voter state back when it has been removed.
 class StaysKept final : public NodeFault {
   void after_turn(StrictNode& node) override {
-    test::FaultyFileSystem& files = node.disk().files;
-    if (!text_.empty() && !files.exists(StrictNode::kStateFile)) files.put(StrictNode::kStateFile, text_);
-    text_ = files.content(StrictNode::kStateFile);
+    if (state_ && !node.saved_voter()) node.save_voter({.copy = state_->copy});
+    state_ = node.saved_voter();
   }
 
-  std::string text_;
+  std::optional<node::VoterState> state_;
 };
 
 class AcknowledgesBeforeTheSync final : public NodeFault {

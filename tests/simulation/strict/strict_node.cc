@@ -75,7 +75,7 @@ StrictNode::StrictNode(StrictWorld& world, size_t index, bool has_aof, bool sync
   config_.has_log = has_aof;
   config_.syncs_each_write = syncs_always;
   config_.announce_ip = address.host;
-  config_.directory = directory_of(kStateFile);
+  config_.directory = "/data";
   config_.timeout = Seconds(10);  // a handshake with a host that has vanished must end well before a history does
   (void)disk_.files.make_directory(config_.directory);
   if (has_aof) disk_.aof.emplace();
@@ -279,15 +279,26 @@ std::optional<int64_t> StrictNode::durable_replication_offset() const {
   return fault_->durable(whole ? std::optional(disk_.aof->on_disk().offset) : std::nullopt, running_->stream.offset());
 }
 
+const std::optional<node::VoterState>& StrictNode::saved_voter() const {
+  if (disk_.states.files == state_files_) return state_;
+  state_files_ = disk_.states.files;
+  test::MemoryStateStore store = disk_.states;
+  node::MemberFile file(store, config_);
+  file.load();
+  return state_ = node::parse_voter_state(file.section(node::VoterState::kSection));
+}
+
+void StrictNode::save_voter(const node::VoterState& state) {
+  node::MemberFile file(disk_.states, config_);
+  file.load();
+  (running_ ? running_->member_file : file).put_section(node::VoterState::kSection, text_of(state));
+}
+
 std::optional<DataPosition> StrictNode::position_on_disk() const {
-  static const std::string path = kStateFile;
-  if (!disk_.aof) return std::nullopt;
-  if (std::string text = disk_.files.content(path); text != state_text_) {
-    state_ = node::parse_kept_copy(text);
-    state_text_ = std::move(text);
-  }
+  if (!disk_.aof || !saved_voter()) return std::nullopt;
   const int64_t offset = disk_.aof->on_disk().recorded;
-  const auto promise = state_ ? state_->at(offset) : std::nullopt;
+  if (offset < saved_voter()->synced) world_.fail("{} claims to have synced more than its AOF has", name());
+  const auto promise = saved_voter()->copy.at(offset);
   return promise ? std::optional(DataPosition{promise->marked, offset}) : std::nullopt;
 }
 
@@ -346,7 +357,7 @@ std::vector<Reply> StrictNode::serve(const sentinel::Request& request) {
 }
 
 Reply StrictNode::slaveof(const Words& words) {
-  if (!role().takes_order(words)) {
+  if (!role().takes_order(std::vector<std::string_view>(words.begin(), words.end()))) {
     const auto reply_to = [this](const auto& done) {
       end_turn();
       return done ? Reply::status("OK") : Reply::error(done.error().text);

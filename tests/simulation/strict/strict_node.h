@@ -7,13 +7,14 @@
 #include <cstdint>
 #include <deque>
 #include <functional>
+#include <map>
 #include <memory>
 #include <optional>
 #include <string>
 #include <vector>
 
 #include "node/role/role_machine.h"
-#include "node/strict/kept_copy.h"
+#include "node/strict/voter_state_file.h"
 #include "sentinel/model/reply.h"
 #include "tests/simulation/sentinel/server.h"
 #include "tests/simulation/strict/dataset.h"
@@ -38,7 +39,6 @@ class StrictNode final : public Server, private node::RoleHost, private node::Ro
     Instant busy_until{};             // no sync ends before this
   };
   enum class Crash : uint8_t { killed, power };
-  static constexpr const char* kStateFile = "/data/strict-6379.copy";
 
   // The node is alone on host `index`, apart from a sentinel.
   StrictNode(StrictWorld& world, size_t index, bool has_aof, bool syncs_always, std::unique_ptr<NodeFault> fault);
@@ -63,6 +63,7 @@ class StrictNode final : public Server, private node::RoleHost, private node::Ro
   const node::VoterList* list() const;  // null unless it is the running primary of an epoch
   // Returns where this voter would be after a power failure. Empty if it would restart as a new voter.
   std::optional<DataPosition> position_on_disk() const;
+  const std::optional<node::VoterState>& saved_voter() const;  // in the state file
   bool is_kept() const { return position_on_disk().has_value(); }
   bool follows_over(Connection connection) const { return up && running_->link.uses(connection); }
   std::string info() const;
@@ -80,6 +81,7 @@ class StrictNode final : public Server, private node::RoleHost, private node::Ro
   node::ProtocolReply obey(const Words& words);
   void add_write(uint64_t number);  // call once it is in the stream
   void add_marker(uint64_t epoch, int64_t end);
+  void save_voter(const node::VoterState& state);
   void replace_data(Dataset data);
   void send(Connection connection, std::string bytes);
   // Runs `action` in a turn of the event loop, unless the process has crashed by then.
@@ -169,9 +171,9 @@ class StrictNode final : public Server, private node::RoleHost, private node::Ro
   std::unique_ptr<Running> running_;
   std::optional<Words> late_order_;  // a promotion that also reaches the next process
 
-  // The voter state file as it was last parsed.
-  mutable std::string state_text_;
-  mutable std::optional<node::KeptCopy> state_;
+  // The state file as it was last parsed.
+  mutable std::map<std::string, std::string> state_files_;
+  mutable std::optional<node::VoterState> state_;
 };
 
 }  // namespace holdfast::simulation

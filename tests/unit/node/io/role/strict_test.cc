@@ -1,6 +1,9 @@
 // Nodes in strict mode, with the orders of their sentinels given by the test.
 #include <gmock/gmock.h>
 
+#include <fstream>
+#include <sstream>
+
 #include "common/base/split_args.h"
 #include "tests/unit/node/io/role/replication_fixture.h"
 
@@ -173,17 +176,21 @@ TEST_F(StrictTest, ACopyAloneKeepsItsNameWhileItsDiskIsFull) {
   primary.replication().configure(primary.config);
   primary.logged = 1'000'000;
   elect(1, {&primary});
-  const std::string file = fmt::format("{}/strict-{}.copy", folder_, primary.port());
-  ASSERT_TRUE(until([&] { return std::filesystem::exists(file); }));
+  const auto saved = [&] {
+    std::stringstream text;
+    text << std::ifstream(fmt::format("{}/node-{}.state", folder_, primary.port())).rdbuf();
+    return text.str().contains(field(primary, "copy"));
+  };
+  ASSERT_TRUE(until(saved));
   primary.logged.reset();
   write(primary, "a", "1");
   primary.replication().aof_synced({});
-  EXPECT_TRUE(std::filesystem::exists(file)) << "else the group could never go on after a restart";
+  EXPECT_TRUE(saved()) << "else the group could never go on after a restart";
   EXPECT_NE(field(primary, "uncommitted_bytes"), "0");
   primary.config.has_log = false;  // the next process would not read what is on the disk
   primary.replication().configure(primary.config);
   primary.replication().aof_synced({});
-  EXPECT_FALSE(std::filesystem::exists(file));
+  EXPECT_FALSE(saved());
 }
 
 // Else it would take the marker of the later epoch, which is in its payload, for that of the former.
