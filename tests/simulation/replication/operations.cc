@@ -55,6 +55,7 @@ void World::isolate(size_t index, bool cut) {
 
 void World::restart_primary(Disk disk) {
   stop(primary_);
+  run_for(kCrashNoticed);
   disk.follows.reset();
   disks_[primary_] = std::move(disk);
   boot(primary_);

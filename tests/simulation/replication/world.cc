@@ -11,7 +11,6 @@ namespace {
 constexpr Nanos kFaultyTime = Seconds(12);
 constexpr Nanos kLongestHealing = Seconds(40);
 constexpr Nanos kLongestCatchUp = Seconds(3);  // without faults: nobody starts over
-constexpr Seconds kCrashNoticed{5};            // longer than any member's repl-timeout
 constexpr Millis kLook{10};
 constexpr Nanos kAbortHeard = Seconds(1);  // no request to take over is on its way any more
 

@@ -65,6 +65,8 @@ class World final : public simulation::Simulation {
   }
 
  private:
+  static constexpr Seconds kCrashNoticed{5};  // longer than any member's repl-timeout
+
   struct EventClock final : Clock {
     explicit EventClock(const Simulation& of) : simulation(of) {}
     Instant now() const override { return simulation.now(); }
