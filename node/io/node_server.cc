@@ -159,18 +159,15 @@ Result<> NodeServer::open_cluster() {
     return opened;
   }
   share_connections();
-  replication_.role().withhold_data([this] { return cluster_->cluster().withheld(); });
   options_.replicaof = cluster_->primary();
   return {};
 }
 
-void NodeServer::join_cluster() {
-  if (cluster_ == nullptr) return;
-  cluster_->start([this](const Error& error) {
-    log::warning("Can't continue in cluster mode: {}", error.text);
-    cluster_joined_ = std::unexpected(error);
-    io_.stop();
-  });
+Result<> NodeServer::join_cluster() {
+  if (cluster_ == nullptr) return {};
+  auto started = cluster_->start();
+  if (!started) log::warning("Can't go on as a node of a cluster: {}", started.error().text);
+  return started;
 }
 
 // The links with other members of the cluster count for maxclients, as in Redis: one each way. So the descriptors that
@@ -210,12 +207,11 @@ Result<> NodeServer::serve() {
   }
   persistence_.flush_aof();  // notes up to where it has the stream
   replication_.role().loaded(!persistence_.loaded_history());
+  if (auto joined = join_cluster(); !joined) return joined;
   log_ready();
   start_ticking();
-  join_cluster();
   io_.run();
   if (cluster_ != nullptr) cluster_->finish_saving();
-  if (!cluster_joined_) return cluster_joined_;
   if (persistence_.finished_whole()) replication_.role().shut_down(persistence_.all_on_disk());
   return {};
 }
@@ -308,6 +304,7 @@ void NodeServer::configure_parts() {
   compression_.set_enabled(options_.value_compression);
   ReplicationConfig replication = replication_config(options_);
   if (options_.tls.replication) replication.encryption = &tls_;
+  replication_.set_bound_addresses(options_.bind);
   replication_.configure(replication);
   migration_.use_encryption(options_.tls.cluster ? &tls_ : nullptr);
   if (cluster_ != nullptr) cluster_->configure();

@@ -54,7 +54,7 @@ class NodeServer {
                                                   boost::asio::wait_traits<std::chrono::steady_clock>, net::Executor>;
 
   Result<> open_cluster();
-  void join_cluster();
+  Result<> join_cluster();
   void share_connections();
   Result<> serve();  // loads the data set, and runs until a shutdown
   void write_pid_file();
@@ -111,7 +111,6 @@ class NodeServer {
   bool http_waits_ = false;  // the HTTP server could not start for lack of a thread
   bool interrupted_ = false;
   bool few_clients_fit_ = false;  // beside the cluster's links
-  Result<> cluster_joined_;
   FactsPublisher publisher_{{options_, node_, replication_, persistence_, snapshots_, tls_}};
   Instant tick_due_;
   int hz_ = 10;  // in effect

@@ -109,6 +109,7 @@ class RoleLinks {
   virtual std::optional<Nanos> silence_of(uint64_t /*connection*/) const { return std::nullopt; }
   virtual void close_connection(uint64_t /*connection*/) {}
   virtual bool is_own_host(std::string_view host) const = 0;
+  virtual bool listens_on(std::string_view host) const { return is_own_host(host); }  // considers `bind` too
   // Sends ROLE and INFO replication to another node. Calls `done` later, unless cancel_question() comes first.
   using Answered = std::function<void(Result<std::span<const resp::Reply>>)>;
   virtual void ask_role(const Endpoint& /*node*/, Answered /*done*/) {}

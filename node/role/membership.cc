@@ -315,6 +315,12 @@ bool Membership::accepts_full_sync(const HistoryPosition& payload) {
   // The source has been confirmed since it told its identity, so that has not been judged yet.
   if (source_.identity && source_.identity->role == Identity::Role::unconfirmed && !own.identity.catching_up)
     return false;
+  if (needs_node_id() && !source_.node && vouches_ && !vouches_()) {
+    env_.notice(
+        "The server at the primary's address does not answer CLUSTER MYID, so this replica accepts a full sync only "
+        "after its primary has answered on the cluster bus.");
+    return false;
+  }
   if (!guard_.suspects(own, source_, payload)) return true;
   needs_keys_ = !guard_.was_empty(payload.id);
   return needs_keys_ || report(guard_.found_empty(own, payload.id, env_.clock.now()));

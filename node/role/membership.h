@@ -3,6 +3,7 @@
 // docs/internals/identity.md explains the rules.
 #pragma once
 
+#include <functional>
 #include <map>
 #include <optional>
 #include <string>
@@ -51,6 +52,7 @@ class Membership final : public SourceJudge {
   void leave_group();
   void forget_members() { state_.members.clear(); }
   void set_cluster_node(const RunId& node) { cluster_node_ = node; }
+  void identify_source_by(std::function<bool()> vouches) { vouches_ = std::move(vouches); }
   bool supervised() const { return state_.group || cluster_node_; }
   SourceGuard& guard() { return guard_; }
   const Source& source() const { return source_; }  // of the latest handshake
@@ -105,6 +107,7 @@ class Membership final : public SourceJudge {
   History before_sync_;     // this node's history when that connection was made
   bool overruled_ = false;  // a wait has expired
   bool needs_keys_ = false;
+  std::function<bool()> vouches_;  // for a cluster node that does not tell its ID
 
   std::map<uint64_t, Peer> peers_;        // by connection
   std::map<Endpoint, SeenReplica> seen_;  // the replicas that have been online

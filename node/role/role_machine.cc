@@ -170,7 +170,9 @@ Result<std::string> RoleMachine::follow(RoleCause cause, const Endpoint& primary
   const Permit permitted = guard.permitted();
   if (auto done = transition({RoleState::replica, cause, primary}); !done) return std::unexpected(done.error());
   guard.expect_node(node);
-  if (node) guard.permit(same_node ? permitted : Permit::none);
+  // The cluster has named another primary. Whether a backup yields to that is a decision of its own.
+  const Permit named = membership_.describe().restore_claim ? Permit::none : Permit::anyone;
+  if (node) guard.permit(same_node ? permitted : named);
   env_.notice("REPLICAOF {}:{} enabled", primary.host, primary.port);
   return "OK";
 }
@@ -200,7 +202,7 @@ void RoleMachine::retry_if_holding() {
 
 bool RoleMachine::listens_at(const Endpoint& address) const {
   const bool own_port = address.port == env_.config.port || address.port == env_.config.other_port;
-  return address.port != 0 && own_port && env_.links.is_own_host(address.host);
+  return address.port != 0 && own_port && env_.links.listens_on(address.host);
 }
 
 // Unlike listens_at(), this also recognizes the address that the node announces.
@@ -208,7 +210,7 @@ bool RoleMachine::is_this_node(const Endpoint& address) const {
   const ReplicationConfig& config = env_.config;
   if (address.port != (config.announce_port != 0 ? config.announce_port : config.port)) return listens_at(address);
   const bool announced = !config.announce_ip.empty() && address == Endpoint{config.announce_ip, address.port};
-  return announced || env_.links.is_own_host(address.host);
+  return announced || env_.links.listens_on(address.host);
 }
 
 // --- The sentinels' orders.
@@ -397,7 +399,6 @@ std::optional<ProtocolReply> RoleMachine::psync(const Requester& replica, std::s
     return recovery_.psync(replica.connection, replica.address, membership_.peer(replica.connection), argv[1],
                            parse_int64(argv[2]).value_or(0) - 1);
   }
-  if (withheld_ && withheld_()) return ProtocolReply::error(std::string(kLoading));
   if (argv.size() > 3 && iequals(argv[3], "failover") && !replica.attached) {
     if (auto taken = take_over(argv[1]); !taken) return ProtocolReply::error(taken.error().text);
   }

@@ -87,7 +87,8 @@ class RoleMachine final : public RoleControl {
   void set_leaving(bool leaving) override { leaving_ = leaving; }
 
   // --- Cluster mode, whose core decides the role. REPLICAOF uses the first two as well.
-  // A replica takes data only from the cluster node `node`, and gives up its own only after permit_sync().
+  // A replica takes data only from the cluster node `node`, and gives up its own only for a node that it did not
+  // follow before, or after permit_sync().
   Result<std::string> follow(RoleCause cause, const Endpoint& primary, const std::optional<RunId>& node = std::nullopt);
   Result<> promote(RoleCause cause);
   // Call these two before start(), as nodes.conf says.
@@ -95,6 +96,11 @@ class RoleMachine final : public RoleControl {
   void expect_source(const RunId& node) { membership_.guard().expect_node(node); }
   void await_confirmation();  // makes a primary wait for confirm(), without a time limit
   void confirm();             // takes effect once the node has finished catching up
+  // A source that does not tell its node ID may send a full sync only while `vouches` returns true.
+  void identify_source_by(std::function<bool()> vouches) { membership_.identify_source_by(std::move(vouches)); }
+  bool may_be_behind() const { return may_be_behind_; }  // the loaded files may be missing writes
+  // Returns the offset up to which an unconfirmed node's replicas have keys that were deleted since, or -1.
+  int64_t stale_up_to() const { return unconfirmed_ ? membership_.before().stale_up_to : -1; }
   bool catching_up() const { return recovery_.active(); }
   Hold hold() const { return membership_.hold(); }
   const Source& source() const { return membership_.source(); }
@@ -102,8 +108,6 @@ class RoleMachine final : public RoleControl {
   Identity identity() { return membership_.identity(); }
   // Pauses writes and pings, so that a successor can reach this node's offset. An empty `until` ends the pause.
   void pause_writes(std::optional<Instant> until);
-  // Refuses PSYNC for as long as `withheld` returns true.
-  void withhold_data(std::function<bool()> withheld) { withheld_ = std::move(withheld); }
 
   // --- Events of the links.
   struct Requester {
@@ -178,9 +182,9 @@ class RoleMachine final : public RoleControl {
   WatchingSentinels sentinels_;
   Membership membership_;
   std::optional<Endpoint> primary_;
-  std::function<bool()> withheld_;
   bool loaded_ = false;
   bool unconfirmed_ = false;
+  bool may_be_behind_ = false;
   bool awaits_supervisor_ = false;  // only a sentinel or the cluster can confirm this node
   bool confirmed_ = false;          // see handover_confirmed()
   bool leaving_ = false;

@@ -69,7 +69,9 @@ void RoleMachine::begin_recovery(bool exact, bool restored) {
   const bool as_it_ended = before.primary && before.end == MemberState::End::saved && (whole || restored);
   const bool has_nobody = before.primary && before.replicas.empty() && before.members.size() <= 1;
   const bool only_supervisor = awaits_supervisor_ && before.replicas.empty();
-  if (as_it_ended || has_nobody || only_supervisor || env_.config.recovery_timeout.count() == 0) {
+  const bool waits = env_.config.recovery_timeout.count() > 0;
+  may_be_behind_ = waits && env_.member_file.found() && !as_it_ended && !restored;
+  if (as_it_ended || has_nobody || only_supervisor || !waits) {
     return recovery_ended(std::nullopt);
   }
   const bool foreign = own && !restored && !before.history.has(own->id);

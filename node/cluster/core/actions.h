@@ -45,8 +45,12 @@ using Effect = std::variant<ConnectLink, CloseLink, SendBytes>;
 // The role that replication is to take now.
 struct FollowPrimary {
   Endpoint address;
+  NodeId id;  // any other node at that address is not a source
+  bool operator==(const FollowPrimary&) const = default;
 };
-struct BecomePrimary {};
+struct BecomePrimary {
+  bool operator==(const BecomePrimary&) const = default;
+};
 using RoleChange = std::variant<FollowPrimary, BecomePrimary>;
 
 // Holds writes for a manual failover, or ends that.
@@ -62,9 +66,10 @@ struct Actions {
   std::vector<Effect> after_persist;
   std::optional<WritePause> pause;
   std::optional<RoleChange> role;
-  SlotSet lost_slots;    // that this node has served and serves no more: its keys in them are to be deleted
-  SlotSet closed_slots;  // whose sharded channels end here
-  bool flush = false;    // RESET of a replica: all keys are to be deleted
+  bool permit_sync = false;  // this replica may give up its data for its primary's, once
+  SlotSet lost_slots;        // that this node has served and serves no more: its keys in them are to be deleted
+  SlotSet closed_slots;      // whose sharded channels end here
+  bool flush = false;        // RESET of a replica: all keys are to be deleted
   struct Heard {
     Publication publication;
     bool to_shard = false;

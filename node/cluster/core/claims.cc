@@ -241,7 +241,7 @@ bool is_replaced(const Shared& s, const Member& member) {
 
 bool imports_keys(const Step& step) {
   const Table& table = step.s.table;
-  return !table.myself().is_replica() && step.around.has_keys && !table.importing().empty();
+  return !table.myself().is_replica() && (step.around.has_keys || !step.s.loaded) && !table.importing().empty();
 }
 
 void note_epoch(Step& step, Member& member, uint64_t epoch, const SlotSet& shown_slots) {
@@ -324,12 +324,17 @@ void follow(Step& step, const NodeId& primary) {
   const Member* member = s.table.find(primary);
   step.notify(Level::notice, fmt::format("This node becomes a replica of {}", member ? shown(*member) : primary.str()));
   if (!me.is_replica() || me.primary != primary) {
-    s.data = s.data != DataOf::other && succeeds(s, primary) ? DataOf::former : DataOf::other;
+    // After a handover, this node has exactly the data with which its successor began.
+    const bool handed_over = s.manual.successor == primary && !s.unconfirmed;
+    s.data = handed_over || (s.data != DataOf::other && succeeds(s, primary)) ? DataOf::former : DataOf::other;
+    if (handed_over) s.primary_heard = step.now;
     if (s.data == DataOf::other) {
       s.primary_heard.reset();
       s.edit.set_offset(me, 0);
     }
     step.around.link_up = step.around.synced = false;  // these were of the link to the primary before
+    step.around.hold = Hold::none;
+    s.holding = {};
   }
   s.edit.become_replica(me, primary);
   s.edit.close_slots();

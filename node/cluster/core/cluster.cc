@@ -1,5 +1,6 @@
 #include "node/cluster/core/cluster.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "node/cluster/core/machine.h"
@@ -23,8 +24,8 @@ Result<std::unique_ptr<Cluster>> Cluster::open(std::string_view saved, const Opt
 Cluster::Cluster(std::unique_ptr<Machine> machine) : machine_(std::move(machine)) {}
 Cluster::~Cluster() = default;
 
-Actions Cluster::start(const SlotSet& keys_in, const Surroundings& around) {
-  return machine_->event(around, [&](Step& step) { machine_->start(step, keys_in); });
+Actions Cluster::start(const SlotSet& keys_in, const Surroundings& around, const Restart& restart) {
+  return machine_->event(around, [&](Step& step) { machine_->start(step, keys_in, restart); });
 }
 
 Actions Cluster::promoted(const SlotSet& keys_in, const Surroundings& around) {
@@ -88,7 +89,15 @@ Actions Cluster::leave(const Surroundings& around) {
 }
 
 bool Cluster::leaving() const { return machine_->shared().leaving_until.has_value(); }
-bool Cluster::withheld() const { return machine_->shared().withheld_since.has_value(); }
+bool Cluster::unconfirmed() const { return machine_->shared().unconfirmed.has_value(); }
+
+bool Cluster::vouches_for_primary(const Surroundings& around) const {
+  const Shared& s = std::as_const(*machine_).shared();
+  const std::optional<NodeId>& primary = s.table.myself().primary;
+  const auto peer = primary ? s.peers.find(*primary) : s.peers.end();
+  if (peer == s.peers.end() || !peer->second.up || s.is_down(*peer->second.member)) return false;
+  return peer->second.confirmed >= std::max(peer->second.link_since, around.link_down_since.value_or(Instant()));
+}
 
 const Table& Cluster::table() const { return std::as_const(*machine_).shared().table; }
 const MessageCounts& Cluster::counts() const { return std::as_const(*machine_).shared().counts; }

@@ -4,8 +4,9 @@
 // Pure: every function takes the time as an argument and returns Actions (actions.h); nothing here opens a socket, reads a
 // clock or a file, or logs. One thread. The same code runs in holdfast-node and in the simulator.
 //
-// Use: construct with the saved state, perform start()'s actions, then feed events and perform what they return, with one
-// timer at next_deadline() that calls advance(). Each call may change next_deadline(). Nothing that arrives can reach an
+// Use: open it with the saved state, then feed events and perform what they return, with one timer at next_deadline() that
+// calls advance(). Call start() once the dataset is loaded; events may come before that.
+// Each call may change next_deadline(). Nothing that arrives can reach an
 // assertion.
 #pragma once
 
@@ -33,10 +34,24 @@ struct Options {
   bool no_failover = false;    // cluster-replica-no-failover
   bool fast_failover = false;  // a refused connection is suspicion at once
   bool require_full_coverage = true;
+  bool is_cache = false;              // the node has neither an AOF nor save points, so every restart empties it
   Millis replica_ping_period{10000};  // repl-ping-replica-period
   // Announced addresses; empty and 0: one's own.
   std::string announce_ip, announce_hostname;
   uint16_t port = 0, plain_port = 0, bus_port = 0;  // with what is announced instead
+};
+
+// Why a replica keeps its data instead of syncing with the node at its primary's address.
+enum class Hold : uint8_t {
+  none,      // it does not, or that node is not its primary
+  diverged,  // the primary serves data that is missing writes of this replica
+  emptied,   // the primary has lost all of its data
+  restore,   // this node handed over at its shutdown, and was then given a backup
+};
+
+// What the node knows about its previous process, once it has loaded its files.
+struct Restart {
+  bool may_be_behind = false;  // it did not save everything, so its replicas may have more
 };
 
 // What the core must know of the node around it, at the moment of an event.
@@ -50,8 +65,10 @@ struct Surroundings {
   // start.
   bool link_up = false;
   std::optional<Instant> link_down_since;
-  bool synced = false;            // this link has brought the primary's data, or all that was missing of it
-  bool primary_is_empty = false;  // it has come back without the data that is here, and was refused (EmptyPrimaryGuard)
+  bool synced = false;  // this link has brought the primary's data, or all that was missing of it
+  Hold hold = Hold::none;
+  Nanos successors_served = Nanos::max();  // with Hold::restore: how long other primaries have served since
+  bool catching_up = false;                // an unconfirmed primary is copying missing writes from a replica
 };
 
 // How a link, or an attempt to connect, ended. refused: the host is up, but nothing listens there.
@@ -79,7 +96,7 @@ class Cluster {
   ~Cluster();
 
   // `keys_in`: the slots that have keys after the load.
-  Actions start(const SlotSet& keys_in, const Surroundings& around);
+  Actions start(const SlotSet& keys_in, const Surroundings& around, const Restart& restart = {});
   // This node is a primary now, as Actions::role has ordered, with keys in these slots: it goes on with the imports of the
   // primary before it.
   Actions promoted(const SlotSet& keys_in, const Surroundings& around);
@@ -117,9 +134,11 @@ class Cluster {
   // leaving() holds, which it does for a few seconds at most.
   Actions leave(const Surroundings& around);
   bool leaving() const;
-  // This primary has come back without the data that its replicas may have: they must not synchronise with it (PSYNC is to
-  // be refused) until one of them has taken over, or it turns out that there is nothing to lose.
-  bool withheld() const;
+  // Returns whether this restarted primary must serve neither clients nor replicas yet (confirmation.h).
+  bool unconfirmed() const;
+  // Returns whether this replica's primary has answered on the bus since the replication link was last up. That
+  // identifies the server at its address, if that refuses CLUSTER MYID.
+  bool vouches_for_primary(const Surroundings& around) const;
 
   const Table& table() const;
   const MessageCounts& counts() const;

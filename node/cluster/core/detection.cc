@@ -100,6 +100,21 @@ void hear_failure(Step& step, const NodeId& failed) {
   mark_failed(step, *member, s.peers.at(failed));
 }
 
+void hear_readiness(Step& step, Peer& peer, const Header& header, bool its_link) {
+  if ((header.node_flags & kUnready) == 0) {
+    peer.unready = false;
+    peer.ready_at = step.now;
+  } else if (its_link || header.primary) {
+    // A primary's lease rests on its PINGs, so a late PONG on the other link must not make it replaceable again.
+    peer.unready = true;
+  }
+  if (!header.state_ok) {
+    peer.ok_since.reset();
+  } else if (!peer.ok_since) {
+    peer.ok_since = step.now;
+  }
+}
+
 void hear_answer(Step& step, Member& member, Peer& peer) {
   Shared& s = step.s;
   peer.answered();

@@ -13,6 +13,8 @@ void detect_failures(Step& step);
 void hear_report(Step& step, const Member& reporter, const Member& about, bool down);
 // A member says that another one, or this node, has failed.
 void hear_failure(Step& step, const NodeId& failed);
+// Notes what a member's header says about its own state. `its_link`: the message came on the link that it made.
+void hear_readiness(Step& step, Peer& peer, const Header& header, bool its_link);
 // A PONG has come on our own link.
 void hear_answer(Step& step, Member& member, Peer& peer);
 

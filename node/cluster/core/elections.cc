@@ -9,6 +9,7 @@
 #include "node/cluster/core/claims.h"
 #include "node/cluster/core/epochs.h"
 #include "node/cluster/core/health.h"
+#include "node/cluster/core/holds.h"
 
 namespace holdfast::cluster {
 
@@ -16,7 +17,10 @@ namespace {
 
 using Level = Notice::Level;
 
-constexpr Nanos kBetweenRanks = Millis(50);
+constexpr Nanos kBetweenEquals = Millis(50);
+// A replica with more data may be busy, or may run Redis, which waits for up to a second and one more for each rank.
+constexpr Nanos kBetweenRanks = Seconds(1);
+constexpr Nanos kLongestOffsetWait = Seconds(1);
 constexpr Nanos kBetweenShards = Millis(20);
 constexpr Millis kShortestPause{20};
 constexpr Millis kLongestPause{100};
@@ -46,15 +50,42 @@ bool is_fresh(Step& step) {
   return age && *age <= step.s.oldest_data();
 }
 
-// How many siblings should stand before this replica.
-int64_t rank(const Shared& s) {
+bool is_rival(const Shared& s, const Member& other) {
+  return other.is_replica() && other.primary == s.table.myself().primary && !s.is_down(other) &&
+         !other.has(node_flag::kNoFailover);
+}
+
+// Returns when this replica may ask for votes, so that the sibling with the most data does so first.
+Instant own_turn(Step& step, const Peer& primary) {
+  Shared& s = step.s;
   const Member& me = s.table.myself();
-  return std::ranges::count_if(s.table.members(), [&](const auto& entry) {
-    const Member& other = entry.second;
-    if (&other == &me || !other.is_replica() || other.primary != me.primary) return false;
-    if (s.is_down(other) || other.has(node_flag::kNoFailover)) return false;
-    return other.offset != me.offset ? other.offset > me.offset : other.id < me.id;
-  });
+  const Instant wanted = *s.candidacy.wanted_since;
+  // A sibling's offset is final only if it was reported after the primary's last write.
+  const Instant final_since = std::min(wanted, primary.heard + s.timeout() / 2);
+  const Nanos offset_wait = std::min(kLongestOffsetWait, s.timeout() / 2);
+  Instant known = wanted;
+  int64_t ahead = 0, equal = 0;
+  for (auto& [id, peer] : s.peers) {
+    const Member& other = *peer.member;
+    if (!is_rival(s, other) || peer.refused) continue;
+    ahead += other.offset > me.offset ? 1 : 0;
+    equal += other.offset == me.offset && id < me.id ? 1 : 0;
+    if (peer.confirmed >= final_since) continue;
+    if (peer.up && peer.pinged < final_since) step.ping(peer);
+    known = std::max(known, std::min(peer.owes_since.value_or(wanted), wanted) + offset_wait);
+  }
+  if (ahead == 0) return std::max(known, wanted + equal * kBetweenEquals);
+  // The sibling's head start counts only while an election can succeed.
+  if (!s.health.reached_since) return kNever;
+  return std::max(wanted, *s.health.reached_since) + (ahead + 1) * kBetweenRanks + equal * kBetweenEquals;
+}
+
+// Returns whether the primary answers, but has been loading or unconfirmed for as long as it takes a dead one to fail.
+bool is_overdue(Step& step, const Peer& primary) {
+  const Shared& s = step.s;
+  if (!primary.unready || !step.has_been_linked() || !s.health.reached_since) return false;
+  if (s.table.myself().offset <= primary.member->offset) return false;
+  return step.due(std::max(primary.ready_at, *s.health.reached_since) + s.timeout());
 }
 
 // How many other shards wait for a new primary, and go first.
@@ -93,7 +124,7 @@ void stand(Step& step, const Member& primary) {
   step.notify(Level::notice,
               fmt::format("Asking for votes in epoch {}, to replace {}", candidacy.epoch, shown(primary)));
   // On the same links and ahead of the request, so that no voter thinks that the primary is up.
-  if (primary.has(node_flag::kFailed)) {
+  if (primary.has(node_flag::kFailed) || !candidacy.forced) {
     step.tell_all(MessageType::fail, FailNews{primary.id});
     step.tell_back(s.peers.at(primary.id), MessageType::fail, FailNews{primary.id});
   }
@@ -128,7 +159,10 @@ std::string_view reason_to_refuse(const Step& step, const Member& candidate, con
   if (s.table.last_vote_epoch() >= header.current_epoch) return "this epoch's vote is given";
   const Member* primary = header.primary ? s.table.find(*header.primary) : nullptr;
   if (primary == nullptr) return "it has no primary to replace";
-  if ((header.message_flags & message_flag::kForcedVote) == 0) {
+  // A primary that is loading or unconfirmed has no lease, and gives way to a replica with more data.
+  const bool unready = primary == &s.table.myself() ? s.unconfirmed.has_value() : s.peers.at(primary->id).unready;
+  const bool gives_way = unready && header.offset > primary->offset;
+  if ((header.message_flags & message_flag::kForcedVote) == 0 && !gives_way) {
     if (!primary->has(node_flag::kFailed) || primary == &s.table.myself()) return "its primary is up";
     // As long as it has heard from us it may serve.
     const Peer& peer = s.peers.at(primary->id);
@@ -147,19 +181,32 @@ std::string_view reason_to_refuse(const Step& step, const Member& candidate, con
 
 }  // namespace
 
+bool awaits_sibling(const Step& step) {
+  return !step.has_been_linked() && std::ranges::any_of(step.s.peers, [&](const auto& entry) {
+    const Peer& peer = entry.second;
+    return is_rival(step.s, *peer.member) && (peer.unready || !peer.confirmed);
+  });
+}
+
 void watch_candidacy(Step& step) {
   Shared& s = step.s;
   Candidacy& candidacy = s.candidacy;
   const Member& me = s.table.myself();
-  const Member* primary = me.is_replica() ? s.head() : nullptr;
-  const bool lost = primary != nullptr && (primary->has(node_flag::kFailed) || step.around.primary_is_empty);
-  const bool stands = lost && !s.options.no_failover;
-  if (primary == nullptr || primary->slot_count == 0 || !(stands || s.manual.ready)) {
+  const auto peer = me.primary ? s.peers.find(*me.primary) : s.peers.end();
+  if (peer == s.peers.end() || peer->second.member->slot_count == 0) {
     candidacy = {};
     return;
   }
-  if (step.around.loading) return;  // it could not serve before the end of that
-  if (!s.manual.ready && !is_fresh(step)) {
+  const Member* primary = peer->second.member;
+  const bool failed = primary->has(node_flag::kFailed);
+  const bool ordered = s.manual.ready || s.holding.restores();  // whatever data its siblings have
+  const bool lost = failed || rescues_data(step) || is_overdue(step, peer->second);
+  if (!ordered && (!lost || s.options.no_failover)) {
+    candidacy = {};
+    return;
+  }
+  if (step.loading()) return;  // it could not serve before the end of that
+  if (!ordered && !is_fresh(step)) {
     if (!std::exchange(candidacy.said_too_old, true)) {
       step.notify(Level::warning,
                   s.data == DataOf::other
@@ -169,13 +216,15 @@ void watch_candidacy(Step& step) {
     }
     return;
   }
+  if (!ordered && candidacy.epoch == 0 && awaits_sibling(step)) return candidacy.wanted_since.reset();
   if (!candidacy.wanted_since) candidacy.wanted_since = step.now;
-  candidacy.forced = s.manual.ready || !primary->has(node_flag::kFailed);
+  candidacy.forced = ordered || (!failed && rescues_data(step));
   if (candidacy.epoch != 0 && !is_over(step)) return;
   Instant when = candidacy.next_try;
-  if (!s.manual.ready) {
-    when =
-        std::max(when, *candidacy.wanted_since + rank(s) * kBetweenRanks + shards_ahead(s, *primary) * kBetweenShards);
+  if (!ordered) {
+    const Instant turn = own_turn(step, peer->second);
+    if (turn == kNever) return;
+    when = std::max(when, turn + shards_ahead(s, *primary) * kBetweenShards);
   }
   if (!step.due(when)) return;
   stand(step, *primary);

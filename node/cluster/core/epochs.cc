@@ -104,6 +104,7 @@ uint64_t successors_epoch(const Shared& s) { return s.table.current_epoch() + 2;
 
 bool might_outbid_successor(const Shared& s) {
   if (!s.is_voter(s.table.myself()) || s.health.in_place) return false;
+  if (s.unconfirmed) return true;
   const Replicas replicas = replicas_since_absence(s);
   // Without a majority it learns nothing, and an operator must be able to repair the cluster.
   return replicas == Replicas::awaited || (replicas == Replicas::away && s.health.reached_since);

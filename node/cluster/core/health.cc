@@ -23,7 +23,8 @@ bool reaches_majority(Step& step) {
   for (const auto& [id, peer] : s.peers) {
     const Member& member = *peer.member;
     if (!s.is_voter(member)) continue;
-    if (votes ? peer.confirmed && !step.due(*peer.confirmed + s.timeout()) : !s.is_down(member)) ++reached;
+    const bool has_answered = peer.confirmed >= s.health.ready_since;
+    if (votes ? has_answered && !step.due(*peer.confirmed + s.timeout()) : !s.is_down(member)) ++reached;
   }
   return reached >= majority_of(s.voters());
 }
@@ -66,7 +67,11 @@ bool is_in_place(Step& step) {
     health.trusted = false;
     return false;
   }
-  if (!health.reached_since) health.reached_since = step.now;
+  if (!health.reached_since) {
+    health.reached_since = step.now;
+    step.look_again();
+  }
+  if (s.unconfirmed || s.claims_in_doubt) return false;
   if (s.is_voter(s.table.myself())) {
     if (health.doubted_until && !step.due(*health.doubted_until)) return false;
     if (std::exchange(health.doubted_until, std::nullopt)) health.resumed_at = step.now;
@@ -103,7 +108,7 @@ Instant replaceable_until(const Shared& s) {
 }
 
 void judge_health(Step& step, bool saved) {
-  step.s.health.in_place = !step.s.withheld_since && saved && is_in_place(step);
+  step.s.health.in_place = saved && is_in_place(step);
   const bool ok = step.s.health.in_place && is_covered(step.s) && !imports_are_in_doubt(step.s);
   if (ok == step.s.table.ok()) return;
   step.notify(Level::notice, ok ? "Cluster state changed: ok" : "Cluster state changed: fail");

@@ -24,18 +24,15 @@ void watch_links(Step& step) {
   const Nanos attempt = std::clamp<Nanos>(timeout / 2, kShortestAttempt, kLongestAttempt);
   for (auto& [id, peer] : s.peers) {
     const Member& member = *peer.member;
-    if (member.has(node_flag::kNoAddress)) continue;
-    // Out of the others' sight only a replica is spoken to, which is to take over.
-    if (s.withheld_since && member.primary != s.table.myself().id) continue;
+    if (member.has(node_flag::kNoAddress) && !member.former) continue;
     if (peer.link == 0) {
-      if (!step.due(peer.link_since + kBetweenAttempts)) continue;
+      if (!step.due(peer.link_since + (member.former ? attempt : kBetweenAttempts))) continue;
       step.connect(member, peer);
     }
     if (!peer.up) {
       if (step.due(peer.link_since + attempt)) reconnect(step, member, peer);
       continue;
     }
-    if (s.withheld_since) continue;
     const bool wanted = peer.ping_now || step.due(peer.pinged + s.ping_interval(member));
     if (wanted && peer.pings.size() < kMaxUnanswered) step.ping(peer);
     if (peer.pings.empty()) continue;

@@ -5,10 +5,12 @@
 #include <algorithm>
 
 #include "node/cluster/core/claims.h"
+#include "node/cluster/core/confirmation.h"
 #include "node/cluster/core/detection.h"
 #include "node/cluster/core/elections.h"
 #include "node/cluster/core/epochs.h"
 #include "node/cluster/core/health.h"
+#include "node/cluster/core/holds.h"
 #include "node/cluster/core/imports.h"
 #include "node/cluster/core/links.h"
 #include "node/cluster/core/manual_failover.h"
@@ -30,18 +32,8 @@ constexpr Nanos kShortLink = Seconds(1);
 constexpr Nanos kGatherFinds = Millis(200);
 constexpr Nanos kBetweenComplaints = Seconds(10);
 constexpr Nanos kSaveRetry = Millis(200);
-constexpr Nanos kWithheldAtMost = Seconds(60);
-constexpr Nanos kReplicasSpeakFirst = Millis(300);
-constexpr Nanos kHandOverAgain = Millis(1000);
 constexpr Nanos kEmptyForGood = Seconds(10);
 constexpr Nanos kLongestBetweenMarks = Seconds(60);
-
-bool same(const RoleChange& a, const RoleChange& b) {
-  const auto* one = std::get_if<FollowPrimary>(&a);
-  const auto* other = std::get_if<FollowPrimary>(&b);
-  if (one == nullptr || other == nullptr) return one == other;
-  return one->address == other->address;
-}
 
 }  // namespace
 
@@ -69,7 +61,7 @@ Machine::Machine(const SavedNodes& saved, const Options& options, uint64_t seed,
     if (member.id != saved.myself) {
       Peer& peer = s.peers[member.id];
       peer.member = &s.edit.add(take(member));
-      peer.met = peer.heard = around.now;
+      peer.met = peer.heard = peer.ready_at = around.now;
       peer.link_since = Instant();
       peer.followed = member.primary;
       if (member.has(node_flag::kFailed)) peer.failed_since = around.now;
@@ -103,6 +95,7 @@ Machine::Machine(const SavedNodes& saved, const Options& options, uint64_t seed,
     recall_imports(s, imported, around.now - age);
   }
   s.health.trusted_epoch = s.table.current_epoch();
+  if (!s.myself().is_replica()) s.unconfirmed = Unconfirmed{.since = around.now};
   configure(options);
 }
 
@@ -116,27 +109,14 @@ void Machine::configure(const Options& options) {
   s.edit.set_flag(me, node_flag::kNoFailover, options.no_failover);
 }
 
-void Machine::start(Step& step, const SlotSet& keys_in) {
+void Machine::start(Step& step, const SlotSet& keys_in, const Restart& restart) {
   Shared& s = shared_;
-  Member& me = s.myself();
+  s.loaded = true;
+  note_offset(step);
   step.save_soon();
-  if (me.is_replica()) return;
-  SlotSet claimed;
-  keys_in.for_each([&](unsigned slot) {
-    if (s.table.owner(slot) != nullptr || s.table.importing_from(slot) != nullptr) return;
-    s.edit.give(slot, &me);
-    claimed.add(slot);
-  });
-  if (!claimed.empty()) {
-    step.notify(Level::notice,
-                fmt::format("There are keys in {} slots without an owner: they are this node's now", claimed.count()));
-    step.save_now();
-  }
+  begin_confirmation(step, keys_in, restart);
   import_foreign(step, keys_in);
-  if (me.slot_count > 0 && s.had_keys && !step.around.has_keys && s.living_replicas(me.id) > 0) {
-    step.notify(Level::warning, "The data of this node is gone. It waits for a replica to take over");
-    s.withheld_since = step.now;
-  }
+  step.announce();  // its offset
 }
 
 void Machine::promoted(Step& step, const SlotSet& keys_in) {
@@ -171,6 +151,11 @@ void Machine::begin(Step& step) {
     for (auto& [id, peer] : s.peers) peer.excuse(late, step.now);
   }
   last_event_ = std::max(last_event_, step.now);
+  if (s.loaded) note_offset(step);
+}
+
+void Machine::note_offset(Step& step) {
+  Shared& s = shared_;
   const bool is_replica = s.table.myself().is_replica();
   const bool had_none = s.data == DataOf::other;
   if (!is_replica || step.around.link_up || step.around.synced) s.data = DataOf::primary;
@@ -183,8 +168,9 @@ void Machine::look(Step& step) {
   watch_members(step);
   watch_links(step);
   detect_failures(step);
-  watch_withheld(step);
+  watch_confirmation(step);
   watch_primary(step);
+  watch_hold(step);
   watch_manual_failover(step);
   watch_candidacy(step);
   watch_replicas(step);
@@ -210,40 +196,15 @@ Actions Machine::finish(Step& step) {
   return std::move(step.actions);
 }
 
-// A primary without its data stays out of the cluster's sight until a replica has taken over, or all of them have been heard
-// and have nothing more than it has.
-void Machine::watch_withheld(Step& step) {
-  Shared& s = shared_;
-  if (!s.withheld_since) return;
-  const Member& me = s.table.myself();
-  const bool nothing_to_lose = std::ranges::all_of(s.peers, [&](const auto& entry) {
-    const Member& member = *entry.second.member;
-    if (!member.is_replica() || member.primary != me.id || member.has(node_flag::kFailed)) return true;
-    return entry.second.heard > *s.withheld_since && member.offset == 0;
-  });
-  if (!me.is_replica() && !nothing_to_lose && !step.due(*s.withheld_since + kWithheldAtMost)) {
-    // Redis does not know this request: its replicas stand when they find that this node has failed.
-    if (step.due(std::max(s.next_hand_over, *s.withheld_since + kReplicasSpeakFirst))) {
-      s.next_hand_over = step.now + kHandOverAgain;
-      step.due(s.next_hand_over);
-      hand_over(step);
-    }
-    return;
-  }
-  step.notify(Level::notice,
-              me.is_replica() ? "A replica has taken over" : "No replica has taken over: this node goes on");
-  step.end_silence();
-  step.look_again();
-}
-
 // What a restart must know of this node's data: whether there was any, and how old a replica's is.
 void Machine::watch_data(Step& step) {
   Shared& s = shared_;
+  if (!s.loaded) return;
   if (step.around.has_keys) {
     s.empty_since.reset();
     if (!s.had_keys) step.save_soon();
     s.had_keys = true;
-  } else if (s.had_keys && !s.withheld_since && !step.around.loading) {
+  } else if (s.had_keys && !s.unconfirmed && !step.around.loading) {
     const bool synced = !s.table.myself().is_replica() || step.around.link_up;
     if (!synced) {
       s.empty_since.reset();
@@ -308,7 +269,7 @@ std::string Machine::saved_text(const Step& step) const {
   const auto on_the_wall = [&](Instant when) {
     return step.around.wall + std::chrono::duration_cast<Millis>(when - step.now);
   };
-  OwnVariables own{.had_keys = shared_.had_keys};
+  OwnVariables own{.had_keys = shared_.had_keys, .claims_in_doubt = shared_.claims_in_doubt};
   if (shared_.data == DataOf::other) {
     own.primary_heard = WallTime();
   } else if (shared_.primary_heard) {
@@ -340,11 +301,13 @@ void Machine::set_role(Step& step) {
   RoleChange role = BecomePrimary{};
   if (s.table.myself().is_replica()) {
     const Member* primary = s.head();
-    if (primary == nullptr || primary->address.ip.empty()) return;
-    role = FollowPrimary{{.host = primary->address.ip, .port = primary->address.port}};
+    if (primary == nullptr) return;
+    const Address& address = primary->former ? *primary->former : primary->address;
+    if (address.ip.empty()) return;
+    role = FollowPrimary{.address = {.host = address.ip, .port = address.port}, .id = primary->id};
     step.actions.lost_slots = SlotSet();  // the new primary's data replaces these keys
   }
-  if (!role_ || !same(*role_, role)) step.actions.role = role;
+  if (role_ != role) step.actions.role = role;
   role_ = role;
   const bool hold = s.manual.writes_held_until.has_value();
   if (hold != writes_held_) step.actions.pause = {.on = hold, .until = s.manual.writes_held_until.value_or(step.now)};
@@ -364,9 +327,9 @@ void Machine::link_up(Step& step, LinkId number, std::string_view local_ip) {
   if (link == shared_.links.end() || !link->second.outgoing) return;
   link->second.local_ip = local_ip;
   Peer& peer = shared_.peers.at(link->second.member);
-  peer.up = true;
+  // At an address where another node has answered, nothing but the PING is sent.
+  peer.up = peer.member->connected = !peer.member->former;
   peer.refused = false;
-  peer.member->connected = true;
   learn_own_address(step, link->second.local_ip, false);
   step.ping(peer);
 }
@@ -392,7 +355,7 @@ void Machine::link_down(Step& step, LinkId number, LinkEnd how) {
 
 void Machine::heard(LinkId number, Instant now) {
   const auto link = shared_.links.find(number);
-  if (link == shared_.links.end()) return;
+  if (link == shared_.links.end() || !link->second.verified) return;
   const auto peer = shared_.peers.find(link->second.member);
   if (peer != shared_.peers.end()) peer->second.heard = std::max(peer->second.heard, now);
 }
@@ -429,6 +392,7 @@ void Machine::received(Step& step, LinkId number, const Message& message) {
     return;
   }
   if (!link->second.outgoing) link->second.member = sender->id;
+  link->second.verified |= link->second.member == sender->id;
   hear_member(step, number, *sender, message);
 }
 
@@ -446,6 +410,7 @@ void Machine::hear_member(Step& step, LinkId number, Member& sender, const Messa
     s.edit.raise_epoch(header.config_epoch);
   }
   s.edit.set_offset(sender, header.offset);
+  hear_readiness(step, peer, header, !s.links.at(number).outgoing);
   hear_pause(step, sender, header);
   switch (header.type) {
     case MessageType::ping:
@@ -461,7 +426,10 @@ void Machine::hear_member(Step& step, LinkId number, Member& sender, const Messa
       }
       return;
     case MessageType::fail:
-      if (const auto* news = std::get_if<FailNews>(&message.body)) hear_failure(step, news->failed);
+      // A primary reports its own failure only for the sake of Redis. Its header says the same more precisely.
+      if (const auto* news = std::get_if<FailNews>(&message.body); news != nullptr && news->failed != sender.id) {
+        hear_failure(step, news->failed);
+      }
       return;
     case MessageType::update:
       if (const auto* news = std::get_if<SlotsNews>(&message.body)) hear_news(step, *news);

@@ -30,7 +30,7 @@ class Machine {
   }
   Instant next_deadline() const { return next_deadline_; }
 
-  void start(Step& step, const SlotSet& keys_in);
+  void start(Step& step, const SlotSet& keys_in, const Restart& restart);
   void promoted(Step& step, const SlotSet& keys_in);
   void accepted(Step& step, LinkId link, std::string_view peer_ip, std::string_view local_ip);
   void link_up(Step& step, LinkId link, std::string_view local_ip);
@@ -47,9 +47,9 @@ class Machine {
  private:
   void import_foreign(Step& step, const SlotSet& keys_in);
   void begin(Step& step);
+  void note_offset(Step& step);
   Actions finish(Step& step);
   void look(Step& step);
-  void watch_withheld(Step& step);
   void watch_data(Step& step);
   void plan_save(Step& step);
   void send_after_save(Actions& actions);

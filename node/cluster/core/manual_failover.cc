@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include "node/cluster/core/elections.h"
 #include "node/cluster/core/health.h"
 
 namespace holdfast::cluster {
@@ -43,7 +44,8 @@ void hand_over(Step& step) {
   const Member* best = nullptr;
   for (const auto& [id, member] : s.table.members()) {
     if (!member.is_replica() || member.primary != me.id || s.is_down(member) || !member.connected) continue;
-    if (member.offset == 0 || member.has(node_flag::kNoFailover)) continue;
+    // An unconfirmed primary serves no sync, so only a replica that is ahead can take its place.
+    if (member.offset <= (s.unconfirmed ? me.offset : 0) || member.has(node_flag::kNoFailover)) continue;
     if (best == nullptr || member.offset > best->offset) best = &member;
   }
   if (best == nullptr || !step.tell(s.peers.at(best->id), MessageType::start_manual_failover)) return;
@@ -55,9 +57,11 @@ void hear_start(Step& step, LinkId link, const Member& sender, const Header& hea
   Shared& s = step.s;
   const Member& me = s.table.myself();
   if (me.is_replica()) {
-    if (me.primary == sender.id && !s.options.no_failover) begin_manual_failover(step, false);
+    if (me.primary != sender.id || s.options.no_failover || !s.loaded) return;
+    if ((header.node_flags & kUnready) == 0 || !awaits_sibling(step)) begin_manual_failover(step, false);
     return;
   }
+  if (!s.loaded) return;  // the offset that the replica must reach is not known yet
   // What it says here is newer than what came late on its other link.
   if (header.primary != me.id) return;
   step.notify(Level::notice, fmt::format("{} is to take over: writes are held", shown(sender)));

@@ -8,7 +8,7 @@ namespace holdfast::cluster {
 
 // At the replica. `forced`: without the primary.
 void begin_manual_failover(Step& step, bool forced);
-// This primary is about to end, or has lost its data: its best replica is asked to take over.
+// This primary is about to end, or is missing writes: its best replica is asked to take over.
 void hand_over(Step& step);
 
 // START: from a replica it asks for its primary's place, from the primary it asks the replica to do so.

@@ -25,23 +25,31 @@ Address address_in(const Header& header, const Link& link) {
           .bus_port = header.bus_port};
 }
 
-void move_member(Step& step, Member& member, const Address& address) {
-  if (address == member.address || address.ip.empty()) return;
+void set_address(Step& step, Member& member, const Address& address) {
   step.notify(Level::notice, fmt::format("{} is at {}:{} now", shown(member), address.ip, address.port));
   const bool elsewhere = address.ip != member.address.ip || address.bus_port != member.address.bus_port;
   step.s.edit.move(member, address);
   step.s.edit.set_flag(member, kNoAddress, false);
+  member.former.reset();
   if (elsewhere) step.disconnect(step.s.peers.at(member.id));
   step.save_soon();
   step.look_again();
 }
 
+void move_member(Step& step, Member& member, const Address& address) {
+  if (address == member.address || address.ip.empty()) return;
+  // A name may still lead to another node from here. Only the member's own answer at that address clears it.
+  if (member.former && member.former->ip == address.ip && member.former->bus_port == address.bus_port) return;
+  set_address(step, member, address);
+}
+
 void lose_address(Step& step, Member& member) {
-  step.notify(Level::notice, fmt::format("Another node answers at the address of {}", shown(member)));
   Peer& peer = step.s.peers.at(member.id);
   step.disconnect(peer);
+  if (member.former) return;
+  step.notify(Level::notice, fmt::format("Another node answers at the address of {}", shown(member)));
   if (!peer.owes_since) peer.owes_since = step.now;
-  peer.former = member.address;
+  member.former = member.address;
   step.s.edit.move(member, {});
   step.s.edit.set_flag(member, kNoAddress, true);
   step.save_soon();
@@ -104,8 +112,12 @@ Member* identify(Step& step, LinkId number, const Header& header) {
   Member* expected = s.edit.find(link.member);
   if (expected == nullptr) return nullptr;
   if (!expected->has(kHandshake)) {
-    if (header.sender == expected->id) return expected;
-    lose_address(step, *expected);
+    if (header.sender != expected->id) {
+      lose_address(step, *expected);
+      return nullptr;
+    }
+    if (!expected->former) return expected;
+    set_address(step, *expected, Address(*expected->former));
     return nullptr;
   }
   if (Member* known = s.edit.find(header.sender); known != nullptr) {
@@ -178,8 +190,8 @@ void learn_look_up(Step& step, const std::string& hostname, const std::vector<st
   for (auto& [id, peer] : step.s.peers) {
     Member& member = *peer.member;
     if (member.hostname != hostname || peer.up || ips.empty()) continue;
-    if (member.has(kNoAddress) && !peer.former) continue;
-    Address address = member.has(kNoAddress) ? *peer.former : member.address;
+    if (member.has(kNoAddress) && !member.former) continue;
+    Address address = member.former.value_or(member.address);
     if (std::ranges::find(ips, address.ip) != ips.end()) continue;
     address.ip = ips.front();
     move_member(step, member, address);
@@ -193,7 +205,7 @@ void watch_members(Step& step) {
   for (auto& [id, peer] : s.peers) {
     const Member& member = *peer.member;
     if (member.has(kHandshake) && step.due(peer.met + patience)) late.push_back(id);
-    const bool lost = member.has(kNoAddress) ? peer.former.has_value() : s.is_down(member);
+    const bool lost = member.has(kNoAddress) ? member.former.has_value() : s.is_down(member);
     if (peer.up || member.hostname.empty() || !lost) continue;
     if (!step.due(peer.looked_up + kBetweenLookUps)) continue;
     peer.looked_up = step.now;

@@ -188,7 +188,14 @@ Result<SavedNodes> read_nodes(std::string_view text) {
 std::string nodes_file(const Table& table, const OwnVariables& own) {
   std::string text;
   for (const auto& [id, member] : table.members()) {
-    if (!member.has(kHandshake)) text += node_line(table, member) + "\n";
+    if (member.has(kHandshake)) continue;
+    Member saved = member;
+    if (member.former) {  // a restart tries it again
+      saved.address = *member.former;
+      saved.flags &= static_cast<uint16_t>(~kNoAddress);
+    }
+    if (own.claims_in_doubt && id == table.myself().id) saved.slots = SlotSet();
+    text += node_line(table, saved) + "\n";
   }
   text += fmt::format("vars currentEpoch {} lastVoteEpoch {}", table.current_epoch(), table.last_vote_epoch());
   if (own.primary_heard) text += fmt::format(" primaryHeard {}", to_unix_ms(*own.primary_heard));

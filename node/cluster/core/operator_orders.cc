@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "node/cluster/core/claims.h"
+#include "node/cluster/core/confirmation.h"
 #include "node/cluster/core/epochs.h"
 #include "node/cluster/core/imports.h"
 #include "node/cluster/core/manual_failover.h"
@@ -187,6 +188,7 @@ struct Obey {
     if (!me.is_replica() && (me.slot_count > 0 || step.around.has_keys)) {
       return fail("ERR To set a master the node must be empty and without assigned slots.");
     }
+    step.actions.permit_sync = me.primary == primary->id && step.around.hold != Hold::none;
     follow(step, primary->id);
     step.announce();  // `redis-cli --cluster create` shows soon how the others see it
     return "OK";
@@ -234,7 +236,6 @@ struct Obey {
     s.leave_place();
     s.manual = {};
     s.candidacy = {};
-    step.end_silence();
     if (order.hard) {
       s.edit.reset_epochs();
       me.config_epoch = 0;
@@ -259,6 +260,7 @@ struct Obey {
   }
 
   Result<std::string> operator()(const BumpEpoch&) const {
+    confirm_by_operator(step);
     const bool bumped = take_epoch(step);
     return fmt::format("{} {}", bumped ? "BUMPED" : "STILL", s.table.myself().config_epoch);
   }
@@ -274,7 +276,11 @@ struct Obey {
 Result<std::string> obey(Step& step, const Order& order) {
   step.look_again();
   step.s.undo = nullptr;
-  return std::visit(Obey{step}, order);
+  Result<std::string> result = std::visit(Obey{step}, order);
+  const bool changes_slots = std::holds_alternative<AddSlots>(order) || std::holds_alternative<DeleteSlots>(order) ||
+                             std::holds_alternative<SetSlot>(order) || std::holds_alternative<Reset>(order);
+  if (result && changes_slots) accept_claimed_slots(step);
+  return result;
 }
 
 void take_back(Step& step) {

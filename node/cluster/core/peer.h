@@ -33,7 +33,6 @@ struct Peer {
   bool ping_now = false;
 
   Instant looked_up;                  // its host name, last
-  std::optional<Address> former;      // where another node answers now; only its name can tell where it is
   Instant met;                        // since when it is known
   std::optional<Instant> joined;      // when a handshake of this node with it ended
   Instant heard;                      // when its last bytes came, on any link
@@ -42,6 +41,9 @@ struct Peer {
   std::optional<Instant> confirmed;
   std::optional<Instant> failed_since;  // since when it counts as FAIL here
   std::map<NodeId, Instant> reports;    // primaries that say it is down, and when they said so last
+  bool unready = false;                 // it says that it is loading, or that it is an unconfirmed primary
+  Instant ready_at;                     // when it last said otherwise
+  std::optional<Instant> ok_since;      // since when it has said that its cluster state is ok
   SlotSet disowned;                     // slots that it claims no more; they stay its own until another claims them
   SlotSet unshown;                      // slots that it has here, and that the news of its epoch did not show
   Instant epoch_since;                  // when it said its present configuration epoch first
@@ -73,6 +75,7 @@ struct Peer {
 struct Link {
   NodeId member;  // zeros: it has not said who it is
   bool outgoing = false;
+  bool verified = false;  // the member itself has spoken on it; before that, any node may have its address
   WallTime created{};
   std::string peer_ip, local_ip;
 };

@@ -98,7 +98,7 @@ void watch_replicas(Step& step) {
   const Member* orphan = find_orphan(step, counts);
   const Member& me = s.table.myself();
   if (orphan == nullptr || !me.is_replica() || !s.table.ok() || !s.options.allow_replica_migration) return;
-  if (s.manual.ends || s.candidacy.wanted_since || !is_chosen(s, counts)) return;
+  if (step.loading() || s.manual.ends || s.candidacy.wanted_since || !is_chosen(s, counts)) return;
   step.notify(Notice::Level::notice, fmt::format("{} has no replica left", shown(*orphan)));
   follow(step, orphan->id);
 }

@@ -32,7 +32,7 @@ void write_slots(const Table& table, const Member& member, std::string& text) {
       fmt::format_to(out, " {}-{}", first, last);
     }
   });
-  if (&member != &table.myself()) return;
+  if (member.id != table.myself().id) return;
   for (const auto& [slot, to] : table.migrating()) fmt::format_to(out, " [{}->-{}]", slot, to.view());
   for (const auto& [slot, from] : table.importing()) fmt::format_to(out, " [{}-<-{}]", slot, from.view());
 }
@@ -56,7 +56,7 @@ void write_counts(std::string& text, const std::array<uint64_t, kMessageTypes>& 
 std::string node_line(const Table& table, const Member& member, bool plain_ports) {
   const Member* primary = member.primary ? table.find(*member.primary) : nullptr;
   const Address& at = member.address;
-  const bool me = &member == &table.myself();
+  const bool me = member.id == table.myself().id;
   std::string text =
       fmt::format("{} {}:{}@{}{}{} {} {} {} {} {} {}", member.id.view(), at.ip, plain_ports ? at.plain_port : at.port,
                   at.bus_port, member.hostname.empty() ? "" : ",", member.hostname, flag_names(member),

@@ -50,6 +50,7 @@ struct ManualFailover {
 
 // Whether this node can trust what it knows of the cluster (health.h).
 struct Health {
+  Instant ready_since;                    // PINGs that left before this said that the node was unconfirmed
   std::optional<Instant> reached_since;   // a majority of voters; nothing: it is out of reach
   uint64_t trusted_epoch = 0;             // the current epoch when the state was ok last
   std::optional<uint64_t> taken_epoch;    // the last one that this node took without votes: another may have won it
@@ -105,6 +106,24 @@ enum class DataOf : uint8_t {
   other,    // another shard's, or none: it has nothing to offer
 };
 
+// A restarted primary's wait for confirmation (confirmation.h).
+struct Unconfirmed {
+  Instant since;                          // the wait's limit counts from here
+  std::optional<Instant> behind_since{};  // when a replica first reported more data
+  Instant next_request{};                 // to take over
+  bool has_asked = false, has_warned = false;
+};
+
+// A replica's refusal to sync with its primary (holds.h).
+struct Holding {
+  Hold hold = Hold::none;
+  Instant next_permit;
+  std::optional<Instant> restoring_since;  // this node's backup was found to be in time
+  bool restore_failed = false;
+
+  bool restores() const { return restoring_since && !restore_failed; }
+};
+
 struct Shared {
   Shared(const Options& options, uint64_t seed) : options(options), random(seed) {}
 
@@ -129,10 +148,11 @@ struct Shared {
   std::map<NodeId, SlotSet> postponed;
   Health health;
 
-  bool own_ip_is_sure = false;            // a link of this run has shown it
-  std::optional<Instant> withheld_since;  // this primary has come back without its data
-  Instant next_hand_over;                 // then
-  std::set<LinkId> unanswered;            // links on which this node has kept silent
+  bool own_ip_is_sure = false;  // a link of this run has shown it
+  bool loaded = false;          // the dataset has been loaded at startup
+  std::optional<Unconfirmed> unconfirmed;
+  bool claims_in_doubt = false;  // it has claimed its slots without nodes.conf, and neither serves nor saves them
+  Holding holding;
   std::optional<Instant> leaving_until;
   // Of a replica: when it last heard its primary, as saved before the start; nothing: unknown.
   std::optional<Instant> primary_heard;

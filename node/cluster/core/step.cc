@@ -41,6 +41,7 @@ Header Step::header(MessageType type, uint8_t flags) const {
   const Member* head = me.primary ? s.table.find(*me.primary) : nullptr;
   const Member& speaks_for = me.is_replica() && head != nullptr ? *head : me;
   if (s.manual.writes_held_until) flags |= message_flag::kPaused;
+  const bool unready = me.is_replica() ? loading() : s.unconfirmed.has_value();
   return {.type = type,
           .current_epoch = s.table.current_epoch(),
           .config_epoch = speaks_for.config_epoch,
@@ -52,7 +53,7 @@ Header Step::header(MessageType type, uint8_t flags) const {
           .port = s.options.port,
           .plain_port = s.options.plain_port,
           .bus_port = s.options.bus_port,
-          .node_flags = static_cast<uint16_t>(me.flags & node_flag::kKnown),
+          .node_flags = static_cast<uint16_t>((me.flags & node_flag::kKnown) | (unready ? kUnready : 0)),
           .state_ok = s.table.ok(),
           .message_flags = static_cast<uint8_t>(flags | message_flag::kHasExtensions)};
 }
@@ -81,10 +82,6 @@ Gossip Step::gossip(const NodeId& to) {
 }
 
 void Step::send(LinkId link, MessageType type, Body body, uint8_t flags) {
-  if (s.withheld_since && type != MessageType::start_manual_failover && !s.manual.successor) {
-    s.unanswered.insert(link);
-    return;
-  }
   if (type == MessageType::ping || type == MessageType::pong || type == MessageType::meet) {
     const auto to = s.links.find(link);
     body = gossip(to == s.links.end() ? NodeId() : to->second.member);
@@ -109,7 +106,6 @@ void Step::tell_back(const Peer& peer, MessageType type, Body body) {
 }
 
 void Step::tell_all(MessageType type, const Body& body, uint8_t flags) {
-  if (s.withheld_since) return;
   const auto bytes = std::make_shared<const std::string>(encode({header(type, flags), body}));
   for (const auto& [id, peer] : s.peers) {
     if (!peer.up || peer.member->has(node_flag::kHandshake)) continue;
@@ -119,7 +115,6 @@ void Step::tell_all(MessageType type, const Body& body, uint8_t flags) {
 }
 
 void Step::ping(Peer& peer) {
-  if (s.withheld_since) return;
   Member& member = *peer.member;
   send(peer.link, member.has(node_flag::kMeet) ? MessageType::meet : MessageType::ping);
   if (peer.pings.empty()) member.ping_sent = around.wall;
@@ -127,11 +122,6 @@ void Step::ping(Peer& peer) {
   peer.pinged = now;
   peer.ping_now = false;
   if (!peer.owes_since) peer.owes_since = now;
-}
-
-void Step::end_silence() {
-  s.withheld_since.reset();
-  for (const LinkId link : std::exchange(s.unanswered, {})) close(link);
 }
 
 void Step::announce() {
@@ -147,9 +137,10 @@ void Step::connect(const Member& member, Peer& peer) {
   peer.link_since = now;
   peer.pings.clear();
   if (!peer.owes_since) peer.owes_since = now;
+  const Address& at = member.former ? *member.former : member.address;
   s.links[peer.link] = {
-      .member = member.id, .outgoing = true, .created = around.wall, .peer_ip = member.address.ip, .local_ip = {}};
-  actions.sends.emplace_back(ConnectLink{.link = peer.link, .ip = member.address.ip, .port = member.address.bus_port});
+      .member = member.id, .outgoing = true, .created = around.wall, .peer_ip = at.ip, .local_ip = {}};
+  actions.sends.emplace_back(ConnectLink{.link = peer.link, .ip = at.ip, .port = at.bus_port});
 }
 
 void Step::disconnect(Peer& peer) {

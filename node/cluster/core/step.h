@@ -37,8 +37,10 @@ class Step {
     return std::exchange(again_, false);
   }
 
-  // This node speaks to the others again. Whoever waits for an answer from before would wait for ever: his link ends.
-  void end_silence();
+  // Returns whether the node is loading a dataset, so that its keys and its offset mean nothing yet.
+  bool loading() const { return !s.loaded || around.loading; }
+  // Returns whether this replica has followed a primary's stream since it started. Otherwise its files may be outdated.
+  bool has_been_linked() const { return around.link_up || around.link_down_since; }
 
   // A vote, an epoch or slots of this node have changed: what is sent from now on may rely on it.
   void save_now() { must_save_ = true; }
@@ -77,6 +79,9 @@ class Step {
   bool again_ = true;
   bool must_save_ = false, should_save_ = false, saves_at_once_ = false;
 };
+
+// In a header's node flags, this says that the sender is loading or unconfirmed. Redis and Valkey ignore it there.
+inline constexpr uint16_t kUnready = node_flag::kSuspected;
 
 // As log lines name a member.
 std::string shown(const Member& member);

@@ -27,6 +27,7 @@ struct Address {
 struct Member {
   NodeId id;
   Address address;
+  std::optional<Address> former;  // with kNoAddress: where another node has answered; it is tried again
   std::string hostname;           // as announced; empty: none
   uint16_t flags = 0;             // node_flag
   std::optional<NodeId> primary;  // of a replica, if known

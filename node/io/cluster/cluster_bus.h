@@ -47,7 +47,6 @@ class ClusterBus final : private ClusterLink::Owner {
 
   void configure(const Options& options) { options_ = options; }  // links keep what they began with
   Result<> listen(const std::vector<std::string>& addresses, uint16_t port, int backlog);
-  void stop_listening() { listeners_.clear(); }
   uint16_t port() const { return listeners_.empty() ? uint16_t{0} : listeners_.front()->port(); }
 
   void connect(cluster::LinkId link, const std::string& host, uint16_t port);

@@ -20,7 +20,6 @@ using cluster::LinkId;
 
 namespace {
 
-constexpr Millis kRecoveryLook{10};
 constexpr Millis kSlowSave{500};
 constexpr size_t kMaxKeptBackBytes = size_t{64} << 20;
 
@@ -46,8 +45,7 @@ ClusterDriver::ClusterDriver(const Environment& environment)
       file_(env_.files, join_path(env_.options.dir, env_.options.cluster.config_file), "cluster-file"),
       bus_(env_.io, env_.clock, *this),
       resolver_(env_.io.get_executor()),
-      timer_(env_.io),
-      start_timer_(env_.io) {}
+      timer_(env_.io) {}
 
 ClusterDriver::~ClusterDriver() = default;
 
@@ -69,8 +67,20 @@ Result<> ClusterDriver::open() {
       !listening) {
     return fail("the cluster bus has no port: {}", listening.error().text);
   }
-  bus_.stop_listening();  // until the data set is loaded
-  return {};
+  prepare_role();
+  look();
+  finish_saving();
+  return save_error_ ? fail("nodes.conf cannot be written: {}", save_error_->text) : Result<>();
+}
+
+void ClusterDriver::prepare_role() {
+  RoleMachine& role = env_.replication.role();
+  const cluster::Member& me = table().myself();
+  role.set_cluster_node(me.id);
+  role.identify_source_by([this] { return core_->vouches_for_primary(around()); });
+  if (me.primary) role.expect_source(*me.primary);
+  const auto follows_me = [&](const auto& entry) { return entry.second.primary == me.id; };
+  if (me.slot_count > 0 && std::ranges::any_of(table().members(), follows_me)) role.await_confirmation();
 }
 
 std::optional<Endpoint> ClusterDriver::primary() const {
@@ -89,27 +99,18 @@ Endpoint ClusterDriver::replication_address(const Endpoint& primary) const {
   return {primary.host, member->address.plain_port};
 }
 
-void ClusterDriver::start(std::function<void(const Error&)> failed) {
-  if (env_.replication.role().recovering()) {
-    return start_timer_.start(kRecoveryLook, [this, failed = std::move(failed)] { start(failed); });
-  }
-  if (const auto joined = join(); !joined) failed(joined.error());
-}
-
-Result<> ClusterDriver::join() {
+Result<> ClusterDriver::start() {
   for (int db = 1; db < node_->keys().database_count(); ++db) {
     if (node_->keys().key_count(db) == 0) continue;
     return fail("a node of a cluster has no databases but 0, and there are {} keys in database {}",
                 node_->keys().key_count(db), db);
   }
-  if (auto listening = bus_.listen(env_.options.bind, cluster_bus_port(env_.options), env_.options.tcp_backlog);
-      !listening) {
-    return listening;
-  }
   started_ = true;
-  act(core_->start(node_->keys().slots_with_keys(), around()));
+  RoleMachine& role = env_.replication.role();
+  act(core_->start(node_->keys().slots_with_keys() - losing_, around(), {.may_be_behind = role.may_be_behind()}));
+  if (core_->unconfirmed()) role.await_confirmation();
   finish_saving();
-  return save_error_ ? fail("nodes.conf cannot be written: {}", save_error_->text) : Result<>();
+  return {};
 }
 
 void ClusterDriver::configure() {
@@ -129,15 +130,44 @@ cluster::Surroundings ClusterDriver::around() const {
   around.now = env_.clock.now();
   around.wall = env_.clock.wall_now();
   around.offset = stream.is_replica() && !stream.resume_position() ? 0 : stream.offset();
+  const RoleMachine& role = env_.replication.role();
+  around.offset = std::max(around.offset, role.stale_up_to());
+  around.catching_up = role.catching_up();
   around.has_keys = node_->keys().key_count(0) > 0;
   around.loading = node_->loading().has_value();
   if (!role_) {  // else the link is still that to the primary before
-    around.link_up = env_.replication.role().link_up();
+    around.link_up = role.link_up();
+    around.hold = hold();
+    if (around.hold == cluster::Hold::restore) around.successors_served = successors_served();
     around.synced = stream.is_replica() && link.machine().synced();
   }
   around.link_down_since = link.machine().down_since();
-  around.primary_is_empty = stream.is_replica() && env_.replication.role().hold() != Hold::none;
   return around;
+}
+
+// Translates the replica's hold into the core's terms.
+cluster::Hold ClusterDriver::hold() const {
+  RoleMachine& role = env_.replication.role();
+  if (role.hold() == Hold::none) return cluster::Hold::none;
+  const Source& source = role.source();
+  if ((source.node || source.identity) && source.node != table().myself().primary) return cluster::Hold::none;
+  if (role.hold() == Hold::restore) return cluster::Hold::restore;
+  // A replica holds against a descendant, or against a source without an identity, only if that has sent no keys.
+  if (!source.identity) return cluster::Hold::emptied;
+  const History& history = source.identity->history;
+  const bool emptied = history.written == 0 || history.descends_from(role.identity().history);
+  return emptied ? cluster::Hold::emptied : cluster::Hold::diverged;
+}
+
+Nanos ClusterDriver::successors_served() const {
+  RoleMachine& role = env_.replication.role();
+  const std::optional<RunId> claim = role.identity().restore_claim;
+  const std::optional<Identity>& source = role.source().identity;
+  if (!claim || !source) return Nanos::max();
+  if (source->history.written == 0) return Nanos(0);
+  const std::optional<int64_t> served_ms = source->history.served_since(*claim);
+  constexpr int64_t kLongestMs = Nanos::max() / Millis(1);
+  return served_ms && *served_ms < kLongestMs ? Nanos(Millis(*served_ms)) : Nanos::max();
 }
 
 LinkId ClusterDriver::accepted(const std::string& peer_ip, const std::string& local_ip) {
@@ -160,6 +190,8 @@ void ClusterDriver::tick() {
   if (!started_) return;
   bus_.tick();
   change_data();
+  // Replication reports neither a hold nor the progress of a catch-up as an event.
+  if (core_->unconfirmed() || env_.replication.role().hold() != Hold::none) look();
   if (std::exchange(promoted_, false)) act(core_->promoted(node_->keys().slots_with_keys(), around()));
 }
 
@@ -179,6 +211,7 @@ void ClusterDriver::arm_timer() {
 
 Result<std::string> ClusterDriver::order(const cluster::Order& order) {
   auto [actions, result] = core_->order(order, around());
+  env_.replication.role().set_cluster_node(table().myself().id);  // RESET HARD draws another
   const bool binds = result && cluster::must_be_saved(order, table().myself().id);
   const bool waits = actions.persist_first != nullptr && (binds || !is_one_of_many(order));
   Actions once_saved;
@@ -326,6 +359,7 @@ void ClusterDriver::finish(Actions& actions) {
   flushes_ = flushes_ || actions.flush;
   actions.lost_slots.for_each([this](unsigned slot) { losing_.add(slot); });
   change_data();
+  if (actions.permit_sync && !role_) env_.replication.role().permit_sync();
   if (actions.pause) hold_writes(*actions.pause);
   auto& pubsub = node_->server().pubsub;
   if (!actions.closed_slots.empty()) {
@@ -362,14 +396,16 @@ bool ClusterDriver::in_command() const { return !node_->admission().busy().empty
 
 // Does what the core has ordered of this node's data and its role, or leaves it to tick().
 void ClusterDriver::change_data() {
-  if (in_command() || (role_ && !take_role())) return;
+  if (!started_ || in_command() || (role_ && !take_role())) return;
+  pass_on_confirmation();
+  if (env_.replication.role().recovering()) return;  // its data may have to continue a replica's stream
   if (std::exchange(flushes_, false)) flush(*node_);
   lost_slots_->add(std::exchange(losing_, {}));
 }
 
 // A slot that takes keys again must not show its old ones.
 void ClusterDriver::empty_returned_slots() {
-  if (losing_.empty() && !lost_slots_->waiting()) return;
+  if (!started_ || (losing_.empty() && !lost_slots_->waiting())) return;
   cluster::SlotSet returned;
   const auto look = [&](unsigned slot) {
     if (table().myself().slots.has(slot) || table().importing_from(slot) != nullptr) returned.add(slot);
@@ -385,14 +421,28 @@ void ClusterDriver::empty_returned_slots() {
 bool ClusterDriver::take_role() {
   RoleMachine& role = env_.replication.role();
   if (const auto* follow = std::get_if<cluster::FollowPrimary>(&*role_)) {
-    if (!role.follow(RoleCause::cluster, replication_address(follow->address))) return false;
+    const auto followed = role.follow(RoleCause::cluster, replication_address(follow->address), follow->id);
+    if (!followed && !node_->loading() && std::exchange(role_error_, followed.error().text) != followed.error().text) {
+      log::warning(
+          "This replica cannot follow its primary at {}:{}, and keeps trying. Check the announced addresses: {}",
+          follow->address.host, follow->address.port, role_error_);
+    }
+    if (!followed) return false;
   } else if (!role.recovering()) {
     const bool was_replica = role.is_replica();
     if (!role.promote(RoleCause::cluster)) return false;
     promoted_ = was_replica;
   }
   role_.reset();
+  role_error_.clear();
   return true;
+}
+
+void ClusterDriver::pass_on_confirmation() {
+  RoleMachine& role = env_.replication.role();
+  if (core_->unconfirmed() || table().myself().is_replica() || !role.is_replica()) return;
+  if (role.recovering()) return role.confirm();
+  (void)role.promote(RoleCause::cluster);  // a catch-up has taken its source for a successor, which the cluster has not
 }
 
 void ClusterDriver::finish_saving() {

@@ -3,7 +3,8 @@
 // Decides nothing about the cluster. While nodes.conf is being saved, messages wait for that, and all else goes on; the
 // newest state is saved next. Only orders wait for the disk, those that redirect a slot aside. Executor thread only.
 //
-// Use: open() before the ports open and before the data set is loaded, start() once it is, tick() ten times a second.
+// Call open() before RoleMachine::start(), start() once the dataset is loaded, and tick() ten times a second. The bus runs
+// from open() on, but the role and the keys change only after start().
 #pragma once
 
 #include <boost/asio/io_context.hpp>
@@ -49,13 +50,12 @@ class ClusterDriver final : public ClusterControl, private ClusterBus::Handler {
   }
   // Returns what deletes the keys of lost slots: background work for the driver's owner.
   LostSlots& lost_slots() { return *lost_slots_; }
-  // Reads nodes.conf and locks it, and tries the bus port. After an error the process must end.
+  // Reads nodes.conf and locks it, and opens the bus. After an error the process must end.
   Result<> open();
   // Returns whom this node followed when it ended, if it is a replica.
   std::optional<Endpoint> primary() const;
-  // Joins the cluster with the loaded data, once nothing is taken back from replicas any more. Calls `failed` if that is
-  // impossible, and the process must end.
-  void start(std::function<void(const Error&)> failed);
+  // Tells the core that the dataset is loaded. After an error the process must end.
+  Result<> start();
   void configure();  // after a change of options
   void tick();
   void finish_saving();  // to be called before the end, too
@@ -80,7 +80,9 @@ class ClusterDriver final : public ClusterControl, private ClusterBus::Handler {
   void received(cluster::LinkId link, const cluster::Message& message) override;
 
   cluster::Surroundings around() const;
-  Result<> join();
+  cluster::Hold hold() const;
+  Nanos successors_served() const;
+  void prepare_role();
   void act(cluster::Actions actions);
   void save();
   void saved(const Result<>& result);
@@ -92,6 +94,7 @@ class ClusterDriver final : public ClusterControl, private ClusterBus::Handler {
   void empty_returned_slots();
   void change_data();
   bool take_role();
+  void pass_on_confirmation();
   Endpoint replication_address(const Endpoint& primary) const;
   void arm_timer();
   void look() override { act(core_->advance(around())); }
@@ -106,6 +109,7 @@ class ClusterDriver final : public ClusterControl, private ClusterBus::Handler {
   std::unique_ptr<cluster::Cluster> core_;
   bool started_ = false;
   std::optional<cluster::RoleChange> role_;  // ordered, and not taken yet
+  std::string role_error_;                   // why not, as last logged
   std::unique_ptr<LostSlots> lost_slots_;
   cluster::SlotSet losing_;                                       // what they get once the role is taken
   bool flushes_ = false;                                          // once the role is taken
@@ -117,7 +121,7 @@ class ClusterDriver final : public ClusterControl, private ClusterBus::Handler {
   size_t kept_back_bytes_ = 0;
   std::set<cluster::LinkId> lossy_;  // links that have lost messages to that limit
   boost::asio::ip::basic_resolver<boost::asio::ip::tcp, net::Executor> resolver_;
-  net::Timer timer_, start_timer_;
+  net::Timer timer_;
   Instant timer_due_ = Instant::max();
 };
 

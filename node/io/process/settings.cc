@@ -96,6 +96,7 @@ cluster::Options cluster_options(const NodeOptions& options) {
   made.no_failover = own.replica_no_failover;
   made.fast_failover = own.fast_failover;
   made.require_full_coverage = own.require_full_coverage;
+  made.is_cache = replication_config(options).cache;
   made.replica_ping_period = options.replication.ping_period;
   made.announce_ip = own.announce_ip;
   made.announce_hostname = own.announce_hostname;

@@ -115,6 +115,7 @@ void RoleDriver::close_connection(uint64_t connection) {
 }
 
 bool RoleDriver::is_own_host(std::string_view host) const { return is_own_address(host); }
+bool RoleDriver::listens_on(std::string_view host) const { return is_bound_address(host, bind_); }
 
 // --- Reports.
 

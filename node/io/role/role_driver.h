@@ -6,6 +6,7 @@
 #include <map>
 #include <optional>
 #include <string>
+#include <vector>
 
 #include "node/io/replication/primary_link.h"
 #include "node/io/replication/replica_sender.h"
@@ -30,6 +31,7 @@ class RoleDriver final : public Replication, private RoleLinks {
   std::optional<ReplicaFacts> replica_facts() const;  // empty for a primary
 
   void configure(const ReplicationConfig& config);
+  void set_bound_addresses(std::vector<std::string> bind) { bind_ = std::move(bind); }
   void end_turn();                                   // call at the end of each turn of the event loop
   void save_ended() { sender_.settings_changed(); }  // another snapshot has ended, so full syncs can start
   void pause_ended() { link_.pause_ended(); }        // continues the primary's stream after CLIENT PAUSE
@@ -70,6 +72,7 @@ class RoleDriver final : public Replication, private RoleLinks {
   std::optional<Nanos> silence_of(uint64_t connection) const override;
   void close_connection(uint64_t connection) override;
   bool is_own_host(std::string_view host) const override;
+  bool listens_on(std::string_view host) const override;
   void ask_role(const Endpoint& node, Answered done) override { step_down_.ask(node, std::move(done)); }
   void cancel_question() override { step_down_.cancel(); }
   void start_timer(Timer timer, Nanos delay, std::function<void()> due) override {
@@ -82,6 +85,7 @@ class RoleDriver final : public Replication, private RoleLinks {
   const Clock& clock_;
   RandomSource& random_;
   ReplicationConfig config_;
+  std::vector<std::string> bind_{"*", "::*"};
   ReplicationStats stats_;
   UnappliedCommands unapplied_;
   ReplicationLog stream_;

@@ -8,6 +8,7 @@
 
 #include "common/base/endpoint.h"
 #include "common/base/text.h"
+#include "node/cluster/core/cluster.h"
 #include "node/cluster/core/orders.h"
 #include "node/cluster/core/table.h"
 #include "tests/simulation/kit/sockets.h"
@@ -62,15 +63,20 @@ class Member : public simulation::SocketProcess {
     up = false;
   }
 
+  // The addresses with which a cluster begins. Those of nodes that follow Redis's rules never change.
   static std::string ip_of(size_t host) { return "10.0.0." + std::to_string(host + 1); }
   static size_t host_of(const std::string& ip) { return *parse_uint64(ip.substr(ip.rfind('.') + 1)) - 1; }
   static constexpr uint16_t kPort = 7000, kBusPort = 17000;
-  Endpoint address() const { return {ip_of(host), kPort}; }
 
-  const NodeId id;
+  NodeId id;         // a node that loses nodes.conf draws another
   std::string disk;  // nodes.conf
   Data data;
   bool data_survives = true;  // a restart
+  SlotSet slots_with_keys;    // matters only to a node without nodes.conf
+  bool crashed = false;       // its last process did not shut down cleanly
+  Millis load_time{0};        // of the next start
+  bool loading = false;
+  std::optional<Nanos> successors_served;  // it has handed over at its shutdown, and was then given a backup
   bool disk_fails = false;
   Instant primary_since;      // when it was seen as a replica last
   size_t followed = kNobody;  // whose then
@@ -80,7 +86,7 @@ class Member : public simulation::SocketProcess {
   bool link_up = false;
   std::optional<Instant> link_down_since;  // nothing: not up since the start
   std::optional<Instant> full_sync_since;  // it copies the data of its primary
-  bool refuses_empty = false;              // its primary came back without data
+  bool lags = false;                       // the stream does not arrive
 
   virtual bool is_ours() const = 0;
   virtual void start() = 0;
@@ -91,6 +97,9 @@ class Member : public simulation::SocketProcess {
   // As a client finds it.
   virtual bool serves(unsigned slot) const = 0;
   virtual bool takes_replicas() const { return true; }  // PSYNC is answered
+  // The handshake with whichever node has the primary's address. Returns whether this replica goes on to sync.
+  virtual bool accepts_source(const Member& /*source*/) { return true; }
+  virtual void synced() {}
   virtual bool is_primary() const = 0;
   virtual NodeId owner(unsigned slot) const = 0;  // zeros: nobody
   virtual bool state_ok() const = 0;

@@ -2,6 +2,8 @@
 
 #include <fmt/format.h>
 
+#include <utility>
+
 #include "node/cluster/core/reports.h"
 
 namespace holdfast::cluster_simulation {
@@ -19,11 +21,13 @@ cluster::Surroundings OurMember::around() const {
   const Instant now = world_.simulation.now();
   cluster::Surroundings around{.now = now,
                                .wall = from_unix_ms(kWallAtStart + count_ms(now.time_since_epoch())),
-                               .offset = data.offset(),
-                               .has_keys = data.last != nullptr,
+                               .offset = loading ? 0 : data.offset(),
+                               .has_keys = !loading && data.last != nullptr,
+                               .loading = loading,
                                .link_up = link_up,
                                .link_down_since = link_down_since,
-                               .primary_is_empty = refuses_empty};
+                               .hold = hold_,
+                               .successors_served = successors_served.value_or(Nanos::max())};
   if (fault_) fault_->see(around);
   return around;
 }
@@ -32,7 +36,9 @@ void OurMember::start() {
   mark_started();
   if (!data_survives) data = {};
   data_survives = true;
-  link_up = refuses_empty = paused_ = unsaved_ = false;
+  link_up = sync_permitted_ = paused_ = unsaved_ = false;
+  hold_ = cluster::Hold::none;
+  loading = true;
   link_down_since.reset();
   full_sync_since.reset();
   follows.reset();
@@ -44,18 +50,52 @@ void OurMember::start() {
   auto opened = cluster::Cluster::open(disk, options_, world_.simulation.random().next(), around());
   if (!opened) return world_.simulation.note("{} cannot read its nodes.conf: {}", host, opened.error().text);
   core_ = std::move(*opened);
+  id = core_->table().myself().id;
   world_.invariants.saved(id, core_->table());
-  perform(core_->start(SlotSet(), around()));
+  perform(core_->advance(around()));
+  if (!up) return;
+  if (load_time == Millis(0)) return finish_load();
+  after(world_.simulation.events(), std::exchange(load_time, Millis(0)), [this] { finish_load(); });
+}
+
+void OurMember::finish_load() {
+  world_.simulation.note("{} has loaded its files, up to offset {}", host, data.offset());
+  loading = false;
+  cluster::Restart restart{.may_be_behind = crashed};
+  if (fault_) fault_->recall(restart);
+  perform(core_->start(slots_with_keys, around(), restart));
+}
+
+// What the node's replication decides from the two histories, this decides from the writes themselves.
+cluster::Hold OurMember::hold_against(const Member& source) const {
+  using cluster::Hold;
+  if (sync_permitted_ || data.last == nullptr || source.loading) return Hold::none;
+  if (successors_served) return Hold::restore;
+  if (!source.takes_replicas() || source.data.has(data.last->number)) return Hold::none;
+  return source.data.last == nullptr ? Hold::emptied : Hold::diverged;
+}
+
+bool OurMember::accepts_source(const Member& source) {
+  const bool stranger = source.id != follows_id_ && !(fault_ && fault_->follows_addresses());
+  const cluster::Hold hold = stranger ? cluster::Hold::none : hold_against(source);
+  if (std::exchange(hold_, hold) != hold) perform(core_->advance(around()));
+  return !stranger && hold == cluster::Hold::none;
+}
+
+void OurMember::synced() {
+  sync_permitted_ = false;
+  successors_served.reset();
 }
 
 void OurMember::crash(bool with_host) {
   mark_crashed(with_host);
+  crashed = true;
   link_up = false;
   world_.sockets.crashed(*this);
 }
 
 std::optional<std::string> OurMember::order(const cluster::Order& order) {
-  if (!is_running(world_.simulation.now())) return "it is down";
+  if (!is_running(world_.simulation.now()) || loading) return "it is down";
   auto outcome = core_->order(order, around());
   perform(std::move(outcome.actions));
   if (!up) return "it has crashed";
@@ -70,12 +110,12 @@ void OurMember::accepted(Connection connection, size_t from) {
   connections_[link] = connection;
   links_[connection] = link;
   hosts_[link] = from;
-  perform(core_->accepted(link, ip_of(from), ip_of(host), around()));
+  perform(core_->accepted(link, world_.addresses.ips[from], world_.addresses.ips[host], around()));
 }
 
 void OurMember::opened(Connection connection) {
   const auto link = links_.find(connection);
-  if (link != links_.end()) perform(core_->link_up(link->second, ip_of(host), around()));
+  if (link != links_.end()) perform(core_->link_up(link->second, world_.addresses.ips[host], around()));
 }
 
 void OurMember::ended(Connection connection, bool refused) {
@@ -139,23 +179,30 @@ void OurMember::perform(Actions actions) {
   if (actions.persist_first) unsaved_ = !saved;
   if (!saved) perform(core_->persist_failed(actions.binding, around()));
   if (actions.pause) paused_ = actions.pause->on;
-  if (actions.role) {
-    const auto* primary = std::get_if<cluster::FollowPrimary>(&*actions.role);
-    const std::optional<Endpoint> now_follows = primary == nullptr ? std::nullopt : std::optional(primary->address);
-    if (now_follows != follows) {
-      if (link_up) link_down_since = world_.simulation.now();
-      link_up = refuses_empty = false;
-      full_sync_since.reset();
-    }
-    follows = now_follows;
-  }
+  if (actions.role) set_role(*actions.role);
+  if (actions.permit_sync) sync_permitted_ = true;
   if (actions.flush) data = {};
   set_timer();
 }
 
+void OurMember::set_role(const cluster::RoleChange& role) {
+  if (link_up) link_down_since = world_.simulation.now();
+  link_up = sync_permitted_ = false;
+  hold_ = cluster::Hold::none;
+  full_sync_since.reset();
+  if (const auto* primary = std::get_if<cluster::FollowPrimary>(&role)) {
+    follows = primary->address;
+    follows_id_ = primary->id;
+  } else {
+    follows.reset();
+    successors_served.reset();
+  }
+}
+
 void OurMember::perform(const cluster::Effect& effect) {
   if (const auto* connect = std::get_if<cluster::ConnectLink>(&effect)) {
-    const size_t to = host_of(connect->ip);
+    const size_t to = world_.addresses.host_at(connect->ip).value_or(host);
+    if (to == host) return;  // nothing answers
     const Connection connection = world_.sockets.connect(host, to);
     connections_[connect->link] = connection;
     links_[connection] = connect->link;

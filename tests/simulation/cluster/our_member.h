@@ -5,6 +5,7 @@
 #include <map>
 
 #include "node/cluster/core/cluster.h"
+#include "tests/simulation/cluster/addresses.h"
 #include "tests/simulation/cluster/invariants.h"
 #include "tests/simulation/cluster/member.h"
 #include "tests/simulation/cluster/planted_faults.h"
@@ -16,6 +17,7 @@ class OurMember final : public Member {
   struct World {
     Simulation& simulation;
     Sockets& sockets;
+    const Addresses& addresses;
     Invariants& invariants;
     uint64_t& takeovers;  // counts the elections that were won
     std::function<NodeId(size_t host)> id_of;
@@ -30,6 +32,7 @@ class OurMember final : public Member {
   void start() override;
   void crash(bool with_host) override;
   std::optional<std::string> order(const cluster::Order& order) override;
+  void leave() { perform(core_->leave(around())); }
 
   void accepted(Connection connection, size_t from) override;
   void opened(Connection connection) override;
@@ -37,7 +40,9 @@ class OurMember final : public Member {
   void received(Connection connection, const Bytes& bytes) override;
 
   bool serves(unsigned slot) const override;
-  bool takes_replicas() const override { return !core_->withheld(); }
+  bool takes_replicas() const override { return !core_->unconfirmed(); }
+  bool accepts_source(const Member& source) override;
+  void synced() override;
   bool is_primary() const override { return !core_->table().myself().is_replica(); }
   NodeId owner(unsigned slot) const override;
   bool state_ok() const override { return core_->table().ok(); }
@@ -51,6 +56,9 @@ class OurMember final : public Member {
   cluster::Surroundings around() const;
   void perform(cluster::Actions actions);
   void perform(const cluster::Effect& effect);
+  void finish_load();
+  void set_role(const cluster::RoleChange& role);
+  cluster::Hold hold_against(const Member& source) const;
   void set_timer();
   bool save(const std::string& text);
 
@@ -62,6 +70,9 @@ class OurMember final : public Member {
   std::map<Connection, cluster::LinkId> links_;
   std::map<cluster::LinkId, size_t> hosts_;
   Instant timer_ = Instant::max();
+  NodeId follows_id_;
+  cluster::Hold hold_ = cluster::Hold::none;
+  bool sync_permitted_ = false;
   bool paused_ = false;
   bool unsaved_ = false;  // the last save has failed
 };

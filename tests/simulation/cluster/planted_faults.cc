@@ -94,6 +94,49 @@ class TakesOverWithoutTheData : public PlantedFault {
   }
 };
 
+class FollowsAddresses : public PlantedFault {
+ public:
+  bool follows_addresses() const override { return true; }
+};
+
+class OverlooksHold : public PlantedFault {
+ public:
+  explicit OverlooksHold(cluster::Hold hold) : hold_(hold) {}
+  void see(cluster::Surroundings& around) const override {
+    if (around.hold == hold_) around.hold = cluster::Hold::diverged;
+  }
+
+ private:
+  cluster::Hold hold_;
+};
+
+class ServesUnconfirmed : public PlantedFault {
+ public:
+  void recall(cluster::Restart& restart) const override { restart.may_be_behind = false; }
+};
+
+class IgnoresOffsetsOfSiblings : public PlantedFault {
+ public:
+  bool hear(const Cluster& core, Message& message) override {
+    const cluster::Member& me = core.table().myself();
+    if (me.is_replica() && message.header.primary == me.primary) message.header.offset = me.offset;
+    return true;
+  }
+};
+
+class TakesLoadingForEmpty : public PlantedFault {
+ public:
+  bool hear(const Cluster& /*core*/, Message& message) override {
+    if (message.header.primary) message.header.node_flags = cluster::node_flag::kReplica;
+    return true;
+  }
+};
+
+class RestoresAnyBackup : public PlantedFault {
+ public:
+  void see(cluster::Surroundings& around) const override { around.successors_served = Nanos(0); }
+};
+
 }  // namespace
 
 std::unique_ptr<PlantedFault> votes_twice() { return std::make_unique<VotesTwice>(); }
@@ -104,5 +147,14 @@ std::unique_ptr<PlantedFault> ignores_newer_claims() { return std::make_unique<I
 std::unique_ptr<PlantedFault> ignores_reports() { return std::make_unique<IgnoresReports>(); }
 std::unique_ptr<PlantedFault> keeps_equal_epochs() { return std::make_unique<KeepsEqualEpochs>(); }
 std::unique_ptr<PlantedFault> takes_over_without_the_data() { return std::make_unique<TakesOverWithoutTheData>(); }
+std::unique_ptr<PlantedFault> follows_addresses() { return std::make_unique<FollowsAddresses>(); }
+std::unique_ptr<PlantedFault> copies_an_empty_primary() {
+  return std::make_unique<OverlooksHold>(cluster::Hold::emptied);
+}
+std::unique_ptr<PlantedFault> serves_unconfirmed() { return std::make_unique<ServesUnconfirmed>(); }
+std::unique_ptr<PlantedFault> ignores_offsets_of_siblings() { return std::make_unique<IgnoresOffsetsOfSiblings>(); }
+std::unique_ptr<PlantedFault> takes_loading_for_empty() { return std::make_unique<TakesLoadingForEmpty>(); }
+std::unique_ptr<PlantedFault> discards_a_backup() { return std::make_unique<OverlooksHold>(cluster::Hold::restore); }
+std::unique_ptr<PlantedFault> restores_any_backup() { return std::make_unique<RestoresAnyBackup>(); }
 
 }  // namespace holdfast::cluster_simulation

@@ -30,6 +30,8 @@ class PlantedFault {
     return std::nullopt;
   }
   virtual bool serves_without_majority() const { return false; }
+  virtual bool follows_addresses() const { return false; }
+  virtual void recall(cluster::Restart& /*restart*/) const {}
   virtual void see(cluster::Surroundings& /*around*/) const {}
 };
 
@@ -44,5 +46,12 @@ std::unique_ptr<PlantedFault> ignores_newer_claims();         // of its slots
 std::unique_ptr<PlantedFault> ignores_reports();              // so nobody ever fails
 std::unique_ptr<PlantedFault> keeps_equal_epochs();           // of another primary
 std::unique_ptr<PlantedFault> takes_over_without_the_data();  // in a manual failover
+std::unique_ptr<PlantedFault> follows_addresses();            // whichever node has its primary's
+std::unique_ptr<PlantedFault> copies_an_empty_primary();
+std::unique_ptr<PlantedFault> serves_unconfirmed();  // after a crash
+std::unique_ptr<PlantedFault> ignores_offsets_of_siblings();
+std::unique_ptr<PlantedFault> takes_loading_for_empty();  // of a replica
+std::unique_ptr<PlantedFault> discards_a_backup();
+std::unique_ptr<PlantedFault> restores_any_backup();  // however long its successor has served
 
 }  // namespace holdfast::cluster_simulation

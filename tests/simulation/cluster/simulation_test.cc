@@ -70,6 +70,16 @@ TEST(ClusterSimulation, AReplicasCopyIsSavedFromAPrimaryThatComesBackEmpty) {
   expect_all_well(&World::run_emptied, std::max<uint64_t>(total_seeds() / 20, 20), "emptied primaries");
 }
 
+TEST(ClusterSimulation, OperationalEventsLoseNothing) {
+  run_seeds(chosen_seeds(std::max<uint64_t>(total_seeds() / 4, 20)), [](uint64_t seed, bool traced) {
+    const Shape shape{.replicas = 1 + seed % 2,
+                      .fast_failover = seed % 5 == 0,
+                      .named = seed % 3 == 0,
+                      .require_full_coverage = seed % 7 < 3};
+    return World(seed, shape, traced).run_operated();
+  });
+}
+
 TEST(ClusterSimulation, NobodyStandsWithTheDataOfAnotherShard) {
   run_seeds({1, 40}, [](uint64_t seed, bool traced) {
     return World(seed, Shape{.replicas = 1 + seed % 2}, traced).run_resettled();
@@ -118,6 +128,21 @@ TEST(ClusterSimulation, ACrashThatShowsItselfIsNotWaitedFor) {
   EXPECT_LE(median, Millis(50));
 }
 
+TEST(ClusterSimulation, ASecondReplicaDoesNotDelayAFailover) {
+  auto times = time_failovers({.replicas = 2}, 1, 10);
+  EXPECT_LE(percentile(times, 99), Millis(60));
+}
+
+// It answers on the bus, so it never counts as failed.
+TEST(ClusterSimulation, APrimaryThatLoadsForLongIsReplacedAsSoonAsADeadOne) {
+  for (uint64_t seed = 1; seed <= 10; ++seed) {
+    const auto time = World(seed, Shape{.loads_for_ever = true}).time_failover();
+    ASSERT_TRUE(time) << "seed " << seed;
+    EXPECT_LE(*time, Shape().node_timeout + Millis(60)) << "seed " << seed;
+    EXPECT_TRUE(World(seed, Shape{.ours = 0.6, .loads_for_ever = true}).time_failover()) << "seed " << seed;
+  }
+}
+
 // With many voters PINGs are sparser: silence counts from the first that is not answered.
 TEST(ClusterSimulation, ManyLostPrimariesDoNotSpoilEachOthersElections) {
   for (const size_t shards : {30, 60}) {
@@ -149,6 +174,13 @@ const Mistake kMistakes[] = {
     {"IgnoresReports", ignores_reports, &World::run_deaths, {"nobody has taken over"}},
     {"KeepsEqualEpochs", keeps_equal_epochs, &World::run_formed, {"an epoch of its own"}, Shape{}},
     {"TakesOverWithoutTheData", takes_over_without_the_data, &World::run_ordered, {"are lost"}},
+    {"FollowsAddresses", follows_addresses, &World::run_operated, {"are lost", "a replica takes over"}, Shape{}},
+    {"CopiesAnEmptyPrimary", copies_an_empty_primary, &World::run_emptied, {"the data is gone"}, Shape{.ours = 0.5}},
+    {"ServesUnconfirmed", serves_unconfirmed, &World::run_operated, {"are lost"}, Shape{}},
+    {"IgnoresOffsetsOfSiblings", ignores_offsets_of_siblings, &World::run_operated, {"are lost"}, Shape{.replicas = 2}},
+    {"TakesLoadingForEmpty", takes_loading_for_empty, &World::run_operated, {"are lost"}, Shape{}},
+    {"DiscardsABackup", discards_a_backup, &World::run_operated, {"is undone"}, Shape{}},
+    {"RestoresAnyBackup", restores_any_backup, &World::run_operated, {"are lost", "is served by"}, Shape{}},
 };
 
 class Planted : public testing::TestWithParam<Mistake> {};

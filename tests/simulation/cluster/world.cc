@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <ranges>
 #include <set>
 
 namespace holdfast::cluster_simulation {
@@ -38,13 +39,16 @@ World::~World() = default;
 
 void World::build() {
   const size_t count = shape_.shards * (1 + shape_.replicas);
-  const cluster::Options options{.node_timeout = shape_.node_timeout,
-                                 .fast_failover = shape_.fast_failover,
-                                 .port = Member::kPort,
-                                 .bus_port = Member::kBusPort};
+  cluster::Options options{.node_timeout = shape_.node_timeout,
+                           .fast_failover = shape_.fast_failover,
+                           .require_full_coverage = shape_.require_full_coverage,
+                           .port = Member::kPort,
+                           .bus_port = Member::kBusPort};
   network().set_hosts(count);
   for (size_t host = 0; host < count; ++host) {
     const NodeId id = NodeId::random(random());
+    addresses_.ips.push_back(Member::ip_of(host));
+    if (shape_.named) options.announce_ip = Addresses::name_of(host);
     if (chance(shape_.ours)) {
       members_.push_back(std::make_unique<OurMember>(host, id, options, ours_));
     } else {
@@ -54,6 +58,7 @@ void World::build() {
   }
   for (size_t shard = 0; shard < shape_.shards; ++shard) watched_.push_back(slot_of_shard(shard, shape_.shards));
   acknowledged_.resize(shape_.shards);
+  addresses_.update_names();
 
   // As redis-cli leaves a new cluster: the primaries come first.
   for (size_t self = 0; self < count; ++self) {
@@ -94,11 +99,9 @@ void World::crash(Member& member, bool with_host, Millis for_time) {
 
 void World::warm_up() {
   for (const auto& member : members_) {
-    member->data.add(++last_write_);  // each shard has some data
+    if (member->host < shape_.shards) member->data.add(++last_write_);  // each shard has some data
+    member->data = members_[member->host % shape_.shards]->data;
     member->start();
-  }
-  for (size_t host = shape_.shards; host < members_.size(); ++host) {
-    members_[host]->data = members_[host % shape_.shards]->data;
   }
   tick();
   run_for(Millis(2500));
@@ -116,22 +119,18 @@ void World::tick() {
 
 // A moment of a node's replication: its link comes and goes, its data follows.
 void World::replicate(Member& member) {
+  const std::optional<size_t> host = member.follows ? addresses_.host_at(member.follows->host) : std::nullopt;
   if (member.follows) {
     member.primary_since = now();
-    member.followed = Member::host_of(member.follows->host);
+    member.followed = host.value_or(kNobody);
   }
-  if (!member.is_running(now())) return;
-  Member* source = nullptr;
-  if (member.follows) {
-    source = members_[Member::host_of(member.follows->host)].get();
-  }
-  const bool connected = source != nullptr && source->is_running(now()) && source != &member &&
-                         network().connected(member.host, source->host) && source->takes_replicas() &&
-                         (source->is_primary() || source->link_up);
-  if (connected && member.is_ours() && source->data.last == nullptr && member.data.last != nullptr) {
-    member.refuses_empty = true;
-    return;
-  }
+  if (!member.is_running(now()) || member.loading || member.lags) return;
+  const Member* source = host ? members_[*host].get() : nullptr;
+  const bool reachable =
+      source != nullptr && source->is_running(now()) && source != &member && network().connected(member.host, *host);
+  if (reachable && !member.link_up && !member.accepts_source(*source)) return member.full_sync_since.reset();
+  if (!member.up) return;
+  const bool connected = reachable && source->takes_replicas() && (source->is_primary() || source->link_up);
   const bool continues = connected && member.data.last != nullptr && source->data.has(member.data.last->number);
   if (!connected || member.link_up || continues) {
     member.full_sync_since.reset();
@@ -141,7 +140,7 @@ void World::replicate(Member& member) {
   if (member.full_sync_since && now() - *member.full_sync_since < kFullSync) return;
   if (connected) {
     member.data = source->data;
-    member.refuses_empty = false;
+    member.synced();
     member.link_up = true;
   } else if (member.link_up) {
     member.link_up = false;
@@ -207,6 +206,7 @@ bool World::agreed(std::string* why) {
   const Member& first = *members_[0];
   for (const auto& member : members_) {
     if (!member->up) return *why = fmt::format("{} is down", member->host), false;
+    if (member->loading) return *why = fmt::format("{} is loading", member->host), false;
     if (!member->state_ok()) return *why = fmt::format("the state is not ok at {}", member->host), false;
     if (member->follows && !member->link_up) return *why = fmt::format("{} has no data", member->host), false;
   }
@@ -319,16 +319,7 @@ Outcome World::run_ordered() {
   writes_ = false;
   wait_for_agreement();
   run_for(Millis(100));
-  for (size_t shard = 0; shard < shape_.shards && !failed(); ++shard) {
-    const Member* kept = serving(watched_[shard]);
-    if (kept == nullptr) continue;
-    size_t lost = 0;
-    std::vector<uint64_t> numbers;
-    for (const Write* at = kept->data.last.get(); at != nullptr; at = at->before.get()) numbers.push_back(at->number);
-    std::ranges::reverse(numbers);
-    for (const uint64_t number : acknowledged_[shard]) lost += std::ranges::binary_search(numbers, number) ? 0 : 1;
-    if (lost > 0) fail("{} acknowledged writes of shard {} are lost", lost, shard);
-  }
+  check_acknowledged();
   return finish(outcome_);
 }
 
@@ -337,7 +328,10 @@ Outcome World::run_emptied() {
   run_for(Seconds(1));
   const size_t shard = random().below(shape_.shards);
   Member& old = *members_[shard];
-  if (!old.is_ours()) return finish(outcome_);  // then its replicas' data is lost
+  // A replica that follows Redis's rules copies an empty primary of the same kind.
+  if (!old.is_ours() && !std::ranges::all_of(shard_of(old) | std::views::drop(1), &Member::is_ours)) {
+    return finish(outcome_);
+  }
   const uint64_t kept = old.data.last->number;
   old.data_survives = false;
   crash(old, chance(0.5), between(10, 3000));
@@ -421,7 +415,10 @@ Outcome World::run_formed() {
 std::optional<Nanos> World::time_failover(size_t primaries) {
   warm_up();
   run_for(Micros(random().below(1000000)));
-  for (size_t i = 0; i < primaries; ++i) crash(*members_[i], shape_.hosts_vanish, kForGood);
+  for (size_t i = 0; i < primaries; ++i) {
+    members_[i]->load_time = kForGood;
+    crash(*members_[i], shape_.hosts_vanish, shape_.loads_for_ever ? between(20, 900) : kForGood);
+  }
   const Instant since = now();
   while (!all_served()) {
     if (now() - since > kLimit) return std::nullopt;

@@ -19,7 +19,10 @@ struct Shape {
   double ours = 1;                  // the chance of a node to be ours
   Millis node_timeout{1000};
   bool fast_failover = false;
-  bool hosts_vanish = false;  // in time_failover: nothing refuses connections to a dead primary
+  bool named = false;  // the nodes announce names instead of addresses
+  bool require_full_coverage = true;
+  bool hosts_vanish = false;    // in time_failover: nothing refuses connections to a dead primary
+  bool loads_for_ever = false;  // in time_failover: the primary restarts soon, and never finishes loading
 };
 
 struct Outcome : simulation::BasicOutcome {
@@ -43,6 +46,9 @@ class World final : public Simulation {
   Outcome run_ordered();
   // A primary comes back without its data: that of its replica must stay.
   Outcome run_emptied();
+
+  // Ordinary operational events, one after the other, among nodes of ours: no acknowledged write may be lost.
+  Outcome run_operated();
 
   // A primary dies while a replica of another shard begins to copy its data.
   Outcome run_resettled();
@@ -75,6 +81,22 @@ class World final : public Simulation {
   void wait_for_agreement();
   bool all_served();
 
+  void restart_primaries();
+  void restart_shard();
+  void replace_primary();
+  void shuffle_addresses();
+  void restore_backups();
+  void plant_late_backup();
+  void pause_writes();
+  bool stop(Member& member);
+  void age_files(Member& member);
+  void spoil_files(Member& member);
+  void slow_down_load(Member& member);
+  void keep_busy(Member& member, Instant until);
+  void check_acknowledged();
+
+  std::vector<Member*> current_primaries();        // by shard; requires that all are served
+  std::vector<Member*> shard_of(Member& primary);  // the primary first
   Member* serving(unsigned slot);
   Member& any() { return *members_[random().below(members_.size())]; }
   Member* primary_of(size_t shard);
@@ -84,9 +106,12 @@ class World final : public Simulation {
   Shape shape_;
   Outcome outcome_;
   Sockets sockets_{*this};
+  Addresses addresses_;
+  size_t moves_ = 0;  // to new addresses
   Invariants invariants_{shape_.shards, [this](const std::string& text) { fail(text); }};
   OurMember::World ours_{.simulation = *this,
                          .sockets = sockets_,
+                         .addresses = addresses_,
                          .invariants = invariants_,
                          .takeovers = outcome_.takeovers,
                          .id_of = [this](size_t host) { return members_[host]->id; }};

@@ -13,7 +13,12 @@ using cluster::SetSlot;
 void World::inject() {
   Member& member = any();
   const uint64_t kind = random().below(100);
-  if (kind < 25) return crash(member, chance(0.3), between(20, chance(0.7) ? 2000 : 8000));
+  if (kind < 25) {
+    crash(member, chance(0.3), between(20, chance(0.7) ? 2000 : 8000));
+    if (!member.is_ours()) return;
+    if (chance(0.3)) age_files(member);
+    return slow_down_load(member);
+  }
   if (kind < 45) return partition();
   if (kind < 53) {
     slowest_ = between(1, 40);
@@ -137,6 +142,7 @@ void World::heal() {
   }
   run_for(Seconds(1));
   for (const auto& member : members_) events().run_until(std::max(now(), member->stalled_until));
+  while (std::ranges::any_of(members_, [](const auto& member) { return member->loading; })) run_for(Millis(100));
   // Moves that were broken off are ended by the operator.
   for (const unsigned slot : moved_) {
     for (const auto& member : members_) {

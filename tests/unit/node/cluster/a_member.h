@@ -29,14 +29,12 @@ class AMember : public testing::Test {
                               " 0 0 2 connected\nvars currentEpoch 5 lastVoteEpoch 4\n";
     restart(saved);
   }
-  void restart(const std::string& saved) {
-    const Options options{
-        .node_timeout = Millis(1000), .require_full_coverage = false, .port = 7000, .bus_port = 17000};
-    auto opened = Cluster::open(saved, options, 1, around_);
+  void restart(const std::string& saved, const Restart& how = {}) {
+    auto opened = Cluster::open(saved, options_, 1, around_);
     ASSERT_TRUE(opened) << opened.error().text;
     core_ = std::move(*opened);
     links_.clear();
-    note(core_->start(SlotSet(), around_));
+    note(core_->start(SlotSet(), around_, how));
     for (const auto& [port, link] : links_) {
       around_.now += Millis(1);
       (void)core_->link_up(link, "127.0.0.1", around_);
@@ -123,6 +121,7 @@ class AMember : public testing::Test {
     return released;
   }
 
+  Options options_{.node_timeout = Millis(1000), .require_full_coverage = false, .port = 7000, .bus_port = 17000};
   Surroundings around_{.now = Instant(Seconds(100)), .wall = from_unix_ms(1'700'000'000'000)};
   std::unique_ptr<Cluster> core_;
   std::map<uint16_t, LinkId> links_;

@@ -139,6 +139,31 @@ TEST_F(AMember, LooksUpTheNameOfAMemberWhoseAddressIsAnothers) {
   EXPECT_EQ(core_->table().find(node(kPeer))->address.port, 7001);
 }
 
+// A name's DNS record may be stale for a while.
+TEST_F(AMember, TriesAnAddressAgainAtWhichAnotherNodeHasAnswered) {
+  Message pong = message(MessageType::pong, kMe, 7000);
+  pong.body = Gossip{};
+  const auto answer_at_next_attempt = [&](const Message& answer) {
+    for (const LinkId before = links_[17001]; links_[17001] == before && around_.now < Instant(Seconds(110));) {
+      around_.now += Millis(50);
+      note(core_->advance(around_));
+    }
+    note(core_->link_up(links_[17001], "127.0.0.1", around_));
+    core_->heard(links_[17001], around_.now);
+    note(core_->received(links_[17001], answer, around_));
+  };
+  (void)core_->received(links_[17001], pong, around_);
+  for (int i = 0; i < 4; ++i) answer_at_next_attempt(pong);
+  const Member& member = *core_->table().find(node(kPeer));
+  EXPECT_TRUE(member.has(node_flag::kNoAddress));
+  EXPECT_TRUE(member.has(node_flag::kSuspected)) << "the other node's answers are no sign of life";
+  EXPECT_NE(saved_.find(std::string(kPeer) + " 127.0.0.1:7001@17001 master "), std::string::npos) << saved_;
+  pong.header.sender = node(kPeer);
+  answer_at_next_attempt(pong);
+  EXPECT_FALSE(member.has(node_flag::kNoAddress));
+  EXPECT_EQ(member.address.port, 7001);
+}
+
 // A primary that comes back without its folder is another node, at the same address.
 TEST_F(AMember, TellsThatAMemberIsDownWhoseAddressIsAnothers) {
   Message pong = message(MessageType::pong, kMe, 7000);

@@ -49,6 +49,7 @@ class AReplica : public testing::Test {
   // Returns whether votes were asked for.
   bool note(const Actions& actions) {
     if (actions.persist_first) saved_ = *actions.persist_first;
+    permitted_ |= actions.permit_sync;
     bool asks = false;
     for (const auto* effects : {&actions.sends, &actions.after_persist}) {
       for (const Effect& effect : *effects) {
@@ -84,8 +85,28 @@ class AReplica : public testing::Test {
     news.header.type = MessageType::fail;
     news.body = FailNews{node(id)};
     bool asks = hear(news);
-    for (int i = 0; i < 25; ++i) asks |= look(Millis(10));
+    return stands_within(Millis(250)) || asks;
+  }
+  // Time passes, in which the other shards' primaries and, if it still is one, the sibling answer.
+  bool stands_within(Millis time) {
+    Message sibling = from(kSibling, 7002, 1, slots(0, 99));
+    sibling.header.primary = node(kPrimary);
+    sibling.header.offset = siblings_offset_;
+    bool asks = false;
+    for (Millis passed{0}; passed < time; passed += Millis(10)) {
+      for (Message pong : {sibling, from(kOther, 7003, 2, slots(100, 199)), from(kThird, 7004, 3, slots(200, 16383))}) {
+        const Member& sender = *core_->table().find(pong.header.sender);
+        if (sender.has(node_flag::kFailed) || sender.primary != pong.header.primary) continue;
+        pong.header.type = MessageType::pong;
+        asks |= note(core_->received(links_[pong.header.bus_port], pong, around_));
+      }
+      asks |= look(Millis(10));
+    }
     return asks;
+  }
+  void hold(Hold reason) {
+    change_link();
+    around_.hold = reason;
   }
   // What the driver sees when the link to a new primary begins.
   void change_link() {
@@ -105,7 +126,9 @@ class AReplica : public testing::Test {
   std::map<uint16_t, LinkId> links_;
   LinkId accepted_ = 0;
   std::string saved_;
-  size_t pongs_ = 0;  // sent so far
+  int64_t siblings_offset_ = 1000;
+  bool permitted_ = false;  // to sync
+  size_t pongs_ = 0;        // sent so far
 };
 
 TEST_F(AReplica, TellsAllMembersAtOnceWhomItFollows) {
@@ -118,6 +141,62 @@ TEST_F(AReplica, StandsForItsPrimary) {
   around_.link_up = false;
   around_.link_down_since = around_.now;
   EXPECT_TRUE(stands_when_failed(kPrimary));
+}
+
+// Redis's best replica waits for up to a second. The sibling's offset arrives only after the failure is known.
+TEST_F(AReplica, YieldsToASiblingWithMoreDataForTwoSeconds) {
+  change_link();
+  siblings_offset_ = 1001;
+  EXPECT_FALSE(stands_when_failed(kPrimary));
+  EXPECT_FALSE(stands_within(Millis(1600)));
+  EXPECT_TRUE(stands_within(Millis(300)));
+}
+
+TEST_F(AReplica, TakesOverFromAPrimaryThatHasLostItsData) {
+  hold(Hold::emptied);
+  EXPECT_TRUE(stands_within(Millis(100)));
+  EXPECT_FALSE(permitted_);
+}
+
+TEST_F(AReplica, KeepsItsDataUntilAnOperatorDecidesIfItMayNotTakeOver) {
+  core_->configure({.node_timeout = Millis(1000), .no_failover = true, .port = 7000, .bus_port = 17000});
+  hold(Hold::emptied);
+  EXPECT_FALSE(stands_within(Millis(100)));
+  EXPECT_FALSE(permitted_);
+  ASSERT_EQ(order(Replicate{node(kPrimary)}), "OK");
+  EXPECT_TRUE(permitted_);
+}
+
+TEST_F(AReplica, GivesUpItsDataForAPrimaryThatTheClusterHasConfirmed) {
+  hold(Hold::diverged);
+  EXPECT_FALSE(stands_within(Millis(100)));
+  EXPECT_TRUE(permitted_);
+}
+
+TEST_F(AReplica, TakesOverWithABackupIfItsSuccessorHasServedForLessThanTheTimeout) {
+  hold(Hold::restore);
+  around_.successors_served = Millis(999);
+  siblings_offset_ = 2000;
+  EXPECT_TRUE(stands_within(Millis(10)));
+  EXPECT_FALSE(permitted_);
+}
+
+TEST_F(AReplica, GivesUpALaterBackup) {
+  hold(Hold::restore);
+  around_.successors_served = Millis(1000);
+  EXPECT_FALSE(stands_within(Millis(100)));
+  EXPECT_TRUE(permitted_);
+}
+
+TEST_F(AReplica, VouchesForItsPrimaryOnlyIfThatHasAnsweredSinceTheLinkWasLost) {
+  Message pong = from(kPrimary, 7001, 1, slots(0, 99));
+  pong.header.type = MessageType::pong;
+  note(core_->received(links_[17001], pong, around_));
+  change_link();
+  EXPECT_FALSE(core_->vouches_for_primary(around_));
+  (void)look(Millis(100));
+  note(core_->received(links_[17001], pong, around_));
+  EXPECT_TRUE(core_->vouches_for_primary(around_));
 }
 
 // Its keys are at a node whose claim has not come here. Under a higher epoch that one would have to delete them.

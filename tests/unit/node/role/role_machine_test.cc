@@ -155,12 +155,11 @@ TEST_F(RoleMachineTest, OnlyAReplicaOfTheSameHistoryThatStaysUpTakesOver) {
   EXPECT_THAT(psync(kSavedId, kSavedOffset, " FAILOVER"), HasSubstr("can't be sent to a master"));
 }
 
-TEST_F(RoleMachineTest, WithheldDataIsNotServed) {
+TEST_F(RoleMachineTest, APrimaryThatAwaitsTheClustersConfirmationServesNoSync) {
   start_as_primary();
-  bool withheld = true;
-  role_.withhold_data([&] { return withheld; });
+  role_.await_confirmation();
   EXPECT_THAT(psync(kSavedId, kSavedOffset), StartsWith("LOADING"));
-  withheld = false;
+  role_.confirm();
   EXPECT_EQ(psync(kSavedId, kSavedOffset), "served");
 }
 

@@ -114,7 +114,7 @@ TEST_F(ClusterBusTest, CarriesMessagesBothWays) {
 
 TEST_F(ClusterBusTest, TellsARefusedConnectionFromALostOne) {
   const uint16_t port = bus_.port();
-  bus_.stop_listening();
+  ASSERT_TRUE(bus_.listen({"127.0.0.1"}, 0, 16));  // at another port
   other_.connect(1, "127.0.0.1", port);
   run_until([&] { return !there_.events.empty(); });
   EXPECT_THAT(there_.events, ElementsAre("refused"));
