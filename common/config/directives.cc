@@ -62,6 +62,7 @@ class Reader {
 
   void read(const Sources& sources) {
     folder_ = start_ = sources.folder;
+    known_ = sources.included ? &*sources.included : nullptr;
     read(sources.file, "", 0);
     origin_ = Origin::given;
     lines_before_ = sources.file.empty() ? 0 : static_cast<int>(std::ranges::count(sources.file, '\n')) + 1;
@@ -82,6 +83,7 @@ class Reader {
     int number = depth == 0 ? lines_before_ : 0;
     for (const std::string_view raw : split_lines(plain)) {
       ++number;
+      generated_ |= origin == Origin::own && trim(raw) == kRewriteSignature;
       auto words = split_line(raw);
       if (words && words->empty()) continue;
       const std::string line(trim(raw));
@@ -94,8 +96,8 @@ class Reader {
         continue;
       }
       Directive directive{to_lower((*words)[0]), {words->begin() + 1, words->end()}, file, number, line, origin};
+      directive.generated = generated_ && origin == Origin::own;
       if (directive.name == "include" && directive.words.size() == 1) {
-        find_from_start(directive.words[0]);
         include(directive, depth);
       } else {
         if (directive.name == "dir" && directive.words.size() == 1) folder_ = join_path(folder_, directive.words[0]);
@@ -117,14 +119,24 @@ class Reader {
   }
 
   void include(const Directive& directive, int depth) {
-    const std::string& path = directive.words[0];
+    const std::string& pattern = directive.words[0];
     if (depth == kMaxIncludeDepth) {
       error({directive.file, directive.line, directive.text, "too many nested includes", {}});
       return;
     }
+    if (known_ != nullptr) {
+      for (const IncludedFile& file : *known_) {
+        if (file.pattern == pattern) read(file.text, file.path, depth + 1);
+      }
+      return;
+    }
+    std::string path = pattern;
+    find_from_start(path);
     for (const std::string& one : included(path)) {
       const auto text = read_whole_file(fs_, one);
       if (text) {
+        const auto is_it = [&](const IncludedFile& file) { return file.pattern == pattern && file.path == one; };
+        if (std::ranges::none_of(list_.included, is_it)) list_.included.push_back({pattern, one, *text});
         read(*text, one, depth + 1);
       } else {
         error({directive.file,
@@ -139,17 +151,21 @@ class Reader {
 
   void error(ConfigError what) { list_.errors.emplace_back(list_.directives.size(), std::move(what)); }
 
-  std::string start_;            // where relative paths begin before the first `dir`
-  Origin origin_ = Origin::own;  // of the text that is read, whatever it includes
-  int lines_before_ = 0;         // of the texts before it, which errors count too
+  std::string start_;                                 // where relative paths begin before the first `dir`
+  Origin origin_ = Origin::own;                       // of the text that is read, whatever it includes
+  int lines_before_ = 0;                              // of the texts before it, which errors count too
+  bool generated_ = false;                            // the conf file's kRewriteSignature has been read
+  const std::vector<IncludedFile>* known_ = nullptr;  // see Sources::included
   FileSystem& fs_;
   DirectiveList& list_;
   std::string folder_;  // "": the working directory
 };
 
-// Finds the lines elsewhere that the conf file overrules. A user may have one line only: if the user's line elsewhere
-// has changed since, that one counts and the file's own does not.
-void apply_marks(std::string_view file, std::vector<Directive>& directives) {
+// Finds the lines elsewhere that the conf file overrules, and makes those count again that were edited since.
+//
+// An included option needs no overruling, because the file's own line follows it. Once it is edited, it moves after the
+// file's lines instead. A user may have one line only, so an edited one replaces the file's own.
+void apply_marks(std::string_view file, const Registry& registry, std::vector<Directive>& directives) {
   std::unordered_set<std::string_view> digests, subjects;
   for (const std::string_view line : split_lines(file)) {
     if (const auto mark = read_mark(line)) {
@@ -158,19 +174,30 @@ void apply_marks(std::string_view file, std::vector<Directive>& directives) {
     }
   }
   if (digests.empty()) return;
+  const auto included_option = [&](const Directive& directive) {
+    const Option* option = directive.origin == Origin::included ? registry.find(directive.name) : nullptr;
+    return option != nullptr && !option->has(kPreserve) ? option : nullptr;
+  };
   std::unordered_set<std::string_view> changed_users;
+  std::unordered_set<const Option*> changed_options;
   for (Directive& directive : directives) {
     if (directive.origin == Origin::own) continue;
-    directive.overruled = digests.contains(line_digest(directive));
-    const bool is_user = directive.name == "user" && !directive.words.empty();
-    if (is_user && !directive.overruled && subjects.contains(mark_subject(directive))) {
-      changed_users.insert(directive.words[0]);
+    const bool marked = digests.contains(line_digest(directive));
+    const bool edited = !marked && subjects.contains(mark_subject(directive));
+    if (const Option* option = included_option(directive)) {
+      if (edited) changed_options.insert(option);
+      continue;
     }
+    directive.overruled = marked;
+    if (edited && directive.name == "user" && !directive.words.empty()) changed_users.insert(directive.words[0]);
   }
   for (Directive& directive : directives) {
     if (directive.origin != Origin::own || directive.name != "user" || directive.words.empty()) continue;
     directive.overruled = changed_users.contains(directive.words[0]);
   }
+  std::ranges::stable_partition(directives, [&](const Directive& directive) {
+    return directive.origin != Origin::given && !changed_options.contains(included_option(directive));
+  });
 }
 
 }  // namespace
@@ -181,14 +208,14 @@ Words Directive::whole() const {
   return whole;
 }
 
-DirectiveList read_directives(const Sources& sources, const Registry& registry, FileSystem& fs) {
+DirectiveList read_directives(const Sources& sources, const Registry& registry, FileSystem& fs, Marks marks) {
   DirectiveList list;
   Reader(fs, list).read(sources);
   for (Directive& directive : list.directives) {
     const Option* option = registry.find(directive.name);
     directive.secret = option != nullptr && option->has(kSensitive);
   }
-  apply_marks(sources.file, list.directives);
+  if (marks == Marks::apply) apply_marks(sources.file, registry, list.directives);
   return list;
 }
 

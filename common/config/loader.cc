@@ -158,6 +158,35 @@ po::parsed_options to_parsed_options(const po::options_description& rows, Loadin
   return parsed;
 }
 
+// Returns whether lines that CONFIG REWRITE has appended follow this one and give its option another value.
+bool is_superseded(const Registry& registry, std::span<const Directive> directives, size_t index) {
+  const Directive& line = directives[index];
+  const Option* option = registry.find(line.name);
+  if (line.origin != Origin::included || option == nullptr || option->has(kPreserve)) return false;
+  bool superseded = false;
+  for (const Directive& later : directives.subspan(index + 1)) {
+    if (!later.generated || registry.find(later.name) != option) continue;
+    if (later.words == line.words) return false;
+    superseded |= option->key(later.words) == option->key(line.words);
+  }
+  return superseded;
+}
+
+// Warns of each line that has no effect because of an earlier CONFIG REWRITE. A sentinel reports its own lines itself.
+void warn_of_ignored_lines(Loading& loading) {
+  for (size_t i = 0; i < loading.directives.size(); ++i) {
+    const Directive& line = loading.directives[i];
+    if (line.name == "sentinel") continue;
+    if (!line.overruled && !is_superseded(loading.registry, loading.directives, i)) continue;
+    const char* reason =
+        line.origin == Origin::own
+            ? "ignored, because this user's line in an included file or on the command line has been edited"
+            : "ignored, because CONFIG REWRITE has saved another value in the config file; remove that value and its "
+              "'overrules' comment to use this line";
+    loading.warnings.emplace_back(i, error_at(loading.registry, line, reason));
+  }
+}
+
 std::vector<ConfigError> in_order(Placed& placed) {
   std::ranges::stable_sort(placed, {}, [](const auto& one) { return one.first; });
   std::vector<ConfigError> out;
@@ -196,7 +225,8 @@ LoadReport load(const Sources& sources, Registry& registry, FileSystem& fs) {
   po::variables_map values;
   po::store(to_parsed_options(rows, loading), values);
   po::notify(values);
-  return {in_order(loading.errors), in_order(loading.warnings)};
+  warn_of_ignored_lines(loading);
+  return {in_order(loading.errors), in_order(loading.warnings), std::move(list.included)};
 }
 
 ConfigError error_of(const LateMistake& mistake, const Sources& sources, const Registry& registry, FileSystem& fs) {

@@ -28,8 +28,9 @@ struct ConfigError {
 };
 
 struct LoadReport {
-  std::vector<ConfigError> errors;    // in order of reading
-  std::vector<ConfigError> warnings;  // options accepted without effect, values that may not be what was meant
+  std::vector<ConfigError> errors;          // in order of reading
+  std::vector<ConfigError> warnings;        // options accepted without effect, values that may not be what was meant
+  std::vector<IncludedFile> included = {};  // for Sources::included
   bool ok() const { return errors.empty(); }
   void add(LoadReport&& later);
 };

@@ -12,9 +12,14 @@ bool matches_both(const Option& option, std::vector<Occurrence> first, std::span
 // Returns a key that no line of the file has, so that the file's lines are dropped and the new ones appended.
 std::string at_the_end(std::string key) { return std::move(key) + '\n'; }
 
+// Returns whether the file needs new lines at its end to override an included file.
+bool must_append(const Mentions& mentions) {
+  return mentions.included && (mentions.own_before_included || !mentions.own);
+}
+
 // Returns the lines that give the present value in the file itself.
 std::vector<OwnedLine> new_lines(const Option& option, const Mentions& mentions, bool every) {
-  const bool append = mentions.included && (mentions.own_before_included || !mentions.own);
+  const bool append = must_append(mentions);
   std::vector<OwnedLine> lines;
   for (const Option::Line& line : mentions.included ? option.overruling_lines() : option.lines()) {
     Words words{option.name()};
@@ -40,8 +45,14 @@ OptionPlan plan_option(const Option& option, const Mentions& mentions, RewriteSc
     overrule = !matches_both(option, std::move(present), mentions.given);
     // A value that the command line adds (`--save 60 5`) would count twice if the file had it too.
     if (overrule && !every && matches_both(option, mentions.in_file, mentions.given)) return plan;
-    plan.keep = false;
-    plan.lines = new_lines(option, mentions, every);
+    // A new line would undo an edit that this process has never seen.
+    const bool only_from_removed = mentions.removed && matches_both(option, mentions.in_file, mentions.given);
+    plan.keep = !mentions.own && (mentions.unread || only_from_removed);
+    if (!plan.keep) plan.lines = new_lines(option, mentions, every);
+  }
+  // An operator's own line after an `include` is meant to override it for good, so that line gets no marks.
+  if ((mentions.marked && mentions.own) || (!plan.keep && must_append(mentions))) {
+    for (const Directive* line : mentions.included_lines) plan.lines.push_back(overruling_line(*line));
   }
   if (!overrule) return plan;
   for (const Directive* line : mentions.given_lines) plan.lines.push_back(overruling_line(*line));

@@ -12,12 +12,16 @@ namespace holdfast::config {
 
 // What the sources of the next start say about an option, each in reading order.
 struct Mentions {
-  std::vector<Occurrence> in_file;            // the conf file and what it includes
-  std::vector<Occurrence> given;              // behind it: standard input, the command line
-  std::vector<const Directive*> given_lines;  // the same, as written
-  bool own = false;                           // the file itself has a line
-  bool included = false;                      // an included file has one
-  bool own_before_included = false;           // and the file has one before it
+  std::vector<Occurrence> in_file;               // the conf file and what it includes
+  std::vector<Occurrence> given;                 // behind it: standard input, the command line
+  std::vector<const Directive*> given_lines;     // the same, as written
+  bool own = false;                              // the file itself has a line
+  bool included = false;                         // an included file has one
+  bool own_before_included = false;              // and the file has one before it
+  std::vector<const Directive*> included_lines;  // those of the included files
+  bool marked = false;   // the file has a mark for one of these, so an earlier rewrite has overruled them
+  bool unread = false;   // a line was added or edited in an included file after the process read it
+  bool removed = false;  // a line that the process read is no longer there
 };
 
 struct OptionPlan {

@@ -1,9 +1,11 @@
 #include "common/config/rewriter.h"
 
+#include <algorithm>
 #include <cerrno>
 #include <cstring>
 #include <deque>
 #include <unordered_map>
+#include <unordered_set>
 
 #include "common/base/text.h"
 #include "common/config/overruled.h"
@@ -39,11 +41,11 @@ Words comparable(const Option& option, const Directive& directive, const std::st
 using AllMentions = std::unordered_map<const Option*, Mentions>;
 
 AllMentions mentions_in(std::span<const Directive> directives, const Registry& registry, const std::string& folder,
-                        FileSystem& fs, bool heed_marks) {
+                        FileSystem& fs) {
   AllMentions found;
   for (const Directive& directive : directives) {
     const Option* option = registry.find(directive.name);
-    if (option == nullptr || option->has(kPreserve) || (heed_marks && directive.overruled)) continue;
+    if (option == nullptr || option->has(kPreserve) || directive.overruled) continue;
     Mentions& mentions = found[option];
     Occurrence occurrence{comparable(*option, directive, folder, fs), directive.line};
     if (directive.origin == Origin::given) {
@@ -54,6 +56,7 @@ AllMentions mentions_in(std::span<const Directive> directives, const Registry& r
     const bool own = directive.origin == Origin::own;
     mentions.own_before_included |= mentions.own && !own;
     (own ? mentions.own : mentions.included) = true;
+    if (!own) mentions.included_lines.push_back(&directive);
     mentions.in_file.push_back(std::move(occurrence));
   }
   return found;
@@ -65,12 +68,43 @@ const Mentions& of(const AllMentions& all, const Option& option) {
   return found == all.end() ? kNone : found->second;
 }
 
-std::vector<Directive> users_elsewhere(std::span<const Directive> directives) {
-  std::vector<Directive> found;
-  for (const Directive& directive : directives) {
-    if (directive.origin != Origin::own && directive.name == "user") found.push_back(directive);
+// Returns the lines outside the conf file that `others` does not have.
+std::vector<Directive> lines_missing_in(std::span<const Directive> others, std::vector<Directive> lines) {
+  std::erase_if(lines, [&](const Directive& line) {
+    return line.origin == Origin::own || std::ranges::any_of(others, [&](const Directive& other) {
+             return other.origin == line.origin && other.name == line.name && other.words == line.words;
+           });
+  });
+  return lines;
+}
+
+void note_marks(std::string_view file, AllMentions& all) {
+  std::unordered_set<std::string_view> subjects;
+  for (const std::string_view line : split_lines(file)) {
+    if (const auto mark = read_mark(line)) subjects.insert(mark->subject);
   }
-  return found;
+  for (auto& [option, mentions] : all) {
+    mentions.marked = std::ranges::any_of(
+        mentions.included_lines, [&](const Directive* line) { return subjects.contains(mark_subject(*line)); });
+  }
+}
+
+// A user may have one line only, so a user with an unread line gets none in the file.
+std::vector<OwnedLine> lines_of_users(const UserLines& users, std::span<const Directive> directives,
+                                      std::span<const Directive> unread) {
+  const auto is_user = [](const Directive& line) { return line.name == "user" && !line.words.empty(); };
+  std::unordered_set<std::string> edited;
+  for (const Directive& line : unread) {
+    if (is_user(line)) edited.insert(user_key(line.words[0]));
+  }
+  std::vector<Directive> elsewhere;
+  for (const Directive& line : directives) {
+    if (line.origin != Origin::own && is_user(line) && !edited.contains(user_key(line.words[0])))
+      elsewhere.push_back(line);
+  }
+  std::vector<OwnedLine> lines = users(elsewhere);
+  std::erase_if(lines, [&](const OwnedLine& line) { return edited.contains(line.key); });
+  return lines;
 }
 
 }  // namespace
@@ -125,8 +159,14 @@ std::string rewrite_text(std::string_view original, const KeyOf& key_of, std::sp
 
 Result<std::string> rewrite_config(const Sources& sources, const Registry& registry, FileSystem& fs, RewriteScope scope,
                                    const UserLines& users) {
-  const std::vector<Directive> directives = read_directives(sources, registry, fs).directives;
-  const AllMentions before = mentions_in(directives, registry, sources.folder, fs, false);
+  const std::vector<Directive> directives = read_directives(sources, registry, fs, Marks::ignore).directives;
+  const std::vector<Directive> on_disk =
+      read_directives({sources.file, sources.given, sources.folder}, registry, fs, Marks::ignore).directives;
+  const std::vector<Directive> unread = lines_missing_in(directives, on_disk);
+  AllMentions before = mentions_in(directives, registry, sources.folder, fs);
+  note_marks(sources.file, before);
+  for (const Directive& line : unread) before[registry.find(line.name)].unread = true;
+  for (const Directive& line : lines_missing_in(on_disk, directives)) before[registry.find(line.name)].removed = true;
   std::vector<OwnedLine> wanted;
   std::unordered_map<const Option*, bool> kept;
   for (const auto& option : registry.options()) {
@@ -136,7 +176,7 @@ Result<std::string> rewrite_config(const Sources& sources, const Registry& regis
     for (OwnedLine& line : plan.lines) wanted.push_back(std::move(line));
   }
   if (users) {
-    for (OwnedLine& line : users(users_elsewhere(directives))) wanted.push_back(std::move(line));
+    for (OwnedLine& line : lines_of_users(users, directives, unread)) wanted.push_back(std::move(line));
   }
   const auto key_of = [&](const Words& words) -> std::optional<std::string> {
     if (users && words[0] == "user" && words.size() > 1) return user_key(words[1]);
@@ -147,9 +187,9 @@ Result<std::string> rewrite_config(const Sources& sources, const Registry& regis
   Sources next = sources;
   next.file = rewrite_text(sources.file, key_of, wanted);
   const auto again = read_directives(next, registry, fs).directives;
-  const AllMentions after = mentions_in(again, registry, sources.folder, fs, true);
+  const AllMentions after = mentions_in(again, registry, sources.folder, fs);
   for (const auto& option : registry.options()) {
-    if (option->has(kPreserve)) continue;
+    if (option->has(kPreserve) || of(before, *option).unread) continue;
     const Mentions& mentions = of(after, *option);
     std::vector<Occurrence> all = mentions.in_file;
     all.insert(all.end(), mentions.given.begin(), mentions.given.end());

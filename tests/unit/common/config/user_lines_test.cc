@@ -52,6 +52,18 @@ class UserLinesTest : public ::testing::Test {
   Sources sources;
 };
 
+TEST_F(UserLinesTest, UsersThatAreEditedOrAddedInAnIncludedFileGetNoSecondLine) {
+  fs.put("users.conf", "user edited on >a ~a\n");
+  sources = {"include users.conf\n", "", ""};
+  sources.included = read_directives(sources, Registry(), fs).included;
+  Server first;
+  start(first);
+  set(first, "added", {"on", ">b", "~b"});
+  fs.put("users.conf", "user edited on >new ~a\nuser added on >b ~b\n");
+  rewrite(first);
+  EXPECT_EQ(sources.file, "include users.conf\n");
+}
+
 TEST_F(UserLinesTest, UsersOfAllSourcesComeBackAsTheyAre) {
   fs.put("users.conf", "user kept on >a ~a\nuser changed on >b ~b\nuser gone on >c ~c\n");
   sources = {"# mine\nuser own on >o ~o\ninclude users.conf\nrequirepass x\n",

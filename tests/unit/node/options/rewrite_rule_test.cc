@@ -214,5 +214,92 @@ TEST_F(RewriteRule, WhatAnIncludedFileSaysStaysThere) {
   EXPECT_EQ(fs.content(kFile), file);
 }
 
+// A node whose included file is edited while it runs. The parameter says whether the command line includes the file.
+class EditedInclude : public RewriteRule, public ::testing::WithParamInterface<bool> {
+ protected:
+  EditedInclude() { fs.put(kFile, GetParam() ? "" : "include more.conf\n"); }
+  void edit(const std::string& text) { fs.put("/etc/more.conf", text); }
+  void restart() {
+    run.emplace();
+    sources = {fs.content(kFile), GetParam() ? "include more.conf\n" : "", "/etc"};
+    auto report = run->start(sources, fs);
+    ASSERT_TRUE(report.ok()) << config::check_report(report, kFile);
+    sources.included = report.included;
+    warnings = config::start_warnings(report);
+  }
+  void set(const char* name, const char* value) { ASSERT_TRUE(run->registry.find(name)->set(value)); }
+  std::string get(const char* name) const { return run->registry.find(name)->get(); }
+  void rewrite() {
+    const auto done = config::rewrite_config_file(fs, kFile, run->registry, sources);
+    ASSERT_TRUE(done) << done.error().text;
+  }
+
+  std::optional<Started> run;
+  Sources sources;
+  std::vector<std::string> warnings;
+};
+
+TEST_P(EditedInclude, ChangedAddedAndRemovedLinesApplyAtTheNextStart) {
+  edit("requirepass old\nmaxmemory 100\nhz 20\n");
+  restart();
+  edit("requirepass new\nmaxmemory 200\ntimeout 7\n");
+  set("maxclients", "50");
+  rewrite();
+  restart();
+  EXPECT_EQ(get("requirepass"), "new");
+  EXPECT_EQ(get("maxmemory"), "200");
+  EXPECT_EQ(get("timeout"), "7");
+  EXPECT_EQ(get("hz"), "10");
+  EXPECT_EQ(get("maxclients"), "50");
+  EXPECT_TRUE(warnings.empty());
+}
+
+TEST_P(EditedInclude, AnEditWinsOverConfigSet) {
+  edit("maxmemory 100\n");
+  restart();
+  set("maxmemory", "150");
+  set("timeout", "5");
+  edit("maxmemory 200\ntimeout 7\n");
+  rewrite();
+  restart();
+  EXPECT_EQ(get("maxmemory"), "200");
+  EXPECT_EQ(get("timeout"), "7");
+}
+
+TEST_P(EditedInclude, AnOverruledLineIsLoggedUntilItIsEdited) {
+  edit("requirepass first\n");
+  restart();
+  set("requirepass", "second");
+  for (int round = 0; round < 2; ++round) {
+    rewrite();
+    restart();
+    EXPECT_EQ(get("requirepass"), "second");
+    ASSERT_EQ(warnings.size(), 1u);
+    EXPECT_TRUE(warnings[0].contains("line 1 of /etc/more.conf: ignored")) << warnings[0];
+    EXPECT_FALSE(warnings[0].contains("first")) << warnings[0];
+  }
+  for (const std::string password : {"third", "fourth"}) {
+    edit("requirepass " + password + "\n");
+    rewrite();
+    restart();
+    EXPECT_EQ(get("requirepass"), password);
+    EXPECT_TRUE(warnings.empty());
+  }
+}
+
+INSTANTIATE_TEST_SUITE_P(ByFileOrCommandLine, EditedInclude, ::testing::Bool());
+
+TEST_F(RewriteRule, AnOperatorsLineAfterAnIncludeAlwaysOverridesIt) {
+  fs.put("/etc/more.conf", "maxmemory 100\n");
+  fs.put(kFile, "include more.conf\nmaxmemory 150\n");
+  Started run, next;
+  ASSERT_TRUE(run.start({fs.content(kFile), "", "/etc"}, fs).ok());
+  ASSERT_TRUE(run.registry.find("maxmemory")->set("160"));
+  ASSERT_TRUE(config::rewrite_config_file(fs, kFile, run.registry, {"", "", "/etc"}));
+  fs.put("/etc/more.conf", "maxmemory 200\n");
+  EXPECT_TRUE(next.start({fs.content(kFile), "", "/etc"}, fs).warnings.empty());
+  EXPECT_EQ(next.options.engine.max_memory_bytes, 160u);
+}
+
 }  // namespace
 }  // namespace holdfast::node
