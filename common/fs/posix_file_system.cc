@@ -14,6 +14,7 @@
 #include <optional>
 
 #include "common/fs/file_system.h"
+#include "common/fs/spare_room.h"
 
 namespace holdfast {
 
@@ -44,7 +45,7 @@ class PosixFile final : public File {
         bytes.remove_prefix(static_cast<size_t>(count));
       } else if (errno == EINVAL && direct_) {
         bypass_cache(false);  // not aligned, or not enough for this file system
-      } else if (errno != EINTR) {
+      } else if (errno != EINTR && !make_room_after(errno, path_)) {
         return fail_errno(errno, path_);
       }
     }
@@ -57,7 +58,7 @@ class PosixFile final : public File {
       if (count >= 0) {
         bytes.remove_prefix(static_cast<size_t>(count));
         offset += static_cast<uint64_t>(count);
-      } else if (errno != EINTR) {
+      } else if (errno != EINTR && !make_room_after(errno, path_)) {
         return fail_errno(errno, path_);
       }
     }
@@ -163,7 +164,10 @@ Result<std::unique_ptr<File>> PosixFileSystem::open(const std::string& path, Mod
   struct stat status {};
   const bool fresh = mode == Mode::create || (mode != Mode::read && !exists(path));
   const auto other = fresh ? named_after(path, status) : std::nullopt;
-  const int fd = ::open(path.c_str(), flags, other ? 0600 : 0644);
+  int fd = -1;
+  do {
+    fd = ::open(path.c_str(), flags, other ? 0600 : 0644);
+  } while (fd < 0 && make_room_after(errno, path));
   if (fd < 0) return fail_errno(errno, path);
   if (other) take_rights(fd, *other, status);
   if (::fstat(fd, &status) == 0 && S_ISDIR(status.st_mode)) {

@@ -84,6 +84,8 @@ void add_snapshot_rows(Registry& r, NodeOptions& o) {
             "Days after which kept data is deleted; 0 means never.");
   r.memory("kept-data-max-size", o.kept_data.bytes_max, 0, kMemoryMax, kMutable | kOwn,
            "Maximum total size of kept data; the newest file always stays. With 0, only free disk space limits it.");
+  r.boolean("kept-data-without-persistence", o.kept_data.without_persistence, kMutable | kOwn,
+            "Keep a replaced dataset on disk even if the node has neither an AOF nor save points.");
   r.integer("key-load-delay", o.key_load_delay, kIntMin, kIntMax, kHidden, "Microseconds to wait for each key loaded.");
   r.memory("loading-process-events-interval-bytes", o.loading_process_events_interval_bytes, 1024, kIntMax, kHidden,
            "Bytes to load before serving clients again.");

@@ -6,6 +6,7 @@
 #include <algorithm>
 #include <array>
 #include <cerrno>
+#include <filesystem>
 #include <optional>
 #include <utility>
 
@@ -116,6 +117,35 @@ void KeptData::prune(std::string_view newest) {
   }
   facts_.files = all.size();
   facts_.bytes = bytes;
+  const std::lock_guard lock(mutex_);
+  shared_folder_ = folder();
+}
+
+bool KeptData::give_way(const std::string& path) {
+  const std::lock_guard lock(mutex_);
+  const std::string target = directory_of(path);
+  if (name_of(target) == kFolder) return false;  // prepare() has already removed what a new kept file is worth
+  const auto here = fs_.space(shared_folder_), there = fs_.space(target);
+  if (!here || !there || here->total != there->total) return false;  // another disk is full
+  for (const std::string& name : fs_.list(shared_folder_).value_or(std::vector<std::string>())) {
+    const std::string file = join_path(shared_folder_, name);
+    std::error_code error;
+    const bool has_other_name = std::filesystem::hard_link_count(file, error) > 1 && !error;
+    if (!is_kept_name(name) || has_other_name || !fs_.remove(file)) continue;
+    given_way_.push_back(file);
+    return true;
+  }
+  return false;
+}
+
+void KeptData::report_given_way() {
+  std::unique_lock lock(mutex_);
+  const std::vector<std::string> files = std::exchange(given_way_, {});
+  lock.unlock();
+  for (const std::string& file : files) {
+    log::warning("Removed the kept file {}, because the disk is full and the node's own files need the room", file);
+  }
+  if (!files.empty()) prune({});
 }
 
 // Removes the oldest files until this many bytes fit on the disk beside the reserve; none if that would not suffice.

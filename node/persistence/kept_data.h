@@ -5,10 +5,13 @@
 // each addition, the oldest files beyond the limits are removed, but never the one just added. A file appears under its
 // name complete and synced; while it is written it is a temp-<pid>.rdb. Files with other names are left alone.
 //
-// Executor thread only.
+// Kept files never take the room of the node's own files: see give_way().
+//
+// Executor thread only, except for give_way().
 #pragma once
 
 #include <cstdint>
+#include <mutex>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -24,6 +27,7 @@ struct KeptDataOptions {
   int files_max = 10;                // of each kind; 0 keeps nothing
   int days_max = 30;                 // 0: for ever
   uint64_t bytes_max = 10ULL << 30;  // of all files; 0: as the disk has room
+  bool without_persistence = false;  // keeps a replaced dataset even if the node has neither an AOF nor save points
 };
 
 class KeptData {
@@ -60,6 +64,11 @@ class KeptData {
   void added(const std::string& path, const Piece& piece);
   void failed(const Error& error, const Piece& piece);
 
+  // Removes the oldest file, because a write to `path` has found no room. Returns false if that cannot help. It may be
+  // called on any thread, so it leaves the log and the facts to report_given_way().
+  bool give_way(const std::string& path);
+  void report_given_way();  // call it a few times a second
+
   // Returns whether a file of this kind and label is kept already.
   bool holds(const Piece& piece) const;
 
@@ -95,6 +104,9 @@ class KeptData {
   const std::string& directory_;
   const KeptDataOptions& options_;
   Facts facts_;
+  std::mutex mutex_;                             // guards the next two members
+  std::string shared_folder_;                    // folder(), for other threads
+  std::vector<std::string> given_way_;           // the removed files that are not reported yet
   process::JobThread finisher_{"finish_files"};  // syncs and closes files, which can take seconds for a large one
 };
 

@@ -66,6 +66,7 @@ inline constexpr std::string_view kNodeDirectives[] = {
     "kept-data-max-days",
     "kept-data-max-files",
     "kept-data-max-size",
+    "kept-data-without-persistence",
     "key-load-delay",
     "lazyfree-lazy-eviction",
     "lazyfree-lazy-expire",

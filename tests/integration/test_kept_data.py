@@ -14,7 +14,7 @@ from test_full_resync import Writer, populate, wait_up
 
 pytestmark = pytest.mark.ours
 
-CONF = 'save ""\nrepl-diskless-sync-delay 0\nenable-debug-command yes\nshutdown-timeout 0\n'
+CONF = 'save ""\nrepl-diskless-sync-delay 0\nenable-debug-command yes\nshutdown-timeout 0\nkept-data-without-persistence yes\n'
 
 
 def kept(node):
@@ -168,6 +168,36 @@ def test_a_disk_that_takes_nothing_holds_no_resync_up(space, rule):
     assert "Can't keep data in" in node.log()
     assert node.info("persistence")["kept_data_last_status"] == "err"
     assert not list(disk.data.glob("kept-data/*"))
+
+
+@pytest.mark.parametrize("command", ["SAVE", "BGSAVE", "BGREWRITEAOF", "SET"])
+def test_kept_data_gives_way_when_the_disk_is_full(space, command):
+    disk = Disk(space, "node")
+    (disk.data / "kept-data").mkdir()
+    older, newer = (disk.data / "kept-data" / f"2999010{day}-000000-replaced.a-1.rdb" for day in (1, 2))
+    older.write_text("older")
+    newer.write_text("newer")
+    node = disk.start("save 3600 1\nappendonly yes\n")
+    with node.client() as client:
+        client.set("key", "1")
+        disk.rules("write ENOSPC *.aof times=1" if command == "SET" else "write ENOSPC *temp-* times=1")
+        assert client.execute_command(command, *(["key", "2"] if command == "SET" else []))
+    node.wait_log(f"Removed the kept file {older.resolve()}, because the disk is full")
+    poll(lambda: not any(node.info("persistence")[name] for name in ("rdb_bgsave_in_progress", "aof_rewrite_in_progress")), 10, "the end")
+    facts = node.info("persistence")
+    assert [facts[f"{name}_status"] for name in ("rdb_last_bgsave", "aof_last_bgrewrite", "aof_last_write")] == ["ok"] * 3
+    assert facts["kept_data_files"] == 1 and newer.exists()
+    assert "MISCONF" not in node.log()
+
+
+def test_a_node_without_persistence_writes_no_dataset(space):
+    conf = 'save ""\nrepl-diskless-sync-delay 0\nrdb-del-sync-files yes\n'
+    node, other = space.node("node", conf), space.node("other", conf)
+    with node.client() as client:
+        client.set("card", "private-value")
+    follow_node(node, other)
+    assert "The dataset is not kept" in node.log()
+    assert not [path for path in node.folder.rglob("*") if path.is_file() and b"private-value" in path.read_bytes()]
 
 
 def test_wrong_primaries_in_turns_do_not_fill_the_disk(space):

@@ -2,6 +2,7 @@
 
 #include <unistd.h>
 
+#include "common/fs/spare_room.h"
 #include "common/log/log.h"
 #include "node/engine/libraries.h"
 #include "node/io/persistence/counted_source.h"
@@ -36,7 +37,14 @@ PersistenceDriver::PersistenceDriver(boost::asio::io_context& io, FileSystem& fi
       loader_(io, files, clock, options),
       aof_(context_),
       rdb_(context_, aof_.file()),
-      save_refusal_(kSaveMisconf) {}
+      save_refusal_(kSaveMisconf) {
+  set_room_maker([this](const std::string& path) { return context_.kept_data.give_way(path); });
+}
+
+PersistenceDriver::~PersistenceDriver() {
+  set_room_maker(nullptr);
+  context_.kept_data.report_given_way();
+}
 
 void PersistenceDriver::attach(Node& node, SnapshotRunner& snapshots) {
   context_.node = &node;
@@ -76,6 +84,7 @@ const std::optional<std::string>& PersistenceDriver::write_refusal() const {
 
 void PersistenceDriver::tick() {
   aof_.flush();
+  context_.kept_data.report_given_way();
   if (context_.snapshots->running() || context_.node->loading() || context_.node->in_transaction()) return;
   if (!aof_.file().between_folders()) context_.claims.release_old();
   const Instant now = context_.clock.now();

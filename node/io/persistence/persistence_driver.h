@@ -18,6 +18,7 @@ namespace holdfast::node {
 class PersistenceDriver final : public PersistenceControl {
  public:
   PersistenceDriver(boost::asio::io_context& io, FileSystem& files, const Clock& clock, const NodeOptions& options);
+  ~PersistenceDriver() override;
 
   void attach(Node& node, SnapshotRunner& snapshots);
   AofDriver& aof() { return aof_; }

@@ -241,25 +241,30 @@ void RdbSaver::save_instead_of(const std::string& payload) {
   save_scheduled_ = true;
 }
 
-void RdbSaver::keep_dataset(const KeptData::Piece& piece, std::function<void(bool interrupted)> done) {
-  const auto later = [this, done](bool interrupted) {
-    boost::asio::post(context_.io.get_executor(), [done, interrupted] { done(interrupted); });
+void RdbSaver::keep_dataset(const KeptData::Piece& piece, std::function<void(const Kept&)> done) {
+  const auto later = [this, done](const Kept& result) {
+    boost::asio::post(context_.io.get_executor(), [done, result] { done(result); });
   };
   KeptData& kept = context_.kept_data;
-  if (kept.holds(piece)) return later(false);
+  if (kept.holds(piece)) return later({});
+  if (!has_save_points() && !options_.appendonly && !options_.kept_data.without_persistence) {
+    log::warning(
+        "The dataset is not kept, although {}. Persistence is off; set kept-data-without-persistence to keep such data",
+        piece.reason);
+    return later({});
+  }
   context_.snapshots->end_now();
   const auto target = kept.prepare(piece, memory::used_bytes() / 2);
-  if (!target || target->empty()) return later(false);
+  if (!target || target->empty()) return later({.path = target});
+  const auto finished = [&kept, piece, path = *target, later](const Result<>& outcome) {
+    outcome ? kept.added(path, piece) : kept.failed(outcome.error(), piece);
+    later({.path = outcome ? Result<std::string>(path) : std::unexpected(outcome.error())});
+  };
   const SnapshotRequest request = request_for(SnapshotPurpose::kept, *target, context_.current_position());
-  const auto started =
-      context_.snapshots->start(request, [&kept, piece, path = *target, later](const SnapshotResult& result) {
-        if (result.cancelled) return later(true);
-        result.outcome ? kept.added(path, piece) : kept.failed(result.outcome.error(), piece);
-        later(false);
-      });
-  if (started) return;
-  kept.failed(started.error(), piece);
-  later(false);
+  const auto started = context_.snapshots->start(request, [finished, later](const SnapshotResult& result) {
+    result.cancelled ? later({.interrupted = true}) : finished(result.outcome);
+  });
+  if (!started) finished(started);
 }
 
 }  // namespace holdfast::node

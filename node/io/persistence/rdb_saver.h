@@ -52,8 +52,13 @@ class RdbSaver {
   // Removes a payload that cannot serve as the RDB file, and schedules a background save instead.
   void save_instead_of(const std::string& payload);
   // Writes the dataset to the kept data in the background, unless it is already there. Cancels any other snapshot first.
-  // Calls `done` later, even after a failure, which it logs. `interrupted` means that this snapshot was cancelled.
-  void keep_dataset(const KeptData::Piece& piece, std::function<void(bool interrupted)> done);
+  // A node without persistence writes nothing unless it is configured to. Calls `done` later, even after a failure,
+  // which it logs.
+  struct Kept {
+    Result<std::string> path = {};  // empty if no file was to be written
+    bool interrupted = false;       // the snapshot was cancelled
+  };
+  void keep_dataset(const KeptData::Piece& piece, std::function<void(const Kept&)> done);
 
   struct Stats {
     WallTime last_save;

@@ -149,9 +149,9 @@ void ReplicationHostDriver::keep_and_load(const std::string& path, const LoadTer
       .reason = fmt::format("a full resync from {}:{} replaces {} keys, and lacks writes that this node has",
                             primary.host, primary.port, key_count()),
       .includes = fmt::format("{}-", history)};
-  persistence_->rdb().keep_dataset(piece, [this, path, terms, done, number = load_number_](bool interrupted) {
+  persistence_->rdb().keep_dataset(piece, [this, path, terms, done, number = load_number_](const auto& kept) {
     if (number != load_number_) return;
-    load_ = [this, path, terms, done, interrupted] {
+    load_ = [this, path, terms, done, interrupted = kept.interrupted] {
       interrupted ? keep_and_load(path, terms, done) : done(load(path, terms));
     };
     boost::asio::post(io_.get_executor(), [this] { begin_load(); });

@@ -182,6 +182,19 @@ TEST_F(KeptDataTest, RemovesTheOldestForRoomOnTheDisk) {
   EXPECT_EQ(contents(), (Texts{std::string(4 * kMegabyte, 'b'), std::string(4 * kMegabyte, 'c')}));
 }
 
+TEST_F(KeptDataTest, GivesWayToOtherFilesOldestFirst) {
+  write("one");
+  write("two", "dump");
+  fs_.put("data/kept-data/notes.txt", "not a kept file");
+  EXPECT_FALSE(kept_.give_way("data/kept-data/temp-1.rdb"));
+  EXPECT_TRUE(kept_.give_way("data/temp-1.rdb"));
+  EXPECT_EQ(contents(), Texts{"two"});
+  kept_.report_given_way();
+  EXPECT_EQ(kept_.facts().files, 1u);
+  EXPECT_TRUE(kept_.give_way("data/temp-1.rdb"));
+  EXPECT_FALSE(kept_.give_way("data/temp-1.rdb"));
+}
+
 TEST_F(KeptDataTest, RemovesNothingForWhatCannotFit) {
   fs_.set_capacity(10 * kMegabyte);
   write("a");
