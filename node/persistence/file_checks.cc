@@ -17,6 +17,7 @@
 #include "node/formats/rdb/rdb_reader.h"
 #include "node/persistence/aof_journal.h"
 #include "node/persistence/kept_data.h"
+#include "node/persistence/repair_mark.h"
 
 namespace holdfast::node {
 
@@ -61,7 +62,7 @@ class AofFilesCheck {
     }
     if (*manifest) return check_manifest();
     say("Start checking Old-Style AOF");
-    const State state = check_file(request_.path, request_.path, true);
+    const State state = check_file(request_.path, request_.path, {nullptr, {}, false});
     if (state == State::valid) say("AOF {} is valid", request_.path);
     if (state == State::empty) say("AOF {} is empty", request_.path);
     return state == State::bad ? 1 : 0;
@@ -69,6 +70,12 @@ class AofFilesCheck {
 
  private:
   enum class State { valid, empty, cut, bad };
+  // Where a file stands in the AOF.
+  struct Place {
+    AofManifest* manifest;           // null if a single file is checked
+    std::span<const AofFile> later;  // the increments that follow it
+    bool base;
+  };
 
   template <class... Args>
   void say(fmt::format_string<Args...> text, Args&&... args) {
@@ -84,7 +91,7 @@ class AofFilesCheck {
     say("Start checking Multi Part AOF");
     const auto text = read_whole_file(around_.fs, request_.path);
     if (!text) return refuse("Cannot read file {}: {}", request_.path, reason(text.error()));
-    const auto manifest = AofManifest::parse(*text);
+    auto manifest = AofManifest::parse(*text);
     if (!manifest) return refuse("*** FATAL AOF MANIFEST FILE ERROR ***\n{}", manifest.error().text);
     const std::vector<AofFile> files = manifest->load_order();
     bool incrementals = false;
@@ -93,9 +100,11 @@ class AofFilesCheck {
       const std::string path = join_path(directory_of(request_.path), files[i].name);
       if (base) say("Start to check BASE AOF ({} format).", has_rdb(path) ? "RDB" : "RESP");
       if (!base && !std::exchange(incrementals, true)) say("Start to check INCR files.");
-      const State state = check_file(path, files[i].name, i + 1 == files.size());
+      const Place place{&*manifest, std::span(files).subspan(i + 1), base};
+      const State state = check_file(path, files[i].name, place);
       const std::string_view kind = base ? "BASE" : "INCR";
       if (state == State::bad) return 1;
+      if (state == State::cut) break;
       if (state == State::valid) say("{} AOF {} is valid", kind, files[i].name);
       if (state == State::empty) say("{} AOF {} is empty", kind, files[i].name);
     }
@@ -143,7 +152,7 @@ class AofFilesCheck {
     return State::bad;
   }
 
-  State check_file(const std::string& path, const std::string& name, bool last) {
+  State check_file(const std::string& path, const std::string& name, const Place& place) {
     auto file = around_.fs.open(path, FileSystem::Mode::read);
     if (!file) return bad(fmt::format("Cannot open file {}: {}, aborting...", path, reason(file.error())));
     const auto size = (*file)->size();
@@ -163,13 +172,13 @@ class AofFilesCheck {
       say("0x{:>16x}: {}", scan->fault_offset, scan->fault);
       if (scan->no_command) say("AOF {} format error", name);
     }
-    if (request_.until) return cut_at_time(path, name, *scan, last);
+    if (request_.until) return cut_at_time(path, name, *scan, place.later.empty());
     say("AOF analyzed: filename={}, size={}, ok_up_to={}, ok_up_to_line={}, diff={}", name, scan->size,
         scan->sound_bytes, scan->lines, scan->size - scan->sound_bytes);
-    return scan->sound() ? State::valid : mend(path, name, *scan, last);
+    return scan->sound() ? State::valid : mend(path, name, *scan, place);
   }
 
-  State mend(const std::string& path, const std::string& name, const AofScan& scan, bool last) {
+  State mend(const std::string& path, const std::string& name, const AofScan& scan, const Place& place) {
     if (!scan.changed_line_end.empty()) {
       return bad(fmt::format(
           "The line ends of AOF {} are {} instead of CR LF, as git or a text transfer changes them. Copy the "
@@ -177,31 +186,58 @@ class AofFilesCheck {
           name, scan.changed_line_end));
     }
     if (!request_.fix) return bad(fmt::format("AOF {} is not valid. Use the --fix option to try fixing it.", name));
-    if (!last) return bad(fmt::format("Failed to truncate AOF {} because it is not the last file", name));
+    if (place.base && !place.later.empty())
+      return bad(fmt::format("Failed to truncate AOF {} because it is not the last file", name));
     say("This will shrink the AOF {} from {} bytes, with {} bytes, to {} bytes", name, scan.size,
         scan.size - scan.sound_bytes, scan.sound_bytes);
+    for (const AofFile& file : place.later) {
+      say("This will also remove {} from the AOF, because its commands depend on those that are cut off", file.name);
+    }
     if (!request_.assume_yes && !around_.agreed()) return bad("Aborting...");
     if (auto kept = keep_end(path, name, scan.sound_bytes); !kept) {
       return bad(fmt::format("Failed to keep the end of AOF {}, which is not cut off: {}", name, reason(kept.error())));
     }
-    if (auto done = truncate(path, scan.sound_bytes); !done) {
+    Result<> done = leave_repair_mark(around_.fs, path, AofRepair::fixed);
+    if (done && !place.later.empty()) done = drop_later_files(place);
+    if (done) done = truncate(path, scan.sound_bytes);
+    if (!done) {
       return bad(fmt::format("Failed to truncate AOF {}: {}", name, reason(done.error())));
     }
     say("Successfully truncated AOF {}", name);
     return State::cut;
   }
 
-  // Copies what will be cut off to where a node of this folder keeps such data: beside the folder of the log.
+  // Returns the `dir` of the node that owns this file of an AOF.
+  static std::string node_directory(const std::string& path) {
+    const std::string folder = directory_of(path), name = path.substr(path.rfind('/') + 1);
+    const bool in_folder_of_log = aof_filename_of(name) != name;
+    return !in_folder_of_log ? folder : folder == "." ? ".." : directory_of(folder);
+  }
+
+  // Copies what will be cut off to the node's kept data.
   Result<> keep_end(const std::string& path, const std::string& name, uint64_t offset) {
-    const std::string folder = directory_of(path);
-    const std::string label = name.substr(name.rfind('/') + 1);
-    const bool in_folder_of_log = aof_filename_of(label) != label;
-    const std::string directory = !in_folder_of_log ? folder : folder == "." ? ".." : directory_of(folder);
+    const std::string label = name.substr(name.rfind('/') + 1), directory = node_directory(path);
     const KeptDataOptions options;
     const auto kept = KeptData(around_.fs, around_.clock, directory, options)
                           .copy_tail(path, offset, {.kind = "cut", .label = label, .reason = "--fix cuts it off"});
     if (!kept) return std::unexpected(kept.error());
     say("What is cut off is kept in {}", *kept);
+    return {};
+  }
+
+  // This must precede the truncation. Otherwise an interruption would leave an AOF that loads although it has a gap.
+  Result<> drop_later_files(const Place& place) {
+    place.manifest->drop_incrementals(place.later.size());
+    if (auto written = atomic_replace(around_.fs, request_.path, place.manifest->format()); !written) return written;
+    const std::string directory = node_directory(request_.path);
+    const KeptDataOptions options{.files_max = INT_MAX, .bytes_max = 0};
+    KeptData kept_data(around_.fs, around_.clock, directory, options);
+    for (const AofFile& file : place.later) {
+      // After a failure, the node's next start moves the file.
+      const auto kept = kept_data.take(join_path(directory_of(request_.path), file.name),
+                                       {.kind = "cut", .label = file.name, .reason = "--fix cuts it off"});
+      if (kept) say("{} is kept in {}", file.name, *kept);
+    }
     return {};
   }
 
@@ -224,7 +260,9 @@ class AofFilesCheck {
     if (*scan.cut == 0 && path == request_.path) {
       return bad(fmt::format("AOF {} has nothing before timestamp {}, aborting...", name, until));
     }
-    if (auto done = truncate(path, *scan.cut); !done) {
+    Result<> done = leave_repair_mark(around_.fs, path, AofRepair::rolled_back);
+    if (done) done = truncate(path, *scan.cut);
+    if (!done) {
       return bad(fmt::format("Failed to truncate AOF {} to timestamp {}: {}", name, until, reason(done.error())));
     }
     say("Successfully truncated AOF {} to timestamp {}", name, until);

@@ -283,7 +283,7 @@ class Life:
                              r"\./redis-check-aof --fix <filename\.manifest> \(at offset \d+: .+\)", self.server.log())
         if not (self.holes and bad_file):  # a sector in the middle of the log's unsynced end
             return False
-        faulty_disk.fix_aof(self.disk.data / "appendonlydir", bad_file[1])
+        faulty_disk.fix_aof(self.disk.data / "appendonlydir")
         self.note(f"refused: {bad_file.group()}")
         self.disk.journal.unlink()  # begins again: the repaired files are durable
         self.holes = False

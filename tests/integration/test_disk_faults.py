@@ -499,7 +499,7 @@ def test_a_log_that_is_corrupt_in_the_middle(disk, log_folder):
     refuses(disk, "Bad file format reading the append only file appendonly.aof.2.incr.aof: make a backup of your AOF file, then use "
                   f"./redis-check-aof --fix <filename.manifest> (at offset {at}: ")
     good = 100 + whole[:at].count(b"INCR")
-    faulty_disk.fix_aof(log_folder, path.name)
+    faulty_disk.fix_aof(log_folder)
     disk.journal.unlink()
     assert path.read_bytes() == whole[:at]
     finds(disk, str(good))

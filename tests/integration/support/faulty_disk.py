@@ -128,19 +128,13 @@ class Disk:
         return behind
 
 
-def fix_aof(folder, damaged):
-    """Truncates the AOF after the last valid command of the file named `damaged`.
-
-    redis-check-aof only truncates the last file, so the increments after that one are removed from the manifest first."""
+def fix_aof(folder):
+    """Truncates the AOF after its last valid command."""
     manifest = folder / "appendonly.aof.manifest"
-    lines = manifest.read_text().splitlines()
-    while lines[-1].split()[1] != damaged:
-        lines.pop()
-    manifest.write_text("".join(line + "\n" for line in lines))
-    done = subprocess.run(["redis-check-aof", "--fix", str(manifest)], input="y\n", text=True, capture_output=True,
+    done = subprocess.run([BIN / "holdfast-node", "--check-aof", "--fix", "--yes", manifest], text=True, capture_output=True,
                           timeout=30 * SLOW, check=False)
     if done.returncode != 0:
-        raise Failure(f"redis-check-aof {manifest}: {done.stdout}{done.stderr}")
+        raise Failure(f"--check-aof --fix {manifest}: {done.stdout}{done.stderr}")
 
 
 def start_to_fail(disk, conf="", seconds=15):

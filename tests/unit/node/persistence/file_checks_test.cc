@@ -9,6 +9,7 @@
 #include "node/formats/rdb/byte_stream.h"
 #include "node/formats/rdb/rdb_writer.h"
 #include "node/persistence/aof_journal.h"
+#include "node/persistence/repair_mark.h"
 #include "tests/support/faulty_file_system.h"
 #include "tests/support/memory_data_set.h"
 #include "tests/unit/node/persistence/test_util.h"
@@ -181,8 +182,16 @@ TEST_F(FileChecks, ChecksAllFilesOfAManifestAndMendsTheLast) {
   EXPECT_THAT(said_, HasSubstr("All AOF files and manifest are valid\n"));
   EXPECT_EQ(content("d/l.2.incr.aof"), sample_log());
   fs_.put("d/l.1.incr.aof", sample_log() + "*1");
+  EXPECT_EQ(check_aof(plain), 1);
+  EXPECT_EQ(check_aof(fix), 0);
+  EXPECT_THAT(said_, HasSubstr("This will also remove l.2.incr.aof from the AOF"));
+  EXPECT_EQ(content("d/l.manifest"), "file l.1.base.rdb seq 1 type b\nfile l.1.incr.aof seq 1 type i\n");
+  EXPECT_EQ(content("d/l.1.incr.aof"), sample_log());
+  EXPECT_EQ(content("./kept-data/20270115-080000-cut.l.2.incr.aof"), sample_log());
+  EXPECT_EQ(read_repair_mark(fs_, "d/l.manifest"), AofRepair::fixed);
+  fs_.put("d/l.1.base.rdb", sample_log() + "*1");
   EXPECT_EQ(check_aof(fix), 1);
-  EXPECT_THAT(said_, HasSubstr("Failed to truncate AOF l.1.incr.aof because it is not the last file\n"));
+  EXPECT_THAT(said_, HasSubstr("Failed to truncate AOF l.1.base.rdb because it is not the last file\n"));
   fs_.put("d/l.1.base.rdb", sample_dump().substr(0, 100));
   EXPECT_EQ(check_aof(plain), 1);
   EXPECT_THAT(said_, HasSubstr("RDB preamble of AOF file is not sane, aborting.\n"));
