@@ -21,10 +21,11 @@ holdfast_library(node/formats/aof DEPENDS common/base common/fs common/resp node
 holdfast_library(node/formats DEPENDS node/formats/rdb node/formats/aof)
 holdfast_library(node/snapshot DEPENDS common/base common/memory common/time common/fs common/log common/process
                  node/types node/keyspace node/collections node/formats/rdb node/formats/aof)
-holdfast_library(node/persistence DEPENDS common/base common/memory common/time common/fs common/log common/resp
-                 common/process common/metrics node/keyspace node/formats/rdb node/formats/aof node/snapshot)
 holdfast_library(node/replication DEPENDS common/base common/memory common/time common/quorum common/fs common/log
                  common/resp node/keyspace)
+holdfast_library(node/persistence DEPENDS common/base common/memory common/time common/fs common/log common/resp
+                 common/process common/metrics node/keyspace node/formats/rdb node/formats/aof node/snapshot
+                 node/replication)
 # strict/ decides what a voter has promised and which voters count. It reaches the disk only through a FileSystem.
 holdfast_library(node/strict DEPENDS common/base common/time common/quorum common/fs common/log common/process
                  common/metrics node/replication)
@@ -60,8 +61,9 @@ holdfast_library(node/commands DEPENDS common/server common/handlers node/engine
 holdfast_library(node/io/background ASIO DEPENDS common/memory common/time common/log common/process common/net
                  node/types node/keyspace node/background node/engine)
 holdfast_library(node/io/persistence ASIO DEPENDS common/base common/memory common/time common/fs common/log common/resp
-                 common/process common/net node/keyspace node/formats/rdb node/formats/aof node/snapshot
-                 node/persistence node/background node/options node/engine node/io/background)
+                 common/process common/net node/cluster/slots node/keyspace node/formats/rdb node/formats/aof
+                 node/snapshot node/persistence node/transactions node/background node/options node/engine
+                 node/io/background)
 holdfast_library(node/io/replication ASIO DEPENDS common/base common/memory common/time common/fs common/log common/resp
                  common/process common/hello common/net common/session node/formats/rdb node/replication node/engine
                  node/io/persistence)

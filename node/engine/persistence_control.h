@@ -4,8 +4,10 @@
 // whole text a client sees, code first ("ERR Background save already in progress").
 #pragma once
 
+#include <functional>
 #include <optional>
 #include <string>
+#include <string_view>
 
 #include "common/base/result.h"
 #include "common/time/clock.h"
@@ -26,6 +28,10 @@ class PersistenceControl {
   // To be called after FLUSHALL has emptied the data set. Stops a running save, which is pointless now, and if there
   // are save points writes the file anew at once, as Redis does.
   virtual void flushed_all() = 0;
+
+  // DATASET RESTORE: begins to replace the dataset with this RDB file, and later calls `done` from the event loop. If it
+  // fails here, `done` is not called.
+  virtual Result<> restore(std::string_view file, std::function<void(const Result<>&)> done) = 0;
 
   // Returns why writes are refused now (stop-writes-on-bgsave-error after a failed save, or a failed AOF write), as the
   // whole MISCONF text; nullopt if they are not.

@@ -76,6 +76,8 @@ NodeServer::NodeServer(NodeOptions& options, config::Registry& registry, std::st
   if (cluster_ != nullptr) cluster_->attach(node_);
   config_.attach(node_);
   persistence_.attach(node_, snapshots_);
+  persistence_.restorer().attach([this] { replication_.role().restore_saved(); },
+                                 [this] { return replication_.role().strict().restore_committed(); });
   server_.on_turn_end([this] { end_turn(); });
   process_.attach(node_, persistence_);
   replication_host_.attach(node_, persistence_, snapshots_);
@@ -134,6 +136,7 @@ Result<> NodeServer::run() {
   if (auto configured = configure_tls(); !configured) return configured;
   if (auto opened = open_cluster(); !opened) return opened;
   replication_.role().start(options_.replicaof);
+  persistence_.seal().attach(replication_.member_file());
   if (auto listening = listen(); !listening) return listening;
   if (auto started = start_http(); !started) return started;
   // Write the pid file only now, so that a node that fails to start does not replace the file of a running one.
@@ -206,7 +209,8 @@ Result<> NodeServer::serve() {
     replication_.stream().note_loaded(*history);
   }
   persistence_.flush_aof();  // notes up to where it has the stream
-  replication_.role().loaded(!persistence_.loaded_history());
+  replication_.role().loaded(!persistence_.loaded_history(), persistence_.seal().origin());
+  persistence_.seal().adopt(persistence_.aof().file());
   if (auto joined = join_cluster(); !joined) return joined;
   log_ready();
   start_ticking();

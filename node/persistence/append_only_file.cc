@@ -178,6 +178,7 @@ Result<> AppendOnlyFile::make_folder() {
 }
 
 Result<> AppendOnlyFile::persist(const AofManifest& manifest) {
+  if (options_.before_manifest && manifest.base()) options_.before_manifest(path_of(manifest.base()->name));
   // Held open while it is replaced, so that the log thread, not the executor, waits for its blocks to be freed.
   auto held = fs_.open(path_of(names_.manifest()), FileSystem::Mode::read);
   auto done = atomic_replace(fs_, path_of(names_.manifest()), manifest.format());

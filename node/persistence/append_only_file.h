@@ -53,6 +53,7 @@ class AppendOnlyFile final : public EffectSink {
     bool incremental_sync = true;
     uint64_t journal_bytes = AofJournal::kBytes;  // 0: none
     std::function<void()> on_progress;            // called while open() or close() writes a base; may be null
+    std::function<void(const std::string& base)> before_manifest;  // gets the path of its base; may be null
   };
   // Returns the current replication position, which each new file begins with.
   using PositionSource = std::function<std::optional<ReplicationPosition>()>;

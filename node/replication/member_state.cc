@@ -95,6 +95,7 @@ void MemberFile::load() {
   const auto record = store_.read(record_path);
   if (!record) return;
   if (const auto imported = read_replica_record(*record)) {
+    sections_.erase("seal");  // the old version has written the data files since
     put(*imported);
     found_ = imported;
     if (!sync()) return;

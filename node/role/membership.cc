@@ -87,7 +87,7 @@ void Membership::save(bool wait) {
   if (role_ != Identity::Role::unconfirmed) {
     count_serving_time();
     state_.primary = role_ == Identity::Role::primary;
-    const bool keeps_old = !state_.primary && (claim_ || env_.stream.history().empty());
+    const bool keeps_old = restoring_ || (!state_.primary && (claim_ || env_.stream.history().empty()));
     if (!keeps_old) state_.history = env_.stream.history();
     if (!keeps_old && state_.end == MemberState::End::running && !state_.history.empty()) {
       state_.history.offset = state_.history.written = 0;

@@ -30,6 +30,9 @@ class Membership final : public SourceJudge {
   // Updates the state file. `wait`: and waits for the disk.
   void save(bool wait = false);
   void shut_down(bool all_saved);
+  // While a restore is not on disk, the file keeps the old history. After a crash, the node could otherwise not recover
+  // the writes that its old files are missing.
+  void set_restoring(bool restoring) { restoring_ = restoring; }
 
   // --- The role.
   void await_confirmation() { role_ = Identity::Role::unconfirmed; }
@@ -101,6 +104,7 @@ class Membership final : public SourceJudge {
   Identity::Role role_ = Identity::Role::primary;
   std::optional<RunId> cluster_node_, claim_;
   bool loaded_ = false, catching_up_ = false;
+  bool restoring_ = false;
   Instant counted_until_;
 
   Source source_;           // of the present connection

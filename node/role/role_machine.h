@@ -81,6 +81,7 @@ class RoleMachine final : public RoleControl {
   ProtocolReply obey(std::span<const std::string_view> argv) override;
   void flushed(bool all_databases) override { membership_.flushed(all_databases); }
   void data_replaced() override;
+  void restore_saved();  // follows data_replaced() once the new data is on disk, and before any replica gets it
   std::vector<RunId> watching_sentinels() const override;
   // In strict mode, the successor would wait a second for a voter that never connects, so this waits for the link.
   bool handover_confirmed() const override { return confirmed_ && (!strict_.on() || link_up()); }

@@ -110,7 +110,13 @@ void RoleMachine::shut_down(bool all_saved) {
 void RoleMachine::data_replaced() {
   env_.links.disconnect_replicas("a restore has replaced the dataset");
   env_.stream.supersede(RunId::random(env_.random), env_.stream.history(), 0);
+  membership_.set_restoring(true);
   identity_changed();
+  strict_.data_replaced();
+}
+
+void RoleMachine::restore_saved() {
+  membership_.set_restoring(false);
   membership_.save(true);
 }
 

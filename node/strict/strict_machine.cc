@@ -205,6 +205,7 @@ void StrictMachine::role_changed() {
 }
 
 void StrictMachine::leave_epoch() {
+  restored_at_ = 0;
   if (!list_) return;
   list_.reset();
   env_.links.voters_changed();
@@ -461,6 +462,17 @@ void StrictMachine::end_turn() {
   if (asked_ > end_) ask_voters(env_.clock.now());
 }
 
+void StrictMachine::data_replaced() {
+  if (!list_) return;
+  restored_at_ = env_.stream.offset();
+  end_turn();
+  poll();
+}
+
+bool StrictMachine::restore_committed() const {
+  return list_ ? list_->committed() >= std::max(restored_at_, list_->marker_end()) : !has_record();
+}
+
 // --- Time.
 
 void StrictMachine::poll() {
@@ -564,7 +576,7 @@ void StrictMachine::update_writes(Instant now) {
   update_gate(now);
   if (drained_until_ && now >= *drained_until_) drained_until_.reset();
   const bool frozen = on() && (promise_->role() == Role::fenced || unconfirmed() || drained_until_);
-  Writes writes = list_ && list_->stalled() ? Writes::refused : Writes::taken;
+  Writes writes = list_ && (list_->stalled() || list_->committed() < restored_at_) ? Writes::refused : Writes::taken;
   if (frozen) writes = now < held_until_ ? Writes::held : Writes::refused;
   const bool refused = writes == Writes::refused, was_refused = writes_ == Writes::refused;
   const bool refused_before = refuses_unconfirmed();

@@ -48,6 +48,10 @@ class StrictMachine final : public CommitListener {
     if (on()) poll();
   }
 
+  // DATASET RESTORE has begun a branch. Writes are refused until it is committed, which takes a full sync.
+  void data_replaced();
+  bool restore_committed() const;
+
   // --- Changes of role. If one of these fails, the role must stay as it is.
   Result<> follow(uint64_t epoch);  // `epoch` is 0 unless a sentinel has named one
   void await_confirmation();        // the node becomes a primary without a sentinel's order
@@ -161,6 +165,7 @@ class StrictMachine final : public CommitListener {
   int64_t begun_at_ = 0;           // where the epoch begins
   int64_t written_ = 0, end_ = 0;  // the end of the last write, and of its turn
   int64_t asked_ = 0;              // a reply waits for this offset, which the stream may not have reached yet
+  int64_t restored_at_ = 0;        // where the last restore in this epoch ends
   int64_t told_ = 0;               // the committed offset in the last marker
   int64_t wanted_ = INT64_MAX;     // a marker is due once this offset is committed
   Instant marked_at_{}, next_marker_ = Instant::max();

@@ -235,7 +235,8 @@ NOTES = {"set", "getex", "bitfield", "pfcount", "xadd", "sort", "sort_ro", "eval
 LATER = {"hexpire", "hpexpire", "hexpireat", "hpexpireat", "httl", "hpttl", "hexpiretime", "hpexpiretime", "hpersist", "hgetex", "hsetex",
          "hgetdel", "client|no-touch", "client|setinfo", "client|maint_notifications", "waitaof", "delex", "delifeq", "digest", "msetex",
          "increx", "xdelex", "xackdel", "xnack", "xcfgset", "xidmprecord", "script|show",
-         "client|capa", "commandlog", "commandlog|get", "commandlog|help", "commandlog|len", "commandlog|reset"}
+         "client|capa", "commandlog", "commandlog|get", "commandlog|help", "commandlog|len", "commandlog|reset",
+         "dataset", "dataset|help", "dataset|restore"}
 # Later versions gave them options.
 LATER_ARITY = {"zrank", "zrevrank"}
 

@@ -7,7 +7,7 @@ import pytest
 
 from certificates import Certificates
 from client_load import PASSWORD
-from guides import blocks, follow, outside
+from guides import blocks, follow, outside, section
 from machine_network import Machines, start_holdfast
 from machines import available
 
@@ -39,8 +39,22 @@ def test_backups_bring_the_data_back():
         # The log tells seconds apart, no less: the mistake has to come in a later one than the data.
         mistake = "written=$(date +%s); until [ $(date +%s) -gt $written ]; do sleep 0.1; done; redis-cli flushall"
         page = "docs/operating/backups.md"
-        follow(page, [machine], {4: mistake, 7: some_keys}, PASSWORD, only=outside(page, "Kept data"))
+        steps = outside(page, "Kept data") - section(page, "Restoring by replacing files")
+        follow(page, [machine], {4: mistake, 7: some_keys}, PASSWORD, only=steps)
         assert machine.run(login + "redis-cli mget cart:1 cart:2 other") == "apples\npears\n3\n"
+
+
+def test_replacing_the_primarys_files_restores_the_group():
+    with Machines("db1", "db2") as machines:
+        start_holdfast(machines, "appendonly yes")
+        primary, replica = machines
+        replica.run("until redis-cli info replication | grep master_link_status:up; do sleep 0.1; done")
+        primary.run("redis-cli set cart apples; redis-cli --rdb /srv/backup.rdb; redis-cli set cart mistake")
+        replica.run("until redis-cli get cart | grep mistake; do sleep 0.1; done")
+        page = "docs/operating/backups.md"
+        follow(page, machines, places={"the old primary": [primary]}, only=section(page, "Restoring by replacing files"))
+        for machine in machines:
+            machine.run("until redis-cli get cart | grep apples; do sleep 0.1; done")
 
 
 def test_a_node_with_tls_only_is_backed_up():

@@ -26,6 +26,7 @@ Result<DumpHead> read_dump_head(FileSystem& fs, const std::string& path) {
     switch (opcode) {
       case rdb::kAux:
         if (!in.read_string(name) || !in.read_string(value)) return std::unexpected(in.error());
+        if (name == rdb::kAuxUsedMemory) head.used_memory = parse_uint64(value).value_or(0);
         if (name != rdb::kAuxCreationTime) break;
         if (const auto seconds = parse_int64(value)) head.created = from_unix_ms(*seconds * 1000);
         break;

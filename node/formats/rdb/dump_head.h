@@ -12,6 +12,7 @@ namespace holdfast::node {
 
 struct DumpHead {
   std::optional<WallTime> created;  // when the save began, in whole seconds
+  uint64_t used_memory = 0;         // of the server at that time
   int db = 0;                       // the first database with keys
   std::optional<uint64_t> keys;     // in that one; empty if the file does not say, as those of old versions
 };

@@ -30,6 +30,7 @@ AppendOnlyFile::Options AofDriver::file_options() const {
   options.incremental_sync = options_.aof_rewrite_incremental_fsync;
   if (!options_.aof_journal) options.journal_bytes = 0;
   options.on_progress = process::ask_for_time;
+  options.before_manifest = [this](const std::string& base) { context_.seal.announce_base(base); };
   return options;
 }
 

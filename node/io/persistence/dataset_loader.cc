@@ -92,11 +92,28 @@ class MergingLoader final : public DataLoader {
   Keyspace& keys_;
 };
 
+class FilteringLoader final : public DataLoader {
+ public:
+  FilteringLoader(DataLoader& target, const DatasetLoader::KeyFilter& filter) : target_(target), filter_(filter) {}
+  Result<> insert(int db, std::string_view key, Value value, std::optional<WallTime> expires_at) override {
+    if (!filter_ || filter_(key)) return target_.insert(db, key, std::move(value), expires_at);
+    ++skipped;
+    return {};
+  }
+  void end_load() override { target_.end_load(); }
+
+  uint64_t skipped = 0;
+
+ private:
+  DataLoader& target_;
+  const DatasetLoader::KeyFilter& filter_;
+};
+
 }  // namespace
 
 Result<RdbLoad> DatasetLoader::load_rdb(const std::string& path, Expired expired, bool merge,
-                                        const LoadedUpTo& loaded_up_to) {
-  return load_into(node_->keys(), path, expired, merge, loaded_up_to);
+                                        const LoadedUpTo& loaded_up_to, const KeyFilter& filter) {
+  return load_into(node_->keys(), path, expired, merge, loaded_up_to, filter);
 }
 
 Result<RdbLoad> DatasetLoader::load_rdb_aside(const std::string& path, Keyspace& aside,
@@ -106,7 +123,7 @@ Result<RdbLoad> DatasetLoader::load_rdb_aside(const std::string& path, Keyspace&
 }
 
 Result<RdbLoad> DatasetLoader::load_into(Keyspace& keys, const std::string& path, Expired expired, bool merge,
-                                         const LoadedUpTo& loaded_up_to) {
+                                         const LoadedUpTo& loaded_up_to, const KeyFilter& filter) {
   auto file = fs_.open(path, FileSystem::Mode::read);
   if (!file) return std::unexpected(file.error());
   const uint64_t size = (*file)->size().value_or(0);
@@ -122,10 +139,12 @@ Result<RdbLoad> DatasetLoader::load_into(Keyspace& keys, const std::string& path
   DataLoader& target = merge ? static_cast<DataLoader&>(merging) : keys;
   SlowLoader slow(target, options_.key_load_delay);
   DataLoader& loader = options_.key_load_delay.count() != 0 ? slow : target;
-  auto loaded = load_rdb_file(fs_, path, loader, load);
+  FilteringLoader filtering(loader, filter);
+  auto loaded = load_rdb_file(fs_, path, filter ? filtering : loader, load);
   loading_ended();
   if (loaded) {
     log_rdb_load(*loaded);
+    if (filtering.skipped > 0) log::warning("Skipped {} keys that belong to other shards", filtering.skipped);
     if (&keys == &node_->keys()) {
       merge ? node_->libraries().add(loaded->libraries) : node_->libraries().replace(loaded->libraries);
     }
@@ -146,8 +165,10 @@ class NullLoader final : public DataLoader {
 
 }  // namespace
 
-Result<RdbLoad> DatasetLoader::check_rdb(const std::string& path, const std::function<bool()>& wanted) {
+Result<RdbLoad> DatasetLoader::check_rdb(const std::string& path, const std::function<bool()>& wanted,
+                                         const KeyFilter& filter) {
   NullLoader nowhere;
+  FilteringLoader filtering(nowhere, filter);
   RdbLoadOptions options;
   options.databases = node_->keys().database_count();
   options.limits = node_->config().encodings;
@@ -158,7 +179,7 @@ Result<RdbLoad> DatasetLoader::check_rdb(const std::string& path, const std::fun
     if (!wanted()) return fail("not wanted any more");
     return {};
   };
-  return load_rdb_file(fs_, path, nowhere, options);
+  return load_rdb_file(fs_, path, filtering, options);
 }
 
 namespace {

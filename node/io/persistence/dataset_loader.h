@@ -27,14 +27,16 @@ class DatasetLoader {
 
   void attach(Node& node) { node_ = &node; }  // call before any load
 
+  // Returns whether a key is to be loaded. A null filter accepts all.
+  using KeyFilter = std::function<bool(std::string_view key)>;
   // Returns what a load would find. Fails soon after `wanted` returns false; clients are served meanwhile.
-  Result<RdbLoad> check_rdb(const std::string& path, const std::function<bool()>& wanted);
+  Result<RdbLoad> check_rdb(const std::string& path, const std::function<bool()>& wanted, const KeyFilter& filter = {});
   enum class Expired : uint8_t { keep, drop };
   // `merge`: overwrites existing keys with the file's values; without it, an existing key is an error.
   // `loaded_up_to`: called during the load with the offset below which the file will not be read again.
   using LoadedUpTo = std::function<void(uint64_t bytes)>;
   Result<RdbLoad> load_rdb(const std::string& path, Expired expired, bool merge = false,
-                           const LoadedUpTo& loaded_up_to = {});
+                           const LoadedUpTo& loaded_up_to = {}, const KeyFilter& filter = {});
   // Loads an RDB file into `aside`, which must be empty, while the node keeps serving its own data set.
   Result<RdbLoad> load_rdb_aside(const std::string& path, Keyspace& aside, const LoadedUpTo& loaded_up_to);
   // Executes the commands of the AOF. Returns nullopt if there is no AOF.
@@ -52,7 +54,7 @@ class DatasetLoader {
  private:
   LoadProgress serve_while_loading(uint64_t total_bytes, bool aside = false);
   Result<RdbLoad> load_into(Keyspace& keys, const std::string& path, Expired expired, bool merge,
-                            const LoadedUpTo& loaded_up_to);
+                            const LoadedUpTo& loaded_up_to, const KeyFilter& filter = {});
   RdbLoadOptions load_options();
   void loading_ended();
   bool leaves_out_foreign() const { return options_.load_foreign_values == ForeignValues::skip; }

@@ -8,6 +8,7 @@
 #include "common/time/clock.h"
 #include "node/engine/node.h"
 #include "node/io/persistence/file_claims.h"
+#include "node/io/persistence/seal_keeper.h"
 #include "node/io/persistence/snapshot_runner.h"
 #include "node/options/node_options.h"
 #include "node/persistence/kept_data.h"
@@ -28,6 +29,7 @@ struct PersistenceContext {
   const NodeOptions& options;
   FileClaims claims;
   KeptData kept_data;
+  SealKeeper seal;
   // Null until PersistenceDriver::attach().
   Node* node = nullptr;
   SnapshotRunner* snapshots = nullptr;

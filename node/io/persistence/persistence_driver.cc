@@ -33,10 +33,12 @@ PersistenceDriver::PersistenceDriver(boost::asio::io_context& io, FileSystem& fi
                .clock = clock,
                .options = options,
                .claims = FileClaims(files, [&options] { return node_description(options); }),
-               .kept_data = KeptData(files, clock, options.dir, options.kept_data)},
+               .kept_data = KeptData(files, clock, options.dir, options.kept_data),
+               .seal = SealKeeper(files, options)},
       loader_(io, files, clock, options),
       aof_(context_),
       rdb_(context_, aof_.file()),
+      restorer_(context_, loader_, aof_, rdb_),
       save_refusal_(kSaveMisconf) {
   set_room_maker([this](const std::string& path) { return context_.kept_data.give_way(path); });
 }
@@ -85,6 +87,8 @@ const std::optional<std::string>& PersistenceDriver::write_refusal() const {
 void PersistenceDriver::tick() {
   aof_.flush();
   context_.kept_data.report_given_way();
+  context_.seal.settle(aof_.file());
+  restorer_.tick();
   if (context_.snapshots->running() || context_.node->loading() || context_.node->in_transaction()) return;
   if (!aof_.file().between_folders()) context_.claims.release_old();
   const Instant now = context_.clock.now();
@@ -128,6 +132,7 @@ bool PersistenceDriver::finish(bool save_data, bool force, LastBase last_base) {
     return force;
   }
   all_on_disk_ = true;
+  context_.seal.closed(aof_.file());
   return true;
 }
 
@@ -143,7 +148,10 @@ Result<> PersistenceDriver::load() {
     log::notice("Asked to end while the data was being loaded: nothing has changed on disk");
     return {};
   }
-  if (!loaded) return loaded;
+  if (!loaded) {
+    context_.seal.load_failed();
+    return loaded;
+  }
   rdb_.dataset_loaded();
   const auto took = std::chrono::duration<double>(context_.clock.now() - started).count();
   if (total_keys(context_.node->keys()) > 0)
@@ -158,6 +166,7 @@ Result<> PersistenceDriver::load_rdb() {
       log::warning("Fatal error loading the DB: {}", real.error().text);
       return fail("{}", real.error().text);
     }
+    context_.seal.loaded_nothing();
     return {};
   }
   // The other nodes keep expired keys until the primary deletes them, so this one must too.
@@ -169,6 +178,7 @@ Result<> PersistenceDriver::load_rdb() {
   }
   if (loaded->keys_foreign > 0) keep_file_with_skipped_keys(rdb_.path(), options_.dbfilename);
   loaded_position_ = loaded->replication;
+  context_.seal.loaded_rdb(loaded->replication);
   return {};
 }
 
@@ -180,6 +190,7 @@ Result<bool> PersistenceDriver::replay_aof() {
   const auto loaded = loader_.replay(aof_.file());
   if (!loaded) return std::unexpected(loaded.error());
   if (!*loaded) return false;
+  context_.seal.loaded_aof(aof_.file(), **loaded);
   if ((*loaded)->keys_foreign > 0) {
     const std::string base = aof_.file().files().front();
     keep_file_with_skipped_keys(base, base.substr(base.rfind('/') + 1));
@@ -207,6 +218,7 @@ void PersistenceDriver::prepare_load() {
   const bool lone_rewrite = running == SnapshotPurpose::aof_base && aof_.file().state() == AppendOnlyFile::State::off;
   if (running == SnapshotPurpose::rdb_file || lone_rewrite) context_.snapshots->end_now();
   aof_.suspend();
+  rdb_.dataset_replaced();
 }
 
 Result<> PersistenceDriver::reload(const ReloadOptions& options) {

@@ -10,6 +10,7 @@
 #include "node/engine/persistence_control.h"
 #include "node/io/persistence/aof_driver.h"
 #include "node/io/persistence/dataset_loader.h"
+#include "node/io/persistence/dataset_restorer.h"
 #include "node/io/persistence/persistence_context.h"
 #include "node/io/persistence/rdb_saver.h"
 
@@ -24,6 +25,8 @@ class PersistenceDriver final : public PersistenceControl {
   AofDriver& aof() { return aof_; }
   RdbSaver& rdb() { return rdb_; }
   DatasetLoader& loader() { return loader_; }
+  SealKeeper& seal() { return context_.seal; }
+  DatasetRestorer& restorer() { return restorer_; }
 
   // Claims the files that this node will write. Call it at startup, before any of them is read or written. Without save
   // points, the RDB file is claimed when it is written. Fails if another node holds a file, or if dbfilename is a directory.
@@ -61,6 +64,9 @@ class PersistenceDriver final : public PersistenceControl {
   Result<std::string> rewrite_aof() override { return aof_.background_rewrite(); }
   WallTime last_save() const override { return rdb_.stats().last_save; }
   void flushed_all() override { rdb_.flushed_all(); }
+  Result<> restore(std::string_view file, DatasetRestorer::Done done) override {
+    return restorer_.begin(file, std::move(done));
+  }
   const std::optional<std::string>& write_refusal() const override;
   bool aof_enabled() const override { return aof_.enabled(); }
   AofOffset aof_offset() const override { return aof_.appended_offset(); }
@@ -84,6 +90,7 @@ class PersistenceDriver final : public PersistenceControl {
   DatasetLoader loader_;
   AofDriver aof_;
   RdbSaver rdb_;
+  DatasetRestorer restorer_;
   const std::optional<std::string> save_refusal_;  // the error for stop-writes-on-bgsave-error
   Instant kept_data_refreshed_;
   std::optional<ReplicationPosition> loaded_position_;

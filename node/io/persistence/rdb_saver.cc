@@ -64,6 +64,7 @@ void RdbSaver::check_beside_aof() {
 
 void RdbSaver::dataset_loaded() {
   foreign_.remember(path());
+  planted_ = context_.seal.origin() == DataOrigin::planted && total_keys(context_.node->keys()) > 0;
   restart_save_points(0);
 }
 
@@ -78,7 +79,12 @@ SnapshotRequest RdbSaver::request_for(SnapshotPurpose purpose, std::string path,
   request.encoding.compression = options_.engine.rdb_compression;
   request.encoding.checksum = options_.rdbchecksum;
   request.incremental_sync = options_.rdb_save_incremental_fsync;
-  if (purpose == SnapshotPurpose::rdb_file) request.before_replacing = [this] { installer_.give_up(); };
+  if (purpose == SnapshotPurpose::rdb_file) {
+    request.before_replacing = [this, wait_for_seal = context_.seal.announce_save(request.header)] {
+      wait_for_seal();
+      installer_.give_up();
+    };
+  }
   return request;
 }
 
@@ -89,6 +95,7 @@ void RdbSaver::restart_save_points(int64_t dirty) {
 }
 
 void RdbSaver::saved(int64_t dirty_left) {
+  planted_ = holds_planted_data();
   restart_save_points(dirty_left);
   stats_.last_background_ok = true;
   ++stats_.saves;
@@ -149,6 +156,7 @@ Result<> RdbSaver::write_snapshot_now(std::optional<ReplicationPosition> positio
   };
   const auto written = write_snapshot(context_.files, counted, request);
   report.end();
+  context_.seal.save_ended(written.has_value());
   return written ? Result<>() : std::unexpected(written.error());
 }
 
@@ -188,6 +196,7 @@ Result<> RdbSaver::start_background_save() {
   last_try_ = context_.clock.now();
   const auto finished = [this, dirty_before = context_.node->keys().dirty()](const SnapshotResult& result) {
     note_cost(result);
+    context_.seal.save_ended(result.outcome.has_value());
     if (result.outcome) return saved(context_.node->keys().dirty() - dirty_before);
     if (!result.cancelled) background_save_failed();
   };
@@ -233,6 +242,7 @@ Result<> RdbSaver::snapshot_for_replicas(const std::string& path, int descriptor
 
 void RdbSaver::install_payload(const std::string& payload, const std::string& path) {
   foreign_.forget();  // otherwise the payload would look like a restored backup
+  context_.seal.announce_payload(payload);
   installer_.keep(payload, path);
 }
 
@@ -241,13 +251,16 @@ void RdbSaver::save_instead_of(const std::string& payload) {
   save_scheduled_ = true;
 }
 
+bool RdbSaver::holds_planted_data() const { return planted_ && context_.node->keys().dirty() == 0; }
+
 void RdbSaver::keep_dataset(const KeptData::Piece& piece, std::function<void(const Kept&)> done) {
   const auto later = [this, done](const Kept& result) {
     boost::asio::post(context_.io.get_executor(), [done, result] { done(result); });
   };
   KeptData& kept = context_.kept_data;
-  if (kept.holds(piece)) return later({});
-  if (!has_save_points() && !options_.appendonly && !options_.kept_data.without_persistence) {
+  const bool planted = holds_planted_data();
+  if (!planted && kept.holds(piece)) return later({});
+  if (!planted && !has_save_points() && !options_.appendonly && !options_.kept_data.without_persistence) {
     log::warning(
         "The dataset is not kept, although {}. Persistence is off; set kept-data-without-persistence to keep such data",
         piece.reason);
@@ -256,8 +269,15 @@ void RdbSaver::keep_dataset(const KeptData::Piece& piece, std::function<void(con
   context_.snapshots->end_now();
   const auto target = kept.prepare(piece, memory::used_bytes() / 2);
   if (!target || target->empty()) return later({.path = target});
-  const auto finished = [&kept, piece, path = *target, later](const Result<>& outcome) {
+  const auto finished = [this, &kept, piece, planted, path = *target, later](const Result<>& outcome) {
     outcome ? kept.added(path, piece) : kept.failed(outcome.error(), piece);
+    planted_ = false;
+    if (outcome && planted) {
+      log::warning(
+          "If the files that this node started with were meant to replace the group's data, copy {} to the primary's "
+          "kept-data directory and run there: DATASET RESTORE kept-data/{}",
+          path, path.substr(path.rfind('/') + 1));
+    }
     later({.path = outcome ? Result<std::string>(path) : std::unexpected(outcome.error())});
   };
   const SnapshotRequest request = request_for(SnapshotPurpose::kept, *target, context_.current_position());

@@ -52,13 +52,16 @@ class RdbSaver {
   // Removes a payload that cannot serve as the RDB file, and schedules a background save instead.
   void save_instead_of(const std::string& payload);
   // Writes the dataset to the kept data in the background, unless it is already there. Cancels any other snapshot first.
-  // A node without persistence writes nothing unless it is configured to. Calls `done` later, even after a failure,
+  // A node without persistence writes nothing unless it is configured to, or was started with that data. Calls `done` later, even after a failure,
   // which it logs.
   struct Kept {
     Result<std::string> path = {};  // empty if no file was to be written
     bool interrupted = false;       // the snapshot was cancelled
   };
   void keep_dataset(const KeptData::Piece& piece, std::function<void(const Kept&)> done);
+  void dataset_replaced() { planted_ = false; }
+  // Returns whether the dataset is still the planted one that the node has loaded, and has not been kept since.
+  bool holds_planted_data() const;
 
   struct Stats {
     WallTime last_save;
@@ -90,6 +93,7 @@ class RdbSaver {
   Instant last_save_;
   std::optional<Instant> last_try_;
   bool save_scheduled_ = false;
+  bool planted_ = false;  // see holds_planted_data()
 };
 
 }  // namespace holdfast::node

@@ -325,7 +325,7 @@ void ProcessDriver::save_and_leave() {
   log_replicas();
   process::notify_systemd("STATUS=Saving before shutdown\n");
   // Half of a data set that is being loaded must not replace the whole one on disk.
-  const bool whole = !node_->loading_in_place();
+  const bool whole = !node_->loading_in_place() || persistence_->restorer().only_holds_clients();
   const bool save =
       whole && (request_.save == ShutdownRequest::Save::always ||
                 (request_.save == ShutdownRequest::Save::by_save_points && persistence_->rdb().saves_at_shutdown()));

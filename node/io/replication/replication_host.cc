@@ -60,7 +60,21 @@ void ReplicationHostDriver::begin_primary_stream(int db) {
   node_->set_primary_session(stream_.get());
 }
 
-void ReplicationHostDriver::primary_connected(int descriptor) { stream_->connected(descriptor); }
+void ReplicationHostDriver::primary_connected(int descriptor) {
+  stream_->connected(descriptor);
+  // A partial sync undoes a restore too. It need not wait, because the snapshot is of this instant.
+  if (persistence_->seal().replaced_sealed_files() && persistence_->rdb().holds_planted_data()) {
+    persistence_->rdb().keep_dataset(planted_piece(), [](const auto&) {});
+  }
+}
+
+KeptData::Piece ReplicationHostDriver::planted_piece() const {
+  const Endpoint primary = node_->role_control().primary();
+  return {.kind = "replaced",
+          .label = fmt::format("backup-{}.rdb", to_unix_ms(node_->clock().wall_now())),
+          .reason = fmt::format("a sync with {}:{} replaces the {} keys of the files that this node was started with",
+                                primary.host, primary.port, key_count())};
+}
 
 Result<> ReplicationHostDriver::execute_from_primary(std::span<const std::string_view> argv) {
   // Otherwise the next keys would replace those of the database selected before.
@@ -90,7 +104,8 @@ void ReplicationHostDriver::load_payload(const std::string& path, LoadTerms term
                                          std::function<void(std::expected<LoadedPayload, LoadError>)> done) {
   ++load_number_;
   // Posted, as the load runs the event loop in between, which must not happen inside another handler.
-  const bool aside = terms.same_history && node_->config().load_aside && !lacks_writes(terms, std::nullopt);
+  const bool aside = terms.same_history && node_->config().load_aside && !lacks_writes(terms, std::nullopt) &&
+                     !persistence_->rdb().holds_planted_data();
   load_ = [this, path, aside, terms = std::move(terms), done = std::move(done)] {
     aside ? done(load_aside(path, terms)) : check_and_load(path, terms, done);
   };
@@ -135,7 +150,8 @@ void ReplicationHostDriver::check_and_load(const std::string& path, const LoadTe
     }
     log::warning("The primary has no keys: the {} keys of this replica go.", keys);
   }
-  lacks_writes(terms, sound->replication) ? keep_and_load(path, terms, done) : done(load(path, terms));
+  const bool keeps = lacks_writes(terms, sound->replication) || persistence_->rdb().holds_planted_data();
+  keeps ? keep_and_load(path, terms, done) : done(load(path, terms));
 }
 
 // The dump is written in the background, so that clients can read meanwhile, and the link shows that it is alive.
@@ -143,12 +159,13 @@ void ReplicationHostDriver::keep_and_load(const std::string& path, const LoadTer
   const HistoryPosition name = terms.present.oldest_name();
   const std::string_view history = name.id.view().substr(0, 8);
   const Endpoint primary = node_->role_control().primary();
-  const KeptData::Piece piece{
+  KeptData::Piece piece{
       .kind = "replaced",
       .label = fmt::format("{}-{}.rdb", history, name.offset),
       .reason = fmt::format("a full resync from {}:{} replaces {} keys, and lacks writes that this node has",
                             primary.host, primary.port, key_count()),
       .includes = fmt::format("{}-", history)};
+  if (persistence_->rdb().holds_planted_data()) piece = planted_piece();
   persistence_->rdb().keep_dataset(piece, [this, path, terms, done, number = load_number_](const auto& kept) {
     if (number != load_number_) return;
     load_ = [this, path, terms, done, interrupted = kept.interrupted] {

@@ -79,6 +79,7 @@ class ReplicationHostDriver final : public ReplicationHost {
  private:
   bool has_data() const override { return key_count() > 0; }
   uint64_t key_count() const { return total_keys(node_->keys()); }
+  KeptData::Piece planted_piece() const;
   void begin_load();
   using LoadDone = std::function<void(std::expected<LoadedPayload, LoadError>)>;
   void check_and_load(const std::string& path, const LoadTerms& terms, const LoadDone& done);

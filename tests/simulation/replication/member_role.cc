@@ -75,6 +75,7 @@ void Member::join(const RunId& group, uint64_t epoch, const RunId& branch) {
 void Member::restore(const DataSet& backup) {
   data_ = backup;
   role_.data_replaced();
+  role_.restore_saved();
   former_until_ = -1;
   world_.history().begin(stream_.id(), stream_.offset(), data_.digest());
 }

@@ -187,7 +187,7 @@ TEST_F(FileChecks, ChecksAllFilesOfAManifestAndMendsTheLast) {
   EXPECT_THAT(said_, HasSubstr("This will also remove l.2.incr.aof from the AOF"));
   EXPECT_EQ(content("d/l.manifest"), "file l.1.base.rdb seq 1 type b\nfile l.1.incr.aof seq 1 type i\n");
   EXPECT_EQ(content("d/l.1.incr.aof"), sample_log());
-  EXPECT_EQ(content("./kept-data/20270115-080000-cut.l.2.incr.aof"), sample_log());
+  EXPECT_EQ(content("./kept-data/20270115-080001-cut.l.2.incr.aof"), sample_log());
   EXPECT_EQ(read_repair_mark(fs_, "d/l.manifest"), AofRepair::fixed);
   fs_.put("d/l.1.base.rdb", sample_log() + "*1");
   EXPECT_EQ(check_aof(fix), 1);

@@ -1,0 +1,240 @@
+#include "node/io/persistence/dataset_restorer.h"
+
+#include <fcntl.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include <boost/asio/post.hpp>
+#include <cerrno>
+#include <cstring>
+#include <utility>
+
+#include "common/log/log.h"
+#include "node/cluster/slots/slot.h"
+#include "node/engine/admission.h"
+#include "node/engine/blocking.h"
+#include "node/engine/cluster_control.h"
+#include "node/engine/commit_gate.h"
+#include "node/engine/libraries.h"
+#include "node/engine/persistence_control.h"
+#include "node/io/persistence/counted_source.h"
+#include "node/transactions/watch_table.h"
+
+namespace holdfast::node {
+
+Result<> DatasetRestorer::begin(std::string_view file, Done done) {
+  if (job_) return fail("ERR Another DATASET RESTORE is in progress");
+  if (auto ready = check_node(); !ready) return ready;
+  auto job = open(file);
+  if (!job) return std::unexpected(job.error());
+  job_ = std::move(*job);
+  job_->done = std::move(done);
+  log::notice("DATASET RESTORE: checking {}", job_->name);
+  tick();
+  return {};
+}
+
+// The error for a path outside `dir` does not depend on what is there.
+Result<DatasetRestorer::Job> DatasetRestorer::open(std::string_view file) const {
+  const std::string& directory = context_.options.dir;
+  const std::string root = context_.files.real_path(directory).value_or(directory);
+  const auto path = context_.files.real_path(join_path(directory, file));
+  if (file.contains('\0') || !path || !path->starts_with(root.ends_with('/') ? root : root + '/')) {
+    return fail("ERR The file must be in the node's `dir` or in a directory below it. Copy it there first");
+  }
+  const int descriptor = ::open(path->c_str(), O_RDONLY | O_CLOEXEC | O_NOFOLLOW | O_NONBLOCK);  // it may be a FIFO
+  if (descriptor < 0) return fail("ERR Can't open the file: {}", std::strerror(errno));
+  const std::shared_ptr<const int> owner(new int(descriptor), [](const int* open) {
+    ::close(*open);
+    delete open;
+  });
+  struct stat status {};
+  if (::fstat(descriptor, &status) != 0 || !S_ISREG(status.st_mode)) return fail("ERR That is not a regular file");
+  return Job{.name = *path, .descriptor = owner, .bytes = static_cast<uint64_t>(status.st_size), .done = {}};
+}
+
+// A restore is refused whenever a write would be refused or delayed.
+Result<> DatasetRestorer::check_node() const {
+  Node& node = *context_.node;
+  if (node.is_replica()) return fail("READONLY DATASET RESTORE works only at the primary");
+  const WriteStatus status = node.admission().write_status();
+  if (status.has(Obstacle::disk)) return fail("{}", node.persistence().write_refusal().value_or("MISCONF"));
+  if (status.has(Obstacle::memory))
+    return fail("OOM The node is over maxmemory, so nothing was restored. Raise it first");
+  if (!status.accepted()) {
+    return fail("TRYAGAIN This primary does not accept writes at the moment, so nothing was restored");
+  }
+  const ClusterControl* cluster = node.cluster();
+  if (cluster != nullptr && !(cluster->table().migrating().empty() && cluster->table().importing().empty())) {
+    return fail("TRYAGAIN A slot of this node is migrating, so nothing was restored. Finish the migration first");
+  }
+  return {};
+}
+
+DatasetLoader::KeyFilter DatasetRestorer::own_keys() const {
+  const ClusterControl* cluster = context_.node->cluster();
+  if (cluster == nullptr) return nullptr;
+  return [cluster](std::string_view key) {
+    return cluster->table().owner(cluster::slot_of(key)) == &cluster->table().myself();
+  };
+}
+
+Result<> DatasetRestorer::check_file() {
+  uint64_t own = 0;
+  DatasetLoader::KeyFilter count;
+  if (const auto is_own = own_keys()) count = [&own, is_own](std::string_view key) { return is_own(key) && ++own > 0; };
+  const auto file = loader_.check_rdb(
+      job_->path(), [] { return true; }, count);
+  if (!file) return fail("ERR The file cannot be loaded, so nothing was restored: {}", file.error().text);
+  if (file->aof_base && file->bytes < job_->bytes)
+    return fail("ERR That is an AOF, and only RDB files can be restored");
+  if (count && own == 0 && file->keys_loaded > 0) {
+    return fail(
+        "ERR None of the file's {} keys is in this node's slots, so nothing was restored. Is it another shard's?",
+        file->keys_loaded);
+  }
+  const auto space = context_.files.space(context_.options.dir);
+  if (persistent() && space && space->available + context_.kept_data.facts().bytes < job_->bytes) {
+    return fail("ERR The disk has no room to save the restored data, so nothing was restored. Free {} MB",
+                (job_->bytes >> 20) + 1);
+  }
+  return {};
+}
+
+// A load runs the event loop, so it starts from a handler of its own.
+void DatasetRestorer::tick() {
+  if (job_) boost::asio::post(context_.io.get_executor(), [this] { advance(); });
+}
+
+void DatasetRestorer::advance() {
+  Node& node = *context_.node;
+  if (!job_ || context_.io.stopped() || node.in_transaction() || !node.admission().busy().empty()) return;
+  switch (job_->stage) {
+    case Stage::waiting: {
+      job_->stage = Stage::checking;
+      Result<> ready = check_node();
+      if (ready) ready = check_file();
+      if (ready) ready = check_node();  // clients were served meanwhile
+      return ready ? keep() : finish(ready);
+    }
+    case Stage::checking:
+    case Stage::loading:
+      return;  // this call is nested in the load
+    case Stage::keeping:
+      if (job_->kept) load();
+      return;
+    case Stage::saving:
+      if (context_.snapshots->running()) return;
+      return saved(aof_.enabled() ? !aof_.file().lacks_base()
+                                  : rdb_.stats().last_background_ok && node.keys().dirty() == 0);
+    case Stage::committing:
+      if (node.is_replica()) {
+        return finish(
+            fail("ERR This node was replaced as the primary, so the restore may be lost. Check the new primary"));
+      }
+      if (committed_()) finish(Result<>(job_->outcome));
+      return;
+  }
+}
+
+void DatasetRestorer::keep() {
+  Node& node = *context_.node;
+  job_->stage = Stage::keeping;
+  node.blocking().end_all();
+  hold_clients();
+  const uint64_t keys = total_keys(node.keys());
+  if (keys == 0 && node.libraries().codes().empty()) {
+    job_->kept.emplace();
+    return tick();
+  }
+  const KeptData::Piece piece{.kind = "replaced",
+                              .label = fmt::format("restore-{}.rdb", to_unix_ms(context_.clock.wall_now())),
+                              .reason = fmt::format("DATASET RESTORE replaces {} keys", keys)};
+  rdb_.keep_dataset(piece, [this](const RdbSaver::Kept& kept) {
+    job_->kept = kept;
+    tick();
+  });
+}
+
+void DatasetRestorer::load() {
+  Node& node = *context_.node;
+  if (const RdbSaver::Kept kept = *job_->kept; !kept.path || kept.interrupted || node.is_replica()) {
+    release_clients();
+    if (kept.path) return finish(fail("TRYAGAIN The restore was interrupted, and nothing was restored"));
+    return finish(fail(
+        "ERR The present data cannot be kept, so nothing was restored: {}. Set kept-data-max-files to 0 to restore anyway",
+        kept.path.error().text));
+  }
+  job_->stage = Stage::loading;
+  context_.snapshots->end_now();
+  aof_.suspend();
+  rdb_.dataset_replaced();
+  // The branch begins between the two datasets. The old AOF must not name it, and the new data must never be offered
+  // under the old history, even if this node is demoted during the load.
+  node.role_control().data_replaced();
+  node.keys().flush(-1, Keyspace::Free::now);
+  // Reads must not show the new data before it is committed.
+  if (CommitGate& gate = node.commit_gate(); gate.waits_for(CommitGate::Requirement::voters)) gate.feed({});
+  const auto loaded = loader_.load_rdb(job_->path(), DatasetLoader::Expired::drop, false, {}, own_keys());
+  if (context_.io.stopped()) return;
+  if (loaded) {
+    log::warning("DATASET RESTORE: the dataset is now the {} keys of {}", total_keys(node.keys()), job_->name);
+  } else {
+    job_->outcome = fail("ERR The file cannot be loaded: {}", loaded.error().text);
+    load_kept_data();
+    if (context_.io.stopped()) return;
+  }
+  // A transaction that watches a key which did not exist before must fail too.
+  for (int db = 0; db < node.keys().database_count(); ++db) node.watches().before_flush(db);
+  hold_clients();
+  save();
+}
+
+// The check misses a few faults, such as a key that occurs twice or a read error.
+void DatasetRestorer::load_kept_data() {
+  Keyspace& keys = context_.node->keys();
+  const std::string& path = *job_->kept->path;
+  keys.flush(-1, Keyspace::Free::now);
+  const bool back = !path.empty() && loader_.load_rdb(path, DatasetLoader::Expired::keep);
+  if (!back) keys.flush(-1, Keyspace::Free::now);
+  job_->outcome = fail("{}. {}", job_->outcome.error().text,
+                       back ? "The previous data has been loaded again" : "The dataset is empty now");
+}
+
+void DatasetRestorer::save() {
+  Keyspace& keys = context_.node->keys();
+  job_->stage = Stage::saving;
+  keys.set_dirty(static_cast<int64_t>(total_keys(keys)) + 1);
+  aof_.resume();
+  if (!persistent()) return saved(true);
+  if (!(aof_.enabled() ? aof_.background_rewrite() : rdb_.background_save(false))) saved(false);
+}
+
+void DatasetRestorer::saved(bool ok) {
+  if (!ok && job_->outcome) {
+    job_->outcome = fail(
+        "ERR The data was restored but could not be saved, so a crash may undo the restore. The node keeps trying; see "
+        "the server log");
+  }
+  job_->stage = Stage::committing;
+  on_saved_();
+  release_clients();
+  tick();
+}
+
+void DatasetRestorer::hold_clients() {
+  context_.node->set_loading(LoadingState{.started = context_.clock.wall_now(), .total_bytes = job_->bytes});
+}
+
+void DatasetRestorer::release_clients() {
+  context_.node->set_loading(std::nullopt);
+  context_.node->server().go_on_after_hold();
+}
+
+void DatasetRestorer::finish(const Result<>& outcome) {
+  const Job job = *std::exchange(job_, std::nullopt);
+  if (!outcome) log::warning("DATASET RESTORE of {} failed: {}", job.name, outcome.error().text);
+  job.done(outcome);
+}
+
+}  // namespace holdfast::node
