@@ -11,10 +11,11 @@ namespace holdfast::node {
 
 namespace {
 
-constexpr std::array<std::pair<std::string_view, std::string Seal::*>, 5> kSealedFiles{{
+constexpr std::array<std::pair<std::string_view, std::string Seal::*>, 6> kSealedFiles{{
     {"rdb", &Seal::rdb},
     {"rdb-saving", &Seal::rdb_saving},
     {"rdb-received", &Seal::rdb_received},
+    {"rdb-configured", &Seal::rdb_configured},
     {"aof", &Seal::aof},
     {"aof-next", &Seal::aof_next},
 }};
@@ -34,7 +35,8 @@ DataOrigin origin_of_increments(const LoadedFiles& files, const Seal& seal) {
 
 bool Seal::knows_rdb(std::string_view fingerprint, std::string_view stamp) const {
   if (fingerprint.empty()) return false;
-  return fingerprint == rdb || fingerprint == rdb_received || (!stamp.empty() && stamp == rdb_saving);
+  return fingerprint == rdb || fingerprint == rdb_received || fingerprint == rdb_configured ||
+         (!stamp.empty() && stamp == rdb_saving);
 }
 
 std::string text_of(const Seal& seal) {

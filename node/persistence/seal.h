@@ -24,6 +24,8 @@ struct Seal {
   std::string aof_next;              // that of a base that the manifest is about to name
   std::vector<std::string> aof_end;  // after a clean shutdown, those of the incremental files
   bool refused = false;              // a start has failed to load the files, so a change to them is a repair
+  // The fingerprint of the RDB file under its configured name, while CONFIG SET makes saves go elsewhere.
+  std::string rdb_configured;
 
   bool operator==(const Seal&) const = default;
   bool knows_rdb(std::string_view fingerprint, std::string_view stamp) const;

@@ -116,6 +116,19 @@ def test_a_crash_around_a_rename_leaves_the_nodes_own_files(space, conf, command
     assert PLANTED not in primary.log()
 
 
+def test_a_save_under_another_name_does_not_make_the_nodes_own_file_a_backup(space):
+    primary, replica = spoiled_pair(space, RDB + "enable-protected-configs yes\n")
+    with primary.client() as client:
+        client.config_set("dbfilename", "copy.rdb")
+        client.save()
+        client.config_set("dbfilename", "dump.rdb")
+    state = primary.folder / f"node-{primary.port}.state"
+    poll(lambda: "rdb-saving" not in state.read_text(), 10, "the save is sealed")
+    primary.kill()
+    primary = space.node("primary", port=primary.port)
+    wait_data([primary, replica], MISTAKE)
+
+
 def test_the_rdb_file_of_a_neighbor_in_the_same_directory_is_no_restore(space):
     primary = space.node("primary", PLAIN)
     replica = space.node("replica", PLAIN + f"replicaof 127.0.0.1 {primary.port}\n", "--dir", primary.folder)

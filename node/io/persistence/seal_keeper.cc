@@ -37,6 +37,8 @@ bool is_sealed_in(FileSystem& fs, const std::string& directory, const std::strin
 
 void SealKeeper::attach(MemberFile& state) {
   state_ = &state;
+  configured_rdb_ = rdb_path();
+  configured_aof_ = join_path(options_.dir, options_.appenddirname);
   const auto found = parse_seal(state.section(kSealSection));
   had_seal_ = found.has_value();
   seal_ = found.value_or(Seal());
@@ -99,6 +101,7 @@ void SealKeeper::adopt(const AppendOnlyFile& aof) {
   settle_rdb();
   seal_.rdb_saving.clear();
   seal_.rdb_received.clear();
+  seal_.rdb_configured.clear();
   if (aof.state() == AppendOnlyFile::State::on) {
     seal_.aof = base_of(aof);
     seal_.aof_next.clear();
@@ -143,6 +146,11 @@ void SealKeeper::announce_payload(const std::string& path) {
 void SealKeeper::settle_rdb() {
   const std::string fingerprint = fingerprint_of(files_, rdb_path());
   if (!seal_.knows_rdb(fingerprint, stamp_of(files_, rdb_path()))) return;
+  if (rdb_path() == configured_rdb_) {
+    seal_.rdb_configured.clear();
+  } else if (seal_.rdb_configured.empty()) {
+    seal_.rdb_configured = seal_.rdb;
+  }
   seal_.rdb = fingerprint;
   if (fingerprint == seal_.rdb_received) seal_.rdb_received.clear();
 }
@@ -168,6 +176,7 @@ std::vector<std::string> SealKeeper::increments_of(const AppendOnlyFile& aof,
 void SealKeeper::announce_base(const std::string& path) {
   // Until adopt(), a base of planted or damaged data must not pass for the node's own.
   if (!adopted_ && !(judged_ && had_seal_ && origin_ == DataOrigin::own)) return;
+  if (directory_of(path) != configured_aof_) return;  // the state file stays in the old `dir`, beside the old AOF
   const std::string fingerprint = fingerprint_of(files_, path);
   if (fingerprint == seal_.aof || fingerprint == seal_.aof_next) return;
   seal_.aof_next = fingerprint;
@@ -179,7 +188,7 @@ void SealKeeper::announce_base(const std::string& path) {
 
 void SealKeeper::closed(const AppendOnlyFile& aof) {
   settle(aof);
-  seal_.aof_end = increments_of(aof, {});
+  if (aof.folder_path() == configured_aof_) seal_.aof_end = increments_of(aof, {});
   store();
 }
 

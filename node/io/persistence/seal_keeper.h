@@ -60,6 +60,8 @@ class SealKeeper {
   FileSystem& files_;
   const NodeOptions& options_;
   MemberFile* state_ = nullptr;
+  // The paths at startup. The next start uses them too, unless the config file has been rewritten.
+  std::string configured_rdb_, configured_aof_;
   Seal seal_;
   bool had_seal_ = false;
   bool judged_ = false;

@@ -28,7 +28,7 @@ LoadedFiles aof_with(std::vector<std::string> increments) {
 }
 
 TEST(Seal, ReadsBack) {
-  const Seal seal{"1:a", "2+3", "4:b", "5:c", "6:d", {"7:e", "0:f"}, true};
+  const Seal seal{"1:a", "2+3", "4:b", "5:c", "6:d", {"7:e", "0:f"}, true, "8:g"};
   EXPECT_EQ(parse_seal(text_of(seal)), seal);
   EXPECT_EQ(parse_seal(text_of(Seal()) + "later field\n\n"), Seal());
   EXPECT_EQ(parse_seal(""), std::nullopt);
