@@ -33,13 +33,18 @@ bool is_sealed_in(FileSystem& fs, const std::string& directory, const std::strin
                              [&](const std::string& text) { return text.contains(' ' + mark + '\n'); });
 }
 
+// Version 0.3 writes these files and no seal. So if one exists, a seal is from before a downgrade.
+bool has_old_voter_file(FileSystem& fs, const std::string& directory) {
+  return !files_named(fs, directory, "strict-", ".copy").empty();
+}
+
 }  // namespace
 
 void SealKeeper::attach(MemberFile& state) {
   state_ = &state;
   configured_rdb_ = rdb_path();
   configured_aof_ = join_path(options_.dir, options_.appenddirname);
-  const auto found = parse_seal(state.section(kSealSection));
+  const auto found = has_old_voter_file(files_, options_.dir) ? std::nullopt : parse_seal(state.section(kSealSection));
   had_seal_ = found.has_value();
   seal_ = found.value_or(Seal());
 }
@@ -75,7 +80,7 @@ void SealKeeper::judge(LoadedFiles loaded, const std::optional<ReplicationPositi
   const bool sealed_here = state_->section(kSealSection).contains(loaded.fingerprint);  // as another kind of file
   loaded.of_neighbor = !sealed_here && (is_sealed_in(files_, options_.dir, loaded.fingerprint) ||
                                         is_sealed_in(files_, options_.dir, loaded.stamp));
-  const bool remembered = before || !files_named(files_, options_.dir, "strict-", ".copy").empty();
+  const bool remembered = before || has_old_voter_file(files_, options_.dir);
   origin_ = origin_of(loaded, had_seal_ ? std::optional(seal_) : std::nullopt, remembered);
   loaded_ = std::move(loaded);
   if (replaced_sealed_files()) {
