@@ -2,6 +2,7 @@
 
 #include "sentinel/core/links/pacing.h"
 #include "sentinel/core/monitored/strict_copies.h"
+#include "sentinel/core/rules/adapter.h"
 #include "sentinel/core/rules/quorum.h"
 
 namespace holdfast::sentinel {
@@ -20,12 +21,14 @@ bool is_silent(const Node& node, Instant now) {
 std::string why_not_writable(const MonitoredPrimary& p, Instant now) {
   const Node& node = *p.node;
   const std::string_view refusal = node.refusals.of_service();
-  if (p.taken_since) return "a node of another group answers at its address";
+  if (p.tenure.standing == Standing::stranger) return "a node of another group answers at its address";
   if (node.refused_since) return "nothing listens at its port";
   if (node.refuses_writes) return "it refuses writes: its disk fails";
   if (!refusal.empty() && (node.s_down || !p.served_at)) {
     return "no access: " + refusal_text(refusal);
   }
+  if (node.command.up() && is_unconfirmed(node.info)) return "it has restarted and is not confirmed yet";
+  if (p.decision.primary_yields()) return "it has restarted with less data than a replica has";
   if (!p.served_at) return "it has not answered yet";
   if (node.role_reported == Role::replica) return "it reports to be a replica";
   return node.s_down || is_silent(node, now) ? "it does not answer" : "";

@@ -162,6 +162,7 @@ InstanceFields fields_of_primary(const SharedState& shared, const MonitoredPrima
   }
   // Not the reference's.
   fields.emplace_back("newest-data", newest_data_text(p.data, now));
+  if (p.group.id) fields.emplace_back("group-id", p.group.id->str());
   add_data_wait(fields, shared, p, now);
   if (p.settings.newest_data_timeout) fields.emplace_back("newest-data-timeout", ms(*p.settings.newest_data_timeout));
   if (p.settings.fast_down) fields.emplace_back("fast-down", "yes");

@@ -1,9 +1,21 @@
 #include "sentinel/core/instance_summaries.h"
 
 #include "sentinel/core/instance_fields.h"
+#include "sentinel/core/rules/adapter.h"
 #include "sentinel/core/rules/quorum.h"
 
 namespace holdfast::sentinel {
+
+namespace {
+
+std::string_view membership_of(const Node& node) {
+  if (!node.command.up() || !node.info_current) return "";
+  if (node.belongs_to_other_group) return "other_group";
+  if (is_unconfirmed(node.info)) return "unconfirmed";
+  return node.info.member && node.info.member->state == MemberInfo::State::holding ? "holding" : "";
+}
+
+}  // namespace
 
 PrimarySummary summary_of(const SharedState& shared, const MonitoredPrimary& p) {
   return {.name = p.name,
@@ -39,7 +51,8 @@ std::vector<InstanceSummary> instance_summaries_of(const SharedState& shared, co
          .refusal = refusal_text(node.refusals.gravest()),
          .flags = flags_of(p, node, now),
          .replication_offset = node.role_reported == Role::replica ? node.info.offset : node.info.primary_offset,
-         .last_probe_rtt = node.command.round_trip});
+         .last_probe_rtt = node.command.round_trip,
+         .membership = membership_of(node)});
   };
   add_node(*p.node);
   for (const auto& [address, replica] : p.replicas) add_node(*replica);

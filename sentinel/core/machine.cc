@@ -64,7 +64,7 @@ PersistentState Machine::state() const {
     saved.leader_epoch = p->candidacy->vote.epoch;
     saved.record = p->strict->record;
     for (const auto& [address, replica] : p->replicas) {
-      if (is_usable(address, globals)) saved.replicas.push_back(told(address));
+      if (is_usable(address, globals) && !replica->hearsay) saved.replicas.push_back(told(address));
     }
     for (const auto& [id, view] : p->peers) {
       if (is_usable(view.peer->address, globals)) saved.sentinels.push_back({told(view.peer->address), id});
@@ -154,6 +154,7 @@ void Machine::look_at(Step& step, MonitoredPrimary& p) {
   for (int round = 0; round < kMaxRounds; ++round) {
     step.begin_look();
     peers_.drop_unconfirmed(step, p);
+    observer_.check_hearsay(step, p);
     observer_.watch(step, p, *p.node);
     for (auto& [address, replica] : p.replicas) observer_.watch(step, p, *replica);
     if (!step.in_tilt) {
@@ -250,6 +251,10 @@ void Machine::replied_by_node(Step& step, MonitoredPrimary& p, Node& node, const
     case Request::Kind::fence:
     case Request::Kind::drain:
       return Failovers::on_fenced(step, p, node, request, first);
+    case Request::Kind::name_group:
+    case Request::Kind::catch_up:
+      NodeObserver::want_info(step, node);
+      return step.touch(p);
     case Request::Kind::report_record:
     case Request::Kind::script_kill:
     case Request::Kind::close_clients:

@@ -24,7 +24,8 @@ MonitoredPrimary& OperatorOrders::watch(Step& step, const PersistentPrimary& sav
   Failovers::begin(p, saved, step.now);
   const Endpoint address = step.known(saved.address);
   p.node = new_node(address, step.now);
-  p.catch_up_until = step.now;
+  p.catch_up_until = p.group.watched_since = step.now;
+  p.group.knows_members = !saved.replicas.empty();
   for (const Endpoint& given : saved.replicas) {
     if (!is_usable(given, step.globals)) continue;
     const Endpoint replica = step.known(given);
@@ -44,6 +45,8 @@ void OperatorOrders::recall(Step& step, const KnownData& known) {
   MonitoredPrimary* p = step.primaries.find(known.primary);
   if (p == nullptr) return;
   p->data = NewestData(known.marks, known.writes);
+  p->group.is_cache = known.is_cache;
+  if (known.group_id && p->node_at(step.known(known.group_primary)) != nullptr) p->group.id = known.group_id;
   for (const KnownData::InStep& each : known.in_step) {
     const auto replica = p->replicas.find(step.known(each.replica));
     if (replica == p->replicas.end()) continue;
@@ -93,6 +96,7 @@ Result<> OperatorOrders::remove(Step& step, std::string_view name) {
   step.notify(Event::unmonitor, *p);
   forget_instances(step, *p);
   p->data = {};
+  p->group = {};
   step.keep_data(*p);
   step.primaries.remove(*p);
   peers_.refresh_periods(step);
@@ -173,11 +177,13 @@ size_t OperatorOrders::reset(Step& step, std::string_view pattern) {
       replica->our_keys = before->our_keys;
     }
     peers_.begin_anew(step, p);
-    p.own_process_is(std::nullopt);
+    p.group.id.reset();
+    p.group.knows_members = true;
+    p.group.watched_since = step.now;
+    p.begin_tenure();
     p.seen_as_primary = false;
     p.second_addresses.clear();
     Failovers::reset(p, step.now);
-    p.reboot.switched();
     p.lineage = {};
     p.data.switched();  // what a living primary turns out to lack is the group's no more
     p.o_down = false;

@@ -179,7 +179,8 @@ Result<std::vector<InstanceFields>> Sentinel::replica_fields(std::string_view na
   if (p == nullptr) return no_such_master();
   std::vector<InstanceFields> all;
   for (const auto& [address, replica] : p->replicas) {
-    if (replica->info.announced) all.push_back(fields_of_replica(machine_->shared(), *p, *replica, now));
+    if (replica->info.announced && !replica->hearsay)
+      all.push_back(fields_of_replica(machine_->shared(), *p, *replica, now));
   }
   return all;
 }
@@ -262,7 +263,8 @@ bool Sentinel::has_open_failover() const {
 std::vector<Sentinel::Leadership> Sentinel::leaderships() const {
   std::vector<Leadership> all;
   for (const auto& [name, p] : machine_->shared().primaries) {
-    if (p->failover->leading()) all.push_back({name, p->failover->epoch, p->failover->forced, p->lineage.known()});
+    if (p->failover->leading())
+      all.push_back({name, p->failover->epoch, p->failover->forced || p->failover->settling, p->lineage.known()});
   }
   return all;
 }

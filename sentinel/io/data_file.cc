@@ -47,6 +47,11 @@ Json json_of(const KnownData& group, const Calendar& calendar) {
   if (writes.process) json["process"] = writes.process->str();
   if (writes.changes) json["changes"] = *writes.changes;
   if (writes.last_save) json["last_save"] = *writes.last_save;
+  if (group.group_id) {
+    json["group"] = {
+        {"id", group.group_id->str()}, {"ip", group.group_primary.host}, {"port", group.group_primary.port}};
+  }
+  if (group.is_cache) json["cache"] = true;
   return json;
 }
 
@@ -68,6 +73,12 @@ KnownData read_group(const Json& json, const Calendar& calendar) {
   if (json.contains("process")) group.writes.process = RunId::parse(json["process"].get<std::string>());
   if (json.contains("changes")) group.writes.changes = json["changes"].get<uint64_t>();
   if (json.contains("last_save")) group.writes.last_save = json["last_save"].get<uint64_t>();
+  if (json.contains("group")) {
+    const Json& saved = json["group"];
+    group.group_id = RunId::parse(saved.at("id").get<std::string>());
+    group.group_primary = {saved.at("ip").get<std::string>(), saved.at("port").get<uint16_t>()};
+  }
+  group.is_cache = json.contains("cache");
   return group;
 }
 
@@ -103,7 +114,7 @@ void DataFile::keep(const std::vector<KnownData>& groups) {
   for (const KnownData& group : groups) {
     std::string line = json_text(json_of(group, calendar)) + '\n';
     lines += line;
-    if (group.marks.empty()) {
+    if (group.marks.empty() && !group.group_id) {
       lines_.erase(group.primary);
     } else {
       lines_[group.primary] = std::move(line);

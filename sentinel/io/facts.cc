@@ -58,6 +58,7 @@ InstanceFacts facts_of(const InstanceSummary& instance) {
   facts.offset = instance.replication_offset;
   facts.run_id = instance.run_id.is_zero() ? std::string() : instance.run_id.str();
   facts.flags = instance.flags;
+  facts.membership = instance.membership;
   return facts;
 }
 

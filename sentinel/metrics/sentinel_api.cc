@@ -46,6 +46,7 @@ Json json_of(const InstanceFacts& instance) {
   if (instance.kind != InstanceFacts::Kind::sentinel) {
     json["answers"] = instance.answers;
     json["offset"] = instance.offset;
+    if (!instance.membership.empty()) json["membership"] = instance.membership;
   }
   if (instance.lag_bytes) json["lag_bytes"] = *instance.lag_bytes;
   if (instance.kind == InstanceFacts::Kind::sentinel) {

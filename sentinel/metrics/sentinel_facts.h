@@ -44,6 +44,7 @@ struct InstanceFacts {
   std::vector<Sight> sees;        // of another sentinel: the group's nodes
   std::optional<bool> sees_this;  // and this sentinel
   bool answers = true;            // at the moment; one that does not is soon down
+  std::string_view membership;    // as in InstanceSummary
 };
 
 // Whether clients can write, in words of the API.

@@ -35,6 +35,25 @@ Words slaveof_command(const Request& request) {
   return words;
 }
 
+Words group_command(const Request& request) {
+  const GroupTerms& terms = *request.group;
+  std::string members;
+  for (const Endpoint& member : terms.members) {
+    const std::string host = member.host.contains(':') ? fmt::format("[{}]", member.host) : member.host;
+    members += fmt::format("{}{}:{}", members.empty() ? "" : ",", host, member.port);
+  }
+  return {renamed(request, "SLAVEOF"), "GROUP",    terms.id ? terms.id->str() : "-", text_of(terms.epoch),
+          terms.branch.str(),          terms.name, members.empty() ? "-" : members};
+}
+
+std::vector<Words> catch_up_commands(const Request& request) {
+  std::vector<Words> commands;
+  if (request.demotes) commands.push_back(slaveof_command(request));
+  commands.push_back(
+      {renamed(request, "SLAVEOF"), "CATCHUP", request.target.host, fmt::format("{}", request.target.port)});
+  return commands;
+}
+
 Words fence_command(const Request& request) {
   const StrictTerms& terms = *request.strict;
   Words words{renamed(request, "SLAVEOF"), "FENCE", text_of(terms.epoch), terms.sentinel.str()};
@@ -67,6 +86,7 @@ Words master_down_command(const Request& request) {
 // The extras may fail when they are executed (no config file); the EXEC's other results still count.
 std::vector<Words> change_role_commands(const Request& request) {
   std::vector<Words> commands{{renamed(request, "MULTI")}, slaveof_command(request)};
+  if (request.group) commands.push_back(group_command(request));
   if (request.extras.rewrite) commands.push_back({renamed(request, "CONFIG"), "REWRITE"});
   if (request.extras.close_clients) {
     for (auto& command : close_clients_commands(request)) commands.push_back(std::move(command));
@@ -108,6 +128,10 @@ std::vector<std::vector<std::string>> commands_of(const Request& request) {
       return {{renamed(request, "FAILOVER"), "ABORT"}};
     case Request::Kind::close_clients:
       return close_clients_commands(request);
+    case Request::Kind::name_group:
+      return {group_command(request)};
+    case Request::Kind::catch_up:
+      return catch_up_commands(request);
     case Request::Kind::fence:
     case Request::Kind::drain:
       return {fence_command(request)};
@@ -118,11 +142,13 @@ std::vector<std::vector<std::string>> commands_of(const Request& request) {
 }
 
 RoleExtras extras_taken(const RoleExtras& asked, std::span<const Reply> replies) {
-  const size_t kill = asked.rewrite ? 3 : 2;
-  const size_t exec = asked.close_clients ? kill + 2 : kill;
-  if (replies.size() != exec + 2 || !replies[exec].is_error() || replies[1].is_error()) return asked;
+  const size_t usual = 4 + (asked.rewrite ? 1 : 0) + (asked.close_clients ? 2 : 0);
+  if (replies.size() != usual && replies.size() != usual + 1) return asked;  // one more with SLAVEOF GROUP
+  const size_t exec = replies.size() - 2;
+  const size_t kill = asked.close_clients ? exec - 2 : exec;
+  if (!replies[exec].is_error() || replies[1].is_error()) return asked;
   RoleExtras taken = asked;
-  if (asked.rewrite) taken.rewrite = !replies[2].is_error();
+  if (asked.rewrite) taken.rewrite = !replies[kill - 1].is_error();
   if (asked.close_clients) taken.close_clients = !replies[kill].is_error() && !replies[kill + 1].is_error();
   return taken;
 }

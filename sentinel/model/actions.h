@@ -78,6 +78,17 @@ struct StrictTerms {
   std::optional<RunId> forgotten{};  // report_record: an operator has had this keeper forgotten
 };
 
+// The arguments of SLAVEOF GROUP, by which a node learns its group. It confirms a primary, and tells a replica for which
+// source it may give up its data.
+struct GroupTerms {
+  std::optional<RunId> id{};  // empty: a primary is to draw one
+  Epoch epoch{};
+  RunId branch{};  // of the primary's history
+  std::string name{};
+  std::vector<Endpoint> members{};
+  bool operator==(const GroupTerms&) const = default;
+};
+
 struct Request {
   enum class Kind : uint8_t {
     ping,
@@ -98,6 +109,9 @@ struct Request {
     hand_over,      // FAILOVER TO target TIMEOUT time_limit: the primary is to make this replica its successor
     keep_role,      // FAILOVER ABORT
     close_clients,  // CLIENT KILL normal, pubsub
+    // Only for nodes that report an identity:
+    name_group,  // SLAVEOF GROUP
+    catch_up,    // SLAVEOF CATCHUP target; `demotes` sends SLAVEOF target before it
     // Strict mode only:
     fence,          // SLAVEOF FENCE: the node is to obey no lower epoch, and tells where it stands
     drain,          // the same with DRAIN: it is to hold new writes for a moment
@@ -112,6 +126,8 @@ struct Request {
   RoleExtras extras{};   // change_role
   std::shared_ptr<const Renames> renames;
   std::shared_ptr<const StrictTerms> strict{};  // null: the usual form
+  std::shared_ptr<const GroupTerms> group{};  // of name_group, and of change_role if SLAVEOF GROUP is to follow SLAVEOF
+  bool demotes = false;
 };
 
 // The commands of a request, to be written together. The driver collects one reply for each and reports them together.

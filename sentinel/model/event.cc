@@ -59,6 +59,7 @@ constexpr std::array<EventInfo, static_cast<size_t>(Event::kCount)> kEvents{{
     {Event::late_guard, "+late-guard", kWarning},
     {Event::data_wait, "+data-wait", kWarning},
     {Event::data_wait_end, "-data-wait", kWarning},
+    {Event::catch_up, "+catch-up", kWarning},
     {Event::strict_record, "+strict-record", kNotice},
     {Event::strict_record_end, "-strict-record", kWarning},
     {Event::strict_wait, "+strict-wait", kWarning},

@@ -59,6 +59,7 @@ enum class Event : uint8_t {
   late_guard,
   data_wait,
   data_wait_end,
+  catch_up,
   strict_record,
   strict_record_end,
   strict_wait,

@@ -50,6 +50,8 @@ struct InstanceSummary {
   std::string flags;
   uint64_t replication_offset = 0;
   std::optional<Nanos> last_probe_rtt;
+  // Why a node that answers does not serve or replicate: "unconfirmed", "holding" or "other_group". Otherwise empty.
+  std::string_view membership{};
 };
 
 // Whether clients can write to a primary, as far as this sentinel can tell.

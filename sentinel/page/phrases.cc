@@ -67,6 +67,7 @@ constexpr Phrase kInstanceEvents[] = {
     {"+address-reused", "is gone, and a node of another group has its address"},
     {"+data-wait", "is down and has newer data than the reachable replicas, so the failover waits for it"},
     {"-data-wait", "is back with the newest data"},
+    {"+catch-up", "copies newer data from another member before its promotion"},
     {"+late-guard", "would refuse writes too late in a partition"},
     {"+strict-record", "has a new set of voters or member sentinels"},
     {"-strict-record", "has left strict mode"},
@@ -91,6 +92,12 @@ constexpr Phrase kOtherEvents[] = {
     {"+duplicate-myid", "another sentinel has this sentinel's ID"},
 };
 
+constexpr Phrase kMemberships[] = {
+    {"unconfirmed", "unconfirmed"},
+    {"holding", "holding its data"},
+    {"other_group", "in another group"},
+};
+
 constexpr Phrase kPhases[] = {
     {"wait_start", "asking the other sentinels for their votes"},
     {"select_slave", "choosing a replica"},
@@ -113,6 +120,7 @@ constexpr Phrase kResults[] = {
 constexpr Phrase kTriggers[] = {
     {"crash", "the primary was down"},
     {"emptied", "the primary came back without its data"},
+    {"settled", "the nodes disagreed about the newest data"},
     {"forced", "manual"},
     {"coordinated", "planned"},
     {"strict", "strict mode started, or an interrupted election was completed"},
@@ -132,6 +140,7 @@ EventPhrase event_phrase(std::string_view name) {
   if (!of_instance.empty()) return {of_instance, true};
   return {find(kOtherEvents, name, ""), false};
 }
+std::string_view membership_phrase(std::string_view word) { return find(kMemberships, word, word); }
 std::string_view phase_phrase(std::string_view phase) { return find(kPhases, phase, phase); }
 std::string_view result_phrase(std::string_view result) { return find(kResults, result, result); }
 std::string_view trigger_phrase(std::string_view trigger) { return find(kTriggers, trigger, trigger); }

@@ -18,6 +18,7 @@ struct EventPhrase {
 EventPhrase event_phrase(std::string_view name);
 // What a failover is doing in this phase: "asking the others for their votes".
 std::string_view phase_phrase(std::string_view phase);
+std::string_view membership_phrase(std::string_view word);
 // How a failover ended, if not well; "" for success.
 std::string_view result_phrase(std::string_view result);
 std::string_view trigger_phrase(std::string_view trigger);

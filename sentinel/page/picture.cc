@@ -5,6 +5,7 @@
 
 #include "common/page/node_words.h"
 #include "common/page/words.h"
+#include "sentinel/page/phrases.h"
 
 namespace holdfast::sentinel {
 
@@ -63,6 +64,7 @@ std::string state_of(const InstanceFacts& instance) {
   if (!instance.connected) return "not connected";
   if (instance.kind == InstanceFacts::Kind::sentinel) return "sentinel";
   if (node != nullptr && node->loading) return "loading its data";
+  if (!instance.membership.empty()) return std::string(membership_phrase(instance.membership));
   if (instance.kind == InstanceFacts::Kind::primary) return "primary";
   if (node == nullptr) return "replica";
   if (node->syncing) return "full sync";

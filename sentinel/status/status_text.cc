@@ -83,6 +83,9 @@ Table::Cell node_state(const Json& node) {
   const Json& condition = find(node, "condition");
   if (find(condition, "loading") == true)
     return {"loading" + percent_of(find(condition, "loading_progress")), Tone::warning};
+  if (const Json& membership = find(node, "membership"); membership.is_string()) {
+    return {printable(membership_phrase(membership.get<std::string>())), Tone::warning};
+  }
   const Json& link = find(node, "link");
   if (find(link, "syncing") == true) return {"full sync", Tone::warning};
   if (find(link, "up") == false) return {"link down", Tone::warning};

@@ -2,8 +2,7 @@
 
 #include <fmt/format.h>
 
-#include <algorithm>
-
+#include "sentinel/core/detection/primary_check.h"
 #include "sentinel/core/observation/node_observer.h"
 #include "sentinel/core/peers/poll.h"
 #include "sentinel/core/rules/failure_detector.h"
@@ -16,35 +15,6 @@ namespace {
 // How many ask periods a peer's report that it sees the primary down is valid.
 constexpr int kAnswerLifetimeInAskPeriods = 5;
 
-// Returns since when the primary has been back without its data, if a replica still has it.
-std::optional<Instant> empty_since(Step& step, MonitoredPrimary& p) {
-  if (!p.reboot.since()) return std::nullopt;
-  if (step.due(*p.reboot.since() + EmptyReboot::kPatience)) {
-    p.reboot.gave_up();
-    return std::nullopt;
-  }
-  const Node* copy = p.copy_of_lost_data(step.now, step.timings);
-  if (copy == nullptr) return std::nullopt;
-  if (!p.reboot.announced) {
-    p.reboot.announced = true;
-    step.notify(Event::reboot_empty, p,
-                fmt::format(" #{} keys at {}", copy->info.keys, address_text(step.shown(copy->address))));
-  }
-  return p.reboot.since();
-}
-
-// Returns since when another group's node has answered at the primary's address. Where nobody has the group's data any
-// longer, and the node is a primary, its data is the group's from now on: somebody has put back a backup.
-std::optional<Instant> taken_since(Step& step, MonitoredPrimary& p) {
-  if (!p.taken_since || p.node->info.role == Role::replica || p.may_have_copy(step.now)) {
-    if (p.taken_since) step.due(step.now + step.timings.info_period_in_trouble);
-    return p.taken_since;
-  }
-  p.own_process_is(p.node->run_id);
-  NodeObserver::want_info(step, *p.node);
-  return std::nullopt;
-}
-
 void detect_node(Step& step, MonitoredPrimary& p, Node& node) {
   DownEvidence evidence{.silent_since = node.command.silent_since, .down_after = p.settings.down_after};
   if (&node == p.node.get() && p.is_strict()) {  // all else is for its record
@@ -54,10 +24,13 @@ void detect_node(Step& step, MonitoredPrimary& p, Node& node) {
     evidence.rebooted_since = node.rebooted_since;
     evidence.reboot_down_after = p.settings.reboot_down_after;
     if (p.settings.fast_down && p.replicas_lost_it()) evidence.crashed_since = node.refused_since;
-    evidence.empty_since = empty_since(step, p);
-    evidence.taken_since = taken_since(step, p);
+    if (is_taken_by_stranger(step, p)) evidence.taken_since = p.tenure.since;
   }
   node.down_from = down_from(evidence);
+  if (&node == p.node.get()) {
+    check_primary(step, p, step.due(node.down_from));
+    if (p.decision.primary_yields()) node.down_from = p.tenure.since;
+  }
   const bool down = step.due(node.down_from);
   if (down == node.s_down) return;
   node.s_down = down;

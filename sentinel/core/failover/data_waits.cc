@@ -18,6 +18,10 @@ std::string text_of(const Step& step, const MonitoredPrimary& p) {
   const std::string bytes = lack.bytes ? fmt::format("{}", *lack.bytes) : "unknown";
   const std::string end = wait.only_by_order() ? std::string("until SENTINEL FAILOVER")
                                                : fmt::format("for {} ms", p.settings.waits_for_data().count());
+  if (lack.unobserved) {
+    return fmt::format(" #no sentinel saw {} stop, so it may have newer data than {}: waiting for it {}",
+                       address_text(step.shown(wait.holder)), address_text(step.shown(wait.next)), end);
+  }
   return fmt::format(" #{} has {} keys and lacks {} bytes of {} ms, {} had {} keys: waiting for it {}",
                      address_text(step.shown(wait.next)), lack.keys, bytes, count_ms(lack.time),
                      address_text(step.shown(wait.holder)), lack.newest_keys, end);

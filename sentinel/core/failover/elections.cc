@@ -13,7 +13,9 @@
 #include "sentinel/core/observation/node_observer.h"
 #include "sentinel/core/peers/configuration_survey.h"
 #include "sentinel/core/peers/poll.h"
+#include "sentinel/core/rules/adapter.h"
 #include "sentinel/core/rules/election.h"
+#include "sentinel/core/rules/quorum.h"
 
 namespace holdfast::sentinel {
 
@@ -51,8 +53,46 @@ void consider_adoption(Step& step, MonitoredPrimary& p) {
   if (!step.due(*abdicated_at + kAdoptionPause + rank * step.timings.candidate_step)) return;
   if (heir->info.role != Role::primary || !heir->command.up() || heir->s_down || !p.may_promote(*heir)) return;
   if (std::min(*heir->info_at, *p.node->info_at) < *abdicated_at) return;
-  if (p.would_lose_data_to(*heir, step.timings)) return;
+  if (p.would_lose_data_to(*heir, step.timings) || p.decision.kind == Decision::Kind::reaffirm) return;
+  // The other sentinels may still be unknown, and have the configuration that the nodes obey.
+  if (p.peers.empty() && Epoch{epoch_of(heir->info)} > *p.config_epoch && !step.due(p.group.listens_until())) return;
   stand_for_election(step, p, {.forced = true, .adopting = true});
+}
+
+// An election that was lost or abandoned leaves votes behind, after which the peers cannot rule out a later epoch. A
+// classic primary then resumes by itself, but a joined one has to be elected.
+bool needs_settlement(const MonitoredPrimary& p) {
+  const Decision& decision = p.decision;
+  if (decision.kind == Decision::Kind::confirm) return p.group.joined && p.group.id;
+  if (decision.kind == Decision::Kind::reaffirm) return true;
+  return decision.kind == Decision::Kind::promote &&
+         (decision.cause == Decision::Cause::restore || decision.cause == Decision::Cause::epoch);
+}
+
+// Stands for election although the primary answers. Returns whether such an election is needed.
+bool consider_settlement(Step& step, MonitoredPrimary& p) {
+  Candidacy& candidacy = FailoverWriter::candidacy(p);
+  if (p.failover->before_promotion() || !needs_settlement(p) || candidacy.forced_until) {
+    candidacy.unsettled_at.reset();
+    return false;
+  }
+  if (!candidacy.unsettled_at) candidacy.unsettled_at = step.now;
+  const Instant since = *candidacy.unsettled_at;
+  if (!ConfigurationSurvey::is_confirmed(p, since)) {
+    if (p.configurations_asked < since || step.due(p.configurations_asked + kAdoptionPause)) {
+      ConfigurationSurvey::want(step, p);
+    }
+    return true;
+  }
+  if (p.usable_sentinels() < votes_needed(p.voters(), p.settings.quorum)) return true;
+  // The leader of a failover tells the node its epoch before it tells the other sentinels.
+  const bool is_urgent = p.decision.cause == Decision::Cause::lost_data || p.decision.cause == Decision::Cause::restore;
+  const Instant earliest = is_urgent ? since : std::max(since + kAdoptionPause, p.group.listens_until());
+  ease_hold(step, p);
+  const Instant turn = std::max(earliest, candidacy.next_attempt_at) +
+                       rank_among(step, p, *p.config_epoch, false) * step.timings.candidate_step;
+  if (step.due(turn)) stand_for_election(step, p, {.settling = true});
+  return true;
 }
 
 void consider_failover(Step& step, MonitoredPrimary& p) {
@@ -164,12 +204,12 @@ void ease_hold(const Step& step, MonitoredPrimary& p) {
 void consider_election(Step& step, MonitoredPrimary& p) {
   if (p.speaks_strict() && consider_strict_election(step, p)) return;
   consider_adoption(step, p);
-  consider_failover(step, p);
+  if (!consider_settlement(step, p)) consider_failover(step, p);
 }
 
 void stand_for_election(Step& step, MonitoredPrimary& p, Failover reason) {
   if (p.failover->state == FailoverState::reconf_slaves) ReplicaMoves::end(p);
-  const bool forced = reason.forced;
+  const bool forced = reason.forced || reason.settling;
   step.hear_epoch(forced ? step.current_epoch().next() : election_epoch(step, p), p);
   const Epoch epoch = step.current_epoch();
   Failover& failover = FailoverWriter::failover(p);
@@ -182,6 +222,7 @@ void stand_for_election(Step& step, MonitoredPrimary& p, Failover reason) {
   Candidacy& candidacy = FailoverWriter::candidacy(p);
   candidacy.forced_until.reset();
   candidacy.abdicated_at.reset();
+  candidacy.unsettled_at.reset();
   candidacy.candidate_at.reset();
   candidacy.held_for.reset();
   candidacy.vote = {step.setup.run_id, epoch};
@@ -201,7 +242,7 @@ void stand_for_election(Step& step, MonitoredPrimary& p, Failover reason) {
 bool wins_election(Step& step, MonitoredPrimary& p) {
   const Failover& failover = *p.failover;
   // It is back before anybody acted. In strict mode votes are promises, which only a new epoch redeems.
-  if (!failover.forced && !failover.succession && !p.node->s_down) {
+  if (!failover.forced && !failover.settling && !failover.succession && !p.node->s_down) {
     abort_failover(step, p, Event::failover_abort_not_elected, Nanos(0));
     return false;
   }

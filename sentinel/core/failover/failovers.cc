@@ -65,6 +65,7 @@ void Failovers::lead(Step& step, MonitoredPrimary& p) {
 void Failovers::place_nodes(Step& step, MonitoredPrimary& p) {
   moves_.move(step, p);
   fixer_.fix(step, p);
+  group_orders_.give(step, p);
 }
 
 // This needs an election too. Otherwise two configurations could have the same epoch.
@@ -109,6 +110,7 @@ void Failovers::on_info(Step& step, MonitoredPrimary& p, Node& node, bool new_pr
     change.extras = {};
     change.next_order = Instant{};
     change.orders = 0;
+    change.group_told.reset();
   }
   if (&node != p.node.get()) {
     fixer_.on_info(step, p, node);

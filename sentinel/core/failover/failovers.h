@@ -6,6 +6,7 @@
 
 #include "common/base/result.h"
 #include "sentinel/core/failover/fencing.h"
+#include "sentinel/core/failover/group_orders.h"
 #include "sentinel/core/failover/promotion.h"
 #include "sentinel/core/failover/record_keeping.h"
 #include "sentinel/core/failover/replica_moves.h"
@@ -19,7 +20,11 @@ namespace holdfast::sentinel {
 class Failovers {
  public:
   explicit Failovers(Connections& connections)
-      : orders_(connections), promotion_(connections, orders_), fencing_(connections, orders_), records_(connections) {}
+      : orders_(connections),
+        promotion_(connections, orders_),
+        fencing_(connections, orders_),
+        records_(connections),
+        group_orders_(connections) {}
 
   // Initializes the state of a new primary with the epochs that were saved for it.
   static void begin(MonitoredPrimary& p, const PersistentPrimary& saved, Instant now);
@@ -58,6 +63,7 @@ class Failovers {
   Promotion promotion_;
   Fencing fencing_;
   RecordKeeping records_;
+  GroupOrders group_orders_;
   ReplicaMoves moves_{orders_};
   RoleFixer fixer_{orders_};
 };

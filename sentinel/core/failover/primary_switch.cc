@@ -35,6 +35,14 @@ void renew(const Step& step, Node& node) {
   change = RoleChange{.extras = change.extras};
 }
 
+// The same address is the primary's in a new epoch. Whatever data it lacks is no longer the group's.
+void renew_tenure(Step& step, MonitoredPrimary& p) {
+  p.begin_tenure();
+  p.data.switched();
+  p.node->info_current &= p.speaks_strict();  // it describes the node before the election
+  NodeObserver::want_info(step, *p.node);
+}
+
 // The primary is that of a new epoch. Its replicas were fenced, and are to follow it again.
 void confirm_primary(Step& step, MonitoredPrimary& p) {
   Failover& failover = FailoverWriter::failover(p);
@@ -66,7 +74,7 @@ void switch_primary(Step& step, MonitoredPrimary& p, const Endpoint& address, Sw
   renew(step, *p.node);
   for (auto& [replica_address, replica] : p.replicas) {
     renew(step, *replica);
-    step.notify(Event::slave, p, *replica);
+    if (!replica->hearsay) step.notify(Event::slave, p, *replica);
   }
   step.save();
   step.keep_data(p);
@@ -83,7 +91,10 @@ void put_in_force(Step& step, MonitoredPrimary& p) {
   enter(step, p, FailoverState::reconf_slaves);
   step.notify(Event::failover_state_reconf_slaves, p);
   Node& former = *p.node;
-  if (promoted == former.address) return confirm_primary(step, p);
+  if (promoted == former.address) {
+    renew_tenure(step, p);
+    return confirm_primary(step, p);
+  }
   const bool was_primary = p.seen_as_primary;
   switch_primary(step, p, promoted, SwitchedBy::us);
   FailoverWriter::role_change(former).former_primary = was_primary;
@@ -97,8 +108,12 @@ void adopt_configuration(Step& step, const NewConfiguration& news) {
   step.touch(p);
   // After switches that we have missed, the process and the history at that address may be new to us.
   if (news.primary == p.node->address) {
-    p.own_process_is(std::nullopt);
-    NodeObserver::want_info(step, *p.node);
+    renew_tenure(step, p);
+    Candidacy& candidacy = FailoverWriter::candidacy(p);
+    if (!p.speaks_strict() && candidacy.held_for && candidacy.vote.epoch <= news.epoch) {
+      candidacy.held_for.reset();
+      candidacy.next_attempt_at = step.now;
+    }
   }
   // Our failover ends even if the primary is the same again after two switches: its epoch is older.
   const bool superseded = p.failover->before_promotion() && p.failover->epoch <= news.epoch;

@@ -7,6 +7,8 @@
 #include "sentinel/core/failover/failover_writer.h"
 #include "sentinel/core/failover/primary_switch.h"
 #include "sentinel/core/failover/transitions.h"
+#include "sentinel/core/monitored/group_state.h"
+#include "sentinel/core/rules/adapter.h"
 
 namespace holdfast::sentinel {
 
@@ -18,7 +20,32 @@ constexpr Millis kNoReplicaPause{1000};
 
 // Returns whether this failover is only for a primary that came back empty, and no replica has more data any longer.
 bool nothing_left_to_save(const MonitoredPrimary& p) {
-  return p.reboot.announced && !p.failover->forced && !p.node->s_down;
+  return p.tenure.yielded && !p.failover->forced && !p.failover->settling && !p.node->s_down;
+}
+
+// Returns what the elected leader is to do, now that it has the members' latest INFO.
+Decision leaders_choice(const Step& step, const MonitoredPrimary& p) {
+  const Failover& failover = *p.failover;
+  const auto promote = [](const Node* node) {
+    return node == nullptr ? Decision{} : Decision{.kind = Decision::Kind::promote, .chosen = node->address};
+  };
+  if (const auto& target = failover.order_given.target)
+    return promote(p.suitable_replica(*target, step.now, step.timings));
+  const Decision& decision = p.decision;
+  if (failover.settling) {
+    if (decision.kind == Decision::Kind::wait) return {};
+    if (decision.kind != Decision::Kind::promote) return promote(p.node.get());
+    return decision.cause != Decision::Cause::failure || p.o_down ? decision : Decision{};
+  }
+  if (decision.kind == Decision::Kind::promote) return decision;
+  const Decision successor = choose_successor(state_of_group(p, step.now, step.timings));
+  // The replicas of a living primary are compared at different moments, and the handover brings the chosen one up to date.
+  return p.node->s_down ? successor : promote(p.node_at(successor.chosen));
+}
+
+// The primary itself can be the chosen node, and then it may count as down only for its role or its data.
+bool has_failed(const MonitoredPrimary& p, const Node& chosen) {
+  return chosen.s_down && (&chosen != p.node.get() || !chosen.command.up());
 }
 
 void give_up_on_replica(Step& step, MonitoredPrimary& p) {
@@ -31,7 +58,7 @@ bool awaits_info(const MonitoredPrimary& p) {
     const bool answers = node.command.up() && !node.s_down && node.has_requests(Request::Kind::info);
     return answers && (!node.info_at || *node.info_at < p.failover->fresh_after);
   };
-  return (p.failover->adopting && is_awaited(*p.node)) ||
+  return ((p.failover->adopting || p.failover->settling) && is_awaited(*p.node)) ||
          std::ranges::any_of(p.replicas, [&](const auto& entry) { return is_awaited(*entry.second); });
 }
 
@@ -72,14 +99,14 @@ void Promotion::select(Step& step, MonitoredPrimary& p) {
   const bool out_of_time = asked && step.due(*asked + step.timings.fresh_info_wait);
   if (!out_of_time && awaits_info(p)) return;
   if (nothing_left_to_save(p)) return abort_failover(step, p, Event::failover_abort_no_good_slave, Nanos(0));
-  if (Node* heir = heir_of(step, p)) {
+  if (Node* heir = p.decision.kind == Decision::Kind::reaffirm ? nullptr : heir_of(step, p)) {
     failover.promoted = heir;
     step.notify(Event::selected_slave, p, *heir);
     return complete_handover(step, p);
   }
   if (failover.adopting) return abort_failover(step, p, Event::failover_abort_no_good_slave, Nanos(0));
-  const auto& target = failover.order_given.target;
-  Node* best = target ? p.suitable_replica(*target, step.now, step.timings) : p.best_replica(step.now, step.timings);
+  const Decision choice = leaders_choice(step, p);
+  Node* best = p.node_at(choice.chosen);
   if (best == nullptr) {
     abort_failover(step, p, Event::failover_abort_no_good_slave, kNoReplicaPause);
     FailoverWriter::candidacy(p).needs_replica_until =
@@ -87,8 +114,9 @@ void Promotion::select(Step& step, MonitoredPrimary& p) {
     return;
   }
   failover.promoted = best;
+  failover.source = choice.source;
   step.notify(Event::selected_slave, p, *best);
-  if (failover.forced && PlannedHandover::is_possible(p, *best)) {
+  if (failover.forced && !failover.source && PlannedHandover::is_possible(p, *best)) {
     enter(step, p, FailoverState::send_failover);
     return step.notify(Event::failover_state_send_failover, p, *best);
   }
@@ -122,13 +150,44 @@ void Promotion::end_handover(Step& step, MonitoredPrimary& p) {
   step.notify(Event::failover_state_send_slaveof_noone, p, target);
 }
 
+// A full copy may take any time. The failover is given up if the source is lost, or if nothing arrives.
+bool Promotion::has_caught_up(Step& step, MonitoredPrimary& p) {
+  Failover& failover = FailoverWriter::failover(p);
+  Node& node = *failover.promoted;
+  const Node* source = p.node_at(*failover.source);
+  const bool follows = node.info.role == Role::replica && node.info.primary == *failover.source;
+  const bool copies = follows && (node.info.syncing || node.info.loading);
+  if (source != nullptr && !copies && !has_newer_data(source->info, node.info)) {
+    failover.source.reset();
+    return true;
+  }
+  if (copies) failover.state_since = step.now;
+  if (source == nullptr || source->s_down || source->belongs_to_other_group ||
+      step.due(failover.state_since + p.settings.failover_timeout)) {
+    give_up_on_replica(step, p);
+    return false;
+  }
+  if (!failover.catch_up_sent) {
+    step.notify(Event::catch_up, p, node, fmt::format(" #from {}", address_text(step.shown(source->address))));
+  } else if (follows || !step.due(*failover.catch_up_sent + kOrderRetry)) {
+    return false;
+  }
+  orders_.catch_up(step, p, node, *source);
+  failover.catch_up_sent = step.now;
+  return false;
+}
+
 void Promotion::order(Step& step, MonitoredPrimary& p) {
   Node& node = *p.failover->promoted;
   if (!node.command.up() || !node.info_current) {  // a new connection, perhaps to a new process: what does it hold?
-    if (node.s_down || step.due(p.failover->state_since + p.settings.failover_timeout)) give_up_on_replica(step, p);
+    if (has_failed(p, node) || step.due(p.failover->state_since + p.settings.failover_timeout))
+      give_up_on_replica(step, p);
     return;
   }
-  if (nothing_left_to_save(p)) return abort_failover(step, p, Event::failover_abort_no_good_slave, Nanos(0));
+  if (p.failover->source && !has_caught_up(step, p)) return;
+  if (!p.failover->catch_up_sent && nothing_left_to_save(p)) {
+    return abort_failover(step, p, Event::failover_abort_no_good_slave, Nanos(0));
+  }
   if (!p.may_promote_now(node, step.now, step.timings)) return give_up_on_replica(step, p);
   repeat_order(step, p, node);
   enter(step, p, FailoverState::wait_promotion);
@@ -150,11 +209,11 @@ void Promotion::wait(Step& step, MonitoredPrimary& p) {
     return;
   }
   Node& node = *failover.promoted;
-  if (node.info.role == Role::primary && node.info_at && *node.info_at >= failover.order_at)
-    return put_in_force(step, p);
+  if (&node == p.node.get() && node.is_new_since(failover.started)) return give_up_on_replica(step, p);
+  if (is_serving(node.info) && node.info_at && *node.info_at >= failover.order_at) return put_in_force(step, p);
   const bool refuses = node.role_change->refused_promotion && step.due(failover.state_since + kRefusalPatience) &&
                        p.best_replica(step.now, step.timings) != &node;
-  if (refuses || node.s_down || step.due(failover.state_since + p.settings.failover_timeout)) {
+  if (refuses || has_failed(p, node) || step.due(failover.state_since + p.settings.failover_timeout)) {
     return give_up_on_replica(step, p);
   }
   const bool unanswered = node.has_requests(Request::Kind::change_role);

@@ -30,6 +30,7 @@ class Promotion {
   void select(Step& step, MonitoredPrimary& p);
   void begin_handover(Step& step, MonitoredPrimary& p);
   void end_handover(Step& step, MonitoredPrimary& p);
+  bool has_caught_up(Step& step, MonitoredPrimary& p);
   void order(Step& step, MonitoredPrimary& p);
   void wait(Step& step, MonitoredPrimary& p);
   // Completes the failover after the primary has handed over to the target.

@@ -1,6 +1,7 @@
 #include "sentinel/core/failover/replica_moves.h"
 
 #include "sentinel/core/failover/failover_writer.h"
+#include "sentinel/core/rules/adapter.h"
 
 namespace holdfast::sentinel {
 
@@ -40,6 +41,8 @@ void ReplicaMoves::move(Step& step, MonitoredPrimary& p) {
     Node& replica = *node;
     RoleChange& change = FailoverWriter::role_change(replica);
     if (!p.can_be_followed_by(replica) || replica.belongs_to_other_group || change.reconf == Reconf::done) continue;
+    // A restore claim has to be decided first. The role fixer moves the node if it has lost.
+    if (replica.hearsay || (has_restore_claim(replica.info) && p.decision.kind != Decision::Kind::keep)) continue;
     const bool in_place =
         p.follows_primary(replica) && replica.info.link_up && replica.info_current && !is_behind_epoch(p, replica);
     if (in_place && !change.former_primary && change.reconf == Reconf::none) continue;

@@ -13,7 +13,6 @@ namespace {
 constexpr Millis kAskAgain{500};  // peers that did not confirm our configuration are asked again
 constexpr int kMaxDoublings = 3;
 constexpr Millis kLeaderGoesFirst{1000};  // strict mode: who has led the failover gives the orders
-constexpr Millis kOrderAgain{500};        // to the primary: it may have been loading its data
 
 }  // namespace
 
@@ -23,13 +22,14 @@ constexpr Millis kOrderAgain{500};        // to the primary: it may have been lo
 // less and less often.
 void RoleFixer::fix(Step& step, MonitoredPrimary& p) {
   if (p.failover->state != FailoverState::none) return;
-  if (!p.is_strict()) keep_primary(step, p);
+  if (!p.is_strict() && p.decision.kind != Decision::Kind::keep) return;
   if (!p.looks_sane(step.now, step.timings)) return;
   for (auto& [address, node] : p.replicas) {
     Node& replica = *node;
     RoleChange& change = FailoverWriter::role_change(replica);
     std::optional<Instant>& misplaced_since = change.misplaced_since;
     if (!misplaced_since || !replica.command.up() || !replica.info_current || !p.can_be_followed_by(replica)) continue;
+    if (replica.hearsay) continue;
     const bool as_primary = replica.role_reported == Role::primary;
     const Instant since = *misplaced_since;
     if (p.is_strict() && replica.info.strict) {  // the order has its epoch, so it cannot undo a newer one
@@ -52,29 +52,6 @@ void RoleFixer::fix(Step& step, MonitoredPrimary& p) {
     step.due(step.now + 4 * step.timings.publish_period);
     step.notify(as_primary ? Event::convert_to_slave : Event::fix_slave_config, p, replica);
   }
-}
-
-// The primary has restarted as a replica of a node with older data, because its conf file names an earlier primary. It must
-// be told before it has copied that data. An operator's order to follow another node is left alone, unless the group waits
-// for this node's data: a late order of a sentinel may have sent it to a replica of its own.
-void RoleFixer::keep_primary(Step& step, MonitoredPrimary& p) {
-  Node& node = *p.node;
-  const Node* other = p.successor();
-  if (other == nullptr || !node.info_current || !other->info_current) return;
-  const Instant since = node.role_reported_since;
-  const bool since_its_start = node.other_process_at ? *node.other_process_at == since : !p.seen_as_primary;
-  const bool is_waited_for = p.data_wait->since.has_value();
-  if ((!since_its_start && !is_waited_for) || !p.would_lose_data_to(*other, step.timings)) return;
-  if (!ConfigurationSurvey::is_confirmed(p, since)) {
-    if (p.configurations_asked < since || step.due(p.configurations_asked + kAskAgain))
-      ConfigurationSurvey::want(step, p);
-    return;
-  }
-  Instant& next_order = FailoverWriter::role_change(node).next_order;
-  if (!step.due(next_order)) return;
-  orders_.promote(step, p, node);
-  next_order = step.now + kOrderAgain;
-  step.due(next_order);
 }
 
 // The clients of an old primary whose disk fails are sent away though it keeps its role: else they stay there and get

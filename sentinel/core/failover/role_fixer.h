@@ -1,6 +1,5 @@
 // Corrects the role of nodes outside of failovers: makes a replica that reports to be a primary (an old primary that
 // returned), or follows another node, follow the primary, once it is certain that no newer configuration is the cause.
-// Keeps a primary that restarted as a replica from copying older data.
 #pragma once
 
 #include "sentinel/core/failover/role_orders.h"
@@ -19,8 +18,6 @@ class RoleFixer {
   static void forget(Node& node);
 
  private:
-  void keep_primary(Step& step, MonitoredPrimary& p);
-
   RoleOrders& orders_;
 };
 

@@ -1,17 +1,32 @@
 #include "sentinel/core/failover/role_orders.h"
 
+#include "sentinel/core/failover/group_orders.h"
+#include "sentinel/core/rules/adapter.h"
+
 namespace holdfast::sentinel {
 
 RequestId RoleOrders::send(Step& step, const MonitoredPrimary& p, Node& node, Endpoint target,
                            std::shared_ptr<const StrictTerms> strict) {
   const RoleExtras extras = extras_for(p, node);
   if (extras.close_clients) node.command.closed_by_order = step.now;
+  // A plain SLAVEOF NO ONE drops the group ID, and a plain SLAVEOF lets a replica sync from whatever is at that address.
+  std::shared_ptr<const GroupTerms> group;
+  if (node.info.member && !strict) {
+    GroupTerms terms = GroupOrders::terms_of(step, p);
+    const bool promotes = target.host.empty();
+    if (promotes) {
+      terms.epoch = p.failover->epoch;
+      terms.branch = branch_of(node.info);
+    }
+    if (!terms.branch.is_zero() && (terms.id || promotes)) group = std::make_shared<const GroupTerms>(std::move(terms));
+  }
   return connections_.send_after_save(step, node.command,
                                       Request{.kind = Request::Kind::change_role,
                                               .target = std::move(target),
                                               .extras = extras,
                                               .renames = p.settings.renames,
-                                              .strict = std::move(strict)},
+                                              .strict = std::move(strict),
+                                              .group = std::move(group)},
                                       p.id);
 }
 
@@ -26,6 +41,15 @@ RequestId RoleOrders::follow_primary(Step& step, const MonitoredPrimary& p, Node
   return send(step, p, node, step.names.with_zone(step.shown(p.node->address)), std::move(terms));
 }
 
+void RoleOrders::catch_up(Step& step, const MonitoredPrimary& p, Node& node, const Node& source) {
+  connections_.send_after_save(step, node.command,
+                               Request{.kind = Request::Kind::catch_up,
+                                       .target = step.names.with_zone(step.shown(source.address)),
+                                       .renames = p.settings.renames,
+                                       .demotes = is_serving(node.info)},
+                               p.id);
+}
+
 RequestId RoleOrders::promote_in_epoch(Step& step, const MonitoredPrimary& p, Node& node,
                                        const DataPosition& position) {
   StrictTerms terms{.epoch = p.failover->epoch, .sentinel = step.setup.run_id, .position = position};
@@ -35,8 +59,7 @@ RequestId RoleOrders::promote_in_epoch(Step& step, const MonitoredPrimary& p, No
 
 RoleExtras RoleOrders::extras_for(const MonitoredPrimary& p, const Node& node) {
   RoleExtras extras = node.role_change->extras;
-  if (p.failover->succession && p.failover->promoted == p.node.get() && &node == p.node.get())
-    extras.close_clients = false;
+  if (p.failover->promoted == p.node.get() && &node == p.node.get()) extras.close_clients = false;
   return extras;
 }
 

@@ -18,6 +18,9 @@ class RoleOrders {
   RequestId promote(Step& step, const MonitoredPrimary& p, Node& node);
   RequestId follow_primary(Step& step, const MonitoredPrimary& p, Node& node);
 
+  // Has the node copy the data of another member, whose own link may be down.
+  void catch_up(Step& step, const MonitoredPrimary& p, Node& node, const Node& source);
+
   // In strict mode: makes the node the primary of this failover's epoch, if it still is at `position`. Its clients are disconnected
   // unless it has been the primary all along.
   RequestId promote_in_epoch(Step& step, const MonitoredPrimary& p, Node& node, const DataPosition& position);

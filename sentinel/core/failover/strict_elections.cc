@@ -157,7 +157,8 @@ void repeat_order(Step& step, MonitoredPrimary& p) {
 bool begins_strict_mode(const MonitoredPrimary& p) {
   const Node& node = *p.node;
   const std::optional<StrictInfo>& info = node.info.strict;
-  if (!info || !info->votes || info->record || node.s_down || !is_recent(p, node) || p.reboot.since()) return false;
+  if (!info || !info->votes || info->record || node.s_down || !is_recent(p, node) || !p.tenure.has_group_data())
+    return false;
   if (node.info.role != Role::primary || node.info.loading || node.belongs_to_other_group) return false;
   if (info->state != StrictInfo::State::starting && info->state != StrictInfo::State::fenced) return false;
   if (info->position.epoch != 0) return false;

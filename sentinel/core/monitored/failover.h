@@ -59,6 +59,7 @@ struct Failover {
   FailoverOrder order_given;  // if forced
   bool repeated = false;      // strict mode: the order was tried before, and something came between
   bool adopting = false;      // a hand-over was completed that nobody leads: its outcome becomes the configuration
+  bool settling = false;      // the primary answers, but rule 4 needs a new epoch (rules/primary_choice.h)
   bool finishing = false;     // strict mode: somebody has promised to obey an epoch, and it has no primary
   std::optional<Succession> succession{};  // strict mode
   Handover handover;
@@ -67,7 +68,9 @@ struct Failover {
   Instant fresh_after;                    // an INFO after this has the replicas' final offsets
   std::optional<Instant> replicas_asked;  // in select_slave: the questions for these have left by then
   Node* promoted = nullptr;               // from send_slaveof_noone to wait_promotion; owned by the primary's replicas
-  RequestId order = 0;                    // the outstanding promotion order; 0: none
+  std::optional<Endpoint> source;         // `promoted` has yet to catch up with this member
+  std::optional<Instant> catch_up_sent;
+  RequestId order = 0;  // the outstanding promotion order; 0: none
   Instant order_at;
 
   bool before_promotion() const { return state != FailoverState::none && state != FailoverState::reconf_slaves; }
@@ -83,6 +86,7 @@ struct Candidacy {
   std::optional<Instant> forced_until;  // an operator's failover lost a split vote, and is tried again until then
   FailoverOrder forced_order;           // what was ordered then
   std::optional<Instant> abdicated_at;  // the primary follows one of its replicas, and nobody has told us why
+  std::optional<Instant> unsettled_at;  // since then a new epoch has been needed although the primary answers
   std::optional<RunId> held_for;        // we gave our vote to this one and leave it the time to act
   Instant needs_replica_until;          // after "no good slave": not tried again before, unless one turns up
 

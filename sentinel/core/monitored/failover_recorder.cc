@@ -1,6 +1,7 @@
 #include "sentinel/core/monitored/failover_recorder.h"
 
 #include "sentinel/core/monitored/failover.h"
+#include "sentinel/core/monitored/group_state.h"
 #include "sentinel/core/monitored/strict_copies.h"
 
 namespace holdfast::sentinel {
@@ -63,14 +64,15 @@ std::vector<CandidateVerdict> judge_replicas(const MonitoredPrimary& primary, co
   if (primary.is_strict()) return judge_copies(primary, chosen);
   std::vector<CandidateVerdict> verdicts;
   verdicts.reserve(primary.replicas.size());
-  const SelectionLimits limits = primary.selection_limits(now, timings);
-  std::optional<ReplicaCandidate> best;
-  if (chosen != nullptr) best = primary.candidate(*chosen, timings);
-  for (const auto& [address, replica] : primary.replicas) {
-    const ReplicaCandidate candidate = primary.candidate(*replica, timings);
-    const std::string_view verdict =
-        replica.get() == chosen ? "chosen" : verdict_of(candidate, best ? &*best : nullptr, limits, now);
-    verdicts.push_back({.address = address,
+  const GroupState state = state_of_group(primary, now, timings);
+  const std::vector<ReplicaCandidate> candidates = ranked_candidates(state);
+  const ReplicaCandidate* best = nullptr;
+  for (const ReplicaCandidate& candidate : candidates) {
+    if (chosen != nullptr && candidate.address == chosen->address) best = &candidate;
+  }
+  for (const ReplicaCandidate& candidate : candidates) {
+    const std::string_view verdict = &candidate == best ? "chosen" : verdict_of(candidate, best, state.limits, now);
+    verdicts.push_back({.address = candidate.address,
                         .run_id = candidate.run_id ? candidate.run_id->str() : std::string(),
                         .priority = candidate.priority,
                         .offset = candidate.offset,
@@ -108,10 +110,11 @@ std::optional<FailoverRecord> FailoverRecorder::observe(Event event, const Monit
 void FailoverRecorder::begin(const MonitoredPrimary& primary, Instant now) {
   FailoverRecord record{.primary = primary.name,
                         .epoch = primary.failover->epoch,
-                        .trigger = primary.failover->finishing ? "strict"
-                                   : primary.failover->forced  ? "forced"
-                                   : primary.reboot.announced  ? "emptied"
-                                                               : "crash",
+                        .trigger = primary.failover->finishing  ? "strict"
+                                   : primary.failover->forced   ? "forced"
+                                   : primary.failover->settling ? "settled"
+                                   : primary.tenure.yielded     ? "emptied"
+                                                                : "crash",
                         .result = {},
                         .from = primary.node->address,
                         .to = {},

@@ -33,6 +33,9 @@ struct RoleChange {
   std::optional<Epoch> clients_closed;  // in this configuration, because the node cannot follow its primary yet
   std::string record_reported;          // strict mode: what it was told last of the record that it publishes
   Instant record_reported_at;
+  std::optional<GroupTerms> group_told;  // the last SLAVEOF GROUP outside a role change, to this process
+  Instant group_told_at;
+  int group_repeats = 0;
 };
 
 // A primary or a replica. A failover moves the object from one place to the other, with its links open.
@@ -46,6 +49,8 @@ struct Node {
 
   // SENTINEL RESET has kept it then: the primary has not named it since.
   std::optional<Instant> kept_since;
+  // Only another node has reported it as a member. It is neither announced nor saved until it has proved that itself.
+  bool hearsay = false;
   // It was found, and clients have not been told yet: they are when it has answered INFO, or then.
   std::optional<Instant> announce_by;
 
@@ -77,7 +82,7 @@ struct Node {
   bool script_kill_sent = false;
   bool guard_late = false;  // as a primary it would refuse writes only after we count it as down
 
-  // Its address has gone to a node of another group (MonitoredPrimary::has_joined_other_group, shows_other_group); and
+  // Its address has gone to a node of another group (observation/affiliation.h); and
   // it was seen linked to a stranger, or receiving its data, which leaves no doubt.
   bool belongs_to_other_group = false;
   bool seen_joined = false;
@@ -155,6 +160,7 @@ struct PeerView {
   bool answered_at_work = false;      // it leads a failover itself
   std::optional<Instant> confirm_by;  // kept by SENTINEL RESET: it must say by then that it watches this primary
   bool knows_data = false;            // it tells how new the group's data was, so it waits for newer data as we do
+  std::optional<RunId> group_id;      // by the same answer
   Instant last_hello;
   Epoch hello_config_epoch;
   Endpoint hello_primary;

@@ -5,15 +5,16 @@
 #include <algorithm>
 #include <utility>
 
+#include "sentinel/core/monitored/group_state.h"
+#include "sentinel/core/rules/adapter.h"
+
 namespace holdfast::sentinel {
 
 namespace {
 
 constexpr Millis kLinkLossGrain{2000};  // replicas tell in whole seconds since when their link is down
-constexpr Millis kJoining{30000};   // within this a replica's first sync begins, and a primary has its first replica
-constexpr int kLongestChain = 8;    // of replicas that follow each other
-constexpr Millis kSameFor{600000};  // then it is looked again whether an address leads to the same process
-constexpr Millis kCopyMayReturn{60000};
+constexpr int kLongestChain = 8;        // of replicas that follow each other
+constexpr Millis kSameFor{600000};      // then it is looked again whether an address leads to the same process
 
 }  // namespace
 
@@ -97,16 +98,15 @@ void MonitoredPrimary::exchange_primary(const Endpoint& address, Instant now) {
   } else {
     next = new_node(address, now);
   }
-  if (reboot.since() && reboot.is_copy(next->info)) lineage = reboot.before();  // without that of the emptied primary
   const Endpoint old = node->address;
   node->was_primary = seen_as_primary = true;
   node->seen_joined = node->belongs_to_other_group && among_strangers;
   node->in_step_until = predecessor->served_at;
   replicas[old] = std::exchange(node, std::move(next));
   node->pubsub.last_activity = now;  // a replica's is less often heard of
-  own_process_is(std::nullopt);      // until it has told as a primary which history it writes
+  begin_tenure();
+  tenure.branch = branch_of(node->info);
   second_addresses.clear();
-  reboot.switched();
   data.switched();
   o_down = false;
   for (auto& [id, view] : peers) view.reports_down = false;
@@ -120,6 +120,7 @@ void MonitoredPrimary::exchange_primary(const Endpoint& address, Instant now) {
     moved.announce_by.reset();
     moved.kept_since.reset();
   };
+  node->hearsay = false;
   renew(*node);
   for (auto& [replica_address, replica] : replicas) renew(*replica);
 }
@@ -152,13 +153,16 @@ SelectionLimits MonitoredPrimary::selection_limits(Instant now, const Timings& t
   const bool by_order = ordered || failover->forced;
   const auto data_wait_end = data_wait_ends();
   const bool waited_for_data = data_wait_end && now >= *data_wait_end;
+  // Replicas that do not hold would copy a stranger's data during a wait, and a cache is better off empty than down.
+  const bool must_not_wait = node->s_down && ((tenure.standing == Standing::stranger && node->command.up()) ||
+                                              (group.is_cache && !settings.newest_data_timeout));
   return {.max_ping_age = std::clamp<Nanos>(5 * ping_period(timings), Millis(500), 5 * timings.ping_period),
           .max_info_age = node->s_down ? Nanos(5 * timings.ping_period) : Nanos(3 * timings.info_period),
           .max_link_down = served_at ? 10 * Nanos(settings.down_after) + (now - *served_at) : Nanos::max(),
-          .takes_old_links = waited || waited_for_data || (node->s_down && by_order),
+          .takes_old_links = waited || waited_for_data || must_not_wait || (node->s_down && by_order),
           .must_write = node->s_down && node->refuses_writes && node->command.up(),
-          .takes_lacking = (node->s_down && by_order) || waited_for_data,
-          .takes_empty = node->s_down && by_order};
+          .takes_lacking = (node->s_down && by_order) || waited_for_data || must_not_wait,
+          .takes_empty = (node->s_down && by_order) || must_not_wait};
 }
 
 ReplicaCandidate MonitoredPrimary::candidate(const Node& replica, const Timings& timings) const {
@@ -186,26 +190,42 @@ ReplicaCandidate MonitoredPrimary::candidate(const Node& replica, const Timings&
 
 Place MonitoredPrimary::place_of(const Node& replica) const {
   const NodeInfo& info = replica.info;
-  const Place place = reboot.place(info, lineage);
+  if (has_other_group_id(info)) return Place::foreign;
+  const Place place = lineage.place(info);
+  const bool has_copied =
+      (follows_primary(replica) && info.link_up) || info.replication_id == node->info.replication_id;
+  if (place == Place::foreign && tenure.standing == Standing::emptied && has_copied) return Place::empty;
   if (place != Place::foreign || !replica.had_our_data || replica.belongs_to_other_group) return place;
   const bool new_id = info.has_made_up_id() && !info.link_up && info.replicas.empty();
   const bool of_us = info.role == Role::primary || info.primary == node->address;
   return new_id && of_us ? Place::lost : place;
 }
 
-bool MonitoredPrimary::may_promote(const Node& replica) const {
-  return lineage.place(replica.info) != Place::foreign || place_of(replica) == Place::lost;
-}
+bool MonitoredPrimary::may_promote(const Node& replica) const { return place_of(replica) != Place::foreign; }
 
 bool MonitoredPrimary::may_promote_now(const Node& replica, Instant now, const Timings& timings) const {
-  const Unsuitable why = why_unsuitable(candidate(replica, timings), selection_limits(now, timings), now);
-  return may_promote(replica) && why != Unsuitable::no_data && why != Unsuitable::lacks_data;
+  if (&replica == node.get()) return !node->is_new_since(failover->started) && !has_other_group_id(node->info);
+  const GroupState state = state_of_group(*this, now, timings);
+  const std::vector<ReplicaCandidate> candidates = ranked_candidates(state);
+  const auto found = std::ranges::find(candidates, replica.address, &ReplicaCandidate::address);
+  if (found == candidates.end() || found->place == Place::foreign) return false;
+  const Unsuitable why = why_unsuitable(*found, state.limits, now);
+  const bool is_chosen = decision.kind == Decision::Kind::promote && decision.chosen == replica.address;
+  return is_chosen || (why != Unsuitable::no_data && why != Unsuitable::lacks_data);
 }
 
 std::optional<Lack> MonitoredPrimary::lack_of(const Node& replica, const Timings& timings) const {
-  if (settings.newest_data_timeout == Millis(0) || data.count() == 0) return std::nullopt;
-  // Any copy is better than the empty primary, or another group's at its address: others would copy that meanwhile.
-  if (replica.promoted_by_hand || !replica.info_at || reboot.since() || taken_since) return std::nullopt;
+  if (settings.newest_data_timeout == Millis(0) || replica.promoted_by_hand || !replica.info_at) return std::nullopt;
+  if (auto lack = lack_by_marks(replica, timings)) return lack;
+  // This sentinel has never seen the primary serve, and the replica has not reached it since its own start.
+  const NodeInfo& info = replica.info;
+  const bool unobserved = !served_at && !node->info_at && group.id && !group.is_cache && group_id_of(info) == group.id;
+  if (!unobserved || info.link_up || info.link_down_for) return std::nullopt;
+  return Lack{.bytes = {}, .keys = info.keys, .newest_keys = info.keys, .unobserved = true};
+}
+
+std::optional<Lack> MonitoredPrimary::lack_by_marks(const Node& replica, const Timings& timings) const {
+  if (data.count() == 0) return std::nullopt;
   if (!node->s_down && follows_primary(replica) && replica.info.link_up) return std::nullopt;  // it gets the rest
   const size_t has = reached_by(replica), newest = reached_by(holder_for(replica));
   if (has >= newest || (replica.info.keys == 0 && data.marks()[newest - 1].keys == 0)) return std::nullopt;
@@ -224,18 +244,14 @@ const Node& MonitoredPrimary::holder_for(const Node& replica) const {
   return *holder;
 }
 
-// The primary has all that it was seen to have, unless it has copied other data since. If it has lost data itself in a
-// restart, what it wrote since then counts once a replica has copied it.
+// The primary has all that it was seen to have, unless it has lost or replaced its data since.
 size_t MonitoredPrimary::reached_by(const Node& any) const {
   const NodeInfo& info = any.info;
   if (any.info_at && !info.replication_id) return data.count();  // what is not known keeps nobody out
   const bool has_copied = info.role == Role::replica && info.link_up;
-  if (&any == node.get() && !has_copied) {
-    const size_t before = data.count_before_restart();
-    const bool copied =
-        std::ranges::any_of(replicas, [&](const auto& entry) { return reached_by(*entry.second) > before; });
-    return copied ? data.count() : before;
-  }
+  // A planted backup supersedes the writes of its branch, but does not have them.
+  if (&any != node.get() && (has_other_group_id(info) || has_restore_claim(info))) return 0;
+  if (&any == node.get() && !has_copied && !is_unconfirmed(info)) return tenure.has_group_data() ? data.count() : 0;
   const size_t reached = data.reached(position_of(info));
   const bool lost_its_id = info.keys > 0 && info.has_made_up_id();
   return reached == 0 && lost_its_id && any.in_step_until ? data.reached(*any.in_step_until) : reached;
@@ -276,37 +292,21 @@ std::optional<Instant> MonitoredPrimary::data_wait_ends() const {
   return *data_wait->since + settings.waits_for_data();
 }
 
-namespace {
-
-Node* best_of(const MonitoredPrimary& p, const SelectionLimits& limits, Instant now, const Timings& timings) {
-  std::vector<ReplicaCandidate> candidates;
-  std::vector<Node*> nodes;
-  candidates.reserve(p.replicas.size());
-  for (const auto& [address, replica] : p.replicas) {
-    candidates.push_back(p.candidate(*replica, timings));
-    nodes.push_back(replica.get());
-  }
-  const auto best = select_replica(candidates, limits, now);
-  return best ? nodes[*best] : nullptr;
+Node* MonitoredPrimary::node_at(const Endpoint& address) const {
+  if (address == node->address) return node.get();
+  const auto found = replicas.find(address);
+  return found == replicas.end() ? nullptr : found->second.get();
 }
 
-}  // namespace
-
 Node* MonitoredPrimary::best_replica(Instant now, const Timings& timings, bool ordered) const {
-  return best_of(*this, selection_limits(now, timings, ordered), now, timings);
+  if (!ordered && decision.kind == Decision::Kind::promote) return node_at(decision.chosen);
+  return node_at(choose_successor(state_of_group(*this, now, timings, ordered)).chosen);
 }
 
 Node* MonitoredPrimary::best_replica_now(Instant now, const Timings& timings) const {
-  SelectionLimits limits = selection_limits(now, timings);
-  limits.takes_old_links = limits.takes_lacking = limits.takes_empty = true;
-  return best_of(*this, limits, now, timings);
-}
-
-const Node* MonitoredPrimary::copy_of_lost_data(Instant now, const Timings& timings) const {
-  if (!reboot.since()) return nullptr;
-  const Node* best = best_replica(now, timings);
-  const bool asked_since = best != nullptr && best->info_at >= *reboot.since();
-  return asked_since && reboot.is_copy(best->info) ? best : nullptr;
+  GroupState state = state_of_group(*this, now, timings);
+  state.limits.takes_old_links = state.limits.takes_lacking = state.limits.takes_empty = true;
+  return node_at(choose_successor(state).chosen);
 }
 
 bool MonitoredPrimary::replicas_lost_it() const {
@@ -341,63 +341,23 @@ Node* MonitoredPrimary::successor() const {
   return last;
 }
 
-bool MonitoredPrimary::has_forgotten_its_role(const Node& replica) {
-  const NodeInfo& info = replica.info;
-  const uint64_t difference = std::max(info.keys, replica.our_keys) - std::min(info.keys, replica.our_keys);
-  if (!replica.had_our_data || info.role != Role::primary || !info.has_made_up_id() || !info.replicas.empty())
-    return false;
-  return info.previous_id || (info.keys > 0 && difference <= replica.our_keys / 10);
+// A member of a joined group is known by its name, and adopts the ID that the majority gives it.
+bool MonitoredPrimary::has_other_group_id(const NodeInfo& info) const {
+  const std::optional<RunId> own = group_id_of(info);
+  if (!group.id || !own || own == group.id) return false;
+  return !group.joined || !info.member->identity.joined || info.member->identity.name != name;
 }
 
-// A new process in strict mode makes up a history, so that says nothing.
-bool MonitoredPrimary::has_our_record(const NodeInfo& info) const {
-  if (!is_strict() || !info.strict || info.role != Role::primary) return false;
-  const auto is_ours = [&](const RunId& voter) { return strict->record->has_voter(voter); };
-  return !info.strict->record || std::ranges::any_of(info.strict->record->voters, is_ours);
+bool MonitoredPrimary::names_the_nodes() const {
+  const std::optional<MemberInfo>& member = node->info.member;
+  return group.joined || !member || member->identity.name.empty() || member->identity.name == name;
 }
 
-bool MonitoredPrimary::has_joined_other_group(const Node& replica, Instant now) const {
-  const NodeInfo& info = replica.info;
-  if (has_our_record(info)) return false;
-  const bool foreign =
-      lineage.place(info) >= Place::empty || (replica.belongs_to_other_group && !lineage.continued_by(info));
-  if (!foreign) return false;
-  const bool is_new = replica.other_process_at && now - *replica.other_process_at < kJoining;
-  const auto is_ours = [&](const Endpoint& address) { return address == node->address || replicas.contains(address); };
-  if (info.role == Role::replica) {
-    return (info.link_up || info.syncing || is_new || replica.seen_joined) && !is_ours(info.primary);
-  }
-  if (replica.seen_joined) return true;  // their own failover has promoted it
-  if (has_forgotten_its_role(replica)) return false;
-  const bool shows_history = info.previous_id || info.loaded_id;  // that of its files
-  const bool may_be_theirs = is_new && (!replica.was_primary || shows_history) && lineage.place(info) == Place::foreign;
-  // Our own replicas may still follow the address, whoever is there.
-  if (info.replicas.empty() || (may_be_theirs && shows_history)) return may_be_theirs;
-  return std::none_of(info.replicas.begin(), info.replicas.end(), is_ours);
-}
-
-bool MonitoredPrimary::shows_other_group(const NodeInfo& info) const {
-  if (has_our_record(info)) return false;
-  if (!lineage.known() || !info.replication_id || lineage.continued_by(info)) return false;
-  const auto is_ours = [&](const Endpoint& address) { return address == node->address || replicas.contains(address); };
-  if (info.role == Role::replica) return !info.primary.host.empty() && !is_ours(info.primary);
-  return info.previous_id || info.loaded_id || (!info.replicas.empty() && std::ranges::none_of(info.replicas, is_ours));
-}
-
-bool MonitoredPrimary::may_have_copy(Instant now) const {
-  if (!taken_since) return false;
-  return std::ranges::any_of(replicas, [&](const auto& entry) {
-    const Node& replica = *entry.second;
-    const bool asked = replica.info_current && replica.info_at >= *taken_since;
-    if (!asked) return now < *taken_since + kCopyMayReturn;
-    return replica.info.keys > 0 && lineage.continued_by(replica.info);
-  });
-}
-
-void MonitoredPrimary::own_process_is(const std::optional<RunId>& run_id) {
-  own_process = run_id;
-  taken_since.reset();
-  node->belongs_to_other_group = node->seen_joined = false;
+void MonitoredPrimary::begin_tenure() {
+  tenure = Tenure{.elected = node->run_id, .branch = tenure.branch};
+  decision = {};
+  node->belongs_to_other_group = has_other_group_id(node->info);
+  node->seen_joined = false;
 }
 
 bool MonitoredPrimary::knows(const Endpoint& address) const {

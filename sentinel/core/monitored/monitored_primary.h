@@ -12,7 +12,7 @@
 #include "sentinel/core/monitored/data_wait.h"
 #include "sentinel/core/monitored/failover.h"
 #include "sentinel/core/monitored/instance.h"
-#include "sentinel/core/rules/empty_reboot.h"
+#include "sentinel/core/monitored/tenure.h"
 #include "sentinel/core/rules/lineage.h"
 #include "sentinel/core/rules/newest_data.h"
 #include "sentinel/core/rules/replica_selection.h"
@@ -40,12 +40,11 @@ struct MonitoredPrimary {
 
   Lineage lineage;
   NewestData data;
-  EmptyReboot reboot;
+  GroupIdentity group;
+  Tenure tenure;
+  Decision decision;  // as of the last look
   bool o_down = false;
   Instant o_down_since;
-  // The last process at the primary's address that was the group's, and since when another group's has answered there.
-  std::optional<RunId> own_process;
-  std::optional<Instant> taken_since;
   bool seen_as_primary = false;      // the node has called itself one, or a newer configuration has named it
   std::optional<Instant> served_at;  // when the last PING that the primary answered with +PONG was sent
   // The primary before, as a replica may still follow it when its successor dies.
@@ -133,30 +132,18 @@ struct MonitoredPrimary {
   // null.
   Node* successor() const;
 
-  // If the primary came back empty, returns the replica to promote because it still has the data, else null.
-  const Node* copy_of_lost_data(Instant now, const Timings& timings) const;
-
   // For fast-down. Returns whether all reachable replicas, and at least one, have reported that they lost their link to
   // the primary since it refuses connections.
   bool replicas_lost_it() const;
 
-  // Returns whether the node at a replica's address belongs to another group by now, because the address was reused.
-  // That is so if its data is from no history of this group, and it follows, or is followed by, nodes that are not in
-  // this group. It stays so until the node is seen with this group's data again. For a while a new process counts as such
-  // if it waits for a stranger's data, or if it is a primary with foreign data where none of ours ever was,
-  // or that goes on from a history of before its start.
-  bool has_joined_other_group(const Node& replica, Instant now) const;
-
-  // Returns whether the node shows that it is another group's: by a history from before its start, by the primary it
-  // follows, or by its replicas. A node that shows nothing, as Redis with an append-only file, passes for the group's.
-  bool shows_other_group(const NodeInfo& info) const;
-  // Returns whether this primary in strict mode has a record that names copies of this group, or none yet.
-  bool has_our_record(const NodeInfo& info) const;
-  // Returns whether a replica has the data that the group had before `taken_since`, or may have because it could not be
-  // asked yet.
-  bool may_have_copy(Instant now) const;
-  // The process at the primary's address is the group's.
-  void own_process_is(const std::optional<RunId>& run_id);
+  // Returns whether both the node and this sentinel have a group ID, and they differ.
+  bool has_other_group_id(const NodeInfo& info) const;
+  // Returns false if the nodes take their epoch from sentinels that monitor them under another name.
+  bool names_the_nodes() const;
+  // A new configuration has named the primary's address, so the process there is judged again.
+  void begin_tenure();
+  // Returns the node at this address, or null.
+  Node* node_at(const Endpoint& address) const;
 
   // Returns whether an instance of this group is at this address, or one of its replicas calls the primary so.
   bool knows(const Endpoint& address) const;
@@ -169,16 +156,14 @@ struct MonitoredPrimary {
   // one did not live long enough to be followed.
   bool was_linked_to_the_end(const Node& replica, const Timings& timings) const;
 
-  // Returns whether a replica seems to have restarted from an append-only file, which does not say whose data it is, and to be
-  // a primary since: by an operator's order, or, if it has about as many keys as before, because its conf file does not say
-  // what it was.
-  static bool has_forgotten_its_role(const Node& replica);
-
   // Returns whether all is well: the primary is up, its channel is open to us, and there is no failover.
   bool quiet() const;
 
   // Returns whether the primary is up and has lately reported that it is one, so that replicas can be sent to it.
   bool looks_sane(Instant now, const Timings& timings) const;
+
+ private:
+  std::optional<Lack> lack_by_marks(const Node& replica, const Timings& timings) const;
 };
 
 // Returns what a replica is called in events: "127.0.0.1:6380", "[::1]:6380".

@@ -80,6 +80,9 @@ void Step::notify_bare(Event event, std::string payload, const MonitoredPrimary*
 void Step::keep_data(const MonitoredPrimary& primary) {
   KnownData known{
       .primary = primary.name, .marks = primary.data.marks(), .in_step = {}, .writes = primary.data.writes()};
+  known.group_id = primary.group.id;
+  if (known.group_id) known.group_primary = shown(primary.node->address);
+  known.is_cache = primary.group.is_cache;
   for (const auto& [address, replica] : primary.replicas) {
     if (const auto until = primary.in_step_until(*replica, now, timings)) {
       known.in_step.push_back({shown(address), *until});

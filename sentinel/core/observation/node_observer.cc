@@ -6,6 +6,8 @@
 #include <utility>
 
 #include "sentinel/core/links/pacing.h"
+#include "sentinel/core/observation/affiliation.h"
+#include "sentinel/core/rules/adapter.h"
 
 namespace holdfast::sentinel {
 
@@ -43,10 +45,39 @@ void want_info_of_replicas(Step& step, MonitoredPrimary& p) {
   for (auto& [address, replica] : p.replicas) NodeObserver::want_info(step, *replica);
 }
 
+// What a restarted primary writes on top of lost data is not worth waiting for, until a replica has it too.
+bool shows_newest_data(const Step& step, const MonitoredPrimary& p) {
+  const NodeInfo& info = p.node->info;
+  if (!is_serving(info) || !p.tenure.has_group_data()) return false;
+  if (p.tenure.standing == Standing::trusted || p.tenure.is_established(step.now)) return true;
+  return p.data.reached(position_of(info)) == p.data.count() || std::ranges::any_of(p.replicas, [&](const auto& entry) {
+           return entry.second->info.replication_id == info.replication_id;
+         });
+}
+
 }  // namespace
 
 void NodeObserver::introduce(const Step& step, const MonitoredPrimary& p, Node& replica) {
   replica.announce_by = step.now + std::min(kIntroduction, p.settings.down_after / 2);
+}
+
+void NodeObserver::check_hearsay(Step& step, MonitoredPrimary& p) {
+  for (auto entry = p.replicas.begin(); entry != p.replicas.end();) {
+    Node& node = *entry->second;
+    const bool answered = node.info_current && !node.info.loading;
+    if (node.hearsay && answered && proves_membership(p, node)) {
+      node.hearsay = false;
+      step.notify(Event::slave, p, node);
+      step.save_soon();
+    }
+    const bool is_gone = node.s_down && p.decision.kind == Decision::Kind::keep;
+    if (node.hearsay && (answered || is_gone) && p.failover->promoted != &node) {
+      connections_.close(step, node);
+      entry = p.replicas.erase(entry);
+    } else {
+      ++entry;
+    }
+  }
 }
 
 void NodeObserver::watch(Step& step, MonitoredPrimary& p, Node& node) {
@@ -112,11 +143,13 @@ Millis NodeObserver::info_period(const Step& step, const MonitoredPrimary& p, co
 }
 
 Millis NodeObserver::usual_info_period(const Step& step, const MonitoredPrimary& p, const Node& node) {
+  if (p.failover->source && p.failover->promoted == &node) return kInfoWhileMoving;
   const bool others_at_work = p.candidacy->others_may_fail_over(step.now);
   if (&node == p.node.get()) {
     // Without a replica nobody could take over: the first one must be known before the primary dies.
     const bool trouble = node.role_reported == Role::replica || others_at_work || p.replicas.empty() ||
-                         node.info.loading || is_leaving_replica_behind(step, p);
+                         node.info.loading || is_unconfirmed(node.info) || !p.tenure.has_group_data() ||
+                         is_leaving_replica_behind(step, p);
     return trouble ? step.timings.info_period_in_trouble : step.timings.info_period;
   }
   if (p.failover->state == FailoverState::reconf_slaves &&
@@ -179,7 +212,8 @@ void NodeObserver::disconnected(Step& step, MonitoredPrimary& p, Node& node, Lin
 }
 
 bool NodeObserver::speaks_for_group(const MonitoredPrimary& p, const Node& node) {
-  return node.identified && !node.belongs_to_other_group && (&node == p.node.get() || node.info_current);
+  return node.identified && !node.belongs_to_other_group && !node.hearsay &&
+         (&node == p.node.get() || node.info_current);
 }
 
 // If a link that worked is refused now, the process is gone and not the network.
@@ -259,18 +293,17 @@ NodeObserver::Info NodeObserver::on_info(Step& step, MonitoredPrimary& p, Node& 
   const bool new_process = node.info.run_id && note_run_id(step, p, node, *node.info.run_id);
   if (node.info.role) note_role(step, p, node, *node.info.role);
   if (&node == p.node.get()) {
-    note_owner(step, p);
+    if (note_tenure(step, p)) want_info_of_replicas(step, p);
     if (node.belongs_to_other_group) return new_process ? Info::of_new_process : Info::of_same_process;
-  }
-  if (&node == p.node.get() && node.info.role == Role::primary) note_replicas(step, p);
-  if (&node == p.node.get()) {
-    judge_reboot(step, p);
+    if (node.info.role == Role::primary) note_replicas(step, p);
     judge_guard(step, p);
   } else {
-    note_group(step, p, node);
+    note_affiliation(step, p, node);
     note_promotion_by_hand(p, node, before, new_process);
   }
-  const bool shows_data = &node == p.node.get() && node.info.role == Role::primary && !p.reboot.since();
+  learn_group(step, p, node);
+  learn_members(step, p, node);
+  const bool shows_data = &node == p.node.get() && shows_newest_data(step, p);
   if (shows_data && p.data.learn(node.info, step.now)) step.keep_data(p);
   node.in_step_until = p.in_step_until(node, step.now, step.timings);
   const bool had_all = was_in_step_until && p.data.reached(*was_in_step_until) == p.data.count();
@@ -310,7 +343,8 @@ void NodeObserver::note_replicas(Step& step, MonitoredPrimary& p) {
   }
   for (auto replica = p.replicas.begin(); replica != p.replicas.end();) {
     const bool listed = std::ranges::find(info.replicas, replica->first) != info.replicas.end();
-    if (listed || !replica->second->kept_since) {
+    if (listed || !replica->second->kept_since || is_unconfirmed(info) ||
+        p.failover->promoted == replica->second.get()) {
       ++replica;
       continue;
     }
@@ -358,7 +392,6 @@ bool NodeObserver::note_run_id(Step& step, MonitoredPrimary& p, Node& node, cons
     if (&node == p.node.get() && p.settings.reboot_down_after > Millis(0)) node.rebooted_since = step.now;
   }
   node.run_id = run_id;
-  if (&node == p.node.get()) p.reboot.seen(run_id);
   return replaced;
 }
 
@@ -373,35 +406,13 @@ void NodeObserver::note_role(Step& step, MonitoredPrimary& p, Node& node, Role r
               fmt::format(" new reported role is {}", role == Role::primary ? "master" : "slave"));
 }
 
-// Notes whether the process at the primary's address is the group's. While it loads its data it does not know yet.
-void NodeObserver::note_owner(Step& step, MonitoredPrimary& p) {
-  const Node& node = *p.node;
-  if (!node.run_id || node.info.loading) return;
-  if (!p.own_process && node.info.role != Role::primary) return;
-  if (!p.own_process || node.run_id == p.own_process || !p.shows_other_group(node.info)) {
-    return p.own_process_is(node.run_id);
-  }
-  p.node->belongs_to_other_group = true;
-  if (p.taken_since) return;
-  p.taken_since = step.now;
-  step.notify(Event::address_reused, p);
-  want_info_of_replicas(step, p);
-}
-
-// Notes whether the node belongs to another group by now.
-void NodeObserver::note_group(const Step& step, const MonitoredPrimary& p, Node& node) {
-  node.belongs_to_other_group = p.has_joined_other_group(node, step.now);
-  const bool linked = node.info.role == Role::replica && (node.info.link_up || node.info.syncing);
-  node.seen_joined = node.belongs_to_other_group && (node.seen_joined || linked);
-}
-
 // A replica that restarts as a primary, because its conf file does not say what it was, is none: nobody has ordered that, and
 // only clients' writes make it one.
 void NodeObserver::note_promotion_by_hand(const MonitoredPrimary& p, Node& node, const NodeInfo& before,
                                           bool new_process) {
   const NodeInfo& info = node.info;
   const bool was_replica_before = info.previous_id && info.has_made_up_id();  // in this process
-  if (info.role != Role::primary || node.belongs_to_other_group) {
+  if (!is_serving(info) || node.belongs_to_other_group) {
     node.promoted_by_hand = false;
   } else if (new_process || !before.role) {
     node.promoted_by_hand = p.node->s_down && was_replica_before;
@@ -413,15 +424,16 @@ void NodeObserver::note_promotion_by_hand(const MonitoredPrimary& p, Node& node,
 
 // Learns from the primary, even if it has become a replica and copied other data, because then no other data is left.
 // And from a replica that is linked to the primary and reports a new history, if the primary's last INFO may be older. Not
-// while another group's node is there: the replica has copied that one's data.
+// while the process at the primary's address is without the group's data.
 void NodeObserver::learn_lineage(MonitoredPrimary& p, const Node& node) {
+  if (!p.tenure.has_group_data()) return;
   if (&node == p.node.get()) {
     const bool has_copied = node.info.role == Role::replica && node.info.link_up;
-    if (node.info.role == Role::primary || has_copied) p.lineage.learn(node.info);
+    if ((node.info.role == Role::primary && !node.info.loading) || has_copied) p.lineage.learn(node.info);
     return;
   }
   const bool linked = node.info.role == Role::replica && node.info.link_up && node.info.primary == p.node->address;
-  if (!linked || !p.node->info_current || p.taken_since) return;
+  if (!linked || !p.node->info_current) return;
   if (!p.lineage.continued_by(node.info)) p.lineage.learn(node.info);
 }
 
@@ -436,13 +448,6 @@ void NodeObserver::judge_guard(Step& step, MonitoredPrimary& p) {
                             node.info.isolation_timeout.count(), p.settings.down_after.count()));
   }
   node.guard_late = late;
-}
-
-void NodeObserver::judge_reboot(Step& step, MonitoredPrimary& p) {
-  const bool known = p.reboot.since().has_value();
-  p.reboot.judge(p.node->info, p.lineage, step.now);
-  if (known || !p.reboot.since()) return;
-  want_info_of_replicas(step, p);
 }
 
 }  // namespace holdfast::sentinel

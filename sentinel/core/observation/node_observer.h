@@ -12,6 +12,8 @@ class NodeObserver {
 
   // Keeps the node connected, and requests INFO when it is due.
   void watch(Step& step, MonitoredPrimary& p, Node& node);
+  // Accepts the nodes that others have reported as members once they have proved it, and drops the rest.
+  void check_hearsay(Step& step, MonitoredPrimary& p);
   // Sends the PINGs that are due. Must be the last call in a look, because an INFO request or a hello can replace a
   // PING.
   void ping(Step& step, MonitoredPrimary& p);
@@ -48,12 +50,9 @@ class NodeObserver {
   static void note_role(Step& step, MonitoredPrimary& p, Node& node, Role role);
   static void look_for_primary(Step& step, MonitoredPrimary& p);
   void note_replicas(Step& step, MonitoredPrimary& p);
-  static void note_owner(Step& step, MonitoredPrimary& p);
-  static void note_group(const Step& step, const MonitoredPrimary& p, Node& node);
   static void note_promotion_by_hand(const MonitoredPrimary& p, Node& node, const NodeInfo& before, bool new_process);
   static void learn_lineage(MonitoredPrimary& p, const Node& node);
   static void judge_guard(Step& step, MonitoredPrimary& p);
-  static void judge_reboot(Step& step, MonitoredPrimary& p);
 
   Connections& connections_;
 };

@@ -87,6 +87,11 @@ std::optional<NewConfiguration> ConfigurationSurvey::answered(Step& step, const 
   if (const auto mark = parse_newest_data(newest.value_or(""), step.now); mark && same_configuration) {
     p->data.hear(*mark, step.now);
   }
+  view.group_id = same_configuration ? RunId::parse(field_of(replies[0], "group-id")) : std::nullopt;
+  if (!p->group.id && view.group_id && !p->group.joined) {
+    p->group.id = view.group_id;
+    step.keep_data(*p);
+  }
   if (view.answered_config_epoch <= *p->config_epoch) return std::nullopt;
   return NewConfiguration{.of = p, .from = &peer, .epoch = view.answered_config_epoch, .primary = *address};
 }

@@ -37,7 +37,7 @@ void HelloExchange::publish(Step& step, MonitoredPrimary& p) {
   if (open && p.node->identified && !p.node->belongs_to_other_group) tell(*p.node, usual);
   // A node that belongs to another group by now must not tell that group's sentinels about us.
   for (auto& [address, replica] : p.replicas) {
-    if (replica->info_current && !replica->belongs_to_other_group && !fencing)
+    if (replica->info_current && !replica->belongs_to_other_group && !replica->hearsay && !fencing)
       tell(*replica, replica->role_change->misplaced_since ? usual : rare);
   }
   for (auto& [id, view] : p.peers) {

@@ -18,7 +18,6 @@ Instant down_from(const DownEvidence& evidence) {
     from = std::min(from, *evidence.rebooted_since + evidence.reboot_down_after);
   }
   if (evidence.crashed_since) from = std::min(from, *evidence.crashed_since);
-  if (evidence.empty_since) from = std::min(from, *evidence.empty_since);
   if (evidence.taken_since) from = std::min(from, *evidence.taken_since);
   return from;
 }

@@ -23,8 +23,6 @@ struct DownEvidence {
   Millis reboot_down_after{0};
   // fast-down: since when it has refused connections, while its replicas have lost their links to it.
   std::optional<Instant> crashed_since;
-  // Since when it has been back without its data, while a replica still has it.
-  std::optional<Instant> empty_since;
   // Since when a node of another group has answered at its address.
   std::optional<Instant> taken_since;
 };

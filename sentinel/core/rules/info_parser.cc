@@ -88,6 +88,51 @@ void parse_strict_field(StrictInfo& info, std::string_view key, std::string_view
   }
 }
 
+// "10.0.0.1:6379,[::1]:6380"
+std::vector<Endpoint> parse_addresses(std::string_view value) {
+  constexpr size_t kMostAddresses = 256;
+  std::vector<Endpoint> addresses;
+  for (const std::string_view address : split(value, ',')) {
+    const size_t colon = address.rfind(':');
+    if (colon == std::string_view::npos || addresses.size() == kMostAddresses) continue;
+    std::string_view host = address.substr(0, colon);
+    if (host.starts_with('[') && host.ends_with(']')) host = host.substr(1, host.size() - 2);
+    const auto port = parse_port(address.substr(colon + 1));
+    if (port && !host.empty()) addresses.push_back({std::string(host), *port});
+  }
+  return addresses;
+}
+
+// "<replication ID>:<offset>"
+std::optional<MemberInfo::Write> parse_write(std::string_view value) {
+  const auto parts = split(value, ':');
+  if (parts.size() != 2) return std::nullopt;
+  const auto branch = RunId::parse(parts[0]);
+  const auto offset = parse_int64(parts[1]);
+  return branch && offset ? std::optional(MemberInfo::Write{*branch, *offset}) : std::nullopt;
+}
+
+constexpr uint64_t kHighestNodeEpoch = uint64_t{1} << 61;  // an election must be able to exceed it
+
+constexpr std::string_view kRoleStates[] = {"loading", "unconfirmed", "primary", "handing_over",
+                                            "fenced",  "replica",     "holding"};
+
+void parse_member_field(MemberInfo& member, std::string_view key, std::string_view value) {
+  if (key == "role_state") {
+    member.state = static_cast<MemberInfo::State>(std::ranges::find(kRoleStates, value) - std::begin(kRoleStates));
+  } else if (key == "identity") {
+    member.identity = parse_identity(value).value_or(Identity());
+  } else if (key == "group_members") {
+    member.members = parse_addresses(value);
+  } else if (key == "holding_replicas") {
+    member.holding_replicas = parse_addresses(value);
+  } else if (key == "lost_write") {
+    member.lost_write = parse_write(value);
+  } else if (key == "primary_recovery") {
+    member.recovering = value == "taking_back";
+  }
+}
+
 void parse_field(NodeInfo& info, std::string_view key, std::string_view value, bool encrypted) {
   if (key.starts_with("strict_")) {
     if (!info.strict) info.strict.emplace();
@@ -165,6 +210,7 @@ std::string_view name_of(StrictInfo::State state) {
 
 NodeInfo parse_info(std::string_view text, bool encrypted) {
   NodeInfo info;
+  MemberInfo member;
   size_t start = 0;
   while (start < text.size()) {
     size_t end = text.find('\n', start);
@@ -174,8 +220,11 @@ NodeInfo parse_info(std::string_view text, bool encrypted) {
     if (line.ends_with('\r')) line.remove_suffix(1);
     if (const size_t colon = line.find(':'); colon != std::string_view::npos && line.front() != '#') {
       parse_field(info, line.substr(0, colon), line.substr(colon + 1), encrypted);
+      parse_member_field(member, line.substr(0, colon), line.substr(colon + 1));
     }
   }
+  const bool is_sound = !member.identity.run.is_zero() && member.identity.epoch < kHighestNodeEpoch;
+  if (member.state != MemberInfo::State::unknown && is_sound) info.member = std::move(member);
   return info;
 }
 

@@ -2,6 +2,7 @@
 // are skipped, and leave the field at its default.
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <optional>
 #include <string>
@@ -11,6 +12,7 @@
 #include "common/base/endpoint.h"
 #include "common/base/run_id.h"
 #include "common/quorum/group_record.h"
+#include "common/quorum/identity.h"
 #include "common/time/clock.h"
 
 namespace holdfast::sentinel {
@@ -34,6 +36,22 @@ struct StrictInfo {
 };
 
 std::string_view name_of(StrictInfo::State state);  // as INFO has it
+
+// What a Holdfast node reports about its membership. Redis, Valkey and older Holdfast nodes report none of it.
+struct MemberInfo {
+  enum class State : uint8_t { loading, unconfirmed, primary, handing_over, fenced, replica, holding, unknown };
+  struct Write {
+    RunId branch;
+    int64_t offset = 0;
+  };
+
+  State state = State::unknown;
+  Identity identity;
+  std::vector<Endpoint> members;           // as a sentinel last reported them to the node
+  std::vector<Endpoint> holding_replicas;  // they refuse to sync from this node
+  std::optional<Write> lost_write;         // the last one that a cache remembers from before its restart
+  bool recovering = false;                 // an unconfirmed primary is taking missing writes from a replica
+};
 
 struct NodeInfo {
   std::optional<RunId> run_id;
@@ -63,9 +81,13 @@ struct NodeInfo {
   uint64_t keys = 0;                    // of all databases
   std::optional<uint64_t> keys_loaded;  // rdb_last_load_keys_loaded, since Redis 7.0
   std::optional<StrictInfo> strict;     // nothing: `strict-mode no`, or another server
+  std::optional<MemberInfo> member;     // empty for a node without an identity, which does not know the group orders
   // Writes since the last save (rdb_changes_since_last_save), and when that was: they show whether data was written.
   std::optional<uint64_t> changes, last_save;
 
+  bool has_whole_history() const { return member && !member->identity.history.empty(); }
+  // A replica whose full sync has failed reports no offset of its stream any more, but still that of its data.
+  uint64_t data_offset() const { return role == Role::replica ? std::max(offset, primary_offset) : primary_offset; }
   // Returns whether the history's id says nothing of where the data is from: a server that has loaded an append-only file
   // makes one up, and counts from 0. A promotion goes on from there.
   bool has_made_up_id() const { return previous_id ? fork_offset == 1 : primary_offset == 0 && offset <= 1; }

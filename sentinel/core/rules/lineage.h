@@ -1,5 +1,5 @@
 // Tells whether a replica's data belongs to its group, by the replication histories that the group's primaries have had
-// as far as this sentinel has seen (master_replid of INFO, and master_replid2 up to second_repl_offset). Pure.
+// as far as this sentinel has seen. A Holdfast node reports its whole history, and other servers the last two IDs. Pure.
 //
 // A replica whose data is from none of these histories must not be promoted: the group would get another data set.
 // Missing knowledge rules nobody out: servers before Redis 4 report no history, and a sentinel knows none until it has

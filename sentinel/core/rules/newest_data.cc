@@ -11,39 +11,45 @@ namespace holdfast::sentinel {
 
 namespace {
 
-constexpr size_t kNeverThinned = 4;     // the newest marks
-constexpr Millis kReplicasCopy{60000};  // after a restart of the primary under another history
+constexpr size_t kNeverThinned = 4;  // the newest marks
 
 bool has(const HistoryPosition& position, const DataMark& mark) {
+  if (position.whole != nullptr) {
+    return position.whole->passes_through(mark.history,
+                                          static_cast<int64_t>(std::min<uint64_t>(mark.offset, INT64_MAX)));
+  }
   if (position.history == mark.history) return position.offset >= mark.offset;
   return position.previous == mark.history && position.fork > mark.offset;
 }
 
 }  // namespace
 
-// A replica whose full sync failed reports no offset of its stream any more, but still that of its data.
 HistoryPosition position_of(const NodeInfo& info) {
   return {.history = info.replication_id,
           .previous = info.previous_id,
           .fork = info.fork_offset,
-          .offset = info.role == Role::replica ? std::max(info.offset, info.primary_offset) : info.primary_offset,
-          .keys = info.keys};
+          .offset = info.data_offset(),
+          .keys = info.keys,
+          .whole = info.has_whole_history() ? &info.member->identity.history : nullptr};
 }
 
 bool NewestData::learn(const NodeInfo& primary, Instant now) {
   if (!primary.replication_id || primary.loading) return false;
   const WriteCounts writes{.process = primary.run_id, .changes = primary.changes, .last_save = primary.last_save};
-  const bool restarted = writes_.process && writes_.process != writes.process;
-  const bool idle = writes.process && writes.changes && writes == writes_;
+  bool idle = writes.process && writes.changes && writes == writes_;
   writes_ = writes;
   looked_at_ = now;
-  const HistoryPosition position = position_of(primary);
+  HistoryPosition position = position_of(primary);
+  if (position.whole != nullptr) position.offset = static_cast<uint64_t>(position.whole->written);
   if (std::exchange(switched_, false)) marks_.resize(reached(position));
-  if (restarted) restarted_at_ = reached(position) < count() ? std::optional(now) : std::nullopt;
   if (!marks_.empty()) {
     const DataMark& last = marks_.back();
     const bool same_history = last.history == *position.history;
     const bool same_place = last.offset == position.offset && last.keys == position.keys;
+    if (position.whole != nullptr) {
+      const bool restored = !same_history && position.whole->branches.back().supersedes;
+      idle = !restored && position.offset <= last.offset && position.keys == last.keys && has(position, last);
+    }
     if (same_history && (idle || (same_place && !writes.changes))) return false;
   }
   add({.history = *position.history,
@@ -87,11 +93,6 @@ size_t NewestData::reached(const HistoryPosition& position) const {
   while (count > 0 && !has(position, marks_[count - 1])) --count;
   while (count > 0 && count < marks_.size() && marks_[count].same_data) ++count;
   return count;
-}
-
-size_t NewestData::count_before_restart() const {
-  if (!restarted_at_ || marks_.empty() || marks_.back().seen_at > *restarted_at_ + kReplicasCopy) return count();
-  return reached(*restarted_at_ - Nanos(1));
 }
 
 size_t NewestData::reached(Instant in_step_until) const {

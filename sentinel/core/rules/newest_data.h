@@ -23,6 +23,7 @@ struct HistoryPosition {
   uint64_t fork = 0;
   uint64_t offset = 0;
   uint64_t keys = 0;
+  const History* whole = nullptr;  // if the node reports it; points into its INFO
 };
 
 HistoryPosition position_of(const NodeInfo& info);
@@ -34,6 +35,7 @@ struct Lack {
   uint64_t keys = 0;              // it has so many
   uint64_t newest_keys = 0;       // the newest data had so many
   bool has_none = false;          // it has no data at all, and the group had some
+  bool unobserved = false;        // no sentinel saw the primary's end, so it may have written anything
 };
 
 class NewestData {
@@ -56,9 +58,6 @@ class NewestData {
   // Marks are counted from the oldest. reached() returns how many of them the position includes; 0: none.
   size_t count() const { return marks_.size(); }
   size_t reached(const HistoryPosition& position) const;
-  // Returns how many marks are from before a restart in which the primary lost data (an older dump), or its id, if it has
-  // written for a minute at most since then. Else all.
-  size_t count_before_restart() const;
   // As reached(), of a node that received all writes until then.
   size_t reached(Instant in_step_until) const;
 
@@ -77,7 +76,6 @@ class NewestData {
   std::vector<DataMark> marks_;  // the oldest first
   bool switched_ = false;        // since the last look
   WriteCounts writes_;           // as of the last look
-  std::optional<Instant> restarted_at_;
   std::optional<Instant> looked_at_;
 };
 

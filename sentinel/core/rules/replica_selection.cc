@@ -79,6 +79,7 @@ std::string_view verdict_of(const ReplicaCandidate& replica, const ReplicaCandid
   if (has_old_link(replica, limits) && !has_old_link(*best, limits)) return "link-down-too-long";
   if (replica.refused && !best->refused) return "refused";
   if (replica.disk_fails && !best->disk_fails) return "disk-fails";
+  if (replica.priority < best->priority) return "lacks-data";  // the histories showed it, although no mark did
   if (replica.priority != best->priority) return "lower-priority";
   if (replica.offset != best->offset) return "lower-offset";
   return "higher-runid";

@@ -171,6 +171,7 @@ void Invariants::selected(const SentinelProcess& process, const sentinel::Notice
   if (!chosen || chosen->is_primary) return;  // a primary: by a hand-over, or by an order whose answer was lost
   // Offsets compare within one history, and what the leader sees must be of it already. A failing disk comes last.
   const DataNode* promoted = find_node_(chosen->address);
+  if (promoted->member && promoted->member->restore_claim) return;  // a restore wins although it has less data
   const auto words = split(notice.payload, ' ');
   const DataNode* primary = find_node_({std::string(words[6]), 6379});
   // It has followed an old primary past the place from which this one went on.

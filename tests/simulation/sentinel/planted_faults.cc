@@ -8,6 +8,7 @@
 
 #include "common/base/text.h"
 #include "common/hello/hello.h"
+#include "common/quorum/identity.h"
 #include "tests/simulation/sentinel/sentinel_process.h"
 
 namespace holdfast::simulation {
@@ -260,8 +261,62 @@ class PromotesAtOnce final : public PlantedFault {
   }
 };
 
+// Those that change the identity in a node's INFO.
+class MisreadsIdentity : public MisreadsInfo {
+  void misread(SentinelProcess&, std::string& info) override {
+    auto identity = parse_identity(field_of(info, "identity"));
+    if (!identity) return;
+    change(*identity);
+    set_field(info, "identity", text_of(*identity));
+  }
+  virtual void change(Identity& identity) = 0;
+};
+
+class IgnoresGroupIds final : public MisreadsIdentity {
+  void change(Identity& identity) override {
+    if (!identity.group) return;
+    identity.group = first_ids_.try_emplace(identity.name, *identity.group).first->second;
+  }
+  std::map<std::string, RunId> first_ids_;  // by the group's name
+};
+
+class IgnoresRestoreClaims final : public MisreadsIdentity {
+  void change(Identity& identity) override { identity.restore_claim.reset(); }
+};
+
+class OverrulesHolds final : public MisreadsInfo {
+  void misread(SentinelProcess&, std::string& info) override {
+    if (field_of(info, "role") == "slave") set_field(info, "db0", "keys=0");
+  }
+};
+
+class ConfirmsWithoutMajority final : public MisreadsInfo {
+  void misread(SentinelProcess& process, std::string& info) override {
+    const auto identity = parse_identity(field_of(info, "identity"));
+    if (!identity || field_of(info, "role_state") != "unconfirmed") return;
+    const auto summary = process.core().summary(identity->name);
+    if (!summary || summary->config_epoch.value != identity->epoch) return;
+    const sentinel::GroupTerms terms{identity->group, summary->config_epoch, identity->history.branch(),
+                                     identity->name};
+    process.send_to(summary->address,
+                    Request{.kind = Kind::name_group, .group = std::make_shared<const sentinel::GroupTerms>(terms)});
+  }
+};
+
+class SkipsCatchUp final : public MisreadsInfo {
+  void write_conf(std::string& text) const override { text += "sentinel newest-data-timeout g0 0\n"; }
+  void misread(SentinelProcess&, std::string& info) override {
+    if (field_of(info, "slave_priority") == "0") set_field(info, "role_state", "");
+  }
+};
+
 }  // namespace
 
+std::unique_ptr<PlantedFault> ignores_group_ids() { return std::make_unique<IgnoresGroupIds>(); }
+std::unique_ptr<PlantedFault> overrules_holds() { return std::make_unique<OverrulesHolds>(); }
+std::unique_ptr<PlantedFault> confirms_without_majority() { return std::make_unique<ConfirmsWithoutMajority>(); }
+std::unique_ptr<PlantedFault> skips_catch_up() { return std::make_unique<SkipsCatchUp>(); }
+std::unique_ptr<PlantedFault> ignores_restore_claims() { return std::make_unique<IgnoresRestoreClaims>(); }
 std::unique_ptr<PlantedFault> votes_twice() { return std::make_unique<VotesTwice>(); }
 std::unique_ptr<PlantedFault> forgets_votes() { return std::make_unique<ForgetsVotes>(); }
 std::unique_ptr<PlantedFault> ignores_journal() { return std::make_unique<IgnoresJournal>(); }

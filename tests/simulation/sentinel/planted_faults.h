@@ -65,5 +65,11 @@ std::unique_ptr<PlantedFault> ignores_newer_data();     // that a node has which
 std::unique_ptr<PlantedFault> takes_any_answer();       // of a primary that refuses PING
 std::unique_ptr<PlantedFault> refuses_old_links();      // a replica that lost its primary long ago is never promoted
 std::unique_ptr<PlantedFault> promotes_at_once();       // where the primary should hand over
+// One for each rule of identity that concerns the sentinels.
+std::unique_ptr<PlantedFault> ignores_group_ids();          // every node seems to have the group's
+std::unique_ptr<PlantedFault> overrules_holds();            // names any primary to the replicas that hold against it
+std::unique_ptr<PlantedFault> confirms_without_majority();  // a restarted primary
+std::unique_ptr<PlantedFault> skips_catch_up();             // with a member that has priority 0
+std::unique_ptr<PlantedFault> ignores_restore_claims();
 
 }  // namespace holdfast::simulation

@@ -21,6 +21,14 @@ void SentinelProcess::boot(const std::string& config_text) {
   start();
 }
 
+void SentinelProcess::redeploy(const std::string& config_text) {
+  const std::string journal = sentinel::ConfigFileStore::journal_path(kConfigPath);
+  store_.reset();
+  if (files_.exists(journal)) (void)files_.remove(journal);
+  known_data_.clear();
+  boot(config_text);
+}
+
 void SentinelProcess::start() {
   mark_started();
   fault_ = world_.plant();

@@ -20,9 +20,10 @@ class SentinelProcess : public Server {
  public:
   SentinelProcess(Surroundings& world, size_t index) : world_(world), index_(index) { is_sentinel = true; }
 
-  void boot(const std::string& config_text);  // the first start
-  void start();                               // from its file
-  void crash();                               // a power cut: unsynced bytes are lost
+  void boot(const std::string& config_text);      // the first start
+  void redeploy(const std::string& config_text);  // starts without any of its state
+  void start();                                   // from its file
+  void crash();                                   // a power cut: unsynced bytes are lost
   sentinel::Sentinel& core() { return *core_; }
   const sentinel::Sentinel& core() const { return *core_; }
   test::FaultyFileSystem& files() { return files_; }

@@ -1,6 +1,4 @@
-// A primary that comes back without its data: the rule, and the failover that saves the replicas' copy.
-#include "sentinel/core/rules/empty_reboot.h"
-
+// A primary that comes back without its data: the failover that saves the replicas' copy. The nodes have no identity.
 #include <gtest/gtest.h>
 
 #include "tests/unit/sentinel/core/harness.h"
@@ -9,97 +7,6 @@ namespace holdfast::sentinel::test {
 namespace {
 
 using namespace std::chrono_literals;
-
-NodeInfo info_of(Role role, char history, uint64_t keys) {
-  NodeInfo info;
-  info.role = role;
-  info.replication_id = id(history);
-  info.keys = keys;
-  return info;
-}
-
-struct EmptyRebootRule : testing::Test {
-  EmptyRebootRule() {
-    lineage.learn(info_of(Role::replica, '1', 10));
-    reboot.seen(id('a'));
-    restart();
-  }
-  void restart() { reboot.seen(RunId::random(random)); }
-  bool judged_empty(const NodeInfo& info) {
-    reboot.judge(info, lineage, Instant(1h));
-    return reboot.since().has_value();
-  }
-  SeededRandom random{1};
-  Lineage lineage;
-  EmptyReboot reboot;
-};
-
-TEST_F(EmptyRebootRule, NoKeysAndAHistoryOfItsOwn) { EXPECT_TRUE(judged_empty(info_of(Role::primary, '2', 0))); }
-
-TEST_F(EmptyRebootRule, KeysThatItHasLoaded) {
-  NodeInfo info = info_of(Role::primary, '2', 10);
-  EXPECT_FALSE(judged_empty(info)) << "a version that does not tell how many";
-  restart();
-  info.keys_loaded = 10;
-  EXPECT_FALSE(judged_empty(info));
-}
-
-TEST_F(EmptyRebootRule, KeysWrittenSinceItStartedDoNotHideIt) {
-  NodeInfo info = info_of(Role::primary, '2', 3);
-  info.keys_loaded = 0;
-  info.logs_writes = true;
-  EXPECT_FALSE(judged_empty(info)) << "they may come from the append-only file";
-  restart();
-  info.logs_writes = false;
-  EXPECT_TRUE(judged_empty(info));
-}
-
-TEST_F(EmptyRebootRule, AHistoryThatContinuesTheGroupsIsThatOfAnEmptiedDataSet) {
-  NodeInfo info = info_of(Role::primary, '2', 0);
-  info.previous_id = id('1');
-  EXPECT_FALSE(judged_empty(info));
-}
-
-TEST_F(EmptyRebootRule, WaitsUntilItHasLoaded) {
-  NodeInfo info = info_of(Role::primary, '2', 0);
-  info.loading = true;
-  EXPECT_FALSE(judged_empty(info));
-  info.loading = false;
-  EXPECT_TRUE(judged_empty(info));
-}
-
-TEST_F(EmptyRebootRule, IsJudgedOnce) {
-  EXPECT_FALSE(judged_empty(info_of(Role::primary, '2', 10)));
-  EXPECT_FALSE(judged_empty(info_of(Role::primary, '2', 0))) << "FLUSHALL since";
-}
-
-TEST_F(EmptyRebootRule, TheFirstProcessAsThePrimaryIsNoRestart) {
-  reboot.switched();
-  reboot.seen(id('b'));
-  EXPECT_FALSE(judged_empty(info_of(Role::primary, '2', 0))) << "it was empty when it was promoted";
-  reboot.seen(id('c'));
-  EXPECT_TRUE(judged_empty(info_of(Role::primary, '3', 0)));
-}
-
-TEST_F(EmptyRebootRule, WithoutHistoriesNothingIsJudged) {
-  NodeInfo info = info_of(Role::primary, '2', 0);
-  info.replication_id.reset();
-  EXPECT_FALSE(judged_empty(info));
-}
-
-TEST_F(EmptyRebootRule, OnlyDataOfBeforeIsACopyAndComesFirst) {
-  ASSERT_TRUE(judged_empty(info_of(Role::primary, '2', 0)));
-  NodeInfo primary = info_of(Role::primary, '3', 1);  // Redis: the first replica gives it a new one
-  primary.replicas = {kReplica1};
-  lineage.learn(primary);
-  const NodeInfo copy = info_of(Role::replica, '1', 10);
-  const NodeInfo resynced = info_of(Role::replica, '3', 1);
-  EXPECT_TRUE(reboot.is_copy(copy));
-  EXPECT_FALSE(reboot.is_copy(resynced));
-  EXPECT_FALSE(reboot.is_copy(info_of(Role::replica, '1', 0)));
-  EXPECT_LT(reboot.place(copy, lineage), reboot.place(resynced, lineage));
-  EXPECT_EQ(reboot.place(info_of(Role::replica, '9', 10), lineage), Place::foreign);
-}
 
 struct EmptyRebootHarness : UsualHarness {
   explicit EmptyRebootHarness(PersistentState state = usual_state()) : UsualHarness(std::move(state)) {
@@ -180,6 +87,37 @@ TEST(EmptyReboots, AReplicaIsAskedAgain) {
 TEST(EmptyReboots, ARestartWithTheDataIsNone) {
   EmptyRebootHarness harness;
   harness.restart_empty([&] { harness.server(kPrimary).keys = 10; });
+  expect_no_failover(harness);
+}
+
+TEST(EmptyReboots, KeysWrittenSinceTheStartHideItOnlyIfTheyMayComeFromAnAof) {
+  for (const bool has_aof : {false, true}) {
+    EmptyRebootHarness harness;
+    harness.restart_empty([&] {
+      harness.server(kPrimary).keys = 3;
+      harness.server(kPrimary).more =
+          std::string("rdb_last_load_keys_loaded:0\r\naof_enabled:") + (has_aof ? "1" : "0") + "\r\n";
+    });
+    harness.run_for(1s);
+    EXPECT_EQ(harness.noticed("+switch-master"), !has_aof);
+  }
+}
+
+TEST(EmptyReboots, ThePrimaryIsJudgedWhenItHasLoadedAndOnlyOnce) {
+  EmptyRebootHarness harness;
+  FakeServer& primary = harness.server(kPrimary);
+  harness.restart_empty([&] { primary.more = "loading:1\r\n"; });
+  harness.run_for(3s);
+  primary.more.clear();
+  primary.keys = 10;
+  harness.run_for(3s);
+  primary.keys = 0;  // FLUSHALL
+  expect_no_failover(harness);
+}
+
+TEST(EmptyReboots, AServerWithoutReplicationIdsIsNeverJudged) {
+  EmptyRebootHarness harness;
+  harness.restart_empty([&] { harness.server(kPrimary).history.clear(); });
   expect_no_failover(harness);
 }
 

@@ -319,6 +319,8 @@ class Harness {
       case Request::Kind::close_clients:
         replies = {Reply::number(1), Reply::number(0)};
         break;
+      case Request::Kind::name_group:
+      case Request::Kind::catch_up:
       case Request::Kind::fence:
       case Request::Kind::drain:
       case Request::Kind::report_record:

@@ -38,6 +38,17 @@ TEST_F(DataFileTest, TheNextProcessKnowsTheLastOfEachGroup) {
   EXPECT_TRUE(known[1].marks.empty());
 }
 
+TEST_F(DataFileTest, KeepsTheGroupIdOfAGroupWithoutMarks) {
+  const KnownData named{.primary = "a",
+                        .group_id = RunId::parse(std::string(40, '9')),
+                        .group_primary = {"10.0.0.1", 6379},
+                        .is_cache = true};
+  DataFile file(files, clock, kPath);
+  file.keep({named});
+  for (uint64_t i = 1; i <= 100; ++i) file.keep({group(clock, "b", i)});  // the file is rewritten meanwhile
+  EXPECT_EQ(DataFile(files, clock, kPath).load().at(0), named);
+}
+
 TEST_F(DataFileTest, StaysSmall) {
   DataFile file(files, clock, kPath);
   for (uint64_t i = 1; i <= 1000; ++i) file.keep({group(clock, "a", i)});

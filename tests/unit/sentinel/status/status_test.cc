@@ -120,6 +120,15 @@ TEST(StatusText, AGroupIsToldInOneLook) {
   EXPECT_THAT(history_text(history, {}), HasSubstr("\n    10.0.0.1:3 is down\n"));
 }
 
+TEST(StatusText, HoldsAndUnconfirmedNodesAreShown) {
+  Json shop = group("shop", "not_writable");
+  shop["node"]["membership"] = "unconfirmed";
+  shop["replicas"][0]["membership"] = "holding";
+  const std::string text = group_text(shop, {{"failovers", Json::array()}}, {.now_unix_ms = 6000, .width = 80});
+  EXPECT_THAT(text, HasSubstr("10.0.0.1:1  primary  unconfirmed"));
+  EXPECT_THAT(text, HasSubstr("10.0.0.1:2  replica  holding its data"));
+}
+
 TEST(StatusText, ASilentPrimaryIsNotCalledUpAndItsSuccessorIsAnnounced) {
   Json shop = group("shop", "not_writable");
   shop["service"].update({{"reason", "it does not answer"}, {"failover_unix_ms", 6800}});

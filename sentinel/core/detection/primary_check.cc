@@ -1,0 +1,113 @@
+#include "sentinel/core/detection/primary_check.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+
+#include "sentinel/core/monitored/group_state.h"
+#include "sentinel/core/observation/node_observer.h"
+#include "sentinel/core/peers/configuration_survey.h"
+#include "sentinel/core/rules/adapter.h"
+#include "sentinel/core/rules/quorum.h"
+
+namespace holdfast::sentinel {
+
+namespace {
+
+// Returns whether a replica still has the group's data, or may have it because it could not be asked yet.
+bool may_have_group_data(const Step& step, const MonitoredPrimary& p) {
+  return std::ranges::any_of(p.replicas, [&](const auto& entry) {
+    const Node& replica = *entry.second;
+    if (!replica.info_current || replica.info_at < p.tenure.since)
+      return step.now < p.tenure.since + Tenure::kProbation;
+    if (p.group.id && group_id_of(replica.info)) return replica.info.keys > 0 && !p.has_other_group_id(replica.info);
+    return replica.info.keys > 0 && p.lineage.continued_by(replica.info);
+  });
+}
+
+// A node without a group ID may be a backup that an operator has put back. One with an ID is another group's primary,
+// unless this sentinel's ID is out of date.
+bool may_adopt(const Step& step, const MonitoredPrimary& p) {
+  const NodeInfo& info = p.node->info;
+  if (info.role != Role::primary || p.group.joined) return false;
+  if (!p.has_other_group_id(info)) return !may_have_group_data(step, p);
+  const auto agreeing =
+      std::ranges::count_if(p.peers, [&](const auto& entry) { return entry.second.group_id == group_id_of(info); });
+  if (static_cast<size_t>(agreeing) >= majority_of(p.voters())) return true;
+  return p.tenure.is_established(step.now) && !may_have_group_data(step, p) &&
+         std::ranges::any_of(p.replicas, [&](const auto& entry) {
+           return p.follows_primary(*entry.second) && entry.second->info.link_up;
+         });
+}
+
+// In strict mode, the record decides. That also holds while a sentinel without state has yet to learn it.
+bool has_strict_members(const MonitoredPrimary& p) {
+  const auto has_promised = [](const Node& node) {
+    return !node.belongs_to_other_group && node.info.strict && node.info.strict->promised > 0;
+  };
+  return p.is_strict() || has_promised(*p.node) ||
+         std::ranges::any_of(p.replicas, [&](const auto& entry) { return has_promised(*entry.second); });
+}
+
+Decision decide_in_strict_mode(const MonitoredPrimary& p) {
+  const Node& node = *p.node;
+  const bool serves = node.command.up() && node.info_current && !node.belongs_to_other_group && node.info.strict &&
+                      node.info.strict->serves() && node.info.strict->record->epoch == p.config_epoch->value;
+  return serves && p.is_strict() ? Decision{.kind = Decision::Kind::keep, .undisputed = true} : Decision{};
+}
+
+void accept_data(Step& step, MonitoredPrimary& p, Standing standing) {
+  p.tenure.standing = standing;
+  p.lineage.learn(p.node->info);
+  if (p.data.reached(position_of(p.node->info)) < p.data.count() || p.data.count() == 0) {
+    NodeObserver::want_info(step, *p.node);  // for a data mark
+  }
+  step.look_again();
+}
+
+void announce_yield(Step& step, MonitoredPrimary& p) {
+  if (p.tenure.yielded) return;
+  p.tenure.yielded = true;
+  const Node& copy = *p.node_at(p.decision.source.value_or(p.decision.chosen));
+  step.notify(Event::reboot_empty, p,
+              fmt::format(" #{} keys at {}", copy.info.keys, address_text(step.shown(copy.address))));
+}
+
+}  // namespace
+
+bool is_taken_by_stranger(Step& step, MonitoredPrimary& p) {
+  if (p.tenure.standing != Standing::stranger) return false;
+  const std::optional<RunId> its_id = group_id_of(p.node->info);
+  if (!may_adopt(step, p)) {
+    const Millis period = step.timings.info_period_in_trouble;
+    if (its_id && step.due(p.configurations_asked + period)) ConfigurationSurvey::want(step, p);
+    step.due(step.now + period);
+    return true;
+  }
+  p.node->belongs_to_other_group = p.node->seen_joined = false;
+  if (its_id) p.group.id = its_id;
+  step.keep_data(p);
+  accept_data(step, p, Standing::restarted);
+  for (auto& [address, replica] : p.replicas) NodeObserver::want_info(step, *replica);
+  return false;
+}
+
+void check_primary(Step& step, MonitoredPrimary& p, bool failed) {
+  Tenure& tenure = p.tenure;
+  tenure.failed = failed;
+  if (tenure.standing != Standing::trusted) {
+    step.due(tenure.since + Tenure::kRecoveryBegins);
+    const bool established = tenure.serving_since && step.due(*tenure.serving_since + Tenure::kProbation);
+    if (established && tenure.standing == Standing::emptied) accept_data(step, p, Standing::restarted);
+  }
+  p.decision = has_strict_members(p) ? decide_in_strict_mode(p) : decide(state_of_group(p, step.now, step.timings));
+  if (p.decision.primary_yields()) announce_yield(step, p);
+  if (!p.decision.is_for_primary()) return;
+  tenure.branch = branch_of(p.node->info);
+  if (p.decision.undisputed && tenure.standing != Standing::trusted) {
+    tenure.yielded = false;
+    accept_data(step, p, Standing::trusted);
+  }
+}
+
+}  // namespace holdfast::sentinel

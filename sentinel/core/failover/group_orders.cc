@@ -1,0 +1,94 @@
+#include "sentinel/core/failover/group_orders.h"
+
+#include <algorithm>
+#include <memory>
+
+#include "sentinel/core/failover/failover_writer.h"
+#include "sentinel/core/peers/configuration_survey.h"
+#include "sentinel/core/rules/adapter.h"
+
+namespace holdfast::sentinel {
+
+namespace {
+
+constexpr Millis kRepeatGroupOrder{500};
+constexpr int kMostGroupDoublings = 6;  // a node may refuse the order for good, as by an ACL
+constexpr Millis kRepeatSurvey{500};
+
+// A replica that has not answered may know the ID of an existing group.
+bool may_found_group(Step& step, const MonitoredPrimary& p) {
+  const bool has_replica = !p.node->info.replicas.empty() || p.config_epoch->value > 0;
+  if (p.group.joined || !has_replica || !step.due(p.group.listens_until())) return false;
+  const auto has_answered = [](const auto& entry) { return entry.second->info_at && !entry.second->info.loading; };
+  return std::ranges::all_of(p.replicas, has_answered) || step.due(p.group.watched_since + Tenure::kProbation);
+}
+
+// The primary may have been replaced while it was away.
+bool may_confirm(Step& step, MonitoredPrimary& p) {
+  if (p.peers.empty() && !step.due(p.group.listens_until())) return false;
+  const Instant since = std::max(p.tenure.since, p.node->command.connect_started);
+  if (ConfigurationSurvey::is_newest_by_answers(p, since)) return true;
+  if (p.configurations_asked < since || step.due(p.configurations_asked + kRepeatSurvey)) {
+    ConfigurationSurvey::want(step, p);
+  }
+  return false;
+}
+
+bool has_obeyed(const MemberInfo& member, const GroupTerms& terms) {
+  return terms.id && member.identity.group == terms.id && member.identity.epoch >= terms.epoch.value &&
+         member.state != MemberInfo::State::unconfirmed && member.state != MemberInfo::State::holding;
+}
+
+}  // namespace
+
+GroupTerms GroupOrders::terms_of(const Step& step, const MonitoredPrimary& p) {
+  GroupTerms terms{.id = p.group.id, .epoch = *p.config_epoch, .branch = p.tenure.branch, .name = p.name};
+  terms.members.push_back(step.shown(p.node->address));
+  for (const auto& [address, replica] : p.replicas) {
+    if (!replica->belongs_to_other_group && !replica->hearsay) terms.members.push_back(step.shown(address));
+  }
+  std::ranges::sort(terms.members);
+  return terms;
+}
+
+void GroupOrders::give(Step& step, MonitoredPrimary& p) {
+  if (!p.decision.is_for_primary() || p.failover->before_promotion() || p.tenure.branch.is_zero()) return;
+  if (!p.names_the_nodes() || (!p.group.id && !p.node->info.member)) return;
+  const bool confirms = p.decision.kind == Decision::Kind::confirm;
+  if (!p.group.id && !may_found_group(step, p)) return;
+  if (confirms && !may_confirm(step, p)) return;
+  const GroupTerms terms = terms_of(step, p);
+  tell(step, p, *p.node, terms);
+  if (confirms || !p.group.id) return;
+  for (auto& [address, replica] : p.replicas) {
+    const bool is_ours = !replica->belongs_to_other_group && !replica->hearsay && !p.is_primary_itself(*replica);
+    // The decision has not taken a replica into account whose INFO is older than the primary's restart.
+    if (is_ours && p.follows_primary(*replica) && replica->info_at >= p.tenure.since) tell(step, p, *replica, terms);
+  }
+}
+
+// Sentinels may know different members, so each reports its list once and does not insist on it.
+void GroupOrders::tell(Step& step, const MonitoredPrimary& p, Node& node, const GroupTerms& terms) {
+  if (!node.info.member || !node.command.up() || !node.info_current || node.s_down || node.info.loading) return;
+  if (!Connections::takes_more(node.command)) return;
+  RoleChange& change = FailoverWriter::role_change(node);
+  if (change.group_told != terms) {
+    change.group_repeats = 0;
+  } else if (has_obeyed(*node.info.member, terms)) {
+    change.group_repeats = 0;
+    return;
+  } else if (!step.due(change.group_told_at + (1 << change.group_repeats) * kRepeatGroupOrder)) {
+    return;
+  } else {
+    change.group_repeats = std::min(change.group_repeats + 1, kMostGroupDoublings);
+  }
+  change.group_told = terms;
+  change.group_told_at = step.now;
+  connections_.send_after_save(step, node.command,
+                               Request{.kind = Request::Kind::name_group,
+                                       .renames = p.settings.renames,
+                                       .group = std::make_shared<const GroupTerms>(terms)},
+                               p.id);
+}
+
+}  // namespace holdfast::sentinel

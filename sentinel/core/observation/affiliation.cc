@@ -1,0 +1,179 @@
+#include "sentinel/core/observation/affiliation.h"
+
+#include <algorithm>
+
+#include "sentinel/core/rules/adapter.h"
+
+namespace holdfast::sentinel {
+
+namespace {
+
+constexpr Millis kJoining{30000};  // within this a replica's first sync begins, and a primary has its first replica
+
+// Returns whether a replica seems to have restarted from an AOF, which does not say whose data it is, and to be a primary
+// since: by an operator's order, or, if it has about as many keys as before, because its config file has no replicaof.
+bool has_forgotten_its_role(const Node& replica) {
+  const NodeInfo& info = replica.info;
+  const uint64_t difference = std::max(info.keys, replica.our_keys) - std::min(info.keys, replica.our_keys);
+  if (!replica.had_our_data || info.role != Role::primary || !info.has_made_up_id() || !info.replicas.empty())
+    return false;
+  return info.previous_id || (info.keys > 0 && difference <= replica.our_keys / 10);
+}
+
+// A new process in strict mode makes up a history, so that says nothing.
+bool has_our_record(const MonitoredPrimary& p, const NodeInfo& info) {
+  if (!p.is_strict() || !info.strict || info.role != Role::primary) return false;
+  const auto is_ours = [&](const RunId& voter) { return p.strict->record->has_voter(voter); };
+  return !info.strict->record || std::ranges::any_of(info.strict->record->voters, is_ours);
+}
+
+// The node's data is from no history of this group, and it follows, or is followed by, unknown nodes. For a while, a new
+// process also counts if it waits for a stranger's data, or if it is a primary that has loaded foreign data.
+bool seems_to_have_joined_others(const MonitoredPrimary& p, const Node& replica, Instant now) {
+  const NodeInfo& info = replica.info;
+  if (has_our_record(p, info)) return false;
+  const bool foreign =
+      p.lineage.place(info) >= Place::empty || (replica.belongs_to_other_group && !p.lineage.continued_by(info));
+  if (!foreign) return false;
+  const bool is_new = replica.other_process_at && now - *replica.other_process_at < kJoining;
+  const auto is_ours = [&](const Endpoint& address) { return p.node_at(address) != nullptr; };
+  if (info.role == Role::replica) {
+    return (info.link_up || info.syncing || is_new || replica.seen_joined) && !is_ours(info.primary);
+  }
+  if (replica.seen_joined) return true;  // their own failover has promoted it
+  if (has_forgotten_its_role(replica)) return false;
+  const bool shows_history = info.previous_id || info.loaded_id;  // that of its files
+  const bool may_be_theirs =
+      is_new && (!replica.was_primary || shows_history) && p.lineage.place(info) == Place::foreign;
+  // Our own replicas may still follow the address, whoever is there.
+  if (info.replicas.empty() || (may_be_theirs && shows_history)) return may_be_theirs;
+  return std::none_of(info.replicas.begin(), info.replicas.end(), is_ours);
+}
+
+// A node at the primary's address shows another group by a history from before its start, by the primary that it follows,
+// or by its replicas. A node that shows nothing, as Redis with an AOF, passes for the group's own.
+bool shows_other_group(const MonitoredPrimary& p, const NodeInfo& info) {
+  if (has_our_record(p, info)) return false;
+  if (!p.lineage.known() || !info.replication_id || p.lineage.continued_by(info)) return false;
+  const auto is_ours = [&](const Endpoint& address) { return p.node_at(address) != nullptr; };
+  if (info.role == Role::replica) return !info.primary.host.empty() && !is_ours(info.primary);
+  return info.previous_id || info.loaded_id || (!info.replicas.empty() && std::ranges::none_of(info.replicas, is_ours));
+}
+
+bool can_compare_group_ids(const MonitoredPrimary& p, const NodeInfo& info) { return p.group.id && group_id_of(info); }
+
+// A sentinel that has seen no earlier process has only the node's own history to go by.
+Standing standing_at_first_sight(const MonitoredPrimary& p) {
+  const NodeInfo& info = p.node->info;
+  if (!info.member) return Standing::trusted;
+  const bool knows_epoch = group_id_of(info) ? epoch_of(info) >= p.config_epoch->value : p.lineage.continued_by(info);
+  if (p.node->run_id == p.tenure.elected && knows_epoch && !is_unconfirmed(info)) return Standing::trusted;
+  const bool began_empty = has_loaded_nothing(info) && info.member->identity.history.branches.size() <= 1;
+  const bool is_followed = group_id_of(info) && !info.replicas.empty() && info.member->holding_replicas.empty();
+  return began_empty && !is_followed && !p.lineage.continued_by(info) ? Standing::emptied : Standing::restarted;
+}
+
+Standing standing_of_primary(const MonitoredPrimary& p) {
+  const NodeInfo& info = p.node->info;
+  if (p.has_other_group_id(info)) return Standing::stranger;
+  if (p.tenure.process && !can_compare_group_ids(p, info) && shows_other_group(p, info)) return Standing::stranger;
+  if (p.is_strict() || !info.replication_id) return Standing::trusted;
+  if (!p.tenure.process) return standing_at_first_sight(p);
+  if (p.lineage.continued_by(info)) return Standing::restarted;
+  // Unrelated data that the node has accepted as a restore is served at once, so an unconfirmed node's is not one.
+  return has_loaded_nothing(info) || (is_unconfirmed(info) && p.lineage.known() && !info.has_made_up_id())
+             ? Standing::emptied
+             : Standing::restarted;
+}
+
+void note_service(const Step& step, MonitoredPrimary& p) {
+  const NodeInfo& info = p.node->info;
+  if (p.tenure.serving_since || !is_serving(info)) return;
+  const History history = history_of(info);
+  const int64_t served = history.empty() ? 0 : history.branches.back().served_ms;
+  p.tenure.serving_since = step.now - Millis(std::clamp<int64_t>(served, 0, Tenure::kProbation.count()));
+}
+
+}  // namespace
+
+void note_affiliation(const Step& step, const MonitoredPrimary& p, Node& replica) {
+  const NodeInfo& info = replica.info;
+  replica.belongs_to_other_group =
+      can_compare_group_ids(p, info) ? p.has_other_group_id(info) : seems_to_have_joined_others(p, replica, step.now);
+  const bool linked = info.role == Role::replica && (info.link_up || info.syncing);
+  replica.seen_joined = replica.belongs_to_other_group && (replica.seen_joined || linked);
+}
+
+// A process is judged once, when it has loaded its data. Only a stranger can still turn out to be the group's own.
+bool note_tenure(Step& step, MonitoredPrimary& p) {
+  Node& node = *p.node;
+  Tenure& tenure = p.tenure;
+  if (!node.run_id) return false;
+  const bool is_known = node.run_id == tenure.process;
+  if (is_known && tenure.standing != Standing::stranger) {
+    note_service(step, p);
+    return false;
+  }
+  const bool has_other_id = p.has_other_group_id(node.info);
+  if (!has_other_id && (node.info.loading || (!tenure.process && node.info.role != Role::primary))) return false;
+  const Standing standing = standing_of_primary(p);
+  const bool was_stranger = tenure.standing == Standing::stranger;
+  node.belongs_to_other_group = standing == Standing::stranger;
+  if (node.belongs_to_other_group && was_stranger) {
+    tenure.process = node.run_id;
+    return false;
+  }
+  tenure = Tenure{.process = node.run_id,
+                  .standing = standing,
+                  .since = standing == Standing::trusted ? kLongAgo : step.now,
+                  .served_before = p.served_at,
+                  .branch = tenure.branch};
+  note_service(step, p);
+  node.seen_joined = false;
+  if (node.belongs_to_other_group) step.notify(Event::address_reused, p);
+  return standing != Standing::trusted;
+}
+
+void learn_group(Step& step, MonitoredPrimary& p, const Node& node) {
+  const bool is_primary = &node == p.node.get();
+  const bool serves = is_primary && node.info.role == Role::primary && !node.info.loading;
+  if (node.belongs_to_other_group) return;
+  if (const bool is_cache = node.info.member && node.info.member->identity.cache;
+      serves && is_cache != p.group.is_cache) {
+    p.group.is_cache = is_cache;
+    step.keep_data(p);
+  }
+  if (!node.info.member) return;
+  const Identity& identity = node.info.member->identity;
+  // A replica's address may have been reused, so its word counts only if it knows the group by the same name.
+  const bool is_believed = p.group.id ? serves && identity.name == p.name : is_primary || identity.name == p.name;
+  if (identity.group && identity.group != p.group.id && is_believed && !p.group.joined) {
+    p.group.id = identity.group;
+    step.keep_data(p);
+  }
+  if (!identity.group || identity.group == p.group.id || is_primary) step.hear_epoch(Epoch{identity.epoch}, p);
+}
+
+void learn_members(Step& step, MonitoredPrimary& p, const Node& node) {
+  if (!node.info.member || node.belongs_to_other_group) return;
+  const auto ask = [&](const Endpoint& given) {
+    if (!is_usable(given, step.globals)) return;
+    const Endpoint address = step.known(given, node.address);
+    if (p.node_at(address) != nullptr || p.is_second_address(address, step.now)) return;
+    p.replicas.emplace(address, new_node(address, step.now)).first->second->hearsay = true;
+  };
+  const MemberInfo& member = *node.info.member;
+  if (&node == p.node.get()) std::ranges::for_each(member.holding_replicas, ask);
+  // Later on, the list could bring back members that an operator has removed.
+  if (p.group.knows_members || !p.group.id || member.identity.group != p.group.id || member.members.empty()) return;
+  p.group.knows_members = true;
+  std::ranges::for_each(member.members, ask);
+}
+
+bool proves_membership(const MonitoredPrimary& p, const Node& node) {
+  if (node.belongs_to_other_group) return false;
+  if (group_id_of(node.info)) return group_id_of(node.info) == p.group.id || p.group.joined;
+  return node.info.role == Role::replica && p.node_at(node.info.primary) != nullptr;
+}
+
+}  // namespace holdfast::sentinel

@@ -1,0 +1,235 @@
+#include "sentinel/core/rules/primary_choice.h"
+
+#include <algorithm>
+#include <tuple>
+
+#include "sentinel/core/rules/adapter.h"
+
+namespace holdfast::sentinel {
+
+namespace {
+
+using Kind = Decision::Kind;
+using Cause = Decision::Cause;
+
+bool can_be_compared(const Member& member) { return member.is_ours && member.answers && !member.info->loading; }
+// A replica that syncs from the primary gives up its data, even if this sentinel cannot reach it.
+bool is_absent(const Member& member) {
+  return member.is_ours && !can_be_compared(member) && !(member.syncs && member.candidate.down);
+}
+bool is_about_to_answer(const Member& member) {
+  return member.is_ours && !member.answers && member.candidate.connected && !member.candidate.down;
+}
+
+// Histories of nodes without an identity are too short and too coarse for an exact comparison.
+bool both_have_identities(const Member& a, const Member& b) { return a.info->member && b.info->member; }
+
+bool has_all_data_of(const Member& a, const Member& b) {
+  return history_of(*a.info).descends_from(history_of(*b.info));
+}
+
+// Returns whether `source` can serve a catch-up after which the member has lost nothing.
+bool can_copy(const Member& member, const Member& source) {
+  if (&member == &source || !both_have_identities(member, source) || !can_be_compared(source)) return false;
+  if (!source.has_group_data || source.info->role != Role::replica || has_restore_claim(*source.info)) return false;
+  return member.info->keys == 0 || member.candidate.place == Place::empty || has_all_data_of(source, member);
+}
+
+// Returns the reachable member with the most data beyond this one's, or null.
+const Member* source_for(const GroupState& group, const Member& member) {
+  const Member* fullest = nullptr;
+  for (const Member& other : group.replicas) {
+    if (!can_copy(member, other) || !has_newer_data(*other.info, *member.info)) continue;
+    if (fullest == nullptr || has_newer_data(*other.info, *fullest->info)) fullest = &other;
+  }
+  return fullest;
+}
+
+// A backup that was planted after a handover wins only where Redis would have kept that node as the primary.
+bool has_valid_claim(const GroupState& group, const Member& member) {
+  const std::optional<MemberInfo>& primary = group.primary.info->member;
+  if (group.joined || !can_be_compared(member) || !has_restore_claim(*member.info)) return false;
+  if (!primary || !group.unseen_service || !group_id_of(*member.info)) return false;
+  const auto served = primary->identity.history.served_since(*member.info->member->identity.restore_claim);
+  return served && *served < group.down_after.count() - count_ms(*group.unseen_service);
+}
+
+Decision promote(const Member& chosen, Cause cause, const Member* source = nullptr) {
+  Decision decision{.kind = Kind::promote, .cause = cause, .chosen = chosen.candidate.address};
+  if (source != nullptr) decision.source = source->candidate.address;
+  return decision;
+}
+
+// Promotes the best of the replicas that are `eligible`. If a reachable member is ahead of it, that member is promoted
+// instead, or copied first if it cannot be promoted.
+template <class Eligible>
+Decision promote_best(const GroupState& group, const SelectionLimits& limits, Cause cause, const Eligible& eligible) {
+  std::vector<ReplicaCandidate> candidates = ranked_candidates(group);
+  for (size_t i = 0; i < candidates.size(); ++i) candidates[i].down |= !eligible(group.replicas[i]);
+  const auto best = select_replica(candidates, limits, group.now);
+  if (!best) return {};
+  const Member& chosen = group.replicas[*best];
+  const bool counts_as_newest = cause == Cause::failure && chosen.linked_to_the_end && !chosen.candidate.lacks_data;
+  const Member* source = counts_as_newest || candidates[*best].promoted_by_hand ? nullptr : source_for(group, chosen);
+  if (source == nullptr) return promote(chosen, cause);
+  const ReplicaCandidate& other = candidates[static_cast<size_t>(source - group.replicas.data())];
+  const bool promotable = why_unsuitable(other, limits, group.now) == Unsuitable::none && !other.refused;
+  return promotable && !other.disk_fails ? promote(*source, cause) : promote(chosen, cause, source);
+}
+
+SelectionLimits without_waits(SelectionLimits limits) {
+  limits.takes_old_links = limits.takes_lacking = limits.takes_empty = true;
+  return limits;
+}
+
+// The sentinel has lost its state, or the leader of a failover died before it announced the result.
+std::optional<Decision> follow_later_epoch(const GroupState& group) {
+  if (!group.epoch) return std::nullopt;
+  uint64_t latest = std::max(*group.epoch, epoch_of(*group.primary.info)) + 1;
+  const auto overrules = [&](const Member& member) {
+    return can_be_compared(member) && member.has_group_data && epoch_of(*member.info) >= latest &&
+           (member.info->role == Role::primary || has_newer_data(*member.info, *group.primary.info));
+  };
+  const auto rank = [](const NodeInfo& info) {
+    return std::tuple(epoch_of(info), is_serving(info), info.replicas.size(), info.link_up);
+  };
+  const Member* newest = nullptr;
+  for (const Member& member : group.replicas) {
+    if (overrules(member) && (newest == nullptr || rank(*member.info) > rank(*newest->info))) newest = &member;
+  }
+  if (newest == nullptr) return std::nullopt;
+  if (std::ranges::any_of(group.replicas, is_about_to_answer)) return Decision{};
+  if (is_serving(*newest->info)) return promote(*newest, Cause::epoch);
+  latest = epoch_of(*newest->info);
+  if (newest->info->link_up) return Decision{};  // its primary is alive, but out of this sentinel's reach
+  return promote_best(group, without_waits(group.limits), Cause::epoch, overrules);
+}
+
+bool is_ahead_of_primary(const GroupState& group, const Member& member) {
+  const NodeInfo& primary = *group.primary.info;
+  if (!can_be_compared(member) || !member.has_group_data || has_restore_claim(*member.info)) return false;
+  // A primary has all of the branch that it writes, although its last INFO may be older than the replica's.
+  if (!is_unconfirmed(primary) && history_of(*member.info).has(branch_of(primary))) return false;
+  return has_newer_data(*member.info, primary);
+}
+
+// Returns whether the restarted primary has nothing that is worth more than this member's data.
+bool gives_way_to(const GroupState& group, const Member& member) {
+  const Member& primary = group.primary;
+  if (!is_ahead_of_primary(group, member) || member.stale || (group.is_cache && group.established)) return false;
+  if (group.standing == Standing::emptied && !group.established) return true;
+  if (!both_have_identities(primary, member)) return false;
+  if (!group.is_cache && primary.info->keys == 0 && history_of(*primary.info).written == 0) return true;
+  if (!has_all_data_of(member, primary)) return false;
+  // Without its state file, a node cannot tell a backup from its own data, so the file counts as a restore.
+  return is_unconfirmed(*primary.info) || (group_id_of(*primary.info) && !member.syncs);
+}
+
+// Returns nothing if no member should take the place of the restarted primary.
+std::optional<Decision> recover_lost_data(const GroupState& group) {
+  const Member& primary = group.primary;
+  const auto has_lost_data = [&](const Member& member) { return gives_way_to(group, member); };
+  if (std::ranges::none_of(group.replicas, has_lost_data)) return std::nullopt;
+  const bool recovers = primary.info->member && primary.info->member->recovering;
+  // A primary that is only a little behind catches up by itself, which spares the clients a failover.
+  if (is_unconfirmed(*primary.info) && group.standing != Standing::emptied && (recovers || !group.recovery_is_due)) {
+    return Decision{};
+  }
+  // Only a joined primary waits without serving. Any other one would take writes while the sentinels wait.
+  SelectionLimits limits = without_waits(group.limits);
+  limits.takes_lacking = !group.joined || group.is_cache || group.waited_for_absent;
+  const Decision decision = promote_best(group, limits, Cause::lost_data, has_lost_data);
+  if (decision.kind == Kind::promote) return decision;
+  const Member* source = source_for(group, primary);
+  const bool copies = source != nullptr && !recovers && (limits.takes_lacking || !source->candidate.lacks_data);
+  return copies ? promote(primary, Cause::lost_data, source) : Decision{};
+}
+
+bool waits_for(const GroupState& group, const Member& member) {
+  if (!is_absent(member) || group.standing == Standing::trusted) return false;
+  const bool unconfirmed = is_unconfirmed(*group.primary.info), emptied = group.standing == Standing::emptied;
+  if (is_about_to_answer(member)) return !group.established;
+  if (group.is_cache) return false;
+  if (!unconfirmed) return emptied;
+  // A classic primary ends its wait by itself, after its own primary-recovery-timeout.
+  if (!group.joined || emptied) return true;
+  return !group.waited_for_absent && (!member.candidate.down || member.marks > group.primary.marks);
+}
+
+Decision judge_living_primary(const GroupState& group) {
+  const auto any = [&](const auto& holds) { return std::ranges::any_of(group.replicas, holds); };
+  const auto claims = [&](const Member& member) { return has_valid_claim(group, member); };
+  if (const auto decision = follow_later_epoch(group)) return *decision;
+  if (any(claims)) return promote_best(group, group.limits, Cause::restore, claims);
+
+  const bool in_doubt = group.standing != Standing::trusted;
+  if (const auto decision = in_doubt ? recover_lost_data(group) : std::nullopt) return *decision;
+  if (any([&](const Member& member) { return waits_for(group, member); })) return {};
+  // A node without an identity never holds, so there is nothing to decide for it.
+  const auto would_hold = [&](const Member& member) {
+    return member.info->role == Role::replica && group_id_of(*member.info) && !member.syncs &&
+           is_ahead_of_primary(group, member);
+  };
+  if (in_doubt && any(would_hold)) return {.kind = Kind::reaffirm, .cause = Cause::lost_data};
+  const auto knows_more = [&](const Member& member) {
+    return group.epoch && can_be_compared(member) && epoch_of(*member.info) > *group.epoch;
+  };
+  const auto member_knows_more = [&](const Member& member) { return member.has_group_data && knows_more(member); };
+  if (knows_more(group.primary) || any(member_knows_more)) return {.kind = Kind::reaffirm, .cause = Cause::epoch};
+
+  if (is_unconfirmed(*group.primary.info)) return {.kind = Kind::confirm};
+  const auto disputes = [&](const Member& member) { return is_absent(member) || is_ahead_of_primary(group, member); };
+  return {.kind = Kind::keep, .undisputed = !in_doubt || !any(disputes)};
+}
+
+}  // namespace
+
+bool has_newer_data(const NodeInfo& node, const NodeInfo& other) {
+  const History own = history_of(node), others = history_of(other);
+  if (others.descends_from(own)) return false;
+  if (!own.related_to(others)) return node.keys > 0;
+  const bool continues = own.passes_through(others.branch(), others.written);
+  return continues || !node.member || epoch_of(node) >= epoch_of(other);
+}
+
+std::vector<ReplicaCandidate> ranked_candidates(const GroupState& group) {
+  std::vector<ReplicaCandidate> candidates;
+  candidates.reserve(group.replicas.size());
+  for (const Member& member : group.replicas) {
+    ReplicaCandidate& candidate = candidates.emplace_back(member.candidate);
+    if (has_valid_claim(group, member)) {
+      candidate.promoted_by_hand = true;
+      candidate.place = Place::current;
+    }
+    for (const Member& source : group.replicas) {
+      const ReplicaCandidate& copied = source.candidate;
+      if (copied.priority != 0 || !candidate.lacks_data || candidate.place == Place::foreign) continue;
+      if (!can_copy(member, source) || source.marks < member.marks) continue;
+      candidate.place = std::min(candidate.place, copied.place);
+      candidate.lacks_data = copied.lacks_data;
+      candidate.marks = copied.marks;
+      candidate.has_no_data &= copied.has_no_data;
+      candidate.link_down_for = copied.link_down_for;
+    }
+  }
+  return candidates;
+}
+
+Decision choose_successor(const GroupState& group) {
+  return promote_best(group, group.limits, Cause::failure, [](const Member&) { return true; });
+}
+
+Decision decide(const GroupState& group) {
+  const Member& primary = group.primary;
+  if (group.misdirected) return {.kind = Kind::reaffirm, .cause = Cause::lost_data};
+  if (!group.failed) {
+    return can_be_compared(primary) && primary.info->role == Role::primary ? judge_living_primary(group) : Decision{};
+  }
+  const Decision successor = choose_successor(group);
+  if (successor.kind == Kind::promote || !group.follows_member || !primary.info->member) return successor;
+  // The primary was left as a replica, as by a leader that died during its catch-up, and no other node can take over.
+  if (const Member* source = source_for(group, primary)) return promote(primary, Cause::failure, source);
+  return primary.candidate.lacks_data ? Decision{} : Decision{.kind = Kind::reaffirm, .cause = Cause::failure};
+}
+
+}  // namespace holdfast::sentinel
