@@ -11,10 +11,13 @@ holdfast_library(sentinel/core/detection DEPENDS sentinel/core/rules sentinel/co
                  sentinel/core/peers)
 holdfast_library(sentinel/core/failover DEPENDS common/base common/quorum sentinel/model sentinel/core/rules sentinel/core/monitored
                  sentinel/core/links sentinel/core/observation sentinel/core/peers)
+holdfast_library(sentinel/core/joining DEPENDS common/base common/quorum sentinel/model sentinel/core/rules
+                 sentinel/core/monitored sentinel/core/links sentinel/core/observation sentinel/core/peers
+                 sentinel/core/failover)
 holdfast_library(sentinel/core DEPENDS common/base common/time common/hello sentinel/model sentinel/core/rules
                  sentinel/core/monitored sentinel/core/links sentinel/core/observation sentinel/core/peers
-                 sentinel/core/detection sentinel/core/failover)
-holdfast_library(sentinel/options DEPENDS common/base common/fs common/config)
+                 sentinel/core/detection sentinel/core/failover sentinel/core/joining)
+holdfast_library(sentinel/options DEPENDS common/base common/fs common/config sentinel/model)
 holdfast_library(sentinel/state DEPENDS common/base common/fs common/config common/hello sentinel/model)
 holdfast_library(sentinel/metrics DEPENDS common/base common/time common/metrics common/http sentinel/model)
 holdfast_library(sentinel/page DEPENDS common/base common/http common/page sentinel/model sentinel/metrics)

@@ -158,6 +158,10 @@ config::LoadReport interpret_lines(Configuration& configuration) {
   const auto& lines = configuration.options.lines;
   std::vector<LineWords> words;
   for (const auto& line : lines) words.push_back(line.words);
+  const std::string& joined = configuration.options.group_name;
+  const LineWords implied = monitor_line_of_joined_group(joined);
+  const auto monitors_joined = [&](const LineWords& line) { return key_of_line(line) == key_of_line(implied); };
+  if (!joined.empty() && std::ranges::none_of(words, monitors_joined)) words.push_back(implied);
   config::LoadReport mistakes;
   const auto add = [&](size_t number, std::string reason) {
     config::Directive directive;
@@ -176,6 +180,9 @@ config::LoadReport interpret_lines(Configuration& configuration) {
     configuration.ignored.push_back(error_at(configuration, line.line, std::move(line.text)));
   }
   for (size_t i = 0; i < lines.size(); ++i) {
+    if (state && needs_group_name(words[i]) && !monitors_joined(words[i])) {
+      add(i, "This group was joined by name. Set group-name to its name, or remove the lines of this group.");
+    }
     if (words[i].size() != 3) continue;
     if (const auto problem = script_problem(words[i][0], words[i][2], configuration.options.dir)) {
       add(i, fmt::format("{}.", *problem));
@@ -220,6 +227,7 @@ SentinelServer::Options server_options(const Configuration& configuration, const
   SeededRandom random(system_random());
   SentinelServer::Options result;
   result.state = configuration.state;
+  result.join = options.join();
   result.bind = options.bind;
   result.port = options.port;
   result.tls_port = options.tls_port;

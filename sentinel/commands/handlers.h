@@ -20,6 +20,7 @@ void pending_scripts_command(Context& context);
 
 // peer_commands.cc: what other sentinels send.
 void is_master_down_command(Context& context);
+void member_command(Context& context);
 void publish_command(Context& context);
 
 // operator_commands.cc: what changes the configuration.

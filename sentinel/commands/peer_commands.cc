@@ -16,7 +16,8 @@ void is_master_down_command(Context& context) {
     ballot.record = parse_group_record(context.args[7]);
     if (!ballot.record) return context.reply.error("ERR Malformed record");
   }
-  const bool possible = *port > 0 && *port <= 65535 && *epoch >= 0;
+  const bool has_no_primary = *port == 0 && context.args[2] == no_primary().host;
+  const bool possible = (*port > 0 || has_no_primary) && *port <= 65535 && *epoch >= 0;
   if (possible) {
     ballot.address = {std::string(context.args[2]), static_cast<uint16_t>(*port)};
     ballot.epoch = Epoch{static_cast<uint64_t>(*epoch)};
@@ -33,6 +34,16 @@ void is_master_down_command(Context& context) {
   context.reply.bulk(answer.leader ? answer.leader->view() : std::string_view("*"));
   context.reply.integer(static_cast<int64_t>(answer.leader_epoch.value));
   if (answer.record) context.reply.bulk(*answer.record);
+}
+
+void member_command(Context& context) {
+  const auto port = parse_uint64(context.args[4]);
+  if (!port || *port > 65535) return context.reply.error("ERR Invalid port");
+  const Endpoint caller{std::string(context.args[3]), static_cast<uint16_t>(*port)};
+  auto outcome = context.host.core().member_report(context.args[2], caller, context.server.now());
+  // The report has this sentinel's ID and configuration, which others must not rely on before they are on disk.
+  if (!context.host.perform(std::move(outcome.actions))) return context.reply.error(kSaveFailed);
+  outcome.result ? context.reply.bulk(*outcome.result) : context.reply.error(outcome.result.error().text);
 }
 
 void publish_command(Context& context) {

@@ -22,7 +22,7 @@ constexpr CommandSpec own(std::string_view name, int arity, std::string_view sin
   return {name, arity, kAdmin, {}, 0, "sentinel", since};
 }
 
-constexpr std::array<CommandRow, 28> kSentinel = {{
+constexpr std::array<CommandRow, 29> kSentinel = {{
     {own("api", 3, "7.0.15"), api_command},
     {sub("ckquorum", 3, "2.8.4"), check_quorum_command},
     {sub("config", -3, "6.2.0"), config_command},
@@ -40,6 +40,7 @@ constexpr std::array<CommandRow, 28> kSentinel = {{
     {own("is-primary-down-by-addr", 6, "2.8.4"), is_master_down_command},
     {sub("master", 3, "2.8.4"), master_command},
     {sub("masters", 2, "2.8.4"), masters_command},
+    {own("member", 5, "7.0.15"), member_command},
     {sub("monitor", 6, "2.8.4"), monitor_command},
     {own("myid", 2, "6.2.0"), my_id_command},
     {sub("pending-scripts", 2, "2.8.4"), pending_scripts_command},
@@ -133,6 +134,8 @@ sentinel|master master-name
 sentinel|masters
   Describes all primaries
   O(N), N the primaries
+sentinel|member group-name ip port
+  Reports on a joined group to the sentinel at that address; sentinels send it
 sentinel|monitor name ip port quorum
   Starts monitoring a primary
 sentinel|myid

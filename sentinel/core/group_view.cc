@@ -21,6 +21,7 @@ bool is_silent(const Node& node, Instant now) {
 std::string why_not_writable(const MonitoredPrimary& p, Instant now) {
   const Node& node = *p.node;
   const std::string_view refusal = node.refusals.of_service();
+  if (!p.has_primary()) return p.joined->missing.empty() ? "the group has no primary yet" : p.joined->missing;
   if (p.tenure.standing == Standing::stranger) return "a node of another group answers at its address";
   if (node.refused_since) return "nothing listens at its port";
   if (node.refuses_writes) return "it refuses writes: its disk fails";

@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include "common/base/assert.h"
 #include "common/hello/record_notice.h"
 #include "common/hello/resignation.h"
 #include "sentinel/core/detection/detect.h"
@@ -39,6 +40,11 @@ Machine::Machine(Sentinel::Options options, Instant now)
   Step step(shared_, now);
   for (const PersistentPrimary& saved : options.state.primaries) orders_.watch(step, saved);
   for (const KnownData& known : options.data) orders_.recall(step, known);
+  if (options.join) {
+    joining_.emplace(std::move(*options.join), connections_, observer_, peers_, hellos_, failovers_);
+    HOLDFAST_ASSERT(joined_group() != nullptr);
+    joining_->begin(step, *joined_group());
+  }
   peers_.refresh_periods(step);
 }
 
@@ -58,8 +64,9 @@ PersistentState Machine::state() const {
   for (const auto& [name, p] : shared_.primaries) {
     PersistentPrimary& saved = state.primaries.emplace_back();
     saved.name = name;
-    saved.address = told(p->node->address);
+    saved.address = told(p->has_primary() ? p->node->address : p->joined->saved_primary);
     saved.settings = p->settings;
+    if (saved.settings.quorum_is_majority) saved.settings.quorum = Settings().quorum;
     saved.config_epoch = *p->config_epoch;
     saved.leader_epoch = p->candidacy->vote.epoch;
     saved.record = p->strict->record;
@@ -91,7 +98,7 @@ bool Machine::tilt_is_over(const Step& step) const {
   const Nanos passed = step.now - *tilt_since_;
   if (passed >= step.timings.tilt_period) return true;
   return passed >= kShortestTilt && std::ranges::all_of(step.primaries, [&](const auto& entry) {
-           return ConfigurationSurvey::is_confirmed(*entry.second, *tilt_since_);
+           return !entry.second->has_primary() || ConfigurationSurvey::is_confirmed(*entry.second, *tilt_since_);
          });
 }
 
@@ -120,6 +127,7 @@ Actions Machine::finish(Step& step) {
     if (due == nullptr) break;
     look_at(step, *due);
   }
+  if (const auto group_id = joining_ ? joining_->take_other_id() : std::nullopt) rejoin(step, *group_id);
   if (step.must_save()) saves_.save_now();
   if (step.found_something()) saves_.save_finds_soon(step.now, step.primaries.size());
   if (saves_.take(step.now, step.actions, step.answer_holds_vote)) {
@@ -131,7 +139,7 @@ Actions Machine::finish(Step& step) {
     const Instant latest = *tilt_since_ + step.timings.tilt_period;
     next_deadline_ = std::min(next_deadline_, step.now < earliest ? earliest : latest);
   }
-  step.actions.resolves = step.names.take_due(step.now);
+  std::ranges::move(step.names.take_due(step.now), std::back_inserter(step.actions.resolves));
   next_deadline_ = std::min(next_deadline_, step.names.next_due());
   after_save_.clear();
   for (const Effect& effect : step.actions.after_persist) {
@@ -153,19 +161,22 @@ void Machine::save_failed(Step& step) {
 void Machine::look_at(Step& step, MonitoredPrimary& p) {
   for (int round = 0; round < kMaxRounds; ++round) {
     step.begin_look();
+    if (p.joined) joining_->look(step, p);
     peers_.drop_unconfirmed(step, p);
     observer_.check_hearsay(step, p);
-    observer_.watch(step, p, *p.node);
+    if (p.has_primary()) observer_.watch(step, p, *p.node);
     for (auto& [address, replica] : p.replicas) observer_.watch(step, p, *replica);
     if (!step.in_tilt) {
       detect(step, p);
-      failovers_.lead(step, p);
-      poll_.ask(step, p);
+      if (!p.waits_for_members()) {
+        failovers_.lead(step, p);
+        poll_.ask(step, p);
+      }
       failovers_.place_nodes(step, p);
     }
     if (step.in_tilt && step.due(p.configurations_asked + kAskInTilt)) ConfigurationSurvey::want(step, p);
     survey_.ask(step, p);
-    hellos_.publish(step, p);
+    if (p.has_primary()) hellos_.publish(step, p);
     observer_.ping(step, p);
     step.primaries.look_at(p, step.next_due());
     if (!step.looks_again()) return;
@@ -173,11 +184,36 @@ void Machine::look_at(Step& step, MonitoredPrimary& p) {
   step.primaries.look_at(p, step.now + kStepPause);
 }
 
+MonitoredPrimary* Machine::joined_group() const {
+  return joining_ ? shared_.primaries.find(joining_->name()) : nullptr;
+}
+
+void Machine::rejoin(Step& step, const RunId& group_id) {
+  MonitoredPrimary& p = orders_.watch_anew(step, *joined_group());
+  joining_->begin(step, p);
+  p.group.id = group_id;
+  step.keep_data(p);
+}
+
+void Machine::adopt(Step& step, const NewConfiguration& news) {
+  if (!joining_ || joining_->accepts(step, news)) adopt_configuration(step, news);
+}
+
+Result<std::string> Machine::member_report(Step& step, std::string_view name, const Endpoint& caller) {
+  if (!joining_ || name != joining_->name()) return fail("ERR This sentinel has not joined a group with that name");
+  return joining_->report(step, *joined_group(), caller);
+}
+
+void Machine::prefer(Step& step, std::string_view name, const Endpoint& node) {
+  if (joining_ && name == joining_->name()) joining_->prefer(step, *joined_group(), step.known(node));
+}
+
 void Machine::link_up(Step& step, LinkId id, std::string_view local_ip) {
   const auto owner = connections_.find(id);
   if (!owner) return;
   connections_.opened(step, *owner->link, local_ip);
   if (owner->peer != nullptr) return peers_.connected(step, *owner->peer);
+  if (joining_ && joining_->is_probe(owner->node)) return step.touch(*joined_group());
   observer_.connected(step, *step.primaries.with_id(owner->primary), *owner->node, *owner->link);
 }
 
@@ -204,6 +240,7 @@ void Machine::link_down(Step& step, LinkId id, LinkEnd how, std::string_view wor
     return ConfigurationSurvey::give_up_on(step, *owner->peer);
   }
   MonitoredPrimary& p = *step.primaries.with_id(owner->primary);
+  if (p.joined && joining_->is_probe(owner->node)) return joining_->probe_lost(step, p, *owner->node, how);
   observer_.disconnected(step, p, *owner->node, *owner->link, how);
   if (owner->link->kind == LinkKind::command) Failovers::disconnected(p, *owner->node);
 }
@@ -215,15 +252,21 @@ void Machine::replied(Step& step, LinkId id, RequestId request_id, std::span<con
   if (!request) return;
   owner->refusals().note_answer(request->kind, replies[0]);
   if (owner->peer != nullptr) return replied_by_peer(step, *owner->peer, *request, replies);
-  replied_by_node(step, *step.primaries.with_id(owner->primary), *owner->node, *request, replies);
+  MonitoredPrimary& p = *step.primaries.with_id(owner->primary);
+  const bool is_probe = p.joined && joining_->is_probe(owner->node);
+  if (is_probe && !joining_->probe_replied(step, p, *owner->node, *request, replies[0])) return;
+  replied_by_node(step, p, *owner->node, *request, replies);
 }
 
 void Machine::replied_by_peer(Step& step, Peer& peer, const PendingRequest& request, std::span<const Reply> replies) {
   if (request.kind == Request::Kind::identify) return peers_.on_identity(step, peer, replies[0]);
   if (request.kind == Request::Kind::ping) return peers_.on_ping(step, peer, request, replies[0]);
   if (request.kind == Request::Kind::ask_master_down) return poll_.answered(step, peer, request, replies[0]);
+  if (request.kind == Request::Kind::ask_member) {
+    return joining_->replied_by_peer(step, *joined_group(), peer, request, replies[0]);
+  }
   if (request.kind != Request::Kind::ask_configuration) return;
-  if (const auto news = survey_.answered(step, peer, request, replies)) adopt_configuration(step, *news);
+  if (const auto news = survey_.answered(step, peer, request, replies)) adopt(step, *news);
 }
 
 void Machine::replied_by_node(Step& step, MonitoredPrimary& p, Node& node, const PendingRequest& request,
@@ -261,12 +304,13 @@ void Machine::replied_by_node(Step& step, MonitoredPrimary& p, Node& node, const
     case Request::Kind::identify:
     case Request::Kind::ask_master_down:
     case Request::Kind::ask_configuration:
+    case Request::Kind::ask_member:
       return;
   }
 }
 
 void Machine::hello(Step& step, std::string_view text, const Endpoint& through) {
-  if (const auto news = hellos_.hear(step, text, through)) adopt_configuration(step, *news);
+  if (const auto news = hellos_.hear(step, text, through)) adopt(step, *news);
 }
 
 void Machine::hello_on_link(Step& step, LinkId id, std::string_view text) {
@@ -293,6 +337,7 @@ void Machine::replace_leaving(Step& step, MonitoredPrimary& p) {
 }
 
 void Machine::resolved(Step& step, const std::string& name, const std::vector<std::string>& addresses) {
+  if (joining_) joining_->resolved(step, *joined_group(), name, addresses);
   move_to_resolved(step, connections_, peers_, name, addresses);
 }
 

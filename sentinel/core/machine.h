@@ -13,6 +13,7 @@
 #include <vector>
 
 #include "sentinel/core/failover/failovers.h"
+#include "sentinel/core/joining/joining.h"
 #include "sentinel/core/links/connections.h"
 #include "sentinel/core/monitored/step.h"
 #include "sentinel/core/observation/node_observer.h"
@@ -53,6 +54,9 @@ class Machine {
   void hello(Step& step, std::string_view text, const Endpoint& through = {});
   void hello_on_link(Step& step, LinkId id, std::string_view text);
   void resolved(Step& step, const std::string& name, const std::vector<std::string>& addresses);
+  Result<std::string> member_report(Step& step, std::string_view name, const Endpoint& caller);
+  // An operator is about to order a failover to this node.
+  void prefer(Step& step, std::string_view name, const Endpoint& node);
   OperatorOrders& orders() { return orders_; }
 
   const SharedState& shared() const { return shared_; }
@@ -66,6 +70,9 @@ class Machine {
   void notice_stall(Step& step, Nanos late);
   bool tilt_is_over(const Step& step) const;
   void look_at(Step& step, MonitoredPrimary& p);
+  MonitoredPrimary* joined_group() const;  // null if there is none
+  void rejoin(Step& step, const RunId& group_id);
+  void adopt(Step& step, const NewConfiguration& news);
   void replace_leaving(Step& step, MonitoredPrimary& p);
   void replied_by_peer(Step& step, Peer& peer, const PendingRequest& request, std::span<const Reply> replies);
   void replied_by_node(Step& step, MonitoredPrimary& p, Node& node, const PendingRequest& request,
@@ -80,6 +87,7 @@ class Machine {
   ConfigurationSurvey survey_{connections_};
   Failovers failovers_{connections_};
   OperatorOrders orders_{shared_, connections_, peers_, failovers_};
+  std::optional<Joining> joining_;
   SavePlan saves_;
   std::vector<std::pair<LinkId, RequestId>> after_save_;  // what the last event sends if its save goes well
   Instant now_;

@@ -22,7 +22,7 @@ MonitoredPrimary& OperatorOrders::watch(Step& step, const PersistentPrimary& sav
   MonitoredPrimary& p = shared_.primaries.add(saved.name, step.now);
   p.settings = saved.settings;
   Failovers::begin(p, saved, step.now);
-  const Endpoint address = step.known(saved.address);
+  const Endpoint address = saved.address == no_primary() ? saved.address : step.known(saved.address);
   p.node = new_node(address, step.now);
   p.catch_up_until = p.group.watched_since = step.now;
   p.group.knows_members = !saved.replicas.empty();
@@ -93,6 +93,8 @@ void OperatorOrders::forget_instances(Step& step, MonitoredPrimary& p) {
 Result<> OperatorOrders::remove(Step& step, std::string_view name) {
   MonitoredPrimary* p = step.primaries.find(name);
   if (p == nullptr) return fail("{}", kNoSuchMaster);
+  if (p->joined)
+    return fail("ERR This sentinel has joined that group by name. Remove group-name from its configuration");
   step.notify(Event::unmonitor, *p);
   forget_instances(step, *p);
   p->data = {};
@@ -102,6 +104,16 @@ Result<> OperatorOrders::remove(Step& step, std::string_view name) {
   peers_.refresh_periods(step);
   step.save();
   return {};
+}
+
+MonitoredPrimary& OperatorOrders::watch_anew(Step& step, MonitoredPrimary& p) {
+  const PersistentPrimary fresh{
+      .name = p.name, .address = no_primary(), .settings = p.settings, .leader_epoch = shared_.current_epoch};
+  step.notify(Event::reset_master, p);
+  forget_instances(step, p);
+  step.primaries.remove(p);
+  step.save();
+  return watch(step, fresh);
 }
 
 // For instances that are gone for good. A sentinel that is gone but not forgotten still counts for the majority, and so

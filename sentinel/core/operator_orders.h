@@ -21,6 +21,8 @@ class OperatorOrders {
 
   // Starts to monitor a primary, with the state that was saved for it. The name must not be in use.
   MonitoredPrimary& watch(Step& step, const PersistentPrimary& saved);
+  // Replaces a joined group by one that has only its settings. It never votes in an earlier epoch again.
+  MonitoredPrimary& watch_anew(Step& step, MonitoredPrimary& p);
   // Takes over what an earlier run knew of the group's data.
   static void recall(Step& step, const KnownData& known);
 

@@ -71,6 +71,13 @@ std::pair<BallotAnswer, Actions> Sentinel::ask(const Ballot& ballot, Instant now
   return {answer, std::move(actions)};
 }
 
+Outcome<std::string> Sentinel::member_report(std::string_view name, const Endpoint& caller, Instant now) {
+  Outcome<std::string> outcome;
+  outcome.actions =
+      machine_->event(now, [&](Step& step) { outcome.result = machine_->member_report(step, name, caller); });
+  return outcome;
+}
+
 Actions Sentinel::resolved(const std::string& name, const std::vector<std::string>& addresses, Instant now) {
   return machine_->event(now, [&](Step& step) { machine_->resolved(step, name, addresses); });
 }
@@ -104,8 +111,10 @@ Outcome<size_t> Sentinel::reset(std::string_view pattern, Instant now) {
 }
 
 Outcome<> Sentinel::failover(std::string_view name, const FailoverOrder& order, Instant now) {
-  return ordered(*machine_, now,
-                 [&](OperatorOrders& orders, Step& step) { return orders.failover(step, name, order); });
+  return ordered(*machine_, now, [&](OperatorOrders& orders, Step& step) {
+    if (order.target) machine_->prefer(step, name, *order.target);
+    return orders.failover(step, name, order);
+  });
 }
 
 Outcome<> Sentinel::set_globals(Globals globals, Instant now) {
@@ -160,7 +169,8 @@ bool Sentinel::awaits_address_of_a_primary() const {
 
 std::optional<Endpoint> Sentinel::primary_address(std::string_view name) const {
   const MonitoredPrimary* p = machine_->shared().primaries.find(name);
-  return p == nullptr ? std::nullopt : std::optional(machine_->shared().shown(p->node->address));
+  if (p == nullptr || !p->has_primary()) return std::nullopt;
+  return machine_->shared().shown(p->node->address);
 }
 
 std::optional<Settings> Sentinel::settings(std::string_view name) const {

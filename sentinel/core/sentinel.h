@@ -22,6 +22,7 @@
 #include "common/base/result.h"
 #include "sentinel/model/actions.h"
 #include "sentinel/model/ballot.h"
+#include "sentinel/model/join_options.h"
 #include "sentinel/model/reply.h"
 #include "sentinel/model/summaries.h"
 #include "sentinel/model/types.h"
@@ -48,6 +49,7 @@ class Sentinel {
     std::string password;  // requirepass: other sentinels have the same, unless sentinel-pass says what they have
     uint64_t seed = 0;     // jitter and the new run id
     Timings timings;
+    std::optional<JoinOptions> join{};  // `state` must have a primary of that name
   };
 
   Sentinel(Options options, Instant now);
@@ -78,6 +80,9 @@ class Sentinel {
 
   // A peer's question; the answer leaves only after persist_first (see BallotAnswer).
   std::pair<BallotAnswer, Actions> ask(const Ballot& ballot, Instant now);
+
+  // SENTINEL MEMBER from the sentinel at `caller`. Returns this sentinel's report on the group that it has joined.
+  Outcome<std::string> member_report(std::string_view name, const Endpoint& caller, Instant now);
 
   // What looking up a name of Actions::resolves came to: its addresses in the order of preference; none: it failed.
   Actions resolved(const std::string& name, const std::vector<std::string>& addresses, Instant now);

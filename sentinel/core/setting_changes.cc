@@ -55,6 +55,7 @@ bool apply_option(Settings& settings, const std::string& option, const std::stri
   if (option == "parallel-syncs" || option == "quorum") {
     const auto count = parse_count(value);
     if (count) (option == "quorum" ? settings.quorum : settings.parallel_syncs) = *count;
+    if (count && option == "quorum") settings.quorum_is_majority = false;
     return count.has_value();
   }
   if (option == "fast-down") {

@@ -47,6 +47,7 @@ class SentinelServer final : public Host, private LinkListener {
   };
   struct Options {
     PersistentState state;
+    std::optional<JoinOptions> join;
     std::vector<std::string> bind;
     uint16_t port = 26379;
     uint16_t tls_port = 0;

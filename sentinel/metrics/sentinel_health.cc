@@ -62,6 +62,8 @@ http::Response primary_response(const SentinelFacts& facts, const http::Request&
   std::string_view reason;
   if (request.snapshot_age > kSilent) {
     reason = kSilentReason;
+  } else if (primary->address.port == 0) {
+    reason = "the group has no primary yet";
   } else if (primary->status == "odown") {
     reason = primary->failover_in_progress ? "the primary is down, a failover is in progress" : "the primary is down";
   }

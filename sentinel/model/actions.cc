@@ -115,6 +115,8 @@ std::vector<std::vector<std::string>> commands_of(const Request& request) {
               {"SENTINEL", "GET-MASTER-ADDR-BY-NAME", request.text},
               {"SENTINEL", "IS-MASTER-DOWN-BY-ADDR", request.target.host, fmt::format("{}", request.target.port), "0",
                request.candidate ? request.candidate->str() : "*"}};
+    case Request::Kind::ask_member:
+      return {{"SENTINEL", "MEMBER", request.text, request.target.host, fmt::format("{}", request.target.port)}};
     case Request::Kind::script_kill:
       return {{renamed(request, "SCRIPT"), "KILL"}};
     case Request::Kind::change_role:

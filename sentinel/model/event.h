@@ -63,6 +63,8 @@ enum class Event : uint8_t {
   strict_record,
   strict_record_end,
   strict_wait,
+  join_wait,
+  rejoin,
   convert_to_slave,
   fix_slave_config,
   role_change,

@@ -30,6 +30,7 @@ using Renames = std::map<std::string, std::string>;
 // What an operator sets for one primary (sentinel.conf, SENTINEL SET).
 struct Settings {
   uint32_t quorum = 1;
+  bool quorum_is_majority = false;  // in a joined group: `quorum` follows the number of sentinels
   Millis down_after{30000};
   Millis failover_timeout{180000};
   uint32_t parallel_syncs = 1;

@@ -1,5 +1,8 @@
 #include "sentinel/options/sentinel_options.h"
 
+#include <fmt/format.h>
+#include <fmt/ranges.h>
+
 #include <algorithm>
 #include <optional>
 #include <utility>
@@ -16,10 +19,51 @@ config::Flags flags_of(std::string_view directive) {
   return directive.ends_with("auth") ? config::kNoEffect | config::kSensitive : config::kNoEffect;
 }
 
+config::Codec<std::vector<std::string>> members_codec() {
+  return {.parse = [](std::vector<std::string>& value, const config::Words& words, size_t) -> Result<> {
+            for (const std::string& word : words) {
+              if (word.empty() && words.size() == 1) return value.clear(), Result<>();
+              if (const auto member = parse_member_name(word); !member) return std::unexpected(member.error());
+            }
+            value = words;
+            return {};
+          },
+          .get = [](const std::vector<std::string>& value) { return fmt::format("{}", fmt::join(value, " ")); },
+          .lines =
+              [](const std::vector<std::string>& value) {
+                return std::vector<config::Option::Line>{{value.empty() ? config::Words{""} : value}};
+              }};
+}
+
+Result<> check_group_name(const std::string& name) {
+  return name.contains(',') ? fail("a group's name must not contain a comma") : Result<>();
+}
+
+void add_joining_rows(config::Registry& registry, SentinelOptions& options) {
+  constexpr config::Flags kFlags = config::kOwn | config::kImmutable;
+  registry.text("group-name", options.group_name, kFlags,
+                "Join the group of this name instead of monitoring a given primary.", check_group_name);
+  registry.custom<std::vector<std::string>>(
+      "group-members", options.group_members, members_codec(), kFlags | config::kMultiArgument,
+      "Where the group's members are: DNS names or addresses, each as host[:node-port[:sentinel-port]].");
+  registry.integer("group-size", options.group_size, 1, JoinOptions::kMaxSize, kFlags,
+                   "Number of nodes in the group, which has as many sentinels.");
+}
+
 }  // namespace
+
+std::optional<JoinOptions> SentinelOptions::join() const {
+  if (group_name.empty()) return std::nullopt;
+  JoinOptions join{.name = group_name, .members = {}, .size = group_size};
+  for (const std::string& word : group_members) {
+    if (auto member = parse_member_name(word)) join.members.push_back(std::move(*member));
+  }
+  return join;
+}
 
 void add_sentinel_rows(config::Registry& registry, SentinelOptions& options) {
   config::add_server_rows(registry, options);
+  add_joining_rows(registry, options);
   for (const std::string_view name : kNodeDirectives) {
     registry.accept(std::string(name), flags_of(name), "Applies to data nodes only.");
   }
@@ -77,6 +121,11 @@ config::LoadReport load_sentinel(const config::Sources& sources, config::Registr
         {std::move(directive.words), std::move(directive.file), directive.line, std::move(text), directive.origin});
   }
   config::LoadReport report = config::load(sources, registry, fs);
+  if (options.group_name.empty() != options.group_members.empty() && report.ok()) {
+    const config::LateMistake mistake{{"group-name", "group-members"},
+                                      "group-name and group-members must be set together"};
+    report.errors.push_back(config::error_of(mistake, sources, registry, fs));
+  }
   if (auto warning = unreachable(sources, registry, options, fs)) report.warnings.push_back(*std::move(warning));
   return report;
 }

@@ -5,11 +5,13 @@
 // config::fatal_block with the line's number and text. Owned and read by the sentinel's main thread.
 #pragma once
 
+#include <optional>
 #include <string>
 #include <vector>
 
 #include "common/config/directives.h"
 #include "common/config/server_options.h"
+#include "sentinel/model/join_options.h"
 
 namespace holdfast::sentinel {
 
@@ -29,6 +31,12 @@ struct SentinelOptions : config::ServerOptions {
     port = kDefaultPort;
     protected_mode = false;
   }
+  std::string group_name;
+  std::vector<std::string> group_members;
+  size_t group_size = 3;
+  // Returns nothing unless group-name is set.
+  std::optional<JoinOptions> join() const;
+
   std::vector<SentinelLine> lines;
   // `sentinel` and `user` lines that stand in included files and on the command line, which no rewrite reaches.
   std::vector<config::Directive> elsewhere;

@@ -10,6 +10,7 @@
 #include "common/base/text.h"
 #include "common/hello/sentinel_id.h"
 #include "sentinel/model/host_names.h"
+#include "sentinel/model/join_options.h"
 
 namespace holdfast::sentinel {
 
@@ -20,6 +21,7 @@ constexpr int64_t kMaxMillis = int64_t{1} << 40;
 // Nothing: the line is good.
 using Problem = std::optional<std::string>;
 
+constexpr const char* kMajority = "majority";
 constexpr const char* kUnrecognized = "Unrecognized sentinel configuration statement.";
 constexpr const char* kNoSuchMaster = "No such master with specified name.";
 
@@ -246,7 +248,8 @@ const std::map<std::string, PrimaryRow, std::less<>>& primary_rows() {
 
 Problem read_monitor(PersistentState& state, const LineWords& words) {
   if (words.size() != 5) return kUnrecognized;
-  const auto quorum = parse_number(words[4]);
+  const bool by_majority = words[4] == kMajority;
+  const auto quorum = by_majority ? Settings().quorum : parse_number(words[4]);
   if (!quorum || *quorum <= 0 || *quorum > INT32_MAX) return "Quorum must be 1 or greater.";
   const std::string host = without_brackets(words[2]);
   if (host.empty() || (!is_ip_address(host) && !state.globals.resolve_hostnames)) {
@@ -255,13 +258,14 @@ Problem read_monitor(PersistentState& state, const LineWords& words) {
   for (const PersistentPrimary& known : state.primaries) {
     if (known.name == words[1]) return "Duplicate master name.";
   }
-  const auto port = parse_port(words[3]);
+  const auto port = host == no_primary().host && words[3] == "0" ? no_primary().port : parse_port(words[3]);
   if (!port) return "Invalid port number.";
   if (words[1].empty() || words[1].find(',') != std::string::npos) return "Invalid master name.";
   PersistentPrimary primary;
   primary.name = words[1];
   primary.address = {host, *port};
   primary.settings.quorum = static_cast<uint32_t>(*quorum);
+  primary.settings.quorum_is_majority = by_majority;
   state.primaries.push_back(std::move(primary));
   return std::nullopt;
 }
@@ -349,7 +353,8 @@ void write_primary(std::vector<StateLine>& lines, const PersistentPrimary& prima
   };
   const Settings usual;
   const Settings& settings = primary.settings;
-  add("monitor", {primary.address.host, text_of(primary.address.port), text_of(settings.quorum)});
+  const std::string quorum = settings.quorum_is_majority ? kMajority : text_of(settings.quorum);
+  add("monitor", {primary.address.host, text_of(primary.address.port), quorum});
   add_period("down-after-milliseconds", settings.down_after, usual.down_after);
   add_period("failover-timeout", settings.failover_timeout, usual.failover_timeout);
   add("parallel-syncs", {text_of(settings.parallel_syncs)}, settings.parallel_syncs != usual.parallel_syncs);
@@ -398,6 +403,14 @@ std::vector<StateLine> write_sentinel_lines(const PersistentState& state) {
   if (!globals.sentinel_user.empty()) add("sentinel-user", globals.sentinel_user);
   if (!globals.sentinel_pass.empty()) add("sentinel-pass", globals.sentinel_pass);
   return lines;
+}
+
+LineWords monitor_line_of_joined_group(const std::string& name) {
+  return {"monitor", name, no_primary().host, text_of(no_primary().port), kMajority};
+}
+
+bool needs_group_name(const LineWords& words) {
+  return words.size() == 5 && iequals(words[0], "monitor") && (words[3] == "0" || words[4] == kMajority);
 }
 
 std::string key_of_line(const LineWords& words) {

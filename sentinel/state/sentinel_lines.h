@@ -35,6 +35,11 @@ struct StateLine {
 // Every line of a state, in the reference's order.
 std::vector<StateLine> write_sentinel_lines(const PersistentState& state);
 
+// Returns the line that group-name implies: no primary is known, and the quorum is a majority.
+LineWords monitor_line_of_joined_group(const std::string& name);
+// Returns whether this is a monitor line that only a joined group can have.
+bool needs_group_name(const LineWords& words);
+
 // Which line of a file a line replaces: its option, and its primary if it has one. known-slave is known-replica here.
 std::string key_of_line(const LineWords& words);
 

@@ -8,6 +8,7 @@
 #include "common/base/text.h"
 #include "common/config/tokenizer.h"
 #include "common/hello/sentinel_id.h"
+#include "sentinel/model/join_options.h"
 
 namespace holdfast::sentinel {
 
@@ -33,8 +34,9 @@ bool read_epoch(const std::string& word, Epoch& epoch) {
 
 bool read_configuration(const std::string* words, JournalEntry::Configuration& configuration) {
   const auto port = parse_uint64(words[1]);
-  if (words[0].empty() || !port || *port == 0 || *port > 65535) return false;
+  if (words[0].empty() || !port || *port > 65535) return false;
   configuration.address = {words[0], static_cast<uint16_t>(*port)};
+  if (*port == 0 && configuration.address != no_primary()) return false;
   return read_epoch(words[2], configuration.epoch);
 }
 
@@ -93,6 +95,7 @@ void apply(PersistentPrimary& primary, const JournalEntry::Configuration& now) {
   std::erase(primary.replicas, now.address);
   primary.replicas.insert(std::lower_bound(primary.replicas.begin(), primary.replicas.end(), primary.address),
                           primary.address);
+  std::erase(primary.replicas, no_primary());
   primary.address = now.address;
 }
 

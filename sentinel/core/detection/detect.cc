@@ -82,7 +82,7 @@ void detect_objectively(Step& step, MonitoredPrimary& p) {
 }  // namespace
 
 void detect(Step& step, MonitoredPrimary& p) {
-  detect_node(step, p, *p.node);
+  if (p.has_primary()) detect_node(step, p, *p.node);
   for (auto& [address, replica] : p.replicas) detect_node(step, p, *replica);
   for (auto& [id, view] : p.peers) detect_peer(step, p, view);
   detect_objectively(step, p);

@@ -63,7 +63,7 @@ void consider_adoption(Step& step, MonitoredPrimary& p) {
 // classic primary then resumes by itself, but a joined one has to be elected.
 bool needs_settlement(const MonitoredPrimary& p) {
   const Decision& decision = p.decision;
-  if (decision.kind == Decision::Kind::confirm) return p.group.joined && p.group.id;
+  if (decision.kind == Decision::Kind::confirm) return p.joined && (p.group.id || p.joined->may_found);
   if (decision.kind == Decision::Kind::reaffirm) return true;
   return decision.kind == Decision::Kind::promote &&
          (decision.cause == Decision::Cause::restore || decision.cause == Decision::Cause::epoch);

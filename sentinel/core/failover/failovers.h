@@ -36,6 +36,9 @@ class Failovers {
   // Makes nodes follow the primary where they do not.
   void place_nodes(Step& step, MonitoredPrimary& p);
 
+  // Tells a node that is not monitored yet to follow the primary.
+  void send_to_primary(Step& step, const MonitoredPrimary& p, Node& node) { orders_.follow_primary(step, p, node); }
+
   // Starts a failover on an operator's order. Errors are in the reference's words.
   Result<> order(Step& step, MonitoredPrimary& p, FailoverOrder order);
 

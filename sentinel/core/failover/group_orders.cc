@@ -17,8 +17,9 @@ constexpr Millis kRepeatSurvey{500};
 
 // A replica that has not answered may know the ID of an existing group.
 bool may_found_group(Step& step, const MonitoredPrimary& p) {
+  if (p.joined) return p.joined->may_found;
   const bool has_replica = !p.node->info.replicas.empty() || p.config_epoch->value > 0;
-  if (p.group.joined || !has_replica || !step.due(p.group.listens_until())) return false;
+  if (!has_replica || !step.due(p.group.listens_until())) return false;
   const auto has_answered = [](const auto& entry) { return entry.second->info_at && !entry.second->info.loading; };
   return std::ranges::all_of(p.replicas, has_answered) || step.due(p.group.watched_since + Tenure::kProbation);
 }
@@ -52,9 +53,10 @@ GroupTerms GroupOrders::terms_of(const Step& step, const MonitoredPrimary& p) {
 }
 
 void GroupOrders::give(Step& step, MonitoredPrimary& p) {
-  if (!p.decision.is_for_primary() || p.failover->before_promotion() || p.tenure.branch.is_zero()) return;
+  if (!p.decision.is_for_primary() || p.failover->before_promotion()) return;
   if (!p.names_the_nodes() || (!p.group.id && !p.node->info.member)) return;
   const bool confirms = p.decision.kind == Decision::Kind::confirm;
+  if (!confirms && p.tenure.branch.is_zero()) return;  // an unconfirmed node without data has no branch yet
   if (!p.group.id && !may_found_group(step, p)) return;
   if (confirms && !may_confirm(step, p)) return;
   const GroupTerms terms = terms_of(step, p);

@@ -95,9 +95,28 @@ void put_in_force(Step& step, MonitoredPrimary& p) {
     renew_tenure(step, p);
     return confirm_primary(step, p);
   }
+  if (!p.has_primary()) return switch_primary(step, p, promoted, SwitchedBy::us);
   const bool was_primary = p.seen_as_primary;
   switch_primary(step, p, promoted, SwitchedBy::us);
   FailoverWriter::role_change(former).former_primary = was_primary;
+}
+
+void adopt_primary(Step& step, MonitoredPrimary& p, const Endpoint& address, Epoch epoch) {
+  const bool is_failover = p.has_primary() && epoch > *p.config_epoch;
+  step.hear_epoch(epoch, p);
+  FailoverWriter::config_epoch(p) = epoch;
+  FailoverWriter::strict(p).changed_at = step.now;
+  step.save();
+  step.look_again();
+  if (address == p.node->address) {
+    renew_tenure(step, p);
+    return confirm_primary(step, p);
+  }
+  if (p.failover->state == FailoverState::reconf_slaves) {
+    abort_failover(step, p, Event::failover_end, Nanos(0), " #another configuration has replaced it");
+  }
+  FailoverWriter::candidacy(p).forced_until.reset();
+  switch_primary(step, p, address, is_failover ? SwitchedBy::peer : SwitchedBy::nobody);
 }
 
 void adopt_configuration(Step& step, const NewConfiguration& news) {

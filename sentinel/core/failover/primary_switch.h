@@ -16,6 +16,9 @@ void switch_primary(Step& step, MonitoredPrimary& p, const Endpoint& address, Sw
 // In strict mode that may be the primary of before.
 void put_in_force(Step& step, MonitoredPrimary& p);
 
+// Adopts the primary that a joined group already has in this epoch. No failover of ours may be before its promotion.
+void adopt_primary(Step& step, MonitoredPrimary& p, const Endpoint& address, Epoch epoch);
+
 // Adopts the newer configuration of another sentinel. Ends a failover of ours in an older epoch.
 void adopt_configuration(Step& step, const NewConfiguration& news);
 

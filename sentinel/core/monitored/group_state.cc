@@ -73,7 +73,9 @@ GroupState state_of_group(const MonitoredPrimary& p, Instant now, const Timings&
                    .waited_for_absent = now >= tenure.since + p.settings.waits_for_data(),
                    .down_after = p.settings.down_after,
                    .is_cache = p.group.is_cache,
-                   .joined = p.group.joined};
+                   .joined = p.group.joined,
+                   .incomplete = p.joined && !p.joined->has_all_nodes,
+                   .searching = p.joined && p.joined->is_searching};
   group.replicas.reserve(p.replicas.size());
   for (const auto& [address, replica] : p.replicas) group.replicas.push_back(member_of(p, *replica, timings));
   if (p.names_the_nodes()) group.epoch = p.config_epoch->value;

@@ -103,6 +103,7 @@ void MonitoredPrimary::exchange_primary(const Endpoint& address, Instant now) {
   node->seen_joined = node->belongs_to_other_group && among_strangers;
   node->in_step_until = predecessor->served_at;
   replicas[old] = std::exchange(node, std::move(next));
+  replicas.erase(no_primary());
   node->pubsub.last_activity = now;  // a replica's is less often heard of
   begin_tenure();
   tenure.branch = branch_of(node->info);
@@ -142,6 +143,7 @@ std::vector<PeerBallot> MonitoredPrimary::ballots() const {
     ballots.back().vote.leader.reset();  // in strict mode only the votes of those count that keep records
     if (view.peer->keeps_records == false) ballots.back().answered_epoch = failover->epoch;
   }
+  ballots.resize(voters() - 1, PeerBallot{.reachable = false});  // members of a joined group that were not found yet
   return ballots;
 }
 
@@ -154,8 +156,9 @@ SelectionLimits MonitoredPrimary::selection_limits(Instant now, const Timings& t
   const auto data_wait_end = data_wait_ends();
   const bool waited_for_data = data_wait_end && now >= *data_wait_end;
   // Replicas that do not hold would copy a stranger's data during a wait, and a cache is better off empty than down.
-  const bool must_not_wait = node->s_down && ((tenure.standing == Standing::stranger && node->command.up()) ||
-                                              (group.is_cache && !settings.newest_data_timeout));
+  const bool must_not_wait =
+      node->s_down && ((tenure.standing == Standing::stranger && node->command.up() && !joined) ||
+                       (group.is_cache && !settings.newest_data_timeout));
   return {.max_ping_age = std::clamp<Nanos>(5 * ping_period(timings), Millis(500), 5 * timings.ping_period),
           .max_info_age = node->s_down ? Nanos(5 * timings.ping_period) : Nanos(3 * timings.info_period),
           .max_link_down = served_at ? 10 * Nanos(settings.down_after) + (now - *served_at) : Nanos::max(),
@@ -216,12 +219,15 @@ bool MonitoredPrimary::may_promote_now(const Node& replica, Instant now, const T
 
 std::optional<Lack> MonitoredPrimary::lack_of(const Node& replica, const Timings& timings) const {
   if (settings.newest_data_timeout == Millis(0) || replica.promoted_by_hand || !replica.info_at) return std::nullopt;
+  if (joined && joined->primary_has_left) return std::nullopt;
   if (auto lack = lack_by_marks(replica, timings)) return lack;
   // This sentinel has never seen the primary serve, and the replica has not reached it since its own start.
   const NodeInfo& info = replica.info;
-  const bool unobserved = !served_at && !node->info_at && group.id && !group.is_cache && group_id_of(info) == group.id;
+  const bool is_member = group.id && (joined || group_id_of(info) == group.id);
+  const bool unobserved = !served_at && !node->info_at && !group.is_cache && is_member;
   if (!unobserved || info.link_up || info.link_down_for) return std::nullopt;
-  return Lack{.bytes = {}, .keys = info.keys, .newest_keys = info.keys, .unobserved = true};
+  return Lack{
+      .bytes = {}, .keys = info.keys, .newest_keys = info.keys, .has_none = !group_id_of(info), .unobserved = true};
 }
 
 std::optional<Lack> MonitoredPrimary::lack_by_marks(const Node& replica, const Timings& timings) const {
@@ -341,11 +347,12 @@ Node* MonitoredPrimary::successor() const {
   return last;
 }
 
-// A member of a joined group is known by its name, and adopts the ID that the majority gives it.
+// A node with a joined group's name and another ID is not a member until it has been told to adopt the group's ID.
 bool MonitoredPrimary::has_other_group_id(const NodeInfo& info) const {
+  const bool has_our_name = info.member && info.member->identity.joined && info.member->identity.name == name;
+  if (group.joined && info.role && !has_our_name) return true;
   const std::optional<RunId> own = group_id_of(info);
-  if (!group.id || !own || own == group.id) return false;
-  return !group.joined || !info.member->identity.joined || info.member->identity.name != name;
+  return group.id && own && own != group.id;
 }
 
 bool MonitoredPrimary::names_the_nodes() const {

@@ -12,6 +12,7 @@
 #include "sentinel/core/monitored/data_wait.h"
 #include "sentinel/core/monitored/failover.h"
 #include "sentinel/core/monitored/instance.h"
+#include "sentinel/core/monitored/joined_group.h"
 #include "sentinel/core/monitored/tenure.h"
 #include "sentinel/core/rules/lineage.h"
 #include "sentinel/core/rules/newest_data.h"
@@ -26,6 +27,7 @@ struct MonitoredPrimary {
   std::unique_ptr<Node> node;
   std::map<Endpoint, std::unique_ptr<Node>> replicas;
   std::map<RunId, PeerView> peers;
+  std::optional<JoinedGroup> joined;
   // Addresses that lead to a process which is known by another one (one_process.h).
   struct SecondAddress {
     RunId process;
@@ -79,7 +81,14 @@ struct MonitoredPrimary {
   // Returns whether strict mode is on or about to be.
   bool speaks_strict() const { return is_strict() || node->info.strict.has_value(); }
 
-  size_t voters() const { return peers.size() + 1; }
+  // Returns false while `node` only stands in for the unknown primary of a joined group.
+  bool has_primary() const { return node->address.port != 0; }
+  // Returns whether a joined group is not ready to elect a primary, and no election is under way or ordered.
+  bool waits_for_members() const {
+    return joined && !joined->missing.empty() && !failover->before_promotion() && !candidacy->forced_until;
+  }
+
+  size_t voters() const { return std::max(peers.size() + 1, joined ? joined->size : 0); }
   size_t usable_sentinels() const;
   size_t usable_replicas() const;
   // Returns whether this replica can be told now to follow the primary: not if that would lead it to its own host,

@@ -60,7 +60,9 @@ bool shows_other_group(const MonitoredPrimary& p, const NodeInfo& info) {
   return info.previous_id || info.loaded_id || (!info.replicas.empty() && std::ranges::none_of(info.replicas, is_ours));
 }
 
-bool can_compare_group_ids(const MonitoredPrimary& p, const NodeInfo& info) { return p.group.id && group_id_of(info); }
+bool can_compare_group_ids(const MonitoredPrimary& p, const NodeInfo& info) {
+  return p.group.joined || (p.group.id && group_id_of(info));
+}
 
 // A sentinel that has seen no earlier process has only the node's own history to go by.
 Standing standing_at_first_sight(const MonitoredPrimary& p) {
@@ -172,7 +174,7 @@ void learn_members(Step& step, MonitoredPrimary& p, const Node& node) {
 
 bool proves_membership(const MonitoredPrimary& p, const Node& node) {
   if (node.belongs_to_other_group) return false;
-  if (group_id_of(node.info)) return group_id_of(node.info) == p.group.id || p.group.joined;
+  if (group_id_of(node.info)) return group_id_of(node.info) == p.group.id;
   return node.info.role == Role::replica && p.node_at(node.info.primary) != nullptr;
 }
 

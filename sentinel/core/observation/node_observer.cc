@@ -110,7 +110,7 @@ void NodeObserver::watch(Step& step, MonitoredPrimary& p, Node& node) {
   }
 }
 
-ConnectLink NodeObserver::target_of(Step& step, const MonitoredPrimary& p, const Node& node, LinkKind kind) const {
+ConnectLink NodeObserver::target_of(Step& step, const MonitoredPrimary& p, const Node& node, LinkKind kind) {
   return {.link = 0,
           .kind = kind,
           .address = node.address,

@@ -38,8 +38,9 @@ class NodeObserver {
   // Returns false if the node may belong to another group, so that hellos heard there must be ignored.
   static bool speaks_for_group(const MonitoredPrimary& p, const Node& node);
 
+  static ConnectLink target_of(Step& step, const MonitoredPrimary& p, const Node& node, LinkKind kind);
+
  private:
-  ConnectLink target_of(Step& step, const MonitoredPrimary& p, const Node& node, LinkKind kind) const;
   void ask_info(Step& step, MonitoredPrimary& p, Node& node);
   static Millis usual_info_period(const Step& step, const MonitoredPrimary& p, const Node& node);
   static Millis info_period(const Step& step, const MonitoredPrimary& p, const Node& node);

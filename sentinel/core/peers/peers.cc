@@ -183,18 +183,22 @@ Endpoint Peers::primary_as_meant_by(Step& step, const MonitoredPrimary& p, const
   return is_loopback(p.node->address.host) ? step.known(told) : step.known(told, peer);
 }
 
+ConnectLink Peers::target_of(const Step& step, const Endpoint& address) {
+  const bool has_login = !step.globals.sentinel_pass.empty();
+  return {.link = 0,
+          .kind = LinkKind::command,
+          .address = address,
+          .zone = step.names.zone_of(address),
+          .auth_user = has_login ? step.globals.sentinel_user : std::string(),
+          .auth_pass = has_login ? step.globals.sentinel_pass : step.setup.password,
+          .client_name = step.setup.name_at_peers(),
+          .renames = nullptr};
+}
+
 void Peers::watch(Step& step, Peer& peer) {
   step.begin_look();
   const Millis down_after = peer.ping_period * 10;
-  const bool has_login = !step.globals.sentinel_pass.empty();
-  const ConnectLink target{.link = 0,
-                           .kind = LinkKind::command,
-                           .address = peer.address,
-                           .zone = step.names.zone_of(peer.address),
-                           .auth_user = has_login ? step.globals.sentinel_user : std::string(),
-                           .auth_pass = has_login ? step.globals.sentinel_pass : step.setup.password,
-                           .client_name = step.setup.name_at_peers(),
-                           .renames = nullptr};
+  const ConnectLink target = target_of(step, peer.address);
   if (connections_.keep_connected(step, peer.link, LinkOwner{.peer = &peer}, target, connect_timeout(down_after))) {
     if (!connections_.ping(step, peer.link, peer.ping_period, down_after, nullptr)) {
       peer.deadline = step.now + Millis(1);

@@ -53,6 +53,9 @@ class Peers {
   static Endpoint primary_as_meant_by(Step& step, const MonitoredPrimary& p, const Endpoint& peer,
                                       const Endpoint& told);
 
+  // Returns how to connect to the sentinel at this address.
+  static ConnectLink target_of(const Step& step, const Endpoint& address);
+
  private:
   void watch(Step& step, Peer& peer);
   static void identified(Step& step, Peer& peer);

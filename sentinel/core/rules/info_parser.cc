@@ -126,6 +126,8 @@ void parse_member_field(MemberInfo& member, std::string_view key, std::string_vi
     member.members = parse_addresses(value);
   } else if (key == "holding_replicas") {
     member.holding_replicas = parse_addresses(value);
+  } else if (key == "last_role") {
+    member.was_primary = value == "master";
   } else if (key == "lost_write") {
     member.lost_write = parse_write(value);
   } else if (key == "primary_recovery") {

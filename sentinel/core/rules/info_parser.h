@@ -50,6 +50,7 @@ struct MemberInfo {
   std::vector<Endpoint> members;           // as a sentinel last reported them to the node
   std::vector<Endpoint> holding_replicas;  // they refuse to sync from this node
   std::optional<Write> lost_write;         // the last one that a cache remembers from before its restart
+  bool was_primary = false;                // an unconfirmed node was the primary when it stopped
   bool recovering = false;                 // an unconfirmed primary is taking missing writes from a replica
 };
 

@@ -31,7 +31,9 @@ bool has_all_data_of(const Member& a, const Member& b) {
 // Returns whether `source` can serve a catch-up after which the member has lost nothing.
 bool can_copy(const Member& member, const Member& source) {
   if (&member == &source || !both_have_identities(member, source) || !can_be_compared(source)) return false;
-  if (!source.has_group_data || source.info->role != Role::replica || has_restore_claim(*source.info)) return false;
+  const bool lends =
+      source.info->role == Role::replica || (is_unconfirmed(*source.info) && source.info->member->identity.joined);
+  if (!source.has_group_data || !lends || has_restore_claim(*source.info)) return false;
   return member.info->keys == 0 || member.candidate.place == Place::empty || has_all_data_of(source, member);
 }
 
@@ -165,6 +167,8 @@ Decision judge_living_primary(const GroupState& group) {
   const bool in_doubt = group.standing != Standing::trusted;
   if (const auto decision = in_doubt ? recover_lost_data(group) : std::nullopt) return *decision;
   if (any([&](const Member& member) { return waits_for(group, member); })) return {};
+  const bool needs_all = group.standing == Standing::emptied && !group.is_cache;
+  if (is_unconfirmed(*group.primary.info) && (group.searching || (group.incomplete && needs_all))) return {};
   // A node without an identity never holds, so there is nothing to decide for it.
   const auto would_hold = [&](const Member& member) {
     return member.info->role == Role::replica && group_id_of(*member.info) && !member.syncs &&
@@ -200,6 +204,13 @@ std::vector<ReplicaCandidate> ranked_candidates(const GroupState& group) {
     if (has_valid_claim(group, member)) {
       candidate.promoted_by_hand = true;
       candidate.place = Place::current;
+    }
+    // After all members of a joined group have restarted, nothing but their histories tells whose data is the newest.
+    const auto is_ahead = [&](const Member& other) {
+      return can_be_compared(other) && has_newer_data(*other.info, *member.info);
+    };
+    if (group.joined && !member.linked_to_the_end && std::ranges::any_of(group.replicas, is_ahead)) {
+      candidate.place = std::max(candidate.place, Place::older);
     }
     for (const Member& source : group.replicas) {
       const ReplicaCandidate& copied = source.candidate;

@@ -55,6 +55,9 @@ struct GroupState {
   Millis down_after{0};
   bool is_cache = false;
   bool joined = false;
+  // A joined group knows its size, so it can be missing members that have no known address.
+  bool incomplete = false;
+  bool searching = false;  // they may be found soon
 };
 
 struct Decision {

@@ -119,7 +119,7 @@ void replicate(std::span<DataNode> nodes, Instant now, uint64_t written, Nanos f
       if (&other != &node && other.address == node.follows) source = &other;
     }
     const bool catches_up = node.member && node.member->catching_up;
-    const bool connected = source != nullptr && source->up && !source->is_unconfirmed() &&
+    const bool connected = source != nullptr && source->up && (!source->is_unconfirmed() || catches_up) &&
                            (source->is_primary || source->link_up || catches_up) && source->stalled_until <= now &&
                            node.stalled_until <= now && reaches(node.host, source->host) && node.accepts(*source, now);
     if (connected) source->replicas_seen.push_back(node.address);

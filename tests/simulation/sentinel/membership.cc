@@ -19,22 +19,25 @@ std::string Membership::info(const RunId& run, bool is_primary, uint64_t offset)
                           .role = is_primary ? Identity::Role::primary : Identity::Role::replica,
                           .group = group,
                           .name = name,
+                          .joined = joined,
                           .epoch = epoch,
                           .history = history(offset),
                           .cache = is_cache,
                           .restore_claim = restore_claim};
   const char* as_primary = unconfirmed_since ? "unconfirmed" : "primary";
   const char* as_replica = holding_since ? "holding" : "replica";
-  return fmt::format("role_state:{}\r\nidentity:{}\r\ngroup_members:{}\r\nholding_replicas:{}\r\n",
+  return fmt::format("role_state:{}\r\nidentity:{}\r\ngroup_members:{}\r\nholding_replicas:{}\r\nlast_role:{}\r\n",
                      is_primary ? as_primary : as_replica, text_of(identity), list_of(members),
-                     list_of(holding_replicas));
+                     list_of(holding_replicas), was_primary ? "master" : "slave");
 }
 
 sentinel::Reply Membership::obey(const sentinel::GroupTerms& terms, bool is_primary, RandomSource& random) {
   using sentinel::Reply;
-  if (group && terms.id && group != terms.id) return Reply::error("WRONGGROUP");
-  if (terms.epoch.value < epoch) return Reply::error(fmt::format("STALEEPOCH {}", epoch));
-  if (is_primary && !history(0).has(terms.branch)) return Reply::error("ERR The branch is not in this node's history");
+  const bool other_id = group && terms.id && group != terms.id;
+  if (joined ? name != terms.name : other_id) return Reply::error("WRONGGROUP");
+  if (!other_id && terms.epoch.value < epoch) return Reply::error(fmt::format("STALEEPOCH {}", epoch));
+  if (is_primary && !terms.branch.is_zero() && !history(0).has(terms.branch))
+    return Reply::error("ERR The branch is not in this node's history");
   if (terms.id) group = terms.id;
   if (!group && is_primary) group = RunId::random(random);
   epoch = terms.epoch.value;
@@ -50,7 +53,7 @@ bool Membership::accepts(const History& own, const History& source, const std::o
   const bool is_stranger = group && source_group && group != source_group;
   const bool is_named = named && source.has(*named) && !own.has(*named);
   const bool descends = source.descends_from(own) && !restore_claim;
-  const bool expired = holding_since && now - *holding_since >= kHoldTimeout;
+  const bool expired = !joined && holding_since && now - *holding_since >= kHoldTimeout;
   if (!group || may_sync_once || catching_up || expired || (!is_stranger && (is_named || descends))) return true;
   if (!holding_since) holding_since = now;
   return false;

@@ -25,6 +25,8 @@ struct Membership {
   std::vector<Branch> branches;
   std::optional<RunId> restore_claim;
   bool is_cache = false;
+  bool joined = false;       // `name` comes from group-name
+  bool was_primary = false;  // before the restart of a joined node
 
   int64_t written = 0;
   std::optional<RunId> named;

@@ -41,7 +41,8 @@ void SentinelProcess::start() {
                                                                            .data = known_data_,
                                                                            .listen_port = address.port,
                                                                            .seed = world_.random().next(),
-                                                                           .timings = world_.timings()},
+                                                                           .timings = world_.timings(),
+                                                                           .join = join},
                                                world_.now());
   (void)store_->settle();  // as the driver does
   perform(core_->start(world_.now()));
@@ -91,6 +92,7 @@ void SentinelProcess::perform(sentinel::Actions actions, std::function<void(bool
     const auto* send = std::get_if<sentinel::SendRequest>(&effect);
     if (saved || (fault_ && send != nullptr && fault_->sends_unsaved(send->request))) perform_effect(effect);
   }
+  for (const std::string& name : actions.resolves) world_.look_up(*this, name);
   for (sentinel::KnownData& group : actions.data) {
     std::erase_if(known_data_, [&](const auto& known) { return known.primary == group.primary; });
     known_data_.push_back(std::move(group));
@@ -254,6 +256,12 @@ void SentinelProcess::serve(const ClientLink& client, const sentinel::SendReques
     }
     case sentinel::Request::Kind::ask_configuration:
       return serve_configuration(client, send);
+    case sentinel::Request::Kind::ask_member: {
+      auto outcome = core_->member_report(request.text, request.target, world_.now());
+      return perform(std::move(outcome.actions), [&](bool saved) {
+        reply(saved && outcome.result ? Reply::bulk(*outcome.result) : Reply::error("ERR No report"));
+      });
+    }
     default:
       return reply(Reply::error("ERR unknown command"));
   }
@@ -263,7 +271,9 @@ void SentinelProcess::serve_configuration(const ClientLink& client, const sentin
   using sentinel::Reply;
   const auto fields = core_->primary_fields(send.request.text, world_.now());
   const auto address = core_->primary_address(send.request.text);
-  if (!fields || !address) return;
+  if (!fields) return;
+  const Reply named =
+      address ? Reply::array({Reply::bulk(address->host), Reply::bulk(std::to_string(address->port))}) : Reply();
   std::vector<Reply> map;
   for (const auto& [name, value] : *fields) {
     map.push_back(Reply::bulk(std::string(name)));
@@ -274,7 +284,7 @@ void SentinelProcess::serve_configuration(const ClientLink& client, const sentin
     const sentinel::BallotAnswer given = saved ? answer : answer.without_vote();
     world_.reply(
         *this, client, send.id,
-        {Reply::array(map), Reply::array({Reply::bulk(address->host), Reply::bulk(std::to_string(address->port))}),
+        {Reply::array(map), named,
          Reply::array({Reply::number(given.down ? 1 : 0), Reply::bulk(given.leader ? given.leader->str() : "*"),
                        Reply::number(static_cast<int64_t>(given.leader_epoch.value))})});
   });

@@ -29,6 +29,8 @@ class SentinelProcess : public Server {
   test::FaultyFileSystem& files() { return files_; }
   size_t index() const { return index_; }
 
+  std::optional<sentinel::JoinOptions> join;  // read at each start
+
   void perform(sentinel::Actions actions, std::function<void(bool saved)> answer = {});
   void failover(const std::string& name, const sentinel::FailoverOrder& order);
   // As SENTINEL REPLICAS tells, but what a planted fault has made the machine believe.

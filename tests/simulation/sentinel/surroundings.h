@@ -33,6 +33,9 @@ class Surroundings : public Simulation {
   // Sends a message on the hello channel to the sentinels that have subscribed to it on this node.
   void tell_sentinels(Server& node, const std::string& text);
 
+  // Looks up a name for a sentinel. Only worlds that use names reply.
+  virtual void look_up(SentinelProcess&, const std::string&) {}
+
   // Returns whether the process crashes here, between two steps that must appear atomic.
   virtual bool crashes_now(SentinelProcess& process) = 0;
   virtual void saved(SentinelProcess& process, const sentinel::PersistentState& state) = 0;

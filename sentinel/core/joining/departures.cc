@@ -1,0 +1,81 @@
+#include "sentinel/core/joining/departures.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+
+#include "common/quorum/majority.h"
+#include "sentinel/core/joining/presence.h"
+
+namespace holdfast::sentinel {
+
+namespace {
+
+const Peer* departed_sentinel(const Step& step, const MonitoredPrimary& p, const std::vector<MemberReport>& reports) {
+  for (const auto& entry : p.peers) {
+    const Peer& peer = *entry.second.peer;
+    const auto reaches = [&](const MemberReport& report) {
+      return std::ranges::find(report.sentinels, peer.id, &KnownSentinel::run_id) != report.sentinels.end();
+    };
+    if (is_absent(peer.link, step.now) && std::ranges::none_of(reports, reaches)) return &peer;
+  }
+  return nullptr;
+}
+
+Node* departed_node(const Step& step, const MonitoredPrimary& p, const std::vector<MemberReport>& reports) {
+  Node* found = nullptr;
+  for (const auto& entry : p.replicas) {
+    Node& node = *entry.second;
+    const auto reaches = [&](const MemberReport& report) {
+      return std::ranges::find(report.nodes, node.address) != report.nodes.end();
+    };
+    const bool is_stranger = node.command.up() && node.info_current && !as_named_node(p, node, step.now);
+    if (!is_absent(node.command, step.now) && !is_stranger) continue;
+    if (std::ranges::any_of(reports, reaches) || is_listed_by_primary(p, node)) continue;
+    if (found == nullptr || node.command.last_ok < found->command.last_ok) found = &node;
+  }
+  return found;
+}
+
+}  // namespace
+
+bool is_listed_by_primary(const MonitoredPrimary& p, const Node& node) {
+  const NodeInfo& info = p.node->info;
+  const auto listed = std::ranges::find(info.replicas, node.address);
+  if (listed == info.replicas.end() || p.node->s_down) return false;
+  const Seconds lag = info.replica_lags[static_cast<size_t>(listed - info.replicas.begin())];
+  const std::optional<Instant>& silent_since = node.command.silent_since;
+  return !silent_since || *p.node->info_at - lag - Seconds(1) > *silent_since;
+}
+
+void Departures::drop_absent(Step& step, MonitoredPrimary& p, size_t size) {
+  const size_t sentinels = p.peers.size() + 1, nodes = p.replicas.size() + (p.has_primary() ? 1 : 0);
+  if ((sentinels <= size && nodes <= size) || p.failover->before_promotion()) return;
+  const std::vector<MemberReport> reports = roll_call_.of_peers(p, step.now, reports_since_);
+  if (reports.size() + 1 < majority_of(p.voters())) return;
+  const Peer* peer = sentinels > size ? departed_sentinel(step, p, reports) : nullptr;
+  Node* node = nodes > size ? departed_node(step, p, reports) : nullptr;
+  if (peer == nullptr && node == nullptr) return;
+  const std::string reason = fmt::format(" #it is absent, and group-size is {}", size);
+  if (node != nullptr) drop_node(step, p, *node, reason);
+  if (peer != nullptr) {
+    step.notify(Event::sentinel_forgotten, p, *peer, reason);
+    failovers_.forget_sentinel(step, p, peer->id);
+    peers_.drop(step, p, peer->id);
+  }
+  reports_since_ = step.now;
+  roll_call_.want();
+  step.look_again();
+}
+
+void Departures::drop_node(Step& step, MonitoredPrimary& p, Node& node, std::string reason) {
+  const Endpoint address = node.address;
+  step.notify(Event::slave_forgotten, p, node, std::move(reason));
+  connections_.close(step, node);
+  p.replicas.erase(address);
+  // The primary lists a dead replica until repl-timeout has passed.
+  if (std::ranges::find(p.node->info.replicas, address) != p.node->info.replicas.end()) p.forgotten[address] = step.now;
+  step.save_soon();
+}
+
+}  // namespace holdfast::sentinel

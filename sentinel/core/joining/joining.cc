@@ -1,0 +1,220 @@
+#include "sentinel/core/joining/joining.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+
+#include "common/quorum/majority.h"
+#include "sentinel/core/failover/primary_switch.h"
+#include "sentinel/core/joining/presence.h"
+
+namespace holdfast::sentinel {
+
+namespace {
+
+constexpr Millis kWaitIsNews{5000};  // an ordinary start takes less
+
+}  // namespace
+
+Joining::Joining(JoinOptions options, Connections& connections, NodeObserver& observer, Peers& peers,
+                 HelloExchange& hellos, Failovers& failovers)
+    : options_(std::move(options)),
+      observer_(observer),
+      peers_(peers),
+      failovers_(failovers),
+      roll_call_(connections),
+      departures_(connections, peers, failovers, roll_call_),
+      search_(options_, connections, hellos, roll_call_, departures_) {}
+
+void Joining::begin(Step& step, MonitoredPrimary& p) {
+  search_.probes().stop(step);
+  p.joined = JoinedGroup{.size = options_.size, .saved_primary = p.node->address};
+  p.group.joined = p.group.knows_members = true;
+  if (p.has_primary()) search_.remember(p.node->address);
+  for (const auto& [address, replica] : p.replicas) search_.remember(address);
+  p.replicas.clear();
+  p.node = new_node(no_primary(), step.now);
+  heard_majority_at_.reset();
+  announced_at_ = step.now;
+  count_members(step, p, {});
+}
+
+void Joining::look(Step& step, MonitoredPrimary& p) {
+  std::vector<RunId> strangers;
+  for (const auto& [id, view] : p.peers) {
+    const MemberReport* report = roll_call_.of(id);
+    if (report != nullptr && differ(report->group_id, p.group.id)) strangers.push_back(id);
+  }
+  for (const RunId& id : strangers) {
+    step.notify(Event::sentinel_forgotten, p, *p.peers.at(id).peer, " #it has another group ID");
+    peers_.drop(step, p, id);
+  }
+  roll_call_.ask_peers(step, p);
+  const std::vector<MemberReport> reports = roll_call_.of_peers(p, step.now);
+  count_members(step, p, reports);
+  search_.search(step, p);
+  settle_group_id(step, p);
+  for (const MemberReport& report : reports) step.hear_epoch(report.current_epoch, p);
+  const bool hears_majority = reports.size() + 1 >= majority_of(p.voters());
+  if (hears_majority && !heard_majority_at_) {
+    heard_majority_at_ = step.now;
+    search_.probes().want(step);
+    step.look_again();
+  }
+  if (hears_majority || p.has_primary()) find_primary(step, p, reports);
+  const std::string obstacle = p.has_primary() && p.group.id ? "" : why_not_ready(step, p, reports.size() + 1);
+  p.joined->may_found = !p.group.id && obstacle.empty();
+  note_missing(step, p, p.has_primary() ? "" : obstacle);
+  if (step.in_tilt) return;
+  departures_.drop_absent(step, p, size_);
+  if (hears_majority && has_majority_of_nodes_) search_.convert_other_ids(step, p, failovers_);
+}
+
+void Joining::count_members(Step& step, MonitoredPrimary& p, std::span<const MemberReport> reports) {
+  size_ = options_.size;
+  for (const MemberReport& report : reports) size_ = std::max(size_, report.group_size);
+  std::vector<NamedNode> nodes = present_nodes(p, step.now);
+  std::erase_if(nodes, [](const NamedNode& node) { return node.loading; });
+  has_majority_of_nodes_ = nodes.size() >= majority_of(options_.size);
+  JoinedGroup& joined = *p.joined;
+  joined.has_all_nodes = nodes.size() >= size_;
+  joined.primary_has_left =
+      joined.has_all_nodes && std::ranges::find(nodes, p.node->address, &NamedNode::address) == nodes.end();
+  const bool search_is_over = heard_majority_at_ && step.due(*heard_majority_at_ + p.settings.down_after);
+  joined.is_searching = !joined.has_all_nodes && !search_is_over;
+  joined.has_all_sentinels = reports.size() + 1 >= size_;
+  if (p.settings.quorum_is_majority) p.settings.quorum = static_cast<uint32_t>(majority_of(p.voters()));
+  if (p.has_primary()) return;
+  if (!nodes.empty()) p.group.is_cache = std::ranges::all_of(nodes, &NamedNode::is_cache);
+  // The stand-in for the primary is down from the start. That is no news, so it is not announced.
+  if (p.node->s_down) return;
+  p.node->s_down = true;
+  p.node->s_down_since = step.now;
+}
+
+void Joining::settle_group_id(Step& step, MonitoredPrimary& p) {
+  const auto id = choose_group_id(p.group.id, search_.named_nodes(step, p), roll_call_.all(), options_.size);
+  if (!id || id == p.group.id) return;
+  if (!p.group.id) return set_group_id(step, p, *id);
+  if (std::exchange(other_id_, id) == id) return;
+  step.notify(Event::rejoin, p,
+              fmt::format(" #the majority has the group ID {} instead of {}", id->view(), p.group.id->view()));
+}
+
+void Joining::set_group_id(Step& step, MonitoredPrimary& p, const RunId& id) {
+  p.group.id = id;
+  step.keep_data(p);
+  search_.probes().want(step);
+  step.look_again();
+}
+
+// The leader of a failover is about to make a later configuration than any of these.
+void Joining::find_primary(Step& step, MonitoredPrimary& p, std::span<const MemberReport> reports) {
+  if (p.failover->before_promotion()) return;
+  MemberReport own = own_report(p, step.setup.run_id, step.current_epoch(), step.now);
+  Epoch latest = own.config_epoch;
+  for (const MemberReport& report : reports) latest = std::max(latest, report.config_epoch);
+
+  // In a handover, the successor reports the old epoch for a moment. It is not unconfirmed, and must be left to the leader.
+  const std::vector<NamedNode> nodes = present_nodes(p, step.now);
+  const NamedNode* node = has_majority_of_nodes_ ? primary_of_latest_epoch(nodes, latest) : nullptr;
+  if (node != nullptr && node->address != p.node->address) {
+    const bool has_moved = node->unconfirmed && !own.primary_answers;
+    if (!p.has_primary() || has_moved || node->epoch > own.config_epoch) {
+      return adopt_primary(step, p, node->address, node->epoch);
+    }
+  }
+  if (const MemberReport* better = better_configuration(own, reports)) {
+    return adopt_primary(step, p, *better->primary, better->config_epoch);
+  }
+  // Peers that have an older configuration would not vote for us, and they learn ours only once we have a primary.
+  const auto has_primary = [](const MemberReport& report) { return report.primary.has_value(); };
+  if (!p.has_primary() && p.joined->saved_primary != no_primary() && std::ranges::any_of(reports, has_primary)) {
+    adopt_primary(step, p, p.joined->saved_primary, own.config_epoch);
+  }
+}
+
+std::string Joining::why_not_ready(const Step& step, const MonitoredPrimary& p, size_t sentinels) {
+  std::string reason;
+  if (const size_t needed = majority_of(p.voters()); sentinels < needed) {
+    reason = fmt::format("{} of {} sentinels have answered, and {} are needed", sentinels, p.voters(), needed);
+  } else {
+    const auto nodes = p.group.id ? present_nodes(p, step.now) : search_.named_nodes(step, p);
+    // A node that has an ID and is not admitted yet may be the one with the data.
+    const bool admitted = present_nodes(p, step.now).size() == nodes.size();
+    reason = why_no_election(p.group.id, nodes, size_, !p.joined->is_searching);
+    if (reason.empty() && !admitted) reason = "a node has just been found";
+  }
+  const std::string unresolved = reason.empty() ? "" : search_.names().unresolved();
+  return unresolved.empty() ? reason : fmt::format("{}; DNS has no address for {}", reason, unresolved);
+}
+
+void Joining::note_missing(Step& step, MonitoredPrimary& p, std::string missing) {
+  p.joined->missing = std::move(missing);
+  if (p.joined->missing.empty() || p.joined->missing == announced_missing_) return;
+  if (!step.due(announced_at_ + kWaitIsNews)) return;
+  announced_missing_ = p.joined->missing;
+  announced_at_ = step.now;
+  step.notify(Event::join_wait, p, " #" + announced_missing_);
+}
+
+bool Joining::accepts(Step& step, const NewConfiguration& news) {
+  const MonitoredPrimary& p = *news.of;
+  if (!p.joined) return true;
+  const MemberReport* report = roll_call_.of(news.from->id);
+  if (p.has_primary() && p.group.id && report != nullptr && report->group_id == p.group.id) return true;
+  roll_call_.want();
+  step.touch(*news.of);
+  return false;
+}
+
+void Joining::prefer(Step& step, MonitoredPrimary& p, const Endpoint& address) {
+  const Probe* probe = search_.probes().at(address);
+  if (probe == nullptr || p.group.id || !heard_majority_at_ || p.replicas.contains(address)) return;
+  const auto named = as_named_node(p, *probe->node, step.now);
+  if (!named || !named->group_id) return;
+  set_group_id(step, p, *named->group_id);
+  const Reply info = probe->info;
+  observer_.on_info(step, p, search_.admit(step, p, *probe), info);
+}
+
+void Joining::resolved(Step& step, MonitoredPrimary& p, const std::string& name,
+                       const std::vector<std::string>& addresses) {
+  if (search_.names().answered(step, name, addresses)) step.touch(p);
+}
+
+std::string Joining::report(Step& step, MonitoredPrimary& p, const Endpoint& caller) {
+  if (caller.port != 0 && is_ip_address(caller.host)) search_.contacted_by(step, step.known(caller));
+  step.touch(p);
+  return format_member_report(own_report(p, step.setup.run_id, step.current_epoch(), step.now));
+}
+
+void Joining::replied_by_peer(Step& step, MonitoredPrimary& p, const Peer& peer, const PendingRequest& request,
+                              const Reply& reply) {
+  if (roll_call_.answered(step, peer.address, request, reply)) step.touch(p);
+}
+
+void Joining::probe_lost(Step& step, MonitoredPrimary& p, const Node& node, LinkEnd how) {
+  search_.lost(step, p, *search_.probes().of(&node), how);
+  step.touch(p);
+}
+
+bool Joining::probe_replied(Step& step, MonitoredPrimary& p, Node& node, const PendingRequest& request,
+                            const Reply& reply) {
+  Probe& probe = *search_.probes().of(&node);
+  node.command.answered(step.now);
+  step.touch(p);
+  if (request.kind == Request::Kind::ask_member) {
+    const auto report = roll_call_.answered(step, node.address, request, reply);
+    if (report) search_.found_sentinel(step, p, probe, *report);
+    return false;
+  }
+  // No node is monitored before a majority has been heard, so that none can be taken for the primary.
+  if (request.kind != Request::Kind::info || !search_.found_node(step, p, probe, reply) || !heard_majority_at_) {
+    return false;
+  }
+  search_.admit(step, p, probe);
+  return true;
+}
+
+}  // namespace holdfast::sentinel

@@ -1,0 +1,25 @@
+// What the rest of the core needs to know about a group that was joined by name. Plain data, which
+// sentinel/core/joining writes.
+#pragma once
+
+#include <cstddef>
+#include <string>
+
+#include "sentinel/model/join_options.h"
+
+namespace holdfast::sentinel {
+
+struct JoinedGroup {
+  size_t size = 0;  // group-size. This many sentinels count as voters, even before they have been found.
+  // The primary of the saved configuration. It is not used until a majority has been heard, because every address may
+  // have changed since it was saved.
+  Endpoint saved_primary = no_primary();
+  bool has_all_nodes = false;      // group-size nodes are present, so no other node needs to be waited for
+  bool has_all_sentinels = false;  // the same for the sentinels
+  bool primary_has_left = false;   // all nodes are present, and none of them is at the primary's address
+  bool is_searching = true;        // the missing nodes have not had down-after-milliseconds to be found
+  bool may_found = false;          // no member has a group ID, and enough nodes are present to draw one
+  std::string missing{};           // what prevents the election of a primary while there is none, for operators
+};
+
+}  // namespace holdfast::sentinel

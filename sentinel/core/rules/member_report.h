@@ -1,0 +1,34 @@
+// What a sentinel of a joined group tells the others about itself, as its reply to SENTINEL MEMBER. Unlike a hello, a
+// report needs no primary and carries the group ID. Pure.
+#pragma once
+
+#include <cstddef>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "sentinel/model/types.h"
+
+namespace holdfast::sentinel {
+
+struct MemberReport {
+  RunId sentinel;
+  size_t group_size = 0;
+  std::optional<RunId> group_id;
+  Epoch current_epoch;
+  Epoch config_epoch;
+  std::optional<Endpoint> primary;
+  bool primary_answers = false;  // the node at that address reports that it is the primary of that epoch
+  // The members that the sentinel reaches at present.
+  std::vector<KnownSentinel> sentinels;
+  std::vector<Endpoint> nodes;
+  bool operator==(const MemberReport&) const = default;
+};
+
+// The fields in the order above, separated by spaces. Lists are separated by commas, and "-" stands for none.
+std::string format_member_report(const MemberReport& report);
+// Returns nothing for malformed text. Ignores additional fields, which a later version may append.
+std::optional<MemberReport> parse_member_report(std::string_view text);
+
+}  // namespace holdfast::sentinel
