@@ -10,7 +10,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
-#include <utility>
+#include <tuple>
 #include <vector>
 
 #include "common/base/run_id.h"
@@ -28,20 +28,33 @@ struct GroupRecord {
   uint64_t epoch = 0;          // of the failover that made the primary
   uint64_t version = 0;        // counts the changes of the lists in this epoch
   std::vector<RunId> voters;   // copies of the data, by their ids; sorted, never empty
-  std::vector<RunId> keepers;  // sentinels; sorted, never empty
+  std::vector<RunId> keepers;  // keeper IDs of sentinels; sorted, never empty
+  uint64_t generation = 0;     // the epoch in which the record was last rebuilt, or 0 if it never was
 
   bool operator==(const GroupRecord&) const = default;
   bool newer_than(const GroupRecord& other) const {
-    return std::pair(epoch, version) > std::pair(other.epoch, other.version);
+    return std::tie(generation, epoch, version) > std::tie(other.generation, other.epoch, other.version);
   }
   bool has_voter(const RunId& id) const;
   bool has_keeper(const RunId& id) const;
 };
 
 // The text in commands, INFO and files: "1:<epoch>:<version>:<voter>,<voter>:<keeper>,<keeper>,<keeper>". The first number
-// is that of the format. parse_group_record() accepts exactly what text_of() writes, and returns nothing for any other text.
+// is the format. Format 2 appends ":<generation>", and is written only if that is not 0, because older versions cannot read it.
+// parse_group_record() accepts exactly what text_of() writes, and returns nothing for any other text.
 std::string text_of(const GroupRecord& record);
 std::optional<GroupRecord> parse_group_record(std::string_view text);
+
+// The records that a voter had when it was last a primary. Sentinels rebuild a lost record from them.
+struct LastRecords {
+  GroupRecord in_force;
+  GroupRecord published;  // the same, or the next version
+  bool operator==(const LastRecords&) const = default;
+};
+
+// "<record in force>", or "<record in force>/<published record>" if they differ.
+std::string text_of(const LastRecords& records);
+std::optional<LastRecords> parse_last_records(std::string_view text);
 
 // Where a copy of the data stands: the epoch of the last marker in it, and the replication offset. Two copies at one
 // position are equal; the higher position has all that was ever answered in the lower one's epoch.

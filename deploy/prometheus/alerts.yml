@@ -141,7 +141,7 @@ groups:
           runbook_url: "file:///usr/share/doc/holdfast/operating/alerts.md#holdfastwritesrefused"
 
       - alert: HoldfastStrictModeDegraded
-        expr: holdfast_strict_state{state=~"alone|waiting|starting|fenced"} == 1
+        expr: holdfast_strict_state{state=~"alone|unguarded|waiting|starting|fenced"} == 1
         for: 1m
         labels: {severity: critical}
         annotations:

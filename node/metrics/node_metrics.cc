@@ -29,7 +29,7 @@ void add_refusals(metrics::MetricSet& set, const NodeFacts& facts) {
 void add_strict_mode(metrics::MetricSet& set, const NodeFacts& facts, const metrics::InfoText& info) {
   const auto now = info.text("strict_state");
   if (now.empty()) return;
-  for (const char* state : {"starting", "on", "alone", "waiting", "fenced", "following"}) {
+  for (const char* state : {"starting", "on", "alone", "unguarded", "waiting", "fenced", "following"}) {
     set.gauge("holdfast_strict_state", "1 for the node's current strict-mode state.", now == state ? 1 : 0,
               {{"state", state}});
   }

@@ -153,12 +153,17 @@ bool Membership::has_followed(const Endpoint& primary) const {
 
 // --- The group.
 
+Result<> Membership::check_group(const std::optional<RunId>& group) const {
+  if (!group || !state_.group || group == state_.group || joined()) return {};
+  return fail("WRONGGROUP This node belongs to group {}", state_.group->view());
+}
+
 Result<> Membership::obey(const GroupOrder& order) {
   if (joined() && order.name != env_.config.group_name) {
     return fail("WRONGGROUP This node's group-name is {}", escape_word(env_.config.group_name));
   }
+  if (auto checked = check_group(order.group); !checked) return checked;
   const bool other_group = order.group && state_.group && order.group != state_.group;
-  if (other_group && !joined()) return fail("WRONGGROUP This node belongs to group {}", state_.group->view());
   if (!other_group && state_.group && order.epoch < state_.epoch) {
     return fail("STALEEPOCH {} This node has heard of a later epoch of its group", state_.epoch);
   }

@@ -52,6 +52,7 @@ class Membership final : public SourceJudge {
   // --- The group.
   bool joined() const { return !env_.config.group_name.empty(); }
   Result<> obey(const GroupOrder& order);
+  Result<> check_group(const std::optional<RunId>& group) const;  // fails for an order that is meant for another group
   void leave_group();
   void forget_members() { state_.members.clear(); }
   void set_cluster_node(const RunId& node) { cluster_node_ = node; }

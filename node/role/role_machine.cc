@@ -43,11 +43,15 @@ RoleState RoleMachine::state() const {
 Result<> RoleMachine::transition(const Change& change) {
   const bool ordered = change.cause == RoleCause::sentinel;
   if (!ordered && strict_.has_record()) return fail("{}", kSentinelsDecide);
-  // A full sync that has begun to replace the dataset must finish first. A stale order, which fails below, must not
-  // disturb the sync, and a promotion has already been promised.
-  const bool stale = ordered && change.epoch < strict_.promised();
+  // A full sync that has begun to replace the dataset must finish first, but a promotion has already been promised.
   const bool promised = ordered && change.to == RoleState::primary;
-  if (!stale && !promised && !env_.links.abandon_load()) return fail("{}", kLoading);
+  const bool was_loading = env_.links.link().loading;
+  if (!promised && !env_.links.abandon_load()) return fail("{}", kLoading);
+  // If the promise cannot be saved, the link must not go on waiting for the load that was just abandoned.
+  const auto refuse = [&](const Result<>& error) {
+    if (was_loading && primary_) env_.links.start_link(*primary_);
+    return error;
+  };
 
   switch (change.to) {
     case RoleState::loading:
@@ -67,11 +71,11 @@ Result<> RoleMachine::transition(const Change& change) {
       poll_handover();
       break;
     case RoleState::fenced:
-      if (auto fenced = strict_.fence(change.epoch, change.leader); !fenced) return fenced;
+      if (auto fenced = strict_.fence(change.epoch, change.generation, change.leader); !fenced) return refuse(fenced);
       env_.links.stop_link();
       break;
     case RoleState::replica:
-      if (auto followed = strict_.follow(change.epoch); !followed) return followed;
+      if (auto followed = strict_.follow(change.epoch, change.generation); !followed) return refuse(followed);
       become_replica(change.cause, change.primary);
       break;
   }
@@ -248,6 +252,8 @@ ProtocolReply RoleMachine::obey(std::span<const std::string_view> argv) {
   if (is_catch_up_order(argv)) return reply_to(parse_catch_up_order(argv));
   const auto order = parse_sentinel_order(argv);
   if (!order) return ProtocolReply::error("ERR syntax error");
+  const auto group = std::visit([](const auto& each) { return each.scope.group; }, *order);
+  if (const auto checked = membership_.check_group(group); !checked) return ProtocolReply::error(checked.error().text);
   const Result<std::string> status = std::visit([this](const auto& each) { return obey(each); }, *order);
   update_isolation();
   env_.links.answer_greetings();
@@ -255,8 +261,13 @@ ProtocolReply RoleMachine::obey(std::span<const std::string_view> argv) {
 }
 
 Result<std::string> RoleMachine::obey(const FenceOrder& order) {
-  const Change change{
-      .to = RoleState::fenced, .cause = RoleCause::sentinel, .epoch = order.epoch, .leader = order.leader};
+  // A stale order must not disturb a full sync.
+  if (auto current = strict_.check(order); !current) return std::unexpected(current.error());
+  const Change change{.to = RoleState::fenced,
+                      .cause = RoleCause::sentinel,
+                      .epoch = order.epoch,
+                      .generation = order.scope.generation,
+                      .leader = order.leader};
   if (auto done = order.drain ? strict_.drain(order.epoch) : transition(change); !done) {
     return std::unexpected(done.error());
   }
@@ -274,9 +285,11 @@ Result<std::string> RoleMachine::obey(const PromoteOrder& order) {
 Result<std::string> RoleMachine::obey(const FollowOrder& order) {
   const Endpoint& primary = order.primary;
   if (listens_at(primary)) return fail("ERR SLAVEOF would make this server a replica of itself");
+  if (auto current = strict_.check(order); !current) return std::unexpected(current.error());
   const RoleLinks::Link link = env_.links.link();
   if (primary_ != primary || !strict_.follows(order.epoch) || hold() != Hold::none || link.halted) {
-    const auto done = transition({RoleState::replica, RoleCause::sentinel, primary, order.epoch});
+    const auto done =
+        transition({RoleState::replica, RoleCause::sentinel, primary, order.epoch, order.scope.generation});
     if (!done) return std::unexpected(done.error());
     env_.notice("Following {}:{}, the primary of epoch {}.", primary.host, primary.port, order.epoch);
   }

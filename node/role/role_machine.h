@@ -145,7 +145,8 @@ class RoleMachine final : public RoleControl {
     RoleCause cause;
     Endpoint primary{};  // for `replica`
     uint64_t epoch = 0;  // of a sentinel's order
-    RunId leader{};      // for `fenced`: the sentinel that leads the failover
+    uint64_t generation = 0;
+    RunId leader{};  // for `fenced`: the sentinel that leads the failover
   };
   Result<> transition(const Change& change);
   void become_replica(RoleCause cause, const Endpoint& primary);

@@ -7,6 +7,15 @@ std::unexpected<Error> EpochPromise::stale() const {
               kept_.promised);
 }
 
+Result<> EpochPromise::enter(uint64_t generation) {
+  if (generation < kept_.generation) {
+    return fail("STALEEPOCH {} The membership record was rebuilt in epoch {}, and this order is based on an older one",
+                kept_.promised, kept_.generation);
+  }
+  kept_.generation = generation;
+  return {};
+}
+
 Result<DataPosition> EpochPromise::fence(uint64_t epoch, const RunId& leader, int64_t offset) {
   if (epoch < kept_.promised) return stale();
   if (epoch == kept_.promised && (role_ != Role::fenced || leader != kept_.leader)) return stale();
@@ -50,6 +59,7 @@ void EpochPromise::marked(uint64_t epoch) {
 void EpochPromise::lose_data(const RunId& fresh_copy) {
   kept_.copy = fresh_copy;
   kept_.accepted = kept_.marked = 0;
+  kept_.records.reset();
 }
 
 }  // namespace holdfast::node

@@ -9,6 +9,7 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 
 #include "common/base/result.h"
 #include "common/base/run_id.h"
@@ -26,11 +27,13 @@ class EpochPromise {
   };
 
   struct Kept {
-    RunId copy;             // the id by which records name this copy
-    uint64_t promised = 0;  // the highest epoch heard of
-    RunId leader;           // who was promised it; zero: a primary
-    uint64_t accepted = 0;  // the last epoch in which this copy became the primary
-    uint64_t marked = 0;    // the epoch of the last marker in the data
+    RunId copy;                            // the id by which records name this copy
+    uint64_t promised = 0;                 // the highest epoch heard of
+    RunId leader;                          // who was promised it; zero: a primary
+    uint64_t accepted = 0;                 // the last epoch in which this copy became the primary
+    uint64_t marked = 0;                   // the epoch of the last marker in the data
+    uint64_t generation = 0;               // orders of earlier generations are refused
+    std::optional<LastRecords> records{};  // of epoch `accepted`; each is saved here before sentinels see it
     bool operator==(const Kept&) const = default;
   };
 
@@ -45,6 +48,8 @@ class EpochPromise {
   // The orders of sentinels. The texts of errors begin with "STALEEPOCH <promised epoch>" if a later failover has begun.
   // `offset`: the replication offset of this copy's data.
 
+  // Call before an order. It fails for an earlier generation, whose keepers may not know who the voters are now.
+  Result<> enter(uint64_t generation);
   // Returns the position that this copy stays at. Repeats the answer to the same leader.
   Result<DataPosition> fence(uint64_t epoch, const RunId& leader, int64_t offset);
   // Makes this copy the primary of the epoch in which it is fenced. The caller must then append the marker.
@@ -55,6 +60,8 @@ class EpochPromise {
   // Returns whether a primary that calls itself the one of this epoch may be followed, and promises it that epoch if so.
   bool accept_primary(uint64_t epoch);
 
+  // This primary is about to publish a record, or one has come into force.
+  void remember(const LastRecords& records) { kept_.records = records; }
   // The data has this epoch's marker: it was executed from the stream, or came with a full sync.
   void marked(uint64_t epoch);
   // The data is gone or replaced in part. What is here from now on is a new copy.

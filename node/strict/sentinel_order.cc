@@ -48,16 +48,31 @@ std::optional<SentinelOrder> parse_news(const Words& words) {
   return news;
 }
 
-}  // namespace
-
 // A host may be called "fence": the leader's id cannot be taken for an epoch.
-std::optional<SentinelOrder> parse_sentinel_order(Words words) {
-  if (!may_be_sentinel_order(words.size())) return std::nullopt;
+std::optional<SentinelOrder> parse_unscoped(const Words& words) {
+  if (words.size() > 7) return std::nullopt;
   if (iequals(words[1], "fence") && words.size() <= 5 && RunId::parse(words[3])) return parse_fence(words);
   if (words.size() == 4) return parse_follow(words);
   if (iequals(words[1], "record")) return parse_news(words);
   if (iequals(words[1], "no") && iequals(words[2], "one") && words.size() == 7) return parse_promote(words);
   return std::nullopt;
+}
+
+}  // namespace
+
+std::optional<SentinelOrder> parse_sentinel_order(Words words) {
+  if (!may_be_sentinel_order(words.size())) return std::nullopt;
+  const Words tail = words.last(3);
+  if (words.size() < 7 || !iequals(tail[0], "in")) return parse_unscoped(words);
+  const auto group = RunId::parse(tail[1]);
+  const auto generation = parse_uint64(tail[2]);
+  auto order = parse_unscoped(words.first(words.size() - 3));
+  if (!order || (!group && tail[1] != "-") || !generation) return std::nullopt;
+  const auto add_scope = [&](auto& each) {
+    each.scope = {.given = true, .group = group, .generation = *generation};
+    return *generation <= each.epoch;
+  };
+  return std::visit(add_scope, *order) ? order : std::nullopt;
 }
 
 }  // namespace holdfast::node

@@ -22,6 +22,8 @@ constexpr Millis kNewsPeriod{100};
 // While anything waits, the timer runs this often. If it is late by as much, the process has stalled.
 constexpr Millis kStandstill{100};
 
+constexpr std::string_view kLastEpochSection = "strict-epoch";
+
 std::string names_of(const std::vector<RunId>& ids) {
   std::string text;
   for (const RunId& id : ids) text += fmt::format("{}{}", text.empty() ? "" : ", ", id.view().substr(0, 8));
@@ -61,6 +63,10 @@ void StrictMachine::switch_on() {
 void StrictMachine::switch_off() {
   env_.notice("Strict mode is off: writes are answered at once.");
   if (list_) env_.stream.feed_marker(0, 0);  // releases the replicas from their promises
+  if (has_record() && !env_.stream.is_replica()) {
+    ended_ = promised();
+    env_.host.tell_sentinels("strict off");
+  }
   leave_epoch();
   (void)state_file_.forget();
   synced_from_.reset();
@@ -92,6 +98,9 @@ void StrictMachine::resume_voter(bool exact, DataOrigin origin) {
 
 void StrictMachine::begin(bool exact, DataOrigin origin) {
   const bool starts = !std::exchange(started_, true);
+  if (starts) noted_epoch_ = parse_uint64(trim(env_.member_file.section(kLastEpochSection))).value_or(0);
+  if (starts && on() && !env_.stream.is_replica()) heard_ = noted_epoch_;
+  note_last_epoch();
   if (starts) on() ? resume_voter(exact, origin) : state_file_.discard();
   if (!on()) return;
   if (starts && env_.stream.is_replica()) doubted_until_ = Instant::max();
@@ -107,13 +116,25 @@ void StrictMachine::end() {
   if (on()) (void)state_file_.keep(promise_->kept(), std::min(env_.stream.written(), env_.stream.offset()));
 }
 
+// Sentinels that have lost their files must not take an outdated primary for the start of a new group. So the node
+// remembers that it has been in an epoch, even when its voter ID is lost.
+void StrictMachine::note_last_epoch() {
+  const uint64_t epoch = on() ? std::max(noted_epoch_, promise_->kept().marked) : 0;
+  if (std::exchange(noted_epoch_, epoch) == epoch) return;
+  env_.member_file.put_section(kLastEpochSection, epoch == 0 ? "" : fmt::format("{}\n", epoch));
+}
+
 // --- This node as a voter.
 
 // Puts a promise into force once it is on disk, if it must survive this process.
 Result<> StrictMachine::give(const EpochPromise& next) {
   if (auto saved = state_file_.save(next.kept()); !saved) {
-    // A full disk must not block a failover for the sake of a voter state that only a restart has left.
-    const bool optional = !list_ && !env_.config.syncs_each_write;
+    // A full disk must not block a failover. Without its saved state, a voter may promise in memory, because it then loses
+    // its ID in a crash. The only voter of a group cannot afford that.
+    const auto& last = next.kept().records;
+    const bool is_only_voter =
+        last && last->published.epoch >= next.kept().marked && last->published.voters.size() == 1;
+    const bool optional = !list_ && !is_only_voter;
     if (!optional || !state_file_.forget()) return fail("ERR The promise cannot be saved: {}", saved.error().text);
   }
   promise_ = next;
@@ -126,6 +147,8 @@ void StrictMachine::release() {
   (void)state_file_.forget();
   synced_from_.reset();
   start_as_new_voter(Role::following);
+  noted_epoch_ = 0;
+  env_.member_file.put_section(kLastEpochSection, "");
   doubted_until_.reset();
   introduce_soon();
   update_clients();
@@ -179,9 +202,23 @@ int64_t StrictMachine::countable() const {
 
 // --- The role.
 
-Result<> StrictMachine::follow(uint64_t epoch) {
+Result<> StrictMachine::check(const FollowOrder& order) const {
+  EpochPromise next = *promise_;
+  if (auto entered = next.enter(order.scope.generation); !entered) return entered;
+  return next.follow(order.epoch);
+}
+
+Result<> StrictMachine::check(const FenceOrder& order) const {
+  EpochPromise next = *promise_;
+  if (auto entered = next.enter(order.scope.generation); !entered || order.drain) return entered;
+  const auto position = next.fence(order.epoch, order.leader, env_.stream.offset());
+  return position ? Result<>() : std::unexpected(position.error());
+}
+
+Result<> StrictMachine::follow(uint64_t epoch, uint64_t generation) {
   if (!on()) return {};
   EpochPromise next = *promise_;
+  if (auto entered = next.enter(generation); !entered) return entered;
   if (auto followed = next.follow(epoch); !followed) return followed;
   if (auto given = give(next); !given) return given;
   if (gated_ && !env_.stream.is_replica()) (void)env_.host.disconnect_waiting();
@@ -222,8 +259,9 @@ Result<> StrictMachine::drain(uint64_t epoch) {
   return {};
 }
 
-Result<> StrictMachine::fence(uint64_t epoch, const RunId& leader) {
+Result<> StrictMachine::fence(uint64_t epoch, uint64_t generation, const RunId& leader) {
   EpochPromise next = *promise_;
+  if (auto entered = next.enter(generation); !entered) return entered;
   const auto position = next.fence(epoch, leader, env_.stream.offset());
   if (!position) return std::unexpected(position.error());
   if (auto given = give(next); !given) return given;
@@ -239,6 +277,7 @@ Result<> StrictMachine::promote(const PromoteOrder& order) {
   EpochPromise next = *promise_;
   if (auto promoted = next.promote(order.epoch, order.leader, order.at, env_.stream.offset()); !promoted)
     return promoted;
+  next.remember({order.record, order.record});
   // The marker will be the next in the stream.
   if (auto saved = state_file_.marked(next.kept(), env_.stream.offset() + 1); !saved) return saved;
   promise_ = next;
@@ -259,7 +298,7 @@ void StrictMachine::begin_epoch(const GroupRecord& record, const std::vector<Run
   told_ = 0;
   wanted_ = INT64_MAX;
   keep_again_ = now;  // there is a marker now
-  published_ = record.version;
+  ended_.reset();
   list_.emplace(record, copy(), end_, state_file_.kept(), now);
   for (const RunId& other : copies) list_->attached(other, now);
   env_.notice("The primary of epoch {}, with the copies {}.", record.epoch, names_of(record.voters));
@@ -268,10 +307,11 @@ void StrictMachine::begin_epoch(const GroupRecord& record, const std::vector<Run
 }
 
 Result<> StrictMachine::heard(const RecordNews& news) {
-  heard_ = std::max({heard_, news.epoch, news.promised.value_or(0)});
+  if (has_record()) heard_ = std::max({heard_, news.epoch, news.promised.value_or(0)});
   if (!list_ || news.epoch != list_->record().epoch) {
     return fail("STALEEPOCH {} This node is not the primary of epoch {}", promised(), news.epoch);
   }
+  list_->keeper_heard(news.sentinel, news.scope.given, env_.clock.now());
   if (news.forgotten) {
     list_->forget_keeper(*news.forgotten);
   } else if (!news.promised) {
@@ -357,6 +397,7 @@ void StrictMachine::getack_received(std::string_view argument) {
   if (!epoch) return;
   if (*epoch == 0) return release();
   note_marker(*epoch, env_.stream.offset() + 1);
+  note_last_epoch();
   if (!known_) update_clients();
   const auto committed = parse_int64(argument.substr(colon + 1));
   // A marker cannot commit data that comes after it.
@@ -378,7 +419,7 @@ std::optional<int64_t> StrictMachine::wanted() const {
 ProtocolReply StrictMachine::greeted(const CopyGreeting& greeting) {
   if (greeting.promised > std::max(promised(), heard_)) {
     heard_ = greeting.promised;  // this primary may have been replaced
-    if (list_) env_.host.tell_sentinels("strict " + text_of(list_->published()));
+    if (list_) env_.host.tell_sentinels("strict " + text_of(promise_->kept().records->published));
   }
   if (!on()) return ProtocolReply::status("OK");
   switch (promise_->role()) {
@@ -478,6 +519,7 @@ bool StrictMachine::restore_committed() const {
 void StrictMachine::poll() {
   const Instant now = env_.clock.now();
   note_standstill(now);
+  if (started_) note_last_epoch();
   if (on()) maintain_state_file(now);
   if (list_) advance(now);
   if (list_ && list_->must_keep_own_copy() != syncs_) maintain_state_file(now);
@@ -529,18 +571,32 @@ void StrictMachine::advance(Instant now) {
   env_.host.copies_have(list_->committed());
   if (timed_ && list_->committed() >= timed_->first) commit_times_.observe(now - std::exchange(timed_, {})->second);
   const GroupRecord& record = list_->record();
-  const bool record_changes = record.version != version || list_->published().version != published_;
+  const bool record_changes = publish_records(now) || record.version != version;
   if (record_changes && give_up_at_ != Instant::max()) give_up_at_ = now + kRecordChange;
   if (record.version != version) {
     env_.notice("Record {}:{} is in force, with the copies {}.", record.epoch, record.version, names_of(record.voters));
     env_.links.voters_changed();
   }
-  if (const GroupRecord& next = list_->published(); next.version != published_) {
-    published_ = next.version;
-    env_.notice("Record {}:{} is for the sentinels to save. Its copies: {}. Its sentinels: {}.", next.epoch,
-                next.version, names_of(next.voters), names_of(next.keepers));
-    env_.host.tell_sentinels("strict " + text_of(next));
+}
+
+// A rebuild would overlook a record that sentinels have seen and this voter has forgotten, so it is saved first.
+bool StrictMachine::publish_records(Instant now) {
+  const LastRecords& last = *promise_->kept().records;
+  const GroupRecord& published = list_->published();
+  const bool is_new = published.version != last.published.version;
+  if ((!is_new && list_->record().version == last.in_force.version) || now < keep_again_) return false;
+  EpochPromise next = *promise_;
+  next.remember({list_->record(), published});
+  if (!give(next)) {
+    keep_again_ = now + Seconds(1);
+    return false;
   }
+  if (is_new) {
+    env_.notice("Record {}:{} is for the sentinels to save. Its copies: {}. Its sentinels: {}.", published.epoch,
+                published.version, names_of(published.voters), names_of(published.keepers));
+    env_.host.tell_sentinels("strict " + text_of(published));
+  }
+  return is_new;
 }
 
 // Markers and pings after the last write count as committed with it. A replica whose full sync ended there waits for that.
@@ -628,6 +684,8 @@ std::string_view StrictMachine::state() const {
       return "on";
     case VoterList::State::alone:
       return "alone";
+    case VoterList::State::unguarded:
+      return "unguarded";
     case VoterList::State::waiting:
       break;
   }
@@ -651,15 +709,20 @@ std::string_view StrictMachine::missing() const {
 }
 
 std::string StrictMachine::info() const {
-  if (!on()) return {};
+  // Sentinels take any field that begins with "strict_" to mean that the mode is on.
+  std::string ended = ended_ ? fmt::format("final_strict_epoch:{}\r\n", *ended_) : "";
+  if (!on()) return ended;
   const bool votes = !env_.stream.is_replica() || (env_.config.may_vote && !behind_replica_);
   std::string text = fmt::format(
       "strict_state:{}\r\nstrict_missing:{}\r\nstrict_copy:{}\r\nstrict_votes:{}\r\nstrict_promised:{}\r\n"
       "strict_position:{}\r\n",
       state(), missing(), copy().view(), votes ? 1 : 0, std::max(promised(), heard_), text_of(position()));
+  const EpochPromise::Kept& kept = promise_->kept();
+  text += fmt::format("strict_generation:{}\r\n{}", kept.generation, ended);
+  if (kept.records) text += fmt::format("strict_last_records:{}\r\n", text_of(*kept.records));
   if (list_) {
     text += fmt::format("strict_record:{}\r\nstrict_voters:{}\r\nstrict_uncommitted_bytes:{}\r\n",
-                        text_of(list_->published()), list_->record().voters.size(),
+                        text_of(kept.records->published), list_->record().voters.size(),
                         std::max<int64_t>(end_ - std::max(list_->committed(), begun_at_), 0));
   }
   return text;

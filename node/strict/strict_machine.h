@@ -53,10 +53,13 @@ class StrictMachine final : public CommitListener {
   bool restore_committed() const;
 
   // --- Changes of role. If one of these fails, the role must stay as it is.
-  Result<> follow(uint64_t epoch);  // `epoch` is 0 unless a sentinel has named one
-  void await_confirmation();        // the node becomes a primary without a sentinel's order
-  Result<> drain(uint64_t epoch);   // holds new writes before a planned failover
-  Result<> fence(uint64_t epoch, const RunId& leader);
+  // Return the error that follow() or fence() would give for a stale order, and change nothing.
+  Result<> check(const FollowOrder& order) const;
+  Result<> check(const FenceOrder& order) const;
+  Result<> follow(uint64_t epoch, uint64_t generation);  // both are 0 unless a sentinel has named them
+  void await_confirmation();                             // the node becomes a primary without a sentinel's order
+  Result<> drain(uint64_t epoch);                        // holds new writes before a planned failover
+  Result<> fence(uint64_t epoch, uint64_t generation, const RunId& leader);
   // After promote(), the caller makes the node a primary and calls begin_epoch() with its online replicas' voter IDs.
   Result<> promote(const PromoteOrder& order);
   void begin_epoch(const GroupRecord& record, const std::vector<RunId>& copies);
@@ -91,6 +94,7 @@ class StrictMachine final : public CommitListener {
   bool has_record() const { return promised() > 0; }
   bool follows(uint64_t epoch) const { return promise_->role() == Role::following && promised() == epoch; }
   const RunId& copy() const { return promise_->copy(); }  // this node's voter ID
+  const EpochPromise::Kept& kept() const { return promise_->kept(); }
   DataPosition position() const { return promise_->position(env_.stream.offset()); }
   const std::optional<VoterList>& voters() const { return list_; }  // empty unless this is the primary of an epoch
   WriteStatus write_status() const;
@@ -100,7 +104,7 @@ class StrictMachine final : public CommitListener {
     return known_ ? env_.stream.written() : std::max(asked_, list_ ? end_ : env_.stream.offset());
   }
   const metrics::LatencyHistogram& commit_times() const { return commit_times_; }  // a sample
-  std::string info() const;  // lines for INFO replication; empty while the mode is off
+  std::string info() const;                                                        // lines for INFO replication
 
  private:
   enum class Writes : uint8_t { taken, held, refused };
@@ -112,6 +116,8 @@ class StrictMachine final : public CommitListener {
   void activate_stream();
   Result<> give(const EpochPromise& next);
   void release();
+  bool publish_records(Instant now);  // returns whether there was a new one
+  void note_last_epoch();
   void become_new_copy();
   void introduce_soon();
   void maintain_state_file(Instant now);
@@ -140,7 +146,9 @@ class StrictMachine final : public CommitListener {
   std::optional<EpochPromise> promise_;  // empty while the mode is off
   bool started_ = false;                 // begin() has been called
   bool greets_ = false;                  // greeting() returned one at the last configure()
-  uint64_t heard_ = 0;                   // the highest epoch that a sentinel or a replica has mentioned
+  std::optional<uint64_t> ended_;  // this primary was switched off in that epoch, which voids the records up to it
+  uint64_t noted_epoch_ = 0;       // in the state file
+  uint64_t heard_ = 0;             // the highest epoch that a sentinel or a replica has mentioned
 
   // The voter state file. It may be written once the AOF is on disk up to synced_from_; from that offset on, only
   // synced data is acknowledged.
@@ -161,7 +169,6 @@ class StrictMachine final : public CommitListener {
 
   // As the primary of an epoch. Offsets are those of the replication stream.
   std::optional<VoterList> list_;
-  uint64_t published_ = 0;         // the version of the record that was last sent to the sentinels
   int64_t begun_at_ = 0;           // where the epoch begins
   int64_t written_ = 0, end_ = 0;  // the end of the last write, and of its turn
   int64_t asked_ = 0;              // a reply waits for this offset, which the stream may not have reached yet

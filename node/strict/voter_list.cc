@@ -85,6 +85,24 @@ void VoterList::saved(uint64_t version, const RunId& sentinel) {
   if (!record_.has_keeper(sentinel) && offered_.size() < GroupRecord::kMaxMembers) offered_.insert(sentinel);
 }
 
+void VoterList::keeper_heard(const RunId& keeper, bool repeats, Instant now) {
+  if (!record_.has_keeper(keeper) && !published().has_keeper(keeper)) return;
+  live_until_[keeper] = repeats ? now + kKeeperSilence : Instant::max();
+  count_keepers();
+}
+
+// Without a keeper that repeats its reports, silence says nothing.
+void VoterList::count_keepers() {
+  if (std::ranges::all_of(live_until_, [](const auto& entry) { return entry.second == Instant::max(); })) return;
+  std::vector<Instant> limits;
+  for (const RunId& keeper : record_.keepers) {
+    const auto found = live_until_.find(keeper);
+    limits.push_back(found == live_until_.end() ? began_ + kKeeperSilence : found->second);
+  }
+  std::ranges::sort(limits, std::greater<>());
+  guarded_until_ = limits[majority_of(limits.size()) - 1];
+}
+
 // Returns up to where these voters hold the stream; -1: not even its beginning.
 int64_t VoterList::held_by(const std::vector<RunId>& voters) const {
   int64_t held = INT64_MAX;
@@ -126,7 +144,7 @@ bool VoterList::is_saved() const {
 // Returns whether these voters hold all that was ever committed, and the marker; then their record is published.
 bool VoterList::publish(std::vector<RunId> voters, std::vector<RunId> keepers) {
   if (held_by(voters) < std::max(committed_, marker_end_)) return false;
-  next_ = GroupRecord{record_.epoch, record_.version + 1, std::move(voters), std::move(keepers)};
+  next_ = GroupRecord{record_.epoch, record_.version + 1, std::move(voters), std::move(keepers), record_.generation};
   saved_by_.clear();
   return true;
 }
@@ -214,7 +232,9 @@ void VoterList::advance(Instant now) {
     record_ = *std::exchange(next_, std::nullopt);
     must_keep_ = record_.voters.size() == 1;
     commit(now);
+    count_keepers();
   }
+  unguarded_ = now >= guarded_until_ && now >= awake_since_ + kKeeperSilence;
   const std::vector<RunId> lost = lost_voters(now);
   const bool too_few = record_.voters.size() - 1 - lost.size() < acks_needed(record_.voters.size());
   short_of_voters_since_ = too_few ? std::optional(short_of_voters_since_.value_or(now)) : std::nullopt;
@@ -228,7 +248,8 @@ void VoterList::advance(Instant now) {
 
 VoterList::State VoterList::state() const {
   if (stalled_) return State::waiting;
-  return record_.voters.size() == 1 ? State::alone : State::on;
+  if (record_.voters.size() == 1) return State::alone;
+  return unguarded_ ? State::unguarded : State::on;
 }
 
 bool VoterList::lacks_log() const {
@@ -237,7 +258,7 @@ bool VoterList::lacks_log() const {
 }
 
 VoterList::Missing VoterList::missing() const {
-  if (!stalled_) return Missing::nothing;
+  if (!stalled_) return unguarded_ ? Missing::keepers : Missing::nothing;
   if (next_ && held_by(next_->voters) >= end_) return Missing::keepers;
   return lacks_log() ? Missing::log : Missing::voters;
 }

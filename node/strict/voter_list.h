@@ -31,8 +31,9 @@ class VoterList {
   static constexpr Seconds kStall{1};  // without progress for so long, what waits is given up and writes are refused
   static constexpr Seconds kSilence{
       10};  // a silent voter is dropped after this, or after kStall if a write waits for it
-  static constexpr Seconds kSettled{1};    // a replica becomes a voter after keeping up for so long
-  static constexpr Millis kChatter{1500};  // and if it was heard lately: this primary may have stood still
+  static constexpr Seconds kSettled{1};         // a replica becomes a voter after keeping up for so long
+  static constexpr Millis kChatter{1500};       // and if it was heard lately: this primary may have stood still
+  static constexpr Seconds kKeeperSilence{10};  // a keeper that has not reported for this long does not count as live
   // Executing and syncing a large write shows no progress from outside, so it gets time as if at this speed (32 MB/s).
   static constexpr int64_t kBytesPerMilli = 32 * 1024;
 
@@ -59,7 +60,9 @@ class VoterList {
   void detached(const RunId& copy, Instant now);
   // A sentinel has saved the record of this epoch with this version. One that is no keeper offers to be one by that.
   void saved(uint64_t version, const RunId& sentinel);
-  // An operator has had this sentinel forgotten.
+  // A sentinel has reported on any record. `repeats`: it does so every few seconds. Older ones do not, and count as live.
+  void keeper_heard(const RunId& keeper, bool repeats, Instant now);
+  // A sentinel has reported that this keeper is gone.
   void forget_keeper(const RunId& sentinel) { leaving_.insert(sentinel); }
 
   // Recomputes what is committed, and changes the list if there is reason to.
@@ -76,10 +79,10 @@ class VoterList {
   // The newest record that sentinels should have; its version grows with each change.
   const GroupRecord& published() const { return next_ ? *next_ : record_; }
 
-  enum class State : uint8_t { on, alone, waiting };
+  enum class State : uint8_t { on, alone, waiting, unguarded };  // unguarded: too few keepers are live for a failover
   enum class Missing : uint8_t { nothing, voters, keepers, log };
   State state() const;
-  Missing missing() const;  // why writes wait or are refused
+  Missing missing() const;  // why writes wait or are refused, or why no failover is possible
   // Nothing was committed for kStall although something waits: its clients are to be disconnected, and writes refused,
   // until all of it is committed.
   bool stalled() const { return stalled_; }
@@ -109,6 +112,7 @@ class VoterList {
   std::vector<RunId> settled_copies(Instant now) const;
   std::optional<RunId> settled_copy(Instant now);
   bool lacks_log() const;
+  void count_keepers();
   void due(Instant when) { deadline_ = std::min(deadline_, when); }
 
   GroupRecord record_;
@@ -122,8 +126,11 @@ class VoterList {
   bool must_keep_ = false;
   std::optional<int64_t> own_synced_;
   std::map<RunId, Copy> copies_;
-  std::set<RunId> offered_;  // sentinels that would keep the record
-  std::set<RunId> leaving_;  // keepers that are gone for good
+  std::set<RunId> offered_;                 // sentinels that would keep the record
+  std::set<RunId> leaving_;                 // keepers that are gone for good
+  std::map<RunId, Instant> live_until_;     // by keeper
+  Instant guarded_until_ = Instant::max();  // a majority of the keepers counts as live until then
+  bool unguarded_ = false;
   int64_t end_;
   int64_t committed_ = 0;
   Sample newer_, older_;               // where the stream ended a while ago

@@ -5,7 +5,7 @@
 
 namespace holdfast::sentinel {
 
-// [down, leader or "*", the epoch of that vote], and with RECORD the group's record. A vote, or a record that was to be saved,
+// [down, leader or "*", the epoch of that vote], and with RECORD the group's record and our keeper ID. A vote, or a record that was to be saved,
 // leaves only when it was.
 void is_master_down_command(Context& context) {
   const auto port = parse_int64(context.args[3]);
@@ -29,11 +29,13 @@ void is_master_down_command(Context& context) {
     auto [decided, actions] = context.host.core().ask(ballot, context.server.now());
     answer = context.host.perform(std::move(actions)) ? decided : decided.without_vote();
   }
-  context.reply.array(answer.record ? 4 : 3);
+  context.reply.array(answer.record ? 5 : 3);
   context.reply.integer(answer.down ? 1 : 0);
   context.reply.bulk(answer.leader ? answer.leader->view() : std::string_view("*"));
   context.reply.integer(static_cast<int64_t>(answer.leader_epoch.value));
-  if (answer.record) context.reply.bulk(*answer.record);
+  if (!answer.record) return;
+  context.reply.bulk(*answer.record);
+  context.reply.bulk(answer.keeper);
 }
 
 void member_command(Context& context) {

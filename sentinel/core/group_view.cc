@@ -2,6 +2,7 @@
 
 #include "sentinel/core/links/pacing.h"
 #include "sentinel/core/monitored/strict_copies.h"
+#include "sentinel/core/monitored/strict_keepers.h"
 #include "sentinel/core/rules/adapter.h"
 #include "sentinel/core/rules/quorum.h"
 
@@ -86,6 +87,7 @@ std::optional<StrictView> strict_view_of(const MonitoredPrimary& p) {
   view.voters_needed = fences_needed(view.voters);
   view.copies_of_write = 1 + acks_needed(view.voters);
   view.keepers = record.keepers.size();
+  view.keepers_up = live_keepers(p, record);
   return view;
 }
 

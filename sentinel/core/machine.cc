@@ -7,6 +7,7 @@
 #include "common/hello/resignation.h"
 #include "sentinel/core/detection/detect.h"
 #include "sentinel/core/failover/primary_switch.h"
+#include "sentinel/core/monitored/strict_keepers.h"
 #include "sentinel/core/one_process.h"
 #include "sentinel/core/own_host.h"
 #include "sentinel/core/resolved_names.h"
@@ -69,7 +70,7 @@ PersistentState Machine::state() const {
     if (saved.settings.quorum_is_majority) saved.settings.quorum = Settings().quorum;
     saved.config_epoch = *p->config_epoch;
     saved.leader_epoch = p->candidacy->vote.epoch;
-    saved.record = p->strict->record;
+    saved.record = stored_record(*p, shared_.setup.run_id);
     for (const auto& [address, replica] : p->replicas) {
       if (is_usable(address, globals) && !replica->hearsay) saved.replicas.push_back(told(address));
     }

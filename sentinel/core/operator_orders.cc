@@ -21,7 +21,7 @@ constexpr std::string_view kNoSuchMaster = "ERR No such master with that name";
 MonitoredPrimary& OperatorOrders::watch(Step& step, const PersistentPrimary& saved) {
   MonitoredPrimary& p = shared_.primaries.add(saved.name, step.now);
   p.settings = saved.settings;
-  Failovers::begin(p, saved, step.now);
+  Failovers::begin(step, p, saved);
   const Endpoint address = saved.address == no_primary() ? saved.address : step.known(saved.address);
   p.node = new_node(address, step.now);
   p.catch_up_until = p.group.watched_since = step.now;
@@ -137,7 +137,6 @@ Result<> OperatorOrders::forget(Step& step, std::string_view name, std::string_v
                                    [&](const auto& known) { return known.second.peer->address == address; });
     if (peer == p.peers.end()) return fail("ERR No such replica or sentinel with that address");
     step.notify(Event::sentinel_forgotten, p, *peer->second.peer);
-    failovers_.forget_sentinel(step, p, peer->first);
     peers_.drop(step, p, peer->first);
   }
   step.save();

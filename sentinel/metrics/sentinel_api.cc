@@ -84,6 +84,7 @@ Json json_of(const StrictView& strict) {
           {"voters_needed", strict.voters_needed},
           {"copies_of_write", strict.copies_of_write},
           {"keepers", strict.keepers},
+          {"keepers_up", strict.keepers_up},
           {"missing", strict.missing}};
 }
 

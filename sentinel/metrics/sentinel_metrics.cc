@@ -89,6 +89,11 @@ void add_strict(metrics::MetricSet& set, const MonitoredPrimaryFacts& primary, c
             static_cast<double>(primary.strict->voters), name);
   set.gauge("holdfast_strict_copies_up", "Number of voters that this sentinel can reach.",
             static_cast<double>(primary.strict->voters_up), name);
+  set.gauge("holdfast_strict_keepers", "Sentinels that the membership record of strict mode names as its keepers.",
+            static_cast<double>(primary.strict->keepers), name);
+  set.gauge("holdfast_strict_keepers_up",
+            "Keepers that this sentinel can reach, including itself. A failover needs a majority.",
+            static_cast<double>(primary.strict->keepers_up), name);
   set.gauge("holdfast_strict_blocked", "1 if strict mode cannot start or no failover is possible.",
             primary.strict->missing.empty() ? 0 : 1, name);
 }

@@ -24,6 +24,13 @@ using Words = std::vector<std::string>;
 
 std::string text_of(Epoch epoch) { return fmt::format("{}", epoch.value); }
 
+Words with_scope(Words words, const StrictTerms& terms) {
+  if (const auto& scope = terms.scope) {
+    words.insert(words.end(), {"IN", scope->group ? scope->group->str() : "-", fmt::format("{}", scope->generation)});
+  }
+  return words;
+}
+
 Words slaveof_command(const Request& request) {
   const bool no_one = request.target.host.empty();
   Words words{renamed(request, "SLAVEOF"), no_one ? "NO" : request.target.host,
@@ -32,7 +39,7 @@ Words slaveof_command(const Request& request) {
   const StrictTerms& terms = *request.strict;
   words.push_back(text_of(terms.epoch));
   if (no_one) words.insert(words.end(), {terms.sentinel.str(), holdfast::text_of(terms.position), terms.record});
-  return words;
+  return with_scope(std::move(words), terms);
 }
 
 Words group_command(const Request& request) {
@@ -58,7 +65,7 @@ Words fence_command(const Request& request) {
   const StrictTerms& terms = *request.strict;
   Words words{renamed(request, "SLAVEOF"), "FENCE", text_of(terms.epoch), terms.sentinel.str()};
   if (request.kind == Request::Kind::drain) words.emplace_back("DRAIN");
-  return words;
+  return with_scope(std::move(words), terms);
 }
 
 Words report_command(const Request& request) {
@@ -67,7 +74,7 @@ Words report_command(const Request& request) {
               terms.sentinel.str()};
   if (terms.promised) words.push_back(text_of(*terms.promised));
   if (terms.forgotten) words.insert(words.end(), {"FORGET", terms.forgotten->str()});
-  return words;
+  return with_scope(std::move(words), terms);
 }
 
 Words master_down_command(const Request& request) {

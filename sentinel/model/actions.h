@@ -67,15 +67,22 @@ struct RoleExtras {
   bool operator==(const RoleExtras&) const = default;
 };
 
+// The group and the generation of the membership record to which an order in strict mode belongs.
+struct StrictScope {
+  std::optional<RunId> group;
+  uint64_t generation = 0;
+};
+
 // What a request says besides in a group in strict mode: see docs/internals/strict-mode.md.
 struct StrictTerms {
   Epoch epoch{};                     // of the failover, or of the record that is reported
-  RunId sentinel{};                  // the leader of that failover, or who reports
+  RunId sentinel{};                  // the leader of that failover, or the keeper that reports
   DataPosition position{};           // of a promotion: where the node said it stands
   std::string record{};              // its text. Of a promotion; of ask_master_down: to be saved
   uint64_t version = 0;              // report_record
   std::optional<Epoch> promised{};   // report_record: this forbids to save it
-  std::optional<RunId> forgotten{};  // report_record: an operator has had this keeper forgotten
+  std::optional<RunId> forgotten{};  // report_record: this keeper is gone
+  std::optional<StrictScope> scope{};
 };
 
 // The arguments of SLAVEOF GROUP, by which a node learns its group. It confirms a primary, and tells a replica for which

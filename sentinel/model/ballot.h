@@ -22,13 +22,14 @@ struct Ballot {
   std::optional<GroupRecord> record{};
 };
 
-// The answer: [down, leader or "*", leader_epoch], and the text of the record if that was asked for. When persist_first of its
+// The answer: [down, leader or "*", leader_epoch], and the record and the keeper ID if the record was asked for. When persist_first of its
 // actions failed, answer without_vote().
 struct BallotAnswer {
   bool down = false;
   std::optional<RunId> leader;
   Epoch leader_epoch;
   std::optional<std::string> record{};  // "": this sentinel keeps none
+  std::string keeper{};                 // "": it does not monitor this primary
   BallotAnswer without_vote() const {
     return {down, std::nullopt, Epoch{}, record ? std::optional<std::string>("") : std::nullopt};
   }

@@ -153,6 +153,8 @@ std::string strict_phrase(const StrictView& strict) {
     text =
         "Acknowledged writes are on the disk of only one node. Start a second node, or the next crash"
         " will cause an outage.";
+  } else if (strict.state == "unguarded") {
+    text = "Writes are replicated, but too few sentinels keep the membership record for a failover.";
   } else if (strict.state == "waiting") {
     text = "Writes are refused because too few voters can confirm them. See INFO on the primary for the reason.";
   } else if (strict.state == "fenced") {

@@ -6,10 +6,12 @@
 
 #include "sentinel/core/failover/data_waits.h"
 #include "sentinel/core/failover/failover_writer.h"
+#include "sentinel/core/failover/founding.h"
 #include "sentinel/core/failover/record_keeping.h"
 #include "sentinel/core/failover/replica_moves.h"
 #include "sentinel/core/failover/strict_elections.h"
 #include "sentinel/core/failover/transitions.h"
+#include "sentinel/core/monitored/strict_keepers.h"
 #include "sentinel/core/observation/node_observer.h"
 #include "sentinel/core/peers/configuration_survey.h"
 #include "sentinel/core/peers/poll.h"
@@ -202,7 +204,7 @@ void ease_hold(const Step& step, MonitoredPrimary& p) {
 }
 
 void consider_election(Step& step, MonitoredPrimary& p) {
-  if (p.speaks_strict() && consider_strict_election(step, p)) return;
+  if (consider_strict_election(step, p)) return;
   consider_adoption(step, p);
   if (!consider_settlement(step, p)) consider_failover(step, p);
 }
@@ -214,7 +216,7 @@ void stand_for_election(Step& step, MonitoredPrimary& p, Failover reason) {
   const Epoch epoch = step.current_epoch();
   Failover& failover = FailoverWriter::failover(p);
   failover = std::move(reason);
-  if (p.is_strict() && !failover.succession) failover.succession.emplace();
+  if (is_protected(p) && !failover.succession) failover.succession.emplace();
   const bool asks_nodes = forced || failover.succession;
   failover.epoch = epoch;
   failover.started = step.now;
@@ -280,7 +282,8 @@ BallotAnswer answer_ballot(Step& step, const Ballot& ballot) {
   }
   const auto tell_record = [&] {
     if (!ballot.asks_record) return;
-    if (p.is_strict()) answer.record = text_of(*p.strict->record);
+    answer.keeper = keeper_id(step, p).str();
+    if (const auto record = stored_record(p, step.setup.run_id)) answer.record = text_of(*record);
     step.answer_holds_vote = true;
   };
   if (!ballot.candidate) {

@@ -4,7 +4,9 @@
 
 #include "sentinel/core/failover/elections.h"
 #include "sentinel/core/failover/failover_writer.h"
+#include "sentinel/core/failover/founding.h"
 #include "sentinel/core/failover/transitions.h"
+#include "sentinel/core/rules/keeper_id.h"
 #include "sentinel/core/rules/quorum.h"
 
 namespace holdfast::sentinel {
@@ -35,12 +37,13 @@ Result<> votes_can_be_had(const Step& step, const MonitoredPrimary& p) {
 
 }  // namespace
 
-void Failovers::begin(MonitoredPrimary& p, const PersistentPrimary& saved, Instant now) {
+void Failovers::begin(const Step& step, MonitoredPrimary& p, const PersistentPrimary& saved) {
   FailoverWriter::config_epoch(p) = saved.config_epoch;
   FailoverWriter::strict(p).record = saved.record;
+  if (saved.record) FailoverWriter::strict(p).keeper = keeper_id_in(*saved.record, step.setup.run_id).value_or(RunId());
   Candidacy& candidacy = FailoverWriter::candidacy(p);
   candidacy.vote.epoch = saved.leader_epoch;
-  candidacy.next_attempt_at = candidacy.needs_replica_until = now;
+  candidacy.next_attempt_at = candidacy.needs_replica_until = step.now;
 }
 
 void Failovers::reset(MonitoredPrimary& p, Instant now) {
@@ -76,9 +79,9 @@ Result<> Failovers::order(Step& step, MonitoredPrimary& p, FailoverOrder order) 
   if (order.target && !p.replicas.contains(*order.target) && !names_primary) {
     return fail("ERR No such replica with that address");
   }
-  if (p.is_strict()) {
-    if (auto possible = Fencing::is_possible(p, order); !possible) return possible;
+  if (is_protected(p)) {
     if (auto votes = votes_can_be_had(step, p); !votes) return votes;
+    if (auto possible = Fencing::is_possible(p, order); !possible) return possible;
     stand_for_election(step, p, {.forced = true, .order_given = std::move(order)});
     step.touch(p);
     return {};
@@ -116,6 +119,7 @@ void Failovers::on_info(Step& step, MonitoredPrimary& p, Node& node, bool new_pr
     fixer_.on_info(step, p, node);
     ReplicaMoves::on_info(step, p, node);
   }
+  Fencing::on_info(p, node);
   records_.on_info(step, p, node);
 }
 

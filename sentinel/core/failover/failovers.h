@@ -27,7 +27,7 @@ class Failovers {
         group_orders_(connections) {}
 
   // Initializes the state of a new primary with the epochs that were saved for it.
-  static void begin(MonitoredPrimary& p, const PersistentPrimary& saved, Instant now);
+  static void begin(const Step& step, MonitoredPrimary& p, const PersistentPrimary& saved);
   // Resets the state of a primary, except epochs and votes.
   static void reset(MonitoredPrimary& p, Instant now);
 
@@ -53,8 +53,6 @@ class Failovers {
                         const Reply& reply) {
     Fencing::answered(step, p, node, request, reply);
   }
-  // An operator has had this sentinel forgotten.
-  void forget_sentinel(Step& step, MonitoredPrimary& p, const RunId& id) { records_.forget(step, p, id); }
   void on_handover_answer(Step& step, MonitoredPrimary& p, RequestId request, const Reply& reply);
   // The command link was closed, so there will be no replies to outstanding orders.
   static void disconnected(MonitoredPrimary& p, Node& node);

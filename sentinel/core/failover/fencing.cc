@@ -3,18 +3,19 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <functional>
 #include <set>
 #include <tuple>
 
 #include "common/base/text.h"
 #include "common/quorum/majority.h"
 #include "sentinel/core/failover/failover_writer.h"
+#include "sentinel/core/failover/founding.h"
 #include "sentinel/core/failover/primary_switch.h"
 #include "sentinel/core/failover/record_keeping.h"
 #include "sentinel/core/failover/strict_elections.h"
 #include "sentinel/core/failover/transitions.h"
 #include "sentinel/core/monitored/strict_copies.h"
+#include "sentinel/core/monitored/strict_keepers.h"
 #include "sentinel/core/observation/node_observer.h"
 #include "sentinel/core/peers/poll.h"
 
@@ -29,27 +30,13 @@ constexpr Millis kPositionLook{2};    // how often that one is asked where it st
 constexpr Millis kPromotionLimit{
     3000};  // to an answer of the promoted node, or to a connection that shows what came of it
 
-void for_each_node(const MonitoredPrimary& p, const std::function<void(Node&)>& visit) {
-  visit(*p.node);
-  for (const auto& [address, replica] : p.replicas) visit(*replica);
-}
-
-Node* node_at(const MonitoredPrimary& p, const Endpoint& address) {
-  if (p.node->address == address) return p.node.get();
-  const auto found = p.replicas.find(address);
-  return found == p.replicas.end() ? nullptr : found->second.get();
-}
-
-// Returns whether the node has told on this connection which copy it has.
-bool is_known(const Node& node) {
-  return node.command.up() && node.info_current && node.info.strict && !node.belongs_to_other_group;
-}
-
 // Returns whether this failover fences the node.
-bool is_voter(const Node& node, const Succession& succession) {
-  if (!is_known(node)) return false;
-  const StrictInfo& info = *node.info.strict;
-  return succession.record ? succession.record->has_voter(info.copy) : info.votes;
+bool is_voter(Step& step, const MonitoredPrimary& p, const Node& node) {
+  if (!reports_voter_id(node)) return false;
+  const Succession& succession = *p.failover->succession;
+  if (node.info.strict->generation.value_or(0) > succession.generation) return false;  // it would refuse
+  return succession.record ? succession.record->has_voter(node.info.strict->copy)
+                           : is_fenced_for_founding(step, p, node);
 }
 
 // Returns the replica to hand over to, or null.
@@ -59,7 +46,7 @@ const Node* successor_of(const MonitoredPrimary& p, const GroupRecord& record, c
   for (const auto& [address, replica] : p.replicas) {
     const Node& node = *replica;
     if (target && address != *target) continue;
-    if (!is_known(node) || node.s_down || !record.has_voter(node.info.strict->copy)) continue;
+    if (!reports_voter_id(node) || node.s_down || !record.has_voter(node.info.strict->copy)) continue;
     if (!p.follows_primary(node) || !node.info.link_up || node.info.strict->state != StrictInfo::State::following)
       continue;
     if (best == nullptr || key(node) < key(*best)) best = &node;
@@ -67,7 +54,7 @@ const Node* successor_of(const MonitoredPrimary& p, const GroupRecord& record, c
   return best;
 }
 
-bool serves(const Node& node) { return is_known(node) && !node.s_down && node.info.strict->serves(); }
+bool serves(const Node& node) { return reports_voter_id(node) && !node.s_down && node.info.strict->serves(); }
 
 // "FENCED <copy> <position>"
 std::optional<FencedCopy> parse_fenced(const Reply& reply) {
@@ -104,10 +91,18 @@ bool is_asked(Step& step, const MonitoredPrimary& p, const Node& node, Request::
   });
 }
 
-size_t keepers_with(const MonitoredPrimary& p, const GroupRecord& record, const RunId& me) {
-  size_t count = record.has_keeper(me) && p.strict->record == record ? 1 : 0;
-  for (const auto& [id, view] : p.peers) count += record.has_keeper(id) && Poll::has_saved(view, record) ? 1 : 0;
-  return count;
+void watch_position(Step& step, Node& node) {
+  if (!node.has_requests(Request::Kind::info) && step.due(node.info_sent + kPositionLook))
+    NodeObserver::want_info(step, node);
+}
+
+size_t keepers_with(const MonitoredPrimary& p, const GroupRecord& record) {
+  std::set<RunId> keepers;
+  if (record.has_keeper(p.strict->keeper) && p.strict->record == record) keepers.insert(p.strict->keeper);
+  for (const auto& [id, view] : p.peers) {
+    if (Poll::has_saved(view, record)) keepers.insert(view.kept->keeper);
+  }
+  return keepers.size();
 }
 
 // A copy that was fenced at two addresses of its node is one.
@@ -129,36 +124,22 @@ bool is_recorded(Step& step, MonitoredPrimary& p) {
     Poll::want(step, p);
   }
   if (p.strict->record != record && step.due(*succession.recorded_at + Millis(1))) save_record(step, p, record);
-  const size_t count = keepers_with(p, record, step.setup.run_id);
-  return count >= (succession.by_all ? record.keepers.size() : majority_of(record.keepers.size()));
+  return keepers_with(p, record) >= majority_of(record.keepers.size());
 }
 
-// Names the nodes that have answered as the voters. Returns false until the one that is to be the primary has.
-bool compose_record(Step& step, MonitoredPrimary& p, const Node& chosen, bool all_answered) {
-  Failover& failover = FailoverWriter::failover(p);
-  Succession& succession = *failover.succession;
-  if (!succession.copies.contains(chosen.address)) return false;
-  if (!all_answered && !step.due(failover.state_since + step.timings.fresh_info_wait)) return false;
-  GroupRecord record{.epoch = failover.epoch.value, .version = 0, .voters = {}, .keepers = succession.keepers};
-  for (const auto& [address, copy] : succession.copies) record.voters.push_back(copy.copy);
-  std::ranges::sort(record.voters);
-  record.voters.erase(std::ranges::unique(record.voters).begin(), record.voters.end());
-  succession.record = std::move(record);
-  return true;
-}
-
-// Returns the fenced voter with the newest data. Between equals the successor that was chosen goes first, then the present
-// primary, whose clients need not be disconnected.
+// Returns the fenced voter with the newest data. Between equals the successor that was chosen goes first, then a node
+// whose disk works, then the present primary, whose clients need not be disconnected.
 Node* newest_of(const MonitoredPrimary& p, const Succession& succession) {
   const bool must_go = succession.successor.has_value();
   const auto key = [&](const Node& node) {
     const bool is_primary = &node == p.node.get();
-    return std::tuple(node.address != succession.successor, must_go == is_primary, node.info.priority, node.address);
+    return std::tuple(node.address != succession.successor, node.refuses_writes, must_go == is_primary,
+                      node.info.priority, node.address);
   };
   Node* best = nullptr;
   DataPosition highest;
   for (const auto& [address, copy] : succession.copies) {
-    Node* node = node_at(p, address);
+    Node* node = p.node_at(address);
     if (node == nullptr || !succession.record->has_voter(copy.copy)) continue;
     if (best != nullptr && (copy.position < highest || (copy.position == highest && key(*best) < key(*node)))) continue;
     best = node;
@@ -170,16 +151,24 @@ Node* newest_of(const MonitoredPrimary& p, const Succession& succession) {
 }  // namespace
 
 Result<> Fencing::is_possible(const MonitoredPrimary& p, const FailoverOrder& order) {
-  const GroupRecord& record = *p.strict->record;
-  const size_t there = reachable_voters(p, record), needed = fences_needed(record.voters.size());
+  const std::optional<GroupRecord>& known = p.strict->record;
+  const bool has_keepers = known && live_keepers(p, *known) >= majority_of(known->keepers.size());
+  const size_t there = known ? reachable_voters(p, *known) : 0,
+               needed = known ? fences_needed(known->voters.size()) : 1;
   if (order.accepts_loss) {
     if (!order.target) return fail("ERR ACCEPT-LOSS needs TO and the address of the node to promote");
-    const Node* target = node_at(p, *order.target);
-    if (target == nullptr || !is_known(*target) || target->s_down)
+    const Node* target = p.node_at(*order.target);
+    if (target == nullptr || !reports_voter_id(*target) || target->s_down)
       return fail("NOGOODSLAVE No suitable replica to promote");
-    if (there < needed) return {};
+    if ((there < needed || !has_keepers) && !missing_to_rebuild(p).empty()) return {};
     return fail("ERR Nothing need be lost: enough copies of the newest data can be reached. Leave ACCEPT-LOSS out");
   }
+  if (!has_keepers) {
+    return fail(
+        "NOQUORUM Too few of the sentinels that keep the membership record can be reached. See SENTINEL CKQUORUM {}",
+        p.name);
+  }
+  const GroupRecord& record = *known;
   if (serves(*p.node)) {
     if (successor_of(p, record, order.target) != nullptr) return {};
     return fail("NOGOODSLAVE No suitable replica to promote");
@@ -194,19 +183,10 @@ Result<> Fencing::is_possible(const MonitoredPrimary& p, const FailoverOrder& or
 void Fencing::begin(Step& step, MonitoredPrimary& p) {
   Failover& failover = FailoverWriter::failover(p);
   Succession& succession = *failover.succession;
-  const std::vector<RecordVote> votes = record_votes(step, p);
-  const GroupRecord* record = record_in_force(votes);
-  if (record == nullptr) {
-    succession.by_all = true;
-    for (const RecordVote& vote : votes) succession.keepers.push_back(vote.sentinel);
-    std::ranges::sort(succession.keepers);
-    return;
-  }
-  succession.keepers = record->keepers;
-  if (failover.order_given.accepts_loss) return;
-  succession.record = GroupRecord{failover.epoch.value, 0, record->voters, record->keepers};
+  succession = *plan_succession(step, p, record_votes(step, p));
+  if (!succession.record) return;
   const bool replaces = failover.forced || p.node->refuses_writes;
-  if (!replaces || !is_known(*p.node)) return;
+  if (!replaces || !reports_voter_id(*p.node)) return;
   const Node* next = successor_of(p, *succession.record, failover.order_given.target);
   if (next == nullptr) return;
   succession.successor = next->address;
@@ -231,7 +211,9 @@ void Fencing::drive(Step& step, MonitoredPrimary& p) {
 }
 
 void Fencing::send(Step& step, MonitoredPrimary& p, Node& node, Request::Kind kind) {
-  const StrictTerms terms{.epoch = p.failover->epoch, .sentinel = step.setup.run_id};
+  const StrictTerms terms{.epoch = p.failover->epoch,
+                          .sentinel = step.setup.run_id,
+                          .scope = scope_for(p, node, p.failover->succession->generation)};
   connections_.send(step, node.command,
                     Request{.kind = kind,
                             .epoch = p.failover->epoch,
@@ -245,15 +227,17 @@ void Fencing::send(Step& step, MonitoredPrimary& p, Node& node, Request::Kind ki
 size_t Fencing::send_fences(Step& step, MonitoredPrimary& p) {
   Succession& succession = *FailoverWriter::failover(p).succession;
   std::erase_if(succession.copies, [&](const auto& entry) {
-    const Node* node = node_at(p, entry.first);
+    const Node* node = p.node_at(entry.first);
     return node == nullptr || node->command.id != entry.second.link;
   });
   size_t awaited = 0;
-  for_each_node(p, [&](Node& node) {
-    if (succession.copies.contains(node.address) || !is_voter(node, succession)) return;
+  for_each_member(p, [&](Node& node) {
+    if (succession.copies.contains(node.address)) return;
+    if (!succession.record && is_catching_up(step, p, node)) watch_position(step, node);
+    if (!is_voter(step, p, node)) return;
     const auto refused = succession.refused_at.find(node.address);
     if (refused != succession.refused_at.end() && !step.due(refused->second + kFenceAgain)) return;
-    if (!node.s_down) ++awaited;
+    if (node.responds()) ++awaited;
     if (!is_asked(step, p, node, Request::Kind::fence)) send(step, p, node, Request::Kind::fence);
   });
   return awaited;
@@ -270,7 +254,7 @@ void Fencing::fence(Step& step, MonitoredPrimary& p) {
   };
   if (succession.drains) {  // the record first: that does not hold up any write
     if (!is_recorded(step, p)) return wait_longer();
-    failover.promoted = node_at(p, *succession.successor);
+    failover.promoted = p.node_at(*succession.successor);
     step.notify(Event::selected_slave, p, *failover.promoted);
     enter(step, p, FailoverState::send_failover);
     return step.notify(Event::failover_state_send_failover, p, *failover.promoted);
@@ -280,17 +264,14 @@ void Fencing::fence(Step& step, MonitoredPrimary& p) {
     return wait_longer();
   }
   const size_t awaited = send_fences(step, p);
-  const auto& target = failover.order_given.target;
-  if (!succession.record) {
-    const Node* chosen = target ? node_at(p, *target) : p.node.get();
-    if (chosen == nullptr || !compose_record(step, p, *chosen, awaited == 0)) return wait_longer();
-  }
+  if (!succession.record) succession.record = founding_record(step, p);
+  if (!succession.record) return wait_longer();
   const bool recorded = is_recorded(step, p);
   if (!recorded || fenced_voters(succession) < fences_needed(succession.record->voters.size())) return wait_longer();
   if (!succession.enough_at) succession.enough_at = step.now;
   if (awaited > 0 && !step.due(*succession.enough_at + step.timings.fresh_info_wait)) return;
-  const bool names_primary = succession.by_all || failover.order_given.accepts_loss;
-  Node* chosen = names_primary ? (target ? node_at(p, *target) : p.node.get()) : newest_of(p, succession);
+  Node* chosen = designated_primary(p);
+  if (chosen == nullptr) chosen = newest_of(p, succession);
   if (chosen == nullptr || !succession.copies.contains(chosen->address)) return wait_longer();
   promote(step, p, *chosen);
 }
@@ -311,9 +292,7 @@ void Fencing::drain(Step& step, MonitoredPrimary& p) {
   }
   if (is_asked(step, p, *p.node, Request::Kind::drain)) return;
   if (!succession.drained || caught_up) return send(step, p, *p.node, Request::Kind::drain);
-  if (!successor.has_requests(Request::Kind::info) && step.due(successor.info_sent + kPositionLook)) {
-    NodeObserver::want_info(step, successor);
-  }
+  watch_position(step, successor);
 }
 
 void Fencing::answered(Step& step, MonitoredPrimary& p, const Node& node, const PendingRequest& request,
@@ -344,7 +323,17 @@ void Fencing::answered(Step& step, MonitoredPrimary& p, const Node& node, const 
     return;
   }
   copy->link = node.command.id;
+  copy->at = step.now;
   succession.copies[node.address] = *copy;
+  if (!succession.record) NodeObserver::want_info(step, *p.node_at(node.address));
+}
+
+// Replies arrive in order, so this INFO describes the node after the fence.
+void Fencing::on_info(MonitoredPrimary& p, const Node& node) {
+  std::optional<Succession>& succession = FailoverWriter::failover(p).succession;
+  if (!succession) return;
+  const auto fenced = succession->copies.find(node.address);
+  if (fenced != succession->copies.end() && fenced->second.link == node.command.id) fenced->second.informed = true;
 }
 
 void Fencing::promote(Step& step, MonitoredPrimary& p, Node& node) {
@@ -361,6 +350,12 @@ void Fencing::promote(Step& step, MonitoredPrimary& p, Node& node) {
       candidacy.forced_until = failover.started + p.election_timeout(step.timings);
       candidacy.forced_order = failover.order_given;
     }
+  }
+  // A voter whose disk fails may be the only one with the newest data. It hands over as soon as another has caught up.
+  if (node.refuses_writes && !failover.forced) {
+    Candidacy& candidacy = FailoverWriter::candidacy(p);
+    candidacy.forced_until = step.now + p.election_timeout(step.timings);
+    candidacy.forced_order = {};
   }
   step.notify(Event::failover_state_send_slaveof_noone, p, node);
   repeat_order(step, p, node);
@@ -384,7 +379,7 @@ void Fencing::wait(Step& step, MonitoredPrimary& p) {
   const std::optional<StrictInfo>& info = node.info.strict;
   if (asked_since && info && info->serves() && Epoch{info->record->epoch} == failover.epoch)
     return put_in_force(step, p);
-  if (node.s_down || step.due(failover.order_at + kPromotionLimit)) {
+  if (!node.responds() || step.due(failover.order_at + kPromotionLimit)) {
     return give_up(step, p, Event::failover_abort_slave_timeout, "no answer to its promotion");
   }
   if (asked_since && failover.order == 0) repeat_order(step, p, node);

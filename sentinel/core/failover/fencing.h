@@ -4,8 +4,7 @@
 // A majority of the keepers must have the record, and so many voters must be fenced that one of them has all that was ever
 // answered. Whoever stands highest then has it too. That may be the present primary, which is confirmed.
 //
-// Where strict mode begins, or an operator accepts a loss, the voters are the nodes that answer, and the primary is the one that
-// is there or that was named.
+// If no record can be continued, founding.h decides which nodes to fence and which of them become the voters.
 #pragma once
 
 #include "common/base/result.h"
@@ -30,6 +29,7 @@ class Fencing {
   // Processes a node's answer to FENCE, or to FENCE with DRAIN.
   static void answered(Step& step, MonitoredPrimary& p, const Node& node, const PendingRequest& request,
                        const Reply& reply);
+  static void on_info(MonitoredPrimary& p, const Node& node);
   void repeat_order(Step& step, MonitoredPrimary& p, Node& node);
   static void on_order_answer(Step& step, MonitoredPrimary& p, const RoleOrders::Answer& answer);
 

@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include "sentinel/core/failover/failover_writer.h"
+#include "sentinel/core/failover/record_keeping.h"
 #include "sentinel/core/failover/transitions.h"
 #include "sentinel/core/observation/node_observer.h"
 #include "sentinel/core/peers/hello_exchange.h"
@@ -120,6 +121,7 @@ void adopt_primary(Step& step, MonitoredPrimary& p, const Endpoint& address, Epo
 }
 
 void adopt_configuration(Step& step, const NewConfiguration& news) {
+  if (!admits_configuration(step, news)) return;
   MonitoredPrimary& p = *news.of;
   FailoverWriter::config_epoch(p) = news.epoch;
   FailoverWriter::strict(p).changed_at = step.now;

@@ -4,25 +4,68 @@
 
 #include <algorithm>
 
+#include "common/quorum/majority.h"
 #include "sentinel/core/failover/failover_writer.h"
 #include "sentinel/core/failover/primary_switch.h"
 #include "sentinel/core/failover/transitions.h"
+#include "sentinel/core/monitored/strict_copies.h"
+#include "sentinel/core/monitored/strict_keepers.h"
 #include "sentinel/core/peers/hello_exchange.h"
+#include "sentinel/core/rules/adapter.h"
+#include "sentinel/core/rules/keeper_id.h"
 
 namespace holdfast::sentinel {
 
 namespace {
 
 constexpr Seconds kReportAgain{5};
+constexpr Millis kSignOfLife{2500};  // the primary counts a keeper as live for 10 s after its last report
 
 std::string summary(const GroupRecord& record) {
   return fmt::format(" #epoch {}.{}: {} voters, {} keepers", record.epoch, record.version, record.voters.size(),
                      record.keepers.size());
 }
 
-// Returns whether this record is a later one of the same data.
-bool continues(const GroupRecord& published, const std::optional<GroupRecord>& known) {
-  return known && std::ranges::any_of(published.voters, [&](const RunId& voter) { return known->has_voter(voter); });
+// Returns whether a record that this node reports is the group's, and is not void.
+bool is_credible(const MonitoredPrimary& p, const Node& node, const GroupRecord& record) {
+  if (record.epoch <= p.node->info.final_strict_epoch) return false;
+  if (&node == p.node.get()) return true;
+  if (const auto& known = p.strict->record) {
+    const auto is_ours = [&](const RunId& voter) { return known->has_voter(voter); };
+    return (p.group.id && group_id_of(node.info) == p.group.id) || std::ranges::any_of(record.voters, is_ours);
+  }
+  // A replica that missed the end of the mode still remembers its record.
+  return Epoch{record.epoch} >= *p.config_epoch && (p.speaks_strict() || node.info.strict->serves());
+}
+
+// Returns whether an operator has switched the mode off. A primary that merely restarts without the option is replaced.
+bool has_ended(const MonitoredPrimary& p) {
+  const Node& primary = *p.node;
+  if (!primary.info_current || primary.belongs_to_other_group) return false;
+  if (p.strict->record->epoch <= primary.info.final_strict_epoch) return true;
+  if (primary.info.strict) return false;
+  // An older version reports no final epoch.
+  if (primary.run_id && primary.run_id == p.strict->process && primary.info.role == Role::primary) return true;
+  // The final epoch does not survive a restart, but once every member runs without the option, no voter is left.
+  bool all_off = 1 + p.replicas.size() >= p.strict->record->voters.size();
+  for_each_member(p, [&](const Node& node) {
+    all_off &= node.command.up() && node.info_current && !node.info.loading && !node.info.strict &&
+               !node.belongs_to_other_group;
+  });
+  return all_off;
+}
+
+// The keeper ID ends with the record.
+void end_strict_mode(Step& step, MonitoredPrimary& p) {
+  if (p.failover->succession && p.failover->before_promotion()) {
+    abort_failover(step, p, Event::failover_abort_not_elected, Nanos(0), " #strict mode was switched off");
+  }
+  Candidacy& candidacy = FailoverWriter::candidacy(p);
+  candidacy.vote = {.leader = {}, .epoch = promised_epoch(p)};
+  candidacy.candidate_at.reset();
+  FailoverWriter::strict(p) = {.ended_generation = p.strict->record->generation};
+  step.save();
+  step.notify(Event::strict_record_end, p);
 }
 
 // The node is the primary of a later epoch than we know: its leader has not told us, or is gone. Each epoch has one primary, so
@@ -42,7 +85,7 @@ void adopt(Step& step, MonitoredPrimary& p, const Node& node, Epoch epoch) {
 // the majority here either.
 void drop_former_keepers(const Step& step, MonitoredPrimary& p, const GroupRecord& before, const GroupRecord& after) {
   for (auto& [id, view] : p.peers) {
-    if (view.s_down && before.has_keeper(id) && !after.has_keeper(id)) view.confirm_by = step.now;
+    if (view.s_down && keeper_id_in(before, id) && !keeper_id_in(after, id)) view.confirm_by = step.now;
   }
 }
 
@@ -52,12 +95,23 @@ Epoch promised_epoch(const MonitoredPrimary& p) {
   return std::max(p.candidacy->vote.epoch, Epoch{p.strict->record ? p.strict->record->epoch : 0});
 }
 
+const RunId& keeper_id(Step& step, MonitoredPrimary& p) {
+  RunId& keeper = FailoverWriter::strict(p).keeper;
+  if (keeper.is_zero()) keeper = new_keeper_id(step.setup.run_id, step.random);
+  return keeper;
+}
+
+// A promise binds only a keeper of the record. Any other sentinel may hold it, and does not report it as saved.
 bool save_record(Step& step, MonitoredPrimary& p, const GroupRecord& record) {
   StrictGroup& strict = FailoverWriter::strict(p);
   if (strict.record == record) return true;
-  if (Epoch{record.epoch} > kMaxEpoch || Epoch{record.epoch} < promised_epoch(p)) return false;
+  const Epoch epoch{record.epoch}, promised = promised_epoch(p);
+  if (epoch > kMaxEpoch || (record.has_keeper(keeper_id(step, p)) && epoch < promised)) return false;
   if (strict.record && !record.newer_than(*strict.record)) return false;
   if (strict.record) drop_former_keepers(step, p, *strict.record, record);
+  // A later generation may have a lower epoch than the record that it replaces.
+  if (promised > std::max(epoch, p.candidacy->vote.epoch))
+    FailoverWriter::candidacy(p).vote = {.leader = {}, .epoch = promised};
   strict.record = record;
   strict.changed_at = step.now;
   step.save();
@@ -66,55 +120,70 @@ bool save_record(Step& step, MonitoredPrimary& p, const GroupRecord& record) {
   return true;
 }
 
-void end_strict_mode(Step& step, MonitoredPrimary& p) {
-  Candidacy& candidacy = FailoverWriter::candidacy(p);
-  candidacy.vote = {.leader = {}, .epoch = promised_epoch(p)};
-  candidacy.candidate_at.reset();
-  FailoverWriter::strict(p) = {};
-  step.save();
-  step.notify(Event::strict_record_end, p);
+// A sentinel that keeps records may know a newer one, so it is believed unless the node itself shows that it is wrong.
+bool admits_configuration(Step& step, const NewConfiguration& news) {
+  MonitoredPrimary& p = *news.of;
+  if (!p.is_strict()) return true;
+  const GroupRecord& record = *p.strict->record;
+  const Node* named = p.node_at(news.primary);
+  if (named != nullptr && named->info.strict && record.has_voter(named->info.strict->copy)) return true;
+  if (!news.from->keeps_records) return false;  // it has not been asked yet, and will repeat its hello
+  const bool primary_serves = reports_voter_id(*p.node) && !p.node->s_down && p.node->info.strict->serves();
+  const bool is_seen = named != nullptr && named->command.up() && named->info_current;
+  const auto published = is_seen ? record_published_by(p, *named) : std::nullopt;
+  const bool is_outside = is_seen && (!named->info.strict || (published && published->generation < record.generation));
+  if (*news.from->keeps_records && !(primary_serves && is_outside)) return true;
+  // A new election gives our configuration the higher epoch, so that the other sentinel returns to it.
+  FailoverWriter::strict(p).outbid = std::max(p.strict->outbid, news.epoch);
+  step.touch(p);
+  return false;
 }
 
 void RecordKeeping::on_info(Step& step, MonitoredPrimary& p, Node& node) {
-  const bool is_primary = &node == p.node.get();
-  const std::optional<StrictInfo>& info = node.info.strict;
-  if (!info) {
-    // Another process there that is not in strict mode may lack data: then the record decides.
-    const bool same_process = is_primary && node.run_id && node.run_id == p.strict->process;
-    if (p.is_strict() && same_process && node.info.role == Role::primary) end_strict_mode(step, p);
-    return;
-  }
   if (node.belongs_to_other_group) return;
+  step.hear_epoch(Epoch{node.info.final_strict_epoch}, p);
+  if (p.is_strict() && has_ended(p)) end_strict_mode(step, p);
+  const std::optional<StrictInfo>& info = node.info.strict;
+  if (!info) return;
   step.hear_epoch(Epoch{info->promised}, p);
-  // Not one that has restarted without the data.
-  if (is_primary && (!p.is_strict() || p.strict->record->has_voter(info->copy))) {
+  const bool is_primary = &node == p.node.get();
+  if (is_primary && !info->generation && (!p.is_strict() || p.strict->record->has_voter(info->copy))) {
     FailoverWriter::strict(p).process = node.run_id;
   }
-  if (!info->record || node.info.role != Role::primary) return;
-  const GroupRecord published = *info->record;
-  if (!is_primary && !continues(published, p.strict->record)) return;
-  save_record(step, p, published);
-  if (!p.is_strict()) return;
-  report(step, p, node, published);
-  if (is_primary) {
-    FailoverWriter::strict(p).leaving.merge(p.replaced_sentinels);
-    pass_on_forgotten(step, p, node, published);
+  const std::optional<GroupRecord> published = record_published_by(p, node);
+  if (!published) {
+    // This is how a sentinel without files learns the record while no primary serves.
+    const auto& last = info->last_records;
+    if (last && is_credible(p, node, last->published)) save_record(step, p, last->published);
+    return;
   }
-  if (info->serves()) adopt(step, p, node, Epoch{published.epoch});
+  if (!is_credible(p, node, *published)) return;
+  save_record(step, p, *published);
+  if (!p.is_strict()) return;
+  report(step, p, node, *published);
+  if (is_primary) report_gone_keepers(step, p, node, *published);
+  if (info->serves() && published->generation >= p.strict->record->generation)
+    adopt(step, p, node, Epoch{published->epoch});
 }
 
-// Once for each record and connection; again if the primary goes on waiting for it. A sentinel that is no keeper offers to be one by this.
+// A sentinel that is no keeper offers to be one by this. It waits until its former keeper ID has left the record.
 void RecordKeeping::report(Step& step, MonitoredPrimary& p, Node& node, const GroupRecord& published) {
-  StrictTerms terms{.epoch = Epoch{published.epoch}, .sentinel = step.setup.run_id, .version = published.version};
-  if (p.strict->record != published) {
-    if (promised_epoch(p) <= terms.epoch) return;  // it has a later one by now
+  StrictTerms terms{.epoch = Epoch{published.epoch},
+                    .sentinel = keeper_id(step, p),
+                    .version = published.version,
+                    .scope = scope_for(p, node, published.generation)};
+  if (promised_epoch(p) > terms.epoch) {
     terms.promised = promised_epoch(p);
+  } else if (stored_record(p, step.setup.run_id) != published) {
+    return;
   }
   std::string what = fmt::format("{} {} {} {}", node.command.id, published.epoch, published.version,
                                  terms.promised.value_or(Epoch{}).value);
   RoleChange& change = FailoverWriter::role_change(node);
-  const bool waits = node.info.strict->missing == "keepers" && step.now - change.record_reported_at >= kReportAgain;
-  if (what == change.record_reported && !waits) return;
+  const Nanos passed = step.now - change.record_reported_at;
+  const bool again =
+      terms.scope ? passed >= kSignOfLife : node.info.strict->missing == "keepers" && passed >= kReportAgain;
+  if (what == change.record_reported && !again) return;
   change.record_reported = std::move(what);
   change.record_reported_at = step.now;
   connections_.send_after_save(step, node.command,
@@ -124,27 +193,21 @@ void RecordKeeping::report(Step& step, MonitoredPrimary& p, Node& node, const Gr
                                p.id);
 }
 
-void RecordKeeping::pass_on_forgotten(Step& step, MonitoredPrimary& p, Node& node, const GroupRecord& published) {
-  std::set<RunId>& leaving = FailoverWriter::strict(p).leaving;
-  std::erase_if(leaving, [&](const RunId& keeper) { return !published.has_keeper(keeper); });
-  for (const RunId& keeper : leaving) {
+// Without a live majority the change could not be saved, and it might remove a keeper that is about to return.
+void RecordKeeping::report_gone_keepers(Step& step, MonitoredPrimary& p, Node& node, const GroupRecord& published) {
+  if (p.strict->record != published || live_keepers(p, published) < majority_of(published.keepers.size())) return;
+  for (const RunId& keeper : gone_keepers(step, p, published)) {
     StrictTerms terms{.epoch = Epoch{published.epoch},
-                      .sentinel = step.setup.run_id,
+                      .sentinel = p.strict->keeper,
                       .version = published.version,
-                      .forgotten = keeper};
+                      .forgotten = keeper,
+                      .scope = scope_for(p, node, published.generation)};
     connections_.send(step, node.command,
                       Request{.kind = Request::Kind::report_record,
                               .renames = p.settings.renames,
                               .strict = std::make_shared<const StrictTerms>(std::move(terms))},
                       p.id);
   }
-}
-
-void RecordKeeping::forget(Step& step, MonitoredPrimary& p, const RunId& sentinel) {
-  if (!p.is_strict() || !p.strict->record->has_keeper(sentinel)) return;
-  FailoverWriter::strict(p).leaving.insert(sentinel);
-  const auto& info = p.node->info.strict;
-  if (p.node->command.up() && info && info->record) pass_on_forgotten(step, p, *p.node, *info->record);
 }
 
 }  // namespace holdfast::sentinel

@@ -4,17 +4,21 @@
 
 #include "sentinel/core/links/connections.h"
 #include "sentinel/core/monitored/step.h"
+#include "sentinel/core/peers/new_configuration.h"
 
 namespace holdfast::sentinel {
 
 // Returns the highest epoch that this sentinel has promised to a leader, or whose record it keeps: it saves none of a lower one.
 Epoch promised_epoch(const MonitoredPrimary& p);
 
+// Returns this sentinel's keeper ID for the group, and draws one if it has none.
+const RunId& keeper_id(Step& step, MonitoredPrimary& p);
+
 // Keeps this record from the next save on, unless a promise forbids it or it is not newer. Returns whether it is kept.
 bool save_record(Step& step, MonitoredPrimary& p, const GroupRecord& record);
 
-// Goes on as for a plain group: the primary was told to leave strict mode.
-void end_strict_mode(Step& step, MonitoredPrimary& p);
+// Returns whether another sentinel's configuration may be adopted. It must not name a primary outside the record.
+bool admits_configuration(Step& step, const NewConfiguration& news);
 
 class RecordKeeping {
  public:
@@ -22,12 +26,10 @@ class RecordKeeping {
 
   // Reads what the node's last INFO says of the group's record.
   void on_info(Step& step, MonitoredPrimary& p, Node& node);
-  // An operator has had a sentinel forgotten: the record is to do without it.
-  void forget(Step& step, MonitoredPrimary& p, const RunId& sentinel);
 
  private:
   void report(Step& step, MonitoredPrimary& p, Node& node, const GroupRecord& published);
-  void pass_on_forgotten(Step& step, MonitoredPrimary& p, Node& node, const GroupRecord& published);
+  void report_gone_keepers(Step& step, MonitoredPrimary& p, Node& node, const GroupRecord& published);
 
   Connections& connections_;
 };

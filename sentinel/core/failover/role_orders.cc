@@ -1,6 +1,7 @@
 #include "sentinel/core/failover/role_orders.h"
 
 #include "sentinel/core/failover/group_orders.h"
+#include "sentinel/core/monitored/strict_copies.h"
 #include "sentinel/core/rules/adapter.h"
 
 namespace holdfast::sentinel {
@@ -36,8 +37,15 @@ RequestId RoleOrders::promote(Step& step, const MonitoredPrimary& p, Node& node)
 
 RequestId RoleOrders::follow_primary(Step& step, const MonitoredPrimary& p, Node& node) {
   std::shared_ptr<const StrictTerms> terms;
-  if (p.is_strict() && node.info.strict)
-    terms = std::make_shared<const StrictTerms>(StrictTerms{.epoch = *p.config_epoch});
+  if (p.is_strict() && node.info.strict) {
+    // The generation is that of the primary to follow: our record may be of a later one.
+    const auto published = record_published_by(p, *p.node);
+    const uint64_t generation = p.failover->succession ? p.failover->succession->generation
+                                : published            ? published->generation
+                                                       : 0;
+    terms = std::make_shared<const StrictTerms>(
+        StrictTerms{.epoch = *p.config_epoch, .scope = scope_for(p, node, generation)});
+  }
   return send(step, p, node, step.names.with_zone(step.shown(p.node->address)), std::move(terms));
 }
 
@@ -53,7 +61,10 @@ void RoleOrders::catch_up(Step& step, const MonitoredPrimary& p, Node& node, con
 RequestId RoleOrders::promote_in_epoch(Step& step, const MonitoredPrimary& p, Node& node,
                                        const DataPosition& position) {
   StrictTerms terms{.epoch = p.failover->epoch, .sentinel = step.setup.run_id, .position = position};
-  terms.record = text_of(*p.failover->succession->record);
+  GroupRecord record = *p.failover->succession->record;
+  terms.scope = scope_for(p, node, record.generation);
+  if (!terms.scope) record.generation = 0;  // see record_published_by()
+  terms.record = text_of(record);
   return send(step, p, node, Endpoint{}, std::make_shared<const StrictTerms>(std::move(terms)));
 }
 

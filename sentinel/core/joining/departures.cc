@@ -60,7 +60,6 @@ void Departures::drop_absent(Step& step, MonitoredPrimary& p, size_t size) {
   if (node != nullptr) drop_node(step, p, *node, reason);
   if (peer != nullptr) {
     step.notify(Event::sentinel_forgotten, p, *peer, reason);
-    failovers_.forget_sentinel(step, p, peer->id);
     peers_.drop(step, p, peer->id);
   }
   reports_since_ = step.now;

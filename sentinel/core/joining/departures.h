@@ -2,7 +2,6 @@
 // were replaced. Absent sentinels would otherwise count against every election.
 #pragma once
 
-#include "sentinel/core/failover/failovers.h"
 #include "sentinel/core/joining/roll_call.h"
 #include "sentinel/core/peers/peers.h"
 
@@ -10,8 +9,8 @@ namespace holdfast::sentinel {
 
 class Departures {
  public:
-  Departures(Connections& connections, Peers& peers, Failovers& failovers, RollCall& roll_call)
-      : connections_(connections), peers_(peers), failovers_(failovers), roll_call_(roll_call) {}
+  Departures(Connections& connections, Peers& peers, RollCall& roll_call)
+      : connections_(connections), peers_(peers), roll_call_(roll_call) {}
 
   // Drops at most one sentinel and one node. A majority of the known sentinels must have reported since the last drop,
   // and none may reach the member. A minority therefore never shrinks the group until it is a majority itself.
@@ -21,7 +20,6 @@ class Departures {
  private:
   Connections& connections_;
   Peers& peers_;
-  Failovers& failovers_;
   RollCall& roll_call_;
   Instant reports_since_ = kLongAgo;
 };

@@ -23,7 +23,7 @@ Joining::Joining(JoinOptions options, Connections& connections, NodeObserver& ob
       peers_(peers),
       failovers_(failovers),
       roll_call_(connections),
-      departures_(connections, peers, failovers, roll_call_),
+      departures_(connections, peers, roll_call_),
       search_(options_, connections, hellos, roll_call_, departures_) {}
 
 void Joining::begin(Step& step, MonitoredPrimary& p) {

@@ -93,7 +93,9 @@ struct Node {
 
   // Returns whether the node can be made a replica now. It must not while its disk fails: redis-server exits when a write
   // from its primary reaches it then, and its data is lost.
-  bool can_follow() const { return !s_down && !refuses_writes; }
+  bool can_follow() const { return info.strict ? responds() : !s_down && !refuses_writes; }
+  // Returns whether the node obeys orders. One whose disk fails counts as down, but still does.
+  bool responds() const { return !s_down || (refuses_writes && command.up()); }
   // Returns whether another process has been seen there since.
   bool is_new_since(Instant when) const { return other_process_at && *other_process_at >= when; }
   bool is_on_this_host() const { return is_loopback(address.host) || command.local_ip == address.host; }
@@ -125,7 +127,8 @@ struct Peer {
   std::optional<Instant> announced_at;  // when it has last called itself by this address
   // Whether the process on the present connection keeps records of groups in strict mode; nothing: it has not been asked.
   std::optional<bool> keeps_records;
-  Millis ping_period{1000};  // the shortest that its primaries ask for
+  bool knows_generations = false;  // it also reports its keeper ID, which older versions do not
+  Millis ping_period{1000};        // the shortest that its primaries ask for
   Instant deadline;
 
   // Returns whether it can be told and asked. Its address may have gone to a sentinel of another group, which must not
@@ -145,8 +148,12 @@ struct PeerView {
   // Strict mode: the record that it keeps, by the same answer as its vote; empty: none.
   struct Kept {
     std::optional<GroupRecord> record;
+    RunId keeper;  // as which it votes; zero: as none
   };
   std::optional<Kept> kept;
+  std::optional<RunId> keeper;  // the keeper ID that it reported last
+  Instant keeper_reported_at;
+  int answers_without_keeper = 0;  // in a row: it does not monitor this primary
   Instant asked_at;
   bool ask_wanted = false;  // at once, not at the next period
   bool ask_back = false;    // it asked us, so its answer may have changed: soon

@@ -65,6 +65,13 @@ bool MonitoredPrimary::can_be_followed_by(const Node& replica) const {
          (!is_loopback(node->address.host) || replica.is_on_this_host());
 }
 
+// If the primary has never answered, the other members show the group's mode.
+bool MonitoredPrimary::speaks_strict() const {
+  if (is_strict() || node->info.role) return is_strict() || node->info.strict;
+  return std::ranges::any_of(
+      replicas, [](const auto& entry) { return entry.second->info.strict && !entry.second->belongs_to_other_group; });
+}
+
 bool MonitoredPrimary::is_primary_itself(const Node& replica) const {
   return replica.run_id && replica.run_id == node->run_id;
 }

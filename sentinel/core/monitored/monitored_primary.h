@@ -37,8 +37,6 @@ struct MonitoredPrimary {
 
   // Replicas that an operator wanted to be forgotten, and when.
   std::map<Endpoint, Instant> forgotten;
-  // Sentinels at whose address another one is by now. In strict mode the record is to do without them.
-  std::set<RunId> replaced_sentinels;
 
   Lineage lineage;
   NewestData data;
@@ -79,7 +77,7 @@ struct MonitoredPrimary {
   // Returns whether the group is in strict mode: positions and the record decide, and what guards plain groups does not apply.
   bool is_strict() const { return strict->record.has_value(); }
   // Returns whether strict mode is on or about to be.
-  bool speaks_strict() const { return is_strict() || node->info.strict.has_value(); }
+  bool speaks_strict() const;
 
   // Returns false while `node` only stands in for the unknown primary of a joined group.
   bool has_primary() const { return node->address.port != 0; }

@@ -4,25 +4,29 @@
 #include <string_view>
 #include <tuple>
 
+#include "common/quorum/majority.h"
+#include "sentinel/core/monitored/strict_keepers.h"
+
 namespace holdfast::sentinel {
 
 namespace {
 
 // Returns why the node cannot be fenced now, as one of the words for operators; "" if it can.
 std::string_view why_unreachable(const Node& node) {
-  if (node.s_down) return "down";
+  if (!node.responds()) return "down";
   if (!node.command.up()) return "disconnected";
   if (!node.info_current) return "stale-info";
   return node.info.loading ? "loading" : "";
 }
 
 bool counts(const Node& node, const GroupRecord& record) {
-  return node.info.strict && record.has_voter(node.info.strict->copy);
+  const std::optional<StrictInfo>& info = node.info.strict;
+  return info && record.has_voter(info->copy) && info->generation.value_or(0) <= record.generation;
 }
 
 auto preference(const Node& node) {
   const DataPosition at = node.info.strict->position;
-  return std::tuple(~at.epoch, ~at.offset, node.info.priority, node.address);
+  return std::tuple(~at.epoch, ~at.offset, node.refuses_writes, node.info.priority, node.address);
 }
 
 std::string_view verdict_of(const Node& node, const Node* chosen, const GroupRecord& record) {
@@ -36,18 +40,39 @@ std::string_view verdict_of(const Node& node, const Node* chosen, const GroupRec
 
 }  // namespace
 
+bool reports_voter_id(const Node& node) {
+  return node.command.up() && node.info_current && node.info.strict && !node.belongs_to_other_group;
+}
+
+bool can_be_fenced(const Node& node) { return reports_voter_id(node) && why_unreachable(node).empty(); }
+
+std::optional<GroupRecord> record_published_by(const MonitoredPrimary& p, const Node& node) {
+  const std::optional<StrictInfo>& info = node.info.strict;
+  if (!info || node.info.role != Role::primary) return std::nullopt;
+  std::optional<GroupRecord> record = info->record;
+  if (record && !info->generation && p.is_strict() && record->epoch == p.strict->record->epoch) {
+    record->generation = p.strict->record->generation;
+  }
+  return record;
+}
+
+std::optional<StrictScope> scope_for(const MonitoredPrimary& p, const Node& node, uint64_t generation) {
+  if (!node.info.strict || !node.info.strict->generation) return std::nullopt;
+  return StrictScope{.group = p.group.id, .generation = generation};
+}
+
 size_t reachable_voters(const MonitoredPrimary& p, const GroupRecord& record) {
   std::set<RunId> there;  // a node may be known at two addresses
   const auto look_at = [&](const Node& node) {
     if (why_unreachable(node).empty() && counts(node, record)) there.insert(node.info.strict->copy);
   };
-  look_at(*p.node);
-  for (const auto& [address, replica] : p.replicas) look_at(*replica);
+  for_each_member(p, look_at);
   return there.size();
 }
 
 const Node* next_in_strict_mode(const MonitoredPrimary& p) {
   const GroupRecord& record = *p.strict->record;
+  if (live_keepers(p, record) < majority_of(record.keepers.size())) return nullptr;
   const Node* best = nullptr;
   size_t left = 0;
   for (const auto& [address, replica] : p.replicas) {

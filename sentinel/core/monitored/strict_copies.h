@@ -2,6 +2,7 @@
 // by the record of its votes, and by where the copies stand once they are fenced.
 #pragma once
 
+#include <optional>
 #include <vector>
 
 #include "sentinel/core/monitored/monitored_primary.h"
@@ -9,10 +10,27 @@
 
 namespace holdfast::sentinel {
 
+// Calls `visit` with the primary and each replica.
+template <class Visit>
+void for_each_member(const MonitoredPrimary& p, const Visit& visit) {
+  visit(*p.node);
+  for (const auto& [address, replica] : p.replicas) visit(*replica);
+}
+
+// Returns whether the node belongs to the group, and has reported its voter ID on the present connection.
+bool reports_voter_id(const Node& node);
+bool can_be_fenced(const Node& node);
+
+// Returns the record that the node publishes as a primary. An older version knows no generations, and has ours.
+std::optional<GroupRecord> record_published_by(const MonitoredPrimary& p, const Node& node);
+
+// Returns the scope for an order to this node, or nothing if its version accepts none.
+std::optional<StrictScope> scope_for(const MonitoredPrimary& p, const Node& node, uint64_t generation);
+
 // Returns how many voters of the record can be fenced now.
 size_t reachable_voters(const MonitoredPrimary& p, const GroupRecord& record);
 
-// Returns the replica that would be promoted if the primary died now; null if too few voters would be left.
+// Returns the replica that would be promoted if the primary died now; null if too few voters or keepers are left.
 const Node* next_in_strict_mode(const MonitoredPrimary& p);
 
 // Returns a verdict on each replica, sorted by address. `chosen` is the one to promote, or null.

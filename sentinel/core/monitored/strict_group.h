@@ -4,8 +4,8 @@
 
 #include <map>
 #include <optional>
-#include <set>
 #include <string>
+#include <vector>
 
 #include "common/base/endpoint.h"
 #include "common/quorum/group_record.h"
@@ -16,11 +16,13 @@ namespace holdfast::sentinel {
 
 struct StrictGroup {
   std::optional<GroupRecord>
-      record;                    // the newest that this sentinel has saved; nothing: the mode is off, or just begins
-  Instant changed_at{};          // the record or the configuration, then: what nodes told before says nothing of it
-  std::optional<RunId> process;  // the last one at the primary's address that was in strict mode
-  bool surveys = false;          // the other sentinels are asked for their records, though the primary is up
-  std::set<RunId> leaving;       // keepers that an operator has had forgotten, until the record does without them
+      record;            // the newest that this sentinel has saved; nothing: the mode is off, or just begins
+  Instant changed_at{};  // the record or the configuration, then: what nodes told before says nothing of it
+  RunId keeper;          // this sentinel's keeper ID (rules/keeper_id.h); zero until it is needed
+  // The last process at the primary's address that was a voter, if it is of an older version.
+  std::optional<RunId> process;
+  uint64_t ended_generation = 0;  // of the record with which the mode last ended
+  Epoch outbid;                   // of a configuration that was ignored because its primary is outside the record
 
   std::string missing;  // what keeps the group from being served or failed over, in words; "": nothing
   std::optional<Instant> missing_since;
@@ -32,13 +34,18 @@ struct FencedCopy {
   RunId copy;
   DataPosition position;
   LinkId link = 0;  // on which it answered: behind the next one may be another process
+  Instant at{};
+  bool informed = false;  // its INFO has arrived since
 };
 
 // A failover from the primary of one epoch to that of another. Part of Failover.
 struct Succession {
-  std::optional<GroupRecord> record;  // of this epoch. Nothing yet: its voters are the nodes that answer
-  std::vector<RunId> keepers;         // of a record that is not there yet
-  bool by_all = false;                // it must be saved by all of them: strict mode begins
+  // Where the voters of the new epoch come from. All but `record` are explained in failover/founding.h.
+  enum class Basis : uint8_t { record, first, rebuild, loss };
+  Basis basis = Basis::record;
+  std::optional<GroupRecord> record;  // of this epoch; empty until its voters are known
+  std::vector<RunId> keepers;         // of that record
+  uint64_t generation = 0;            // of that record
   std::optional<Instant> recorded_at;
   std::map<Endpoint, FencedCopy> copies;
   std::map<Endpoint, Instant> refused_at;  // the last FENCE

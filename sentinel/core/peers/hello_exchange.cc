@@ -139,7 +139,6 @@ PeerView& HelloExchange::sender_of(Step& step, MonitoredPrimary& p, const Hello&
   }
   for (const RunId& id : replaced) {
     step.notify(Event::sentinel_invalid_addr, p, *p.peers.at(id).peer);
-    if (p.is_strict()) p.replaced_sentinels.insert(id);
     peers_.drop(step, p, id);
   }
   PeerView& view = peers_.learn(step, p, hello.run_id, hello.sentinel, true);

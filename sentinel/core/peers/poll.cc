@@ -1,9 +1,11 @@
 #include "sentinel/core/peers/poll.h"
 
 #include <algorithm>
+#include <climits>
 
 #include "common/hello/sentinel_id.h"
 #include "sentinel/core/peers/peers.h"
+#include "sentinel/core/rules/keeper_id.h"
 
 namespace holdfast::sentinel {
 
@@ -18,10 +20,25 @@ const GroupRecord* record_to_save(const MonitoredPrimary& p) {
   return fencing && succession && succession->record ? &*succession->record : nullptr;
 }
 
+// An older version reports no keeper ID. It keeps the record under its own ID.
+void note_record(const Step& step, PeerView& view, const Reply& reply) {
+  Peer& peer = *view.peer;
+  peer.keeps_records = true;
+  peer.knows_generations = reply.elements.size() > 4;
+  auto record = parse_group_record(reply.elements[3].text);
+  const std::optional<RunId> keeper = peer.knows_generations ? RunId::parse(reply.elements[4].text) : peer.id;
+  const bool votes = keeper && (record || peer.knows_generations);
+  view.kept = PeerView::Kept{std::move(record), keeper.value_or(RunId())};
+  view.answers_without_keeper = votes ? 0 : std::min(view.answers_without_keeper, INT_MAX - 1) + 1;
+  if (!keeper) return;
+  view.keeper = keeper;
+  view.keeper_reported_at = step.now;
+}
+
 }  // namespace
 
 bool Poll::has_saved(const PeerView& view, const GroupRecord& record) {
-  return view.kept && view.kept->record == record;
+  return view.kept && view.kept->record == record && record.has_keeper(view.kept->keeper);
 }
 
 void Poll::want(Step& step, MonitoredPrimary& p) {
@@ -32,13 +49,14 @@ void Poll::want(Step& step, MonitoredPrimary& p) {
 void Poll::ask(Step& step, MonitoredPrimary& p) {
   const bool campaign = p.failover->state == FailoverState::wait_start;
   const GroupRecord* record = record_to_save(p);
-  const bool strict = p.is_strict() || p.strict->surveys || p.failover->succession;
-  if (!p.node->s_down && !campaign && record == nullptr && !p.strict->surveys) return;
+  const bool strict = p.speaks_strict() || p.failover->succession;
+  const bool routine = !p.node->s_down && !campaign && record == nullptr;
+  if (routine && !strict) return;
   for (auto& [id, view] : p.peers) {
     if (!view.peer->reachable()) continue;
     const bool keeps = strict && view.peer->keeps_records != false;
-    const bool to_save = record != nullptr && keeps && record->has_keeper(id) && !has_saved(view, *record);
-    if (record != nullptr && !to_save) continue;
+    const bool to_save = record != nullptr && keeps && keeper_id_in(*record, id) && !has_saved(view, *record);
+    if ((record != nullptr && !to_save) || (routine && !keeps)) continue;
     if (!view.ask_wanted && !step.due(view.asked_at + (view.ask_back ? kAskBack : step.timings.ask_period))) continue;
     view.ask_wanted = view.ask_back = false;
     view.asked_at = step.now;
@@ -46,6 +64,7 @@ void Poll::ask(Step& step, MonitoredPrimary& p) {
     Request request{.kind = Request::Kind::ask_master_down,
                     .target = Peers::primary_as_called_by(step, view, p),
                     .epoch = campaign || to_save ? p.failover->epoch : step.current_epoch()};
+    if (routine) request.epoch = {};  // the reply must not pass for a refused vote
     if (campaign ? !p.failover->succession || keeps : to_save) request.candidate = step.setup.run_id;
     if (keeps) {
       StrictTerms terms;
@@ -72,7 +91,7 @@ void Poll::answered(Step& step, const Peer& peer, const PendingRequest& request,
   const auto found = p->peers.find(peer.id);
   if (found == p->peers.end()) return;
   PeerView& view = found->second;
-  const bool strict = p->is_strict() || p->strict->surveys || p->failover->succession;
+  const bool strict = p->speaks_strict() || p->failover->succession;
   if (strict && reply.is_error() && view.peer->keeps_records != false) {  // it does not know RECORD
     view.peer->keeps_records = false;
     view.ask_wanted = true;
@@ -95,8 +114,7 @@ void Poll::answered(Step& step, const Peer& peer, const PendingRequest& request,
     view.answered_epoch = std::max(view.answered_epoch, request.epoch);
   }
   if (reply.elements.size() > 3) {
-    view.peer->keeps_records = true;
-    view.kept = PeerView::Kept{parse_group_record(reply.elements[3].text)};
+    note_record(step, view, reply);
   } else {
     view.kept.reset();
   }

@@ -61,7 +61,7 @@ bool is_numbered(std::string_view key, std::string_view word) {
 bool is_replica_line(std::string_view key) { return is_numbered(key, "slave"); }
 bool is_database_line(std::string_view key) { return is_numbered(key, "db"); }
 
-constexpr std::string_view kStates[] = {"starting", "on", "alone", "waiting", "fenced", "following"};
+constexpr std::string_view kStates[] = {"starting", "on", "alone", "waiting", "fenced", "following", "unguarded"};
 
 StrictInfo::State parse_state(std::string_view value) {
   return static_cast<StrictInfo::State>(std::ranges::find(kStates, value) - std::begin(kStates));  // else unknown
@@ -85,6 +85,10 @@ void parse_strict_field(StrictInfo& info, std::string_view key, std::string_view
     info.record = parse_group_record(value);
   } else if (key == "voters") {
     info.voters = parse_uint64(value).value_or(0);
+  } else if (key == "generation") {
+    info.generation = parse_uint64(value);
+  } else if (key == "last_records") {
+    info.last_records = parse_last_records(value);
   }
 }
 
@@ -139,6 +143,8 @@ void parse_field(NodeInfo& info, std::string_view key, std::string_view value, b
   if (key.starts_with("strict_")) {
     if (!info.strict) info.strict.emplace();
     parse_strict_field(*info.strict, key.substr(7), value);
+  } else if (key == "final_strict_epoch") {
+    info.final_strict_epoch = parse_uint64(value).value_or(0);
   } else if (key == "run_id") {
     info.run_id = RunId::parse(value);
   } else if (key == "redis_version") {

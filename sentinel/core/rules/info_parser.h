@@ -21,18 +21,23 @@ enum class Role : uint8_t { primary, replica };
 
 // What a node in strict mode tells of itself (docs/internals/strict-mode.md).
 struct StrictInfo {
-  enum class State : uint8_t { starting, on, alone, waiting, fenced, following, unknown };
+  enum class State : uint8_t { starting, on, alone, waiting, fenced, following, unguarded, unknown };
   State state = State::unknown;
   std::string missing;  // "voters", "keepers", "log", "sentinel"; "": nothing
   RunId copy;
   bool votes = false;     // its copy may count
   uint64_t promised = 0;  // the highest epoch it has heard of
   DataPosition position;
-  std::optional<GroupRecord> record;  // of a primary since its promotion: the newest that sentinels should have
-  size_t voters = 0;                  // of the record in force
+  std::optional<GroupRecord> record;        // of a primary since its promotion: the newest that sentinels should have
+  size_t voters = 0;                        // of the record in force
+  std::optional<uint64_t> generation;       // empty for an older version, which accepts no scope in an order
+  std::optional<LastRecords> last_records;  // of the last epoch in which this voter was the primary
 
   // Returns whether it is the primary of its record's epoch.
-  bool serves() const { return record && (state == State::on || state == State::alone || state == State::waiting); }
+  bool serves() const {
+    return record &&
+           (state == State::on || state == State::alone || state == State::waiting || state == State::unguarded);
+  }
 };
 
 std::string_view name_of(StrictInfo::State state);  // as INFO has it
@@ -83,6 +88,7 @@ struct NodeInfo {
   std::optional<uint64_t> keys_loaded;  // rdb_last_load_keys_loaded, since Redis 7.0
   std::optional<StrictInfo> strict;     // nothing: `strict-mode no`, or another server
   std::optional<MemberInfo> member;     // empty for a node without an identity, which does not know the group orders
+  uint64_t final_strict_epoch = 0;      // an operator switched strict mode off at this primary in that epoch
   // Writes since the last save (rdb_changes_since_last_save), and when that was: they show whether data was written.
   std::optional<uint64_t> changes, last_save;
 

@@ -16,7 +16,7 @@ const GroupRecord* newest_record(std::span<const RecordVote> votes) {
 
 size_t keepers_for(const GroupRecord& record, std::span<const RecordVote> votes) {
   return static_cast<size_t>(std::ranges::count_if(
-      votes, [&](const RecordVote& vote) { return vote.record && record.has_keeper(vote.sentinel); }));
+      votes, [&](const RecordVote& vote) { return vote.record && record.has_keeper(vote.keeper); }));
 }
 
 const GroupRecord* record_in_force(std::span<const RecordVote> votes) {

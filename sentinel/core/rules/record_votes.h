@@ -10,15 +10,15 @@ namespace holdfast::sentinel {
 
 // The vote of a sentinel, which promises to save no record of a lower epoch, with the record that it keeps.
 struct RecordVote {
-  RunId sentinel;
+  RunId keeper;  // its present keeper ID
   std::optional<GroupRecord> record;
 };
 
 // Returns the newest of these records, or null if there is none.
 const GroupRecord* newest_record(std::span<const RecordVote> votes);
 
-// Returns how many keepers of this record have voted. One that keeps no record has lost it, or is a keeper to be: it may not
-// know of a newer one, so it does not count.
+// Returns how many keepers of this record have voted. A sentinel that has lost its promises has a new keeper ID, and
+// one that reports no record may be hiding a newer one, so neither counts.
 size_t keepers_for(const GroupRecord& record, std::span<const RecordVote> votes);
 
 // Returns the newest record if a majority of the keepers that it names has voted, else null: a newer one may be in force.

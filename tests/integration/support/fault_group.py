@@ -138,7 +138,7 @@ class FaultGroup:
     def counts(self, nodes):
         """Whether the copies that count are those of these nodes, and writes are answered."""
         infos = [node.info() for node in nodes]
-        record = next((info["strict_record"] for info in infos if info.get("strict_state") in ("on", "alone")), "")
+        record = next((info["strict_record"] for info in infos if info.get("strict_state") in ("on", "alone", "unguarded")), "")
         return bool(record) and sorted(record.split(":")[3].split(",")) == sorted(info["strict_copy"] for info in infos)
 
     def machine_of(self, member):

@@ -250,7 +250,7 @@ void SentinelProcess::serve(const ClientLink& client, const sentinel::SendReques
         std::vector<Reply> elements{Reply::number(given.down ? 1 : 0),
                                     Reply::bulk(given.leader ? given.leader->str() : "*"),
                                     Reply::number(static_cast<int64_t>(given.leader_epoch.value))};
-        if (given.record) elements.push_back(Reply::bulk(*given.record));
+        if (given.record) elements.insert(elements.end(), {Reply::bulk(*given.record), Reply::bulk(given.keeper)});
         reply(Reply::array(std::move(elements)));
       });
     }

@@ -5,6 +5,7 @@
 #include <algorithm>
 
 #include "common/quorum/majority.h"
+#include "sentinel/core/rules/keeper_id.h"
 #include "tests/simulation/strict/strict_node.h"
 
 namespace holdfast::simulation {
@@ -17,6 +18,14 @@ void Invariants::check_copy(const StrictNode& node) {
   const uint64_t promised = node.role().strict().promised();
   if (promised < copy.promised) fail_(fmt::format("{} forgets its promise of {}", name, copy.promised));
   copy.promised = promised;
+  const node::EpochPromise::Kept& kept_promise = node.role().strict().kept();
+  if (kept_promise.generation < copy.generation) fail_(fmt::format("{} forgets generation {}", name, copy.generation));
+  copy.generation = kept_promise.generation;
+  const auto& last = kept_promise.records;
+  if (copy.published && (!last || copy.published->newer_than(last->published))) {
+    fail_(fmt::format("{} forgets a record that it has published", name));
+  }
+  if (last && (!copy.published || last->published.newer_than(*copy.published))) copy.published = last->published;
   if (node.position() < copy.owed) {
     fail_(fmt::format("{} has counted for {}, and is at {}", name, text_of(copy.owed), text_of(node.position())));
   }
@@ -61,9 +70,34 @@ void Invariants::begins(const StrictNode& primary, const DataPosition& position,
   if (static_cast<size_t>(covered) < fences_needed(record.voters.size())) {
     fail_(fmt::format("epoch {} begins with the data of only {} fenced voters", epoch, covered));
   }
-  if (!continues_newest(record)) fail_(fmt::format("epoch {} has the voters of an old record", epoch));
+  check_voters(record, position);
   in_force(record);
   epochs_[epoch].began_with = primary.entries();
+}
+
+void Invariants::check_voters(const GroupRecord& record, const DataPosition& position) {
+  const uint64_t epoch = record.epoch;
+  // The voters may have been fenced in an earlier epoch, whose leader did not finish.
+  const auto is_in_sync = [&](const RunId& voter) {
+    return std::ranges::any_of(copies_[voter].fenced, [&](const auto& fence) { return fence.second == position; });
+  };
+  if (std::exchange(founds_, false)) {
+    if (!std::ranges::all_of(record.voters, is_in_sync))
+      fail_(fmt::format("epoch {} has a voter that is not in sync", epoch));
+    return;
+  }
+  if (record.generation != epoch) {
+    if (!continues_newest(record)) fail_(fmt::format("epoch {} has the voters of an old record", epoch));
+    return;
+  }
+  const auto earlier = std::make_reverse_iterator(records_.lower_bound(version_of(record)));
+  const auto newest =
+      std::find_if(earlier, records_.rend(), [&](const auto& each) { return has_majority(each.second.record); });
+  if (newest == records_.rend()) return;
+  for (const RunId& voter : newest->second.record.voters) {
+    if (!copies_[voter].fenced.contains(epoch))
+      fail_(fmt::format("the rebuild in epoch {} has not fenced every voter", epoch));
+  }
 }
 
 void Invariants::commits(const StrictNode& primary, int64_t offset) {
@@ -99,6 +133,11 @@ void Invariants::check_held(const StrictNode& primary, const GroupRecord& record
 
 void Invariants::in_force(const GroupRecord& record) {
   if (!has_majority(record)) fail_(fmt::format("record {}:{} counts before it is saved", record.epoch, record.version));
+}
+
+bool Invariants::has_all_committed(const StrictNode& node) const {
+  return std::ranges::all_of(epochs_,
+                             [&](const auto& epoch) { return begins_with(node.entries(), epoch.second.committed); });
 }
 
 void Invariants::check_in_the_end(const StrictNode& primary) {
@@ -140,7 +179,7 @@ void Invariants::allows_reads(const StrictNode& replica, int64_t offset) {
 // --- Keepers.
 
 bool Invariants::has_majority(const GroupRecord& record) const {
-  const auto found = records_.find({record.epoch, record.version});
+  const auto found = records_.find(version_of(record));
   if (found == records_.end()) return false;
   const auto saved =
       std::ranges::count_if(record.keepers, [&](const RunId& id) { return found->second.by.contains(id); });
@@ -150,8 +189,7 @@ bool Invariants::has_majority(const GroupRecord& record) const {
 // Returns whether the voters are those of the newest record that was in force before this epoch, or of a later one that some
 // keeper had.
 bool Invariants::continues_newest(const GroupRecord& record) const {
-  if (epochs_.empty()) return true;
-  for (auto each = std::make_reverse_iterator(records_.lower_bound({record.epoch, 0})); each != records_.rend();
+  for (auto each = std::make_reverse_iterator(records_.lower_bound(version_of(record))); each != records_.rend();
        ++each) {
     const GroupRecord& earlier = each->second.record;
     if (earlier.voters == record.voters) return true;
@@ -161,14 +199,16 @@ bool Invariants::continues_newest(const GroupRecord& record) const {
 }
 
 void Invariants::saved(const RunId& sentinel, const GroupRecord& record) {
-  tells(sentinel, record);
-  const Version version{record.epoch, record.version};
-  newest_[sentinel] = version;
-  records_.try_emplace(version, record).first->second.by.insert(sentinel);
+  Saved& saved = records_.try_emplace(version_of(record), record).first->second;
+  const auto keeper = sentinel::keeper_id_in(record, sentinel);
+  if (!keeper) return;
+  tells(*keeper, record);
+  newest_[*keeper] = version_of(record);
+  saved.by.insert(*keeper);
 }
 
-void Invariants::tells(const RunId& sentinel, const GroupRecord& record) {
-  if (Version(record.epoch, record.version) < newest_[sentinel]) fail_("a keeper goes back to an older record");
+void Invariants::tells(const RunId& keeper, const GroupRecord& record) {
+  if (version_of(record) < newest_[keeper]) fail_("a keeper goes back to an older record");
 }
 
 }  // namespace holdfast::simulation

@@ -9,13 +9,17 @@
 //   - A record comes into force once a majority of its keepers has saved it, and no keeper returns to an older one.
 //   - An epoch has one primary and the voters of the newest record. Enough of them were fenced at or before the
 //     primary's position.
+//   - A rebuild fences every voter of the newest record. A voter keeps its generation and the records that it published.
+//   - The first record, and one that accepts a loss, names only voters that have the primary's data.
 #pragma once
 
 #include <cstdint>
 #include <functional>
 #include <map>
+#include <optional>
 #include <set>
 #include <string>
+#include <tuple>
 #include <utility>
 
 #include "common/quorum/group_record.h"
@@ -41,6 +45,7 @@ class Invariants {
   void commits(const StrictNode& primary, int64_t offset);
   void publishes(const StrictNode& primary);
   void in_force(const GroupRecord& record);
+  bool has_all_committed(const StrictNode& node) const;
   void check_in_the_end(const StrictNode& primary);
 
   // --- Clients.
@@ -52,11 +57,14 @@ class Invariants {
 
   // --- Keepers.
   void saved(const RunId& sentinel, const GroupRecord& record);
-  void tells(const RunId& sentinel, const GroupRecord& record);
+  // An operator has switched the mode off and on, or has ordered ACCEPT-LOSS, so the next record need not continue one.
+  void allow_founding() { founds_ = true; }
+  void tells(const RunId& keeper, const GroupRecord& record);
 
  private:
   struct Copy {
-    uint64_t promised = 0;
+    uint64_t promised = 0, generation = 0;
+    std::optional<GroupRecord> published;
     DataPosition counted;
     DataPosition owed;  // the last entry in that; a restart may go back over the repeated markers after it
     std::map<uint64_t, DataPosition> fenced;  // by epoch
@@ -69,18 +77,21 @@ class Invariants {
     GroupRecord record;
     std::set<RunId> by;
   };
-  using Version = std::pair<uint64_t, uint64_t>;
+  using Version = std::tuple<uint64_t, uint64_t, uint64_t>;
+  static Version version_of(const GroupRecord& record) { return {record.generation, record.epoch, record.version}; }
 
   bool is_committed(size_t index, const Entry& entry) const;
   bool has_majority(const GroupRecord& record) const;
   bool continues_newest(const GroupRecord& record) const;
+  void check_voters(const GroupRecord& record, const DataPosition& position);
   void check_held(const StrictNode& primary, const GroupRecord& record, int64_t offset);
 
   std::function<void(const std::string&)> fail_;
   std::map<RunId, Copy> copies_;
   std::map<uint64_t, Epoch> epochs_;
   std::map<Version, Saved> records_;
-  std::map<RunId, Version> newest_;  // that a sentinel has saved
+  std::map<RunId, Version> newest_;  // that a keeper has saved
+  bool founds_ = true;
 };
 
 }  // namespace holdfast::simulation

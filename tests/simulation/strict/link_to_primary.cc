@@ -96,7 +96,7 @@ void LinkToPrimary::execute(std::string_view raw, std::span<const std::string_vi
     node_.commits().getack_received(argv[2]);
     perform(action::Acknowledge{});
   }
-  node_.stream().forward(raw, is_write);
+  node_.stream().forward(raw, is_write ? node::StreamContent::write : node::StreamContent::nothing);
   if (is_write) return node_.add_write(*parse_uint64(argv[1]));
   node_.add_marker(*parse_uint64(argv[2].substr(0, argv[2].find(':'))), node_.stream().offset());
 }
@@ -144,7 +144,9 @@ void LinkToPrimary::perform(const action::Takeover& action) {
 
 void LinkToPrimary::perform(const action::Resume& action) {
   node_.commits().stream_resumed(machine_.upstream());
-  if (!node_.stream().continued_as(action.new_id)) return;
+  const bool has_new_id = node_.stream().continued_as(action.new_id);
+  node_.role().source_judge().linked();
+  if (!has_new_id) return;
   node_.disconnect_replicas("the replication ID changed");
   node_.role().identity_changed();
 }
@@ -174,6 +176,7 @@ void LinkToPrimary::load(const node::HistoryPosition& position) {
   node_.disconnect_replicas("a full resync replaced the dataset");
   node_.stream().forget_history();
   node_.stream().adopt(position);
+  node_.role().source_judge().linked();
   node_.commits().full_sync_loaded(machine_.upstream());
   node_.role().identity_changed();
   run([this](Instant now, LinkActions& actions) { machine_.loaded(now, actions); });

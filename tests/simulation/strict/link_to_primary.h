@@ -18,7 +18,8 @@ class StrictNode;
 
 class LinkToPrimary {
  public:
-  LinkToPrimary(StrictNode& node, const node::ReplicationConfig& config) : node_(node), machine_(config) {}
+  LinkToPrimary(StrictNode& node, const node::ReplicationConfig& config, node::SourceJudge& judge)
+      : node_(node), machine_(config, &judge) {}
 
   const node::PrimaryLinkMachine& machine() const { return machine_; }
   bool uses(Connection connection) const { return connection == connection_; }

@@ -24,6 +24,10 @@ void LinksToReplicas::received(Connection connection, std::string_view bytes) {
       acknowledged(replica, argv);
     } else if (argv.size() > 2 && argv[1] == "voter") {
       greeted(connection, replica, argv);
+    } else if (argv.size() > 2 && argv[1] == "member") {
+      const node::ProtocolReply reply = node_.role().greeted({connection, replica.node->address}, argv[2]);
+      node_.send(connection,
+                 fmt::format("{}{}\r\n", reply.kind == node::ProtocolReply::Kind::error ? '-' : '+', reply.text));
     } else if (argv[0] == "PSYNC") {
       psync(connection, replica, argv);
     } else {
@@ -84,6 +88,7 @@ void LinksToReplicas::psync(Connection connection, Replica& replica, Argv argv) 
 }
 
 void LinksToReplicas::go_online(Replica& replica) {
+  if (node_.is_stranger()) node_.world().fail("{} replicates from another group", replica.node->name());
   replica.phase = Phase::online;
   node_.role().replicas_changed();
   if (replica.greeting) node_.commits().attached(replica.greeting->copy);
@@ -125,6 +130,7 @@ void LinksToReplicas::end_turn() {
 
 void LinksToReplicas::ended(Connection connection) {
   const auto gone = replicas_.extract(connection);
+  node_.role().connection_closed(connection);
   if (gone && gone.mapped().greeting && gone.mapped().phase == Phase::online) {
     node_.commits().detached(gone.mapped().greeting->copy);
   }

@@ -17,6 +17,11 @@ namespace holdfast::simulation {
 
 enum class Mistake : uint8_t {
   none,
+  forgets_its_generation,        // a durable voter obeys the old keepers again after a restart
+  forgets_its_records,           // a durable voter forgets the records that it has published
+  rebuilds_from_one_voter,       // a rebuild fences too few voters
+  admits_syncing_voters,         // the first record names a replica that does not have the data
+  ignores_group_ids,             // a sentinel takes another group's primary for its own
   answers_at_once,               // a primary acknowledges a write that no other voter has
   needs_one_fence_less,          // a voter claims to be fenced, but is not
   prefers_the_longest_log,       // the leader promotes the highest offset, whatever its epoch
@@ -33,7 +38,7 @@ enum class Mistake : uint8_t {
   uses_the_list_it_knew,         // a leader uses its own record instead of the newest among the votes
   is_alone_without_a_disk,       // a primary without an AOF becomes the only voter
   stays_kept,                    // a voter keeps its state file after it has stopped syncing each write
-  forgets_records,               // a sentinel forgets its record when it restarts
+  forgets_records,               // a sentinel keeps its keeper ID when it loses a record
   drops_two_keepers_at_once,     // a primary removes two keepers in one step
   drops_its_data_first,          // a voter deletes its dataset before a full sync is complete
   acknowledges_before_the_sync,  // a durable voter acknowledges what is not on disk
@@ -50,6 +55,11 @@ struct PlantedMistake {
   std::string_view name;
 };
 inline constexpr std::array kMistakes{
+    PlantedMistake{Mistake::forgets_its_generation, "ForgetsItsGeneration"},
+    PlantedMistake{Mistake::forgets_its_records, "ForgetsItsRecords"},
+    PlantedMistake{Mistake::rebuilds_from_one_voter, "RebuildsFromOneVoter"},
+    PlantedMistake{Mistake::admits_syncing_voters, "AdmitsSyncingVoters"},
+    PlantedMistake{Mistake::ignores_group_ids, "IgnoresGroupIds"},
     PlantedMistake{Mistake::answers_at_once, "AnswersAtOnce"},
     PlantedMistake{Mistake::needs_one_fence_less, "NeedsOneFenceLess"},
     PlantedMistake{Mistake::prefers_the_longest_log, "PrefersTheLongestLog"},

@@ -25,7 +25,12 @@ ProtocolReply NodeFault::obey(StrictNode& node, const Words& words) {
 
 namespace {
 
-bool is_fence(const Words& words) { return words[1] == "FENCE" && words.size() == 4; }
+// Returns the order without "IN <group> <generation>".
+Words unscoped(const Words& words) {
+  return words.size() > 3 && words[words.size() - 3] == "IN" ? Words(words.begin(), words.end() - 3) : words;
+}
+
+bool is_fence(const Words& words) { return words[1] == "FENCE" && unscoped(words).size() == 4; }
 
 // --- Commits.
 
@@ -97,7 +102,7 @@ class IsPromotedForWhatItHad final : public IsPromotedAtAnyPosition {
 class StaysPrimary final : public NodeFault {
   void before_crash(StrictNode& node) override {
     record_ = node.list() != nullptr && !node.is_kept() ? std::optional(node.list()->record()) : std::nullopt;
-    copy_ = node.copy();
+    if (record_) copy_ = node.copy();
   }
   void after_start(StrictNode& node) override {
     if (!record_) return;
@@ -129,8 +134,8 @@ class UsesAListAtOnce final : public ForgesNews {
 
 class NeedsOneKeeper final : public ForgesNews {
   ProtocolReply obey(StrictNode& node, const Words& words) override {
-    const bool confirms = node.list() != nullptr && words.size() == 5 && words[1] == "RECORD" &&
-                          words == record_news(node.list()->published(), *RunId::parse(words[4]));
+    const bool confirms = node.list() != nullptr && words[1] == "RECORD" &&
+                          unscoped(words) == record_news(node.list()->published(), *RunId::parse(words[4]));
     if (confirms) report_saved_by_all(node);
     return NodeFault::obey(node, words);
   }
@@ -140,7 +145,7 @@ class NeedsOneKeeper final : public ForgesNews {
 class DropsTwoKeepersAtOnce final : public ForgesNews {
   ProtocolReply obey(StrictNode& node, const Words& words) override {
     const ProtocolReply reply = NodeFault::obey(node, words);
-    if (words.size() != 7 || words[5] != "FORGET" || node.list() == nullptr) return reply;
+    if (unscoped(words).size() != 7 || words[5] != "FORGET" || node.list() == nullptr) return reply;
     Words second = words;
     second[6] = node.list()->published().keepers.front().str();
     NodeFault::obey(node, second);
@@ -151,8 +156,8 @@ class DropsTwoKeepersAtOnce final : public ForgesNews {
 
 class SavesForALowerEpoch final : public NodeFault {
   ProtocolReply obey(StrictNode& node, const Words& words) override {
-    const bool refusal = words[1] == "RECORD" && words.size() == 6;
-    return NodeFault::obey(node, refusal ? Words(words.begin(), words.end() - 1) : words);
+    const bool refusal = words[1] == "RECORD" && unscoped(words).size() == 6;
+    return NodeFault::obey(node, refusal ? Words(words.begin(), words.begin() + 5) : words);
   }
 };
 
@@ -240,6 +245,10 @@ std::unique_ptr<NodeFault> node_fault_of(Mistake mistake) {
       return std::make_unique<NeedsNoMarker>();
     case Mistake::forgets_its_promise:
       return std::make_unique<EditsStateFile>([](Kept& kept) { kept.promised = kept.marked; });
+    case Mistake::forgets_its_generation:
+      return std::make_unique<EditsStateFile>([](Kept& kept) { kept.generation = 0; });
+    case Mistake::forgets_its_records:
+      return std::make_unique<EditsStateFile>([](Kept& kept) { kept.records.reset(); });
     case Mistake::keeps_its_id:
       return std::make_unique<KeepsItsId>();
     case Mistake::follows_a_lower_epoch:

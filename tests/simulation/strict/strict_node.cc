@@ -88,7 +88,7 @@ StrictNode::Running::Running(StrictNode& node)
       stream(RunId::random(node.random_), node.config_.backlog_size_bytes),
       member_file(node.disk_.states, node.config_),
       role({node.world_.clock(), node.random_, node.disk_.files, node.config_, stream, node, node, member_file}),
-      link(node, node.config_),
+      link(node, node.config_, role.source_judge()),
       replicas(node) {}
 
 void StrictNode::start() {
@@ -125,6 +125,52 @@ void StrictNode::crash(Crash how, bool with_host) {
   if (disk_.aof) disk_.aof->crash(how == Crash::power);
 }
 
+void StrictNode::set_strict(bool on) {
+  config_.strict = on;
+  role().configure();
+  end_turn();
+}
+
+StrictNode::Files StrictNode::take_files() {
+  Files files{.states = std::exchange(disk_.states.files, {}), .aof = disk_.aof, .primary = disk_.primary};
+  for (const std::string& path : disk_.files.paths()) {
+    files.plain[path] = disk_.files.content(path);
+    (void)disk_.files.remove(path);
+  }
+  (void)disk_.files.sync_directory(config_.directory);
+  if (disk_.aof) disk_.aof.emplace();
+  late_order_.reset();
+  return files;
+}
+
+void StrictNode::wipe() { take_files(); }
+
+// The other group has the same name and has had more failovers.
+void StrictNode::lend_address() {
+  own_files_ = take_files();
+  disk_.primary.reset();
+  start();
+  const RunId sentinel = RunId::random(random_);
+  const GroupRecord record{.epoch = 1000, .voters = {copy()}, .keepers = {sentinel}};
+  for (const Words& words :
+       {Words{"SLAVEOF", "FENCE", "1000", sentinel.str()},
+        Words{"SLAVEOF", "NO", "ONE", "1000", sentinel.str(), text_of(position()), text_of(record)},
+        Words{"SLAVEOF", "GROUP", "-", "1000", stream().id().str(), "g", "-"}}) {
+    const ProtocolReply reply = role().obey(std::vector<std::string_view>(words.begin(), words.end()));
+    if (reply.kind == ProtocolReply::Kind::error) world_.fail("the stranger cannot start: {}", reply.text);
+  }
+  end_turn();
+}
+
+void StrictNode::return_address() {
+  take_files();
+  Files own = *std::exchange(own_files_, std::nullopt);
+  for (auto& [path, content] : own.plain) disk_.files.put(path, std::move(content));
+  disk_.states.files = std::move(own.states);
+  disk_.aof = std::move(own.aof);
+  disk_.primary = own.primary;
+}
+
 void StrictNode::in_turn_after(Nanos delay, std::function<void()> action) {
   after(world_.events(), delay, [this, action = std::move(action)] {
     action();
@@ -150,6 +196,7 @@ void StrictNode::end_turn() {
 }
 
 void StrictNode::inspect() {
+  if (!is_member()) return;
   Invariants& invariants = world_.invariants();
   Running& running = *running_;
   invariants.check_copy(*this);
@@ -174,7 +221,8 @@ void StrictNode::inspect() {
 
 // A client whose write would be held tries again later.
 bool StrictNode::takes_writes() {
-  if (role().is_replica()) return false;
+  // A primary that has just been switched on gives no guarantee yet.
+  if (role().is_replica() || !is_member() || !role().strict().has_record()) return false;
   const node::WriteStatus status = role().write_status(world_.now());
   return !status.refused() && !status.has(node::Obstacle::fenced, node::Obstacle::draining);
 }
@@ -357,6 +405,10 @@ std::vector<Reply> StrictNode::serve(const sentinel::Request& request) {
 }
 
 Reply StrictNode::slaveof(const Words& words) {
+  if (is_stranger()) {
+    world_.fail("a sentinel sends an order to the node of another group");
+    return Reply::error("ERR not expected");
+  }
   if (!role().takes_order(std::vector<std::string_view>(words.begin(), words.end()))) {
     const auto reply_to = [this](const auto& done) {
       end_turn();
@@ -376,6 +428,7 @@ Reply StrictNode::slaveof(const Words& words) {
 }
 
 ProtocolReply StrictNode::obey(const Words& words) {
+  if (!is_member()) return fault_->NodeFault::obey(*this, words);
   const DataPosition before = position();
   const ProtocolReply reply = fault_->obey(*this, words);
   if (const auto order = order_in(words); order && reply.kind == ProtocolReply::Kind::status) {
@@ -403,7 +456,7 @@ void StrictNode::forget_keeper(const RunId& keeper) {
 // --- Reports.
 
 const node::VoterList* StrictNode::list() const {
-  return up && role().strict().voters() ? &*role().strict().voters() : nullptr;
+  return is_member() && role().strict().voters() ? &*role().strict().voters() : nullptr;
 }
 
 void StrictNode::report(const Notice& notice) { world_.note("{}: {}", name(), notice.text); }

@@ -48,6 +48,12 @@ class StrictNode final : public Server, private node::RoleHost, private node::Ro
   // --- Events.
   void start();
   void crash(Crash how, bool with_host);
+  void set_strict(bool on);  // CONFIG SET strict-mode
+  // For a crashed node. wipe() deletes everything but its config file.
+  void wipe();
+  // Starts the primary of another group at this address. After its crash, return_address() brings the node's files back.
+  void lend_address();
+  void return_address();
   bool takes_writes();
   void write(uint64_t number);
   std::vector<sentinel::Reply> serve(const sentinel::Request& request);
@@ -56,6 +62,8 @@ class StrictNode final : public Server, private node::RoleHost, private node::Ro
   // --- The state. Most of it exists only while the node is up.
   const std::string& name() const { return address.host; }
   Disk& disk() { return disk_; }
+  bool is_stranger() const { return own_files_.has_value(); }
+  bool is_member() const { return up && !is_stranger() && role().strict().on(); }  // of the group, in strict mode
   const Dataset& entries() const { return running_->data; }
   const node::RoleMachine& role() const { return running_->role; }
   const RunId& copy() const { return role().strict().copy(); }
@@ -97,6 +105,11 @@ class StrictNode final : public Server, private node::RoleHost, private node::Ro
     int64_t needs;                           // the offset that the voters must have
     std::optional<uint64_t> unchanged_in{};  // of a write that changed nothing: the newest epoch with a commit by then
   };
+  struct Files {
+    std::map<std::string, std::string> plain, states;
+    std::optional<Aof> aof;
+    std::optional<Endpoint> primary;
+  };
   // What a crash destroys.
   struct Running {
     explicit Running(StrictNode& node);
@@ -123,6 +136,7 @@ class StrictNode final : public Server, private node::RoleHost, private node::Ro
   };
 
   // --- RoleHost. The AOF notes the replication ID at the end of each turn, and the offset after each write.
+  bool has_data() const override { return !running_->data.empty(); }
   void role_changed(bool) override {}
   void identity_changed(const node::Replication::SavedPosition&) override {}
   void begin_primary_stream(int) override {}
@@ -151,6 +165,7 @@ class StrictNode final : public Server, private node::RoleHost, private node::Ro
   void stop_timer(Timer timer) override { ++running_->timers[static_cast<size_t>(timer)]; }
 
   void write_nothing();
+  Files take_files();
   void end_turn();
   void inspect();
   void release_replies();
@@ -168,6 +183,7 @@ class StrictNode final : public Server, private node::RoleHost, private node::Ro
   node::ReplicationConfig config_;
   SeededRandom random_{0};
   Disk disk_;
+  std::optional<Files> own_files_;  // while a stranger has the address
   std::unique_ptr<Running> running_;
   std::optional<Words> late_order_;  // a promotion that also reaches the next process
 

@@ -12,16 +12,19 @@ namespace {
 
 TEST(StrictSimulation, NoAcknowledgedWriteIsLostAndTheServiceReturns) {
   const uint64_t count = seed_count(2000);
-  uint64_t epochs = 0, acknowledged = 0;
+  uint64_t epochs = 0, acknowledged = 0, rebuilds = 0, accepted_losses = 0;
   Nanos slowest{0};
   const auto history = [](uint64_t seed, bool traced) { return StrictWorld(seed, traced).run(); };
   run_seeds(chosen_seeds(count), history, [&](const StrictWorld::Outcome& outcome) {
     epochs += outcome.epochs;
     acknowledged += outcome.acknowledged;
+    rebuilds += outcome.rebuilds;
+    accepted_losses += outcome.accepted_losses;
     slowest = std::max(slowest, outcome.slowest_return);
   });
   fmt::print("{} seeds: {} epochs, {} acknowledged writes; the service was back {} ms after the faults at the latest\n",
              count, epochs, acknowledged, count_ms(slowest));
+  fmt::print("{} new generations, {} of them by ACCEPT-LOSS\n", rebuilds, accepted_losses);
   EXPECT_GT(epochs, 2 * count);
   EXPECT_GT(acknowledged, 100 * count);
 }

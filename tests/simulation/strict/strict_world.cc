@@ -7,6 +7,7 @@
 
 #include "common/log/log.h"
 #include "common/quorum/majority.h"
+#include "sentinel/core/rules/keeper_id.h"
 
 namespace holdfast::simulation {
 
@@ -40,6 +41,10 @@ StrictWorld::Shape StrictWorld::draw_shape(RandomSource& random) {
   shape.logs = shape.syncs_always || random.chance(0.8);
   shape.hasty = random.chance(0.5);
   shape.down_after = Millis(shape.hasty ? 200 + random.below(300) : 500 + random.below(1500));
+  const Operations operations[] = {Operations::sentinels, Operations::sentinels, Operations::nodes,
+                                   Operations::addresses, Operations::mode};
+  if (random.chance(0.5)) shape.operations = operations[random.below(std::size(operations))];
+  shape.fixed_ids = random.chance(0.5);
   return shape;
 }
 
@@ -57,10 +62,7 @@ void StrictWorld::build() {
   for (auto& node : nodes_) node->start();
   for (size_t i = 0; i < shape_.sentinels; ++i) {
     SentinelProcess& process = add_sentinel(shape_.together ? i : shape_.nodes + i);
-    const std::string config = fmt::format(
-        "port 26379\nsentinel monitor g {} 6379 {}\nsentinel down-after-milliseconds g {}\n"
-        "sentinel failover-timeout g 10000\n",
-        nodes_[0]->address.host, shape_.sentinels / 2 + 1, shape_.down_after.count());
+    const std::string config = sentinel_template(i);
     events().after(between(0, 300), [&process, config] { process.boot(config); });
   }
   clients_write();
@@ -90,6 +92,7 @@ Nanos StrictWorld::sync_time() {
 void StrictWorld::begins(const StrictNode& primary, const DataPosition& position, const node::PromoteOrder& order) {
   note("{} begins epoch {} with {} entries", name_of(primary), order.epoch, primary.entries().size());
   ++outcome_.epochs;
+  if (order.record.generation == order.epoch) ++outcome_.rebuilds;
   invariants_.begins(primary, position, order.record, order.at);
   if (!std::exchange(stops_successor_, false) || !faulty_time_) return;
   events().after(between(0, 100), [this, &successor = node(primary.host)] {
@@ -103,7 +106,7 @@ void StrictWorld::begins(const StrictNode& primary, const DataPosition& position
 void StrictWorld::check_positions() {
   std::map<DataPosition, const StrictNode*> seen;
   for (const auto& node : nodes_) {
-    if (!node->up || node->position().epoch == 0) continue;
+    if (!node->is_member() || node->position().epoch == 0) continue;
     const auto [other, added] = seen.try_emplace(node->position(), node.get());
     if (!added && other->second->entries() != node->entries()) {
       fail("{} and {} are both at {}, with different data", name_of(*node), name_of(*other->second),
@@ -123,7 +126,6 @@ void StrictWorld::saved(SentinelProcess& process, const sentinel::PersistentStat
 // With its data in memory, a copy is gone after a crash. The voters that are left must be enough to begin an epoch, and one
 // of them must have each acknowledged write.
 bool StrictWorld::may_lose(const StrictNode& victim) const {
-  if (victim.is_kept()) return true;
   const GroupRecord* newest = nullptr;
   for (const auto& [sentinel, record] : records_) {
     if (newest == nullptr || record.newer_than(*newest)) newest = &record;
@@ -134,7 +136,7 @@ bool StrictWorld::may_lose(const StrictNode& victim) const {
   if (static_cast<size_t>(saved) < majority_of(newest->keepers.size())) return false;
   size_t left = 0;
   for (const auto& node : nodes_) {
-    const bool counts = node->up && newest->has_voter(node->copy());
+    const bool counts = node->is_member() && newest->has_voter(node->copy());
     if (counts && node.get() != &victim && node->position().epoch >= newest->epoch) ++left;
     if (node->up && node->list() != nullptr && node->list()->published() != *newest) return false;
   }
@@ -147,7 +149,8 @@ bool StrictWorld::may_lose(const StrictNode& victim) const {
 // --- Faults.
 
 void StrictWorld::crash(StrictNode& node, StrictNode::Crash how, bool silently, Nanos down_for) {
-  if (!node.up || !may_lose(node)) return;
+  if (!node.is_member() || !(node.is_kept() || may_lose(node))) return;
+  has_lost_voter_ |= !node.is_kept();
   note("{} {}{}", name_of(node), how == StrictNode::Crash::power ? "loses power" : "is killed",
        silently ? ", silently" : "");
   node.crash(how, silently);
@@ -169,9 +172,13 @@ bool StrictWorld::loses_power(StrictNode& node, double probability) {
 void StrictWorld::forget_keeper(const SentinelProcess& keeper) {
   // Two keepers must both report each record. They repeat a report on a new connection, and these lose it without ending.
   if (lossy_) return;
+  const auto record = records_.find(keeper.index());
+  const auto id =
+      record == records_.end() ? std::nullopt : sentinel::keeper_id_in(record->second, keeper.core().run_id());
+  if (!id) return;
   note("s{} is to be no keeper", keeper.index());
   for (auto& node : nodes_) {
-    if (node->is_running(now())) node->forget_keeper(keeper.core().run_id());
+    if (node->is_running(now())) node->forget_keeper(*id);
   }
 }
 
@@ -232,7 +239,7 @@ void StrictWorld::one_fault() {
       node.disk().busy_until = now() + between(50, 3000);
       return note("the disk of {} syncs nothing for {} ms", name_of(node), count_ms(node.disk().busy_until - now()));
     case 9:  // the whole site; what is on disk must suffice
-      if (!std::ranges::all_of(nodes_, [](const auto& each) { return each->up && each->is_kept(); })) return;
+      if (!std::ranges::all_of(nodes_, [](const auto& each) { return each->is_member() && each->is_kept(); })) return;
       for (auto& each : nodes_) crash(*each, StrictNode::Crash::power, chance(0.2), between(10, 3000));
       return;
     case 0:
@@ -288,6 +295,7 @@ void StrictWorld::heal() {
   network().heal();
   network().set_profile(NetworkProfile{});
   for (auto& node : nodes_) {
+    end_reuse(*node);
     if (!node->up) node->start();
     node->stalled_until = std::min(node->stalled_until, now());
   }
@@ -326,8 +334,18 @@ bool StrictWorld::agreed(std::string* why) const {
     if (process->core().primary_address("g") != primary->address) {
       return no(fmt::format("s{} names another primary", process->index()));
     }
+    if (const auto verdict = process->core().check_quorum("g"); !verdict) return no(verdict.error().text);
   }
   return true;
+}
+
+bool StrictWorld::wait_for_agreement(std::string* why) {
+  for (int i = 1; i <= 600 && !failed(); ++i) {
+    run_for(Millis(100));
+    if (agreed(why)) return true;
+    if (i % 100 == 0) introduce_forgotten_nodes();
+  }
+  return false;
 }
 
 StrictWorld::Outcome StrictWorld::run() {
@@ -342,21 +360,20 @@ StrictWorld::Outcome StrictWorld::run() {
   if (lossy_) network().set_profile({.slow = 0.05, .slow_by = Millis(300), .loss = 0.01, .duplicate = 0.02});
   const Instant end = now() + (shape_.hasty ? between(3000, 10000) : between(5000, 30000));
   while (now() < end && !failed()) {
-    one_fault();
+    shape_.operations != Operations::none&& chance(0.35) ? one_operation() : one_fault();
     if (chance(0.2)) one_fault();
     run_for(shape_.hasty ? between(5, chance(0.8) ? 300 : 1500) : between(50, chance(0.5) ? 1000 : 5000));
     check_positions();
   }
   heal();
   const Instant healed = now();
-  if (!wait_for_write(kReturn)) fail("no write is acknowledged after the healing");
-  outcome_.slowest_return = now() - healed;
+  if (!wait_for_write(kReturn) && !(accept_loss() && wait_for_write(kReturn)))
+    fail("no write is acknowledged after the healing");
+  outcome_.slowest_return = outcome_.accepted_losses == 0 ? now() - healed : Nanos(0);
   std::string why;
-  for (int i = 0; i < 600 && !failed(); ++i) {
-    run_for(Millis(100));
-    if (agreed(&why)) break;
-  }
-  if (!failed() && !agreed(&why)) fail("no agreement: " + why);
+  if (!wait_for_agreement(&why) && !(accept_loss() && wait_for_agreement(&why)) && !failed())
+    fail("no agreement: " + why);
+  if (shape_.operations == Operations::mode && !failed()) switch_off_and_on();
   check_positions();
   for (const auto& node : nodes_) {
     if (!failed() && node->list() != nullptr) invariants_.check_in_the_end(*node);
@@ -414,10 +431,9 @@ StrictNode* StrictWorld::node_at(const Endpoint& address) {
 }
 
 void StrictWorld::replying(Server& server, SentinelProcess& /*client*/, const std::vector<sentinel::Reply>& replies) {
-  if (server.is_sentinel && replies.front().elements.size() == 4) {  // a vote, with a record
-    const RunId& keeper = static_cast<SentinelProcess&>(server).core().run_id();
-    if (const auto record = parse_group_record(replies.front().elements[3].text)) invariants_.tells(keeper, *record);
-  }
+  const std::vector<sentinel::Reply>& vote = replies.front().elements;
+  if (!server.is_sentinel || vote.size() != 5) return;
+  if (const auto record = parse_group_record(vote[3].text)) invariants_.tells(*RunId::parse(vote[4].text), *record);
 }
 
 void StrictWorld::serve(Server& server, const ClientLink& client, const sentinel::SendRequest& request) {

@@ -24,6 +24,14 @@ namespace holdfast::simulation {
 
 class StrictWorld final : public Surroundings {
  public:
+  // What operators and orchestrators do in a history, besides its faults (strict_world_operations.cc).
+  enum class Operations : uint8_t {
+    none,
+    sentinels,  // sentinels lose their files, monitor the group again, are reset, or return with their old files
+    nodes,      // nodes are wiped
+    addresses,  // another group's primary takes a node's address
+    mode,       // strict mode is switched off and on
+  };
   struct Shape {
     size_t nodes = 3;
     size_t sentinels = 3;
@@ -32,9 +40,11 @@ class StrictWorld final : public Surroundings {
     bool syncs_always = false;
     Millis down_after{1000};
     bool hasty = false;  // faults follow each other within one failover
+    Operations operations = Operations::none;
+    bool fixed_ids = false;  // the sentinels' template has `sentinel myid`
   };
   struct Outcome : BasicOutcome {
-    uint64_t epochs = 0, acknowledged = 0;
+    uint64_t epochs = 0, acknowledged = 0, rebuilds = 0, accepted_losses = 0;
     Nanos slowest_return{0};  // from the end of the faults to the next acknowledged write
   };
 
@@ -96,6 +106,20 @@ class StrictWorld final : public Surroundings {
   void heal();
   void check_positions();
   bool agreed(std::string* why) const;
+  bool wait_for_agreement(std::string* why);
+
+  // --- Operations.
+  std::string sentinel_template(size_t index) const;
+  void one_operation();
+  void lose_files(SentinelProcess& process);
+  void bring_back_files(SentinelProcess& process);
+  void monitor_again(SentinelProcess& process);
+  void wipe(StrictNode& node);
+  void reuse_address(StrictNode& node);
+  void end_reuse(StrictNode& node);
+  void switch_off_and_on();
+  void introduce_forgotten_nodes();
+  bool accept_loss();
 
   const Mistake mistake_;
   Shape shape_;
@@ -109,7 +133,9 @@ class StrictWorld final : public Surroundings {
   double crash_on_save_ = 0;
   uint64_t writes_ = 0;
   Invariants invariants_{[this](const std::string& text) { fail(text); }};
-  std::map<size_t, GroupRecord> records_;  // sentinel -> the newest it has saved
+  std::map<size_t, GroupRecord> records_;                            // sentinel -> the newest it has saved
+  std::map<size_t, std::map<std::string, std::string>> lost_files_;  // by sentinel and path
+  bool has_lost_keepers_ = false, has_lost_voter_ = false;
   Instant acknowledged_at_;
   Outcome outcome_;
 };

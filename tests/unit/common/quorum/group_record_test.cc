@@ -35,7 +35,10 @@ TEST(GroupRecord, RefusesEverythingElse) {
     EXPECT_FALSE(parse_group_record(good.substr(0, length)));
   }
   EXPECT_FALSE(parse_group_record(good + ","));
-  EXPECT_FALSE(parse_group_record("2" + good.substr(1)));  // a later format
+  EXPECT_FALSE(parse_group_record("3" + good.substr(1)));  // a later format
+  for (const char* generation : {"", ":0", ":8", ":x", ":7:7"}) {
+    EXPECT_FALSE(parse_group_record("2" + good.substr(1) + generation)) << generation;
+  }
   GroupRecord unsorted = sample();
   std::swap(unsorted.voters[0], unsorted.voters[1]);
   EXPECT_FALSE(parse_group_record(text_of(unsorted)));
@@ -52,6 +55,32 @@ TEST(GroupRecord, IsNewerByEpochThenVersion) {
   EXPECT_TRUE(later.newer_than(changed));
   EXPECT_TRUE(changed.newer_than(sample()));
   EXPECT_FALSE(sample().newer_than(sample()));
+}
+
+TEST(GroupRecord, UsesFormat2OnlyOnceItHasBeenRebuilt) {
+  GroupRecord rebuilt = sample();
+  rebuilt.generation = 5;
+  EXPECT_TRUE(text_of(sample()).starts_with("1:"));
+  EXPECT_EQ(text_of(rebuilt), "2" + text_of(sample()).substr(1) + ":5");
+  EXPECT_EQ(parse_group_record(text_of(rebuilt)), rebuilt);
+}
+
+TEST(GroupRecord, ALaterGenerationIsNewerWhateverTheEpoch) {
+  GroupRecord rebuilt = sample(), of_old_keepers = sample();
+  rebuilt.generation = 7;
+  of_old_keepers.epoch = 9;
+  EXPECT_TRUE(rebuilt.newer_than(of_old_keepers));
+  EXPECT_FALSE(of_old_keepers.newer_than(rebuilt));
+}
+
+TEST(LastRecords, ReadsWhatItWrites) {
+  LastRecords last{sample(), sample()};
+  EXPECT_EQ(text_of(last), text_of(sample()));
+  EXPECT_EQ(parse_last_records(text_of(last)), last);
+  ++last.published.version;
+  EXPECT_EQ(parse_last_records(text_of(last)), last);
+  EXPECT_FALSE(parse_last_records(text_of(sample()) + "/"));
+  EXPECT_FALSE(parse_last_records(""));
 }
 
 TEST(DataPosition, ReadsWhatItWrites) {

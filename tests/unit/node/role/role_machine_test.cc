@@ -292,10 +292,26 @@ TEST_F(RoleMachineTest, AStaleOrderChangesNothingAndDoesNotDisturbAFullSync) {
   ASSERT_EQ(order_follow(kPeer, 5), "OK");
   begin_full_sync(false);
   EXPECT_THAT(order_fence(4), StartsWith("STALEEPOCH 5"));
+  EXPECT_THAT(order_fence(5), StartsWith("STALEEPOCH 5")) << "that epoch already has its primary";
   EXPECT_THAT(order_follow(kOtherPeer, 4), StartsWith("STALEEPOCH 5"));
   EXPECT_THAT(order_promote(4), StartsWith("STALEEPOCH 5"));
   expect_follows(kPeer);
   EXPECT_TRUE(env_.primary_link.loading);
+}
+
+TEST_F(RoleMachineTest, APrimaryThatIsANewVoterStillReportsTheLastEpochThatItWasIn) {
+  config_.strict = true;
+  leave_crash_record();
+  MemberFile file(store_, config_);
+  file.load();
+  file.put(crashed());
+  file.put_section("strict-epoch", "7");
+  start(std::nullopt);
+  load();
+  EXPECT_THAT(role_.strict().info(), HasSubstr("strict_promised:7\r\n")) << "so that sentinels make no first record";
+  config_.strict = false;
+  role_.configure();
+  EXPECT_EQ(member_file_.section("strict-epoch"), "");
 }
 
 TEST_F(RoleMachineTest, AnOrderIsRefusedWhileAFullSyncReplacesTheDataset) {

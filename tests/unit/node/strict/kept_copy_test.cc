@@ -17,6 +17,14 @@ TEST(KeptCopy, SurvivesAsText) {
   }
 }
 
+TEST(KeptCopy, KeepsTheGenerationAndTheLastRecords) {
+  KeptCopy copy = kOnDisk;
+  copy.promise.generation = 5;
+  EXPECT_EQ(parse_kept_copy(text_of(copy)), copy);
+  copy.promise.records = {{7, 0, {id('1')}, {id('a')}, 5}, {7, 1, {id('1'), id('2')}, {id('a')}, 5}};
+  EXPECT_EQ(parse_kept_copy(text_of(copy)), copy);
+}
+
 TEST(KeptCopy, HasTheEpochThatItsDataReaches) {
   EXPECT_EQ(kOnDisk.at(500)->marked, 7u);
   EXPECT_EQ(kOnDisk.at(499)->marked, 6u);

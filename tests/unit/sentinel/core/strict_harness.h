@@ -19,13 +19,19 @@ struct StrictNode {
   uint64_t promised = 0;
   holdfast::DataPosition position{};
   std::optional<GroupRecord> record{};
-  std::optional<RunId> leader{};  // who has fenced it
+  std::optional<RunId> leader{};         // who has fenced it
+  std::optional<uint64_t> generation{};  // empty: an older version
+  std::optional<LastRecords> last_records{};
+  uint64_t final_epoch = 0;
 
   std::string info() const {
     std::string text = "strict_state:" + state + "\r\nstrict_copy:" + copy.str() +
                        "\r\nstrict_votes:" + (votes ? "1" : "0") + "\r\nstrict_promised:" + std::to_string(promised) +
                        "\r\nstrict_position:" + text_of(position) + "\r\n";
     if (record) text += "strict_record:" + text_of(*record) + "\r\n";
+    if (generation) text += "strict_generation:" + std::to_string(*generation) + "\r\n";
+    if (last_records) text += "strict_last_records:" + text_of(*last_records) + "\r\n";
+    if (final_epoch > 0) text += "final_strict_epoch:" + std::to_string(final_epoch) + "\r\n";
     return text;
   }
 };
@@ -35,7 +41,8 @@ struct Keeper {
   std::optional<GroupRecord> record{};
   uint64_t promised = 0;
   bool sees_down = true;
-  bool refuses = false;  // to vote or to save
+  bool refuses = false;       // to vote or to save
+  std::optional<RunId> id{};  // its keeper ID; empty: an older version
 
   Reply answer(const Request& request) {
     const uint64_t epoch = request.epoch.value;
@@ -50,6 +57,7 @@ struct Keeper {
     std::vector<Reply> elements{Reply::number(sees_down ? 1 : 0), Reply::bulk(leader),
                                 Reply::number(static_cast<int64_t>(promised))};
     if (request.strict) elements.push_back(Reply::bulk(record ? text_of(*record) : ""));
+    if (request.strict && id) elements.push_back(Reply::bulk(id->str()));
     return Reply::array(std::move(elements));
   }
 };
@@ -134,6 +142,7 @@ struct StrictHarness : Harness {
     if (request.kind == Request::Kind::fence) {
       const bool again = terms.epoch.value == node.promised && node.state == "fenced" && node.leader == terms.sentinel;
       if (terms.epoch.value <= node.promised && !again) return {{stale}};
+      if (terms.scope) node.generation = terms.scope->generation;
       node.promised = terms.epoch.value;
       node.state = "fenced";
       node.leader = terms.sentinel;
@@ -156,6 +165,7 @@ struct StrictHarness : Harness {
         result = stale;
       } else {
         node.record = parse_group_record(terms.record);
+        if (node.generation) node.last_records = {*node.record, *node.record};
         node.position = {terms.epoch.value, node.position.offset + 30};
         node.state = "on";
         target.is_primary = true;

@@ -1,4 +1,5 @@
 // Groups in strict mode: the record, elections with records, fencing and promotion, and how the mode begins and ends.
+#include "sentinel/core/rules/keeper_id.h"
 #include "tests/unit/sentinel/core/strict_harness.h"
 
 namespace holdfast::sentinel::test {
@@ -284,7 +285,8 @@ TEST(StrictRecord, ASentinelThatIsNoKeeperOffersToBeOne) {
   harness.tell();
   harness.begin();
   EXPECT_EQ(harness.saved_state->primaries[0].record, others);
-  EXPECT_TRUE(has(harness.orders, "10.0.0.1 RECORD 4 2 " + id('a').str()));
+  const std::string keeper = harness.ask({.address = kPrimary, .asks_record = true}).keeper;
+  EXPECT_TRUE(has(harness.orders, "10.0.0.1 RECORD 4 2 " + keeper));
 }
 
 TEST(StrictRecord, AKeeperThatAnOperatorForgetsIsPassedOn) {
@@ -295,6 +297,7 @@ TEST(StrictRecord, AKeeperThatAnOperatorForgetsIsPassedOn) {
   auto outcome = harness.core.forget("mymaster", kPeer2.host, "26379", harness.now);
   ASSERT_TRUE(outcome.result);
   harness.perform(std::move(outcome.actions));
+  harness.run_for(2s);
   EXPECT_TRUE(has(harness.orders, "RECORD 4 2 " + id('a').str() + " FORGET " + id('c').str()));
 }
 
@@ -326,12 +329,14 @@ struct StrictBeginning : StrictHarness {
   StrictBeginning() : StrictHarness(plain_state(), false) {}
 };
 
-TEST(StrictMode, BeginsWithTheVotesAndSavesOfAllSentinels) {
+TEST(StrictMode, BeginsWithTheVotesOfAllSentinels) {
   StrictBeginning harness;
   harness.begin();
   ASSERT_TRUE(harness.run_until([&] { return harness.nodes[kPrimary].state == "on"; }, 3s));
   const GroupRecord record = *harness.nodes[kPrimary].record;
-  EXPECT_EQ(record, record_of(record.epoch, 0, kVoters, kKeepers));
+  EXPECT_EQ(record, record_of(record.epoch, 0, kVoters, record.keepers));
+  EXPECT_EQ(record.keepers.size(), 3u);
+  for (const RunId& sentinel : kKeepers) EXPECT_TRUE(keeper_id_in(record, sentinel));
   EXPECT_EQ(harness.saved_state->primaries[0].record, record);
   for (const Endpoint& peer : {kPeer1, kPeer2}) EXPECT_EQ(harness.keepers[peer].record, record);
   harness.run_for(2s);

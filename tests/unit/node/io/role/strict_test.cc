@@ -110,6 +110,40 @@ TEST_F(StrictTest, CommitsWhatAReplicaHasExecuted) {
   EXPECT_TRUE(until([&] { return primary.given_up > 0; }));
 }
 
+TEST_F(StrictTest, RefusesTheOrdersOfAnEarlierGeneration) {
+  auto &primary = strict_node(), &replica = strict_node();
+  elect(1, {&primary, &replica});
+  EXPECT_THAT(order(replica, "FENCE 5 " + kLeader + " IN - 5"), StartsWith("FENCED"));
+  EXPECT_EQ(field(replica, "generation"), "5");
+  EXPECT_THAT(order(replica, "FENCE 9 " + kLeader + " IN - 4"), StartsWith("STALEEPOCH 5"));
+  EXPECT_THAT(order(replica, "FENCE 9 " + kLeader), StartsWith("STALEEPOCH 5"));
+  EXPECT_THAT(order(replica, fmt::format("127.0.0.1 {} 9", primary.port())), StartsWith("STALEEPOCH 5"));
+  EXPECT_THAT(order(replica, "FENCE 9 " + kLeader + " IN - 5"), StartsWith("FENCED"));
+}
+
+TEST_F(StrictTest, RefusesTheOrdersOfAnotherGroup) {
+  auto& primary = strict_node();
+  const std::string ours(RunId::kLength, '1'), theirs(RunId::kLength, '2');
+  ASSERT_EQ(order(primary, "GROUP " + ours + " 0 - mymaster -"), "OK");
+  EXPECT_THAT(order(primary, "FENCE 5 " + kLeader + " IN " + theirs + " 0"), StartsWith("WRONGGROUP"));
+  EXPECT_THAT(order(primary, "127.0.0.1 1 5 IN " + theirs + " 0"), StartsWith("WRONGGROUP"));
+  EXPECT_THAT(order(primary, "FENCE 5 " + kLeader + " IN " + ours + " 0"), StartsWith("FENCED"));
+}
+
+TEST_F(StrictTest, AFormerPrimaryReportsItsRecordsAndAFinalEpoch) {
+  auto &primary = strict_node(), &replica = strict_node();
+  elect(1, {&primary, &replica});
+  order(primary, "FENCE 2 " + kLeader);
+  EXPECT_EQ(field(primary, "record"), "none");
+  EXPECT_EQ(field(primary, "last_records"), record(1, {&primary, &replica}));
+  for (const bool on : {false, true}) {
+    primary.config.strict = on;
+    primary.replication().configure(primary.config);
+    EXPECT_THAT(primary.replication().info(), HasSubstr("final_strict_epoch:2\r\n"));
+  }
+  EXPECT_EQ(field(primary, "last_records"), "none");
+}
+
 TEST_F(StrictTest, AReplacedPrimaryFollowsItsSuccessor) {
   auto &old = strict_node(), &next = strict_node(), &third = strict_node();
   elect(1, {&old, &next, &third});

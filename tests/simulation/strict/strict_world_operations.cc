@@ -1,0 +1,194 @@
+// The operational events of StrictWorld. Each history has one kind of them, because some combinations defeat any protocol:
+// if the sentinels and the node that their template names are wiped together, nothing shows that there ever was a group.
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <utility>
+
+#include "tests/simulation/strict/strict_world.h"
+
+namespace holdfast::simulation {
+
+std::string StrictWorld::sentinel_template(size_t index) const {
+  std::string text = fmt::format(
+      "port 26379\nsentinel monitor g {} 6379 {}\nsentinel down-after-milliseconds g {}\n"
+      "sentinel failover-timeout g 10000\n",
+      nodes_[0]->address.host, shape_.sentinels / 2 + 1, shape_.down_after.count());
+  return shape_.fixed_ids ? text + fmt::format("sentinel myid {:040}\n", index + 1) : text;
+}
+
+void StrictWorld::one_operation() {
+  StrictNode& node = *nodes_[random().below(nodes_.size())];
+  const auto with_sentinels = [this](const auto& action) {
+    const size_t counts[] = {1, sentinels_.size() / 2 + 1, sentinels_.size()};
+    const size_t first = random().below(sentinels_.size()), count = counts[random().below(std::size(counts))];
+    for (size_t i = 0; i < count; ++i) action(*sentinels_[(first + i) % sentinels_.size()]);
+  };
+  const auto reset = [this](SentinelProcess& process) {
+    if (!process.is_running(now())) return;
+    note("s{} is reset", process.index());
+    process.perform(process.core().reset("g", now()).actions);
+  };
+  if (shape_.operations == Operations::nodes) return wipe(node);
+  if (shape_.operations == Operations::addresses) return reuse_address(node);
+  if (shape_.operations != Operations::sentinels) return;
+  has_lost_keepers_ = true;
+  switch (random().below(7)) {
+    case 0:
+      return with_sentinels([this](SentinelProcess& process) { monitor_again(process); });
+    case 1:
+      return with_sentinels(reset);
+    case 2:
+    case 3:
+      return with_sentinels([this](SentinelProcess& process) { bring_back_files(process); });
+    case 4:
+      if (&node != nodes_[0].get()) wipe(node);
+      return;
+    default:
+      with_sentinels([this](SentinelProcess& process) { lose_files(process); });
+      if (chance(0.5)) run_for(Seconds(6));  // time for a rebuild
+  }
+}
+
+// --- Sentinels.
+
+void StrictWorld::lose_files(SentinelProcess& process) {
+  if (!process.up) return;
+  note("s{} is redeployed without its files", process.index());
+  process.crash();
+  auto& files = lost_files_[process.index()];
+  files.clear();
+  for (const std::string& path : process.files().paths()) files[path] = process.files().content(path);
+  records_.erase(process.index());
+  process.redeploy(sentinel_template(process.index()));
+}
+
+// The keeper that was lost returns with all its promises, and takes the place of its successor.
+void StrictWorld::bring_back_files(SentinelProcess& process) {
+  const auto lost = lost_files_.extract(process.index());
+  if (!lost) return;
+  note("s{} returns with its old files", process.index());
+  process.crash();
+  for (const std::string& path : process.files().paths()) (void)process.files().remove(path);
+  for (const auto& [path, content] : lost.mapped()) process.files().put(path, content);
+  records_.erase(process.index());
+  process.start();
+}
+
+void StrictWorld::monitor_again(SentinelProcess& process) {
+  if (!process.is_running(now())) return;
+  note("s{} removes the group and monitors it again", process.index());
+  const double crash_on_save = std::exchange(crash_on_save_, 0);  // an operator would repeat the commands
+  process.monitor_anew("g", nodes_[0]->address, static_cast<uint32_t>(shape_.sentinels / 2 + 1));
+  const std::string settings[] = {"down-after-milliseconds", std::to_string(shape_.down_after.count()),
+                                  "failover-timeout", "10000"};
+  process.perform(process.core().set("g", settings, now()).actions);
+  crash_on_save_ = crash_on_save;
+  records_.erase(process.index());
+}
+
+// --- Nodes.
+
+void StrictWorld::wipe(StrictNode& node) {
+  if (!node.is_member() || !may_lose(node)) return;
+  note("{} will lose its disk", node.name());
+  crash(node, StrictNode::Crash::killed, false, between(10, 3000));
+  has_lost_voter_ = true;
+  node.wipe();
+}
+
+void StrictWorld::reuse_address(StrictNode& node) {
+  const auto knows_group = [](const auto& each) { return each->is_member() && each->role().identity().group; };
+  const auto has_group_id = [this](const auto& process) {
+    if (!process->up) return false;
+    const auto fields = process->core().primary_fields("g", now());
+    return std::ranges::any_of(*fields,
+                               [](const auto& field) { return field.first == "group-id" && !field.second.empty(); });
+  };
+  if (!std::ranges::all_of(nodes_, knows_group) || !std::ranges::all_of(sentinels_, has_group_id)) return;
+  crash(node, StrictNode::Crash::killed, false, Seconds(60));
+  if (node.up) return;
+  note("another group's primary takes the address {}", node.name());
+  node.lend_address();
+  node.after(events(), between(500, 8000), [this, &node] { end_reuse(node); });
+}
+
+void StrictWorld::end_reuse(StrictNode& node) {
+  if (!node.is_stranger()) return;
+  note("{} has its address back", node.name());
+  node.crash(StrictNode::Crash::killed, false);
+  server_vanished(node);
+  node.return_address();
+  node.start();
+}
+
+// --- The mode. One sentinel may miss the pause, and one replica may be in its first sync when it ends.
+
+void StrictWorld::switch_off_and_on() {
+  StrictNode& primary = *newest_primary();
+  SentinelProcess& absent = *sentinels_[random().below(sentinels_.size())];
+  const Nanos pause = chance(0.5) ? Nanos(0) : between(0, 3000);
+  if (chance(0.5)) absent.stalled_until = now() + pause + between(0, 500);
+  note("strict mode is switched off for {} ms", count_ms(pause));
+  primary.set_strict(false);
+  for (auto& node : nodes_) {
+    if (node.get() != &primary) node->set_strict(false);
+  }
+  run_for(pause);
+  for (auto& node : nodes_) {
+    if (node.get() != &primary) node->set_strict(true);
+  }
+  if (StrictNode& late = *nodes_[(primary.host + 1) % nodes_.size()]; chance(0.5)) {
+    note("{} is replaced, and cannot reach the primary for a while", late.name());
+    late.crash(StrictNode::Crash::killed, false);
+    server_vanished(late);
+    late.wipe();
+    if (!shape_.together) network().cut_both_ways(late.host, primary.host);
+    late.start();
+    events().after(between(0, 4000), [this] { network().heal(); });
+  }
+  invariants_.allow_founding();
+  primary.set_strict(true);
+  std::string why;
+  if (!wait_for_write(Seconds(30))) fail("strict mode does not begin again");
+  if (!wait_for_agreement(&why) && !failed()) fail("no agreement after strict mode has begun again: " + why);
+}
+
+// --- What an operator has to do afterwards.
+
+// SENTINEL RESET forgets the nodes that are unreachable at the time, as it does in Redis.
+void StrictWorld::introduce_forgotten_nodes() {
+  const StrictNode* primary = newest_primary();
+  if (primary == nullptr || !has_lost_keepers_) return;
+  for (auto& node : nodes_) {
+    const auto knows_it = [&](const auto& process) {
+      return std::ranges::any_of(process->replicas("g"), [&](const sentinel::InstanceFields& fields) {
+        return std::ranges::any_of(
+            fields, [&](const auto& field) { return field.first == "ip" && field.second == node->name(); });
+      });
+    };
+    if (node.get() == primary || std::ranges::any_of(sentinels_, knows_it)) continue;
+    node->disk().primary = primary->address;
+    crash(*node, StrictNode::Crash::killed, false, Millis(10));
+  }
+}
+
+// This is allowed only if a voter and keepers were both lost, and if CKQUORUM asks for it. The operator names a node that has
+// every acknowledged write, so the guarantee is still checked.
+bool StrictWorld::accept_loss() {
+  if (failed() || !has_lost_keepers_ || !has_lost_voter_ || outcome_.accepted_losses > 0) return false;
+  const StrictNode* best = nullptr;
+  for (const auto& node : nodes_) {
+    if (node->up && invariants_.has_all_committed(*node) && (best == nullptr || node->position() > best->position()))
+      best = node.get();
+  }
+  const auto verdict = sentinels_[0]->core().check_quorum("g");
+  if (best == nullptr || verdict || !verdict.error().text.contains("ACCEPT-LOSS")) return false;
+  note("an operator accepts a loss at {}", best->name());
+  ++outcome_.accepted_losses;
+  invariants_.allow_founding();
+  sentinels_[0]->failover("g", {.target = best->address, .accepts_loss = true});
+  return true;
+}
+
+}  // namespace holdfast::simulation

@@ -1,0 +1,283 @@
+// Membership records that continue no earlier one: the first, a rebuilt one, and one that accepts a loss.
+#include <gmock/gmock.h>
+
+#include "sentinel/core/rules/keeper_id.h"
+#include "tests/unit/sentinel/core/strict_harness.h"
+
+namespace holdfast::sentinel::test {
+namespace {
+
+using namespace std::chrono_literals;
+using testing::Contains;
+using testing::HasSubstr;
+using testing::Not;
+
+RunId keeper_id_for(char sentinel) {
+  SeededRandom random(static_cast<uint64_t>(sentinel));
+  return new_keeper_id(id(sentinel), random);
+}
+
+// All nodes and peers are of this version.
+struct UpgradedGroup : StrictHarness {
+  explicit UpgradedGroup(PersistentState state = strict_state(), bool begun = true)
+      : StrictHarness(std::move(state), begun) {
+    for (auto& [address, node] : nodes) node.generation = 0;
+    if (begun) nodes[kPrimary].last_records = {kRecord, kRecord};
+    for (const auto& [address, digit] : {std::pair(kPeer1, 'b'), std::pair(kPeer2, 'c')}) {
+      keepers[address].id = begun ? id(digit) : keeper_id_for(digit);
+      keepers[address].sees_down = false;
+    }
+    tell();
+  }
+
+  void peers_lose_their_files() {
+    keepers[kPeer1] = {.sees_down = false, .id = keeper_id_for('b')};
+    keepers[kPeer2] = {.sees_down = false, .id = keeper_id_for('c')};
+  }
+  std::string quorum() const {
+    const auto verdict = core.check_quorum("mymaster");
+    return verdict ? *verdict : verdict.error().text;
+  }
+  Result<> accept_loss(const Endpoint& target) {
+    auto outcome = core.failover("mymaster", {.target = target, .accepts_loss = true}, now);
+    perform(std::move(outcome.actions));
+    return outcome.result;
+  }
+  void hear_hello(const Endpoint& from, char sentinel, const Endpoint& primary, int epoch) {
+    const std::string number = std::to_string(epoch);
+    perform(core.hello_published(
+        from.host + ",26379," + id(sentinel).str() + "," + number + ",mymaster," + primary.host + ",6379," + number,
+        now));
+  }
+};
+
+// --- The first record
+
+TEST(FirstRecord, NamesOnlyTheReplicasThatHaveThePrimarysData) {
+  UpgradedGroup group(StrictHarness::plain_state(), false);
+  group.server(kReplica2).link_up = false;
+  group.nodes[kReplica2].position.offset = 0;
+  group.tell();
+  group.begin();
+  ASSERT_TRUE(group.run_until([&] { return group.primary_epoch() > 0; }, 3s));
+  EXPECT_EQ(group.nodes[kPrimary].record->voters, (std::vector{id('1'), id('2')}));
+  EXPECT_TRUE(text_of(*group.nodes[kPrimary].record).starts_with("1:")) << "older versions can read it";
+}
+
+TEST(FirstRecord, LetsAReplicaReceiveTheLastWritesBeforeItIsFenced) {
+  UpgradedGroup group(StrictHarness::plain_state(), false);
+  group.nodes[kPrimary].position.offset = 1100;
+  group.tell();
+  group.start();
+  ASSERT_TRUE(group.run_until([&] { return group.nodes[kPrimary].state == "fenced"; }, 6s));
+  group.run_for(50ms);
+  EXPECT_EQ(group.nodes[kReplica1].state, "following");
+  group.nodes[kReplica1].position.offset = 1100;
+  group.tell();
+  ASSERT_TRUE(group.run_until([&] { return group.primary_epoch() > 0; }, 1s));
+  EXPECT_EQ(group.nodes[kPrimary].record->voters, (std::vector{id('1'), id('2')}));
+}
+
+TEST(FirstRecord, WaitsForASyncedReplicaIfThePrimaryHasNoAof) {
+  UpgradedGroup group(StrictHarness::plain_state(), false);
+  for (const Endpoint& replica : {kReplica1, kReplica2}) group.server(replica).link_up = false;
+  group.begin();
+  group.run_for(10s);
+  EXPECT_TRUE(group.orders.empty());
+  EXPECT_THAT(group.quorum(), HasSubstr("no replica in strict mode has finished its sync"));
+  group.server(kReplica1).link_up = true;
+  EXPECT_TRUE(group.run_until([&] { return group.primary_epoch() > 0; }, 3s));
+}
+
+TEST(FirstRecord, IsNotMadeAroundAnEmptyPrimaryWhoseReplicasHavePromisedAnEpoch) {
+  UpgradedGroup group(StrictHarness::plain_state());
+  group.peers_lose_their_files();
+  group.nodes[kPrimary] = {.copy = id('8'), .state = "starting", .promised = 4, .generation = 0};
+  group.tell();
+  group.begin();
+  group.run_for(20s);
+  EXPECT_TRUE(group.orders.empty());
+  EXPECT_THAT(group.quorum(), HasSubstr("ACCEPT-LOSS"));
+  ASSERT_TRUE(group.accept_loss(kReplica1));
+  ASSERT_TRUE(group.run_until([&] { return group.current() == kReplica1; }, 2s));
+  EXPECT_EQ(group.nodes[kReplica1].record->voters, (std::vector{id('2'), id('3')}));
+  EXPECT_EQ(group.nodes[kReplica1].record->generation, group.nodes[kReplica1].record->epoch);
+}
+
+TEST(FirstRecord, FollowsAFinalEpochEvenIfTheModeWasNeverSeenOff) {
+  UpgradedGroup group;
+  group.begin();
+  group.peers_lose_their_files();
+  group.nodes[kPrimary] = {
+      .copy = id('7'), .state = "starting", .position = {0, 1000}, .generation = 0, .final_epoch = 4};
+  group.nodes[kReplica1] = {.copy = id('8'), .position = {0, 1000}, .generation = 0};
+  group.nodes[kReplica2] = {.copy = id('9'), .position = {0, 1000}, .generation = 0};
+  group.tell();
+  ASSERT_TRUE(group.run_until([&] { return group.primary_epoch() > 4; }, 5s));
+  EXPECT_TRUE(group.noticed("-strict-record"));
+  EXPECT_EQ(group.nodes[kPrimary].record->voters, (std::vector{id('7'), id('8'), id('9')}));
+}
+
+TEST(EndOfStrictMode, IsNotInferredFromKeepersWithoutARecord) {
+  UpgradedGroup group;
+  group.begin();
+  group.peers_lose_their_files();
+  group.kill(kPrimary);
+  group.server(kPrimary).refuses = false;
+  group.server(kPrimary).run_id = std::string(40, '8');
+  group.nodes.erase(kPrimary);
+  group.server(kPrimary).more.clear();
+  group.run_for(10s);
+  EXPECT_FALSE(group.noticed("-strict-record"));
+  for (const Endpoint& replica : {kReplica1, kReplica2}) group.server(replica).more.clear();
+  group.run_for(3s);
+  EXPECT_TRUE(group.noticed("-strict-record")) << "every node now runs without the option";
+}
+
+// --- Keeper IDs
+
+TEST(KeeperId, ASentinelWithoutItsFilesDoesNotActAsTheKeeperThatItWas) {
+  UpgradedGroup group(StrictHarness::plain_state());  // the record names its `sentinel myid`
+  group.begin();
+  group.run_for(2s);
+  const BallotAnswer answer = group.ask({.address = kPrimary, .asks_record = true});
+  EXPECT_NE(answer.keeper, id('a').str());
+  EXPECT_EQ(answer.record, "");
+  EXPECT_EQ(group.saved_state->primaries[0].record, std::nullopt);
+  EXPECT_THAT(group.orders, Not(Contains(HasSubstr("RECORD 4 2 " + id('a').str()))));
+  EXPECT_THAT(group.orders, Contains(HasSubstr("FORGET " + id('a').str())));
+
+  group.nodes[kPrimary].record = record_of(4, 3, kVoters, {id('b'), id('c')});
+  group.tell();
+  group.run_for(2s);
+  EXPECT_THAT(group.orders, Contains(HasSubstr("RECORD 4 3 " + answer.keeper)));
+}
+
+TEST(KeeperId, SurvivesARestartWithTheRecord) {
+  PersistentState state = StrictHarness::strict_state();
+  const RunId keeper = keeper_id_for('a');
+  state.primaries[0].record->keepers = {keeper};
+  UpgradedGroup group(state);
+  EXPECT_EQ(group.ask({.address = kPrimary, .asks_record = true}).keeper, keeper.str());
+}
+
+TEST(KeeperId, AKeeperThatResetHasDroppedLeavesTheRecord) {
+  UpgradedGroup group;
+  group.begin();
+  group.kill(kPeer2);
+  group.run_for(10s);
+  EXPECT_THAT(group.orders, Not(Contains(HasSubstr("FORGET")))) << "it is merely absent";
+  group.perform(group.core.reset("*", group.now).actions);
+  group.hear_hello(kPeer1, 'b', kPrimary, 4);
+  group.run_for(5s);
+  EXPECT_THAT(group.orders, Contains(HasSubstr("FORGET " + id('c').str())));
+}
+
+// --- The rebuild
+
+TEST(Rebuild, FencesEveryVoterAndStartsAGeneration) {
+  UpgradedGroup group;
+  group.begin();
+  group.peers_lose_their_files();
+  ASSERT_TRUE(group.run_until([&] { return group.primary_epoch() > 4; }, 5s));
+  const GroupRecord record = *group.nodes[kPrimary].record;
+  EXPECT_EQ(record.generation, record.epoch);
+  EXPECT_EQ(record.voters, kVoters);
+  EXPECT_THAT(record.keepers, testing::UnorderedElementsAre(id('a'), keeper_id_for('b'), keeper_id_for('c')));
+  for (const auto& [address, node] : group.nodes) EXPECT_EQ(node.generation, record.epoch);
+  group.run_for(3s);
+  EXPECT_THAT(group.quorum(), testing::StartsWith("OK"));
+  EXPECT_EQ(group.nodes[kReplica1].state, "following");
+}
+
+TEST(Rebuild, SentinelsWithoutFilesLearnTheRecordFromAFencedPrimary) {
+  UpgradedGroup group(StrictHarness::plain_state());
+  group.peers_lose_their_files();
+  group.nodes[kPrimary].state = "fenced";
+  group.nodes[kPrimary].record.reset();
+  group.tell();
+  group.begin();
+  ASSERT_TRUE(group.run_until([&] { return group.primary_epoch() > 4; }, 5s));
+  EXPECT_EQ(group.nodes[kPrimary].record->voters, kVoters);
+}
+
+TEST(Rebuild, AlsoNeedsAVoterThatOnlyTheRecordInForceNames) {
+  UpgradedGroup group;
+  group.begin();
+  group.peers_lose_their_files();
+  group.kill(kReplica2);
+  const GroupRecord next = record_of(4, 3, {id('1'), id('2')}, kKeepers);
+  group.nodes[kPrimary].record = group.nodes[kPrimary].last_records->published = next;
+  group.tell();
+  group.run_for(20s);
+  EXPECT_THAT(group.orders, Not(Contains(HasSubstr("FENCE")))) << "the others still serve";
+  EXPECT_THAT(group.quorum(), HasSubstr("needs all 3 voters"));
+  EXPECT_TRUE(group.noticed("+strict-wait"));
+  group.server(kReplica2).refuses = false;
+  ASSERT_TRUE(group.run_until([&] { return group.primary_epoch() > 4; }, 5s));
+  EXPECT_EQ(group.nodes[kPrimary].record->voters, next.voters);
+}
+
+TEST(Rebuild, DoesNotReplaceKeepersThatAreMerelyUnreachable) {
+  UpgradedGroup group;
+  group.begin();
+  for (const Endpoint& peer : {kPeer1, kPeer2}) group.kill(peer);
+  group.run_for(20s);
+  EXPECT_FALSE(group.noticed("+try-failover"));
+  EXPECT_THAT(group.quorum(), HasSubstr("1 of the 3 sentinels that keep the record"));
+  EXPECT_EQ(group.core.view("mymaster", group.now)->strict->keepers_up, 1u);
+}
+
+TEST(Rebuild, WaitsWhileAVoterIsOfAnOlderVersion) {
+  UpgradedGroup group;
+  group.nodes[kReplica2].generation.reset();
+  group.tell();
+  group.begin();
+  group.peers_lose_their_files();
+  group.run_for(20s);
+  EXPECT_FALSE(group.noticed("+try-failover"));
+  EXPECT_THAT(group.quorum(), HasSubstr("older version"));
+}
+
+TEST(AcceptLoss, NeedsNoneOfTheOldKeepersAndAdmitsOnlyNodesInSync) {
+  UpgradedGroup group;
+  group.begin();
+  group.peers_lose_their_files();
+  group.nodes[kReplica1].position.offset = 900;
+  group.tell();
+  group.kill_primary();
+  group.run_for(3s);
+  const auto candidates = group.core.candidates("mymaster", group.now);
+  for (const CandidateVerdict& each : *candidates) EXPECT_NE(each.verdict, "chosen");
+  ASSERT_TRUE(group.accept_loss(kReplica2));
+  ASSERT_TRUE(group.run_until([&] { return group.current() == kReplica2; }, 2s));
+  EXPECT_EQ(group.nodes[kReplica2].record->voters, std::vector{id('3')});
+}
+
+// --- What is outside the record
+
+TEST(StrictHello, CannotNameAPrimaryOutsideTheRecord) {
+  UpgradedGroup group;
+  group.server(kPeer2).answer = [](const Request&) { return Reply::error("ERR wrong number of arguments"); };
+  group.begin();
+  group.hear_hello(kPeer2, 'c', {"10.0.0.9", 6379}, 9);
+  EXPECT_EQ(group.current(), kPrimary);
+  EXPECT_TRUE(group.run_until([&] { return group.primary_epoch() > 9; }, 5s)) << "so that the sender returns to it";
+  EXPECT_FALSE(group.noticed("+switch-master"));
+}
+
+TEST(StrictFullDisk, AVoterWhoseDiskIsFullIsFencedAndFollows) {
+  UpgradedGroup group;
+  group.begin();
+  group.server(kReplica1).ping = Reply::error("MISCONF Errors writing to the AOF file: No space left on device");
+  group.server(kReplica1).refuses_hellos = true;
+  group.run_for(5s);
+  ASSERT_TRUE(group.noticed("+sdown slave 10.0.0.2"));
+  group.kill_primary();
+  ASSERT_TRUE(group.run_until([&] { return group.current() == kReplica2; }, 2s));
+  group.run_for(100ms);
+  EXPECT_EQ(group.server(kReplica1).follows, kReplica2);
+}
+
+}  // namespace
+}  // namespace holdfast::sentinel::test
