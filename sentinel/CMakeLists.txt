@@ -1,7 +1,7 @@
 # model/ has the words that all parts share; core/ decides and is pure; state/ keeps votes and epochs on disk; commands/
 # answers clients; io/ owns sockets and timers.
 holdfast_library(sentinel/model DEPENDS common/base common/time common/quorum common/hello)
-holdfast_library(sentinel/core/rules DEPENDS common/base common/time common/quorum sentinel/model)
+holdfast_library(sentinel/core/rules DEPENDS common/base common/time common/quorum common/hello sentinel/model)
 holdfast_library(sentinel/core/monitored DEPENDS common/base common/time common/quorum sentinel/model sentinel/core/rules)
 holdfast_library(sentinel/core/links DEPENDS sentinel/core/rules sentinel/core/monitored)
 holdfast_library(sentinel/core/observation DEPENDS sentinel/core/rules sentinel/core/monitored sentinel/core/links)
