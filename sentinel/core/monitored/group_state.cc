@@ -40,7 +40,9 @@ Member member_of(const MonitoredPrimary& p, const Node& node, const Timings& tim
   const bool has_our_id = p.group.id && group_id_of(info) == p.group.id;
   member.has_group_data = member.candidate.place != Place::foreign && (has_our_id || p.lineage.continued_by(info));
   const bool listed = std::ranges::find(p.node->info.replicas, node.address) != p.node->info.replicas.end();
-  member.syncs = is_serving(p.node->info) && (listed || (p.follows_primary(node) && info.syncing));
+  const std::optional<RunId> named = info.member ? info.member->identity.named : std::nullopt;
+  const bool is_named = named && history_of(p.node->info).has(*named) && !history_of(info).has(*named);
+  member.syncs = is_serving(p.node->info) && (listed || (p.follows_primary(node) && (info.syncing || is_named)));
   member.stale = p.tenure.standing != Standing::trusted && is_known_to_be_stale(p, node, member.marks);
   return member;
 }

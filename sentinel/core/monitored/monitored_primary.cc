@@ -367,6 +367,15 @@ bool MonitoredPrimary::names_the_nodes() const {
   return group.joined || !member || member->identity.name.empty() || member->identity.name == name;
 }
 
+void MonitoredPrimary::take_group_id(const RunId& group_id) {
+  group.id = group_id;
+  if (!node->info.member || group_id_of(node->info) == group_id || !tenure.has_group_data()) return;
+  tenure = Tenure{.branch = tenure.branch};
+  decision = {};
+  node->info_current = false;
+  node->info_wanted = true;
+}
+
 void MonitoredPrimary::begin_tenure() {
   tenure = Tenure{.elected = node->run_id, .branch = tenure.branch};
   decision = {};

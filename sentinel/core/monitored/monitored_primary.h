@@ -147,6 +147,8 @@ struct MonitoredPrimary {
   bool has_other_group_id(const NodeInfo& info) const;
   // Returns false if the nodes take their epoch from sentinels that monitor them under another name.
   bool names_the_nodes() const;
+  // A primary that does not have this ID may be a wiped node that was taken for a new group's, so it is judged again.
+  void take_group_id(const RunId& group_id);
   // A new configuration has named the primary's address, so the process there is judged again.
   void begin_tenure();
   // Returns the node at this address, or null.

@@ -72,7 +72,8 @@ Standing standing_at_first_sight(const MonitoredPrimary& p) {
   if (p.node->run_id == p.tenure.elected && knows_epoch && !is_unconfirmed(info)) return Standing::trusted;
   const bool began_empty = has_loaded_nothing(info) && info.member->identity.history.branches.size() <= 1;
   const bool is_followed = group_id_of(info) && !info.replicas.empty() && info.member->holding_replicas.empty();
-  return began_empty && !is_followed && !p.lineage.continued_by(info) ? Standing::emptied : Standing::restarted;
+  const bool is_new_to_group = group_id_of(info) ? !p.lineage.continued_by(info) : p.group.id.has_value();
+  return began_empty && !is_followed && is_new_to_group ? Standing::emptied : Standing::restarted;
 }
 
 Standing standing_of_primary(const MonitoredPrimary& p) {
@@ -119,6 +120,10 @@ bool note_tenure(Step& step, MonitoredPrimary& p) {
   const bool has_other_id = p.has_other_group_id(node.info);
   if (!has_other_id && (node.info.loading || (!tenure.process && node.info.role != Role::primary))) return false;
   const Standing standing = standing_of_primary(p);
+  if (standing == Standing::emptied && p.lineage.continued_by(node.info)) {  // all that is known stems from this node
+    p.lineage = {};
+    p.data = {};
+  }
   const bool was_stranger = tenure.standing == Standing::stranger;
   node.belongs_to_other_group = standing == Standing::stranger;
   if (node.belongs_to_other_group && was_stranger) {
@@ -150,7 +155,7 @@ void learn_group(Step& step, MonitoredPrimary& p, const Node& node) {
   // A replica's address may have been reused, so its word counts only if it knows the group by the same name.
   const bool is_believed = p.group.id ? serves && identity.name == p.name : is_primary || identity.name == p.name;
   if (identity.group && identity.group != p.group.id && is_believed && !p.group.joined) {
-    p.group.id = identity.group;
+    p.take_group_id(*identity.group);
     step.keep_data(p);
   }
   if (!identity.group || identity.group == p.group.id || is_primary) step.hear_epoch(Epoch{identity.epoch}, p);

@@ -89,7 +89,7 @@ std::optional<NewConfiguration> ConfigurationSurvey::answered(Step& step, const 
   }
   view.group_id = same_configuration ? RunId::parse(field_of(replies[0], "group-id")) : std::nullopt;
   if (!p->group.id && view.group_id && !p->group.joined) {
-    p->group.id = view.group_id;
+    p->take_group_id(*view.group_id);
     step.keep_data(*p);
   }
   if (view.answered_config_epoch <= *p->config_epoch) return std::nullopt;

@@ -107,7 +107,7 @@ void DataNode::restart(RandomSource& random, Instant now, bool from_log) {
   if (member) {
     member->stop();
     if (is_primary && member->group) member->unconfirmed_since = now;
-    if (is_primary && !member->group) begin_history(random, now);
+    if (is_primary && !member->group && offset > 0) begin_history(random, now);
     if (is_primary && emptied) restarted_empty = now;
     return;
   }

@@ -23,7 +23,8 @@ std::string Membership::info(const RunId& run, bool is_primary, uint64_t offset)
                           .epoch = epoch,
                           .history = history(offset),
                           .cache = is_cache,
-                          .restore_claim = restore_claim};
+                          .restore_claim = restore_claim,
+                          .named = named};
   const char* as_primary = unconfirmed_since ? "unconfirmed" : "primary";
   const char* as_replica = holding_since ? "holding" : "replica";
   return fmt::format("role_state:{}\r\nidentity:{}\r\ngroup_members:{}\r\nholding_replicas:{}\r\nlast_role:{}\r\n",

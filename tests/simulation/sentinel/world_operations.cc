@@ -177,6 +177,7 @@ void World::backup_is_planted_after_handover() {
   const DataNode backup = old;
   write_burst();
   const RunId last_branch = old.history;
+  const std::vector<Branch> own_branches = old.member->branches;
   random_sentinel().failover("g0", {.coordinated = true});
   for (int i = 0; i < 100 && old.is_primary; ++i) run_for(Millis(10));
   if (old.is_primary) return;
@@ -184,12 +185,11 @@ void World::backup_is_planted_after_handover() {
   const bool in_time = chance(0.5);
   note("{} stops, and is given a backup {}", old.address.host, in_time ? "in time" : "too late");
   crash_node(old, false, in_time ? between(1, 100) : shape_.down_after + between(500, 5000));
-  old.history = backup.history;
-  old.offset = backup.offset;
+  old.history = RunId::random(random());
   old.keys = backup.keys;
   old.log = backup.log;
-  old.member->branches = backup.member->branches;
-  old.member->written = backup.member->written;
+  old.member->branches = own_branches;
+  old.member->branches.push_back({old.history, static_cast<int64_t>(old.offset), 0, true});
   old.member->restore_claim = last_branch;
   run_for(Millis(15000));
   if (!in_time) return;
