@@ -195,7 +195,7 @@ def test_a_crash_during_a_restore_leaves_one_dataset_everywhere(space, conf, rul
     disk.rules()
     primary = disk.start()
     with primary.client() as client:
-        client.set("after", "1")
+        poll(lambda: client.set("after", "1"), 30, "the primary accepts writes")
     wait_data([primary, replica], {**outcome, "after": "1"})
 
 
