@@ -53,10 +53,9 @@ GroupTerms GroupOrders::terms_of(const Step& step, const MonitoredPrimary& p) {
 }
 
 void GroupOrders::give(Step& step, MonitoredPrimary& p) {
-  if (!p.decision.is_for_primary() || p.failover->before_promotion()) return;
+  if (!p.decision.is_for_primary() || p.failover->before_promotion() || p.tenure.branch.is_zero()) return;
   if (!p.names_the_nodes() || (!p.group.id && !p.node->info.member)) return;
   const bool confirms = p.decision.kind == Decision::Kind::confirm;
-  if (!confirms && p.tenure.branch.is_zero()) return;  // an unconfirmed node without data has no branch yet
   if (!p.group.id && !may_found_group(step, p)) return;
   if (confirms && !may_confirm(step, p)) return;
   const GroupTerms terms = terms_of(step, p);

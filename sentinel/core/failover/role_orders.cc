@@ -19,7 +19,7 @@ RequestId RoleOrders::send(Step& step, const MonitoredPrimary& p, Node& node, En
       terms.epoch = p.failover->epoch;
       terms.branch = branch_of(node.info);
     }
-    if (promotes || (terms.id && !terms.branch.is_zero())) group = std::make_shared<const GroupTerms>(std::move(terms));
+    if (!terms.branch.is_zero() && (terms.id || promotes)) group = std::make_shared<const GroupTerms>(std::move(terms));
   }
   return connections_.send_after_save(step, node.command,
                                       Request{.kind = Request::Kind::change_role,
