@@ -85,8 +85,8 @@ def test_the_primary_returns_without_its_volume(space, dns, strict):
     with old.node.client() as client:
         try:
             assert client.dbsize() == len(KEYS)  # it may have caught up already
-        except redis.BusyLoadingError:
-            pass
+        except redis.ConnectionError:
+            pass  # it replies LOADING, or a sentinel has just disconnected its clients
     old.start(["sentinel"])
     group.write(group.wait_settled(), ["after"])
     group.assert_has(KEYS + ["after"])

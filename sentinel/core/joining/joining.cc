@@ -84,6 +84,12 @@ void Joining::count_members(Step& step, MonitoredPrimary& p, std::span<const Mem
   joined.is_searching = !joined.has_all_nodes && !search_is_over;
   joined.has_all_sentinels = reports.size() + 1 >= size_;
   if (p.settings.quorum_is_majority) p.settings.quorum = static_cast<uint32_t>(majority_of(p.voters()));
+  // A primary that has never answered has the mode of the other members, so that no plain failover overrules a record.
+  const auto has_promised = [](const auto& entry) {
+    const Node& node = *entry.second;
+    return !node.belongs_to_other_group && node.info.strict && node.info.strict->promised > 0;
+  };
+  if (!p.node->info_at && std::ranges::any_of(p.replicas, has_promised)) p.node->info.strict.emplace();
   if (p.has_primary()) return;
   if (!nodes.empty()) p.group.is_cache = std::ranges::all_of(nodes, &NamedNode::is_cache);
   // The stand-in for the primary is down from the start. That is no news, so it is not announced.

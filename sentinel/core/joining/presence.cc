@@ -4,7 +4,10 @@
 
 namespace holdfast::sentinel {
 
-bool is_absent(const Link& link, Instant now) { return link.silent_since && now - *link.silent_since >= kAbsentAfter; }
+// A member that is merely slow keeps its connection for half of down-after-milliseconds.
+bool is_absent(const Link& link, Instant now) {
+  return link.silent_since && now - *link.silent_since >= kAbsentAfter && !(link.up() && link.has_answered);
+}
 
 bool is_present(const Peer& peer, Instant now) { return peer.reachable() && !is_absent(peer.link, now); }
 
