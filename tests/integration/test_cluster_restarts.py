@@ -14,10 +14,10 @@ KEY = "{b}:key"  # in slot 3300, which the first primary has
 RDB = "save 3600 1\n"
 
 
-def one_replica(space, kinds=(HOLDFAST,) * 4, conf="", timeout=1000, replica_conf=""):
+def one_replica(space, kinds=(HOLDFAST,) * 4, conf="", timeout=1000):
     """Returns a cluster of three primaries, the first of them, and its replica. Both have KEY."""
     cluster = Cluster(space, kinds[:3], conf, timeout).create(replicas=0)
-    primary, replica = cluster.nodes[0], cluster.add(kinds[3], conf=replica_conf)
+    primary, replica = cluster.nodes[0], cluster.add(kinds[3])
     replica.cli("CLUSTER", "MEET", "127.0.0.1", primary.port, primary.bus)
     cluster.wait_acquainted()
     assert replica.cli("CLUSTER", "REPLICATE", node_id(primary)) == "OK\n"
@@ -145,3 +145,9 @@ def test_nodes_on_one_port_at_two_addresses_of_a_host_replicate(space):
         replica.execute_command("CLUSTER MEET", "127.0.0.1", primary.port, bus)
         poll(lambda: replica.execute_command("CLUSTER REPLICATE", node_id(primary)), 10, "it knows the primary")
         poll(lambda: replica.info("replication").get("master_link_status") == "up", 20, "it follows")
+
+
+def test_a_replica_syncs_with_a_redis_that_refuses_to_tell_its_id(space):
+    user = "user sync on >secret +psync +replconf +ping\nmasteruser sync\nmasterauth secret\n"
+    _, primary, replica = one_replica(space, (REDIS, HOLDFAST, HOLDFAST, HOLDFAST), conf=user)
+    assert replica.cli("DBSIZE") == "1\n" and "myid" in primary.cli("ACL", "LOG")
