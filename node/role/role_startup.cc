@@ -56,6 +56,7 @@ void RoleMachine::loaded(bool exact, DataOrigin origin) {
   if (restored) identity_changed();
   membership_.save(!unconfirmed_ && !is_replica());
   if (unconfirmed_) {
+    may_be_behind_ = env_.member_file.found() || origin == DataOrigin::damaged;  // otherwise its files count
     begin_recovery(exact, restored);
   } else if (primary_) {
     env_.links.start_link(*primary_);
@@ -70,7 +71,7 @@ void RoleMachine::begin_recovery(bool exact, bool restored) {
   const bool has_nobody = before.primary && before.replicas.empty() && before.members.size() <= 1;
   const bool only_supervisor = awaits_supervisor_ && before.replicas.empty();
   const bool waits = env_.config.recovery_timeout.count() > 0;
-  may_be_behind_ = waits && env_.member_file.found() && !as_it_ended && !restored;
+  may_be_behind_ &= waits && !as_it_ended && !restored;
   if (as_it_ended || has_nobody || only_supervisor || !waits) {
     return recovery_ended(std::nullopt);
   }

@@ -258,7 +258,10 @@ void hear_claims(Step& step, Member& sender, const Header& header, Heard heard) 
   s.edit.set_flag(sender, node_flag::kNoFailover, (header.node_flags & node_flag::kNoFailover) != 0);
   const Member* before = s.head();
   if (header.primary) {
-    if (!sender.is_replica() || sender.primary != header.primary) step.save_soon();
+    if (!sender.is_replica() || sender.primary != header.primary) {
+      // After a restart, this node waits only for the replicas that it has saved.
+      header.primary == s.myself().id ? step.save_at_once() : step.save_soon();
+    }
     s.peers.at(sender.id).followed = header.primary;
     const bool was_voter = s.is_voter(sender);
     const SlotSet handed_on = sender.slots & header.slots;
@@ -327,7 +330,10 @@ void follow(Step& step, const NodeId& primary) {
     // After a handover, this node has exactly the data with which its successor began.
     const bool handed_over = s.manual.successor == primary && !s.unconfirmed;
     s.data = handed_over || (s.data != DataOf::other && succeeds(s, primary)) ? DataOf::former : DataOf::other;
-    if (handed_over) s.primary_heard = step.now;
+    if (handed_over) {
+      s.primary_heard = s.handed_over_at = step.now;
+      for (auto& [id, peer] : s.peers) peer.ping_now = true;
+    }
     if (s.data == DataOf::other) {
       s.primary_heard.reset();
       s.edit.set_offset(me, 0);

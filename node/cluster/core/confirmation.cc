@@ -21,10 +21,11 @@ constexpr Nanos kEmptyCacheWaits = Seconds(60);
 
 // What this primary's replicas have reported since it started.
 struct Survey {
-  const Member* best = nullptr;    // is reachable, and furthest ahead of this node
-  const Member* absent = nullptr;  // may be ahead, and is not known to have failed
-  const Member* failed = nullptr;  // may be ahead
-  bool loading = false;            // a reachable replica does not know its offset yet
+  const Member* best = nullptr;     // is reachable, and furthest ahead of this node
+  const Member* absent = nullptr;   // may be ahead, and is not known to have failed
+  const Member* failed = nullptr;   // may be ahead
+  const Member* stalled = nullptr;  // is one of those two, although its process is there
+  bool loading = false;             // a reachable replica does not know its offset yet
   bool about_to_answer = false;
 };
 
@@ -38,6 +39,7 @@ Survey survey_replicas(Step& step) {
     if (peer.confirmed && !peer.unready && replica.offset <= me.offset) continue;
     if (!peer.confirmed || peer.refused || s.is_down(replica)) {
       (replica.has(node_flag::kFailed) ? survey.failed : survey.absent) = &replica;
+      if (peer.listens) survey.stalled = &replica;
       survey.about_to_answer |= !peer.confirmed && !peer.refused && !step.due(peer.met + kFirstAnswers);
     } else if (peer.unready) {
       survey.loading = true;
@@ -95,14 +97,13 @@ bool has_waited_enough(Step& step, const Survey& survey) {
   Shared& s = step.s;
   Unconfirmed& wait = *s.unconfirmed;
   const bool empty = has_lost_all_data(step);
-  const Member* awaited = survey.absent != nullptr ? survey.absent : survey.failed;
   const bool unlimited = empty && !s.options.is_cache;
-  if (survey.best == nullptr && survey.absent == nullptr && !(unlimited && awaited != nullptr)) return true;
-  Nanos limit = s.timeout();
-  if (survey.best != nullptr) {
-    awaited = survey.best;
-    limit += empty ? kEmptyCacheWaits : kSlowElection;
-  }
+  // A replica that is busy with a large key can be silent for the whole of its load.
+  const Member* present = survey.best == nullptr && empty ? survey.stalled : survey.best;
+  const Member* awaited = present != nullptr ? present : survey.absent;
+  if (awaited == nullptr && unlimited) awaited = survey.failed;
+  if (awaited == nullptr) return true;
+  const Nanos limit = s.timeout() + (present == nullptr ? Nanos(0) : empty ? kEmptyCacheWaits : kSlowElection);
   if (!step.due(wait.since + (unlimited ? s.timeout() : limit))) return false;
   if (unlimited) {
     if (std::exchange(wait.has_warned, true)) return false;

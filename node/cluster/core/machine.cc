@@ -328,7 +328,7 @@ void Machine::link_up(Step& step, LinkId number, std::string_view local_ip) {
   link->second.local_ip = local_ip;
   Peer& peer = shared_.peers.at(link->second.member);
   // At an address where another node has answered, nothing but the PING is sent.
-  peer.up = peer.member->connected = !peer.member->former;
+  peer.up = peer.listens = peer.member->connected = !peer.member->former;
   peer.refused = false;
   learn_own_address(step, link->second.local_ip, false);
   step.ping(peer);
@@ -347,6 +347,7 @@ void Machine::link_down(Step& step, LinkId number, LinkEnd how) {
     peer.pings.clear();
     peer.refused = how == LinkEnd::refused;
     if (peer.refused) peer.refused_link = number;
+    peer.listens = false;
     if (!peer.owes_since) peer.owes_since = step.now;
     peer.member->connected = false;
   }

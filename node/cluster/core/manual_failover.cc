@@ -25,6 +25,14 @@ void ask_primary(Step& step) {
   }
 }
 
+// A successor that restarts without its data waits for this node only if it knows that this is its replica.
+bool successor_has_heard(Step& step) {
+  const Shared& s = step.s;
+  const auto successor = s.peers.find(s.table.myself().primary.value_or(NodeId()));
+  if (successor == s.peers.end() || !s.owes_answer(successor->second, s.handed_over_at)) return true;
+  return step.due(s.handed_over_at + kAnswerLimit);
+}
+
 }  // namespace
 
 void begin_manual_failover(Step& step, bool forced) {
@@ -100,7 +108,9 @@ void watch_manual_failover(Step& step) {
       hand_over(step);
     }
   }
-  if (s.leaving_until && (s.table.myself().is_replica() || step.due(*s.leaving_until))) s.leaving_until.reset();
+  if (s.leaving_until && (s.table.myself().is_replica() ? successor_has_heard(step) : step.due(*s.leaving_until))) {
+    s.leaving_until.reset();
+  }
   if (!manual.ends) return;
   if (step.due(*manual.ends)) {
     step.notify(Level::warning, "The failover was not done in time: it is given up");

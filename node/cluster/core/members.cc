@@ -46,6 +46,7 @@ void move_member(Step& step, Member& member, const Address& address) {
 void lose_address(Step& step, Member& member) {
   Peer& peer = step.s.peers.at(member.id);
   step.disconnect(peer);
+  peer.listens = false;
   if (member.former) return;
   step.notify(Level::notice, fmt::format("Another node answers at the address of {}", shown(member)));
   if (!peer.owes_since) peer.owes_since = step.now;

@@ -25,9 +25,10 @@ struct Peer {
   // Our own link to it. Each side has one, and sends on it whatever is no answer.
   LinkId link = 0;  // 0: none
   bool up = false;
-  Instant link_since;         // since when there is this link, or none
-  bool refused = false;       // the last attempt was: nothing listens there
-  LinkId refused_link = 0;    // which attempt: who speaks on a later link is alive again
+  Instant link_since;       // since when there is this link, or none
+  bool refused = false;     // the last attempt was: nothing listens there
+  bool listens = false;     // its port has accepted a connection that it has not closed, as a stalled process does too
+  LinkId refused_link = 0;  // which attempt: who speaks on a later link is alive again
   std::deque<Instant> pings;  // when the unanswered ones on this link left, the oldest first
   Instant pinged;             // when the last one left
   bool ping_now = false;

@@ -154,6 +154,7 @@ struct Shared {
   bool claims_in_doubt = false;  // it has claimed its slots without nodes.conf, and neither serves nor saves them
   Holding holding;
   std::optional<Instant> leaving_until;
+  Instant handed_over_at;  // when this node last became its successor's replica
   // Of a replica: when it last heard its primary, as saved before the start; nothing: unknown.
   std::optional<Instant> primary_heard;
   DataOf data = DataOf::primary;  // of a replica

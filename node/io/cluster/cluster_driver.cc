@@ -164,8 +164,10 @@ Nanos ClusterDriver::successors_served() const {
   const std::optional<RunId> claim = role.identity().restore_claim;
   const std::optional<Identity>& source = role.source().identity;
   if (!claim || !source) return Nanos::max();
-  if (source->history.written == 0) return Nanos(0);
-  const std::optional<int64_t> served_ms = source->history.served_since(*claim);
+  // A successor that has lost its data has only what it has served since.
+  History history = source->history;
+  if (!history.has(*claim)) history.branches.insert(history.branches.begin(), {.id = *claim});
+  const std::optional<int64_t> served_ms = history.served_since(*claim);
   constexpr int64_t kLongestMs = Nanos::max() / Millis(1);
   return served_ms && *served_ms < kLongestMs ? Nanos(Millis(*served_ms)) : Nanos::max();
 }

@@ -81,8 +81,32 @@ TEST_F(ARestartedPrimary, WaitsForAnOperatorIfItHasLostAllData) {
 TEST_F(ARestartedPrimary, NeedsNoOperatorIfItIsACache) {
   options_.is_cache = true;
   start_with(0);
+  end_process(17002);
   pass(Millis(1100));
   EXPECT_FALSE(core_->unconfirmed());
+}
+
+TEST_F(ARestartedPrimary, WaitsLongerAsAnEmptyCacheForAReplicaThatIsStalled) {
+  options_.is_cache = true;
+  start_with(0);
+  pass(Seconds(8));
+  EXPECT_TRUE(core_->unconfirmed());
+}
+
+TEST_F(ARestartedPrimary, ShutsDownOnlyAfterItsSuccessorKnowsThatItFollows) {
+  start_with(100, false);
+  pass_with_replica(Millis(50), 100);
+  (void)core_->leave(around_);
+  Message start = as_replica();
+  start.header.type = MessageType::start_manual_failover;
+  start.body = {};
+  (void)hear(start);
+  const Message elected = claim(kThird, 7002, 7, 0, 99);
+  (void)hear(elected);
+  ASSERT_TRUE(core_->table().myself().is_replica());
+  EXPECT_TRUE(core_->leaving());
+  hear_answers(elected);
+  EXPECT_FALSE(core_->leaving());
 }
 
 TEST_F(ARestartedPrimary, AsksAReplicaWithMoreToTakeOverAndReportsItsOwnFailureIfThatIsIgnored) {
