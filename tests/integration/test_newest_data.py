@@ -113,6 +113,8 @@ def test_a_redis_sentinel_wins_no_vote_while_newer_data_is_waited_for(space):
     with primary.client() as client:
         client.execute_command("ACL", "SETUSER", "default", "-psync", "-sync")
         client.execute_command("CLIENT", "KILL", "TYPE", "replica")
+    poll(lambda: replica.info("replication").get("master_link_down_since_seconds", 0) >= 4, 20,
+         "the link has been down for longer than a primary's last moments")  # fmt: skip
     write(primary, "new")
     group.sentinels.remove(real)
     wait_seen(group)

@@ -63,6 +63,8 @@ void GroupOrders::give(Step& step, MonitoredPrimary& p) {
   if (confirms || !p.group.id) return;
   for (auto& [address, replica] : p.replicas) {
     const bool is_ours = !replica->belongs_to_other_group && !replica->hearsay && !p.is_primary_itself(*replica);
+    // A node without an ID accepts any, and an operator may be moving it to another group while it has no link.
+    if (!p.group.joined && !group_id_of(replica->info) && !replica->info.link_up) continue;
     // The decision has not taken a replica into account whose INFO is older than the primary's restart.
     if (is_ours && p.follows_primary(*replica) && replica->info_at >= p.tenure.since) tell(step, p, *replica, terms);
   }
