@@ -31,6 +31,10 @@ def restart(space, node):
     return space.node(node.name, "", port=node.port)
 
 
+def saved_state(node):
+    return (node.folder / f"node-{node.port}.state").read_text()
+
+
 def last_increment(node):
     return max(node.folder.glob("appendonlydir/*.incr.aof"))
 
@@ -102,7 +106,7 @@ def test_a_replica_that_cannot_apply_a_command_loses_its_vote_and_resyncs(space)
 def test_a_voter_restarts_in_the_epoch_whose_marker_it_has_acknowledged(space):
     group = Group(space, 2, ALWAYS)
     serving(group)
-    poll(lambda: group.nodes[1].info("persistence")["aof_base_size"] > 0, 20, "the replica has an AOF")
+    poll(lambda: all("strict: " in saved_state(node) for node in group.nodes), 20, "both voters have saved their state")
     primary = group.elect()
     assert ask(primary, "WAIT", 1, 20_000) == 1
     for node in reversed(group.nodes):
@@ -138,13 +142,12 @@ def test_a_voter_whose_aof_has_lost_its_end_is_a_new_voter(space, end):
     group = Group(space, 1, ALWAYS)
     primary = serving(group)
     voter, size = strict(primary)["copy"], last_increment(primary).stat().st_size
-    state = primary.folder / f"node-{primary.port}.state"
     ask(primary, "SET", "key", "2")
     offset = primary.info("replication")["master_repl_offset"]
     if end == "kill":
         # A marker may have followed the write before INFO, so a later write must pass that offset.
         ask(primary, "SET", "key", "3")
-        poll(lambda: int(re.search(r"strict: synced (\d+)", state.read_text())[1]) >= offset, 20, "the offset is saved")
+        poll(lambda: int(re.search(r"strict: synced (\d+)", saved_state(primary))[1]) >= offset, 20, "the offset is saved")
     getattr(primary, end)()
     os.truncate(last_increment(primary), size)
     again = restart(space, primary)
