@@ -69,8 +69,7 @@ Result<> ClusterDriver::open() {
   }
   prepare_role();
   look();
-  finish_saving();
-  return save_error_ ? fail("nodes.conf cannot be written: {}", save_error_->text) : Result<>();
+  return {};
 }
 
 void ClusterDriver::prepare_role() {
@@ -110,7 +109,9 @@ Result<> ClusterDriver::start() {
   act(core_->start(node_->keys().slots_with_keys() - losing_, around(), {.may_be_behind = role.may_be_behind()}));
   if (core_->unconfirmed()) role.await_confirmation();
   finish_saving();
-  return {};
+  // A member that cannot save what it has heard during the load continues, as it would later.
+  const bool fatal = save_error_ && table().members().size() == 1;
+  return fatal ? fail("nodes.conf cannot be written: {}", save_error_->text) : Result<>();
 }
 
 void ClusterDriver::configure() {
@@ -191,9 +192,13 @@ void ClusterDriver::received(LinkId link, const cluster::Message& message) {
 void ClusterDriver::tick() {
   if (!started_) return;
   bus_.tick();
+  // A catch-up follows its source if that seems to have been promoted. Only the cluster decides that.
+  const RoleMachine& role = env_.replication.role();
+  const bool strays = role.is_replica() && !role.recovering() && !table().myself().is_replica();
+  if (strays && !role_ && table().ok()) role_ = cluster::BecomePrimary{};
   change_data();
   // Replication reports neither a hold nor the progress of a catch-up as an event.
-  if (core_->unconfirmed() || env_.replication.role().hold() != Hold::none) look();
+  if (core_->unconfirmed() || role.hold() != Hold::none) look();
   if (std::exchange(promoted_, false)) act(core_->promoted(node_->keys().slots_with_keys(), around()));
 }
 
@@ -442,9 +447,7 @@ bool ClusterDriver::take_role() {
 
 void ClusterDriver::pass_on_confirmation() {
   RoleMachine& role = env_.replication.role();
-  if (core_->unconfirmed() || table().myself().is_replica() || !role.is_replica()) return;
-  if (role.recovering()) return role.confirm();
-  (void)role.promote(RoleCause::cluster);  // a catch-up has taken its source for a successor, which the cluster has not
+  if (role.recovering() && !core_->unconfirmed() && !table().myself().is_replica()) role.confirm();
 }
 
 void ClusterDriver::finish_saving() {
