@@ -172,7 +172,7 @@ void DatasetRestorer::load() {
   // The branch begins between the two datasets. The old AOF must not name it, and the new data must never be offered
   // under the old history, even if this node is demoted during the load.
   node.role_control().data_replaced();
-  node.keys().flush(-1, Keyspace::Free::now);
+  node.keys().flush(-1, Keyspace::Free::lazily);  // a primary that stalls to free a large dataset would be failed over
   // Reads must not show the new data before it is committed.
   if (CommitGate& gate = node.commit_gate(); gate.waits_for(CommitGate::Requirement::voters)) gate.feed({});
   const auto loaded = loader_.load_rdb(job_->path(), DatasetLoader::Expired::drop, false, {}, own_keys());
@@ -194,9 +194,9 @@ void DatasetRestorer::load() {
 void DatasetRestorer::load_kept_data() {
   Keyspace& keys = context_.node->keys();
   const std::string& path = *job_->kept->path;
-  keys.flush(-1, Keyspace::Free::now);
+  keys.flush(-1, Keyspace::Free::lazily);
   const bool back = !path.empty() && loader_.load_rdb(path, DatasetLoader::Expired::keep);
-  if (!back) keys.flush(-1, Keyspace::Free::now);
+  if (!back) keys.flush(-1, Keyspace::Free::lazily);
   job_->outcome = fail("{}. {}", job_->outcome.error().text,
                        back ? "The previous data has been loaded again" : "The dataset is empty now");
 }
