@@ -49,6 +49,7 @@ HOLDFAST_SCRIPTS=100000 HOLDFAST_DIFFERENTIAL_SEED=2 step scripts-long pytest re
 HOLDFAST_CROWD_SEED=100 HOLDFAST_CROWD_SEEDS=100 HOLDFAST_CROWD_SECONDS=5 step crowd-long pytest release tests/integration/test_crowd.py
 HOLDFAST_STATES=all HOLDFAST_STATES_SEED=2 step states-long pytest release tests/integration/test_server_states.py
 HOLDFAST_FAULT_SECONDS=900 step faults-long pytest release tests/integration/test_faults.py
+HOLDFAST_EVENT_SECONDS=3600 step events-long pytest release tests/integration/test_events.py
 HOLDFAST_JOBS=100000 step jobs-long pytest release tests/interop/test_jobs_*.py
 
 for corpus in tests/fuzz/corpus/*/; do

@@ -1,0 +1,66 @@
+"""Runs operational events on a deployment, one after the other, and explains the first that violates an invariant."""
+
+import contextlib
+import random
+import time
+
+import redis
+
+from harness import ROOT, Workspace
+from ledger import Ledger, Violation
+from operational_events import EVENTS
+
+LOGS = ROOT / "build/logs/events"
+
+
+def happen(deployment, ledger, name, seed):
+    event = EVENTS[name]
+    random.seed(seed)  # The faults of faults.py use the global generator.
+    for member in deployment.members:
+        member.note(f"event {name}:{seed}")
+    with deployment.patient() if event.planned else contextlib.nullcontext():
+        ledger.begin()
+        event.act(deployment, ledger, random.Random(f"{name}:{seed}"))
+        ledger.settle()
+    space = deployment.space
+    complaints = [text for process in space.processes if not process.running() for text in process.complaints()]
+    space.processes[:] = [process for process in space.processes if process.running()]
+    if complaints:
+        raise Violation("\n".join(complaints))
+
+
+def run_events(setup, events):
+    """Creates a deployment and runs `events`, an iterator of names and seeds. Returns the report of a violation, or None.
+
+    The iterator can be passed again after a violation, to continue with a new deployment."""
+    past = []
+    with Workspace() as space, contextlib.ExitStack() as ends:
+        deployment = setup.deploy(space, ends, start=False)
+        ledger = Ledger(deployment)
+        ends.callback(ledger.stop)
+        try:
+            deployment.create()
+            for name, seed in events:
+                past.append(f"{name}:{seed}")
+                began, acknowledged, lost = time.monotonic(), ledger.acknowledged, ledger.lost
+                happen(deployment, ledger, name, seed)
+                print(f"{setup} {past[-1]:62} {time.monotonic() - began:5.1f} s, {ledger.acknowledged - acknowledged:5} writes,"
+                      f" {ledger.lost - lost:4} lost as allowed", flush=True)
+        except (AssertionError, OSError, redis.exceptions.RedisError) as error:
+            report = explain(deployment, past or ["creation"], error)
+            print(report, flush=True)
+            return report
+    return None
+
+
+def explain(deployment, past, error):
+    """Saves the server logs and each node's state, and returns the report."""
+    directory = LOGS / f"{deployment.setup}-{past[-1].replace(':', '-')}"
+    directory.mkdir(parents=True, exist_ok=True)
+    for log in deployment.space.folder.glob("*/*.log"):
+        (directory / log.name).write_bytes(log.read_bytes())
+    for node in deployment.nodes:
+        with contextlib.suppress(OSError, redis.exceptions.RedisError):
+            (directory / f"{node}.info").write_text(node.call("INFO", "replication", "keyspace"))
+    return (f"VIOLATION in {deployment.setup} at {past[-1]}: {type(error).__name__}: {error}\n  The server logs are in {directory}.\n"
+            f"  To repeat it: HOLDFAST_EVENTS={','.join(past[-20:])} with -k {deployment.setup}")

@@ -1,0 +1,230 @@
+"""The true writes of a deployment, and the invariants that every operational event must leave intact.
+
+The ledger relies only on replies to clients and on the keys that nodes return, never on replication IDs or offsets. Every key is
+a list and every element is written once, so a dataset shows exactly which writes it has. After each event:
+
+- every acknowledged write is there, unless the event put it at risk. In strict mode only ACCEPT-LOSS does that;
+- a node that discarded acknowledged writes has them in its kept data, if it uses persistence;
+- no key is there that was deleted, replaced by a restore, or written to another group;
+- no node has acknowledged a write while it was unconfirmed;
+- all nodes of a shard follow one primary and have the same data.
+"""
+
+import dataclasses
+import itertools
+import math
+import re
+import socket
+import struct
+import time
+
+import history
+from differential import Bare
+from harness import poll
+from recording_clients import RecordingClient
+
+PAUSE = 0.04  # between two writes of one client, so that a run of an hour needs little CPU
+BALLAST = 20  # keys in each shard that are written once
+KEPT_ROUNDS = 3
+
+
+class Violation(AssertionError):
+    """An invariant does not hold."""
+
+
+class Writer(RecordingClient):
+    """Appends to one list. In a group it asks the sentinels for the primary, and in a cluster it follows redirections."""
+
+    def __init__(self, name, host, deployment, nearest, key):
+        self.key, self.deployment, self.nearest = key, deployment, nearest
+        self.acknowledged_by = {}  # For each element, the process at the address that replied.
+        self.unconfirmed = []  # The writes that an unconfirmed node acknowledged.
+        self._redirected = host.address
+        self._fresh = True
+        super().__init__(name, host, [], (nearest + 1) / 2, key.rpartition("}")[2])
+
+    def _connect(self):
+        self._fresh = True
+        if sentinels := [sentinel.address for sentinel in self.deployment.sentinels]:
+            self.sentinels = sentinels[self.nearest:] + sentinels[:self.nearest]
+            super()._connect()
+        else:
+            self._at, self._redirected = self._redirected or self._random.choice(self.deployment.nodes).address, None
+            self._connection = Bare(6379, self.patience, self._at)
+        # Closing resets the connection, or the kernel could deliver a write that the client gave up on in a later round.
+        self._connection._socket.setsockopt(socket.SOL_SOCKET, socket.SO_LINGER, struct.pack("ii", 1, 0))
+        self._node = next(((node, node.process) for node in self.deployment.nodes if node.address == self._at), None)
+
+    def _exchange(self):
+        one = history.Operation(self.key, self.name, 0.0, self._value())
+        words = ("RPUSH", self.key, one.written)
+        # The client reconnects after every error, so the first write of a connection sees each change of the node's state.
+        asks, self._fresh = self._fresh, False
+        self._send([words, ("INFO", "replication")] if asks else [words], [one])
+        reply = self._connection.read()
+        if moved := re.match(rb"MOVED \d+ ([\d.]+):", reply[1]):
+            self._redirected = moved[1].decode()
+        self._take(one, words, reply)
+        if one.refused:
+            self._stop.wait(PAUSE)
+            raise OSError(reply[1])
+        self.acknowledged_by[one.written] = self._node
+        if asks and re.search(rb"role_state:(unconfirmed|loading)", self._connection.read()[1]):
+            self.unconfirmed.append(one)
+        self._stop.wait(PAUSE)
+
+
+@dataclasses.dataclass
+class Backup:
+    files: list  # An RDB file for each shard.
+    dataset: dict
+
+
+class Ledger:
+    """Writes to a deployment in rounds. begin() starts the clients, and settle() stops them and checks the invariants."""
+
+    def __init__(self, deployment):
+        self.deployment = deployment
+        self.dataset = {}
+        self.writers = []
+        self.acknowledged = self.lost = 0
+        self._rounds = itertools.count()
+        self._reset()
+
+    def _reset(self):
+        self._alternatives = []  # Other datasets that a shard may have in place of self.dataset.
+        self._risk_since = self._risk_until = math.inf
+
+    def begin(self):
+        deployment, number = self.deployment, next(self._rounds)
+        self._turn_over(number)
+        self.writers = []
+        for shard, tag in zip(deployment.shards, deployment.tags):
+            for i, node in enumerate(shard[:3] if shard is deployment.shards[0] else shard[:1]):
+                key = f"{history.LIST}{tag}round{number}"
+                self.writers.append(Writer(f"client{len(self.writers)}", node.host, deployment, i, key))
+        self.wait_served()
+
+    def _turn_over(self, number):
+        """Deletes the lists of old rounds, and writes the ballast if it is missing."""
+        for primary, tag in zip(self.deployment.primaries(), self.deployment.tags):
+            for key in [key for key in self.dataset if tag + "round" in key]:
+                if int(key.rpartition("round")[2]) < number - KEPT_ROUNDS:
+                    primary.insist("DEL", key)
+                    del self.dataset[key]
+            if not any(tag + "ballast" in key for key in self.dataset):
+                ballast = {f"{history.LIST}{tag}ballast{number}.{i}": (f"ballast{i}",) for i in range(BALLAST)}
+                commands = [words for key, value in ballast.items() for words in (("DEL", key), ("RPUSH", key, *value))]
+                poll(lambda: primary.pipeline(commands), 60, f"{primary} accepts the ballast", 0.1)
+                self.dataset |= ballast
+        self.deployment.wait_replicated()
+
+    def wait_served(self, every=True):
+        """Waits until every client, or any client of the first shard, has a new write acknowledged."""
+        since = time.monotonic()
+        writers = self.writers if every else self.writers[:3]
+        poll(lambda: (all if every else any)(one.last[0] > since for one in writers), 90, "clients can write")
+
+    def at_risk(self, lagging=(), even_if_strict=False):
+        """From now on, asynchronous replication may lose writes. All earlier ones are on every replica that is not `lagging`."""
+        now = time.monotonic()
+        self.deployment.wait_replicated(lagging)
+        if even_if_strict or not self.deployment.strict:
+            self._risk_since = min(self._risk_since, now)
+
+    def safe_again(self):
+        """Writes that are sent from now on must survive."""
+        self._risk_until = min(self._risk_until, time.monotonic())
+
+    def may_become(self, dataset):
+        """Each shard may end with its part of this dataset instead, but not with a mixture. A cache may become {}."""
+        self._alternatives.append(dataset)
+        self._risk_since = -math.inf
+
+    def becomes(self, dataset):
+        """Between two rounds, an operator replaces all data."""
+        assert not self.writers
+        self.dataset = dict(dataset)
+
+    def backup(self):
+        """Returns a backup of this moment. Clients have written more by the time that it returns."""
+        self.settle()
+        primaries = self.deployment.primaries()
+        for primary in primaries:
+            primary.insist("SAVE")
+        backup = Backup([(primary.data / "dump.rdb").read_bytes() for primary in primaries], dict(self.dataset))
+        if self.deployment.setup.persistence == "cache":  # It would load the file at its next start.
+            for primary in primaries:
+                primary.remove("dump.rdb")
+        self.begin()
+        return backup
+
+    def stop(self):
+        writers, self.writers = self.writers, []
+        for writer in writers:
+            writer.stop()
+        for writer in writers:
+            writer.join()
+        return writers
+
+    def settle(self):
+        deployment = self.deployment
+        deployment.wait_whole(150)  # The longest wait that ends by itself takes two minutes.
+        self.safe_again()
+        self.wait_served()
+        writers = self.stop()
+        found = deployment.dataset()
+        problems = [*self._check_earlier_rounds(found, {writer.key for writer in writers}), *self._check_round(found, writers)]
+        if problems:
+            raise Violation("\n".join(problems))
+        for shard, tag in zip(deployment.shards, deployment.tags):
+            for node in shard:
+                poll(lambda: node.dataset() == part(found, tag), 30, f"{node} has the same data as its primary", 0.05)
+        self.dataset = found
+        self._reset()
+
+    def _check_earlier_rounds(self, found, current):
+        for tag in self.deployment.tags:
+            earlier = {key: value for key, value in part(found, tag).items() if key not in current}
+            expected = part(self.dataset, tag)
+            if earlier != expected and all(earlier != part(other, tag) for other in self._alternatives):
+                missing = [f"{key} has {len(earlier.get(key, ()))} of {len(value)} elements"
+                           for key, value in expected.items() if earlier.get(key) != value]
+                yield (f"Of the {len(expected)} keys that {tag} had before, {len(missing)} are missing or different: {missing[:4]}."
+                       f" These should not exist: {sorted(earlier.keys() - expected.keys())[:4]}.")
+        if foreign := [key for key in found if not any(tag in key for tag in self.deployment.tags)]:
+            yield f"The keys {foreign[:4]} belong to another group."
+
+    def _check_round(self, found, writers):
+        operations = [one for writer in writers for one in writer.operations]
+        self.acknowledged += sum(one.answered() for one in operations)
+        now = time.monotonic()
+        reads = [history.Operation(key, "the end", now, done=now, found=found.get(key, ()), proven=True)
+                 for key in {writer.key for writer in writers}]
+        acknowledged_by = {value: node for writer in writers for value, node in writer.acknowledged_by.items()}
+        breaches, not_kept = [], []
+        for breach in history.check(operations + reads):
+            write = breach.operations[0]
+            if breach.rule == history.LOST and write.done >= self._risk_since and write.sent <= self._risk_until:
+                self.lost += 1
+                if not self._is_accounted_for(write.written, acknowledged_by[write.written]):
+                    not_kept.append(write)
+            elif breach.rule not in (history.PLACE, history.LATE) or self._risk_since == math.inf:
+                breaches.append(breach)
+        if breaches:
+            yield history.report(breaches)
+        if not_kept:
+            yield f"A running node discarded {len(not_kept)} acknowledged writes without keeping them, such as {not_kept[0]}"
+        for writer in writers:
+            yield from (f"An unconfirmed node acknowledged {one}" for one in writer.unconfirmed)
+
+    def _is_accounted_for(self, value, acknowledged_by):
+        """Returns whether a lost write went down with its process, or can be recovered from kept data."""
+        if acknowledged_by is None or self.deployment.setup.persistence == "cache":
+            return True
+        node, process = acknowledged_by
+        return not process.running() or any(value.encode() in path.read_bytes() for path in node.data.glob("kept-data/*"))
+
+
+def part(dataset, tag):
+    return {key: value for key, value in dataset.items() if tag in key}
