@@ -1,0 +1,41 @@
+"""A rolling upgrade from the previous release, its rollback and a second upgrade, while clients write.
+
+HOLDFAST_PREVIOUS_BIN names a directory with that release's programs. `tests/run --long` builds them.
+"""
+
+import contextlib
+
+import pytest
+
+from deployments import PREVIOUS, Setup
+from event_run import happen
+from harness import BIN
+from hosts import available
+from ledger import Ledger
+from operational_events.neighbors import switch_programs
+
+pytestmark = [
+    pytest.mark.ours,
+    pytest.mark.skipif(available() is not None, reason=str(available())),
+    pytest.mark.skipif(not PREVIOUS, reason="HOLDFAST_PREVIOUS_BIN is not set"),
+]
+SETUPS = ["plain-aof", "plain-rdb", "plain-cache", "strict-aof", "strict-cache", "cluster-aof", "cluster-rdb", "cluster-cache"]
+
+
+@pytest.mark.parametrize("primaries", ["last", "first"])
+@pytest.mark.parametrize("setup", map(Setup.named, SETUPS), ids=str)
+def test_neither_an_upgrade_nor_its_rollback_loses_a_write(space, setup, primaries):
+    """The manual upgrades the primary's host last, but an orchestrator does not know which host that is."""
+    with contextlib.ExitStack() as ends:
+        deployment = setup.deploy(space, ends, PREVIOUS)
+        ledger = Ledger(deployment)
+        ends.callback(ledger.stop)
+        for programs in (BIN, PREVIOUS, BIN):
+            with deployment.patient():
+                ledger.begin()
+                current = deployment.primaries()
+                hosts = [[node, *deployment.sentinels[i:i + 1]] for i, node in enumerate(deployment.nodes)]
+                hosts.sort(key=lambda members: (members[0] in current) == (primaries == "last"))
+                switch_programs(deployment, [member for members in hosts for member in members], programs)
+                ledger.settle()
+            happen(deployment, ledger, "replace_a_primary_that_crashed", 1)
