@@ -69,7 +69,11 @@ DataOrigin origin_of(const LoadedFiles& files, const std::optional<Seal>& seal, 
   if (files.kind == Kind::none) {
     return seal && !(seal->rdb.empty() && seal->aof.empty()) ? DataOrigin::damaged : DataOrigin::own;
   }
-  if (seal && files.kind == Kind::rdb && seal->knows_rdb(files.fingerprint, files.stamp)) return DataOrigin::own;
+  if (seal && files.kind == Kind::rdb && seal->knows_rdb(files.fingerprint, files.stamp)) {
+    // An operator returns to the last RDB file by removing the AOF after a clean shutdown.
+    const bool chosen = files.instead_of_aof && !seal->aof_end.empty() && !files.has_all_writes;
+    return chosen ? DataOrigin::planted : DataOrigin::own;
+  }
   const bool sealed_base =
       seal && (files.fingerprint == seal->aof || (!seal->aof_next.empty() && files.fingerprint == seal->aof_next));
   if (files.kind == Kind::aof && sealed_base) return origin_of_increments(files, *seal);

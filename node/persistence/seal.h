@@ -48,6 +48,7 @@ struct LoadedFiles {
   AofRepair repair = AofRepair::none;
   bool has_all_writes = false;  // their position descends from the node's history at its clean shutdown
   bool of_neighbor = false;     // another node in the same directory has sealed them
+  bool instead_of_aof = false;  // the RDB file was loaded because the AOF is enabled but missing
 };
 
 // `seal` is empty if the previous process left none, and `remembered` says whether it left any state at all.

@@ -59,6 +59,13 @@ def test_a_backup_at_the_primary_replaces_the_groups_data(space, conf, end):
     assert PLANTED in primary.log()
 
 
+def test_removing_the_aof_after_a_clean_shutdown_returns_to_the_last_rdb_file(space):
+    primary, replica = spoiled_pair(space, AOF)
+    primary.stop()
+    shutil.rmtree(primary.folder / "appendonlydir")
+    wait_data([space.node("primary", port=primary.port), replica], BACKUP)
+
+
 @pytest.mark.parametrize("change", ["edit", "tear", "fix", "redis-fix"])
 def test_an_edited_aof_is_a_restore_and_a_damaged_one_is_not(space, change):
     primary, replica = spoiled_pair(space, AOF)

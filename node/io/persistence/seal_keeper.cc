@@ -58,7 +58,8 @@ void SealKeeper::loaded_nothing() { judge({}, std::nullopt); }
 void SealKeeper::loaded_rdb(const std::optional<ReplicationPosition>& position) {
   judge({.kind = LoadedFiles::Kind::rdb,
          .fingerprint = fingerprint_of(files_, rdb_path()),
-         .stamp = stamp_of(files_, rdb_path())},
+         .stamp = stamp_of(files_, rdb_path()),
+         .instead_of_aof = options_.appendonly},
         position);
 }
 
@@ -110,10 +111,10 @@ void SealKeeper::adopt(const AppendOnlyFile& aof) {
   if (aof.state() == AppendOnlyFile::State::on) {
     seal_.aof = base_of(aof);
     seal_.aof_next.clear();
-    seal_.aof_end.clear();
   } else if (loaded_.kind == LoadedFiles::Kind::none && !files_.exists(aof.folder_path())) {
     seal_.aof.clear();
   }
+  seal_.aof_end.clear();
   seal_.refused = false;
   store();
   if (origin_ != DataOrigin::own && state_->exists()) (void)state_->sync();

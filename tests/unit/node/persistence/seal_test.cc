@@ -57,6 +57,17 @@ TEST(Seal, FilesWithoutAnyStateArePlantedButThoseOfAnOlderVersionAreNot) {
   EXPECT_EQ(origin_of({Loaded::rdb, "11:b"}, std::nullopt, true), DataOrigin::own);
 }
 
+TEST(Seal, TheLastRdbFileIsARestoreOnlyIfACleanlyClosedAofWasRemoved) {
+  Seal seal = seal_of_closed_aof();
+  seal.rdb = "11:b";
+  LoadedFiles files{.kind = Loaded::rdb, .fingerprint = "11:b"};
+  EXPECT_EQ(origin_of(files, seal, true), DataOrigin::own);
+  files.instead_of_aof = true;
+  EXPECT_EQ(origin_of(files, seal, true), DataOrigin::planted);
+  seal.aof_end.clear();
+  EXPECT_EQ(origin_of(files, seal, true), DataOrigin::own);
+}
+
 TEST(Seal, MissingFilesAreDamage) {
   EXPECT_EQ(origin_of({}, seal_of_rdb(), true), DataOrigin::damaged);
   EXPECT_EQ(origin_of({}, seal_of_closed_aof(), true), DataOrigin::damaged);
