@@ -41,8 +41,9 @@ void Joining::begin(Step& step, MonitoredPrimary& p) {
 
 void Joining::look(Step& step, MonitoredPrimary& p) {
   std::vector<RunId> strangers;
-  for (const auto& [id, view] : p.peers) {
+  for (auto& [id, view] : p.peers) {
     const MemberReport* report = roll_call_.of(id);
+    view.knows_data |= report != nullptr;  // a peer without a primary cannot show that in a survey
     if (report != nullptr && differ(report->group_id, p.group.id)) strangers.push_back(id);
   }
   for (const RunId& id : strangers) {
