@@ -29,13 +29,22 @@ struct Survey {
   bool about_to_answer = false;
 };
 
+// A replica that was down during a failover still names the former primary, which may have become a replica too.
+bool is_in_own_shard(const Table& table, const Member& member) {
+  const Member* above = &member;
+  for (size_t hops = 0; above != nullptr && above->primary && hops < table.members().size(); ++hops) {
+    above = table.find(*above->primary);
+  }
+  return above == &table.myself();
+}
+
 Survey survey_replicas(Step& step) {
   const Shared& s = step.s;
   const Member& me = s.table.myself();
   Survey survey;
   for (const auto& [id, peer] : s.peers) {
     const Member& replica = *peer.member;
-    if (replica.primary != me.id) continue;
+    if (!is_in_own_shard(s.table, replica)) continue;
     if (peer.confirmed && !peer.unready && replica.offset <= me.offset) continue;
     if (!peer.confirmed || peer.refused || s.is_down(replica)) {
       (replica.has(node_flag::kFailed) ? survey.failed : survey.absent) = &replica;

@@ -124,7 +124,11 @@ void watch_manual_failover(Step& step) {
     step.due(manual.ask_again);
     return;
   }
-  if (s.data == DataOf::primary && step.around.offset >= *manual.goal) {
+  // An unconfirmed primary serves no sync, so the data from before it took over is all that this replica can offer.
+  const auto primary = s.peers.find(s.table.myself().primary.value_or(NodeId()));
+  const bool rescues = s.data == DataOf::former && primary != s.peers.end() && primary->second.unready &&
+                       step.around.offset > *manual.goal;
+  if (rescues || (s.data == DataOf::primary && step.around.offset >= *manual.goal)) {
     manual.ready = true;
     step.look_again();
   } else {

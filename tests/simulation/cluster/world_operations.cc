@@ -165,6 +165,7 @@ bool World::stop(Member& member) {
   while (ours.core().leaving()) run_for(Millis(5));
   member.crash(false);
   member.crashed = false;
+  run_for(between(0, 5));
   return was_primary && !member.is_primary();
 }
 

@@ -356,7 +356,7 @@ TEST_F(AReplica, WaitsForTheEndOfALoad) {
   around_.loading = true;
   EXPECT_FALSE(stands_when_failed(kPrimary));
   around_.loading = false;
-  EXPECT_TRUE(look(Millis(300)));
+  EXPECT_TRUE(stands_within(Millis(30)));
 }
 
 }  // namespace
