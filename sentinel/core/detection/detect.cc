@@ -82,8 +82,9 @@ void detect_objectively(Step& step, MonitoredPrimary& p) {
 }  // namespace
 
 void detect(Step& step, MonitoredPrimary& p) {
-  if (p.has_primary()) detect_node(step, p, *p.node);
   for (auto& [address, replica] : p.replicas) detect_node(step, p, *replica);
+  // The decision about the primary must include a replica that has just come back, or it would be told to sync.
+  if (p.has_primary()) detect_node(step, p, *p.node);
   for (auto& [id, view] : p.peers) detect_peer(step, p, view);
   detect_objectively(step, p);
 }

@@ -122,7 +122,9 @@ bool gives_way_to(const GroupState& group, const Member& member) {
   if (group.standing == Standing::emptied && !group.established) return true;
   if (!both_have_identities(primary, member)) return false;
   if (!group.is_cache && primary.info->keys == 0 && history_of(*primary.info).written == 0) return true;
-  if (!has_all_data_of(member, primary)) return false;
+  // A restore continues the history in the state file. Data without a known position, as from a torn AOF, does not.
+  const bool lost_its_place = !group.established && !history_of(*primary.info).related_to(history_of(*member.info));
+  if (!lost_its_place && !has_all_data_of(member, primary)) return false;
   // Without its state file, a node cannot tell a backup from its own data, so the file counts as a restore.
   return is_unconfirmed(*primary.info) || (group_id_of(*primary.info) && !member.syncs);
 }

@@ -257,7 +257,8 @@ Outcome World::run_operations() {
   for (int round = 0; round < 2 && !failed(); ++round) {
     write_burst();
     run_for(kMarked);
-    if (is_cache && chance(0.4)) {
+    // With fast-down, a replica is promoted before any primary can return.
+    if (is_cache && !shape_.fast_down && chance(0.4)) {
       cache_restarts_beside_stale_replicas();
     } else {
       (this->*kEvents.at(random().below(is_cache ? kEventsOfCaches : kEvents.size())))();

@@ -95,6 +95,13 @@ TEST_F(PrimaryChoice, APrimaryThatHasResumedGivesWayOnlyUntilItsFirstWrite) {
   EXPECT_EQ(decide(group).kind, Kind::reaffirm) << "either side loses writes, which takes a new epoch";
 }
 
+TEST_F(PrimaryChoice, APrimaryWhoseDataHasNoKnownPositionGivesWay) {
+  add(kReplica1, 100);
+  primary().member->identity.history = {};
+  resume(20);
+  expect_promoted(kReplica1, Cause::lost_data);
+}
+
 TEST_F(PrimaryChoice, ADataFileWithoutAStateFileIsARestore) {
   add(kReplica1, 150);
   resume(100);
