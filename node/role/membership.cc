@@ -238,12 +238,13 @@ void Membership::note_replicas() {
     }
     state_.replicas.clear();
     for (const auto& [address, seen] : seen_) state_.replicas.push_back({address, seen.foreign});
-    if (env_.config.cache) note_stale_replicas(rows);
+    if (env_.config.cache || env_.config.has_log) note_stale_replicas(rows);
   }
   save();
 }
 
-// A cache restarts without files, so only the state file can tell that a replica has keys which were deleted since.
+// A cache restarts without files, and a torn AOF without an offset. Only the state file can then tell that a replica
+// is missing writes, and may have keys that were deleted since.
 // Replicas acknowledge once a second, so they are compared with what had been written before that.
 void Membership::note_stale_replicas(const std::vector<ReplicaRow>& rows) {
   const int64_t written = std::exchange(written_last_second_, env_.stream.history().written);

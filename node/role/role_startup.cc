@@ -76,10 +76,13 @@ void RoleMachine::begin_recovery(bool exact, bool restored) {
     return recovery_ended(std::nullopt);
   }
   const bool foreign = own && !restored && !before.history.has(own->id);
-  if (!exact) env_.warning("The AOF does not say up to where its data goes, so nothing is taken back from replicas.");
+  // In a supervised group, an AOF that ends in a torn write yields to any replica that is not known to be stale.
+  const bool comparable = exact || (membership_.supervised() && before.end == MemberState::End::running);
+  if (!comparable)
+    env_.warning("The AOF does not say up to where its data goes, so nothing is taken back from replicas.");
   if (foreign) env_.notice("The files hold other data than this node had, so nothing is taken back from replicas.");
-  if ((!exact || foreign) && !membership_.supervised()) return recovery_ended(std::nullopt);
-  recovery_.begin(before, exact && !foreign && !restored);
+  if ((!comparable || foreign) && !membership_.supervised()) return recovery_ended(std::nullopt);
+  recovery_.begin(before, comparable && !foreign && !restored);
 }
 
 void RoleMachine::recovery_ended(const std::optional<Endpoint>& successor) {

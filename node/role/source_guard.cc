@@ -74,7 +74,7 @@ Hold SourceGuard::objection(const Self& self, const Source& source) const {
 Nanos SourceGuard::wait(const Self& self, Hold hold) const {
   const Identity& own = self.identity;
   if (own.node || own.joined) return Nanos::max();
-  if (!own.group) return Nanos(0);
+  if (!own.group && hold != Hold::restore) return Nanos(0);
   if (config_.strict || (config_.guard_empty_primary && hold == Hold::unrelated)) return Nanos::max();
   return self.supervised ? Nanos(kSupervisedWait) : Nanos(config_.recovery_timeout);
 }

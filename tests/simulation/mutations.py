@@ -93,7 +93,7 @@ MUTATIONS = [
              "other.history.descends_from(own.history)", "other.history.related_to(own.history)"),
     Mutation("descendant-is-refused", REPLICATION, SOURCE_GUARD,
              "if (other.history.descends_from(own.history)) return Hold::none;", ""),
-    Mutation("stale-replica-of-a-cache-wins", REPLICATION, MEMBERSHIP, "if (env_.config.cache) note_stale_replicas(rows);", ""),
+    Mutation("stale-replica-of-a-cache-wins", REPLICATION, MEMBERSHIP, "if (env_.config.cache || env_.config.has_log) note_stale_replicas(rows);", ""),
     Mutation("planted-file-is-old-data", REPLICATION, MEMBERSHIP, "origin != DataOrigin::planted", "true"),
     Mutation("restore-is-no-descendant", REPLICATION, ROLE_STARTUP, "env_.stream.history(), 0);", "History(), 0);"),
 ]

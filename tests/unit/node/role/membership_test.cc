@@ -187,6 +187,16 @@ TEST_F(MembershipTest, APrimaryThatSavedEverythingResumesAtOnce) {
   expect_promoted_from(kSavedId);
 }
 
+TEST_F(MembershipTest, ATornAofYieldsToAReplicaThatIsNotStale) {
+  MemberState state = member(true);
+  state.stale_up_to = 200;
+  leave_state(state);
+  start(std::nullopt);
+  stream_.restore_part_of(kSavedId);
+  role_.loaded(false);
+  EXPECT_EQ(psync(kSavedId, 201), "CONTINUE");
+}
+
 TEST_F(MembershipTest, AFormerReplicaWithARegeneratedConfigWaitsBeforeItActsAsAPrimary) {
   leave_state(member(false, MemberState::End::saved));
   start_as_primary();
@@ -224,6 +234,7 @@ TEST_F(MembershipTest, APlantedFileSupersedesThePrimarysData) {
 TEST_F(MembershipTest, APlantedFileAfterAHandoverIsClaimed) {
   MemberState state = member(false, MemberState::End::saved);
   state.handed_over = kSavedId;
+  state.group.reset();  // the handover shows that there are sentinels
   leave_state(state);
   start(kPeer);
   load_planted();
