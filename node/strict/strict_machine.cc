@@ -99,7 +99,7 @@ void StrictMachine::resume_voter(bool exact, DataOrigin origin) {
 void StrictMachine::begin(bool exact, DataOrigin origin) {
   const bool starts = !std::exchange(started_, true);
   if (starts) noted_epoch_ = parse_uint64(trim(env_.member_file.section(kLastEpochSection))).value_or(0);
-  if (starts && on() && !env_.stream.is_replica()) heard_ = noted_epoch_;
+  if (starts && on()) heard_ = noted_epoch_;
   note_last_epoch();
   if (starts) on() ? resume_voter(exact, origin) : state_file_.discard();
   if (!on()) return;
@@ -369,6 +369,11 @@ void StrictMachine::stream_resumed(const std::optional<Upstream>& upstream) {
   if (doubted_until_ && !primary) {  // without a greeting only the stream tells whether there are markers
     doubted_until_ = env_.clock.now() + (upstream ? Seconds(0) : 2 * kMarkPeriod);
     update_clients();
+  }
+  // The group has left strict mode while this node was down.
+  if (!has_record() && (!upstream || upstream->epoch == 0) && noted_epoch_ > 0) {
+    heard_ = noted_epoch_ = 0;
+    env_.member_file.put_section(kLastEpochSection, "");
   }
   if (!primary || upstream->epoch == 0) return;
   if (env_.stream.offset() < upstream->marker_end) return;  // it comes with the stream

@@ -23,12 +23,16 @@ constexpr Millis kCatchUpLimit{500};  // a fenced primary holds writes for twice
 
 bool is_void(const MonitoredPrimary& p, uint64_t epoch) { return epoch <= p.node->info.final_strict_epoch; }
 
-// A new primary hears of promises only from its replicas, and an unfinished first record leaves it fenced.
+// A new voter reports the last epoch that it was in, or that its replicas have promised. An unfinished first record also
+// leaves promises, but only at fenced nodes.
 bool shows_earlier_record(const MonitoredPrimary& p) {
   const std::optional<StrictInfo>& primary = p.node->info.strict;
-  bool shows = primary && primary->state == StrictInfo::State::starting && !is_void(p, primary->promised);
-  for_each_member(
-      p, [&](const Node& node) { shows |= reports_voter_id(node) && !is_void(p, node.info.strict->position.epoch); });
+  bool shows = false;
+  for_each_member(p, [&](const Node& node) {
+    if (!reports_voter_id(node)) return;
+    const StrictInfo& info = *node.info.strict;
+    shows |= !is_void(p, info.state == StrictInfo::State::fenced ? info.position.epoch : info.promised);
+  });
   return shows || std::ranges::any_of(p.peers, [&](const auto& entry) {
            const PeerView& view = entry.second;
            if (!view.peer->reachable() || !view.kept || !view.kept->record) return false;

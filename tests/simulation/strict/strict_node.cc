@@ -126,8 +126,10 @@ void StrictNode::crash(Crash how, bool with_host) {
 }
 
 void StrictNode::set_strict(bool on) {
+  const bool appends_marker = list() != nullptr;
   config_.strict = on;
   role().configure();
+  if (appends_marker) add_marker(0, stream().offset());
   end_turn();
 }
 
