@@ -16,7 +16,7 @@ struct Part : testing::Test {
   Part() {
     p.node = new_node({"10.0.0.1", 6379}, now);
     p.settings = {.quorum = 2, .down_after = Millis(1000)};
-    Failovers::begin(p, {.config_epoch = Epoch{3}, .leader_epoch = Epoch{3}}, now);
+    Failovers::begin(Step(shared, now), p, {.config_epoch = Epoch{3}, .leader_epoch = Epoch{3}});
   }
 
   Instant now{std::chrono::hours(1)};
