@@ -1,5 +1,6 @@
 """Groups that are joined by name (docs/operating/joining.md), through the events of a container platform."""
 
+import contextlib
 import os
 import subprocess
 
@@ -82,14 +83,13 @@ def test_the_primary_returns_without_its_volume(space, dns, strict):
     group.write(old, KEYS)
     old.kill(lose_volume=True)
     old.start(["node"])
-    with old.node.client() as client:
-        try:
-            assert client.dbsize() == len(KEYS)  # it may have caught up already
-        except redis.ConnectionError:
-            pass  # it replies LOADING, or a sentinel has just disconnected its clients
+    acknowledged = list(KEYS)
+    with old.node.client() as client, contextlib.suppress(redis.RedisError):
+        client.set("early", 1)  # refused, unless the node has caught up and been confirmed already
+        acknowledged.append("early")
     old.start(["sentinel"])
     group.write(group.wait_settled(), ["after"])
-    group.assert_has(KEYS + ["after"])
+    group.assert_has(acknowledged + ["after"])
 
 
 @pytest.mark.parametrize("regenerate", [pytest.param(True, id="new configs"), pytest.param(False, id="kept configs", marks=long)])
@@ -148,7 +148,7 @@ def test_the_sentinels_wait_for_a_primary_that_is_late(space):
 
 
 @long
-def test_a_late_replica_is_not_waited_for_longer_than_the_primary_needs(space):
+def test_the_last_primary_resumes_while_a_replica_is_absent(space):
     group = JoinedGroup(space, dns=True)
     primary = group.start()
     group.write(primary, KEYS)
@@ -235,6 +235,7 @@ def test_a_member_with_another_groups_volume_adopts_the_majoritys_id(space):
     stray.start()
     assert group.wait_settled().replication()["group_id"] == group_id
     group.assert_has(KEYS)
+    assert any((stray.volume / "kept-data").iterdir())
 
 
 @pytest.mark.parametrize(

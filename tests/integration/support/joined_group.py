@@ -94,7 +94,7 @@ class Member:
 class JoinedGroup:
     def __init__(self, space, dns=False, regenerate=True, strict=False, cache=False, down_after_ms=1000):
         self.space, self.dns, self.regenerate, self.strict = space, dns, regenerate, strict
-        self.cache, self.down_after_ms = cache, down_after_ms
+        self.cache, self.down_after_ms = cache, int(down_after_ms * SLOW)
         self.size = 3
         self.dns_works = True
         self.prefix = self._private_hosts() if dns else []
@@ -127,7 +127,9 @@ class JoinedGroup:
         if role == "sentinel":
             return text + guide_lines("sentinel down-after-milliseconds").replace("5000", str(self.down_after_ms))
         text += 'save ""\nrepl-diskless-sync-delay 0\n'
-        return text + ("" if self.cache else "appendonly yes\n") + ("strict-mode yes\n" if self.strict else "")
+        if self.strict:
+            text += "strict-mode yes\nappendfsync always\n"  # so that a voter still counts after a crash
+        return text + ("" if self.cache else "appendonly yes\n")
 
     def publish(self):
         """Lists the running members under the group's DNS name, or nothing during an outage."""
