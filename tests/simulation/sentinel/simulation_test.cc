@@ -162,7 +162,7 @@ TEST(Simulation, FindsThatHoldsAreOverruled) {
 }
 
 TEST(Simulation, FindsAConfirmationWithoutAMajority) {
-  expect_found({1, 100}, {"a majority had replaced"}, history_of(&World::run_operations, confirms_without_majority));
+  expect_found({19, 100}, {"a majority had replaced"}, history_of(&World::run_operations, confirms_without_majority));
 }
 
 TEST(Simulation, FindsAPromotionWithoutTheCatchUp) {
@@ -170,7 +170,7 @@ TEST(Simulation, FindsAPromotionWithoutTheCatchUp) {
 }
 
 TEST(Simulation, FindsThatARestoreIsUndone) {
-  expect_found({1, 100}, {"was undone"}, history_of(&World::run_operations, ignores_restore_claims));
+  expect_found({9, 100}, {"was undone"}, history_of(&World::run_operations, ignores_restore_claims));
 }
 
 TEST(Simulation, FindsThatNewerDataIsNotWaitedFor) {
