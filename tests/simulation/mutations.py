@@ -46,7 +46,7 @@ class Mutation:
 
 MUTATIONS = [
     Mutation("fence-keeps-the-link", STRICT, ROLE_MACHINE,
-             "return fenced;\n      env_.links.stop_link();", "return fenced;"),
+             "return refuse(fenced);\n      env_.links.stop_link();", "return refuse(fenced);"),
     Mutation("promotion-cannot-be-refused", STRICT, ROLE_MACHINE,
              "if (auto promoted = strict_.promote(order); !promoted) return std::unexpected(promoted.error());",
              "(void)strict_.promote(order);"),
@@ -78,7 +78,7 @@ MUTATIONS = [
     Mutation("restart-forgets-the-database", REPLICATION, ROLE_STARTUP,
              "begin_primary_stream(std::max(0, position.stream_db));", "begin_primary_stream(0);"),
     Mutation("role-changes-during-a-load", REPLICATION, ROLE_MACHINE,
-             'if (!stale && !promised && !env_.links.abandon_load()) return fail("{}", kLoading);', ""),
+             'if (!promised && !env_.links.abandon_load()) return fail("{}", kLoading);', ""),
     Mutation("handover-does-not-pause-writes", REPLICATION, ROLE_MACHINE, "pause_writes(Instant::max());", ""),
     Mutation("handover-never-ends-its-pause", REPLICATION, ROLE_MACHINE, "pause_writes(std::nullopt);", ""),
     Mutation("handover-does-not-wait", REPLICATION, ROLE_MACHINE,
