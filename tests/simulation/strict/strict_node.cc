@@ -128,6 +128,7 @@ void StrictNode::crash(Crash how, bool with_host) {
 void StrictNode::set_strict(bool on) {
   const bool appends_marker = list() != nullptr;
   config_.strict = on;
+  running_->waiting.clear();  // switching the mode off releases them, without any guarantee
   role().configure();
   if (appends_marker) add_marker(0, stream().offset());
   end_turn();
