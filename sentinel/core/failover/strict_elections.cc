@@ -183,8 +183,10 @@ bool consider_strict_election(Step& step, MonitoredPrimary& p) {
   if (candidacy.forced_until) return repeat_order(step, p), true;
   const bool is_ready = rebuilds || strict.missing.empty();
   if (!is_ready) {
-    // Our record may be an old one, and the one in force ask for less.
-    const bool may_try = reason != Reason::begins && p.is_strict() && reachable_voters(p, *strict.record) > 0;
+    // Our record may be an old one, and the one in force ask for less. Without keepers, an attempt would only delay
+    // the sentinels that can rebuild the record.
+    const bool may_try = reason != Reason::begins && p.is_strict() && reachable_voters(p, *strict.record) > 0 &&
+                         !has_lost_its_keepers(step, p, *strict.record);
     const Instant earliest = std::max(*strict.missing_since + kOldRecord, candidacy.needs_replica_until);
     if (!may_try || !step.due(earliest)) return stop_waiting(p), true;
   }

@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "common/quorum/majority.h"
+#include "sentinel/core/monitored/strict_keepers.h"
 #include "sentinel/core/rules/adapter.h"
 
 namespace holdfast::sentinel {
@@ -97,6 +99,14 @@ void note_service(const Step& step, MonitoredPrimary& p) {
   p.tenure.serving_since = step.now - Millis(std::clamp<int64_t>(served, 0, Tenure::kProbation.count()));
 }
 
+// A fenced primary lists no replicas, and the first node that a sentinel without state meets may know only some members.
+bool may_miss_voters(const MonitoredPrimary& p, const Node& node) {
+  if (!node.info.strict || node.info.strict->promised == 0 || p.failover->before_promotion()) return false;
+  if (!p.is_strict() || !p.node->info.strict || !p.node->info.strict->serves()) return true;
+  const GroupRecord& record = *p.strict->record;
+  return live_keepers(p, record) < majority_of(record.keepers.size());
+}
+
 }  // namespace
 
 void note_affiliation(const Step& step, const MonitoredPrimary& p, Node& replica) {
@@ -171,6 +181,10 @@ void learn_members(Step& step, MonitoredPrimary& p, const Node& node) {
   };
   const MemberInfo& member = *node.info.member;
   if (&node == p.node.get()) std::ranges::for_each(member.holding_replicas, ask);
+  if (may_miss_voters(p, node)) {
+    std::ranges::for_each(member.members, ask);
+    if (node.info.role == Role::replica) ask(node.info.primary_as_called);
+  }
   // Later on, the list could bring back members that an operator has removed.
   if (p.group.knows_members || !p.group.id || member.identity.group != p.group.id || member.members.empty()) return;
   p.group.knows_members = true;
