@@ -46,6 +46,8 @@ bool is_fresh(Step& step) {
                             (!step.around.link_down_since || step.around.offset == 0);
   if (lost_its_own) return false;
   if (options.replica_validity_factor == 0) return true;
+  // The primary may have acknowledged writes while this replica was down, and may return with them.
+  if (!step.has_been_linked() && !rescues_data(step)) return false;
   const std::optional<Nanos> age = data_age(step);
   return age && *age <= step.s.oldest_data();
 }
@@ -209,8 +211,10 @@ void watch_candidacy(Step& step) {
   if (!ordered && !is_fresh(step)) {
     if (!std::exchange(candidacy.said_too_old, true)) {
       step.notify(Level::warning,
-                  s.data == DataOf::other
-                      ? "This replica has not had its primary's data yet, and cannot replace it"
+                  s.data == DataOf::other ? "This replica has not had its primary's data yet, and cannot replace it"
+                  : !step.has_been_linked()
+                      ? "This replica has not reached its primary since it started, so it may be missing writes and "
+                        "does not take over. Start the primary, or run CLUSTER FAILOVER FORCE here"
                       : "This replica's data is too old to replace its primary's "
                         "(cluster-replica-validity-factor). CLUSTER FAILOVER FORCE does it all the same");
     }

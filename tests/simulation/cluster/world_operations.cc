@@ -1,6 +1,7 @@
 // Ordinary events in the life of a cluster: restarts with old, lost or planted files, new and reused addresses, and stale
 // names. Each leaves at least one complete copy of every shard, so none may lose an acknowledged write.
 #include <algorithm>
+#include <ranges>
 #include <utility>
 
 #include "tests/simulation/cluster/world.h"
@@ -102,6 +103,14 @@ void World::restart_shard() {
   const std::vector<Member*> shard = shard_of(*current_primaries()[random().below(shape_.shards)]);
   const Member* complete = shard[random().below(shard.size())];
   const Millis down = between(20, 3000);
+  if (complete == shard[0] && chance(0.5)) {
+    note("{} outlives its replicas, and returns after them", complete->host);
+    for (Member* replica : shard | std::views::drop(1)) crash(*replica, false, down + Millis(300));
+    writes_ = true;
+    run_for(Millis(200));
+    crash(*shard[0], false, down + 3 * shape_.node_timeout);
+    return run_for(down + Millis(400));
+  }
   for (Member* member : shard) {
     if (member != complete) spoil_files(*member);
     // An empty primary waits without limit, and one with data for the node timeout.

@@ -289,6 +289,16 @@ TEST_F(AReplica, DoesNotStandWithTheDataOfAnotherShard) {
   EXPECT_FALSE(stands_when_failed(kOther));
 }
 
+TEST_F(AReplica, WaitsAfterARestartForAPrimaryThatMayHaveOutlivedIt) {
+  (void)look(Millis(300));
+  ASSERT_NE(saved_.find("primaryHeard"), std::string::npos);
+  around_.link_up = false;
+  open(saved_);
+  EXPECT_FALSE(stands_when_failed(kPrimary));
+  around_.hold = Hold::emptied;
+  EXPECT_TRUE(stands_within(Millis(100)));
+}
+
 TEST_F(AReplica, StandsForANewPrimaryOnceItHasItsData) {
   ASSERT_EQ(order(Replicate{node(kOther)}), "OK");
   around_.synced = true;  // and the link is down already
