@@ -14,14 +14,20 @@ namespace {
 constexpr Millis kRepeatGroupOrder{500};
 constexpr int kMostGroupDoublings = 6;  // a node may refuse the order for good, as by an ACL
 constexpr Millis kRepeatSurvey{500};
+constexpr Millis kFreshSurvey{1000};
 
-// A replica that has not answered may know the ID of an existing group.
-bool may_found_group(Step& step, const MonitoredPrimary& p) {
+// A replica that has not answered may know the ID of an existing group. And a sentinel that is partitioned with the
+// primary must not found one, because the majority is about to promote a replica, which would draw another ID.
+bool may_found_group(Step& step, MonitoredPrimary& p) {
   if (p.joined) return p.joined->may_found;
   const bool has_replica = !p.node->info.replicas.empty() || p.config_epoch->value > 0;
   if (!has_replica || !step.due(p.group.listens_until())) return false;
   const auto has_answered = [](const auto& entry) { return entry.second->info_at && !entry.second->info.loading; };
-  return std::ranges::all_of(p.replicas, has_answered) || step.due(p.group.watched_since + Tenure::kProbation);
+  if (!std::ranges::all_of(p.replicas, has_answered) && !step.due(p.group.watched_since + Tenure::kProbation))
+    return false;
+  if (ConfigurationSurvey::is_confirmed(p, step.now - kFreshSurvey)) return true;
+  if (step.due(p.configurations_asked + kRepeatSurvey)) ConfigurationSurvey::want(step, p);
+  return false;
 }
 
 // The primary may have been replaced while it was away.

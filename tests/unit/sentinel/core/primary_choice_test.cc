@@ -251,6 +251,17 @@ TEST(GroupOrder, FoundsAGroupOnlyAfterListeningAndNeverReachesARedis) {
   EXPECT_EQ(harness.server(kReplica1).count(Request::Kind::name_group), 0u);
 }
 
+TEST(GroupOrder, FoundsNoGroupWithoutAMajorityOfTheSentinels) {
+  NamedPrimary harness({.run = id('d'), .history = {{{id('1'), 0, 0}}, 100, 100}});
+  harness.run_for(1s);
+  for (const Endpoint& peer : {kPeer1, kPeer2}) harness.kill(peer);
+  harness.run_for(20s);
+  EXPECT_EQ(harness.server(kPrimary).count(Request::Kind::name_group), 0u);
+  harness.server(kPeer1).refuses = false;
+  harness.run_for(5s);
+  EXPECT_GT(harness.server(kPrimary).count(Request::Kind::name_group), 0u);
+}
+
 TEST(GroupOrder, LeavesTheEpochOfAnotherMonitorNameAlone) {
   NamedPrimary harness(
       {.run = id('d'), .group = id('9'), .name = "other", .epoch = 40, .history = {{{id('1'), 0, 0}}, 100, 100}});
