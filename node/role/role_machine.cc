@@ -119,6 +119,7 @@ void RoleMachine::become_replica(RoleCause cause, const Endpoint& primary) {
 // An operator's address permits any source, and so does an address that somebody has put into the config file.
 Permit RoleMachine::permit_for(RoleCause cause, const Endpoint& primary) const {
   if (cause == RoleCause::command || cause == RoleCause::cluster) return Permit::anyone;
+  if (cause == RoleCause::step_down) return Permit::anyone;  // it has just shown that it was promoted from this node
   if (cause != RoleCause::startup) return Permit::member;
   const bool edited = env_.member_file.found() && !membership_.has_followed(primary);
   return edited && !membership_.joined() && !membership_.describe().node ? Permit::anyone : Permit::none;

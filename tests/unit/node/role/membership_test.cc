@@ -167,6 +167,15 @@ TEST_F(MembershipTest, AnUnconfirmedSourceHearsThePositionButIsJudgedBeforeAFull
   EXPECT_FALSE(role_.source_judge().accepts_full_sync({kNewBranch, 500}));
 }
 
+TEST_F(MembershipTest, APrimaryThatStepsDownFollowsItsSuccessorEvenUnderAnotherGroupId) {
+  start_as_primary();
+  ASSERT_EQ(order_group(kGroup, 0, kSavedId), "OK");
+  hear_of_successor();
+  answer_as_successor(stream_.id());
+  expect_follows(kPeer);
+  EXPECT_TRUE(accepts(source_at(5, kOtherGroup)));
+}
+
 TEST_F(MembershipTest, ADetachedNodeLeavesItsGroup) {
   restart_as_replica();
   ASSERT_TRUE(role_.replicaof_no_one());
