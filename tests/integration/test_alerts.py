@@ -23,7 +23,8 @@ class Watched:
 
     def __init__(self, space):
         self.space = space
-        self.group = Group(space, http=True)
+        # These nodes are a cache, which waits for newer data only if it is told to.
+        self.group = Group(space, http=True, extra="sentinel newest-data-timeout myprimary 360000\n")
         for node in self.group.nodes:
             self.config(node, "masterauth", SECRET)
         for sentinel in self.group.sentinels:
