@@ -99,6 +99,9 @@ def test_all_members_restart_at_new_addresses(space, regenerate, strict):
     primary = group.start()
     group_id = primary.replication()["group_id"]
     group.write(primary, KEYS)
+    for member in group.members if strict else []:  # A voter survives a crash only once its first AOF is complete.
+        poll(lambda member=member: any("\nstrict: " in state.read_text() for state in member.volume.rglob("node-*.state")), 20,
+             "the voter state is saved")
     for member in group.members:
         member.kill()
     primary = group.start()

@@ -333,8 +333,9 @@ def test_roles_and_fields_are_shown_as_redis_shows_them(space):
             ]
             if make is None:
                 own = ["repl_spill_bytes", "repl_spill_last_status", "primary_recovery", "primary_recovery_bytes",
-                       "repl_unapplied_commands"]
-                assert set(own[:4]) <= set(fields[0]) and set(own) <= set(fields[1])
+                       "role_state", "identity", "group_id", "group_epoch", "group_members", "hold_reason",
+                       "holding_replicas", "repl_unapplied_commands"]
+                assert set(own[:-1]) <= set(fields[0]) and set(own) <= set(fields[1])
                 fields = [[name for name in found if name not in own] for found in fields]
             roles = [client.execute_command("ROLE") for client in (one, two)]
         shown[name] = (fields, [[type(part) for part in role] for role in roles], roles[0][0], roles[1][0], roles[1][3])
@@ -442,7 +443,7 @@ def test_partly_sent_transaction_is_not_applied_after_promotion(space):
         read_until(b"PING")
         link.sendall(b"+PONG\r\n")
         read_until(b"psync2")
-        link.sendall(b"+OK\r\n" * 3)
+        link.sendall(b"+OK\r\n" * 4)
         read_until(b"PSYNC")
         # An empty data set: version, end, no checksum.
         payload = b"REDIS0010\xff" + b"\0" * 8
