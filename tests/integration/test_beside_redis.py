@@ -13,6 +13,7 @@ import time
 import pytest
 
 from deployments import PATIENT_MS, STANDALONE, Setup
+from event_run import LOGS, save_logs
 from fault_group import DOWN_AFTER_MS
 from faults import PERIOD
 from harness import BIN, REDIS, Workspace, poll
@@ -20,7 +21,7 @@ from hosts import available
 from operational_events.registry import isolated, replace_in_cluster
 
 SCRIPTS = {}
-SHORT = ["restore_with_the_replicas_stopped_first-plain-rdb"]
+SHORT = ["restore_with_the_primary_stopped_first-plain-rdb", "crash_after_a_flush_that_the_replicas_missed-plain-cache"]
 
 pytestmark = [pytest.mark.ours, pytest.mark.skipif(available() is not None, reason=str(available()))]
 
@@ -212,6 +213,19 @@ def scale_down_to_one_node_and_up_again(deployment, operator):
     start(replicas)
 
 
+@script("plain-aof", "cluster-aof")
+def start_outdated_replicas_before_their_primary(deployment, operator):
+    primary, replicas = deployment.wait_primary(), deployment.replicas()
+    operator.detect_failures()
+    stop(replicas)
+    operator.write("alone", lagging=replicas)
+    time.sleep(3 * PERIOD)
+    primary.kill()
+    start(replicas)
+    time.sleep(5 * PERIOD)
+    primary.start()
+
+
 @script("plain-rdb", "plain-cache")
 def promote_a_replica_by_hand(deployment, operator):
     """The sentinels are stopped meanwhile, and get configs that name the new primary."""
@@ -244,10 +258,12 @@ def clone_the_volume_of_the_primary_to_staging(deployment, operator):
             assert clone.dataset() == {}
 
 
-def wrong_keys(function, setup, programs):
+def wrong_keys(name, programs):
     """Runs a script. Returns the keys that are missing although the operator expects them, or the other way round."""
+    function, setup = SCRIPTS[name]
     with Workspace() as space, contextlib.ExitStack() as ends:
         deployment = setup.deploy(space, ends, programs)
+        ends.callback(save_logs, deployment, f"{name}-{'redis' if programs == REDIS else 'holdfast'}")
         deployment.set_timeout(PATIENT_MS)
         operator = Operator(deployment)
         operator.write("first")
@@ -260,6 +276,6 @@ def wrong_keys(function, setup, programs):
 @pytest.mark.parametrize("name", SCRIPTS if os.environ.get("HOLDFAST_LONG") else SHORT)
 def test_holdfast_ends_with_no_less_data_than_redis(name):
     with concurrent.futures.ThreadPoolExecutor() as pool:
-        with_redis, with_holdfast = pool.map(lambda programs: wrong_keys(*SCRIPTS[name], programs), (REDIS, BIN))
+        with_redis, with_holdfast = pool.map(lambda programs: wrong_keys(name, programs), (REDIS, BIN))
     print(f"{name}: {len(with_redis)} keys are wrong with Redis, and {len(with_holdfast)} with Holdfast")
-    assert with_holdfast <= with_redis
+    assert with_holdfast <= with_redis, f"the server logs are in {LOGS}"

@@ -25,16 +25,16 @@ SECONDS = float(os.environ.get("HOLDFAST_EVENT_SECONDS", "0"))
 SEED = int(os.environ.get("HOLDFAST_EVENT_SEED", "1"))
 NAMED = os.environ.get("HOLDFAST_EVENTS", "")
 SETUPS = {  # and the events of a short run
-    "plain-aof": "restart_the_primary:1,kill_the_primary_while_a_replica_lags:1",
+    "plain-aof": "restart_the_primary:1,lose_a_directory:5,truncate_or_repair_an_aof:5482",
     "plain-rdb": "",
     "plain-cache": "",
-    "strict-aof": "fail_over_on_command:1,kill_the_primary:1",
+    "strict-aof": "restore_online:1,compose_down_and_up:1",
     "strict-always": "",
     "strict-cache": "",
-    "plain-joined-aof": "",
+    "plain-joined-aof": "lose_a_directory:5",
     "plain-joined-cache": "",
     "strict-joined-aof": "",
-    "cluster-aof": "restart_the_primary:1,kill_the_primary:1",
+    "cluster-aof": "restart_the_primary:1,lose_a_directory:5",
     "cluster-rdb": "",
     "cluster-cache": "",
 }

@@ -30,6 +30,7 @@ def test_neither_an_upgrade_nor_its_rollback_loses_a_write(space, setup, primari
         deployment = setup.deploy(space, ends, PREVIOUS)
         ledger = Ledger(deployment)
         ends.callback(ledger.stop)
+        happen(deployment, ledger, "replace_a_primary_that_crashed", 1)
         for programs in (BIN, PREVIOUS, BIN):
             with deployment.patient():
                 ledger.begin()

@@ -160,6 +160,10 @@ class Instance(Member):
         info = self.info()
         return (info.get("master_host"), info.get("master_link_status")) == (primary.address, "up")
 
+    def wait_rewritten(self):
+        busy = ("aof_rewrite_in_progress", "aof_rewrite_scheduled")
+        poll(lambda: all(self.info("persistence")[name] == "0" for name in busy), 60, f"{self} has rewritten its AOF")
+
     def dataset(self):
         """Returns all keys, which are lists, with their elements."""
         first = [("READONLY",)] if "cluster-enabled yes" in self.template else []
@@ -310,6 +314,7 @@ class SentinelGroup(Deployment):
         for sentinel in self.sentinels:
             sentinel.start()
         self.wait_whole()
+        poll(lambda: all(node.info().get("group_id") != "" for node in self.nodes), 60, "the sentinels give the group its ID")
 
     def primary_of(self, shard):
         """Returns the node that all running sentinels name, if it agrees. Without sentinels, only the nodes are asked."""

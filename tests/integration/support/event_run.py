@@ -2,6 +2,7 @@
 
 import contextlib
 import random
+import shutil
 import time
 
 import redis
@@ -35,11 +36,10 @@ def run_events(setup, events):
     The iterator can be passed again after a violation, to continue with a new deployment."""
     past = []
     with Workspace() as space, contextlib.ExitStack() as ends:
-        deployment = setup.deploy(space, ends, start=False)
+        deployment = setup.deploy(space, ends)
         ledger = Ledger(deployment)
         ends.callback(ledger.stop)
         try:
-            deployment.create()
             for name, seed in events:
                 past.append(f"{name}:{seed}")
                 began, acknowledged, lost = time.monotonic(), ledger.acknowledged, ledger.lost
@@ -47,20 +47,26 @@ def run_events(setup, events):
                 print(f"{setup} {past[-1]:62} {time.monotonic() - began:5.1f} s, {ledger.acknowledged - acknowledged:5} writes,"
                       f" {ledger.lost - lost:4} lost as allowed", flush=True)
         except (AssertionError, OSError, redis.exceptions.RedisError) as error:
-            report = explain(deployment, past or ["creation"], error)
+            report = explain(deployment, past, error)
             print(report, flush=True)
             return report
     return None
 
 
-def explain(deployment, past, error):
-    """Saves the server logs and each node's state, and returns the report."""
-    directory = LOGS / f"{deployment.setup}-{past[-1].replace(':', '-')}"
-    directory.mkdir(parents=True, exist_ok=True)
+def save_logs(deployment, name):
+    """Copies the server logs and each node's state to a directory that outlasts the test, and returns it."""
+    directory = LOGS / name
+    shutil.rmtree(directory, ignore_errors=True)
+    directory.mkdir(parents=True)
     for log in deployment.space.folder.glob("*/*.log"):
         (directory / log.name).write_bytes(log.read_bytes())
     for node in deployment.nodes:
         with contextlib.suppress(OSError, redis.exceptions.RedisError):
             (directory / f"{node}.info").write_text(node.call("INFO", "replication", "keyspace"))
+    return directory
+
+
+def explain(deployment, past, error):
+    directory = save_logs(deployment, f"{deployment.setup}-{past[-1].replace(':', '-')}")
     return (f"VIOLATION in {deployment.setup} at {past[-1]}: {type(error).__name__}: {error}\n  The server logs are in {directory}.\n"
             f"  To repeat it: HOLDFAST_EVENTS={','.join(past[-20:])} with -k {deployment.setup}")

@@ -80,16 +80,17 @@ def switch_the_aof_off_and_on(deployment, ledger, rng):
         for node in nodes:
             node.insist("CONFIG", "SET", "appendonly", value)
         linger(rng)
-    busy = ("aof_rewrite_in_progress", "aof_rewrite_scheduled")
     for node in nodes:
-        poll(lambda: {node.info("persistence")[name] for name in busy} == {"0"}, 60, f"{node} has rewritten its AOF")
+        node.wait_rewritten()
 
 
-def set_strict_mode(deployment, value):
+def set_strict_mode(deployment, value, rewrite=False):
     """Follows the manual: the primary is the first to leave strict mode and the last to enter it."""
     primary = deployment.wait_primary()
     for node in sorted(deployment.nodes, key=lambda node: (node is primary) == (value == "yes")):
         node.insist("CONFIG", "SET", "strict-mode", value)
+        if rewrite:
+            node.insist("CONFIG", "REWRITE")
 
 
 @event(strict)
@@ -119,9 +120,7 @@ def switch_strict_mode_on_while_replicas_sync(deployment, ledger, rng):
     primary.process.resume()
     primary.insist("CONFIG", "SET", "rdb-key-save-delay", 0)
     deployment.wait_whole(150)
-    set_strict_mode(deployment, "no")
-    for node in deployment.nodes:
-        node.insist("CONFIG", "REWRITE")
+    set_strict_mode(deployment, "no", rewrite=True)
     prove_that_failover_works(deployment, ledger)
 
 

@@ -6,6 +6,7 @@ from deployments import PREVIOUS
 from faults import PERIOD
 from harness import BIN, REDIS, poll
 
+from .configuration import set_strict_mode
 from .operators import add_and_remove_a_replica
 from .registry import classic, event, not_joined, shuffled
 
@@ -30,11 +31,18 @@ def switch_programs(deployment, members, programs):
 
 @event(has_previous_release, not_joined, planned=True)
 def roll_back_and_upgrade(deployment, ledger, rng):
+    """Some or all members run the previous release for a while. The manual says to leave strict mode for that time."""
     members = shuffled(rng, deployment.members)[: rng.choice([1, 3, None])]
+    was_strict, deployment.strict = deployment.strict, False
+    if was_strict:
+        set_strict_mode(deployment, "no", rewrite=True)
     switch_programs(deployment, members, PREVIOUS)
     deployment.fail_over(rng.choice(deployment.replicas()))
     deployment.wait_whole()
     switch_programs(deployment, shuffled(rng, members), BIN)
+    if was_strict:
+        set_strict_mode(deployment, "yes", rewrite=True)
+        deployment.strict = True
 
 
 @event()
@@ -70,4 +78,4 @@ def found_another_group(deployment, primary):
         poll(lambda: replica.follows(primary), 60, "the other group's replica is in sync")
         with deployment.guest("sentinel", "stranger", deployment.lone_sentinel_conf(primary.address)) as sentinel:
             sentinel.start()
-            poll(lambda: primary.info().get("group_id") not in ("", "-", "none"), 60, "the other group has an ID")
+            poll(lambda: primary.info().get("group_id") != "", 60, "the other group has an ID")

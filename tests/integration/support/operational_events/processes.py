@@ -154,7 +154,8 @@ def kill_the_primary_after_its_replicas(deployment, ledger, rng):
 @event(persistent)
 def kill_a_node_that_loads_slowly(deployment, ledger, rng):
     node = any_node(deployment, rng)
-    node.insist("BGREWRITEAOF" if deployment.logged else "SAVE")
+    node.insist("BGREWRITEAOF" if deployment.logged else "SAVE")  # The delay also applies to each command in the AOF.
+    node.wait_rewritten()
     ledger.at_risk()
     node.kill()
     node.start("--key-load-delay", SLOWLY)
