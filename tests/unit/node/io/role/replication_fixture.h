@@ -39,6 +39,11 @@ class NodeReplicationTest : public testing::Test {
   }
 
   ReplicationTestNode& node() {
+    ReplicationTestNode& started = loading_node();
+    started.role_machine().loaded(true);
+    return started;
+  }
+  ReplicationTestNode& loading_node() {
     auto node = std::make_unique<ReplicationTestNode>(io_, clock_, free_port(), 7 + nodes_.size(), folder_);
     EXPECT_TRUE(node->listen());
     nodes_.push_back(std::move(node));

@@ -333,7 +333,7 @@ TEST_F(NodeReplicationTest, RestartedReplicaContinuesFromItsFile) {
   const auto position = replica.replication().saved_position();
   ASSERT_TRUE(position);
   EXPECT_EQ(position->stream_db, 7);
-  auto& restarted = node();
+  auto& restarted = loading_node();
   restarted.data.databases = replica.data.databases;
   restarted.role_machine().start(Endpoint{"127.0.0.1", primary.port()});
   restarted.role_machine().restore(*position);
