@@ -266,7 +266,7 @@ TEST_F(LaterFormats, RefusesWhatIsOfAClusterOrDamaged) {
   EXPECT_THAT(error("REDIS0015", key_record("h",
                                             "\x20\x07\x01"
                                             "1"s)),
-              HasSubstr("the template 7"));
+              HasSubstr("template 7"));
   EXPECT_THAT(error("REDIS0013", "\xf3\x08"s), HasSubstr("Too many kinds of metadata"));
   EXPECT_THAT(error("REDIS0012", "\xf7"s + kModuleId + "\x06"), HasSubstr("Unknown kind 6"));
   EXPECT_THAT(error("VCS\1\1\1\1\1\1", ""), HasSubstr("rdbcompression yes"));

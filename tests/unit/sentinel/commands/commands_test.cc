@@ -142,9 +142,13 @@ TEST_F(CommandsTest, TellsTheRecordWithAVote) {
   EXPECT_EQ(run(ask + " RECORDS"), wrong);
   EXPECT_EQ(run(ask + " RECORD x y"), wrong);
   EXPECT_EQ(run(ask + " RECORD x"), "-ERR Malformed record\r\n");
-  EXPECT_EQ(run(ask + " record"), fmt::format("*4\r\n:0\r\n$40\r\n{}\r\n:1\r\n$0\r\n\r\n", kPeer));
+  const std::string reply = run(ask + " record");
+  const std::string head = fmt::format("*5\r\n:0\r\n$40\r\n{}\r\n:1\r\n$0\r\n\r\n$40\r\n", kPeer);
+  ASSERT_TRUE(reply.starts_with(head)) << reply;
+  const std::string keeper = reply.substr(head.size(), RunId::kLength);  // this sentinel's keeper ID
   const std::string record = fmt::format("1:1:0:{}:{}", std::string(40, '1'), kPeer);
-  EXPECT_TRUE(run(ask + " RECORD " + record).ends_with(fmt::format("${}\r\n{}\r\n", record.size(), record)));
+  EXPECT_TRUE(run(ask + " RECORD " + record)
+                  .ends_with(fmt::format("${}\r\n{}\r\n$40\r\n{}\r\n", record.size(), record, keeper)));
 }
 
 // After a start: what speaks of primaries waits, unless a sentinel asks.
