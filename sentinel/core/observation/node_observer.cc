@@ -70,7 +70,10 @@ void NodeObserver::check_hearsay(Step& step, MonitoredPrimary& p) {
       step.notify(Event::slave, p, node);
       step.save_soon();
     }
-    const bool is_gone = node.s_down && p.decision.kind == Decision::Kind::keep;
+    // A member that is down may return as a replica of the old primary, where nothing else would find it.
+    constexpr Seconds kAwaited{600};
+    const bool is_gone = node.hearsay && node.s_down && p.decision.kind == Decision::Kind::keep &&
+                         step.due(node.s_down_since + kAwaited);
     if (node.hearsay && (answered || is_gone) && p.failover->promoted != &node) {
       connections_.close(step, node);
       entry = p.replicas.erase(entry);

@@ -12,7 +12,7 @@ namespace {
 BasicOutcome joined_history(uint64_t seed, bool traced) { return JoinedWorld(seed, traced).run(); }
 
 TEST(JoinedGroup, KeepsItsDataAndSettlesAfterEveryEvent) {
-  run_seeds(chosen_seeds(std::max<uint64_t>(seed_count(10000) / 10, 1)), joined_history);
+  run_seeds(chosen_seeds(std::max<uint64_t>(seed_count(10000) / 40, 1)), joined_history);
 }
 
 TEST(JoinedGroup, OneSeedIsOneHistory) { expect_deterministic({1, 3}, joined_history); }

@@ -171,7 +171,7 @@ void World::voted(SentinelProcess& process, const RunId& leader, sentinel::Epoch
 
 void World::saved(SentinelProcess& process, const sentinel::PersistentState& state) {
   invariants_->saved(process.index(), state);
-  saved_epochs_[process.index()] = state.primaries.front().config_epoch.value;
+  if (!state.primaries.empty()) saved_epochs_[process.index()] = state.primaries.front().config_epoch.value;
 }
 
 void World::noticed(SentinelProcess& process, const sentinel::Notice& notice) {
