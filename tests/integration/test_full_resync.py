@@ -347,7 +347,7 @@ def test_a_primary_that_crashes_just_after_its_first_replica_has_come_takes_its_
     disk = Disk(space, "primary")
     disk.rules("sync delay *.state* us=3000000")
     primary = disk.start(PRIMARY)
-    replica = space.node("replica", f"repl-diskless-sync-delay 0\nreplicaof 127.0.0.1 {primary.port}\n")
+    space.node("replica", f"repl-diskless-sync-delay 0\nreplicaof 127.0.0.1 {primary.port}\n")
     with primary.client() as client:
         client.set("key", 1)
         assert client.wait(1, 10_000) == 1

@@ -15,7 +15,8 @@ import redis
 
 from border_values import MISREAD_LENGTHS, PACKED, contents, drain, expect_same, fill, fill_expiring
 from harness import HOLDFAST, REDIS, poll
-from peers import EVERY, RELEASES, peer  # noqa: F401 (a fixture)
+from newer_servers import newer_server
+from peers import EVERY, RELEASES
 
 pytestmark = pytest.mark.ours
 PLAIN = 'save ""\nrepl-diskless-sync-delay 0\n'
@@ -23,6 +24,12 @@ LOGGED = PLAIN + "appendonly yes\nauto-aof-rewrite-percentage 0\n"
 SEED = int(os.environ.get("HOLDFAST_BORDERS_SEED", "1"))
 every_peer = pytest.mark.parametrize("peer", EVERY, indirect=True)
 later_peer = pytest.mark.parametrize("peer", RELEASES, indirect=True)
+
+
+@pytest.fixture
+def peer(request):
+    """The path of the server, or REDIS as it is."""
+    return REDIS if request.param == REDIS else str(newer_server(request.param))
 
 
 def bare(server, db=0):
