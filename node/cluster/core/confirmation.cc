@@ -110,7 +110,8 @@ bool has_waited_enough(Step& step, const Survey& survey) {
   // A replica that is busy with a large key can be silent for the whole of its load.
   const Member* present = survey.best == nullptr && empty ? survey.stalled : survey.best;
   const Member* awaited = present != nullptr ? present : survey.absent;
-  if (awaited == nullptr && unlimited) awaited = survey.failed;
+  // With cluster-fast-failover, a replica counts as failed although it may have been gone for only a moment.
+  if (awaited == nullptr && (unlimited || s.options.fast_failover)) awaited = survey.failed;
   if (awaited == nullptr) return true;
   const Nanos limit = s.timeout() + (present == nullptr ? Nanos(0) : empty ? kEmptyCacheWaits : kSlowElection);
   if (!step.due(wait.since + (unlimited ? s.timeout() : limit))) return false;
