@@ -52,7 +52,9 @@ GroupTerms GroupOrders::terms_of(const Step& step, const MonitoredPrimary& p) {
   GroupTerms terms{.id = p.group.id, .epoch = *p.config_epoch, .branch = p.tenure.branch, .name = p.name};
   terms.members.push_back(step.shown(p.node->address));
   for (const auto& [address, replica] : p.replicas) {
-    if (!replica->belongs_to_other_group && !replica->hearsay) terms.members.push_back(step.shown(address));
+    // After the sentinels have lost their files, this list may be the only trace of an unreachable voter.
+    const bool is_member = !replica->belongs_to_other_group && (!replica->hearsay || p.speaks_strict());
+    if (is_member) terms.members.push_back(step.shown(address));
   }
   std::ranges::sort(terms.members);
   return terms;

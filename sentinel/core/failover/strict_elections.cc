@@ -168,10 +168,8 @@ bool consider_strict_election(Step& step, MonitoredPrimary& p) {
   std::string missing = reason == Reason::begins ? missing_to_begin(step, p)
                         : reason == Reason::none ? ""
                                                  : missing_voters(p);
-  if (const std::string keepers = reason == Reason::begins ? "" : missing_keepers(p); !keepers.empty()) {
-    add(missing, keepers);
-    add(missing, obstacle);
-  }
+  if (reason != Reason::begins) add(missing, missing_keepers(p));
+  if (!missing.empty()) add(missing, obstacle);
   const bool is_urgent = reason != Reason::none && reason != Reason::begins && !rebuilds;
   note_missing(step, p, std::move(missing), is_urgent ? kOldRecord : kBeginningTakes);
   if (reason == Reason::none && !candidacy.forced_until) {

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "sentinel/core/links/pacing.h"
+#include "sentinel/core/monitored/strict_copies.h"
 #include "sentinel/core/observation/affiliation.h"
 #include "sentinel/core/rules/adapter.h"
 
@@ -55,6 +56,14 @@ bool shows_newest_data(const Step& step, const MonitoredPrimary& p) {
          });
 }
 
+// In strict mode, a primary does not list a replica that is fenced or refuses to follow it. Such a replica waits for a
+// sentinel's order, and the next election may need it.
+bool may_be_unlisted_member(const MonitoredPrimary& p, const Node& replica) {
+  if (!p.is_strict() || replica.belongs_to_other_group) return false;
+  const GroupRecord& record = *p.strict->record;
+  return replica.announce_by || can_be_fenced(replica) || reachable_voters(p, record) < record.voters.size();
+}
+
 }  // namespace
 
 void NodeObserver::introduce(const Step& step, const MonitoredPrimary& p, Node& replica) {
@@ -70,9 +79,11 @@ void NodeObserver::check_hearsay(Step& step, MonitoredPrimary& p) {
       step.notify(Event::slave, p, node);
       step.save_soon();
     }
-    // A member that is down may return as a replica of the old primary, where nothing else would find it.
+    // A member that is down may return as a replica of the old primary, where nothing else would find it. In strict mode
+    // it may be a voter that a rebuild needs, so there is no time limit.
     constexpr Seconds kAwaited{600};
-    const bool is_gone = node.hearsay && node.s_down && p.decision.kind == Decision::Kind::keep &&
+    const bool is_needed = p.speaks_strict() && !p.forgotten.contains(node.address);
+    const bool is_gone = node.hearsay && node.s_down && p.decision.kind == Decision::Kind::keep && !is_needed &&
                          step.due(node.s_down_since + kAwaited);
     if (node.hearsay && (answered || is_gone) && p.failover->promoted != &node) {
       connections_.close(step, node);
@@ -346,7 +357,7 @@ void NodeObserver::note_replicas(Step& step, MonitoredPrimary& p) {
   }
   for (auto replica = p.replicas.begin(); replica != p.replicas.end();) {
     const bool listed = std::ranges::find(info.replicas, replica->first) != info.replicas.end();
-    if (listed || !replica->second->kept_since || is_unconfirmed(info) ||
+    if (listed || !replica->second->kept_since || is_unconfirmed(info) || may_be_unlisted_member(p, *replica->second) ||
         p.failover->promoted == replica->second.get()) {
       ++replica;
       continue;

@@ -70,6 +70,7 @@ void StrictWorld::bring_back_files(SentinelProcess& process) {
   note("s{} returns with its old files", process.index());
   process.crash();
   for (const std::string& path : process.files().paths()) (void)process.files().remove(path);
+  (void)process.files().sync_directory("etc");  // or the next crash would apply these removals to the old files
   for (const auto& [path, content] : lost.mapped()) process.files().put(path, content);
   records_.erase(process.index());
   process.start();
