@@ -82,7 +82,8 @@ void VoterList::detached(const RunId& copy, Instant now) {
 
 void VoterList::saved(uint64_t version, const RunId& sentinel) {
   if (next_ && version == next_->version) saved_by_.insert(sentinel);
-  if (!record_.has_keeper(sentinel) && offered_.size() < GroupRecord::kMaxMembers) offered_.insert(sentinel);
+  const bool offers = version == published().version && !record_.has_keeper(sentinel);
+  if (offers && offered_.size() < GroupRecord::kMaxMembers) offered_.insert(sentinel);
 }
 
 void VoterList::keeper_heard(const RunId& keeper, bool repeats, Instant now) {
@@ -220,7 +221,11 @@ void VoterList::propose(const std::vector<RunId>& lost, Instant now) {
   for (const RunId& sentinel : offered_) {
     if (record_.has_keeper(sentinel) || record_.keepers.size() >= GroupRecord::kMaxMembers) continue;
     leaving_.erase(sentinel);
-    if (publish(record_.voters, with(record_.keepers, sentinel))) return;
+    if (!publish(record_.voters, with(record_.keepers, sentinel))) continue;
+    // Another offer may come from the same sentinel after a restart, and it would never save a record that names both of
+    // its keeper IDs. The sentinels that can save this record offer themselves again.
+    offered_.clear();
+    return;
   }
 }
 

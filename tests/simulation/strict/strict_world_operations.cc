@@ -177,6 +177,12 @@ void StrictWorld::introduce_forgotten_nodes() {
 // This is allowed only if a voter and keepers were both lost, and if CKQUORUM asks for it. The operator names a node that has
 // every acknowledged write, so the guarantee is still checked.
 bool StrictWorld::accept_loss() {
+  // A node also gives up its voter ID without a crash, when it takes a full sync from a replica.
+  const auto is_replaced = [this](const RunId& voter) {
+    return std::ranges::none_of(nodes_, [&](const auto& node) { return !node->up || node->copy() == voter; });
+  };
+  const StrictNode* primary = newest_primary();
+  has_lost_voter_ |= primary != nullptr && std::ranges::any_of(primary->list()->record().voters, is_replaced);
   if (failed() || !has_lost_keepers_ || !has_lost_voter_ || outcome_.accepted_losses > 0) return false;
   const StrictNode* best = nullptr;
   for (const auto& node : nodes_) {

@@ -365,5 +365,19 @@ TEST_F(VoterListTest, KeepersChangeOneAtATime) {
   EXPECT_EQ(list_->record().keepers, (std::vector{id('a'), id('b')}));
 }
 
+TEST_F(VoterListTest, AnOfferExpiresWhenAnotherKeeperJoins) {
+  begin({kSelf, kA});
+  ack(kA, 100);
+  list_->saved(0, id('d'));
+  list_->saved(0, id('e'));
+  look();
+  list_->saved(0, id('e'));  // a late report of the previous version
+  save(3);
+  EXPECT_EQ(list_->published().keepers, (std::vector{id('a'), id('b'), id('c'), id('d')}));
+  list_->saved(1, id('e'));
+  look();
+  EXPECT_TRUE(list_->published().has_keeper(id('e')));
+}
+
 }  // namespace
 }  // namespace holdfast::node
