@@ -30,6 +30,10 @@ Outcome World::run_operated() {
 void World::pause_writes() {
   writes_ = false;
   run_for(Millis(30));
+  // A member that an earlier event keeps busy reads only between its slow commands.
+  if (std::ranges::any_of(members_, [this](const auto& member) { return member->stalled_until > now(); })) {
+    run_for(Millis(430));
+  }
 }
 
 std::vector<Member*> World::shard_of(Member& primary) {
