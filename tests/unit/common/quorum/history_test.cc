@@ -1,5 +1,6 @@
 #include "common/quorum/history.h"
 
+#include <fmt/format.h>
 #include <gtest/gtest.h>
 
 #include "common/quorum/identity.h"
@@ -94,13 +95,12 @@ TEST(HistoryTest, TheLongestIdentitySurvivesItsText) {
 }
 
 TEST(HistoryTest, MalformedTextIsRefused) {
-  const std::string id = kFirst.str();
-  for (const std::string& text : {std::string(), std::string("1"), std::string("-1/0"), "1/1/" + id, "1/1/" + id + "@",
-                                  "1/1/" + id + "@1~", "1/1/" + id + "@1/" + id + "@2"}) {
-    EXPECT_EQ(parse_history(text), std::nullopt) << text;
+  const auto with_id = [](const char* pattern) { return fmt::format(fmt::runtime(pattern), kFirst.view()); };
+  for (const char* text : {"", "1", "-1/0", "1/1/{0}", "1/1/{0}@", "1/1/{0}@1~", "1/1/{0}@1/{0}@2"}) {
+    EXPECT_EQ(parse_history(with_id(text)), std::nullopt) << text;
   }
-  for (const std::string& text : {std::string(), "run=" + id + ";name=%4", "run=" + id + ";role=x", "group=" + id}) {
-    EXPECT_EQ(parse_identity(text), std::nullopt) << text;
+  for (const char* text : {"", "run={0};name=%4", "run={0};role=x", "group={0}"}) {
+    EXPECT_EQ(parse_identity(with_id(text)), std::nullopt) << text;
   }
 }
 
