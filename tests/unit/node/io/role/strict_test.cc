@@ -18,7 +18,7 @@ const std::string kLeader(RunId::kLength, 'a');
 class StrictTest : public NodeReplicationTest {
  protected:
   ReplicationTestNode& strict_node() {
-    ReplicationTestNode& made = node();
+    ReplicationTestNode& made = loading_node();
     made.config.strict = true;
     made.replication().configure(made.config);
     made.role_machine().loaded(true);
