@@ -154,14 +154,14 @@ class Reader {
   std::string start_;                                 // where relative paths begin before the first `dir`
   Origin origin_ = Origin::own;                       // of the text that is read, whatever it includes
   int lines_before_ = 0;                              // of the texts before it, which errors count too
-  bool generated_ = false;                            // the conf file's kRewriteSignature has been read
+  bool generated_ = false;                            // the config file's kRewriteSignature has been read
   const std::vector<IncludedFile>* known_ = nullptr;  // see Sources::included
   FileSystem& fs_;
   DirectiveList& list_;
   std::string folder_;  // "": the working directory
 };
 
-// Finds the lines elsewhere that the conf file overrules, and makes those count again that were edited since.
+// Finds the lines elsewhere that the config file overrules, and makes those count again that were edited since.
 //
 // An included option needs no overruling, because the file's own line follows it. Once it is edited, it moves after the
 // file's lines instead. A user may have one line only, so an edited one replaces the file's own.

@@ -12,7 +12,7 @@ namespace holdfast::config {
 
 // What the sources of the next start say about an option, each in reading order.
 struct Mentions {
-  std::vector<Occurrence> in_file;               // the conf file and what it includes
+  std::vector<Occurrence> in_file;               // the config file and what it includes
   std::vector<Occurrence> given;                 // behind it: standard input, the command line
   std::vector<const Directive*> given_lines;     // the same, as written
   bool own = false;                              // the file itself has a line

@@ -68,7 +68,7 @@ const Mentions& of(const AllMentions& all, const Option& option) {
   return found == all.end() ? kNone : found->second;
 }
 
-// Returns the lines outside the conf file that `others` does not have.
+// Returns the lines outside the config file that `others` does not have.
 std::vector<Directive> lines_missing_in(std::span<const Directive> others, std::vector<Directive> lines) {
   std::erase_if(lines, [&](const Directive& line) {
     return line.origin == Origin::own || std::ranges::any_of(others, [&](const Directive& other) {

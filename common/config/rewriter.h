@@ -47,7 +47,7 @@ enum class RewriteScope : uint8_t { changed, all };
 using UserLines = std::function<std::vector<OwnedLine>(std::span<const Directive> elsewhere)>;
 std::string user_key(std::string_view name);
 
-// Returns the new text of a conf file for the registry's present values; `sources` are those of the next start. Lines
+// Returns the new text of a config file for the registry's present values; `sources` are those of the next start. Lines
 // that were edited in included files since `sources.included` was read are not overruled. Fails if the text would not
 // read back as the present values.
 Result<std::string> rewrite_config(const Sources& sources, const Registry& registry, FileSystem& fs,

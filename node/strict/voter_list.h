@@ -32,7 +32,7 @@ class VoterList {
   static constexpr Seconds kSilence{
       10};  // a silent voter is dropped after this, or after kStall if a write waits for it
   static constexpr Seconds kSettled{1};         // a replica becomes a voter after keeping up for so long
-  static constexpr Millis kChatter{1500};       // and if it was heard lately: this primary may have stood still
+  static constexpr Millis kChatter{1500};       // and if it was heard recently: this primary may have stalled
   static constexpr Seconds kKeeperSilence{10};  // a keeper that has not reported for this long does not count as live
   // Executing and syncing a large write shows no progress from outside, so it gets time as if at this speed (32 MB/s).
   static constexpr int64_t kBytesPerMilli = 32 * 1024;

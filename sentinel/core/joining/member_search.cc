@@ -110,7 +110,7 @@ bool MemberSearch::found_node(Step& step, MonitoredPrimary& p, Probe& probe, con
 
 Node& MemberSearch::admit(Step& step, MonitoredPrimary& p, const Probe& probe) {
   std::unique_ptr<Node> node = probes_.take(probe);
-  node->info = {};  // the observer reads it anew
+  node->info = {};  // the observer reads it again
   node->info_current = false;
   node->was_up = true;
   const Endpoint address = node->address;

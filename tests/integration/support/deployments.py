@@ -172,7 +172,7 @@ class Instance(Member):
         return dict(zip(keys, map(tuple, values)))
 
     def regenerate(self, text=None):
-        """Writes the config file anew, by default from its template, like a container's entry point. A sentinel loses its state."""
+        """Regenerates the config file, by default from its template, like a container's entry point. A sentinel loses its state."""
         self.note("config regenerated")
         for path in self.folder.glob(f"{self.conf.name}*"):
             path.unlink()
