@@ -101,7 +101,7 @@ def test_a_replica_keeps_up_over_a_line_that_stalls_and_breaks(line):
     assert cuts >= 1 and figures["requests"] > 0
     time_limit(cuts >= 2 and figures["requests"] > 0.5 * RATE * SECONDS)
     # What is behind at the end is what is on the line, not a pile that grew with time.
-    assert_caught_up(primary, replica, 20)
+    assert_caught_up(primary, replica, 3)
     assert_no_full_resync(primary, replica, cuts)
     print(f"{cuts} cuts; at most {worst} bytes behind")
 
