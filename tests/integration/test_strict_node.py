@@ -309,6 +309,25 @@ def test_a_copy_that_syncs_each_write_survives_its_process(space):
     assert strict(space.node(replica.name, "", port=replica.port))["copy"] != before["copy"]
 
 
+def test_a_restarted_voter_does_not_remove_its_saved_state(space):
+    group = Group(space, 2, CONF + "appendonly yes\nappendfsync always\n")
+    primary, replica = group.elect(), group.nodes[1]
+    group.wait_state("on")
+    ask(primary, "SET", "key", "1")
+    state = replica.folder / f"node-{replica.port}.state"
+    poll(lambda: state.exists() and "\nstrict: " in state.read_text(), 20, "the voter state is saved")
+    voter = strict(replica)["copy"]
+    replica.kill()
+    # From now on the state file cannot be replaced, so a state that is removed even for a moment stays removed.
+    temporary = state.with_suffix(".state.tmp")
+    temporary.unlink(missing_ok=True)
+    (temporary / "occupied").mkdir(parents=True)
+    for _ in range(2):
+        again = space.node(replica.name, "", port=replica.port)
+        assert strict(again)["copy"] == voter
+        again.kill()
+
+
 def test_other_ways_to_change_the_role_are_refused(space):
     group = Group(space)
     replica = group.nodes[1]

@@ -226,7 +226,7 @@ std::optional<int64_t> AofDriver::synced_replication_offset() const {
 
 std::optional<int64_t> AofDriver::durable_replication_offset() const {
   const bool whole = file_.state() == AppendOnlyFile::State::on && !file_.lacks_base();
-  return whole ? synced_stream_ : std::nullopt;
+  return whole ? synced_replication_offset() : std::nullopt;
 }
 
 // --- Rewrites ---
