@@ -147,7 +147,7 @@ void StrictMachine::release() {
   (void)state_file_.forget();
   synced_from_.reset();
   start_as_new_voter(Role::following);
-  noted_epoch_ = 0;
+  heard_ = noted_epoch_ = 0;
   env_.member_file.put_section(kLastEpochSection, "");
   doubted_until_.reset();
   introduce_soon();

@@ -314,6 +314,18 @@ TEST_F(RoleMachineTest, APrimaryThatIsANewVoterStillReportsTheLastEpochThatItWas
   EXPECT_EQ(member_file_.section("strict-epoch"), "");
 }
 
+TEST_F(RoleMachineTest, AReplicaForgetsItsLastEpochWhenThePrimaryLeavesStrictMode) {
+  config_.strict = true;
+  leave_crash_record();
+  MemberFile file(store_, config_);
+  file.load();
+  file.put_section("strict-epoch", "7");
+  start_as_replica();
+  ASSERT_THAT(role_.strict().info(), HasSubstr("strict_promised:7\r\n"));
+  role_.strict().getack_received("0:0");
+  EXPECT_THAT(role_.strict().info(), HasSubstr("strict_promised:0\r\n")) << "or sentinels would look for a record";
+}
+
 TEST_F(RoleMachineTest, AnOrderIsRefusedWhileAFullSyncReplacesTheDataset) {
   config_.strict = true;
   start_as_replica();
