@@ -286,8 +286,15 @@ Result<std::string> RoleMachine::obey(const PromoteOrder& order) {
 Result<std::string> RoleMachine::obey(const FollowOrder& order) {
   const Endpoint& primary = order.primary;
   if (listens_at(primary)) return fail("ERR SLAVEOF would make this server a replica of itself");
-  if (auto current = strict_.check(order); !current) return std::unexpected(current.error());
   const RoleLinks::Link link = env_.links.link();
+  // A joined node adopts the ID of the group that has its name now. The epochs of its former group mean nothing there.
+  if (const auto own = membership_.describe().group; own && order.scope.group && own != order.scope.group) {
+    if (link.loading) return fail("{}", kLoading);
+    env_.notice("Leaving the group with the ID {}, because the sentinels have another one.", own->view());
+    membership_.leave_group();
+    strict_.forget_epochs();
+  }
+  if (auto current = strict_.check(order); !current) return std::unexpected(current.error());
   if (primary_ != primary || !strict_.follows(order.epoch) || hold() != Hold::none || link.halted) {
     const auto done =
         transition({RoleState::replica, RoleCause::sentinel, primary, order.epoch, order.scope.generation});

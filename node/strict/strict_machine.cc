@@ -141,14 +141,20 @@ Result<> StrictMachine::give(const EpochPromise& next) {
   return {};
 }
 
+void StrictMachine::forget_epochs() {
+  if (list_) (void)env_.host.disconnect_waiting();
+  leave_epoch();
+  (void)state_file_.forget();
+  synced_from_.reset();
+  start_as_new_voter(env_.stream.is_replica() ? Role::following : Role::starting);
+  heard_ = noted_epoch_ = 0;
+  env_.member_file.put_section(kLastEpochSection, "");
+}
+
 // The primary has left strict mode, so the group no longer has a record.
 void StrictMachine::release() {
   env_.notice("Strict mode is off at the primary.");
-  (void)state_file_.forget();
-  synced_from_.reset();
-  start_as_new_voter(Role::following);
-  heard_ = noted_epoch_ = 0;
-  env_.member_file.put_section(kLastEpochSection, "");
+  forget_epochs();
   doubted_until_.reset();
   introduce_soon();
   update_clients();

@@ -64,6 +64,7 @@ class StrictMachine final : public CommitListener {
   Result<> promote(const PromoteOrder& order);
   void begin_epoch(const GroupRecord& record, const std::vector<RunId>& copies);
   Result<> heard(const RecordNews& news);
+  void forget_epochs();  // makes this a new voter without promises, because the record that it knew no longer applies
 
   // --- CommitListener.
   std::optional<CopyGreeting> greeting() const override;

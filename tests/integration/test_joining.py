@@ -220,8 +220,9 @@ def test_a_dns_outage_stops_neither_a_failover_nor_a_member_with_its_files(space
 
 
 @long
-def test_a_member_with_another_groups_volume_adopts_the_majoritys_id(space):
-    group = JoinedGroup(space)
+@pytest.mark.parametrize("strict", MODES)
+def test_a_member_with_another_groups_volume_adopts_the_majoritys_id(space, strict):
+    group = JoinedGroup(space, strict=strict)
     group.write(group.start(), ["earlier group"])
     stray = group.wait_primary()
     rest = others(group, stray)

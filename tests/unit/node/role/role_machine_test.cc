@@ -336,6 +336,26 @@ TEST_F(RoleMachineTest, AnOrderIsRefusedWhileAFullSyncReplacesTheDataset) {
   EXPECT_EQ(role_.strict().promised(), 0u);
 }
 
+TEST_F(RoleMachineTest, AJoinedVoterOfAnEarlierGroupFollowsThePresentOneInALowerEpoch) {
+  config_.strict = true;
+  config_.group_name = "shop";
+  leave_state({.group = id_of('6'), .name = "shop"});
+  start(std::nullopt);
+  load();
+  ASSERT_THAT(order(fmt::format("FENCE 9 {} IN {} 9", kLeadingSentinel.view(), id_of('6').view())),
+              StartsWith("FENCED"));
+  const RunId voter = role_.strict().copy();
+  const auto follow_in = [&](const RunId& group) {
+    return order(fmt::format("{} {} 2 IN {} 0", kPeer.host, kPeer.port, group.view()));
+  };
+  EXPECT_THAT(follow_in(id_of('6')), StartsWith("STALEEPOCH 9"));
+  EXPECT_EQ(follow_in(id_of('7')), "OK");
+  expect_follows(kPeer);
+  EXPECT_FALSE(role_.identity().group) << "it takes the ID from its source";
+  EXPECT_EQ(role_.strict().promised(), 2u);
+  EXPECT_NE(role_.strict().copy(), voter);
+}
+
 TEST_F(RoleMachineTest, AFencedReplicaReconnectsWhenStrictModeIsTurnedOff) {
   config_.strict = true;
   start_as_replica();
