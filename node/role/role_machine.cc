@@ -103,7 +103,14 @@ void RoleMachine::become_replica(RoleCause cause, const Endpoint& primary) {
   update_isolation();
   // Nothing has been replicated yet, so without restore() this node asks for a full sync. loaded() starts the link.
   if (cause == RoleCause::startup) return env_.stream.forget_history();
-  if (was_primary) {
+  if (was_primary && has_unused_branch()) {
+    const History history = env_.stream.history();
+    env_.stream.restore_as_replica({restored_->id, restored_->offset});
+    env_.stream.inherit(history);
+    env_.stream.rewind_last_write(history.written);
+    env_.host.begin_primary_stream(std::max(0, restored_->stream_db));
+    identity_changed();
+  } else if (was_primary) {
     // Offer the history that this node wrote itself to the new primary, which may have been its replica.
     env_.host.begin_primary_stream(db);
     identity_changed();
@@ -114,6 +121,13 @@ void RoleMachine::become_replica(RoleCause cause, const Endpoint& primary) {
   if (was_recovering) strict_.configure();  // configure() left this out meanwhile
   membership_.save();
   env_.links.start_link(primary);
+}
+
+// In strict mode, a node without `replicaof` starts as a primary under a new replication ID, whatever it was before.
+// Until it writes or has a replica, no other node knows that ID, so offering it would cost a full sync.
+bool RoleMachine::has_unused_branch() const {
+  return strict_.on() && restored_ && restored_->id == env_.stream.id2() && restored_->offset == env_.stream.offset() &&
+         env_.links.replicas().empty();
 }
 
 // An operator's address permits any source, and so does an address that somebody has put into the config file.

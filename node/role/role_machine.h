@@ -150,6 +150,7 @@ class RoleMachine final : public RoleControl {
   };
   Result<> transition(const Change& change);
   void become_replica(RoleCause cause, const Endpoint& primary);
+  bool has_unused_branch() const;
   void become_primary();
   void set_primary(const std::optional<Endpoint>& primary);
   Permit permit_for(RoleCause cause, const Endpoint& primary) const;
@@ -184,6 +185,7 @@ class RoleMachine final : public RoleControl {
   WatchingSentinels sentinels_;
   Membership membership_;
   std::optional<Endpoint> primary_;
+  std::optional<Replication::SavedPosition> restored_;  // where the loaded files end
   bool loaded_ = false;
   bool unconfirmed_ = false;
   bool may_be_behind_ = false;

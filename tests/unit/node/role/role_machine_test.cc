@@ -273,6 +273,18 @@ TEST_F(RoleMachineTest, AStrictPrimaryLeavesRecoveryToTheSentinels) {
   EXPECT_TRUE(write_status().has(Obstacle::fenced)) << "no sentinel has confirmed it yet";
 }
 
+TEST_F(RoleMachineTest, AStrictNodeThatRestartsWithoutReplicaofContinuesTheHistoryInItsFiles) {
+  config_.strict = true;
+  start_after_crash();
+  ASSERT_EQ(order_follow(kPeer, 1), "OK");
+  expect_follows(kPeer);
+  ASSERT_TRUE(stream_.resume_position());
+  EXPECT_EQ(stream_.resume_position()->id, kSavedId) << "the primary knows no other ID";
+  EXPECT_EQ(stream_.resume_position()->offset, kSavedOffset);
+  EXPECT_EQ(env_.saved_id, kSavedId);
+  EXPECT_EQ(env_.stream_db, 3);
+}
+
 TEST_F(RoleMachineTest, OnlySentinelsChangeTheRoleOnceThereIsAMembershipRecord) {
   config_.strict = true;
   start_as_replica();
