@@ -241,7 +241,8 @@ bool RoleMachine::takes_order(std::span<const std::string_view> argv) const {
 Result<std::string> RoleMachine::obey(const GroupOrder& order) {
   if (unconfirmed_ && env_.links.link().loading) return fail("{}", kLoading);
   if (auto obeyed = membership_.obey(order); !obeyed) return std::unexpected(obeyed.error());
-  if (unconfirmed_) (void)transition({RoleState::primary, RoleCause::recovery});
+  // A sentinel cannot compare this node with replicas that have no identity, and they would not hold against it.
+  if (unconfirmed_ && !recovery_.needs_pong()) (void)transition({RoleState::primary, RoleCause::recovery});
   membership_.save();
   retry_if_holding();
   return "OK";

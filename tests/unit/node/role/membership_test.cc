@@ -196,6 +196,16 @@ TEST_F(MembershipTest, APrimaryThatSavedEverythingResumesAtOnce) {
   expect_promoted_from(kSavedId);
 }
 
+TEST_F(MembershipTest, AConfirmationDoesNotEndTheRecoveryFromARedisReplica) {
+  MemberState state = member(true);
+  state.replicas = {{kPeer, true}};
+  leave_state(state);
+  start_as_primary();
+  ASSERT_EQ(order_group(kGroup, 4, kSavedId), "OK");
+  EXPECT_EQ(role_.state(), RoleState::unconfirmed);
+  EXPECT_EQ(psync(kSavedId, 150), "CONTINUE");
+}
+
 TEST_F(MembershipTest, ATornAofYieldsToAReplicaThatIsNotStale) {
   MemberState state = member(true);
   state.stale_up_to = 200;
