@@ -50,6 +50,16 @@ bool Membership::loaded(DataOrigin origin) {
     stream.rewind_last_write(old.written);
   }
 
+  // A primary's stream ends after repl-backlog-ttl without a replica, and its files have no position from then on. They
+  // must not pass for a torn AOF, which would yield to a replica that has been away for all that time.
+  const bool had_no_stream =
+      before_.primary && before_.replicas.empty() && !old.empty() && old.branches.back().supersedes;
+  if (role_ == Identity::Role::unconfirmed && had_no_stream && origin == DataOrigin::own && !position &&
+      (env_.host.has_data() || before_.end == MemberState::End::saved)) {
+    supersede(old.branches.back().from);
+    return true;
+  }
+
   // Redis users restore a backup by starting the primary with it. That works wherever Redis would not have failed over.
   const bool classic = !joined() && !env_.config.strict;
   if (classic && !env_.member_file.found() && role_ != Identity::Role::replica && env_.host.has_data()) {

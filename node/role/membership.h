@@ -25,7 +25,7 @@ class Membership final : public SourceJudge {
   void start();  // reads the state file
   // Returns what the previous process left. Without a state file, that is the state of a node that was stopped.
   const MemberState& before() const { return before_; }
-  // Completes the history of the loaded data. Returns true if that is a backup which has replaced the primary's data.
+  // Completes the history of the loaded data. Returns true if that supersedes what the replicas have, as a backup does.
   bool loaded(DataOrigin origin);
   // Updates the state file. `wait`: and waits for the disk.
   void save(bool wait = false);

@@ -216,6 +216,17 @@ TEST_F(MembershipTest, ATornAofYieldsToAReplicaThatIsNotStale) {
   EXPECT_EQ(psync(kSavedId, 201), "CONTINUE");
 }
 
+TEST_F(MembershipTest, FilesFromAfterTheEndOfTheStreamSupersedeTheReplicasData) {
+  MemberState state = member(true);
+  state.replicas.clear();
+  state.history.add({.id = kNewBranch, .from = kSavedOffset, .supersedes = true});
+  leave_state(state);
+  start(std::nullopt);
+  role_.loaded(true);
+  EXPECT_EQ(role_.state(), RoleState::unconfirmed);
+  EXPECT_TRUE(role_.identity().history.descends_from(member(false).history));
+}
+
 TEST_F(MembershipTest, AFormerReplicaWithARegeneratedConfigWaitsBeforeItActsAsAPrimary) {
   leave_state(member(false, MemberState::End::saved));
   start_as_primary();
