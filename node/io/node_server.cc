@@ -209,8 +209,9 @@ Result<> NodeServer::serve() {
     replication_.stream().note_loaded(*history);
   }
   persistence_.flush_aof();  // notes up to where it has the stream
-  replication_.role().loaded(!persistence_.loaded_history(), persistence_.seal().origin());
-  persistence_.seal().adopt(persistence_.aof().file());
+  const bool supersedes = replication_.role().loaded(!persistence_.loaded_history(), persistence_.seal().origin());
+  const HistoryPosition branch{replication_.stream().id(), replication_.stream().offset()};
+  persistence_.seal().adopt(persistence_.aof().file(), supersedes ? std::optional(branch) : std::nullopt);
   if (auto joined = join_cluster(); !joined) return joined;
   log_ready();
   start_ticking();

@@ -11,11 +11,12 @@ namespace holdfast::node {
 
 namespace {
 
-constexpr std::array<std::pair<std::string_view, std::string Seal::*>, 6> kSealedFiles{{
+constexpr std::array<std::pair<std::string_view, std::string Seal::*>, 7> kSealedFiles{{
     {"rdb", &Seal::rdb},
     {"rdb-saving", &Seal::rdb_saving},
     {"rdb-received", &Seal::rdb_received},
     {"rdb-configured", &Seal::rdb_configured},
+    {"rdb-position", &Seal::rdb_position},
     {"aof", &Seal::aof},
     {"aof-next", &Seal::aof_next},
 }};
@@ -37,6 +38,19 @@ bool Seal::knows_rdb(std::string_view fingerprint, std::string_view stamp) const
   if (fingerprint.empty()) return false;
   return fingerprint == rdb || fingerprint == rdb_received || fingerprint == rdb_configured ||
          (!stamp.empty() && stamp == rdb_saving);
+}
+
+void Seal::set_position(std::string_view fingerprint, const HistoryPosition& position) {
+  rdb_position = fmt::format("{} {} {}", fingerprint, position.id.view(), position.offset);
+}
+
+std::optional<HistoryPosition> Seal::position_of(std::string_view fingerprint) const {
+  const auto words = split(rdb_position, ' ');
+  if (words.size() != 3 || words[0] != fingerprint) return std::nullopt;
+  const auto id = RunId::parse(words[1]);
+  const auto offset = parse_int64(words[2]);
+  if (!id || !offset || *offset < 0) return std::nullopt;
+  return HistoryPosition{*id, *offset};
 }
 
 std::string text_of(const Seal& seal) {

@@ -12,6 +12,7 @@
 #include <vector>
 
 #include "node/persistence/repair_mark.h"
+#include "node/replication/lineage.h"
 #include "node/replication/member_state.h"
 
 namespace holdfast::node {
@@ -26,9 +27,13 @@ struct Seal {
   bool refused = false;              // a start has failed to load the files, so a change to them is a repair
   // The fingerprint of the RDB file under its configured name, while CONFIG SET makes saves go elsewhere.
   std::string rdb_configured;
+  // "<fingerprint> <replication ID> <offset>" of an RDB file whose data has begun a branch that the file does not name.
+  std::string rdb_position;
 
   bool operator==(const Seal&) const = default;
   bool knows_rdb(std::string_view fingerprint, std::string_view stamp) const;
+  void set_position(std::string_view fingerprint, const HistoryPosition& position);
+  std::optional<HistoryPosition> position_of(std::string_view fingerprint) const;
 };
 
 std::string text_of(const Seal& seal);

@@ -59,7 +59,8 @@ class RoleMachine final : public RoleControl {
   // Continues the history in the loaded files: a replica as it is, and a primary under a new replication ID.
   void restore(const Replication::SavedPosition& position);
   // Starts to replicate. `exact`: the data ends at the restored position, or is older than the first replica.
-  void loaded(bool exact, DataOrigin origin = DataOrigin::own);
+  // Returns true if the data begins a branch that supersedes what the replicas have.
+  bool loaded(bool exact, DataOrigin origin = DataOrigin::own);
   // Call before a clean exit, after the last save. `all_saved`: the whole dataset is on disk.
   void shut_down(bool all_saved);
 

@@ -44,7 +44,7 @@ void RoleMachine::restore(const Replication::SavedPosition& position) {
   identity_changed();
 }
 
-void RoleMachine::loaded(bool exact, DataOrigin origin) {
+bool RoleMachine::loaded(bool exact, DataOrigin origin) {
   loaded_ = true;
   const MemberState& before = membership_.before();
   const bool restored = membership_.loaded(origin);
@@ -62,6 +62,7 @@ void RoleMachine::loaded(bool exact, DataOrigin origin) {
   } else if (primary_) {
     env_.links.start_link(*primary_);
   }
+  return restored;
 }
 
 void RoleMachine::begin_recovery(bool exact, bool restored) {

@@ -59,6 +59,21 @@ def test_a_backup_at_the_primary_replaces_the_groups_data(space, conf, end):
     assert PLANTED in primary.log()
 
 
+def test_writes_after_the_restore_of_another_groups_backup_survive_a_crash(space):
+    other = space.node("other", RDB)
+    wait_up(space.node("helper", PLAIN + f"replicaof 127.0.0.1 {other.port}\n"))  # so that the backup has a position
+    back_up_and_spoil(other)
+    primary, replica = spoiled_pair(space, RDB)
+    primary.stop()
+    plant(primary, other.folder / "backup.rdb")
+    primary = space.node("primary", port=primary.port)
+    wait_data([primary, replica], BACKUP)
+    primary.cli("SET", "later", "2")
+    wait_data([replica], {**BACKUP, "later": "2"})
+    primary.kill()
+    wait_data([space.node("primary", port=primary.port), replica], {**BACKUP, "later": "2"})
+
+
 def test_removing_the_aof_after_a_clean_shutdown_returns_to_the_last_rdb_file(space):
     primary, replica = spoiled_pair(space, AOF)
     primary.stop()

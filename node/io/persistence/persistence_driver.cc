@@ -177,8 +177,9 @@ Result<> PersistenceDriver::load_rdb() {
     return fail("{}", loaded.error().text);
   }
   if (loaded->keys_foreign > 0) keep_file_with_skipped_keys(rdb_.path(), options_.dbfilename);
-  loaded_position_ = loaded->replication;
   context_.seal.loaded_rdb(loaded->replication);
+  const auto adopted = context_.seal.adopted_position();
+  loaded_position_ = adopted ? adopted : loaded->replication;
   return {};
 }
 

@@ -98,8 +98,21 @@ void SealKeeper::load_failed() {
   (void)state_->sync();
 }
 
-void SealKeeper::adopt(const AppendOnlyFile& aof) {
+std::optional<ReplicationPosition> SealKeeper::adopted_position() const {
+  const auto position = origin_ == DataOrigin::own ? seal_.position_of(loaded_.fingerprint) : std::nullopt;
+  if (!position) return std::nullopt;
+  return ReplicationPosition{position->id, position->offset};
+}
+
+void SealKeeper::adopt(const AppendOnlyFile& aof, const std::optional<HistoryPosition>& branch) {
   adopted_ = true;
+  if (branch && loaded_.kind == LoadedFiles::Kind::rdb) {
+    // No stream continues from the byte before the branch's first offset. That is needed, because the next load may
+    // keep expired keys that this one has dropped.
+    seal_.set_position(loaded_.fingerprint, {branch->id, branch->offset - 1});
+  } else if (!adopted_position()) {
+    seal_.rdb_position.clear();
+  }
   // An RDB file beside a loaded AOF keeps its earlier seal: it may be a backup that the operator has yet to load.
   if (loaded_.kind != LoadedFiles::Kind::aof || !had_seal_) {
     seal_.rdb = fingerprint_of(files_, rdb_path());
@@ -117,7 +130,7 @@ void SealKeeper::adopt(const AppendOnlyFile& aof) {
   seal_.aof_end.clear();
   seal_.refused = false;
   store();
-  if (origin_ != DataOrigin::own && state_->exists()) (void)state_->sync();
+  if ((origin_ != DataOrigin::own || branch) && state_->exists()) (void)state_->sync();
   if (loaded_.repair != AofRepair::none) (void)remove_repair_mark(files_, aof.files().back());
 }
 

@@ -33,7 +33,10 @@ class SealKeeper {
   bool replaced_sealed_files() const { return origin_ == DataOrigin::planted && had_seal_; }
   // Makes the loaded files the node's own. Call it once the role has recorded what follows from their origin, so that a
   // crash in between cannot hide a restore or a repair.
-  void adopt(const AppendOnlyFile& aof);
+  // `branch` is where the loaded data stands if it has begun a superseding branch.
+  void adopt(const AppendOnlyFile& aof, const std::optional<HistoryPosition>& branch);
+  // Returns the position that an earlier process gave to the loaded RDB file. It overrides the one in the file.
+  std::optional<ReplicationPosition> adopted_position() const;
 
   // --- The RDB file.
   // Call it before a save begins. The writing thread calls the result before it renames the file.

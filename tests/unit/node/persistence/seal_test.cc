@@ -28,10 +28,21 @@ LoadedFiles aof_with(std::vector<std::string> increments) {
 }
 
 TEST(Seal, ReadsBack) {
-  const Seal seal{"1:a", "2+3", "4:b", "5:c", "6:d", {"7:e", "0:f"}, true, "8:g"};
+  const Seal seal{"1:a", "2+3", "4:b", "5:c", "6:d", {"7:e", "0:f"}, true, "8:g", "1:a b 2"};
   EXPECT_EQ(parse_seal(text_of(seal)), seal);
   EXPECT_EQ(parse_seal(text_of(Seal()) + "later field\n\n"), Seal());
   EXPECT_EQ(parse_seal(""), std::nullopt);
+}
+
+TEST(Seal, GivesAPositionOnlyToTheFileThatItWasSetFor) {
+  const RunId branch = RunId::parse(std::string(RunId::kLength, 'b')).value_or(RunId());
+  Seal seal = seal_of_rdb();
+  EXPECT_FALSE(seal.position_of("10:a"));
+  seal.set_position("10:a", {branch, 7});
+  EXPECT_FALSE(seal.position_of("11:b"));
+  const HistoryPosition position = seal.position_of("10:a").value_or(HistoryPosition());
+  EXPECT_EQ(position.id, branch);
+  EXPECT_EQ(position.offset, 7);
 }
 
 TEST(Seal, KnowsTheRdbFileOnEitherSideOfARename) {
