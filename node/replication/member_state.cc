@@ -45,6 +45,7 @@ void read_state_line(MemberState& state, StateWords words) {
   if (key == "history") state.history = parse_history(value).value_or(History());
   if (key == "role") state.primary = value == "primary";
   if (key == "handed-over") state.handed_over = RunId::parse(value);
+  if (key == "claimed") state.claimed = RunId::parse(value);
   if (key == "stale-up-to") state.stale_up_to = parse_int64(value).value_or(-1);
   if (const auto* const end = std::ranges::find(kProcessEnds, value); key == "process" && end != kProcessEnds.end()) {
     state.end = static_cast<MemberState::End>(end - kProcessEnds.begin());
@@ -136,6 +137,7 @@ std::string MemberFile::text() const {
                  text_of(state_.history));
   add_id("node", state_.node);
   add_id("handed-over", state_.handed_over);
+  add_id("claimed", state_.claimed);
   if (state_.stale_up_to >= 0) fmt::format_to(out, "stale-up-to {}\n", state_.stale_up_to);
   for (const Endpoint& member : state_.members) add_address("member", member);
   for (const Endpoint& primary : state_.followed) add_address("followed", primary);

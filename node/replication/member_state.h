@@ -46,6 +46,7 @@ struct MemberState {
   bool primary = false;              // the last role
   End end = End::running;            //
   std::optional<RunId> handed_over;  // the last branch that this node wrote, if it handed over at its shutdown
+  std::optional<RunId> claimed;      // the branch that a backup began after that handover
   std::vector<Endpoint> followed;    // the recent values of `replicaof`; any other in the config file is an edit
   std::vector<Replica> replicas;     // of a primary
   int64_t stale_up_to = -1;          // a replica at this offset or below has keys that were deleted since

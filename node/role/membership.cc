@@ -65,12 +65,15 @@ bool Membership::loaded(DataOrigin origin) {
   if (classic && !env_.member_file.found() && role_ != Identity::Role::replica && env_.host.has_data()) {
     claim_ = stream.id();  // a sentinel could not tell this node from one that was wiped otherwise
   }
-  if (!classic || origin != DataOrigin::planted) return false;
+  const bool was_claimed =
+      before_.handed_over && origin == DataOrigin::own && position && position->id == before_.claimed;
+  if (!classic || (origin != DataOrigin::planted && !was_claimed)) return false;
   if (before_.handed_over) {
     claim_ = before_.handed_over;
     History own{.branches = {{*claim_}}};
     own.inherit(old);
-    stream.supersede(RunId::random(env_.random), own, old.offset);
+    stream.supersede(was_claimed ? position->id : RunId::random(env_.random), own, old.offset);
+    state_.claimed = stream.id();
     env_.warning(
         "The data files were replaced after this node handed over at its shutdown. They count as a restore if its "
         "successor has served for less than the failover timeout.");
@@ -94,6 +97,7 @@ void Membership::supersede(int64_t offset) {
 void Membership::save(bool wait) {
   if (!loaded_) return;
   state_.node = cluster_node_;
+  if (!claim_ || !state_.handed_over) state_.claimed.reset();
   if (role_ != Identity::Role::unconfirmed) {
     count_serving_time();
     state_.primary = role_ == Identity::Role::primary;

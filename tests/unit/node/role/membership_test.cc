@@ -271,8 +271,25 @@ TEST_F(MembershipTest, APlantedFileAfterAHandoverIsClaimed) {
   EXPECT_EQ(role_.identity().restore_claim, kSavedId);
   EXPECT_FALSE(accepts(source_at(kSavedOffset)));
   EXPECT_EQ(role_.hold(), Hold::restore);
+  EXPECT_EQ(saved_state().value_or(MemberState()).claimed, stream_.id());
   ASSERT_TRUE(role_.replicaof_no_one());
   EXPECT_FALSE(role_.identity().restore_claim);
+  EXPECT_FALSE(saved_state().value_or(MemberState()).claimed);
+}
+
+TEST_F(MembershipTest, ARestoreClaimOutlastsARestart) {
+  const RunId backup = id_of('c');
+  MemberState state = member(false);
+  state.handed_over = kSavedId;
+  state.claimed = backup;
+  leave_state(state);
+  start(kPeer);
+  role_.restore({backup, kSavedOffset, 0});
+  role_.loaded(true);
+  EXPECT_EQ(role_.identity().restore_claim, kSavedId);
+  EXPECT_TRUE(stream_.history().descends_from(state.history));
+  EXPECT_FALSE(accepts(source_at(kSavedOffset)));
+  EXPECT_EQ(role_.hold(), Hold::restore);
 }
 
 TEST_F(MembershipTest, APlantedFileAtAnyOtherReplicaIsOldData) {
