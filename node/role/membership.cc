@@ -50,6 +50,11 @@ bool Membership::loaded(DataOrigin origin) {
     stream.rewind_last_write(old.written);
   }
 
+  // A replica that has missed a few writes is still better than files that are gone or known to end even earlier.
+  if (origin == DataOrigin::damaged && !env_.config.cache && (position || !env_.host.has_data())) {
+    before_.stale_up_to = state_.stale_up_to = -1;
+  }
+
   // A primary's stream ends after repl-backlog-ttl without a replica, and its files have no position from then on. They
   // must not pass for a torn AOF, which would yield to a replica that has been away for all that time.
   const bool had_no_stream =

@@ -216,6 +216,17 @@ TEST_F(MembershipTest, ATornAofYieldsToAReplicaThatIsNotStale) {
   EXPECT_EQ(psync(kSavedId, 201), "CONTINUE");
 }
 
+TEST_F(MembershipTest, APrimaryThatHasLostItsFilesCopiesEvenAStaleReplica) {
+  MemberState state = member(true);
+  state.stale_up_to = 200;
+  leave_state(state);
+  env_.keys = false;
+  start(std::nullopt);
+  role_.loaded(true, DataOrigin::damaged);
+  EXPECT_THAT(role_.info(), testing::Not(HasSubstr("lost_write")));
+  EXPECT_EQ(psync(kSavedId, 150), "CONTINUE");
+}
+
 TEST_F(MembershipTest, FilesFromAfterTheEndOfTheStreamSupersedeTheReplicasData) {
   MemberState state = member(true);
   state.replicas.clear();
