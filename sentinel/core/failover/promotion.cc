@@ -52,13 +52,13 @@ void give_up_on_replica(Step& step, MonitoredPrimary& p) {
   abort_failover(step, p, Event::failover_abort_slave_timeout, step.timings.candidate_step);
 }
 
-// Returns whether the selection should wait for INFO from after the failure.
+// Returns whether the selection should wait for INFO from after the failure or the order.
 bool awaits_info(const MonitoredPrimary& p) {
   const auto is_awaited = [&](const Node& node) {
     const bool answers = node.command.up() && !node.s_down && node.has_requests(Request::Kind::info);
     return answers && (!node.info_at || *node.info_at < p.failover->fresh_after);
   };
-  return ((p.failover->adopting || p.failover->settling) && is_awaited(*p.node)) ||
+  return is_awaited(*p.node) ||
          std::ranges::any_of(p.replicas, [&](const auto& entry) { return is_awaited(*entry.second); });
 }
 

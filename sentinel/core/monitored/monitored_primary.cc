@@ -242,8 +242,12 @@ std::optional<Lack> MonitoredPrimary::lack_by_marks(const Node& replica, const T
   if (!node->s_down && follows_primary(replica) && replica.info.link_up) return std::nullopt;  // it gets the rest
   const size_t has = reached_by(replica), newest = reached_by(holder_for(replica));
   if (has >= newest || (replica.info.keys == 0 && data.marks()[newest - 1].keys == 0)) return std::nullopt;
-  // Its history may have begun after the last look at the primary; and some delay is usual.
-  if (was_linked_to_the_end(replica, timings) && (has == 0 || data.behind_for(has, newest) < timings.info_period)) {
+  // Its history may have begun after the last look at the primary; and some delay is usual. But a primary that still
+  // serves has had no end, and a replica that has just lost its link would discard what it lacks, such as a restore.
+  const bool serves =
+      !node->s_down && node->command.up() && is_serving(node->info) && tenure.standing == Standing::trusted;
+  if (!serves && was_linked_to_the_end(replica, timings) &&
+      (has == 0 || data.behind_for(has, newest) < timings.info_period)) {
     return std::nullopt;
   }
   return data.lack(position_of(replica.info), has, newest);

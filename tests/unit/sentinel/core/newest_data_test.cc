@@ -211,6 +211,20 @@ TEST(DataWaits, NoOrderReplacesALivingPrimaryByAReplicaWithoutItsData) {
   EXPECT_TRUE(ordered.result.error().text.starts_with("NOGOODSLAVE"));
 }
 
+// As after a restore, the replicas have only just lost their links, and wait for a full sync.
+TEST(DataWaits, NoOrderReplacesALivingPrimaryByAReplicaThatHasJustBeenLeftBehind) {
+  DataHarness harness;
+  harness.write(5000, 30);
+  harness.server(kReplica1).link_up = harness.server(kReplica2).link_up = false;
+  harness.server(kPrimary).history = std::string(40, '9');
+  harness.server(kPrimary).offset += 1;
+  harness.server(kPrimary).more = "rdb_changes_since_last_save:99\r\n";
+  harness.perform(harness.core.failover("mymaster", {}, harness.now).actions);
+  harness.run_for(1s);
+  EXPECT_EQ(harness.primary(), kPrimary);
+  EXPECT_FALSE(harness.noticed("+selected-slave"));
+}
+
 TEST(DataWaits, AResetDoesNotEndTheWait) {
   DataHarness harness;
   harness.lose_all_but_the_oldest();
