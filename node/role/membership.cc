@@ -140,7 +140,7 @@ void Membership::count_serving_time() {
 
 void Membership::lead() {
   count_serving_time();
-  if (role_ == Identity::Role::replica || state_.handed_over) claim_.reset();
+  if (role_ == Identity::Role::replica) claim_.reset();  // a node that resumes by itself still awaits the decision
   role_ = Identity::Role::primary;
   catching_up_ = false;
   state_.handed_over.reset();
@@ -202,7 +202,7 @@ Result<> Membership::obey(const GroupOrder& order) {
     env_.notice("This node is a member of the group {}, whose ID is {}.", escape_word(order.name),
                 state_.group->view());
   }
-  if (!state_.handed_over) claim_.reset();
+  if (!state_.handed_over || role_ != Identity::Role::replica) claim_.reset();
   state_.name = order.name;
   state_.epoch = order.epoch;
   state_.members = order.members;

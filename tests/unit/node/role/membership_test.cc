@@ -288,6 +288,19 @@ TEST_F(MembershipTest, APlantedFileAfterAHandoverIsClaimed) {
   EXPECT_FALSE(saved_state().value_or(MemberState()).claimed);
 }
 
+TEST_F(MembershipTest, ARestoreClaimOutlastsTheWaitOfANodeThatIsConfiguredAsAPrimary) {
+  MemberState state = member(false, MemberState::End::saved);
+  state.handed_over = kSavedId;
+  leave_state(state);
+  start(std::nullopt);
+  load_planted();
+  env_.run_for(Seconds(60));
+  EXPECT_EQ(role_.state(), RoleState::primary);
+  EXPECT_EQ(role_.identity().restore_claim, kSavedId);
+  ASSERT_EQ(order_group(kGroup, 6, stream_.id()), "OK");
+  EXPECT_FALSE(role_.identity().restore_claim);
+}
+
 TEST_F(MembershipTest, ARestoreClaimOutlastsARestart) {
   const RunId backup = id_of('c');
   MemberState state = member(false);
