@@ -98,7 +98,10 @@ void check_primary(Step& step, MonitoredPrimary& p, bool failed) {
   if (tenure.standing != Standing::trusted) {
     step.due(tenure.since + Tenure::kRecoveryBegins);
     const bool established = tenure.serving_since && step.due(*tenure.serving_since + Tenure::kProbation);
-    if (established && tenure.standing == Standing::emptied) accept_data(step, p, Standing::restarted);
+    const NodeInfo& info = p.node->info;
+    const bool has_recovered = is_serving(info) && !info.loading && p.lineage.continued_by(info);
+    if ((established || has_recovered) && tenure.standing == Standing::emptied)
+      accept_data(step, p, Standing::restarted);
   }
   p.decision = has_strict_members(p) ? decide_in_strict_mode(p) : decide(state_of_group(p, step.now, step.timings));
   if (p.decision.primary_yields()) announce_yield(step, p);

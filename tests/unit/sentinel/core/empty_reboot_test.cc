@@ -69,6 +69,24 @@ TEST(EmptyReboots, WhereNobodyHasTheDataAnyMoreItStaysThePrimary) {
   expect_no_failover(harness);
 }
 
+TEST(EmptyReboots, APrimaryThatHasRecoveredTheDataIsNoLongerEmpty) {
+  EmptyRebootHarness harness;
+  harness.server(kReplica1).priority = 0;
+  harness.run_for(12s);
+  harness.kill(kReplica2);
+  harness.restart_empty();
+  harness.run_for(3s);
+  FakeServer& primary = harness.server(kPrimary);
+  primary.more = "master_replid2:" + id('1').str() + "\r\nsecond_repl_offset:101\r\n";
+  primary.keys = 20;
+  primary.offset = 500;
+  harness.resync(kReplica1);
+  harness.run_for(3s);
+  harness.server(kReplica2).offset = 150;  // it had received one more write before the crash
+  harness.server(kReplica2).refuses = false;
+  expect_no_failover(harness);
+}
+
 TEST(EmptyReboots, AGroupWithoutDataHasNothingToSave) {
   EmptyRebootHarness harness;
   for (const Endpoint& address : {kPrimary, kReplica1, kReplica2}) harness.server(address).keys = 0;
