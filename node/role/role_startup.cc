@@ -48,8 +48,10 @@ bool RoleMachine::loaded(bool exact, DataOrigin origin) {
   loaded_ = true;
   const MemberState& before = membership_.before();
   const bool restored = membership_.loaded(origin);
-  // For a classic primary that resumes without waiting, its files count, as on Redis.
-  if (!is_replica() && !strict_.on() && before.primary && !restored &&
+  // For a classic primary that resumes without waiting, its files count, as on Redis. If it has loaded nothing, its
+  // sentinels must still see that it is empty.
+  const bool has_files = env_.stream.loaded_position() || env_.host.has_data();
+  if (!is_replica() && !strict_.on() && before.primary && !restored && has_files &&
       (before.end == MemberState::End::running || !env_.stream.history().descends_from(before.history))) {
     env_.stream.overrule(before.history);
   }

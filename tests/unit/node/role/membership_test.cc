@@ -227,6 +227,16 @@ TEST_F(MembershipTest, APrimaryThatHasLostItsFilesCopiesEvenAStaleReplica) {
   EXPECT_EQ(psync(kSavedId, 150), "CONTINUE");
 }
 
+TEST_F(MembershipTest, APrimaryThatResumesAtOnceWithoutFilesSupersedesNothing) {
+  config_.recovery_timeout = Millis(0);
+  leave_state(member(true));
+  env_.keys = false;
+  start(std::nullopt);
+  role_.loaded(true, DataOrigin::damaged);
+  EXPECT_EQ(role_.state(), RoleState::primary);
+  EXPECT_FALSE(role_.identity().history.related_to(member(false).history));
+}
+
 TEST_F(MembershipTest, FilesFromAfterTheEndOfTheStreamSupersedeTheReplicasData) {
   MemberState state = member(true);
   state.replicas.clear();
