@@ -261,8 +261,11 @@ std::optional<Succession> plan_succession(Step& step, const MonitoredPrimary& p,
     return Succession{.basis = Basis::rebuild, .keepers = std::move(electors.upgraded), .generation = epoch};
   }
   if (votes.size() < p.voters() || !begins_strict_mode(p)) return std::nullopt;
-  // A group that was never rebuilt stays in generation 0, so that it can be rolled back to an older version.
-  return Succession{.basis = Basis::first, .keepers = std::move(electors.all), .generation = highest == 0 ? 0 : next};
+  // A group that was never rebuilt stays in generation 0, which older versions can read. A member that is down may
+  // remember a rebuilt record from before the mode was last switched off, and that must not outrank this one.
+  const bool never_rebuilt =
+      highest == 0 && std::ranges::none_of(p.replicas, [](const auto& entry) { return entry.second->s_down; });
+  return Succession{.basis = Basis::first, .keepers = std::move(electors.all), .generation = never_rebuilt ? 0 : next};
 }
 
 Node* designated_primary(const MonitoredPrimary& p) {

@@ -64,6 +64,14 @@ TEST(FirstRecord, NamesOnlyTheReplicasThatHaveThePrimarysData) {
   EXPECT_TRUE(text_of(*group.nodes[kPrimary].record).starts_with("1:")) << "older versions can read it";
 }
 
+TEST(FirstRecord, OutranksAnyGenerationThatAnAbsentMemberMayRemember) {
+  UpgradedGroup group(StrictHarness::plain_state(), false);
+  group.server(kReplica2).refuses = true;
+  group.begin();
+  ASSERT_TRUE(group.run_until([&] { return group.primary_epoch() > 0; }, 10s));
+  EXPECT_EQ(group.nodes[kPrimary].record->generation, group.primary_epoch());
+}
+
 TEST(FirstRecord, LetsAReplicaReceiveTheLastWritesBeforeItIsFenced) {
   UpgradedGroup group(StrictHarness::plain_state(), false);
   group.nodes[kPrimary].position.offset = 1100;
