@@ -312,6 +312,8 @@ void take_over(Step& step, uint64_t epoch) {
   me.config_epoch = epoch;
   s.health.won_epoch = epoch;
   s.edit.raise_epoch(epoch);
+  // Its predecessor may have cast the shard's vote in this epoch.
+  s.edit.set_last_vote(std::max(s.table.last_vote_epoch(), epoch));
   s.edit.set_flag(me, node_flag::kTakesReplicas, true);
   s.manual = {};
   s.candidacy = {};

@@ -137,6 +137,11 @@ void stand(Step& step, const Member& primary) {
 bool is_over(Step& step) {
   Shared& s = step.s;
   Candidacy& candidacy = s.candidacy;
+  // A voter that has been replaced since it voted must not count in addition to its successor.
+  std::erase_if(candidacy.votes, [&](const NodeId& id) {
+    const Member* voter = s.table.find(id);
+    return voter == nullptr || !s.is_voter(*voter);
+  });
   if (candidacy.votes.size() >= majority_of(s.voters())) {
     step.notify(Level::warning, fmt::format("Elected in epoch {}: this node is the primary now", candidacy.epoch));
     take_over(step, candidacy.epoch);

@@ -79,6 +79,12 @@ class AReplica : public testing::Test {
                        .bus_port = static_cast<uint16_t>(port + 10000)},
             .body = Gossip{}};
   }
+  void hear_vote_of(Message voter, uint64_t epoch) {
+    voter.header.type = MessageType::vote;
+    voter.header.current_epoch = epoch;
+    voter.body = {};
+    (void)hear(voter);
+  }
   // Says that a member has failed. Returns whether this node asks for votes within a quarter of a second.
   bool stands_when_failed(std::string_view id) {
     Message news = from(kThird, 7004, 3, slots(200, 16383));
@@ -150,6 +156,38 @@ TEST_F(AReplica, YieldsToASiblingWithMoreDataForTwoSeconds) {
   EXPECT_FALSE(stands_when_failed(kPrimary));
   EXPECT_FALSE(stands_within(Millis(1600)));
   EXPECT_TRUE(stands_within(Millis(300)));
+}
+
+TEST_F(AReplica, CountsOneVoteForAShardThatChangesItsPrimaryDuringTheElection) {
+  ASSERT_EQ(order(TakeOver{TakeOver::How::force}), "OK");
+  const uint64_t epoch = core_->table().current_epoch();
+  hear_vote_of(from(kOther, 7003, 2, slots(100, 199)), epoch);
+  const Message successor = from(kSibling, 7002, 6, slots(100, 199));
+  (void)hear(successor);
+  hear_vote_of(successor, epoch);
+  EXPECT_TRUE(core_->table().myself().is_replica());
+  hear_vote_of(from(kThird, 7004, 3, slots(200, 16383)), epoch);
+  EXPECT_FALSE(core_->table().myself().is_replica());
+}
+
+TEST_F(AReplica, DoesNotVoteInTheEpochThatItHasWon) {
+  ASSERT_EQ(order(TakeOver{TakeOver::How::force}), "OK");
+  const uint64_t epoch = core_->table().current_epoch();
+  hear_vote_of(from(kPrimary, 7001, 1, slots(0, 99)), epoch);
+  hear_vote_of(from(kThird, 7004, 3, slots(200, 16383)), epoch);
+  ASSERT_FALSE(core_->table().myself().is_replica());
+  Message request = from(kSibling, 7002, 2, slots(100, 199));
+  request.header.type = MessageType::vote_request;
+  request.header.current_epoch = epoch;
+  request.header.primary = node(kOther);
+  request.header.message_flags = message_flag::kForcedVote;
+  request.body = {};
+  const auto votes = [&] { return core_->counts().sent[static_cast<size_t>(MessageType::vote)]; };
+  (void)hear(request);
+  EXPECT_EQ(votes(), 0u);
+  ++request.header.current_epoch;
+  (void)hear(request);
+  EXPECT_EQ(votes(), 1u);
 }
 
 TEST_F(AReplica, TakesOverFromAPrimaryThatHasLostItsData) {
