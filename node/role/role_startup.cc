@@ -59,7 +59,8 @@ bool RoleMachine::loaded(bool exact, DataOrigin origin) {
   if (restored) identity_changed();
   membership_.save(!unconfirmed_ && !is_replica());
   if (unconfirmed_) {
-    may_be_behind_ = env_.member_file.found() || origin == DataOrigin::damaged;  // otherwise its files count
+    // Without a state file, as after an upgrade, the data files count if they are intact and have any data.
+    may_be_behind_ = env_.member_file.found() || origin == DataOrigin::damaged || !env_.host.has_data();
     begin_recovery(exact, restored);
   } else if (primary_) {
     env_.links.start_link(*primary_);

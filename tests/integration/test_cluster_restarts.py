@@ -77,6 +77,16 @@ def test_a_primary_that_has_only_nodes_conf_is_replaced(space, replica_kind):
     assert info(replica)["role"] == "master" and primary.cli("DBSIZE") == "1\n"
 
 
+def test_an_empty_primary_asks_its_replica_even_if_it_has_not_saved_that_it_had_keys(space):
+    """Redis leaves such files, and so does version 0.3 if it stops soon after its first write."""
+    cluster, primary, replica = one_replica(space, (HOLDFAST,) * 3 + (REDIS,), timeout=600000)
+    primary.kill()
+    wipe(primary, keep=["nodes.conf"])
+    (primary.folder / "nodes.conf").write_text(saved(primary).replace(" hadKeys 1", ""))
+    primary = cluster.restart(primary)
+    assert served_value([primary, replica]) == "first"
+
+
 def test_a_replica_takes_over_from_a_redis_that_restarts_empty(space):
     cluster, primary, replica = one_replica(space, (REDIS, HOLDFAST, REDIS, HOLDFAST), timeout=600000)
     primary.kill()

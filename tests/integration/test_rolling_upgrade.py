@@ -22,15 +22,19 @@ pytestmark = [
 SETUPS = ["plain-aof", "plain-rdb", "plain-cache", "strict-aof", "strict-cache", "cluster-aof", "cluster-rdb", "cluster-cache"]
 
 
+@pytest.mark.parametrize("past", ["new", "failed_over"])
 @pytest.mark.parametrize("primaries", ["last", "first"])
 @pytest.mark.parametrize("setup", map(Setup.named, SETUPS), ids=str)
-def test_neither_an_upgrade_nor_its_rollback_loses_a_write(space, setup, primaries):
-    """The manual upgrades the primary's host last, but an orchestrator does not know which host that is."""
+def test_neither_an_upgrade_nor_its_rollback_loses_a_write(space, setup, primaries, past):
+    """The manual upgrades the primary's host last, but an orchestrator does not know which host that is.
+
+    A new deployment is upgraded right after its first writes, before its members have saved or announced that they have data."""
     with contextlib.ExitStack() as ends:
         deployment = setup.deploy(space, ends, PREVIOUS)
         ledger = Ledger(deployment)
         ends.callback(ledger.stop)
-        happen(deployment, ledger, "replace_a_primary_that_crashed", 1)
+        if past == "failed_over":
+            happen(deployment, ledger, "replace_a_primary_that_crashed", 1)
         for programs in (BIN, PREVIOUS, BIN):
             with deployment.patient():
                 ledger.begin()
