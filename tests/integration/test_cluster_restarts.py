@@ -1,5 +1,6 @@
 """Members of a cluster restart with old, lost or planted files, and other servers appear at their addresses."""
 
+import re
 import shutil
 
 import pytest
@@ -115,6 +116,26 @@ def test_an_empty_primary_waits_for_a_replica_that_starts_late_and_loads_slowly(
     assert primary.cli("GET", KEY).startswith(("LOADING", "CLUSTERDOWN"))
     assert node_id(primary) in node_lines(primary)
     replica = space.node(replica.name, "", "--key-load-delay", 1000000, port=replica.port)
+    assert served_value([primary, replica]) == "first"
+
+
+def test_a_primary_that_has_lost_its_aof_yields_to_a_replica_that_missed_writes(space):
+    cluster, primary, replica = one_replica(space, conf="appendonly yes\n", timeout=600000)
+    poll(lambda: "hadKeys" in saved(primary), 10, "it has saved that it has keys")
+    state = primary.folder / f"node-{primary.port}.state"
+    poll(lambda: "\nreplica " in state.read_text(), 10, "it has saved its replica")
+    replica.stop()
+    primary.cli("SET", "{b}:missed", "x" * 1000)
+    written = info(primary)["master_repl_offset"]
+
+    def stale_up_to():
+        return max(map(int, re.findall(r"stale-up-to (\d+)", state.read_text())), default=0)
+
+    poll(lambda: stale_up_to() > written - 1000, 10, "it has saved that its replica is stale")
+    primary.kill()
+    shutil.rmtree(primary.folder / "appendonlydir")
+    primary = space.node(primary.name, port=primary.port, wait=False)
+    replica = cluster.restart(replica)
     assert served_value([primary, replica]) == "first"
 
 
