@@ -85,7 +85,7 @@ Actions Cluster::publish(const Publication& publication, bool to_shard, const Su
 }
 
 Actions Cluster::leave(const Surroundings& around) {
-  return machine_->event(around, [](Step& step) { hand_over(step); });
+  return machine_->event(around, [](Step& step) { begin_leaving(step); });
 }
 
 bool Cluster::leaving() const { return machine_->shared().leaving_until.has_value(); }

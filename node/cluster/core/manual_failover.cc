@@ -61,6 +61,14 @@ void hand_over(Step& step) {
   s.leaving_until = step.now + kAnswerLimit;
 }
 
+void begin_leaving(Step& step) {
+  Shared& s = step.s;
+  hand_over(step);
+  // The announcement of this node's promotion may still be waiting for nodes.conf to be saved.
+  const Member* predecessor = s.predecessor ? s.table.find(s.predecessor->id) : nullptr;
+  if (!s.leaving_until && predecessor != nullptr && predecessor->connected) s.leaving_until = step.now + kAnswerLimit;
+}
+
 void hear_start(Step& step, LinkId link, const Member& sender, const Header& header) {
   Shared& s = step.s;
   const Member& me = s.table.myself();

@@ -10,6 +10,8 @@ namespace holdfast::cluster {
 void begin_manual_failover(Step& step, bool forced);
 // This primary is about to end, or is missing writes: its best replica is asked to take over.
 void hand_over(Step& step);
+// Begins a clean shutdown: a primary hands over, or else gives the primary that it has just replaced time to hear of that.
+void begin_leaving(Step& step);
 
 // START: from a replica it asks for its primary's place, from the primary it asks the replica to do so.
 void hear_start(Step& step, LinkId link, const Member& sender, const Header& header);

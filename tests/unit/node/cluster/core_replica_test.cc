@@ -190,6 +190,20 @@ TEST_F(AReplica, DoesNotVoteInTheEpochThatItHasWon) {
   EXPECT_EQ(votes(), 1u);
 }
 
+TEST_F(AReplica, DelaysItsShutdownWhileItsPredecessorMayNotKnowOfTheTakeover) {
+  ASSERT_EQ(order(TakeOver{TakeOver::How::takeover}), "OK");
+  note(core_->leave(around_));
+  EXPECT_TRUE(core_->leaving());
+  (void)look(Millis(500));
+  EXPECT_FALSE(core_->leaving());
+
+  Message follows = from(kPrimary, 7001, core_->table().myself().config_epoch, slots(0, 99));
+  follows.header.primary = node(kMe);
+  (void)hear(follows);
+  note(core_->leave(around_));
+  EXPECT_FALSE(core_->leaving());
+}
+
 TEST_F(AReplica, TakesOverFromAPrimaryThatHasLostItsData) {
   hold(Hold::emptied);
   EXPECT_TRUE(stands_within(Millis(100)));
