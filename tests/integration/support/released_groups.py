@@ -12,11 +12,9 @@ import re
 import subprocess
 import sys
 import tarfile
-import time
 
 from deployments import Setup
-from faults import PERIOD
-from harness import Workspace
+from harness import Workspace, poll
 
 HERE = pathlib.Path(__file__).resolve().parents[1] / "released/groups"
 CASES = ["plain-rdb-stopped", "plain-aof-killed", "strict-rdb-stopped", "strict-aof-stopped", "strict-always-killed",
@@ -34,6 +32,21 @@ def write(deployment, name, lagging=()):
     deployment.wait_replicated(lagging)
 
 
+def wait_saved(deployment, stopped):
+    """Waits until the sentinels' files describe the newest data, or every nodes.conf shows the stopped node's failure."""
+    keys = len(deployment.dataset())
+
+    def has_saved(member):
+        if deployment.cluster:
+            text = (member.data / "nodes.conf").read_text()
+            return "hadKeys" in text and re.search(rf" {re.escape(stopped.address)}:\S+ slave,fail ", text)
+        *lines, _ = pathlib.Path(f"{member.conf}.data").read_text().split("\n")
+        return lines and any(mark["keys"] == keys for mark in json.loads(lines[-1])["marks"])
+
+    for member in deployment.sentinels or [node for node in deployment.nodes if node is not stopped]:
+        poll(lambda: has_saved(member), 60, f"{member} saves what it knows", 0.1)
+
+
 def store(case, programs, tar):
     with Workspace() as space, contextlib.ExitStack() as ends:
         deployment = setup_of(case).deploy(space, ends, programs)
@@ -44,7 +57,7 @@ def store(case, programs, tar):
         write(deployment, "after")
         first.stop()
         write(deployment, "last", lagging=[first])
-        time.sleep(12 * PERIOD)  # The sentinels ask for INFO every ten seconds, and then note who has the newest data.
+        wait_saved(deployment, first)
         (space.folder / "dataset.json").write_text(json.dumps(deployment.dataset(), indent=1))
         for member in [member for member in deployment.members if member.running()]:
             if case.endswith("killed"):

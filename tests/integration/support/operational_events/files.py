@@ -1,12 +1,11 @@
 """Files are lost, damaged and swapped, and disks fail."""
 
 import os
+import re
 import subprocess
-import time
 
 from deployments import STANDALONE
-from faults import PERIOD
-from harness import SLOW
+from harness import SLOW, poll
 
 from .registry import (accept_loss_if_needed, any_node, cache, classic, cluster, event, from_faults, group, linger, not_strict, persistent,
                        replace_in_cluster, shuffled, start_in_any_order, take_down, with_aof)
@@ -78,6 +77,28 @@ def lose_nodes_conf(deployment, ledger, rng):
     replace_in_cluster(deployment, node)
 
 
+def last_aof(node):
+    return max(node.data.glob("appendonlydir/*.incr.aof"), key=lambda path: int(path.name.split(".")[2]))
+
+
+def wait_for_synced_offset(node):
+    """Waits until a voter's state file vouches for more than half of its last AOF file.
+
+    An AOF that loses only the writes after that offset cannot be told from an intact one."""
+
+    def position():
+        return last_aof(node).stat().st_size, int(node.info()["master_repl_offset"])
+
+    positions = [position()]
+
+    def vouches():
+        synced = re.search(r"^strict: synced (\d+)", (node.data / "node-6379.state").read_text(), re.M)
+        positions.append(position())
+        return synced and any(offset < int(synced[1]) and size > 0.6 * positions[-1][0] for size, offset in positions)
+
+    poll(vouches, 60, f"{node} saves how far its AOF is synced", 0.1)
+
+
 @event(with_aof)
 def truncate_or_repair_an_aof(deployment, ledger, rng):
     """After a crash of one node, or in strict mode with `appendfsync always` of all, an AOF is missing half of its writes."""
@@ -85,11 +106,11 @@ def truncate_or_repair_an_aof(deployment, ledger, rng):
     nodes = deployment.nodes if deployment.strict and deployment.synced and rng.random() < 0.5 else [node]
     ledger.at_risk()
     if len(nodes) > 1:
-        time.sleep(3 * PERIOD)  # An AOF that loses only its last second cannot be told from an intact one.
+        wait_for_synced_offset(node)
     for one in nodes:
         one.kill()
-    directory = node.data / "appendonlydir"
-    last = max(directory.glob("*.incr.aof"), key=lambda path: int(path.name.split(".")[2]))
+    last = last_aof(node)
+    directory = last.parent
     content = last.read_bytes()
     middle = content.find(b"\r\n*", len(content) // 2) + 2
     node.remove("appendonlydir/*.journal")
