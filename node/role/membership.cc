@@ -314,12 +314,14 @@ bool Membership::report(const SourceGuard::Verdict& verdict) {
   }
   overruled_ = false;
   if (verdict.is_new) {
-    env_.warning(
-        "This replica keeps its data and does not sync, because {}. It waits for a failover{}. To sync anyway, send it {}.",
-        hold_cause(verdict.hold),
+    const std::string limit =
         wait == Nanos::max() ? ""
-                             : fmt::format(", for {} ms at most", std::chrono::duration_cast<Millis>(wait).count()),
-        cluster_node_ ? "CLUSTER REPLICATE" : "REPLICAOF");
+                             : fmt::format(", for {} ms at most", std::chrono::duration_cast<Millis>(wait).count());
+    const std::string_view advice = cluster_node_        ? "To sync anyway, send it CLUSTER REPLICATE."
+                                    : env_.config.strict ? "In strict mode, only the sentinels can decide."
+                                                         : "To sync anyway, send it REPLICAOF.";
+    env_.warning("This replica keeps its data and does not sync, because {}. It waits for a failover{}. {}",
+                 hold_cause(verdict.hold), limit, advice);
   }
   return false;
 }
