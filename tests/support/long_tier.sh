@@ -23,7 +23,7 @@ step simulation-long simulate release test_simulation 108000
 step simulation-long-asan simulate asan test_simulation 20000
 step cluster-simulation-long simulate release test_cluster_simulation 50000
 step strict-simulation-long simulate release test_strict_simulation 50000
-step replication-simulation-long simulate release test_replication_simulation 10000
+step replication-simulation-long simulate release test_replication_simulation 50000
 step mutations "$PYTHON" tests/simulation/mutations.py
 HOLDFAST_SNAPSHOT_ROUNDS=10000 HOLDFAST_SNAPSHOT_SEED=1000 step snapshots-long build/release/bin/test_node_commands \
   --gtest_filter='SnapshotModel.*'
