@@ -26,11 +26,11 @@ constexpr std::string_view kReadOnly = "READONLY You can't write against a read 
 constexpr std::string_view kOutOfMemory = "OOM command not allowed when used memory > 'maxmemory'.";
 constexpr std::string_view kNoReplicas = "NOREPLICAS Not enough good replicas to write.";
 constexpr std::string_view kUnconfirmed =
-    "NOREPLICAS Too few copies of the data could confirm this write, so nothing was changed (strict-mode).";
+    "NOREPLICAS Too few voters could confirm this write, so nothing was changed (strict-mode).";
 constexpr std::string_view kUnconfirmedValue =
-    "NOREPLICAS Too few copies of the data could confirm this value, and it might be lost (strict-mode).";
+    "NOREPLICAS Too few voters could confirm this value, and it might be lost (strict-mode).";
 constexpr std::string_view kIsolated =
-    "NOREPLICAS This primary is cut off from its replicas and sentinels, and may have been replaced.";
+    "NOREPLICAS This primary is isolated from its replicas and sentinels, and may have been replaced.";
 
 }  // namespace
 

@@ -35,8 +35,8 @@ void CrashRecovery::begin(const MemberState& before, bool take_back) {
   }
   expected_ = replicas.size();
   env_.warning(
-      "This node may be missing writes, or may have been replaced while it was down. It answers requests once its {} "
-      "replicas have said what they have, after {} ms at most (primary-recovery-timeout).",
+      "This node may be missing writes, or may have been replaced while it was down. It serves requests once "
+      "its {} replicas have reported their offsets, or after {} ms at most (primary-recovery-timeout).",
       expected_, patience.count());
   begun_at_ = env_.stream.resume_position() ? env_.stream.offset() : -1;
   recovery_.begin(std::move(replicas), take_back ? std::max(begun_at_, before.stale_up_to) : kEndless, patience,
@@ -54,19 +54,19 @@ ProtocolReply CrashRecovery::psync(uint64_t connection, const Endpoint& replica,
   const bool ours = branch && is_state_of(known_, *branch, offset);
   if (ours) highest_ = std::max(highest_, offset);
   env_.notice("Replica {}:{} has {}", replica.host, replica.port,
-              ours ? fmt::format("the data up to offset {}", offset) : "no data of this history");
+              ours ? fmt::format("the data up to offset {}", offset) : "no data from this node's replication history");
   const bool follows = recovery_.phase() == WriteRecovery::Phase::taking_back;
   const bool lends = recovery_.asked(replica, ours, offset, env_.clock.now()) == WriteRecovery::Answer::go_on;
   if (lends) lent_.insert(connection);
   if (lends && !follows) {
-    env_.warning("Taking back from replica {}:{} what this node lacks: offsets {} to {}.", replica.host, replica.port,
+    env_.warning("Recovering missing writes from replica {}:{}: offsets {} to {}.", replica.host, replica.port,
                  std::max<int64_t>(begun_at_, 0) + 1, recovery_.target());
     follows_ = replica;
     env_.links.start_link(replica);
   }
   env_.links.start_timer(RoleLinks::Timer::recovery, Nanos(0), [this] { poll(); });  // not from inside the command
   if (lends) return {ProtocolReply::Kind::status, "CONTINUE"};
-  return {ProtocolReply::Kind::error, "LOADING This primary takes back what it lacks after a crash"};
+  return {ProtocolReply::Kind::error, "LOADING Primary is recovering missing writes from its replicas"};
 }
 
 void CrashRecovery::poll() {
@@ -80,10 +80,12 @@ void CrashRecovery::poll() {
   recovery_.poll(offset, link_works(), env_.clock.now());
   if (before == WriteRecovery::Phase::waiting && recovery_.missing() > 0 &&
       recovery_.phase() != WriteRecovery::Phase::waiting) {
-    env_.warning("{} of {} replicas have not come in time.", recovery_.missing(), expected_);
+    env_.warning("{} of {} replicas did not reconnect in time, so any writes that only they have are not recovered.",
+                 recovery_.missing(), expected_);
   }
   if (recovery_.missed() && recovery_.source() != source) {
-    env_.warning("Replica {}:{} has more, and does not hand it over (masterauth?).", source.host, source.port);
+    env_.warning("Replica {}:{} has newer writes, but this node could not fetch them. Check masterauth on this node.",
+                 source.host, source.port);
   }
   if (!active()) return finish();
   arm_timer();
@@ -111,18 +113,19 @@ void CrashRecovery::arm_timer() {
 void CrashRecovery::finish() {
   const int64_t offset = env_.stream.offset();
   if (recovery_.missed()) {
-    env_.warning("Going on as the primary, although a replica has writes that this node lacks.");
+    env_.warning("Continuing as the primary, although a replica has writes that this node is missing.");
   } else if (offset > begun_at_ && begun_at_ >= 0) {
-    env_.warning("This primary has taken back {} bytes of writes.", offset - begun_at_);
+    env_.warning("This primary has recovered {} bytes of writes from its replicas.", offset - begun_at_);
   } else {
-    env_.notice("No replica has more than this primary.");
+    env_.notice("No replica has reported newer data than this primary has.");
   }
   taken_back_bytes_ = std::max<int64_t>(0, offset - std::max<int64_t>(begun_at_, 0));
   const bool replaced = follows_.has_value() && env_.stream.resume_position() && !known_.has(env_.stream.id());
   const Endpoint source = follows_.value_or(Endpoint{});
   stop();
   if (!replaced) return ended_(std::nullopt);
-  env_.warning("Replica {}:{} has been promoted meanwhile: it is followed.", source.host, source.port);
+  env_.warning("Replica {}:{} has been promoted in the meantime, so this node becomes its replica.", source.host,
+               source.port);
   ended_(source);
 }
 

@@ -111,11 +111,11 @@ Handover::Step Handover::poll(Instant now, Millis patience, int64_t offset, cons
   } else {
     for (const ReplicaRow& row : replicas) {
       if (row.state != "online" || row.offset < *wanted_ || (request_.target && !is(row, *request_.target))) continue;
-      return hand_over({row.ip, row.port}, "it has everything");
+      return hand_over({row.ip, row.port}, "it has caught up");
     }
   }
   if (now < deadline_) return {};
-  if (request_.force) return hand_over(*request_.target, "the timeout is over");
+  if (request_.force) return hand_over(*request_.target, "the timeout has expired");
   return give_up("Replica never caught up before timeout");
 }
 

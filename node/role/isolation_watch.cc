@@ -79,15 +79,15 @@ void IsolationWatch::after(bool refused, Instant now) {
     const bool stood_still = report.cause == IsolationGuard::Cause::standstill;
     const size_t disowned = env_.host.disown_writes();
     env_.warning(
-        "Refusing writes: {}, so this primary may have been replaced. Heard within {} ms: {} of {} sentinels. {} "
-        "clients are disconnected because their writes were executed and not yet answered.",
-        stood_still ? "this process stood still" : "cut off from all replicas and a majority of the sentinels",
+        "Refusing writes: {}, so this primary may have been replaced. In the last {} ms it heard from {} of {} "
+        "sentinels. Disconnected {} clients whose writes were executed but not yet acknowledged.",
+        stood_still ? "this process was stalled" : "all replicas and a majority of the sentinels are unreachable",
         count_ms(patience(env_.config.isolation_timeout)), report.heard, report.sentinels, disowned);
   } else if (guard_.watching()) {
-    env_.warning("Taking writes again: this node is still the primary. They were refused for {} ms in all.",
+    env_.warning("Accepting writes again: this node is still the primary. Writes were refused for {} ms in total.",
                  count_ms(report.total));
   } else {
-    env_.notice("Writes are no longer refused for being cut off: {}.",
+    env_.notice("Writes are no longer refused because of isolation: {}.",
                 guarded_ ? "isolated-primary-timeout is 0" : "this node is a replica now");
   }
 }

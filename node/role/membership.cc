@@ -308,7 +308,8 @@ bool Membership::report(const SourceGuard::Verdict& verdict) {
   const Nanos wait = verdict.wait;
   if (verdict.expired) {
     if (!std::exchange(overruled_, true) && wait > Nanos(0)) {
-      env_.warning("Nobody has decided in time, so this replica syncs although {}.", hold_cause(verdict.hold));
+      env_.warning("No sentinel or operator intervened in time, so this replica syncs although {}.",
+                   hold_cause(verdict.hold));
     }
     return true;
   }
@@ -344,8 +345,8 @@ bool Membership::accepts_full_sync(const HistoryPosition& payload) {
     return false;
   if (needs_node_id() && !source_.node && vouches_ && !vouches_()) {
     env_.notice(
-        "The server at the primary's address does not answer CLUSTER MYID, so this replica accepts a full sync only "
-        "after its primary has answered on the cluster bus.");
+        "The server at the primary's address does not support CLUSTER MYID or denies it, so this replica accepts "
+        "a full sync only after its primary has responded on the cluster bus.");
     return false;
   }
   if (!guard_.suspects(own, source_, payload)) return true;

@@ -20,7 +20,7 @@ Resignation::Step Resignation::poll(Instant now, const State& state) {
   if (now >= deadline_) return {.act = Act::end, .reason = "no replica took over in time"};
   // A hand-over that has failed is not waited for.
   if (now < next_at_ && !std::exchange(was_failing_over_, false)) return {};
-  if (asked_ == sentinels_.size()) return {.act = Act::end, .reason = "no sentinel could have a replica take over"};
+  if (asked_ == sentinels_.size()) return {.act = Act::end, .reason = "no sentinel could promote a replica"};
   next_at_ = now + kResponse;
   return {.act = Act::ask, .sentinel = sentinels_[asked_++]};
 }

@@ -140,7 +140,7 @@ Permit RoleMachine::permit_for(RoleCause cause, const Endpoint& primary) const {
 }
 
 void RoleMachine::become_primary() {
-  recovery_.call_off("it was told to go on as the primary");
+  recovery_.call_off("it was told to continue as the primary");
   env_.links.stop_link();
   set_primary(std::nullopt);
   ReplicationLog& stream = env_.stream;
@@ -388,7 +388,7 @@ void RoleMachine::perform(const Handover::Step& step) {
       }
       return;
     case Handover::Step::Act::give_up:
-      env_.notice("Failover given up: {}.", step.reason);
+      env_.notice("Failover aborted: {}.", step.reason);
       if (!step.demoted || !transition({RoleState::primary, RoleCause::handover})) end_handover();
       return;
   }

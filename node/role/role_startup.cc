@@ -38,7 +38,7 @@ void RoleMachine::restore(const Replication::SavedPosition& position) {
     env_.host.begin_primary_stream(std::max(0, position.stream_db));
   } else {
     env_.stream.restore_as_primary({position.id, position.offset}, RunId::random(env_.random));
-    env_.notice("Replication history {} is continued from offset {} as {}", position.id.view(), position.offset,
+    env_.notice("Continuing replication ID {} from offset {} under the new ID {}", position.id.view(), position.offset,
                 env_.stream.id().view());
   }
   identity_changed();
@@ -84,8 +84,13 @@ void RoleMachine::begin_recovery(bool exact, bool restored) {
   // In a supervised group, an AOF that ends in a torn write yields to any replica that is not known to be stale.
   const bool comparable = exact || (membership_.supervised() && before.end == MemberState::End::running);
   if (!comparable)
-    env_.warning("The AOF does not say up to where its data goes, so nothing is taken back from replicas.");
-  if (foreign) env_.notice("The files hold other data than this node had, so nothing is taken back from replicas.");
+    env_.warning(
+        "The AOF does not record the replication offset at which it ends, so this node cannot recover missing "
+        "writes from its replicas.");
+  if (foreign)
+    env_.notice(
+        "The data files do not belong to this node's replication history, so it does not recover missing writes "
+        "from its replicas.");
   if ((!comparable || foreign) && !membership_.supervised()) return recovery_ended(std::nullopt);
   recovery_.begin(before, comparable && !foreign && !restored);
 }

@@ -69,7 +69,7 @@ Result<> StepDown::confirm(std::span<const resp::Reply> answers, const HistoryPo
     if (answer.is_error()) return fail("{}", answer.text);
   }
   if (answers.size() != 2 || answers[0].items.empty() || !answers[1].is_text())
-    return fail("it answered something else");
+    return fail("it sent an unexpected reply");
   if (const std::string& role = answers[0].items[0].text; role != "master")
     return fail("it says that it is a {}", role);
   const std::string_view info = answers[1].text;
@@ -79,7 +79,7 @@ Result<> StepDown::confirm(std::span<const resp::Reply> answers, const HistoryPo
   }
   // This is the offset of the first byte outside our history: at most the one after all that we have.
   if (*switched_at < 0 || *switched_at > own.offset + 1)
-    return fail("it claims more of this node's history than there is");
+    return fail("it reports a promotion at an offset that this node has never reached");
   return {};
 }
 

@@ -3,14 +3,15 @@
 namespace holdfast::node {
 
 std::unexpected<Error> EpochPromise::stale() const {
-  return fail("STALEEPOCH {} This node has promised to obey no lower epoch, nor another leader of this one",
+  return fail("STALEEPOCH {} This node has promised to reject lower epochs, and other leaders of this epoch",
               kept_.promised);
 }
 
 Result<> EpochPromise::enter(uint64_t generation) {
   if (generation < kept_.generation) {
-    return fail("STALEEPOCH {} The membership record was rebuilt in epoch {}, and this order is based on an older one",
-                kept_.promised, kept_.generation);
+    return fail(
+        "STALEEPOCH {} The membership record was rebuilt in epoch {}, and this command is based on an older one",
+        kept_.promised, kept_.generation);
   }
   kept_.generation = generation;
   return {};

@@ -56,12 +56,12 @@ void StrictMachine::switch_on() {
   start_as_new_voter(role);
   // A node that starts in strict mode may have lost its data, so it accepts no write until a sentinel confirms it.
   plain_until_confirmed_ = started_ && role == Role::starting;
-  env_.notice("Strict mode is on. This copy of the data is {}.", copy().view());
+  env_.notice("Strict mode is on. This node's voter ID is {}.", copy().view());
   if (started_) begin(false, DataOrigin::own);  // otherwise clients get -LOADING until begin()
 }
 
 void StrictMachine::switch_off() {
-  env_.notice("Strict mode is off: writes are answered at once.");
+  env_.notice("Strict mode is off: writes are acknowledged without waiting for replicas.");
   if (list_) env_.stream.feed_marker(0, 0);  // releases the replicas from their promises
   if (has_record() && !env_.stream.is_replica()) {
     ended_ = promised();
@@ -257,7 +257,7 @@ void StrictMachine::leave_epoch() {
 }
 
 Result<> StrictMachine::drain(uint64_t epoch) {
-  if (epoch < promised()) return fail("STALEEPOCH {} This node has promised to obey no lower epoch", promised());
+  if (epoch < promised()) return fail("STALEEPOCH {} This node has promised to reject lower epochs", promised());
   if (!list_) return fail("ERR This node is not the primary of an epoch");
   drained_until_ = env_.clock.now() + kDrain;
   hold_writes(kDrain);
@@ -279,7 +279,7 @@ Result<> StrictMachine::fence(uint64_t epoch, uint64_t generation, const RunId& 
 
 Result<> StrictMachine::promote(const PromoteOrder& order) {
   if (!order.record.has_voter(copy()))
-    return fail("ERR The record does not name this copy of the data, {}", copy().view());
+    return fail("ERR The membership record does not include this node's voter ID, {}", copy().view());
   EpochPromise next = *promise_;
   if (auto promoted = next.promote(order.epoch, order.leader, order.at, env_.stream.offset()); !promoted)
     return promoted;
@@ -307,7 +307,7 @@ void StrictMachine::begin_epoch(const GroupRecord& record, const std::vector<Run
   ended_.reset();
   list_.emplace(record, copy(), end_, state_file_.kept(), now);
   for (const RunId& other : copies) list_->attached(other, now);
-  env_.notice("The primary of epoch {}, with the copies {}.", record.epoch, names_of(record.voters));
+  env_.notice("This node is the primary of epoch {}, with the voters {}.", record.epoch, names_of(record.voters));
   env_.links.voters_changed();
   poll();
 }
@@ -585,7 +585,8 @@ void StrictMachine::advance(Instant now) {
   const bool record_changes = publish_records(now) || record.version != version;
   if (record_changes && give_up_at_ != Instant::max()) give_up_at_ = now + kRecordChange;
   if (record.version != version) {
-    env_.notice("Record {}:{} is in force, with the copies {}.", record.epoch, record.version, names_of(record.voters));
+    env_.notice("Membership record {}:{} is in force, with the voters {}.", record.epoch, record.version,
+                names_of(record.voters));
     env_.links.voters_changed();
   }
 }
@@ -603,8 +604,8 @@ bool StrictMachine::publish_records(Instant now) {
     return false;
   }
   if (is_new) {
-    env_.notice("Record {}:{} is for the sentinels to save. Its copies: {}. Its sentinels: {}.", published.epoch,
-                published.version, names_of(published.voters), names_of(published.keepers));
+    env_.notice("Asking the sentinels to save membership record {}:{}. Voters: {}. Member sentinels: {}.",
+                published.epoch, published.version, names_of(published.voters), names_of(published.keepers));
     env_.host.tell_sentinels("strict " + text_of(published));
   }
   return is_new;

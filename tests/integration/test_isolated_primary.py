@@ -241,7 +241,7 @@ def test_refuses_when_all_others_are_gone_and_says_so(space):
         with pytest.raises(redis.exceptions.ResponseError):
             queue.execute()
         assert client.get("counter") is None
-        group.primary.wait_log("Refusing writes: cut off from all replicas")
+        group.primary.wait_log("Refusing writes: all replicas and a majority")
 
         group.sentinels[0].resume()  # one of three is not enough
         group.sentinels[0].wait_ready()
@@ -253,7 +253,7 @@ def test_refuses_when_all_others_are_gone_and_says_so(space):
         poll(lambda: refused(client), 10, "writes are refused again", 0.01)
         group.nodes[1].resume()
         poll(lambda: not refused(client), 10, "a replica that is back confirms the primary")
-        group.primary.wait_log("Taking writes again")
+        group.primary.wait_log("Accepting writes again")
 
 
 @pytest.mark.ours
@@ -295,7 +295,7 @@ def test_a_write_that_the_disk_confirms_too_late_is_not_acknowledged(space):
             writer.set("key", "new")
         time_limit(time.monotonic() - began < disk_seconds)
         disk.rules()
-        node.wait_log("Refusing writes: cut off .* 0 of 1 sentinels. 1 clients are disconnected")
+        node.wait_log("Refusing writes: all replicas .* 0 of 1 sentinels. Disconnected 1 clients")
         with node.client() as reader:
             assert reader.get("key") == "new", "nobody was told that it was not executed"
             assert refused(reader)

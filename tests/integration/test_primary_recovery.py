@@ -156,11 +156,11 @@ def test_a_replica_that_is_promoted_meanwhile_stays_the_primary(space):
     poll(lambda: link(replica) == "up", 20, "in step")
     write(primary, "k", 300, 1)
     primary = restart(space, primary)
-    primary.wait_log("Taking back from replica")
+    primary.wait_log("Recovering missing writes from replica")
     with replica.client() as client:
         client.execute_command("REPLICAOF", "NO", "ONE")
         client.set("written at the new one", 1)
-    primary.wait_log("has been promoted meanwhile", 30)
+    primary.wait_log("has been promoted in the meantime", 30)
     poll(lambda: link(primary) == "up" and keys(primary) == 301, 20, "it follows the new primary")
 
 
@@ -189,7 +189,7 @@ def test_a_replica_that_is_gone_is_waited_for_in_vain(space):
     second.kill()
     primary = restart(space, primary)
     assert keys(primary) == 200
-    assert "1 of 2 replicas have not come in time" in primary.log()
+    assert "1 of 2 replicas did not reconnect in time" in primary.log()
     in_step([first], 200)
 
 
@@ -228,7 +228,7 @@ def test_an_end_without_the_data_counts_as_a_crash(space):
         client.config_set("appendonly", "yes")
     primary.cli("SHUTDOWN", "NOSAVE", "FORCE")
     assert primary.wait_exit() == 0
-    assert "what it lacks is lost" in primary.log()
+    assert "writes that are not in the AOF are lost" in primary.log()
     assert keys(restart(space, primary)) == 100
 
 

@@ -102,7 +102,7 @@ def test_stays_what_it_is_when_nothing_confirms(space):
         client.execute_command("DEBUG", "CHANGE-REPL-ID")
     refuses(replica.port, 5, "its data does not descend from this node's")
     replica.pause()
-    refuses(replica.port, 6, "it does not answer")
+    refuses(replica.port, 6, "it does not respond")
     replica.resume()
     replica.kill()
     refuses(replica.port, 7, "connect: Connection refused")

@@ -235,7 +235,7 @@ def test_is_promoted_only_at_the_position_that_it_has_answered(space):
     for wrong in f"{epoch}:{int(offset) + 1}", f"0:{offset}":
         with pytest.raises(redis.exceptions.ResponseError, match="cannot be promoted"):
             group.promote(replica, wrong, [copy])
-    with pytest.raises(redis.exceptions.ResponseError, match="does not name"):
+    with pytest.raises(redis.exceptions.ResponseError, match="does not include"):
         group.promote(replica, position, ["d" * 40])
     group.promote(replica, position, [copy, "d" * 40])
     assert replica.info("replication")["role"] == "master"

@@ -224,8 +224,8 @@ def test_target_that_cannot_be_reached_is_given_up(space):
     replica.pause()
     with primary.client() as client:
         client.execute_command("FAILOVER", "TO", "127.0.0.1", replica.port, "TIMEOUT", 100, "FORCE")
-        primary.wait_log(f"Failing over to 127.0.0.1:{replica.port}: the timeout is over")
-        primary.wait_log("Failover given up: The target could not be reached")
+        primary.wait_log(f"Failing over to 127.0.0.1:{replica.port}: the timeout has expired")
+        primary.wait_log("Failover aborted: The target could not be reached")
         poll(lambda: replication(primary)["role"] == "master", 10, "a primary again")
         assert client.set("k", "v")
     replica.resume()

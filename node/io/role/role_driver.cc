@@ -67,8 +67,9 @@ void RoleDriver::aof_synced(std::optional<AofOffset> offset) {
 void RoleDriver::command_not_applied(std::string_view name, std::string_view error) {
   if (!unapplied_.add(name, clock_.now())) return;
   log::warning(
-      "== CRITICAL == This replica is sending an error to its master: '{}' after processing the command '{}'. Its data "
-      "differs from the primary's until the next full resync; {} commands were not applied since the last",
+      "== CRITICAL == This replica is sending an error to its master: '{}' after processing the command '{}'. "
+      "Its data differs from the primary's until the next full resync; {} commands were not applied since the "
+      "last one",
       error, unapplied_.last(), unapplied_.count());
 }
 

@@ -9,7 +9,7 @@ void StepDownDriver::ask(const Endpoint& node, RoleLinks::Answered done) {
   done_ = std::move(done);
   link_ = net::RespLink::open(
       io_, {.address = node, .source_address = config_.bind_source, .encryption = config_.encryption}, *this);
-  timer_.start(kPatience, [this] { finish(fail("it does not answer")); });
+  timer_.start(kPatience, [this] { finish(fail("it does not respond")); });
   std::vector<net::RespLink::Command> commands;
   if (!config_.primary_password.empty()) {
     commands.push_back({"AUTH"});

@@ -11,7 +11,7 @@ TEST_F(CutOffPrimary, RefusesWritesAndServesReads) {
   run("SET a 2");
   replication.cut_off = true;
   const std::string refused =
-      "NOREPLICAS This primary is cut off from its replicas and sentinels, and may have been replaced.";
+      "NOREPLICAS This primary is isolated from its replicas and sentinels, and may have been replaced.";
   EXPECT_EQ(run("EXEC"), "-EXECABORT Transaction discarded because of: " + refused + "|");
   EXPECT_EQ(run("DEL a"), "-" + refused + "|");
   EXPECT_EQ(run("BLPOP list 0"), "-" + refused + "|");

@@ -88,7 +88,7 @@ TEST_F(MembershipTest, AHoldLastsAMinuteWithASentinelAndTheRecoveryTimeoutWithou
   EXPECT_FALSE(accepts(wiped()));
   role_.connection_closed(1);
   EXPECT_TRUE(accepts(wiped()));
-  EXPECT_THAT(env_.log, HasSubstr("Nobody has decided in time"));
+  EXPECT_THAT(env_.log, HasSubstr("No sentinel or operator intervened in time"));
 }
 
 TEST_F(MembershipTest, AReplicaWithoutAGroupSyncsAtOnceUnlessItIsGuarded) {

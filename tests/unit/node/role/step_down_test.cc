@@ -98,11 +98,13 @@ TEST(StepDownConfirm, TakesAPrimaryWhoseHistoryWasOurs) {
 TEST(StepDownConfirm, RefusesEverybodyElse) {
   EXPECT_EQ(verdict({role("slave"), info('a', 900)}), "it says that it is a slave");
   EXPECT_EQ(verdict({role("master"), info('b', 900)}), "its data does not descend from this node's");
-  EXPECT_EQ(verdict({role("master"), info('a', 1002)}), "it claims more of this node's history than there is");
-  EXPECT_EQ(verdict({role("master"), info('a', -1)}), "it claims more of this node's history than there is");
+  EXPECT_EQ(verdict({role("master"), info('a', 1002)}),
+            "it reports a promotion at an offset that this node has never reached");
+  EXPECT_EQ(verdict({role("master"), info('a', -1)}),
+            "it reports a promotion at an offset that this node has never reached");
   EXPECT_EQ(verdict({role("master"), bulk("role:master\r\n")}), "its data does not descend from this node's");
-  EXPECT_EQ(verdict({role("master")}), "it answered something else");
-  EXPECT_EQ(verdict({bulk("master"), info('a', 900)}), "it answered something else");
+  EXPECT_EQ(verdict({role("master")}), "it sent an unexpected reply");
+  EXPECT_EQ(verdict({bulk("master"), info('a', 900)}), "it sent an unexpected reply");
   const resp::Reply refused{.type = resp::Reply::Type::error, .text = "NOAUTH Authentication required."};
   EXPECT_EQ(verdict({refused, refused}), "NOAUTH Authentication required.");
 }
