@@ -238,8 +238,8 @@ Result<> Loader::load_command(AofCommandReader& reader) {
       break;
     case AofTransactions::Place::restart:
       log::warning(
-          "The AOF file {} has a transaction without its end at offset {}, and a server went on behind it: only the "
-          "transaction is left out",
+          "The AOF file {} has an unfinished transaction at offset {}, followed by later writes. Only that "
+          "transaction is skipped",
           name_, held_.offset());
       held_.clear();
       ++load_.torn_transactions;
@@ -354,9 +354,9 @@ Result<> Loader::keep_tail(uint64_t valid_bytes) {
   const bool has_commands = begin.find("\n*") != std::string::npos;
   if (!has_commands && begin.find_last_not_of('\0') + 1 <= kFewBytes) return {};
   const auto kept = options_.kept->copy_tail(
-      path, valid_bytes, {.kind = "cut", .label = name_, .reason = fmt::format("{} ends incomplete", name_)});
+      path, valid_bytes, {.kind = "cut", .label = name_, .reason = fmt::format("{} has an incomplete end", name_)});
   if (kept || !has_commands) return {};
-  return fail("Can't keep the end of the AOF file {}, which must be cut off: {}", name_, kept.error().text);
+  return fail("Can't keep the end of the AOF file {}, which must be truncated: {}", name_, kept.error().text);
 }
 
 Result<> Loader::progress(uint64_t file_bytes) {

@@ -160,8 +160,7 @@ void AofWriter::wait_for_write() {
   lock.unlock();
   if (clock_.now() < next_complaint_) return;
   next_complaint_ = clock_.now() + kBetweenComplaints;
-  log::notice(
-      "The disk holds back a write to the append-only file. Until it passes, a crash would take answered writes.");
+  log::notice("An AOF write is blocked on disk I/O. Until it completes, a crash could lose acknowledged writes.");
 }
 
 // Requires the lock, and releases it meanwhile: else a thread might sleep for that.
@@ -209,7 +208,8 @@ void AofWriter::sync_each_second(Instant now) {
       delay_counted_ = true;
       ++delayed_syncs_;
       log::notice(
-          "Asynchronous AOF fsync is taking too long (disk is busy?). A power cut would take what waits for it.");
+          "Asynchronous AOF fsync is taking too long (disk is busy?). Until it completes, a power failure could "
+          "lose acknowledged writes.");
     }
     return;
   }
@@ -257,7 +257,7 @@ void AofWriter::enqueue(Job job) {
     } else {
       jobs_.push_back(std::move(job));
     }
-    if (stalled_ && kept_too_much()) fail_with({"too much waits for room on the disk", ENOSPC});
+    if (stalled_ && kept_too_much()) fail_with({"too many writes are waiting for disk space", ENOSPC});
     wake = may_begin();
     start = threads_stay_ ? running_ == 0 : running_ < threads_needed();
   }
@@ -664,7 +664,8 @@ void AofWriter::make_journal(const JournalPlace& place, std::unique_lock<std::mu
     if (!file) break;
     files.push_back(std::move(file));
   }
-  if (!made) log::notice("No journal for the append-only file, which is synced itself: {}", made.error().text);
+  if (!made)
+    log::notice("Can't create the AOF journal, so the AOF itself is fsynced, which is slower: {}", made.error().text);
   lock.lock();
   if (!made) return;
   known_durable_ = 0;
@@ -723,7 +724,7 @@ size_t AofWriter::cut_back(std::string_view bytes) {
   if (written_bytes_ + kept == *size) return kept;
   if (auto cut = files_.front()->truncate(written_bytes_ + kept); !cut) {
     log::warning(
-        "Could not remove short write from the append-only file. It will be cut off when the file is loaded: {}",
+        "Could not remove short write from the append-only file. It will be truncated when the file is loaded: {}",
         cut.error().text);
   }
   return kept;
@@ -739,7 +740,7 @@ Result<> AofWriter::cut_to_commands() {
 // Requires the lock. Returns false if the log was already broken.
 bool AofWriter::fail_with(Error error) {
   if (broken()) return false;
-  log::warning("Error writing to the append-only file: {}. It needs a new base", error.text);
+  log::warning("Error writing to the append-only file: {}. The AOF is incomplete until a rewrite succeeds", error.text);
   failure_ = std::move(error);
   stalled_ = false;
   broken_.store(true, std::memory_order_release);
@@ -754,7 +755,7 @@ bool AofWriter::stall(Job job, const Error& error) {
   if (broken()) return false;
   const bool news = !failed();
   if (news) {
-    log::warning("Error writing to the append-only file: {}. It is tried again each second", error.text);
+    log::warning("Error writing to the append-only file: {}. Retrying every second", error.text);
     failure_ = error;
   }
   job.again = true;
@@ -774,7 +775,7 @@ bool AofWriter::kept_too_much() const {
 // Requires the lock. Call it after writing what found no room, and syncing it if that was requested.
 void AofWriter::resume() {
   if (broken() || stalled_) return;
-  log::notice("The append-only file has what found no room before");
+  log::notice("Disk space is available again, and the pending writes are now in the AOF");
   failure_.reset();
   failed_.store(false, std::memory_order_release);
 }

@@ -69,13 +69,13 @@ Result<> AppendOnlyFile::take_over_old_file() {
   const bool without_manifest = !fs_.exists(path_of(names_.manifest()));
   if ((!without_manifest && !half_done) || !fs_.exists(old_path)) return {};
   if (fs_.list(old_path)) return {};  // a folder that happens to have this name
-  log::notice("Migrating the append-only file {} into the folder {}", names_.filename, options_.folder);
+  log::notice("Migrating the append-only file {} into the directory {}", names_.filename, options_.folder);
   if (without_manifest) {
     auto done = fs_.make_directory(folder_path());
     if (done) done = fs_.sync_directory(directory_);
     AofManifest manifest = AofManifest::of_base(names_.filename);
     if (done) done = persist(manifest);
-    if (!done) return fail("Can't make the AOF folder {}: {}", options_.folder, done.error().text);
+    if (!done) return fail("Can't create the AOF directory {}: {}", options_.folder, done.error().text);
     manifest_ = std::move(manifest);
   }
   auto done = fs_.rename(old_path, path_of(names_.filename));
@@ -281,7 +281,7 @@ Result<> AppendOnlyFile::enable() {
 void AppendOnlyFile::enable_in_any_case() {
   auto enabled = enable();
   if (enabled) return;
-  log::warning("Can't go on with the append-only file: {}", enabled.error().text);
+  log::warning("Can't resume writing the append-only file: {}", enabled.error().text);
   failure_ = std::move(enabled.error());
   state_ = State::waiting_rewrite;
   last_rewrite_failure_ = clock_.now();
@@ -421,7 +421,7 @@ void AppendOnlyFile::leave_out_what_follows_a_gap() {
     char last = 0;
     const auto read = (*file)->read_at(before->bytes - 1, {&last, 1});
     if (!read || (*read == 1 && last == '\n')) continue;
-    log::warning("A power cut has taken the end of the AOF file {}: what {} files after it hold cannot be loaded",
+    log::warning("The end of the AOF file {} was lost in a power failure, so the {} files after it cannot be loaded",
                  files[i - 1].name, files.size() - i);
     manifest_.drop_incrementals(files.size() - i);
     manifest_outdated_ = true;
@@ -477,7 +477,7 @@ Result<> AppendOnlyFile::set_strangers_aside(const AofManifest& ours) {
     const auto kept = kept_.take(
         path_of(name),
         {.kind = "unnamed", .label = name, .reason = "the manifest of the append-only file does not name it"});
-    if (!kept) return fail("Can't move {} away, which is not part of the log: {}", name, kept.error().text);
+    if (!kept) return fail("Can't move {} away, which is not part of the AOF: {}", name, kept.error().text);
     if (kept->empty()) (void)fs_.remove(path_of(name));
   }
   return {};
@@ -516,7 +516,7 @@ std::optional<int64_t> AppendOnlyFile::automatic_rewrite_due(const RewriteRule& 
 
 Result<> AppendOnlyFile::start_rewrite(const RdbHeader& header, SnapshotSaver& saver) {
   if (rewriting_) return fail("Background append only file rewriting already in progress");
-  if (writer_ && writer_->failed() && !writer_->broken()) return fail("There is no room on the disk");
+  if (writer_ && writer_->failed() && !writer_->broken()) return fail("There is not enough disk space");
   rewrite_scheduled_ = false;
   rewrite_started_ = clock_.now();
   if (writer_ && writer_->broken()) give_up_writer();

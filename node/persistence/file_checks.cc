@@ -182,7 +182,7 @@ class AofFilesCheck {
     if (!scan.changed_line_end.empty()) {
       return bad(fmt::format(
           "The line ends of AOF {} are {} instead of CR LF, as git or a text transfer changes them. Copy the "
-          "original file here in binary mode: --fix would cut off sound commands.",
+          "original file here in binary mode: --fix would remove valid commands.",
           name, scan.changed_line_end));
     }
     if (!request_.fix) return bad(fmt::format("AOF {} is not valid. Use the --fix option to try fixing it.", name));
@@ -191,11 +191,12 @@ class AofFilesCheck {
     say("This will shrink the AOF {} from {} bytes, with {} bytes, to {} bytes", name, scan.size,
         scan.size - scan.sound_bytes, scan.sound_bytes);
     for (const AofFile& file : place.later) {
-      say("This will also remove {} from the AOF, because its commands depend on those that are cut off", file.name);
+      say("This will also remove {} from the AOF, because its commands depend on the truncated ones", file.name);
     }
     if (!request_.assume_yes && !around_.agreed()) return bad("Aborting...");
     if (auto kept = keep_end(path, name, scan.sound_bytes); !kept) {
-      return bad(fmt::format("Failed to keep the end of AOF {}, which is not cut off: {}", name, reason(kept.error())));
+      return bad(
+          fmt::format("Failed to keep the end of AOF {}, so it was not truncated: {}", name, reason(kept.error())));
     }
     Result<> done = leave_repair_mark(around_.fs, path, AofRepair::fixed);
     if (done && !place.later.empty()) done = drop_later_files(place);
@@ -218,10 +219,11 @@ class AofFilesCheck {
   Result<> keep_end(const std::string& path, const std::string& name, uint64_t offset) {
     const std::string label = name.substr(name.rfind('/') + 1), directory = node_directory(path);
     const KeptDataOptions options;
-    const auto kept = KeptData(around_.fs, around_.clock, directory, options)
-                          .copy_tail(path, offset, {.kind = "cut", .label = label, .reason = "--fix cuts it off"});
+    const auto kept =
+        KeptData(around_.fs, around_.clock, directory, options)
+            .copy_tail(path, offset, {.kind = "cut", .label = label, .reason = "--fix removes it from the AOF"});
     if (!kept) return std::unexpected(kept.error());
-    say("What is cut off is kept in {}", *kept);
+    say("The truncated part is kept in {}", *kept);
     return {};
   }
 
@@ -235,7 +237,7 @@ class AofFilesCheck {
     for (const AofFile& file : place.later) {
       // After a failure, the node's next start moves the file.
       const auto kept = kept_data.take(join_path(directory_of(request_.path), file.name),
-                                       {.kind = "cut", .label = file.name, .reason = "--fix cuts it off"});
+                                       {.kind = "cut", .label = file.name, .reason = "--fix removes it from the AOF"});
       if (kept) say("{} is kept in {}", file.name, *kept);
     }
     return {};

@@ -197,7 +197,7 @@ void KeptData::remove_earlier_states(std::string_view newest, std::string_view l
   const auto reached = offset_of(newest);
   for (size_t i = all.size(); i-- > 0;) {
     const auto offset = offset_of(all[i].name);
-    if (all[i].name != newest && offset && offset <= reached) remove(all, i, "a later state is kept");
+    if (all[i].name != newest && offset && offset <= reached) remove(all, i, "a newer file includes its data");
   }
 }
 
@@ -252,7 +252,7 @@ Result<std::string> KeptData::take(const std::string& file, const Piece& piece) 
   if (done) {
     finisher_.add([moved = std::move(*from), path = *path] {
       if (const auto synced = moved->sync(); !synced) {
-        log::warning("Can't sync {}, so a power cut may damage it: {}", path, synced.error().text);
+        log::warning("Can't sync {}, so a power failure may damage it: {}", path, synced.error().text);
       }
     });
   } else if (done.error().code == EXDEV) {

@@ -345,10 +345,10 @@ def test_a_killed_process_has_written_what_it_answered_also_during_a_slow_sync(q
 
 @pytest.mark.ours
 @pytest.mark.parametrize("command, text", [
-    (("SELECT", "20"), "The log uses database 20, and `databases` is 16: raise it"),
-    (("SET", "key", "2", "SOMEHOW"), "This version cannot apply a command SET of the log (ERR syntax error)"),
-    (("HDEL", "key"), "cannot apply a command HDEL of the log (ERR wrong number of arguments"),
-    (("FUNCTION", "IMPROVE"), "cannot apply a command FUNCTION of the log (ERR unknown subcommand 'IMPROVE'"),
+    (("SELECT", "20"), "The AOF uses database 20, but `databases` is 16: raise it"),
+    (("SET", "key", "2", "SOMEHOW"), "This version cannot apply a command SET in the AOF (ERR syntax error)"),
+    (("HDEL", "key"), "cannot apply a command HDEL in the AOF (ERR wrong number of arguments"),
+    (("FUNCTION", "IMPROVE"), "cannot apply a command FUNCTION in the AOF (ERR unknown subcommand 'IMPROVE'"),
     (("NOVELTY", "key"), "Unknown command 'NOVELTY' reading the append only file"),
 ])  # fmt: skip
 def test_what_this_version_cannot_apply_ends_the_start(space, command, text):

@@ -129,7 +129,7 @@ def test_a_log_that_cannot_be_written_refuses_writes_until_the_disk_is_well(disk
             poll(lambda: asked_to_rewrite(client), 10, "the end of a rewrite that the node tried by itself")
             poll(lambda: persistence(client)["aof_last_write_status"] == "ok", 4, "what BGREWRITEAOF asked for")
         poll(lambda: persistence(client)["aof_last_write_status"] == "ok", 15, "recovery by itself")
-        server.wait_log("The append-only file is written again")
+        server.wait_log("Writes to the append-only file are succeeding again")
         counter.check(client)  # what was refused for want of room may have been executed
         client.config_set("appendfsync", "always")
         counter.add(client, 20)
@@ -180,7 +180,7 @@ def test_without_a_journal_the_log_itself_is_synced(disk, conf, rule):
     disk.rules(*[rule] if rule else [])
     server = disk.start(LOGGED + "appendfsync always\n" + conf)
     if rule:
-        server.wait_log("No journal for the append-only file, which is synced itself: .*No space left on device")
+        server.wait_log("Can't create the AOF journal, so the AOF itself is fsynced.*: .*No space left on device")
     counter = Counter()
     with server.client() as client:
         counter.add(client, 30)
@@ -329,7 +329,7 @@ def test_without_a_name_there_is_no_dump(space):
         for command in ("SAVE", "BGSAVE", "DEBUG RELOAD", "SHUTDOWN"):
             with pytest.raises(redis.exceptions.ResponseError):
                 client.execute_command(*command.split())
-        server.wait_log("`save` asks for dumps, but dbfilename is empty")
+        server.wait_log("`save` is set, but dbfilename is empty")
         server.wait_log("Error saving DB on disk: dbfilename is empty")
         for name in (".", "..", "a/b"):
             with pytest.raises(redis.exceptions.ResponseError):

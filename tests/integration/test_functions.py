@@ -222,4 +222,4 @@ def test_an_unknown_script_in_a_log_is_named(space):
     log_of(space, ["SELECT", "0"], ["SET", "n", "1"], ["EVALSHA", "a" * 40, "1", "n"])
     server = space.node("node", LOGGED, wait=False)
     assert server.wait_exit() == 1
-    assert "The log runs a script (EVALSHA) whose text it does not hold" in server.log()
+    assert "The AOF runs a script (EVALSHA) whose source it does not contain" in server.log()

@@ -45,7 +45,7 @@ def test_who_forces_the_end_need_not_wait_for_the_first_log(space):
         with pytest.raises(redis.exceptions.ConnectionError):
             client.execute_command("SHUTDOWN", "NOSAVE", "FORCE")
     assert server.wait_exit() == 0
-    server.wait_log("The append-only file has no base of the present data. Exiting all the same")
+    server.wait_log("The AOF has no base file for the current dataset. Exiting anyway")
 
 
 class Systemd:

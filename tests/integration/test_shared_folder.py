@@ -112,7 +112,7 @@ def test_a_folder_that_cannot_be_written_keeps_nobody_from_reading(space):
     (first.folder / "dump.rdb").chmod(0o644)
     for name in ("reader", "another"):
         reader = space.node(name, SAVED, "--dir", first.folder, user=54321, group=54321, extra_groups=[])
-        reader.wait_log("No lock keeps other nodes from .*Permission denied")
+        reader.wait_log("Can't lock .*Permission denied")
         with reader.client() as client:
             assert client.get("key") == "value"
         reader.kill()  # it does not end by itself while it cannot save

@@ -355,6 +355,6 @@ def test_a_redis_replica_refuses_fields_with_an_expiry(space):
         client.execute_command("HEXPIRE", "hash", 10_000, "FIELDS", 1, "a")
         replica = space.node("replica", PLAIN + f"replicaof 127.0.0.1 {primary.port}\n", kind=REDIS, wait=False)
         replica.wait_log("Can't handle RDB format version 12", 30)
-        primary.wait_log("RDB of version 12")
+        primary.wait_log("RDB version 12")
         replica.kill()
         assert client.hget("hash", "a") == b"1"

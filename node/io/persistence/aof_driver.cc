@@ -60,7 +60,8 @@ Result<> AofDriver::enable() {
   }
   update_connection();
   if (context_.snapshots->running() || context_.node->in_transaction()) {
-    log::notice("AOF was enabled but cannot begin at once. An AOF background was scheduled to start when possible.");
+    log::notice(
+        "AOF was enabled but cannot start immediately. An AOF background was scheduled to start when possible.");
     return {};
   }
   auto started = start_rewrite();
@@ -189,7 +190,7 @@ void AofDriver::progressed() {
     return update_refusal();
   }
   if (std::exchange(failure_known_, false)) {
-    log::notice("The append-only file is written again");
+    log::notice("Writes to the append-only file are succeeding again");
     update_gating();
     update_refusal();
   }

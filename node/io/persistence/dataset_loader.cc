@@ -176,7 +176,7 @@ Result<RdbLoad> DatasetLoader::check_rdb(const std::string& path, const std::fun
   options.on_progress = [this, &wanted](uint64_t) -> Result<> {
     node_->server().serve_meanwhile();
     if (io_.stopped()) return fail("interrupted by shutdown");
-    if (!wanted()) return fail("not wanted any more");
+    if (!wanted()) return fail("the load was cancelled");
     return {};
   };
   return load_rdb_file(fs_, path, filtering, options);
@@ -187,18 +187,18 @@ namespace {
 std::string why_not_executed(std::span<const std::string_view> argv, std::string_view reply, int databases) {
   const std::string_view command = argv[0];
   if (iequals(command, "SELECT") && argv.size() == 2) {
-    return fmt::format("The log uses database {}, and `databases` is {}: raise it. Stopped", argv[1], databases);
+    return fmt::format("The AOF uses database {}, but `databases` is {}: raise it. Stopped", argv[1], databases);
   }
   if (iequals(command, "EVALSHA") || iequals(command, "EVALSHA_RO")) {
     return fmt::format(
-        "The log runs a script ({}) whose text it does not hold. What that changed cannot be found out here: load the log with the "
-        "Redis that wrote it, save a dump there (SAVE), and start from that. Stopped",
+        "The AOF runs a script ({}) whose source it does not contain, so its writes cannot be replayed. Load the "
+        "AOF with the Redis that wrote it, run SAVE there, and start from that RDB file. Stopped",
         command);
   }
   const std::string_view error = resp::without_arguments(reply.substr(0, reply.find('\r')));
   if (error.starts_with("-ERR unknown command")) return fmt::format("Unknown command '{}'", command);
   return fmt::format(
-      "This version cannot apply a command {} of the log ({}): load it with the server that wrote it. Stopped", command,
+      "This version cannot apply a command {} in the AOF ({}): load it with the server that wrote it. Stopped", command,
       error.substr(1));
 }
 

@@ -20,7 +20,7 @@ Result<> FileClaims::claim(Claim& present, const std::string& path, const std::s
     return fail("{} belongs to another node that is running ({}). Give this one a `dir` or `{}` of its own", what,
                 lock.error().text, option);
   } else {
-    log::notice("No lock keeps other nodes from {}: {}", what, lock.error().text);
+    log::notice("Can't lock {}, so another node could use the same files unnoticed: {}", what, lock.error().text);
   }
   if (present.lock) old_.push_back(std::move(present.lock));
   present = std::move(next);

@@ -57,7 +57,7 @@ void PersistenceDriver::attach(Node& node, SnapshotRunner& snapshots) {
 Result<> PersistenceDriver::claim_first_files() {
   const std::string path = join_path(options_.dir, options_.dbfilename);
   if (rdb_.has_save_points() && !options_.dbfilename.empty() && context_.files.list(path))
-    return fail("dbfilename is a folder: {}", path);
+    return fail("dbfilename is a directory: {}", path);
   return claim_files();
 }
 
@@ -68,8 +68,8 @@ Result<> PersistenceDriver::claim_files() {
   if (!rdb_.has_save_points()) return {};
   if (!options_.dbfilename.empty()) return rdb_.claim();
   log::warning(
-      "WARNING: `save` asks for dumps, but dbfilename is empty: each will fail, also the one at the end, without "
-      "which only SHUTDOWN NOSAVE ends the node.");
+      "WARNING: `save` is set, but dbfilename is empty. Every save will fail, including the one at shutdown, so "
+      "only SHUTDOWN NOSAVE will stop the node. Set dbfilename, or disable `save`.");
   return {};
 }
 
@@ -109,7 +109,7 @@ bool PersistenceDriver::finish(bool save_data, bool force, LastBase last_base) {
   if (save_data) {
     log::notice("Saving the final RDB snapshot before exiting.");
     if (!save()) {
-      log::warning("Error trying to save the DB, {}.", force ? "but exiting all the same" : "can't exit");
+      log::warning("Error trying to save the DB, {}.", force ? "but exiting anyway" : "can't exit");
       if (!force) return false;
       finished_whole_ = false;
     }
@@ -119,14 +119,16 @@ bool PersistenceDriver::finish(bool save_data, bool force, LastBase last_base) {
   all_on_disk_ = false;  // the next start loads the AOF
   if (aof_.file().lacks_base()) {
     if (last_base == LastBase::leave) {
-      log::warning("The append-only file has no base of the present data. Exiting all the same: what it lacks is lost");
+      log::warning(
+          "The AOF has no base file for the current dataset. Exiting anyway: writes that are not in the AOF are "
+          "lost");
       finished_whole_ = false;
       return true;
     }
-    log::notice("The append-only file has no base of the present data: writing it before exiting.");
+    log::notice("The AOF has no base file for the current dataset: writing it before exiting.");
   }
   if (auto closed = aof_.close(); !closed) {
-    log::warning("Error finishing the append-only file, {}: {}", force ? "but exiting all the same" : "can't exit",
+    log::warning("Error finishing the append-only file, {}: {}", force ? "but exiting anyway" : "can't exit",
                  closed.error().text);
     finished_whole_ = false;
     return force;
@@ -145,7 +147,7 @@ Result<> PersistenceDriver::load() {
   const Instant started = context_.clock.now();
   auto loaded = options_.appendonly ? load_aof() : load_rdb();
   if (!loaded && context_.io.stopped()) {
-    log::notice("Asked to end while the data was being loaded: nothing has changed on disk");
+    log::notice("Shutting down while the data was still being loaded: nothing has changed on disk");
     return {};
   }
   if (!loaded) {

@@ -30,14 +30,14 @@ std::string RdbSaver::path() const {
 }
 
 Result<> RdbSaver::claim() {
-  if (options_.dbfilename.empty()) return fail("dbfilename is empty: there is no dump");
+  if (options_.dbfilename.empty()) return fail("dbfilename is empty, so there is no RDB file");
   return context_.claims.claim_rdb(join_path(options_.dir, options_.dbfilename));
 }
 
 KeptData::Piece RdbSaver::foreign_piece() const {
   return {.kind = "dump",
           .label = options_.dbfilename,
-          .reason = "somebody has put it there while the node had other data, and the next save replaces it"};
+          .reason = "it was put in place while the node had other data, and the next save replaces it"};
 }
 
 Result<> RdbSaver::prepare_replacement() {
@@ -56,8 +56,8 @@ void RdbSaver::check_beside_aof() {
   if (options_.dbfilename.empty()) return;
   if (!foreign_.check_beside_aof(context_.files, path(), aof_.files(), context_.node->keys())) return;
   log::warning(
-      "WARNING: {} is newer than the append-only file, and was not read: with `appendonly yes` the log counts. To load "
-      "the dump instead, stop the node before it writes, and move {} away",
+      "WARNING: {} is newer than the append-only file, and was not read: with `appendonly yes` the node loads "
+      "only the AOF. To load the RDB file instead, stop the node before it writes, and move {} away",
       options_.dbfilename, options_.appenddirname);
   context_.keep_link(path(), foreign_piece());
 }
@@ -228,7 +228,8 @@ Result<> RdbSaver::snapshot_for_replicas(const std::string& path, int descriptor
                                          bool for_valkey, std::function<void(Result<>)> done) {
   if (context_.node->keys().has_element_expiry() && !for_valkey) {
     log::notice(
-        "Fields of hashes expire: the snapshot is an RDB of version {}, which replicas of Redis before 7.4 refuse",
+        "Some hash fields have an expiry, so the snapshot uses RDB version {}, which replicas running Redis "
+        "before 7.4 reject",
         rdb::kFieldExpiryVersion);
   }
   SnapshotRequest request = request_for(SnapshotPurpose::transfer, path, position);
