@@ -69,7 +69,7 @@ std::vector<LateMistake> check_listening(const ServerOptions& options, FileSyste
     }
   }
   if (!options.unixsocket.empty() && fs.list(options.unixsocket)) {
-    mistakes.push_back({{"unixsocket"}, "this is a folder"});
+    mistakes.push_back({{"unixsocket"}, "this is a directory"});
   }
   const std::string folder = std::filesystem::path(options.unixsocket).parent_path().string();
   if (!folder.empty() && !folder.starts_with(kMadeByTheUnit)) {

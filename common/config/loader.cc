@@ -141,7 +141,7 @@ po::parsed_options to_parsed_options(const po::options_description& rows, Loadin
       std::string reason = why_unknown(loading.registry, directive);
       const bool explained = !reason.empty();
       if (!explained) {
-        reason = directive.name.empty() ? "an empty word: is a variable empty?"
+        reason = directive.name.empty() ? "an empty argument: is a variable empty?"
                                         : "Bad directive or wrong number of arguments";
       }
       auto error = error_at(loading.registry, directive, std::move(reason));

@@ -114,7 +114,7 @@ std::string explained(std::string reason, const Directive& directive) {
   if (!words.empty() && begins_with_sign(words[0])) {
     cause = "write only a space between the option and its value";
   } else if (std::ranges::any_of(words, [](const std::string& word) { return word == "{{" || word == "<%="; })) {
-    cause = "is that a placeholder that nobody has replaced?";
+    cause = "is that a placeholder that was never replaced?";
   } else if (lacks_a_value(words)) {
     cause = "the option got no value: is a variable empty?";
   } else if (splits_password(directive)) {
@@ -122,11 +122,11 @@ std::string explained(std::string reason, const Directive& directive) {
   } else if (std::ranges::any_of(words, looks_like_comment)) {
     cause = "a comment needs a line of its own";
   } else if (std::ranges::any_of(words, quoted_by_a_word_processor)) {
-    cause = "the quotation marks are a word processor's, and part of the value: write \" instead";
+    cause = "typographic quotation marks count as part of the value: write \" instead";
   } else if (reason.contains("integer") && std::ranges::any_of(words, has_unit)) {
     cause = "write the number without a unit";
   }
-  if (cause.empty() && std::ranges::any_of(words, has_tail)) cause = "write nothing right behind a number";
+  if (cause.empty() && std::ranges::any_of(words, has_tail)) cause = "remove the characters after the number";
   if (cause.empty()) return reason;
   if (reason.ends_with('.')) reason.pop_back();
   return fmt::format("{}; {}", reason, cause);
@@ -135,7 +135,7 @@ std::string explained(std::string reason, const Directive& directive) {
 std::string why_unknown(const Registry& registry, const Directive& directive) {
   const std::string& name = directive.name;
   if (without_sign(registry, directive)) return "write only a space between the option and its value";
-  if (name.starts_with('[') && directive.text.ends_with(']')) return "a conf file has no sections";
+  if (name.starts_with('[') && directive.text.ends_with(']')) return "a config file has no sections";
   if (name.starts_with(';') || name.starts_with("//")) return "a comment begins with #";
   return "";
 }
@@ -155,7 +155,7 @@ bool has_placeholder(std::string_view word) {
 
 std::string suspicion(const Directive& directive) {
   if (std::ranges::any_of(directive.words, has_placeholder)) {
-    return "this looks like a placeholder that nobody has replaced, and is taken as it stands";
+    return "this looks like a placeholder that was never replaced, and is used literally";
   }
   if (!std::ranges::any_of(directive.words, quoted_by_a_word_processor)) return "";
   return "the value begins with a typographic quotation mark, which is taken as a part of it: write \" for quotes";

@@ -202,7 +202,7 @@ bool allowed(Allow setting, bool local_client) {
 std::function<Result<>(const std::string&)> plain_name(std::string option, std::string kind) {
   return [option = std::move(option), kind = std::move(kind)](const std::string& value) -> Result<> {
     if (value.empty() && option != "dbfilename") return fail("{} can't be empty", option);
-    if (option == "dbfilename" && (value == "." || value == "..")) return fail("{} can't be a folder", option);
+    if (option == "dbfilename" && (value == "." || value == "..")) return fail("{} can't be a directory", option);
     if (value.contains('/')) return fail("{} can't be a path, just a {}", option, kind);
     if (value.size() > NAME_MAX) return fail("{} can't be longer than {} bytes", option, NAME_MAX);
     return {};

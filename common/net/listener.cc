@@ -168,7 +168,7 @@ void Listener::accept_all() {
     if (errno == EINTR || errno == ECONNABORTED) continue;
     if (errno == EAGAIN) break;
     if (std::exchange(failing_, errno) != errno) {  // probably out of descriptors, which may last: log it once
-      log::warning("Error accepting a client connection: {}. It is tried again", std::strerror(failing_));
+      log::warning("Error accepting a client connection: {}. Retrying", std::strerror(failing_));
     }
     return retry_.start(std::chrono::milliseconds(100), [this] { wait(); });
   }

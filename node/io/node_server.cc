@@ -169,7 +169,7 @@ Result<> NodeServer::open_cluster() {
 Result<> NodeServer::join_cluster() {
   if (cluster_ == nullptr) return {};
   auto started = cluster_->start();
-  if (!started) log::warning("Can't go on as a node of a cluster: {}", started.error().text);
+  if (!started) log::warning("Can't continue in cluster mode: {}", started.error().text);
   return started;
 }
 
@@ -182,8 +182,8 @@ void NodeServer::share_connections() {
   const bool few = left < links;
   if (std::exchange(few_clients_fit_, few) == few || !few) return;
   log::warning(
-      "The {} links with the other members of the cluster count for maxclients, {}, and leave room for {} clients: raise "
-      "maxclients, and before it the limit of open files (ulimit -n) if that is what keeps it low",
+      "The {} cluster bus links count toward maxclients ({}) and leave room for {} clients: raise maxclients, "
+      "and the limit of open files (ulimit -n) if that caps it",
       links, options_.maxclients, left);
 }
 

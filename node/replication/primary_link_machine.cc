@@ -181,7 +181,7 @@ size_t PrimaryLinkMachine::take_lines(Instant now, std::string_view bytes, LinkA
     if (c != '\n') {
       line_ += c;
       if (line_.size() > kLongestLine) {
-        actions.push_back(warn("The primary's answer to the handshake is too long"));
+        actions.push_back(warn("The primary's reply to the handshake is too long"));
         lose(now, actions);
       }
       continue;

@@ -35,7 +35,7 @@ void note(HandshakeStep& step, std::string text) { step.notices.push_back({Notic
 
 void come_later(HandshakeStep& step, std::string_view reply) {
   step.verdict = HandshakeStep::Verdict::retry_later;
-  note(step, fmt::format("The primary asks to come later: {}", reply));
+  note(step, fmt::format("The primary is not ready, so this replica will retry: {}", reply));
 }
 
 }  // namespace
@@ -164,10 +164,11 @@ void ReplicaHandshake::on_voter_reply(std::string_view line, HandshakeStep& step
   if (words[0] == "+FOLLOWER" && epoch) upstream = {Upstream::Kind::replica, *epoch, 0};
   if (upstream.epoch >= settings_.greeting->promised) return;
   step.verdict = HandshakeStep::Verdict::retry_later;
-  note(step, fmt::format(
-                 "Not following this server: it is of epoch {}, and this replica has promised to follow none below {}. "
-                 "Waiting for the sentinels",
-                 upstream.epoch, settings_.greeting->promised));
+  note(step,
+       fmt::format(
+           "Not following this server: it is in epoch {}, and this replica has promised to reject epochs below {}. "
+           "Waiting for the sentinels",
+           upstream.epoch, settings_.greeting->promised));
 }
 
 void ReplicaHandshake::send_psync(HandshakeStep& step) {

@@ -150,7 +150,7 @@ def test_links_count_for_maxclients(space):
     lines += [f"{other} 127.0.0.1:{free_port()}@{free_port()} master - 0 0 0 connected" for other in others]
     (space.subfolder("node0") / "nodes.conf").write_text("\n".join([*lines, "vars currentEpoch 1 lastVoteEpoch 0\n"]))
     node = alone(space, conf="maxclients 10\n")
-    node.wait_log("The 8 links .* leave room for 2 clients", 5)
+    node.wait_log("The 8 cluster bus links .* leave room for 2 clients", 5)
     with node.client() as one, node.client() as another:
         assert one.info("clients")["maxclients"] == 10 and another.ping()
         assert "max number of clients + cluster connections reached" in node.cli("PING")

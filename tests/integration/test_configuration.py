@@ -194,7 +194,7 @@ def test_check_config_finds_what_a_start_would_find(space, line, reason):
 @pytest.mark.parametrize("line, doubt", [
     ("requirepass secret", "without masterauth"),
     ("cluster-preferred-endpoint-type hostname", "without cluster-announce-hostname"),
-    ("cluster-announce-ip 127.0.0.1:7000", "the port has an option of its own"),
+    ("cluster-announce-ip 127.0.0.1:7000", "set the port with cluster-announce-port"),
     ("cluster-announce-port 17000", "without cluster-announce-bus-port"),
 ])
 def test_a_node_of_a_cluster_is_told_what_it_will_lack(space, line, doubt):
@@ -337,7 +337,7 @@ def test_a_node_does_not_start_with_a_folder_for_its_dump(space):
     (node.folder / "sub").mkdir()
     other = space.node("other", "save 3600 1\n", "--dir", node.folder, "--dbfilename", "sub", wait=False)
     assert other.wait_exit() == 1
-    other.wait_log("Can't start: dbfilename is a folder")
+    other.wait_log("Can't start: dbfilename is a directory")
 
 
 def test_a_failing_save_can_be_rehearsed_with_a_folder_for_the_dump(space):

@@ -197,7 +197,7 @@ def test_a_full_disk_drops_the_slow_replica_at_the_limit_and_harms_nobody_else(s
         disk.rules("write ENOSPC *spill*")
         link.limit(MB)
         write(client, 60)
-        poll(lambda: "as the disk could not take the stream" in primary.log(), 20, "the slow one is dropped")
+        poll(lambda: "because the stream could not be buffered on disk" in primary.log(), 20, "the slow one is dropped")
         assert "No space left on device" in primary.log()
         assert primary.info("replication")["repl_spill_last_status"] == "err"
         wait_equal(primary, near)

@@ -218,7 +218,7 @@ def test_a_replica_says_that_it_may_be_at_the_wrong_port(space, files, made_by):
     tls_port = free_port()
     primary = space.node("primary", f"{files.conf()}tls-port {tls_port}\n", kind=made_by)
     replica = space.node("replica", f"{files.conf()}tls-replication no\nreplicaof 127.0.0.1 {tls_port}\n")
-    replica.wait_log(r"Connection lost during the handshake: .* \(a port for TLS\? tls-replication is no\)")
+    replica.wait_log(r"Connection lost during the handshake: .* \(is it a TLS port\? tls-replication is no\)")
     with replica.client() as client:
         client.config_set("tls-replication", "yes")
     poll(lambda: replica.info("replication")["master_link_status"] == "up", 10, "the link is up")

@@ -63,7 +63,7 @@ def test_guard_is_off_by_default_and_says_what_goes(space):
     poll(lambda: link(replica) == "up" and replica.info("replication")["master_repl_offset"] < 1000, 20, "it follows")
     with replica.client() as reader:
         assert reader.dbsize() == 0
-    assert "The primary has no keys: the 100 keys of this replica go" in replica.log()
+    assert "The primary is empty: this full sync will delete all 100 keys on this replica" in replica.log()
 
 
 def test_an_emptied_primary_empties_its_replicas(space):

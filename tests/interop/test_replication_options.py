@@ -300,7 +300,7 @@ def test_a_replica_may_stop_at_a_command_that_it_cannot_apply(space):
     primary.send("SET", "before", "1")
     primary.send("NOVELTY", "key")
     primary.send("SET", "behind", "1")
-    node.wait_log("follows its primary no further, since it cannot apply the command 'novelty'")
+    node.wait_log("has stopped replicating, because it cannot apply the command 'novelty'")
     said = node.info("replication")
     assert (said["role"], said["master_link_status"], said["repl_last_unapplied_command"]) == ("slave", "down", "novelty")
     assert node.cli("GET", "before").strip() == "1" and node.cli("EXISTS", "behind").strip() == "0"

@@ -42,7 +42,7 @@ void inherit_imports(Step& step, const SlotSet& claims, uint64_t epoch) {
   });
   if (inherited == 0) return;
   step.notify(Level::notice,
-              fmt::format("The primary before this node had imported {} slots: they are this node's", inherited));
+              fmt::format("The previous primary had imported {} slots, which this node now owns", inherited));
   step.save_now();
   step.announce();
 }

@@ -152,8 +152,7 @@ void claim_slots_with_keys(Step& step, const SlotSet& keys_in) {
     ++claimed;
   });
   if (claimed == 0) return;
-  step.notify(Level::notice,
-              fmt::format("There are keys in {} slots without an owner: they are this node's now", claimed));
+  step.notify(Level::notice, fmt::format("This node has keys in {} unassigned slots, and claims those slots", claimed));
   step.save_now();
   // A member that has lost nodes.conf would acknowledge writes that its cluster never sees.
   s.claims_in_doubt = is_new && claimed < kSlots;

@@ -30,7 +30,7 @@ void ask_around(Step& step, const Member& suspect) {
 }
 
 void suspect(Step& step, Member& member) {
-  step.notify(Level::notice, fmt::format("{} does not answer", shown(member)));
+  step.notify(Level::notice, fmt::format("{} does not respond", shown(member)));
   step.s.edit.set_flag(member, node_flag::kSuspected, true);
   ask_around(step, member);
   step.look_again();
@@ -54,7 +54,7 @@ void judge(Step& step, Member& member, Peer& peer) {
     if (reporter != nullptr && s.is_voter(*reporter)) ++against;
   }
   if (against < majority_of(s.voters())) return;
-  step.notify(Level::warning, fmt::format("{} has failed: {} primaries do not reach it", shown(member), against));
+  step.notify(Level::warning, fmt::format("{} has failed: {} primaries cannot reach it", shown(member), against));
   mark_failed(step, member, peer);
   step.tell_all(MessageType::fail, FailNews{member.id});
 }
@@ -96,7 +96,7 @@ void hear_failure(Step& step, const NodeId& failed) {
   }
   Member* member = s.edit.find(failed);
   if (member == nullptr || member->has(node_flag::kFailed | node_flag::kHandshake)) return;
-  step.notify(Level::notice, fmt::format("{} has failed, as another member says", shown(*member)));
+  step.notify(Level::notice, fmt::format("{} has failed, according to another node", shown(*member)));
   mark_failed(step, *member, s.peers.at(failed));
 }
 

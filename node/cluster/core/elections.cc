@@ -148,7 +148,8 @@ bool is_over(Step& step) {
     return false;
   }
   if (can_win(s) && !step.due(candidacy.try_until)) return false;
-  step.notify(Level::notice, fmt::format("Epoch {} has elected nobody", candidacy.epoch));
+  step.notify(Level::notice,
+              fmt::format("The election in epoch {} ended without a majority for this replica", candidacy.epoch));
   candidacy.epoch = 0;
   const auto range = static_cast<uint64_t>((kLongestPause - kShortestPause).count() + 1);
   candidacy.next_try =
@@ -163,7 +164,7 @@ Vote& vote_about(Shared& s, const Member& primary) {
 std::string_view reason_to_refuse(const Step& step, const Member& candidate, const Header& header) {
   Shared& s = step.s;
   if (header.current_epoch < s.table.current_epoch()) return "its epoch is over";
-  if (s.table.last_vote_epoch() >= header.current_epoch) return "this epoch's vote is given";
+  if (s.table.last_vote_epoch() >= header.current_epoch) return "this node has already voted in this epoch";
   const Member* primary = header.primary ? s.table.find(*header.primary) : nullptr;
   if (primary == nullptr) return "it has no primary to replace";
   // A primary that is loading or unconfirmed has no lease, and gives way to a replica with more data.
@@ -216,12 +217,12 @@ void watch_candidacy(Step& step) {
   if (!ordered && !is_fresh(step)) {
     if (!std::exchange(candidacy.said_too_old, true)) {
       step.notify(Level::warning,
-                  s.data == DataOf::other ? "This replica has not had its primary's data yet, and cannot replace it"
+                  s.data == DataOf::other ? "This replica has not synced with its primary yet, and cannot replace it"
                   : !step.has_been_linked()
                       ? "This replica has not reached its primary since it started, so it may be missing writes and "
                         "does not take over. Start the primary, or run CLUSTER FAILOVER FORCE here"
-                      : "This replica's data is too old to replace its primary's "
-                        "(cluster-replica-validity-factor). CLUSTER FAILOVER FORCE does it all the same");
+                      : "This replica's data is too old to replace its primary's (cluster-replica-validity-factor). "
+                        "To promote it anyway, run CLUSTER FAILOVER FORCE here");
     }
     return;
   }

@@ -138,8 +138,9 @@ void Machine::import_foreign(Step& step, const SlotSet& keys_in) {
     ++foreign;
   });
   if (foreign == 0) return;
-  step.notify(Level::warning,
-              fmt::format("There are keys in {} slots of other nodes: these slots are importing here", foreign));
+  step.notify(
+      Level::warning,
+      fmt::format("This node has keys in {} slots that other nodes own, and marks those slots as importing", foreign));
   step.save_now();
 }
 

@@ -80,7 +80,7 @@ void hear_start(Step& step, LinkId link, const Member& sender, const Header& hea
   if (!s.loaded) return;  // the offset that the replica must reach is not known yet
   // What it says here is newer than what came late on its other link.
   if (header.primary != me.id) return;
-  step.notify(Level::notice, fmt::format("{} is to take over: writes are held", shown(sender)));
+  step.notify(Level::notice, fmt::format("Pausing writes so that {} can take over", shown(sender)));
   if (s.leaving_until) s.leaving_until = step.now + kLeaveLimit;
   s.manual = {};
   s.manual.successor = sender.id;
@@ -101,7 +101,7 @@ void watch_manual_failover(Step& step) {
   Shared& s = step.s;
   ManualFailover& manual = s.manual;
   if (manual.writes_held_until && step.due(*manual.writes_held_until)) {
-    step.notify(Level::warning, "Nobody has taken over in time: writes go on");
+    step.notify(Level::warning, "No replica took over in time, so this primary accepts writes again");
     // There was an election, and its winner may be about to say so.
     if (s.table.current_epoch() != manual.epoch) doubt_own_place(step);
     manual = {};
@@ -121,7 +121,7 @@ void watch_manual_failover(Step& step) {
   }
   if (!manual.ends) return;
   if (step.due(*manual.ends)) {
-    step.notify(Level::warning, "The failover was not done in time: it is given up");
+    step.notify(Level::warning, "The manual failover timed out and was aborted");
     manual = {};
     s.candidacy = {};
     return;

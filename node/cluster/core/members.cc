@@ -48,7 +48,7 @@ void lose_address(Step& step, Member& member) {
   step.disconnect(peer);
   peer.listens = false;
   if (member.former) return;
-  step.notify(Level::notice, fmt::format("Another node answers at the address of {}", shown(member)));
+  step.notify(Level::notice, fmt::format("Another node responds at the address of {}", shown(member)));
   if (!peer.owes_since) peer.owes_since = step.now;
   member.former = member.address;
   step.s.edit.move(member, {});

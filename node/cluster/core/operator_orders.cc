@@ -202,7 +202,7 @@ struct Obey {
     if (order.how == TakeOver::How::agreed && (primary->has(node_flag::kFailed) || !primary->connected)) {
       return fail("ERR Master is down or failed, please use CLUSTER FAILOVER FORCE");
     }
-    step.notify(Level::notice, fmt::format("This node is to take over from {}", shown(*primary)));
+    step.notify(Level::notice, fmt::format("Starting a manual failover to take over from {}", shown(*primary)));
     if (order.how == TakeOver::How::takeover) {
       s.undo = [before = primary->id, epoch = me.config_epoch, data = s.data](Step& later) {
         SlotSet(later.s.myself().slots).for_each([&](unsigned slot) { give_back(later.s, slot, before); });

@@ -106,7 +106,7 @@ void ClusterBus::tick() {
     if (options_.most_unsent_bytes == 0 || link->unsent_bytes() <= options_.most_unsent_bytes) continue;
     if (find(link->id()) == nullptr) continue;
     log::warning(
-        "A link of the cluster bus has {} bytes waiting to be sent, more than cluster-link-sendbuf-limit: closed",
+        "Closing a cluster bus link that has {} bytes waiting to be sent, more than cluster-link-sendbuf-limit",
         link->unsent_bytes());
     ++closed_over_limit_;
     link->close();
@@ -117,7 +117,7 @@ void ClusterBus::tick() {
 void ClusterBus::no_message(const std::string& peer) {
   if (clock_.now() - told_ < kToldAgain) return;
   told_ = clock_.now();
-  log::notice("What {} sends to the cluster bus is no message of a node: disconnected", peer);
+  log::notice("Disconnecting {}, which sent an invalid message to the cluster bus", peer);
 }
 
 ClusterBus::Buffer ClusterBus::buffer(LinkId id) const {

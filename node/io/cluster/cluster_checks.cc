@@ -48,7 +48,7 @@ std::vector<LateMistake> check_cluster(const NodeOptions& options) {
   if (options.cluster.port == 0 && (tls ? options.tls_port : options.port) > kLastPort - kBusAbove) {
     mistakes.push_back(
         {{tls ? "tls-port" : "port"},
-         fmt::format("with a port above {} the cluster's bus needs cluster-port", kLastPort - kBusAbove)});
+         fmt::format("with a port above {}, the cluster bus needs cluster-port", kLastPort - kBusAbove)});
     return mistakes;
   }
   const int bus = cluster_bus_port(options);
@@ -56,7 +56,7 @@ std::vector<LateMistake> check_cluster(const NodeOptions& options) {
        {std::pair{"port", options.port}, {"tls-port", options.tls_port}, {"http-port", options.http_port}}) {
     if (port != bus) continue;
     mistakes.push_back({{"cluster-port", option},
-                        fmt::format("{} is the {} as well: the cluster's bus needs one of its own", bus, option)});
+                        fmt::format("{} is the {} as well: the cluster bus needs a port of its own", bus, option)});
   }
   return mistakes;
 }
@@ -89,14 +89,16 @@ std::vector<LateMistake> doubts_in_cluster(const NodeOptions& options, FileSyste
   if (!options.cluster.enabled) return doubts;
   const ClusterOptions& cluster = options.cluster;
   if (!options.requirepass.empty() && options.replication.primary_password.empty()) {
-    doubts.push_back({{"requirepass"}, "without masterauth this node cannot follow one with the same password"});
+    doubts.push_back(
+        {{"requirepass"}, "without masterauth this node cannot replicate a primary that has the same password"});
   }
   if (cluster.preferred_endpoint == cluster::EndpointType::hostname && cluster.announce_hostname.empty()) {
-    doubts.push_back(
-        {{"cluster-preferred-endpoint-type"}, "without cluster-announce-hostname clients are told no name"});
+    doubts.push_back({{"cluster-preferred-endpoint-type"},
+                      "without cluster-announce-hostname, redirections to this node contain no host name"});
   }
   if (cluster.announce_ip.contains(':') && !parse_ip(cluster.announce_ip)) {
-    doubts.push_back({{"cluster-announce-ip"}, "is neither an address nor a name: the port has an option of its own"});
+    doubts.push_back(
+        {{"cluster-announce-ip"}, "is neither an address nor a name: set the port with cluster-announce-port"});
   }
   const cluster::Options announced = cluster_options(options);
   if ((cluster.announce_port != 0 || cluster.announce_tls_port != 0) && cluster.announce_bus_port == 0) {
@@ -110,9 +112,10 @@ std::vector<LateMistake> doubts_in_cluster(const NodeOptions& options, FileSyste
   if (const auto text = read_whole_file(fs, nodes_path(options)); text && !text->empty()) {
     const auto writer = writer_of(cluster::read_nodes(*text));
     if (writer && writer->port != announced.port) {
-      doubts.push_back({{"port", "cluster-enabled"},
-                        fmt::format("{} was written by a node at port {}: if that is another one, delete this copy",
-                                    nodes_path(options), writer->port)});
+      doubts.push_back(
+          {{"port", "cluster-enabled"},
+           fmt::format("{} was written by a node at port {}: if that is a different node, delete this file",
+                       nodes_path(options), writer->port)});
     }
   }
   return doubts;
@@ -129,7 +132,8 @@ std::vector<process::Finding> check_bus_port(const NodeOptions& options, FileSys
     return {{Verdict::good, "bus port", fmt::format("{} belongs to this node, which is running", port), {}, {}}};
   }
   return {{Verdict::lacking, "bus port", fmt::format("{}: {}", port, opened.error().text),
-           fmt::format("ss -ltnp sport = :{}", port), "who has it; or give the node another cluster-port"}};
+           fmt::format("ss -ltnp sport = :{}", port),
+           "shows which process uses the port; or give the node another cluster-port"}};
 }
 
 }  // namespace holdfast::node

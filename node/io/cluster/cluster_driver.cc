@@ -101,7 +101,7 @@ Endpoint ClusterDriver::replication_address(const Endpoint& primary) const {
 Result<> ClusterDriver::start() {
   for (int db = 1; db < node_->keys().database_count(); ++db) {
     if (node_->keys().key_count(db) == 0) continue;
-    return fail("a node of a cluster has no databases but 0, and there are {} keys in database {}",
+    return fail("cluster mode supports only database 0, but there are {} keys in database {}",
                 node_->keys().key_count(db), db);
   }
   started_ = true;
@@ -299,8 +299,10 @@ void ClusterDriver::saved(const Result<>& result) {
                  std::chrono::duration_cast<Millis>(took).count());
   }
   if (!result && !save_error_) {
-    log::warning("The cluster's state cannot be saved. What others must rely on is not sent until it is: {}",
-                 result.error().text);
+    log::warning(
+        "The cluster's state cannot be saved. Votes and other messages that depend on it are withheld until it "
+        "is: {}",
+        result.error().text);
   } else if (result && save_error_) {
     log::notice("The cluster's state can be saved again");
   }

@@ -261,12 +261,14 @@ void FullSync::look_after_stalled(Instant now) {
   }
   if (!others_wait || stuck.empty()) return;
   if (!std::exchange(job_->leaves_behind, true)) {
-    log::notice("A replica takes nothing of a snapshot that others wait for: what it lacks goes to disk");
+    log::notice(
+        "A replica has stopped reading a snapshot that other replicas are waiting for. The rest is buffered on "
+        "disk for it");
     read_on();
     return;
   }
   for (const uint64_t id : stuck) {  // nor does the disk
-    env_.replicas.drop(id, "it takes nothing of a snapshot that others wait for");
+    env_.replicas.drop(id, "it has stopped reading a snapshot that other replicas are waiting for");
   }
 }
 

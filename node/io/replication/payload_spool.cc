@@ -32,7 +32,7 @@ Result<> PayloadSpool::begin(const std::string& file, std::optional<uint64_t> by
   const auto space = files_.space(directory_of(file));
   if (!bytes || !space || space->available >= *bytes) return {};
   return go_to_memory(
-      fmt::format("{}: {} MB are left on the disk, and {} MB come", file, space->available >> 20, *bytes >> 20));
+      fmt::format("{}: {} MB are left on the disk, and {} MB are needed", file, space->available >> 20, *bytes >> 20));
 }
 
 Result<> PayloadSpool::append(std::string_view bytes) {
@@ -49,7 +49,7 @@ Result<> PayloadSpool::append(std::string_view bytes) {
 
 // Moves the payload from the file to memory and continues there.
 Result<> PayloadSpool::go_to_memory(std::string_view reason) {
-  log::warning("The disk does not take the payload of a full resync: {}. It is received in memory", reason);
+  log::warning("Can't write the RDB file of a full sync to disk: {}. It is received in memory instead", reason);
   const std::unique_ptr<File> file = std::exchange(file_, nullptr);
   const std::string path = std::exchange(path_, {});
   const uint64_t size = std::exchange(size_, 0);

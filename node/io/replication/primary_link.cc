@@ -420,7 +420,7 @@ void PrimaryLink::read(const std::shared_ptr<Connection>& connection) {
     const bool held_up = env_.host.in_command() || env_.host.stream_paused();
     if (held_up && machine_.state() == LinkState::connected && !connection->unread().empty()) return;
     std::string reason = got.status == net::IoStatus::ended ? "the primary closed it" : connection->stream->problem();
-    if (!connection->heard && env_.config.encryption == nullptr) reason += " (a port for TLS? tls-replication is no)";
+    if (!connection->heard && env_.config.encryption == nullptr) reason += " (is it a TLS port? tls-replication is no)";
     return lost(connection, reason);
   }
   connection->heard = true;
@@ -594,8 +594,8 @@ void PrimaryLink::resync() {
 void PrimaryLink::halt() {
   run([&](LinkActions& actions) {
     machine_.halt(env_.clock.now(),
-                  fmt::format("This replica follows its primary no further, since it cannot apply the command '{}' "
-                              "(replica-stop-on-unapplied). REPLICAOF lets it copy the data anew",
+                  fmt::format("This replica has stopped replicating, because it cannot apply the command '{}' "
+                              "(replica-stop-on-unapplied). Send it REPLICAOF to start a full sync",
                               env_.unapplied.last()),
                   actions);
   });

@@ -172,7 +172,7 @@ std::vector<RunId> ReplicaSender::copies() {
     const bool counts = replica.copy && replica.phase == ReplicaPhase::online;
     counts ? copies.push_back(*replica.copy) : others.push_back(id);
   }
-  for (const uint64_t id : others) drop(id, "it is to connect anew, for strict mode");
+  for (const uint64_t id : others) drop(id, "it must reconnect for strict mode");
   return copies;
 }
 
@@ -185,7 +185,7 @@ ProtocolReply ReplicaSender::psync(server::Session& session, std::span<const std
   }
   // What it was told of the epoch's marker is not true any more.
   if (known && known->copy && known->greeted_in != env_.commits.promised()) {
-    return error("NOMASTERLINK A failover has begun since the greeting");
+    return error("NOMASTERLINK A failover has begun since the handshake");
   }
   const bool old_sync = iequals(argv[0], "sync");
   PsyncDecision decision;
@@ -614,28 +614,29 @@ std::unique_ptr<StreamSpill> ReplicaSender::make_spill(StreamBacklog& backlog, s
   StreamSpill::remove_leftover(env_.files, env_.config.directory, name);
   auto spill = std::make_unique<StreamSpill>(
       env_.io, env_.files, backlog, name,
-      StreamSpill::Events{.arrived = [this] { schedule_flush(); },
-                          .write_failed =
-                              [this](const std::string& reason) {
-                                spill_error_ = reason;
-                                log::warning(
-                                    "What replicas have not taken cannot be put on disk: {}. It stays in memory, where "
-                                    "client-output-buffer-limit bounds it",
-                                    reason);
-                                schedule_flush();
-                              },
-                          .write_recovered =
-                              [this] {
-                                spill_error_.clear();
-                                log::notice("What replicas have not taken goes to disk again");
-                              },
-                          // Posted, as dropping its last replica destroys the snapshot that reports this.
-                          .read_failed =
-                              [this, alive = alive_](const std::string& reason) {
-                                boost::asio::post(env_.io, [this, alive, reason] {
-                                  if (*alive) drop_lost(reason);
-                                });
-                              }});
+      StreamSpill::Events{
+          .arrived = [this] { schedule_flush(); },
+          .write_failed =
+              [this](const std::string& reason) {
+                spill_error_ = reason;
+                log::warning(
+                    "Can't buffer the replication stream for slow replicas on disk: {}. It stays in memory, up to "
+                    "client-output-buffer-limit",
+                    reason);
+                schedule_flush();
+              },
+          .write_recovered =
+              [this] {
+                spill_error_.clear();
+                log::notice("The replication stream for slow replicas is buffered on disk again");
+              },
+          // Posted, as dropping its last replica destroys the snapshot that reports this.
+          .read_failed =
+              [this, alive = alive_](const std::string& reason) {
+                boost::asio::post(env_.io, [this, alive, reason] {
+                  if (*alive) drop_lost(reason);
+                });
+              }});
   spill->set_directory(env_.config.directory);
   return spill;
 }
@@ -646,12 +647,14 @@ void ReplicaSender::drop_lost(const std::string& reason) {
   for (const auto& [id, attachment] : attachments_) {
     if (attachment.source->lost()) lost.push_back(id);
   }
-  for (const uint64_t id : lost) drop(id, fmt::format("what it has not taken cannot be read from disk: {}", reason));
+  for (const uint64_t id : lost)
+    drop(id, fmt::format("its buffered replication stream cannot be read from disk: {}", reason));
 }
 
 std::string ReplicaSender::over_limit_reason() const {
   std::string reason = "it was closed for overcoming of output buffer limits";
-  if (!spill_error_.empty()) return fmt::format("{}, as the disk could not take the stream: {}", reason, spill_error_);
+  if (!spill_error_.empty())
+    return fmt::format("{}, because the stream could not be buffered on disk: {}", reason, spill_error_);
   const StreamBacklog& stream = env_.stream.stream();
   if (env_.config.spill_limit_bytes > 0 && !stream.can_spill()) reason += "; repl-spill-limit is used up";
   return reason;

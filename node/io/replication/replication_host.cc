@@ -79,8 +79,10 @@ KeptData::Piece ReplicationHostDriver::planted_piece() const {
 Result<> ReplicationHostDriver::execute_from_primary(std::span<const std::string_view> argv) {
   // Otherwise the next keys would replace those of the database selected before.
   if (const int64_t db = database_named(argv); db >= node_->keys().database_count()) {
-    return fail("The primary uses database {}, and this node has only {}: set the option databases as there", db,
-                node_->keys().database_count());
+    return fail(
+        "The primary uses database {}, and this node has only {}: set `databases` to the same value as on the "
+        "primary",
+        db, node_->keys().database_count());
   }
   if (!stream_) begin_primary_stream(0);
   stream_->last_interaction = node_->server().now();
@@ -148,7 +150,7 @@ void ReplicationHostDriver::check_and_load(const std::string& path, const LoadTe
                                                         keys),
                                     .refused = true}));
     }
-    log::warning("The primary has no keys: the {} keys of this replica go.", keys);
+    log::warning("The primary is empty: this full sync will delete all {} keys on this replica.", keys);
   }
   const bool keeps = lacks_writes(terms, sound->replication) || persistence_->rdb().holds_planted_data();
   keeps ? keep_and_load(path, terms, done) : done(load(path, terms));
@@ -162,7 +164,7 @@ void ReplicationHostDriver::keep_and_load(const std::string& path, const LoadTer
   KeptData::Piece piece{
       .kind = "replaced",
       .label = fmt::format("{}-{}.rdb", history, name.offset),
-      .reason = fmt::format("a full resync from {}:{} replaces {} keys, and lacks writes that this node has",
+      .reason = fmt::format("a full resync from {}:{} replaces {} keys, and is missing writes that this node has",
                             primary.host, primary.port, key_count()),
       .includes = fmt::format("{}-", history)};
   if (persistence_->rdb().holds_planted_data()) piece = planted_piece();

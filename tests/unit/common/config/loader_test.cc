@@ -67,8 +67,9 @@ TEST_F(LoaderTest, EachMistakeHasRedisReasonAndLine) {
   const std::string unset = "1: wrong number of arguments; the option got no value: is a variable empty?";
   EXPECT_EQ(mistake("requirepass --appendonly yes"), unset);
   EXPECT_EQ(mistake("maxclients --appendonly yes"), unset);
-  EXPECT_EQ(mistake("\"\" --port 5"), "1: an empty word: is a variable empty?");
-  EXPECT_EQ(mistake("hz 10;"), "1: argument couldn't be parsed into an integer; write nothing right behind a number");
+  EXPECT_EQ(mistake("\"\" --port 5"), "1: an empty argument: is a variable empty?");
+  EXPECT_EQ(mistake("hz 10;"),
+            "1: argument couldn't be parsed into an integer; remove the characters after the number");
   EXPECT_EQ(mistake("port 65536"), "1: argument must be between 0 and 65535 inclusive");
   EXPECT_EQ(mistake("hz zz"), "1: argument couldn't be parsed into an integer");
   EXPECT_EQ(mistake("daemonize maybe"), "1: argument must be 'yes' or 'no'");
@@ -82,10 +83,10 @@ TEST_F(LoaderTest, EachMistakeHasRedisReasonAndLine) {
        {"port=6379", "port: 6379", "port = 6379", "port =6379", "requirepass=secret", "requirepass = secret"}) {
     EXPECT_TRUE(mistake(line).ends_with("write only a space between the option and its value")) << mistake(line);
   }
-  EXPECT_EQ(mistake("[redis]"), "1: a conf file has no sections");
+  EXPECT_EQ(mistake("[redis]"), "1: a config file has no sections");
   EXPECT_EQ(mistake("; how much it may hold"), "1: a comment begins with #");
   EXPECT_EQ(mistake("requirepass {{ redis_password }}"),
-            "1: wrong number of arguments; is that a placeholder that nobody has replaced?");
+            "1: wrong number of arguments; is that a placeholder that was never replaced?");
   EXPECT_EQ(mistake("loadmodule /x.so"), "1: loadmodule is not supported: Holdfast loads no modules");
 }
 
@@ -293,7 +294,7 @@ TEST_F(LoaderTest, FindsWhatAServerCannotListenOn) {
   EXPECT_EQ(found("bind 999.1.1.1"), "bind: invalid bind address '999.1.1.1'");
   EXPECT_EQ(found("bind 127.0.0.1 -::1 * ::* db1.example.com -999.1.1.1"), "");
   EXPECT_EQ(found("http-port 7000\nhttp-bind localhost"), "http-bind: 'localhost' is not an IP address");
-  EXPECT_EQ(found("unixsocket /here"), "unixsocket: this is a folder");
+  EXPECT_EQ(found("unixsocket /here"), "unixsocket: this is a directory");
   EXPECT_EQ(found("port 0"), "port: the server would listen nowhere");
   EXPECT_EQ(found("port 0\nunixsocket /here/socket"), "");
   EXPECT_EQ(found("unixsocket /missing/socket"), "unixsocket: /missing: No such file or directory");
