@@ -23,17 +23,17 @@ std::string why_not_writable(const MonitoredPrimary& p, Instant now) {
   const Node& node = *p.node;
   const std::string_view refusal = node.refusals.of_service();
   if (!p.has_primary()) return p.joined->missing.empty() ? "the group has no primary yet" : p.joined->missing;
-  if (p.tenure.standing == Standing::stranger) return "a node of another group answers at its address";
+  if (p.tenure.standing == Standing::stranger) return "a node of another group responds at its address";
   if (node.refused_since) return "nothing listens at its port";
-  if (node.refuses_writes) return "it refuses writes: its disk fails";
+  if (node.refuses_writes) return "it refuses writes: it has disk errors";
   if (!refusal.empty() && (node.s_down || !p.served_at)) {
     return "no access: " + refusal_text(refusal);
   }
   if (node.command.up() && is_unconfirmed(node.info)) return "it has restarted and is not confirmed yet";
   if (p.decision.primary_yields()) return "it has restarted with less data than a replica has";
-  if (!p.served_at) return "it has not answered yet";
-  if (node.role_reported == Role::replica) return "it reports to be a replica";
-  return node.s_down || is_silent(node, now) ? "it does not answer" : "";
+  if (!p.served_at) return "it has not responded yet";
+  if (node.role_reported == Role::replica) return "it reports that it is a replica";
+  return node.s_down || is_silent(node, now) ? "it does not respond" : "";
 }
 
 WriteService service_of(const MonitoredPrimary& p, Instant now) {
@@ -45,7 +45,7 @@ WriteService service_of(const MonitoredPrimary& p, Instant now) {
   }
   if (reason.empty()) {
     if (p.usable_sentinels() >= majority_of(p.voters())) return {};
-    return {unknown, "this sentinel reaches no majority of the sentinels, which may have another primary", {}, {}};
+    return {unknown, "this sentinel cannot reach a majority of the sentinels, which may have another primary", {}, {}};
   }
   WriteService service{led_by_another ? failing_over : not_writable, std::move(reason), p.served_at, {}};
   const bool can_fail_over = p.usable_sentinels() >= votes_needed(p.voters(), p.settings.quorum);

@@ -206,12 +206,12 @@ std::string age_of_data(const SharedState& shared, const MonitoredPrimary& p, co
   const auto in_step = p.in_step_until(node, now, shared.setup.timings);
   std::string text = address_text(shared.shown(node.address));
   if (in_step) {
-    text += fmt::format(" was in step {} s ago", count_ms(now - *in_step) / 1000);
+    text += fmt::format(" was in sync {} s ago", count_ms(now - *in_step) / 1000);
   } else {
-    text += " was not seen in step";
+    text += " was not seen in sync";
   }
   const auto lack = p.lack_of(node, shared.setup.timings);
-  if (lack && lack->bytes) text += fmt::format(", and lacks {} bytes at least", *lack->bytes);
+  if (lack && lack->bytes) text += fmt::format(", and is missing at least {} bytes", *lack->bytes);
   return text;
 }
 

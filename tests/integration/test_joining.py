@@ -35,7 +35,7 @@ def test_the_first_election_waits_for_all_members(space, first):
     group = JoinedGroup(space)
     a, b, c = group.members
     a.start()
-    wait_missing(a, "1 of 3 sentinels have answered")
+    wait_missing(a, "1 of 3 sentinels have replied")
     b.start()
     c.start([first])
     if first == "sentinel":

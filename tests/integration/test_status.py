@@ -81,7 +81,7 @@ def test_it_says_why_nodes_refuse_the_sentinel(space, nodes):
     space.certificates = None
     groups = {
         "wrong": (node, "sentinel auth-pass wrong nonsense\n", "wrong user or password"),
-        "none": (node, "", "it wants a password"),
+        "none": (node, "", "it requires a password"),
         "limited": (node, "sentinel auth-user limited watcher\nsentinel auth-pass limited eye\n", "NOPERM .* 'ping' .*"),
         "plain": (encrypted, "", ".* (require|speak) TLS.*|Protocol error.*"),
         "deaf": (node, "sentinel auth-user deaf deaf\nsentinel auth-pass deaf eye\n", "NOPERM .* channel.*"),

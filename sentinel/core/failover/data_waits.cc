@@ -22,7 +22,7 @@ std::string text_of(const Step& step, const MonitoredPrimary& p) {
     return fmt::format(" #no sentinel saw {} stop, so it may have newer data than {}: waiting for it {}",
                        address_text(step.shown(wait.holder)), address_text(step.shown(wait.next)), end);
   }
-  return fmt::format(" #{} has {} keys and lacks {} bytes of {} ms, {} had {} keys: waiting for it {}",
+  return fmt::format(" #{} has {} keys and is missing {} bytes written within {} ms, {} had {} keys: waiting for it {}",
                      address_text(step.shown(wait.next)), lack.keys, bytes, count_ms(lack.time),
                      address_text(step.shown(wait.holder)), lack.newest_keys, end);
 }

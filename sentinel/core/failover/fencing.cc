@@ -161,7 +161,7 @@ Result<> Fencing::is_possible(const MonitoredPrimary& p, const FailoverOrder& or
     if (target == nullptr || !reports_voter_id(*target) || target->s_down)
       return fail("NOGOODSLAVE No suitable replica to promote");
     if ((there < needed || !has_keepers) && !missing_to_rebuild(p).empty()) return {};
-    return fail("ERR Nothing need be lost: enough copies of the newest data can be reached. Leave ACCEPT-LOSS out");
+    return fail("ERR No data has to be lost: enough voters with the newest data can be reached. Leave ACCEPT-LOSS out");
   }
   if (!has_keepers) {
     return fail(
@@ -175,8 +175,9 @@ Result<> Fencing::is_possible(const MonitoredPrimary& p, const FailoverOrder& or
   }
   if (there >= needed) return {};
   return fail(
-      "NOGOODSLAVE {} of the {} copies that count can be reached, and {} are needed: the newest data may be at the others. "
-      "Start one of them (one that has crashed may come back as a new copy), or see what SENTINEL FAILOVER {} TO ip port ACCEPT-LOSS would lose",
+      "NOGOODSLAVE {} of the {} voters can be reached, and {} are needed: the others may have the newest data. "
+      "Start one of them (one that has crashed may come back as a new voter), or see what SENTINEL FAILOVER {} "
+      "TO ip port ACCEPT-LOSS would lose",
       there, record.voters.size(), needed, p.name);
 }
 
@@ -250,7 +251,7 @@ void Fencing::fence(Step& step, MonitoredPrimary& p) {
   const auto wait_longer = [&] {
     if (!step.due(limit)) return;
     FailoverWriter::candidacy(p).needs_replica_until = step.now + 2 * p.settings.failover_timeout;
-    give_up(step, p, Event::failover_abort_no_good_slave, "too few of the group's copies or sentinels have answered");
+    give_up(step, p, Event::failover_abort_no_good_slave, "too few of the group's voters or sentinels have replied");
   };
   if (succession.drains) {  // the record first: that does not hold up any write
     if (!is_recorded(step, p)) return wait_longer();
@@ -380,7 +381,7 @@ void Fencing::wait(Step& step, MonitoredPrimary& p) {
   if (asked_since && info && info->serves() && Epoch{info->record->epoch} == failover.epoch)
     return put_in_force(step, p);
   if (!node.responds() || step.due(failover.order_at + kPromotionLimit)) {
-    return give_up(step, p, Event::failover_abort_slave_timeout, "no answer to its promotion");
+    return give_up(step, p, Event::failover_abort_slave_timeout, "no reply to its promotion");
   }
   if (asked_since && failover.order == 0) repeat_order(step, p, node);
 }

@@ -193,7 +193,7 @@ std::string missing_to_begin(Step& step, const MonitoredPrimary& p) {
     if (view.s_down || !view.peer->reachable()) {
       missing.push_back(fmt::format("the sentinel {} cannot be reached", at));
     } else if (!view.peer->keeps_records) {
-      missing.push_back(fmt::format("the sentinel {} has not answered yet", at));
+      missing.push_back(fmt::format("the sentinel {} has not replied yet", at));
     } else if (!*view.peer->keeps_records) {
       missing.push_back(
           fmt::format("the sentinel {} cannot keep the record: it is a redis-sentinel, or an older version", at));
@@ -202,11 +202,11 @@ std::string missing_to_begin(Step& step, const MonitoredPrimary& p) {
   if (p.voters() < p.settings.quorum) {
     missing.push_back(fmt::format("{} of {} sentinels are known", p.voters(), p.settings.quorum));
   }
-  if (!has_met_all_sentinels(step, p)) missing.emplace_back("other sentinels may turn up");
+  if (!has_met_all_sentinels(step, p)) missing.emplace_back("more sentinels may still be discovered");
   bool can_commit = p.node->info.logs_writes;
   for (const auto& [address, replica] : p.replicas) {
     if (!replica->info_current && !replica->s_down) {
-      missing.push_back(fmt::format("the replica {} has not answered yet", address_text(step.shown(address))));
+      missing.push_back(fmt::format("the replica {} has not replied yet", address_text(step.shown(address))));
     }
     can_commit |=
         can_be_fenced(*replica) && replica->info.strict->votes && p.follows_primary(*replica) && replica->info.link_up;

@@ -22,8 +22,8 @@ constexpr Seconds kReportAgain{5};
 constexpr Millis kSignOfLife{2500};  // the primary counts a keeper as live for 10 s after its last report
 
 std::string summary(const GroupRecord& record) {
-  return fmt::format(" #epoch {}.{}: {} voters, {} keepers", record.epoch, record.version, record.voters.size(),
-                     record.keepers.size());
+  return fmt::format(" #epoch {}.{}: {} voters, {} member sentinels", record.epoch, record.version,
+                     record.voters.size(), record.keepers.size());
 }
 
 // Returns whether a record that this node reports is the group's, and is not void.

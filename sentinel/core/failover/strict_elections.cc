@@ -78,8 +78,7 @@ std::string missing_voters(const MonitoredPrimary& p) {
   const GroupRecord& record = *p.strict->record;
   const size_t voters = reachable_voters(p, record), fences = fences_needed(record.voters.size());
   if (voters >= fences) return {};
-  return fmt::format("{} of the {} copies that count can be reached, and {} are needed", voters, record.voters.size(),
-                     fences);
+  return fmt::format("{} of the {} voters can be reached, and {} are needed", voters, record.voters.size(), fences);
 }
 
 std::string missing_keepers(const MonitoredPrimary& p) {

@@ -144,7 +144,7 @@ void Joining::find_primary(Step& step, MonitoredPrimary& p, std::span<const Memb
 std::string Joining::why_not_ready(const Step& step, const MonitoredPrimary& p, size_t sentinels) {
   std::string reason;
   if (const size_t needed = majority_of(p.voters()); sentinels < needed) {
-    reason = fmt::format("{} of {} sentinels have answered, and {} are needed", sentinels, p.voters(), needed);
+    reason = fmt::format("{} of {} sentinels have replied, and {} are needed", sentinels, p.voters(), needed);
   } else {
     const auto nodes = p.group.id ? present_nodes(p, step.now) : search_.named_nodes(step, p);
     // A node that has an ID and is not admitted yet may be the one with the data.

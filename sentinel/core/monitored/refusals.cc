@@ -43,7 +43,7 @@ std::string_view Refusals::of_service() const {
 std::string refusal_text(std::string_view words) {
   const std::string_view code = words.substr(0, words.find(' '));
   if (code == "WRONGPASS" || words == "ERR invalid password") return "wrong user or password";
-  if (code == "NOAUTH") return "it wants a password";
+  if (code == "NOAUTH") return "it requires a password";
   return std::string(words);
 }
 

@@ -125,9 +125,10 @@ void HelloExchange::notice_duplicate_id(Step& step, const Hello& hello) {
   const Endpoint at = step.shown(p->node->address);
   step.notify_bare(
       Event::duplicate_myid,
-      fmt::format("sentinel {} {} {} @ {} {} {} #it has this sentinel's id: stop one of the two, remove "
-                  "the line 'sentinel myid' from its conf file, and start it again",
-                  hello.run_id.view(), hello.sentinel.host, hello.sentinel.port, p->name, at.host, at.port),
+      fmt::format(
+          "sentinel {} {} {} @ {} {} {} #it has this sentinel's id: stop one of the two, remove the line 'sentinel "
+          "myid' from its config file, and start it again",
+          hello.run_id.view(), hello.sentinel.host, hello.sentinel.port, p->name, at.host, at.port),
       p);
 }
 

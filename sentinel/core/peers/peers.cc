@@ -131,7 +131,7 @@ void Peers::connected(Step& step, Peer& peer) {
 // One that refuses to say who it is, for want of a permission, is taken for whom it was.
 void Peers::on_identity(Step& step, Peer& peer, const Reply& reply) {
   if (reply.type == Reply::Type::bulk && reply.text != peer.id.view()) {
-    peer.refusals.note(Refusals::Of::connection, "another sentinel answers at its address");
+    peer.refusals.note(Refusals::Of::connection, "another sentinel responds at its address");
     connections_.close(step, peer.link);
     peer.link.retry_at = step.now + kStrangerPause;
     peer.deadline = step.now;

@@ -59,12 +59,12 @@ TEST(GroupView, APrimaryThatHangsIsNotWritableBeforeItCountsAsDown) {
   group.server(kPrimary).silent = true;
   group.run_for(800ms);
   EXPECT_FALSE(group.noticed("+sdown"));
-  EXPECT_EQ(group.service().reason, "it does not answer");
+  EXPECT_EQ(group.service().reason, "it does not respond");
   group.server(kPrimary).silent = false;
   group.server(kPrimary).ping = Reply::error("MISCONF Errors writing to the AOF file");
   group.disconnect(kPrimary);
   group.run_for(500ms);
-  EXPECT_EQ(group.service().reason, "it refuses writes: its disk fails");
+  EXPECT_EQ(group.service().reason, "it refuses writes: it has disk errors");
 }
 
 TEST(GroupView, TellsWhenTheSentinelsWillActOnASilentPrimary) {
@@ -103,7 +103,7 @@ TEST(GroupView, WhoRefusesThisSentinelIsNotCalledSilent) {
     std::string login, ping, handshake, reason;
   };
   for (const Case& one : std::vector<Case>{{wrong, "NOAUTH Authentication required.", "", "wrong user or password"},
-                                           {"", "NOAUTH Authentication required.", "", "it wants a password"},
+                                           {"", "NOAUTH Authentication required.", "", "it requires a password"},
                                            {"", denied, "", denied},
                                            {"", "", stranger, stranger}}) {
     for (const bool from_start : {true, false}) {
@@ -161,7 +161,7 @@ TEST(GroupView, TellsWhatANodeThatIsUpRefuses) {
   EXPECT_EQ(refusal(0), "NOPERM this user has no permissions to access the channel");
   EXPECT_EQ(refusal(1), "NOPERM this user has no permissions to run this command");
   EXPECT_EQ(refusal(2), "NOPERM this user has no permissions to run this command");
-  EXPECT_EQ(refusal(3), "it wants a password");
+  EXPECT_EQ(refusal(3), "it requires a password");
   for (auto& [address, server] : group.servers) {
     server.denies_subscribe = server.refuses_info = server.refuses_hellos = false;
     server.ping = Reply::status("PONG");

@@ -155,7 +155,7 @@ TEST(DataWaits, AReplicaThatWasOffForLongWaitsForTheNewestData) {
   harness.lose_all_but_the_oldest();
   EXPECT_EQ(harness.primary(), kPrimary);
   EXPECT_TRUE(
-      harness.noticed("+data-wait master mymaster 10.0.0.1 6379 #10.0.0.3:6379 has 10 keys and lacks 5000 bytes"));
+      harness.noticed("+data-wait master mymaster 10.0.0.1 6379 #10.0.0.3:6379 has 10 keys and is missing 5000 bytes"));
   const size_t elections = harness.times_noticed("+try-failover");
   harness.run_for(8s);
   EXPECT_EQ(harness.times_noticed("+try-failover"), elections) << "nothing to elect anybody for";
@@ -447,8 +447,8 @@ TEST(DataWaits, ASentinelLearnsFromOthersWhatIsLacking) {
   harness.switch_on(kReplica2);
   harness.run_for(6s);
   EXPECT_EQ(harness.primary(), kPrimary);
-  EXPECT_TRUE(
-      harness.noticed("+data-wait master mymaster 10.0.0.1 6379 #10.0.0.3:6379 has 10 keys and lacks 89900 bytes"));
+  EXPECT_TRUE(harness.noticed(
+      "+data-wait master mymaster 10.0.0.1 6379 #10.0.0.3:6379 has 10 keys and is missing 89900 bytes"));
 }
 
 // A second death comes before the other replica has moved to the first successor.

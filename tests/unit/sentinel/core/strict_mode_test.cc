@@ -89,8 +89,7 @@ TEST(StrictFailover, FencesNobodyWithoutEnoughCopiesAndSaysSo) {
   harness.run_for(8s);
   EXPECT_EQ(harness.current(), kPrimary);
   EXPECT_FALSE(has(harness.orders, "FENCE"));
-  EXPECT_TRUE(
-      harness.noticed("+strict-wait master mymaster 10.0.0.1 6379 #1 of the 3 copies that count can be reached"));
+  EXPECT_TRUE(harness.noticed("+strict-wait master mymaster 10.0.0.1 6379 #1 of the 3 voters can be reached"));
   harness.server(kReplica1).refuses = false;
   ASSERT_TRUE(harness.run_until([&] { return harness.current() != kPrimary; }, 20s));
 }
