@@ -115,7 +115,7 @@ size_t fenced_voters(const Succession& succession) {
 }
 
 // Has the keepers save the record. Returns whether enough have. This sentinel's own save waits until the questions to the others
-// have left, so that all write at the same time.
+// have left, so that all write at the same time. It never goes on without the record, since its commands depend on that.
 bool is_recorded(Step& step, MonitoredPrimary& p) {
   Succession& succession = *FailoverWriter::failover(p).succession;
   const GroupRecord& record = *succession.record;
@@ -123,8 +123,11 @@ bool is_recorded(Step& step, MonitoredPrimary& p) {
     succession.recorded_at = step.now;
     Poll::want(step, p);
   }
-  if (p.strict->record != record && step.due(*succession.recorded_at + Millis(1))) save_record(step, p, record);
-  return keepers_with(p, record) >= majority_of(record.keepers.size());
+  const auto has_majority = [&] { return keepers_with(p, record) >= majority_of(record.keepers.size()); };
+  if (p.strict->record != record && (has_majority() || step.due(*succession.recorded_at + Millis(1)))) {
+    save_record(step, p, record);
+  }
+  return has_majority();
 }
 
 // Returns the fenced voter with the newest data. Between equals the successor that was chosen goes first, then a node
