@@ -42,17 +42,21 @@ bool is_credible(const MonitoredPrimary& p, const Node& node, const GroupRecord&
 bool has_ended(const MonitoredPrimary& p) {
   const Node& primary = *p.node;
   if (!primary.info_current || primary.belongs_to_other_group) return false;
-  if (p.strict->record->epoch <= primary.info.final_strict_epoch) return true;
-  if (primary.info.strict) return false;
+  const GroupRecord& record = *p.strict->record;
+  if (record.epoch <= primary.info.final_strict_epoch) return true;
   // An older version reports no final epoch.
-  if (primary.run_id && primary.run_id == p.strict->process && primary.info.role == Role::primary) return true;
-  // The final epoch does not survive a restart, but once every member runs without the option, no voter is left.
-  bool all_off = 1 + p.replicas.size() >= p.strict->record->voters.size();
+  const bool is_same_process = primary.run_id && primary.run_id == p.strict->process;
+  if (!primary.info.strict && is_same_process && primary.info.role == Role::primary) return true;
+  const bool was_switched_off = primary.info.final_strict_epoch > 0;
+  // The final epoch does not survive a restart, and does not cover a failover that had begun. But no voter is left once
+  // every member runs without the option, or has a new voter ID after the primary was switched off.
+  bool no_voter_left = 1 + p.replicas.size() >= record.voters.size();
   for_each_member(p, [&](const Node& node) {
-    all_off &= node.command.up() && node.info_current && !node.info.loading && !node.info.strict &&
-               !node.belongs_to_other_group;
+    const bool has_left = !node.info.strict || (was_switched_off && !record.has_voter(node.info.strict->copy));
+    no_voter_left &=
+        node.command.up() && node.info_current && !node.info.loading && !node.belongs_to_other_group && has_left;
   });
-  return all_off;
+  return no_voter_left;
 }
 
 // The keeper ID ends with the record.

@@ -72,6 +72,19 @@ TEST(FirstRecord, OutranksAnyGenerationThatAnAbsentMemberMayRemember) {
   EXPECT_EQ(group.nodes[kPrimary].record->generation, group.primary_epoch());
 }
 
+TEST(FirstRecord, ReplacesThatOfAFailoverDuringWhichTheModeWasSwitchedOffAndOn) {
+  PersistentState state = StrictHarness::strict_state();
+  state.primaries[0].record = record_of(5, 0, kVoters, kKeepers);
+  UpgradedGroup group(state, false);
+  char digit = '6';
+  for (auto& [address, node] : group.nodes) node.copy = id(digit++);
+  group.nodes[kPrimary].final_epoch = 4;
+  group.tell();
+  group.begin();
+  ASSERT_TRUE(group.run_until([&] { return group.primary_epoch() > 5; }, 10s));
+  EXPECT_EQ(group.nodes[kPrimary].record->voters, (std::vector{id('6'), id('7'), id('8')}));
+}
+
 TEST(FirstRecord, LetsAReplicaReceiveTheLastWritesBeforeItIsFenced) {
   UpgradedGroup group(StrictHarness::plain_state(), false);
   group.nodes[kPrimary].position.offset = 1100;
