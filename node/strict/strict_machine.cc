@@ -62,7 +62,10 @@ void StrictMachine::switch_on() {
 
 void StrictMachine::switch_off() {
   env_.notice("Strict mode is off: writes are acknowledged without waiting for replicas.");
-  if (list_) env_.stream.feed_marker(0, 0);  // releases the replicas from their promises
+  if (list_) {
+    env_.stream.set_still(false);   // a planned failover may have frozen it
+    env_.stream.feed_marker(0, 0);  // releases the replicas from their promises
+  }
   if (has_record() && !env_.stream.is_replica()) {
     ended_ = promised();
     env_.host.tell_sentinels("strict off");

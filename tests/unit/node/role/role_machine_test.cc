@@ -377,6 +377,18 @@ TEST_F(RoleMachineTest, AFencedReplicaReconnectsWhenStrictModeIsTurnedOff) {
   expect_follows(kPeer);
 }
 
+TEST_F(RoleMachineTest, ADrainingPrimaryTellsItsReplicasThatStrictModeIsTurnedOff) {
+  config_.strict = true;
+  start_as_primary();
+  ASSERT_THAT(order_fence(1), StartsWith("FENCED"));
+  ASSERT_EQ(order_promote(1), "OK");
+  ASSERT_THAT(order(fmt::format("FENCE 2 {} DRAIN", kLeadingSentinel.view())), StartsWith("DRAINING"));
+  const int64_t drained = stream_.offset();
+  config_.strict = false;
+  role_.configure();
+  EXPECT_GT(stream_.offset(), drained) << "the marker of epoch 0";
+}
+
 // --- Step-down.
 
 TEST_F(RoleMachineTest, APrimaryStepsDownOnceItsSuccessorConfirmsThePromotion) {
