@@ -117,6 +117,7 @@ void Invariants::commits(const StrictNode& primary, int64_t offset) {
 
 void Invariants::publishes(const StrictNode& primary) {
   const GroupRecord& record = primary.list()->published();
+  records_.try_emplace(version_of(record), record);
   check_held(primary, record, epochs_[record.epoch].committed_offset);
 }
 
@@ -186,8 +187,8 @@ bool Invariants::has_majority(const GroupRecord& record) const {
   return static_cast<size_t>(saved) >= majority_of(record.keepers.size());
 }
 
-// Returns whether the voters are those of the newest record that was in force before this epoch, or of a later one that some
-// keeper had.
+// Returns whether the voters are those of the newest record that was in force before this epoch, or of a later
+// one. A primary commits under a record from the moment that it publishes it, so no keeper needs to have saved that one.
 bool Invariants::continues_newest(const GroupRecord& record) const {
   for (auto each = std::make_reverse_iterator(records_.lower_bound(version_of(record))); each != records_.rend();
        ++each) {

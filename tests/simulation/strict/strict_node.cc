@@ -417,6 +417,7 @@ Reply StrictNode::slaveof(const Words& words) {
       end_turn();
       return done ? Reply::status("OK") : Reply::error(done.error().text);
     };
+    if (words.size() != 3) return Reply::error("ERR wrong number of arguments for 'slaveof' command");
     if (words[1] == "NO") return reply_to(role().replicaof_no_one());
     return reply_to(role().replicaof(words[1], static_cast<uint16_t>(*parse_uint64(words[2]))));
   }

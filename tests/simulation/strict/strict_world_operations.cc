@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "sentinel/core/rules/keeper_id.h"
 #include "tests/simulation/strict/strict_world.h"
 
 namespace holdfast::simulation {
@@ -183,6 +184,14 @@ bool StrictWorld::accept_loss() {
   };
   const StrictNode* primary = newest_primary();
   has_lost_voter_ |= primary != nullptr && std::ranges::any_of(primary->list()->record().voters, is_replaced);
+  // A sentinel also loses its keeper ID if it crashes before it has saved a record that names it.
+  const auto is_unsaved = [this](const RunId& keeper) {
+    return std::ranges::none_of(records_, [&](const auto& saved) {
+      return saved.second.has_keeper(keeper) &&
+             sentinel::is_keeper_id_of(keeper, sentinels_[saved.first]->core().run_id());
+    });
+  };
+  has_lost_keepers_ |= primary != nullptr && std::ranges::any_of(primary->list()->published().keepers, is_unsaved);
   if (failed() || !has_lost_keepers_ || !has_lost_voter_ || outcome_.accepted_losses > 0) return false;
   const StrictNode* best = nullptr;
   for (const auto& node : nodes_) {
