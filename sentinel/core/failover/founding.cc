@@ -182,7 +182,10 @@ bool begins_strict_mode(const MonitoredPrimary& p) {
 bool needs_rebuild(Step& step, const MonitoredPrimary& p) {
   if (!p.is_strict()) return is_protected(p);
   const GroupRecord& record = *p.strict->record;
-  return highest_generation_of_nodes(p) > record.generation || has_lost_its_keepers(step, p, record);
+  if (highest_generation_of_nodes(p) > record.generation || has_lost_its_keepers(step, p, record)) return true;
+  // A promise may have kept this sentinel from saving the published record, but an election needs its keepers too.
+  const LastRecords* last = newest_last_records(p);
+  return last != nullptr && last->published.newer_than(record) && has_lost_its_keepers(step, p, last->published);
 }
 
 // A sentinel that took no part could still perform a plain failover, and a node that has not answered may know a record.

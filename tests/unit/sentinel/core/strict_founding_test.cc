@@ -239,6 +239,19 @@ TEST(Rebuild, AlsoNeedsAVoterThatOnlyTheRecordInForceNames) {
   EXPECT_EQ(group.nodes[kPrimary].record->voters, next.voters);
 }
 
+TEST(Rebuild, ReplacesTheKeepersOfAPublishedRecordThatThisSentinelCannotSave) {
+  PersistentState state = StrictHarness::strict_state();
+  state.primaries[0].leader_epoch = state.current_epoch = Epoch{5};
+  UpgradedGroup group(state);
+  const GroupRecord next = record_of(4, 3, kVoters, {id('a'), id('b'), id('c'), id('d')});
+  group.nodes[kPrimary].record = group.nodes[kPrimary].last_records->published = next;
+  group.keepers[kPeer2] = {.record = next, .sees_down = false, .id = keeper_id_for('c')};
+  group.tell();
+  group.begin();
+  ASSERT_TRUE(group.run_until([&] { return group.primary_epoch() > 4; }, 30s));
+  EXPECT_GT(group.nodes[kPrimary].record->generation, 0u);
+}
+
 TEST(Rebuild, DoesNotReplaceKeepersThatAreMerelyUnreachable) {
   UpgradedGroup group;
   group.begin();
