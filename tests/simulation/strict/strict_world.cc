@@ -380,6 +380,11 @@ StrictWorld::Outcome StrictWorld::run() {
   }
   if (failed()) {
     for (const auto& node : nodes_) note("{}", node->summary());
+    for (const auto& process : sentinels_) {
+      if (!process->up) continue;
+      const auto verdict = process->core().check_quorum("g");
+      note("s{}: {}", process->index(), verdict ? *verdict : verdict.error().text);
+    }
   }
   return finish(outcome_);
 }

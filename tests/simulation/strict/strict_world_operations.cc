@@ -182,8 +182,6 @@ bool StrictWorld::accept_loss() {
   const auto is_replaced = [this](const RunId& voter) {
     return std::ranges::none_of(nodes_, [&](const auto& node) { return !node->up || node->copy() == voter; });
   };
-  const StrictNode* primary = newest_primary();
-  has_lost_voter_ |= primary != nullptr && std::ranges::any_of(primary->list()->record().voters, is_replaced);
   // A sentinel also loses its keeper ID if it crashes before it has saved a record that names it.
   const auto is_unsaved = [this](const RunId& keeper) {
     return std::ranges::none_of(records_, [&](const auto& saved) {
@@ -191,7 +189,17 @@ bool StrictWorld::accept_loss() {
              sentinel::is_keeper_id_of(keeper, sentinels_[saved.first]->core().run_id());
     });
   };
-  has_lost_keepers_ |= primary != nullptr && std::ranges::any_of(primary->list()->published().keepers, is_unsaved);
+  const LastRecords* newest = nullptr;
+  for (const auto& node : nodes_) {
+    if (!node->up) continue;
+    const auto& last = node->role().strict().kept().records;
+    if (last && (newest == nullptr || last->published.newer_than(newest->published))) newest = &*last;
+  }
+  if (newest != nullptr) {
+    has_lost_voter_ |= std::ranges::any_of(newest->in_force.voters, is_replaced) ||
+                       std::ranges::any_of(newest->published.voters, is_replaced);
+    has_lost_keepers_ |= std::ranges::any_of(newest->published.keepers, is_unsaved);
+  }
   if (failed() || !has_lost_keepers_ || !has_lost_voter_ || outcome_.accepted_losses > 0) return false;
   const StrictNode* best = nullptr;
   for (const auto& node : nodes_) {
