@@ -176,7 +176,7 @@ void StrictWorld::introduce_forgotten_nodes() {
 }
 
 // This is allowed only if a voter and keepers were both lost, and if CKQUORUM asks for it. The operator names a node that has
-// every acknowledged write, so the guarantee is still checked.
+// every acknowledged write, so the guarantee is still checked. If a primary still commits writes, that can only be the primary.
 bool StrictWorld::accept_loss() {
   // A node also gives up its voter ID without a crash, when it takes a full sync from a replica.
   const auto is_replaced = [this](const RunId& voter) {
@@ -201,9 +201,10 @@ bool StrictWorld::accept_loss() {
     has_lost_keepers_ |= std::ranges::any_of(newest->published.keepers, is_unsaved);
   }
   if (failed() || !has_lost_keepers_ || !has_lost_voter_ || outcome_.accepted_losses > 0) return false;
+  const auto rank = [](const StrictNode& node) { return std::pair(node.position(), node.list() != nullptr); };
   const StrictNode* best = nullptr;
   for (const auto& node : nodes_) {
-    if (node->up && invariants_.has_all_committed(*node) && (best == nullptr || node->position() > best->position()))
+    if (node->up && invariants_.has_all_committed(*node) && (best == nullptr || rank(*node) > rank(*best)))
       best = node.get();
   }
   const auto verdict = sentinels_[0]->core().check_quorum("g");
