@@ -20,7 +20,9 @@ void detect_node(Step& step, MonitoredPrimary& p, Node& node) {
   if (&node == p.node.get() && p.is_strict()) {  // all else is for its record
     if (p.settings.fast_down && p.replicas_lost_it()) evidence.crashed_since = node.refused_since;
   } else if (&node == p.node.get()) {
-    if (node.role_reported == Role::replica) evidence.reports_replica_since = node.role_reported_since;
+    // A voter's role is for the record to decide, also while this sentinel has none. The voter may have to be promoted.
+    const bool is_voter = node.info.strict && node.info.strict->promised > 0;
+    if (node.role_reported == Role::replica && !is_voter) evidence.reports_replica_since = node.role_reported_since;
     evidence.rebooted_since = node.rebooted_since;
     evidence.reboot_down_after = p.settings.reboot_down_after;
     if (p.settings.fast_down && p.replicas_lost_it()) evidence.crashed_since = node.refused_since;
