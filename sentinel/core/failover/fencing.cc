@@ -154,10 +154,10 @@ Node* newest_of(const MonitoredPrimary& p, const Succession& succession) {
 }  // namespace
 
 Result<> Fencing::is_possible(const MonitoredPrimary& p, const FailoverOrder& order) {
-  const std::optional<GroupRecord>& known = p.strict->record;
-  const bool has_keepers = known && live_keepers(p, *known) >= majority_of(known->keepers.size());
-  const size_t there = known ? reachable_voters(p, *known) : 0,
-               needed = known ? fences_needed(known->voters.size()) : 1;
+  const GroupRecord* known = newest_known_record(p);
+  const bool has_keepers = known != nullptr && live_keepers(p, *known) >= majority_of(known->keepers.size());
+  const size_t there = known != nullptr ? reachable_voters(p, *known) : 0,
+               needed = known != nullptr ? fences_needed(known->voters.size()) : 1;
   if (order.accepts_loss) {
     if (!order.target) return fail("ERR ACCEPT-LOSS needs TO and the address of the node to promote");
     const Node* target = p.node_at(*order.target);

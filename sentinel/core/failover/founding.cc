@@ -167,6 +167,17 @@ std::vector<RunId> voters_in_sync(Step& step, const MonitoredPrimary& p) {
 
 bool is_protected(const MonitoredPrimary& p) { return p.is_strict() || (p.speaks_strict() && shows_earlier_record(p)); }
 
+const GroupRecord* newest_known_record(const MonitoredPrimary& p) {
+  if (!p.is_strict()) return nullptr;
+  const GroupRecord* newest = &*p.strict->record;
+  for (const auto& [id, view] : p.peers) {
+    if (!view.peer->reachable() || !view.kept || !view.kept->record) continue;
+    const GroupRecord& record = *view.kept->record;
+    if (!is_void(p, record.epoch) && record.newer_than(*newest)) newest = &record;
+  }
+  return newest;
+}
+
 bool begins_strict_mode(const MonitoredPrimary& p) {
   const Node& node = *p.node;
   if (!can_be_fenced(node) || node.s_down || *node.info_at < p.strict->changed_at || !p.tenure.has_group_data())
@@ -181,11 +192,8 @@ bool begins_strict_mode(const MonitoredPrimary& p) {
 
 bool needs_rebuild(Step& step, const MonitoredPrimary& p) {
   if (!p.is_strict()) return is_protected(p);
-  const GroupRecord& record = *p.strict->record;
-  if (highest_generation_of_nodes(p) > record.generation || has_lost_its_keepers(step, p, record)) return true;
-  // A promise may have kept this sentinel from saving the published record, but an election needs its keepers too.
-  const LastRecords* last = newest_last_records(p);
-  return last != nullptr && last->published.newer_than(record) && has_lost_its_keepers(step, p, last->published);
+  return highest_generation_of_nodes(p) > p.strict->record->generation ||
+         has_lost_its_keepers(step, p, *newest_known_record(p));
 }
 
 // A sentinel that took no part could still perform a plain failover, and a node that has not answered may know a record.

@@ -22,6 +22,10 @@ namespace holdfast::sentinel {
 // neither a plain failover nor a first record is allowed.
 bool is_protected(const MonitoredPrimary& p);
 
+// Returns the record whose keepers an election would need, or null if this sentinel has none. It may be a peer's, since a
+// promise can keep this sentinel from saving it.
+const GroupRecord* newest_known_record(const MonitoredPrimary& p);
+
 // Returns whether the primary is waiting for its first record.
 bool begins_strict_mode(const MonitoredPrimary& p);
 // Returns whether the record is unknown, has lost its keepers, or was superseded by a rebuild that did not finish.

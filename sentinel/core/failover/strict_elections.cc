@@ -83,7 +83,7 @@ std::string missing_voters(const MonitoredPrimary& p) {
 
 std::string missing_keepers(const MonitoredPrimary& p) {
   if (!p.is_strict()) return "the nodes have been in strict mode, but this sentinel has no membership record";
-  const GroupRecord& record = *p.strict->record;
+  const GroupRecord& record = *newest_known_record(p);
   const size_t keepers = live_keepers(p, record), needed = majority_of(record.keepers.size());
   if (keepers >= needed) return {};
   return fmt::format("{} of the {} sentinels that keep the record can be reached, and {} are needed", keepers,
@@ -183,7 +183,7 @@ bool consider_strict_election(Step& step, MonitoredPrimary& p) {
     // Our record may be an old one, and the one in force ask for less. Without keepers, an attempt would only delay
     // the sentinels that can rebuild the record.
     const bool may_try = reason != Reason::begins && p.is_strict() && reachable_voters(p, *strict.record) > 0 &&
-                         !has_lost_its_keepers(step, p, *strict.record);
+                         !has_lost_its_keepers(step, p, *newest_known_record(p));
     const Instant earliest = std::max(*strict.missing_since + kOldRecord, candidacy.needs_replica_until);
     if (!may_try || !step.due(earliest)) return stop_waiting(p), true;
   }

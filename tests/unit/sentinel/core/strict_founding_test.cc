@@ -245,7 +245,8 @@ TEST(Rebuild, ReplacesTheKeepersOfAPublishedRecordThatThisSentinelCannotSave) {
   UpgradedGroup group(state);
   const GroupRecord next = record_of(4, 3, kVoters, {id('a'), id('b'), id('c'), id('d')});
   group.nodes[kPrimary].record = group.nodes[kPrimary].last_records->published = next;
-  group.keepers[kPeer2] = {.record = next, .sees_down = false, .id = keeper_id_for('c')};
+  group.keepers[kPeer1].record = next;
+  group.keepers[kPeer2] = {.sees_down = false, .id = keeper_id_for('c')};
   group.tell();
   group.begin();
   ASSERT_TRUE(group.run_until([&] { return group.primary_epoch() > 4; }, 30s));
@@ -289,6 +290,19 @@ TEST(AcceptLoss, NeedsNoneOfTheOldKeepersAndAdmitsOnlyNodesInSync) {
 }
 
 // --- What is outside the record
+
+TEST(AcceptLoss, MayNameTheConfiguredPrimaryAlthoughItHasBecomeAReplica) {
+  UpgradedGroup group(StrictHarness::plain_state());
+  group.peers_lose_their_files();
+  group.nodes[kPrimary] = {.copy = id('1'), .promised = 4, .position = {4, 1000}, .generation = 0};
+  group.server(kPrimary).is_primary = false;
+  group.server(kPrimary).follows = {"10.0.0.9", 6379};
+  group.tell();
+  group.begin();
+  group.run_for(60s);
+  ASSERT_TRUE(group.accept_loss(kPrimary));
+  EXPECT_TRUE(group.run_until([&] { return group.primary_epoch() > 4; }, 3s));
+}
 
 TEST(StrictHello, CannotNameAPrimaryOutsideTheRecord) {
   UpgradedGroup group;
