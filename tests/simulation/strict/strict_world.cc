@@ -151,6 +151,10 @@ bool StrictWorld::may_lose(const StrictNode& victim) const {
 void StrictWorld::crash(StrictNode& node, StrictNode::Crash how, bool silently, Nanos down_for) {
   if (!node.is_member() || !(node.is_kept() || may_lose(node))) return;
   has_lost_voter_ |= !node.is_kept();
+  restart(node, how, silently, down_for);
+}
+
+void StrictWorld::restart(StrictNode& node, StrictNode::Crash how, bool silently, Nanos down_for) {
   note("{} {}{}", name_of(node), how == StrictNode::Crash::power ? "loses power" : "is killed",
        silently ? ", silently" : "");
   node.crash(how, silently);

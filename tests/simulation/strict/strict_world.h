@@ -97,6 +97,7 @@ class StrictWorld final : public Surroundings {
   void one_fault();
   bool may_lose(const StrictNode& victim) const;
   void crash(StrictNode& node, StrictNode::Crash how, bool silently, Nanos down_for);
+  void restart(StrictNode& node, StrictNode::Crash how, bool silently, Nanos down_for);  // whatever that loses
   void forget_keeper(const SentinelProcess& keeper);
   StrictNode* newest_primary() const;
   void lose_two_primaries();

@@ -171,7 +171,12 @@ void StrictWorld::introduce_forgotten_nodes() {
     };
     if (node.get() == primary || std::ranges::any_of(sentinels_, knows_it)) continue;
     node->disk().primary = primary->address;
-    crash(*node, StrictNode::Crash::killed, false, Millis(10));
+    const node::VoterList& list = *primary->list();
+    if (node->up && !list.record().has_voter(node->copy()) && !list.published().has_voter(node->copy())) {
+      restart(*node, StrictNode::Crash::killed, false, Millis(10));
+    } else {
+      crash(*node, StrictNode::Crash::killed, false, Millis(10));
+    }
   }
 }
 
