@@ -102,6 +102,7 @@ sentinel::Reply DataNode::catch_up(const sentinel::Request& request, Instant now
 void DataNode::restart(RandomSource& random, Instant now, bool from_log) {
   run_id = RunId::random(random);
   link_down_since.reset();
+  replicas_seen.clear();
   logs_writes = from_log;
   keys_loaded = keys;
   if (member) {
