@@ -47,7 +47,7 @@ void DataNode::begin_history(RandomSource& random, Instant now) {
   history = RunId::random(random);
   history_since = now;
   if (!member) return;
-  History whole = whole_history();
+  History whole = offset == 0 ? History() : whole_history();  // a node that has loaded nothing has no history
   whole.add({history, static_cast<int64_t>(offset), 0});
   member->branches = std::move(whole.branches);
   member->restore_claim.reset();
