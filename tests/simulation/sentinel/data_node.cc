@@ -48,6 +48,7 @@ void DataNode::begin_history(RandomSource& random, Instant now) {
   history_since = now;
   if (!member) return;
   History whole = offset == 0 ? History() : whole_history();  // a node that has loaded nothing has no history
+  if (offset == 0) restarted_empty = now;
   whole.add({history, static_cast<int64_t>(offset), 0});
   member->branches = std::move(whole.branches);
   member->restore_claim.reset();
@@ -109,7 +110,7 @@ void DataNode::restart(RandomSource& random, Instant now, bool from_log) {
     member->stop();
     if (is_primary && member->group) member->unconfirmed_since = now;
     if (is_primary && !member->group && offset > 0) begin_history(random, now);
-    if (is_primary && emptied) restarted_empty = now;
+    if (is_primary && (emptied || foreign)) restarted_empty = now;
     return;
   }
   if (!is_primary && from_log) {

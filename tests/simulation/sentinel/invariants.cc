@@ -148,7 +148,11 @@ void Invariants::called_empty(const sentinel::Notice& notice, Instant now) {
   const auto words = split(notice.payload, ' ');
   const DataNode* node = find_node_({std::string(words[2]), 6379});
   if (node->restarted_empty != Instant{} && now - node->restarted_empty <= kEmptyRemembered) return;
-  fail_(fmt::format("{} is said to be empty, and has never been", node->address.host));
+  const DataNode* fuller = find_node_({std::string(split(words.back(), ':')[0]), 6379});
+  const History own = node->whole_history(), other = fuller->whole_history();
+  if (node->member && other.descends_from(own) && !own.descends_from(other)) return;
+  fail_(fmt::format("{} is said to be empty, but has neither lost its data nor fallen behind {}", node->address.host,
+                    fuller->address.host));
 }
 
 void Invariants::elected(size_t sentinel, const sentinel::Notice& notice) {
