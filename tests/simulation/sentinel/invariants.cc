@@ -108,6 +108,7 @@ void Invariants::noticed(const SentinelProcess& process, const sentinel::Notice&
       if (!of_primary && notice.event == Event::sdown_end) break;
       if (view.down) view.down_last = now;
       view.down = view.o_down = false;
+      view.called_empty &= notice.event != Event::switch_master;
       break;
     case Event::odown:
       view.o_down = true;
@@ -117,6 +118,7 @@ void Invariants::noticed(const SentinelProcess& process, const sentinel::Notice&
       view.o_down = false;
       break;
     case Event::reboot_empty:
+      view.called_empty = true;
       called_empty(notice, now);
       break;
     case Event::try_failover:
@@ -191,6 +193,11 @@ void Invariants::selected(const SentinelProcess& process, const sentinel::Notice
     const bool better =
         other.priority < chosen->priority || (other.priority == chosen->priority && other.offset > chosen->offset);
     if (!better || !comparable(other)) continue;
+    // Among members, newer data counts more than priority, unless the replica stayed linked until the primary failed.
+    const DataNode& node = *find_node_(other.address);
+    const bool was_linked = node.follows == primary->address && (node.link_up || node.link_down_since);
+    const bool counts_as_newest = was_linked && !views_[{process.index(), notice.primary}].called_empty;
+    if (promoted->member && node.member && other.offset < chosen->offset && !counts_as_newest) continue;
     return fail_(fmt::format("sentinel {} chose {} (priority {}, offset {}), but {} has priority {}, offset {}",
                              process.index(), chosen->address.host, chosen->priority, chosen->offset,
                              other.address.host, other.priority, other.offset));

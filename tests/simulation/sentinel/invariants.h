@@ -55,6 +55,7 @@ class Invariants {
     Instant down_last;  // seen down until then; while `down`, until now
     bool started_by_odown = false;
     bool o_down = false;
+    bool called_empty = false;  // in this configuration
   };
 
   void elected(size_t sentinel, const sentinel::Notice& notice);
