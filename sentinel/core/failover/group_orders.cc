@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <memory>
+#include <set>
 
 #include "sentinel/core/failover/failover_writer.h"
 #include "sentinel/core/peers/configuration_survey.h"
@@ -60,13 +61,33 @@ GroupTerms GroupOrders::terms_of(const Step& step, const MonitoredPrimary& p) {
   return terms;
 }
 
+// An order that founds the group can arrive late, or its result can go unseen, while another node is promoted. With two
+// IDs, the old primary would then pass for another group's. So the ID follows from what all sentinels of this group know,
+// and no others do. A joined group adopts its majority's ID instead, and in strict mode a promotion founds no group.
+std::optional<RunId> GroupOrders::id_for_primary(const Step& step, const MonitoredPrimary& p) {
+  if (p.group.id || p.group.joined || p.speaks_strict()) return p.group.id;
+  RunId first_sentinel = step.setup.run_id;
+  for (const auto& [id, view] : p.peers) first_sentinel = std::min(first_sentinel, id);
+  std::set<Endpoint> members{p.node->address};
+  for (const auto& [address, replica] : p.replicas) {
+    if (!replica->belongs_to_other_group && !replica->hearsay) members.insert(address);
+  }
+  std::string text = first_sentinel.str() + p.name;
+  for (const Endpoint& member : members) text += ' ' + address_text(member);
+  uint64_t seed = 0;
+  for (const char c : text) seed = SeededRandom(seed ^ static_cast<unsigned char>(c)).next();
+  SeededRandom digits(seed);
+  return RunId::random(digits);
+}
+
 void GroupOrders::give(Step& step, MonitoredPrimary& p) {
   if (!p.decision.is_for_primary() || p.failover->before_promotion() || p.tenure.branch.is_zero()) return;
   if (!p.names_the_nodes() || (!p.group.id && !p.node->info.member)) return;
   const bool confirms = p.decision.kind == Decision::Kind::confirm;
   if (!p.group.id && !may_found_group(step, p)) return;
   if (confirms && !may_confirm(step, p)) return;
-  const GroupTerms terms = terms_of(step, p);
+  GroupTerms terms = terms_of(step, p);
+  terms.id = id_for_primary(step, p);
   tell(step, p, *p.node, terms);
   if (confirms || !p.group.id) return;
   for (auto& [address, replica] : p.replicas) {

@@ -16,6 +16,8 @@ class GroupOrders {
   void give(Step& step, MonitoredPrimary& p);
   // Returns the terms of the configuration in force.
   static GroupTerms terms_of(const Step& step, const MonitoredPrimary& p);
+  // Returns the group's ID, or the one with which a primary founds the group. Empty if the primary is to draw one.
+  static std::optional<RunId> id_for_primary(const Step& step, const MonitoredPrimary& p);
 
  private:
   void tell(Step& step, const MonitoredPrimary& p, Node& node, const GroupTerms& terms);

@@ -16,6 +16,7 @@ RequestId RoleOrders::send(Step& step, const MonitoredPrimary& p, Node& node, En
     GroupTerms terms = GroupOrders::terms_of(step, p);
     const bool promotes = target.host.empty();
     if (promotes) {
+      terms.id = GroupOrders::id_for_primary(step, p);
       terms.epoch = p.failover->epoch;
       terms.branch = branch_of(node.info);
     }

@@ -244,11 +244,57 @@ TEST(GroupOrder, FoundsAGroupOnlyAfterListeningAndNeverReachesARedis) {
   EXPECT_EQ(harness.server(kPrimary).count(Request::Kind::name_group), 0u);
   harness.run_for(200ms);
   ASSERT_EQ(harness.server(kPrimary).count(Request::Kind::name_group), 1u);
-  EXPECT_FALSE(harness.server(kPrimary).last(Request::Kind::name_group)->group->id);
   harness.run_for(60s);
   EXPECT_LT(harness.server(kPrimary).count(Request::Kind::name_group), 10u)
       << "a refused order is repeated ever more rarely";
   EXPECT_EQ(harness.server(kReplica1).count(Request::Kind::name_group), 0u);
+}
+
+// All nodes have identities, and the first 100 bytes of branch 1.
+struct NamedNodes : Harness {
+  explicit NamedNodes(PersistentState state, std::optional<RunId> its_group = {})
+      : Harness(std::move(state)), group(its_group) {
+    script_usual(*this);
+    for (const Endpoint& peer : {kPeer1, kPeer2}) server(peer).configured = {.address = kPrimary};
+    const History history{{{id('1'), 0, 0}}, 100, 100};
+    report(kPrimary, group ? "unconfirmed" : "primary", history);
+    for (const Endpoint& replica : {kReplica1, kReplica2}) report(replica, "replica", history);
+    start();
+  }
+  void report(const Endpoint& node, std::string_view state, const History& history) {
+    const RunId run = id(node.host.back());
+    server(node).run_id = run.str();
+    server(node).history = history.branch().str();
+    server(node).link_up = !group;
+    server(node).more = identity_lines(state, {.run = run, .group = group, .name = "mymaster", .history = history});
+  }
+
+  const std::optional<RunId> group;
+};
+
+TEST(GroupOrder, SentinelsThatFoundAGroupIndependentlyGiveItOneId) {
+  const auto founded_id = [](PersistentState state) {
+    NamedNodes harness(std::move(state));
+    harness.run_for(4s);
+    const Request* order = harness.server(kPrimary).last(Request::Kind::name_group);
+    return order != nullptr ? order->group->id : std::nullopt;
+  };
+  const std::optional<RunId> first = founded_id(usual_state());
+  ASSERT_TRUE(first);
+
+  PersistentState state = usual_state();
+  std::swap(state.run_id, state.primaries[0].sentinels[0].run_id);
+  NamedNodes peer(state);
+  peer.run_for(1s);
+  peer.kill(kPrimary);
+  peer.run_for(1500ms);
+  const Request* promotion = peer.server(*peer.core.primary_address("mymaster")).last(Request::Kind::change_role);
+  ASSERT_TRUE(promotion != nullptr && promotion->group);
+  EXPECT_EQ(promotion->group->id, first);
+
+  state = usual_state();
+  state.run_id = id('1');
+  EXPECT_NE(founded_id(state), first) << "other sentinels found another group";
 }
 
 TEST(GroupOrder, FoundsNoGroupWithoutAMajorityOfTheSentinels) {
