@@ -279,7 +279,7 @@ void Machine::replied_by_node(Step& step, MonitoredPrimary& p, Node& node, const
     case Request::Kind::publish_hello:
       return observer_.on_published(step, p, node, first);
     case Request::Kind::info: {
-      const auto info = observer_.on_info(step, p, node, first);
+      const auto info = observer_.on_info(step, p, node, request, first);
       if (info == NodeObserver::Info::none) return;
       failovers_.on_info(step, p, node, info == NodeObserver::Info::of_new_process);
       leave_loopback(step, p);

@@ -65,6 +65,19 @@ void accept_data(Step& step, MonitoredPrimary& p, Standing standing) {
   step.look_again();
 }
 
+// The primary may have resumed or taken writes since its last INFO, and what the member has more may even come from it.
+// So it yields only if it is still behind when it is asked again. That would not help one that has lost all its data.
+bool awaits_second_look(Step& step, MonitoredPrimary& p) {
+  std::optional<Instant>& since = p.tenure.behind_since;
+  if (!p.decision.primary_yields() || p.tenure.standing == Standing::emptied) {
+    since.reset();
+  } else if (!since) {
+    since = step.now;
+    NodeObserver::want_info(step, *p.node);
+  }
+  return since && p.node->info_asked_at < *since;
+}
+
 void announce_yield(Step& step, MonitoredPrimary& p) {
   if (p.tenure.yielded) return;
   p.tenure.yielded = true;
@@ -104,6 +117,7 @@ void check_primary(Step& step, MonitoredPrimary& p, bool failed) {
       accept_data(step, p, Standing::restarted);
   }
   p.decision = has_strict_members(p) ? decide_in_strict_mode(p) : decide(state_of_group(p, step.now, step.timings));
+  if (awaits_second_look(step, p)) p.decision = {};
   if (p.decision.primary_yields()) announce_yield(step, p);
   if (!p.decision.is_for_primary()) return;
   tenure.branch = branch_of(p.node->info);

@@ -182,7 +182,7 @@ void Joining::prefer(Step& step, MonitoredPrimary& p, const Endpoint& address) {
   if (!named || !named->group_id) return;
   set_group_id(step, p, *named->group_id);
   const Reply info = probe->info;
-  observer_.on_info(step, p, search_.admit(step, p, *probe), info);
+  observer_.on_info(step, p, search_.admit(step, p, *probe), {.sent = kLongAgo}, info);
 }
 
 void Joining::resolved(Step& step, MonitoredPrimary& p, const std::string& name,

@@ -64,6 +64,7 @@ struct Node {
   bool info_current = false;       // received on the connection that is up now
   bool identified = false;         // the process on that connection has answered INFO, or refused it
   Instant info_sent;
+  Instant info_asked_at;                 // `info` is from after this moment
   bool info_wanted = true;               // at once, not at the next period
   bool was_primary = false;              // of this group, before another became it
   bool had_our_data = false;             // INFO has shown data of the group's lineage there

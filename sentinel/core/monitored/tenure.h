@@ -36,6 +36,7 @@ struct Tenure {
   Instant since = kLongAgo;              // when the process was judged, unless it was trusted
   std::optional<Instant> serving_since;  // empty while it is unconfirmed
   std::optional<Instant> served_before;  // when the previous process was last seen to serve
+  std::optional<Instant> behind_since;   // since when a member has seemed to have more data
   bool failed = false;                   // it is down for a reason other than its data
   bool yielded = false;                  // it has counted as down because a member has more data
   // The newest branch of a primary that was elected or found to have the newest data. Only this is named to replicas.

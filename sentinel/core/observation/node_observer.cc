@@ -284,7 +284,8 @@ void NodeObserver::on_published(Step& step, MonitoredPrimary& p, Node& node, con
   step.touch(p);
 }
 
-NodeObserver::Info NodeObserver::on_info(Step& step, MonitoredPrimary& p, Node& node, const Reply& reply) {
+NodeObserver::Info NodeObserver::on_info(Step& step, MonitoredPrimary& p, Node& node, const PendingRequest& request,
+                                         const Reply& reply) {
   step.touch(p);
   node.identified = true;
   if (reply.type != Reply::Type::bulk) {
@@ -303,6 +304,7 @@ NodeObserver::Info NodeObserver::on_info(Step& step, MonitoredPrimary& p, Node& 
   node.info.replicas_as_called = node.info.replicas;
   read_addresses(step, node);
   node.info_at = step.now;
+  node.info_asked_at = request.sent;
   node.info_current = true;
   const bool new_process = node.info.run_id && note_run_id(step, p, node, *node.info.run_id);
   if (node.info.role) note_role(step, p, node, *node.info.role);

@@ -30,7 +30,7 @@ class NodeObserver {
   void on_published(Step& step, MonitoredPrimary& p, Node& node, const Reply& reply);
   enum class Info : uint8_t { none, of_same_process, of_new_process };
   // Notes what INFO says. Returns `none` if the reply is not INFO.
-  Info on_info(Step& step, MonitoredPrimary& p, Node& node, const Reply& reply);
+  Info on_info(Step& step, MonitoredPrimary& p, Node& node, const PendingRequest& request, const Reply& reply);
 
   // Reads the addresses in the node's last INFO. To be called again when names have other addresses.
   static void read_addresses(Step& step, Node& node);

@@ -297,6 +297,23 @@ TEST(GroupOrder, SentinelsThatFoundAGroupIndependentlyGiveItOneId) {
   EXPECT_NE(founded_id(state), first) << "other sentinels found another group";
 }
 
+TEST(RestartedPrimary, IsAskedAgainBeforeItYields) {
+  for (const bool has_resumed : {false, true}) {
+    NamedNodes harness(usual_state(), id('9'));
+    harness.run_for(3s);
+    const auto polls = [&] { return harness.server(kPrimary).count(Request::Kind::info); };
+    const size_t before = polls();
+    ASSERT_TRUE(harness.run_until([&] { return polls() > before; }, 2s));
+    harness.run_for(10ms);
+    const History longer{{{id('1'), 0, 0}, {id('5'), 100, 0}}, 150, 150};
+    if (has_resumed) harness.report(kPrimary, "primary", longer);
+    harness.report(kReplica1, "replica", longer);
+    harness.disconnect(kReplica1);
+    harness.run_for(400ms);
+    EXPECT_EQ(harness.noticed("+reboot-empty"), !has_resumed);
+  }
+}
+
 TEST(GroupOrder, FoundsNoGroupWithoutAMajorityOfTheSentinels) {
   NamedPrimary harness({.run = id('d'), .history = {{{id('1'), 0, 0}}, 100, 100}});
   harness.run_for(1s);
