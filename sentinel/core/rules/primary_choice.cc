@@ -1,6 +1,7 @@
 #include "sentinel/core/rules/primary_choice.h"
 
 #include <algorithm>
+#include <ranges>
 #include <tuple>
 
 #include "sentinel/core/rules/adapter.h"
@@ -115,6 +116,14 @@ bool is_ahead_of_primary(const GroupState& group, const Member& member) {
   return has_newer_data(*member.info, primary);
 }
 
+// A restore continues the history in the state file. Data without a known position, as from a torn AOF, begins a new
+// one. Two histories are also unrelated if the member has lost its own, or if a sync from Redis has cut one short.
+bool has_lost_its_place(const Member& primary, const Member& member) {
+  const History own = history_of(*primary.info);
+  const bool begins_here = std::ranges::all_of(own.branches | std::views::drop(1), &Branch::supersedes);
+  return begins_here && member.candidate.place != Place::lost && !own.related_to(history_of(*member.info));
+}
+
 // Returns whether the restarted primary has nothing that is worth more than this member's data.
 bool gives_way_to(const GroupState& group, const Member& member) {
   const Member& primary = group.primary;
@@ -122,8 +131,7 @@ bool gives_way_to(const GroupState& group, const Member& member) {
   if (group.standing == Standing::emptied && !group.established) return true;
   if (!both_have_identities(primary, member)) return false;
   if (!group.is_cache && primary.info->keys == 0 && history_of(*primary.info).written == 0) return true;
-  // A restore continues the history in the state file. Data without a known position, as from a torn AOF, does not.
-  const bool lost_its_place = !group.established && !history_of(*primary.info).related_to(history_of(*member.info));
+  const bool lost_its_place = !group.established && has_lost_its_place(primary, member);
   if (!lost_its_place && !has_all_data_of(member, primary)) return false;
   // Without its state file, a node cannot tell a backup from its own data, so the file counts as a restore.
   return is_unconfirmed(*primary.info) || (group_id_of(*primary.info) && !member.syncs);

@@ -102,6 +102,16 @@ TEST_F(PrimaryChoice, APrimaryWhoseDataHasNoKnownPositionGivesWay) {
   expect_promoted(kReplica1, Cause::lost_data);
 }
 
+TEST_F(PrimaryChoice, UnrelatedDataDoesNotReplaceDataWithAKnownPosition) {
+  add(kReplica1, 100).member->identity.history = {{{id('7'), 0, 0}}, 50, 50};
+  group.recovery_is_due = true;
+  group.replicas[0].candidate.place = Place::lost;
+  EXPECT_FALSE(decide(group).primary_yields()) << "the member was wiped, and has taken writes since";
+  group.replicas[0].candidate.place = Place::older;
+  resume(120);
+  EXPECT_FALSE(decide(group).primary_yields()) << "a sync from Redis has cut the primary's history short";
+}
+
 TEST_F(PrimaryChoice, ADataFileWithoutAStateFileIsARestore) {
   add(kReplica1, 150);
   resume(100);
