@@ -66,7 +66,7 @@ bool can_compare_group_ids(const MonitoredPrimary& p, const NodeInfo& info) {
   return p.group.joined || (p.group.id && group_id_of(info));
 }
 
-// A sentinel that has seen no earlier process has only the node's own history to go by.
+// A sentinel that has seen no earlier process has only the node's own history and the data marks to go by.
 Standing standing_at_first_sight(const MonitoredPrimary& p) {
   const NodeInfo& info = p.node->info;
   if (!info.member) return Standing::trusted;
@@ -74,7 +74,9 @@ Standing standing_at_first_sight(const MonitoredPrimary& p) {
   if (p.node->run_id == p.tenure.elected && knows_epoch && !is_unconfirmed(info)) return Standing::trusted;
   const bool began_empty = has_loaded_nothing(info) && info.member->identity.history.branches.size() <= 1;
   const bool is_followed = group_id_of(info) && !info.replicas.empty() && info.member->holding_replicas.empty();
-  const bool is_new_to_group = group_id_of(info) ? !p.lineage.continued_by(info) : p.group.id.has_value();
+  // Unlike the lineage, the marks survive a restart of the sentinel.
+  const bool has_known_data = p.lineage.continued_by(info) || p.data.reached(position_of(info)) > 0;
+  const bool is_new_to_group = group_id_of(info) ? !has_known_data : p.group.id.has_value();
   return began_empty && !is_followed && is_new_to_group ? Standing::emptied : Standing::restarted;
 }
 

@@ -149,6 +149,11 @@ TEST(Simulation, EveryHistoryOfHoldfastNodesIsSafeAndHeals) {
   expect_all_well(&World::run_with_identities, std::max<uint64_t>(total_seeds() / 4, 20), "Holdfast nodes", 1);
 }
 
+// A sentinel restarts while a replica with foreign data holds against a primary that has run since it was empty.
+TEST(Simulation, ARestartedSentinelKnowsThePrimaryByItsMarks) {
+  run_seeds({4435, 1}, history_of(&World::run_with_identities));
+}
+
 TEST(Simulation, OperationalEventsLoseNoData) {
   expect_all_well(&World::run_operations, std::max<uint64_t>(total_seeds() / 20, 20), "operational events", 1);
 }
