@@ -131,7 +131,13 @@ void Joining::find_primary(Step& step, MonitoredPrimary& p, std::span<const Memb
       return adopt_primary(step, p, node->address, node->epoch);
     }
   }
-  if (const MemberReport* better = better_configuration(own, reports)) {
+  // A peer's report can be seconds old. Within an epoch, it does not overrule what the nodes themselves show.
+  const auto is_outdated = [&](const MemberReport& report) {
+    const auto named = std::ranges::find(nodes, *report.primary, &NamedNode::address);
+    return node != nullptr && node->address == p.node->address && report.config_epoch == own.config_epoch &&
+           (named == nodes.end() || !named->is_primary);
+  };
+  if (const MemberReport* better = better_configuration(own, reports); better != nullptr && !is_outdated(*better)) {
     return adopt_primary(step, p, *better->primary, better->config_epoch);
   }
   // Peers that have an older configuration would not vote for us, and they learn ours only once we have a primary.

@@ -307,6 +307,10 @@ std::vector<sentinel::Reply> JoinedWorld::answer(DataNode& node, const sentinel:
 
 void JoinedWorld::noticed(SentinelProcess& process, const sentinel::Notice& notice) {
   if (traced()) note("s{} {}", process.index(), notice.log_line());
+  if (notice.event != sentinel::Event::switch_master) return;
+  auto& [at, count] = switches_[process.index()];
+  count = std::exchange(at, now()) == now() ? count + 1 : 1;
+  if (count > kMembers) fail("sentinel {} switches back and forth between primaries", process.index());
 }
 
 // --- What must hold.

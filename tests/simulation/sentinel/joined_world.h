@@ -4,7 +4,7 @@
 //
 // These invariants hold throughout:
 // - The first election waits for all nodes, and no sentinel names a primary before a majority has started.
-// - No two members serve in the same epoch.
+// - No two members serve in the same epoch, and no sentinel switches back and forth between primaries.
 // - A serving primary has every write that the event must preserve.
 // - A node of another group that takes over an address receives no order.
 // After each event, all members follow one primary, and every sentinel knows exactly the present members.
@@ -88,6 +88,7 @@ class JoinedWorld final : public Surroundings {
   std::vector<uint64_t> required_;
   std::optional<RunId> group_id_;
   std::map<uint64_t, size_t> primary_of_epoch_;
+  std::map<size_t, std::pair<Instant, size_t>> switches_;  // by sentinel: when it last switched, and how often then
 };
 
 }  // namespace holdfast::simulation
