@@ -109,6 +109,7 @@ void World::one_fault() {
     if (both) network().cut(other, one, true);
     note(one, "(no way to {})", other);
     events().after(Millis(50 + random().below(3500)), [this, one, other] {
+      if (!faulty_time_) return;  // the network has been healed, and a later partition must stay
       network().cut(one, other, false);
       network().cut(other, one, false);
     });
