@@ -129,10 +129,21 @@ void take_claims(Step& step, Member& claimant, const SlotSet& claims, uint64_t e
     doubt_own_place(step);
 }
 
+// This node may have missed that a replica moved on to its primary's successor, and then replaced that one.
+void note_primary(Shared& s, Member& member) {
+  std::optional<NodeId>& followed = s.peers.at(member.id).followed;
+  for (size_t hops = 0; member.is_replica() && followed && hops < s.table.members().size(); ++hops) {
+    const Member* former = s.table.find(*followed);
+    if (former == nullptr || !former->primary || former->primary == member.id) break;
+    followed = former->primary;
+  }
+  s.edit.become_primary(member);
+}
+
 void take_news(Step& step, Member& owner, const SlotSet& slots, uint64_t epoch) {
   if (owner.is_replica() || owner.config_epoch < epoch) {
     note_epoch(step, owner, epoch, slots);
-    step.s.edit.become_primary(owner);
+    note_primary(step.s, owner);
   }
   take_claims(step, owner, slots, epoch, Heard::otherwise);
 }
@@ -275,7 +286,7 @@ void hear_claims(Step& step, Member& sender, const Header& header, Heard heard) 
       sender.config_epoch = header.config_epoch;  // it may be lower than the one that it had of its primary
       step.save_soon();
     }
-    s.edit.become_primary(sender);
+    note_primary(s, sender);
     s.edit.set_flag(sender, node_flag::kTakesReplicas, (header.node_flags & node_flag::kTakesReplicas) != 0);
     take_claims(step, sender, header.slots, header.config_epoch, heard);
     go_on_moving(step, sender);

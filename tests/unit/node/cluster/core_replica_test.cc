@@ -369,6 +369,18 @@ TEST_F(AReplica, StandsForTheSuccessorOfItsPrimary) {
   EXPECT_TRUE(stands_when_failed(kSibling));
 }
 
+// This node handed over and stopped before its other replica had named the successor, which then handed over too.
+TEST_F(AReplica, OffersItsDataAfterASecondHandoverThatItHasMissed) {
+  Message sibling = from(kSibling, 7002, 1, slots(0, 99));
+  sibling.header.primary = node(kMe);
+  (void)hear(sibling);
+  (void)hear(from(kSibling, 7002, 6, slots(0, 99)));
+  ASSERT_EQ(core_->table().myself().primary, node(kSibling));
+  change_link();
+  (void)look(Millis(10));
+  EXPECT_EQ(core_->table().myself().offset, 1000);
+}
+
 TEST_F(AReplica, TakesOverOnOrderOnlyWithThePrimarysData) {
   ASSERT_EQ(order(Replicate{node(kOther)}), "OK");
   Message paused = from(kOther, 7003, 2, slots(100, 199));
