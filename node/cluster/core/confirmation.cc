@@ -22,8 +22,8 @@ constexpr Nanos kEmptyCacheWaits = Seconds(60);
 // What this primary's replicas have reported since it started.
 struct Survey {
   const Member* best = nullptr;     // is reachable, and furthest ahead of this node
-  const Member* absent = nullptr;   // may be ahead, and is not known to have failed
-  const Member* failed = nullptr;   // may be ahead
+  const Member* absent = nullptr;   // may be ahead, and may be restarting too
+  const Member* failed = nullptr;   // may be ahead, but has been gone for longer
   const Member* stalled = nullptr;  // is one of those two, although its process is there
   bool loading = false;             // a reachable replica does not know its offset yet
   bool about_to_answer = false;
@@ -38,6 +38,11 @@ bool is_in_own_shard(const Table& table, const Member& member) {
   return above == &table.myself();
 }
 
+// A replica that crashed together with this node can be marked FAIL just after the restart, and still gets the node timeout.
+bool is_given_up(Step& step, const Peer& peer) {
+  return peer.failed_since && (*peer.failed_since <= peer.met || step.due(peer.met + step.s.timeout()));
+}
+
 Survey survey_replicas(Step& step) {
   const Shared& s = step.s;
   const Member& me = s.table.myself();
@@ -47,7 +52,7 @@ Survey survey_replicas(Step& step) {
     if (!is_in_own_shard(s.table, replica)) continue;
     if (peer.confirmed && !peer.unready && replica.offset <= me.offset) continue;
     if (!peer.confirmed || peer.refused || s.is_down(replica)) {
-      (replica.has(node_flag::kFailed) ? survey.failed : survey.absent) = &replica;
+      (is_given_up(step, peer) ? survey.failed : survey.absent) = &replica;
       if (peer.listens) survey.stalled = &replica;
       survey.about_to_answer |= !peer.confirmed && !peer.refused && !step.due(peer.met + kFirstAnswers);
     } else if (peer.unready) {

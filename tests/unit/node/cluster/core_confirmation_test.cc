@@ -64,6 +64,18 @@ TEST_F(ARestartedPrimary, WaitsForAnAbsentReplicaForTheNodeTimeout) {
   EXPECT_FALSE(core_->unconfirmed());
 }
 
+TEST_F(ARestartedPrimary, KeepsWaitingForAReplicaThatFailsJustAfterTheRestart) {
+  start_with(100);
+  end_process(17002);
+  Message news = message(MessageType::fail, kPeer, 7001);
+  news.body = FailNews{node(kThird)};
+  (void)hear(news);
+  pass(Millis(700));
+  EXPECT_TRUE(core_->unconfirmed());
+  pass(Millis(200));
+  EXPECT_FALSE(core_->unconfirmed());
+}
+
 TEST_F(ARestartedPrimary, WaitsForALoadingReplicaWithoutLimit) {
   start_with(100);
   pass_with_replica(Seconds(8), 0, kUnready);
