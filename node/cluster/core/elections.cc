@@ -187,13 +187,22 @@ std::string_view reason_to_refuse(const Step& step, const Member& candidate, con
   return {};
 }
 
-}  // namespace
-
+// Returns whether this replica has only the data of its own files, and a sibling that may have more has yet to report.
 bool awaits_sibling(const Step& step) {
   return !step.has_been_linked() && std::ranges::any_of(step.s.peers, [&](const auto& entry) {
     const Peer& peer = entry.second;
     return is_rival(step.s, *peer.member) && (peer.unready || !peer.confirmed);
   });
+}
+
+}  // namespace
+
+bool defers_to_sibling(const Step& step) {
+  const auto is_ahead = [&](const auto& entry) {
+    const Member& other = *entry.second.member;
+    return is_rival(step.s, other) && other.offset > step.s.myself().offset;
+  };
+  return awaits_sibling(step) || (!step.has_been_linked() && std::ranges::any_of(step.s.peers, is_ahead));
 }
 
 void watch_candidacy(Step& step) {

@@ -11,8 +11,8 @@ namespace holdfast::cluster {
 // Stands for election if it is time to, and takes over after it is won.
 void watch_candidacy(Step& step);
 
-// Returns whether this replica has only the data of its own files, and a sibling that may have more has yet to report.
-bool awaits_sibling(const Step& step);
+// Returns whether this replica has only the data of its own files, and a sibling has more or has yet to report.
+bool defers_to_sibling(const Step& step);
 
 void hear_vote_request(Step& step, const Member& candidate, const Header& header);
 void hear_vote(Step& step, const Member& voter, const Header& header);

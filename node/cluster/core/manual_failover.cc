@@ -74,7 +74,7 @@ void hear_start(Step& step, LinkId link, const Member& sender, const Header& hea
   const Member& me = s.table.myself();
   if (me.is_replica()) {
     if (me.primary != sender.id || s.options.no_failover || !s.loaded) return;
-    if ((header.node_flags & kUnready) == 0 || !awaits_sibling(step)) begin_manual_failover(step, false);
+    if ((header.node_flags & kUnready) == 0 || !defers_to_sibling(step)) begin_manual_failover(step, false);
     return;
   }
   if (!s.loaded) return;  // the offset that the replica must reach is not known yet

@@ -4,6 +4,7 @@
 #include <algorithm>
 
 #include "node/cluster/core/cluster.h"
+#include "node/cluster/core/step.h"
 
 namespace holdfast::cluster {
 namespace {
@@ -349,6 +350,26 @@ TEST_F(AReplica, WaitsAfterARestartForAPrimaryThatMayHaveOutlivedIt) {
   EXPECT_FALSE(stands_when_failed(kPrimary));
   around_.hold = Hold::emptied;
   EXPECT_TRUE(stands_within(Millis(100)));
+}
+
+// The sibling finished its load while the request was on its way.
+TEST_F(AReplica, IgnoresARestartedPrimarysRequestToTakeOverIfASiblingHasMore) {
+  (void)look(Millis(300));
+  around_.link_up = false;
+  Message request = from(kPrimary, 7001, 1, slots(0, 99));
+  request.header.type = MessageType::start_manual_failover;
+  request.header.node_flags = kUnready;
+  request.body = {};
+  Message paused = from(kPrimary, 7001, 1, slots(0, 99));
+  paused.header.node_flags = kUnready;
+  paused.header.message_flags = message_flag::kPaused;
+  for (const int64_t offset : {1001, 1000}) {
+    siblings_offset_ = offset;
+    open(saved_);
+    ASSERT_FALSE(stands_within(Millis(20)));
+    (void)hear(request);
+    EXPECT_EQ(hear(paused), offset == 1000) << offset;
+  }
 }
 
 TEST_F(AReplica, StandsForANewPrimaryOnceItHasItsData) {
