@@ -383,7 +383,7 @@ void Fencing::wait(Step& step, MonitoredPrimary& p) {
   const std::optional<StrictInfo>& info = node.info.strict;
   if (asked_since && info && info->serves() && Epoch{info->record->epoch} == failover.epoch)
     return put_in_force(step, p);
-  if (!node.responds() || step.due(failover.order_at + kPromotionLimit)) {
+  if (!node.responds() || node.belongs_to_other_group || step.due(failover.order_at + kPromotionLimit)) {
     return give_up(step, p, Event::failover_abort_slave_timeout, "no reply to its promotion");
   }
   if (asked_since && failover.order == 0) repeat_order(step, p, node);

@@ -29,6 +29,13 @@ TEST(StrictSimulation, NoAcknowledgedWriteIsLostAndTheServiceReturns) {
   EXPECT_GT(acknowledged, 100 * count);
 }
 
+// Another group's primary takes the address of a node whose promotion is unanswered.
+TEST(StrictSimulation, APromotionIsNotRepeatedToAStranger) {
+  for (const uint64_t number : {46682, 46995}) {
+    run_seeds({number, 1}, [](uint64_t seed, bool traced) { return StrictWorld(seed, traced).run(); });
+  }
+}
+
 TEST(StrictSimulation, OneSeedIsOneHistory) {
   expect_deterministic({1, 3}, [](uint64_t seed, bool traced) { return StrictWorld(seed, traced).run(); });
 }
