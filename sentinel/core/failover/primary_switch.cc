@@ -87,7 +87,7 @@ void put_in_force(Step& step, MonitoredPrimary& p) {
   const Endpoint promoted = p.failover->promoted->address;
   step.notify(Event::promoted_slave, p, *p.failover->promoted);
   FailoverWriter::config_epoch(p) = p.failover->epoch;
-  FailoverWriter::strict(p).changed_at = step.now;
+  FailoverWriter::strict(p).changed_at = step.now + Nanos(1);  // an INFO of this same moment may show the node fenced
   step.save();
   enter(step, p, FailoverState::reconf_slaves);
   step.notify(Event::failover_state_reconf_slaves, p);

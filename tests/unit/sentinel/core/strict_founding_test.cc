@@ -75,6 +75,7 @@ TEST(FirstRecord, OutranksAnyGenerationThatAnAbsentMemberMayRemember) {
 TEST(FirstRecord, ReplacesThatOfAFailoverDuringWhichTheModeWasSwitchedOffAndOn) {
   PersistentState state = StrictHarness::strict_state();
   state.primaries[0].record = record_of(5, 0, kVoters, kKeepers);
+  state.primaries[0].leader_epoch = state.current_epoch = Epoch{5};
   UpgradedGroup group(state, false);
   char digit = '6';
   for (auto& [address, node] : group.nodes) node.copy = id(digit++);
