@@ -14,7 +14,9 @@ namespace {
 class ForgetsRecords final : public PlantedFault {
  public:
   void save(sentinel::PersistentState& state) const override {
-    if (auto& record = state.primaries.front().record) record->version = 0;
+    for (auto& primary : state.primaries) {
+      if (primary.record) primary.record->version = 0;
+    }
   }
 };
 
@@ -43,6 +45,7 @@ class SavesNoRecord final : public PlantedFault {
 class WatchesRecords : public PlantedFault {
  public:
   void save(sentinel::PersistentState& state) const override {
+    if (state.primaries.empty()) return;  // after SENTINEL REMOVE
     const auto& record = state.primaries.front().record;
     if (record != newest_) former_ = std::exchange(newest_, record);
   }
