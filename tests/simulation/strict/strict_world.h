@@ -119,6 +119,7 @@ class StrictWorld final : public Surroundings {
   void reuse_address(StrictNode& node);
   void end_reuse(StrictNode& node);
   void switch_off_and_on();
+  bool is_forgotten(const StrictNode& node) const;
   void introduce_forgotten_nodes();
   bool accept_loss();
 
@@ -136,7 +137,7 @@ class StrictWorld final : public Surroundings {
   Invariants invariants_{[this](const std::string& text) { fail(text); }};
   std::map<size_t, GroupRecord> records_;                            // sentinel -> the newest it has saved
   std::map<size_t, std::map<std::string, std::string>> lost_files_;  // by sentinel and path
-  bool has_lost_keepers_ = false, has_lost_voter_ = false;
+  bool has_lost_keepers_ = false, has_lost_voter_ = false, was_reset_ = false;
   Instant acknowledged_at_;
   Outcome outcome_;
 };

@@ -28,6 +28,7 @@ void StrictWorld::one_operation() {
   const auto reset = [this](SentinelProcess& process) {
     if (!process.is_running(now())) return;
     note("s{} is reset", process.index());
+    was_reset_ = true;
     process.perform(process.core().reset("g", now()).actions);
   };
   if (shape_.operations == Operations::nodes) return wipe(node);
@@ -159,17 +160,20 @@ void StrictWorld::switch_off_and_on() {
 // --- What an operator has to do afterwards.
 
 // SENTINEL RESET forgets the nodes that are unreachable at the time, as it does in Redis.
+bool StrictWorld::is_forgotten(const StrictNode& node) const {
+  return std::ranges::none_of(sentinels_, [&](const auto& process) {
+    return std::ranges::any_of(process->replicas("g"), [&](const sentinel::InstanceFields& fields) {
+      return std::ranges::any_of(fields,
+                                 [&](const auto& field) { return field.first == "ip" && field.second == node.name(); });
+    });
+  });
+}
+
 void StrictWorld::introduce_forgotten_nodes() {
   const StrictNode* primary = newest_primary();
   if (primary == nullptr || !has_lost_keepers_) return;
   for (auto& node : nodes_) {
-    const auto knows_it = [&](const auto& process) {
-      return std::ranges::any_of(process->replicas("g"), [&](const sentinel::InstanceFields& fields) {
-        return std::ranges::any_of(
-            fields, [&](const auto& field) { return field.first == "ip" && field.second == node->name(); });
-      });
-    };
-    if (node.get() == primary || std::ranges::any_of(sentinels_, knows_it)) continue;
+    if (node.get() == primary || !is_forgotten(*node)) continue;
     node->disk().primary = primary->address;
     const node::VoterList& list = *primary->list();
     if (node->up && !list.record().has_voter(node->copy()) && !list.published().has_voter(node->copy())) {
@@ -183,9 +187,14 @@ void StrictWorld::introduce_forgotten_nodes() {
 // This is allowed only if a voter and keepers were both lost, and if CKQUORUM asks for it. The operator names a node that has
 // every acknowledged write, so the guarantee is still checked. If a primary still commits writes, that can only be the primary.
 bool StrictWorld::accept_loss() {
-  // A node also gives up its voter ID without a crash, when it takes a full sync from a replica.
+  // A node also gives up its voter ID without a crash, when it takes a full sync from a replica. And a voter that SENTINEL
+  // RESET has made the sentinels forget is lost to them.
   const auto is_replaced = [this](const RunId& voter) {
-    return std::ranges::none_of(nodes_, [&](const auto& node) { return !node->up || node->copy() == voter; });
+    return std::ranges::none_of(nodes_, [&](const auto& node) {
+      if (!node->up) return true;
+      const bool is_configured = sentinels_[0]->core().primary_address("g") == node->address;
+      return node->copy() == voter && (!was_reset_ || is_configured || !is_forgotten(*node));
+    });
   };
   // A sentinel also loses its keeper ID if it crashes before it has saved a record that names it.
   const auto is_unsaved = [this](const RunId& keeper) {
