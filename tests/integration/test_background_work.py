@@ -116,7 +116,9 @@ def test_lazyfree_options_are_obeyed(space, option, change):
 
 
 def test_memory_is_compacted_after_deletes(space):
-    node = space.node("node", 'save ""\nactivedefrag no\nactive-defrag-ignore-bytes 1mb\n')
+    # With its default share of a few percent, compaction takes more than a minute on a busy machine.
+    share = "active-defrag-cycle-min 75\nactive-defrag-cycle-max 75\n"
+    node = space.node("node", f'save ""\nactivedefrag no\nactive-defrag-ignore-bytes 1mb\n{share}')
     client = node.client(timeout=30)
     if not node.info()["mem_allocator"].startswith("jemalloc"):
         pytest.skip("the sanitizers' builds have no jemalloc")
