@@ -13,6 +13,12 @@ bool is_named_source(const std::optional<RunId>& branch, const History& own, con
   return branch && source.has(*branch) && !own.has(*branch);
 }
 
+// A former primary that is elected again before it was demoted goes on with its branch, which this node has left since.
+bool is_reelected(const std::optional<RunId>& branch, const Identity& own, const Identity& source) {
+  const bool writes_it = source.role == Identity::Role::primary && source.history.branch() == branch;
+  return writes_it && own.history.branch() != branch && source.group == own.group && source.epoch >= own.epoch;
+}
+
 // In strict mode, the primary of an epoch has every write that was acknowledged before it.
 bool is_primary_of_epoch(const Source& source) {
   return source.upstream && source.upstream->kind == Upstream::Kind::primary && source.upstream->epoch > 0;
@@ -52,7 +58,7 @@ Hold SourceGuard::objection(const Self& self, const Source& source) const {
   if (!source.identity) return own.restore_claim && permit_ == Permit::none && !named_ ? Hold::restore : Hold::none;
 
   const Identity& other = *source.identity;
-  if (is_named_source(named_, own.history, other.history)) return Hold::none;
+  if (is_named_source(named_, own.history, other.history) || is_reelected(named_, own, other)) return Hold::none;
   if (own.joined && other.name != own.name) return Hold::unrelated;
   // A replica that was moved to another group takes its own replicas along.
   const bool passed_on = is_named_source(other.named, own.history, other.history);

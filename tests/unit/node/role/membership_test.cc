@@ -115,6 +115,17 @@ TEST_F(MembershipTest, ASentinelNamesABranchThatTheReplicaDoesNotHave) {
   EXPECT_TRUE(stream_.history().has(kSavedId));
 }
 
+TEST_F(MembershipTest, ASentinelSendsANodeBackToTheBranchThatItHasLeft) {
+  restart_as_replica();
+  sync_from(source_at(kSavedOffset));
+  Identity former{.run = id_of('8'), .group = kGroup, .epoch = 4, .history = {{{kSavedId}}, 900, 900}};
+  EXPECT_FALSE(accepts({former}));
+  ASSERT_EQ(order_group(kGroup, 5, kSavedId), "OK");
+  EXPECT_FALSE(accepts({former})) << "it has not been promoted in that epoch";
+  former.epoch = 5;
+  EXPECT_TRUE(accepts({former}));
+}
+
 TEST_F(MembershipTest, ReplicaofPermitsOneSyncAndMovesTheNodeToItsSourcesGroup) {
   restart_as_replica();
   EXPECT_FALSE(accepts(source_at(5, kOtherGroup)));
