@@ -33,11 +33,13 @@ WRITABLE = Reports(200, 200, set(), "writable")
 
 def reports(node):
     metrics = fetch(node.http_port, "/metrics")[1]
+    page = fetch(node.http_port, "/")[1]
+    heading = re.search(r"<h1.*?<strong>(.*?)</strong>", page)
     return Reports(
         fetch(node.http_port, "/primary")[0],
         fetch(node.http_port, "/health")[0],
         set(re.findall(r'^holdfast_writes_refused\{reason="(\w+)"\} 1$', metrics, re.M)),
-        re.search(r"<h1.*?<strong>(.*?)</strong>", fetch(node.http_port, "/")[1]).group(1),
+        heading.group(1) if heading else page,
     )
 
 
