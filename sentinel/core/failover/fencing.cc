@@ -115,7 +115,7 @@ size_t fenced_voters(const Succession& succession) {
 }
 
 // Has the keepers save the record. Returns whether enough have. This sentinel's own save waits until the questions to the others
-// have left, so that all write at the same time. It never goes on without the record, since its commands depend on that.
+// have left, so that all write at the same time. If they are faster, it saves at once, since its commands depend on the record.
 bool is_recorded(Step& step, MonitoredPrimary& p) {
   Succession& succession = *FailoverWriter::failover(p).succession;
   const GroupRecord& record = *succession.record;
