@@ -14,7 +14,7 @@ namespace holdfast::node {
 
 namespace {
 
-constexpr std::string_view kReadsFormatOf = "9.0.0";  // of Valkey
+constexpr std::string_view kValkeyFormat = "9.0.0", kRedisFormat = "7.4.0";  // for REPLCONF version
 constexpr std::string_view kMemberReply = "+MEMBER ";
 
 bool starts(std::string_view line, std::string_view prefix) { return line.substr(0, prefix.size()) == prefix; }
@@ -88,7 +88,6 @@ HandshakeStep ReplicaHandshake::line(std::string_view line) {
     case Expect::voter:
       on_voter_reply(line, step);
       break;
-    case Expect::plain_port:  // only Holdfast knows it
     case Expect::version:
     case Expect::psync:
       break;
@@ -132,17 +131,16 @@ void ReplicaHandshake::send_options(HandshakeStep& step) {
   }
   add_command(step.send, {"REPLCONF", "listening-port", std::to_string(settings_.listening_port)});
   expected_.push_back(Expect::port);
-  if (settings_.plain_port != 0) {
-    add_command(step.send, {"REPLCONF", "plain-port", std::to_string(settings_.plain_port)});
-    expected_.push_back(Expect::plain_port);
-  }
   if (!settings_.announce_ip.empty() && !is_unspecified_ip(settings_.announce_ip)) {
     add_command(step.send, {"REPLCONF", "ip-address", settings_.announce_ip});
     expected_.push_back(Expect::ip);
   }
   add_command(step.send, {"REPLCONF", "capa", "eof", "capa", "psync2"});
   expected_.push_back(Expect::capa);
-  add_command(step.send, {"REPLCONF", "version", kReadsFormatOf});
+  // A primary applies the options in order, up to the first that it does not know. Valkey stops at plain-port, and sends
+  // its own format. Holdfast reads on and sends Redis's, because in Valkey's format 0.3.0 omits the state of producers.
+  add_command(step.send, {"REPLCONF", "version", kValkeyFormat, "plain-port", std::to_string(settings_.plain_port),
+                          "version", kRedisFormat});
   expected_.push_back(Expect::version);
   if (settings_.judge != nullptr) {
     add_command(step.send, {"REPLCONF", "member", text_of(settings_.judge->identity())});

@@ -4,7 +4,7 @@
 //           [REPLCONF voter] (sent together)
 //        -> [CLUSTER MYID] -> PSYNC -> verdict
 //
-// The version tells Valkey which format of a payload is read here. Redis refuses the option.
+// REPLCONF version tells the primary which RDB format this replica reads. Redis refuses the option.
 // Only PING, AUTH and PSYNC must succeed: an old primary may refuse the options. The primary sends empty lines as a
 // sign of life while it prepares an answer. Each connection needs its own object.
 #pragma once
@@ -62,7 +62,7 @@ class ReplicaHandshake {
   HandshakeStep line(std::string_view line);  // takes one reply without its line end; not after a final verdict
 
  private:
-  enum class Expect : uint8_t { pong, auth, port, plain_port, ip, capa, version, member, voter, node_id, psync };
+  enum class Expect : uint8_t { pong, auth, port, ip, capa, version, member, voter, node_id, psync };
 
   void send_options(HandshakeStep& step);
   void options_answered(HandshakeStep& step);

@@ -33,7 +33,7 @@ struct AttachedReplica {
   uint16_t plain_port = 0;      // for connections without TLS, if `port` is for those with it
   bool eof = false;             // understands a streamed payload
   bool psync2 = false;          // understands +CONTINUE with an id
-  bool valkey = false;          // reads the format of Valkey 9
+  bool valkey = false;          // has announced a version of Valkey
   bool without_keys = false;    // wants only the parts of a payload that it named (rdb-filter-only)
   bool with_functions = false;  // and named functions
   bool payload_only = false;    // wants a payload but no stream (redis-cli --rdb)

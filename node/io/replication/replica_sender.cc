@@ -99,8 +99,8 @@ ProtocolReply ReplicaSender::replconf(server::Session& session, std::span<const 
       AttachedReplica& replica = table_.enter(session.id, host_of(session.remote_address()));
       if (iequals(value, "eof")) replica.eof = true;
       if (iequals(value, "psync2")) replica.psync2 = true;
-    } else if (iequals(option, "version")) {  // only Valkey says it, and we do
-      constexpr int64_t kFirst = 9;
+    } else if (iequals(option, "version")) {
+      constexpr int64_t kFirst = 8;  // the first version of Valkey that announces itself
       const auto major = parse_int64(value.substr(0, value.find('.')));
       table_.enter(session.id, host_of(session.remote_address())).valkey = major && *major >= kFirst;
     } else if (iequals(option, "rdb-only")) {
@@ -233,7 +233,9 @@ ProtocolReply ReplicaSender::psync(server::Session& session, std::span<const std
   if (replica.without_keys) {
     full_sync_.send_without_keys(session.id, replica.with_functions);
   } else {
-    full_sync_.add(session.id, replica.eof, replica.valkey);
+    // Holdfast 0.3.0 announces itself as Valkey 9.0.0. Only its own options, if it uses any, tell it apart.
+    const bool is_holdfast = replica.copy || replica.plain_port != 0;
+    full_sync_.add(session.id, replica.eof, replica.valkey && !is_holdfast);
     if (catches_up) full_sync_.hurry(session.id);
     arm_timer();
   }
