@@ -9,6 +9,7 @@ namespace holdfast::node {
 namespace {
 
 constexpr size_t kMapNodeBytes = 64;
+constexpr uint32_t kTurnMask = INT32_MAX;
 
 size_t consumer_bytes(const StreamConsumer& consumer) {
   const size_t capacity = consumer.name.capacity();
@@ -23,7 +24,9 @@ StreamGroup::StreamGroup(const StreamGroup& other)
       entries_read(other.entries_read),
       by_number_(other.by_number_.size()),
       free_numbers_(other.free_numbers_),
-      pending_(other.pending_) {
+      pending_(other.pending_),
+      earliest_ms_(other.earliest_ms_),
+      turns_(other.turns_) {
   for (const auto& [name, consumer] : other.consumers_) {
     auto copy = std::make_unique<StreamConsumer>(*consumer);
     by_number_[copy->number] = copy.get();
@@ -37,8 +40,14 @@ size_t StreamGroup::memory_bytes() const {
   const auto bytes_of = [](const auto& numbers) {
     return numbers.capacity() == 0 ? 0 : allocation_size(numbers.capacity() * sizeof numbers[0]);
   };
+  const size_t index = by_delivery_ ? allocation_size(sizeof(DeliveryIndex)) + by_delivery_->memory_bytes() : 0;
   return allocation_size(sizeof(StreamGroup)) + pending_.memory_bytes() + consumer_bytes_ + bytes_of(by_number_) +
-         bytes_of(free_numbers_);
+         bytes_of(free_numbers_) + index;
+}
+
+const StreamConsumer* StreamGroup::nobody() const {
+  const StreamConsumer* unnamed = find_consumer("");
+  return unnamed != nullptr && unnamed->is_nobody() ? unnamed : nullptr;
 }
 
 const StreamConsumer* StreamGroup::find_consumer(std::string_view name) const {
@@ -72,7 +81,7 @@ StreamConsumer& StreamGroup::create_consumer(std::string_view name, int64_t now_
 
 size_t StreamGroup::delete_consumer(StreamConsumer& consumer) {
   const size_t had = consumer.pending.size();
-  for (auto at = consumer.pending.first(); at; at.next()) pending_.erase(at.id());
+  for (auto at = consumer.pending.first(); at; at.next()) erase_pending(pending_.find(at.id()));
   consumer_bytes_ -= consumer_bytes(consumer);
   by_number_[consumer.number] = nullptr;
   free_numbers_.push_back(consumer.number);
@@ -90,9 +99,16 @@ void StreamGroup::change_list(StreamConsumer& consumer, Change&& change) {
 void StreamGroup::assign(StreamId id, StreamConsumer& consumer, int64_t delivered_ms, uint64_t deliveries) {
   const PendingEntry fresh{.delivered_ms = delivered_ms,
                            .deliveries = std::min(deliveries, PendingEntry::kMaxDeliveries),
-                           .consumer = consumer.number};
-  if (!pending_.insert(id, fresh)) {
-    PendingEntry& known = pending_.edit(pending_.find(id));
+                           .consumer = consumer.number,
+                           .turn = turns_++ & kTurnMask};
+  note_delivery(id, fresh);
+  if (pending_.insert(id, fresh)) {
+    // The index may have relied on the entry before this one to reach the entry after it.
+    if (by_delivery_ && id < pending_.last().id()) index_entry(pending_.lower_bound(*id.next()));
+  } else {
+    const auto place = pending_.find(id);
+    forget_delivery(place);
+    PendingEntry& known = pending_.edit(place);
     StreamConsumer& owner = *by_number_[known.consumer];
     known = fresh;
     if (&owner == &consumer) return;
@@ -102,18 +118,114 @@ void StreamGroup::assign(StreamId id, StreamConsumer& consumer, int64_t delivere
 }
 
 void StreamGroup::redeliver(StreamId id, int64_t delivered_ms, uint64_t deliveries) {
-  PendingEntry& known = pending_.edit(pending_.find(id));
+  const auto place = pending_.find(id);
+  forget_delivery(place);
+  PendingEntry& known = pending_.edit(place);
   known.delivered_ms = delivered_ms;
   known.deliveries = std::min(deliveries, PendingEntry::kMaxDeliveries);
+  known.turn = turns_++ & kTurnMask;
+  known.unclaimable = 0;
+  note_delivery(id, known);
 }
 
 bool StreamGroup::acknowledge(StreamId id) {
   const auto found = pending_.find(id);
   if (!found) return false;
   StreamConsumer& owner = *by_number_[found->consumer];
-  pending_.erase(found);
+  erase_pending(found);
   change_list(owner, [&] { owner.pending.erase(id); });
   return true;
+}
+
+void StreamGroup::erase_pending(const Pending::Cursor& place) {
+  forget_delivery(place);
+  pending_.erase(place);
+  if (!pending_.empty()) return;
+  by_delivery_.reset();
+  earliest_ms_ = INT64_MAX;
+}
+
+// --- The order of delivery ---
+
+// Only a damaged file has negative times.
+StreamGroup::Delivery StreamGroup::delivery_of(StreamId id, const PendingEntry& entry) {
+  return {.ms = std::max<int64_t>(entry.delivered_ms, 0), .turn = entry.turn, .id = id};
+}
+
+void StreamGroup::note_delivery(StreamId id, const PendingEntry& entry) {
+  const Delivery delivery = delivery_of(id, entry);
+  earliest_ms_ = std::min(earliest_ms_, delivery.ms);
+  if (by_delivery_) by_delivery_->insert(delivery, {});
+}
+
+void StreamGroup::forget_delivery(const Pending::Cursor& place) {
+  if (!by_delivery_) return;
+  by_delivery_->erase(delivery_of(place.id(), *place));
+  index_successor(place);
+}
+
+void StreamGroup::index_entry(const Pending::Cursor& place) {
+  if (!place->unclaimable) by_delivery_->insert(delivery_of(place.id(), *place), {});
+}
+
+void StreamGroup::index_successor(Pending::Cursor place) {
+  place.next();
+  if (place) index_entry(place);
+}
+
+void StreamGroup::reset_delivery_index() {
+  by_delivery_.reset();
+  for (auto at = pending_.first(); at; at.next()) {
+    if (at->unclaimable) pending_.edit(at).unclaimable = 0;
+  }
+}
+
+std::optional<int64_t> StreamGroup::earliest_delivery_ms() const {
+  if (!by_delivery_) return pending_.empty() ? std::nullopt : std::optional(earliest_ms_);
+  return by_delivery_->empty() ? std::nullopt : std::optional(by_delivery_->first().id().ms);
+}
+
+std::vector<StreamId> StreamGroup::delivered_until(int64_t until_ms, uint64_t most,
+                                                   const std::function<bool(StreamId)>& exists) {
+  if (!by_delivery_) {
+    by_delivery_ = std::make_unique<DeliveryIndex>();
+    constexpr Delivery kNever{.ms = INT64_MAX, .turn = UINT32_MAX};
+    Delivery previous = kNever;
+    for (auto at = pending_.first(); at; at.next()) {
+      const Delivery delivery = at->unclaimable ? kNever : delivery_of(at.id(), *at);
+      if (delivery < previous) index_entry(at);
+      previous = delivery;
+    }
+  }
+  std::vector<StreamId> ids;
+  for (auto at = by_delivery_->first(); at && at.id().ms <= until_ms && (most == 0 || ids.size() < most);) {
+    const Delivery delivery = at.id();
+    const auto place = pending_.find(delivery.id);
+    if (exists(delivery.id)) {
+      ids.push_back(delivery.id);
+      index_successor(place);
+      at = by_delivery_->find(delivery);
+      at.next();
+    } else {
+      forget_delivery(place);
+      pending_.edit(place).unclaimable = 1;
+      at = by_delivery_->lower_bound(delivery);
+    }
+  }
+  return ids;
+}
+
+std::optional<StreamId> SavedPendingOrder::step() {
+  if (!at_) {
+    const StreamId id = sorted_.top().second;
+    sorted_.pop();
+    return id;
+  }
+  const StreamId id = at_.id();
+  at_.next();
+  if (!released_) return id;
+  sorted_.emplace(group_.pending().find(id)->turn, id);
+  return std::nullopt;
 }
 
 }  // namespace holdfast::node

@@ -4,13 +4,22 @@
 // The group stores its pending entries by ID, with the consumer's number. Each consumer also has a list of its own
 // ones. Copies share blocks of pending entries. Executor thread only. Times are wall times in milliseconds. Invariant:
 // each pending entry of the group is in exactly one consumer's list: that of the consumer with its number.
+//
+// XREADGROUP CLAIM needs the pending entries in the order of their delivery. That index is built when a claim may first
+// find something, and dropped when nothing is pending, so other groups do not pay for it. Copies start without it.
+// Most entries are delivered in the order of their IDs, so building it is little more than a scan: the index may omit
+// an entry that directly follows a claimable one with an earlier delivery, and adds it when that one is reached.
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <memory>
+#include <optional>
+#include <queue>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "node/collections/stream_id_map.h"
 
@@ -35,6 +44,9 @@ struct PendingEntry {
   int64_t delivered_ms = 0;
   uint64_t deliveries = 0;
   uint32_t consumer = 0;  // number
+  // Orders the deliveries of one millisecond, and the entries that XNACK released.
+  uint32_t turn : 31 = 0;
+  uint32_t unclaimable : 1 = 0;  // a claim has found that the entry was deleted from the stream
 };
 
 class StreamGroup {
@@ -63,6 +75,8 @@ class StreamGroup {
   const StreamConsumer& consumer(uint32_t number) const { return *by_number_[number]; }
   const StreamConsumer* find_consumer(std::string_view name) const;
   StreamConsumer* find_consumer(std::string_view name);
+  // Returns the stand-in consumer that has the entries released by XNACK, or null.
+  const StreamConsumer* nobody() const;
   size_t memory_bytes() const;
 
   // The name must be new.
@@ -77,11 +91,34 @@ class StreamGroup {
   // Removes the entry from the pending ones. Returns false if it was not pending.
   bool acknowledge(StreamId id);
 
+  // Returns a time at or before the delivery of every claimable entry, or nothing if no entry is claimable. Released
+  // entries count as delivered at 0.
+  std::optional<int64_t> earliest_delivery_ms() const;
+  // Returns up to `most` entries (0: all) that were delivered at or before `until_ms`, the earliest first. Entries for
+  // which `exists` returns false stay pending, but are not claimable until they are assigned again.
+  std::vector<StreamId> delivered_until(int64_t until_ms, uint64_t most, const std::function<bool(StreamId)>& exists);
+  // Makes all pending entries claimable again.
+  void reset_delivery_index();
+
   // Does a step of Object::compact() for the group's blocks, except names too long to lie within their string objects.
   // Does not change `cursor.part`.
   bool compact(CompactionCursor& cursor, Compaction& work);
 
  private:
+  struct Delivery {
+    int64_t ms = 0;
+    uint32_t turn = 0;
+    StreamId id;
+    auto operator<=>(const Delivery&) const = default;
+  };
+  using DeliveryIndex = StreamIdMap<StreamConsumer::Nothing, Delivery>;
+  static Delivery delivery_of(StreamId id, const PendingEntry& entry);
+  void note_delivery(StreamId id, const PendingEntry& entry);
+  void forget_delivery(const Pending::Cursor& place);
+  void index_entry(const Pending::Cursor& place);
+  void index_successor(Pending::Cursor place);
+  void erase_pending(const Pending::Cursor& place);
+
   template <class Change>
   void change_list(StreamConsumer& consumer, Change&& change);
   StreamConsumer& relocate(StreamConsumer& consumer, Compaction& work);
@@ -91,6 +128,28 @@ class StreamGroup {
   MovableVector<uint32_t> free_numbers_;
   Pending pending_;
   size_t consumer_bytes_ = 0;
+  std::unique_ptr<DeliveryIndex> by_delivery_;  // null: not built
+  int64_t earliest_ms_ = INT64_MAX;             // of all deliveries since nothing was pending
+  uint32_t turns_ = 0;                          // wraps around, which can only misorder deliveries with equal times
+};
+
+// Yields a consumer's pending entries in the order in which files must list them: by ID, or in the order of their
+// release if XNACK released them. Sorting is spread over the calls, so that a snapshot can pause between them.
+class SavedPendingOrder {
+ public:
+  SavedPendingOrder(const StreamGroup& group, const StreamConsumer& consumer)
+      : group_(group), released_(consumer.is_nobody()), at_(consumer.pending.first()) {}
+
+  bool done() const { return !at_ && sorted_.empty(); }
+  // Returns the next ID, or nothing after a step of sorting. Must not be called when done().
+  std::optional<StreamId> step();
+
+ private:
+  using Turn = std::pair<uint32_t, StreamId>;
+  const StreamGroup& group_;
+  const bool released_;
+  StreamIdMap<StreamConsumer::Nothing>::Cursor at_;
+  std::priority_queue<Turn, std::vector<Turn>, std::greater<>> sorted_;
 };
 
 }  // namespace holdfast::node

@@ -1,6 +1,6 @@
 // An ordered map from stream IDs to values: sorted blocks of up to 128 entries under a sorted directory. Most IDs are
 // added at the end and removed at the beginning, which is cheap. Elsewhere, a change moves a part of one block and of
-// the directory.
+// the directory. Another ordered type can take the place of the IDs.
 //
 // Copying costs a reference for each block; blocks are shared until one side changes them. A value is copied with its
 // block. Cursors and pointers to values are valid until the map changes. Not thread-safe.
@@ -21,7 +21,7 @@
 
 namespace holdfast::node {
 
-template <class T>
+template <class T, class Id = StreamId>
 class StreamIdMap {
  public:
   static constexpr size_t kBlockEntries = 128;
@@ -49,7 +49,7 @@ class StreamIdMap {
   class Cursor {
    public:
     explicit operator bool() const { return map_ != nullptr; }
-    StreamId id() const { return block().ids[at_]; }
+    Id id() const { return block().ids[at_]; }
     const T& operator*() const { return block().values[at_]; }
     const T* operator->() const { return &block().values[at_]; }
     void next() {
@@ -78,7 +78,7 @@ class StreamIdMap {
     return empty() ? Cursor() : cursor(directory_.size() - 1, directory_.back().block->ids.size() - 1);
   }
   // Returns the first entry at or after `id`.
-  Cursor lower_bound(StreamId id) const {
+  Cursor lower_bound(Id id) const {
     if (empty()) return {};
     const size_t slot = slot_for(id);
     const auto& ids = directory_[slot].block->ids;
@@ -86,7 +86,7 @@ class StreamIdMap {
     return at < ids.size() ? cursor(slot, at) : cursor(slot + 1, 0);
   }
   // Returns the last entry at or before `id`.
-  Cursor last_up_to(StreamId id) const {
+  Cursor last_up_to(Id id) const {
     if (empty()) return {};
     const size_t slot = slot_for(id);
     const auto& ids = directory_[slot].block->ids;
@@ -94,11 +94,11 @@ class StreamIdMap {
     if (after > 0) return cursor(slot, after - 1);
     return slot == 0 ? Cursor() : cursor(slot - 1, directory_[slot - 1].block->ids.size() - 1);
   }
-  Cursor find(StreamId id) const {
+  Cursor find(Id id) const {
     const Cursor found = lower_bound(id);
     return found && found.id() == id ? found : Cursor();
   }
-  bool contains(StreamId id) const { return static_cast<bool>(find(id)); }
+  bool contains(Id id) const { return static_cast<bool>(find(id)); }
 
   // Returns whether a copy of the map has the block with this entry too.
   bool shared(const Cursor& place) const { return !directory_[place.slot_].block->holders.alone(); }
@@ -106,7 +106,13 @@ class StreamIdMap {
   T& edit(const Cursor& place) { return writable(place.slot_).values[place.at_]; }
 
   // Returns false if the ID exists already.
-  bool insert(StreamId id, T value) {
+  bool insert(Id id, T value) {
+    if (Block* last = empty() ? nullptr : directory_.back().block; last != nullptr && last->can_append(id)) {
+      last->ids.push_back(id);
+      last->values.push_back(std::move(value));
+      ++size_;
+      return true;
+    }
     size_t slot = empty() ? 0 : slot_for(id);
     if (empty() || (slot + 1 == directory_.size() && directory_[slot].block->ids.size() >= kBlockEntries &&
                     directory_[slot].block->ids.back() < id)) {
@@ -147,7 +153,7 @@ class StreamIdMap {
     });
     merge_around(slot);
   }
-  bool erase(StreamId id) {
+  bool erase(Id id) {
     const Cursor found = find(id);
     if (found) erase(found);
     return static_cast<bool>(found);
@@ -163,8 +169,8 @@ class StreamIdMap {
   // directory). Shared blocks stay. Calls `move_value` for each value of the others, to move the memory it owns.
   // Returns the ID for the next step, nothing after the last.
   template <class MoveValue>
-  std::optional<StreamId> compact(StreamId from, Compaction& work, MoveValue&& move_value) {
-    if (from == StreamId()) compact_vector(directory_, work);
+  std::optional<Id> compact(Id from, Compaction& work, MoveValue&& move_value) {
+    if (from == Id()) compact_vector(directory_, work);
     if (empty()) return std::nullopt;
     for (size_t slot = slot_for(from); slot < directory_.size(); ++slot) {
       if (slot > 0 && work.enough()) return directory_[slot].block->ids.front();
@@ -186,13 +192,17 @@ class StreamIdMap {
  private:
   struct Block {
     SharedCount holders;
-    MovableVector<StreamId> ids;
+    MovableVector<Id> ids;
     MovableVector<T> values;
 
     size_t memory_bytes() const {
       const auto bytes = [](size_t n) { return n == 0 ? 0 : allocation_size(n); };
-      return allocation_size(sizeof(Block)) + bytes(ids.capacity() * sizeof(StreamId)) +
-             bytes(values.capacity() * sizeof(T));
+      return allocation_size(sizeof(Block)) + bytes(ids.capacity() * sizeof(Id)) + bytes(values.capacity() * sizeof(T));
+    }
+    // Returns whether `id` goes at the end, and nothing has to be allocated or copied for it.
+    bool can_append(Id id) const {
+      const size_t room = std::min({kBlockEntries, ids.capacity(), values.capacity()});
+      return ids.size() < room && ids.back() < id && holders.alone();
     }
     void make_room() {
       if (ids.size() < ids.capacity()) return;
@@ -202,7 +212,7 @@ class StreamIdMap {
     }
   };
   struct Slot {
-    StreamId first;
+    Id first;
     Block* block;
   };
 
@@ -217,10 +227,10 @@ class StreamIdMap {
 
   // Returns the block that has `id` if the map does; the first block for an ID before all others. The map must not be
   // empty.
-  size_t slot_for(StreamId id) const {
+  size_t slot_for(Id id) const {
     if (directory_.back().first <= id) return directory_.size() - 1;
     const auto after = std::upper_bound(directory_.begin(), directory_.end(), id,
-                                        [](StreamId wanted, const Slot& slot) { return wanted < slot.first; });
+                                        [](Id wanted, const Slot& slot) { return wanted < slot.first; });
     return after == directory_.begin() ? 0 : static_cast<size_t>(after - directory_.begin()) - 1;
   }
 

@@ -154,6 +154,14 @@ StreamId StreamObject::last_live_id() const {
 
 // --- Entries ---
 
+void StreamObject::set_last_id(StreamId id) {
+  // The IDs of deleted entries can now be used again, and those that are still pending become claimable.
+  if (id < last_id_) {
+    for (const auto& [name, group] : groups_) edit_group(name)->reset_delivery_index();
+  }
+  last_id_ = id;
+}
+
 void StreamObject::append(StreamId id, Fields fields, const Limits& limits) {
   HOLDFAST_ASSERT(id > last_id_ && fields.size() >= 2);
   const size_t text = StreamNode::text_bytes(fields);
@@ -198,6 +206,12 @@ void StreamObject::begin_node(StreamId id, Fields fields, size_t text, size_t mo
 bool StreamObject::contains(StreamId id) const { return StreamRange(*this, id, id).next(); }
 
 bool StreamObject::erase(StreamId id) {
+  if (!trim_entry(id)) return false;
+  max_deleted_id_ = std::max(max_deleted_id_, id);
+  return true;
+}
+
+bool StreamObject::trim_entry(StreamId id) {
   const Nodes::Cursor place = nodes_.last_up_to(id);
   if (!place) return false;
   StreamNode::Entry entry = (*place)->first();
@@ -208,7 +222,6 @@ bool StreamObject::erase(StreamId id) {
   } else {
     change_node(place, [&](StreamNode& node) { node.erase(entry); });
   }
-  max_deleted_id_ = std::max(max_deleted_id_, id);
   if (id == first_id_) find_first_id();
   return true;
 }
@@ -297,6 +310,13 @@ bool StreamObject::erase_group(std::string_view name) {
   bytes_ -= name_bytes(name) + found->second->memory_bytes();
   groups_.erase(found);
   return true;
+}
+
+// --- Producers ---
+
+void StreamObject::clean_up_producers(int64_t now_ms) {
+  constexpr size_t kIdsAtOnce = 128;
+  change_producers({}, [&](StreamProducers& producers) { producers.clean_up(now_ms, kIdsAtOnce); });
 }
 
 // --- Progress of readers ---

@@ -66,7 +66,7 @@ class StreamObject final : public Object {
   StreamId last_id() const { return last_id_; }                // the greatest ID ever added
   StreamId max_deleted_id() const { return max_deleted_id_; }  // the greatest ID ever deleted by erase()
   uint64_t entries_added() const { return entries_added_; }    // since the stream was created
-  void set_last_id(StreamId id) { last_id_ = id; }
+  void set_last_id(StreamId id);
   void set_max_deleted_id(StreamId id) { max_deleted_id_ = id; }
   void set_entries_added(uint64_t entries) { entries_added_ = entries; }
 
@@ -74,6 +74,8 @@ class StreamObject final : public Object {
   void append(StreamId id, Fields fields, const Limits& limits);
   // Returns false if there is no such entry.
   bool erase(StreamId id);
+  // The same for an entry that is trimmed out of order. Does not change max_deleted_id().
+  bool trim_entry(StreamId id);
   bool contains(StreamId id) const;
 
   // Removes entries from the beginning: all but the last `keep`, or all before `min_id`.
@@ -129,6 +131,10 @@ class StreamObject final : public Object {
     change(*producers_);
     bytes_ += producers_->memory_bytes();
   }
+  int64_t producer_cleanup_ms() const override {
+    return producers_ != nullptr && producers_->has_state() ? producers_->next_cleanup_ms() : kNoProducers;
+  }
+  void clean_up_producers(int64_t now_ms) override;
 
   // --- Progress of readers ---
   // Returns whether an entry after `id` may have been deleted by erase().

@@ -15,6 +15,8 @@ namespace {
 constexpr size_t kLocalExpirySlice = 64;
 // How many expired fields of hashes to remove between two looks at the clock.
 constexpr size_t kElementsAtOnce = 64;
+// How long each tick may spend on the producer state of streams.
+constexpr Micros kProducerCleanupTime{500};
 
 }  // namespace
 
@@ -33,8 +35,18 @@ void ActiveExpiry::expire_own_keys() {
   node_.pass_on_removals();
 }
 
+// Frees the idempotent IDs of streams that have expired. Nothing is propagated, so replicas do this for themselves.
+void ActiveExpiry::clean_up_producers() {
+  if (node_.loading() || node_.in_transaction()) return;
+  const int64_t now_ms = to_unix_ms(node_.clock().wall_now());
+  const Instant until = node_.clock().now() + kProducerCleanupTime;
+  while (node_.keys().clean_up_producers(now_ms) && node_.clock().now() < until) {
+  }
+}
+
 void ActiveExpiry::begin() {
   expire_own_keys();
+  clean_up_producers();
   if (!allowed()) return;
   if (!running()) time_spent_ = Nanos(0);
   Keyspace& keys = node_.keys();

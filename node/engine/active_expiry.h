@@ -22,6 +22,7 @@ class ActiveExpiry {
 
  private:
   void expire_own_keys();
+  void clean_up_producers();
   bool allowed() const;
 
   Node& node_;

@@ -30,6 +30,8 @@ class DataSource {
   virtual int database_count() const = 0;
   // Returns whether any value has elements that expire.
   virtual bool has_element_expiry() const { return false; }
+  // Returns whether any stream has producer state.
+  virtual bool has_producers() const { return false; }
   // Calls visit() for each key. Stops at the first error and returns it.
   virtual Result<> for_each(const std::function<Result<>(const EntryView&)>& visit) const = 0;
 };

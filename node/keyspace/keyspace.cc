@@ -417,6 +417,21 @@ bool Keyspace::expire_elements_some(size_t most) {
   return false;
 }
 
+bool Keyspace::clean_up_producers(int64_t now_ms) {
+  for (int db = 0; db < database_count(); ++db) {
+    const std::string* key = databases_[db].producers.due(now_ms);
+    if (key == nullptr) continue;
+    const Dict::Place place = databases_[db].dict.locate(*key);
+    HOLDFAST_ASSERT(place.entry != nullptr);
+    change_object(db, place, [&](Object& stream) {
+      stream.clean_up_producers(now_ms);
+      return size_t{0};
+    });
+    return true;
+  }
+  return false;
+}
+
 bool Keyspace::compact(BlockMover& mover, CompactionCount& count) {
   Database& database = databases_[compact_db_];
   auto& unfinished = database.unfinished;
@@ -443,6 +458,10 @@ bool Keyspace::compact(BlockMover& mover, CompactionCount& count) {
 
 bool Keyspace::has_element_expiry() const {
   return std::ranges::any_of(databases_, [](const Database& database) { return !database.expiring_elements.empty(); });
+}
+
+bool Keyspace::has_producers() const {
+  return std::ranges::any_of(databases_, [](const Database& database) { return !database.producers.empty(); });
 }
 
 Result<> Keyspace::for_each(const std::function<Result<>(const EntryView&)>& visit) const {
@@ -549,6 +568,7 @@ size_t Keyspace::flush(int db, Free how) {
     database.expire_cursor = database.sample_cursor = database.compact_cursor = 0;
     database.unfinished.clear();
     database.expiring_elements.clear();
+    database.producers.clear();
     database.average_ttl_ms = 0;
     database.dict.surrender();
     if (how == Free::lazily && reclaimer_ != nullptr && worth_reclaiming(database.dict)) {

@@ -37,6 +37,7 @@
 #include "node/keyspace/element_expiry_queue.h"
 #include "node/keyspace/entry_batch.h"
 #include "node/keyspace/observer.h"
+#include "node/keyspace/producer_queue.h"
 #include "node/keyspace/reclaimer.h"
 #include "node/types/value.h"
 
@@ -140,7 +141,11 @@ class Keyspace final : public DataSource, public DataLoader {
     bool gone = false;
     database.dict.change_object<Type>(place, [&](Type& object) {
       const int64_t next_expiry = object.next_expiry_ms();
+      const int64_t cleanup_ms = object.producer_cleanup_ms();
       changes = change(object);
+      if (object.producer_cleanup_ms() != cleanup_ms) {
+        database.producers.move(place.entry->key(), cleanup_ms, object.producer_cleanup_ms());
+      }
       gone = object.size() == 0 && object.gone();
       if (object.next_expiry_ms() != next_expiry) {
         database.expiring_elements.move(place.entry->key(), next_expiry, object.next_expiry_ms());
@@ -262,6 +267,8 @@ class Keyspace final : public DataSource, public DataLoader {
   // Deletes up to `most` expired fields of hashes, the earliest first. Returns whether there may be more.
   bool expire_elements_some(size_t most);
   bool elements_due() const;
+  // Frees a part of one stream's expired producer state, which is not a change. Returns false if no cleanup is due.
+  bool clean_up_producers(int64_t now_ms);
   // Does the next step of the walk that moves blocks out of sparse memory. Returns true at the end of the last
   // database.
   bool compact(BlockMover& mover, CompactionCount& count);
@@ -284,6 +291,7 @@ class Keyspace final : public DataSource, public DataLoader {
   size_t expire_count(int db) const override { return databases_[db].dict.expiring(); }
   int database_count() const override { return static_cast<int>(databases_.size()); }
   bool has_element_expiry() const override;
+  bool has_producers() const override;
   Result<> for_each(const std::function<Result<>(const EntryView&)>& visit) const override;
   Result<> insert(int db, std::string_view key, Value value, std::optional<WallTime> expires_at) override;
   std::optional<EntryBatch::Rules> load_rules() const override;
@@ -298,6 +306,7 @@ class Keyspace final : public DataSource, public DataLoader {
     explicit Database(HashSeed seed) : dict(seed) {}
     Dict dict;
     ElementExpiryQueue expiring_elements;
+    ProducerQueue producers;
     uint64_t expire_cursor = 0;   // the active expiry's place in the table
     uint64_t sample_cursor = 0;   // that of the samples for its statistics
     uint64_t compact_cursor = 0;  // the compaction's place in the table
@@ -340,14 +349,16 @@ class Keyspace final : public DataSource, public DataLoader {
   // Hands an entry's value to the reclaimer if it is large. The entry must say may_be_large(), and the caller must assign
   // another one next.
   void hand_over_value(Dict& dict, const Dict::Place& place);
-  // Update the queue of expiring elements when an entry is added to the database, or removed.
+  // Update the queues of expiring elements and of producers when an entry is added to the database, or removed.
   static void note_elements(Database& database, const Entry& entry) {
-    if (entry.payload() == Entry::Payload::object)
-      database.expiring_elements.add(entry.key(), entry.object()->next_expiry_ms());
+    if (entry.payload() != Entry::Payload::object) return;
+    database.expiring_elements.add(entry.key(), entry.object()->next_expiry_ms());
+    database.producers.move(entry.key(), Object::kNoProducers, entry.object()->producer_cleanup_ms());
   }
   static void forget_elements(Database& database, const Entry& entry) {
-    if (database.expiring_elements.empty() || entry.payload() != Entry::Payload::object) return;
+    if (entry.payload() != Entry::Payload::object) return;
     database.expiring_elements.remove(entry.key(), entry.object()->next_expiry_ms());
+    database.producers.move(entry.key(), entry.object()->producer_cleanup_ms(), Object::kNoProducers);
   }
   // Calls `call` for each observer that watches keys. One that stops watching meanwhile may still be called.
   template <class Call>

@@ -61,8 +61,8 @@ void add_snapshot_rows(Registry& r, NodeOptions& o) {
   r.enumeration<RdbDialect>(
       "rdb-dialect", o.engine.rdb_dialect, {{"redis", RdbDialect::redis}, {"valkey", RdbDialect::valkey}},
       kMutable | kOwn,
-      "Format of hashes with field expiry in RDB files and DUMP payloads: Redis 7.4 and later, or "
-      "Valkey 9 and later. Each replica is sent the format that it can read.");
+      "Whether Redis or Valkey must be able to read hash field expiry and stream producer state in RDB files and "
+      "DUMP payloads. Each replica is sent its own format.");
   r.boolean("rdbchecksum", o.rdbchecksum, kImmutable, "End snapshots with a checksum.");
   r.boolean("rdb-del-sync-files", o.rdb_del_sync_files, kMutable,
             "With persistence disabled, delete the RDB file of a full sync after loading it, instead of keeping it.");

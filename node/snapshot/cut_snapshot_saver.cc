@@ -52,7 +52,7 @@ Result<> CutSnapshotSaver::start(const SnapshotRequest& request, OnFinished on_f
     keys_at_start_ += keys_.key_count(db);
   }
   SnapshotRequest fitting = request;
-  fitting.header.element_expiry = keys_.has_element_expiry();
+  fitting.header.version = rdb_version_for(keys_, request.header.dialect);
   purpose_ = request.purpose;
   writer_ = std::make_unique<SnapshotWriter>(
       fs_, fitting, std::move(sizes), hooks_.notify,

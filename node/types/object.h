@@ -107,6 +107,12 @@ class Object {
     (void)before_ms, (void)most;
     return {};
   }
+  // Returns when to call clean_up_producers() in unix milliseconds, or kNoProducers unless this is a stream with
+  // producer state (XADD IDMP).
+  static constexpr int64_t kNoProducers = INT64_MIN;
+  virtual int64_t producer_cleanup_ms() const { return kNoProducers; }
+  // Frees a small part of the producer state that has expired. Commands see no difference.
+  virtual void clean_up_producers(int64_t now_ms) { (void)now_ms; }
   // Returns whether the key must be deleted, because the object is empty. Only streams may be empty.
   bool gone() const { return type() != ValueType::stream && size() == 0; }
 

@@ -48,8 +48,8 @@ void reply_no_group(Call& call, std::string_view key, std::string_view group, st
 template <class Change>
 size_t edit_groups(Call& call, const Dict::Place& place, Change&& change) {
   size_t changes = 0;
-  call.keys.change_object(call.db(), place, [&](Object& object) {
-    changes = change(static_cast<StreamObject&>(object));
+  call.keys.change_object<StreamObject>(call.db(), place, [&](StreamObject& stream) {
+    changes = change(stream);
     return size_t{0};
   });
   call.keys.add_dirty(static_cast<int64_t>(changes));
@@ -64,6 +64,9 @@ void propagate_claim(Call& call, std::string_view key, std::string_view group_na
                      std::string_view consumer, StreamId id, const PendingEntry& entry);
 void propagate_group_id(Call& call, std::string_view key, std::string_view group_name, const StreamGroup& group);
 void propagate_consumer(Call& call, std::string_view key, std::string_view group_name, std::string_view consumer);
+// Makes an entry pending without an owner, as XNACK does, and propagates that. The entry may have been deleted. The
+// call's first two arguments must be the key and the group.
+void release_entry(Call& call, const StreamObject& stream, StreamGroup& group, StreamId id, uint64_t deliveries);
 // Creates a consumer and publishes the keyspace event.
 StreamConsumer& create_consumer(Call& call, std::string_view key, StreamGroup& group, std::string_view name);
 

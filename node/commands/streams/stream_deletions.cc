@@ -27,7 +27,7 @@ std::optional<DeletionRequest> read_deletion(Call& call, size_t first) {
     if (const auto references = references_named(call.args[i]); references && !references_given) {
       request.references = *references;
       references_given = true;
-    } else if (iequals(call.args[i], "IDS") && left > 0 && request.ids.empty()) {
+    } else if (iequals(call.args[i], "IDS") && left > 0) {  // if it is repeated, the last one counts
       const auto count =
           read_integer_in(call, call.args[i + 1], 1, INT32_MAX, "ERR Number of IDs must be a positive integer");
       if (!count) return std::nullopt;

@@ -8,6 +8,10 @@
 namespace holdfast::node {
 namespace {
 
+// The versions that added fields to XINFO STREAM.
+constexpr int kReportsProducers = 0x080600;
+constexpr int kReportsReleasedEntries = 0x080800;
+
 const StreamObject* stream_of(Call& call) {
   const auto found = read_object<StreamObject>(call, call.args[2]);
   if (found.object == nullptr && !found.wrong) call.reply.error(kNoSuchKey);
@@ -44,12 +48,15 @@ void reply_header(Call& call, const StreamObject& stream) {
   field(call, "recorded-first-entry-id", stream.first_id());
 }
 
-// What Redis 8.6 adds, for streams that know producers.
-size_t producer_fields(const StreamObject& stream) { return stream.producers() == nullptr ? 0 : 6; }
+// Returns the number of fields about producers. A stream that has had producers has them in any version.
+size_t producer_fields(const Call& call, const StreamObject& stream) {
+  return stream.producers() != nullptr || call.node.config().answers_as >= kReportsProducers ? 6 : 0;
+}
 
 void reply_producers(Call& call, const StreamObject& stream) {
-  const StreamProducers* producers = stream.producers();
-  if (producers == nullptr) return;
+  if (producer_fields(call, stream) == 0) return;
+  const StreamProducers none(call.node.config().producer_memory);
+  const StreamProducers* producers = stream.producers() != nullptr ? stream.producers() : &none;
   const auto [known, entries] = producers->tracked(call.now_ms());
   field(call, "idmp-duration", static_cast<uint64_t>(producers->limits().seconds));
   field(call, "idmp-maxsize", static_cast<uint64_t>(producers->limits().entries));
@@ -69,8 +76,7 @@ void reply_edge(Call& call, const StreamObject& stream, StreamRange::Order order
 }
 
 size_t consumer_count(const StreamGroup& group) {
-  const StreamConsumer* nobody = group.find_consumer("");
-  return group.consumers().size() - (nobody != nullptr && nobody->is_nobody() ? 1 : 0);
+  return group.consumers().size() - (group.nobody() != nullptr ? 1 : 0);
 }
 
 size_t up_to(size_t size, uint64_t most) { return most == 0 ? size : std::min<size_t>(size, most); }
@@ -96,13 +102,16 @@ void reply_consumer(Call& call, const StreamGroup& group, const StreamConsumer& 
 
 void reply_group(Call& call, const StreamObject& stream, std::string_view name, const StreamGroup& group,
                  uint64_t most) {
-  call.reply.map(7);
+  const bool with_released = call.node.config().answers_as >= kReportsReleasedEntries;
+  call.reply.map(with_released ? 8 : 7);
   call.reply.bulk("name");
   call.reply.bulk(name);
   field(call, "last-delivered-id", group.last_id);
   field(call, "entries-read", entries_read(group));
   field(call, "lag", stream.lag(group));
   field(call, "pel-count", uint64_t{group.pending().size()});
+  if (with_released)
+    field(call, "nacked-count", uint64_t{group.nobody() == nullptr ? 0 : group.nobody()->pending.size()});
   call.reply.bulk("pending");
   size_t left = up_to(group.pending().size(), most);
   call.reply.array(left);
@@ -121,7 +130,7 @@ void reply_group(Call& call, const StreamObject& stream, std::string_view name, 
 }
 
 void reply_full(Call& call, const StreamObject& stream, uint64_t most) {
-  call.reply.map(9 + producer_fields(stream));
+  call.reply.map(9 + producer_fields(call, stream));
   reply_header(call, stream);
   reply_producers(call, stream);
   call.reply.bulk("entries");
@@ -136,7 +145,7 @@ void xinfo_stream(Call& call) {
   const StreamObject* stream = stream_of(call);
   if (stream == nullptr) return;
   if (call.argc() == 3) {
-    call.reply.map(10 + producer_fields(*stream));
+    call.reply.map(10 + producer_fields(call, *stream));
     reply_header(call, *stream);
     reply_producers(call, *stream);
     field(call, "groups", uint64_t{stream->groups().size()});

@@ -6,6 +6,13 @@
 namespace holdfast::node {
 namespace {
 
+constexpr int kVainClaimsCreateConsumers = 0x070200;
+
+// Returns whether an entry has been idle for `least_ms`. A released entry is idle for any length of time.
+bool is_idle(const StreamGroup& group, const PendingEntry& entry, int64_t now_ms, int64_t least_ms) {
+  return elapsed_ms(now_ms, entry.delivered_ms) >= least_ms || group.consumer(entry.consumer).is_nobody();
+}
+
 void reply_summary(Call& call, const StreamGroup& group) {
   const auto& pending = group.pending();
   call.reply.array(4);
@@ -67,14 +74,13 @@ void reply_pending(Call& call, const StreamGroup& group, const PendingRequest& r
   int64_t count = 0;
   const int64_t now_ms = call.now_ms();
   const auto reply = [&](StreamId id, const PendingEntry& entry) {
-    const int64_t idle = elapsed_ms(now_ms, entry.delivered_ms);
-    if (request.least_idle_ms > 0 && idle < request.least_idle_ms) return;
+    if (!is_idle(group, entry, now_ms, request.least_idle_ms)) return;
     ++count;
     call.reply.array(4);
     reply_stream_id(call, id);
     const StreamConsumer& consumer = group.consumer(entry.consumer);
     call.reply.bulk(consumer.name);
-    call.reply.integer(consumer.is_nobody() ? -1 : idle);
+    call.reply.integer(consumer.is_nobody() ? -1 : elapsed_ms(now_ms, entry.delivered_ms));
     call.reply.integer(static_cast<int64_t>(entry.deliveries));
   };
   const auto& [first, last] = request.interval;
@@ -103,27 +109,36 @@ class Claims {
   }
 
   void claim(StreamId id, int64_t delivered_ms, uint64_t deliveries, bool just_id) {
-    if (consumer_ == nullptr) consumer_ = group_.find_consumer(call_.args[3]);
-    const bool releases = call_.args[3].empty() && delivered_ms == 0;  // a primary's XNACK
-    if (consumer_ == nullptr && releases) {
-      consumer_ = &group_.create_consumer("", 0);
-    } else if (consumer_ == nullptr) {
-      consumer_ = &create_consumer(call_, key(), group_, call_.args[3]);
-      ++changes_;
-    }
-    if (!releases) consumer_->seen_ms = consumer_->active_ms = call_.now_ms();
     deliveries = std::min(deliveries, PendingEntry::kMaxDeliveries);
-    group_.assign(id, *consumer_, delivered_ms, deliveries);
+    if (is_release(delivered_ms)) {
+      release_entry(call_, stream_, group_, id, deliveries);
+    } else {
+      StreamConsumer& owner = consumer();
+      owner.seen_ms = owner.active_ms = call_.now_ms();
+      group_.assign(id, owner, delivered_ms, deliveries);
+      propagate_claim(call_, key(), group_name(), group_, owner.name, id,
+                      {.delivered_ms = delivered_ms, .deliveries = deliveries});
+    }
     if (just_id) {
       reply_stream_id(call_, id);
     } else {
       reply_stream_entry(call_, stream_, id);
     }
-    propagate_claim(call_, key(), group_name(), group_, consumer_->name, id,
-                    {.delivered_ms = delivered_ms, .deliveries = deliveries});
     ++changes_;
     ++claimed_;
   }
+
+  // Since Redis 7.2, a client's attempt creates the consumer and counts as an interaction even if it claims nothing.
+  void finish() {
+    if (claimed_ > 0 || call_.origin != Origin::client) return;
+    if (call_.node.config().answers_as < kVainClaimsCreateConsumers) return;
+    if (group_.find_consumer(consumer_name()) == nullptr)
+      propagate_consumer(call_, key(), group_name(), consumer_name());
+    if (StreamConsumer& asking = consumer(); !asking.is_nobody()) asking.seen_ms = call_.now_ms();
+  }
+
+  // Returns whether a claim with this time is the propagated form of XNACK.
+  bool is_release(int64_t delivered_ms) const { return consumer_name().empty() && delivered_ms == 0; }
 
   size_t claimed() const { return claimed_; }
   size_t changes() const { return changes_; }
@@ -131,6 +146,16 @@ class Claims {
  private:
   std::string_view key() const { return call_.args[1]; }
   std::string_view group_name() const { return call_.args[2]; }
+  std::string_view consumer_name() const { return call_.args[3]; }
+  // Creates the consumer if it does not exist.
+  StreamConsumer& consumer() {
+    if (consumer_ == nullptr) consumer_ = group_.find_consumer(consumer_name());
+    if (consumer_ == nullptr) {
+      consumer_ = &create_consumer(call_, key(), group_, consumer_name());
+      ++changes_;
+    }
+    return *consumer_;
+  }
 
   Call& call_;
   StreamObject& stream_;
@@ -235,16 +260,19 @@ void xclaim(Call& call) {
       group->last_id = request->last_id;
     }
     Claims claims(call, stream, *group);
+    const bool releases_deleted =  // see release_entry()
+        call.origin != Origin::client && claims.is_release(request->delivered_ms) && request->just_id &&
+        !request->force;
     const size_t mark = call.reply.begin_deferred();
     for (const StreamId id : request->ids) {
       const auto at = group->pending().find(id);
       const std::optional<PendingEntry> known = at ? std::optional(*at) : std::nullopt;
-      if (!stream.contains(id)) {
+      if (!stream.contains(id) && !releases_deleted) {
         if (known) claims.forget(id, *known);
         continue;
       }
       if (!known && !request->force) continue;
-      if (known && elapsed_ms(now_ms, known->delivered_ms) < request->least_idle_ms) continue;
+      if (known && !is_idle(*group, *known, now_ms, request->least_idle_ms)) continue;
       uint64_t deliveries = known ? known->deliveries : 1;
       if (request->deliveries && *request->deliveries >= 0) {
         deliveries = static_cast<uint64_t>(*request->deliveries);
@@ -253,6 +281,7 @@ void xclaim(Call& call) {
       }
       claims.claim(id, request->delivered_ms, deliveries, request->just_id);
     }
+    claims.finish();
     call.reply.end_deferred_array(mark, claims.claimed());
     if (!moved_on) return claims.changes();
     propagate_group_id(call, call.args[1], call.args[2], *group);
@@ -305,12 +334,13 @@ void xautoclaim(Call& call) {
         claims.forget(id, known);
         deleted.push_back(id);
         --count;
-      } else if (elapsed_ms(now_ms, known.delivered_ms) >= *idle) {
+      } else if (is_idle(*group, known, now_ms, *idle)) {
         claims.claim(id, now_ms, known.deliveries + (just_id ? 0 : 1), just_id);
         --count;
       }
       if (!at) break;
     }
+    claims.finish();
     call.reply.end_deferred_array(mark, claims.claimed());
     // The cursor comes first in the reply but is known last.
     const auto next = at ? group->pending().lower_bound(*at) : StreamGroup::Pending::Cursor();

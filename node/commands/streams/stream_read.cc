@@ -202,19 +202,20 @@ void reply_history(Call& call, const ReadRequest& request, const StreamObject& s
   call.reply.end_deferred_array(mark, count);
 }
 
-// Returns what CLAIM takes: the entries that are pending for long enough, the longest first.
-std::vector<StreamId> idle_entries(Call& call, const ReadRequest& request, const StreamObject& stream,
+// Returns what CLAIM takes: the entries that have been pending for long enough, the longest first.
+std::vector<StreamId> idle_entries(Call& call, const ReadRequest& request, const Dict::Place& place,
                                    const StreamGroup& group) {
-  std::vector<std::pair<int64_t, StreamId>> idle;
   if (!request.claim_idle_ms) return {};
-  for (auto at = group.pending().first(); at; at.next()) {
-    const bool long_enough = elapsed_ms(call.now_ms(), at->delivered_ms) >= *request.claim_idle_ms;
-    if (long_enough && stream.contains(at.id())) idle.emplace_back(at->delivered_ms, at.id());
-  }
-  std::ranges::sort(idle);
-  if (request.count != 0 && idle.size() > request.count) idle.resize(request.count);
+  // An entry that was delivered in the future, by another clock, has been idle for 0 ms.
+  const int64_t until_ms = *request.claim_idle_ms == 0 ? INT64_MAX : call.now_ms() - *request.claim_idle_ms;
+  const auto earliest_ms = group.earliest_delivery_ms();
+  if (!earliest_ms || *earliest_ms > until_ms) return {};
   std::vector<StreamId> ids;
-  for (const auto& [delivered_ms, id] : idle) ids.push_back(id);
+  edit_groups(call, place, [&](StreamObject& stream) {  // the search maintains the group's index
+    const auto exists = [&](StreamId id) { return stream.contains(id); };
+    ids = stream.edit_group(request.group)->delivered_until(until_ms, request.count, exists);
+    return size_t{0};
+  });
   return ids;
 }
 
@@ -242,8 +243,9 @@ void deliver(Call& call, const ReadRequest& request, std::string_view key, const
   const int64_t now_ms = call.now_ms();
   claim_idle(call, request, key, stream, group, consumer, idle);
   size_t count = idle.size();
-  StreamRange range(stream, *group.last_id.next(), kLastStreamId);
-  while ((request.count == 0 || count < request.count) && range.next()) {
+  const auto first_new = group.last_id.next();  // CLAIM also serves a group that is at the last possible ID
+  StreamRange range(stream, first_new.value_or(kLastStreamId), kLastStreamId);
+  while (first_new && (request.count == 0 || count < request.count) && range.next()) {
     ++count;
     reply_stream_entry(call, range, request.claim_idle_ms ? size_t{2} : size_t{0});
     if (request.claim_idle_ms) {
@@ -303,7 +305,7 @@ bool read_group_stream(Call& call, const ReadRequest& request, size_t i, const P
   }
   const StreamObject& known = *stream_there;
   const std::vector<StreamId> idle =
-      position.new_entries ? idle_entries(call, request, known, *found) : std::vector<StreamId>();
+      position.new_entries ? idle_entries(call, request, place, *found) : std::vector<StreamId>();
   if (position.new_entries && idle.empty() && (known.size() == 0 || known.last_live_id() <= found->last_id)) {
     note_vain_read(call, request, key, place);
     return true;
@@ -339,7 +341,7 @@ void read_stream(Call& call, const ReadRequest& request, size_t i, const Positio
   reply_stream_range(call, StreamRange(stream, *position.after.next(), kLastStreamId), request.count);
 }
 
-// Returns how long it takes until CLAIM finds an entry in one of the streams; nothing if none is pending.
+// Returns the least time that it takes until CLAIM finds an entry in one of the streams; nothing if none is claimable.
 std::optional<Millis> until_idle(Call& call, const ReadRequest& request) {
   std::optional<Millis> wait;
   for (size_t i = 0; request.claim_idle_ms && i < request.streams; ++i) {
@@ -347,12 +349,10 @@ std::optional<Millis> until_idle(Call& call, const ReadRequest& request) {
     if (entry == nullptr || entry->type() != ValueType::stream) continue;
     const auto& stream = static_cast<const StreamObject&>(*entry->object());
     const StreamGroup* group = stream.find_group(request.group);
-    if (group == nullptr) continue;
-    for (auto at = group->pending().first(); at; at.next()) {
-      const int64_t left = *request.claim_idle_ms - elapsed_ms(call.now_ms(), at->delivered_ms);
-      const Millis needed(std::max<int64_t>(left, 1));
-      if ((!wait || needed < *wait) && stream.contains(at.id())) wait = needed;
-    }
+    const auto earliest_ms = group == nullptr ? std::nullopt : group->earliest_delivery_ms();
+    if (!earliest_ms) continue;
+    const Millis needed(std::max<int64_t>(*request.claim_idle_ms - elapsed_ms(call.now_ms(), *earliest_ms), 1));
+    wait = std::min(wait.value_or(needed), needed);
   }
   return wait;
 }
@@ -461,7 +461,7 @@ xread [COUNT count] [BLOCK milliseconds] STREAMS streams=(key... id...)
   O(K*log(N)+M), K the streams, N their entries, M those returned
 xreadgroup GROUP (group consumer) [COUNT count] [BLOCK milliseconds] [CLAIM min-idle-time:integer@8.4.0] [NOACK] STREAMS streams=(key... id...)
   Reads new entries of several streams as a consumer of a group, with CLAIM also those that were left pending, and may wait for them
-  O(K*log(N)+M), K the streams, N their entries, M those returned; CLAIM adds the pending entries
+  O(K*log(N)+M), K the streams, N their entries, M those returned
 )";
 
 }  // namespace

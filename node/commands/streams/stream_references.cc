@@ -16,30 +16,41 @@ StreamId read_by_all(const StreamObject& stream) {
   return last;
 }
 
-// Returns the IDs up to `end` that a rule removes, the oldest first, but for those that `stay` says.
+// Returns the IDs up to `end` that a rule removes, the oldest first, except those for which `stay` returns true.
+//
+// Redis propagates these trims as they were given, so a replica must choose the same entries: "~" matters only for its
+// LIMIT, and the first block that the rule could not remove as a whole is the last one to be visited.
 template <class Stay>
 std::vector<StreamId> trimmed_ids(const StreamObject& stream, const StreamObject::Trim& rule, StreamId end,
                                   Stay&& stay) {
   std::vector<StreamId> ids;
   const uint64_t most = rule.keep ? stream.size() - std::min<uint64_t>(stream.size(), *rule.keep) : UINT64_MAX;
-  const auto take = [&](StreamId first, StreamId last) {
-    for (StreamRange range(stream, first, last); ids.size() < most && range.next();) {
-      if (!rule.keep && range.id() >= rule.min_id) return;
-      if (!stay(range.id())) ids.push_back(range.id());
+  for (auto at = stream.nodes().first(); at && ids.size() < most; at.next()) {
+    const StreamNode& node = **at;
+    const uint64_t with_block = ids.size() + node.live();
+    if (rule.most != 0 && with_block > rule.most) break;
+    for (auto entry = node.first(); entry && ids.size() < most; entry = node.after(entry)) {
+      if (entry.deleted) continue;
+      if (entry.id > end || (!rule.keep && entry.id >= rule.min_id)) return ids;
+      if (!stay(entry.id)) ids.push_back(entry.id);
     }
-  };
-  if (!rule.whole_blocks) {
-    take(kFirstStreamId, end);
-    return ids;
-  }
-  uint64_t seen = 0;
-  for (auto node = stream.nodes().first(); node && (*node)->first().id <= end; node.next()) {
-    seen += (*node)->live();
-    const bool whole = rule.keep ? seen <= most : (*node)->last().id < rule.min_id;
-    if (!whole || (rule.most != 0 && seen > rule.most)) break;
-    take((*node)->first().id, std::min(end, (*node)->last().id));
+    if (with_block > most) break;
   }
   return ids;
+}
+
+// Removes the given entries, and propagates that in commands that do not depend on the groups.
+void trim_and_propagate(Call& call, std::string_view key, StreamObject& stream, std::vector<StreamId> ids) {
+  auto after_gap = ids.begin();
+  StreamRange range(stream, kFirstStreamId, kLastStreamId);
+  while (after_gap != ids.end() && range.next() && range.id() == *after_gap) ++after_gap;
+  if (after_gap != ids.begin()) {
+    stream.trim({.keep = stream.size() - static_cast<size_t>(after_gap - ids.begin())});
+    call.node.effects().push(call.effect({"XTRIM", key, "MAXLEN", fmt::format_int(stream.size()).c_str()}));
+    ids.erase(ids.begin(), after_gap);
+  }
+  for (const StreamId id : ids) stream.trim_entry(id);
+  propagate_ids(call, {"XDEL", key, kTrimmedMark}, ids);
 }
 
 }  // namespace
@@ -71,13 +82,12 @@ size_t trim_with_references(Call& call, std::string_view key, StreamObject& stre
   if (references == References::remove) {
     const std::vector<StreamId> ids = trimmed_ids(stream, rule, kLastStreamId, [](StreamId) { return false; });
     for (const StreamId id : ids) remove_references(call, key, stream, id);
-    return stream.trim(rule);
+    return stream.trim({.keep = stream.size() - ids.size()});
   }
   // Behind what all have read everything stays: without that end, each XADD would go through the whole stream.
   const std::vector<StreamId> ids =
       trimmed_ids(stream, rule, read_by_all(stream), [&](StreamId id) { return is_referenced(stream, id); });
-  for (const StreamId id : ids) stream.erase(id);
-  propagate_ids(call, {"XDEL", key}, ids);
+  trim_and_propagate(call, key, stream, ids);
   return ids.size();
 }
 

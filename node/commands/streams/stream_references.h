@@ -19,6 +19,10 @@ enum class References : uint8_t {
 };
 std::optional<References> references_named(std::string_view word);
 
+// A propagated XDEL that starts with this ID stands for trimming, which does not change max-deleted-entry-id. No entry
+// has the ID 0-0, so other servers ignore it, and clients do not spell it this way.
+inline constexpr std::string_view kTrimmedMark = "00-00";
+
 // Returns whether a group has still to read or to acknowledge the entry.
 bool is_referenced(const StreamObject& stream, StreamId id);
 // Ends the entry's being pending in all groups, and propagates that as XACK.

@@ -37,17 +37,15 @@ std::optional<ReleaseRequest> read_release(Call& call) {
   const auto mode = read_mode(call);
   if (!mode) return std::nullopt;
   ReleaseRequest request{.how = *mode};
+  std::span<const std::string_view> ids;  // if IDS is repeated, the last one counts
   for (size_t i = 4; i < call.argc(); ++i) {
     const size_t left = call.argc() - i - 1;
-    if (iequals(call.args[i], "IDS") && left > 0 && request.ids.empty()) {
+    if (iequals(call.args[i], "IDS") && left > 0) {
       const auto count = read_integer_in(call, call.args[++i], 1, INT32_MAX, "ERR numids must be a positive integer");
       if (!count) return std::nullopt;
       if (static_cast<size_t>(*count) > left - 1) return refuse("ERR number of IDs doesn't match numids");
-      for (int64_t n = 0; n < *count; ++n) {
-        const auto id = read_stream_id(call, call.args[++i]);
-        if (!id) return std::nullopt;
-        request.ids.push_back(*id);
-      }
+      ids = call.args.subspan(i + 1, static_cast<size_t>(*count));
+      i += ids.size();
     } else if (iequals(call.args[i], "RETRYCOUNT") && left > 0) {
       request.deliveries = read_integer(call, call.args[++i]);
       if (!request.deliveries) return std::nullopt;
@@ -58,7 +56,12 @@ std::optional<ReleaseRequest> read_release(Call& call) {
       return refuse(fmt::format("ERR Unrecognized XNACK option '{}'", call.args[i]));
     }
   }
-  if (request.ids.empty()) return refuse(kSyntaxError);
+  if (ids.empty()) return refuse("ERR syntax error, expected IDS keyword");
+  for (const std::string_view text : ids) {
+    const auto id = read_stream_id(call, text);
+    if (!id) return std::nullopt;
+    request.ids.push_back(*id);
+  }
   return request;
 }
 
@@ -68,17 +71,11 @@ uint64_t deliveries_after(const ReleaseRequest& request, uint64_t before) {
   return request.how == Release::silent && before > 0 ? before - 1 : before;
 }
 
-// Returns whether the entry was released. Replicas get the claim by a consumer without a name.
+// Returns whether the entry was released.
 bool release(Call& call, const StreamObject& stream, StreamGroup& group, StreamId id, const ReleaseRequest& request) {
   const auto at = group.pending().find(id);
-  const bool there = stream.contains(id);
-  if (!at && !(request.force && there)) return false;
-  const PendingEntry entry{.delivered_ms = 0, .deliveries = deliveries_after(request, at ? at->deliveries : 0)};
-  propagate_claim(call, call.args[1], call.args[2], group, "", id, entry);
-  if (!there) return group.acknowledge(id);  // what has been deleted is for nobody
-  StreamConsumer* nobody = group.find_consumer("");
-  if (nobody == nullptr) nobody = &group.create_consumer("", 0);
-  group.assign(id, *nobody, entry.delivered_ms, entry.deliveries);
+  if (!at && !(request.force && stream.contains(id))) return false;
+  release_entry(call, stream, group, id, deliveries_after(request, at ? at->deliveries : 0));
   return true;
 }
 

@@ -37,8 +37,7 @@ class OptionsReader {
         options_.no_create = true;
       } else if (adds && ((iequals(word, "IDMP") && left >= 2) || (iequals(word, "IDMPAUTO") && left >= 1))) {
         if (!read_producer(i)) return false;
-      } else if (const auto references = references_named(word)) {
-        if (options_.references_argument != 0) return refuse(kSyntaxError);
+      } else if (const auto references = references_named(word); references && options_.references_argument == 0) {
         options_.references = *references;
         options_.references_argument = i;
       } else if (adds) {
@@ -143,6 +142,9 @@ void make_trim_exact(const StreamAddOptions& options, const StreamObject& stream
   if (options.approximate && options.trimming == Trimming::length) {
     words[options.threshold - 1] = "=";
     words[options.threshold] = std::to_string(stream.size());
+  } else if (options.approximate && options.references != References::keep) {
+    words[options.threshold - 1] = "=";
+    words[options.threshold] = std::string_view((stream.size() > 0 ? stream.first_id() : kLastStreamId).text());
   } else if (options.approximate) {
     // A replica's blocks hold the same deleted entries.
     const auto head = stream.nodes().first();

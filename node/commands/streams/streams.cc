@@ -155,8 +155,9 @@ void xdel(Call& call) {
   std::vector<StreamId> ids;
   if (!read_ids(call, 2, ids)) return;
   const Edited edited = edit_object<StreamObject>(call, call.args[1], IfAbsent::leave, [&](StreamObject& stream) {
+    const bool trims = call.origin != Origin::client && call.args[2] == kTrimmedMark;
     size_t gone = 0;
-    for (const StreamId id : ids) gone += stream.erase(id) ? 1 : 0;
+    for (const StreamId id : ids) gone += (trims ? stream.trim_entry(id) : stream.erase(id)) ? 1 : 0;
     return gone;
   });
   call.reply.integer(static_cast<int64_t>(edited.changes));

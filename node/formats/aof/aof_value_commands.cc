@@ -99,14 +99,19 @@ SlicedWrite put_group(CommandOutput& out, std::string_view key, std::string_view
   out.put(std::array<std::string_view, 7>{"XGROUP", "CREATE", key, name, group.last_id.text(), "ENTRIESREAD",
                                           entries_read});
   for (const auto& [consumer_name, consumer] : group.consumers()) {
-    out.put(std::array<std::string_view, 5>{"XGROUP", "CREATECONSUMER", key, name, consumer_name});
-    for (auto at = consumer->pending.first(); at; at.next()) {
-      const PendingEntry& entry = *group.pending().find(at.id());
+    // The first claim of a released entry creates its stand-in consumer. CREATECONSUMER would create a real one.
+    if (!consumer->is_nobody()) {
+      out.put(std::array<std::string_view, 5>{"XGROUP", "CREATECONSUMER", key, name, consumer_name});
+    }
+    for (SavedPendingOrder order(group, *consumer); !order.done();) {
+      co_await std::suspend_always();
+      const auto id = order.step();
+      if (!id) continue;
+      const PendingEntry& entry = *group.pending().find(*id);
       const std::string time = std::to_string(entry.delivered_ms);
       const std::string deliveries = std::to_string(entry.deliveries);
-      out.put(std::array<std::string_view, 12>{"XCLAIM", key, name, consumer_name, "0", at.id().text(), "TIME", time,
+      out.put(std::array<std::string_view, 12>{"XCLAIM", key, name, consumer_name, "0", id->text(), "TIME", time,
                                                "RETRYCOUNT", deliveries, "JUSTID", "FORCE"});
-      co_await std::suspend_always();
     }
   }
 }
@@ -115,11 +120,9 @@ SlicedWrite put_producers(CommandOutput& out, std::string_view key, const Stream
   const std::string seconds = std::to_string(producers.limits().seconds);
   const std::string most = std::to_string(producers.limits().entries);
   out.put(std::array<std::string_view, 6>{"XCFGSET", key, "IDMP-DURATION", seconds, "IDMP-MAXSIZE", most});
-  std::vector<std::pair<std::string_view, const StreamProducers::Entries*>> all;
-  producers.for_each([&](std::string_view name, const auto& entries) { all.emplace_back(name, &entries); });
-  for (const auto& [producer, entries] : all) {
-    for (const auto& [name, id] : *entries) {
-      out.put(std::array<std::string_view, 5>{"XIDMPRECORD", key, producer, name, id.text()});
+  for (const auto& [producer, ids] : producers.all()) {
+    for (const IdempotentIds::Slot& slot : ids->all()) {
+      out.put(std::array<std::string_view, 5>{"XIDMPRECORD", key, producer, slot.name, slot.id.text()});
     }
     co_await std::suspend_always();
   }
@@ -138,7 +141,7 @@ SlicedWrite put_stream(CommandOutput& out, std::string_view key, const StreamObj
     SlicedWrite writing = put_group(out, key, name, *group);
     while (writing.resume()) co_await std::suspend_always();
   }
-  if (stream.producers() == nullptr || !stream.producers()->worth_keeping()) co_return;
+  if (stream.producers() == nullptr || !stream.producers()->has_state()) co_return;
   SlicedWrite writing = put_producers(out, key, *stream.producers());
   while (writing.resume()) co_await std::suspend_always();
 }

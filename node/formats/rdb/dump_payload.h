@@ -3,6 +3,7 @@
 //   type (1 byte) | the value | RDB version (2 bytes, little-endian) | CRC-64 of all before (8 bytes, little-endian)
 //
 // The version is 10, which Redis 7.0 restores; for a hash with an expiry on a field it is 12, or 80 in Valkey's dialect.
+// For a stream with producer state it is 13 in Redis's dialect.
 // Payloads come from clients, so nothing in them is trusted. Pure; safe from any thread.
 #pragma once
 

@@ -37,18 +37,31 @@ Listpack RdbDecoder::load_listpack(std::string_view block) {
   return pack;
 }
 
-bool RdbDecoder::refill() {
+bool RdbDecoder::refill() { return read_more() || failed({std::string(kShortRead), 0}); }
+
+bool RdbDecoder::read_more() {
   if (error_) return false;
-  if (checksum_) crc_ = crc64(crc_, {buffer_.data() + summed_, size_ - summed_});
-  base_offset_ += size_;
-  position_ = size_ = summed_ = 0;
-  auto count = source_.read(buffer_);
+  if (checksum_) crc_ = crc64(crc_, {buffer_.data() + summed_, position_ - summed_});
+  base_offset_ += position_;
+  size_ -= position_;
+  std::memmove(buffer_.data(), buffer_.data() + position_, size_);
+  position_ = summed_ = 0;
+  auto count = source_.read(std::span(buffer_).subspan(size_));
   if (!count) return failed(std::move(count.error()));
-  if (*count == 0) return failed({std::string(kShortRead), 0});
-  size_ = *count;
+  if (*count == 0) return false;
+  size_ += *count;
   if (on_refill_) {
     if (auto done = on_refill_(); !done) return failed(std::move(done.error()));
   }
+  return true;
+}
+
+bool RdbDecoder::skip_if_next(std::string_view bytes) {
+  while (size_ - position_ < bytes.size()) {
+    if (!read_more()) return false;
+  }
+  if (!std::string_view(buffer_).substr(position_).starts_with(bytes)) return false;
+  position_ += bytes.size();
   return true;
 }
 

@@ -40,6 +40,8 @@ class RdbDecoder {
   // A borrowed value is valid until the next read.
   enum class Lifetime : uint8_t { own, borrowed };
   bool read_string_value(std::optional<Value>& value, Lifetime lifetime = Lifetime::own);
+  // Consumes `bytes`, which must be few, if they come next. The end of the input is not an error here.
+  bool skip_if_next(std::string_view bytes);
   bool skip_string() { return read_string(scratch_); }
 
   // Sets a callback for about each kReadBufferBytes, in the middle of long values too. Its error ends the reading.
@@ -83,7 +85,9 @@ class RdbDecoder {
   template <class Text>
   bool read_raw(uint64_t length, Text& text);
   bool read_lzf(std::string& text);
-  bool refill();
+  // Reads more input behind the bytes that are still unread. Returns false at its end, or after an error.
+  bool read_more();
+  bool refill();  // the same, but the end is an error
 
   ByteSource& source_;
   const bool checksum_;

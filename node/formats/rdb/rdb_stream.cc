@@ -1,4 +1,4 @@
-// Streams. Version 10 writes type 19, and 26 for one that remembers its producers. Type 15 lacks what is marked
+// Streams. Holdfast writes type 19, and in Redis's dialect 26 for one with producer state. Type 15 lacks what is marked
 // "since 19" below; 21, 26 and 27 are of Redis 7.2, 8.6 and 8.8.
 //
 //   count of blocks | per block: its ID as a string of 16 bytes (big endian), its listpack as a string
@@ -17,6 +17,10 @@
 //     entries ever added so | of these, found to be there already
 //
 // A released entry is pending without a consumer. Here it belongs to a consumer without a name, as XPENDING shows it.
+// That consumer's IDs are listed in the order of their release.
+//
+// After type 19, the part about producers may follow as the value of an auxiliary field. Other servers skip the field
+// in a file, and ignore it in a DUMP payload.
 //
 // Unless stated otherwise, IDs are two lengths, and counts are lengths.
 #include <algorithm>
@@ -30,6 +34,9 @@
 namespace holdfast::node {
 
 namespace {
+
+// The opcode of an auxiliary field, and the field's name with its length.
+constexpr std::string_view kProducersField = "\xfa\x10stream-producers";
 
 bool read_id(RdbDecoder& in, StreamId& id) { return in.read_length(id.ms) && in.read_length(id.seq); }
 
@@ -54,6 +61,7 @@ class StreamReader {
   bool run(std::optional<Value>& value) {
     if (!read_blocks() || !read_header() || !read_groups()) return false;
     if (type_ >= rdb::kTypeStream4 && !read_producers()) return false;
+    if (type_ == rdb::kTypeStream2 && !read_producers_field()) return false;
     value = Value::object(std::move(stream_));
     return true;
   }
@@ -67,6 +75,7 @@ class StreamReader {
   bool read_consumer(StreamGroup& group, const StreamGroup::Pending& pending);
   bool read_assigned(StreamGroup& group, StreamConsumer& consumer, const StreamGroup::Pending& pending, uint64_t count);
   bool read_released(StreamGroup& group, const StreamGroup::Pending& pending);
+  bool read_producers_field();
   bool read_producers();
   bool read_producer(StreamProducers& producers);
 
@@ -191,6 +200,15 @@ bool StreamReader::read_released(StreamGroup& group, const StreamGroup::Pending&
   return read_assigned(group, nobody != nullptr ? *nobody : group.create_consumer("", 0), pending, count);
 }
 
+bool StreamReader::read_producers_field() {
+  if (!in_.skip_if_next(kProducersField)) return in_.ok();
+  uint64_t bytes = 0;
+  if (!in_.read_length(bytes)) return false;
+  const uint64_t start = in_.offset();
+  if (!read_producers()) return false;
+  return in_.offset() - start == bytes || in_.corrupt("The producer state of a stream has the wrong length");
+}
+
 bool StreamReader::read_producers() {
   uint64_t seconds = 0, entries = 0, count = 0, added = 0, duplicates = 0;
   if (!in_.read_length(seconds) || !in_.read_length(entries) || !in_.read_length(count)) return false;
@@ -204,7 +222,8 @@ bool StreamReader::read_producers() {
   }
   if (!in_.read_length(added) || !in_.read_length(duplicates)) return false;
   producers.set_counts(added, duplicates);
-  if (!producers.worth_keeping()) return true;
+  // Redis writes this part for every stream, even if it has never had a producer.
+  if (type_ >= rdb::kTypeStream4 && !producers.has_state() && added == 0) return true;
   stream_->change_producers(producers.limits(), [&](StreamProducers& kept) { kept = std::move(producers); });
   return true;
 }
@@ -249,8 +268,8 @@ SlicedWrite put_group(RdbOutput& out, std::string_view name, const StreamGroup& 
     out.put_little_endian(static_cast<uint64_t>(consumer->seen_ms), 8);
     if (type >= rdb::kTypeStream3) out.put_little_endian(static_cast<uint64_t>(consumer->active_ms), 8);
     out.put_length(consumer->pending.size());
-    for (auto at = consumer->pending.first(); at; at.next()) {
-      put_raw_id(out, at.id());
+    for (SavedPendingOrder order(group, *consumer); !order.done();) {
+      if (const auto id = order.step()) put_raw_id(out, *id);
       co_await std::suspend_always();
     }
   }
@@ -259,16 +278,13 @@ SlicedWrite put_group(RdbOutput& out, std::string_view name, const StreamGroup& 
 SlicedWrite put_producers(RdbOutput& out, const StreamProducers& producers) {
   out.put_length(static_cast<uint64_t>(producers.limits().seconds));
   out.put_length(static_cast<uint64_t>(producers.limits().entries));
-  out.put_length(producers.producer_count());
-  std::vector<std::pair<std::string_view, const StreamProducers::Entries*>> all;
-  producers.for_each(
-      [&](std::string_view name, const StreamProducers::Entries& entries) { all.emplace_back(name, &entries); });
-  for (const auto& [name, entries] : all) {
+  out.put_length(producers.all().size());
+  for (const auto& [name, ids] : producers.all()) {
     out.put_string(name);
-    out.put_length(entries->size());
-    for (const auto& [entry, id] : *entries) {
-      out.put_string(entry);
-      put_id(out, id);
+    out.put_length(ids->all().size());
+    for (const IdempotentIds::Slot& slot : ids->all()) {
+      out.put_string(slot.name);
+      put_id(out, slot.id);
     }
     co_await std::suspend_always();
   }
@@ -276,10 +292,39 @@ SlicedWrite put_producers(RdbOutput& out, const StreamProducers& producers) {
   out.put_length(producers.duplicates());
 }
 
+// Counts bytes, and passes them on if it has a target. Strings are never encoded, so the count is exact.
+class MeasuredOutput final : public RdbOutput {
+ public:
+  explicit MeasuredOutput(RdbOutput* target) : target_(target) {}
+  void put_bytes(std::string_view bytes) override {
+    count_ += bytes.size();
+    if (target_ != nullptr) target_->put_bytes(bytes);
+  }
+  void put_string(std::string_view text) override {
+    put_length(text.size());
+    put_bytes(text);
+  }
+  uint64_t count() const { return count_; }
+
+ private:
+  RdbOutput* target_;
+  uint64_t count_ = 0;
+};
+
+SlicedWrite put_producers_field(RdbOutput& out, const StreamProducers& producers) {
+  MeasuredOutput trial(nullptr), value(&out);
+  SlicedWrite measuring = put_producers(trial, producers);
+  while (measuring.resume()) co_await std::suspend_always();
+  out.put_bytes(kProducersField);
+  out.put_length(trial.count());
+  SlicedWrite writing = put_producers(value, producers);
+  while (writing.resume()) co_await std::suspend_always();
+}
+
 }  // namespace
 
 uint8_t rdb_type_of(const StreamObject& stream, RdbDialect dialect) {
-  const bool with_producers = stream.producers() != nullptr && stream.producers()->worth_keeping();
+  const bool with_producers = stream.producers() != nullptr && stream.producers()->has_state();
   return with_producers && dialect == RdbDialect::redis ? rdb::kTypeStream4 : rdb::kTypeStream2;
 }
 
@@ -322,8 +367,9 @@ SlicedWrite write_rdb_stream(RdbOutput& out, const StreamObject& stream, RdbDial
     SlicedWrite writing = put_group(out, name, *group, type);
     while (writing.resume()) co_await std::suspend_always();
   }
-  if (type != rdb::kTypeStream4) co_return;
-  SlicedWrite writing = put_producers(out, *stream.producers());
+  if (stream.producers() == nullptr) co_return;
+  const auto put = type == rdb::kTypeStream4 ? put_producers : put_producers_field;
+  SlicedWrite writing = put(out, *stream.producers());
   while (writing.resume()) co_await std::suspend_always();
 }
 

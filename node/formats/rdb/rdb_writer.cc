@@ -6,13 +6,18 @@
 
 namespace holdfast::node {
 
+int rdb_version_for(const DataSource& source, RdbDialect dialect) {
+  if (dialect == RdbDialect::redis && source.has_producers()) return rdb::kProducersVersion;
+  if (!source.has_element_expiry()) return rdb::kWriteVersion;
+  return dialect == RdbDialect::valkey ? rdb::kMinValkeyVersion : rdb::kFieldExpiryVersion;
+}
+
 void RdbWriter::begin(const RdbHeader& header) {
   dialect_ = header.dialect;
-  if (header.element_expiry && dialect_ == RdbDialect::valkey) {
-    out_.put_bytes(fmt::format("{}{:03}", rdb::kValkeyMagic, rdb::kMinValkeyVersion));
+  if (header.version >= rdb::kMinValkeyVersion) {
+    out_.put_bytes(fmt::format("{}{:03}", rdb::kValkeyMagic, header.version));
   } else {
-    out_.put_bytes(
-        fmt::format("{}{:04}", rdb::kMagic, header.element_expiry ? rdb::kFieldExpiryVersion : rdb::kWriteVersion));
+    out_.put_bytes(fmt::format("{}{:04}", rdb::kMagic, header.version));
   }
   aux(rdb::kAuxRedisVersion, reported_version());
   aux(rdb::kAuxRedisBits, "64");
@@ -70,7 +75,7 @@ Result<SaveStats> save_rdb(const DataSource& source, ByteSink& sink, const RdbHe
                            RdbEncoder::Options options, const UseOf& use_of) {
   RdbWriter writer(sink, options);
   RdbHeader fitting = header;
-  fitting.element_expiry = source.has_element_expiry();
+  fitting.version = rdb_version_for(source, header.dialect);
   writer.begin(fitting);
   SaveStats stats;
   int selected = -1;

@@ -1,5 +1,5 @@
 // Writes a data set as an RDB file of version 10, which Redis 7.0 loads. If elements of values expire, which that does not
-// support, the version is 12 of Redis or 80 of Valkey.
+// support, the version is 12 of Redis or 80 of Valkey. In Redis's dialect, a stream with producer state makes it 13.
 //
 // RdbWriter takes the entries one by one, as a save that walks the table in slices needs; save_rdb() writes a whole
 // DataSource. Call begin(), then select_db() and entry() for each database, then finish(). After an error nothing more
@@ -18,6 +18,7 @@
 #include "node/formats/rdb/byte_stream.h"
 #include "node/formats/rdb/key_use.h"
 #include "node/formats/rdb/rdb_encoder.h"
+#include "node/formats/rdb/rdb_format.h"
 #include "node/keyspace/data_visitor.h"
 
 namespace holdfast::node {
@@ -36,12 +37,15 @@ struct RdbHeader {
   WallTime created;
   uint64_t used_memory = 0;
   RdbDialect dialect = RdbDialect::redis;
-  bool element_expiry = false;  // values with elements that expire may follow; save_rdb() sets it itself
-  bool aof_base = false;        // the file is, or begins, an append-only base
+  int version = rdb::kWriteVersion;  // see rdb_version_for(); save_rdb() sets it itself
+  bool aof_base = false;             // the file is, or begins, an append-only base
   std::optional<ReplicationPosition> replication;
   std::vector<std::string> libraries;  // source code of function libraries
   UseRules uses;                       // what background saves tell of each key; save_rdb() asks its caller
 };
+
+// Returns the lowest version that has the types which this data set needs in this dialect.
+int rdb_version_for(const DataSource& source, RdbDialect dialect);
 
 class RdbWriter {
  public:

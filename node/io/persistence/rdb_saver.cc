@@ -226,14 +226,21 @@ void RdbSaver::background_save_failed() {
 
 Result<> RdbSaver::snapshot_for_replicas(const std::string& path, int descriptor, const ReplicationPosition& position,
                                          bool for_valkey, std::function<void(Result<>)> done) {
-  if (context_.node->keys().has_element_expiry() && !for_valkey) {
+  const RdbDialect dialect = for_valkey ? RdbDialect::valkey : RdbDialect::redis;
+  const int version = rdb_version_for(context_.node->keys(), dialect);
+  if (version == rdb::kProducersVersion) {
+    log::notice(
+        "Some streams have producer state (XADD IDMP), so the snapshot uses RDB version {}, which replicas running "
+        "Redis before 8.6 reject",
+        version);
+  } else if (version == rdb::kFieldExpiryVersion) {
     log::notice(
         "Some hash fields have an expiry, so the snapshot uses RDB version {}, which replicas running Redis "
         "before 7.4 reject",
-        rdb::kFieldExpiryVersion);
+        version);
   }
   SnapshotRequest request = request_for(SnapshotPurpose::transfer, path, position);
-  request.header.dialect = for_valkey ? RdbDialect::valkey : RdbDialect::redis;
+  request.header.dialect = dialect;
   request.descriptor = descriptor;
   return context_.snapshots->start(request, [this, done = std::move(done)](const SnapshotResult& result) {
     note_cost(result);

@@ -29,8 +29,10 @@ bool lacks_writes(const ReplicationHost::LoadTerms& terms, const std::optional<R
 }
 
 // Returns whether all that open this node's dumps open this file, too.
-bool fits_dumps(const RdbLoad& loaded, RdbDialect dialect) {
+bool fits_dumps(const RdbLoad& loaded, const Keyspace& keys, RdbDialect dialect) {
   if (loaded.keys_foreign > 0) return false;
+  // Holdfast 0.3.0 sends streams with producer state in a file whose version is too low for them.
+  if (keys.has_producers()) return dialect == RdbDialect::redis && loaded.version == rdb::kProducersVersion;
   const int with_expiring_fields = dialect == RdbDialect::valkey ? rdb::kMinValkeyVersion : rdb::kFieldExpiryVersion;
   return loaded.version < rdb::kFieldExpiryVersion || loaded.version == with_expiring_fields;
 }
@@ -189,7 +191,7 @@ std::expected<ReplicationHost::LoadedPayload, ReplicationHost::LoadError> Replic
     persistence_->finish_load();
     return std::unexpected(LoadError{loaded.error().text, true});
   }
-  payload_fits_ = fits_dumps(*loaded, node_->config().rdb_dialect);
+  payload_fits_ = fits_dumps(*loaded, node_->keys(), node_->config().rdb_dialect);
   node_->keys().set_dirty(0);
   persistence_->finish_load();
   return LoadedPayload{loaded->replication ? std::max(0, loaded->replication->stream_db) : 0};
@@ -212,7 +214,7 @@ std::expected<ReplicationHost::LoadedPayload, ReplicationHost::LoadError> Replic
   node_->keys().flush(-1, Keyspace::Free::lazily);  // always lazily, as swapdb is meant to keep clients from waiting
   node_->keys().exchange(aside);
   node_->libraries().replace(loaded->libraries);
-  payload_fits_ = fits_dumps(*loaded, node_->config().rdb_dialect);
+  payload_fits_ = fits_dumps(*loaded, node_->keys(), node_->config().rdb_dialect);
   node_->keys().set_dirty(0);
   persistence_->finish_load();
   return LoadedPayload{loaded->replication ? std::max(0, loaded->replication->stream_db) : 0};

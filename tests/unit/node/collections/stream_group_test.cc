@@ -8,6 +8,7 @@
 #include <string>
 #include <vector>
 
+#include "common/base/random.h"
 #include "tests/unit/node/collections/stream_fixture.h"
 
 namespace holdfast::node {
@@ -65,6 +66,62 @@ TEST(StreamGroup, PendingEntriesBelongToOneConsumerEach) {
   EXPECT_LE(stream.memory_bytes(), empty_bytes + 64);  // the numbers' table stays
   EXPECT_TRUE(stream.erase_group("g"));
   EXPECT_EQ(stream.memory_bytes(), counted_memory(stream));
+}
+
+TEST(StreamGroup, FindsPendingEntriesInTheOrderOfTheirDelivery) {
+  SeededRandom random(2);
+  StreamGroup group;
+  std::vector<std::pair<int64_t, StreamId>> model;  // in the order of the calls
+  const auto exists = [](StreamId id) { return id.ms % 7 != 0; };
+  for (int step = 0; step < 6000; ++step) {
+    const StreamId id{random.below(600), 1};
+    const auto ms = static_cast<int64_t>(random.below(20));
+    const std::string name = std::to_string(id.ms % 3);
+    StreamConsumer* consumer = group.find_consumer(name);
+    if (consumer == nullptr) consumer = &group.create_consumer(name, 1);
+    const bool pending = std::erase_if(model, [&](const auto& entry) { return entry.second == id; }) > 0;
+    if (step % 2000 == 1999) {
+      group.delete_consumer(*consumer);
+      std::erase_if(model, [&](const auto& entry) { return entry.second.ms % 3 == id.ms % 3; });
+    } else if (random.chance(0.3)) {
+      group.acknowledge(id);
+    } else {
+      pending&& random.chance(0.5) ? group.redeliver(id, ms, 2) : group.assign(id, *consumer, ms, 1);
+      model.emplace_back(ms, id);
+    }
+    if (step % 10 != 9) continue;
+    std::vector<StreamId> expected;
+    for (int64_t time = 0; time <= ms; ++time) {
+      for (const auto& entry : model) {
+        if (entry.first == time && exists(entry.second)) expected.push_back(entry.second);
+      }
+    }
+    const size_t most = random.below(30);
+    if (most != 0 && expected.size() > most) expected.resize(most);
+    ASSERT_EQ(group.delivered_until(ms, most, exists), expected);
+    if (random.chance(0.1)) group.reset_delivery_index();
+  }
+}
+
+TEST(StreamGroup, LooksAtADeletedEntryOnceAndKeepsItsIndexOnlyWhileEntriesArePending) {
+  StreamGroup group;
+  StreamConsumer& consumer = group.create_consumer("c", 1);
+  const size_t empty = group.memory_bytes();
+  for (uint64_t i = 1; i <= 1000; ++i) group.assign({i, 0}, consumer, static_cast<int64_t>(i), 1);
+  const size_t without_index = group.memory_bytes();
+  size_t looks = 0;
+  const auto exists = [&](StreamId id) {
+    ++looks;
+    return id.ms > 500;
+  };
+  EXPECT_EQ(group.delivered_until(INT64_MAX, 10, exists).size(), 10U);
+  EXPECT_EQ(group.delivered_until(INT64_MAX, 10, exists).size(), 10U);
+  EXPECT_EQ(looks, 520U);
+  EXPECT_LT(group.memory_bytes(), without_index + 2000);
+  EXPECT_EQ(group.earliest_delivery_ms(), 501);
+  for (uint64_t i = 1; i <= 1000; ++i) group.acknowledge({i, 0});
+  EXPECT_EQ(group.earliest_delivery_ms(), std::nullopt);
+  EXPECT_EQ(group.memory_bytes(), empty);
 }
 
 TEST(StreamGroup, GivesTheNumbersOfThoseWhoLeftToTheNext) {

@@ -2,7 +2,11 @@
 
 #include <gtest/gtest.h>
 
+#include <algorithm>
+#include <deque>
 #include <string>
+
+#include "common/base/random.h"
 
 namespace holdfast::node {
 namespace {
@@ -38,12 +42,50 @@ TEST(StreamProducers, ForgetsProducersThatHaveGone) {
   StreamProducers producers({.seconds = 10, .entries = 100});
   const size_t empty = producers.memory_bytes();
   for (int i = 0; i < 100; ++i) producers.add("gone" + std::to_string(i), "a", at(kNow), kNow);
-  EXPECT_EQ(producers.producer_count(), 100U);
+  EXPECT_EQ(producers.all().size(), 100U);
   for (uint64_t i = 0; i < 110; ++i) producers.add("stays", "a", at(kNow + 20000, i), kNow + 20000);
-  EXPECT_EQ(producers.producer_count(), 1U);
+  EXPECT_EQ(producers.all().size(), 1U);
   producers.set_limits({.seconds = 11, .entries = 100});
-  EXPECT_EQ(producers.producer_count(), 0U);
+  EXPECT_EQ(producers.all().size(), 0U);
   EXPECT_EQ(producers.memory_bytes(), empty);
+}
+
+TEST(StreamProducers, CleansUpInBoundedSteps) {
+  StreamProducers producers({.seconds = 10, .entries = 100});
+  for (int i = 0; i < 1000; ++i) producers.add("producer-" + std::to_string(i), "a", at(kNow), kNow);
+  EXPECT_LT(producers.memory_bytes(), 1000U * 200);
+  producers.add("young", "a", at(kNow + 500), kNow + 500);
+  constexpr int64_t kLater = kNow + 10000;
+  int steps = 0;
+  for (; producers.next_cleanup_ms() <= kLater; ++steps) producers.clean_up(kLater, 100);
+  EXPECT_GE(steps, 10);
+  EXPECT_EQ(producers.all().size(), 1U);
+  EXPECT_EQ(producers.next_cleanup_ms(), kLater + 1000);
+}
+
+TEST(IdempotentIds, BehaveLikeAQueueWithUniqueNames) {
+  SeededRandom random(1);
+  IdempotentIds ids;
+  std::deque<std::pair<std::string, StreamId>> model;
+  const auto any_name = [&] { return std::string(random.below(2) * 20, 'x') + std::to_string(random.below(100)); };
+  for (int64_t step = 0; step < 10000; ++step) {
+    const bool shrinking = step % 1000 >= 700;
+    if (!model.empty() && random.chance(shrinking ? 0.9 : 0.2)) {
+      ids.pop();
+      model.pop_front();
+    } else {
+      const std::string name = any_name();
+      ids.push(name, at(step));
+      std::erase_if(model, [&](const auto& entry) { return entry.first == name; });
+      model.emplace_back(name, at(step));
+    }
+    ASSERT_EQ(ids.all().size(), model.size());
+    const std::string wanted = any_name();
+    const auto expected = std::ranges::find_if(model, [&](const auto& entry) { return entry.first == wanted; });
+    const IdempotentIds::Slot* found = ids.find(wanted);
+    ASSERT_EQ(found == nullptr ? kLastStreamId : found->id, expected == model.end() ? kLastStreamId : expected->second);
+  }
+  EXPECT_EQ(IdempotentIds(ids).memory_bytes(), ids.memory_bytes());
 }
 
 TEST(StreamProducers, CopiesAreIndependent) {

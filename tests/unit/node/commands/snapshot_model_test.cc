@@ -230,7 +230,7 @@ class SnapshotModel : public NodeTest {
     SnapshotRequest request;
     request.format = format;
     request.encoding.compression = random_.below(2) == 0;
-    request.header.element_expiry = node.keys().has_element_expiry();
+    request.header.version = rdb_version_for(node.keys(), request.header.dialect);
     std::vector<SnapshotWriter::DatabaseSize> sizes;
     for (int db = 0; db < node.keys().database_count(); ++db) {
       sizes.push_back({db, node.keys().key_count(db), node.keys().expire_count(db)});

@@ -44,6 +44,39 @@ TEST_F(StreamBacklog, AWaitingClaimerTakesNothingWhileWritesArePaused) {
   EXPECT_EQ(shown(claimer.reply().buffer()), "*1|*2|$1|s|*1|*4|$3|1-1|*2|$1|a|$1|b|:1100|:1|");
 }
 
+TEST_F(StreamBacklog, AWaitingClaimerWaitsOnIfTheOldestEntryIsGone) {
+  run("XGROUP CREATE s g 0 MKSTREAM");
+  for (const char* id : {"1-1", "2-1", "3-1"}) {
+    run(fmt::format("XADD s {} a b", id));
+    run("XREADGROUP GROUP g c STREAMS s >");
+    clock.advance(Millis(100));
+  }
+  run("XACK s g 1-1");
+  run("XDEL s 2-1");
+  auto& claimer = connect();
+  run(claimer, "XREADGROUP GROUP g b BLOCK 0 CLAIM 1000 STREAMS s >");
+  for (int i = 0; i < 9; ++i) {
+    EXPECT_TRUE(claimer.blocked);
+    clock.advance(Millis(100));
+    node.blocking().end_overdue();
+  }
+  EXPECT_EQ(shown(claimer.reply().buffer()), "*1|*2|$1|s|*1|*4|$3|3-1|*2|$1|a|$1|b|:1000|:1|");
+}
+
+TEST_F(StreamBacklog, APendingIdThatIsUsedAgainCanBeClaimed) {
+  config.answers_as = 0x070000;  // later versions refuse this XSETID
+  node.configure(config);
+  run("XADD s 1-1 a b");
+  run("XGROUP CREATE s g 0");
+  run("XREADGROUP GROUP g c STREAMS s >");
+  run("XDEL s 1-1");
+  EXPECT_EQ(run("XREADGROUP GROUP g d CLAIM 0 STREAMS s >"), "*-1|");
+  run("XSETID s 0-1");
+  run("XADD s 1-1 c d");
+  run("XGROUP SETID s g +");  // no entry can follow this ID
+  EXPECT_EQ(run("XREADGROUP GROUP g d CLAIM 0 STREAMS s >"), "*1|*2|$1|s|*1|*4|$3|1-1|*2|$1|c|$1|d|:0|:1|");
+}
+
 // In processor time of this thread.
 class StreamWork : public StreamBacklog {
  protected:
@@ -75,12 +108,20 @@ TEST_F(StreamWork, TrimmingWhatIsAckedPassesOverWhatNobodyHasRead) {
   EXPECT_EQ(run("XLEN s"), ":50100|");
 }
 
-TEST_F(StreamWork, AClaimerWaitsWithoutLookingUpEachPendingEntry) {
+TEST_F(StreamWork, ClaimingAndWaitingDoNotDependOnTheNumberOfPendingEntries) {
+  const auto claim = [&] {
+    for (int i = 0; i < 10; ++i) {
+      run("XREADGROUP GROUP g b COUNT 10 CLAIM 0 STREAMS s >");
+      run("XREADGROUP GROUP g b CLAIM 1000 STREAMS s >");
+      run(connect(), "XREADGROUP GROUP g b BLOCK 0 CLAIM 1000 STREAMS s >");
+    }
+  };
+  add_entries(100);
+  run("XREADGROUP GROUP g a STREAMS s >");
+  const Nanos few = least_time(claim);
   add_entries(50000);
   run("XREADGROUP GROUP g a STREAMS s >");
-  const Nanos once = least_time([&] { run("XREADGROUP GROUP g b CLAIM 1000 STREAMS s >"); });
-  const Nanos waiting = least_time([&] { run(connect(), "XREADGROUP GROUP g b BLOCK 0 CLAIM 1000 STREAMS s >"); });
-  EXPECT_LT(waiting, 5 * once);
+  EXPECT_LT(least_time(claim), 10 * few);
 }
 
 }  // namespace
