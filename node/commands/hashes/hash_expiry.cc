@@ -6,40 +6,6 @@
 
 namespace holdfast::node {
 
-std::optional<int64_t> read_field_expiry(Call& call, std::string_view text, ExpiryUnit unit) {
-  constexpr int64_t kMax = (int64_t{1} << 46) - 1;
-  const auto given = read_integer_in(call, text, INT64_MIN, INT64_MAX, kNotInteger);
-  if (!given) return std::nullopt;
-  if (*given < 0) {
-    call.reply.error("ERR invalid expire time, must be >= 0");
-    return std::nullopt;
-  }
-  const bool seconds = unit == ExpiryUnit::ex || unit == ExpiryUnit::exat;
-  const bool relative = unit == ExpiryUnit::ex || unit == ExpiryUnit::px;
-  const int64_t base = relative ? call.now_ms() : 0;
-  if (*given <= (seconds ? kMax / 1000 : kMax)) {
-    const int64_t milliseconds = seconds ? *given * 1000 : *given;
-    if (milliseconds <= kMax - base) return base + milliseconds;
-  }
-  if (call.origin != Origin::client) return kMax;  // a primary or log of Valkey, which takes later times
-  call.reply.error(fmt::format("ERR invalid expire time in '{}' command", call.command.name));
-  return std::nullopt;
-}
-
-std::optional<FieldWords> read_fields(Call& call, size_t at, size_t step, const FieldsErrors& errors) {
-  if (at + 1 >= call.argc() || !iequals(call.args[at], "FIELDS")) {
-    call.reply.error("ERR Mandatory argument FIELDS is missing or not at the right position");
-    return std::nullopt;
-  }
-  const auto count = read_integer_in(call, call.args[at + 1], 1, INT32_MAX, errors.bad_count);
-  if (!count) return std::nullopt;
-  if (static_cast<size_t>(*count) * step != call.argc() - at - 2) {
-    call.reply.error(errors.wrong_count);
-    return std::nullopt;
-  }
-  return FieldWords{.first = at + 2, .count = static_cast<size_t>(*count), .step = step};
-}
-
 void propagate_fields(Call& call, std::string_view key, const FieldChanges& changes, const Edited& edited) {
   call.no_propagation();
   if (changes.count() == 0) return;
@@ -82,33 +48,6 @@ namespace {
 
 constexpr int64_t kNoField = -2, kNotSet = 0, kSet = 1, kDeleted = 2, kWithout = -1;
 
-enum class Condition : uint8_t { none, nx, xx, gt, lt };
-
-std::optional<Condition> read_condition(std::string_view word) {
-  if (iequals(word, "NX")) return Condition::nx;
-  if (iequals(word, "XX")) return Condition::xx;
-  if (iequals(word, "GT")) return Condition::gt;
-  if (iequals(word, "LT")) return Condition::lt;
-  return std::nullopt;
-}
-
-// Returns whether a field with the expiry `present_ms` may get `wanted_ms`. No expiry counts as later than any.
-bool holds(Condition condition, int64_t present_ms, int64_t wanted_ms) {
-  const bool has = present_ms != HashObject::kNoExpiry;
-  switch (condition) {
-    case Condition::nx:
-      return !has;
-    case Condition::xx:
-      return has;
-    case Condition::gt:
-      return has && wanted_ms > present_ms;
-    case Condition::lt:
-      return !has || wanted_ms < present_ms;
-    default:
-      return true;
-  }
-}
-
 void reply_all(Call& call, size_t count, int64_t code) {
   call.reply.array(count);
   for (size_t i = 0; i < count; ++i) call.reply.integer(code);
@@ -118,9 +57,8 @@ void expire_fields(Call& call, ExpiryUnit unit) {
   const std::string_view key = call.args[1];
   const auto expires_ms = read_field_expiry(call, call.args[2], unit);
   if (!expires_ms) return;
-  const auto condition = read_condition(call.args[3]);
-  const auto fields =
-      read_fields(call, condition ? 4 : 3, 1, {.bad_count = "ERR Parameter `numFields` should be greater than 0"});
+  ExpiryConditions conditions;
+  const auto fields = read_expire_arguments(call, conditions);
   if (!fields) return;
   const bool over = already_expired(call, *expires_ms);
   FieldChanges changes{.expires_ms = *expires_ms};
@@ -131,7 +69,8 @@ void expire_fields(Call& call, ExpiryUnit unit) {
       const std::string_view field = fields->at(call, i);
       const auto present = hash.find(field, scratch, call.keys.hidden_before_ms());
       if (!present) continue;
-      if (!holds(condition.value_or(Condition::none), present->expires_ms, *expires_ms)) {
+      const bool expiring = present->expires_ms != HashObject::kNoExpiry;
+      if (!conditions.allow(expiring ? std::optional<int64_t>(present->expires_ms) : std::nullopt, *expires_ms)) {
         codes[i] = kNotSet;
       } else if (over) {
         hash.erase(field);
@@ -154,7 +93,7 @@ void expire_fields(Call& call, ExpiryUnit unit) {
 // Replies shown(expires_ms) for each field that has an expiry.
 template <class Shown>
 void show_expiries(Call& call, Shown&& shown) {
-  const auto fields = read_fields(call, 2, 1);
+  const auto fields = read_fields(call);
   if (!fields) return;
   const auto found = read_object<HashObject>(call, call.args[1]);
   if (found.wrong) return;
@@ -195,7 +134,7 @@ void hpexpiretime(Call& call) {
 
 void hpersist(Call& call) {
   const std::string_view key = call.args[1];
-  const auto fields = read_fields(call, 2, 1);
+  const auto fields = read_fields(call);
   if (!fields) return;
   FieldChanges changes;
   std::vector<int64_t> codes(fields->count, kNoField);
@@ -223,7 +162,7 @@ using namespace command;  // flags
 constexpr CommandRow kHashExpiryRows[] = {
     {{.name = "hexpire",
       .arity = -6,
-      .flags = kWrite | kDenyOom | kFast,
+      .flags = kWrite | kFast,
       .keys = {1, 1, 1, kKeyRW | kKeyUpdate},
       .categories = kHash,
       .group = "hash",
@@ -231,7 +170,7 @@ constexpr CommandRow kHashExpiryRows[] = {
      hexpire},
     {{.name = "hexpireat",
       .arity = -6,
-      .flags = kWrite | kDenyOom | kFast,
+      .flags = kWrite | kFast,
       .keys = {1, 1, 1, kKeyRW | kKeyUpdate},
       .categories = kHash,
       .group = "hash",
@@ -255,7 +194,7 @@ constexpr CommandRow kHashExpiryRows[] = {
      hpersist},
     {{.name = "hpexpire",
       .arity = -6,
-      .flags = kWrite | kDenyOom | kFast,
+      .flags = kWrite | kFast,
       .keys = {1, 1, 1, kKeyRW | kKeyUpdate},
       .categories = kHash,
       .group = "hash",
@@ -263,7 +202,7 @@ constexpr CommandRow kHashExpiryRows[] = {
      hpexpire},
     {{.name = "hpexpireat",
       .arity = -6,
-      .flags = kWrite | kDenyOom | kFast,
+      .flags = kWrite | kFast,
       .keys = {1, 1, 1, kKeyRW | kKeyUpdate},
       .categories = kHash,
       .group = "hash",

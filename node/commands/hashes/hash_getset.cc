@@ -7,69 +7,6 @@
 namespace holdfast::node {
 namespace {
 
-constexpr FieldsErrors kErrors{.bad_count = "ERR invalid number of fields",
-                               .wrong_count = "ERR wrong number of arguments"};
-
-// The options of HGETEX and HSETEX, which precede FIELDS.
-struct Options {
-  std::optional<ExpiryUnit> unit;
-  std::string_view time;
-  bool keep = false;  // PERSIST, KEEPTTL
-  bool fnx = false, fxx = false;
-  int64_t expires_ms = HashObject::kNoExpiry;
-  FieldWords fields;
-};
-
-std::optional<ExpiryUnit> read_unit(std::string_view word) {
-  if (iequals(word, "EX")) return ExpiryUnit::ex;
-  if (iequals(word, "PX")) return ExpiryUnit::px;
-  if (iequals(word, "EXAT")) return ExpiryUnit::exat;
-  if (iequals(word, "PXAT")) return ExpiryUnit::pxat;
-  return std::nullopt;
-}
-
-// Reads the options; `keep_word` is PERSIST or KEEPTTL. Returns false after replying an error.
-bool read_options(Call& call, std::string_view keep_word, bool conditions, size_t step, Options& options) {
-  size_t at = 2;
-  for (; at < call.argc() && !iequals(call.args[at], "FIELDS"); ++at) {
-    const std::string_view word = call.args[at];
-    const auto unit = read_unit(word);
-    if (unit || iequals(word, keep_word)) {
-      if (options.unit || options.keep) {
-        call.reply.error(fmt::format("ERR Only one of EX, PX, EXAT, PXAT or {} arguments can be specified", keep_word));
-        return false;
-      }
-      options.unit = unit;
-      options.keep = !unit;
-      if (unit && at + 1 == call.argc()) {
-        call.reply.error("ERR missing expire time");
-        return false;
-      }
-      if (unit) options.time = call.args[++at];
-    } else if (conditions && (iequals(word, "FNX") || iequals(word, "FXX"))) {
-      if (options.fnx || options.fxx) {
-        call.reply.error("ERR Only one of FXX or FNX arguments can be specified");
-        return false;
-      }
-      (iequals(word, "FNX") ? options.fnx : options.fxx) = true;
-    } else {
-      call.reply.error(fmt::format("ERR unknown argument: {}", word));
-      return false;
-    }
-  }
-  if (at >= call.argc()) {
-    call.reply.error("ERR missing FIELDS argument");
-    return false;
-  }
-  const auto fields = read_fields(call, at, step, kErrors);
-  if (!fields) return false;
-  options.fields = *fields;
-  if (!options.unit) return true;
-  const auto expires_ms = read_field_expiry(call, options.time, *options.unit);
-  if (expires_ms) options.expires_ms = *expires_ms;
-  return expires_ms.has_value();
-}
-
 void reply_nulls(Call& call, size_t count) {
   call.reply.array(count);
   for (size_t i = 0; i < count; ++i) call.reply.null();
@@ -77,7 +14,7 @@ void reply_nulls(Call& call, size_t count) {
 
 void hgetdel(Call& call) {
   const std::string_view key = call.args[1];
-  const auto fields = read_fields(call, 2, 1);
+  const auto fields = read_fields(call);
   if (!fields) return;
   FieldChanges changes;
   bool answered = false;
@@ -100,8 +37,9 @@ void hgetdel(Call& call) {
 
 void hgetex(Call& call) {
   const std::string_view key = call.args[1];
-  Options options;
-  if (!read_options(call, "PERSIST", false, 1, options)) return;
+  const auto given = read_hgetex_arguments(call);
+  if (!given) return;
+  const FieldOptions& options = *given;
   const bool over = options.unit && already_expired(call, options.expires_ms);
   FieldChanges changes{.expires_ms = options.expires_ms};
   bool answered = false;
@@ -137,8 +75,9 @@ void hgetex(Call& call) {
 
 // Sets the fields, or deletes them if the expiry has passed. Returns the number of changes, 0 if the condition does not
 // hold, and notes in `set` what to propagate.
-size_t set_fields(Call& call, const Options& options, bool over, HashObject& hash, std::vector<SetField>& set) {
+size_t set_fields(Call& call, const FieldOptions& options, bool over, HashObject& hash, std::vector<SetField>& set) {
   const int64_t before = call.keys.hidden_before_ms();
+  if ((options.nx || options.xx) && (hash.visible(before) > 0) == options.nx) return 0;
   for (size_t i = 0; i < options.fields.count && (options.fnx || options.fxx); ++i) {
     if (hash.contains(options.fields.at(call, i), before) == options.fnx) return 0;
   }
@@ -169,8 +108,9 @@ void tell_deletion(Call& call, std::string_view key, const FieldWords& fields) {
 
 void hsetex(Call& call) {
   const std::string_view key = call.args[1];
-  Options options;
-  if (!read_options(call, "KEEPTTL", true, 2, options)) return;
+  const auto given = read_hsetex_arguments(call);
+  if (!given) return;
+  const FieldOptions& options = *given;
   const bool over = options.unit && already_expired(call, options.expires_ms);
   bool held = false;
   std::vector<SetField> set;
@@ -225,7 +165,7 @@ hgetdel key FIELDS fields=(numfields field...)
 hgetex key [expiration=(EX seconds | PX milliseconds | EXAT unix-time-seconds | PXAT unix-time-milliseconds | PERSIST)] FIELDS fields=(numfields field...)
   Returns hash fields, and optionally sets or removes their expiry
   O(N), N the fields given
-hsetex key [condition=(FNX | FXX)] [expiration=(EX seconds | PX milliseconds | EXAT unix-time-seconds | PXAT unix-time-milliseconds | KEEPTTL)] FIELDS fields=(numfields (field value)...)
+hsetex key [key-condition=(NX | XX)] [condition=(FNX | FXX)] [expiration=(EX seconds | PX milliseconds | EXAT unix-time-seconds | PXAT unix-time-milliseconds | KEEPTTL)] FIELDS fields=(numfields (field value)...)
   Sets hash fields, optionally with a condition and an expiry
   O(N), N the fields given
 )";

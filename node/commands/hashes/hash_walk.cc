@@ -112,9 +112,7 @@ class RandomFields {
 void hrandfield(Call& call) {
   int64_t count = 0;
   if (call.argc() > 2) {
-    const auto given = read_integer_in(call, call.args[2], -INT64_MAX, INT64_MAX,
-                                       "ERR value is out of range, value must between -9223372036854775807 and "
-                                       "9223372036854775807");
+    const auto given = read_negatable(call, call.args[2]);
     if (!given) return;
     count = *given;
     if (call.argc() > 4 || (call.argc() == 4 && !iequals(call.args[3], "WITHVALUES"))) {
@@ -143,7 +141,7 @@ void hscan(Call& call) {
   const auto found = read_object<HashObject>(call, call.args[1]);
   if (found.wrong) return;
   if (found.object == nullptr) return reply_empty_scan(call);
-  if (!parse_scan_options(call, 3, ScanOf::elements, options)) return;
+  if (!parse_scan_options(call, 3, ScanOf::hash, options)) return;
   reply_scan(call, options, true, [&](uint64_t cursor, const VisitElement& visit) {
     return found.object->scan(cursor, visit, call.keys.hidden_before_ms());
   });
@@ -209,7 +207,7 @@ hkeys key
 hrandfield key [options=(count [WITHVALUES])]
   Picks fields at random
   O(N), N the fields returned
-hscan key cursor [MATCH pattern] [COUNT count]
+hscan key cursor [MATCH pattern] [COUNT count] [NOVALUES@7.4.0]
   Walks the fields and values in steps
   O(1) a call, O(N) for all N fields
 hvals key

@@ -2,40 +2,22 @@
 #include <limits>
 
 #include "node/commands/support/arguments.h"
+#include "node/commands/support/expiry_options.h"
 #include "node/engine/node.h"
 
 namespace holdfast::node {
 namespace {
 
-struct ExpireOptions {
-  bool nx = false, xx = false, gt = false, lt = false;
-};
-
 // Returns false after replying an error.
-bool parse_expire(Call& call, ExpireOptions& options) {
+bool parse_expire(Call& call, ExpiryConditions& conditions) {
   for (const std::string_view word : call.args.subspan(3)) {
-    if (iequals(word, "NX")) {
-      options.nx = true;
-    } else if (iequals(word, "XX")) {
-      options.xx = true;
-    } else if (iequals(word, "GT")) {
-      options.gt = true;
-    } else if (iequals(word, "LT")) {
-      options.lt = true;
-    } else {
-      call.reply.error(fmt::format("ERR Unsupported option {}", word.substr(0, word.find('\0'))));
-      return false;
-    }
-  }
-  if (options.nx && (options.xx || options.gt || options.lt)) {
-    call.reply.error("ERR NX and XX, GT or LT options at the same time are not compatible");
+    if (conditions.add(word)) continue;
+    call.reply.error(fmt::format("ERR Unsupported option {}", word.substr(0, word.find('\0'))));
     return false;
   }
-  if (options.gt && options.lt) {
-    call.reply.error("ERR GT and LT options at the same time are not compatible");
-    return false;
-  }
-  return true;
+  const auto conflict = conditions.conflict();
+  if (conflict) call.reply.error(*conflict);
+  return !conflict;
 }
 
 // Reads an expiry and returns it as Unix milliseconds. Unlike SET's, it may lie in the past, even before 1970.
@@ -57,23 +39,19 @@ std::optional<int64_t> read_moment(Call& call, ExpiryUnit unit) {
   return std::max(when + base, kMin + 1);
 }
 
-bool wanted(const ExpireOptions& options, const Entry& entry, int64_t when) {
+bool wanted(const ExpiryConditions& conditions, const Entry& entry, int64_t when) {
   const auto current = entry.expires_at();
-  if (options.nx && current) return false;
-  if (options.xx && !current) return false;
-  // No expiry counts as later than any.
-  if (options.gt && (!current || when <= to_unix_ms(*current))) return false;
-  return !(options.lt && current && when >= to_unix_ms(*current));
+  return conditions.allow(current ? std::optional<int64_t>(to_unix_ms(*current)) : std::nullopt, when);
 }
 
 void expire_generic(Call& call, ExpiryUnit unit) {
   const std::string_view key = call.args[1];
-  ExpireOptions options;
-  if (!parse_expire(call, options)) return;
+  ExpiryConditions conditions;
+  if (!parse_expire(call, conditions)) return;
   const auto when = read_moment(call, unit);
   if (!when) return;
   const Entry* entry = call.keys.find(call.db(), key);
-  if (entry == nullptr || !wanted(options, *entry, *when)) return call.reply.integer(0);
+  if (entry == nullptr || !wanted(conditions, *entry, *when)) return call.reply.integer(0);
   if (already_expired(call, *when)) {
     call.keys.erase(call.db(), key, free_mode(call.node.config().lazyfree_expire));
     call.notify(kNotifyGeneric, "del", key);

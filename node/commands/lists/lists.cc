@@ -22,6 +22,13 @@ ListRange cut_range(int64_t start, int64_t stop, size_t length) {
 
 namespace {
 
+// Reads the rank of LPOS or the count of LREM. Redis rejects -2^63 from version `since` on, but an older primary may
+// still propagate it.
+std::optional<int64_t> read_directed(Call& call, std::string_view text, int since) {
+  const bool strict = call.node.config().answers_as >= since && call.origin == Origin::client;
+  return strict ? read_negatable(call, text) : read_integer(call, text);
+}
+
 void reply_stretch(resp::Writer& reply, const ListObject::Stretch& stretch) {
   constexpr size_t kInteger = 24;
   const size_t text_bytes = stretch.pack->size_bytes() - stretch.from;  // at most
@@ -91,17 +98,13 @@ bool read_position_query(Call& call, PositionQuery& query) {
     if (i + 1 == call.argc()) return call.reply.error(kSyntaxError), false;
     const std::string_view number = call.args[i + 1];
     if (iequals(word, "RANK")) {
-      const auto rank = read_integer(call, number);
+      constexpr int kRefusesLeastRank = 0x070200;
+      const auto rank = read_directed(call, number, kRefusesLeastRank);
       if (!rank) return false;
       if (*rank == 0) {
         call.reply.error(
             "ERR RANK can't be zero: use 1 to start from the first match, 2 from the second ... or use negative to "
             "start from the end of the list");
-        return false;
-      }
-      constexpr int kRefusesLeastRank = 0x070200;
-      if (*rank == INT64_MIN && call.node.config().answers_as >= kRefusesLeastRank) {
-        call.reply.error("ERR value is out of range, value must between -9223372036854775807 and 9223372036854775807");
         return false;
       }
       query.rank = *rank;
@@ -231,7 +234,8 @@ void ltrim(Call& call) {
 
 void lrem(Call& call) {
   const std::string_view key = call.args[1];
-  const auto count = read_integer(call, call.args[2]);
+  constexpr int kRefusesLeastCount = 0x070400;
+  const auto count = read_directed(call, call.args[2], kRefusesLeastCount);
   if (!count) return;
   const bool backwards = *count < 0;
   const size_t most = *count == 0 || *count == INT64_MIN ? SIZE_MAX : static_cast<size_t>(std::abs(*count));

@@ -106,9 +106,7 @@ void srandmember(Call& call) {
   if (call.argc() > 3) return call.reply.error(kSyntaxError);
   int64_t count = 0;
   if (call.argc() == 3) {
-    const auto given = read_integer_in(call, call.args[2], -INT64_MAX, INT64_MAX,
-                                       "ERR value is out of range, value must between -9223372036854775807 and "
-                                       "9223372036854775807");
+    const auto given = read_negatable(call, call.args[2]);
     if (!given) return;
     count = *given;
   }

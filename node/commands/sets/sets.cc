@@ -87,7 +87,7 @@ void sscan(Call& call) {
   const auto found = read_object<SetObject>(call, call.args[1]);
   if (found.wrong) return;
   if (found.object == nullptr) return reply_empty_scan(call);
-  if (!parse_scan_options(call, 3, ScanOf::elements, options)) return;
+  if (!parse_scan_options(call, 3, ScanOf::set, options)) return;
   reply_scan(call, options, false, [&](uint64_t cursor, const VisitElement& visit) {
     return found.object->scan(cursor, [&](std::string_view member) { visit(member, {}); });
   });

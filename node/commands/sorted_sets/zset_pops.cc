@@ -215,12 +215,8 @@ void zrandmember(Call& call) {
     if (found.object == nullptr) return call.reply.null();
     return call.reply.bulk(found.object->random(call.node.random()).member());
   }
-  const auto count = read_integer(call, call.args[2]);
+  const auto count = read_negatable(call, call.args[2]);
   if (!count) return;
-  if (*count < -INT64_MAX) {
-    return call.reply.error(
-        fmt::format("ERR value is out of range, value must between {} and {}", -INT64_MAX, INT64_MAX));
-  }
   const bool with_scores = call.argc() == 4;
   if (call.argc() > 4 || (with_scores && !iequals(call.args[3], "WITHSCORES"))) return call.reply.error(kSyntaxError);
   if (with_scores && (*count < -(INT64_MAX / 2) || *count > INT64_MAX / 2)) {

@@ -213,7 +213,7 @@ void zscan(Call& call) {
   const auto found = read_object<ZsetObject>(call, call.args[1]);
   if (found.wrong) return;
   if (found.object == nullptr) return reply_empty_scan(call);
-  if (!parse_scan_options(call, 3, ScanOf::elements, options)) return;
+  if (!parse_scan_options(call, 3, ScanOf::sorted_set, options)) return;
   // Scores as they are stored: a packed integer has all its digits.
   if (const Listpack* pack = found.object->packed()) {
     return reply_scan(call, options, true, [pack](uint64_t, const VisitElement& visit) {
@@ -344,7 +344,7 @@ zrem key member...
 zrevrank key member [WITHSCORE@7.2.0]
   Returns a member's place, the highest score first
   O(log(N)), N the members of the set
-zscan key cursor [MATCH pattern] [COUNT count]
+zscan key cursor [MATCH pattern] [COUNT count] [NOSCORES@8.0.0]
   Walks the members and scores in steps
   O(1) a call, O(N) for all N members
 zscore key member

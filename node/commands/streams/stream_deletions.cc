@@ -29,7 +29,7 @@ std::optional<DeletionRequest> read_deletion(Call& call, size_t first) {
       references_given = true;
     } else if (iequals(call.args[i], "IDS") && left > 0) {  // if it is repeated, the last one counts
       const auto count =
-          read_integer_in(call, call.args[i + 1], 1, INT32_MAX, "ERR Number of IDs must be a positive integer");
+          read_integer_in(call, call.args[i + 1], 1, INT64_MAX, "ERR Number of IDs must be a positive integer");
       if (!count) return std::nullopt;
       const auto ids = static_cast<size_t>(*count);
       if (ids > left - 1) return refuse("ERR The `numids` parameter must match the number of arguments");

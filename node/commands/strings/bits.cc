@@ -100,10 +100,14 @@ constexpr int kChecksRangesFirst = 0x070400;
 
 bool checks_first(const Call& call) { return call.node.config().answers_as >= kChecksRangesFirst; }
 
-// Reads [start end [BYTE | BIT]]. Returns nothing after replying an error.
+// Reads [start [end [BYTE | BIT]]]; only Valkey allows a start without an end. Returns nothing after replying an error.
 std::optional<GivenRange> read_count_range(Call& call) {
   GivenRange range;
   if (call.argc() == 2) return range;
+  if (const auto start = call.argc() == 3 ? parse_int64(call.args[2]) : std::nullopt) {
+    range.first = *start;
+    return range;
+  }
   if (call.argc() != 4 && call.argc() != 5) {
     call.reply.error(kSyntaxError);
     return std::nullopt;

@@ -6,6 +6,7 @@
 
 #include "common/base/text.h"
 #include "node/commands/support/arguments.h"
+#include "node/commands/support/expiry_options.h"
 #include "node/engine/node.h"
 
 namespace holdfast::node {
@@ -17,14 +18,6 @@ struct IncrexOptions {
   std::optional<ExpiryUnit> unit;
   std::string_view expiry;
 };
-
-std::optional<ExpiryUnit> expiry_unit(std::string_view word) {
-  if (iequals(word, "EX")) return ExpiryUnit::ex;
-  if (iequals(word, "PX")) return ExpiryUnit::px;
-  if (iequals(word, "EXAT")) return ExpiryUnit::exat;
-  if (iequals(word, "PXAT")) return ExpiryUnit::pxat;
-  return std::nullopt;
-}
 
 // Returns false if the syntax is wrong.
 bool parse_increx(std::span<const std::string_view> args, IncrexOptions& options) {

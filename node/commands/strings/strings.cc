@@ -5,6 +5,7 @@
 #include "common/base/text.h"
 #include "node/commands/strings/value_condition.h"
 #include "node/commands/support/arguments.h"
+#include "node/commands/support/expiry_options.h"
 #include "node/engine/node.h"
 
 namespace holdfast::node {
@@ -37,18 +38,14 @@ struct SetOptions {
   ValueCondition condition{};
 };
 
-// Parses the options of SET (from argument 3) and GETEX (from 2). Returns false if the syntax is wrong.
-bool parse_options(std::span<const std::string_view> args, bool for_set, SetOptions& options) {
-  for (size_t i = 0; i < args.size(); ++i) {
+// Parses the options of SET, MSETEX and GETEX, which begin at argument `first`. Returns false if the syntax is wrong.
+bool parse_options(const Call& call, size_t first, bool for_set, SetOptions& options) {
+  const auto args = call.args;
+  for (size_t i = first; i < args.size(); ++i) {
     const std::string_view word = args[i];
-    const bool alone = !options.unit && !options.keep_ttl && !options.persist;
-    std::optional<ExpiryUnit> unit;
-    if (iequals(word, "EX")) unit = ExpiryUnit::ex;
-    if (iequals(word, "PX")) unit = ExpiryUnit::px;
-    if (iequals(word, "EXAT")) unit = ExpiryUnit::exat;
-    if (iequals(word, "PXAT")) unit = ExpiryUnit::pxat;
-    if (unit) {
-      if (!alone || i + 1 == args.size()) return false;
+    if (const auto unit = expiry_unit(word)) {
+      if (options.keep_ttl || options.persist || !may_replace_expiry(call, options.unit, *unit)) return false;
+      if (i + 1 == args.size()) return false;
       options.unit = unit;
       options.expiry = args[++i];
     } else if (for_set && iequals(word, "NX") && !options.xx) {
@@ -83,6 +80,18 @@ std::optional<bool> meets(Call& call, std::string_view key, const ValueCondition
   return holds_for(call, condition, entry->bytes(scratch));
 }
 
+// Deletes a key that has been given an expiry in the past.
+[[gnu::noinline]] void delete_as_expired(Call& call, std::string_view key) {
+  const bool lazily = call.node.config().lazyfree_expire;
+  if (call.keys.find(call.db(), key) == nullptr) return;
+  call.keys.erase(call.db(), key, free_mode(lazily));
+  call.notify(kNotifyGeneric, "del", key);
+  call.rewrite({delete_command(lazily), key});
+}
+
+// Earlier versions store a value whose expiry has passed, and expire it later.
+constexpr int kSkipsExpiredValues = 0x080800;
+
 void set_generic(Call& call, std::string_view value, const SetOptions& options) {
   const std::string_view key = call.args[1];
   int64_t expires_ms = 0;
@@ -102,10 +111,14 @@ void set_generic(Call& call, std::string_view value, const SetOptions& options) 
     }
   }
   if (options.unit) {
-    call.keys.set(call.db(), key, Value::borrowed_string(value), from_unix_ms(expires_ms));
-    call.rewrite({"SET", key, value, "PXAT", fmt::format_int(expires_ms).c_str()});
-    call.notify(kNotifyString, "set", key);
-    call.notify(kNotifyGeneric, "expire", key);
+    if (call.node.config().answers_as >= kSkipsExpiredValues && already_expired(call, expires_ms)) {
+      delete_as_expired(call, key);
+    } else {
+      call.keys.set(call.db(), key, Value::borrowed_string(value), from_unix_ms(expires_ms));
+      call.rewrite({"SET", key, value, "PXAT", fmt::format_int(expires_ms).c_str()});
+      call.notify(kNotifyString, "set", key);
+      call.notify(kNotifyGeneric, "expire", key);
+    }
     if (!options.get) call.reply.ok();
     return;
   }
@@ -135,7 +148,7 @@ void set(Call& call) {
     return call.reply.ok();
   }
   SetOptions options;
-  if (!parse_options(call.args.subspan(3), true, options)) return call.reply.error(kSyntaxError);
+  if (!parse_options(call, 3, true, options)) return call.reply.error(kSyntaxError);
   set_generic(call, call.args[2], options);
 }
 
@@ -168,7 +181,7 @@ void getdel(Call& call) {
 void getex(Call& call) {
   const std::string_view key = call.args[1];
   SetOptions options;
-  if (!parse_options(call.args.subspan(2), false, options)) return call.reply.error(kSyntaxError);
+  if (!parse_options(call, 2, false, options)) return call.reply.error(kSyntaxError);
   const Entry* entry = call.keys.read(call.db(), key);
   if (entry == nullptr) return call.reply.null();
   if (!string_or_none(call, entry)) return;
@@ -182,9 +195,7 @@ void getex(Call& call) {
   call.reply.bulk(entry->bytes(scratch));
   const bool absolute = options.unit == ExpiryUnit::exat || options.unit == ExpiryUnit::pxat;
   if (absolute && already_expired(call, expires_ms)) {
-    call.keys.erase(call.db(), key, free_mode(call.node.config().lazyfree_expire));
-    call.notify(kNotifyGeneric, "del", key);
-    call.rewrite({delete_command(call.node.config().lazyfree_expire), key});
+    delete_as_expired(call, key);
   } else if (options.unit) {
     call.keys.set_expiry(call.db(), key, from_unix_ms(expires_ms));
     call.notify(kNotifyGeneric, "expire", key);
@@ -263,7 +274,7 @@ void msetex(Call& call) {
   const size_t words = static_cast<size_t>(*count) * 2;
   if (words > call.argc() - 2) return call.reply.error("ERR wrong number of key-value pairs");
   SetOptions options;
-  const bool understood = parse_options(call.args.subspan(2 + words), true, options);
+  const bool understood = parse_options(call, 2 + words, true, options);
   if (!understood || options.get || options.condition) return call.reply.error(kSyntaxError);
   int64_t expires_ms = 0;
   if (options.unit) {
@@ -280,12 +291,12 @@ void msetex(Call& call) {
     if (i % (2 * Keyspace::kPrefetch) == 0) call.keys.prefetch(call.db(), pairs.subspan(i), 2);
     if (options.unit) {
       call.keys.set(call.db(), pairs[i], Value::borrowed_string(pairs[i + 1]), from_unix_ms(expires_ms));
-      call.notify(kNotifyGeneric, "expire", pairs[i]);
     } else {
       call.keys.set(call.db(), pairs[i], Value::borrowed_string(pairs[i + 1]),
                     options.keep_ttl ? Keyspace::Expiry::keep : Keyspace::Expiry::clear);
     }
     call.notify(kNotifyString, "set", pairs[i]);
+    if (options.unit) call.notify(kNotifyGeneric, "expire", pairs[i]);
   }
   propagate_pairs(call, pairs, options, expires_ms);
   call.reply.integer(1);

@@ -23,6 +23,13 @@ std::optional<int64_t> read_integer_in(Call& call, std::string_view text, int64_
   return std::nullopt;
 }
 
+std::optional<int64_t> read_negatable(Call& call, std::string_view text) {
+  const auto number = read_integer(call, text);
+  if (number != INT64_MIN) return number;
+  call.reply.error("ERR value is out of range, value must between -9223372036854775807 and 9223372036854775807");
+  return std::nullopt;
+}
+
 std::optional<int> read_database(Call& call, std::string_view text, std::string_view error) {
   const auto number = parse_int64(text);
   if (!number) {

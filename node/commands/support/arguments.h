@@ -24,6 +24,8 @@ inline constexpr std::string_view kSameObject = "ERR source and destination obje
 std::optional<int64_t> read_integer(Call& call, std::string_view text, std::string_view error = kNotInteger);
 std::optional<int64_t> read_integer_in(Call& call, std::string_view text, int64_t low, int64_t high,
                                        std::string_view error);
+// Reads an integer whose sign gives a direction or a mode, and so rejects -2^63, which cannot be negated.
+std::optional<int64_t> read_negatable(Call& call, std::string_view text);
 // Reads a database number for SELECT, MOVE, COPY, SWAPDB. Replies with `error` if it is not an integer.
 std::optional<int> read_database(Call& call, std::string_view text, std::string_view error);
 

@@ -6,18 +6,22 @@
 
 #include "common/base/text.h"
 #include "node/commands/support/arguments.h"
+#include "node/engine/node.h"
 
 namespace holdfast::node {
 
 bool ScanOptions::matches(std::string_view name) const { return !pattern || glob_match(*pattern, name); }
 
 bool parse_scan_cursor(Call& call, std::string_view text, ScanOptions& options) {
-  // A sign is read as strtoul does, and an empty cursor is 0, as in Redis.
+  // A sign is read as strtoul does, and an empty cursor is 0, as in Redis 7.0.
+  constexpr int kRefusesOddCursors = 0x070400;
   const bool empty = text.empty();
   const bool negative = text.starts_with('-');
   if (negative || text.starts_with('+')) text.remove_prefix(1);
   const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), options.cursor);
-  if (!empty && (error != std::errc() || end != text.data() + text.size())) {
+  const bool malformed = !empty && (error != std::errc() || end != text.data() + text.size());
+  const bool odd = empty || (negative && options.cursor != 0);
+  if (malformed || (odd && call.node.config().answers_as >= kRefusesOddCursors)) {
     call.reply.error("ERR invalid cursor");
     return false;
   }
@@ -26,18 +30,22 @@ bool parse_scan_cursor(Call& call, std::string_view text, ScanOptions& options) 
 }
 
 bool parse_scan_options(Call& call, size_t first, ScanOf what, ScanOptions& options) {
-  for (size_t i = first; i < call.argc(); i += 2) {
+  for (size_t i = first; i < call.argc(); ++i) {
     const bool has_value = i + 1 < call.argc();
     if (has_value && iequals(call.args[i], "COUNT")) {
-      const auto count = read_integer(call, call.args[i + 1]);
+      const auto count = read_integer(call, call.args[++i]);
       if (!count) return false;
       options.count = *count;
     } else if (has_value && iequals(call.args[i], "MATCH")) {
-      options.pattern = call.args[i + 1];
+      options.pattern = call.args[++i];
     } else if (has_value && what == ScanOf::keys && iequals(call.args[i], "TYPE")) {
-      options.type = call.args[i + 1];
+      options.type = call.args[++i];
+    } else if ((what == ScanOf::hash && iequals(call.args[i], "NOVALUES")) ||
+               (what == ScanOf::sorted_set && iequals(call.args[i], "NOSCORES"))) {
+      options.names_only = true;
     } else {
-      call.reply.error(kSyntaxError);
+      call.reply.error(iequals(call.args[i], "NOVALUES") ? "ERR NOVALUES option can only be used in HSCAN"
+                                                         : kSyntaxError);
       return false;
     }
     if (options.count < 1) {
@@ -62,7 +70,7 @@ void reply_scan(Call& call, const ScanOptions& options, bool pairs, const ScanSt
     ++seen;
     if (!options.matches(element)) return;
     found.emplace_back(element);
-    if (pairs) found.emplace_back(second);
+    if (pairs && !options.names_only) found.emplace_back(second);
   };
   uint64_t cursor = options.cursor;
   for (int64_t buckets = 0; buckets < options.most_buckets(); ++buckets) {

@@ -15,6 +15,7 @@ struct ScanOptions {
   int64_t count = 10;                       // elements that one call looks at, whether they match or not
   std::optional<std::string_view> pattern;  // nullopt for "*"
   std::optional<std::string_view> type;     // SCAN only
+  bool names_only = false;                  // HSCAN NOVALUES and ZSCAN NOSCORES
 
   bool matches(std::string_view name) const;
   // Returns the most buckets that one call visits, for sparse tables: ten times `count`.
@@ -23,7 +24,7 @@ struct ScanOptions {
 
 // Both return false after an error reply.
 bool parse_scan_cursor(Call& call, std::string_view text, ScanOptions& options);
-enum class ScanOf : uint8_t { keys, elements };
+enum class ScanOf : uint8_t { keys, set, hash, sorted_set };
 // Reads the options from argument `first` on.
 bool parse_scan_options(Call& call, size_t first, ScanOf what, ScanOptions& options);
 

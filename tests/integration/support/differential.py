@@ -105,6 +105,8 @@ class Generator:
             shorter = len(words) > 1 and words[-1] != "ABSTTL" and (self.random.random() < 0.5 or words[-1] in ("EX", "PX"))
             more = "x" if words[0] in WAIT_LAST else self.pick(WORDS)  # a number would be seconds to wait
             words = words[:-1] if shorter else words + [more]
+        if words[0] == "BITCOUNT" and len(words) == 3:
+            words[2] = "x"  # As in Valkey, a start without an end is valid here.
         name = words[0]
         words[0] = self.pick([name, name.lower(), name]) if isinstance(name, str) else name
         return words

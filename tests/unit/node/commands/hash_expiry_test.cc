@@ -39,9 +39,11 @@ TEST_F(HashExpiry, RefusesWhatItCannotRead) {
   EXPECT_EQ(run("HEXPIRE h x FIELDS 1 a"), "-ERR value is not an integer or out of range|");
   EXPECT_EQ(run("HEXPIRE h -1 FIELDS 1 a"), "-ERR invalid expire time, must be >= 0|");
   EXPECT_EQ(run("HEXPIRE h 9223372036854775807 FIELDS 1 a"), "-ERR invalid expire time in 'hexpire' command|");
-  EXPECT_EQ(run("HEXPIRE h 1 FIELD 1 a"), "-ERR Mandatory argument FIELDS is missing or not at the right position|");
+  EXPECT_EQ(run("HEXPIRE h 1 FIELD 1 a"), "-ERR unknown argument: FIELD|");
+  EXPECT_EQ(run("HTTL h FIELD 1 a"), "-ERR Mandatory argument FIELDS is missing or not at the right position|");
   EXPECT_EQ(run("HEXPIRE h 1 FIELDS 0 a"), "-ERR Parameter `numFields` should be greater than 0|");
-  EXPECT_EQ(run("HEXPIRE h 1 FIELDS 2 a"), "-ERR The `numfields` parameter must match the number of arguments|");
+  EXPECT_EQ(run("HEXPIRE h 1 FIELDS 2 a"), "-ERR wrong number of arguments|");
+  EXPECT_EQ(run("HTTL h FIELDS 2 a"), "-ERR The `numfields` parameter must match the number of arguments|");
   EXPECT_EQ(run("HTTL h FIELDS 0 a"), "-ERR Number of fields must be a positive integer|");
   run("SET s x");
   EXPECT_EQ(run("HTTL s FIELDS 1 a"), "-WRONGTYPE Operation against a key holding the wrong kind of value|");
@@ -49,6 +51,16 @@ TEST_F(HashExpiry, RefusesWhatItCannotRead) {
             "-ERR Only one of EX, PX, EXAT, PXAT or PERSIST arguments can be specified|");
   EXPECT_EQ(run("HSETEX h FNX FXX FIELDS 1 a 1"), "-ERR Only one of FXX or FNX arguments can be specified|");
   EXPECT_EQ(run("HSETEX h EX 10 FIELDS 2 a 1"), "-ERR wrong number of arguments|");
+}
+
+TEST_F(HashExpiry, FieldsGetAnExpiryEvenAtMaxmemory) {
+  process.measure = [] { return uint64_t{1} << 30; };
+  config.max_memory_bytes = 1;
+  node.configure(config);
+  EXPECT_TRUE(run("HSET h d 4").starts_with("-OOM"));
+  for (const char* command : {"HEXPIRE", "HPEXPIRE", "HEXPIREAT", "HPEXPIREAT"}) {
+    EXPECT_TRUE(run(fmt::format("{} h 4102444800 FIELDS 1 a", command)).starts_with("*1|")) << command;
+  }
 }
 
 TEST_F(HashExpiry, SumsAreToldWithTheExpiriesOfTheirFields) {

@@ -62,6 +62,10 @@ TEST_F(Keys, MoveTakesTheKeyAlong) {
 TEST_F(Keys, ScanCursorIsReadAsANumberOfTheC) {
   run("SET a 1");
   EXPECT_EQ(run("SCAN 0"), "*2|$1|0|*1|$1|a|");
+  EXPECT_EQ(run("SCAN -1"), "-ERR invalid cursor|");
+  EXPECT_EQ(run("SCAN ''"), "-ERR invalid cursor|");
+  config.answers_as = 0x07000f;
+  node.configure(config);
   EXPECT_EQ(run("SCAN -1").substr(0, 4), "*2|$");
   EXPECT_EQ(run("SCAN x"), "-ERR invalid cursor|");
   EXPECT_EQ(run("SCAN ' 0'"), "-ERR invalid cursor|");

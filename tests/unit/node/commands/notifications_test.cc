@@ -39,6 +39,24 @@ TEST_F(Notifications, NothingIsToldUnlessAskedFor) {
   EXPECT_EQ(heard(), Lines{});
 }
 
+TEST_F(Notifications, MsetexReportsTheValueBeforeTheExpiryLikeSet) {
+  tell_of(kNotifyKeyspace | kNotifyAll);
+  run("MSETEX 1 a 1 EX 100");
+  EXPECT_EQ(heard(), (Lines{"__keyspace@0__:a set", "__keyspace@0__:a expire"}));
+}
+
+TEST_F(Notifications, SetWithAPastExpiryOnlyDeletesInLaterVersions) {
+  run("SET a 1");
+  effects();
+  config.answers_as = 0x080800;
+  tell_of(kNotifyKeyspace | kNotifyAll);
+  EXPECT_EQ(run("SET a 2 PXAT 1 GET"), "$1|1|");
+  EXPECT_EQ(run("SET b 2 PXAT 1"), "+OK|");
+  EXPECT_EQ(heard(), Lines{"__keyspace@0__:a del"});
+  EXPECT_EQ(effects(), Lines{"0: DEL a"});
+  EXPECT_EQ(run("DBSIZE"), ":0|");
+}
+
 TEST_F(Notifications, KeyspaceComesBeforeKeyevent) {
   tell_of(kNotifyKeyspace | kNotifyKeyevent | kNotifyString);
   run("SELECT 9");

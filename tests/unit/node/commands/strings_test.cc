@@ -6,6 +6,14 @@ namespace {
 
 using Strings = testing::NodeTest;
 
+TEST_F(Strings, TheLastOfARepeatedExpiryOptionCounts) {
+  EXPECT_EQ(run("SET a v EX 10 EX 20"), "+OK|");
+  EXPECT_EQ(run("TTL a"), ":20|");
+  EXPECT_EQ(run("GETEX a PX 1000 PX 30000"), "$1|v|");
+  EXPECT_EQ(run("TTL a"), ":30|");
+  EXPECT_EQ(run("SET a v EX 10 PX 20"), "-ERR syntax error|");
+}
+
 TEST_F(Strings, SetAndGet) {
   EXPECT_EQ(run("GET a"), "$-1|");
   EXPECT_EQ(run("SET a hello"), "+OK|");

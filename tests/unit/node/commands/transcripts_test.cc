@@ -24,7 +24,7 @@ TEST_P(Transcript, AnswersAreTheServers) {
 
 INSTANTIATE_TEST_SUITE_P(, Transcript,
                          ::testing::Values("strings", "valkey", "streams", "claims", "sorted_sets", "producers",
-                                           "answers", "operators", "encodings"));
+                                           "answers", "operators", "encodings", "hashes"));
 
 }  // namespace
 }  // namespace holdfast::node
