@@ -1,7 +1,6 @@
 #include "node/engine/node.h"
 
 #include <algorithm>
-#include <array>
 
 #include "common/base/text.h"
 #include "common/command/command_replies.h"
@@ -24,6 +23,7 @@
 #include "node/engine/prefetcher.h"
 #include "node/engine/process_control.h"
 #include "node/engine/redirections.h"
+#include "node/engine/replay_errors.h"
 #include "node/engine/statistics.h"
 #include "node/engine/unsynced_keys.h"
 #include "node/keyspace/compression_cycle.h"
@@ -233,14 +233,7 @@ bool Node::take_logged_error(std::string_view reply, std::span<const std::string
         fmt::format("This server panicked sending an error to its AOF-loading-client after processing the command '{}'",
                     args[0].substr(0, 128)));
   }
-  // No server writes a command with such an error to its AOF, so another version has accepted it. In a script it may have come up
-  // there too: "ERR syntax error script: <digest>, on @user_script:1."
-  constexpr std::array<std::string_view, 5> kOfOtherVersions = {"-ERR unknown command", "-ERR unknown subcommand",
-                                                                "-ERR wrong number of arguments", "-ERR syntax error",
-                                                                "-ERR DB index"};
-  const auto begins = [&](std::string_view start) { return reply.starts_with(start); };
-  const bool in_script = reply.find(" script: ") != std::string_view::npos;
-  if (begins("-NOSCRIPT") || (!in_script && std::ranges::any_of(kOfOtherVersions, begins))) return false;
+  if (is_not_understood(args[0], reply)) return false;
   constexpr uint64_t kMaxLines = 10;
   const uint64_t count = ++statistics_->counters.unexpected_error_replies;
   if (count <= kMaxLines) {
