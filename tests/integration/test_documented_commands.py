@@ -1,0 +1,139 @@
+"""Calls every command and option that the documentation lists as an addition to Redis 7.0."""
+
+import re
+import shlex
+
+import pytest
+
+from cluster import Cluster
+from differential import Bare
+from harness import HOLDFAST, ROOT
+
+pytestmark = pytest.mark.ours
+
+FAR = 4102444800
+EXPIRIES = ["EX 1000", "PX 1000000", f"EXAT {FAR}", f"PXAT {FAR}000"]
+CONDITIONS = ["IFEQ 2", "IFNE 1", "IFDEQ 0000000000000000", "IFDNE 0000000000000000"]
+REFERENCES = ["KEEPREF", "DELREF", "ACKED"]
+FILTERS = ["ID 1", "FLAGS N", "TYPE normal", "USER default", "DB 0", "NAME x", "LIB-NAME x", "LIB-VER 1", "CAPA r", "IP 127.0.0.1"]
+FILTERS += ["NOT-" + text for text in FILTERS] + ["MAXAGE 100", "IDLE 100"]
+LOGS = ["SLOW", "LARGE-REQUEST", "LARGE-REPLY"]
+
+# These run before each call, because a command may skip its options if the key does not exist.
+KEYS = ["FLUSHALL", "SET s 1", "HSET h f 1", "ZADD z 1 a", "GEOADD geo 1 1 a", "XADD x 1 f v", "XGROUP CREATE x g 0"]
+
+
+def each(call, *choices):
+    """Fills each `{}` of a call with every one of its choices."""
+    if not choices:
+        return [call]
+    return [filled for choice in choices[0] for filled in each(call.replace("{}", choice, 1), *choices[1:])]
+
+
+CLIENT_CALLS = [
+    "CLIENT CAPA redirect", "CLIENT MAINT_NOTIFICATIONS ON MOVING-ENDPOINT-TYPE none", "CLIENT MAINT_NOTIFICATIONS OFF",
+    *each("CLIENT NO-TOUCH {}", ["ON", "OFF"]), *each("CLIENT SETINFO {} x", ["LIB-NAME", "LIB-VER"]),
+    *each("CLIENT {} {} ID 999999", ["LIST", "KILL"], FILTERS),
+]  # fmt: skip
+
+NODE_CALLS = [
+    *CLIENT_CALLS, *each("COMMANDLOG {} {}", ["GET 1", "LEN", "RESET"], LOGS), "WAITAOF 0 0 1",
+    "SCRIPT LOAD 'return 1'", "SCRIPT SHOW e0e1f9fabfc9d4800c877a703b823ac0578ff8db",
+    *each("{} {}", ["SET s 2", "DELEX s"], CONDITIONS), "DELIFEQ s 1", "DIGEST s",
+    *each("MSETEX 1 s 2 {}", ["NX", "XX", "KEEPTTL", *EXPIRIES]),
+    *each("INCREX s {}", ["BYINT 2 LBOUND 0 UBOUND 2 SATURATE", "BYFLOAT 0.5", "PERSIST", "EX 1000 ENX", *EXPIRIES]),
+    *each("BITOP {} d s s", ["DIFF", "DIFF1", "ANDOR", "ONE"]), "BITCOUNT s 0",
+    *each(f"{{}} h {FAR} {{}} FIELDS 1 f", ["HEXPIRE", "HPEXPIRE", "HEXPIREAT", "HPEXPIREAT"], ["NX", "XX", "GT", "LT"]),
+    *each("{} h FIELDS 1 f", ["HTTL", "HPTTL", "HEXPIRETIME", "HPEXPIRETIME", "HPERSIST", "HGETDEL"]),
+    *each("HGETEX h {} FIELDS 1 f", ["PERSIST", *EXPIRIES]),
+    *each("HSETEX h {} FIELDS 1 f 2", ["NX", "XX", "FNX", "FXX", "KEEPTTL", *EXPIRIES]),
+    "HSCAN h 0 NOVALUES", "ZSCAN z 0 NOSCORES", *each("{} z a WITHSCORE", ["ZRANK", "ZREVRANK"]),
+    *each("{} 1 z AGGREGATE COUNT", ["ZINTER", "ZUNION", "ZINTERSTORE d", "ZUNIONSTORE d"]),
+    *each("{} geo BYPOLYGON 3 0 0 2 0 1 2", ["GEOSEARCH", "GEOSEARCHSTORE d"]),
+    *each("XADD x {} * f v", ["IDMP p i", "IDMPAUTO p", *REFERENCES]), *each("XTRIM x MAXLEN 0 {}", REFERENCES),
+    *each("{} {} IDS 1 1", ["XDELEX x", "XACKDEL x g"], REFERENCES), "XCFGSET x IDMP-DURATION 10 IDMP-MAXSIZE 10",
+    *each("XNACK x g {} IDS 1 1 RETRYCOUNT 1 FORCE", ["SILENT", "FAIL", "FATAL"]), "XIDMPRECORD x p i 1-0",
+    "XREADGROUP GROUP g c CLAIM 10 STREAMS x >", "XREAD STREAMS x +", "SAVE", "DATASET RESTORE dump.rdb",
+]  # fmt: skip
+
+SHUTDOWN = "SHUTDOWN SAFE FAILOVER"
+CLUSTER_CALLS = ["CLUSTER MYSHARDID"]
+
+# A node accepts these only from its primary or its AOF.
+RECORDS = [*each("CLUSTER FLUSHSLOT 1 {}", ["ASYNC", "SYNC"]), "CLUSTER SYNCSLOTS CAPA x", "TRIMSLOTS RANGES 1 0 10"]
+
+SENTINEL_CALLS = [
+    *CLIENT_CALLS, "SENTINEL API topology", "SENTINEL PRIMARIES",
+    *each("SENTINEL {} group", ["FAILOVER-HISTORY", "GET-PRIMARY-ADDR-BY-NAME", "PRIMARY"]),
+    "SENTINEL IS-PRIMARY-DOWN-BY-ADDR 127.0.0.1 PORT 0 *", "SENTINEL MEMBER group 127.0.0.1 PORT", "SENTINEL FORGET group 127.0.0.1 PORT",
+    *each("SENTINEL FAILOVER group {}", ["COORDINATED", "TO 127.0.0.1 PORT", "ACCEPT-LOSS"]), "RESET", "QUIT",
+]  # fmt: skip
+# The sentinel understands these calls, but its group has no replica, was not joined and is not in strict mode.
+SENTINEL_REFUSALS = (b"NOGOODSLAVE", b"ERR No such replica", b"ERR This sentinel has not joined", b"ERR ACCEPT-LOSS is for groups")
+
+
+def keywords(text):
+    return set(re.findall(r"(?<![\w-])[A-Z][A-Z0-9_-]+(?![\w-])", text))
+
+
+def uncalled(program, calls):
+    """Returns the commands and options in the tables of docs/reference/commands.md that none of the calls has."""
+    page = (ROOT / "docs/reference/commands.md").read_text()
+    tables = re.findall(rf"<!-- table: (added|extended) {program} commands -->\n.*\n.*\n((?:\|.*\n)+)", page)
+    assert len(tables) == 2
+    missing = []
+    for kind, table in tables:
+        for first, second in re.findall(r"^\| `(.*?)` \| (.*) \|$", table, re.M):
+            name = re.match(r"(CLIENT|CLUSTER|COMMANDLOG|DATASET|SCRIPT|SENTINEL) \S+|\S+", first)[0]
+            called = {word for call in calls if f"{call} ".startswith(f"{name} ") for word in call.split()}
+            missing += [f"{name}: {word}" for word in keywords(first if kind == "added" else f"{first} {second}") - called]
+    return missing
+
+
+def test_the_calls_cover_the_reference():
+    assert not uncalled("node", [*NODE_CALLS, SHUTDOWN, *CLUSTER_CALLS, *RECORDS]) + uncalled("sentinel", SENTINEL_CALLS)
+
+
+def test_the_calls_cover_the_additions_that_the_differences_name():
+    page = (ROOT / "docs/differences.md").read_text()
+    paragraph = re.search(r"## Commands from later versions\n(.*?)\n\n", page, re.S)[1]
+    assert not keywords(paragraph) - {word for call in NODE_CALLS for word in call.split()}
+
+
+def errors(client, calls, before=()):
+    found = {}
+    for call in calls:
+        for line in before:
+            client.call(*line.split())
+        reply = client.call(*shlex.split(call))
+        if reply[0] == "-":
+            found[call] = reply[1]
+    client.close()
+    return found
+
+
+def test_a_node_accepts_the_calls(space):
+    node = space.node("node", 'save ""\n', kind=HOLDFAST)
+    assert not errors(Bare(node.port), NODE_CALLS, KEYS)
+
+
+def test_a_cluster_node_accepts_the_calls(space):
+    node = Cluster(space, [HOLDFAST]).nodes[0]
+    assert not errors(Bare(node.port), CLUSTER_CALLS)
+    assert "ERR" not in node.cli(*SHUTDOWN.split())
+    assert node.wait_exit() == 0
+
+
+def test_a_node_loads_the_records(space):
+    commands = [record.split() for record in RECORDS]
+    aof = "".join(f"*{len(words)}\r\n" + "".join(f"${len(word)}\r\n{word}\r\n" for word in words) for words in commands)
+    (space.subfolder("node") / "appendonly.aof").write_bytes(aof.encode())
+    node = space.node("node", 'save ""\nappendonly yes\n', kind=HOLDFAST)
+    assert node.info("stats")["unexpected_error_replies"] == 0
+
+
+def test_a_sentinel_accepts_the_calls(space):
+    node = space.node("node", 'save ""\n', kind=HOLDFAST)
+    sentinel = space.sentinel("sentinel", f"sentinel monitor group 127.0.0.1 {node.port} 1\n", kind=HOLDFAST)
+    found = errors(Bare(sentinel.port), [call.replace("PORT", str(node.port)) for call in SENTINEL_CALLS])
+    assert not {call: error for call, error in found.items() if not error.startswith(SENTINEL_REFUSALS)}
