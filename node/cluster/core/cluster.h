@@ -65,7 +65,8 @@ struct Surroundings {
   // start.
   bool link_up = false;
   std::optional<Instant> link_down_since;
-  bool synced = false;  // this link has brought the primary's data, or all that was missing of it
+  bool synced = false;            // this link has brought the primary's data, or all that was missing of it
+  bool skipped_commands = false;  // it could not apply some of its primary's commands since the last full sync
   Hold hold = Hold::none;
   Nanos successors_served = Nanos::max();  // with Hold::restore: how long other primaries have served since
   bool catching_up = false;                // an unconfirmed primary is copying missing writes from a replica

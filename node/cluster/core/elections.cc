@@ -66,16 +66,19 @@ Instant own_turn(Step& step, const Peer& primary) {
   const Instant final_since = std::min(wanted, primary.heard + s.timeout() / 2);
   const Nanos offset_wait = std::min(kLongestOffsetWait, s.timeout() / 2);
   Instant known = wanted;
-  int64_t ahead = 0, equal = 0;
+  int64_t ahead = 0, equal = 0, rivals = 0;
   for (auto& [id, peer] : s.peers) {
     const Member& other = *peer.member;
     if (!is_rival(s, other) || peer.refused) continue;
+    ++rivals;
     ahead += other.offset > me.offset ? 1 : 0;
     equal += other.offset == me.offset && id < me.id ? 1 : 0;
     if (peer.confirmed >= final_since) continue;
     if (peer.up && peer.pinged < final_since) step.ping(peer);
     known = std::max(known, std::min(peer.owes_since.value_or(wanted), wanted) + offset_wait);
   }
+  // The offset overstates the data of a replica that has skipped commands, so its turn comes after all of its siblings'.
+  if (step.around.skipped_commands && rivals > 0) ahead += rivals + 1;
   if (ahead == 0) return std::max(known, wanted + equal * kBetweenEquals);
   // The sibling's head start counts only while an election can succeed.
   if (!s.health.reached_since) return kNever;

@@ -142,6 +142,7 @@ cluster::Surroundings ClusterDriver::around() const {
     if (around.hold == cluster::Hold::restore) around.successors_served = successors_served();
     around.synced = stream.is_replica() && link.machine().synced();
   }
+  around.skipped_commands = env_.replication.unapplied().count() > 0;
   around.link_down_since = link.machine().down_since();
   return around;
 }

@@ -159,6 +159,16 @@ TEST_F(AReplica, YieldsToASiblingWithMoreDataForTwoSeconds) {
   EXPECT_TRUE(stands_within(Millis(300)));
 }
 
+// The sibling is behind, so its own turn comes after two seconds.
+TEST_F(AReplica, YieldsToEverySiblingAfterSkippingCommands) {
+  change_link();
+  siblings_offset_ = 999;
+  around_.skipped_commands = true;
+  EXPECT_FALSE(stands_when_failed(kPrimary));
+  EXPECT_FALSE(stands_within(Millis(2600)));
+  EXPECT_TRUE(stands_within(Millis(300)));
+}
+
 TEST_F(AReplica, CountsOneVoteForAShardThatChangesItsPrimaryDuringTheElection) {
   ASSERT_EQ(order(TakeOver{TakeOver::How::force}), "OK");
   const uint64_t epoch = core_->table().current_epoch();
