@@ -4,7 +4,7 @@ holdfast_library(node/scripting/lua DEPENDS common/base LIBRARIES luajit-5.1)
 holdfast_library(node/scripting/library DEPENDS common/base common/resp node/scripting/lua LIBRARIES OpenSSL::Crypto)
 holdfast_library(node/scripting DEPENDS common/base common/resp node/scripting/lua node/scripting/library)
 # cluster/ is pure: the bus's messages, the machine that decides, and the redirections; io/ drives it.
-holdfast_library(node/cluster/slots)
+holdfast_library(node/cluster/slots DEPENDS common/base)
 holdfast_library(node/cluster/wire DEPENDS common/base node/cluster/slots)
 holdfast_library(node/cluster/core DEPENDS common/base common/time common/quorum common/log node/cluster/slots
                  node/cluster/wire)
@@ -34,7 +34,7 @@ holdfast_library(node/role DEPENDS common/base common/time common/quorum common/
                  node/strict)
 holdfast_library(node/transactions DEPENDS common/memory common/time node/keyspace)
 holdfast_library(node/tracking DEPENDS common/base common/time common/command common/session common/server
-                 node/keyspace)
+                 node/cluster/slots node/keyspace)
 holdfast_library(node/metrics DEPENDS common/base common/time common/config common/metrics common/http node/cluster/core
                  node/replication)
 holdfast_library(node/page DEPENDS common/metrics common/http common/page node/metrics)
@@ -75,7 +75,7 @@ holdfast_library(node/io/process ASIO DEPENDS common/base common/memory common/t
                  node/io/persistence node/io/role)
 holdfast_library(node/io/cluster ASIO DEPENDS common/base common/time common/fs common/log common/resp common/process
                  common/config common/net common/server node/cluster/slots node/cluster/wire node/cluster/core
-                 node/options node/engine node/io/role node/io/process)
+                 common/memory node/cluster/routing node/tracking node/options node/engine node/io/role node/io/process)
 holdfast_library(node/io ASIO DEPENDS common/base common/time common/fs common/log common/process common/config
                  common/net common/tls common/http common/server common/handlers node/tracking node/background
                  node/options node/engine node/commands node/io/background node/io/persistence node/io/replication

@@ -35,6 +35,7 @@ class ClusterControl {
   };
   virtual std::vector<LinkRow> links() const = 0;
   virtual size_t link_bytes() const = 0;               // memory of all links
+  virtual size_t unsent_bytes() const { return 0; }    // memory of the messages that wait to be sent
   virtual uint64_t buffer_limit_exceeded() const = 0;  // links that cluster-link-sendbuf-limit has closed
 
   // The last reply to CLUSTER SLOTS, and what it depends on. After a failover all clients ask for it at once.

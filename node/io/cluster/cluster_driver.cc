@@ -340,6 +340,8 @@ void ClusterDriver::break_links(std::set<LinkId> links) {
 // A message shows this node's votes, epochs and slots, so it must not overtake a save of these.
 void ClusterDriver::carry_out(std::vector<cluster::Effect>& effects) {
   for (cluster::Effect& effect : effects) {
+    if (auto* message = std::get_if<cluster::SendBytes>(&effect))
+      message->bytes = unsent_.count(std::move(message->bytes));
     if (const auto* connect = std::get_if<cluster::ConnectLink>(&effect)) {
       bus_.connect(connect->link, connect->ip, connect->port);
     } else if (const auto* close = std::get_if<cluster::CloseLink>(&effect)) {

@@ -25,6 +25,7 @@
 #include "node/engine/lost_slots.h"
 #include "node/engine/node.h"
 #include "node/io/cluster/cluster_bus.h"
+#include "node/io/cluster/unsent_messages.h"
 #include "node/io/role/role_driver.h"
 #include "node/options/node_options.h"
 
@@ -66,6 +67,7 @@ class ClusterDriver final : public ClusterControl, private ClusterBus::Handler {
   void publish(std::string_view channel, std::string_view message, bool to_shard) override;
   std::vector<LinkRow> links() const override;
   size_t link_bytes() const override { return bus_.memory_bytes(); }
+  size_t unsent_bytes() const override { return unsent_.memory_bytes(); }
   uint64_t buffer_limit_exceeded() const override { return bus_.closed_over_limit(); }
   void leave() override;
   bool leaving() const override { return started_ && core_->leaving(); }
@@ -106,6 +108,7 @@ class ClusterDriver final : public ClusterControl, private ClusterBus::Handler {
   process::StateFile file_;                // nodes.conf, locked against other processes, including redis-server
   std::shared_ptr<Instant> running_save_;  // when it began; null while no save runs
   ClusterBus bus_;
+  UnsentMessages unsent_;
   std::unique_ptr<cluster::Cluster> core_;
   bool started_ = false;
   std::optional<cluster::RoleChange> role_;  // ordered, and not taken yet
