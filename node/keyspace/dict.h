@@ -247,6 +247,7 @@ class Dict {
 
   // --- By slot: only if the seed says so ---
   uint64_t keys_in_slot(unsigned slot) const { return slots_ == nullptr ? 0 : slots_->keys.in(slot); }
+  uint64_t expiring_in_slot(unsigned slot) const { return slots_ == nullptr ? 0 : slots_->expiring.in(slot); }
   // Calls visit(Entry&) for the entries in a slot until it returns false.
   template <class Visit>
   void for_slot_while(unsigned slot, Visit&& visit) const;

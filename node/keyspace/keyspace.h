@@ -217,9 +217,11 @@ class Keyspace final : public DataSource, public DataLoader {
 
   // --- By slot: only for cluster mode, whose one database is 0 ---
   bool by_slot() const { return databases_[0].dict.seed().by_slot(); }
+  HashSeed seed() const { return databases_[0].dict.seed(); }
   // Returns the slot of a key with this hash (key_hash()).
   static unsigned slot_of_hash(uint64_t hash) { return slot_of_position(hash); }
   size_t keys_in_slot(unsigned slot) const { return databases_[0].dict.keys_in_slot(slot); }
+  size_t expiring_in_slot(unsigned slot) const { return databases_[0].dict.expiring_in_slot(slot); }
   cluster::SlotSet slots_with_keys() const;
   // Visits the keys of a slot, also expired ones, until `visit` returns false.
   void for_slot_while(unsigned slot, const std::function<bool(const Entry&)>& visit) const {

@@ -46,7 +46,9 @@ void send_own(server::Session& client, std::string_view word, uint64_t id) {
 
 }  // namespace
 
-Invalidations::Invalidations(Keyspace& keys, RandomSource& random) : data_(keys), random_(random) { watch_keys(false); }
+Invalidations::Invalidations(Keyspace& keys, RandomSource& random) : data_(keys), random_(random), keys_(keys.seed()) {
+  watch_keys(false);
+}
 
 void Invalidations::attach(server::Server& server, std::function<uint64_t()> used_memory) {
   server_ = &server;
@@ -151,6 +153,23 @@ void Invalidations::forget(int db, std::string_view key, uint64_t author) {
   if (changes_.size() >= merge_at_) merge_changes();
 }
 
+void Invalidations::forget_slots(const cluster::SlotSet& slots) {
+  constexpr int kSteps = 32;
+  if (!on()) return;
+  slots.for_each([this](unsigned slot) {
+    if (keys_.any_in_slot(slot)) moved_.push_back(static_cast<uint16_t>(slot));
+  });
+  for (int i = 0; i < kSteps && !moved_.empty(); ++i) forget_moved_keys();
+  // The server does not know which keys a client with prefixes has cached.
+  if (!broadcasts_.empty()) any_ = prefixes_moved_ = true;
+  if (any_) server_->request_turn_end();
+}
+
+void Invalidations::forget_moved_keys() {
+  for (const std::string& key : keys_.some_in_slot(moved_.back())) forget(0, key, kNobody);
+  if (!keys_.any_in_slot(moved_.back())) moved_.pop_back();
+}
+
 // A script may read and change the same keys a million times.
 void Invalidations::merge_changes() {
   std::unordered_map<std::string_view, Change*> known;
@@ -207,7 +226,8 @@ void Invalidations::clear() {
   }
   changes_.clear();
   broadcasts_.forget_changes();
-  any_ = all_changed_ = false;
+  moved_.clear();
+  any_ = all_changed_ = prefixes_moved_ = false;
   unsent_bytes_ = 0;
 }
 
@@ -216,20 +236,8 @@ void Invalidations::clear() {
 void Invalidations::tell() {
   any_ = false;
   const uint64_t before = used_memory_();
-  if (std::exchange(all_changed_, false)) {
-    Clients everybody, heirs;
-    for (TrackedKeys::Client number = 0; number < clients_.size(); ++number) {
-      server::Session* client = clients_[number];
-      if (client == nullptr) continue;
-      if (client->tracking_number != number) {
-        heirs.push_back(client);
-      } else if (client->tracking != nullptr) {
-        everybody.push_back(client);
-      }
-    }
-    server::broadcast(receivers(everybody, heirs), 0, server_->output_memory,
-                      [](resp::Writer& writer) { write_message(writer, {}); });
-  }
+  if (all_changed_ || prefixes_moved_) tell_to_flush(!all_changed_);
+  all_changed_ = prefixes_moved_ = false;
   // Keys that the same clients have read are told together, which takes their memory once.
   const std::vector<Change> changes = std::exchange(changes_, {});
   for (auto first = changes.begin(); first != changes.end();) {
@@ -242,6 +250,21 @@ void Invalidations::tell() {
   if (broadcasts_.any_changed()) server_->request_turn_end();
   const uint64_t after = used_memory_();
   if (after > before) unsent_bytes_ += after - before;
+}
+
+void Invalidations::tell_to_flush(bool only_broadcasts) {
+  Clients clients, heirs;
+  for (TrackedKeys::Client number = 0; number < clients_.size(); ++number) {
+    server::Session* client = clients_[number];
+    if (client == nullptr) continue;
+    if (client->tracking_number != number) {
+      if (!only_broadcasts || !heirs_.at(client->id).prefixes.empty()) heirs.push_back(client);
+    } else if (client->tracking != nullptr) {
+      if (!only_broadcasts || client->tracking->mode == ClientTracking::Mode::broadcast) clients.push_back(client);
+    }
+  }
+  server::broadcast(receivers(clients, heirs), 0, server_->output_memory,
+                    [](resp::Writer& writer) { write_message(writer, {}); });
 }
 
 // A client that does not hear of its own change still has the key, if it has not deleted it, and hears of the next one.
@@ -311,7 +334,9 @@ bool Invalidations::tidy(const Clock& clock, Instant until) {
   constexpr int kBetweenLooks = 16;
   while (must_tidy()) {
     for (int i = 0; i < kBetweenLooks && must_tidy(); ++i) {
-      if (over_limit()) {
+      if (!moved_.empty()) {
+        forget_moved_keys();
+      } else if (over_limit()) {
         forget_spare_key();
       } else {
         keys_.sweep();

@@ -23,6 +23,7 @@
 #include "common/command/command_spec.h"
 #include "common/server/server.h"
 #include "common/time/clock.h"
+#include "node/cluster/slots/slot_set.h"
 #include "node/keyspace/keyspace.h"
 #include "node/tracking/broadcasts.h"
 #include "node/tracking/tracked_keys.h"
@@ -53,6 +54,10 @@ class Invalidations final : public KeyspaceObserver {
   void note_read(const server::Session& client, const command::CommandSpec& spec,
                  std::span<const std::string_view> args);
 
+  // Invalidates what clients have cached from these slots, including keys that do not exist, because their changes will
+  // happen on another shard. Invalidates the first keys immediately, and tidy() the others. Only for cluster mode.
+  void forget_slots(const cluster::SlotSet& slots);
+
   // Returns whether tell() has anything to do.
   bool any() const { return any_; }
   // Tells of the changes since the last call.
@@ -60,8 +65,8 @@ class Invalidations final : public KeyspaceObserver {
   // Tells what is left, and the clients with prefixes. To be called at the end of a turn.
   void end_turn();
 
-  // Returns whether tidy() has work: keys of clients that have gone, or above a lowered limit.
-  bool must_tidy() const { return keys_.must_sweep() || over_limit(); }
+  // Returns whether tidy() has work: keys of clients that have gone, above a lowered limit, or in slots that have moved.
+  bool must_tidy() const { return keys_.must_sweep() || over_limit() || !moved_.empty(); }
   // Works until about `until`, and returns whether there is more to do.
   bool tidy(const Clock& clock, Instant until);
 
@@ -105,6 +110,7 @@ class Invalidations final : public KeyspaceObserver {
   void changed(int db, std::string_view key, uint64_t author);
   void forget(int db, std::string_view key, uint64_t author);
   void forget_spare_key() { forget(0, keys_.spare_key(random_), Broadcasts::kNobody); }
+  void forget_moved_keys();
   TrackedKeys::Client enlist_number(server::Session& client);
   void dismiss_number(TrackedKeys::Client number, TrackedKeys::Client heir = TrackedKeys::kNobody);
   void hand_over(server::Session& client);
@@ -113,6 +119,7 @@ class Invalidations final : public KeyspaceObserver {
   void merge_changes();
   void change_all();
   void clear();
+  void tell_to_flush(bool only_broadcasts);
   void tell_of(std::span<const Change> changes);
   Clients receivers(const Clients& clients, const Clients& heirs = {}) const;
   server::Session* receiver(server::Session& client) const;
@@ -131,6 +138,8 @@ class Invalidations final : public KeyspaceObserver {
 
   std::vector<Change> changes_;
   size_t merge_at_ = kFewChanges;
+  std::vector<uint16_t> moved_;  // slots whose tracked keys are still to be invalidated
+  bool prefixes_moved_ = false;  // clients with prefixes may cache keys of slots that have moved
   bool all_changed_ = false;
   bool any_ = false;
 };

@@ -10,7 +10,7 @@ namespace holdfast::node {
 
 namespace {
 
-Dict new_table() { return Dict(collection_seed(), Dict::Scale::collection); }
+Dict new_table(HashSeed seed) { return seed.by_slot() ? Dict(seed) : Dict(collection_seed(), Dict::Scale::collection); }
 
 std::string_view numbers_of(const Entry& entry) { return entry.text(); }
 
@@ -18,7 +18,7 @@ Value as_value(const ClientNumbers& numbers) { return Value::borrowed_bytes(numb
 
 }  // namespace
 
-TrackedKeys::TrackedKeys() : keys_(new_table()) {}
+TrackedKeys::TrackedKeys(HashSeed seed) : keys_(new_table(seed)) {}
 
 TrackedKeys::Client TrackedKeys::enlist() {
   Client client = static_cast<Client>(clients_.size());
@@ -108,13 +108,23 @@ std::string TrackedKeys::spare_key(RandomSource& random) const {
   return std::string(spare->key());
 }
 
+std::vector<std::string> TrackedKeys::some_in_slot(unsigned slot) const {
+  constexpr size_t kAtOnce = 32;
+  std::vector<std::string> keys;
+  keys_.for_slot_while(slot, [&](const Entry& entry) {
+    keys.emplace_back(entry.key());
+    return keys.size() < kAtOnce;
+  });
+  return keys;
+}
+
 Dict TrackedKeys::clear() {
   for (Client client = 0; client < clients_.size(); ++client) {
     if (std::exchange(clients_[client].keys, 0) > 0 && !clients_[client].present) left(client);
   }
   items_ = 0;
   cursor_ = 0;
-  return std::exchange(keys_, new_table());
+  return std::exchange(keys_, new_table(keys_.seed()));
 }
 
 void TrackedKeys::sweep() {

@@ -23,7 +23,8 @@ class TrackedKeys {
  public:
   using Client = ClientNumbers::Number;
 
-  TrackedKeys();
+  // With the seed of a cluster member's keyspace, the keys can be found by their slot.
+  explicit TrackedKeys(HashSeed seed = {});
 
   static constexpr Client kNobody = UINT32_MAX;
 
@@ -38,6 +39,9 @@ class TrackedKeys {
   // Returns the key to forget when there are too many: of a few at random, one whose clients have the most keys. So who
   // reads very much does not push out what others keep. There must be a key.
   std::string spare_key(RandomSource& random) const;
+  // Only with a seed by slot:
+  bool any_in_slot(unsigned slot) const { return keys_.keys_in_slot(slot) > 0; }
+  std::vector<std::string> some_in_slot(unsigned slot) const;
   // Forgets all keys, and returns their table, whose end may take long.
   Dict clear();
 

@@ -12,6 +12,7 @@
 #include "node/engine/admission.h"
 #include "node/engine/persistence_control.h"
 #include "node/io/process/settings.h"
+#include "node/tracking/invalidations.h"
 
 namespace holdfast::node {
 
@@ -220,6 +221,13 @@ void ClusterDriver::arm_timer() {
 Result<std::string> ClusterDriver::order(const cluster::Order& order) {
   auto [actions, result] = core_->order(order, around());
   env_.replication.role().set_cluster_node(table().myself().id);  // RESET HARD draws another
+  // From now on, a key that a client has cached as missing can be created at the target.
+  const auto* set_slot = std::get_if<cluster::SetSlot>(&order);
+  if (result && set_slot != nullptr && set_slot->to == cluster::SetSlot::To::migrating) {
+    cluster::SlotSet migrating;
+    migrating.add(set_slot->slot);
+    node_->invalidations().forget_slots(migrating);
+  }
   const bool binds = result && cluster::must_be_saved(order, table().myself().id);
   const bool waits = actions.persist_first != nullptr && (binds || !is_one_of_many(order));
   Actions once_saved;
@@ -375,6 +383,7 @@ void ClusterDriver::finish(Actions& actions) {
   if (actions.pause) hold_writes(*actions.pause);
   auto& pubsub = node_->server().pubsub;
   if (!actions.closed_slots.empty()) {
+    node_->invalidations().forget_slots(actions.closed_slots);
     pubsub.end_shard_channels(
         [&actions](std::string_view channel) { return actions.closed_slots.has(cluster::slot_of(channel)); });
   }
