@@ -58,6 +58,7 @@ void add_publish_commands(CommandTable& table);
 void add_dataset_commands(CommandTable& table);
 void add_lolwut_commands(CommandTable& table);
 void add_cluster_commands(CommandTable& table);
+void add_migration_record_commands(CommandTable& table);
 void add_module_commands(CommandTable& table);
 
 CommandTable all_commands() {
@@ -115,6 +116,7 @@ CommandTable all_commands() {
   add_dataset_commands(table);
   add_lolwut_commands(table);
   add_cluster_commands(table);
+  add_migration_record_commands(table);
   add_module_commands(table);
   return table;
 }

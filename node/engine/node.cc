@@ -16,8 +16,10 @@
 #include "node/engine/debug_switches.h"
 #include "node/engine/evictor.h"
 #include "node/engine/execution_unit.h"
+#include "node/engine/foreign_migrations.h"
 #include "node/engine/libraries.h"
 #include "node/engine/local_expiries.h"
+#include "node/engine/lost_slots.h"
 #include "node/engine/monitors.h"
 #include "node/engine/persistence_control.h"
 #include "node/engine/prefetcher.h"
@@ -52,6 +54,8 @@ Node::Node(int databases, NodeConfig config, CommandTable table, Parts parts)
       local_expiries_(std::make_unique<LocalExpiries>()),
       invalidations_(std::make_unique<Invalidations>(keys_, parts.random)),
       libraries_(std::make_unique<Libraries>(parts.clock, parts.random, config_.script_memory_limit)),
+      lost_slots_(std::make_unique<LostSlots>(*this)),
+      foreign_migrations_(std::make_unique<ForeignMigrations>(*this)),
       compaction_(std::make_unique<CompactionState>()),
       compression_(std::make_unique<CompressionCount>()),
       debug_(std::make_unique<DebugSwitches>()) {
@@ -111,8 +115,10 @@ void Node::prefetch(std::span<const Upcoming> requests) { prefetcher_->prefetch(
         return server::Outcome::retry_later;
       }
     }
-  } else if (request.origin == Origin::primary && config_.max_memory_bytes != 0) {
-    evictor_->make_room();
+  } else if (request.origin == Origin::primary) {
+    if (lost_slots_->trimming()) [[unlikely]]
+      lost_slots_->finish_trim_for(request);
+    if (config_.max_memory_bytes != 0) evictor_->make_room();
   }
   if (in_multi && !request.spec().has(command::kNeverQueued)) {
     client->transaction.queue(request.args, request.flags);
@@ -449,6 +455,7 @@ void Node::elements_expired(int db, std::string_view key, std::span<const std::s
 // Channel names and event names: Redis's documentation of keyspace notifications.
 void Node::publish_event(std::string_view event, int db, std::string_view key) {
   if (server_ == nullptr) return;
+  if (foreign_migrations_->importing() && foreign_migrations_->hides(cluster::slot_of(key))) return;
   const uint32_t wanted = config_.notify_events;
   server::PubSub& pubsub = server_->pubsub;
   if ((wanted & kNotifyKeyspace) != 0) pubsub.publish(fmt::format("__keyspace@{}__:{}", db, key), event);

@@ -42,9 +42,11 @@ class Blocking;
 class ClusterControl;
 class ConfigControl;
 class Evictor;
+class ForeignMigrations;
 class Invalidations;
 class Libraries;
 class LocalExpiries;
+class LostSlots;
 class MigrationPeers;
 class Monitors;
 class PersistenceControl;
@@ -167,6 +169,8 @@ class Node final : public server::RequestHandler, private KeyspaceObserver {
   LocalExpiries& local_expiries() { return *local_expiries_; }
   Invalidations& invalidations() { return *invalidations_; }
   Libraries& libraries() { return *libraries_; }
+  LostSlots& lost_slots() { return *lost_slots_; }
+  ForeignMigrations& foreign_migrations() { return *foreign_migrations_; }
   // Returns the scripts of EVAL with their interpreter, which are created at the first call.
   scripting::ScriptCache& scripts();
   const scripting::ScriptCache* scripts_if_any() const { return scripts_.get(); }
@@ -266,6 +270,8 @@ class Node final : public server::RequestHandler, private KeyspaceObserver {
   std::unique_ptr<LocalExpiries> local_expiries_;
   std::unique_ptr<Invalidations> invalidations_;
   std::unique_ptr<Libraries> libraries_;
+  std::unique_ptr<LostSlots> lost_slots_;
+  std::unique_ptr<ForeignMigrations> foreign_migrations_;
   std::unique_ptr<scripting::ScriptCache> scripts_;
   RunningScript* running_script_ = nullptr;
   std::unique_ptr<CompactionState> compaction_;

@@ -157,6 +157,7 @@ Result<uint64_t> Loader::load_preamble(File& file, const AofFile& entry) {
   }
   log_rdb_load(*loaded);
   if (options_.on_libraries) options_.on_libraries(loaded->libraries);
+  if (options_.on_slot_records) options_.on_slot_records(loaded->slot_records);
   load_.keys += loaded->keys_loaded;
   load_.keys_foreign += loaded->keys_foreign;
   load_.replication = loaded->replication;

@@ -91,9 +91,11 @@ class Checker {
       case rdb::kHashTemplate:
         doing_ = "read-hash-template";
         return valkey ? fault("Unexpected command between keys") : read_rdb_template(in_);
-      case rdb::kKeyMetadata:
-        doing_ = "read-key-metadata";
-        return valkey ? fault("The file was saved while a cluster moved slots") : skip_rdb_key_metadata(in_);
+      case rdb::kKeyMetadata: {
+        doing_ = valkey ? "read-slot-import" : "read-key-metadata";
+        std::vector<std::string> job;
+        return valkey ? read_rdb_slot_import(in_, job) : skip_rdb_key_metadata(in_);
+      }
       case rdb::kAux:
         return read_aux();
       case rdb::kSelectDb:

@@ -1,11 +1,13 @@
 """What becomes of a node's keys in a slot that another member takes over."""
 
 import itertools
+import shutil
 
 import pytest
 from redis.crc import key_slot
 
-from cluster import Cluster, node_id
+from cluster import PLAIN, Cluster, node_id
+from differential import Bare
 from harness import HOLDFAST, poll
 
 pytestmark = pytest.mark.ours
@@ -34,6 +36,63 @@ def test_keys_of_a_lost_slot_leave_the_node_its_replica_and_its_log(space):
     # A slot that comes back is empty.
     cluster.wait_ok()
     assert loser.cli("CLUSTER", "COUNTKEYSINSLOT", SLOT).strip() == "0"
+
+
+def two_shards(space, conf=""):
+    """The first node has the slot of {a}. Neither times out during the test."""
+    cluster = Cluster(space, kinds=(HOLDFAST,) * 2, conf=conf, timeout=600000)
+    first, second = cluster.nodes
+    for epoch, (node, slots) in enumerate(((first, (8192, 16383)), (second, (0, 8191))), 1):
+        node.cli("CLUSTER", "SET-CONFIG-EPOCH", epoch)
+        node.cli("CLUSTER", "ADDSLOTSRANGE", *slots)
+    first.cli("CLUSTER", "MEET", "127.0.0.1", second.port, second.bus)
+    cluster.wait_acquainted()
+    return cluster, first, second
+
+
+def test_a_primary_that_starts_with_a_single_nodes_file_keeps_it_and_serves_its_own_keys(space):
+    keys = [f"k{i}" for i in range(200)]
+    single = space.node("single", PLAIN)
+    with single.client() as client:
+        client.mset(dict.fromkeys(keys, "value"))
+        client.save()
+    cluster, node, _ = two_shards(space)
+    node.cli("CLUSTER", "SAVECONFIG")
+    node.stop()
+    shutil.copy(single.folder / "dump.rdb", node.folder)
+    node = cluster.restart(node)
+    own = [key for key in keys if key_slot(key.encode()) >= 8192]
+    assert sorted(node.cli("KEYS", "*").split()) == sorted(own)
+    assert "[" not in node.cli("CLUSTER", "NODES")
+    with node.client() as client:
+        poll(lambda: client.memory_stats()["keys.count"] == len(own), 20, "the other keys are deleted")
+    (kept,) = (node.folder / "kept-data").glob("*.rdb")
+    shutil.copy(kept, space.subfolder("look") / "dump.rdb")
+    assert space.node("look", PLAIN).cli("DBSIZE").strip() == str(len(keys))
+
+
+@pytest.mark.parametrize("order", ["MIGRATING", "NODE"])
+def test_a_key_cached_as_missing_is_invalidated_when_its_slot_moves(space, order):
+    _, source, target = two_shards(space)
+    reader = Bare(source.port)
+    for command in (("HELLO", 3), ("CLIENT", "TRACKING", "ON"), ("GET", "{a}missing")):
+        reader.call(*command)
+    assert source.cli("CLUSTER", "SETSLOT", SLOT, order, node_id(target)) == "OK\n"
+    assert reader.read() == (">", [("$", b"invalidate"), ("*", [("$", b"{a}missing")])])
+    reader.close()
+
+
+def test_messages_for_a_stalled_member_evict_no_keys(space):
+    _, node, stalled = two_shards(space, "maxmemory-policy allkeys-lru\n")
+    with node.client() as client:
+        client.mset({f"{{a}}{i}": "x" * 1000 for i in range(1000)})
+        client.config_set("maxmemory", client.info("memory")["used_memory"] + 2_000_000)
+        stalled.pause()
+        for _ in range(400):
+            client.publish("news", "x" * 100_000)
+        assert client.info("memory")["mem_cluster_links"] > 10_000_000
+        assert client.dbsize() == 1000
+    stalled.resume()
 
 
 def test_moves_in_both_directions_that_end_at_one_moment_lose_no_keys(space):

@@ -64,6 +64,12 @@ bool always_served(const Table& table, unsigned slot) {
   return table.ok() && table.owner(slot) == &table.myself() && table.migrating_to(slot) == nullptr;
 }
 
+bool stores(const Table& table, unsigned slot) {
+  const Member* owner = table.owner(slot);
+  const Member& me = table.myself();
+  return owner == &me || (owner != nullptr && me.primary == owner->id) || table.importing_from(slot) != nullptr;
+}
+
 std::string error_text(const Route& route, uint16_t slot, EndpointType preferred, bool tls) {
   switch (route.kind) {
     case Kind::here:

@@ -52,6 +52,8 @@ Route route_by_keys(const Table& table, const SlotRequest& request, size_t keys,
 
 // Returns whether a request for one key of this slot is served here whatever it wants, and whoever asks.
 bool always_served(const Table& table, unsigned slot);
+// Returns whether this node's shard owns the slot, or imports it key by key.
+bool stores(const Table& table, unsigned slot);
 
 // Returns the error for a client, for any kind but the first two. `tls`: how the client is connected.
 std::string error_text(const Route& route, uint16_t slot, EndpointType preferred, bool tls);

@@ -163,6 +163,7 @@ constexpr CommandRow kClusterSubcommands[] = {
     {row("delslots", -3, kAdmin | kStale | kNoAsyncLoading, "3.0.0"), in_cluster<cluster_delslots>},
     {row("delslotsrange", -4, kAdmin | kStale | kNoAsyncLoading, "7.0.0"), in_cluster<cluster_delslotsrange>},
     {row("failover", -2, kAdmin | kStale | kNoAsyncLoading, "3.0.0"), in_loaded_cluster<failover>},
+    {row("flushslot", -3, kWrite | kAdmin, "9.0.0"), apply_slot_record},
     {row("flushslots", 2, kAdmin | kStale | kNoAsyncLoading, "3.0.0"), in_loaded_cluster<cluster_flushslots>},
     {row("forget", 3, kAdmin | kStale | kNoAsyncLoading | kWhileRecovering, "3.0.0"), in_cluster<forget>},
     {row("getkeysinslot", 4, kStale, "3.0.0", "nondeterministic_output"), in_loaded_cluster<cluster_getkeysinslot>},
@@ -182,6 +183,7 @@ constexpr CommandRow kClusterSubcommands[] = {
     {row("shards", 2, kStale, "7.0.0", "nondeterministic_output"), in_cluster<cluster_shards>},
     {row("slaves", 3, kAdmin | kStale | kWhileRecovering, "3.0.0", "nondeterministic_output"), in_cluster<replicas>},
     {row("slots", 2, kStale, "3.0.0", "nondeterministic_output"), in_cluster<cluster_slots>},
+    {row("syncslots", -3, kAdmin | kStale | kNoAsyncLoading, "8.4.0"), apply_slot_record},
 };
 constexpr CommandRow kClusterRows[] = {
     {of_connection(row("asking", 1, kFast, "3.0.0")), in_loaded_cluster<asking>},
@@ -216,6 +218,9 @@ cluster|delslotsrange (start-slot:integer end-slot:integer)...
   O(N), N the slots
 cluster|failover [options=(FORCE | TAKEOVER)]
   Lets a replica take over from its primary
+cluster|flushslot slot:integer [flush-type=(ASYNC | SYNC)]
+  Deletes the keys of a hash slot; only from the primary or the AOF
+  O(N), N the keys of the slot
 cluster|flushslots
   Takes all hash slots from this node
 cluster|forget node-id
@@ -263,6 +268,8 @@ cluster|slots
   Lists the slots with the nodes that serve them
   O(N), N the nodes
   since 7.0.0 rather `CLUSTER SHARDS`
+cluster|syncslots verb [argument...]
+  Records a step of an atomic slot migration; only from the primary or the AOF
 readonly
   Lets this connection read from a replica of the cluster
 readwrite

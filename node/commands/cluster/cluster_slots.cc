@@ -6,6 +6,7 @@
 #include "common/base/text.h"
 #include "node/commands/cluster/in_cluster.h"
 #include "node/commands/support/arguments.h"
+#include "node/engine/visible_keys.h"
 
 namespace holdfast::node {
 namespace {
@@ -107,7 +108,7 @@ void cluster_countkeysinslot(Call& call, ClusterControl&) {
   const auto slot = read_integer(call, call.args[2]);
   if (!slot) return;
   if (*slot < 0 || *slot >= cluster::kSlots) return call.reply.error("ERR Invalid slot");
-  call.reply.integer(static_cast<int64_t>(call.keys.keys_in_slot(static_cast<unsigned>(*slot))));
+  call.reply.integer(static_cast<int64_t>(VisibleKeys(call.node).keys_in_slot(static_cast<unsigned>(*slot))));
 }
 
 void cluster_getkeysinslot(Call& call, ClusterControl&) {
@@ -119,7 +120,7 @@ void cluster_getkeysinslot(Call& call, ClusterControl&) {
     return call.reply.error("ERR Invalid slot or number of keys");
   }
   std::vector<std::string_view> found;
-  if (*most > 0) {
+  if (*most > 0 && VisibleKeys(call.node).keys_in_slot(static_cast<unsigned>(*slot)) > 0) {
     call.keys.for_slot_while(static_cast<unsigned>(*slot), [&](const Entry& entry) {
       found.push_back(entry.key());
       return found.size() < static_cast<size_t>(*most);

@@ -53,4 +53,6 @@ void cluster_countkeysinslot(Call& call, ClusterControl& control);
 void cluster_getkeysinslot(Call& call, ClusterControl& control);
 void cluster_keyslot(Call& call, ClusterControl& control);
 
+void apply_slot_record(Call& call);  // also outside cluster mode
+
 }  // namespace holdfast::node

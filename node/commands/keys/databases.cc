@@ -8,6 +8,7 @@
 #include "node/commands/support/scan_options.h"
 #include "node/engine/node.h"
 #include "node/engine/persistence_control.h"
+#include "node/engine/visible_keys.h"
 
 namespace holdfast::node {
 namespace {
@@ -16,9 +17,11 @@ void keys(Call& call) {
   const std::string_view pattern = call.args[1];
   const bool all = pattern == "*";
   const size_t mark = call.reply.begin_deferred();
+  const VisibleKeys visible(call.node);
   size_t count = 0;
   call.keys.for_each_key(call.db(), [&](const Entry& entry) {
-    if (call.keys.is_expired(entry) || (!all && !glob_match(pattern, entry.key()))) return;
+    if (call.keys.is_expired(entry) || visible.hides(entry.key()) || (!all && !glob_match(pattern, entry.key())))
+      return;
     call.reply.bulk(entry.key());
     ++count;
   });
@@ -28,6 +31,7 @@ void keys(Call& call) {
 void scan(Call& call) {
   ScanOptions options;
   if (!parse_scan_cursor(call, call.args[1], options) || !parse_scan_options(call, 2, ScanOf::keys, options)) return;
+  const VisibleKeys visible(call.node);
   std::vector<std::string> found;
   std::vector<std::string> expired;
   uint64_t cursor = options.cursor;
@@ -35,7 +39,7 @@ void scan(Call& call) {
   for (int64_t buckets = 0; buckets < options.most_buckets(); ++buckets) {
     cursor = call.keys.scan(call.db(), cursor, [&](const Entry& entry) {
       ++seen;
-      if (!options.matches(entry.key())) return;
+      if (!options.matches(entry.key()) || visible.hides(entry.key())) return;
       if (options.type && !iequals(*options.type, type_name(entry.type()))) return;
       (call.keys.is_expired(entry) ? expired : found).emplace_back(entry.key());
     });
@@ -49,12 +53,12 @@ void scan(Call& call) {
 }
 
 void randomkey(Call& call) {
-  const Entry* entry = call.keys.random_key(call.db(), call.node.random());
+  const Entry* entry = VisibleKeys(call.node).random_key(call.db());
   if (entry == nullptr) return call.reply.null();
   call.reply.bulk(entry->key());
 }
 
-void dbsize(Call& call) { call.reply.integer(static_cast<int64_t>(call.keys.key_count(call.db()))); }
+void dbsize(Call& call) { call.reply.integer(static_cast<int64_t>(VisibleKeys(call.node).key_count(call.db()))); }
 
 void select(Call& call) {
   if (call.node.cluster() != nullptr && parse_int64(call.args[1]).value_or(0) != 0) {

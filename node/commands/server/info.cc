@@ -20,6 +20,7 @@
 #include "node/engine/persistence_control.h"
 #include "node/engine/process_control.h"
 #include "node/engine/statistics.h"
+#include "node/engine/visible_keys.h"
 #include "node/keyspace/compression_cycle.h"
 #include "node/scripting/script_cache.h"
 #include "node/tracking/invalidations.h"
@@ -318,10 +319,12 @@ void latencystats_section(InfoWriter& out, Node& node) {
 void keyspace_section(InfoWriter& out, Node& node) {
   out.heading("Keyspace");
   const Keyspace& keys = node.keys();
+  const VisibleKeys visible(node);
   for (int db = 0; db < keys.database_count(); ++db) {
-    if (keys.key_count(db) == 0) continue;
-    out.field(fmt::format("db{}", db), fmt::format("keys={},expires={},avg_ttl={}", keys.key_count(db),
-                                                   keys.expire_count(db), keys.average_ttl_ms(db)));
+    const size_t count = visible.key_count(db);
+    if (count == 0) continue;
+    out.field(fmt::format("db{}", db),
+              fmt::format("keys={},expires={},avg_ttl={}", count, visible.expire_count(db), keys.average_ttl_ms(db)));
   }
 }
 

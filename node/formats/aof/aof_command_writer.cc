@@ -2,6 +2,7 @@
 
 #include <array>
 #include <string>
+#include <vector>
 
 #include "node/formats/aof/aof_format.h"
 #include "node/formats/aof/aof_value_commands.h"
@@ -27,6 +28,9 @@ void put_command_header(CommandOutput& out, const RdbHeader& header) {
 }
 
 void put_command_trailer(CommandOutput& out, const RdbHeader& header) {
+  for (const std::vector<std::string>& record : header.slot_records) {
+    out.put(std::vector<std::string_view>(record.begin(), record.end()));
+  }
   if (header.replication) out.put_raw(aof::format_replication(*header.replication));
 }
 

@@ -11,7 +11,7 @@ namespace holdfast::node {
 
 // Writes what a base begins with: its position in the replication stream, and the function libraries.
 void put_command_header(CommandOutput& out, const RdbHeader& header);
-// Repeats the position at the end of the base, because the commands before it do not advance the offset.
+// Writes the records of slot migrations, and repeats the position, because the base's commands do not advance the offset.
 void put_command_trailer(CommandOutput& out, const RdbHeader& header);
 Result<SaveStats> save_commands(const DataSource& source, ByteSink& sink, const RdbHeader& header);
 

@@ -64,6 +64,22 @@ bool skip_rdb_module_aux(RdbDecoder& in, std::string& module) {
   return skip_rdb_module_values(in);  // the first says whether the record precedes the keys or follows them
 }
 
+bool read_rdb_slot_import(RdbDecoder& in, std::vector<std::string>& command) {
+  constexpr uint64_t kSlotCount = 16384;
+  const std::string unknown_source(40, '0');  // the file does not name it
+  std::string name;
+  uint64_t ranges = 0;
+  if (!in.read_string(name) || !in.read_length(ranges)) return false;
+  if (ranges > kSlotCount) return in.corrupt("Too many ranges in a slot import");
+  command = {"CLUSTER", "SYNCSLOTS", "ESTABLISH", "SOURCE", unknown_source, "NAME", name, "SLOTSRANGE"};
+  for (uint64_t i = 0, slot = 0; i < 2 * ranges; ++i) {
+    if (!in.read_length(slot)) return false;
+    if (slot >= kSlotCount) return in.corrupt("Invalid slot in a slot import");
+    command.push_back(std::to_string(slot));
+  }
+  return true;
+}
+
 bool skip_rdb_key_metadata(RdbDecoder& in) {
   constexpr uint64_t kMaxClasses = 7;
   uint64_t classes = 0;

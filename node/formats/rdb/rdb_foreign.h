@@ -4,6 +4,7 @@
 
 #include <cstdint>
 #include <string>
+#include <vector>
 
 #include "node/formats/rdb/rdb_decoder.h"
 #include "node/formats/rdb/rdb_value.h"
@@ -19,6 +20,8 @@ bool skip_rdb_module_values(RdbDecoder& in);
 bool skip_rdb_module_aux(RdbDecoder& in, std::string& module);
 // Skips the record of what modules know about the next key.
 bool skip_rdb_key_metadata(RdbDecoder& in);
+// Reads Valkey's record of an unfinished slot import, as the command that begins such an import.
+bool read_rdb_slot_import(RdbDecoder& in, std::vector<std::string>& command);
 
 // Reads how a value of a foreign type begins, and describes it: "an array", "of the module ReJSON-RL". What follows is
 // for its type's `skip`.

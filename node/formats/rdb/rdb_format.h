@@ -114,7 +114,10 @@ inline constexpr std::string_view kAuxRedisBits = "redis-bits";
 inline constexpr std::string_view kAuxCreationTime = "ctime";
 inline constexpr std::string_view kAuxUsedMemory = "used-mem";
 inline constexpr std::string_view kAuxAofBase = "aof-base";
-inline constexpr std::string_view kAuxAofPreamble = "aof-preamble";  // the same, before 7.0
+inline constexpr std::string_view kAuxAofPreamble = "aof-preamble";        // the same, before 7.0
+inline constexpr std::string_view kAuxMigrationTask = "cluster-asm-task";  // Redis: a running slot migration, or empty
+inline constexpr std::string_view kAuxSlotRecord =
+    "slot-record";  // ours, repeated: a command with commas between its arguments
 inline constexpr std::string_view kAuxReplStreamDb = "repl-stream-db";
 inline constexpr std::string_view kAuxReplId = "repl-id";
 inline constexpr std::string_view kAuxReplOffset = "repl-offset";

@@ -21,9 +21,6 @@ namespace holdfast::node {
 
 namespace {
 
-constexpr std::string_view kSlotImport =
-    "The file was saved during a cluster slot migration. Finish the migration and save again";
-
 // Where a reader's entries go: to a loader, one by one, or by the batch.
 class Output {
  public:
@@ -152,7 +149,7 @@ bool Reader::read_opcode(uint8_t opcode, bool& ended) {
     case rdb::kHashTemplate:
       return valkey ? in_.corrupt("Unexpected command between keys") : read_rdb_template(in_);
     case rdb::kKeyMetadata:
-      return valkey ? in_.failed({std::string(kSlotImport), 0}) : skip_rdb_key_metadata(in_);
+      return valkey ? read_rdb_slot_import(in_, load_.slot_records.emplace_back()) : skip_rdb_key_metadata(in_);
     case rdb::kSlotInfo:
       return skip_lengths(3);
     case rdb::kFunction2:
@@ -205,6 +202,12 @@ bool Reader::read_aux() {
   if (name == rdb::kAuxAofBase || name == rdb::kAuxAofPreamble) load_.aof_base = value != "0";
   if (name == rdb::kAuxUsedMemory && options_.used_memory != nullptr) {
     options_.used_memory->store(parse_uint64(value).value_or(0), std::memory_order_relaxed);
+  }
+  if (name == rdb::kAuxMigrationTask && !value.empty()) {
+    load_.slot_records.push_back({"CLUSTER", "SYNCSLOTS", "CONF", "ASM-TASK", value});
+  } else if (name == rdb::kAuxSlotRecord) {
+    const std::vector<std::string_view> args = split(value, ',');
+    load_.slot_records.emplace_back(args.begin(), args.end());
   }
   if (load_.aux.size() < kMaxKept) load_.aux[std::move(name)] = std::move(value);
   return true;

@@ -61,6 +61,7 @@ struct RdbLoad {
   uint64_t keys_foreign = 0;           // left out
   uint64_t bytes = 0;                  // of the source, up to the end of the RDB
   std::vector<std::string> libraries;  // source code of function libraries
+  SlotRecords slot_records;            // also those that Redis and Valkey store in their own forms
   std::vector<std::string> warnings;   // for the log
 };
 

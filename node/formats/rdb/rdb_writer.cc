@@ -1,5 +1,7 @@
 #include "node/formats/rdb/rdb_writer.h"
 
+#include <fmt/format.h>
+
 #include "common/base/version.h"
 #include "node/formats/rdb/rdb_format.h"
 #include "node/formats/rdb/rdb_value.h"
@@ -33,6 +35,9 @@ void RdbWriter::begin(const RdbHeader& header) {
     }
   }
   aux(rdb::kAuxAofBase, header.aof_base ? "1" : "0");
+  for (const std::vector<std::string>& record : header.slot_records) {
+    aux(rdb::kAuxSlotRecord, fmt::format("{}", fmt::join(record, ",")));
+  }
   for (const std::string& code : header.libraries) {
     out_.put_byte(rdb::kFunction2);
     out_.put_string(code);

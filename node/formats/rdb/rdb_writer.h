@@ -33,6 +33,9 @@ struct ReplicationPosition {
   bool operator==(const ReplicationPosition&) const = default;
 };
 
+// The commands that describe unfinished slot migrations (node/cluster/slots/slot_records.h). They apply after the keys.
+using SlotRecords = std::vector<std::vector<std::string>>;
+
 struct RdbHeader {
   WallTime created;
   uint64_t used_memory = 0;
@@ -41,6 +44,7 @@ struct RdbHeader {
   bool aof_base = false;             // the file is, or begins, an append-only base
   std::optional<ReplicationPosition> replication;
   std::vector<std::string> libraries;  // source code of function libraries
+  SlotRecords slot_records = {};       // no argument may contain a comma
   UseRules uses;                       // what background saves tell of each key; save_rdb() asks its caller
 };
 

@@ -9,8 +9,11 @@
 #include "common/base/random.h"
 #include "common/log/log.h"
 #include "common/server/server.h"
+#include "node/cluster/routing/route.h"
 #include "node/engine/admission.h"
+#include "node/engine/foreign_migrations.h"
 #include "node/engine/persistence_control.h"
+#include "node/engine/visible_keys.h"
 #include "node/io/process/settings.h"
 #include "node/tracking/invalidations.h"
 
@@ -107,7 +110,7 @@ Result<> ClusterDriver::start() {
   }
   started_ = true;
   RoleMachine& role = env_.replication.role();
-  act(core_->start(node_->keys().slots_with_keys() - losing_, around(), {.may_be_behind = role.may_be_behind()}));
+  act(core_->start(VisibleKeys(*node_).slots_with_keys() - losing_, around(), {.may_be_behind = role.may_be_behind()}));
   if (core_->unconfirmed()) role.await_confirmation();
   finish_saving();
   // A member that cannot save what it has heard during the load continues, as it would later.
@@ -201,7 +204,7 @@ void ClusterDriver::tick() {
   change_data();
   // Replication reports neither a hold nor the progress of a catch-up as an event.
   if (core_->unconfirmed() || role.hold() != Hold::none) look();
-  if (std::exchange(promoted_, false)) act(core_->promoted(node_->keys().slots_with_keys(), around()));
+  if (std::exchange(promoted_, false)) act(core_->promoted(VisibleKeys(*node_).slots_with_keys(), around()));
 }
 
 void ClusterDriver::arm_timer() {
@@ -377,6 +380,7 @@ void ClusterDriver::keep_back(std::vector<cluster::SendBytes>& queue, cluster::S
 void ClusterDriver::finish(Actions& actions) {
   if (actions.role) role_ = std::move(actions.role);
   flushes_ = flushes_ || actions.flush;
+  if (actions.keep_data) lost_slots_->keep_data_first();
   actions.lost_slots.for_each([this](unsigned slot) { losing_.add(slot); });
   change_data();
   if (actions.permit_sync && !role_) env_.replication.role().permit_sync();
@@ -422,6 +426,7 @@ void ClusterDriver::change_data() {
   if (env_.replication.role().recovering()) return;  // its data may have to continue a replica's stream
   if (std::exchange(flushes_, false)) flush(*node_);
   lost_slots_->add(std::exchange(losing_, {}));
+  node_->foreign_migrations().abort_imports();
 }
 
 // A slot that takes keys again must not show its old ones.
@@ -429,7 +434,7 @@ void ClusterDriver::empty_returned_slots() {
   if (!started_ || (losing_.empty() && !lost_slots_->waiting())) return;
   cluster::SlotSet returned;
   const auto look = [&](unsigned slot) {
-    if (table().myself().slots.has(slot) || table().importing_from(slot) != nullptr) returned.add(slot);
+    if (cluster::stores(table(), slot)) returned.add(slot);
   };
   losing_.for_each(look);
   lost_slots_->left().for_each(look);

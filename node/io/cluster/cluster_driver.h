@@ -47,7 +47,7 @@ class ClusterDriver final : public ClusterControl, private ClusterBus::Handler {
 
   void attach(Node& node) {
     node_ = &node;
-    lost_slots_ = std::make_unique<LostSlots>(node);
+    lost_slots_ = &node.lost_slots();
   }
   // Returns what deletes the keys of lost slots: background work for the driver's owner.
   LostSlots& lost_slots() { return *lost_slots_; }
@@ -113,7 +113,7 @@ class ClusterDriver final : public ClusterControl, private ClusterBus::Handler {
   bool started_ = false;
   std::optional<cluster::RoleChange> role_;  // ordered, and not taken yet
   std::string role_error_;                   // why not, as last logged
-  std::unique_ptr<LostSlots> lost_slots_;
+  LostSlots* lost_slots_ = nullptr;
   cluster::SlotSet losing_;                                       // what they get once the role is taken
   bool flushes_ = false;                                          // once the role is taken
   bool promoted_ = false;                                         // since the last tick

@@ -9,6 +9,7 @@
 #include "common/log/log.h"
 #include "common/process/process.h"
 #include "common/resp/reply.h"
+#include "node/engine/foreign_migrations.h"
 #include "node/engine/libraries.h"
 #include "node/engine/statistics.h"
 #include "node/io/persistence/key_delay.h"
@@ -140,12 +141,16 @@ Result<RdbLoad> DatasetLoader::load_into(Keyspace& keys, const std::string& path
   SlowLoader slow(target, options_.key_load_delay);
   DataLoader& loader = options_.key_load_delay.count() != 0 ? slow : target;
   FilteringLoader filtering(loader, filter);
+  const bool in_place = &keys == &node_->keys();
+  if (in_place && !merge) node_->foreign_migrations().clear();
   auto loaded = load_rdb_file(fs_, path, filter ? filtering : loader, load);
+  // A backup that is restored into a cluster brings only the keys of this node's slots, and no migration.
+  if (loaded && in_place && !filter) node_->foreign_migrations().load(loaded->slot_records);
   loading_ended();
   if (loaded) {
     log_rdb_load(*loaded);
     if (filtering.skipped > 0) log::warning("Skipped {} keys that belong to other shards", filtering.skipped);
-    if (&keys == &node_->keys()) {
+    if (in_place) {
       merge ? node_->libraries().add(loaded->libraries) : node_->libraries().replace(loaded->libraries);
     }
     keys_loaded_ = loaded->keys_loaded;
@@ -224,6 +229,8 @@ Result<std::optional<AofLoad>> DatasetLoader::replay(AppendOnlyFile& aof) {
   options.load_truncated = options_.aof_load_truncated;
   options.whole_turns = options_.replication.strict;
   options.on_libraries = [this](const std::vector<std::string>& codes) { node_->libraries().replace(codes); };
+  node_->foreign_migrations().clear();
+  options.on_slot_records = [this](const SlotRecords& records) { node_->foreign_migrations().load(records); };
   options.rdb = load_options();
   options.rdb.on_progress = serve_while_loading(0);
   options.on_size = [this](uint64_t bytes) {

@@ -3,6 +3,7 @@
 #include <filesystem>
 
 #include "common/memory/usage.h"
+#include "node/engine/foreign_migrations.h"
 #include "node/engine/libraries.h"
 #include "node/formats/rdb/rdb_format.h"
 
@@ -21,6 +22,7 @@ RdbHeader PersistenceContext::snapshot_header(std::optional<ReplicationPosition>
   header.used_memory = memory::used_bytes();
   header.replication = position;
   header.libraries = node->libraries().codes();
+  header.slot_records = node->foreign_migrations().records();
   header.dialect = options.engine.rdb_dialect;
   // As in Redis, each key carries its idle time or its access frequency if the eviction policy uses that.
   const EvictionPolicy policy = options.engine.eviction_policy;

@@ -9,6 +9,7 @@
 #include "common/hello/hello.h"
 #include "common/log/log.h"
 #include "node/engine/commit_gate.h"
+#include "node/engine/foreign_migrations.h"
 #include "node/engine/libraries.h"
 #include "node/formats/rdb/rdb_format.h"
 #include "node/formats/rdb/rdb_reader.h"
@@ -214,6 +215,8 @@ std::expected<ReplicationHost::LoadedPayload, ReplicationHost::LoadError> Replic
   node_->keys().flush(-1, Keyspace::Free::lazily);  // always lazily, as swapdb is meant to keep clients from waiting
   node_->keys().exchange(aside);
   node_->libraries().replace(loaded->libraries);
+  node_->foreign_migrations().clear();
+  node_->foreign_migrations().load(loaded->slot_records);
   payload_fits_ = fits_dumps(*loaded, node_->keys(), node_->config().rdb_dialect);
   node_->keys().set_dirty(0);
   persistence_->finish_load();

@@ -2,6 +2,11 @@
 #include "node/cluster/core/cluster.h"
 #include "node/engine/blocking.h"
 #include "node/engine/cluster_control.h"
+#include "node/engine/foreign_migrations.h"
+#include "node/engine/lost_slots.h"
+#include "node/formats/aof/aof_command_writer.h"
+#include "node/formats/rdb/rdb_reader.h"
+#include "node/tracking/invalidations.h"
 #include "tests/unit/node/commands/node_fixture.h"
 
 namespace holdfast::node {
@@ -34,6 +39,7 @@ class FakeCluster final : public ClusterControl {
   }
   std::vector<LinkRow> links() const override { return {}; }
   size_t link_bytes() const override { return 0; }
+  size_t unsent_bytes() const override { return unsent; }
   uint64_t buffer_limit_exceeded() const override { return 0; }
   void drop_messages(int type) override { dropped = type; }
   void kill_links(const cluster::NodeId&, bool, bool) override {}
@@ -41,6 +47,7 @@ class FakeCluster final : public ClusterControl {
   cluster::Surroundings around{.now = Instant(Seconds(100)), .wall = from_unix_ms(1'700'000'000'000)};
   Node* node = nullptr;
   std::vector<std::string> published;
+  size_t unsent = 0;
   int dropped = -1;
   bool has_joined = true;
   int looks = 0;
@@ -167,6 +174,207 @@ TEST_F(ClusterTest, WaitingClientsLearnThatTheSlotHasGone) {
   ask("CLUSTER DELSLOTS 3300");
   member.tick();
   EXPECT_EQ(shown(waiting.reply().buffer()), "-CLUSTERDOWN Hash slot not served|");
+}
+
+TEST_F(ClusterTest, MessagesThatWaitOnTheBusEvictNoKeys) {
+  ask("CLUSTER ADDSLOTSRANGE 0 16383");
+  ask("SET a 1");
+  process.measure = [] { return uint64_t{5'000'000}; };
+  config.max_memory_bytes = 1'000'000;
+  config.eviction_policy = EvictionPolicy::allkeys_lru;
+  member.configure(config);
+  control.unsent = 4'500'000;
+  EXPECT_EQ(ask("DBSIZE"), ":1|");
+  control.unsent = 0;
+  EXPECT_EQ(ask("DBSIZE"), ":0|");
+}
+
+TEST_F(ClusterTest, ClientsForgetWhatTheyHaveCachedFromASlotThatMoves) {
+  ask("CLUSTER ADDSLOTSRANGE 0 16383");
+  server::Session &reader = another(), &other = another(), &with_prefixes = another();
+  for (server::Session* session : {&reader, &other, &with_prefixes}) session->set_protocol(3);
+  ask(with_prefixes, "CLIENT TRACKING ON BCAST");
+  ask(other, "CLIENT TRACKING ON");
+  ask(other, "GET c");
+  ask(reader, "CLIENT TRACKING ON");
+  constexpr size_t kMissing = 3000;
+  for (size_t i = 0; i < kMissing; ++i) ask(reader, fmt::format("GET {{b}}{}", i));
+  cluster::SlotSet moved;
+  moved.add(3300);
+  Invalidations& invalidations = member.invalidations();
+  invalidations.forget_slots(moved);
+  EXPECT_TRUE(invalidations.must_tidy()) << "many keys take several slices";
+  while (invalidations.tidy(clock, clock.now())) {
+  }
+  EXPECT_EQ(static_cast<size_t>(std::ranges::count(reader.reply().buffer(), '>')), kMissing);
+  EXPECT_EQ(shown(with_prefixes.reply().buffer()), ">2|$10|invalidate|_|");
+  EXPECT_EQ(other.reply().buffer(), "");
+  EXPECT_EQ(invalidations.tracked_keys(), 1U);
+}
+
+// --- The records of atomic slot migrations. This shard has the slots of b and c, and the other one that of a.
+
+class MigrationRecords : public ClusterTest {
+ protected:
+  static constexpr std::string_view kValkeyImport =
+      "CLUSTER SYNCSLOTS ESTABLISH SOURCE s NAME n SLOTSRANGE 15000 16000";
+  static constexpr std::string_view kRedisImport =
+      "CLUSTER SYNCSLOTS CONF ASM-TASK n:s:t:import:connecting:15000-16000";
+
+  MigrationRecords()
+      : ClusterTest(
+            kMe + " 127.0.0.1:7000@17000 myself,master - 0 0 1 connected 0-8191\n" + kOther +
+            " 127.0.0.2:7001@17001 master - 0 0 2 connected 8192-16383\nvars currentEpoch 2 lastVoteEpoch 0\n") {
+    replication.replica = true;
+    stream({"SET b 1"});
+    effects();
+  }
+  void stream(std::initializer_list<std::string_view> lines) {
+    for (const std::string_view line : lines) {
+      const auto words = split_args(line).value();
+      member.execute_from_primary(primary, std::vector<std::string_view>(words.begin(), words.end()));
+    }
+  }
+  void delete_in_slices() {
+    while (member.lost_slots().slice(clock.now())) {
+    }
+  }
+  size_t stored() { return member.keys().key_count(0); }
+
+  server::Session& primary = another();
+  ForeignMigrations& migrations = member.foreign_migrations();
+};
+
+TEST_F(MigrationRecords, AreRefusedFromClientsAndIfMalformed) {
+  replication.replica = false;
+  for (const std::string_view line :
+       {"TRIMSLOTS RANGES 1 0 16383", "CLUSTER FLUSHSLOT 3300 SYNC", "CLUSTER SYNCSLOTS ACK"}) {
+    EXPECT_TRUE(ask(line).contains("accepted only from this node's primary")) << line;
+  }
+  stream({"TRIMSLOTS RANGES 1 0 16384"});
+  EXPECT_EQ(replication.not_applied, Lines{"TRIMSLOTS"});
+  EXPECT_EQ(ask("DBSIZE"), ":1|");
+}
+
+TEST_F(MigrationRecords, ATrimHidesItsKeysAndDeletesThemInSlices) {
+  stream({"SET {a}1 x", "SET {a}2 x"});
+  effects();
+  stream({"TRIMSLOTS RANGES 1 15000 16000"});
+  EXPECT_EQ(stored(), 3U);
+  EXPECT_EQ(ask("KEYS *"), "*1|$1|b|");
+  delete_in_slices();
+  EXPECT_EQ(stored(), 1U);
+  EXPECT_EQ(effects(), Lines{"0: TRIMSLOTS RANGES 1 15000 16000"});
+  EXPECT_TRUE(migrations.records().empty());
+}
+
+TEST_F(MigrationRecords, WritesAfterATrimFindAnEmptySlotAndSurvive) {
+  stream({"RPUSH {a}1 old", "SET {a}2 old", "TRIMSLOTS RANGES 1 15000 16000", "SET {a}1 new NX"});
+  stream({"SET c old", "MULTI", "TRIMSLOTS RANGES 1 7365 7365", "SET {c}1 new", "EXEC"});
+  delete_in_slices();
+  EXPECT_EQ(stored(), 3U);
+  EXPECT_EQ(member.keys().find_raw(0, "{a}1")->type(), ValueType::string);
+  EXPECT_NE(member.keys().find_raw(0, "{c}1"), nullptr);
+}
+
+TEST_F(MigrationRecords, APromotedReplicaFinishesATrimAndPropagatesIt) {
+  stream({"SET a x", "TRIMSLOTS RANGES 1 15000 16000"});
+  effects();
+  replication.replica = false;
+  delete_in_slices();
+  EXPECT_EQ(effects(), Lines{"0: UNLINK a"});
+}
+
+TEST_F(MigrationRecords, FlushslotAndTheAofDeleteImmediately) {
+  stream({"SET a x", "CLUSTER FLUSHSLOT 3300 ASYNC"});
+  EXPECT_EQ(stored(), 1U);
+  const std::vector<std::string_view> trim{"TRIMSLOTS", "RANGES", "1", "15495", "15495"};
+  EXPECT_TRUE(member.execute_from_log(primary, trim));
+  EXPECT_EQ(stored(), 0U);
+  replication.replica = false;
+  run("MSET a 1 b 2");
+  EXPECT_TRUE(node.execute_from_log(client, trim)) << "outside cluster mode";
+  EXPECT_EQ(run("KEYS *"), "*1|$1|b|");
+}
+
+TEST_F(MigrationRecords, AnImportIsHiddenUntilItEnds) {
+  config.notify_events = kNotifyKeyevent | kNotifyString;
+  member.configure(config);
+  server::Session& listener = another();
+  ask(listener, "SUBSCRIBE __keyevent@0__:set");
+  stream({kValkeyImport, "CLUSTER SYNCSLOTS ACK"});
+  EXPECT_EQ(effects(), Lines{fmt::format("0: {}", kValkeyImport)});
+  for (int i = 0; i < 500; ++i) stream({fmt::format("SET {{a}}{} x EX 100", i)});
+  EXPECT_EQ(listener.reply().buffer(), "");
+  EXPECT_EQ(ask("DBSIZE"), ":1|");
+  EXPECT_EQ(ask("KEYS *"), "*1|$1|b|");
+  EXPECT_EQ(ask("SCAN 0 COUNT 100000"), "*2|$1|0|*1|$1|b|");
+  EXPECT_EQ(ask("RANDOMKEY"), "$1|b|");
+  EXPECT_EQ(ask("CLUSTER COUNTKEYSINSLOT 15495"), ":0|");
+  EXPECT_EQ(ask("CLUSTER GETKEYSINSLOT 15495 1"), "*0|");
+  EXPECT_TRUE(ask("INFO keyspace").contains("db0:keys=1,expires=0,"));
+  stream({"DEL b"});
+  EXPECT_EQ(ask("RANDOMKEY"), "$-1|");
+  stream({"CLUSTER SYNCSLOTS FINISH STATE SUCCESS NAME n MESSAGE ''"});
+  EXPECT_EQ(ask("DBSIZE"), ":500|");
+  EXPECT_EQ(replication.not_applied, Lines{});
+}
+
+TEST_F(MigrationRecords, ANewPrimaryDeletesAnUnfinishedImportBeforeItEndsIt) {
+  stream({kRedisImport, "SET a x"});
+  effects();
+  migrations.abort_imports();
+  EXPECT_FALSE(member.lost_slots().waiting()) << "a replica waits for its primary";
+  replication.replica = false;
+  migrations.abort_imports();
+  EXPECT_EQ(effects(), Lines{});
+  delete_in_slices();
+  migrations.abort_imports();
+  EXPECT_EQ(effects(), (Lines{"0: UNLINK a", "0: CLUSTER SYNCSLOTS CONF ASM-TASK n:s:t:import:failed:15000-16000"}));
+  EXPECT_FALSE(migrations.importing());
+}
+
+TEST_F(MigrationRecords, AnAbortKeepsTheSlotsThatTheShardHasTakenOver) {
+  stream({"CLUSTER SYNCSLOTS ESTABLISH SOURCE s NAME n SLOTSRANGE 3000 4000"});
+  EXPECT_EQ(ask("DBSIZE"), ":1|");
+  effects();
+  replication.replica = false;
+  migrations.abort_imports();
+  EXPECT_EQ(effects(), Lines{"0: CLUSTER SYNCSLOTS FINISH STATE SUCCESS NAME n MESSAGE "});
+  EXPECT_EQ(stored(), 1U);
+}
+
+TEST_F(MigrationRecords, AnAbortKeepsTheSlotsThatHaveNoOwner) {
+  stream({kValkeyImport, "SET a x"});
+  replication.replica = false;
+  ASSERT_EQ(ask("CLUSTER DELSLOTS 15495"), "+OK|");
+  migrations.abort_imports();
+  delete_in_slices();
+  EXPECT_EQ(ask("DBSIZE"), ":2|");
+}
+
+TEST_F(MigrationRecords, AnImportReplacesAnEarlierOneOfItsSlots) {
+  stream({kRedisImport, "CLUSTER SYNCSLOTS ESTABLISH SOURCE s NAME later SLOTSRANGE 16000 16001"});
+  EXPECT_EQ(migrations.records().size(), 1U);
+  EXPECT_FALSE(migrations.hides(15000));
+  EXPECT_TRUE(migrations.hides(16000));
+}
+
+TEST_F(MigrationRecords, SnapshotsStoreImportsAndTrims) {
+  stream({kRedisImport, "SET a x", "SET x x", "TRIMSLOTS RANGES 1 16287 16287"});
+  RdbHeader header;
+  header.slot_records = migrations.records();
+  StringSink commands, file;
+  ASSERT_TRUE(save_commands(member.keys(), commands, header));
+  EXPECT_TRUE(shown(commands.text()).ends_with("$9|TRIMSLOTS|$6|RANGES|$1|1|$5|16287|$5|16287|"));
+  ASSERT_TRUE(save_rdb(member.keys(), file, header, {}));
+  member.keys().flush(-1);
+  migrations.clear();
+  EXPECT_TRUE(migrations.records().empty());
+  StringSource source(file.text());
+  migrations.load(load_rdb(source, member.keys(), {}).value().slot_records);
+  EXPECT_EQ(stored(), 2U);
+  EXPECT_EQ(ask("KEYS *"), "*1|$1|b|");
 }
 
 // --- One of two primaries: b and c are here, but c is migrating; a is there; x (16287) is importing.

@@ -256,12 +256,26 @@ TEST_F(LaterFormats, RefusesOrLeavesOutValuesThatItDoesNotHave) {
   }
 }
 
+TEST_F(LaterFormats, ReadsUnfinishedSlotImports) {
+  const std::string valkey = rdb_file("VALKEY080", "\xf3\x01n\x02\x00\x41\x90\x41\xf4\x41\xf4"s);
+  EXPECT_EQ(load(valkey).value().slot_records,
+            (SlotRecords{{"CLUSTER", "SYNCSLOTS", "ESTABLISH", "SOURCE", std::string(40, '0'), "NAME", "n",
+                          "SLOTSRANGE", "0", "400", "500", "500"}}));
+  expect_refused_in_part(valkey);
+  const auto redis = [&](const std::string& task) {
+    return load(rdb_file("REDIS0014", "\xfa" + short_text("cluster-asm-task") + short_text(task))).value().slot_records;
+  };
+  EXPECT_EQ(redis(""), SlotRecords());
+  EXPECT_EQ(redis("n:a:b:import:connecting:0-9"),
+            (SlotRecords{{"CLUSTER", "SYNCSLOTS", "CONF", "ASM-TASK", "n:a:b:import:connecting:0-9"}}));
+}
+
 TEST_F(LaterFormats, RefusesWhatIsOfAClusterOrDamaged) {
   const auto error = [&](std::string_view header, const std::string& records) {
     const auto loaded = load(rdb_file(header, records));
     return loaded ? std::string() : loaded.error().text;
   };
-  EXPECT_THAT(error("VALKEY080", "\xf3" + std::string(40, 'x')), HasSubstr("Finish the migration"));
+  EXPECT_THAT(error("VALKEY080", "\xf3\x01n\x01\x05\x80\x00\x00\x40\x00"s), HasSubstr("Invalid slot"));
   EXPECT_THAT(error("VALKEY081", "\xf2*1"), HasSubstr("Unexpected command between keys"));
   EXPECT_THAT(error("REDIS0015", key_record("h",
                                             "\x20\x07\x01"
