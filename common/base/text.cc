@@ -8,6 +8,8 @@
 #include <cstdlib>
 #include <cstring>
 
+#include "common/base/double_format.h"
+
 namespace holdfast {
 
 namespace {
@@ -86,18 +88,7 @@ std::optional<long double> parse_long_double(std::string_view text) {
   return parse_floating<long double, std::strtold>(text);
 }
 
-char* write_double(char* to, double value) {
-  const auto word = [to](std::string_view text) { return to + text.copy(to, text.size()); };
-  if (std::isnan(value)) return word("nan");
-  if (std::isinf(value)) return word(value > 0 ? "inf" : "-inf");
-  if (value == 0) return word(std::signbit(value) ? "-0" : "0");
-  // Integers in the range where a double is exact print as integers: the same text as %.17g, but faster.
-  if (value > -4503599627370495.0 && value < 4503599627370496.0) {
-    const auto integer = static_cast<int64_t>(value);
-    if (static_cast<double>(integer) == value) return std::to_chars(to, to + kDoubleChars, integer).ptr;
-  }
-  return std::to_chars(to, to + kDoubleChars, value, std::chars_format::general, 17).ptr;
-}
+char* write_double(char* to, double value) { return write_double(to, value, double_format()); }
 
 std::string format_double(double value) {
   char buffer[kDoubleChars];

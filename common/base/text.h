@@ -20,7 +20,7 @@ std::optional<uint64_t> parse_uint64(std::string_view text);
 std::optional<double> parse_double(std::string_view text);
 std::optional<long double> parse_long_double(std::string_view text);
 
-// Formats a double as RESP2 bulk strings carry it: %.17g, or an integer where that is exact; "inf", "-inf", "nan".
+// Formats a double as replies carry it, in the process's format (double_format.h). Writes "inf", "-inf" and "nan".
 std::string format_double(double value);
 // Writes the same text into a buffer of kDoubleChars bytes and returns its end.
 inline constexpr size_t kDoubleChars = 32;

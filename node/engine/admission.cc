@@ -32,6 +32,13 @@ constexpr std::string_view kUnconfirmedValue =
 constexpr std::string_view kIsolated =
     "NOREPLICAS This primary is isolated from its replicas and sentinels, and may have been replaced.";
 
+bool denied_to_scripts(const command::CommandSpec& spec, const NodeConfig& config) {
+  if (!spec.has(command::kNoScript)) return false;
+  // The flags are those of Redis 7.0, where WAIT is not marked as blocking.
+  const bool blocks = spec.has(command::kBlocking) || spec.name == "wait" || spec.name == "waitaof";
+  return !blocks || !config.scripts_call_blocking_commands();
+}
+
 }  // namespace
 
 // Flattened because every write passes through here and through write_status().
@@ -75,7 +82,7 @@ std::optional<std::string> Admission::refusal(const Request& request) {
     if (auto refused = refusal_by_row(request, in_multi)) return refused;
   } else if (request.from != From::queue) {
     const bool calls = request.from == From::script;
-    if (calls && spec.has(command::kNoScript) && node_.debug().deny_scripts) {
+    if (calls && denied_to_scripts(spec, config) && node_.debug().deny_scripts) {
       return "ERR This Redis command is not allowed from script";
     }
     if (stale) return std::string(calls ? "ERR Can not execute the command on a stale replica" : kMasterDown);

@@ -6,6 +6,7 @@
 #include <string>
 #include <vector>
 
+#include "common/base/double_format.h"
 #include "common/config/values.h"
 #include "node/cluster/routing/route.h"
 #include "node/options/engine_options.h"
@@ -23,6 +24,11 @@ struct NodeConfig : EngineOptions {
 
   // The version of Redis whose answers are given where they have changed since 7.0.
   int answers_as = 0x070400;
+  DoubleFormat double_format() const {
+    return answers_as >= 0x070200 ? DoubleFormat::shortest : DoubleFormat::seventeen_digits;
+  }
+  // Whether scripts may call blocking commands, which then reply immediately, as in a transaction.
+  bool scripts_call_blocking_commands() const { return answers_as >= 0x070200; }
 
   // Roles: see ReplicationConfig for the rest.
   bool serve_stale_data = true;  // replica-serve-stale-data

@@ -7,6 +7,7 @@
 #include "common/base/text.h"
 #include "common/handlers/permissions.h"
 #include "common/log/log.h"
+#include "node/engine/client_state.h"
 #include "node/engine/commit_gate.h"
 #include "node/engine/statistics.h"
 
@@ -15,7 +16,7 @@ namespace {
 
 constexpr Millis kBetweenLooks{5};
 
-// XREAD and XREADGROUP may be called, but not wait.
+// Returns whether this is XREAD or XREADGROUP with BLOCK, which Redis 7.0 refuses in scripts.
 bool asks_to_wait(const command::CommandSpec& spec, std::span<const std::string_view> words) {
   if (!spec.has(command::kBlocking) || spec.group != "stream") return false;
   // Neither a group nor a consumer is an option, whatever its name.
@@ -23,6 +24,15 @@ bool asks_to_wait(const command::CommandSpec& spec, std::span<const std::string_
   const auto options = words.subspan(std::min(names, words.size()));
   const auto streams = std::ranges::find_if(options, [](std::string_view word) { return iequals(word, "STREAMS"); });
   return std::any_of(options.begin(), streams, [](std::string_view word) { return iequals(word, "BLOCK"); });
+}
+
+// Without this, WAIT and WAITAOF in a script would count replicas that are missing the client's earlier writes. Both are
+// among the few commands with kNoScript that scripts can reach, so other calls skip it.
+void inherit_write_offsets(server::Session& script, const server::Session& client) {
+  const ClientState* state = ClientState::if_any(client);
+  if (state == nullptr) return;
+  ClientState::of(script).written_offset = state->written_offset;
+  ClientState::of(script).aof_offset = state->aof_offset;
 }
 
 // 0 means never, as in Redis. So does what no clock will reach.
@@ -96,13 +106,14 @@ std::string_view RunningScript::call(Words words, int protocol) {
   if (command == nullptr || call_.origin == Origin::client) {
     refused = call_.node.admission().script_refusal(rights_, call_.session, command, words);
   }
-  if (!refused && asks_to_wait(*command->spec, words)) {
+  if (!refused && asks_to_wait(*command->spec, words) && !call_.node.config().scripts_call_blocking_commands()) {
     refused = fmt::format("ERR {} command is not allowed with BLOCK option from scripts", command->name);
     call_.node.statistics().count_error("-" + *refused);
   }
   if (refused) {
     caller_.reply().error(*refused);
   } else {
+    if (command->spec->has(command::kNoScript)) inherit_write_offsets(caller_, call_.session);
     unit_.run({caller_, words, *command, call_.origin, Request::From::script});
   }
   last_error_.clear();

@@ -7,6 +7,7 @@
 #include <cerrno>
 #include <utility>
 
+#include "common/base/double_format.h"
 #include "common/base/split_args.h"
 #include "common/base/text.h"
 #include "common/base/version.h"
@@ -302,6 +303,7 @@ void NodeServer::configure_parts() {
   server::apply_options(options_, server_.settings);
   server_.limit_client_memory(client_memory_limit(options_));
   lazy_free_.limit_memory(options_.engine.max_memory_bytes);
+  set_double_format(node_.config().double_format());
   node_.configure(node_config(options_));
   node_.set_hz(hz_);
   purge_.set_running(options_.jemalloc_bg_thread);

@@ -1,7 +1,10 @@
 #include "node/commands/server/digest.h"
 
 #include <boost/uuid/detail/sha1.hpp>
+#include <cmath>
 
+#include "common/base/double_format.h"
+#include "common/base/grisu.h"
 #include "common/base/text.h"
 #include "node/collections/hash_object.h"
 #include "node/collections/list_object.h"
@@ -56,12 +59,18 @@ void mix_set(Digest& digest, const SetObject& set) {
   set.for_each([&](std::string_view member) { add(digest, member); });
 }
 
+// Unlike their replies, the digests of later versions have no special form for integers: 100000000 is 1e+8.
+char* write_digested_score(char* to, double score) {
+  const bool by_grisu = double_format() == DoubleFormat::shortest && std::isfinite(score) && score != 0;
+  return by_grisu ? write_grisu2(to, score) : write_double(to, score);
+}
+
 void mix_zset(Digest& digest, const ZsetObject& zset) {
   zset.for_each([&](std::string_view member, double score) {
     Digest element{};
     mix(element, member);
     char text[kDoubleChars];
-    mix(element, {text, static_cast<size_t>(write_double(text, score) - text)});
+    mix(element, {text, static_cast<size_t>(write_digested_score(text, score) - text)});
     add(digest, as_text(element));
   });
 }

@@ -42,9 +42,15 @@ void reply_distance(resp::Writer& reply, double distance) {
   reply.bulk({text, static_cast<size_t>(end - text)});
 }
 
-void reply_point(resp::Writer& reply, geo::Point point) {
+void reply_point(Call& call, geo::Point point) {
+  constexpr int kWritesCoordinatesLikeScores = 0x080000;
+  resp::Writer& reply = call.reply;
   reply.array(2);
   for (const double degrees : {point.longitude, point.latitude}) {
+    if (call.node.config().answers_as >= kWritesCoordinatesLikeScores) {
+      reply.real(degrees);
+      continue;
+    }
     const std::string text = format_long_double(degrees);
     if (reply.protocol() != 3) {
       reply.bulk(text);
@@ -95,7 +101,7 @@ void geopos(Call& call) {
   call.reply.array(call.argc() - 2);
   for (const std::string_view member : call.args.subspan(2)) {
     const auto score = found.object == nullptr ? std::nullopt : found.object->score(member);
-    score ? reply_point(call.reply, geo::decode(*score)) : call.reply.null_array();
+    score ? reply_point(call, geo::decode(*score)) : call.reply.null_array();
   }
 }
 

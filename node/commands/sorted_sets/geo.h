@@ -16,6 +16,6 @@ std::optional<geo::Point> read_point(Call& call, std::string_view longitude, std
 std::optional<double> read_unit(Call& call, std::string_view text);
 
 void reply_distance(resp::Writer& reply, double distance);
-void reply_point(resp::Writer& reply, geo::Point point);
+void reply_point(Call& call, geo::Point point);
 
 }  // namespace holdfast::node

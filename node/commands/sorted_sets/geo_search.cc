@@ -254,7 +254,7 @@ void reply_hits(Call& call, const Search& search, std::span<const Hit> hits) {
     call.reply.bulk(hit.member);
     if (search.with_distance) reply_distance(call.reply, hit.distance / search.unit);
     if (search.with_hash) call.reply.integer(static_cast<int64_t>(hit.score));
-    if (search.with_point) reply_point(call.reply, hit.point);
+    if (search.with_point) reply_point(call, hit.point);
   }
 }
 

@@ -3,6 +3,7 @@
 #include <cmath>
 #include <vector>
 
+#include "common/base/double_format.h"
 #include "common/base/text.h"
 #include "common/command/command_replies.h"
 #include "node/commands/support/arguments.h"
@@ -228,7 +229,8 @@ void zscan(Call& call) {
   reply_scan(call, options, true, [&](uint64_t cursor, const VisitElement& visit) {
     return found.object->scan(cursor, [&](std::string_view member, double score) {
       char text[kDoubleChars];
-      visit(member, {text, static_cast<size_t>(write_double(text, score) - text)});
+      // All versions of Redis and Valkey write 17 digits here.
+      visit(member, {text, write_double(text, score, DoubleFormat::seventeen_digits)});
     });
   });
 }

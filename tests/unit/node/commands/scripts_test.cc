@@ -184,6 +184,8 @@ TEST_F(ScriptCommands, CannotKeepTheEndOfAnExpiredKeyToThemselves) {
 }
 
 TEST_F(ScriptCommands, ReadAsAGroupOfAnyName) {
+  config.answers_as = 0x070000;  // which refuses BLOCK in scripts
+  node.configure(config);
   run("XADD s 1-1 f v");
   run("XGROUP CREATE s block 0");
   EXPECT_EQ(run("EVAL \"return #redis.call('xreadgroup', 'GROUP', 'block', 'block', 'STREAMS', 's', '>')\" 0"), ":1|");
