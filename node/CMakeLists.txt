@@ -1,7 +1,8 @@
 holdfast_library(node/types DEPENDS common/base common/memory LIBRARIES zstd)
 # scripting/lua/ is LuaJIT behind a header of ours, library/ what scripts find there; neither knows the engine.
 holdfast_library(node/scripting/lua DEPENDS common/base LIBRARIES luajit-5.1)
-holdfast_library(node/scripting/library DEPENDS common/base common/resp node/scripting/lua LIBRARIES OpenSSL::Crypto)
+holdfast_library(node/scripting/library DEPENDS common/base common/time common/resp node/scripting/lua
+                 LIBRARIES OpenSSL::Crypto)
 holdfast_library(node/scripting DEPENDS common/base common/resp node/scripting/lua node/scripting/library)
 # cluster/ is pure: the bus's messages, the machine that decides, and the redirections; io/ drives it.
 holdfast_library(node/cluster/slots DEPENDS common/base)

@@ -280,6 +280,14 @@ scripting::Interpreter* Node::littered_interpreter() {
   return nullptr;
 }
 
+// Collecting takes less time than the scripts took to allocate, but at a low share it would still last many seconds.
+double Node::script_garbage_share() {
+  constexpr double kUsualShare = 0.1, kFastShare = 0.75;
+  scripting::Interpreter* littered = littered_interpreter();
+  if (littered == nullptr) return 0;
+  return littered->state().wants_fast_collection() ? kFastShare : kUsualShare;
+}
+
 bool Node::collect_script_garbage(Instant until) {
   constexpr int kBetweenLooks = 4;
   while (scripting::Interpreter* littered = littered_interpreter()) {

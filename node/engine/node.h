@@ -176,8 +176,8 @@ class Node final : public server::RequestHandler, private KeyspaceObserver {
   const scripting::ScriptCache* scripts_if_any() const { return scripts_.get(); }
   void forget_scripts(Keyspace::Free how);
   uint64_t script_memory() const;  // of all interpreters, which maxmemory does not count
-  // Returns whether scripts have left much garbage.
-  bool has_script_garbage() { return littered_interpreter() != nullptr; }
+  // Returns the share of the executor's time that the garbage of scripts calls for; 0 if there is little.
+  double script_garbage_share();
   // Collects it until about `until`, and returns whether there is more.
   bool collect_script_garbage(Instant until);
   // Returns the script or function that is running, or null. It sets this itself.

@@ -31,8 +31,7 @@ namespace holdfast::node {
 namespace {
 
 constexpr Millis kPublishPeriod{250};
-constexpr double kTidyingShare = 0.05;    // of the executor's time, for the tracked keys of clients that have gone
-constexpr double kCollectingShare = 0.1;  // for the garbage of scripts
+constexpr double kTidyingShare = 0.05;  // of the executor's time, for the tracked keys of clients that have gone
 
 RunId new_run_id() {
   SeededRandom random(system_random());
@@ -303,8 +302,8 @@ void NodeServer::configure_parts() {
   server::apply_options(options_, server_.settings);
   server_.limit_client_memory(client_memory_limit(options_));
   lazy_free_.limit_memory(options_.engine.max_memory_bytes);
-  set_double_format(node_.config().double_format());
   node_.configure(node_config(options_));
+  set_double_format(node_.config().double_format());
   node_.set_hz(hz_);
   purge_.set_running(options_.jemalloc_bg_thread);
   if (options_.compaction != compactor_.config()) compactor_.configure(options_.compaction);
@@ -415,7 +414,7 @@ void NodeServer::tick() {
   if (!node_.loading_in_place()) node_.tick();
   if (node_.active_expiry().running()) background_.want(expiry_, ExpiryCycle::share(options_.engine.expire_effort));
   if (node_.invalidations().must_tidy()) background_.want(tracked_keys_, kTidyingShare);
-  if (node_.has_script_garbage()) background_.want(script_garbage_, kCollectingShare);
+  if (const double share = node_.script_garbage_share(); share > 0) background_.want(script_garbage_, share);
   compactor_.tick();
   compression_.tick();
   snapshots_.tick();

@@ -24,6 +24,7 @@ class FunctionLibrary {
       : name(std::move(name)), code(std::move(code)), interpreter_(interpreter) {}
   ~FunctionLibrary() {
     for (const Function& function : functions) interpreter_.forget(function.compiled);
+    interpreter_.state().expect_garbage();  // the library's local variables may be large
   }
   FunctionLibrary(const FunctionLibrary&) = delete;
   FunctionLibrary& operator=(const FunctionLibrary&) = delete;

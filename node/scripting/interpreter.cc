@@ -5,6 +5,7 @@
 #include "common/base/assert.h"
 #include "node/scripting/library/binary_struct.h"
 #include "node/scripting/library/message_pack.h"
+#include "node/scripting/library/os.h"
 #include "node/scripting/library/values.h"
 
 namespace holdfast::node::scripting {
@@ -16,15 +17,19 @@ Interpreter::Interpreter(RandomSource& random, Runs runs) : random_(random), run
   state_.on_tick([this] { return running() ? redis_.commands()->tick() : nullptr; });
   const bool opened = state_.protect([this](Stack stack) {
     sandbox_.emplace(state_, random_.next());
-    redis_.push_library(stack);
-    if (runs_ == Runs::scripts) redis_.add_old_functions(stack);
-    sandbox_->set_library("redis");
+    for (const std::string_view name : RedisApi::kNames) {
+      redis_.push_library(stack, name);
+      if (runs_ == Runs::scripts) redis_.add_old_functions(stack);
+      sandbox_->set_library(name);
+    }
     json_.push_library(stack);
     sandbox_->set_library("cjson");
     push_message_pack(stack);
     sandbox_->set_library("cmsgpack");
     push_binary_struct(stack);
     sandbox_->set_library("struct");
+    push_os(stack);
+    sandbox_->set_library("os");
   });
   HOLDFAST_ASSERT(opened);
 }

@@ -1,4 +1,4 @@
-// Runs compiled Lua code among the libraries redis, cjson, cmsgpack and struct.
+// Runs compiled Lua code among the libraries redis (or server), cjson, cmsgpack, struct and os.
 //
 // The node has one interpreter for scripts (script_cache.h) and one for functions (library_loader.h), whose libraries
 // keep local variables between calls. Executor thread only; one program runs at a time.

@@ -53,11 +53,14 @@ std::string read_text(Stack stack, std::string_view key) {
 
 Registration::Registration(Interpreter& interpreter) : interpreter_(interpreter) {
   const bool done = interpreter.state().protect([&](Stack stack) {
-    interpreter.redis().push_basics(stack);
-    lua_pushlightuserdata(stack.raw(), this);
-    stack.push(register_function, 1);
-    stack.set_field(-2, "register_function");
-    scope_ = interpreter.sandbox().make_scope("redis");
+    scope_ = interpreter.sandbox().make_scope();
+    for (const std::string_view name : RedisApi::kNames) {
+      interpreter.redis().push_basics(stack, name);
+      lua_pushlightuserdata(stack.raw(), this);
+      stack.push(register_function, 1);
+      stack.set_field(-2, "register_function");
+      interpreter.sandbox().add_to_scope(scope_, name);
+    }
   });
   HOLDFAST_ASSERT(done);
 }

@@ -1,4 +1,4 @@
-// What a library finds as `redis` while it is loaded: register_function, the log and the version.
+// What a library finds as `redis` and `server` while it is loaded: register_function, the log and the version.
 #pragma once
 
 #include <vector>
@@ -12,7 +12,7 @@ class Registration {
  public:
   explicit Registration(Interpreter& interpreter);
 
-  // From here on, libraries see only this `redis`, and what they register is added to `functions`; until end().
+  // From here on, libraries see only these two, and what they register is added to `functions`; until end().
   void begin(std::vector<Function>& functions);
   void end();
 

@@ -12,7 +12,7 @@ Result<ScriptHeader> parse_header(std::string_view source) {
   if (header.length == std::string_view::npos) return fail("ERR Invalid script shebang");
   const auto words = split_args(source.substr(0, header.length));
   if (!words || words->empty()) return fail("ERR Invalid engine in script shebang");
-  if (words->front() != "#!lua") return fail("ERR Unexpected engine in script shebang: {}", words->front());
+  if (!iequals(words->front(), "#!lua")) return fail("ERR Unexpected engine in script shebang: {}", words->front());
   header.flags.declared = true;
   for (size_t i = 1; i < words->size(); ++i) {
     const std::string_view option = (*words)[i];

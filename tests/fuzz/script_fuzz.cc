@@ -27,7 +27,7 @@ collectgarbage()
 local seen = {collectgarbage('count') < 16 * 1024, #KEYS, #ARGV, getmetatable('').__index == string, ('x'):rep(3)}
 local function see(name, value) seen[#seen + 1] = name .. ' ' .. tostring(value) end
 for name in ([[assert error getmetatable ipairs load loadstring next pairs pcall rawequal rawget rawset select setmetatable
-    tonumber tostring type unpack xpcall _G _VERSION redis string table math coroutine bit cjson cmsgpack struct]]):gmatch('%S+') do
+    tonumber tostring type unpack xpcall _G _VERSION redis server os string table math coroutine bit cjson cmsgpack struct]]):gmatch('%S+') do
   see(name, _G[name])
 end
 for library, name in ([[redis.call redis.pcall redis.log redis.sha1hex redis.error_reply redis.setresp redis.REPL_ALL
@@ -38,10 +38,10 @@ for library, name in ([[redis.call redis.pcall redis.log redis.sha1hex redis.err
     struct.unpack]]):gmatch('(%w+)%.(%w+)') do
   see(name, _G[library][name])
 end
-for name in ([[os io package require module debug jit ffi dofile loadfile newproxy getfenv setfenv t f v i]]):gmatch('%S+') do
+for name in ([[io package require module debug jit ffi dofile loadfile newproxy getfenv setfenv t f v i]]):gmatch('%S+') do
   see(name, pcall(function() return _G[name] end))
 end
-for _, shared in ipairs({_G, redis, string, table, math, coroutine, bit, cjson, cmsgpack, struct}) do
+for _, shared in ipairs({_G, redis, server, os, string, table, math, coroutine, bit, cjson, cmsgpack, struct}) do
   see('fields', next(shared))
   see('metatable', type(getmetatable(shared)))
   see('writable', pcall(function() shared.x = 1 end))

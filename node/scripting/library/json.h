@@ -18,6 +18,7 @@ class Json {
     bool encode_invalid_numbers = false;
     bool null_for_invalid_numbers = false;
     bool decode_invalid_numbers = true;
+    bool mark_decoded_arrays = false;  // with a metatable, so that an empty one is encoded as an array again
     // An array is sparse if its greatest index is above `sparse_from` and more than `sparse_ratio` times its number of
     // elements. It is encoded as an object if `sparse_as_object` is set, and rejected otherwise. A ratio of 0 turns the
     // check off.

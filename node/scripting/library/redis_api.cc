@@ -1,10 +1,10 @@
 #include "node/scripting/library/redis_api.h"
 
-#include <fmt/format.h>
-
 #include <cmath>
 #include <cstdio>
 
+#include "common/base/double_format.h"
+#include "common/base/text.h"
 #include "common/base/version.h"
 #include "node/scripting/library/digest.h"
 #include "node/scripting/library/values.h"
@@ -18,14 +18,15 @@ using lua::Type;
 // Values of redis.REPL_*, which set where effects are propagated.
 constexpr int kNowhere = 0, kLog = 1, kReplicas = 2, kEverywhere = 3;
 
-constexpr size_t kNumberChars = 32;
+// The version of Valkey whose commands Holdfast supports.
+constexpr std::string_view kValkeyVersion = "9.1.0";
 
-// Formats a number as Redis does for commands: with 17 digits, even where fewer would identify it, as for 0.1.
+// Formats a number that a script passes to a command. Unlike in replies, NaN keeps its sign, and the versions with the
+// shortest format drop the sign of zero.
 size_t write_number(char* to, double value) {
-  if (value == std::trunc(value) && std::abs(value) < 1e15 && !(value == 0 && std::signbit(value))) {
-    return static_cast<size_t>(fmt::format_to(to, "{}", static_cast<int64_t>(value)) - to);
-  }
-  return static_cast<size_t>(std::snprintf(to, kNumberChars, "%.17g", value));
+  if (std::isnan(value)) return static_cast<size_t>(std::snprintf(to, kDoubleChars, "%g", value));
+  if (value == 0 && double_format() == DoubleFormat::shortest) value = 0;
+  return static_cast<size_t>(write_double(to, value) - to);
 }
 
 [[noreturn]] void raise(Stack stack, std::string_view text) {
@@ -97,7 +98,7 @@ const char* RedisApi::take_words(Stack stack) {
     } else if (type == Type::number) {
       // The pointer is set after the loop, because numbers_ may still move as it grows.
       const size_t begin = numbers_.size();
-      numbers_.resize(begin + kNumberChars);
+      numbers_.resize(begin + kDoubleChars);
       words_.emplace_back(nullptr, write_number(numbers_.data() + begin, stack.to_number(i)));
     } else {
       return "ERR Lua redis lib command arguments must be strings or integers";
@@ -107,7 +108,7 @@ const char* RedisApi::take_words(Stack stack) {
   for (std::string_view& word : words_) {
     if (word.data() != nullptr) continue;
     word = {number, word.size()};
-    number += kNumberChars;
+    number += kDoubleChars;
   }
   return nullptr;
 }
@@ -180,17 +181,24 @@ void RedisApi::add_methods(Stack stack, std::initializer_list<Method> methods) {
   }
 }
 
-void RedisApi::push_basics(Stack stack) {
+void RedisApi::push_basics(Stack stack, std::string_view name) {
   stack.push_table();
   add_methods(stack, {{"log", method<&RedisApi::log>}});
   add_numbers(stack, {{"LOG_DEBUG", 0}, {"LOG_VERBOSE", 1}, {"LOG_NOTICE", 2}, {"LOG_WARNING", 3}});
   add_numbers(stack, {{"REDIS_VERSION_NUM", reported_version_number()}});
   stack.push(reported_version());
   stack.set_field(-2, "REDIS_VERSION");
+  // Scripts recognize Valkey by these fields, so only those that were written for it get them.
+  if (name != kValkeyName) return;
+  add_numbers(stack, {{"VALKEY_VERSION_NUM", version_number(kValkeyVersion)}});
+  stack.push(kValkeyVersion);
+  stack.set_field(-2, "VALKEY_VERSION");
+  stack.push("valkey");
+  stack.set_field(-2, "SERVER_NAME");
 }
 
-void RedisApi::push_library(Stack stack) {
-  push_basics(stack);
+void RedisApi::push_library(Stack stack, std::string_view name) {
+  push_basics(stack, name);
   add_methods(stack, {{"call", method<&RedisApi::call>},
                       {"pcall", method<&RedisApi::protected_call>},
                       {"acl_check_cmd", method<&RedisApi::check_permission>},

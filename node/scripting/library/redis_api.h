@@ -1,6 +1,8 @@
 // The `redis` library, with which scripts call commands, make replies, choose a protocol and write to the log.
+// Scripts that were written for Valkey call it `server`.
 #pragma once
 
+#include <array>
 #include <initializer_list>
 #include <string>
 #include <string_view>
@@ -14,12 +16,16 @@ namespace holdfast::node::scripting {
 
 class RedisApi {
  public:
-  // Pushes the library's table. This object must outlive the interpreter.
-  void push_library(lua::Stack stack);
+  // The globals under which scripts find the library.
+  static constexpr std::string_view kValkeyName = "server";
+  static constexpr std::array<std::string_view, 2> kNames = {"redis", kValkeyName};
+
+  // Pushes the library's table for one of these names. This object must outlive the interpreter.
+  void push_library(lua::Stack stack, std::string_view name);
   // Adds what only scripts have, not functions, to the table on top.
   void add_old_functions(lua::Stack stack);
   // Pushes a table with the part of the library that needs no commands: the log and the version.
-  void push_basics(lua::Stack stack);
+  void push_basics(lua::Stack stack, std::string_view name);
 
   // Call these before and after a script runs. Its calls go to `commands`.
   void begin_run(Commands& commands) {

@@ -9,7 +9,8 @@ namespace holdfast::node::lua {
 namespace {
 
 // Calls whose errors scripts meet most, of functions that always return one value.
-constexpr std::string_view kOneResult[] = {"redis.call(", "redis.acl_check_cmd(", "cjson.encode(", "cjson.decode(",
+constexpr std::string_view kOneResult[] = {"redis.call(",           "redis.acl_check_cmd(", "server.call(",
+                                           "server.acl_check_cmd(", "cjson.encode(",        "cjson.decode(",
                                            "string.format("};
 constexpr std::string_view kEscaped = "abfnrtv\\\"'\n\r0123456789";
 

@@ -432,15 +432,23 @@ void Sandbox::set_library(std::string_view name) {
   set_global(name);
 }
 
-int Sandbox::make_scope(std::string_view name) {
+void Sandbox::make_read_only(Stack stack) { protect(stack); }
+
+int Sandbox::make_scope() {
+  Stack stack = state_.stack();
+  stack.push_table();
+  make_strict(stack);
+  return state_.keep();
+}
+
+void Sandbox::add_to_scope(int scope, std::string_view name) {
   Stack stack = state_.stack();
   make_strict(stack);
   protect(stack);
-  stack.push_table(0, 1);
+  state_.push_kept(scope);
   lua_insert(stack.raw(), -2);
   stack.set_field(-2, name);
-  make_strict(stack);
-  return state_.keep();
+  stack.pop();
 }
 
 void Sandbox::enter_scope(int scope) {

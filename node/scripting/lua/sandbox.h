@@ -21,9 +21,13 @@ class Sandbox {
   void set_global(std::string_view name);
   // Pops the table on top and makes it the read-only global `name`.
   void set_library(std::string_view name);
+  // Replaces the table on top with a read-only stand-in, which scripts can share.
+  static void make_read_only(Stack stack);
 
-  // Pops the table on top and returns the reference of a scope: globals that consist of only this table, as `name`.
-  int make_scope(std::string_view name);
+  // Returns the reference of a new scope: a separate set of globals, which is empty at first.
+  int make_scope();
+  // Pops the table on top and makes it the read-only global `name` of the scope. Reading a missing field is an error.
+  void add_to_scope(int scope, std::string_view name);
   // Makes all scripts see the globals of this scope instead of the others; 0 ends that. Allocates nothing, so it cannot
   // fail.
   void enter_scope(int scope);

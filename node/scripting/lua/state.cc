@@ -66,21 +66,30 @@ void State::free_garbage() {
   kept_bytes_ = memory_bytes_;
 }
 
+void State::expect_garbage() {
+  settled_bytes_ = 0;
+  if (sweeps_left_ > 0) begin_sweeps();
+}
+
 // LuaJIT does not say how far its collector is. So a marker is dropped, which is garbage from the start. When it has been
 // collected, all older garbage has as well, but for what the collector had looked at before: that goes in a second sweep.
+// If there is no marker, the next step counts that as the end of a sweep, and drops one.
+void State::begin_sweeps() { sweeps_left_ = marker_there_ ? 2 : 3; }
+
 void State::collect_step() {
-  constexpr int kSweeps = 2;
   const size_t most = std::exchange(most_memory_, SIZE_MAX);  // as in free_garbage()
-  if (sweeps_left_ == 0) {
-    sweeps_left_ = kSweeps;
-    drop_marker();
-  }
+  if (sweeps_left_ == 0) begin_sweeps();
   // LUA_GCSTEP does as many steps at once as scripts are behind with. This makes the next function that may allocate do
   // exactly one.
   lua_gc(state_, LUA_GCRESTART, 0);
   lua_pushliteral(state_, "");
   lua_pop(state_, 1);
-  if (!marker_there_ && --sweeps_left_ > 0) drop_marker();
+  if (!marker_there_) {
+    // A sweep only halves the table of all strings and the buffer for new ones, so sweeps continue while they pay off.
+    const bool paid_off = memory_bytes_ + memory_bytes_ / 8 + kLitter < sweep_bytes_;
+    if (sweeps_left_ > 1 || !paid_off) --sweeps_left_;
+    if (sweeps_left_ > 0) drop_marker();
+  }
   if (sweeps_left_ == 0) {
     lua_gc(state_, LUA_GCRESTART, -1);  // the collector rests until scripts need memory
     settled_bytes_ = memory_bytes_;
@@ -94,6 +103,7 @@ void State::drop_marker() {
   lua_setmetatable(state_, -2);
   lua_pop(state_, 1);
   marker_there_ = true;
+  sweep_bytes_ = memory_bytes_;
 }
 
 int State::marker_collected(lua_State* state) {
@@ -110,7 +120,9 @@ void* State::allocate(void* owner, void* block, size_t old_size, size_t new_size
   }
   if (new_size > old_size && self.memory_bytes_ + (new_size - old_size) > self.most_memory_) return nullptr;
   void* result = std::realloc(block, new_size);
-  if (result != nullptr) self.memory_bytes_ += new_size - old_size;
+  if (result == nullptr) return nullptr;
+  self.memory_bytes_ += new_size - old_size;
+  self.run_bytes_ += new_size;
   return result;
 }
 
@@ -189,6 +201,7 @@ int State::run_body(lua_State* state) {
 bool State::protect(void (*run)(void* body, Stack stack), void* body) {
   if (depth_++ == 0) {
     stack_begin_ = static_cast<const char*>(__builtin_frame_address(0));
+    run_bytes_ = 0;
     outer_ = running;
     running = this;
     await_tick();
@@ -208,6 +221,8 @@ bool State::protect(void (*run)(void* body, Stack stack), void* body) {
   if (tick_due_ != 0) end_tick();
   free_garbage();
   settled_bytes_ = std::min(settled_bytes_, memory_bytes_);
+  // A collection that is about to end would miss this script's garbage, and then take it for memory that is in use.
+  if (sweeps_left_ > 0 && run_bytes_ > memory_bytes_ / 4 + kLitter) begin_sweeps();
   return done;
 }
 

@@ -40,7 +40,11 @@ class State {
   bool wants_collection() const {
     return depth_ == 0 && (sweeps_left_ > 0 || memory_bytes_ > settled_bytes_ * 5 / 4 + kLitter);
   }
-  // Does a step of that collection: some microseconds. Requires wants_collection().
+  // Returns whether memory has more than doubled since the last collection, and by a large amount.
+  bool wants_fast_collection() const { return memory_bytes_ > settled_bytes_ * 2 + kMuchLitter; }
+  // Asks for a collection although memory has not grown, because values that were in use have been released.
+  void expect_garbage();
+  // Does a step of the collection: some microseconds. Requires wants_collection().
   void collect_step();
 
   // Calls `tick` now and then while a script runs, about every kTickTime of processor time. If it returns a text, the
@@ -99,6 +103,7 @@ class State {
   void await_tick();
   void end_tick();
   void free_garbage();
+  void begin_sweeps();
   void drop_marker();
   static int marker_collected(lua_State* state);
   static int note_place(lua_State* state);
@@ -107,12 +112,15 @@ class State {
   static constexpr ptrdiff_t kMaxStackBytes = 1024 * 1024;
 
   static constexpr size_t kLitter = 1024 * 1024;  // not worth a collection
+  static constexpr size_t kMuchLitter = 16 * kLitter;
 
   size_t memory_bytes_ = 0;
   size_t most_memory_ = size_t{1} << 30;
   size_t kept_bytes_ = 0;     // after the last collection of free_garbage()
   size_t settled_bytes_ = 0;  // after the last collection in small steps
   int sweeps_left_ = 0;       // of the present one
+  size_t sweep_bytes_ = 0;    // when its present sweep began
+  size_t run_bytes_ = 0;      // allocated since the outermost protect() began, including what has been freed again
   bool marker_there_ = false;
   lua_State* state_;
   int run_body_, note_place_, marker_;  // keep()

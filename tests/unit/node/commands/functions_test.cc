@@ -102,6 +102,25 @@ TEST_F(Functions, SeeOtherGlobalsThanWhileTheyAreLoaded) {
   EXPECT_THAT(run("FCALL change 0"), ::testing::HasSubstr("Attempt to modify a readonly table"));
 }
 
+TEST_F(Functions, MayUseTheNamesOfValkey) {
+  EXPECT_EQ(load(code("l",
+                      "local name = server.SERVER_NAME\n"
+                      "server.register_function('f', function() return {name, server.call('incr', 'n')} end)")),
+            "$1|l|");
+  EXPECT_EQ(run("FCALL f 0"), "*2|$6|valkey|:1|");
+  EXPECT_THAT(refusal("server.call('ping')"), ::testing::HasSubstr("nonexistent global variable 'call'"));
+}
+
+TEST_F(Functions, ReturnTheirMemoryWhenTheyAreDeleted) {
+  load(code("l", "local kept redis.register_function('f', function() kept = string.rep('x', 2e7) end)"));
+  run("FCALL f 0");
+  node.collect_script_garbage(Instant::max());
+  EXPECT_GT(node.script_memory(), 20'000'000U);
+  EXPECT_EQ(run("FUNCTION DELETE l"), "+OK|");
+  node.collect_script_garbage(Instant::max());
+  EXPECT_LT(node.script_memory(), 3u << 20);
+}
+
 TEST_F(Functions, AreRegisteredInTwoForms) {
   load(code("l",
             "redis.register_function{function_name='f', callback=function() return 1 end, description='d', "

@@ -89,8 +89,51 @@ TEST_F(ScriptCommands, SeeTimeStandStill) {
   EXPECT_EQ(run("EVAL \"return redis.call('exists', 'a')\" 0"), ":0|");
 }
 
+TEST_F(ScriptCommands, MayUseTheNamesOfValkey) {
+  EXPECT_EQ(
+      run("EVAL \"server.setresp(3) server.call('hset', 'h', 'a', 1) return redis.call('hgetall', 'h').map.a\" 0"),
+      "$1|1|");
+  EXPECT_EQ(run("EVAL \"for name in pairs(redis) do if server[name] == nil then return name end end\" 0"), "$-1|");
+  EXPECT_EQ(run("EVAL \"return {server.SERVER_NAME, server.VALKEY_VERSION, server.VALKEY_VERSION_NUM}\" 0"),
+            "*3|$6|valkey|$5|9.1.0|:590080|");
+  EXPECT_EQ(run("EVAL \"return redis.SERVER_NAME\" 0"), "$-1|");
+  EXPECT_TRUE(run("EVAL \"return server.call('nothing')\" 0").ends_with(", on @user_script:1.|"));
+  EXPECT_EQ(run("EVAL \"#!LUA\\nreturn 1\" 0"), ":1|");
+}
+
+TEST_F(ScriptCommands, CallBlockingCommandsWithoutWaitingSinceVersion72) {
+  for (const char* command :
+       {"'blpop', 'a', 0", "'brpop', 'a', 0", "'brpoplpush', 'a', 'b', 0", "'blmove', 'a', 'b', 'left', 'left', 0",
+        "'bzpopmin', 'a', 0", "'bzpopmax', 'a', 0", "'xread', 'block', 0, 'streams', 'a', '$'"}) {
+    EXPECT_EQ(run(fmt::format("EVAL \"return redis.call({})\" 0", command)), "$-1|") << command;
+  }
+  EXPECT_EQ(run("EVAL \"return redis.call('wait', 1, 0)\" 0"), ":0|");
+  EXPECT_EQ(run("EVAL \"return redis.call('waitaof', 0, 1, 0)\" 0"), "*2|:0|:0|");
+  EXPECT_EQ(error("EVAL \"return redis.call('multi')\" 0"), "-ERR This Redis command is not allowed from script");
+  run("RPUSH a x");
+  effects();
+  EXPECT_EQ(run("EVAL \"return redis.call('blpop', 'a', 0)\" 0"), "*2|$1|a|$1|x|");
+  EXPECT_EQ(effects(), Lines{"0: LPOP a"});
+}
+
+TEST_F(ScriptCommands, LeaveGarbageThatIsCollectedFasterIfThereIsMuch) {
+  const auto collect = [&] { EXPECT_FALSE(node.collect_script_garbage(Instant::max())); };
+  run("EVAL \"return 1\" 0");
+  EXPECT_EQ(node.script_garbage_share(), 0);
+  run("EVAL \"local text = string.rep('x', 2e6)\" 0");
+  EXPECT_EQ(node.script_garbage_share(), 0.1);
+  collect();
+  run("EVAL \"local text = string.rep('x', 4e7)\" 0");
+  EXPECT_GT(node.script_garbage_share(), 0.5);
+  collect();
+  EXPECT_EQ(node.script_garbage_share(), 0);
+  EXPECT_LT(node.script_memory(), 3u << 20);
+}
+
 TEST_F(ScriptCommands, MayNotCallWhatWaitsOrManages) {
-  for (const char* command : {"'blpop', 'a', 0", "'subscribe', 'a'", "'multi'", "'eval', 'return 1', 0",
+  config.answers_as = 0x070000;
+  node.configure(config);
+  for (const char* command : {"'blpop', 'a', 0", "'wait', 0, 0", "'subscribe', 'a'", "'multi'", "'eval', 'return 1', 0",
                               "'config', 'get', 'x'", "'script', 'flush'"}) {
     EXPECT_EQ(error(fmt::format("EVAL \"return redis.call({})\" 0", command)),
               "-ERR This Redis command is not allowed from script");

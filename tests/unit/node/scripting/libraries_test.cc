@@ -117,6 +117,33 @@ TEST_F(ScriptLibraries, JsonOptionsHold) {
   EXPECT_TRUE(run("cjson.encode_sparse_array(false, 0) return cjson.encode({[2^31 - 1] = 1})").starts_with("-ERR "));
 }
 
+TEST_F(ScriptLibraries, JsonSwitchesMayBeWords) {
+  for (const char* name : {"decode_invalid_numbers", "encode_invalid_numbers", "encode_sparse_array",
+                           "encode_keep_buffer", "decode_array_with_array_mt"}) {
+    EXPECT_EQ(run(fmt::format("return {{(cjson.{0}('on')), (cjson.{0}('off'))}}", name)), "*2|:1|$-1|") << name;
+  }
+}
+
+// The results are those of Redis 8.8.
+TEST_F(ScriptLibraries, MarkedJsonArraysStayArrays) {
+  const std::string marking = "cjson.decode_array_with_array_mt(true) ";
+  EXPECT_EQ(run(marking + "return cjson.encode(cjson.decode('[[],{}]'))"), "$7|[[],{}]|");
+  EXPECT_EQ(run("return cjson.encode(cjson.decode('[[],{}]'))"), "$7|[{},{}]|");
+  EXPECT_EQ(run(marking + "local t = cjson.decode('[1]') t.x = 2 return cjson.encode(t)"), "$3|[1]|");
+  EXPECT_EQ(run(marking + "return cjson.encode(setmetatable(cjson.decode('[]'), nil))"), "$2|{}|");
+  EXPECT_EQ(run(marking + "return getmetatable(cjson.decode('[]')).__is_cjson_array"), ":1|");
+  EXPECT_EQ(error(marking + "getmetatable(cjson.decode('[]')).__index = {}"),
+            "-ERR user_script:1: Attempt to modify a readonly table");
+  EXPECT_EQ(text("cjson.encode(setmetatable({}, {__is_cjson_array = true}))"), "[]");
+  EXPECT_EQ(text("cjson.encode(setmetatable({}, {__is_cjson_array = false}))"), "{}");
+}
+
+TEST_F(ScriptLibraries, ANewJsonInstanceHasItsOwnOptions) {
+  EXPECT_EQ(run("local own = cjson.new() own.encode_number_precision(3) collectgarbage() "
+                "return {own.encode(1/3), cjson.encode(1/3), own.new().encode(1/3), own.null == cjson.null}"),
+            "*4|$5|0.333|$16|0.33333333333333|$16|0.33333333333333|:1|");
+}
+
 TEST_F(ScriptLibraries, MessagePackIsWritten) {
   EXPECT_EQ(hex("cmsgpack.pack(-1, 200, 70000, 5e9, -200, -70000, -5e9, 0.5, 0.1, -32, -33, 127, 128, 256)"),
             "ffccc8ce00011170cf000000012a05f200d1ff38d2fffeee90d3fffffffed5fa0e00ca3f000000cb3fb999999999999ae0d0df7fcc"

@@ -11,12 +11,17 @@ class Sandbox : public ScriptTest {};
 constexpr const char* kReadOnly = "Attempt to modify a readonly table";
 
 TEST_F(Sandbox, HasNoWayToTheHost) {
-  for (const char* name : {"os", "io", "package", "require", "module", "debug", "jit", "ffi", "dofile", "loadfile",
-                           "print", "newproxy", "getfenv", "setfenv"}) {
+  for (const char* name : {"io", "package", "require", "module", "debug", "jit", "ffi", "dofile", "loadfile", "print",
+                           "newproxy", "getfenv", "setfenv"}) {
     EXPECT_EQ(error(fmt::format("return {}", name)),
               fmt::format("-ERR user_script:1: Script attempted to access nonexistent global variable '{}'", name));
     EXPECT_EQ(run(fmt::format("return type(rawget(_G, '{}'))", name)), "$3|nil|");
   }
+}
+
+TEST_F(Sandbox, HasOnlyTheClockOfTheOsLibrary) {
+  EXPECT_EQ(run("local names = {} for name in pairs(os) do names[#names + 1] = name end return names"), "*1|$5|clock|");
+  EXPECT_EQ(run("local start = os.clock() while os.clock() == start do end return os.clock() > start"), ":1|");
 }
 
 TEST_F(Sandbox, KeepsGlobalsAsTheyAre) {
@@ -33,7 +38,8 @@ TEST_F(Sandbox, KeepsGlobalsAsTheyAre) {
 }
 
 TEST_F(Sandbox, KeepsLibrariesAsTheyAre) {
-  for (const char* library : {"string", "table", "math", "coroutine", "bit", "redis", "cjson", "cmsgpack", "struct"}) {
+  for (const char* library :
+       {"string", "table", "math", "coroutine", "bit", "redis", "server", "cjson", "cmsgpack", "struct", "os"}) {
     EXPECT_EQ(error(fmt::format("{}.x = 1", library)), fmt::format("-ERR user_script:1: {}", kReadOnly));
     EXPECT_EQ(error(fmt::format("for name in pairs({0}) do {0}[name] = nil end {0}.x = 1", library)),
               fmt::format("-ERR user_script:1: {}", kReadOnly));
@@ -215,11 +221,29 @@ TEST_F(Sandbox, GarbageCanBeCollectedInSmallStepsBetweenScripts) {
       }
     }
     EXPECT_GT(steps, 1000U);
-    // The table of all strings halves at each collection.
-    EXPECT_LT(interpreter.memory_bytes(), 4u << 20) << rest;
+    EXPECT_LT(interpreter.memory_bytes(), 2u << 20) << rest;
   }
   run("return 1");
   EXPECT_FALSE(state.wants_collection());
+}
+
+TEST_F(Sandbox, ACollectionIncludesTheGarbageOfScriptsThatInterruptIt) {
+  constexpr const char* kHeavy = "local t = {} for i = 1, 60000 do t[i] = {i} end";
+  lua::State& state = interpreter.state();
+  const auto collect = [&](size_t most) {
+    size_t steps = 0;
+    for (; steps < most && state.wants_collection(); ++steps) state.collect_step();
+    return steps;
+  };
+  run(kHeavy);
+  const size_t whole = collect(SIZE_MAX);
+  for (size_t tenths = 1; tenths < 10; ++tenths) {
+    run(kHeavy);
+    collect(whole * tenths / 10);
+    run(kHeavy);
+    collect(SIZE_MAX);
+    EXPECT_LT(interpreter.memory_bytes(), 2u << 20) << tenths;
+  }
 }
 
 TEST_F(Sandbox, ASeedGivesTheNumbersThatRedisGives) {
