@@ -44,7 +44,7 @@ class ClusterControl {
       uint64_t table_version = 0;
       cluster::EndpointType preferred = cluster::EndpointType::ip;
       int protocol = 0;
-      bool tls = false;       // the client uses it
+      cluster::Viewer viewer;
       bool has_data = false;  // of this node: an empty replica is left out
       bool operator==(const Basis&) const = default;
     } basis;

@@ -97,7 +97,13 @@ Redirections::Found Redirections::find(const Request& request, uint64_t flags, P
 
 std::optional<std::string> Redirections::error(const Found& found, const server::Session& session) const {
   if (found.route.kind == Route::Kind::here) return std::nullopt;
-  return cluster::error_text(found.route, *found.slot, node_.config().preferred_endpoint, session.encrypted());
+  return cluster::error_text(found.route, *found.slot, node_.config().preferred_endpoint, viewer_of(node_, session));
+}
+
+cluster::Viewer viewer_of(const Node& node, const server::Session& session) {
+  return {.tls = session.encrypted(),
+          .ipv6 = session.remote_address().starts_with('['),
+          .tls_bus = node.config().cluster_uses_tls};
 }
 
 std::optional<std::string> Redirections::refusal(const Request& request) const {

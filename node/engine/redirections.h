@@ -16,6 +16,9 @@
 
 namespace holdfast::node {
 
+// Returns what decides which addresses of the members this client is shown.
+cluster::Viewer viewer_of(const Node& node, const server::Session& session);
+
 class Redirections {
  public:
   Redirections(Node& node, ClusterControl& control);

@@ -200,7 +200,10 @@ Result<> NodeServer::serve() {
     log::warning("{}", loaded.error().text);
     return loaded;
   }
-  if (io_.stopped()) return {};
+  if (io_.stopped()) {
+    if (cluster_ != nullptr) cluster_->close();
+    return {};
+  }
   started_ = true;
   if (const auto& position = persistence_.loaded_position()) {
     replication_.role().restore({position->id, position->offset, position->stream_db});
@@ -216,7 +219,7 @@ Result<> NodeServer::serve() {
   log_ready();
   start_ticking();
   io_.run();
-  if (cluster_ != nullptr) cluster_->finish_saving();
+  if (cluster_ != nullptr) cluster_->close();
   if (persistence_.finished_whole()) replication_.role().shut_down(persistence_.all_on_disk());
   return {};
 }
@@ -330,6 +333,9 @@ void NodeServer::register_changes() {
     return {};
   });
   registry_.on_change({"strict-mode", "maxmemory", "maxmemory-policy"}, [this] { return check_strict_mode(options_); });
+  if (cluster_ != nullptr) {
+    registry_.on_change({"tls-cluster", "port", "tls-port"}, [this] { return cluster_->check_options(); });
+  }
   std::vector<std::string> plain;
   for (const auto& option : registry_.options()) plain.push_back(option->name());
   registry_.on_change(plain, [this]() -> Result<> {

@@ -65,7 +65,9 @@ ClusterFacts cluster_facts(const cluster::Table& table) {
     shard.slots = ranges_text(member.slots);
     shard.slot_count = member.slot_count;
     for (const Member* replica : replicas[id]) {
-      const int64_t behind = std::max<int64_t>(0, member.offset - replica->offset);
+      // The members of other shards report their offsets seconds apart, and the difference would pass for a lag.
+      const int64_t behind =
+          shard.of_this_node ? std::max<int64_t>(0, member.offset - replica->offset) : replica->behind;
       shard.replicas.push_back({endpoint_of(*replica), health_of(*replica), static_cast<uint64_t>(behind)});
     }
     mark_next(shard.replicas, replicas[id], member.offset > 0);

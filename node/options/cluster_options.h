@@ -20,8 +20,10 @@ struct ClusterOptions {
   bool replica_no_failover = false, fast_failover = false;
   uint64_t link_sendbuf_limit = 0;  // bytes; 0: no limit
   // Empty and 0: one's own.
-  std::string announce_ip, announce_hostname;
+  std::string announce_ip, announce_hostname, announce_nodename;
   uint16_t announce_port = 0, announce_tls_port = 0, announce_bus_port = 0;
+  cluster::ClientAddress announce_client;
+  std::chrono::seconds blacklist_ttl{60};
 
   cluster::RoutingOptions routing;
   cluster::EndpointType preferred_endpoint = cluster::EndpointType::ip;

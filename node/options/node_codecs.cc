@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "common/base/ip_address.h"
 #include "common/base/text.h"
 #include "common/config/values.h"
 
@@ -162,6 +163,18 @@ Result<> check_announced_ip(const std::string& text) {
     if (c <= ' ' || c > '~' || c == ',' || c == '@') return fail("Not a valid IP address or host name");
   }
   return {};
+}
+
+Result<> check_client_ipv4(const std::string& text) {
+  const auto ip = parse_ip(text);
+  if (text.empty() || (ip && ip->text == text && !text.contains(':'))) return {};
+  return fail("Invalid IPv4 address");
+}
+
+Result<> check_client_ipv6(const std::string& text) {
+  const auto ip = parse_ip(text);
+  if (text.empty() || (ip && ip->zone.empty() && text.contains(':'))) return {};
+  return fail("Invalid IPv6 address");
 }
 
 }  // namespace holdfast::node

@@ -16,5 +16,7 @@ config::Codec<std::optional<Endpoint>> replicaof_codec();
 config::Codec<uint32_t> notify_codec();
 Result<> check_hostname(const std::string& text);
 Result<> check_announced_ip(const std::string& text);  // names will do
+Result<> check_client_ipv4(const std::string& text);
+Result<> check_client_ipv6(const std::string& text);
 
 }  // namespace holdfast::node

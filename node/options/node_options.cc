@@ -351,6 +351,18 @@ void add_cluster_rows(Registry& r, NodeOptions& o) {
   r.integer("cluster-announce-port", o.cluster.announce_port, 0, 65535, kMutable, "Port to announce.");
   r.integer("cluster-announce-tls-port", o.cluster.announce_tls_port, 0, 65535, kMutable, "TLS port to announce.");
   r.integer("cluster-announce-bus-port", o.cluster.announce_bus_port, 0, 65535, kMutable, "Bus port to announce.");
+  r.text("cluster-announce-client-ipv4", o.cluster.announce_client.ipv4, kMutable | kOwn,
+         "IPv4 address to give to clients instead of the one that other nodes use.", check_client_ipv4);
+  r.text("cluster-announce-client-ipv6", o.cluster.announce_client.ipv6, kMutable | kOwn,
+         "IPv6 address to give to clients that connect over IPv6.", check_client_ipv6);
+  r.integer("cluster-announce-client-port", o.cluster.announce_client.port, 0, 65535, kMutable | kOwn,
+            "Port to give to clients instead of the one that other nodes use.");
+  r.integer("cluster-announce-client-tls-port", o.cluster.announce_client.tls_port, 0, 65535, kMutable | kOwn,
+            "TLS port to give to clients instead of the one that other nodes use.");
+  r.text("cluster-announce-human-nodename", o.cluster.announce_nodename, kMutable | kOwn,
+         "Name of this node in the logs of other nodes.");
+  r.integer("cluster-blacklist-ttl", o.cluster.blacklist_ttl, 0, kLongMax, kMutable | kOwn,
+            "Seconds for which CLUSTER FORGET spreads, and keeps gossip from adding the node again.");
   using cluster::EndpointType;
   r.enumeration<EndpointType>(
       "cluster-preferred-endpoint-type", o.cluster.preferred_endpoint,

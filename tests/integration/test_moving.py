@@ -21,7 +21,7 @@ def test_the_way_back_leaves_no_option_that_redis_refuses(space):
     ours = {re.match(r"(?:# )?(\S+)", line)[1] for line in printed.splitlines()} - set(known)
     ours |= {"group-members", "group-size"}  # A node accepts these lines, but does not print them.
     removed = "".join(re.findall(r"^own=(.*)$", "".join(block.text for block in blocks(PAGE)), re.M))
-    assert ours == set(re.findall(r"[a-z]+-[a-z-]+", removed)), f"{PAGE} removes other options"
+    assert ours == set(re.findall(r"[a-z]+-[a-z0-9-]+", removed)), f"{PAGE} removes other options"
 
 
 def start_redis(machines):

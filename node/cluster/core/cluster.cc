@@ -14,7 +14,7 @@ Result<std::unique_ptr<Cluster>> Cluster::open(std::string_view saved, const Opt
                                                const Surroundings& around) {
   SavedNodes nodes;
   if (!saved.empty()) {
-    auto read = read_nodes(saved);
+    auto read = read_nodes(saved, options.tls_bus);
     if (!read) return std::unexpected(read.error());
     nodes = std::move(*read);
   }
@@ -89,6 +89,12 @@ Actions Cluster::leave(const Surroundings& around) {
 }
 
 bool Cluster::leaving() const { return machine_->shared().leaving_until.has_value(); }
+
+std::optional<std::string> Cluster::unsaved_state(const Surroundings& around) const {
+  return machine_->unsaved_state(around);
+}
+
+std::optional<FollowPrimary> Cluster::primary_to_follow() const { return machine_->primary_to_follow(); }
 bool Cluster::unconfirmed() const { return machine_->shared().unconfirmed.has_value(); }
 
 bool Cluster::vouches_for_primary(const Surroundings& around) const {

@@ -37,8 +37,11 @@ struct Options {
   bool is_cache = false;              // the node has neither an AOF nor save points, so every restart empties it
   Millis replica_ping_period{10000};  // repl-ping-replica-period
   // Announced addresses; empty and 0: one's own.
-  std::string announce_ip, announce_hostname;
-  uint16_t port = 0, plain_port = 0, bus_port = 0;  // with what is announced instead
+  std::string announce_ip, announce_hostname, nodename;
+  uint16_t port = 0, other_port = 0, bus_port = 0;  // with what is announced instead
+  ClientAddress client;
+  bool tls_bus = false, tls_replication = false;
+  Seconds forgotten_for{60};  // cluster-blacklist-ttl
 };
 
 // Why a replica keeps its data instead of syncing with the node at its primary's address.
@@ -135,6 +138,10 @@ class Cluster {
   // leaving() holds, which it does for a few seconds at most.
   Actions leave(const Surroundings& around);
   bool leaving() const;
+  // Returns the content of nodes.conf if a change is still waiting to be saved. The process saves it before it exits.
+  std::optional<std::string> unsaved_state(const Surroundings& around) const;
+  // Returns where this replica's primary accepts replication links, or nothing if that is unknown.
+  std::optional<FollowPrimary> primary_to_follow() const;
   // Returns whether this restarted primary must serve neither clients nor replicas yet (confirmation.h).
   bool unconfirmed() const;
   // Returns whether this replica's primary has answered on the bus since the replication link was last up. That

@@ -12,10 +12,12 @@ namespace {
 
 using Level = Notice::Level;
 
-// Since when a member has been silent that owes an answer.
-Instant silent_since(const Peer& peer) {
-  // One that only pauses may have run until the first PING that it has not answered. A dead one need not be waited for.
-  return peer.refused ? peer.heard : std::max(peer.heard, *peer.owes_since);
+// Returns when a member that owes an answer becomes suspect.
+Instant suspect_at(const Shared& s, const Peer& peer) {
+  // A member that only pauses may have run until the first PING that it has not answered. A dead one need not be waited for.
+  const Instant owed = *peer.owes_since - (peer.refused ? s.watch_interval() : Nanos(0));
+  // A member that pings it more often has already waited for the whole timeout.
+  return std::max(peer.heard + s.timeout(), owed + (peer.accused ? s.timeout() / 3 : s.timeout()));
 }
 
 // What we know is out with the next PING, and the answers bring what others know.
@@ -69,7 +71,7 @@ void detect_failures(Step& step) {
     if (!member.has(node_flag::kSuspected)) {
       if (!peer.owes_since) continue;
       const bool crashed = s.options.fast_failover && peer.refused;
-      if (!crashed && !step.due(silent_since(peer) + s.timeout())) continue;
+      if (!crashed && !step.due(suspect_at(s, peer))) continue;
       suspect(step, member);
     }
     judge(step, member, peer);
@@ -79,6 +81,8 @@ void detect_failures(Step& step) {
 void hear_report(Step& step, const Member& reporter, const Member& about, bool down) {
   const auto peer = step.s.peers.find(about.id);
   if (peer == step.s.peers.end()) return;
+  if (down && peer->second.owes_since) peer->second.accused = true;
+  if (reporter.is_replica()) return;
   if (down) {
     peer->second.reports[reporter.id] = step.now;
   } else {

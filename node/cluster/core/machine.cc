@@ -4,11 +4,13 @@
 
 #include <algorithm>
 
+#include "node/cluster/core/addresses.h"
 #include "node/cluster/core/claims.h"
 #include "node/cluster/core/confirmation.h"
 #include "node/cluster/core/detection.h"
 #include "node/cluster/core/elections.h"
 #include "node/cluster/core/epochs.h"
+#include "node/cluster/core/forgetting.h"
 #include "node/cluster/core/health.h"
 #include "node/cluster/core/holds.h"
 #include "node/cluster/core/imports.h"
@@ -105,8 +107,9 @@ void Machine::configure(const Options& options) {
   s.options = options;
   Member& me = s.myself();
   const std::string& ip = options.announce_ip.empty() ? me.address.ip : options.announce_ip;
-  s.edit.move(me, {.ip = ip, .port = options.port, .plain_port = options.plain_port, .bus_port = options.bus_port});
+  s.edit.move(me, {.ip = ip, .port = options.port, .other_port = options.other_port, .bus_port = options.bus_port});
   s.edit.set_hostname(me, options.announce_hostname);
+  s.edit.set_client_address(me, options.client);
   s.edit.set_flag(me, node_flag::kNoFailover, options.no_failover);
 }
 
@@ -168,6 +171,7 @@ void Machine::note_offset(Step& step) {
 
 void Machine::look(Step& step) {
   watch_members(step);
+  watch_forgotten(step);
   watch_links(step);
   detect_failures(step);
   watch_confirmation(step);
@@ -243,7 +247,7 @@ void Machine::plan_save(Step& step) {
     }
     step.due(*retry_at_);
   } else if (unsaved_ || (finds_at_ && *finds_at_ <= step.now)) {
-    actions.persist_first = std::make_shared<const std::string>(saved_text(step));
+    actions.persist_first = std::make_shared<const std::string>(saved_text(step.around));
     actions.binding = std::exchange(unsaved_, false);
     finds_at_.reset();
     retry_at_.reset();
@@ -267,9 +271,14 @@ void Machine::send_after_save(Actions& actions) {
   actions.sends = std::move(at_once);
 }
 
-std::string Machine::saved_text(const Step& step) const {
+std::optional<std::string> Machine::unsaved_state(const Surroundings& around) const {
+  if (!unsaved_ && !finds_at_) return std::nullopt;
+  return saved_text(around);
+}
+
+std::string Machine::saved_text(const Surroundings& around) const {
   const auto on_the_wall = [&](Instant when) {
-    return step.around.wall + std::chrono::duration_cast<Millis>(when - step.now);
+    return around.wall + std::chrono::duration_cast<Millis>(when - around.now);
   };
   OwnVariables own{.had_keys = shared_.had_keys, .claims_in_doubt = shared_.claims_in_doubt};
   if (shared_.data == DataOf::other) {
@@ -277,12 +286,12 @@ std::string Machine::saved_text(const Step& step) const {
   } else if (shared_.primary_heard) {
     own.primary_heard = on_the_wall(*shared_.primary_heard);
   }
-  if (const Instant until = replaceable_until(shared_); until > step.now) own.replaceable_until = on_the_wall(until);
+  if (const Instant until = replaceable_until(shared_); until > around.now) own.replaceable_until = on_the_wall(until);
   if (shared_.imports && shared_.imports->place != Imports::Place::maybe_lost) {
     own.imported = shared_.imports->slots & shared_.table.myself().slots;
     own.imported_at = on_the_wall(shared_.imports->last);
   }
-  return nodes_file(shared_.table, own);
+  return nodes_file(shared_.table, own, shared_.options.tls_bus);
 }
 
 void Machine::persist_failed(Step& step, bool binding) {
@@ -298,15 +307,23 @@ void Machine::end_unsaved_links(Step& step) {
   links_after_save_.clear();
 }
 
+std::optional<FollowPrimary> Machine::primary_to_follow() const {
+  const Shared& s = shared_;
+  const Member* primary = s.myself().primary ? s.table.find(*s.myself().primary) : nullptr;
+  if (primary == nullptr) return std::nullopt;
+  const Address& address = primary->former ? *primary->former : primary->address;
+  if (address.ip.empty()) return std::nullopt;
+  const uint16_t port = port_of(address, s.options.tls_replication, s.options.tls_bus);
+  return FollowPrimary{.address = {.host = address.ip, .port = port}, .id = primary->id};
+}
+
 void Machine::set_role(Step& step) {
   Shared& s = shared_;
   RoleChange role = BecomePrimary{};
   if (s.table.myself().is_replica()) {
-    const Member* primary = s.head();
-    if (primary == nullptr) return;
-    const Address& address = primary->former ? *primary->former : primary->address;
-    if (address.ip.empty()) return;
-    role = FollowPrimary{.address = {.host = address.ip, .port = address.port}, .id = primary->id};
+    const std::optional<FollowPrimary> primary = primary_to_follow();
+    if (!primary) return;
+    role = *primary;
     step.actions.lost_slots = SlotSet();  // the new primary's data replaces these keys
   }
   if (role_ != role) step.actions.role = role;
@@ -372,6 +389,7 @@ void Machine::received(Step& step, LinkId number, const Message& message) {
   ++s.counts.received[static_cast<size_t>(type)];
   if (static_cast<int>(type) == s.dropped_type) return;
   heard(number, step.now);
+  hear_dialect(link->second, message);
 
   if (type == MessageType::ping || type == MessageType::meet) {
     if (type == MessageType::meet || s.table.myself().address.ip.empty()) {
@@ -390,13 +408,24 @@ void Machine::received(Step& step, LinkId number, const Message& message) {
     if (type == MessageType::meet && !link->second.outgoing) {
       const std::string& ip = header.ip.empty() ? link->second.peer_ip : header.ip;
       begin_handshake(
-          step, {.ip = ip, .port = header.port, .plain_port = header.plain_port, .bus_port = header.bus_port}, false);
+          step, {.ip = ip, .port = header.port, .other_port = header.other_port, .bus_port = header.bus_port}, false);
     }
     return;
   }
   if (!link->second.outgoing) link->second.member = sender->id;
   link->second.verified |= link->second.member == sender->id;
   hear_member(step, number, *sender, message);
+}
+
+void Machine::hear_dialect(Link& link, const Message& message) {
+  const auto* gossip = std::get_if<Gossip>(&message.body);
+  if (gossip == nullptr) return;
+  const Dialect dialect = dialect_of(message.header, *gossip);
+  if (std::exchange(link.dialect, dialect) >= dialect || !link.outgoing) return;
+  // The last PING may have said less about this node's addresses than the member understands.
+  const Options& options = shared_.options;
+  const bool matters = (options.other_port != 0 && !options.tls_bus) || options.client != ClientAddress();
+  if (const auto peer = shared_.peers.find(link.member); peer != shared_.peers.end()) peer->second.ping_now |= matters;
 }
 
 void Machine::hear_member(Step& step, LinkId number, Member& sender, const Message& message) {
@@ -423,7 +452,8 @@ void Machine::hear_member(Step& step, LinkId number, Member& sender, const Messa
       hear_claims(step, sender, header, number == peer.link ? Heard::in_answer : Heard::otherwise);
       if (!header.primary) hear_epoch(step, sender);
       if (const auto* gossip = std::get_if<Gossip>(&message.body)) {
-        s.edit.set_hostname(sender, gossip->hostname);
+        learn_details(step, sender, header, *gossip);
+        hear_forgotten(step, gossip->forgotten);
         learn_gossip(step, sender, *gossip);
         hear_gossip_of_replicas(s, *gossip);
       }

@@ -40,6 +40,8 @@ class Machine {
   void persist_failed(Step& step, bool binding);
   void publish(Step& step, const Publication& publication, bool to_shard);
   void configure(const Options& options);
+  std::optional<std::string> unsaved_state(const Surroundings& around) const;
+  std::optional<FollowPrimary> primary_to_follow() const;
 
   Shared& shared() { return shared_; }
   const Shared& shared() const { return shared_; }
@@ -54,8 +56,9 @@ class Machine {
   void plan_save(Step& step);
   void send_after_save(Actions& actions);
   void end_unsaved_links(Step& step);
-  std::string saved_text(const Step& step) const;
+  std::string saved_text(const Surroundings& around) const;
   void set_role(Step& step);
+  void hear_dialect(Link& link, const Message& message);
   void hear_member(Step& step, LinkId link, Member& sender, const Message& message);
 
   Shared shared_;

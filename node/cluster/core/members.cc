@@ -5,7 +5,9 @@
 #include <algorithm>
 #include <vector>
 
+#include "common/base/ip_address.h"
 #include "node/cluster/core/detection.h"
+#include "node/cluster/core/forgetting.h"
 
 namespace holdfast::cluster {
 
@@ -16,17 +18,36 @@ using namespace node_flag;  // NOLINT(google-build-using-namespace)
 
 constexpr Nanos kShortestHandshake = Seconds(1);
 constexpr Nanos kBetweenLookUps = Seconds(5);
+constexpr Nanos kBetweenMeetingLookUps = Seconds(1);
 constexpr uint16_t kTakenFromGossip = kPrimary | kReplica | kFailed | kTakesReplicas | kNoFailover;
+
+Nanos handshake_limit(const Shared& s) { return std::max(s.timeout(), kShortestHandshake); }
+
+void watch_meetings(Step& step) {
+  std::erase_if(step.s.meetings, [&](const Meeting& meeting) {
+    if (!step.due(meeting.until)) return false;
+    step.notify(Level::warning, fmt::format("CLUSTER MEET failed: the name {} cannot be resolved", meeting.order.host));
+    return true;
+  });
+  for (Meeting& meeting : step.s.meetings) {
+    if (!step.due(meeting.next_look_up)) continue;
+    meeting.next_look_up = step.now + kBetweenMeetingLookUps;
+    step.due(meeting.next_look_up);
+    step.actions.look_ups.push_back(meeting.order.host);
+  }
+}
 
 Address address_in(const Header& header, const Link& link) {
   return {.ip = header.ip.empty() ? link.peer_ip : header.ip,
           .port = header.port,
-          .plain_port = header.plain_port,
+          .other_port = header.other_port,
           .bus_port = header.bus_port};
 }
 
 void set_address(Step& step, Member& member, const Address& address) {
-  step.notify(Level::notice, fmt::format("{} is at {}:{} now", shown(member), address.ip, address.port));
+  if (address.ip != member.address.ip || address.port != member.address.port) {
+    step.notify(Level::notice, fmt::format("{} is at {}:{} now", shown(member), address.ip, address.port));
+  }
   const bool elsewhere = address.ip != member.address.ip || address.bus_port != member.address.bus_port;
   step.s.edit.move(member, address);
   step.s.edit.set_flag(member, kNoAddress, false);
@@ -58,10 +79,10 @@ void lose_address(Step& step, Member& member) {
 
 void learn_stranger(Step& step, const GossipEntry& entry) {
   if ((entry.flags & (kNoAddress | kHandshake)) != 0 || entry.ip.empty() || entry.id.is_zero()) return;
-  if (const auto it = step.s.forgotten.find(entry.id); it != step.s.forgotten.end() && it->second > step.now) return;
+  if (is_forgotten(step, entry.id)) return;
   Member member{
       .id = entry.id,
-      .address = {.ip = entry.ip, .port = entry.port, .plain_port = entry.plain_port, .bus_port = entry.bus_port},
+      .address = {.ip = entry.ip, .port = entry.port, .other_port = entry.other_port, .bus_port = entry.bus_port},
       .flags = static_cast<uint16_t>(entry.flags & kTakenFromGossip)};
   if (!member.has(kReplica)) member.flags |= kPrimary;
   if (member.has(kReplica)) member.flags &= static_cast<uint16_t>(~kPrimary);
@@ -95,6 +116,16 @@ void remove_member(Step& step, NodeId id) {
   for (auto& [other, peer] : step.s.peers) peer.reports.erase(id);
   step.s.edit.remove(id);
   step.look_again();
+}
+
+void meet(Step& step, const Meet& order) {
+  if (parse_ip(order.host)) {
+    return begin_handshake(step, {.ip = order.host, .port = order.port, .bus_port = order.bus_port}, true);
+  }
+  std::erase_if(step.s.meetings, [&](const Meeting& meeting) {
+    return meeting.order.host == order.host && meeting.order.bus_port == order.bus_port;
+  });
+  step.s.meetings.push_back({.order = order, .until = step.now + handshake_limit(step.s), .next_look_up = step.now});
 }
 
 void begin_handshake(Step& step, const Address& address, bool greet) {
@@ -142,7 +173,7 @@ Member* identify(Step& step, LinkId number, const Header& header) {
   } else {
     s.edit.become_primary(*expected);
   }
-  s.forgotten.erase(header.sender);
+  note_met_again(step, header.sender);
   s.peers.at(header.sender).joined = step.now;
   for (auto& [id, other] : s.peers) other.ping_now = true;
   step.save_soon();
@@ -167,6 +198,23 @@ void learn_own_address(Step& step, const std::string& local_ip, bool met) {
   step.save_soon();
 }
 
+void learn_details(Step& step, Member& sender, const Header& header, const Gossip& gossip) {
+  TableEditor& edit = step.s.edit;
+  bool changed = edit.set_hostname(sender, gossip.hostname);
+  // The first message on a link has no shard ID, and omits everything else that depends on the receiver's dialect.
+  if (gossip.shard) {
+    changed |= edit.set_shard(sender, *gossip.shard);
+    sender.nodename = gossip.nodename;
+    if (header.port == sender.address.port && header.other_port != 0) {
+      Address address = sender.address;
+      address.other_port = header.other_port;
+      move_member(step, sender, address);
+    }
+  }
+  if (gossip.shard || !header.takes_client_address) changed |= edit.set_client_address(sender, gossip.client);
+  if (changed) step.save_soon();
+}
+
 void learn_gossip(Step& step, Member& sender, const Gossip& gossip) {
   Shared& s = step.s;
   for (const GossipEntry& entry : gossip.entries) {
@@ -177,17 +225,24 @@ void learn_gossip(Step& step, Member& sender, const Gossip& gossip) {
       continue;
     }
     if (member == &s.myself()) continue;
-    if (!sender.is_replica()) hear_report(step, sender, *member, down);
+    hear_report(step, sender, *member, down);
     // The sender reaches it, and we do not: perhaps it has moved.
     const bool lost_here = s.is_down(*member) || member->has(kNoAddress);
     if (lost_here && !down && (entry.flags & (kNoAddress | kHandshake)) == 0 && !entry.ip.empty()) {
       move_member(step, *member,
-                  {.ip = entry.ip, .port = entry.port, .plain_port = entry.plain_port, .bus_port = entry.bus_port});
+                  {.ip = entry.ip, .port = entry.port, .other_port = entry.other_port, .bus_port = entry.bus_port});
     }
   }
 }
 
 void learn_look_up(Step& step, const std::string& hostname, const std::vector<std::string>& ips) {
+  std::erase_if(step.s.meetings, [&](const Meeting& meeting) {
+    const Meet& order = meeting.order;
+    if (order.host != hostname) return false;
+    for (const std::string& ip : ips)
+      begin_handshake(step, {.ip = ip, .port = order.port, .bus_port = order.bus_port}, true);
+    return !ips.empty();
+  });
   for (auto& [id, peer] : step.s.peers) {
     Member& member = *peer.member;
     if (member.hostname != hostname || peer.up || ips.empty()) continue;
@@ -201,7 +256,7 @@ void learn_look_up(Step& step, const std::string& hostname, const std::vector<st
 
 void watch_members(Step& step) {
   Shared& s = step.s;
-  const Nanos patience = std::max(s.timeout(), kShortestHandshake);
+  const Nanos patience = handshake_limit(s);
   std::vector<NodeId> late;
   for (auto& [id, peer] : s.peers) {
     const Member& member = *peer.member;
@@ -214,7 +269,7 @@ void watch_members(Step& step) {
     step.actions.look_ups.push_back(member.hostname);
   }
   for (const NodeId& id : late) remove_member(step, id);
-  std::erase_if(s.forgotten, [&](const auto& entry) { return entry.second <= step.now; });
+  watch_meetings(step);
 }
 
 }  // namespace holdfast::cluster

@@ -1,5 +1,5 @@
-// Who belongs to the cluster, and where: MEET and the handshake that follows, strangers in a member's gossip, new addresses,
-// FORGET.
+// Who belongs to the cluster, and where: MEET and the handshake that follows, strangers in a member's gossip, and new
+// addresses.
 #pragma once
 
 #include <cstdint>
@@ -15,6 +15,8 @@ Peer& add_member(Step& step, Member member);
 // Forgets a member and ends its links. Does nothing to this node itself.
 void remove_member(Step& step, NodeId id);
 
+// CLUSTER MEET. A host name is looked up until the handshake would time out, and each of its addresses is greeted.
+void meet(Step& step, const Meet& order);
 // Begins to make a node known of which only the address is: it is shown under a random id until it says its own. `greet`:
 // it does not know us either, so it gets a MEET.
 void begin_handshake(Step& step, const Address& address, bool greet);
@@ -27,6 +29,8 @@ Member* identify(Step& step, LinkId link, const Header& header);
 void learn_address(Step& step, Member& sender, const Link& link, const Header& header);
 // This end of a link shows one's own address. `met`: it came with a MEET, whose sender must have typed it.
 void learn_own_address(Step& step, const std::string& local_ip, bool met);
+// Takes over what a member's PING, PONG or MEET says about the member itself: its names, shard and address for clients.
+void learn_details(Step& step, Member& sender, const Header& header, const Gossip& gossip);
 void learn_gossip(Step& step, Member& sender, const Gossip& gossip);
 
 // The addresses of a host name. Members that have announced it, and cannot be reached, are tried there.

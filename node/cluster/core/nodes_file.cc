@@ -19,7 +19,7 @@ constexpr std::pair<std::string_view, uint16_t> kFlagNames[] = {
     {"master", kPrimary},      {"slave", kReplica},    {"fail?", kSuspected},      {"fail", kFailed},
     {"handshake", kHandshake}, {"noaddr", kNoAddress}, {"nofailover", kNoFailover}};
 
-std::optional<uint16_t> port_of(std::string_view text) {
+std::optional<uint16_t> port_number(std::string_view text) {
   const auto number = parse_uint64(text);
   if (!number || *number > 65535) return std::nullopt;
   return static_cast<uint16_t>(*number);
@@ -35,25 +35,62 @@ WallTime time_of(uint64_t unix_ms) {
   return from_unix_ms(static_cast<int64_t>(std::min<uint64_t>(unix_ms, INT64_MAX)));
 }
 
+// Reads one name=value after a member's address, and skips what is unknown or invalid. The name of the second port says
+// of which kind the first one is.
+void read_field(std::string_view field, bool tls_bus, Member& member) {
+  const size_t equals = field.find('=');
+  if (equals == std::string_view::npos) return;
+  const std::string_view name = field.substr(0, equals), value = field.substr(equals + 1);
+  const uint16_t port = port_number(value).value_or(0);
+  if (name == "tls-port" || name == "tcp-port") {
+    member.address.other_port = port;
+    if ((name == "tls-port") == tls_bus) std::swap(member.address.port, member.address.other_port);
+  } else if (name == "shard-id") {
+    member.shard = NodeId::parse(value).value_or(NodeId());
+  } else if (name == "client-ipv4") {
+    member.client.ipv4 = value;
+  } else if (name == "client-ipv6") {
+    member.client.ipv6 = value;
+  } else if (name == "client-tcp-port") {
+    member.client.port = port;
+  } else if (name == "client-tls-port") {
+    member.client.tls_port = port;
+  }
+}
+
+// Redis 7.2 and Valkey refuse a file with a field that they do not know, so this writes only theirs.
+std::string address_text(const Table& table, const Member& member, bool tls_bus) {
+  const Address& at = member.address;
+  std::string text = fmt::format("{}:{}@{},{},{}={},shard-id={}", at.ip, at.port, at.bus_port, member.hostname,
+                                 tls_bus ? "tcp-port" : "tls-port", at.other_port, table.shard_of(member).view());
+  const ClientAddress& client = member.client;
+  if (!client.ipv4.empty()) text += ",client-ipv4=" + client.ipv4;
+  if (!client.ipv6.empty()) text += ",client-ipv6=" + client.ipv6;
+  if (client.port != 0) text += fmt::format(",client-tcp-port={}", client.port);
+  if (client.tls_port != 0) text += fmt::format(",client-tls-port={}", client.tls_port);
+  return text;
+}
+
 // ip:port@bus,hostname,name=value...; the bus port may be missing, then it is 10000 above.
-bool read_address(std::string_view text, Member& member) {
+bool read_address(std::string_view text, bool tls_bus, Member& member) {
   const std::vector<std::string_view> parts = split(text, ',');
   std::string_view address = parts[0];
   if (parts.size() > 1 && parts[1].find('=') == std::string_view::npos) member.hostname = parts[1];
   std::optional<uint16_t> bus;
   if (const size_t at = address.rfind('@'); at != std::string_view::npos) {
-    bus = port_of(address.substr(at + 1));
+    bus = port_number(address.substr(at + 1));
     if (!bus) return false;
     address = address.substr(0, at);
   }
   const size_t colon = address.rfind(':');
   if (colon == std::string_view::npos) return false;
-  const auto port = port_of(address.substr(colon + 1));
+  const auto port = port_number(address.substr(colon + 1));
   if (!port) return false;
   member.address = {.ip = std::string(address.substr(0, colon)),
                     .port = *port,
-                    .plain_port = 0,
+                    .other_port = 0,
                     .bus_port = bus.value_or(static_cast<uint16_t>(*port == 0 ? 0 : *port + 10000))};
+  for (const std::string_view field : parts) read_field(field, tls_bus, member);
   return true;
 }
 
@@ -98,13 +135,13 @@ bool read_slots(std::string_view text, Member& member, SavedNodes& saved) {
   return read_range(text, member.slots);
 }
 
-bool read_member(const std::vector<std::string_view>& words, SavedNodes& saved) {
+bool read_member(const std::vector<std::string_view>& words, bool tls_bus, SavedNodes& saved) {
   if (words.size() < 8) return false;
   const auto id = NodeId::parse(words[0]);
   const auto epoch = parse_uint64(words[6]);
   Member member;
   bool is_me = false;
-  if (!id || !epoch || !read_address(words[1], member) || !read_flags(words[2], member, is_me)) return false;
+  if (!id || !epoch || !read_address(words[1], tls_bus, member) || !read_flags(words[2], member, is_me)) return false;
   member.id = *id;
   member.config_epoch = *epoch;
   if (words[3] != "-") {
@@ -168,8 +205,9 @@ bool agrees_with_itself(const SavedNodes& saved) {
 
 }  // namespace
 
-Result<SavedNodes> read_nodes(std::string_view text) {
+Result<SavedNodes> read_nodes(std::string_view text, bool tls_bus) {
   SavedNodes saved;
+  bool has_variables = false;
   size_t number = 0;
   for (std::string_view line : split(text, '\n')) {
     ++number;
@@ -177,15 +215,22 @@ Result<SavedNodes> read_nodes(std::string_view text) {
     std::vector<std::string_view> words = split(line, ' ');
     std::erase(words, std::string_view());
     if (words.empty()) continue;
-    const bool good = words[0] == "vars" ? read_variables(words, saved) : read_member(words, saved);
+    has_variables |= words[0] == "vars";
+    const bool good = words[0] == "vars" ? read_variables(words, saved) : read_member(words, tls_bus, saved);
     if (!good) return fail("line {} cannot be read: {}", number, quoted(line.substr(0, 200)));
+  }
+  // A node that believed the remains would forget its votes, its peers or some of its slots.
+  if (!has_variables || !text.ends_with('\n')) {
+    return fail(
+        "the file is truncated, because it does not end with a complete vars line. Restore it, or delete it and add "
+        "this node to its cluster again");
   }
   if (saved.myself.is_zero()) return fail("no line says which node this is (myself)");
   if (!agrees_with_itself(saved)) return fail("a node or a slot is in it twice");
   return saved;
 }
 
-std::string nodes_file(const Table& table, const OwnVariables& own) {
+std::string nodes_file(const Table& table, const OwnVariables& own, bool tls_bus) {
   std::string text;
   for (const auto& [id, member] : table.members()) {
     if (member.has(kHandshake)) continue;
@@ -195,7 +240,7 @@ std::string nodes_file(const Table& table, const OwnVariables& own) {
       saved.flags &= static_cast<uint16_t>(~kNoAddress);
     }
     if (own.claims_in_doubt && id == table.myself().id) saved.slots = SlotSet();
-    text += node_line(table, saved) + "\n";
+    text += node_line(table, saved, address_text(table, saved, tls_bus)) + "\n";
   }
   text += fmt::format("vars currentEpoch {} lastVoteEpoch {}", table.current_epoch(), table.last_vote_epoch());
   if (own.primary_heard) text += fmt::format(" primaryHeard {}", to_unix_ms(*own.primary_heard));

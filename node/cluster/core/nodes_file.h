@@ -36,8 +36,9 @@ struct SavedNodes {
   OwnVariables own;
 };
 
-// Reads what Redis since 4.0, Valkey and we write. Fails with the line that cannot be read.
-Result<SavedNodes> read_nodes(std::string_view text);
-std::string nodes_file(const Table& table, const OwnVariables& own);
+// Reads what Redis since 4.0, Valkey and we write. Fails with the line that cannot be read, or if the file is
+// truncated. `tls_bus` decides which of a member's two ports comes first.
+Result<SavedNodes> read_nodes(std::string_view text, bool tls_bus = false);
+std::string nodes_file(const Table& table, const OwnVariables& own, bool tls_bus = false);
 
 }  // namespace holdfast::cluster

@@ -8,6 +8,7 @@
 #include "node/cluster/core/claims.h"
 #include "node/cluster/core/confirmation.h"
 #include "node/cluster/core/epochs.h"
+#include "node/cluster/core/forgetting.h"
 #include "node/cluster/core/imports.h"
 #include "node/cluster/core/manual_failover.h"
 #include "node/cluster/core/members.h"
@@ -17,8 +18,6 @@ namespace holdfast::cluster {
 namespace {
 
 using Level = Notice::Level;
-
-constexpr Nanos kForgottenFor = Seconds(60);
 
 const Member* find_known(const Shared& s, const NodeId& id) {
   const Member* member = s.table.find(id);
@@ -43,18 +42,20 @@ struct Obey {
   Shared& s = step.s;
 
   Result<std::string> operator()(const Meet& order) const {
-    begin_handshake(step, {.ip = order.ip, .port = order.port, .plain_port = 0, .bus_port = order.bus_port}, true);
+    meet(step, order);
     return "OK";
   }
 
   Result<std::string> operator()(const Forget& order) const {
     const Member& me = s.table.myself();
     if (order.id == me.id) return fail("ERR I tried hard but I can't forget myself...");
-    if (find_known(s, order.id) == nullptr) return fail("ERR Unknown node {}", order.id.view());
+    if (find_known(s, order.id) == nullptr) {
+      // Tools send the command to every member, and the news can arrive first.
+      if (is_forgotten(step, order.id)) return "OK";
+      return fail("ERR Unknown node {}", order.id.view());
+    }
     if (me.is_replica() && me.primary == order.id) return fail("ERR Can't forget my master!");
-    s.forgotten[order.id] = step.now + kForgottenFor;
-    remove_member(step, order.id);
-    step.save_now();
+    forget(step, order.id);
     return "OK";
   }
 
@@ -233,6 +234,8 @@ struct Obey {
     s.edit.set_flag(me, node_flag::kTakesReplicas, false);
     forget_others(step);
     s.forgotten.clear();
+    s.meetings.clear();
+    s.edit.set_shard(me, NodeId::random(s.random));  // its former shard keeps the old ID
     s.leave_place();
     s.manual = {};
     s.candidacy = {};

@@ -12,7 +12,7 @@
 namespace holdfast::cluster {
 
 struct Meet {
-  std::string ip;  // numeric
+  std::string host;  // a numeric address, or a name
   uint16_t port = 0, bus_port = 0;
 };
 struct Forget {

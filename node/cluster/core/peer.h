@@ -9,6 +9,7 @@
 
 #include "common/time/clock.h"
 #include "node/cluster/core/actions.h"
+#include "node/cluster/core/dialect.h"
 #include "node/cluster/core/table.h"
 
 namespace holdfast::cluster {
@@ -32,6 +33,8 @@ struct Peer {
   std::deque<Instant> pings;  // when the unanswered ones on this link left, the oldest first
   Instant pinged;             // when the last one left
   bool ping_now = false;
+  uint64_t told = 0;     // Shared::news() at the last PING
+  bool accused = false;  // another member has reported it down, and it has not answered since
 
   Instant looked_up;                  // its host name, last
   Instant met;                        // since when it is known
@@ -56,6 +59,7 @@ struct Peer {
 
   // An answer has come for the oldest PING on our link.
   void answered() {
+    accused = false;
     if (pings.empty()) return;
     confirmed = std::max(confirmed.value_or(pings.front()), pings.front());
     pings.pop_front();
@@ -79,6 +83,7 @@ struct Link {
   bool verified = false;  // the member itself has spoken on it; before that, any node may have its address
   WallTime created{};
   std::string peer_ip, local_ip;
+  Dialect dialect = Dialect::redis_7_0;  // of the last PING, PONG or MEET that arrived on it
 };
 
 }  // namespace holdfast::cluster

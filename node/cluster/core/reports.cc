@@ -37,6 +37,12 @@ void write_slots(const Table& table, const Member& member, std::string& text) {
   for (const auto& [slot, from] : table.importing()) fmt::format_to(out, " [{}-<-{}]", slot, from.view());
 }
 
+std::string shown_line(const Table& table, const Member& member, const Viewer& viewer) {
+  return node_line(table, member,
+                   fmt::format("{}:{}@{}{}{}", viewer.ip_of(member), viewer.port_of(member), member.address.bus_port,
+                               member.hostname.empty() ? "" : ",", member.hostname));
+}
+
 constexpr std::string_view kTypeNames[kMessageTypes] = {
     "ping", "pong", "meet", "fail", "publish", "auth-req", "auth-ack", "update", "mfstart", "module", "publishshard"};
 
@@ -53,13 +59,11 @@ void write_counts(std::string& text, const std::array<uint64_t, kMessageTypes>& 
 
 }  // namespace
 
-std::string node_line(const Table& table, const Member& member, bool plain_ports) {
+std::string node_line(const Table& table, const Member& member, std::string_view address) {
   const Member* primary = member.primary ? table.find(*member.primary) : nullptr;
-  const Address& at = member.address;
   const bool me = member.id == table.myself().id;
   std::string text =
-      fmt::format("{} {}:{}@{}{}{} {} {} {} {} {} {}", member.id.view(), at.ip, plain_ports ? at.plain_port : at.port,
-                  at.bus_port, member.hostname.empty() ? "" : ",", member.hostname, flag_names(member),
+      fmt::format("{} {} {} {} {} {} {} {}", member.id.view(), address, flag_names(member),
                   member.primary ? member.primary->view() : std::string_view("-"), to_unix_ms(member.ping_sent),
                   to_unix_ms(member.pong_received), primary != nullptr ? primary->config_epoch : member.config_epoch,
                   me || member.connected ? "connected" : "disconnected");
@@ -67,16 +71,16 @@ std::string node_line(const Table& table, const Member& member, bool plain_ports
   return text;
 }
 
-std::string nodes_text(const Table& table, bool plain_ports) {
+std::string nodes_text(const Table& table, const Viewer& viewer) {
   std::string text;
-  for (const auto& [id, member] : table.members()) text += node_line(table, member, plain_ports) + "\n";
+  for (const auto& [id, member] : table.members()) text += shown_line(table, member, viewer) + "\n";
   return text;
 }
 
-std::vector<std::string> replica_lines(const Table& table, const NodeId& replicas_of, bool plain_ports) {
+std::vector<std::string> replica_lines(const Table& table, const NodeId& replicas_of, const Viewer& viewer) {
   std::vector<std::string> lines;
   for (const auto& [id, member] : table.members()) {
-    if (member.is_replica() && member.primary == replicas_of) lines.push_back(node_line(table, member, plain_ports));
+    if (member.is_replica() && member.primary == replicas_of) lines.push_back(shown_line(table, member, viewer));
   }
   return lines;
 }

@@ -10,7 +10,6 @@ constexpr Nanos kShortestTimeout = Millis(100);
 constexpr Millis kLongestTimeout = std::chrono::days(365);  // a sum of some is a time, too
 constexpr Nanos kShortestInterval = Millis(20);
 constexpr Nanos kLongestInterval = Seconds(1);
-constexpr Nanos kBetweenPings = Millis(10);  // 100 a second to all members together
 
 }  // namespace
 
@@ -25,14 +24,7 @@ Nanos Shared::oldest_data() const {
   return timeout() * (options.replica_validity_factor + 1) + std::min(options.replica_ping_period, kLongestTimeout);
 }
 
-Nanos Shared::ping_interval(const Member& member) const {
-  const Member& me = table.myself();
-  const bool watched = (is_voter(me) && is_voter(member)) || (me.is_replica() && me.primary == member.id);
-  if (!watched) return std::clamp<Nanos>(timeout() / 3, kShortestInterval, kLongestInterval);
-  const Nanos wanted = std::clamp<Nanos>(timeout() / 10, kShortestInterval, kLongestInterval);
-  return std::min(std::max(wanted, kBetweenPings * static_cast<int64_t>(me.is_replica() ? 1 : voters())),
-                  timeout() / 3);
-}
+Nanos Shared::watch_interval() const { return std::clamp<Nanos>(timeout() / 10, kShortestInterval, kLongestInterval); }
 
 Member* Shared::head() { return head_of(edit.myself()); }
 

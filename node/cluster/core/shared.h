@@ -6,6 +6,7 @@
 #include <optional>
 #include <set>
 #include <string>
+#include <vector>
 
 #include "common/base/random.h"
 #include "common/time/clock.h"
@@ -124,6 +125,18 @@ struct Holding {
   bool restores() const { return restoring_since && !restore_failed; }
 };
 
+// A node that an operator has removed with CLUSTER FORGET, here or at another member (forgetting.h).
+struct Forgotten {
+  Instant until;
+  bool met_again = false;  // a handshake has brought it back since
+};
+
+// A CLUSTER MEET with a host name that has not been resolved yet.
+struct Meeting {
+  Meet order;
+  Instant until, next_look_up;
+};
+
 struct Shared {
   Shared(const Options& options, uint64_t seed) : options(options), random(seed) {}
 
@@ -134,7 +147,8 @@ struct Shared {
   std::map<NodeId, Peer> peers;  // all members but this node
   std::map<LinkId, Link> links;
   LinkId last_link = 0;
-  std::map<NodeId, Instant> forgotten;  // by FORGET, and until when gossip cannot bring them back
+  std::map<NodeId, Forgotten> forgotten;
+  std::vector<Meeting> meetings;
   MessageCounts counts;
   int dropped_type = -1;
 
@@ -167,9 +181,10 @@ struct Shared {
   Nanos timeout() const;
   // How old a replica's data may be when it replaces its primary's.
   Nanos oldest_data() const;
-  // How often a member is asked for a sign of life: often where its failure must be noticed at once, which is for voters
-  // to notice of each other, and for a replica of its primary.
-  Nanos ping_interval(const Member& member) const;
+  // Returns how often this node pings the member that it watches (links.h).
+  Nanos watch_interval() const;
+  // Returns a number that changes whenever this node has learned or decided something that the others should hear.
+  uint64_t news() const { return edit.changes() + table.current_epoch() + table.myself().config_epoch; }
 
   Member& myself() { return edit.myself(); }
   const Member& myself() const { return table.myself(); }

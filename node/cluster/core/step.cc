@@ -7,6 +7,8 @@
 #include <utility>
 #include <vector>
 
+#include "node/cluster/core/forgetting.h"
+
 namespace holdfast::cluster {
 
 namespace {
@@ -26,14 +28,15 @@ GossipEntry entry_of(const Member& member) {
           .ip = member.address.ip,
           .port = member.address.port,
           .bus_port = member.address.bus_port,
-          .plain_port = member.address.plain_port,
+          .other_port = member.address.other_port,
           .flags = member.flags};
 }
 
 }  // namespace
 
 std::string shown(const Member& member) {
-  return fmt::format("{} ({}:{})", member.id.view(), member.address.ip, member.address.port);
+  return fmt::format("{} ({}{}{}:{})", member.id.view(), member.nodename, member.nodename.empty() ? "" : ", ",
+                     member.address.ip, member.address.port);
 }
 
 Header Step::header(MessageType type, uint8_t flags) const {
@@ -51,11 +54,12 @@ Header Step::header(MessageType type, uint8_t flags) const {
           .primary = me.is_replica() ? me.primary : std::nullopt,
           .ip = s.options.announce_ip,
           .port = s.options.port,
-          .plain_port = s.options.plain_port,
+          .other_port = s.options.other_port,
           .bus_port = s.options.bus_port,
           .node_flags = static_cast<uint16_t>((me.flags & node_flag::kKnown) | (unready ? kUnready : 0)),
           .state_ok = s.table.ok(),
-          .message_flags = static_cast<uint8_t>(flags | message_flag::kHasExtensions)};
+          .message_flags = static_cast<uint8_t>(flags | message_flag::kHasExtensions),
+          .takes_client_address = true};
 }
 
 Gossip Step::gossip(const NodeId& to) {
@@ -81,12 +85,31 @@ Gossip Step::gossip(const NodeId& to) {
   return gossip;
 }
 
+Message Step::gossip_message(const Link& link, Header header) {
+  Gossip body = gossip(link.member);
+  if (link.dialect >= Dialect::redis_7_2) {
+    body.nodename = s.options.nodename;
+    body.forgotten = forgotten_nodes(*this);
+    body.shard = s.table.shard_of(s.myself());
+  }
+  if (link.dialect >= Dialect::valkey) body.client = s.options.client;
+  // A member that has a second port understands ours, even before it has spoken on this link.
+  const Member* to = s.table.find(link.member);
+  const bool knows_both_ports = link.dialect >= Dialect::redis_7_2 || (to != nullptr && to->address.other_port != 0);
+  if (!s.options.tls_bus && !knows_both_ports) {
+    header.other_port = 0;
+    for (GossipEntry& entry : body.entries) entry.other_port = 0;
+  }
+  return {std::move(header), std::move(body)};
+}
+
 void Step::send(LinkId link, MessageType type, Body body, uint8_t flags) {
+  Message message{header(type, flags), std::move(body)};
   if (type == MessageType::ping || type == MessageType::pong || type == MessageType::meet) {
     const auto to = s.links.find(link);
-    body = gossip(to == s.links.end() ? NodeId() : to->second.member);
+    message = gossip_message(to == s.links.end() ? Link() : to->second, std::move(message.header));
   }
-  auto bytes = std::make_shared<const std::string>(encode({header(type, flags), std::move(body)}));
+  auto bytes = std::make_shared<const std::string>(encode(message));
   ++s.counts.sent[static_cast<size_t>(type)];
   actions.sends.emplace_back(SendBytes{.link = link, .bytes = std::move(bytes), .type = type});
 }
@@ -121,6 +144,7 @@ void Step::ping(Peer& peer) {
   peer.pings.push_back(now);
   peer.pinged = now;
   peer.ping_now = false;
+  peer.told = s.news();
   if (!peer.owes_since) peer.owes_since = now;
 }
 

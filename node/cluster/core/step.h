@@ -74,6 +74,8 @@ class Step {
   Header header(MessageType type, uint8_t flags) const;
   // `to`: who gets it, and learns if it is held for failed.
   Gossip gossip(const NodeId& to);
+  // Returns a PING, PONG or MEET with as much as the other end of the link understands.
+  Message gossip_message(const Link& link, Header header);
 
   Instant next_due_ = kNever;
   bool again_ = true;

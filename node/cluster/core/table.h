@@ -18,8 +18,8 @@ namespace holdfast::cluster {
 
 struct Address {
   std::string ip;           // empty: unknown
-  uint16_t port = 0;        // for clients: the TLS port if the cluster uses TLS
-  uint16_t plain_port = 0;  // the other one, if the first is for TLS; 0: none
+  uint16_t port = 0;        // for clients: the TLS port if the bus uses TLS, otherwise the plain port
+  uint16_t other_port = 0;  // the port of the other kind; 0: none
   uint16_t bus_port = 0;
   bool operator==(const Address&) const = default;
 };
@@ -37,6 +37,10 @@ struct Member {
   size_t slot_count = 0;
   WallTime ping_sent{}, pong_received{};  // for reports; the epoch: no PING is out, no PONG came
   bool connected = false;                 // our own link to it is up
+  NodeId shard;                           // as last known, or zeros; use Table::shard_of()
+  std::string nodename;                   // as announced, for log lines
+  ClientAddress client;
+  int64_t behind = 0;  // of a replica: the least that it can have been behind its primary when it reported its offset
 
   bool has(uint16_t flag) const { return (flags & flag) != 0; }
   bool is_replica() const { return has(node_flag::kReplica); }
@@ -51,6 +55,10 @@ class Table {
   }
   // In the order of their ids, so that all nodes report them in the same.
   const std::map<NodeId, Member>& members() const { return members_; }
+
+  // Returns the ID of a member's shard, which a replica shares with its primary and keeps when it is promoted. If the
+  // primary announces none, as Redis 7.0 does not, all nodes derive the same one from its node ID.
+  NodeId shard_of(const Member& member) const;
 
   // Null: nobody has the slot. Never a replica.
   const Member* owner(unsigned slot) const { return owners_[slot]; }

@@ -27,6 +27,9 @@ void TableEditor::remove(NodeId id) {
   slots.for_each([&](unsigned slot) { give(slot, nullptr); });
   std::erase_if(table_.migrating_, [&](const auto& entry) { return entry.second == id; });
   std::erase_if(table_.importing_, [&](const auto& entry) { return entry.second == id; });
+  for (auto& [other, replica] : table_.members_) {
+    if (replica.primary == id) replica.shard = table_.shard_of(*member);
+  }
   table_.members_.erase(id);
   changed();
 }
@@ -46,10 +49,26 @@ void TableEditor::move(Member& member, const Address& address) {
   changed();
 }
 
-void TableEditor::set_hostname(Member& member, const std::string& hostname) {
-  if (member.hostname == hostname) return;
+bool TableEditor::set_hostname(Member& member, const std::string& hostname) {
+  if (member.hostname == hostname) return false;
   member.hostname = hostname;
   changed();
+  return true;
+}
+
+bool TableEditor::set_client_address(Member& member, const ClientAddress& client) {
+  if (member.client == client) return false;
+  member.client = client;
+  changed();
+  return true;
+}
+
+bool TableEditor::set_shard(Member& member, const NodeId& shard) {
+  const NodeId before = table_.shard_of(member);
+  member.shard = shard;
+  if (table_.shard_of(member) == before) return false;
+  changed();
+  return true;
 }
 
 void TableEditor::set_flag(Member& member, uint16_t flag, bool on) {
@@ -60,12 +79,19 @@ void TableEditor::set_flag(Member& member, uint16_t flag, bool on) {
 }
 
 void TableEditor::set_offset(Member& member, int64_t offset) {
-  if ((member.offset == 0) != (offset == 0)) changed();  // without data it is not listed as a replica to read from
+  // A replica without data is not listed as one to read from.
+  if (member.is_replica() && (member.offset == 0) != (offset == 0)) {
+    if (&member == myself_) ++changes_;
+    ++table_.version_;
+  }
   member.offset = offset;
+  const Member* primary = member.primary ? table_.find(*member.primary) : nullptr;
+  member.behind = primary != nullptr && offset >= 0 && primary->offset > offset ? primary->offset - offset : 0;
 }
 
 void TableEditor::become_primary(Member& member) {
   if (!member.is_replica() && member.has(node_flag::kPrimary)) return;
+  member.shard = table_.shard_of(member);
   member.flags = static_cast<uint16_t>((member.flags & ~node_flag::kReplica) | node_flag::kPrimary);
   member.primary.reset();
   changed();
@@ -78,6 +104,7 @@ void TableEditor::become_replica(Member& member, const std::optional<NodeId>& pr
   member.flags =
       static_cast<uint16_t>((member.flags & ~(node_flag::kPrimary | node_flag::kTakesReplicas)) | node_flag::kReplica);
   member.primary = primary;
+  member.shard = table_.shard_of(member);
   changed();
 }
 

@@ -24,7 +24,10 @@ class TableEditor {
   void rename(NodeId from, NodeId to);
 
   void move(Member& member, const Address& address);
-  void set_hostname(Member& member, const std::string& hostname);
+  // These three return whether they have changed anything.
+  bool set_hostname(Member& member, const std::string& hostname);
+  bool set_client_address(Member& member, const ClientAddress& client);
+  bool set_shard(Member& member, const NodeId& shard);
   void set_flag(Member& member, uint16_t flag, bool on);
   void set_offset(Member& member, int64_t offset);
   void become_primary(Member& member);
@@ -43,11 +46,18 @@ class TableEditor {
   void set_last_vote(uint64_t epoch) { table_.last_vote_epoch_ = epoch; }
   void set_ok(bool ok);
 
+  // Counts the changes that raise the table's version, except those of other members' offsets.
+  uint64_t changes() const { return changes_; }
+
  private:
-  void changed() { ++table_.version_; }
+  void changed() {
+    ++table_.version_;
+    ++changes_;
+  }
 
   Table& table_;
   Member* myself_ = nullptr;
+  uint64_t changes_ = 0;
 };
 
 }  // namespace holdfast::cluster

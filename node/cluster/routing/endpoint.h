@@ -5,7 +5,7 @@
 #include <optional>
 #include <string_view>
 
-#include "node/cluster/core/table.h"
+#include "node/cluster/core/addresses.h"
 
 namespace holdfast::cluster {
 
@@ -14,10 +14,6 @@ enum class EndpointType : uint8_t { ip, hostname, unknown };
 
 // Returns the host that clients are to connect to: "?" if it has no name, nothing for EndpointType::unknown. The view
 // lives as long as the member.
-std::optional<std::string_view> endpoint_of(const Member& member, EndpointType preferred);
-// Returns the port for a client that uses TLS, or that does not.
-inline uint16_t port_of(const Member& member, bool tls) {
-  return tls || member.address.plain_port == 0 ? member.address.port : member.address.plain_port;
-}
+std::optional<std::string_view> endpoint_of(const Member& member, EndpointType preferred, const Viewer& viewer);
 
 }  // namespace holdfast::cluster

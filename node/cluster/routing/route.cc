@@ -70,7 +70,7 @@ bool stores(const Table& table, unsigned slot) {
   return owner == &me || (owner != nullptr && me.primary == owner->id) || table.importing_from(slot) != nullptr;
 }
 
-std::string error_text(const Route& route, uint16_t slot, EndpointType preferred, bool tls) {
+std::string error_text(const Route& route, uint16_t slot, EndpointType preferred, const Viewer& viewer) {
   switch (route.kind) {
     case Kind::here:
     case Kind::by_keys:
@@ -88,7 +88,7 @@ std::string error_text(const Route& route, uint16_t slot, EndpointType preferred
     case Kind::ask:
     case Kind::moved:
       return fmt::format("{} {} {}:{}", route.kind == Kind::ask ? "ASK" : "MOVED", slot,
-                         endpoint_of(*route.to, preferred).value_or(""), port_of(*route.to, tls));
+                         endpoint_of(*route.to, preferred, viewer).value_or(""), viewer.port_of(*route.to));
   }
   return {};
 }

@@ -55,8 +55,8 @@ bool always_served(const Table& table, unsigned slot);
 // Returns whether this node's shard owns the slot, or imports it key by key.
 bool stores(const Table& table, unsigned slot);
 
-// Returns the error for a client, for any kind but the first two. `tls`: how the client is connected.
-std::string error_text(const Route& route, uint16_t slot, EndpointType preferred, bool tls);
+// Returns the error for a client, for any kind but the first two.
+std::string error_text(const Route& route, uint16_t slot, EndpointType preferred, const Viewer& viewer);
 
 // Returns whether an error that a client gets is one of these.
 bool is_redirection(std::string_view error);

@@ -6,6 +6,8 @@
 #include <cstring>
 #include <type_traits>
 
+#include "common/base/ip_address.h"
+
 namespace holdfast::cluster {
 
 namespace {
@@ -16,8 +18,21 @@ constexpr size_t kIpBytes = 46;
 constexpr size_t kHeaderPadding = 30;
 constexpr size_t kGossipEntryBytes = 104;
 constexpr size_t kExtensionHead = 8;  // length, type and two zeros; every extension's length is a multiple of this
-constexpr uint16_t kHostnameExtension = 0;
-constexpr size_t kMaxHostname = 255;
+constexpr size_t kExtensionCountAt = 2214;
+constexpr size_t kMaxName = 255;
+constexpr uint16_t kTakesClientAddress = 1024;  // among the node flags
+
+// Redis and Valkey agree on the first four. Redis 8 uses the number of client_ipv4 for a secret of 40 characters.
+enum class Extension : uint16_t {
+  hostname = 0,
+  nodename = 1,
+  forgotten = 2,
+  shard = 3,
+  client_ipv4 = 4,
+  client_ipv6 = 5,
+  client_port = 6,
+  client_tls_port = 7,
+};
 
 template <std::unsigned_integral Number>
 Number big_endian(Number number) {
@@ -45,14 +60,32 @@ class Writer {
     zeros(size - text.size());
   }
   void id(const std::optional<NodeId>& id) { id ? bytes(id->view()) : zeros(NodeId::kLength); }
+  // Appends an extension, whose content `write` appends.
+  template <class Write>
+  void extension(Extension type, Write write) {
+    const size_t start = out_.size();
+    zeros(sizeof(uint32_t));
+    number(static_cast<uint16_t>(type));
+    zeros(2);
+    write();
+    zeros((kExtensionHead - (out_.size() - start) % kExtensionHead) % kExtensionHead);
+    patch(start, static_cast<uint32_t>(out_.size() - start));
+    patch(kExtensionCountAt, ++extensions_);
+  }
   std::string take() {
-    const auto length = big_endian(static_cast<uint32_t>(out_.size()));
-    std::memcpy(out_.data() + kSignature.size(), &length, sizeof length);
+    patch(kSignature.size(), static_cast<uint32_t>(out_.size()));
     return std::move(out_);
   }
 
  private:
+  template <std::unsigned_integral Number>
+  void patch(size_t at, Number number) {
+    const Number sent = big_endian(number);
+    std::memcpy(out_.data() + at, &sent, sizeof sent);
+  }
+
   std::string out_;
+  uint16_t extensions_ = 0;
 };
 
 // Reads fields in their order. What is read beyond the end is zeros, and is noted.
@@ -103,9 +136,13 @@ bool is_host(std::string_view text) {
   return std::ranges::all_of(text, [](char c) { return is_plain(c) || std::string_view(".-_:%").contains(c); });
 }
 bool is_hostname(std::string_view text) {
-  return text.size() <= kMaxHostname &&
+  return text.size() <= kMaxName &&
          std::ranges::all_of(text, [](char c) { return is_plain(c) || c == '.' || c == '-'; });
 }
+bool is_nodename(std::string_view text) {
+  return text.size() <= kMaxName && std::ranges::all_of(text, [](char c) { return c >= ' ' && c <= '~'; });
+}
+bool is_ip(std::string_view text, bool ipv6) { return is_host(text) && text.contains(':') == ipv6 && parse_ip(text); }
 
 void put_entry(Writer& out, const GossipEntry& entry) {
   out.id(entry.id);
@@ -115,18 +152,31 @@ void put_entry(Writer& out, const GossipEntry& entry) {
   out.number(entry.port);
   out.number(entry.bus_port);
   out.number(entry.flags);
-  out.number(entry.plain_port);
+  out.number(entry.other_port);
   out.zeros(2);
 }
 
 void put(Writer& out, const Gossip& gossip) {
   for (const GossipEntry& entry : gossip.entries) put_entry(out, entry);
-  if (gossip.hostname.empty()) return;
-  const size_t size = (gossip.hostname.size() / kExtensionHead + 1) * kExtensionHead;  // with a zero at least
-  out.number(static_cast<uint32_t>(kExtensionHead + size));
-  out.number(kHostnameExtension);
-  out.zeros(2);
-  out.text(gossip.hostname, size);
+  const auto put_text = [&out](Extension type, std::string_view text) {
+    if (!text.empty()) out.extension(type, [&] { out.text(text, std::min(text.size(), kMaxName) + 1); });
+  };
+  const auto put_port = [&out](Extension type, uint16_t port) {
+    if (port != 0) out.extension(type, [&] { out.number(port); });
+  };
+  put_text(Extension::hostname, gossip.hostname);
+  put_text(Extension::nodename, gossip.nodename);
+  put_text(Extension::client_ipv4, gossip.client.ipv4);
+  put_text(Extension::client_ipv6, gossip.client.ipv6);
+  put_port(Extension::client_port, gossip.client.port);
+  put_port(Extension::client_tls_port, gossip.client.tls_port);
+  for (const ForgottenNode& node : gossip.forgotten) {
+    out.extension(Extension::forgotten, [&] {
+      out.id(node.id);
+      out.number(node.seconds);
+    });
+  }
+  if (gossip.shard) out.extension(Extension::shard, [&] { out.id(gossip.shard); });
 }
 
 void put(Writer& out, const FailNews& news) { out.id(news.failed); }
@@ -156,11 +206,47 @@ std::optional<GossipEntry> entry_from(Reader& in) {
   entry.port = in.number<uint16_t>();
   entry.bus_port = in.number<uint16_t>();
   entry.flags = in.number<uint16_t>() & node_flag::kKnown;
-  entry.plain_port = in.number<uint16_t>();
+  entry.other_port = in.number<uint16_t>();
   in.bytes(2);
   if (!id || !is_host(entry.ip)) return std::nullopt;
   entry.id = *id;
   return entry;
+}
+
+// Skips an extension that is unknown or has invalid content.
+void read_extension(Extension type, std::string_view content, Gossip& gossip) {
+  const std::string_view text = content.substr(0, content.find('\0'));
+  Reader in(content);
+  switch (type) {
+    case Extension::hostname:
+      if (is_hostname(text)) gossip.hostname = text;
+      return;
+    case Extension::nodename:
+      if (is_nodename(text)) gossip.nodename = text;
+      return;
+    case Extension::forgotten: {
+      const auto id = in.id();
+      const auto seconds = in.number<uint64_t>();
+      if (id && in.fits()) gossip.forgotten.push_back({*id, seconds});
+      return;
+    }
+    case Extension::shard:
+      gossip.shard = in.id();
+      return;
+    case Extension::client_ipv4:
+      gossip.has_secret = content.size() >= NodeId::kLength;
+      if (!gossip.has_secret && is_ip(text, false)) gossip.client.ipv4 = text;
+      return;
+    case Extension::client_ipv6:
+      if (is_ip(text, true)) gossip.client.ipv6 = text;
+      return;
+    case Extension::client_port:
+      gossip.client.port = in.number<uint16_t>();
+      return;
+    case Extension::client_tls_port:
+      gossip.client.tls_port = in.number<uint16_t>();
+      return;
+  }
 }
 
 // Returns nothing if the entries and extensions do not fill the message exactly.
@@ -178,9 +264,9 @@ std::optional<Gossip> gossip_from(Reader& in, size_t entries, size_t extensions)
     if (length < kExtensionHead || length % kExtensionHead != 0) return std::nullopt;
     const std::string_view content = in.bytes(length - kExtensionHead);
     if (!in.fits()) return std::nullopt;
-    const std::string_view name = content.substr(0, content.find('\0'));
-    if (type == kHostnameExtension && is_hostname(name)) gossip.hostname = name;
+    read_extension(static_cast<Extension>(type), content, gossip);
   }
+  if (gossip.has_secret) gossip.client = {};  // the sender runs Redis, where the higher numbers mean something else
   if (in.left() != 0) return std::nullopt;
   return gossip;
 }
@@ -254,9 +340,11 @@ bool read(std::string_view input, Message& message) {
   header.ip = in.text(kIpBytes);
   const size_t extensions = in.number<uint16_t>();
   in.bytes(kHeaderPadding);
-  header.plain_port = in.number<uint16_t>();
+  header.other_port = in.number<uint16_t>();
   header.bus_port = in.number<uint16_t>();
-  header.node_flags = in.number<uint16_t>() & node_flag::kKnown;
+  const auto node_flags = in.number<uint16_t>();
+  header.node_flags = node_flags & node_flag::kKnown;
+  header.takes_client_address = (node_flags & kTakesClientAddress) != 0;
   header.state_ok = in.number<uint8_t>() == 0;
   header.message_flags = in.number<uint8_t>();
   in.bytes(2);
@@ -286,11 +374,11 @@ std::string encode(const Message& message) {
   out.bytes(header.slots.bytes());
   out.id(header.primary);
   out.text(header.ip, kIpBytes);
-  out.number(static_cast<uint16_t>(gossip == nullptr || gossip->hostname.empty() ? 0 : 1));
+  out.zeros(sizeof(uint16_t));  // the number of extensions, set as they are written
   out.zeros(kHeaderPadding);
-  out.number(header.plain_port);
+  out.number(header.other_port);
   out.number(header.bus_port);
-  out.number(header.node_flags);
+  out.number(static_cast<uint16_t>(header.node_flags | (header.takes_client_address ? kTakesClientAddress : 0)));
   out.number(static_cast<uint8_t>(header.state_ok ? 0 : 1));
   const uint8_t extensions = is_gossip(header.type) ? message_flag::kHasExtensions : 0;
   out.number(static_cast<uint8_t>(header.message_flags | extensions));

@@ -1,4 +1,4 @@
-// The messages of the cluster bus, as Redis 7.0 sends them. Pure: values and bytes.
+// The messages of the cluster bus, as Redis and Valkey send them. Pure: values and bytes.
 //
 // A message is a header of 2256 bytes, which says who sends it, in which epoch and with which slots, and what its type
 // adds. Integers are big-endian, nothing is padded. The bus has no password, so whatever arrives is checked here: what
@@ -58,12 +58,13 @@ struct Header {
   SlotSet slots;                  // a replica's: those of its primary
   std::optional<NodeId> primary;  // nothing: the sender is one
   std::string ip;                 // as announced; empty: the address that the message comes from
-  uint16_t port = 0;              // for clients: the TLS port if the cluster uses TLS
-  uint16_t plain_port = 0;        // the other one, if the first is for TLS; 0: none
+  uint16_t port = 0;              // for clients: the TLS port if the bus uses TLS, otherwise the plain port
+  uint16_t other_port = 0;        // the port of the other kind; 0: none
   uint16_t bus_port = 0;
   uint16_t node_flags = 0;
   bool state_ok = false;  // the cluster's state, as the sender sees it
   uint8_t message_flags = 0;
+  bool takes_client_address = false;  // a node flag that Valkey sets in its own header, and Redis does not
 };
 
 struct GossipEntry {
@@ -71,14 +72,32 @@ struct GossipEntry {
   uint32_t ping_sent_s = 0;      // Unix times; 0: no PING is out
   uint32_t pong_received_s = 0;  // 0: never
   std::string ip;
-  uint16_t port = 0, bus_port = 0, plain_port = 0;
+  uint16_t port = 0, bus_port = 0, other_port = 0;
   uint16_t flags = 0;
 };
 
-// PING, PONG and MEET.
+// Where clients reach a node, if that is not where the other nodes do. Empty fields and zeros are not announced.
+struct ClientAddress {
+  std::string ipv4, ipv6;
+  uint16_t port = 0, tls_port = 0;
+  bool operator==(const ClientAddress&) const = default;
+};
+
+// A node that CLUSTER FORGET has removed, and for how much longer gossip must not bring it back.
+struct ForgottenNode {
+  NodeId id;
+  uint64_t seconds = 0;
+};
+
+// PING, PONG and MEET. Everything after the entries travels in extensions, which are omitted if they are empty.
 struct Gossip {
   std::vector<GossipEntry> entries;
-  std::string hostname;  // empty: the sender announces none
+  std::string hostname;
+  std::string nodename;  // for log lines
+  std::vector<ForgottenNode> forgotten;
+  std::optional<NodeId> shard;
+  ClientAddress client;
+  bool has_secret = false;  // Redis 8's secret for internal connections was present; it is neither kept nor written
 };
 struct FailNews {
   NodeId failed;
@@ -104,7 +123,7 @@ inline constexpr size_t kHeaderBytes = 2256;
 inline constexpr size_t kMaxMessageBytes = kHeaderBytes + 8 + 2 * size_t{512} * 1024 * 1024;
 
 // PING, PONG and MEET always say kHasExtensions, whether there are any or not: members later than 7.0 tell their host names
-// only to those who have said so. The body must fit the header's type, and have 65535 gossip entries at most.
+// only to those who have said so. The body must fit the header's type, and have at most 65535 gossip entries and extensions.
 std::string encode(const Message& message);
 
 // What the start of a link's input holds.

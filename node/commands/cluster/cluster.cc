@@ -1,5 +1,8 @@
 // CLUSTER, whose subcommands are here or in the files beside this one, and what clients of a cluster say about themselves:
 // READONLY, READWRITE, ASKING.
+#include <algorithm>
+#include <cctype>
+
 #include "common/base/ip_address.h"
 #include "common/base/text.h"
 #include "common/handlers/connection_commands.h"
@@ -7,6 +10,7 @@
 #include "node/commands/cluster/in_cluster.h"
 #include "node/commands/support/arguments.h"
 #include "node/engine/client_state.h"
+#include "node/engine/redirections.h"
 
 namespace holdfast::node {
 
@@ -37,7 +41,7 @@ void info(Call& call, ClusterControl& control) {
 }
 
 void nodes(Call& call, ClusterControl& control) {
-  call.reply.verbatim(cluster::nodes_text(control.table(), wants_plain_ports(call, control.table())));
+  call.reply.verbatim(cluster::nodes_text(control.table(), viewer_of(call.node, call.session)));
 }
 
 void replicas(Call& call, ClusterControl& control) {
@@ -45,12 +49,16 @@ void replicas(Call& call, ClusterControl& control) {
   const cluster::Member* primary = read_member(call, table, call.args[2]);
   if (primary == nullptr) return;
   if (primary->is_replica()) return call.reply.error("ERR The specified node is not a master");
-  const auto lines = cluster::replica_lines(table, primary->id, wants_plain_ports(call, table));
+  const auto lines = cluster::replica_lines(table, primary->id, viewer_of(call.node, call.session));
   call.reply.array(lines.size());
   for (const std::string& line : lines) call.reply.bulk(line);
 }
 
 void myid(Call& call, ClusterControl& control) { call.reply.bulk(control.table().myself().id.view()); }
+
+void myshardid(Call& call, ClusterControl& control) {
+  call.reply.bulk(control.table().shard_of(control.table().myself()).view());
+}
 
 void count_failure_reports(Call& call, ClusterControl& control) {
   const cluster::Member* member = read_member(call, control.table(), call.args[2]);
@@ -62,6 +70,14 @@ void help(Call& call, ClusterControl&) { server::help_command(call); }
 
 // --- Members ---
 
+// A name needs a letter, so that a mistyped address such as 10.0.0.300 is still an error.
+bool is_host_name(std::string_view text) {
+  constexpr size_t kLongestName = 255;
+  const auto is_letter = [](unsigned char c) { return std::isalpha(c) != 0; };
+  const auto is_allowed = [](unsigned char c) { return std::isalnum(c) != 0 || c == '.' || c == '-' || c == '_'; };
+  return text.size() <= kLongestName && std::ranges::any_of(text, is_letter) && std::ranges::all_of(text, is_allowed);
+}
+
 void meet(Call& call, ClusterControl& control) {
   constexpr int64_t kBusAbove = 10000, kLastPort = 65535;
   if (call.argc() > 5) return refuse_words(call);
@@ -70,18 +86,19 @@ void meet(Call& call, ClusterControl& control) {
   const auto bus_port = call.argc() == 5 ? parse_int64(call.args[4]) : std::optional(*port + kBusAbove);
   if (!bus_port) return call.reply.error(fmt::format("ERR Invalid TCP bus port specified: {}", call.args[4]));
   const auto fits = [](int64_t number) { return number > 0 && number <= kLastPort; };
-  if (!parse_ip(call.args[2]) || !fits(*port) || !fits(*bus_port)) {
+  if ((!parse_ip(call.args[2]) && !is_host_name(call.args[2])) || !fits(*port) || !fits(*bus_port)) {
     return call.reply.error(fmt::format("ERR Invalid node address specified: {}:{}", call.args[2], call.args[3]));
   }
   give_order(call, control,
-             cluster::Meet{.ip = std::string(call.args[2]),
+             cluster::Meet{.host = std::string(call.args[2]),
                            .port = static_cast<uint16_t>(*port),
                            .bus_port = static_cast<uint16_t>(*bus_port)});
 }
 
 void forget(Call& call, ClusterControl& control) {
-  const cluster::Member* member = read_member(call, control.table(), call.args[2]);
-  if (member != nullptr) give_order(call, control, cluster::Forget{member->id});
+  const auto id = cluster::NodeId::parse(call.args[2]);
+  if (!id) return call.reply.error(fmt::format("ERR Unknown node {}", call.args[2]));
+  give_order(call, control, cluster::Forget{*id});
 }
 
 void replicate(Call& call, ClusterControl& control) {
@@ -173,6 +190,7 @@ constexpr CommandRow kClusterSubcommands[] = {
     {row("links", 2, kStale | kWhileRecovering, "7.0.0", "nondeterministic_output"), in_cluster<cluster_links>},
     {row("meet", -4, kAdmin | kStale | kNoAsyncLoading | kWhileRecovering, "3.0.0"), in_cluster<meet>},
     {row("myid", 2, kStale | kWhileRecovering, "3.0.0"), in_cluster<myid>},
+    {row("myshardid", 2, kStale | kWhileRecovering, "7.2.0", "nondeterministic_output"), in_cluster<myshardid>},
     {row("nodes", 2, kStale | kWhileRecovering, "3.0.0", "nondeterministic_output"), in_cluster<nodes>},
     {row("replicas", 3, kAdmin | kStale | kWhileRecovering, "5.0.0", "nondeterministic_output"), in_cluster<replicas>},
     {row("replicate", 3, kAdmin | kStale | kNoAsyncLoading, "3.0.0"), in_cluster<replicate>},
@@ -242,6 +260,8 @@ cluster|meet ip port [cluster_bus_port:integer@4.0.0]
   Makes another node known
 cluster|myid
   Returns this node's id
+cluster|myshardid
+  Returns the ID of this node's shard
 cluster|nodes
   Lists the nodes of the cluster
   O(N), N the nodes

@@ -4,6 +4,7 @@
 
 #include "node/cluster/routing/endpoint.h"
 #include "node/commands/cluster/in_cluster.h"
+#include "node/engine/redirections.h"
 
 namespace holdfast::node {
 namespace {
@@ -26,11 +27,6 @@ int64_t offset_of(const Call& call, const Table& table, const Member& member) {
   return &member == &table.myself() ? call.node.replication().offset() : member.offset;
 }
 
-void write_host(resp::Writer& reply, const Member& member, EndpointType preferred) {
-  const auto host = cluster::endpoint_of(member, preferred);
-  host ? reply.bulk(*host) : reply.null();
-}
-
 using SlotsBasis = ClusterControl::SlotsReply::Basis;
 
 // Writes a node of CLUSTER SLOTS, with its other names.
@@ -38,13 +34,14 @@ void write_node(resp::Writer& reply, const SlotsBasis& basis, const Member& memb
   const EndpointType preferred = basis.preferred;
   const bool ip = preferred != EndpointType::ip, name = preferred != EndpointType::hostname && !member.hostname.empty();
   reply.array(4);
-  write_host(reply, member, preferred);
-  reply.integer(cluster::port_of(member, basis.tls));
+  const auto host = cluster::endpoint_of(member, preferred, basis.viewer);
+  host ? reply.bulk(*host) : reply.null();
+  reply.integer(basis.viewer.port_of(member));
   reply.bulk(member.id.view());
   reply.map((ip ? 1 : 0) + (name ? 1 : 0));
   if (ip) {
     reply.bulk("ip");
-    reply.bulk(member.address.ip);
+    reply.bulk(basis.viewer.ip_of(member));
   }
   if (name) {
     reply.bulk("hostname");
@@ -80,10 +77,8 @@ void write_slots(resp::Writer& reply, const SlotsBasis& basis, const Table& tabl
 }
 
 // Writes a node of CLUSTER SHARDS.
-void write_member(Call& call, const Table& table, const Member& member) {
-  const cluster::Address& at = member.address;
-  const bool tls = call.node.config().cluster_uses_tls;
-  const uint16_t plain_port = tls ? at.plain_port : at.port, tls_port = tls ? at.port : 0;
+void write_member(Call& call, const Table& table, const Member& member, const cluster::Viewer& viewer) {
+  const uint16_t plain_port = viewer.known_port_of(member, false), tls_port = viewer.known_port_of(member, true);
   const int64_t offset = offset_of(call, table, member);
   resp::Writer& reply = call.reply;
   reply.map(6 + (plain_port != 0 ? 1 : 0) + (tls_port != 0 ? 1 : 0) + (member.hostname.empty() ? 0 : 1));
@@ -98,9 +93,9 @@ void write_member(Call& call, const Table& table, const Member& member) {
     reply.integer(tls_port);
   }
   reply.bulk("ip");
-  reply.bulk(at.ip);
+  reply.bulk(viewer.ip_of(member));
   reply.bulk("endpoint");
-  reply.bulk(cluster::endpoint_of(member, call.node.config().preferred_endpoint).value_or(""));
+  reply.bulk(cluster::endpoint_of(member, call.node.config().preferred_endpoint, viewer).value_or(""));
   if (!member.hostname.empty()) {
     reply.bulk("hostname");
     reply.bulk(member.hostname);
@@ -115,13 +110,42 @@ void write_member(Call& call, const Table& table, const Member& member) {
                                                      : "online");
 }
 
+// Returns the members of each shard, its primary first. A failed primary stays in the shard of its successor. Two primaries
+// that both live or own slots are never listed together, whatever their shard IDs, because clients expect only one.
+std::vector<std::vector<const Member*>> members_by_shard(const Table& table) {
+  const auto leads = [](const Member& member) {
+    return !member.is_replica() && (member.slot_count > 0 || !member.has(cluster::node_flag::kFailed));
+  };
+  std::vector<std::vector<const Member*>> shards;
+  std::map<cluster::NodeId, size_t> by_primary, by_shard;
+  for (const auto& [id, member] : table.members()) {
+    if (member.has(cluster::node_flag::kHandshake) || !leads(member)) continue;
+    by_primary[id] = shards.size();
+    size_t& chosen = by_shard.try_emplace(table.shard_of(member), shards.size()).first->second;
+    if (member.slot_count > 0) chosen = shards.size();
+    shards.push_back({&member});
+  }
+  for (const auto& [id, member] : table.members()) {
+    if (member.is_replica() || leads(member)) continue;
+    const size_t index = by_shard.try_emplace(table.shard_of(member), shards.size()).first->second;
+    if (index == shards.size()) shards.emplace_back();
+    by_primary[id] = index;
+    shards[index].push_back(&member);
+  }
+  for (const auto& [id, member] : table.members()) {
+    const auto primary = member.primary ? by_primary.find(*member.primary) : by_primary.end();
+    if (primary != by_primary.end()) shards[primary->second].push_back(&member);
+  }
+  return shards;
+}
+
 }  // namespace
 
 void cluster_slots(Call& call, ClusterControl& control) {
   const SlotsBasis basis{.table_version = control.table().version(),
                          .preferred = call.node.config().preferred_endpoint,
                          .protocol = call.reply.protocol(),
-                         .tls = call.session.encrypted(),
+                         .viewer = viewer_of(call.node, call.session),
                          .has_data = call.node.replication().offset() != 0};
   ClusterControl::SlotsReply& last = control.slots_reply;
   if (last.text.empty() || last.basis != basis) {
@@ -134,27 +158,20 @@ void cluster_slots(Call& call, ClusterControl& control) {
 
 void cluster_shards(Call& call, ClusterControl& control) {
   const Table& table = control.table();
-  const Replicas replicas = replicas_by_primary(table);
-  const size_t mark = call.reply.begin_deferred();
-  size_t count = 0;
-  for (const auto& [id, member] : table.members()) {
-    if (member.is_replica() || member.has(cluster::node_flag::kHandshake)) continue;
+  const cluster::Viewer viewer = viewer_of(call.node, call.session);
+  const auto shards = members_by_shard(table);
+  call.reply.array(shards.size());
+  for (const std::vector<const Member*>& members : shards) {
     std::vector<unsigned> slots;
-    member.slots.for_each_range([&](unsigned first, unsigned last) { slots.insert(slots.end(), {first, last}); });
+    members[0]->slots.for_each_range([&](unsigned first, unsigned last) { slots.insert(slots.end(), {first, last}); });
     call.reply.map(2);
     call.reply.bulk("slots");
     call.reply.array(slots.size());
     for (const unsigned slot : slots) call.reply.integer(slot);
     call.reply.bulk("nodes");
-    const auto found = replicas.find(id);
-    call.reply.array(1 + (found == replicas.end() ? 0 : found->second.size()));
-    write_member(call, table, member);
-    if (found != replicas.end()) {
-      for (const Member* replica : found->second) write_member(call, table, *replica);
-    }
-    ++count;
+    call.reply.array(members.size());
+    for (const Member* member : members) write_member(call, table, *member, viewer);
   }
-  call.reply.end_deferred_array(mark, count);
 }
 
 void cluster_links(Call& call, ClusterControl& control) {

@@ -27,11 +27,6 @@ void in_loaded_cluster(Call& call) {
   in_cluster<handler>(call);
 }
 
-// Returns whether this client is told the ports without TLS, where the cluster's first port is for TLS.
-inline bool wants_plain_ports(const Call& call, const cluster::Table& table) {
-  return !call.session.encrypted() && table.myself().address.plain_port != 0;
-}
-
 // Returns the member with this id. Returns null after replying an error.
 const cluster::Member* read_member(Call& call, const cluster::Table& table, std::string_view id);
 

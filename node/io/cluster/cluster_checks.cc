@@ -75,7 +75,7 @@ std::vector<LateMistake> check_nodes_file(const NodeOptions& options, FileSystem
   const auto text = read_whole_file(fs, path);
   if (!text) return at_fault(fmt::format("{}: {}", path, text.error().text));
   if (text->empty()) return {};
-  const auto saved = cluster::read_nodes(*text);
+  const auto saved = cluster::read_nodes(*text, options.tls.cluster);
   if (!saved) return at_fault(fmt::format("{}: {}", path, saved.error().text));
   const auto writer = writer_of(saved);
   // With the same port it is this node that runs.
@@ -106,11 +106,8 @@ std::vector<LateMistake> doubts_in_cluster(const NodeOptions& options, FileSyste
         {{"cluster-announce-port", "cluster-announce-tls-port"},
          fmt::format("without cluster-announce-bus-port the other nodes are told bus port {}", announced.bus_port)});
   }
-  if (cluster.announce_tls_port != 0 && !options.tls.cluster) {
-    doubts.push_back({{"cluster-announce-tls-port"}, "is announced only with tls-cluster yes"});
-  }
   if (const auto text = read_whole_file(fs, nodes_path(options)); text && !text->empty()) {
-    const auto writer = writer_of(cluster::read_nodes(*text));
+    const auto writer = writer_of(cluster::read_nodes(*text, options.tls.cluster));
     if (writer && writer->port != announced.port) {
       doubts.push_back(
           {{"port", "cluster-enabled"},

@@ -66,9 +66,10 @@ Result<> ClusterDriver::open() {
   auto opened = cluster::Cluster::open(*text, cluster_options(env_.options), system_random(), around());
   if (!opened) return fail("{}: {}", path, opened.error().text);
   core_ = std::move(*opened);
+  bus_port_ = cluster_bus_port(env_.options);
+  tls_bus_ = env_.options.tls.cluster;
   configure();
-  if (auto listening = bus_.listen(env_.options.bind, cluster_bus_port(env_.options), env_.options.tcp_backlog);
-      !listening) {
+  if (auto listening = bus_.listen(env_.options.bind, bus_port_, env_.options.tcp_backlog); !listening) {
     return fail("the cluster bus has no port: {}", listening.error().text);
   }
   prepare_role();
@@ -87,19 +88,8 @@ void ClusterDriver::prepare_role() {
 }
 
 std::optional<Endpoint> ClusterDriver::primary() const {
-  const cluster::Member& me = table().myself();
-  const cluster::Member* primary = me.is_replica() && me.primary ? table().find(*me.primary) : nullptr;
-  if (primary == nullptr || primary->address.ip.empty()) return std::nullopt;
-  return replication_address({primary->address.ip, primary->address.port});
-}
-
-// Members announce the port of the bus's kind first: that for TLS, though replication may do without.
-Endpoint ClusterDriver::replication_address(const Endpoint& primary) const {
-  const config::TlsOptions& tls = env_.options.tls;
-  const cluster::Member& me = table().myself();
-  const cluster::Member* member = me.primary ? table().find(*me.primary) : nullptr;
-  if (!tls.cluster || tls.replication || member == nullptr || member->address.plain_port == 0) return primary;
-  return {primary.host, member->address.plain_port};
+  const std::optional<cluster::FollowPrimary> primary = core_->primary_to_follow();
+  return primary ? std::optional(primary->address) : std::nullopt;
 }
 
 Result<> ClusterDriver::start() {
@@ -116,6 +106,17 @@ Result<> ClusterDriver::start() {
   // A member that cannot save what it has heard during the load continues, as it would later.
   const bool fatal = save_error_ && table().members().size() == 1;
   return fatal ? fail("nodes.conf cannot be written: {}", save_error_->text) : Result<>();
+}
+
+Result<> ClusterDriver::check_options() const {
+  if (env_.options.tls.cluster != tls_bus_) {
+    return fail("the cluster bus cannot switch between TLS and plain text while it runs. Stop the whole cluster first");
+  }
+  if (cluster_bus_port(env_.options) != bus_port_) {
+    return fail("this would move the cluster bus from port {}, which needs a restart unless cluster-port is set",
+                bus_port_);
+  }
+  return {};
 }
 
 void ClusterDriver::configure() {
@@ -447,7 +448,7 @@ void ClusterDriver::empty_returned_slots() {
 bool ClusterDriver::take_role() {
   RoleMachine& role = env_.replication.role();
   if (const auto* follow = std::get_if<cluster::FollowPrimary>(&*role_)) {
-    const auto followed = role.follow(RoleCause::cluster, replication_address(follow->address), follow->id);
+    const auto followed = role.follow(RoleCause::cluster, follow->address, follow->id);
     if (!followed && !node_->loading() && std::exchange(role_error_, followed.error().text) != followed.error().text) {
       log::warning(
           "This replica cannot follow its primary at {}:{}, and keeps trying. Check the announced addresses: {}",
@@ -467,6 +468,15 @@ bool ClusterDriver::take_role() {
 void ClusterDriver::pass_on_confirmation() {
   RoleMachine& role = env_.replication.role();
   if (role.recovering() && !core_->unconfirmed() && !table().myself().is_replica()) role.confirm();
+}
+
+void ClusterDriver::close() {
+  finish_saving();
+  if (auto state = core_->unsaved_state(around())) {
+    content_ = std::make_shared<const std::string>(std::move(*state));
+    save();
+    finish_saving();
+  }
 }
 
 void ClusterDriver::finish_saving() {

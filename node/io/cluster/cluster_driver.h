@@ -57,9 +57,12 @@ class ClusterDriver final : public ClusterControl, private ClusterBus::Handler {
   std::optional<Endpoint> primary() const;
   // Tells the core that the dataset is loaded. After an error the process must end.
   Result<> start();
+  // Fails if the options have changed in a way that the open bus cannot follow.
+  Result<> check_options() const;
   void configure();  // after a change of options
   void tick();
-  void finish_saving();  // to be called before the end, too
+  // Saves what has not been saved yet. To be called before the process exits.
+  void close();
 
   const cluster::Cluster& cluster() const override { return *core_; }
   bool joined() const override { return started_; }
@@ -97,7 +100,7 @@ class ClusterDriver final : public ClusterControl, private ClusterBus::Handler {
   void change_data();
   bool take_role();
   void pass_on_confirmation();
-  Endpoint replication_address(const Endpoint& primary) const;
+  void finish_saving();
   void arm_timer();
   void look() override { act(core_->advance(around())); }
   void keep_back(std::vector<cluster::SendBytes>& queue, cluster::SendBytes send);
@@ -109,6 +112,8 @@ class ClusterDriver final : public ClusterControl, private ClusterBus::Handler {
   std::shared_ptr<Instant> running_save_;  // when it began; null while no save runs
   ClusterBus bus_;
   UnsentMessages unsent_;
+  uint16_t bus_port_ = 0;  // as opened
+  bool tls_bus_ = false;
   std::unique_ptr<cluster::Cluster> core_;
   bool started_ = false;
   std::optional<cluster::RoleChange> role_;  // ordered, and not taken yet

@@ -84,7 +84,7 @@ uint16_t cluster_bus_port(const NodeOptions& options) {
   return static_cast<uint16_t>(clients + kAboveClients);
 }
 
-// A cluster that uses TLS announces the TLS port first, and the other one beside it.
+// A node announces the port of the bus's kind first, or else its only one.
 cluster::Options cluster_options(const NodeOptions& options) {
   const ClusterOptions& own = options.cluster;
   const bool tls = options.tls.cluster;
@@ -100,14 +100,25 @@ cluster::Options cluster_options(const NodeOptions& options) {
   made.replica_ping_period = options.replication.ping_period;
   made.announce_ip = own.announce_ip;
   made.announce_hostname = own.announce_hostname;
-  made.port = tls || options.port == 0 ? options.tls_port : options.port;
-  made.plain_port = tls ? options.port : uint16_t{0};
+  made.nodename = own.announce_nodename;
+  made.client = own.announce_client;
+  made.tls_bus = tls;
+  made.tls_replication = options.tls.replication;
+  made.forgotten_for = own.blacklist_ttl;
   made.bus_port = own.announce_bus_port != 0 ? own.announce_bus_port : cluster_bus_port(options);
+  const auto announced = [](uint16_t instead, uint16_t port) { return instead != 0 ? instead : port; };
   if (tls && own.announce_tls_port != 0) {
     made.port = own.announce_tls_port;
-    made.plain_port = own.announce_port;
-  } else if (own.announce_port != 0) {
-    made.port = own.announce_port;
+    made.other_port = own.announce_port;
+  } else if (tls) {
+    made.port = announced(own.announce_port, options.tls_port);
+    made.other_port = options.port;
+  } else if (options.port == 0) {
+    made.port = announced(own.announce_port, options.tls_port);
+    made.other_port = announced(own.announce_tls_port, made.port);
+  } else {
+    made.port = announced(own.announce_port, options.port);
+    made.other_port = announced(own.announce_tls_port, options.tls_port);
   }
   return made;
 }

@@ -120,6 +120,20 @@ TEST(ClusterSimulation, FailoverIsDoneSoonAfterTheTimeout) {
   }
 }
 
+// Among 30 nodes at the default timeout, Redis 7.0 and 8.8 send 5.3 messages a second each.
+TEST(ClusterSimulation, AnIdleClusterSendsAtMostTwiceAsMuchAsRedis) {
+  const double messages = World(1, Shape{.shards = 15, .node_timeout = Millis(15000)}).idle_messages();
+  fmt::print("30 idle nodes: each sends {:.1f} messages a second\n", messages);
+  EXPECT_LE(messages, 10.6);
+}
+
+// Most voters ping the primary only every half timeout, and rely on the report of its replica.
+TEST(ClusterSimulation, SparsePingsDoNotDelayAFailover) {
+  const auto times = time_failovers({.shards = 7, .node_timeout = Millis(5000), .hosts_vanish = true}, 1, 5);
+  EXPECT_LE(std::ranges::max(times), Millis(560));
+  EXPECT_GE(std::ranges::min(times), Millis(-10));  // a shorter pause causes none
+}
+
 // cluster-fast-failover: a killed primary is replaced long before the timeout.
 TEST(ClusterSimulation, ACrashThatShowsItselfIsNotWaitedFor) {
   auto times = time_failovers({.node_timeout = Millis(5000), .fast_failover = true}, 1, 20);
@@ -143,7 +157,6 @@ TEST(ClusterSimulation, APrimaryThatLoadsForLongIsReplacedAsSoonAsADeadOne) {
   }
 }
 
-// With many voters PINGs are sparser: silence counts from the first that is not answered.
 TEST(ClusterSimulation, ManyLostPrimariesDoNotSpoilEachOthersElections) {
   for (const size_t shards : {30, 60}) {
     if (shards > 30 && total_seeds() <= 2000) break;  // takes long
@@ -170,7 +183,7 @@ const Mistake kMistakes[] = {
     {"AnswersBeforeItSaves", answers_before_save, &World::run, {"before that was saved", "before that is saved"}},
     {"MajorityOneShort", needs_one_vote_less, &World::run, {"was won with"}},
     {"ServesInAMinority", serves_in_minority, &World::run, {"is served by"}},
-    {"IgnoresNewerClaims", ignores_newer_claims, &World::run, {"no agreement", "is served by"}},
+    {"IgnoresNewerClaims", ignores_newer_claims, &World::run, {"no agreement", "is served by", "undoes what"}},
     {"IgnoresReports", ignores_reports, &World::run_deaths, {"nobody has taken over"}},
     {"KeepsEqualEpochs", keeps_equal_epochs, &World::run_formed, {"an epoch of its own"}, Shape{}},
     {"TakesOverWithoutTheData", takes_over_without_the_data, &World::run_ordered, {"are lost"}},

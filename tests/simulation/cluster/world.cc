@@ -400,9 +400,7 @@ Outcome World::run_formed() {
     return epochs.size() == shape_.shards;
   });
   const Member& last = *members_.back();
-  for (const auto& member : members_) {
-    if (member.get() != &last && member->order(cluster::Forget{last.id})) fail("FORGET is refused");
-  }
+  if (members_[0]->order(cluster::Forget{last.id})) fail("FORGET is refused");
   run_for(Seconds(5));
   if (std::ranges::any_of(members_, [&](const auto& member) {
         return member.get() != &last && known_by(*member) != members_.size() - 1;
@@ -412,9 +410,25 @@ Outcome World::run_formed() {
   return finish(outcome_);
 }
 
+double World::idle_messages() {
+  const auto sent = [this] {
+    uint64_t sum = 0;
+    for (const auto& member : members_) {
+      for (const uint64_t count : static_cast<const OurMember&>(*member).core().counts().sent) sum += count;
+    }
+    return static_cast<double>(sum);
+  };
+  warm_up();
+  run_for(Seconds(3));
+  const double before = sent();
+  run_for(shape_.node_timeout);
+  return (sent() - before) * 1000 / static_cast<double>(shape_.node_timeout.count()) /
+         static_cast<double>(members_.size());
+}
+
 std::optional<Nanos> World::time_failover(size_t primaries) {
   warm_up();
-  run_for(Micros(random().below(1000000)));
+  run_for(Seconds(1) + Micros(random().below(1000000)));  // until the nodes ping at their idle rate
   for (size_t i = 0; i < primaries; ++i) {
     members_[i]->load_time = kForGood;
     crash(*members_[i], shape_.hosts_vanish, shape_.loads_for_ever ? between(20, 900) : kForGood);

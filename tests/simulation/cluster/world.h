@@ -58,6 +58,8 @@ class World final : public Simulation {
 
   // Kills so many primaries at once. Returns the time until each slot is served again, nothing: it took over a minute.
   std::optional<Nanos> time_failover(size_t primaries = 1);
+  // Returns how many messages a node of an idle cluster sends in a second, on average.
+  double idle_messages();
 
  private:
   void build();

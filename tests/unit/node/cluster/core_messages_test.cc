@@ -157,7 +157,7 @@ TEST_F(AMember, TriesAnAddressAgainAtWhichAnotherNodeHasAnswered) {
   const Member& member = *core_->table().find(node(kPeer));
   EXPECT_TRUE(member.has(node_flag::kNoAddress));
   EXPECT_TRUE(member.has(node_flag::kSuspected)) << "the other node's answers are no sign of life";
-  EXPECT_NE(saved_.find(std::string(kPeer) + " 127.0.0.1:7001@17001 master "), std::string::npos) << saved_;
+  EXPECT_TRUE(saved_.contains(std::string(kPeer) + " 127.0.0.1:7001@17001,") && !saved_.contains("noaddr")) << saved_;
   pong.header.sender = node(kPeer);
   answer_at_next_attempt(pong);
   EXPECT_FALSE(member.has(node_flag::kNoAddress));

@@ -125,12 +125,29 @@ TEST(NodesFile, ReadsWhatNewerServersWrite) {
 
 TEST(NodesFile, SaysWhichLineCannotBeRead) {
   const std::string me = std::string(kId) + " 127.0.0.1:7000@17000 myself,master - 0 0 1 connected";
-  EXPECT_TRUE(read_nodes(me));
+  const std::string vars = "\nvars currentEpoch 1 lastVoteEpoch 0\n";
+  EXPECT_TRUE(read_nodes(me + vars));
   EXPECT_EQ(read_nodes(me + " 99999\n").error().text.substr(0, 21), "line 1 cannot be read");
   EXPECT_EQ(read_nodes(me + "\nvars currentEpoch\n").error().text.substr(0, 21), "line 2 cannot be read");
-  EXPECT_FALSE(read_nodes(me + "\n" + me + "\n"));
-  EXPECT_FALSE(read_nodes(me + " 0-5\n" + std::string(kOther) + " :0@0 master,noaddr - 0 0 1 disconnected 5\n"));
-  for (size_t cut = 0; cut < me.size(); ++cut) (void)read_nodes(me.substr(0, cut));
+  EXPECT_FALSE(read_nodes(me + "\n" + me + vars));
+  EXPECT_FALSE(read_nodes(me + " 0-5\n" + std::string(kOther) + " :0@0 master,noaddr - 0 0 1 disconnected 5" + vars));
+}
+
+TEST(NodesFile, IsRefusedIfItIsTruncatedAnywhere) {
+  const std::string whole = std::string(kId) + " 127.0.0.1:7000@17000 myself,master - 0 0 1 connected 0-5460\n" +
+                            std::string(kOther) + " 127.0.0.1:7001@17001 master - 0 0 2 connected 5461-16383\n" +
+                            "vars currentEpoch 12 lastVoteEpoch 11\n";
+  EXPECT_TRUE(read_nodes(whole));
+  for (size_t cut = 1; cut < whole.size(); ++cut) EXPECT_FALSE(read_nodes(whole.substr(0, cut))) << cut;
+}
+
+TEST(NodesFile, PutsThePortOfTheBusFirst) {
+  for (const char* address : {"127.0.0.1:7000@17000,,tls-port=7443", "127.0.0.1:7443@17000,,tcp-port=7000"}) {
+    const std::string text =
+        std::string(kId) + " " + address + " myself,master - 0 0 1 connected\nvars currentEpoch 1 lastVoteEpoch 0\n";
+    EXPECT_EQ(read_nodes(text, false)->members[0].address, (Address{"127.0.0.1", 7000, 7443, 17000}));
+    EXPECT_EQ(read_nodes(text, true)->members[0].address, (Address{"127.0.0.1", 7443, 7000, 17000}));
+  }
 }
 
 }  // namespace

@@ -14,7 +14,7 @@ Member member(char name, uint16_t flags, const char* ip) {
   Member made;
   made.id = id(name);
   made.flags = flags;
-  made.address = {.ip = ip, .port = 7000, .plain_port = 0, .bus_port = 17000};
+  made.address = {.ip = ip, .port = 7000, .other_port = 0, .bus_port = 17000};
   return made;
 }
 
@@ -36,7 +36,7 @@ class Routes : public testing::Test {
     Route found = route(table, request, options);
     if (found.kind == Route::Kind::by_keys) found = route_by_keys(table, request, keys, missing);
     EXPECT_NE(found.kind, Route::Kind::by_keys);
-    return found.kind == Route::Kind::here ? "here" : error_text(found, request.slot, EndpointType::ip, false);
+    return found.kind == Route::Kind::here ? "here" : error_text(found, request.slot, EndpointType::ip, {});
   }
 
   Table table;
@@ -105,14 +105,28 @@ TEST_F(Routes, AreAlwaysServedWhereNoQuestionIsLeft) {
 
 TEST_F(Routes, NameTheHostThatClientsPrefer) {
   const Route moved = route(table, {.slot = 10}, options);
-  const auto text = [&](EndpointType preferred, bool tls) { return error_text(moved, 10, preferred, tls); };
+  const auto text = [&](EndpointType preferred, bool tls) {
+    return error_text(moved, 10, preferred, {.tls = tls, .tls_bus = true});
+  };
   EXPECT_EQ(text(EndpointType::hostname, false), "MOVED 10 ?:7000");
   edit.set_hostname(*edit.find(id('b')), "b.example");
   EXPECT_EQ(text(EndpointType::hostname, false), "MOVED 10 b.example:7000");
   EXPECT_EQ(text(EndpointType::unknown, false), "MOVED 10 :7000");
-  edit.move(*edit.find(id('b')), {.ip = "10.0.0.2", .port = 7443, .plain_port = 7000, .bus_port = 17000});
+  edit.move(*edit.find(id('b')), {.ip = "10.0.0.2", .port = 7443, .other_port = 7000, .bus_port = 17000});
   EXPECT_EQ(text(EndpointType::ip, false), "MOVED 10 10.0.0.2:7000");
   EXPECT_EQ(text(EndpointType::ip, true), "MOVED 10 10.0.0.2:7443");
+}
+
+TEST_F(Routes, NameThePortAndAddressOfTheClientsKind) {
+  const Route moved = route(table, {.slot = 10}, options);
+  const auto text = [&](const Viewer& viewer) { return error_text(moved, 10, EndpointType::ip, viewer); };
+  Member& owner = *edit.find(id('b'));
+  edit.move(owner, {.ip = "10.0.0.2", .port = 7000, .other_port = 7443, .bus_port = 17000});
+  EXPECT_EQ(text({}), "MOVED 10 10.0.0.2:7000");
+  EXPECT_EQ(text({.tls = true}), "MOVED 10 10.0.0.2:7443");
+  edit.set_client_address(owner, {.ipv4 = "192.0.2.1", .ipv6 = "2001:db8::1", .port = 30000});
+  EXPECT_EQ(text({}), "MOVED 10 192.0.2.1:30000");
+  EXPECT_EQ(text({.tls = true, .ipv6 = true}), "MOVED 10 2001:db8::1:7443");
 }
 
 }  // namespace

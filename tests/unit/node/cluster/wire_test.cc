@@ -43,7 +43,7 @@ Message gossip(size_t entries, std::string hostname = "") {
                             .ip = "10.0.0.1",
                             .port = 7000,
                             .bus_port = 17000,
-                            .plain_port = 7001,
+                            .other_port = 7001,
                             .flags = node_flag::kPrimary});
   }
   body.hostname = std::move(hostname);
@@ -72,7 +72,7 @@ TEST(Wire, ReadsAPrimarysPing) {
   EXPECT_EQ(header.ip, "127.0.0.1");
   EXPECT_GT(header.port, 0);
   EXPECT_GT(header.bus_port, 0);
-  EXPECT_EQ(header.plain_port, 0);
+  EXPECT_EQ(header.other_port, 0);
   EXPECT_EQ(header.node_flags, node_flag::kPrimary | node_flag::kMyself);
   EXPECT_EQ(header.slots.count(), 5000u);
   EXPECT_TRUE(header.slots.has(5000) && header.slots.has(9999) && !header.slots.has(4999));
@@ -169,6 +169,43 @@ TEST(Wire, SkipsWhatLaterVersionsAdd) {
   EXPECT_EQ(message.header.node_flags, node_flag::kPrimary);
 }
 
+// Returns a PING with this extension, whose bytes are laid out as in the captured traffic of Redis 8.8 and Valkey 9.1.
+std::string with_extension(uint16_t type, const std::string& content) {
+  std::string bytes = encode(gossip(0)) + std::string(8, '\0') + content;
+  put_number(bytes, kHeaderBytes, static_cast<uint32_t>(8 + content.size()));
+  put_number(bytes, kHeaderBytes + 4, type);
+  put_number(bytes, 4, static_cast<uint32_t>(bytes.size()));
+  put_number(bytes, 2214, uint16_t{1});
+  return bytes;
+}
+
+TEST(Wire, ReadsAndWritesTheExtensionsOfLaterVersions) {
+  using namespace std::string_literals;
+  const auto round_trip = [](uint16_t type, const std::string& content) {
+    const std::string bytes = with_extension(type, content);
+    const Message message = parsed(bytes);
+    EXPECT_TRUE(encode(message) == bytes) << type;
+    return std::get<Gossip>(message.body);
+  };
+  EXPECT_EQ(round_trip(1, "alpha\0\0\0"s).nodename, "alpha");
+  const Gossip forgets = round_trip(2, id_of('c').str() + "\0\0\0\0\0\0\0\x3b"s);
+  ASSERT_THAT(forgets.forgotten, SizeIs(1));
+  EXPECT_EQ(forgets.forgotten[0].id, id_of('c'));
+  EXPECT_EQ(forgets.forgotten[0].seconds, 59u);
+  EXPECT_EQ(round_trip(3, id_of('d').str()).shard, id_of('d'));
+  EXPECT_EQ(round_trip(4, "10.78.0.101\0\0\0\0\0"s).client.ipv4, "10.78.0.101");
+  EXPECT_EQ(round_trip(5, "fd00::1\0"s).client.ipv6, "fd00::1");
+  EXPECT_EQ(round_trip(6, "\x1b\x59\0\0\0\0\0\0"s).client.port, 7001);
+  EXPECT_EQ(round_trip(7, "\x1b\x5a\0\0\0\0\0\0"s).client.tls_port, 7002);
+}
+
+TEST(Wire, TakesNeitherASecretNorOtherTextForAClientAddress) {
+  const auto secret = std::get<Gossip>(parsed(with_extension(4, id_of('e').str())).body);
+  EXPECT_TRUE(secret.has_secret);
+  EXPECT_EQ(secret.client.ipv4, "");
+  EXPECT_EQ(std::get<Gossip>(parsed(with_extension(4, "1.2.3 ,4")).body).client.ipv4, "");
+}
+
 TEST(Wire, PassesOverExtensionsOfImpossibleLength) {
   for (const uint32_t length : {0u, 4u, 12u, 16u, 32u, 0xfffffff8u}) {
     std::string bytes = golden_bytes("ping_with_hostname");
@@ -202,7 +239,7 @@ TEST(Wire, LeavesOutGossipThatNamesNoNodeOrNoAddress) {
   bytes[kHeaderBytes + 208 + 48] = ' ';
   const auto body = std::get<Gossip>(parsed(bytes).body);
   ASSERT_THAT(body.entries, SizeIs(1));
-  EXPECT_EQ(body.entries[0].plain_port, 7001);
+  EXPECT_EQ(body.entries[0].other_port, 7001);
 }
 
 TEST(Wire, TakesNoHostNameThatCouldNotBeOne) {

@@ -126,7 +126,9 @@ TEST_F(ClusterTest, SlotsAreGivenInTheWordsOfThePeer) {
   EXPECT_EQ(ask("CLUSTER SETSLOT 5 IMPORTING xx"), "-ERR I don't know about node xx|");
   EXPECT_EQ(ask("CLUSTER SETSLOT 5 NODE xx"), "-ERR Unknown node xx|");
   EXPECT_EQ(ask("CLUSTER FORGET xx"), "-ERR Unknown node xx|");
-  EXPECT_EQ(ask("CLUSTER MEET foo 1"), "-ERR Invalid node address specified: foo:1|");
+  EXPECT_EQ(ask("CLUSTER MEET a/b 1"), "-ERR Invalid node address specified: a/b:1|");
+  EXPECT_EQ(ask("CLUSTER MEET 10.0.0.300 1"), "-ERR Invalid node address specified: 10.0.0.300:1|");
+  EXPECT_EQ(ask("CLUSTER MEET node-1.example 1"), "+OK|");
   EXPECT_EQ(ask("CLUSTER MEET 127.0.0.1 x"), "-ERR Invalid TCP base port specified: x|");
   EXPECT_EQ(ask("CLUSTER MEET 127.0.0.1 1 x"), "-ERR Invalid TCP bus port specified: x|");
   EXPECT_EQ(ask("CLUSTER MEET 127.0.0.1 60000"), "-ERR Invalid node address specified: 127.0.0.1:60000|");
@@ -141,11 +143,21 @@ TEST_F(ClusterTest, HasOneDatabaseAndLeavesRolesToTheCluster) {
   EXPECT_EQ(ask("SWAPDB 0 1"), "-ERR SWAPDB is not allowed in cluster mode|");
   EXPECT_EQ(ask("MOVE a 1"), "-ERR MOVE is not allowed in cluster mode|");
   EXPECT_EQ(ask("COPY a {a}b DB 1"), "-ERR Copying to another database is not allowed in cluster mode|");
-  EXPECT_EQ(ask("SORT a BY x*"), "-ERR BY option of SORT denied in Cluster mode.|");
+  EXPECT_TRUE(ask("SORT a BY x*").starts_with("-ERR BY option of SORT denied in Cluster mode"));
   EXPECT_EQ(ask("SORT a BY nosort"), "*0|");
-  EXPECT_EQ(ask("SORT a GET #"), "-ERR GET option of SORT denied in Cluster mode.|");
+  EXPECT_TRUE(ask("SORT a GET x").starts_with("-ERR GET option of SORT denied in Cluster mode"));
   EXPECT_EQ(ask("REPLICAOF NO ONE"), "-ERR REPLICAOF not allowed in cluster mode.|");
   EXPECT_EQ(ask("FAILOVER"), "-ERR FAILOVER not allowed in cluster mode. Use CLUSTER FAILOVER command instead.|");
+}
+
+TEST_F(ClusterTest, SortTakesPatternsThatStayInTheSlot) {
+  ask("CLUSTER ADDSLOTSRANGE 0 16383");
+  ask("RPUSH a x y");
+  ask("MSET {a}x 2 {a}y 1");
+  EXPECT_EQ(ask("SORT a BY {a}* GET # GET {a}*"), "*4|$1|y|$1|1|$1|x|$1|2|");
+  for (const std::string pattern : {"{b}*", "*{a}", "{a*}", "{}{a}*", "a*"}) {
+    EXPECT_TRUE(ask("SORT a BY " + pattern).starts_with("-ERR BY option of SORT denied")) << pattern;
+  }
 }
 
 TEST_F(ClusterTest, MessagesGoOutByTheBus) {
@@ -375,6 +387,25 @@ TEST_F(MigrationRecords, SnapshotsStoreImportsAndTrims) {
   migrations.load(load_rdb(source, member.keys(), {}).value().slot_records);
   EXPECT_EQ(stored(), 2U);
   EXPECT_EQ(ask("KEYS *"), "*1|$1|b|");
+}
+
+// --- This node has replaced `kOther`, which has failed and which `kReplica` still names as its primary.
+
+class ASuccessor : public ClusterTest {
+ protected:
+  static std::string line(const std::string& id, const std::string& rest) {
+    return id + " 127.0.0.1:7000@17000,,shard-id=" + std::string(40, '5') + " " + rest + "\n";
+  }
+  ASuccessor()
+      : ClusterTest(line(kMe, "myself,master - 0 0 2 connected 0-16383") +
+                    line(kOther, "master,fail - 0 0 1 connected") +
+                    line(kReplica, "slave " + kOther + " 0 0 1 connected") + "vars currentEpoch 2 lastVoteEpoch 0\n") {}
+};
+
+TEST_F(ASuccessor, ListsItsFailedPrimaryInItsShard) {
+  EXPECT_EQ(ask("CLUSTER MYSHARDID"), "$40|" + std::string(40, '5') + "|");
+  const std::string shards = ask("CLUSTER SHARDS");
+  EXPECT_TRUE(shards.starts_with("*1|*4|$5|slots|*2|:0|:16383|$5|nodes|*3|*14|$2|id|$40|" + kMe)) << shards;
 }
 
 // --- One of two primaries: b and c are here, but c is migrating; a is there; x (16287) is importing.

@@ -43,5 +43,19 @@ TEST(ClusterFacts, NameTheReplicaThatTakesOver) {
   EXPECT_EQ(facts.unowned_slots, cluster::kSlots - 101);
 }
 
+TEST(ClusterFacts, DoNotTakeAnOldReportForALag) {
+  Table table;
+  TableEditor edit(table);
+  edit.begin({.id = id('1'), .flags = node_flag::kMyself | node_flag::kPrimary});
+  Member& primary = edit.add({.id = id('2'), .flags = node_flag::kPrimary, .offset = 100});
+  edit.give(0, &primary);
+  Member& follower = edit.add(replica('3', '2', 0));
+  edit.set_offset(follower, 100);
+  edit.set_offset(primary, 5000);
+  EXPECT_EQ(cluster_facts(table).shards[0].replicas[0].behind_bytes, 0);
+  edit.set_offset(follower, 100);
+  EXPECT_EQ(cluster_facts(table).shards[0].replicas[0].behind_bytes, 4900);
+}
+
 }  // namespace
 }  // namespace holdfast::node

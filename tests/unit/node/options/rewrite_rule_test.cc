@@ -60,6 +60,8 @@ class RewriteRule : public ::testing::Test {
                                            "60 5 30 2",
                                            "127.0.0.1 1",
                                            "10.0.0.1 2",
+                                           "10.0.0.1",
+                                           "fd00::1",
                                            "no one",
                                            "1 2 3",
                                            "0 5 9",
