@@ -9,6 +9,7 @@
 
 #include "common/base/text.h"
 #include "common/handlers/permissions.h"
+#include "node/cluster/slots/slot.h"
 #include "node/collections/hash_object.h"
 #include "node/collections/list_object.h"
 #include "node/collections/opened.h"
@@ -30,10 +31,21 @@ struct SortQuery {
   bool no_ties = false;  // compares elements of equal weight themselves
 };
 
-// Returns whether the client may read any key, which BY and GET need; otherwise replies an error.
-bool may_look_elsewhere(Call& call, std::string_view option) {
-  if (call.node.cluster() != nullptr && call.origin == Origin::client) {
-    call.reply.error(fmt::format("ERR {} option of SORT denied in Cluster mode.", option));
+// Returns whether every key that a pattern can form is in the slot of `key`. That takes a hash tag before the star.
+bool stays_in_slot(std::string_view pattern, std::string_view key) {
+  if (pattern == "#") return true;
+  const std::string_view fixed = pattern.substr(0, pattern.find('*'));
+  const size_t open = fixed.find('{'), close = fixed.find('}', open);
+  return close != std::string_view::npos && close > open + 1 && cluster::slot_of(fixed) == cluster::slot_of(key);
+}
+
+// Returns whether the client may read the keys that a pattern of BY or GET forms; otherwise replies an error.
+bool may_look_elsewhere(Call& call, std::string_view option, std::string_view pattern) {
+  if (call.node.cluster() != nullptr && call.origin == Origin::client && !stays_in_slot(pattern, call.args[1])) {
+    constexpr int kExplainsPatterns = 0x070400;
+    const bool explains = call.node.config().answers_as >= kExplainsPatterns;
+    call.reply.error(fmt::format("ERR {} option of SORT denied in Cluster mode{}.", option,
+                                 explains ? " when keys formed by the pattern may be in different slots" : ""));
     return false;
   }
   if (server::may_read_all_keys(call.server, call.session, call.command.id, call.args)) return true;
@@ -64,10 +76,10 @@ bool read_query(Call& call, bool read_only, SortQuery& query) {
     } else if (iequals(word, "BY") && left >= 1) {
       const std::string_view pattern = call.args[++i];
       query.unsorted |= pattern.find('*') == std::string_view::npos;
-      if (pattern.find('*') != std::string_view::npos && !may_look_elsewhere(call, "BY")) return false;
+      if (pattern.find('*') != std::string_view::npos && !may_look_elsewhere(call, "BY", pattern)) return false;
       query.by = pattern;
     } else if (iequals(word, "GET") && left >= 1) {
-      if (!may_look_elsewhere(call, "GET")) return false;
+      if (!may_look_elsewhere(call, "GET", call.args[i + 1])) return false;
       query.get.push_back(call.args[++i]);
     } else {
       return call.reply.error(kSyntaxError), false;
