@@ -476,18 +476,40 @@ void Dict::sample(RandomSource& source, size_t count, bool expiring_only,
   }
 }
 
-uint64_t Dict::scan(uint64_t cursor, const std::function<void(Entry&)>& visit) const {
-  if (size_ == 0) return 0;
-  const Ref ref = ref_at(scan_position(cursor));
-  const BucketRange range = buckets_of(ref);
-  const ScanStep step = scan_step(cursor, depth_of(ref), range.count);
-  for (unsigned home = step.first; home <= step.last; ++home) {
+namespace {
+
+// Visits only the entries within the step, because the steps before and after it share its first and last bucket.
+[[gnu::noinline]] void visit_places(BucketRange range, ScanStep step, const std::function<void(Entry&)>& visit) {
+  for (unsigned home = range.home(step.first_place); home <= range.home(step.last_place); ++home) {
     Segment::for_home(range, home, [&](Bucket& bucket, unsigned slot) {
-      visit(*entry_of(bucket.slots[slot]));
+      const Slot found = bucket.slots[slot];
+      if (place_of(found) >= step.first_place && place_of(found) <= step.last_place) visit(*entry_of(found));
       return false;
     });
   }
-  return step.next;
+}
+
+}  // namespace
+
+[[gnu::flatten]] uint64_t Dict::scan(uint64_t cursor, const std::function<void(Entry&)>& visit) const {
+  if (size_ == 0) return 0;
+  const HashSeed seed = seed_;
+  uint64_t position = scan_position(cursor, seed);
+  do {
+    const Ref ref = ref_at(position);
+    const BucketRange range = buckets_of(ref);
+    const ScanStep step = scan_step(position, depth_of(ref), range.count);
+    if (depth_of(ref) <= kScanPositionBits - 16) {  // a cursor can stand for each place, so the step is one bucket
+      Segment::for_home(range, range.home(step.first_place), [&](Bucket& bucket, unsigned slot) {
+        visit(*entry_of(bucket.slots[slot]));
+        return false;
+      });
+    } else {
+      visit_places(range, step, visit);
+    }
+    position = step.next;
+  } while (position % kScanUnit != 0);  // the deepest segments are narrower than that
+  return scan_cursor(position, seed);
 }
 
 uint64_t Dict::walk_expired(uint64_t cursor, int64_t now_ms, size_t& segments, std::vector<Entry*>& expired) const {

@@ -11,7 +11,7 @@
 //
 // scan() walks buckets in the order of positions and the cursor is a position, so it stays valid when segments split or
 // merge between calls: an entry present from the first call to the last is returned at least once, some may be returned
-// twice (see scan_cursor.h).
+// twice. A cursor of a table with another seed starts the scan over (see scan_cursor.h).
 //
 // Invariants: segments of depth d cover disjoint intervals of 2^(64-d) positions, and together cover all positions; the
 // counters equal what a walk would find. An Entry's address changes only where the function says so. A moved-from Dict
@@ -253,7 +253,7 @@ class Dict {
   void for_slot_while(unsigned slot, Visit&& visit) const;
 
  private:
-  static constexpr unsigned kMaxDepth = 46;          // what cursors of SCAN allow
+  static constexpr unsigned kMaxDepth = 46;          // a segment's 16 bits of place must follow
   static constexpr unsigned kMaxExpectedDepth = 32;  // of segments that are made for entries to come
 
   // Directory element: pointer to the segment (bits 0 to 47), depth (48 to 55), buckets (56 to 63).

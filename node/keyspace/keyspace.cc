@@ -10,11 +10,10 @@ namespace holdfast::node {
 Keyspace::Keyspace(int databases, RandomSource& random, bool by_slot) : random_(random) {
   HOLDFAST_ASSERT(databases > 0);
   databases_.reserve(databases);
-  for (int db = 0; db < databases; ++db) {
-    const uint64_t k0 = random.next(), k1 = random.next();
-    offer_collection_seed({k0, k1});
-    databases_.emplace_back(HashSeed(k0, k1, by_slot));
-  }
+  // The databases share a seed, so that SWAPDB does not make a SCAN start over.
+  const uint64_t k0 = random.next(), k1 = random.next();
+  offer_collection_seed({k0, k1});
+  for (int db = 0; db < databases; ++db) databases_.emplace_back(HashSeed(k0, k1, by_slot));
 }
 
 Keyspace::~Keyspace() = default;

@@ -1,23 +1,22 @@
 #include "node/keyspace/scan_cursor.h"
 
+#include <algorithm>
+
 namespace holdfast::node {
 namespace {
 
-constexpr unsigned kPlaces = 65536;  // in a segment; its buckets share them evenly
+constexpr uint64_t kPlaces = 65536;  // in a segment; its buckets share them evenly
 
 }  // namespace
 
-ScanStep scan_step(uint64_t cursor, unsigned depth, unsigned buckets) {
-  const uint64_t begin = scan_position(cursor);
-  const uint64_t end = begin + (scan_position(1) - 1);
-  const auto bucket_at = [&](uint64_t position) {
-    return static_cast<unsigned>((position << depth >> 48) * buckets / kPlaces);
-  };
-  ScanStep step{bucket_at(begin), bucket_at(end)};
-  const uint64_t place = (uint64_t{step.last + 1} * kPlaces + buckets - 1) / buckets;  // where the bucket behind begins
-  const uint64_t segment = depth == 0 ? 0 : begin >> (64 - depth) << (64 - depth);
-  step.next = (segment + (place << (48 - depth))) / scan_position(1);  // behind the last segment the sum is 0
-  return step;
+ScanStep scan_step(uint64_t position, unsigned depth, unsigned buckets) {
+  const unsigned place_shift = 48 - depth;
+  const uint64_t first = position << depth >> 48;
+  const uint64_t bucket_end = ((first * buckets / kPlaces + 1) * kPlaces + buckets - 1) / buckets;
+  const uint64_t unit = std::clamp<uint64_t>(kScanUnit >> place_shift, 1, kPlaces);  // in places; a power of two
+  const uint64_t end = ((bucket_end - 1) | (unit - 1)) + 1;
+  const uint64_t segment = depth == 0 ? 0 : position >> (64 - depth) << (64 - depth);
+  return {static_cast<uint32_t>(first), static_cast<uint32_t>(end - 1), segment + (end << place_shift)};
 }
 
 }  // namespace holdfast::node

@@ -1,4 +1,5 @@
 // Commands on whole databases: KEYS, SCAN, RANDOMKEY, DBSIZE, SELECT, SWAPDB, FLUSHDB, FLUSHALL.
+#include <functional>
 #include <optional>
 #include <vector>
 
@@ -36,13 +37,14 @@ void scan(Call& call) {
   std::vector<std::string> expired;
   uint64_t cursor = options.cursor;
   int64_t seen = 0;
+  const std::function<void(const Entry&)> visit = [&](const Entry& entry) {
+    ++seen;
+    if (!options.matches(entry.key()) || visible.hides(entry.key())) return;
+    if (options.type && !iequals(*options.type, type_name(entry.type()))) return;
+    (call.keys.is_expired(entry) ? expired : found).emplace_back(entry.key());
+  };
   for (int64_t buckets = 0; buckets < options.most_buckets(); ++buckets) {
-    cursor = call.keys.scan(call.db(), cursor, [&](const Entry& entry) {
-      ++seen;
-      if (!options.matches(entry.key()) || visible.hides(entry.key())) return;
-      if (options.type && !iequals(*options.type, type_name(entry.type()))) return;
-      (call.keys.is_expired(entry) ? expired : found).emplace_back(entry.key());
-    });
+    cursor = call.keys.scan(call.db(), cursor, visit);
     if (cursor == 0 || seen >= options.count) break;
   }
   for (const auto& key : expired) call.keys.peek(call.db(), key);

@@ -46,17 +46,19 @@ TEST_F(RequestTest, OnlyAWriteHasAnAuthor) {
   EXPECT_EQ(request_for({"GET", "a"}).context.author, 0U);
 }
 
-TEST_F(RequestTest, ACarriedHashIsUsedOnlyForItsOwnKeyTableAndScope) {
+TEST_F(RequestTest, ACarriedHashIsUsedOnlyForItsOwnKeySeedAndScope) {
   const Keyspace& keys = node.keys();
   const std::string key = "key", equal_key = "key";
-  const uint64_t in_first = keys.key_hash(0, key), in_second = keys.key_hash(1, key);
+  const Dict other(HashSeed{1, 1});
+  const uint64_t in_first = keys.key_hash(0, key), in_other = other.hash(key);
   KeyContext context{.hashes = {.key = keys.hash_ahead(0, key)}};
   EXPECT_EQ(context.hashes.key.hash, in_first);
   const uint64_t marked = ++context.hashes.key.hash;  // so that its use can be seen
   {
     const KeyScope scope(context);
     EXPECT_EQ(keys.key_hash(0, equal_key), in_first);
-    EXPECT_EQ(keys.key_hash(1, key), in_second);
+    EXPECT_EQ(other.hash(key), in_other);
+    EXPECT_EQ(keys.key_hash(1, key), marked) << "all databases have the same seed";
     EXPECT_EQ(run("PING"), "+PONG|");
     EXPECT_EQ(keys.key_hash(0, key), marked) << "a nested request restores the outer context";
   }

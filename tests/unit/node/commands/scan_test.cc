@@ -1,6 +1,7 @@
 // How much one call of SCAN and its relatives looks at and returns, and that a whole walk meets every element.
 #include <set>
 
+#include "common/base/text.h"
 #include "tests/unit/node/commands/node_fixture.h"
 
 namespace holdfast::node {
@@ -46,6 +47,25 @@ TEST_F(Scans, CountIsWhatOneCallLooksAt) {
   EXPECT_GE(all.fewest, 100u);
   EXPECT_LE(all.most, 100 + kBucket);
   EXPECT_EQ(std::set(all.found.begin(), all.found.end()).size(), 20'000u);
+}
+
+TEST_F(Scans, SwapdbNeitherHidesKeysNorStartsTheScanOver) {
+  for (const char* db : {"1", "0"}) {
+    run(fmt::format("SELECT {}", db));
+    for (int i = 0; i < 1000; ++i) run(fmt::format("SET key:{} 1", i));
+  }
+  std::set<std::string> seen;
+  std::string cursor = "0";
+  int calls = 0;
+  do {
+    const std::string reply = run("SCAN " + cursor + " COUNT 100");
+    const auto words = split(reply, '|');
+    cursor = words[2];
+    for (size_t i = 5; i < words.size(); i += 2) seen.emplace(words[i]);
+    run("SWAPDB 0 1");
+    ASSERT_LE(++calls, 11);
+  } while (cursor != "0");
+  EXPECT_EQ(seen.size(), 1000u);
 }
 
 TEST_F(Scans, CountIsAsManyPairs) {

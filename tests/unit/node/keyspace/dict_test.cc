@@ -8,6 +8,7 @@
 #include <string>
 #include <unordered_map>
 
+#include "node/keyspace/scan_cursor.h"
 #include "tests/unit/node/keyspace/test_util.h"
 
 namespace holdfast::node {
@@ -292,12 +293,30 @@ TEST_F(DictTest, ScanOfAStillTableReturnsEveryKeyOnce) {
   for (const auto& [key, times] : seen) ASSERT_EQ(times, 1) << key;
 }
 
+TEST_F(DictTest, ACursorOfATableWithAnotherSeedStartsTheScanOver) {
+  for (const bool by_slot : {false, true}) {
+    Dict before(HashSeed(1, 2, by_slot)), after(HashSeed(3, 4, by_slot));
+    for (int i = 0; i < 3000; ++i) {
+      const std::string key = "{tag}" + std::to_string(i);
+      for (Dict* table : {&before, &after}) table->insert(table->hash(key), key, Value::integer(i), kNone);
+    }
+    std::set<std::string> seen;
+    const auto note = [&](Entry& entry) { seen.emplace(entry.key()); };
+    uint64_t cursor = 0;
+    while (seen.size() < 1500) cursor = before.scan(cursor, note);
+    do cursor = after.scan(cursor, note);
+    while (cursor != 0);
+    EXPECT_EQ(seen.size(), 3000u) << by_slot;
+  }
+}
+
 TEST_F(DictTest, ScanTakesAnyCursorAClientMayInvent) {
   fill(0, 3000);
   SeededRandom dice(3);
   for (int i = 0; i < 10000; ++i) {
     size_t seen = 0;
-    dict.scan(dice.next(), [&](Entry&) { ++seen; });
+    const uint64_t cursor = i % 2 == 0 ? dice.next() : scan_cursor(dice.next(), dict.seed());
+    dict.scan(cursor, [&](Entry&) { ++seen; });
     EXPECT_LE(seen, Bucket::kSlots * (Segment::kReach + 1));
   }
 }

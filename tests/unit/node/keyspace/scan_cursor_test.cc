@@ -8,44 +8,35 @@
 namespace holdfast::node {
 namespace {
 
-// Returns the bounds of a bucket at the position's segment; the end is inclusive.
-std::pair<uint64_t, uint64_t> bounds(uint64_t position, unsigned depth, unsigned buckets, unsigned bucket) {
-  const uint64_t segment = depth == 0 ? 0 : position >> (64 - depth) << (64 - depth);
-  const auto start = [&](unsigned index) { return (uint64_t{index} * 65536 + buckets - 1) / buckets; };
-  return {segment + (start(bucket) << (48 - depth)), segment + (start(bucket + 1) << (48 - depth)) - 1};
-}
-
-// Goes on from `cursor` for some steps, before each of which the segment there has split, merged or grown. All positions
-// from the first cursor's on must be met without a gap.
-void walk(uint64_t cursor, unsigned least_depth, unsigned most_depth, uint64_t seed) {
-  SeededRandom dice(seed);
-  uint64_t seen_up_to = scan_position(cursor);  // exclusive
-  for (int i = 0; i < 300; ++i) {
-    const auto depth = static_cast<unsigned>(least_depth + dice.below(most_depth - least_depth + 1));
+TEST(ScanCursor, AStepCoversItsPlacesAndEndsWhereACursorCanContinue) {
+  SeededRandom dice(1);
+  for (int i = 0; i < 100'000; ++i) {
+    const auto depth = static_cast<unsigned>(dice.below(47));
     const unsigned buckets = Segment::kSteps[dice.below(Segment::kSteps.size())];
-    const ScanStep step = scan_step(cursor, depth, buckets);
-    const uint64_t position = scan_position(cursor);
-    ASSERT_LE(step.first, step.last);
-    ASSERT_LT(step.last, buckets);
-    ASSERT_LE(bounds(position, depth, buckets, step.first).first, seen_up_to) << "depth " << depth;
-    const uint64_t end = bounds(position, depth, buckets, step.last).second;
-    if (end == UINT64_MAX) {
-      ASSERT_EQ(step.next, 0u);
-      return;
-    }
-    seen_up_to = std::max(seen_up_to, end + 1);
-    ASSERT_GT(step.next, cursor);
-    ASSERT_LT(step.next, 100'000'000'000'000u);  // 14 digits
-    cursor = step.next;
+    const uint64_t position =
+        (i % 2 == 0 ? dice.next() : UINT64_MAX - dice.below(kScanUnit << 4)) / kScanUnit * kScanUnit;
+    const ScanStep step = scan_step(position, depth, buckets);
+    const uint64_t segment = depth == 0 ? 0 : position >> (64 - depth) << (64 - depth);
+    const auto start_of = [&](uint64_t place) { return segment + (place << (48 - depth)); };
+    ASSERT_LE(step.first_place, step.last_place);
+    ASSERT_LE(step.last_place, 65535u);
+    ASSERT_LE(start_of(step.first_place), position);
+    ASSERT_EQ(step.next, start_of(step.last_place + 1));
+    ASSERT_TRUE(step.next > position || step.next == 0);
+    ASSERT_TRUE(step.next % kScanUnit == 0 || (depth > kScanPositionBits && step.last_place == UINT16_MAX));
   }
 }
 
-TEST(ScanCursor, MeetsEveryPositionWhateverSplitsAndMergesInTheLargestTables) {
-  SeededRandom dice(1);
-  for (uint64_t seed = 0; seed < 300; ++seed) {
-    walk(dice.next() >> 18, 28, 32, seed);
-    walk((uint64_t{1} << 46) - 1 - dice.below(1 << 20), 28, 32, seed);
-    walk(0, 0, 32, seed);
+TEST(ScanCursor, StandsForItsPositionOnlyUnderItsOwnSeed) {
+  SeededRandom dice(2);
+  for (uint64_t k0 = 0; k0 < 20'000; ++k0) {
+    const HashSeed seed(k0, 7), other(k0 + 2, 7);
+    const uint64_t position = dice.next() / kScanUnit * kScanUnit | kScanUnit;
+    const uint64_t cursor = scan_cursor(position, seed);
+    ASSERT_LT(cursor, 100'000'000'000'000u);  // 14 digits
+    ASSERT_EQ(scan_position(cursor, seed), position);
+    ASSERT_EQ(scan_position(cursor, other), 0u);
+    ASSERT_EQ(scan_position(dice.next() >> 32, seed), 0u) << "a cursor of Redis";
   }
 }
 
