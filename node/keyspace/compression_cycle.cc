@@ -52,8 +52,7 @@ bool CompressionCycle::tick(Instant now) {
 void CompressionCycle::begin_round(Instant now) {
   round_due_ = now + kMinRest;
   const State before = std::exchange(walked_, state());
-  const bool may_learn = TextCompressor::published() < TextCompressor::kMaxDictionaries;
-  if (enabled_ && may_learn && now >= sampling_due_ && sampled_changes_ != walked_.changes) {
+  if (enabled_ && now >= sampling_due_ && sampled_changes_ != walked_.changes) {
     learning_ = Learning::sampling;
     sampled_changes_ = walked_.changes;
   }

@@ -6,7 +6,7 @@
 //
 // Dictionaries are trained on samples of a whole round, ever less often. While a data set is loaded its strings are
 // compressed as they come, since it may not fit into the memory otherwise; a dictionary is trained whenever they have more
-// in common than the present one knows.
+// in common than the present one knows. An earlier dictionary that fits the samples is used again instead of a new one.
 #pragma once
 
 #include <cstddef>

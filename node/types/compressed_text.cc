@@ -18,8 +18,13 @@ namespace {
 constexpr int kZstdLevel = 3;
 constexpr size_t kDictionaryBytes = 32 * 1024;
 
+struct PublishedDictionary {
+  std::string bytes;  // to compress with it again
+  const ZSTD_DDict* digested = nullptr;
+};
+
 // By their number; the first stays null.
-constinit std::array<std::atomic<const ZSTD_DDict*>, TextCompressor::kMaxDictionaries + 1> dictionaries{};
+constinit std::array<std::atomic<const PublishedDictionary*>, TextCompressor::kMaxDictionaries + 1> dictionaries{};
 constinit std::atomic<size_t> dictionary_count{0};
 
 template <class Made>
@@ -37,9 +42,10 @@ size_t decompressed_size(std::string_view compressed) {
 void decompress(std::string_view compressed, std::span<char> to) {
   static thread_local const std::unique_ptr<ZSTD_DCtx, decltype(&ZSTD_freeDCtx)> context(allocated(ZSTD_createDCtx()),
                                                                                          ZSTD_freeDCtx);
-  const ZSTD_DDict* dictionary = dictionaries[static_cast<uint8_t>(compressed[0])].load(std::memory_order_acquire);
-  const size_t written = ZSTD_decompress_usingDDict(context.get(), to.data(), to.size(), compressed.data() + 1,
-                                                    compressed.size() - 1, dictionary);
+  const auto* dictionary = dictionaries[static_cast<uint8_t>(compressed[0])].load(std::memory_order_acquire);
+  const size_t written =
+      ZSTD_decompress_usingDDict(context.get(), to.data(), to.size(), compressed.data() + 1, compressed.size() - 1,
+                                 dictionary == nullptr ? nullptr : dictionary->digested);
   HOLDFAST_ASSERT(written == to.size());
 }
 
@@ -57,6 +63,12 @@ TextCompressor::TextCompressor(std::string dictionary)
   ZSTD_CCtx_refCDict(context_.get(), digested_.get());
 }
 
+std::unique_ptr<TextCompressor> TextCompressor::numbered(size_t number) {
+  auto compressor = std::make_unique<TextCompressor>(dictionaries[number].load(std::memory_order_acquire)->bytes);
+  compressor->number_ = static_cast<uint8_t>(number);
+  return compressor;
+}
+
 std::optional<std::string_view> TextCompressor::compress(std::string_view text, size_t most) {
   output_.resize(std::max(output_.size(), 1 + ZSTD_compressBound(text.size())));
   output_[0] = static_cast<char>(number_);
@@ -69,8 +81,9 @@ bool TextCompressor::publish() {
   if (dictionary_.empty() || number_ != 0) return true;
   if (published() == kMaxDictionaries) return false;
   const ZSTD_DDict* digested = allocated(ZSTD_createDDict(dictionary_.data(), dictionary_.size()));
-  number_ = static_cast<uint8_t>(++dictionary_count);
-  dictionaries[number_].store(digested, std::memory_order_release);
+  number_ = static_cast<uint8_t>(published() + 1);
+  dictionaries[number_].store(new PublishedDictionary{dictionary_, digested}, std::memory_order_release);
+  dictionary_count.store(number_);  // last, because other threads may use every number up to it
   return true;
 }
 
@@ -100,12 +113,35 @@ double TextSamples::joint_ratio() const {
          static_cast<double>(joined.size());
 }
 
-std::unique_ptr<TextCompressor> TextSamples::train(const std::string& present) const {
-  constexpr size_t kLeftOut = 8;  // one in so many
+size_t TextSamples::compressed_bytes(TextCompressor& compressor, size_t step) const {
+  size_t sum = 0;
+  for (size_t i = 0; i < texts_.size(); i += step) {
+    sum += compressor.compress(texts_[i], texts_[i].size()).value_or(texts_[i]).size();
+  }
+  return sum;
+}
+
+std::unique_ptr<TextCompressor> TextSamples::best_published() const {
+  constexpr size_t kTriedBytes = size_t{64} * 1024;  // at most, so that trying all takes less time than a training
+  const size_t step = kHeldOut * (1 + bytes_ / kHeldOut / kTriedBytes);
+  std::unique_ptr<TextCompressor> best;
+  size_t least = SIZE_MAX;
+  for (size_t number = 1; number <= TextCompressor::published(); ++number) {
+    auto compressor = TextCompressor::numbered(number);
+    if (const size_t bytes = compressed_bytes(*compressor, step); bytes < least) {
+      least = bytes;
+      best = std::move(compressor);
+    }
+  }
+  return best;
+}
+
+std::unique_ptr<TextCompressor> TextSamples::newly_trained() const {
+  if (TextCompressor::published() == TextCompressor::kMaxDictionaries) return nullptr;
   std::string seen;
   std::vector<size_t> sizes;
   for (size_t i = 0; i < texts_.size(); ++i) {
-    if (i % kLeftOut == 0) continue;
+    if (i % kHeldOut == 0) continue;
     seen += texts_[i];
     sizes.push_back(texts_[i].size());
   }
@@ -114,18 +150,19 @@ std::unique_ptr<TextCompressor> TextSamples::train(const std::string& present) c
                                             static_cast<unsigned>(sizes.size()));
   if (ZDICT_isError(size) != 0) return nullptr;
   dictionary.resize(size);
+  return std::make_unique<TextCompressor>(std::move(dictionary));
+}
 
-  const auto bytes_with = [&](TextCompressor& compressor) {
-    size_t sum = 0;
-    for (size_t i = 0; i < texts_.size(); i += kLeftOut) {
-      sum += compressor.compress(texts_[i], texts_[i].size()).value_or(texts_[i]).size();
-    }
-    return sum;
-  };
-  auto candidate = std::make_unique<TextCompressor>(std::move(dictionary));
-  TextCompressor rival(present);
-  if (10 * bytes_with(*candidate) > 9 * bytes_with(rival)) return nullptr;
-  return candidate;
+std::unique_ptr<TextCompressor> TextSamples::train(const std::string& present) const {
+  TextCompressor in_use(present);
+  const size_t present_bytes = compressed_bytes(in_use);
+  auto known = best_published();
+  const size_t known_bytes = known == nullptr ? present_bytes : compressed_bytes(*known);
+  auto fresh = newly_trained();
+  if (fresh != nullptr && 10 * compressed_bytes(*fresh) <= 9 * std::min(present_bytes, known_bytes)) return fresh;
+  // A change makes the next pass try every string again, which a tiny gain is not worth.
+  if (20 * known_bytes > 19 * present_bytes) return nullptr;
+  return known;
 }
 
 }  // namespace holdfast::node

@@ -29,6 +29,8 @@ class TextCompressor {
   static constexpr size_t kMaxDictionaries = 63;  // of the process
 
   explicit TextCompressor(std::string dictionary = {});
+  // Returns a compressor with a dictionary that is published already. Requires a number from 1 to published(). Any thread.
+  static std::unique_ptr<TextCompressor> numbered(size_t number);
 
   // Returns the compressed string, valid until the next call, or nothing if it takes more than `most` bytes. Requires
   // publish(), unless the result is only measured.
@@ -64,12 +66,20 @@ class TextSamples {
   // Returns to what part some of them shrink if they are compressed as one: about what a dictionary can reach. Takes less than a
   // millisecond. Requires enough().
   double joint_ratio() const;
-  // Trains a dictionary, which takes some tenths of a second, and tries it on samples that the training has not seen.
-  // Returns null unless it makes them a tenth smaller than `present` does. Requires enough(). Any thread.
+  // Returns a compressor that makes the samples clearly smaller than the dictionary `present` does, or null. It has a new
+  // dictionary only if that is a tenth better than the published ones as well, because their number is limited. Takes
+  // some tenths of a second. Requires enough(). Any thread.
   std::unique_ptr<TextCompressor> train(const std::string& present) const;
 
  private:
   static constexpr size_t kFewest = 100, kMaxBytes = size_t{2} << 20;
+  static constexpr size_t kHeldOut = 8;  // one sample in so many is used to compare dictionaries, not to train them
+
+  // Returns the size of every `step`th sample after compression.
+  size_t compressed_bytes(TextCompressor& compressor, size_t step = kHeldOut) const;
+  // Both return null if there is none.
+  std::unique_ptr<TextCompressor> best_published() const;
+  std::unique_ptr<TextCompressor> newly_trained() const;
 
   std::vector<std::string> texts_;
   size_t bytes_ = 0;

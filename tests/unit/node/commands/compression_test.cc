@@ -198,6 +198,24 @@ TEST_F(Compression, ALoadLearnsAgainWhereItsStringsAreOfAnotherKind) {
   EXPECT_LT(node.keys().memory_bytes(0) - before, 20'000u * 500 / 3);
 }
 
+TEST_F(Compression, LoadingTheSameDataAgainUsesTheSameDictionaries) {
+  const std::string preambles[] = {noise(1000), noise(1000)};
+  const auto load = [&] {
+    run("FLUSHALL");
+    loading = true;
+    for (int i = 0; i < 6000; ++i) put(fmt::format("s{}", i), preambles[i / 3000] + std::to_string(i));
+    loading = false;
+    cycle.tick(clock.now());
+    return node.keys().memory_bytes(0);
+  };
+  const size_t first_bytes = load();
+  load();  // its first strings meet another dictionary than those of the first load
+  const size_t dictionaries = TextCompressor::published();
+  EXPECT_LT(load(), first_bytes * 11 / 10);
+  EXPECT_EQ(TextCompressor::published(), dictionaries);
+  EXPECT_EQ(run("GET s2999"), shown("$1004\r\n" + preambles[0] + "2999\r\n"));
+}
+
 TEST_F(Compression, StringsAreCompressedAgainByABetterDictionary) {
   for (int i = 0; i < 200; ++i) put(fmt::format("noise{}", i), noise(100));
   settle();
