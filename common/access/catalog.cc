@@ -16,6 +16,7 @@ const Catalog::Command& Catalog::add(const command::CommandInfo& info, const Com
       container == nullptr ? std::string(info.spec->name) : container->name + "|" + std::string(info.spec->name);
   command.spec = info.spec;
   command.id = info.id;
+  command.databases = database_use(*info.spec);
   command.container = container;
   if (by_id_.size() <= static_cast<size_t>(info.id)) by_id_.resize(static_cast<size_t>(info.id) + 1);
   by_id_[static_cast<size_t>(info.id)] = &command;

@@ -9,6 +9,7 @@
 #include <unordered_map>
 #include <vector>
 
+#include "common/access/database_rule.h"
 #include "common/command/command_table.h"
 
 namespace holdfast::access {
@@ -39,6 +40,7 @@ class Catalog {
     int id = 0;
     std::vector<const Command*> subcommands;
     const Command* container = nullptr;
+    DatabaseUse databases = DatabaseUse::none;
   };
 
   explicit Catalog(const std::vector<command::CommandInfo*>& commands);

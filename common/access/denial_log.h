@@ -12,9 +12,9 @@
 namespace holdfast::access {
 
 struct DenialEntry {
-  std::string_view reason;   // "command", "key", "channel" or "auth"
+  std::string_view reason;   // "command", "database", "key", "channel" or "auth"
   std::string_view context;  // "toplevel" or "multi"
-  std::string object;        // the command, key or channel; for a failed login, the command that attempted it
+  std::string object;        // the command, database, key or channel; for a failed login, the command that attempted it
   std::string user;
   std::string client;  // the client's line in CLIENT LIST
   int64_t count = 1;

@@ -52,7 +52,8 @@ Result<> Selector::apply(std::string_view rule) {
     channels_.clear();
     return {};
   }
-  if (rule.empty() || word == "alldbs") return {};  // Valkey 9.1 can bind users to databases; here all may use all
+  if (DatabaseRule::is_one(word)) return databases_.apply(word);
+  if (rule.empty()) return {};
   switch (rule[0]) {
     case '~':
     case '%':
@@ -232,8 +233,11 @@ bool Selector::may_listen(std::string_view channel, bool literal) const {
   });
 }
 
-Verdict Selector::check(const Catalog::Command& command, std::span<const std::string_view> args) const {
+Verdict Selector::check(const Catalog::Command& command, std::span<const std::string_view> args, int db) const {
   if (!may_run(command, args)) return {Denial::command, 0};
+  if (!databases_.allows_all()) {
+    if (const auto at = databases_.denied(command.databases, args, db)) return {Denial::database, *at};
+  }
   const command::CommandSpec& spec = *command.spec;
   if (!all_keys_ && (spec.keys.first != 0 || spec.find_keys != nullptr)) {
     bool later = false;
@@ -282,6 +286,7 @@ std::string Selector::text() const {
   std::string text = keys_text();
   if (!all_channels_) append(text, "resetchannels");
   append(text, channels_text());
+  append(text, databases_text());
   append(text, commands_text());
   return text;
 }

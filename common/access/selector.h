@@ -1,4 +1,4 @@
-// A set of permissions: commands, keys and channels. A user has one such set and any number of additional ones
+// A set of permissions: commands, databases, keys and channels. A user has one such set and any number of additional ones
 // ("selectors"); a request is allowed if one of them allows all of it. Redis's documentation of ACL SETUSER describes
 // the rules.
 //
@@ -13,15 +13,16 @@
 #include <vector>
 
 #include "common/access/catalog.h"
+#include "common/access/database_rule.h"
 #include "common/base/result.h"
 
 namespace holdfast::access {
 
-enum class Denial : uint8_t { none, command, key, channel };  // of several denials, the highest is reported
+enum class Denial : uint8_t { none, command, database, key, channel };  // of several denials, the highest is reported
 
 struct Verdict {
   Denial denial = Denial::none;
-  size_t at = 0;  // position of the denied argument
+  size_t at = 0;  // position of the denied argument; 0 if no argument is at fault
 };
 
 class Selector {
@@ -32,17 +33,21 @@ class Selector {
   // Applies one rule. Fails with the reason in Redis's words, and then changes nothing.
   Result<> apply(std::string_view rule);
 
-  // Checks whether the request is allowed. `command` is the command or subcommand that it runs.
-  Verdict check(const Catalog::Command& command, std::span<const std::string_view> args) const;
+  // Checks whether the request is allowed. `command` is the command or subcommand that it runs, and `db` the
+  // selected database.
+  Verdict check(const Catalog::Command& command, std::span<const std::string_view> args, int db) const;
   // Returns whether a client may be subscribed to this channel or, if `literal`, to this pattern.
   bool may_listen(std::string_view channel, bool literal) const;
 
-  bool unrestricted() const { return all_commands_ && rules_.empty() && all_keys_ && all_channels_; }
+  bool unrestricted() const {
+    return all_commands_ && rules_.empty() && all_keys_ && all_channels_ && databases_.allows_all();
+  }
 
-  std::string commands_text() const;  // "+@all -@dangerous"
-  std::string keys_text() const;      // "~app:* %R~log:*"
-  std::string channels_text() const;  // "&news:*"
-  std::string text() const;           // all permissions, as ACL LIST shows them
+  std::string commands_text() const;                                // "+@all -@dangerous"
+  std::string keys_text() const;                                    // "~app:* %R~log:*"
+  std::string channels_text() const;                                // "&news:*"
+  std::string databases_text() const { return databases_.text(); }  // "db=0,1"; "" for all
+  std::string text() const;                                         // all permissions, as ACL LIST shows them
   // Returns the rules about commands that this server lacks and later versions have; they allow nothing.
   std::vector<std::string> later_rules() const;
   bool operator==(const Selector&) const = default;
@@ -84,6 +89,7 @@ class Selector {
   std::vector<KeyPattern> keys_;
   bool all_channels_ = false;
   std::vector<std::string> channels_;
+  DatabaseRule databases_;
 };
 
 inline constexpr std::string_view kSyntaxError = "Syntax error";

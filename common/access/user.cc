@@ -95,11 +95,11 @@ bool User::accepts(std::string_view password) const {
   return known;
 }
 
-Verdict User::check(const Catalog::Command& command, std::span<const std::string_view> args) const {
+Verdict User::check(const Catalog::Command& command, std::span<const std::string_view> args, int db) const {
   if (unrestricted_) return {};
   Verdict worst{Denial::command, 0};
   for (const Selector& selector : selectors_) {
-    const Verdict verdict = selector.check(command, args);
+    const Verdict verdict = selector.check(command, args, db);
     if (verdict.denial == Denial::none) return verdict;
     if (verdict.denial > worst.denial || (verdict.denial == worst.denial && verdict.at > worst.at)) worst = verdict;
   }

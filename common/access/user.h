@@ -26,7 +26,7 @@ class User {
   Result<> apply(std::string_view rule);
 
   bool accepts(std::string_view password) const;  // ignores on()
-  Verdict check(const Catalog::Command& command, std::span<const std::string_view> args) const;
+  Verdict check(const Catalog::Command& command, std::span<const std::string_view> args, int db) const;
   bool may_listen(std::string_view channel, bool literal) const;
 
   const std::string& name() const { return name_; }

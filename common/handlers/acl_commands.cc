@@ -21,6 +21,9 @@ constexpr int64_t kMaxPasswordBits = 4096;
 constexpr int64_t kPasswordBits = 256;
 constexpr int64_t kShownDenials = 10;
 
+// The field `databases` appears only if they are restricted, so that other replies remain those of Redis.
+size_t selector_fields(const access::Selector& selector) { return selector.databases_text().empty() ? 3 : 4; }
+
 void write_selector(const access::Selector& selector, resp::Writer& reply) {
   reply.bulk("commands");
   reply.bulk(selector.commands_text());
@@ -28,6 +31,10 @@ void write_selector(const access::Selector& selector, resp::Writer& reply) {
   reply.bulk(selector.keys_text());
   reply.bulk("channels");
   reply.bulk(selector.channels_text());
+  if (const std::string databases = selector.databases_text(); !databases.empty()) {
+    reply.bulk("databases");
+    reply.bulk(databases);
+  }
 }
 
 void write_denial(const access::DenialEntry& entry, Instant now, resp::Writer& reply) {
@@ -91,7 +98,7 @@ void acl_getuser_command(CommandContext& context) {
   const auto user = context.server.users.find(context.args[2]);
   auto& reply = context.reply;
   if (user == nullptr) return reply.null();
-  reply.map(6);
+  reply.map(3 + selector_fields(user->selectors().front()));
   reply.bulk("flags");
   const auto flags = user->flags();
   reply.set(flags.size());
@@ -103,7 +110,7 @@ void acl_getuser_command(CommandContext& context) {
   reply.bulk("selectors");
   reply.array(user->selectors().size() - 1);
   for (size_t i = 1; i < user->selectors().size(); ++i) {
-    reply.map(3);
+    reply.map(selector_fields(user->selectors()[i]));
     write_selector(user->selectors()[i], reply);
   }
 }
@@ -208,12 +215,14 @@ void acl_dryrun_command(CommandContext& context) {
   const auto words = context.args.subspan(3);
   const access::Catalog::Command* command = named_command(context, words);
   if (command == nullptr) return;
-  const access::Verdict verdict = user->check(*command, words);
+  const access::Verdict verdict = user->check(*command, words, context.session.db);
   switch (verdict.denial) {
     case access::Denial::none:
       return context.reply.ok();
     case access::Denial::command:
       return context.reply.bulk(fmt::format("This user has no permissions to run the '{}' command", command->name));
+    case access::Denial::database:
+      return context.reply.bulk("This user has no permissions to access the database");
     case access::Denial::key:
       return context.reply.bulk(fmt::format("This user has no permissions to access the '{}' key", words[verdict.at]));
     case access::Denial::channel:

@@ -28,34 +28,32 @@ bool listens_in_vain(const Session& session, const access::User& user) {
 }
 
 // Checks the user's permissions and records a refusal in ACL LOG.
-access::Denial refused(Server& server, const Session& session, int id, std::span<const std::string_view> args,
+access::Denial refused(Server& server, const Session& session, int db, int id, std::span<const std::string_view> args,
                        std::string_view context) {
   if (!restricted(session)) return access::Denial::none;
   const access::User* user = session.user.get();
   const access::Catalog::Command& command = server.users.catalog().of(id);
-  const access::Verdict verdict = user->check(command, args);
-  constexpr std::string_view kReasons[] = {"", "command", "key", "channel"};
+  const access::Verdict verdict = user->check(command, args, db);
+  constexpr std::string_view kReasons[] = {"", "command", "database", "key", "channel"};
   if (verdict.denial == access::Denial::none) return verdict.denial;
-  const bool command_itself = verdict.denial == access::Denial::command;
   server.denials.add({.reason = kReasons[static_cast<size_t>(verdict.denial)],
                       .context = context,
-                      .object = command_itself ? command.name : std::string(args[verdict.at]),
+                      .object = verdict.at == 0 ? command.name : std::string(args[verdict.at]),
                       .user = user->name(),
                       .client = client_line(server, session),
                       .at = server.now()});
   return verdict.denial;
 }
 
-}  // namespace
-
-std::optional<std::string> refusal_by_user(Server& server, const Session& session, int id,
-                                           std::span<const std::string_view> args, std::string_view context) {
-  switch (refused(server, session, id, args, context)) {
+std::optional<std::string> denial_error(const Server& server, access::Denial denial, int id) {
+  switch (denial) {
     case access::Denial::none:
       return std::nullopt;
     case access::Denial::command:
       return fmt::format("NOPERM this user has no permissions to run the '{}' command",
                          server.users.catalog().of(id).name);
+    case access::Denial::database:
+      return "NOPERM No permissions to access database";
     case access::Denial::key:
       return "NOPERM this user has no permissions to access one of the keys used as arguments";
     case access::Denial::channel:
@@ -64,12 +62,25 @@ std::optional<std::string> refusal_by_user(Server& server, const Session& sessio
   return std::nullopt;
 }
 
+}  // namespace
+
+std::optional<std::string> refusal_by_user(Server& server, const Session& session, int id,
+                                           std::span<const std::string_view> args) {
+  return denial_error(server, refused(server, session, session.db, id, args, "toplevel"), id);
+}
+
+std::optional<std::string> refusal_in_multi(Server& server, const Session& session, int db, int id,
+                                            std::span<const std::string_view> args) {
+  return denial_error(server, refused(server, session, db, id, args, "multi"), id);
+}
+
 std::optional<std::string> refusal_in_exec(Server& server, const Session& session, int id,
                                            std::span<const std::string_view> args) {
   constexpr std::string_view kReasons[] = {
-      "", "no permission to execute the command or subcommand", "no permission to touch the specified keys",
+      "", "no permission to execute the command or subcommand", "no permission to access the database",
+      "no permission to touch the specified keys",
       "no permission to access one of the channels used as arguments to the command"};
-  const access::Denial denial = refused(server, session, id, args, "multi");
+  const access::Denial denial = refused(server, session, session.db, id, args, "multi");
   if (denial == access::Denial::none) return std::nullopt;
   return fmt::format(
       "NOPERM ACLs rules changed between the moment the transaction was accumulated and the EXEC call. This command is "
@@ -78,12 +89,12 @@ std::optional<std::string> refusal_in_exec(Server& server, const Session& sessio
       kReasons[static_cast<size_t>(denial)]);
 }
 
-std::optional<std::string> refusal_in_script(Server& server, const Session& session, int id,
+std::optional<std::string> refusal_in_script(Server& server, const Session& session, int db, int id,
                                              std::span<const std::string_view> args) {
-  constexpr std::string_view kReasons[] = {"", "run this command or subcommand",
+  constexpr std::string_view kReasons[] = {"", "run this command or subcommand", "access the database",
                                            "access at least one of the keys mentioned in the command arguments",
                                            "publish to the channel mentioned in the command"};
-  const access::Denial denial = refused(server, session, id, args, "lua");
+  const access::Denial denial = refused(server, session, db, id, args, "lua");
   if (denial == access::Denial::none) return std::nullopt;
   return fmt::format("ERR The user executing the script can't {}", kReasons[static_cast<size_t>(denial)]);
 }
@@ -92,7 +103,7 @@ bool may_read_all_keys(const Server& server, const Session& session, int id, std
   if (!restricted(session)) return true;
   const access::Catalog::Command& command = server.users.catalog().of(id);
   return std::ranges::any_of(session.user->selectors(), [&](const access::Selector& selector) {
-    if (selector.check(command, args).denial != access::Denial::none) return false;
+    if (selector.check(command, args, session.db).denial != access::Denial::none) return false;
     const std::string keys = selector.keys_text();
     return std::ranges::any_of(split(keys, ' '), [](std::string_view one) { return one == "~*" || one == "%R~*"; });
   });

@@ -18,13 +18,15 @@ inline bool restricted(const Session& session) { return session.user != nullptr 
 // Returns why this client may not run this request, or nullopt if it may. `id` is that of the row (CommandInfo).
 // Records a refusal in ACL LOG.
 std::optional<std::string> refusal_by_user(Server& server, const Session& session, int id,
-                                           std::span<const std::string_view> args,
-                                           std::string_view context = "toplevel");
+                                           std::span<const std::string_view> args);
+// Does the same for a command that MULTI is about to queue. `db` is the database in which it would run.
+std::optional<std::string> refusal_in_multi(Server& server, const Session& session, int db, int id,
+                                            std::span<const std::string_view> args);
 // Does the same for a queued command that EXEC is about to run.
 std::optional<std::string> refusal_in_exec(Server& server, const Session& session, int id,
                                            std::span<const std::string_view> args);
-// Does the same for a command that a script calls for the client.
-std::optional<std::string> refusal_in_script(Server& server, const Session& session, int id,
+// Does the same for a command that a script calls for the client, with the database that the script has selected.
+std::optional<std::string> refusal_in_script(Server& server, const Session& session, int db, int id,
                                              std::span<const std::string_view> args);
 // Returns whether this request may read any key besides those it names (SORT BY and GET). Requires that it may run.
 bool may_read_all_keys(const Server& server, const Session& session, int id, std::span<const std::string_view> args);

@@ -14,6 +14,7 @@
 #include "node/engine/node.h"
 #include "node/engine/persistence_control.h"
 #include "node/engine/redirections.h"
+#include "node/engine/running_script.h"
 #include "node/engine/statistics.h"
 
 namespace holdfast::node {
@@ -149,12 +150,18 @@ std::optional<std::string> Admission::refusal_by_user(const Request& request, bo
   const int id = request.command.id;
   switch (request.from) {
     case Request::From::client:
-      return server::refusal_by_user(node_.server(), request.session, id, request.args,
-                                     in_multi ? "multi" : "toplevel");
+      if (in_multi) {
+        const int db = ClientState::of(request.session).transaction.selected_db().value_or(request.session.db);
+        return server::refusal_in_multi(node_.server(), request.session, db, id, request.args);
+      }
+      return server::refusal_by_user(node_.server(), request.session, id, request.args);
     case Request::From::queue:
       return server::refusal_in_exec(node_.server(), request.session, id, request.args);
-    case Request::From::script:
-      return server::refusal_in_script(node_.server(), request.session, id, request.args);
+    case Request::From::script: {
+      const RunningScript* script = node_.running_script();
+      const int db = script == nullptr ? request.session.db : script->db();
+      return server::refusal_in_script(node_.server(), request.session, db, id, request.args);
+    }
     case Request::From::script_start:
       break;  // the client was allowed to call it
   }

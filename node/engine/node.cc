@@ -122,6 +122,9 @@ void Node::prefetch(std::span<const Upcoming> requests) { prefetcher_->prefetch(
   }
   if (in_multi && !request.spec().has(command::kNeverQueued)) {
     client->transaction.queue(request.args, request.flags);
+    if (request.spec().name == "select") {
+      if (const auto db = parse_int64(request.args[1])) client->transaction.select_db(static_cast<int>(*db));
+    }
     session.reply().simple("QUEUED");
     if (server_->gate().holding()) server_->gate().depend_on(0);
     return server::Outcome::done;

@@ -128,7 +128,7 @@ std::optional<bool> RunningScript::permits(Words words) {
   if (command == nullptr) return std::nullopt;
   if (!server::restricted(call_.session)) return true;
   const access::Catalog::Command& known = call_.server.users.catalog().of(command->id);
-  return call_.session.user->check(known, words).denial == access::Denial::none;
+  return call_.session.user->check(known, words, db()).denial == access::Denial::none;
 }
 
 void RunningScript::propagate_to(bool log, bool replicas) {

@@ -35,6 +35,7 @@ class RunningScript final : public scripting::Commands {
   std::span<const std::string_view> command() const { return call_.args; }
   bool is_function() const { return call_.command.spec->has(command::kRunsFunction); }
   Instant started() const { return started_; }
+  int db() const { return caller_.db; }  // the database that the script has selected
 
   // See ExecutionUnit.
   uint64_t reply_dependence() const { return unit_.reply_dependence(); }

@@ -6,6 +6,7 @@
 
 #include <cstdint>
 #include <memory>
+#include <optional>
 #include <span>
 #include <string>
 #include <string_view>
@@ -95,6 +96,9 @@ class Transaction {
     flags_ |= command_flags;
     common_flags_ &= command_flags;
   }
+  // The database that the last queued SELECT names, against which a user's permissions are checked while queueing.
+  std::optional<int> selected_db() const { return selected_db_; }
+  void select_db(int db) { selected_db_ = db; }
   // Records that a command was refused while queueing: EXEC will answer EXECABORT.
   void refuse() {
     if (open_) refused_ = true;
@@ -122,6 +126,7 @@ class Transaction {
     queued_.clear();
     queued_bytes_ = 0;
     open_ = refused_ = false;
+    selected_db_.reset();
     flags_ = 0;
     common_flags_ = UINT64_MAX;
   }
@@ -135,6 +140,7 @@ class Transaction {
   size_t watched_bytes_ = 0;          // including the entries in the WatchTable
   uint64_t flags_ = 0;
   uint64_t common_flags_ = UINT64_MAX;
+  std::optional<int> selected_db_;
   bool open_ = false;
   bool refused_ = false;
   bool stale_ = false;

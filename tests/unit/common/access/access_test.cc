@@ -71,16 +71,18 @@ class Access : public testing::Test {
     return text.substr(text.rfind("': ") + 3);
   }
   // "" or what is refused: "command", "key b", "channel c".
-  std::string refused(std::string_view line) const {
+  std::string refused(std::string_view line, int db = 0) const {
     const auto words = split(line, ' ');
     const auto* command = catalog_->find(words[0]);
     if (!command->subcommands.empty()) command = catalog_->find(fmt::format("{}|{}", words[0], words[1]));
-    const Verdict verdict = users_.find("alice")->check(*command, words);
+    const Verdict verdict = users_.find("alice")->check(*command, words, db);
     switch (verdict.denial) {
       case Denial::none:
         return "";
       case Denial::command:
         return "command";
+      case Denial::database:
+        return fmt::format("database {}", words[verdict.at]);
       case Denial::key:
         return fmt::format("key {}", words[verdict.at]);
       case Denial::channel:
@@ -93,6 +95,30 @@ class Access : public testing::Test {
   std::optional<Catalog> catalog_;
   Users users_;
 };
+
+TEST_F(Access, DatabaseRulesReplaceEachOtherAndShowOnlyIfTheyRestrict) {
+  EXPECT_EQ(shown("db=3 DB=2,1,1"), "resetchannels db=1,2 -@all");
+  EXPECT_EQ(shown("db=1 resetdbs"), "resetchannels resetdbs -@all");
+  EXPECT_EQ(shown("db=1 alldbs (db=4 +get)"), "resetchannels -@all (resetchannels db=4 -@all +get)");
+  for (const char* rule : {"db=", "db=1,", "db=,1", "db=x"}) EXPECT_EQ(error(rule), "Syntax error");
+  for (const char* rule : {"db=-1", "db=2147483648"})
+    EXPECT_EQ(error(rule), "The provided database ID is out of range");
+}
+
+TEST_F(Access, OneSelectorMustAllowTheDatabaseAndTheRest) {
+  ASSERT_EQ(set("alice", "on ~* &* +@all db=1 (db=2 ~a +get +select)"), "OK");
+  EXPECT_FALSE(users_.find("alice")->unrestricted());
+  EXPECT_EQ(refused("ping"), "");
+  EXPECT_EQ(refused("publish c m"), "");
+  EXPECT_EQ(refused("get a"), "database get");
+  EXPECT_EQ(refused("select 1"), "");
+  EXPECT_EQ(refused("select 2"), "");
+  EXPECT_EQ(refused("select 0", 1), "database 0");
+  EXPECT_EQ(refused("set a 1", 1), "");
+  EXPECT_EQ(refused("set a 1", 2), "database set");
+  EXPECT_EQ(refused("get a", 2), "");
+  EXPECT_EQ(refused("get b", 2), "key b");
+}
 
 TEST_F(Access, TheDefaultUserMayDoEverythingWithoutAPassword) {
   EXPECT_EQ(users_.text(), "user default on nopass ~* &* +@all\n");
