@@ -1,5 +1,10 @@
 #include "common/config/later_options.h"
 
+#include <algorithm>
+#include <string_view>
+
+#include "common/base/text.h"
+
 namespace holdfast::config {
 
 namespace {
@@ -10,7 +15,8 @@ struct Later {
 };
 
 const Later kLater[] = {
-    {"Redis 7.2", {"locale-collate"}},
+    {"Redis 7.0", {"use-exit-on-panic", "watchdog-period"}},
+    {"Redis 7.2", {"cluster-ping-interval", "locale-collate"}},
     {"Redis 7.4",
      {"hide-user-data-from-log", "lua-enable-deprecated-api", "max-new-connections-per-cycle",
       "max-new-tls-connections-per-cycle"}},
@@ -28,10 +34,12 @@ const Later kLater[] = {
       "slowlog-entry-max-string-len",
       "cluster-compatibility-sample-ratio",
       "cluster-slot-migration-handoff-max-lag-bytes",
+      "cluster-slot-migration-max-archived-tasks",
       "cluster-slot-migration-sync-buffer-drain-timeout",
       "cluster-slot-migration-write-pause-timeout",
       "cluster-slot-stats-enabled",
       "key-memory-histograms",
+      "lazyexpire-nested-arbitrary-keys",
       "lookahead",
       "repl-diskless-sync-period",
       "repl-rdb-channel",
@@ -39,15 +47,67 @@ const Later kLater[] = {
       "tls-auth-clients-user",
       "vset-force-single-threaded-execution"}},
     {"Valkey 8",
-     {"cluster-manual-failover-timeout", "dual-channel-replication-enabled", "enable-debug-assert",
-      "events-per-io-thread", "extended-redis-compatibility", "import-mode", "log-format", "log-timestamp-format",
-      "lua-enable-insecure-api", "prefetch-batch-max-size", "rdb-version-check", "rdma-bind", "rdma-completion-vector",
-      "rdma-port", "rdma-rx-size", "tcp-keepalive-probes", "unixsocketgroup"}},
+     {"cluster-manual-failover-timeout",
+      "debug-context",
+      "dual-channel-replication-enabled",
+      "enable-debug-assert",
+      "events-per-io-thread",
+      "extended-redis-compatibility",
+      "import-mode",
+      "log-format",
+      "log-timestamp-format",
+      "lua-enable-insecure-api",
+      "min-io-threads-avoid-copy-reply",
+      "min-string-size-avoid-copy-reply",
+      "min-string-size-avoid-copy-reply-threaded",
+      "prefetch-batch-max-size",
+      "rdb-version-check",
+      "rdma-bind",
+      "rdma-completion-vector",
+      "rdma-port",
+      "rdma-rx-size",
+      "tcp-keepalive-probes",
+      "unixsocketgroup"}},
     {"Valkey 9",
      {"active-defrag-cycle-us", "cluster-bus-port-protected-mode", "forkless-policy", "cluster-config-save-behavior",
       "cluster-message-gossip-perc", "cluster-slot-migration-log-max-len", "hash-seed", "io-threads-always-active",
       "mptcp", "repl-mptcp", "slot-migration-max-failover-repl-bytes", "tls-auto-reload-interval"}},
 };
+
+// An option that restricts access or makes a promise, unless it has the value `off`. Naming it among the options without
+// effect is not enough, so it gets a warning of its own. A config file that has it still loads.
+struct Promise {
+  std::string_view option, off;
+  Flags flags;
+  std::string_view consequence;
+};
+
+constexpr Promise kPromises[] = {
+    {"cluster-bus-port-protected-mode", "no", kSafeguard,
+     "Holdfast does not support this, and accepts any host on the cluster bus. Use tls-cluster or a firewall"},
+    {"hash-seed", "", kSafeguard,
+     "Holdfast does not support this, so a SCAN cursor from another node starts the scan over"},
+    // Redis and Valkey suggest this one to everyone, and it changes nothing for clients.
+    {"hide-user-data-from-log", "no", kMutable,
+     "Holdfast does not support this, so errors in the server log can name keys"},
+    {"import-mode", "no", kSafeguard, "Holdfast does not support this, so keys still expire and are evicted"},
+    {"tls-auth-clients-user", "off", kSafeguard,
+     "Holdfast does not log clients in by their certificates, so they have the default user's permissions until they "
+     "send AUTH"},
+    {"unixsocketgroup", "", kSafeguard,
+     "Holdfast does not support this, so the unix socket keeps the group that it is created with"},
+};
+
+void add_later_option(Registry& registry, std::string_view name, std::string_view version) {
+  const Promise* promise = std::ranges::find(kPromises, name, &Promise::option);
+  const bool promises = promise != std::end(kPromises);
+  Option& option = registry.ignore(std::string(name), promises ? promise->flags : kMutable,
+                                   fmt::format("An option of {}.", version));
+  if (!promises) return;
+  option.caveat([promise](const Words& words) {
+    return iequals(words[0], promise->off) ? std::string() : std::string(promise->consequence);
+  });
+}
 
 // A cluster has one database here, whatever the file says. valkey-cli 9 asks before it moves a slot: it ends if it is not
 // told, and selects as many as it is told.
@@ -64,7 +124,7 @@ void add_cluster_databases(Registry& registry) {
 
 void add_later_rows(Registry& registry) {
   for (const auto& [version, options] : kLater) {
-    for (const char* option : options) registry.accept(option, kNoEffect, fmt::format("An option of {}.", version));
+    for (const char* option : options) add_later_option(registry, option, version);
   }
   add_cluster_databases(registry);
 }

@@ -1,4 +1,5 @@
-// Accepts options of Redis after 7.0 and of Valkey, so that their conf files load; the log names those without effect.
+// Accepts options of Redis after 7.0 and of Valkey, in config files and from CONFIG SET. They have no effect, and
+// the server log says so.
 // Later names of options that we have are aliases in those options' rows.
 #pragma once
 

@@ -106,6 +106,12 @@ class RowSemantic final : public po::value_semantic {
       add(loading_.warnings, indexes.back(), "accepted, but without effect here");
       loading_.warnings.back().second.without_effect = loading_.directives[indexes.back()].name;
     }
+    for (size_t i = 0; i < indexes.size(); ++i) {
+      std::string caveat = option_.caveat_of(occurrences[i].words);
+      if (caveat.empty() || std::ranges::any_of(failures, [i](const auto& failure) { return failure.first == i; }))
+        continue;
+      add(loading_.warnings, indexes[i], std::move(caveat));
+    }
     if (option_.has(kNoCommand) && !option_.has(kSensitive)) return;
     for (const size_t index : indexes) {
       if (auto doubt = suspicion(loading_.directives[index]); !doubt.empty())

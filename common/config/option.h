@@ -33,7 +33,8 @@ enum Flags : uint32_t {
   kQuietAliases = 4096,     // CONFIG GET shows the aliases only under their exact names (names of later versions)
   kNotWhileLoading = 2048,  // CONFIG SET refuses it while the data set is being loaded
   kNamesFile = 8192,        // CONFIG SET applies the same value again: the file that it names may have changed
-  kShownIfSet = 16384,      // CONFIG GET shows it once a conf file has given it a value
+  kShownIfSet = 16384,      // CONFIG GET shows it once it has a value
+  kSafeguard = 32768,       // CONFIG SET refuses a value with a caveat, because its client would not see the warning
   kDirectory = 1024,        // must name an existing folder when it is loaded
 };
 constexpr Flags operator|(Flags a, Flags b) {
@@ -63,6 +64,12 @@ class Option {
     flags_ = flags_ | kQuietAliases;
     return alias(std::move(name));
   }
+  // Marks values that are accepted but not honoured in full. The function returns what happens instead, or "".
+  Option& caveat(std::function<std::string(const Words&)> of) {
+    caveat_ = std::move(of);
+    return *this;
+  }
+  std::string caveat_of(const Words& words) const { return caveat_ && !words.empty() ? caveat_(words) : ""; }
   const std::string& name() const { return name_; }
   const std::vector<std::string>& aliases() const { return aliases_; }
   const std::string& help() const { return help_; }
@@ -102,6 +109,7 @@ class Option {
   std::vector<std::string> aliases_;
   Flags flags_;
   std::string help_;
+  std::function<std::string(const Words&)> caveat_;
 };
 
 // Reads and writes a type of value. `parse` changes `value`, or leaves it as it was if it fails; `occurrence` is the

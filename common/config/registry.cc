@@ -47,6 +47,17 @@ std::unexpected<Error> set_failed(std::string_view name, std::string_view reason
   return fail("ERR CONFIG SET failed (possibly related to argument '{}') - {}", name, reason);
 }
 
+// Keeps the words of the last line as they are.
+Codec<Words> any_words_codec() {
+  return {.parse = [](Words& value, const Words& words, size_t) -> Result<> {
+            if (words.empty()) return fail("wrong number of arguments");
+            value = words;
+            return {};
+          },
+          .get = [](const Words& value) { return fmt::format("{}", fmt::join(value, " ")); },
+          .lines = [](const Words&) { return std::vector<Option::Line>(); }};
+}
+
 }  // namespace
 
 bool Registry::same_name(std::string_view a, std::string_view b) { return iequals(a, b); }
@@ -139,15 +150,17 @@ Option& Registry::refuse(std::string name, std::string reason) {
 }
 
 Option& Registry::accept(std::string name, Flags flags, std::string help) {
-  return custom<Words>(std::move(name), accepted_.emplace_back(),
-                       {.parse = [](Words& value, const Words& words, size_t) -> Result<> {
-                          if (words.empty()) return fail("wrong number of arguments");
-                          value = words;
-                          return {};
-                        },
-                        .get = [](const Words& value) { return fmt::format("{}", fmt::join(value, " ")); },
-                        .lines = [](const Words&) { return std::vector<Option::Line>(); }},
+  return custom<Words>(std::move(name), accepted_.emplace_back(), any_words_codec(),
                        flags | kNoCommand | kPreserve | kHidden | kRaw | kShownIfSet, std::move(help));
+}
+
+Option& Registry::ignore(std::string name, Flags flags, std::string help) {
+  Codec<Words> codec = any_words_codec();
+  codec.lines = [](const Words& value) {
+    return value.empty() ? std::vector<Option::Line>() : std::vector<Option::Line>{Option::Line{value}};
+  };
+  return custom<Words>(std::move(name), accepted_.emplace_back(), std::move(codec),
+                       flags | kNoEffect | kHidden | kRaw | kShownIfSet, std::move(help));
 }
 
 void Registry::check_rows() const {
@@ -168,7 +181,9 @@ Option* Registry::find(std::string_view name) const {
     }
     indexed_ = options_.size();
   }
-  const auto found = by_name_.find(to_lower(name));
+  const std::string lower = to_lower(name);
+  auto found = by_name_.find(lower);
+  if (found == by_name_.end() && lower.contains('-')) found = by_name_.find(lower.substr(0, lower.find('-')) + "-*");
   return found == by_name_.end() ? nullptr : found->second;
 }
 
@@ -201,7 +216,7 @@ std::optional<std::string> Registry::did_you_mean(std::string_view name) const {
 std::vector<std::pair<std::string, std::string>> Registry::get(std::span<const std::string> patterns) const {
   std::vector<std::pair<std::string, std::string>> found;
   std::unordered_set<std::string> seen;
-  const auto set_in_file = [](const Option& option) { return option.has(kShownIfSet) && !option.is_default(); };
+  const auto is_set = [](const Option& option) { return option.has(kShownIfSet) && !option.is_default(); };
   const auto take = [&](const std::string& shown, const Option& option) {
     if (seen.insert(to_lower(shown)).second) found.emplace_back(shown, option.get());
   };
@@ -209,12 +224,12 @@ std::vector<std::pair<std::string, std::string>> Registry::get(std::span<const s
     if (!is_glob(pattern)) {
       const Option* option = find(pattern);
       if (option == nullptr) continue;
-      const bool always_set = option->has(kShownIfSet) && !option->get().empty();
-      if (!option->has(kNoCommand) || set_in_file(*option) || always_set) take(pattern, *option);
+      const bool has_value = is_set(*option) || !option->get().empty();
+      if (option->has(kShownIfSet) ? has_value : !option->has(kNoCommand)) take(pattern, *option);
       continue;
     }
     for (const auto& option : options_) {
-      if ((option->has(kNoCommand) || option->has(kHidden)) && !set_in_file(*option)) continue;
+      if ((option->has(kNoCommand) || option->has(kHidden)) && !is_set(*option)) continue;
       if (glob_match(pattern, option->name(), true)) take(option->name(), *option);
       for (const std::string& alias : option->aliases()) {
         if (option->has(kQuietAliases)) break;
@@ -241,6 +256,18 @@ Result<> Registry::set(std::span<const std::pair<std::string, std::string>> pair
   return apply_all(*changes);
 }
 
+std::vector<std::string> Registry::warnings_about(std::span<const std::pair<std::string, std::string>> pairs) const {
+  std::vector<std::string> warnings;
+  for (const auto& [name, value] : pairs) {
+    const Option* option = find(name);
+    if (option == nullptr) continue;
+    std::string reason = option->caveat_of({value});
+    if (reason.empty() && option->has(kNoEffect) && !option->is_default()) reason = "accepted, but without effect here";
+    if (!reason.empty()) warnings.push_back(fmt::format("WARNING: CONFIG SET {}: {}", option->name(), reason));
+  }
+  return warnings;
+}
+
 // Checks all pairs, then parses all; a failure restores what was stored before it.
 Result<std::vector<Registry::Change>> Registry::store_all(std::span<const std::pair<std::string, std::string>> pairs,
                                                           bool protected_allowed, bool loading) {
@@ -261,6 +288,8 @@ Result<std::vector<Registry::Change>> Registry::store_all(std::span<const std::p
       refused = fail("LOADING Redis is loading the dataset in memory");
     } else if (!seen.insert(to_lower(name)).second) {
       refused = set_failed(name, "duplicate parameter");
+    } else if (const std::string caveat = option->caveat_of({value}); !caveat.empty() && option->has(kSafeguard)) {
+      refused = set_failed(name, caveat);
     }
     changes.push_back({name, option, {}, option->get()});
   }

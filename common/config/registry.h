@@ -88,6 +88,8 @@ class Registry {
   // Adds a conf file directive that accepts any words and sets no option. CONFIG GET shows the words. With kNoEffect in
   // `flags`, --check-config says so.
   Option& accept(std::string name, Flags flags, std::string help);
+  // Adds an option without effect. It takes any value, also from CONFIG SET, and CONFIG GET and REWRITE reproduce it.
+  Option& ignore(std::string name, Flags flags, std::string help);
 
   template <class E>
   static std::optional<E> find_name(const EnumNames<E>& names, std::string_view text) {
@@ -107,7 +109,9 @@ class Registry {
   void check_rows() const;
 
   // --- Look-up ----------------------------------------------------------------------------------------------------
-  Option* find(std::string_view name) const;  // by name or alias, in any case; nullptr when unknown
+  // Finds a row by its name or an alias, in any case. A row named "word-*" stands for all other names that begin with
+  // "word-". Returns null for an unknown name.
+  Option* find(std::string_view name) const;
   const std::vector<std::unique_ptr<Option>>& options() const { return options_; }
   // Returns the known name or alias closest to a misspelt one, if any is close.
   std::optional<std::string> did_you_mean(std::string_view name) const;
@@ -124,6 +128,8 @@ class Registry {
   // data set is being loaded.
   Result<> set(std::span<const std::pair<std::string, std::string>> pairs, bool protected_allowed,
                bool loading = false);
+  // Returns a line for the server log for each of these settings that is not honoured in full.
+  std::vector<std::string> warnings_about(std::span<const std::pair<std::string, std::string>> pairs) const;
 
  private:
   struct Change {
@@ -140,7 +146,7 @@ class Registry {
   Result<> apply_all(const std::vector<Change>& changes);
 
   std::monostate nothing_;      // what the rows of refuse() are bound to
-  std::deque<Words> accepted_;  // and those of accept()
+  std::deque<Words> accepted_;  // and those of accept() and ignore()
   std::vector<std::unique_ptr<Option>> options_;
   mutable std::unordered_map<std::string, Option*> by_name_;  // names and aliases; filled at the first look-up
   mutable size_t indexed_ = 0;

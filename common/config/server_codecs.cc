@@ -93,7 +93,8 @@ Codec<std::vector<int>> oom_values_codec() {
 }
 
 Codec<unsigned> shutdown_codec() {
-  static const EnumNames<unsigned> kNames = {{"default", 0}, {"save", 1}, {"nosave", 2}, {"now", 4}, {"force", 8}};
+  static const EnumNames<unsigned> kNames = {{"default", 0}, {"save", 1},  {"nosave", 2},   {"now", 4},
+                                             {"force", 8},   {"safe", 16}, {"failover", 32}};
   return {.parse = [](unsigned& value, const Words& words, size_t) -> Result<> {
             unsigned bits = 0;
             if (words.empty()) return Registry::unknown_name(kNames);

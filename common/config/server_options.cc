@@ -6,6 +6,7 @@
 #include "common/base/text.h"
 #include "common/base/version.h"
 #include "common/config/later_options.h"
+#include "common/config/module_options.h"
 #include "common/config/server_codecs.h"
 
 namespace holdfast::config {
@@ -106,9 +107,9 @@ void add_process_rows(Registry& r, ServerOptions& o) {
   r.text("bgsave_cpulist", o.bgsave_cpulist, kImmutable | kQuietAliases, "CPUs of the thread that writes snapshots.")
       .alias("bgsave-cpulist");
   r.custom<unsigned>("shutdown-on-sigint", o.shutdown_on_sigint, shutdown_codec(), kMultiArgument,
-                     "How SIGINT shuts down: default, or any of save, nosave, now, force.");
+                     "How SIGINT shuts down: default, or any of save, nosave, now, force, safe, failover.");
   r.custom<unsigned>("shutdown-on-sigterm", o.shutdown_on_sigterm, shutdown_codec(), kMultiArgument,
-                     "How SIGTERM shuts down: default, or any of save, nosave, now, force.");
+                     "How SIGTERM shuts down: default, or any of save, nosave, now, force, safe, failover.");
   r.text("ignore-warnings", o.ignore_warnings, kMutable, "System warnings to suppress.");
   r.boolean("jemalloc-bg-thread", o.jemalloc_bg_thread, kMutable, "Let a thread return freed memory to the kernel.");
 }
@@ -147,7 +148,6 @@ void add_security_rows(Registry& r, ServerOptions& o) {
   r.custom<std::vector<std::pair<std::string, std::string>>>("rename-command", o.renamed_commands, rename_codec(),
                                                              kNoCommand | kPreserve | kRaw | kSensitive,
                                                              "Renames a command; \"\" disables it.");
-  r.refuse("loadmodule", "loadmodule is not supported: Holdfast loads no modules");
   r.enumeration<Allow>("enable-protected-configs", o.enable_protected_configs, kAllowNames, kImmutable,
                        "Who may CONFIG SET options that name files.");
   r.enumeration<Allow>("enable-debug-command", o.enable_debug_command, kAllowNames, kImmutable,
@@ -193,6 +193,7 @@ void add_server_rows(Registry& registry, ServerOptions& options) {
   add_security_rows(registry, options);
   add_client_rows(registry, options);
   add_later_rows(registry);
+  add_module_rows(registry);
 }
 
 bool allowed(Allow setting, bool local_client) {

@@ -23,7 +23,8 @@ namespace holdfast::config {
 
 enum class Supervised : uint8_t { none, systemd, upstart, automatic };
 enum class OomScoreAdj : uint8_t { no, relative, absolute };
-enum class ShutdownFlag : uint8_t { save = 1, nosave = 2, now = 4, force = 8 };  // bits; none is "default"
+// Bits; none is "default".
+enum class ShutdownFlag : uint8_t { save = 1, nosave = 2, now = 4, force = 8, safe = 16, failover = 32 };
 
 // Classes of clients with an output-buffer limit each.
 enum class ClientClass : uint8_t { normal, replica, pubsub };

@@ -21,8 +21,12 @@ namespace holdfast::node {
 struct ShutdownRequest {
   enum class Save : uint8_t { by_save_points, always, never };
   Save save = Save::by_save_points;
-  bool now = false;    // do not wait for lagging replicas
-  bool force = false;  // exit even if saving fails
+  bool now = false;       // do not wait for lagging replicas
+  bool force = false;     // exit even if saving fails, and in spite of `safe`
+  bool safe = false;      // in cluster mode, keep running while this node has slots
+  bool failover = false;  // in cluster mode, hand over to a replica first, whatever the other options say
+
+  bool forbidden(bool has_slots) const { return safe && !force && has_slots; }
 };
 
 struct ProcessFacts {

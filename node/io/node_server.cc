@@ -470,6 +470,8 @@ void NodeServer::wait_for_signals() {
     if (has(config::ShutdownFlag::nosave)) request.save = ShutdownRequest::Save::never;
     request.now = has(config::ShutdownFlag::now);
     request.force = has(config::ShutdownFlag::force);
+    request.safe = has(config::ShutdownFlag::safe);
+    request.failover = has(config::ShutdownFlag::failover);
     process_.shutdown_by_signal(request);
   });
 }

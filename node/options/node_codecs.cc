@@ -24,6 +24,11 @@ constexpr NotifyName kNotifyNames[] = {
     {'n', kNotifyNew},     {'K', kNotifyKeyspace}, {'E', kNotifyKeyevent}, {'m', kNotifyKeyMiss},
 };
 
+// Classes of Redis 8 that are accepted and dropped, so that CONFIG GET shows only what is published. Events of arrays
+// cannot occur here. The others are those for overwritten keys, changed types and the fields of hashes.
+constexpr char kArrayEvents = 'a';
+constexpr std::string_view kUnpublishedEvents = "ocSTIV";
+
 std::string show_notify(const uint32_t& value) {
   const bool all = (value & kNotifyAll) == kNotifyAll;
   std::string out = all ? "A" : "";
@@ -135,7 +140,7 @@ Codec<uint32_t> notify_codec() {
                 bits |= kNotifyAll;
               } else if (found != std::end(kNotifyNames)) {
                 bits |= found->bits;
-              } else {
+              } else if (c != kArrayEvents && !kUnpublishedEvents.contains(c)) {
                 return fail("Invalid event class character. Use 'Ag$lshzxeKEtmdn'.");
               }
             }
@@ -143,6 +148,14 @@ Codec<uint32_t> notify_codec() {
             return {};
           },
           .get = show_notify};
+}
+
+std::string notify_caveat(const Words& words) {
+  std::string missing;
+  for (const char c : kUnpublishedEvents) {
+    if (words[0].contains(c)) missing += c;
+  }
+  return missing.empty() ? "" : fmt::format("Holdfast does not publish the events selected by '{}'", missing);
 }
 
 Result<> check_hostname(const std::string& text) {

@@ -14,6 +14,8 @@ config::Codec<std::vector<SavePoint>> save_codec();
 // Accepts "host port", "no one", and "host:port" (a common mistake that can mean nothing else).
 config::Codec<std::optional<Endpoint>> replicaof_codec();
 config::Codec<uint32_t> notify_codec();
+// Returns which of the events that these words select are never published; see Option::caveat().
+std::string notify_caveat(const config::Words& words);
 Result<> check_hostname(const std::string& text);
 Result<> check_announced_ip(const std::string& text);  // names will do
 Result<> check_client_ipv4(const std::string& text);

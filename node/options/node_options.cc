@@ -38,9 +38,11 @@ Result<> check_redis_version(const std::string& version) {
 }
 
 // Valkey 9.2 names an algorithm; ours is LZF whatever it is.
+bool is_other_algorithm(std::string_view name) { return iequals(name, "lz4") || iequals(name, "zstd"); }
+
 config::Codec<bool> compression_codec() {
   return {.parse = [](bool& value, const config::Words& words, size_t) -> Result<> {
-            const bool named = iequals(words[0], "lz4") || iequals(words[0], "zstd") || iequals(words[0], "lzf");
+            const bool named = is_other_algorithm(words[0]) || iequals(words[0], "lzf");
             const auto parsed = named ? Result<bool>(true) : config::parse_yes_no(words[0]);
             if (!parsed) return std::unexpected(parsed.error());
             value = *parsed;
@@ -57,7 +59,10 @@ void add_snapshot_rows(Registry& r, NodeOptions& o) {
   r.boolean("stop-writes-on-bgsave-error", o.stop_writes_on_bgsave_error, kMutable,
             "Refuse writes after a failed save.");
   r.custom<bool>("rdbcompression", o.engine.rdb_compression, compression_codec(), kMutable,
-                 "Compress strings in snapshots.");
+                 "Compress strings in snapshots.")
+      .caveat([](const config::Words& words) {
+        return std::string(is_other_algorithm(words[0]) ? "Holdfast compresses with LZF instead" : "");
+      });
   r.enumeration<RdbDialect>(
       "rdb-dialect", o.engine.rdb_dialect, {{"redis", RdbDialect::redis}, {"valkey", RdbDialect::valkey}},
       kMutable | kOwn,
@@ -141,6 +146,7 @@ void add_replication_link_rows(Registry& r, NodeOptions& o) {
                               {{"disabled", DisklessLoad::disabled},
                                {"on-empty-db", DisklessLoad::on_empty_db},
                                {"flushdb", DisklessLoad::on_empty_db},
+                               {"flush-before-load", DisklessLoad::on_empty_db},
                                {"swapdb", DisklessLoad::swapdb}},
                               kNotWhileLoading,
                               "How a replica loads a full sync, which it always receives completely first.");
@@ -222,11 +228,16 @@ config::EnumNames<EvictionPolicy> policies_of_all_versions() {
   return names;
 }
 
+std::string policy_caveat(const config::Words& words) {
+  return to_lower(words[0]).ends_with("-lrm") ? "Holdfast has no LRM policy, and uses LRU instead" : "";
+}
+
 void add_memory_rows(Registry& r, NodeOptions& o) {
   r.memory("maxmemory", o.engine.max_memory_bytes, 0, kUnsignedMax, kMutable,
            "Memory limit for the dataset; 0 means no limit.");
   r.enumeration<EvictionPolicy>("maxmemory-policy", o.engine.eviction_policy, policies_of_all_versions(), kMutable,
-                                "Which keys to evict when maxmemory is reached.");
+                                "Which keys to evict when maxmemory is reached.")
+      .caveat(policy_caveat);
   r.integer("maxmemory-samples", o.engine.eviction_samples, 1, kIntMax, kMutable,
             "Number of keys sampled for each eviction.");
   r.integer("maxmemory-eviction-tenacity", o.engine.eviction_tenacity, 0, 100, kMutable,
@@ -243,7 +254,8 @@ void add_memory_rows(Registry& r, NodeOptions& o) {
   r.boolean("lazyfree-lazy-user-del", o.engine.lazyfree_user_del, kMutable, "DEL behaves as UNLINK.");
   r.boolean("lazyfree-lazy-user-flush", o.engine.lazyfree_user_flush, kMutable, "FLUSHALL behaves as FLUSHALL ASYNC.");
   r.custom<uint32_t>("notify-keyspace-events", o.engine.notify_events, notify_codec(), kMutable,
-                     "Classes of keyspace events to publish.");
+                     "Classes of keyspace events to publish.")
+      .caveat(notify_caveat);
   r.integer("tracking-table-max-keys", o.engine.tracking_table_max_keys, 0, kLongMax, kMutable,
             "Maximum number of keys tracked for client-side caching; 0 means no limit.");
   r.integer("busy-reply-threshold", o.engine.busy_reply_threshold, 0, kLongMax, kMutable,

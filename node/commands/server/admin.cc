@@ -48,21 +48,29 @@ void shutdown(Call& call) {
       request.now = true;
     } else if (iequals(word, "FORCE")) {
       request.force = true;
+    } else if (iequals(word, "SAFE")) {
+      request.safe = true;
+    } else if (iequals(word, "FAILOVER")) {
+      request.failover = true;
     } else if (iequals(word, "ABORT")) {
       abort = true;
     } else {
       return call.reply.error(kSyntaxError);
     }
   }
-  const bool others = request.now || request.force || request.save != ShutdownRequest::Save::by_save_points;
+  const bool others = request.now || request.force || request.safe || request.failover ||
+                      request.save != ShutdownRequest::Save::by_save_points;
   if (abort && others) return call.reply.error(kSyntaxError);
   if (abort) {
     if (!call.node.process().abort_shutdown()) return call.reply.error("ERR No shutdown in progress.");
     return call.reply.ok();
   }
+  if (request.failover && call.node.cluster() == nullptr) {
+    return call.reply.error("ERR SHUTDOWN FAILOVER is only supported in cluster mode.");
+  }
   if (const std::string& busy = call.node.admission().busy(); !busy.empty()) {
     // What a running script has done so far must not be saved, and it may never end.
-    if (request.save != ShutdownRequest::Save::never) return call.reply.error(busy);
+    if (request.save != ShutdownRequest::Save::never || request.safe || request.failover) return call.reply.error(busy);
     request.now = request.force = true;
   }
   // A shutdown that succeeds closes the connection without a reply. The client waits, and may have left when it fails.
@@ -143,7 +151,7 @@ monitor
 save
   Saves an RDB file and blocks all clients until it is done
   O(N), N the keys of all databases
-shutdown [(NOSAVE | SAVE)] [NOW@7.0.0] [FORCE@7.0.0] [ABORT@7.0.0]
+shutdown [(NOSAVE | SAVE)] [NOW@7.0.0] [FORCE@7.0.0] [SAFE@9.0.0] [FAILOVER@9.0.0] [ABORT@7.0.0]
   Saves the data if configured to, and shuts down the server
   O(N), N the keys, where it saves
 time

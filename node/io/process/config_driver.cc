@@ -13,8 +13,10 @@ std::vector<std::pair<std::string, std::string>> ConfigDriver::get(std::span<con
 Result<> ConfigDriver::set(std::span<const std::string_view> pairs, bool local_client) {
   std::vector<std::pair<std::string, std::string>> values;
   for (size_t i = 0; i + 1 < pairs.size(); i += 2) values.emplace_back(pairs[i], pairs[i + 1]);
-  return registry_.set(values, config::allowed(options_.enable_protected_configs, local_client),
-                       node_->loading().has_value());
+  const bool protected_allowed = config::allowed(options_.enable_protected_configs, local_client);
+  if (auto done = registry_.set(values, protected_allowed, node_->loading().has_value()); !done) return done;
+  for (const std::string& warning : registry_.warnings_about(values)) log::warning("{}", warning);
+  return {};
 }
 
 bool ConfigDriver::sensitive(std::string_view name) const {

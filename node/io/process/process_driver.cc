@@ -27,6 +27,7 @@ namespace {
 
 constexpr Seconds kShutdownRetry{5};
 constexpr Millis kHandoverLook{5};
+constexpr std::string_view kShutdownFailed = "ERR Errors trying to SHUTDOWN. Check logs.";
 
 // Handles SIGINT during the final save, which blocks the event loop: removes the temporary file and exits at once.
 class InsistentInterrupt {
@@ -142,6 +143,7 @@ ProcessFacts ProcessDriver::facts() const {
 
 void ProcessDriver::shutdown(const ShutdownRequest& request, std::function<void(std::string_view)> failed) {
   if (stage_ == Stage::leaving) return;
+  if (!request.failover && refuses(request)) return failed(kShutdownFailed);
   failed_.push_back(std::move(failed));
   request_ = request;
   if (stage_ != Stage::none) {
@@ -154,11 +156,21 @@ void ProcessDriver::shutdown(const ShutdownRequest& request, std::function<void(
   if (!begin_handover()) wait_for_replicas();
 }
 
+bool ProcessDriver::refuses(const ShutdownRequest& request) const {
+  const ClusterControl* cluster = node_->cluster();
+  if (!request.forbidden(cluster != nullptr && cluster->table().myself().slot_count > 0)) return false;
+  log::warning(
+      "A safe shutdown is not possible while this primary has slots. Fail over first, or use SHUTDOWN without SAFE.");
+  return true;
+}
+
 bool ProcessDriver::begin_handover() {
   RoleControl& role = node_->role_control();
   const Nanos timeout = options_.shutdown_handover_timeout;
-  if (request_.now || request_.force || timeout == Nanos(0) || role.is_replica()) return false;
-  if (ClusterControl* cluster = node_->cluster(); cluster != nullptr) {
+  ClusterControl* cluster = node_->cluster();
+  const bool by_default = !request_.now && !request_.force && timeout != Nanos(0);
+  if (role.is_replica() || !(by_default || (request_.failover && cluster != nullptr))) return false;
+  if (cluster != nullptr) {
     cluster->leave();
     if (!cluster->leaving()) return false;
     stage_ = Stage::handing_over;
@@ -296,7 +308,7 @@ bool ProcessDriver::abort_shutdown() {
   }
   log::notice("Shutdown manually aborted.");
   aborted_ = true;
-  call_off("ERR Errors trying to SHUTDOWN. Check logs.");
+  call_off(kShutdownFailed);
   aborted_ = false;
   return true;
 }
@@ -319,6 +331,7 @@ void ProcessDriver::call_off(std::string_view error) {
 }
 
 void ProcessDriver::save_and_leave() {
+  if (refuses(request_)) return call_off(kShutdownFailed);  // no replica has taken over
   stage_ = Stage::leaving;
   if (replica_wait_ != 0) node_->acknowledgements().cancel_wait(replica_wait_);
   replica_wait_ = 0;
@@ -337,7 +350,7 @@ void ProcessDriver::save_and_leave() {
     log::warning("Errors trying to shut down the server. Check the logs for more information.");
     process::notify_systemd(
         "STATUS=Cannot shut down because saving failed. Use SHUTDOWN NOSAVE FORCE to exit without saving\n");
-    return call_off("ERR Errors trying to SHUTDOWN. Check logs.");
+    return call_off(kShutdownFailed);
   }
   process::notify_systemd(
       "STATUS=Shutting down\nSTOPPING=1\n");  // only now: systemd would kill a node that failed to save

@@ -57,6 +57,8 @@ class ProcessDriver final : public ProcessControl {
 
  private:
   bool must_wait() const;  // whether a shutdown by signal has to
+  // Returns whether SAFE forbids the shutdown at present, and logs that.
+  bool refuses(const ShutdownRequest& request) const;
   bool begin_handover();
   void go_on_handing_over();
   void look_again_at_handover();

@@ -35,6 +35,32 @@ TEST_F(LoaderTest, ReadsDirectivesInAnyCaseAndTheLastWins) {
   EXPECT_EQ(options.timeout, std::chrono::seconds(5));
 }
 
+TEST_F(LoaderTest, WarnsOfEachBundledModuleAndRefusesOthers) {
+  const LoadReport report =
+      load_text("loadmodule /usr/lib/redis/modules/rejson.so\nloadmodule redisearch.so MAXEXPANSIONS 5\n");
+  ASSERT_TRUE(report.ok()) << check_report(report, "");
+  ASSERT_EQ(report.warnings.size(), 2u);
+  EXPECT_TRUE(report.warnings[1].reason.contains("loads no modules"));
+  EXPECT_FALSE(load_text("loadmodule /usr/lib/not-rejson.so").ok());
+  EXPECT_FALSE(load_text("loadmodule").ok());
+}
+
+TEST_F(LoaderTest, AcceptsTheOptionsOfBundledModules) {
+  const LoadReport report = load_text("search-on-timeout fail\nts-encoding COMPRESSED\n");
+  ASSERT_TRUE(report.ok()) << check_report(report, "");
+  EXPECT_EQ(start_warnings(report),
+            std::vector<std::string>{"WARNING: options of the configuration without effect here: "
+                                     "search-on-timeout, ts-encoding"});
+  EXPECT_FALSE(load_text("ts-port 6380").ok());
+}
+
+TEST_F(LoaderTest, StatesTheConsequenceOfASafeguardThatDoesNotHold) {
+  const LoadReport report = load_text("tls-auth-clients-user CN\n");
+  ASSERT_TRUE(report.ok());
+  EXPECT_TRUE(start_warnings(report).back().contains("default user's permissions"));
+  EXPECT_EQ(start_warnings(load_text("tls-auth-clients-user off\n")).size(), 1u);
+}
+
 TEST_F(LoaderTest, ShowsALineWithAWrongSignUnlessItHoldsASecret) {
   const LoadReport report = load_text("port=6379\nrequirepass=secret\nmasterauth: secret\n");
   ASSERT_EQ(report.errors.size(), 3u);

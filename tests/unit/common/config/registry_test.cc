@@ -56,6 +56,22 @@ TEST_F(RegistryTest, GetHidesDirectivesThatAreNoOptions) {
   EXPECT_EQ(get("include"), "(0 values)");
 }
 
+TEST_F(RegistryTest, SetAcceptsAnOptionOfALaterVersionWithAWarning) {
+  EXPECT_EQ(get("lookahead"), "(0 values)");
+  const Pairs pairs = {{"lookahead", "8"}, {"hz", "20"}};
+  EXPECT_EQ(set(pairs), "OK");
+  EXPECT_EQ(get("lookahead"), "8");
+  EXPECT_EQ(registry.warnings_about(pairs),
+            std::vector<std::string>{"WARNING: CONFIG SET lookahead: accepted, but without effect here"});
+}
+
+TEST_F(RegistryTest, SetRefusesASafeguardThatWouldNotHold) {
+  EXPECT_TRUE(reason("tls-auth-clients-user", "CN").contains("default user's permissions"));
+  EXPECT_TRUE(reason("import-mode", "yes").contains("keys still expire"));
+  EXPECT_EQ(get("import-mode"), "(0 values)");
+  EXPECT_EQ(set({{"tls-auth-clients-user", "OFF"}, {"import-mode", "no"}}), "OK");
+}
+
 TEST_F(RegistryTest, ShowsValuesAsRedisDoes) {
   EXPECT_EQ(get("client-output-buffer-limit"), "normal 0 0 0 slave 268435456 67108864 60 pubsub 33554432 8388608 60");
   EXPECT_EQ(get("bind"), "* -::*");
@@ -103,7 +119,7 @@ TEST_F(RegistryTest, ReasonsAreRedisReasons) {
   EXPECT_EQ(reason("shutdown-on-sigint", "save nosave"),
             "shutdown options SAVE and NOSAVE can't be used simultaneously");
   EXPECT_EQ(reason("shutdown-on-sigint", ""),
-            "argument(s) must be one of the following: default, save, nosave, now, force");
+            "argument(s) must be one of the following: default, save, nosave, now, force, safe, failover");
   EXPECT_EQ(reason("client-output-buffer-limit", "normal 1 2"),
             "Wrong number of arguments in buffer limit configuration.");
   EXPECT_EQ(reason("client-output-buffer-limit", "foo 0 0 0"),

@@ -94,7 +94,7 @@ TEST_F(PeoplesFilesTest, AWordProcessorsQuotesInAPasswordAreAWarning) {
 
 TEST_F(PeoplesFilesTest, OptionsOfLaterVersionsAreNamedInOneWarning) {
   const auto report = load(
-      "max-new-connections-per-cycle 10\nhide-user-data-from-log yes\ncommandlog-slow-execution-max-len 5\n"
+      "max-new-connections-per-cycle 10\nhide-user-data-from-log no\ncommandlog-slow-execution-max-len 5\n"
       "locale-collate \"\"\n",
       registry, fs);
   ASSERT_TRUE(report.ok()) << check_report(report, "");

@@ -157,6 +157,25 @@ TEST_F(NodeOptionsTest, RewriteOfAllReadsBackTheSame) {
   for (const auto& [name, value] : before) EXPECT_EQ(registry.find(name)->get(), value) << name;
 }
 
+TEST_F(NodeOptionsTest, ValuesThatAreNotHonouredInFullCauseAWarning) {
+  const auto report = load("notify-keyspace-events KEAocS\nmaxmemory-policy allkeys-lrm\nrdbcompression lz4\n");
+  ASSERT_TRUE(report.ok());
+  ASSERT_EQ(report.warnings.size(), 3u);
+  EXPECT_EQ(report.warnings[0].reason, "Holdfast does not publish the events selected by 'ocS'");
+  EXPECT_EQ(get("notify-keyspace-events"), "AKE");
+  const auto exact = load("notify-keyspace-events Kg$lshzxetda\nrepl-diskless-load flush-before-load\n");
+  EXPECT_TRUE(exact.ok() && exact.warnings.empty());
+}
+
+TEST_F(NodeOptionsTest, RewriteSavesAnOptionOfALaterVersionOnlyIfItIsSet) {
+  const std::string text = "cluster-slot-stats-enabled cpu net\nlookahead 4\nnotify-keyspace-events KEAo\n";
+  ASSERT_TRUE(load(text).ok());
+  EXPECT_EQ(config::rewrite_config({text, "", ""}, registry, fs).value_or("failed"), text);
+  ASSERT_TRUE(set("lookahead", "8"));
+  EXPECT_EQ(config::rewrite_config({text, "", ""}, registry, fs).value_or("failed"),
+            "cluster-slot-stats-enabled cpu net\nlookahead 8\nnotify-keyspace-events KEAo\n");
+}
+
 TEST_F(NodeOptionsTest, HiddenOptionsShowUnderTheirExactNameOnly) {
   EXPECT_TRUE(set("key-load-delay", "5"));
   EXPECT_EQ(get("key-load-delay"), "5");
