@@ -37,10 +37,11 @@ class ClientState final : public server::SessionData {
   bool reads_replicas = false;                 // READONLY
   int64_t written_offset = 0;                  // the replication offset after this client's last write: WAIT's target
   AofOffset aof_offset{};                      // and that of the append-only file: WAITAOF's
-  Acknowledgements::WaitToken wait_token = 0;  // in WAIT or WAITAOF
-  bool waits_for_logs = false;                 // in WAITAOF
+  Acknowledgements::WaitToken wait_token = 0;  // while it waits for replicas
+  enum class Wait : uint8_t { wait, waitaof, setslot };
+  Wait waits_in = Wait::wait;  // the command that does
   struct InTimedWait;
-  server::CountedState<InTimedWait> wait_ends;  // WAIT or WAITAOF has a timeout
+  server::CountedState<InTimedWait> wait_ends;  // that wait has a timeout
 };
 
 }  // namespace holdfast::node

@@ -25,6 +25,17 @@ class ClusterControl {
   // Gives the order to the core and carries out what follows from it, saving included. Returns the status to reply, or the
   // error with its code word.
   virtual Result<std::string> order(const cluster::Order& order) = 0;
+  // Applies what this replica's primary has said about its open slots.
+  virtual void copy_open_slots(const cluster::SlotStates& states) = 0;
+  // The same from the text in the stream, or from that in a full sync, which is `complete`.
+  void read_open_slots(std::string_view text, bool complete) {
+    cluster::SlotStates states = cluster::parse_slot_states(text);
+    states.complete |= complete;
+    copy_open_slots(states);
+  }
+  // Returns the text for a full sync, which is empty if no slot is open.
+  std::string open_slots_text() const { return cluster::slot_states_text({.slots = cluster::open_slots_of(table())}); }
+  int64_t setslot_offset = 0;  // the replication offset for which SETSLOT has waited last
   // Passes a client's message on to all other nodes, or to those of this shard.
   virtual void publish(std::string_view channel, std::string_view message, bool to_shard) = 0;
 

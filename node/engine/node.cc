@@ -346,7 +346,9 @@ bool Node::unblock(server::Session& session, bool with_error) {
       constexpr std::string_view kError = "UNBLOCKED client unblocked via CLIENT UNBLOCK";
       reply.error(kError);
       statistics_->count_error(fmt::format("-{}", kError));
-    } else if (client.waits_for_logs) {
+    } else if (client.waits_in == ClientState::Wait::setslot) {
+      reply.ok();
+    } else if (client.waits_in == ClientState::Wait::waitaof) {
       answer_waitaof(session);
     } else {
       reply.integer(static_cast<int64_t>(parts_.acknowledgements.acked(client.written_offset)));

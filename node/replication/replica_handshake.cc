@@ -78,6 +78,7 @@ HandshakeStep ReplicaHandshake::line(std::string_view line) {
     case Expect::member:
       if (starts(line, kMemberReply)) source_.identity = parse_identity(line.substr(kMemberReply.size()));
       if (source_.identity) source_.node = source_.identity->node;
+      source_.sends_open_slots |= source_.identity.has_value();
       // Mistaking the source for one without an identity would skip the checks.
       if (must_wait(line) || starts(line, "-BUSY")) come_later(step, line);
       break;
@@ -89,6 +90,8 @@ HandshakeStep ReplicaHandshake::line(std::string_view line) {
       on_voter_reply(line, step);
       break;
     case Expect::version:
+      source_.sends_open_slots = line.ends_with("option: plain-port");  // only Valkey stops there
+      break;
     case Expect::psync:
       break;
   }
@@ -135,7 +138,11 @@ void ReplicaHandshake::send_options(HandshakeStep& step) {
     add_command(step.send, {"REPLCONF", "ip-address", settings_.announce_ip});
     expected_.push_back(Expect::ip);
   }
-  add_command(step.send, {"REPLCONF", "capa", "eof", "capa", "psync2"});
+  if (settings_.judge != nullptr && settings_.judge->needs_node_id()) {  // in cluster mode
+    add_command(step.send, {"REPLCONF", "capa", "eof", "capa", "psync2", "capa", kOpenSlotsWord});
+  } else {
+    add_command(step.send, {"REPLCONF", "capa", "eof", "capa", "psync2"});
+  }
   expected_.push_back(Expect::capa);
   // A primary applies the options in order, up to the first that it does not know. Valkey stops at plain-port, and sends
   // its own format. Holdfast reads on and sends Redis's, because in Valkey's format 0.3.0 omits the state of producers.

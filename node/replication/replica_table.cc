@@ -51,6 +51,18 @@ size_t ReplicaTable::in_phase(ReplicaPhase phase) const {
       std::ranges::count_if(replicas_, [phase](const auto& item) { return item.second.phase == phase; }));
 }
 
+OpenSlotReaders ReplicaTable::open_slot_readers() const {
+  OpenSlotReaders readers;
+  bool others = false;
+  for (const auto& [id, replica] : replicas_) {
+    if (!replica.attached() || replica.payload_only) continue;
+    (replica.open_slots || replica.setslot ? readers.all : others) = true;
+    readers.setslot |= replica.setslot;
+  }
+  readers.all &= !others;
+  return readers;
+}
+
 size_t ReplicaTable::good(Instant now, Seconds max_lag) const {
   return static_cast<size_t>(std::ranges::count_if(replicas_, [&](const auto& item) {
     // Whole seconds, as Redis counts the lag.

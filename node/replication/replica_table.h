@@ -34,6 +34,8 @@ struct AttachedReplica {
   bool eof = false;             // understands a streamed payload
   bool psync2 = false;          // understands +CONTINUE with an id
   bool valkey = false;          // has announced a version of Valkey
+  bool open_slots = false;      // a Holdfast node in cluster mode, which reads its primary's open slots
+  bool setslot = false;         // a Valkey node in cluster mode, which needs them as CLUSTER SETSLOT
   bool without_keys = false;    // wants only the parts of a payload that it named (rdb-filter-only)
   bool with_functions = false;  // and named functions
   bool payload_only = false;    // wants a payload but no stream (redis-cli --rdb)
@@ -51,6 +53,12 @@ struct AttachedReplica {
   bool attached() const { return phase != ReplicaPhase::announced; }
 };
 
+// Cluster mode: how the attached replicas learn of open slots.
+struct OpenSlotReaders {
+  bool all = false;      // there are replicas, and each one reads them in one of the two forms
+  bool setslot = false;  // at least one needs CLUSTER SETSLOT
+};
+
 class ReplicaTable {
  public:
   AttachedReplica& enter(uint64_t id, std::string_view peer_ip);  // finds or adds an entry
@@ -61,6 +69,7 @@ class ReplicaTable {
 
   size_t attached() const;
   size_t in_phase(ReplicaPhase phase) const;
+  OpenSlotReaders open_slot_readers() const;
   // Counts the online replicas heard within `max_lag`.
   size_t good(Instant now, Seconds max_lag) const;
   // Counts the online replicas that acknowledged at least this offset, of those that count.

@@ -66,17 +66,20 @@ void ReplicationLog::feed_ping() {
   if (listening() && !quiet_) append("*1\r\n$4\r\nPING\r\n");
 }
 
-void ReplicationLog::feed_getack(bool synced) { feed_question(synced ? kGetackSynced : "*"); }
+void ReplicationLog::feed_getack(bool synced) { feed_question({"REPLCONF", "GETACK", synced ? kGetackSynced : "*"}); }
 
 void ReplicationLog::feed_marker(uint64_t epoch, int64_t committed) {
-  feed_question(std::to_string(epoch) + ":" + std::to_string(committed));
+  feed_question({"REPLCONF", "GETACK", std::to_string(epoch) + ":" + std::to_string(committed)});
 }
 
-void ReplicationLog::feed_question(std::string_view last_word) {
+void ReplicationLog::feed_open_slots(std::string_view text) {
+  feed_question({"REPLCONF", "GETACK", "*", kOpenSlotsWord, text});
+}
+
+void ReplicationLog::feed_question(std::initializer_list<std::string_view> argv) {
   if (!listening()) return;
   scratch_.clear();
-  const std::string_view argv[] = {"REPLCONF", "GETACK", last_word};
-  resp::Writer(scratch_.text).command(argv);
+  resp::Writer(scratch_.text).command(std::span(argv.begin(), argv.size()));
   append(scratch_.text);
 }
 

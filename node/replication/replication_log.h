@@ -14,6 +14,7 @@
 #include <algorithm>
 #include <cstdint>
 #include <functional>
+#include <initializer_list>
 #include <optional>
 #include <span>
 #include <string>
@@ -30,6 +31,9 @@
 namespace holdfast::node {
 
 inline constexpr std::string_view kGetackSynced = "FACK";  // the last word of a REPLCONF GETACK for WAITAOF
+
+// Cluster mode: the capability of a replica that reads open slots, and the option of REPLCONF GETACK that carries them.
+inline constexpr std::string_view kOpenSlotsWord = "open-slots";
 
 // What a command in the replication stream does.
 enum class StreamContent : uint8_t {
@@ -65,6 +69,9 @@ class ReplicationLog final : public EffectSink {
   void feed_getack(bool synced);
   // Strict mode: begins an epoch, or repeats its marker. `committed`: the offset up to which enough copies have the data.
   void feed_marker(uint64_t epoch, int64_t committed);
+  // Cluster mode: passes on a change of the open slots. It follows the arguments of a REPLCONF GETACK, where Redis,
+  // Valkey and older versions ignore it.
+  void feed_open_slots(std::string_view text);
   void set_quiet(bool quiet) { quiet_ = quiet; }  // sends no pings, so that the offset stands still
   // Drops whatever is fed, so that the offset stays where it is. Nothing may be written meanwhile: this is for messages.
   void set_still(bool still) { still_ = still; }
@@ -125,7 +132,7 @@ class ReplicationLog final : public EffectSink {
   const std::optional<RunId>& loaded_id() const { return loaded_id_; }  // nothing: none, or its data was replaced
 
  private:
-  void feed_question(std::string_view last_word);
+  void feed_question(std::initializer_list<std::string_view> argv);
   void append(std::string_view bytes);
   void wake();
   void start_stream(int64_t position);

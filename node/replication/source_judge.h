@@ -27,6 +27,7 @@ struct Source {
   std::optional<Identity> identity;  // empty for Redis, Valkey and older versions of Holdfast
   std::optional<RunId> node;         // its cluster node ID, if it has told it
   std::optional<Upstream> upstream;
+  bool sends_open_slots = false;  // in cluster mode: Valkey does, and Redis and older versions of Holdfast do not
 };
 
 class SourceJudge {

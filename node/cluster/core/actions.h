@@ -19,6 +19,7 @@
 #include "common/base/endpoint.h"
 #include "common/log/notice.h"
 #include "common/time/clock.h"
+#include "node/cluster/core/slot_states.h"
 #include "node/cluster/core/table.h"
 
 namespace holdfast::cluster {
@@ -71,6 +72,8 @@ struct Actions {
   bool keep_data = false;    // the dataset is to be saved as kept data before that
   SlotSet closed_slots;      // whose sharded channels end here
   bool flush = false;        // RESET of a replica: all keys are to be deleted
+  // What a primary must add to its replication stream.
+  std::optional<SlotStates> open_slots;
   struct Heard {
     Publication publication;
     bool to_shard = false;

@@ -5,6 +5,8 @@
 #include <algorithm>
 
 #include "node/cluster/core/health.h"
+#include "node/cluster/core/open_slots.h"
+#include "node/cluster/core/successors.h"
 
 namespace holdfast::cluster {
 
@@ -64,13 +66,23 @@ bool rejoins_successor(Step& step) {
   return true;
 }
 
+// Returns whether this node's shard has a new primary, which it now follows.
+bool follows_new_head(Step& step) {
+  const Member* head = new_head(step.s);
+  if (head != nullptr) follow(step, head->id);
+  return head != nullptr;
+}
+
 // Slots that a replaced primary has given away, to a node whose claim has not come here, do not go to its successor: under
 // that one's epoch the node with their keys would lose them.
-void drop_disowned(Shared& s, const Member& primary) {
+void drop_disowned(Step& step, const Member& primary) {
+  Shared& s = step.s;
   const auto peer = s.peers.find(primary.id);
   if (peer == s.peers.end()) return;
   peer->second.disowned.for_each([&](unsigned slot) {
-    if (primary.slots.has(slot)) s.edit.give(slot, nullptr);
+    if (!primary.slots.has(slot)) return;
+    s.edit.give(slot, nullptr);
+    step.actions.closed_slots.add(slot);
   });
 }
 
@@ -112,13 +124,15 @@ void take_claims(Step& step, Member& claimant, const SlotSet& claims, uint64_t e
   lost.for_each([&](unsigned slot) {
     is_unexpected |= s.table.migrating_to(slot) == nullptr;
     step.actions.closed_slots.add(slot);
-    s.edit.set_migrating(slot, {});
   });
+  note_lost_slots(s, *head, claimant, lost);
   if (s.peers.at(claimant.id).followed == head->id && claimant.slot_count == taken) {
-    drop_disowned(s, *head);
+    drop_disowned(step, *head);
     // If this node keeps a slot and took a new epoch, Redis would tell the successor that all are this node's in that one.
     if (head == &s.myself()) s.health.keeps_epoch_until = step.now + quarantine(s);
   }
+  if (follows_new_head(step)) return;  // the successor continues the migrations
+  lost.for_each([&](unsigned slot) { s.edit.set_migrating(slot, {}); });
   if (head->slot_count == 0 && s.imports && s.imports->successor != claimant.id && rejoins_successor(step)) return;
   if (head->slot_count == 0 && goes_along(step, claimant, lost.count())) return follow(step, claimant.id);
   if (head != &s.myself()) return;
@@ -210,9 +224,10 @@ void correct(Step& step, const Member& sender, const Header& header) {
 void go_on_moving(Step& step, const Member& sender) {
   Shared& s = step.s;
   const std::optional<NodeId>& target = s.peers.at(sender.id).followed;
-  if (!target || s.table.migrating().empty() || sender.slot_count == 0) return;
+  if (!target || s.table.migrating().empty()) return;
   const Member* before = s.table.find(*target);
-  if (before != nullptr && before->slot_count > 0) return;
+  if (before == nullptr || before->slot_count > 0) return;
+  if (sender.slot_count == 0 && !before->has(node_flag::kFailed) && successor_of(s, *before) != &sender) return;
   SlotSet moving;
   for (const auto& [slot, to] : s.table.migrating()) {
     if (to == *target) moving.add(slot);
@@ -232,11 +247,21 @@ bool succeeds(const Shared& s, const NodeId& primary) {
   return peer->second.followed == me.primary && (before == nullptr || before->slot_count == 0);
 }
 
+// Whether this node stays in its shard if it follows `primary`.
+bool leads_own_shard(const Shared& s, const NodeId& primary) {
+  const Member& me = s.table.myself();
+  const NodeId head = me.primary.value_or(me.id);
+  const auto peer = s.peers.find(primary);
+  return primary == head || s.is_predecessor(primary) || (peer != s.peers.end() && peer->second.followed == head);
+}
+
 // Two links connect a pair, so what was sent first may come last. A new primary must not lose its slots again because of what
 // it said as a replica.
 bool is_late(const Step& step, const Member& sender, const Header& header) {
-  return sender.slot_count > 0 && header.config_epoch < sender.config_epoch &&
-         step.now < step.s.peers.at(sender.id).epoch_since + step.s.timeout();
+  const Peer& peer = step.s.peers.at(sender.id);
+  const bool undoes_promotion = !sender.is_replica() && header.primary && header.primary == peer.followed;
+  return (sender.slot_count > 0 || undoes_promotion) && header.config_epoch < sender.config_epoch &&
+         step.now < peer.epoch_since + step.s.timeout();
 }
 
 // Then its successor claims what is to be claimed.
@@ -274,6 +299,8 @@ void hear_claims(Step& step, Member& sender, const Header& header, Heard heard) 
       header.primary == s.myself().id ? step.save_at_once() : step.save_soon();
     }
     s.peers.at(sender.id).followed = header.primary;
+    s.peers.at(sender.id).took_over = false;
+    forget_successors(s, sender.id);
     const bool was_voter = s.is_voter(sender);
     const SlotSet handed_on = sender.slots & header.slots;
     s.edit.become_replica(sender, header.primary);
@@ -281,12 +308,14 @@ void hear_claims(Step& step, Member& sender, const Header& header, Heard heard) 
     if (was_voter) hear_of_successor(step, header);
     if (s.is_predecessor(sender.id)) s.predecessor.reset();
   } else {
-    if (sender.is_replica()) {
+    const bool promoted = sender.is_replica();
+    if (promoted) {
       step.notify(Level::notice, fmt::format("{} is a primary now", shown(sender)));
       sender.config_epoch = header.config_epoch;  // it may be lower than the one that it had of its primary
       step.save_soon();
     }
     note_primary(s, sender);
+    if (promoted) note_promotion(s, sender, header);
     s.edit.set_flag(sender, node_flag::kTakesReplicas, (header.node_flags & node_flag::kTakesReplicas) != 0);
     take_claims(step, sender, header.slots, header.config_epoch, heard);
     go_on_moving(step, sender);
@@ -315,11 +344,12 @@ void take_over(Step& step, uint64_t epoch) {
   Shared& s = step.s;
   Member& me = s.myself();
   Member* old = s.head();
-  if (old != nullptr) drop_disowned(s, *old);
+  if (old != nullptr) drop_disowned(step, *old);
   const SlotSet slots = old == nullptr || old == &me ? SlotSet() : old->slots;
   if (me.primary) s.predecessor = {.id = *me.primary, .imports = {}};
   s.edit.become_primary(me);
   slots.for_each([&](unsigned slot) { s.edit.give(slot, &me); });
+  settle_open_slots(s);
   me.config_epoch = epoch;
   s.health.won_epoch = epoch;
   s.edit.raise_epoch(epoch);
@@ -355,8 +385,11 @@ void follow(Step& step, const NodeId& primary) {
     step.around.hold = Hold::none;
     s.holding = {};
   }
+  if (!leads_own_shard(s, primary)) s.edit.close_slots();
+  const SlotSet foreign = SlotSet::all() - (member != nullptr ? member->slots : SlotSet());
+  foreign.for_each([&](unsigned slot) { step.actions.closed_slots.add(slot); });
   s.edit.become_replica(me, primary);
-  s.edit.close_slots();
+  forget_successors(s, me.id);
   s.leave_place();
   s.manual = {};
   s.candidacy = {};
@@ -380,7 +413,7 @@ void watch_postponed(Step& step) {
 void watch_primary(Step& step) {
   Shared& s = step.s;
   Member& me = s.myself();
-  if (!me.is_replica() || !me.primary) return;
+  if (follows_new_head(step) || !me.is_replica() || !me.primary) return;
   const Member* primary = s.table.find(*me.primary);
   if (primary == nullptr || !primary->is_replica() || !primary->primary || *primary->primary == me.id) return;
   const Member* above = s.table.find(*primary->primary);

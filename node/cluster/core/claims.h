@@ -26,7 +26,7 @@ void follow(Step& step, const NodeId& primary);
 // Gives imported slots to those who have won them, and have not answered within the minute (imports.h).
 void watch_postponed(Step& step);
 
-// A replica whose primary has become a replica itself moves up to the primary.
+// Follows the shard's new primary, if this node or its primary has been replaced, or that has become a replica.
 void watch_primary(Step& step);
 
 }  // namespace holdfast::cluster

@@ -80,6 +80,8 @@ Actions Cluster::take_back(const Surroundings& around) {
   return machine_->event(around, [](Step& step) { cluster::take_back(step); });
 }
 
+void Cluster::copy_open_slots(const SlotStates& states, Instant now) { machine_->copy_open_slots(states, now); }
+
 Actions Cluster::publish(const Publication& publication, bool to_shard, const Surroundings& around) {
   return machine_->event(around, [&](Step& step) { machine_->publish(step, publication, to_shard); });
 }
@@ -106,6 +108,7 @@ bool Cluster::vouches_for_primary(const Surroundings& around) const {
 }
 
 const Table& Cluster::table() const { return std::as_const(*machine_).shared().table; }
+Nanos Cluster::node_timeout() const { return std::as_const(*machine_).shared().timeout(); }
 const MessageCounts& Cluster::counts() const { return std::as_const(*machine_).shared().counts; }
 
 std::vector<LinkFacts> Cluster::links() const {

@@ -73,6 +73,10 @@ struct Surroundings {
   Hold hold = Hold::none;
   Nanos successors_served = Nanos::max();  // with Hold::restore: how long other primaries have served since
   bool catching_up = false;                // an unconfirmed primary is copying missing writes from a replica
+  // Redis and older versions of Holdfast neither send open slots to their replicas nor understand them.
+  bool primary_hides_open_slots = false;
+  bool replicas_read_open_slots = false;  // there are replicas, and all of them do
+  uint64_t replica_arrivals = 0;          // how often such a replica has come online
 };
 
 // How a link, or an attempt to connect, ended. refused: the host is up, but nothing listens there.
@@ -132,6 +136,10 @@ class Cluster {
   // The last order could not be saved, and is refused: the slots that it was to move stay where they were.
   Actions take_back(const Surroundings& around);
 
+  // Applies the open slots that this replica's primary has sent. It returns no Actions, so that the role cannot change
+  // in the middle of the primary's stream; next_deadline() is due instead.
+  void copy_open_slots(const SlotStates& states, Instant now);
+
   // PUBLISH and SPUBLISH of a client of this node.
   Actions publish(const Publication& publication, bool to_shard, const Surroundings& around);
   // An orderly end: a primary with slots hands over to its best replica first, if it has one. To be waited for while
@@ -149,6 +157,7 @@ class Cluster {
   bool vouches_for_primary(const Surroundings& around) const;
 
   const Table& table() const;
+  Nanos node_timeout() const;
   const MessageCounts& counts() const;
   std::vector<LinkFacts> links() const;
   size_t failure_reports(const NodeId& id, Instant now) const;  // without one's own

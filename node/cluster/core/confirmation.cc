@@ -183,7 +183,7 @@ void watch_confirmation(Step& step) {
   Shared& s = step.s;
   watch_claimed_slots(step);
   if (!s.unconfirmed) return;
-  if (s.myself().is_replica() || (s.loaded && !s.is_voter(s.myself()))) return confirm(step);
+  if (s.myself().is_replica() || (s.loaded && !s.is_replaceable())) return confirm(step);
   const Survey survey = survey_replicas(step);
   if (!s.loaded) {
     // A long load must not keep the shard down for longer than a dead primary would.

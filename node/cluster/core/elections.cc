@@ -10,6 +10,7 @@
 #include "node/cluster/core/epochs.h"
 #include "node/cluster/core/health.h"
 #include "node/cluster/core/holds.h"
+#include "node/cluster/core/successors.h"
 
 namespace holdfast::cluster {
 
@@ -91,6 +92,12 @@ bool is_overdue(Step& step, const Peer& primary) {
   if (!primary.unready || !step.has_been_linked() || !s.health.reached_since) return false;
   if (s.table.myself().offset <= primary.member->offset) return false;
   return step.due(std::max(primary.ready_at, *s.health.reached_since) + s.timeout());
+}
+
+// A primary without slots is replaced only if its shard imports one, whose keys may be nowhere else, or on an operator's
+// order.
+bool needs_successor(const Shared& s, const Member& primary) {
+  return !primary.is_replica() && (primary.slot_count > 0 || !s.table.importing().empty() || s.manual.ready);
 }
 
 // How many other shards wait for a new primary, and go first.
@@ -183,6 +190,11 @@ std::string_view reason_to_refuse(const Step& step, const Member& candidate, con
   if (last.candidate && *last.candidate != candidate.id && last.at + kHeadStart > step.now) {
     return "another replica may just have been elected";
   }
+  // The check of the slots below cannot refuse the candidate of a shard that has none.
+  const Member* successor = successor_of(s, *primary);
+  if (successor != nullptr && successor != &candidate && !successor->has(node_flag::kFailed)) {
+    return "its primary has already been replaced";
+  }
   for (unsigned slot = header.slots.next(0); slot < kSlots; slot = header.slots.next(slot + 1)) {
     const Member* owner = s.table.owner(slot);
     if (owner != nullptr && owner->config_epoch > header.config_epoch) return "its slots have a newer owner";
@@ -213,7 +225,7 @@ void watch_candidacy(Step& step) {
   Candidacy& candidacy = s.candidacy;
   const Member& me = s.table.myself();
   const auto peer = me.primary ? s.peers.find(*me.primary) : s.peers.end();
-  if (peer == s.peers.end() || peer->second.member->slot_count == 0) {
+  if (peer == s.peers.end() || !needs_successor(s, *peer->second.member)) {
     candidacy = {};
     return;
   }

@@ -103,7 +103,7 @@ bool replicas_have_answered(Step& step) {
 uint64_t successors_epoch(const Shared& s) { return s.table.current_epoch() + 2; }
 
 bool might_outbid_successor(const Shared& s) {
-  if (!s.is_voter(s.table.myself()) || s.health.in_place) return false;
+  if (!s.is_replaceable() || s.health.in_place) return false;
   if (s.unconfirmed) return true;
   const Replicas replicas = replicas_since_absence(s);
   // Without a majority it learns nothing, and an operator must be able to repair the cluster.
@@ -126,7 +126,7 @@ void hear_epoch(Step& step, const Member& sender) {
 void watch_epoch(Step& step) {
   Shared& s = step.s;
   const Member* lost = nullptr;
-  if (s.is_voter(s.table.myself())) {
+  if (s.is_replaceable()) {
     // Else it may have a successor itself, which it would outbid.
     if (!s.health.in_place || s.manual.successor || !step.due(s.health.keeps_epoch_until) || imports_are_in_doubt(s)) {
       return s.health.replicas_asked.reset();
@@ -136,7 +136,7 @@ void watch_epoch(Step& step) {
   }
   const Member* sharer = sharer_of_epoch(s);
   const bool needs_one = lost != nullptr || sharer != nullptr;
-  if (needs_one && s.is_voter(s.table.myself()) && !replicas_have_answered(step)) return;
+  if (needs_one && s.is_replaceable() && !replicas_have_answered(step)) return;
   s.health.replicas_asked.reset();
   if (lost != nullptr) return outbid_replica(step, *lost);
   if (sharer != nullptr) leave_shared_epoch(step, *sharer);

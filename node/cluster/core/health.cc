@@ -15,16 +15,16 @@ using Level = Notice::Level;
 constexpr Nanos kShortestQuarantine = Millis(500);
 constexpr Nanos kLongestQuarantine = Seconds(5);
 
-// Whether a majority of voters is in reach. A voter itself must know that they have heard from it.
+// Whether a majority of voters is in reach. A primary that can be replaced must know that they have heard from it.
 bool reaches_majority(Step& step) {
   Shared& s = step.s;
-  const bool votes = s.is_voter(s.table.myself());
-  size_t reached = votes ? 1 : 0;
+  const bool needs_lease = s.is_replaceable();
+  size_t reached = s.is_voter(s.table.myself()) ? 1 : 0;
   for (const auto& [id, peer] : s.peers) {
     const Member& member = *peer.member;
     if (!s.is_voter(member)) continue;
     const bool has_answered = peer.confirmed >= s.health.ready_since;
-    if (votes ? has_answered && !step.due(*peer.confirmed + s.timeout()) : !s.is_down(member)) ++reached;
+    if (needs_lease ? has_answered && !step.due(*peer.confirmed + s.timeout()) : !s.is_down(member)) ++reached;
   }
   return reached >= majority_of(s.voters());
 }
@@ -42,7 +42,7 @@ bool has_heard_all(const Step& step) {
 bool can_trust(Step& step) {
   Shared& s = step.s;
   Health& health = s.health;
-  if (health.trusted || s.voters() == 1) return true;
+  if (health.trusted || (s.voters() == 1 && s.is_voter(s.table.myself()))) return true;
   if (s.table.current_epoch() == health.trusted_epoch && health.trusted_epoch != health.taken_epoch) return true;
   if (!has_heard_all(step) && !step.due(*health.reached_since + quarantine(s))) return false;
   health.resumed_at = step.now;
@@ -72,7 +72,7 @@ bool is_in_place(Step& step) {
     step.look_again();
   }
   if (s.unconfirmed || s.claims_in_doubt) return false;
-  if (s.is_voter(s.table.myself())) {
+  if (s.is_replaceable()) {
     if (health.doubted_until && !step.due(*health.doubted_until)) return false;
     if (std::exchange(health.doubted_until, std::nullopt)) health.resumed_at = step.now;
     if (!can_trust(step)) return false;

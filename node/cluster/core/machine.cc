@@ -17,6 +17,7 @@
 #include "node/cluster/core/links.h"
 #include "node/cluster/core/manual_failover.h"
 #include "node/cluster/core/members.h"
+#include "node/cluster/core/open_slots.h"
 #include "node/cluster/core/replica_migration.h"
 #include "node/cluster/core/stray_keys.h"
 
@@ -129,6 +130,11 @@ void Machine::promoted(Step& step, const SlotSet& keys_in) {
   for (const auto& [slot, from] : shared_.table.importing()) shared_.predecessor->imports.add(slot);
 }
 
+void Machine::copy_open_slots(const SlotStates& states, Instant now) {
+  cluster::copy_open_slots(shared_, states, now);
+  next_deadline_ = std::min(next_deadline_, now);
+}
+
 // Keys in other nodes' slots were on their way here, and may be nowhere else.
 void Machine::import_foreign(Step& step, const SlotSet& keys_in) {
   Shared& s = shared_;
@@ -176,6 +182,7 @@ void Machine::look(Step& step) {
   detect_failures(step);
   watch_confirmation(step);
   watch_primary(step);
+  watch_open_slots(step);
   watch_hold(step);
   watch_manual_failover(step);
   watch_candidacy(step);
@@ -196,6 +203,7 @@ Actions Machine::finish(Step& step) {
     }
     look(step);
   }
+  send_open_slots(step);
   plan_save(step);
   set_role(step);
   next_deadline_ = step.next_due();

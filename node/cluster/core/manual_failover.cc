@@ -33,6 +33,17 @@ bool successor_has_heard(Step& step) {
   return step.due(s.handed_over_at + kAnswerLimit);
 }
 
+// A successor that does not know the open slots would reply nil for the keys that have moved. A restart is safer then.
+void hand_over_before_exit(Step& step) {
+  const Table& table = step.s.table;
+  const bool has_open_slots = !table.migrating().empty() || !table.importing().empty();
+  if (!has_open_slots || step.around.replicas_read_open_slots) return hand_over(step);
+  if (step.s.living_replicas(table.myself().id) == 0) return;
+  step.notify(Level::warning,
+              "This primary does not hand over, because a replica may not know which slots are migrating. Start it "
+              "again before cluster-node-timeout passes");
+}
+
 }  // namespace
 
 void begin_manual_failover(Step& step, bool forced) {
@@ -48,7 +59,7 @@ void begin_manual_failover(Step& step, bool forced) {
 void hand_over(Step& step) {
   Shared& s = step.s;
   const Member& me = s.table.myself();
-  if (!s.is_voter(me)) return;
+  if (!s.is_replaceable()) return;
   const Member* best = nullptr;
   for (const auto& [id, member] : s.table.members()) {
     if (!member.is_replica() || member.primary != me.id || s.is_down(member) || !member.connected) continue;
@@ -63,7 +74,7 @@ void hand_over(Step& step) {
 
 void begin_leaving(Step& step) {
   Shared& s = step.s;
-  hand_over(step);
+  hand_over_before_exit(step);
   // The announcement of this node's promotion may still be waiting for nodes.conf to be saved.
   const Member* predecessor = s.predecessor ? s.table.find(s.predecessor->id) : nullptr;
   if (!s.leaving_until && predecessor != nullptr && predecessor->connected) s.leaving_until = step.now + kAnswerLimit;
@@ -113,7 +124,7 @@ void watch_manual_failover(Step& step) {
       s.leaving_until.reset();
       manual.successor.reset();
       step.save_at_once();
-      hand_over(step);
+      hand_over_before_exit(step);
     }
   }
   if (s.leaving_until && (s.table.myself().is_replica() ? successor_has_heard(step) : step.due(*s.leaving_until))) {

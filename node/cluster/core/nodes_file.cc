@@ -8,6 +8,7 @@
 
 #include "common/base/text.h"
 #include "node/cluster/core/reports.h"
+#include "node/cluster/core/slot_states.h"
 
 namespace holdfast::cluster {
 
@@ -180,6 +181,12 @@ bool read_variables(const std::vector<std::string_view>& words, SavedNodes& save
       for (const std::string_view range : split(words[i + 1], ',')) {
         if (!read_range(range, saved.own.imported)) return false;
       }
+    } else if (words[i] == "openSlots") {
+      for (const SetSlot& open : parse_slot_states(words[i + 1]).slots) {
+        const bool importing = open.to == SetSlot::To::importing;
+        if (importing || open.to == SetSlot::To::migrating)
+          saved.open_slots.push_back({open.slot, open.node, importing});
+      }
     } else if (words[i] == "hadKeys" && value) {
       saved.own.had_keys = *value != 0;
     }
@@ -240,10 +247,15 @@ std::string nodes_file(const Table& table, const OwnVariables& own, bool tls_bus
       saved.flags &= static_cast<uint16_t>(~kNoAddress);
     }
     if (own.claims_in_doubt && id == table.myself().id) saved.slots = SlotSet();
-    text += node_line(table, saved, address_text(table, saved, tls_bus)) + "\n";
+    const std::string line = node_line(table, saved, address_text(table, saved, tls_bus));
+    text += line.substr(0, member.is_replica() ? line.find(" [") : std::string::npos) + "\n";
   }
   text += fmt::format("vars currentEpoch {} lastVoteEpoch {}", table.current_epoch(), table.last_vote_epoch());
   if (own.primary_heard) text += fmt::format(" primaryHeard {}", to_unix_ms(*own.primary_heard));
+  // A replica keeps these out of its own line, where Redis and older versions would load them and never close them.
+  if (table.myself().is_replica() && !open_slots_of(table).empty()) {
+    text += " openSlots " + slot_states_text({.slots = open_slots_of(table)});
+  }
   if (own.had_keys) text += " hadKeys 1";
   if (own.replaceable_until) text += fmt::format(" replaceableUntil {}", to_unix_ms(*own.replaceable_until));
   if (!own.imported.empty()) {

@@ -12,6 +12,7 @@
 #include "node/cluster/core/imports.h"
 #include "node/cluster/core/manual_failover.h"
 #include "node/cluster/core/members.h"
+#include "node/cluster/core/successors.h"
 
 namespace holdfast::cluster {
 
@@ -92,6 +93,10 @@ struct Obey {
   Result<std::string> operator()(const SetSlot& order) const {
     const Member& me = s.table.myself();
     if (me.is_replica()) return fail("ERR Please use SETSLOT only with masters.");
+    // The stream is paused, so the successor would never learn of the change. A new owner is announced on the bus.
+    if (s.manual.writes_held_until && order.to != SetSlot::To::node) {
+      return fail("ERR This primary is handing over to a replica, so the slot was not changed. Try again");
+    }
     if (s.predecessor) s.predecessor->imports.remove(order.slot);
     // The move that is called off here may have been ended at its target.
     const bool ends_move = order.to == SetSlot::To::stable || order.to == SetSlot::To::node;
@@ -136,6 +141,7 @@ struct Obey {
     if (source == nullptr) return fail("ERR I don't know about node {}", order.node.view());
     if (source->is_replica()) return fail("ERR Target node is not a master");
     s.edit.set_importing(order.slot, source->id);
+    forget_successors(s, s.table.myself().id);
     step.save_now();
     return "OK";
   }

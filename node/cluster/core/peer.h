@@ -53,6 +53,7 @@ struct Peer {
   Instant epoch_since;                  // when it said its present configuration epoch first
   uint64_t current_epoch = 0;           // as it said last
   std::optional<NodeId> followed;       // its primary, when it was a replica last
+  bool took_over = false;               // it has replaced that primary, which has not followed it yet (successors.h)
   Vote vote;                            // about who takes its place
   bool had_replicas = false, had_slots = false;  // at the last look (replica_migration.h)
   std::optional<Instant> orphaned_since;         // a primary with slots: since when it has had no living replica

@@ -43,7 +43,9 @@ void note_targets(Step& step, const ByPrimary& counts) {
     bool& had = id == s.table.myself().id ? s.had_replicas : s.peers.at(id).had_replicas;
     bool& owned = id == s.table.myself().id ? s.had_slots : s.peers.at(id).had_slots;
     const bool first_slots = member.slot_count > 0 && !owned && !counts.empty();
-    if (has || first_slots) {
+    // The flag also shows a replaced primary without slots that this node is its successor (successors.cc).
+    const bool first_import = id == s.table.myself().id && member.slot_count == 0 && !s.table.importing().empty();
+    if (has || first_slots || first_import) {
       s.edit.set_flag(member, node_flag::kTakesReplicas, true);
     } else if (had) {
       s.edit.set_flag(member, node_flag::kTakesReplicas, false);

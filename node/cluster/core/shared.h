@@ -100,6 +100,16 @@ struct Imports {
   unsigned outbid = 0;                // so many rivals, since the last one
 };
 
+// The replication of open slots (open_slots.h).
+struct OpenSlots {
+  // On a primary: what the replicas have been sent, and Surroundings::replica_arrivals at that time.
+  std::map<uint16_t, NodeId> sent_migrating, sent_importing;
+  uint64_t replica_arrivals = 0;
+  // On a replica: moves that the primary has ended, and how long to wait for the bus to report the new owner.
+  std::map<uint16_t, Instant> ending;
+  bool unsaved = false;
+};
+
 // Whose data a replica has.
 enum class DataOf : uint8_t {
   primary,  // its primary's, as far as the stream has come
@@ -160,6 +170,7 @@ struct Shared {
   std::optional<Imports> imports;
   // Imported slots that these members have won by all that is known, and that this node keeps until they answer.
   std::map<NodeId, SlotSet> postponed;
+  OpenSlots open_slots;
   Health health;
 
   bool own_ip_is_sure = false;  // a link of this run has shown it
@@ -194,6 +205,8 @@ struct Shared {
   Member* head_of(Member& member);
   bool is_voter(const Member& member) const { return !member.is_replica() && member.slot_count > 0; }
   size_t voters() const;
+  // Returns whether this node is a primary that a replica may be elected to replace: it owns or imports a slot.
+  bool is_replaceable() const { return is_voter(myself()) || (!myself().is_replica() && !table.importing().empty()); }
   bool is_down(const Member& member) const { return member.has(node_flag::kSuspected | node_flag::kFailed); }
   // Whether a peer has answered no PING that left since then, and still may.
   bool owes_answer(const Peer& peer, Instant since) const {

@@ -62,7 +62,7 @@ class Table {
 
   // Null: nobody has the slot. Never a replica.
   const Member* owner(unsigned slot) const { return owners_[slot]; }
-  // Where the slot is on its way to, and where it comes from; null: it stays.
+  // Where the slot is on its way to, and where it comes from; null: it stays. A replica has those of its primary.
   const NodeId* migrating_to(unsigned slot) const {
     const auto it = migrating_.find(static_cast<uint16_t>(slot));
     return it == migrating_.end() ? nullptr : &it->second;

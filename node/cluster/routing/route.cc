@@ -19,6 +19,25 @@ Route to_owner(const Table& table, const SlotRequest& request) {
   return {Kind::moved, owner};
 }
 
+// Returns the primary of this node's shard, or null if it is unknown.
+const Member* shard_primary(const Table& table) {
+  const Member& me = table.myself();
+  if (!me.is_replica()) return &me;
+  return me.primary ? table.find(*me.primary) : nullptr;
+}
+
+// A replica answers reads of an open slot as its primary would.
+Route route_at_replica(const Table& table, const SlotRequest& request) {
+  const bool leaves = table.migrating_to(request.slot) != nullptr;
+  const bool comes = request.asking && table.importing_from(request.slot) != nullptr;
+  const Member* primary = (leaves || comes) && !request.channels ? shard_primary(table) : nullptr;
+  if (primary == nullptr) return to_owner(table, request);
+  const bool owned = table.owner(request.slot) == primary;
+  if (request.reads_replicas && !request.writes && (owned ? leaves : comes)) return {Kind::by_keys};
+  // The source may still take this node for the target, and MOVED would send the client back there.
+  return comes && !owned ? Route{Kind::ask, primary} : to_owner(table, request);
+}
+
 }  // namespace
 
 Route route(const Table& table, const SlotRequest& request, const RoutingOptions& options) {
@@ -34,6 +53,7 @@ Route route(const Table& table, const SlotRequest& request, const RoutingOptions
       return {Kind::down_for_writes};
     }
   }
+  if (table.myself().is_replica()) return route_at_replica(table, request);
   const bool leaves = owner == &table.myself() && table.migrating_to(request.slot) != nullptr;
   const bool comes = table.importing_from(request.slot) != nullptr;
   if (leaves || comes) {
@@ -45,11 +65,13 @@ Route route(const Table& table, const SlotRequest& request, const RoutingOptions
 
 Route route_by_keys(const Table& table, const SlotRequest& request, size_t keys, size_t missing) {
   const NodeId* target = table.migrating_to(request.slot);
-  if (table.owner(request.slot) == &table.myself() && target != nullptr) {
+  const Member* owner = table.owner(request.slot);
+  if (target != nullptr && owner == shard_primary(table)) {
     if (missing == 0) return {};
     if (missing < keys) return {Kind::try_again};
     const Member* to = table.find(*target);
-    return to == nullptr ? Route{Kind::unserved} : Route{Kind::ask, to};
+    if (to != nullptr) return {Kind::ask, to};
+    return table.myself().is_replica() ? Route{Kind::moved, owner} : Route{Kind::unserved};
   }
   if (request.asking) return missing > 0 && keys > 1 ? Route{Kind::try_again} : Route{};
   return to_owner(table, request);

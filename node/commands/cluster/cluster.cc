@@ -197,7 +197,7 @@ constexpr CommandRow kClusterSubcommands[] = {
     {row("reset", -2, kAdmin | kNoScript | kStale | kWhileRecovering, "3.0.0"), in_cluster<reset>},
     {row("saveconfig", 2, kAdmin | kStale | kNoAsyncLoading | kWhileRecovering, "3.0.0"), in_cluster<saveconfig>},
     {row("set-config-epoch", 3, kAdmin | kStale | kNoAsyncLoading, "3.0.0"), in_cluster<set_config_epoch>},
-    {row("setslot", -4, kAdmin | kStale | kNoAsyncLoading, "3.0.0"), in_cluster<cluster_setslot>},
+    {row("setslot", -4, kAdmin | kStale | kNoAsyncLoading, "3.0.0"), cluster_setslot},
     {row("shards", 2, kStale, "7.0.0", "nondeterministic_output"), in_cluster<cluster_shards>},
     {row("slaves", 3, kAdmin | kStale | kWhileRecovering, "3.0.0", "nondeterministic_output"), in_cluster<replicas>},
     {row("slots", 2, kStale, "3.0.0", "nondeterministic_output"), in_cluster<cluster_slots>},

@@ -1,11 +1,14 @@
 // CLUSTER's subcommands about hash slots: who has them, which keys are in them.
+#include <algorithm>
 #include <limits>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "common/base/text.h"
 #include "node/commands/cluster/in_cluster.h"
 #include "node/commands/support/arguments.h"
+#include "node/commands/support/replica_wait.h"
 #include "node/engine/visible_keys.h"
 
 namespace holdfast::node {
@@ -61,6 +64,54 @@ void change_slots(Call& call, ClusterControl& control, bool ranges, bool adds) {
   give_order(call, control, cluster::DeleteSlots{*slots});
 }
 
+// Reads the first `argc` arguments. Returns nothing after replying an error. An invalid node ID is read as zeros.
+std::optional<cluster::SetSlot> read_setslot(Call& call, size_t argc) {
+  using To = cluster::SetSlot::To;
+  const auto slot = read_slot(call, call.args[2]);
+  if (!slot) return std::nullopt;
+  constexpr std::pair<std::string_view, To> kActions[] = {
+      {"migrating", To::migrating}, {"importing", To::importing}, {"stable", To::stable}, {"node", To::node}};
+  for (const auto& [name, to] : kActions) {
+    if (!iequals(call.args[3], name) || argc != (to == To::stable ? 4U : 5U)) continue;
+    const auto id = to == To::stable ? std::nullopt : cluster::NodeId::parse(call.args[4]);
+    return cluster::SetSlot{
+        .slot = *slot, .to = to, .node = id.value_or(cluster::NodeId()), .keys = call.keys.keys_in_slot(*slot)};
+  }
+  call.reply.error("ERR Invalid CLUSTER SETSLOT action or number of arguments. Try CLUSTER HELP");
+  return std::nullopt;
+}
+
+// Replies once the replicas have the change, so that the next step of the move cannot outlive it. A replica that has
+// not acknowledged the previous change is not waited for again, because a reshard would then take hours.
+void reply_once_replicated(Call& call, ClusterControl& control) {
+  constexpr int64_t kTimeoutMs = 2000;
+  const cluster::Table& table = control.table();
+  const auto follows_me = [&](const auto& entry) { return entry.second.primary == table.myself().id; };
+  const int64_t offset = call.node.replication().offset();
+  const size_t responsive = call.node.acknowledgements().acked(std::exchange(control.setslot_offset, offset));
+  const size_t replicas = std::min(responsive, static_cast<size_t>(std::ranges::count_if(table.members(), follows_me)));
+  if (replicas == 0) return call.reply.ok();
+  wait_for_replicas(call, ClientState::Wait::setslot, {.offset = offset, .replicas = replicas}, kTimeoutMs,
+                    [](server::Session& session, size_t) { session.reply().ok(); });
+}
+
+void set_slot(Call& call, ClusterControl& control) {
+  if (control.table().myself().is_replica()) return call.reply.error("ERR Please use SETSLOT only with masters.");
+  const auto order = read_setslot(call, call.argc());
+  if (!order) return;
+  call.no_propagation();  // the cluster replicates what has changed
+  const int64_t offset = call.node.replication().offset();
+  const Result<std::string> done = control.order(*order);
+  if (!done) {
+    std::string error = done.error().text;
+    const size_t at = order->to == cluster::SetSlot::To::stable ? std::string::npos : error.find(order->node.view());
+    if (at != std::string::npos) error.replace(at, cluster::NodeId::kLength, call.args[4]);
+    return call.reply.error(error);
+  }
+  const bool replicated = call.node.replication().offset() != offset && !call.node.is_replica();
+  replicated && !call.in_exec ? reply_once_replicated(call, control) : call.reply.ok();
+}
+
 }  // namespace
 
 void cluster_addslots(Call& call, ClusterControl& control) { change_slots(call, control, false, true); }
@@ -73,35 +124,14 @@ void cluster_flushslots(Call& call, ClusterControl& control) {
   give_order(call, control, cluster::DeleteSlots{control.table().myself().slots});
 }
 
-void cluster_setslot(Call& call, ClusterControl& control) {
-  using To = cluster::SetSlot::To;
-  if (control.table().myself().is_replica()) {
-    return call.reply.error("ERR Please use SETSLOT only with masters.");
-  }
-  const auto slot = read_slot(call, call.args[2]);
-  if (!slot) return;
-  struct Action {
-    std::string_view name;
-    To to;
-  };
-  constexpr Action kActions[] = {
-      {"migrating", To::migrating}, {"importing", To::importing}, {"stable", To::stable}, {"node", To::node}};
-  for (const Action& action : kActions) {
-    const size_t argc = action.to == To::stable ? 4 : 5;
-    if (!iequals(call.args[3], action.name) || call.argc() != argc) continue;
-    cluster::SetSlot order{.slot = *slot, .to = action.to, .node = {}, .keys = call.keys.keys_in_slot(*slot)};
-    if (action.to == To::stable) return give_order(call, control, order);
-    const auto id = cluster::NodeId::parse(call.args[4]);
-    if (id) order.node = *id;  // else no member has it, and the core's error names it
-    call.no_propagation();
-    const Result<std::string> done = control.order(order);
-    if (done) return call.reply.simple(*done);
-    std::string error = done.error().text;
-    const size_t at = id ? std::string::npos : error.find(order.node.view());
-    if (at != std::string::npos) error.replace(at, cluster::NodeId::kLength, call.args[4]);
-    return call.reply.error(error);
-  }
-  call.reply.error("ERR Invalid CLUSTER SETSLOT action or number of arguments. Try CLUSTER HELP");
+void cluster_setslot(Call& call) {
+  if (call.origin != Origin::primary) return in_cluster<set_slot>(call);
+  // Valkey replicates the command, with the TIMEOUT option if its client gave one.
+  const bool has_timeout = call.argc() > 5 && iequals(call.args[call.argc() - 2], "timeout");
+  const auto order = read_setslot(call, call.argc() - (has_timeout ? 2 : 0));
+  if (!order) return;
+  if (ClusterControl* control = call.node.cluster()) control->copy_open_slots({.slots = {*order}});
+  call.reply.ok();
 }
 
 void cluster_countkeysinslot(Call& call, ClusterControl&) {

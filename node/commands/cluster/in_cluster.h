@@ -43,7 +43,7 @@ void cluster_addslotsrange(Call& call, ClusterControl& control);
 void cluster_delslots(Call& call, ClusterControl& control);
 void cluster_delslotsrange(Call& call, ClusterControl& control);
 void cluster_flushslots(Call& call, ClusterControl& control);
-void cluster_setslot(Call& call, ClusterControl& control);
+void cluster_setslot(Call& call);  // also takes the command from a primary, in any mode
 void cluster_countkeysinslot(Call& call, ClusterControl& control);
 void cluster_getkeysinslot(Call& call, ClusterControl& control);
 void cluster_keyslot(Call& call, ClusterControl& control);

@@ -2,6 +2,7 @@
 // work.
 #include "node/replication/replication.h"
 #include "node/commands/support/arguments.h"
+#include "node/commands/support/replica_wait.h"
 #include "node/engine/client_state.h"
 #include "node/engine/execution_unit.h"
 #include "node/engine/node.h"
@@ -83,28 +84,6 @@ void role(Call& call) {
 
 constexpr std::string_view kNoLog = "ERR WAITAOF cannot be used when numlocal is set but appendonly is disabled.";
 
-void begin_wait(Call& call, const AckTarget& target, int64_t timeout_ms,
-                std::function<void(server::Session&, size_t)> answer) {
-  Node& node = call.node;
-  const uint64_t id = call.session.id;
-  call.session.answer_later();
-  ClientState& client = ClientState::of(call.session);
-  client.wait_ends = timeout_ms != 0;
-  client.wait_token = node.acknowledgements().wait(
-      target, timeout_ms == 0 ? std::nullopt : std::optional(Millis(timeout_ms)),
-      [&node, id, answer = std::move(answer)](std::optional<size_t> count) {
-        server::Session* session = node.server().find(id);
-        if (session == nullptr) return;
-        ClientState& client = ClientState::of(*session);
-        client.wait_token = 0;
-        client.wait_ends = false;
-        session->answer([&](resp::Writer& reply) {
-          if (count) return answer(*session, *count);
-          reply.error("UNBLOCKED force unblock from blocking operation, instance state changed (master -> replica?)");
-        });
-      });
-}
-
 void wait(Call& call) {
   if (call.node.is_replica()) {
     return call.reply.error(
@@ -127,9 +106,9 @@ void wait(Call& call) {
     if (acked > 0 && ExecutionUnit::confirm_primary(call.node)) call.reply_dependence = UINT64_MAX;
     return call.reply.integer(static_cast<int64_t>(acked));
   }
-  client.waits_for_logs = false;
-  begin_wait(call, {.offset = client.written_offset, .replicas = static_cast<size_t>(*replicas)}, *timeout,
-             [](server::Session& session, size_t count) { session.reply().integer(static_cast<int64_t>(count)); });
+  wait_for_replicas(
+      call, ClientState::Wait::wait, {.offset = client.written_offset, .replicas = static_cast<size_t>(*replicas)},
+      *timeout, [](server::Session& session, size_t count) { session.reply().integer(static_cast<int64_t>(count)); });
 }
 
 void waitaof(Call& call) {
@@ -154,17 +133,16 @@ void waitaof(Call& call) {
   const size_t acked = call.node.acknowledgements().acked_synced(client.written_offset);
   if ((local_met && acked >= static_cast<size_t>(*replicas)) || call.in_exec)
     return call.node.answer_waitaof(call.session);
-  client.waits_for_logs = true;
   if (!local_met) call.node.persistence().sync_aof_soon();
-  begin_wait(call,
-             {.offset = client.written_offset,
-              .replicas = static_cast<size_t>(*replicas),
-              .synced = true,
-              .aof_offset = *local != 0 ? client.aof_offset : AofOffset{}},
-             *timeout, [&node = call.node, local = *local != 0](server::Session& session, size_t) {
-               if (local && !node.persistence().aof_enabled()) return session.reply().error(kNoLog);
-               node.answer_waitaof(session);
-             });
+  wait_for_replicas(call, ClientState::Wait::waitaof,
+                    {.offset = client.written_offset,
+                     .replicas = static_cast<size_t>(*replicas),
+                     .synced = true,
+                     .aof_offset = *local != 0 ? client.aof_offset : AofOffset{}},
+                    *timeout, [&node = call.node, local = *local != 0](server::Session& session, size_t) {
+                      if (local && !node.persistence().aof_enabled()) return session.reply().error(kNoLog);
+                      node.answer_waitaof(session);
+                    });
 }
 
 void replconf(Call& call) { send(call, call.node.replication().replconf(call.session, call.args)); }

@@ -123,5 +123,8 @@ inline constexpr std::string_view kAuxReplId = "repl-id";
 inline constexpr std::string_view kAuxReplOffset = "repl-offset";
 inline constexpr std::string_view kAuxFormerId = "repl-former-id";  // ours: Redis ignores fields that it does not know
 inline constexpr std::string_view kAuxFormerOffset = "repl-former-offset";
+// Both have the same format. Holdfast avoids Valkey's name, because it cannot always tell a Valkey replica when they close.
+inline constexpr std::string_view kAuxOpenSlots = "open-slots";
+inline constexpr std::string_view kAuxValkeyOpenSlots = "cluster-slot-states";
 
 }  // namespace holdfast::node::rdb

@@ -34,6 +34,7 @@ void RdbWriter::begin(const RdbHeader& header) {
       aux(rdb::kAuxFormerOffset, std::to_string(header.replication->former_offset));
     }
   }
+  if (!header.open_slots.empty()) aux(rdb::kAuxOpenSlots, header.open_slots);
   aux(rdb::kAuxAofBase, header.aof_base ? "1" : "0");
   for (const std::vector<std::string>& record : header.slot_records) {
     aux(rdb::kAuxSlotRecord, fmt::format("{}", fmt::join(record, ",")));

@@ -43,6 +43,7 @@ struct RdbHeader {
   int version = rdb::kWriteVersion;  // see rdb_version_for(); save_rdb() sets it itself
   bool aof_base = false;             // the file is, or begins, an append-only base
   std::optional<ReplicationPosition> replication;
+  std::string open_slots{};            // of a cluster node, in a full sync
   std::vector<std::string> libraries;  // source code of function libraries
   SlotRecords slot_records = {};       // no argument may contain a comma
   UseRules uses;                       // what background saves tell of each key; save_rdb() asks its caller

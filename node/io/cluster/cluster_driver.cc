@@ -84,7 +84,8 @@ void ClusterDriver::prepare_role() {
   role.identify_source_by([this] { return core_->vouches_for_primary(around()); });
   if (me.primary) role.expect_source(*me.primary);
   const auto follows_me = [&](const auto& entry) { return entry.second.primary == me.id; };
-  if (me.slot_count > 0 && std::ranges::any_of(table().members(), follows_me)) role.await_confirmation();
+  const bool has_slots = me.slot_count > 0 || (!me.is_replica() && !table().importing().empty());
+  if (has_slots && std::ranges::any_of(table().members(), follows_me)) role.await_confirmation();
 }
 
 std::optional<Endpoint> ClusterDriver::primary() const {
@@ -143,12 +144,15 @@ cluster::Surroundings ClusterDriver::around() const {
   around.loading = node_->loading().has_value();
   if (!role_) {  // else the link is still that to the primary before
     around.link_up = role.link_up();
+    around.primary_hides_open_slots = !env_.replication.role().source().sends_open_slots;
     around.hold = hold();
     if (around.hold == cluster::Hold::restore) around.successors_served = successors_served();
     around.synced = stream.is_replica() && link.machine().synced();
   }
   around.skipped_commands = env_.replication.unapplied().count() > 0;
   around.link_down_since = link.machine().down_since();
+  around.replicas_read_open_slots = env_.replication.sender().open_slot_readers().all;
+  around.replica_arrivals = env_.replication.sender().open_slot_arrivals();
   return around;
 }
 
@@ -246,6 +250,12 @@ Result<std::string> ClusterDriver::order(const cluster::Order& order) {
   const std::string why = save_error_->text;
   act(core_->take_back(around()));
   return fail("ERR error saving the cluster node config: {}", why);
+}
+
+void ClusterDriver::copy_open_slots(const cluster::SlotStates& states) {
+  if (role_) return;  // they are those of the previous primary
+  core_->copy_open_slots(states, env_.clock.now());
+  arm_timer();
 }
 
 void ClusterDriver::publish(std::string_view channel, std::string_view message, bool to_shard) {
@@ -384,6 +394,7 @@ void ClusterDriver::finish(Actions& actions) {
   if (actions.keep_data) lost_slots_->keep_data_first();
   actions.lost_slots.for_each([this](unsigned slot) { losing_.add(slot); });
   change_data();
+  if (actions.open_slots) replicate(*actions.open_slots);
   if (actions.permit_sync && !role_) env_.replication.role().permit_sync();
   if (actions.pause) hold_writes(*actions.pause);
   auto& pubsub = node_->server().pubsub;
@@ -398,6 +409,24 @@ void ClusterDriver::finish(Actions& actions) {
   }
   for (const std::string& hostname : actions.look_ups) look_up(hostname);
   for (const Notice& notice : actions.notices) log::write(notice.level, notice.text);
+}
+
+void ClusterDriver::replicate(const cluster::SlotStates& states) {
+  using To = cluster::SetSlot::To;
+  ReplicationLog& stream = env_.replication.stream();
+  // Redis and older versions treat CLUSTER SETSLOT from their primary as an error, and may be configured to stop then.
+  if (const OpenSlotReaders readers = env_.replication.sender().open_slot_readers(); readers.all && readers.setslot) {
+    for (const cluster::SetSlot& state : states.slots) {
+      const std::string slot = std::to_string(state.slot);
+      std::vector<std::string_view> argv{"CLUSTER", "SETSLOT", slot, "STABLE"};
+      if (state.to == To::migrating || state.to == To::importing) {
+        argv.back() = state.to == To::migrating ? "MIGRATING" : "IMPORTING";
+        argv.push_back(state.node.view());
+      }
+      stream.feed({Effect::kNoDb, argv});
+    }
+  }
+  stream.feed_open_slots(cluster::slot_states_text(states));
 }
 
 void ClusterDriver::look_up(const std::string& hostname) try {

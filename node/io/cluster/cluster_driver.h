@@ -67,6 +67,7 @@ class ClusterDriver final : public ClusterControl, private ClusterBus::Handler {
   const cluster::Cluster& cluster() const override { return *core_; }
   bool joined() const override { return started_; }
   Result<std::string> order(const cluster::Order& order) override;
+  void copy_open_slots(const cluster::SlotStates& states) override;
   void publish(std::string_view channel, std::string_view message, bool to_shard) override;
   std::vector<LinkRow> links() const override;
   size_t link_bytes() const override { return bus_.memory_bytes(); }
@@ -93,6 +94,7 @@ class ClusterDriver final : public ClusterControl, private ClusterBus::Handler {
   void saved(const Result<>& result);
   void carry_out(std::vector<cluster::Effect>& effects);
   void finish(cluster::Actions& actions);
+  void replicate(const cluster::SlotStates& states);
   void look_up(const std::string& hostname);
   void hold_writes(const cluster::WritePause& pause);
   bool in_command() const;

@@ -7,6 +7,7 @@
 #include "common/log/log.h"
 #include "common/memory/usage.h"
 #include "common/process/process.h"
+#include "node/engine/cluster_control.h"
 #include "node/formats/rdb/rdb_format.h"
 #include "node/io/persistence/counted_source.h"
 #include "node/io/persistence/progress_report.h"
@@ -241,6 +242,7 @@ Result<> RdbSaver::snapshot_for_replicas(const std::string& path, int descriptor
   }
   SnapshotRequest request = request_for(SnapshotPurpose::transfer, path, position);
   request.header.dialect = dialect;
+  if (const ClusterControl* cluster = context_.node->cluster()) request.header.open_slots = cluster->open_slots_text();
   request.descriptor = descriptor;
   return context_.snapshots->start(request, [this, done = std::move(done)](const SnapshotResult& result) {
     note_cost(result);

@@ -540,6 +540,7 @@ void PrimaryLink::execute(std::string_view raw, std::span<const std::string_view
   if (argv.empty()) {
     // An empty line only advances the offset.
   } else if (argv.size() >= 2 && iequals(argv[0], "replconf") && iequals(argv[1], "getack")) {
+    if (argv.size() == 5 && argv[3] == kOpenSlotsWord) env_.host.read_open_slots(argv[4]);
     acknowledge_request(argv);
   } else {
     const auto connection = connection_;

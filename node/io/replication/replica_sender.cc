@@ -99,6 +99,9 @@ ProtocolReply ReplicaSender::replconf(server::Session& session, std::span<const 
       AttachedReplica& replica = table_.enter(session.id, host_of(session.remote_address()));
       if (iequals(value, "eof")) replica.eof = true;
       if (iequals(value, "psync2")) replica.psync2 = true;
+      if (iequals(value, kOpenSlotsWord)) replica.open_slots = true;
+    } else if (iequals(option, "set-cluster-node-id")) {  // Valkey sends it in cluster mode
+      table_.enter(session.id, host_of(session.remote_address())).setslot = true;
     } else if (iequals(option, "version")) {
       constexpr int64_t kFirst = 8;  // the first version of Valkey that announces itself
       const auto major = parse_int64(value.substr(0, value.find('.')));
@@ -338,6 +341,7 @@ void ReplicaSender::go_online(uint64_t id) {
   const auto it = attachments_.find(id);
   if (!replica || it == attachments_.end()) return;
   replica->phase = ReplicaPhase::online;
+  if (replica->open_slots || replica->setslot) ++open_slot_arrivals_;
   replica->last_sign = env_.clock.now();
   it->second.source->send_stream();
   it->second.session->output_ready();

@@ -81,6 +81,8 @@ class ReplicaSender final : public Acknowledgements, private FullSyncReplicas {
   void end_waits();  // call when this node becomes a replica
 
   size_t attached() const { return table_.attached(); }
+  OpenSlotReaders open_slot_readers() const { return table_.open_slot_readers(); }
+  uint64_t open_slot_arrivals() const { return open_slot_arrivals_; }  // how often such a reader has come online
   size_t good() const { return good_; }
   bool enough_good() const {
     return env_.config.min_replicas_to_write <= 0 || env_.config.min_replicas_max_lag.count() == 0 ||
@@ -138,6 +140,7 @@ class ReplicaSender final : public Acknowledgements, private FullSyncReplicas {
   void send(Attachment& attachment, std::string_view text);
 
   Environment env_;
+  uint64_t open_slot_arrivals_ = 0;
   std::unique_ptr<StreamSpill> spill_;  // of the stream; created by settings_changed()
   std::string spill_error_;             // empty while spilling works
   FullSync full_sync_;                  // declared before attachments_, which hold its payloads

@@ -8,6 +8,7 @@
 #include "common/base/text.h"
 #include "common/hello/hello.h"
 #include "common/log/log.h"
+#include "node/engine/cluster_control.h"
 #include "node/engine/commit_gate.h"
 #include "node/engine/foreign_migrations.h"
 #include "node/engine/libraries.h"
@@ -36,6 +37,14 @@ bool fits_dumps(const RdbLoad& loaded, const Keyspace& keys, RdbDialect dialect)
   if (keys.has_producers()) return dialect == RdbDialect::redis && loaded.version == rdb::kProducersVersion;
   const int with_expiring_fields = dialect == RdbDialect::valkey ? rdb::kMinValkeyVersion : rdb::kFieldExpiryVersion;
   return loaded.version < rdb::kFieldExpiryVersion || loaded.version == with_expiring_fields;
+}
+
+// Replaces this replica's open slots with those of a payload. A payload that names none closes them all.
+void replace_open_slots(Node& node, const RdbLoad& loaded) {
+  if (node.cluster() == nullptr) return;
+  auto field = loaded.aux.find(std::string(rdb::kAuxOpenSlots));
+  if (field == loaded.aux.end()) field = loaded.aux.find(std::string(rdb::kAuxValkeyOpenSlots));
+  node.cluster()->read_open_slots(field == loaded.aux.end() ? std::string_view() : field->second, true);
 }
 
 // Returns the highest database to which this command leads those that follow, or a key; 0 for most commands.
@@ -91,6 +100,10 @@ Result<> ReplicationHostDriver::execute_from_primary(std::span<const std::string
   stream_->last_interaction = node_->server().now();
   node_->execute_from_primary(*stream_, argv);
   return {};
+}
+
+void ReplicationHostDriver::read_open_slots(std::string_view text) {
+  if (node_->cluster() != nullptr) node_->cluster()->read_open_slots(text, false);
 }
 
 std::vector<std::string> ReplicationHostDriver::libraries() const { return node_->libraries().codes(); }
@@ -192,6 +205,7 @@ std::expected<ReplicationHost::LoadedPayload, ReplicationHost::LoadError> Replic
     persistence_->finish_load();
     return std::unexpected(LoadError{loaded.error().text, true});
   }
+  replace_open_slots(*node_, *loaded);
   payload_fits_ = fits_dumps(*loaded, node_->keys(), node_->config().rdb_dialect);
   node_->keys().set_dirty(0);
   persistence_->finish_load();
@@ -215,6 +229,7 @@ std::expected<ReplicationHost::LoadedPayload, ReplicationHost::LoadError> Replic
   node_->keys().flush(-1, Keyspace::Free::lazily);  // always lazily, as swapdb is meant to keep clients from waiting
   node_->keys().exchange(aside);
   node_->libraries().replace(loaded->libraries);
+  replace_open_slots(*node_, *loaded);
   node_->foreign_migrations().clear();
   node_->foreign_migrations().load(loaded->slot_records);
   payload_fits_ = fits_dumps(*loaded, node_->keys(), node_->config().rdb_dialect);

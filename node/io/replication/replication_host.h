@@ -33,6 +33,7 @@ class ReplicationHostDriver final : public ReplicationHost {
   void begin_primary_stream(int db) override;
   void primary_connected(int descriptor) override;
   Result<> execute_from_primary(std::span<const std::string_view> argv) override;
+  void read_open_slots(std::string_view text) override;
   bool stream_paused() const override;
   bool in_command() const override;
   void command_ended() override { begin_load(); }

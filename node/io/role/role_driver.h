@@ -27,6 +27,7 @@ class RoleDriver final : public Replication, private RoleLinks {
   Acknowledgements& acknowledgements() { return sender_; }
   MemberFile& member_file() { return member_file_; }
   ReplicationLog& stream() { return stream_; }
+  const ReplicaSender& sender() const { return sender_; }
   const PrimaryLink& primary_link() const { return link_; }
   const UnappliedCommands& unapplied() const { return unapplied_; }
   std::optional<ReplicaFacts> replica_facts() const;  // empty for a primary

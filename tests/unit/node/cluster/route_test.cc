@@ -96,6 +96,24 @@ TEST_F(Routes, OfAReplicaServeReadsAfterReadonly) {
   EXPECT_EQ(ask({.slot = 0, .channels = true}), "here");
 }
 
+TEST_F(Routes, OfAReplicaFollowTheKeysOfOpenSlots) {
+  Member& primary = edit.add(member('c', node_flag::kPrimary, "10.0.0.3"));
+  for (const unsigned slot : {0, 1}) edit.give(slot, &primary);
+  edit.become_replica(edit.myself(), primary.id);
+  EXPECT_EQ(ask({.slot = 1, .reads_replicas = true}, 1, 0), "here");
+  EXPECT_EQ(ask({.slot = 1, .reads_replicas = true}, 1, 1), "ASK 1 10.0.0.2:7000");
+  EXPECT_EQ(ask({.slot = 1, .reads_replicas = true}, 2, 1), kTryAgain);
+  EXPECT_EQ(ask({.slot = 1}, 1, 0), "MOVED 1 10.0.0.3:7000");
+  EXPECT_EQ(ask({.slot = 1, .writes = true, .migrates = true, .reads_replicas = true}), "MOVED 1 10.0.0.3:7000");
+  EXPECT_EQ(ask({.slot = 1, .channels = true, .reads_replicas = true}, 1, 1), "here");
+  EXPECT_EQ(ask({.slot = 11, .reads_replicas = true}), "MOVED 11 10.0.0.2:7000");
+  EXPECT_EQ(ask({.slot = 11, .asking = true, .reads_replicas = true}), "here");
+  EXPECT_EQ(ask({.slot = 11, .asking = true, .reads_replicas = true}, 2, 1), kTryAgain);
+  EXPECT_EQ(ask({.slot = 11, .writes = true, .asking = true}), "ASK 11 10.0.0.3:7000");
+  edit.set_migrating(1, id('d'));
+  EXPECT_EQ(ask({.slot = 1, .reads_replicas = true}, 1, 1), "MOVED 1 10.0.0.3:7000") << "the target is not known yet";
+}
+
 TEST_F(Routes, AreAlwaysServedWhereNoQuestionIsLeft) {
   EXPECT_TRUE(always_served(table, 0));
   for (const unsigned slot : {1, 10, 11, 20}) EXPECT_FALSE(always_served(table, slot)) << slot;

@@ -32,8 +32,10 @@ class FakeCluster final : public ClusterControl {
       node->server().pubsub.end_shard_channels(
           [&](std::string_view channel) { return outcome.actions.closed_slots.has(cluster::slot_of(channel)); });
     }
+    if (outcome.actions.open_slots && stream_offset != nullptr) *stream_offset += 100;
     return outcome.result;
   }
+  void copy_open_slots(const cluster::SlotStates& states) override { copied += cluster::slot_states_text(states); }
   void publish(std::string_view channel, std::string_view message, bool to_shard) override {
     published.push_back(fmt::format("{} {}{}", channel, message, to_shard ? " to the shard" : ""));
   }
@@ -48,6 +50,8 @@ class FakeCluster final : public ClusterControl {
   Node* node = nullptr;
   std::vector<std::string> published;
   size_t unsent = 0;
+  int64_t* stream_offset = nullptr;
+  std::string copied;
   int dropped = -1;
   bool has_joined = true;
   int looks = 0;
@@ -408,6 +412,37 @@ TEST_F(ASuccessor, ListsItsFailedPrimaryInItsShard) {
   EXPECT_TRUE(shards.starts_with("*1|*4|$5|slots|*2|:0|:16383|$5|nodes|*3|*14|$2|id|$40|" + kMe)) << shards;
 }
 
+// --- A primary with a replica.
+
+class WithAReplica : public ClusterTest {
+ protected:
+  WithAReplica()
+      : ClusterTest(kMe + " 127.0.0.1:7000@17000 myself,master - 0 0 1 connected 0-16383\n" + kOther +
+                    " 127.0.0.2:7001@17001 master - 0 0 2 connected\n" + kReplica + " 127.0.0.3:7002@17002 slave " +
+                    kMe + " 0 0 1 connected\nvars currentEpoch 2 lastVoteEpoch 0\n") {
+    control.stream_offset = &replication.current_offset;
+    replication.acknowledged = 2;  // one is no member of the cluster
+  }
+  std::string late_reply() { return shown(std::exchange(me.reply().buffer(), {})); }
+};
+
+TEST_F(WithAReplica, SetslotWaitsForTheReplicaIfSomethingHasChanged) {
+  EXPECT_EQ(ask("CLUSTER SETSLOT 5 MIGRATING " + kOther), "");
+  EXPECT_EQ(replication.waited, "100 1 2000");
+  EXPECT_TRUE(member.unblock(me, false));
+  EXPECT_EQ(late_reply(), "+OK|");
+  EXPECT_EQ(ask("CLUSTER SETSLOT 6 STABLE"), "+OK|") << "nothing has changed";
+  EXPECT_EQ(log.take(), Lines{});
+}
+
+TEST_F(WithAReplica, SetslotDoesNotWaitInATransactionOrForAStalledReplica) {
+  ask("MULTI");
+  ask("CLUSTER SETSLOT 5 MIGRATING " + kOther);
+  EXPECT_EQ(ask("EXEC"), "*1|+OK|");
+  replication.acknowledged = 0;
+  EXPECT_EQ(ask("CLUSTER SETSLOT 5 STABLE"), "+OK|");
+}
+
 // --- One of two primaries: b and c are here, but c is migrating; a is there; x (16287) is importing.
 
 class OneOfTwo : public ClusterTest {
@@ -468,6 +503,15 @@ TEST_F(OneOfTwo, ATransactionIsRedirectedAsAWhole) {
   EXPECT_EQ(ask(operators, "CLUSTER SETSLOT 3300 NODE " + kOther), "+OK|");
   EXPECT_EQ(ask("EXEC"), "-MOVED 3300 127.0.0.2:7001|");
   EXPECT_EQ(ask("EXEC"), "-ERR EXEC without MULTI|");
+}
+
+TEST_F(OneOfTwo, SetslotFromAPrimaryOnlyOpensAndClosesSlots) {
+  server::Session& primary = another();
+  member.execute_from_primary(primary, std::vector<std::string_view>{"CLUSTER", "SETSLOT", "5", "MIGRATING", kOther});
+  member.execute_from_primary(primary,
+                              std::vector<std::string_view>{"CLUSTER", "SETSLOT", "5", "STABLE", "TIMEOUT", "300"});
+  EXPECT_EQ(control.copied, "5>" + kOther + ",5,");
+  EXPECT_TRUE(replication.not_applied.empty());
 }
 
 TEST_F(OneOfTwo, ScriptsStayAtOneSlotUnlessTheySayOtherwise) {

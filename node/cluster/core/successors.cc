@@ -1,0 +1,49 @@
+#include "node/cluster/core/successors.h"
+
+namespace holdfast::cluster {
+
+void note_promotion(Shared& s, const Member& member, const Header& header) {
+  Peer& peer = s.peers.at(member.id);
+  const Member* before = peer.followed ? s.table.find(*peer.followed) : nullptr;
+  // CLUSTER RESET also turns a replica into a primary without slots, but not into one that takes replicas.
+  peer.took_over = before != nullptr && before->slot_count == 0 && (header.node_flags & node_flag::kTakesReplicas) != 0;
+}
+
+void note_lost_slots(Shared& s, const Member& head, const Member& claimant, const SlotSet& lost) {
+  Peer& peer = s.peers.at(claimant.id);
+  if (peer.followed != head.id) return;
+  lost.for_each([&](unsigned slot) {
+    const NodeId* target = s.table.migrating_to(slot);
+    peer.took_over |= target == nullptr || *target != claimant.id;
+  });
+}
+
+void forget_successors(Shared& s, const NodeId& replaced) {
+  for (auto& [id, peer] : s.peers) {
+    if (peer.took_over && peer.followed == replaced) peer.took_over = false;
+  }
+}
+
+const Member* successor_of(const Shared& s, const Member& replaced) {
+  if (replaced.slot_count > 0) return nullptr;
+  const Member* successor = nullptr;
+  for (const auto& [id, peer] : s.peers) {
+    if (!peer.took_over || peer.followed != replaced.id || peer.member->is_replica()) continue;
+    if (peer.member->config_epoch >= (successor != nullptr ? *successor : replaced).config_epoch) {
+      successor = peer.member;
+    }
+  }
+  return successor;
+}
+
+const Member* new_head(Shared& s) {
+  const Member* head = s.head();
+  if (head == nullptr || head->slot_count > 0) return nullptr;
+  if (const Member* successor = successor_of(s, *head)) return successor;
+  // Two replicas of a primary without slots have been promoted, and no slot decides between them.
+  const Member* predecessor = s.predecessor ? s.table.find(s.predecessor->id) : nullptr;
+  const Member* rival = predecessor == nullptr ? nullptr : successor_of(s, *predecessor);
+  return rival != nullptr && rival->config_epoch > head->config_epoch ? rival : nullptr;
+}
+
+}  // namespace holdfast::cluster
