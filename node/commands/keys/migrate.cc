@@ -4,6 +4,7 @@
 #include "common/base/text.h"
 #include "node/commands/support/arguments.h"
 #include "node/engine/blocking.h"
+#include "node/engine/cluster_control.h"
 #include "node/engine/commit_gate.h"
 #include "node/engine/migration_peers.h"
 #include "node/engine/node.h"
@@ -101,6 +102,17 @@ void reply_failure(Call& call, MigrationResult::Failure failure) {
   call.reply.error(fmt::format("IOERR error or timeout {}", doing));
 }
 
+// Returns how long one step may block. The cluster bus waits meanwhile, so a longer wait for a frozen target would make
+// this node fail too, and the cluster might lose its majority.
+Millis step_timeout(const Call& call, int64_t timeout_ms) {
+  constexpr Millis kDefault{1000}, kLongest{INT32_MAX};
+  const Millis timeout = timeout_ms <= 0 ? kDefault : std::min(Millis(timeout_ms), kLongest);
+  const ClusterControl* control = call.node.cluster();
+  if (control == nullptr) return timeout;
+  return std::min(timeout,
+                  std::max(kDefault, std::chrono::duration_cast<Millis>(control->cluster().node_timeout() / 2)));
+}
+
 void migrate(Call& call) {
   MigrateOptions options;
   if (!parse_migrate(call, options)) return;
@@ -108,13 +120,11 @@ void migrate(Call& call) {
   if (!timeout) return;
   const auto db = read_integer(call, call.args[4]);
   if (!db) return;
-  constexpr int64_t kDefaultTimeoutMs = 1000;
-  constexpr int64_t kLongestTimeoutMs = INT32_MAX;
   Migration migration{.host = call.args[1],
                       .port = call.args[2],
                       .db = *db,
                       .credentials = options.credentials,
-                      .timeout = Millis(*timeout <= 0 ? kDefaultTimeoutMs : std::min(*timeout, kLongestTimeoutMs))};
+                      .timeout = step_timeout(call, *timeout)};
   if (waits_for_commit(call, options.keys, migration.timeout)) return;
   const auto keys = encode_keys(call, options, migration);
   if (keys.empty()) return call.reply.simple("NOKEY");

@@ -192,6 +192,15 @@ TEST_F(ClusterTest, WaitingClientsLearnThatTheSlotHasGone) {
   EXPECT_EQ(shown(waiting.reply().buffer()), "-CLUSTERDOWN Hash slot not served|");
 }
 
+TEST_F(ClusterTest, MigrateBlocksForHalfTheNodeTimeoutAtMost) {
+  ask("CLUSTER ADDSLOTSRANGE 0 16383");
+  ask("SET b 1");
+  ask("MIGRATE there 7001 b 0 60000 COPY");
+  EXPECT_EQ(peers.asked, "there:7001 db 0 1 keys 7500 ms []");
+  ask("MIGRATE there 7001 b 0 200 COPY");
+  EXPECT_EQ(peers.asked, "there:7001 db 0 1 keys 200 ms []");
+}
+
 TEST_F(ClusterTest, MessagesThatWaitOnTheBusEvictNoKeys) {
   ask("CLUSTER ADDSLOTSRANGE 0 16383");
   ask("SET a 1");
