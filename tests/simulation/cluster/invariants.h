@@ -4,7 +4,8 @@
 //   - an epoch has one winner, for whom a majority of the voters has voted;
 //   - no slot is served by two for longer than it takes to hear of it;
 //   - no node comes back as a primary and undoes what another has written for long in its absence.
-// That a healed history ends with one owner for each slot, on whom all agree, is World::agreed. That operational events
+// That a healed history ends with one owner for each slot, on whom all agree, and with the primaries' open slots on
+// their replicas, is World::agreed. That operational events
 // lose no acknowledged write and undo no restore is checked in world_operations.cc.
 #pragma once
 

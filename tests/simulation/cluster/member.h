@@ -100,6 +100,9 @@ class Member : public simulation::SocketProcess {
   // The handshake with whichever node has the primary's address. Returns whether this replica goes on to sync.
   virtual bool accepts_source(const Member& /*source*/) { return true; }
   virtual void synced() {}
+  // Receives the open slots in the source's stream. `full_sync`: the source's data has just been copied.
+  virtual void read_stream(Member& /*source*/, bool /*full_sync*/) {}
+  virtual std::string open_slots() const { return {}; }  // as its replicas should have them
   virtual bool is_primary() const = 0;
   virtual NodeId owner(unsigned slot) const = 0;  // zeros: nobody
   virtual bool state_ok() const = 0;

@@ -27,7 +27,10 @@ cluster::Surroundings OurMember::around() const {
                                .link_up = link_up,
                                .link_down_since = link_down_since,
                                .hold = hold_,
-                               .successors_served = successors_served.value_or(Nanos::max())};
+                               .successors_served = successors_served.value_or(Nanos::max()),
+                               .primary_hides_open_slots = !source_is_ours_,
+                               .replicas_read_open_slots = replica_arrivals_ > 0,
+                               .replica_arrivals = replica_arrivals_};
   if (fault_) fault_->see(around);
   return around;
 }
@@ -45,6 +48,7 @@ void OurMember::start() {
   connections_.clear();
   links_.clear();
   hosts_.clear();
+  replica_arrivals_ = 0;
   timer_ = Instant::max();
   fault_ = world_.plant == nullptr ? nullptr : world_.plant();
   auto opened = cluster::Cluster::open(disk, options_, world_.simulation.random().next(), around());
@@ -85,6 +89,28 @@ bool OurMember::accepts_source(const Member& source) {
 void OurMember::synced() {
   sync_permitted_ = false;
   successors_served.reset();
+}
+
+// Unlike a real partial resync, this one does not deliver what the replica has missed.
+void OurMember::read_stream(Member& source, bool full_sync) {
+  const auto copy = [this](const std::string& text) {
+    core_->copy_open_slots(cluster::parse_slot_states(text), world_.simulation.now());
+    stream_.push_back(text);
+    set_timer();
+  };
+  source_is_ours_ = source.is_ours();
+  if (full_sync) copy("*," + source.open_slots());
+  if (!source_is_ours_) return;
+  auto& ours = static_cast<OurMember&>(source);
+  if (std::exchange(source_incarnation_, ours.incarnation) != ours.incarnation || !link_up) {
+    stream_read_ = ours.stream_.size();
+    ++ours.replica_arrivals_;
+  }
+  while (stream_read_ < ours.stream_.size()) copy(ours.stream_[stream_read_++]);
+}
+
+std::string OurMember::open_slots() const {
+  return cluster::slot_states_text({.slots = cluster::open_slots_of(core_->table())});
 }
 
 void OurMember::crash(bool with_host) {
@@ -180,6 +206,7 @@ void OurMember::perform(Actions actions) {
   if (!saved) perform(core_->persist_failed(actions.binding, around()));
   if (actions.pause) paused_ = actions.pause->on;
   if (actions.role) set_role(*actions.role);
+  if (actions.open_slots) stream_.push_back(cluster::slot_states_text(*actions.open_slots));
   if (actions.permit_sync) sync_permitted_ = true;
   if (actions.flush) data = {};
   set_timer();

@@ -43,6 +43,8 @@ class OurMember final : public Member {
   bool takes_replicas() const override { return !core_->unconfirmed(); }
   bool accepts_source(const Member& source) override;
   void synced() override;
+  void read_stream(Member& source, bool full_sync) override;
+  std::string open_slots() const override;
   bool is_primary() const override { return !core_->table().myself().is_replica(); }
   NodeId owner(unsigned slot) const override;
   bool state_ok() const override { return core_->table().ok(); }
@@ -71,6 +73,11 @@ class OurMember final : public Member {
   std::map<cluster::LinkId, size_t> hosts_;
   Instant timer_ = Instant::max();
   NodeId follows_id_;
+  std::vector<std::string> stream_;  // what it has sent or forwarded about open slots
+  uint64_t replica_arrivals_ = 0;
+  size_t stream_read_ = 0;  // of its source's
+  uint64_t source_incarnation_ = 0;
+  bool source_is_ours_ = false;
   cluster::Hold hold_ = cluster::Hold::none;
   bool sync_permitted_ = false;
   bool paused_ = false;

@@ -137,6 +137,11 @@ class RestoresAnyBackup : public PlantedFault {
   void see(cluster::Surroundings& around) const override { around.successors_served = Nanos(0); }
 };
 
+class DropsOpenSlots : public PlantedFault {
+ public:
+  void see(cluster::Surroundings& around) const override { around.primary_hides_open_slots = true; }
+};
+
 }  // namespace
 
 std::unique_ptr<PlantedFault> votes_twice() { return std::make_unique<VotesTwice>(); }
@@ -156,5 +161,6 @@ std::unique_ptr<PlantedFault> ignores_offsets_of_siblings() { return std::make_u
 std::unique_ptr<PlantedFault> takes_loading_for_empty() { return std::make_unique<TakesLoadingForEmpty>(); }
 std::unique_ptr<PlantedFault> discards_a_backup() { return std::make_unique<OverlooksHold>(cluster::Hold::restore); }
 std::unique_ptr<PlantedFault> restores_any_backup() { return std::make_unique<RestoresAnyBackup>(); }
+std::unique_ptr<PlantedFault> drops_open_slots() { return std::make_unique<DropsOpenSlots>(); }
 
 }  // namespace holdfast::cluster_simulation

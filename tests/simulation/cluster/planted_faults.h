@@ -53,5 +53,6 @@ std::unique_ptr<PlantedFault> ignores_offsets_of_siblings();
 std::unique_ptr<PlantedFault> takes_loading_for_empty();  // of a replica
 std::unique_ptr<PlantedFault> discards_a_backup();
 std::unique_ptr<PlantedFault> restores_any_backup();  // however long its successor has served
+std::unique_ptr<PlantedFault> drops_open_slots();     // as a replica
 
 }  // namespace holdfast::cluster_simulation

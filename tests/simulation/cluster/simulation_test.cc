@@ -46,6 +46,12 @@ TEST(ClusterSimulation, SlotsThatMoveAmidFaultsKeepTheirKeys) {
   expect_all_well(&World::run_resharded, std::max<uint64_t>(total_seeds() / 5, 20), "reshards");
 }
 
+TEST(ClusterSimulation, AHalfMovedSlotStaysOpenWhenEitherPrimaryChanges) {
+  run_seeds(chosen_seeds(std::max<uint64_t>(total_seeds() / 10, 20)), [](uint64_t seed, bool traced) {
+    return World(seed, Shape{.replicas = seed % 3 == 0 ? 1U : 2U}, traced).run_interrupted_move();
+  });
+}
+
 TEST(ClusterSimulation, ALostPrimaryIsReplacedSoon) {
   expect_all_well(&World::run_deaths, std::max<uint64_t>(total_seeds() / 10, 20), "deaths");
 }
@@ -194,6 +200,7 @@ const Mistake kMistakes[] = {
     {"TakesLoadingForEmpty", takes_loading_for_empty, &World::run_operated, {"are lost"}, Shape{}},
     {"DiscardsABackup", discards_a_backup, &World::run_operated, {"is undone"}, Shape{}},
     {"RestoresAnyBackup", restores_any_backup, &World::run_operated, {"are lost", "is served by"}, Shape{}},
+    {"DropsOpenSlots", drops_open_slots, &World::run_interrupted_move, {"open slots", "slot is open"}, Shape{}},
 };
 
 class Planted : public testing::TestWithParam<Mistake> {};

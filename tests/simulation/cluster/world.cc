@@ -125,7 +125,7 @@ void World::replicate(Member& member) {
     member.followed = host.value_or(kNobody);
   }
   if (!member.is_running(now()) || member.loading || member.lags) return;
-  const Member* source = host ? members_[*host].get() : nullptr;
+  Member* source = host ? members_[*host].get() : nullptr;
   const bool reachable =
       source != nullptr && source->is_running(now()) && source != &member && network().connected(member.host, *host);
   if (reachable && !member.link_up && !member.accepts_source(*source)) return member.full_sync_since.reset();
@@ -140,6 +140,7 @@ void World::replicate(Member& member) {
   if (member.full_sync_since && now() - *member.full_sync_since < kFullSync) return;
   if (connected) {
     member.data = source->data;
+    member.read_stream(*source, member.full_sync_since.has_value());
     member.synced();
     member.link_up = true;
   } else if (member.link_up) {
@@ -215,6 +216,11 @@ bool World::agreed(std::string* why) {
       if (member == other || !member->sees_down(other->id)) continue;
       return *why = fmt::format("{} takes {} for dead", member->host, other->host), false;
     }
+  }
+  for (const auto& member : members_) {
+    if (!member->is_ours() || !member->follows || member->followed == kNobody) continue;
+    if (member->open_slots() == members_[member->followed]->open_slots()) continue;
+    return *why = fmt::format("{} has other open slots than its primary", member->host), false;
   }
   const auto agree_on = [&](unsigned slot) {
     const NodeId owner = first.owner(slot);

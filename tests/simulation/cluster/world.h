@@ -50,6 +50,9 @@ class World final : public Simulation {
   // Ordinary operational events, one after the other, among nodes of ours: no acknowledged write may be lost.
   Outcome run_operated();
 
+  // The primaries of a half-moved slot's source and target change, among nodes of ours: the slot must stay open.
+  Outcome run_interrupted_move();
+
   // A primary dies while a replica of another shard begins to copy its data.
   Outcome run_resettled();
 
@@ -96,6 +99,9 @@ class World final : public Simulation {
   void slow_down_load(Member& member);
   void keep_busy(Member& member, Instant until);
   void check_acknowledged();
+
+  Member& add_empty_shard();
+  void change_primary(const std::vector<Member*>& shard);
 
   std::vector<Member*> current_primaries();        // by shard; requires that all are served
   std::vector<Member*> shard_of(Member& primary);  // the primary first

@@ -1,0 +1,70 @@
+// A slot stays half moved while either shard changes its primary again and again.
+#include <algorithm>
+#include <array>
+
+#include "tests/simulation/cluster/world.h"
+
+namespace holdfast::cluster_simulation {
+
+// Turns two spare replicas into a shard without slots, and returns its primary.
+Member& World::add_empty_shard() {
+  Member& primary = *members_[2 * shape_.shards];
+  Member& replica = *members_[2 * shape_.shards + 1];
+  if (const auto error = primary.order(cluster::Reset{})) fail(*error);
+  primary.order(cluster::Meet{addresses_.ips[0], Member::kPort, Member::kBusPort});
+  primary.data.add(++last_write_);  // stands for the keys that are about to move
+  wait_until(Seconds(5), "the new shard gets a replica",
+             [&] { return !replica.order(cluster::Replicate{primary.id}); });
+  run_for(Seconds(2));
+  wait_for_agreement();
+  return primary;
+}
+
+void World::change_primary(const std::vector<Member*>& shard) {
+  Member& primary = **std::ranges::find_if(shard, &Member::is_primary);
+  Member& replica = **std::ranges::find_if_not(shard, &Member::is_primary);
+  const uint64_t kind = random().below(4);
+  if (kind == 0) {
+    crash(primary, chance(0.5), 3 * shape_.node_timeout);
+    run_for(3 * shape_.node_timeout - Millis(1));
+    if (std::ranges::count_if(shard, &Member::is_primary) < 2) fail("no replica has replaced {}", primary.host);
+  } else if (kind == 1) {
+    crash(primary, chance(0.5), between(20, 2 * shape_.node_timeout.count()));
+  } else if (kind == 2) {
+    if (!stop(primary)) fail("{} has not handed over", primary.host);
+    start(primary);
+  } else {
+    if (const auto error = replica.order(cluster::TakeOver{})) fail(*error);
+    wait_until(Seconds(2), "the manual failover", [&] { return replica.is_primary(); });
+  }
+}
+
+Outcome World::run_interrupted_move() {
+  using cluster::SetSlot;
+  warm_up();
+  Member& target = shape_.replicas > 1 && chance(0.6) ? add_empty_shard() : *members_[1];
+  Member& source = *members_[0];
+  const std::array shards{shard_of(source), shard_of(target)};
+  const auto slot = static_cast<uint16_t>(watched_[0] + 1);
+  if (const auto error = target.order(SetSlot{slot, SetSlot::To::importing, source.id})) fail(*error);
+  if (const auto error = source.order(SetSlot{slot, SetSlot::To::migrating, target.id})) fail(*error);
+  const auto is_open = [&] {
+    const auto is_alone = [](const auto& shard) { return std::ranges::count_if(shard, &Member::is_primary) == 1; };
+    if (!std::ranges::all_of(shards, is_alone)) return false;
+    const Member& from = **std::ranges::find_if(shards[0], &Member::is_primary);
+    const Member& to = **std::ranges::find_if(shards[1], &Member::is_primary);
+    return from.open_slots() == cluster::slot_states_text({.slots = {{slot, SetSlot::To::migrating, to.id}}}) &&
+           to.open_slots() == cluster::slot_states_text({.slots = {{slot, SetSlot::To::importing, from.id}}});
+  };
+  for (int round = 0; round < 3 && !failed(); ++round) {
+    run_for(Millis(500));
+    change_primary(shards[random().below(2)]);
+    run_for(Millis(100));
+    wait_for_agreement();
+    wait_until(Seconds(5), "the slot is open between the two primaries", is_open);
+    wait_for_agreement();
+  }
+  return finish(outcome_);
+}
+
+}  // namespace holdfast::cluster_simulation
