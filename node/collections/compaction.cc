@@ -2,8 +2,8 @@
 // stream_compaction.cc.
 //
 // Cursors: for a list, the index of a node and the node's address, by which it is found again. For the others, the part
-// that the walk is in and the place there: the table's own cursor, the rank in a sorted set's order, or expiry and
-// entry in a hash's index of expiries.
+// that the walk is in and the place there: the table's own cursor, the rank in a sorted set's order, or an item of
+// a hash's queue of expiries.
 #include <algorithm>
 #include <array>
 #include <bit>
@@ -105,54 +105,22 @@ bool ListObject::compact(CompactionCursor& cursor, Compaction& work) {
 
 // --- Hashes ---
 
-class HashObject::EntryMoves final : public Dict::CompactionObserver {
- public:
-  explicit EntryMoves(HashObject& hash) : hash_(hash) {}
-  void moved(Entry& before, Entry& after) override {
-    if (!before.has_expiry()) return;
-    Expiring& expiring = hash_.table_->expiring;
-    auto node = expiring.extract({expiry_of(before), &before});
-    node.value().second = &after;
-    expiring.insert(std::move(node));
-  }
-
- private:
-  HashObject& hash_;
-};
-
 Object* HashObject::relocate(Compaction& work) { return work.relocated(*this); }
 
-void HashObject::compact_index(CompactionCursor& cursor, Compaction& work) {
-  Expiring& expiring = table_->expiring;
-  auto at = expiring.begin();
-  if (cursor.at != 0 || cursor.beside != 0) {
-    at = expiring.lower_bound({static_cast<int64_t>(cursor.at), std::bit_cast<Entry*>(cursor.beside)});
-  }
-  while (at != expiring.end()) {
-    at = std::next(compact_node(expiring, at, work));
-    if (work.enough()) break;
-  }
-  cursor = {.part = kOrder};
-  if (at == expiring.end()) return;
-  cursor.at = static_cast<uint64_t>(at->first);
-  cursor.beside = std::bit_cast<uint64_t>(at->second);
-}
-
 bool HashObject::compact(CompactionCursor& cursor, Compaction& work) {
-  if (!table_) {
-    pack_.compact(work);
-    return false;
-  }
+  if (auto* pack = std::get_if<Listpack>(&form_)) pack->compact(work);
+  if (auto* fields = std::get_if<FlatTable>(&form_)) fields->compact(work);
+  auto* owner = std::get_if<std::unique_ptr<Table>>(&form_);
+  if (owner == nullptr) return false;
   if (cursor.part == kTable) {
-    EntryMoves observer(*this);
+    Dict::CompactionObserver unconcerned;
     if (compact_table<Table>(
-            table_, [](Table& table) -> Dict& { return table.dict; }, cursor, work, observer))
+            *owner, [](Table& table) -> Dict& { return table.dict; }, cursor, work, unconcerned))
       return true;
     cursor = {.part = kOrder};
-    if (work.enough() && !table_->expiring.empty()) return true;
+    if (work.enough() && !(*owner)->expiring.empty()) return true;
   }
-  compact_index(cursor, work);
-  return cursor.beside != 0;
+  return (*owner)->expiring.compact(cursor, work);
 }
 
 // --- Sets ---
@@ -168,6 +136,10 @@ bool SetObject::compact(CompactionCursor& cursor, Compaction& work) {
     pack->compact(work);
     return false;
   }
+  if (auto* members = std::get_if<FlatTable>(&form_)) {
+    members->compact(work);
+    return false;
+  }
   auto& dict = std::get<std::unique_ptr<Dict>>(form_);
   Dict::CompactionObserver unconcerned;
   return compact_table<Dict>(
@@ -180,7 +152,7 @@ class ZsetObject::EntryMoves final : public Dict::CompactionObserver {
  public:
   EntryMoves(ZsetObject& set, Compaction& work) : set_(set), work_(work) {}
   void moved(Entry& before, Entry& after) override {
-    set_.large_->tree.replace(score_of(after), before, after);
+    set_.large()->tree.replace(score_of(after), before, after);
     work_.spend(kFarLines);
   }
 
@@ -193,20 +165,20 @@ class ZsetObject::EntryMoves final : public Dict::CompactionObserver {
 Object* ZsetObject::relocate(Compaction& work) { return work.relocated(*this); }
 
 bool ZsetObject::compact(CompactionCursor& cursor, Compaction& work) {
-  if (large_ == nullptr) {
-    pack_.compact(work);
-    return false;
-  }
+  if (auto* pack = std::get_if<Listpack>(&form_)) pack->compact(work);
+  if (auto* members = std::get_if<FlatTable>(&form_)) members->compact(work);
+  auto* owner = std::get_if<std::unique_ptr<Large>>(&form_);
+  if (owner == nullptr) return false;
   if (cursor.part == kTable) {
     EntryMoves observer(*this, work);
     if (compact_table<Large>(
-            large_, [](Large& large) -> Dict& { return large.dict; }, cursor, work, observer))
+            *owner, [](Large& both) -> Dict& { return both.dict; }, cursor, work, observer))
       return true;
     cursor = {.part = kOrder};
     if (work.enough()) return true;
   }
   do {
-    cursor.at = large_->tree.compact(cursor.at, work);
+    cursor.at = (*owner)->tree.compact(cursor.at, work);
   } while (cursor.at != 0 && !work.enough());
   return cursor.at != 0;
 }

@@ -18,6 +18,11 @@ void insert_absent(Dict& dict, std::string_view member, uint64_t hash) {
   dict.insert(hash, member, Value::borrowed_bytes({}, false), Entry::kNoExpiry);
 }
 
+[[gnu::always_inline]] inline Listpack::Position find_member(const Listpack& pack, std::string_view member,
+                                                             ListpackSearch* search) {
+  return search != nullptr ? search->find(pack, member) : pack.find(pack.first(), member);
+}
+
 }  // namespace
 
 std::string_view SetObject::text_of(int64_t number, Scratch& scratch) {
@@ -34,6 +39,10 @@ SetObject::SetObject(const SetObject& other) : Object(other) {
     form_ = pack->clone();
     return;
   }
+  if (const FlatTable* members = other.flat()) {
+    form_ = members->clone();
+    return;
+  }
   auto copy = std::make_unique<Dict>(new_table());
   other.for_each([&](std::string_view member) { insert_absent(*copy, member, copy->hash(member)); });
   form_ = std::move(copy);
@@ -43,11 +52,13 @@ size_t SetObject::memory_bytes() const {
   const size_t own = allocation_size(sizeof(SetObject));
   if (const Intset* integers = intset()) return own + integers->memory_bytes();
   if (const Listpack* pack = packed()) return own + pack->memory_bytes();
+  if (const FlatTable* members = flat()) return own + members->memory_bytes();
   return own + allocation_size(sizeof(Dict)) + table()->memory_bytes();
 }
 
 std::optional<Packed> SetObject::pack(PackRoom&) const {
   if (const Listpack* members = packed()) return members->as(ValueForm::set);
+  if (const FlatTable* members = flat()) return members->as(ValueForm::flat_set);
   if (intset() == nullptr || intset()->bytes().size() > Packed::kMaxBytes) return std::nullopt;
   return Packed{ValueForm::intset, intset()->bytes()};
 }
@@ -55,14 +66,16 @@ std::optional<Packed> SetObject::pack(PackRoom&) const {
 void SetObject::own_bytes() {
   if (auto* integers = std::get_if<Intset>(&form_)) integers->own_bytes();
   if (auto* members = std::get_if<Listpack>(&form_)) members->own_bytes();
+  if (auto* members = std::get_if<FlatTable>(&form_)) members->own_bytes();
 }
 
-bool SetObject::contains(std::string_view member) const {
+bool SetObject::contains(std::string_view member, ListpackSearch* search) const {
   if (const Intset* integers = intset()) {
     const auto number = parse_int64(member);
     return number && integers->contains(*number);
   }
-  if (const Listpack* pack = packed()) return pack->find(pack->first(), member) != Listpack::kEnd;
+  if (const Listpack* pack = packed()) return find_member(*pack, member, search) != Listpack::kEnd;
+  if (const FlatTable* members = flat()) return members->find(member) != FlatTable::kNone;
   return table()->find(member) != nullptr;
 }
 
@@ -71,6 +84,7 @@ std::string_view SetObject::random(RandomSource& random, Scratch& scratch) const
   if (const Listpack* pack = packed()) {
     return pack->get(pack->at(static_cast<int64_t>(random.below(pack->count())))).view(scratch);
   }
+  if (const FlatTable* members = flat()) return members->name(random.below(members->size()), scratch);
   return table()->random(random)->key();
 }
 
@@ -92,7 +106,7 @@ bool SetObject::fits(std::string_view member, const EncodingLimits& limits) {
   return member.size() <= limits.set_value_bytes;
 }
 
-// Changes an intset to a listpack, if that may hold `members`, `added` among them, or else to a table.
+// Changes an intset to a listpack, if that may hold `members`, `added` among them, or else to a kind of table.
 void SetObject::leave_intset(const EncodingLimits& limits, size_t members, std::string_view added) {
   Intset& integers = std::get<Intset>(form_);
   Scratch scratch;
@@ -100,7 +114,7 @@ void SetObject::leave_intset(const EncodingLimits& limits, size_t members, std::
   const bool packable = fits(members, limits) && fits(added, limits) &&
                         (integers.size() == 0 || (fits(text_of(integers[0], scratch), limits) &&
                                                   fits(text_of(integers[integers.size() - 1], scratch), limits)));
-  if (!packable) return convert();
+  if (!packable) return make_flat(limits, members);
   const size_t count = integers.size();
   // A new set begins as an empty intset: its room goes to the listpack.
   const auto room = count == 0 ? integers.give_up({ValueForm::set, Listpack::kEmptyBytes}) : std::nullopt;
@@ -109,25 +123,20 @@ void SetObject::leave_intset(const EncodingLimits& limits, size_t members, std::
   form_ = std::move(pack);
 }
 
-bool SetObject::add_packed(std::string_view member, const EncodingLimits& limits) {
-  Listpack& pack = std::get<Listpack>(form_);
-  if (pack.find(pack.first(), member) != Listpack::kEnd) return false;
-  if (fits(pack.count() + 1, limits) && fits(member, limits) && pack.has_room_for(Listpack::element_bytes(member))) {
-    pack.append(member);
-  } else {
-    convert();
-    insert_absent(large(), member, large().hash(member));
-  }
-  return true;
+void SetObject::make_flat(const EncodingLimits& limits, size_t members) {
+  if (!fits(members, limits) || members > FlatTable::kMaxElements) return make_table();
+  FlatTable fresh;
+  if (!for_each_while([&](std::string_view member) { return fresh.append(member); })) return make_table();
+  form_ = std::move(fresh);
 }
 
-void SetObject::convert() {
+void SetObject::make_table() {
   auto table = std::make_unique<Dict>(new_table());
   for_each([&](std::string_view member) { insert_absent(*table, member, table->hash(member)); });
   form_ = std::move(table);
 }
 
-bool SetObject::add(std::string_view member, const EncodingLimits& limits) {
+bool SetObject::add(std::string_view member, const EncodingLimits& limits, ListpackSearch* search) {
   if (auto* integers = std::get_if<Intset>(&form_)) {
     if (const auto number = parse_int64(member)) {
       if (!integers->insert(*number)) return false;
@@ -136,7 +145,20 @@ bool SetObject::add(std::string_view member, const EncodingLimits& limits) {
     }
     leave_intset(limits, integers->size() + 1, member);
   }
-  if (packed() != nullptr) return add_packed(member, limits);
+  if (auto* pack = std::get_if<Listpack>(&form_)) {
+    if (find_member(*pack, member, search) != Listpack::kEnd) return false;
+    if (fits(pack->count() + 1, limits) && fits(member, limits) &&
+        pack->has_room_for(Listpack::element_bytes(member))) {
+      pack->append(member);
+      return true;
+    }
+    make_flat(limits, pack->count() + 1);
+  }
+  if (auto* members = std::get_if<FlatTable>(&form_)) {
+    if (members->find(member) != FlatTable::kNone) return false;
+    if (fits(members->size() + 1, limits) && members->append(member)) return true;
+    make_table();
+  }
   Dict& dict = large();
   const Dict::Place place = dict.locate(member);
   if (place.entry != nullptr) return false;
@@ -155,6 +177,12 @@ bool SetObject::remove(std::string_view member) {
     pack->erase(at);
     return true;
   }
+  if (auto* members = std::get_if<FlatTable>(&form_)) {
+    const size_t index = members->find(member);
+    if (index == FlatTable::kNone) return false;
+    members->erase(index);
+    return true;
+  }
   const Dict::Place place = large().locate(member);
   if (place.entry == nullptr) return false;
   large().release(place);
@@ -171,10 +199,6 @@ void SetObject::load_intset(Intset set, const EncodingLimits& limits) {
   HOLDFAST_ASSERT(size() == 0);
   form_ = std::move(set);
   if (size() > most_integers(limits)) leave_intset(limits, size(), {});
-}
-
-void SetObject::load_large() {
-  if (table() == nullptr) convert();
 }
 
 }  // namespace holdfast::node

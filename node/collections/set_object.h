@@ -1,8 +1,8 @@
 // A set of strings without order.
 //
-// A small set of integers is one sorted array ("intset"), another small set one listpack ("listpack"). All others are a
-// table of entries without values ("hashtable"), and stay one. The limits are passed with each change, so that the
-// options can change at any time.
+// A small set of integers is one sorted array ("intset"), another small set one listpack ("listpack"). A small set with
+// a long member is a flat table, and all others are a table of entries without values. Both are called "hashtable", and
+// a set never returns from them. The limits are passed with each change, so that the options can change at any time.
 // Members are passed as text; the text of an integer needs a scratch buffer. Executor thread only. Views are valid
 // until the next change (or until the scratch buffer is destroyed).
 #pragma once
@@ -16,8 +16,10 @@
 #include "common/base/random.h"
 #include "node/collections/limits.h"
 #include "node/keyspace/dict.h"
+#include "node/types/flat_table.h"
 #include "node/types/intset.h"
 #include "node/types/listpack.h"
+#include "node/types/listpack_search.h"
 #include "node/types/object.h"
 
 namespace holdfast::node {
@@ -32,17 +34,19 @@ class SetObject final : public Object {
 
   SetObject() = default;
   explicit SetObject(const LentBytes& lent)
-      : form_(lent.form == ValueForm::intset ? Form(std::in_place_type<Intset>, lent)
-                                             : Form(std::in_place_type<Listpack>, lent)) {}
+      : form_(lent.form == ValueForm::set      ? Form(std::in_place_type<Listpack>, lent)
+              : lent.form == ValueForm::intset ? Form(std::in_place_type<Intset>, lent)
+                                               : Form(std::in_place_type<FlatTable>, lent)) {}
   SetObject(const SetObject& other);
   SetObject(SetObject&& other) noexcept = default;
 
   ValueType type() const override { return ValueType::set; }
   std::string_view encoding() const override {
-    return table() != nullptr ? "hashtable" : intset() != nullptr ? "intset" : "listpack";
+    return intset() != nullptr ? "intset" : packed() != nullptr ? "listpack" : "hashtable";
   }
   size_t size() const override {
-    return table() != nullptr ? table()->size() : intset() != nullptr ? intset()->size() : packed()->count();
+    if (const Dict* members = table()) return members->size();
+    return intset() != nullptr ? intset()->size() : packed() != nullptr ? packed()->count() : flat()->size();
   }
   size_t memory_bytes() const override;
   size_t effort() const override { return table() != nullptr ? table()->size() : 1; }
@@ -55,10 +59,12 @@ class SetObject final : public Object {
 
   bool prefetch(unsigned step) const override {
     if (step == 0 && packed() != nullptr) packed()->prefetch(Listpack::kPrefetchedBytes);
+    if (step == 0 && flat() != nullptr) flat()->prefetch();
     return false;
   }
 
-  bool contains(std::string_view member) const;
+  // A command that names many members passes the same `search` to all its calls of contains() and add().
+  bool contains(std::string_view member, ListpackSearch* search = nullptr) const;
   // Calls visit(member) for each member. `visit` must not change the set.
   template <class Visit>
   void for_each(Visit&& visit) const;
@@ -72,7 +78,7 @@ class SetObject final : public Object {
   uint64_t scan(uint64_t cursor, const std::function<void(std::string_view)>& visit) const;
 
   // Return whether the set has changed.
-  bool add(std::string_view member, const EncodingLimits& limits);
+  bool add(std::string_view member, const EncodingLimits& limits, ListpackSearch* search = nullptr);
   bool remove(std::string_view member);
   // Adds all members to a new set and takes its form, which may be an intset again.
   void rebuild(const EncodingLimits& limits);
@@ -80,17 +86,16 @@ class SetObject final : public Object {
   // --- Saving and loading ---
   const Intset* intset() const { return std::get_if<Intset>(&form_); }      // null in the other forms
   const Listpack* packed() const { return std::get_if<Listpack>(&form_); }  // null in the other forms
+  const FlatTable* flat() const { return std::get_if<FlatTable>(&form_); }  // null in the other forms
   // Takes over a valid intset. The set must be empty.
   void load_intset(Intset set, const EncodingLimits& limits);
-  // Switches to the large form, before many members are added.
-  void load_large();
   const Dict* table() const override {  // null in the small forms
     const auto* table = std::get_if<std::unique_ptr<Dict>>(&form_);
     return table != nullptr ? table->get() : nullptr;
   }
 
  private:
-  using Form = std::variant<Intset, Listpack, std::unique_ptr<Dict>>;
+  using Form = std::variant<Intset, Listpack, FlatTable, std::unique_ptr<Dict>>;
 
   Dict& large() { return *std::get<std::unique_ptr<Dict>>(form_); }
   static size_t most_integers(const EncodingLimits& limits);
@@ -98,8 +103,9 @@ class SetObject final : public Object {
   static bool fits(size_t members, const EncodingLimits& limits);
   static bool fits(std::string_view member, const EncodingLimits& limits);
   void leave_intset(const EncodingLimits& limits, size_t members, std::string_view added);
-  bool add_packed(std::string_view member, const EncodingLimits& limits);
-  void convert();
+  // Changes to a flat table, if that may hold `members`, or else to a table.
+  void make_flat(const EncodingLimits& limits, size_t members);
+  void make_table();
 
   Form form_;
 };
@@ -121,6 +127,7 @@ bool SetObject::for_each_while(Visit&& visit) const {
     }
     return true;
   }
+  if (const FlatTable* members = flat()) return members->for_each_name_while(visit);
   return table()->for_each_while([&](const Entry& entry) { return visit(entry.key()); });
 }
 

@@ -76,7 +76,7 @@ std::string_view ShapedFields::to_listpack(PackRoom& room) const {
   return {reinterpret_cast<const char*>(room.bytes), bytes};
 }
 
-ShapedFields::Position ShapedFields::find(std::string_view field) const {
+[[gnu::flatten]] ShapedFields::Position ShapedFields::find(std::string_view field) const {
   Position at = kFirst;
   for (std::string_view names = shape().names(); !names.empty(); at = next(at)) {
     const std::string_view name = take_name(names);

@@ -18,9 +18,7 @@ namespace holdfast::node {
 
 class ShapedFields {
  public:
-  ShapedFields() = default;  // converts to false
   explicit ShapedFields(const LentBytes& lent);
-  explicit operator bool() const { return data_ != nullptr; }
 
   // Writes the shaped form of a hash's listpack to `room`, if its names are a shape. The listpack must have at most
   // Packed::kMaxHashBytes.

@@ -63,22 +63,29 @@ char* write_packed_score(char* to, double score) {
 
 }  // namespace
 
-// --- The two forms ---
+// --- The forms ---
 
-ZsetObject::ZsetObject(const ZsetObject& other) : Object(other) {
-  if (other.large_ == nullptr) {
-    pack_ = other.pack_.clone();
-    return;
+ZsetObject::ZsetObject(const ZsetObject& other) : Object(other), form_(std::in_place_type<Listpack>, nullptr) {
+  if (const Listpack* pack = other.packed()) {
+    form_ = pack->clone();
+  } else if (const FlatTable* members = other.flat()) {
+    form_ = members->clone();
+  } else {
+    form_ = other.to_large();
   }
-  large_ = std::make_unique<Large>();
-  other.for_each([&](std::string_view member, double score) { set_large(large_->dict.locate(member), member, score); });
 }
 
 size_t ZsetObject::memory_bytes() const {
-  const size_t form = large_ == nullptr
-                          ? 0
-                          : allocation_size(sizeof(Large)) + large_->dict.memory_bytes() + large_->tree.memory_bytes();
-  return allocation_size(sizeof *this) + pack_.memory_bytes() + form;
+  const size_t own = allocation_size(sizeof *this);
+  if (const Large* both = large()) {
+    return own + allocation_size(sizeof(Large)) + both->dict.memory_bytes() + both->tree.memory_bytes();
+  }
+  return own + (packed() != nullptr ? packed()->memory_bytes() : flat()->memory_bytes());
+}
+
+void ZsetObject::own_bytes() {
+  if (auto* pack = std::get_if<Listpack>(&form_)) pack->own_bytes();
+  if (auto* members = std::get_if<FlatTable>(&form_)) members->own_bytes();
 }
 
 bool ZsetObject::fits_packed(const Listpack& pack, std::string_view member, const EncodingLimits& limits) {
@@ -87,80 +94,122 @@ bool ZsetObject::fits_packed(const Listpack& pack, std::string_view member, cons
          pack.has_room_for(Listpack::element_bytes(member) + kScoreBytes);
 }
 
-void ZsetObject::make_large() {
-  auto large = std::make_unique<Large>();
-  const Listpack pack = std::exchange(pack_, Listpack());
-  large_ = std::move(large);
-  Listpack::Scratch scratch;
-  for (auto at = pack.first(); at != Listpack::kEnd; at = pack.next(pack.next(at))) {
-    const std::string_view member = pack.get(at).view(scratch);
-    set_large(large_->dict.locate(member), member, score_at(pack, at));
+std::unique_ptr<ZsetObject::Large> ZsetObject::to_large() const {
+  auto both = std::make_unique<Large>();
+  for_each([&](std::string_view member, double score) { both->set(both->dict.locate(member), member, score); });
+  return both;
+}
+
+void ZsetObject::leave_packed(size_t elements, const EncodingLimits& limits) {
+  if (elements > limits.zset_entries || !FlatTable::holds(elements, packed()->size_bytes())) {
+    form_ = to_large();
+    return;
   }
+  FlatTable members;
+  for_each([&](std::string_view member, double score) {
+    const size_t index = members.size();
+    members.append(member);  // it fits, because it takes fewer bytes than in the listpack
+    members.order(index, index, std::bit_cast<int64_t>(score));
+  });
+  form_ = std::move(members);
 }
 
 void ZsetObject::expect(size_t elements, size_t longest_member, const EncodingLimits& limits) {
   const bool too_much = elements > limits.zset_entries || longest_member > limits.zset_value_bytes;
-  if (too_much && large_ == nullptr) make_large();
+  if (too_much && packed() != nullptr) leave_packed(size() + elements, limits);
 }
 
-void ZsetObject::set_packed(Listpack::Position found, std::string_view member, double score) {
-  if (found != Listpack::kEnd) pack_.erase(found, 2);
-  auto at = pack_.first();
+void ZsetObject::set_packed(Listpack& pack, Listpack::Position found, std::string_view member, double score) {
+  if (found != Listpack::kEnd) pack.erase(found, 2);
+  auto at = pack.first();
   Listpack::Scratch scratch;
-  for (; at != Listpack::kEnd; at = pack_.next(pack_.next(at))) {
-    const double other = score_at(pack_, at);
-    if (other > score || (other == score && pack_.get(at).view(scratch) > member)) break;
+  for (; at != Listpack::kEnd; at = pack.next(pack.next(at))) {
+    const double other = score_at(pack, at);
+    if (other > score || (other == score && pack.get(at).view(scratch) > member)) break;
   }
   char text[kDoubleChars];
-  at = pack_.insert(at, member);
-  pack_.insert(pack_.next(at), {text, static_cast<size_t>(write_packed_score(text, score) - text)});
+  at = pack.insert(at, member);
+  pack.insert(pack.next(at), {text, static_cast<size_t>(write_packed_score(text, score) - text)});
 }
 
-void ZsetObject::set_large(const Dict::Place& place, std::string_view member, double score) {
+void ZsetObject::order_flat(FlatTable& members, size_t index, std::string_view member, double score) {
+  Listpack::Scratch scratch;
+  const size_t before = members.partition_point([&](int64_t word, size_t at) {
+    const auto other = std::bit_cast<double>(word);
+    return other != score ? other < score : members.name(at, scratch) < member;
+  });
+  members.order(index, before, std::bit_cast<int64_t>(score));
+}
+
+void ZsetObject::add_unpacked(std::string_view member, double score, const EncodingLimits& limits) {
+  if (packed() != nullptr) leave_packed(size() + 1, limits);
+  if (auto* members = std::get_if<FlatTable>(&form_)) {
+    if (members->size() < limits.zset_entries && members->append(member)) {
+      return order_flat(*members, members->size() - 1, member, score);
+    }
+    form_ = to_large();
+  }
+  large()->set(large()->dict.locate(member), member, score);
+}
+
+void ZsetObject::Large::set(const Dict::Place& place, std::string_view member, double score) {
   const StoredScore stored(score);
   if (place.entry == nullptr) {
-    large_->tree.insert(score, large_->dict.insert(place.hash, member, stored.value(), Entry::kNoExpiry));
+    tree.insert(score, dict.insert(place.hash, member, stored.value(), Entry::kNoExpiry));
     return;
   }
-  large_->tree.erase(score_of(*place.entry), member);
-  large_->tree.insert(score, large_->dict.assign(place, stored.value(), Entry::kNoExpiry));
+  tree.erase(score_of(*place.entry), member);
+  tree.insert(score, dict.assign(place, stored.value(), Entry::kNoExpiry));
 }
 
 bool ZsetObject::remove(std::string_view member) {
-  if (large_ == nullptr) {
-    const auto found = pack_.find(pack_.first(), member, 2);
+  if (auto* pack = std::get_if<Listpack>(&form_)) {
+    const auto found = pack->find(pack->first(), member, 2);
     if (found == Listpack::kEnd) return false;
-    pack_.erase(found, 2);
+    pack->erase(found, 2);
     return true;
   }
-  const Dict::Place place = large_->dict.locate(member);
+  if (auto* members = std::get_if<FlatTable>(&form_)) {
+    const size_t index = members->find(member);
+    if (index == FlatTable::kNone) return false;
+    members->erase(index);
+    return true;
+  }
+  Large& both = *large();
+  const Dict::Place place = both.dict.locate(member);
   if (place.entry == nullptr) return false;
-  large_->tree.erase(score_of(*place.entry), place.entry->key());
-  large_->dict.release(place);
+  both.tree.erase(score_of(*place.entry), place.entry->key());
+  both.dict.release(place);
   return true;
 }
 
 void ZsetObject::remove_range(size_t rank, size_t count) {
   if (count == 0) return;
-  if (large_ == nullptr) {
-    pack_.erase(pack_.at(static_cast<int64_t>(rank) * 2), count * 2);
+  if (auto* pack = std::get_if<Listpack>(&form_)) {
+    pack->erase(pack->at(static_cast<int64_t>(rank) * 2), count * 2);
     return;
   }
+  if (auto* members = std::get_if<FlatTable>(&form_)) {
+    // From the end, because later ranks often have later records, so that fewer bytes move.
+    while (count > 0) members->erase(rank + --count);
+    return;
+  }
+  Large& both = *large();
   // The members are scattered in memory, so they are prefetched in groups.
   std::array<std::pair<double, std::string_view>, 16> next;
   std::array<std::string_view, next.size()> members;
   while (count > 0) {
     const size_t some = std::min(count, next.size());
-    auto place = large_->tree.at(rank);
+    auto place = both.tree.at(rank);
     for (size_t i = 0; i < some; ++i, place.next()) {
       members[i] = place->member->key();
       next[i] = {place->score, members[i]};
     }
     if (some > 1) prefetch({members.data(), some}, 1);
     for (size_t i = 0; i < some; ++i) {
-      const Dict::Place in_dict = large_->dict.locate(next[i].second);
-      large_->tree.erase(next[i].first, in_dict.entry->key());
-      large_->dict.release(in_dict);
+      const Dict::Place in_dict = both.dict.locate(next[i].second);
+      both.tree.erase(next[i].first, in_dict.entry->key());
+      both.dict.release(in_dict);
     }
     count -= some;
   }
@@ -168,46 +217,71 @@ void ZsetObject::remove_range(size_t rank, size_t count) {
 
 // --- Looking ---
 
-std::optional<double> ZsetObject::score(std::string_view member) const {
-  if (large_ == nullptr) {
-    const auto found = pack_.find(pack_.first(), member, 2);
+std::optional<double> ZsetObject::score(std::string_view member, ListpackSearch* search) const {
+  if (const Listpack* pack = packed()) {
+    const auto found = search != nullptr ? search->find(*pack, member, 2) : pack->find(pack->first(), member, 2);
     if (found == Listpack::kEnd) return std::nullopt;
-    return score_at(pack_, found);
+    return score_at(*pack, found);
   }
-  const Entry* entry = large_->dict.find(member);
+  if (const FlatTable* members = flat()) {
+    const size_t index = members->find(member);
+    if (index == FlatTable::kNone) return std::nullopt;
+    return score_at(*members, index);
+  }
+  const Entry* entry = large()->dict.find(member);
   if (entry == nullptr) return std::nullopt;
   return score_of(*entry);
 }
 
 std::optional<size_t> ZsetObject::rank(std::string_view member) const {
-  if (large_ == nullptr) {
-    const auto found = pack_.find(pack_.first(), member, 2);
+  if (const Listpack* pack = packed()) {
+    const auto found = pack->find(pack->first(), member, 2);
     if (found == Listpack::kEnd) return std::nullopt;
     size_t before = 0;
-    for (auto at = pack_.first(); at != found; at = pack_.next(at)) ++before;
+    for (auto at = pack->first(); at != found; at = pack->next(at)) ++before;
     return before / 2;
   }
-  const Entry* entry = large_->dict.find(member);
+  if (const FlatTable* members = flat()) {
+    const size_t index = members->find(member);
+    if (index == FlatTable::kNone) return std::nullopt;
+    return index;
+  }
+  const Large& both = *large();
+  const Entry* entry = both.dict.find(member);
   if (entry == nullptr) return std::nullopt;
-  return large_->tree.rank(score_of(*entry), *entry);
+  return both.tree.rank(score_of(*entry), *entry);
 }
 
 size_t ZsetObject::rank_of_score(double score, bool inclusive) const {
-  if (large_ != nullptr) return large_->tree.count_below(score, inclusive);
+  if (const Large* both = large()) return both->tree.count_below(score, inclusive);
+  if (const FlatTable* members = flat()) {
+    return members->partition_point([&](int64_t word, size_t) {
+      const auto here = std::bit_cast<double>(word);
+      return here < score || (inclusive && here == score);
+    });
+  }
+  const Listpack& pack = *packed();
   size_t before = 0;
-  for (auto at = pack_.first(); at != Listpack::kEnd; at = pack_.next(pack_.next(at)), ++before) {
-    const double here = score_at(pack_, at);
+  for (auto at = pack.first(); at != Listpack::kEnd; at = pack.next(pack.next(at)), ++before) {
+    const double here = score_at(pack, at);
     if (here > score || (!inclusive && here == score)) break;
   }
   return before;
 }
 
 size_t ZsetObject::rank_of_member(std::string_view member, bool inclusive) const {
-  if (large_ != nullptr) return large_->tree.count_below_member(member, inclusive);
-  size_t before = 0;
+  if (const Large* both = large()) return both->tree.count_below_member(member, inclusive);
   Listpack::Scratch scratch;
-  for (auto at = pack_.first(); at != Listpack::kEnd; at = pack_.next(pack_.next(at)), ++before) {
-    const int order = pack_.get(at).view(scratch).compare(member);
+  if (const FlatTable* members = flat()) {
+    return members->partition_point([&](int64_t, size_t index) {
+      const int order = members->name(index, scratch).compare(member);
+      return order < 0 || (inclusive && order == 0);
+    });
+  }
+  const Listpack& pack = *packed();
+  size_t before = 0;
+  for (auto at = pack.first(); at != Listpack::kEnd; at = pack.next(pack.next(at)), ++before) {
+    const int order = pack.get(at).view(scratch).compare(member);
     if (order > 0 || (!inclusive && order == 0)) break;
   }
   return before;
@@ -215,48 +289,60 @@ size_t ZsetObject::rank_of_member(std::string_view member, bool inclusive) const
 
 ZsetObject::Cursor ZsetObject::at(size_t rank) const {
   Cursor cursor;
-  if (large_ != nullptr) {
-    cursor.place_ = large_->tree.at(rank);
-    return cursor;
+  if (const Large* both = large()) {
+    cursor.in_tree_ = true;
+    cursor.place_ = both->tree.at(rank);
+  } else if (const Listpack* pack = packed()) {
+    cursor.pack_ = pack;
+    if (rank < pack->count() / 2) cursor.at_ = pack->at(static_cast<int64_t>(rank) * 2);
+  } else {
+    cursor.flat_ = flat();
+    if (rank < flat()->size()) cursor.at_ = static_cast<uint32_t>(rank + 1);
   }
-  cursor.pack_ = &pack_;
-  if (rank < pack_.count() / 2) cursor.at_ = pack_.at(static_cast<int64_t>(rank) * 2);
   return cursor;
 }
 
-double ZsetObject::Cursor::score() const { return pack_ != nullptr ? score_at(*pack_, at_) : place_->score; }
+std::string_view ZsetObject::Cursor::flat_member() const { return flat_->name(at_ - 1, scratch_); }
 
-void ZsetObject::Cursor::next() {
+double ZsetObject::Cursor::small_score() const {
+  return pack_ != nullptr ? score_at(*pack_, at_) : score_at(*flat_, at_ - 1);
+}
+
+void ZsetObject::Cursor::small_next() {
   if (pack_ != nullptr) {
     at_ = pack_->next(pack_->next(at_));
   } else {
-    place_.next();
+    at_ = at_ < flat_->size() ? at_ + 1 : kBeyond;
   }
 }
 
-void ZsetObject::Cursor::previous() {
-  if (pack_ == nullptr) return place_.previous();
-  at_ = pack_->previous(at_);
-  if (at_ != Listpack::kEnd) at_ = pack_->previous(at_);
+void ZsetObject::Cursor::small_previous() {
+  if (pack_ != nullptr) {
+    at_ = pack_->previous(at_);
+    if (at_ != Listpack::kEnd) at_ = pack_->previous(at_);
+  } else if (at_ != kBeyond) {
+    --at_;
+  }
 }
 
 uint64_t ZsetObject::scan(uint64_t cursor, const std::function<void(std::string_view, double)>& visit) const {
-  if (large_ == nullptr) {
+  if (large() == nullptr) {
     for_each(visit);
     return 0;
   }
-  return large_->dict.scan(cursor, [&](Entry& entry) { visit(entry.key(), score_of(entry)); });
+  return large()->dict.scan(cursor, [&](Entry& entry) { visit(entry.key(), score_of(entry)); });
 }
 
 void ZsetObject::prefetch(std::span<const std::string_view> members, size_t step) const {
-  if (large_ == nullptr || members.size() <= step) return;
+  if (large() == nullptr || members.size() <= step) return;
+  const Large& both = *large();
   constexpr size_t kMax = 32;
   uint64_t hashes[kMax];
   const Bucket* buckets[kMax];
   size_t count = 0;
   for (size_t i = 0; i < members.size() && count < kMax; i += step) {
-    hashes[count] = large_->dict.hash(members[i]);
-    buckets[count] = large_->dict.prefetch_bucket(hashes[count]);
+    hashes[count] = both.dict.hash(members[i]);
+    buckets[count] = both.dict.prefetch_bucket(hashes[count]);
     ++count;
   }
   for (size_t i = 0; i < count; ++i) Dict::prefetch_entry(buckets[i], hashes[i]);
@@ -293,8 +379,8 @@ std::unique_ptr<ZsetObject> ZsetObject::from_packed(Listpack pack, const Encodin
     }
   }
   auto loaded = std::make_unique<ZsetObject>();
-  loaded->pack_ = std::move(pack);
-  if (elements / 2 > limits.zset_entries) loaded->make_large();
+  loaded->form_ = std::move(pack);
+  if (elements / 2 > limits.zset_entries) loaded->form_ = loaded->to_large();
   return loaded;
 }
 

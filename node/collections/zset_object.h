@@ -1,7 +1,8 @@
 // A sorted set: members with scores, in the order of (score, member's bytes).
 //
 // Packed form ("listpack"): member, score, member, score ... ascending in one listpack, byte for byte as Redis stores
-// and saves it: integer scores as integers, others as text. Large form ("skiplist", the name that clients know):
+// and saves it: integer scores as integers, others as text. A small set with a long member is a flat table whose words
+// are the scores. That and the large form are called "skiplist", the name that clients know. The large form:
 //
 //   Dict        member -> entry, which has the score embedded as its value: 6 bytes for an integer of 48 bits, else the
 //               8 bytes of the double. A member of up to 18 bytes with such a score takes a block of 32.
@@ -11,18 +12,22 @@
 // is only one way to walk, count and remove. Scores are never NaN; -0 equals 0. Executor thread only.
 #pragma once
 
+#include <bit>
 #include <cstdint>
 #include <functional>
 #include <memory>
 #include <optional>
 #include <string_view>
 #include <utility>
+#include <variant>
 
 #include "common/base/random.h"
 #include "node/collections/limits.h"
 #include "node/collections/score_tree.h"
 #include "node/keyspace/dict.h"
+#include "node/types/flat_table.h"
 #include "node/types/listpack.h"
+#include "node/types/listpack_search.h"
 #include "node/types/object.h"
 
 namespace holdfast::node {
@@ -38,36 +43,44 @@ class ZsetObject final : public Object {
   static constexpr Packed kEmpty{ValueForm::zset, Listpack::kEmptyBytes};
 
   ZsetObject() = default;
-  explicit ZsetObject(const LentBytes& lent) : pack_(lent) {}
+  explicit ZsetObject(const LentBytes& lent)
+      : form_(lent.form == ValueForm::zset ? Form(std::in_place_type<Listpack>, lent)
+                                           : Form(std::in_place_type<FlatTable>, lent)) {}
   ~ZsetObject() override = default;
   ZsetObject(const ZsetObject& other);
   ZsetObject(ZsetObject&& other) noexcept = default;
 
   ValueType type() const override { return ValueType::zset; }
-  std::string_view encoding() const override { return large_ == nullptr ? "listpack" : "skiplist"; }
-  size_t size() const override { return large_ == nullptr ? pack_.count() / 2 : large_->tree.size(); }
+  std::string_view encoding() const override { return packed() != nullptr ? "listpack" : "skiplist"; }
+  size_t size() const override {
+    if (const Large* both = large()) return both->tree.size();
+    return packed() != nullptr ? packed()->count() / 2 : flat()->size();
+  }
   size_t memory_bytes() const override;
-  size_t effort() const override { return large_ == nullptr ? 1 : size(); }
+  size_t effort() const override { return large() == nullptr ? 1 : size(); }
   std::unique_ptr<Object> clone() const override { return std::make_unique<ZsetObject>(*this); }
   std::optional<Packed> pack(PackRoom&) const override {
-    return large_ == nullptr ? pack_.as(ValueForm::zset) : std::nullopt;
+    if (const Listpack* elements = packed()) return elements->as(ValueForm::zset);
+    return flat() != nullptr ? flat()->as(ValueForm::flat_zset) : std::nullopt;
   }
-  void own_bytes() { pack_.own_bytes(); }
-  bool clear_some() override { return large_ != nullptr && large_->dict.clear_some(); }
+  void own_bytes();
+  bool clear_some() override { return large() != nullptr && large()->dict.clear_some(); }
   Object* relocate(Compaction& work) override;
   bool compact(CompactionCursor& cursor, Compaction& work) override;
-  const Dict* table() const override { return large_ == nullptr ? nullptr : &large_->dict; }
+  const Dict* table() const override { return large() == nullptr ? nullptr : &large()->dict; }
 
-  bool prefetch(unsigned step) const override {  // of the packed form
-    if (step == 0) pack_.prefetch(Listpack::kPrefetchedBytes);
+  bool prefetch(unsigned step) const override {  // of the small forms
+    if (step == 0 && packed() != nullptr) packed()->prefetch(Listpack::kPrefetchedBytes);
+    if (step == 0 && flat() != nullptr) flat()->prefetch();
     return false;
   }
   bool prefetch_order(const Entry& element, OrderTrail& trail, unsigned step) const override {
     if (step == 0) trail.score = score_of(element);
-    return large_->tree.prefetch(trail.score, trail.at, step);
+    return large()->tree.prefetch(trail.score, trail.at, step);
   }
 
-  std::optional<double> score(std::string_view member) const;
+  // A command that names many members passes the same `search` to all its calls.
+  std::optional<double> score(std::string_view member, ListpackSearch* search = nullptr) const;
   static double score_of(const Entry& element);  // `element` must be an entry of table()
   // Returns how many elements come before the member; nothing if it is absent.
   std::optional<size_t> rank(std::string_view member) const;
@@ -81,7 +94,7 @@ class ZsetObject final : public Object {
   // `decide` returns nothing.
   template <class Decide>
   Change change(std::string_view member, const EncodingLimits& limits, Decide&& decide);
-  // Announces elements that are about to be added. Switches to the large form now if they will not fit the packed one.
+  // Announces elements that are about to be added. Leaves the packed form now if they will not fit it.
   void expect(size_t elements, size_t longest_member, const EncodingLimits& limits);
   bool remove(std::string_view member);
   // Removes `count` elements from a rank on, which must exist.
@@ -96,19 +109,28 @@ class ZsetObject final : public Object {
   // A place in the order; false beyond the ends. Valid until the set changes.
   class Cursor {
    public:
-    explicit operator bool() const { return pack_ != nullptr ? at_ != Listpack::kEnd : static_cast<bool>(place_); }
-    double score() const;
+    explicit operator bool() const { return in_tree_ ? static_cast<bool>(place_) : at_ != kBeyond; }
+    double score() const { return in_tree_ ? place_->score : small_score(); }
     // Valid until the cursor moves.
     std::string_view member() const {
-      return pack_ != nullptr ? pack_->get(at_).view(scratch_) : place_->member->key();
+      if (in_tree_) return place_->member->key();
+      return pack_ != nullptr ? pack_->get(at_).view(scratch_) : flat_member();
     }
-    void next();
-    void previous();
+    void next() { in_tree_ ? place_.next() : small_next(); }
+    void previous() { in_tree_ ? place_.previous() : small_previous(); }
 
    private:
     friend class ZsetObject;
+    static constexpr uint32_t kBeyond = Listpack::kEnd;
+    double small_score() const;
+    std::string_view flat_member() const;
+    void small_next();
+    void small_previous();
+
     const Listpack* pack_ = nullptr;
-    Listpack::Position at_ = Listpack::kEnd;
+    const FlatTable* flat_ = nullptr;
+    uint32_t at_ = kBeyond;  // a position in the listpack, or one more than an index in the flat table
+    bool in_tree_ = false;
     ScoreTree<Entry>::Cursor place_;
     mutable Listpack::Scratch scratch_;
   };
@@ -123,13 +145,14 @@ class ZsetObject final : public Object {
   // Returns a random element, each with the same probability. The set must not be empty.
   Cursor random(RandomSource& source) const { return at(source.below(size())); }
 
-  // Visits some elements and returns the next cursor, 0 after the last. The packed form visits all at once. Guarantees
+  // Visits some elements and returns the next cursor, 0 after the last. The small forms visit all at once. Guarantees
   // the same as Dict::scan.
   uint64_t scan(uint64_t cursor, const std::function<void(std::string_view, double)>& visit) const;
 
   // --- Saving and loading ---
-  // Returns the packed form, or null in the large form.
-  const Listpack* packed() const { return large_ == nullptr ? &pack_ : nullptr; }
+  // Return null in the other forms.
+  const Listpack* packed() const { return std::get_if<Listpack>(&form_); }
+  const FlatTable* flat() const { return std::get_if<FlatTable>(&form_); }
   // Makes a set from a packed form from outside, which must be a valid listpack. Returns null if it is not a sorted
   // set: if a score is not a number, a member appears twice, or the order is wrong. Above the limits the set gets the
   // large form.
@@ -143,7 +166,9 @@ class ZsetObject final : public Object {
     Large() : dict(collection_seed(), Dict::Scale::collection) {}
     Dict dict;
     ScoreTree<Entry> tree;  // refers to the entries, so it is destroyed first
+    void set(const Dict::Place& place, std::string_view member, double score);
   };
+  using Form = std::variant<Listpack, FlatTable, std::unique_ptr<Large>>;
   class EntryMoves;
   // A score as stored in an entry's value.
   struct StoredScore {
@@ -153,36 +178,50 @@ class ZsetObject final : public Object {
     Value value() const { return Value::borrowed_bytes({bytes, size}, false); }
   };
   static double score_at(const Listpack& pack, Listpack::Position member);
+  static double score_at(const FlatTable& members, size_t index) { return std::bit_cast<double>(members.word(index)); }
   static bool fits_packed(const Listpack& pack, std::string_view member, const EncodingLimits& limits);
+  static void set_packed(Listpack& pack, Listpack::Position found, std::string_view member, double score);
+  static void order_flat(FlatTable& members, size_t index, std::string_view member, double score);
 
-  void set_packed(Listpack::Position found, std::string_view member, double score);
-  void set_large(const Dict::Place& place, std::string_view member, double score);
-  void make_large();
+  Large* large() const {
+    const auto* both = std::get_if<std::unique_ptr<Large>>(&form_);
+    return both != nullptr ? both->get() : nullptr;
+  }
+  // Adds an absent member to a set in a small form, unless it fits the packed one.
+  void add_unpacked(std::string_view member, double score, const EncodingLimits& limits);
+  // Changes the packed form to a flat table, if that may hold `elements`, or else to the large form.
+  void leave_packed(size_t elements, const EncodingLimits& limits);
+  std::unique_ptr<Large> to_large() const;
 
-  Listpack pack_;  // empty when large
-  std::unique_ptr<Large> large_;
+  Form form_;
 };
 
 template <class Decide>
 ZsetObject::Change ZsetObject::change(std::string_view member, const EncodingLimits& limits, Decide&& decide) {
   std::optional<double> before;
-  if (large_ == nullptr) {
-    const auto found = pack_.find(pack_.first(), member, 2);
-    if (found != Listpack::kEnd) before = score_at(pack_, found);
-    const std::optional<double> now = decide(before);
-    if (!now || now == before) return Change::none;
-    if (before || fits_packed(pack_, member, limits)) {
-      set_packed(found, member, *now);
-    } else {
-      make_large();
-      set_large(large_->dict.locate(member), member, *now);
-    }
-  } else {
-    const Dict::Place place = large_->dict.locate(member);
+  if (Large* both = large()) {
+    const Dict::Place place = both->dict.locate(member);
     if (place.entry != nullptr) before = score_of(*place.entry);
     const std::optional<double> now = decide(before);
     if (!now || now == before) return Change::none;
-    set_large(place, member, *now);
+    both->set(place, member, *now);
+  } else if (auto* pack = std::get_if<Listpack>(&form_)) {
+    const auto found = pack->find(pack->first(), member, 2);
+    if (found != Listpack::kEnd) before = score_at(*pack, found);
+    const std::optional<double> now = decide(before);
+    if (!now || now == before) return Change::none;
+    if (before || fits_packed(*pack, member, limits)) {
+      set_packed(*pack, found, member, *now);
+    } else {
+      add_unpacked(member, *now, limits);
+    }
+  } else {
+    FlatTable& members = std::get<FlatTable>(form_);
+    const size_t index = members.find(member);
+    if (index != FlatTable::kNone) before = score_at(members, index);
+    const std::optional<double> now = decide(before);
+    if (!now || now == before) return Change::none;
+    before ? order_flat(members, index, member, *now) : add_unpacked(member, *now, limits);
   }
   return before ? Change::updated : Change::added;
 }

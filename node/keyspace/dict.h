@@ -119,6 +119,11 @@ class Dict {
   Place locate(std::string_view key) const;
   Entry* find(std::string_view key) const { return locate(key).entry; }
 
+  // Returns an entry that probably has this hash and for which matches(entry) is true, or null. Only 24 bits of the
+  // hash are compared, so any entry that `matches` accepts must be a correct result.
+  template <class Matches>
+  Entry* find_by_hash(uint64_t hash, Matches&& matches) const;
+
   // Inserts a key, which must be absent. `hash` is its hash.
   Entry& insert(uint64_t hash, std::string_view key, Value&& value, int64_t expires_ms);
   // Inserts an entry while loading. Returns false if its key exists; the caller then keeps `entry`.
@@ -404,6 +409,19 @@ class Dict {
   };
   std::unique_ptr<Slots> slots_;  // by slot: from the first key on
 };
+
+template <class Matches>
+Entry* Dict::find_by_hash(uint64_t hash, Matches&& matches) const {
+  if (parts_ == nullptr) return nullptr;
+  const Ref ref = ref_at(hash);
+  const BucketRange range = buckets_of(ref);
+  const uint32_t place = place_at(hash, depth_of(ref));
+  const Segment::Found found = Segment::for_home(range, range.home(place), [&](const Bucket& bucket, unsigned slot) {
+    return bucket.tags[slot] == static_cast<uint8_t>(hash) && place_of(bucket.slots[slot]) == place &&
+           matches(*entry_of(bucket.slots[slot]));
+  });
+  return found ? entry_of(found.bucket->slots[found.slot]) : nullptr;
+}
 
 template <class Visit>
 void Dict::for_slot_while(unsigned slot, Visit&& visit) const {

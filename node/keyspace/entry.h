@@ -27,6 +27,7 @@
 #include "common/memory/allocation.h"
 #include "common/time/clock.h"
 #include "node/keyspace/access.h"
+#include "node/types/flat_table.h"
 #include "node/types/value.h"
 
 namespace holdfast::node {
@@ -61,6 +62,16 @@ class Entry {
   bool is_packed() const { return payload() >= embedding(ValueForm::list); }
   Packed packed() const { return {form(), embedded()}; }
   const Object* object() const { return std::bit_cast<const Object*>(load(word_offset())); }
+  // Returns whether the value is in a form whose elements, or producers, can expire.
+  bool may_have_element_expiry() const {
+    return payload() == Payload::object || payload() == embedding(ValueForm::flat_hash);
+  }
+  // Returns Object::next_expiry_ms() for a value in any form.
+  int64_t next_element_expiry_ms() const {
+    if (payload() == Payload::object) return object()->next_expiry_ms();
+    if (payload() != embedding(ValueForm::flat_hash)) return Object::kNoElementExpiry;
+    return FlatTable(LentBytes(packed())).first_word_or(Object::kNoElementExpiry);
+  }
   // Returns the bytes of a string, like value().bytes(scratch) but faster. They lie in the entry or in `scratch`.
   std::string_view bytes(Value::Scratch& scratch) const { return is_short_text() ? embedded() : other_bytes(scratch); }
   // Returns whether the value is a string that lies in the entry as it is: the usual case, in which text() is cheapest.
@@ -106,6 +117,7 @@ class Entry {
   static constexpr Payload embedding(ValueForm form) {
     return static_cast<Payload>(static_cast<unsigned>(Payload::embedded) + static_cast<unsigned>(form));
   }
+  static_assert(static_cast<unsigned>(Payload::embedded) + static_cast<unsigned>(ValueForm::flat_hash) < 16);
   static constexpr uint32_t kLongKey = 0xffff;
   static constexpr size_t kLengthBits = 0xfff;  // of a value's length in the header
   static_assert(kMaxEmbedded <= kLengthBits);

@@ -195,9 +195,7 @@ void Keyspace::add_object(int db, std::string_view key, Value&& value, size_t ch
 }
 
 const Entry& Keyspace::store_unpacked(int db, const Dict::Place& place, Value&& value) {
-  const Entry& entry = databases_[db].dict.assign(place, std::move(value), place.entry->expires_ms());
-  note_elements(databases_[db], entry);
-  return entry;
+  return databases_[db].dict.assign(place, std::move(value), place.entry->expires_ms());
 }
 
 void Keyspace::remove_emptied(int db, const Dict::Place& place) {
@@ -389,28 +387,68 @@ void Keyspace::sample_expiries(int db) {
 
 bool Keyspace::elements_due() const {
   const int64_t now_ms = to_unix_ms(now_);
-  return std::ranges::any_of(databases_, [&](const Database& database) {
-    return !database.expiring_elements.empty() && database.expiring_elements.front().expires_ms < now_ms;
-  });
+  return std::ranges::any_of(databases_,
+                             [&](const Database& database) { return database.expiring_elements.due(now_ms); });
+}
+
+void Keyspace::update_queues(Database& database, const Entry& entry, bool added) {
+  if (!entry.is_packed()) {
+    const int64_t cleanup_ms = entry.object()->producer_cleanup_ms();
+    database.producers.move(entry.key(), added ? Object::kNoProducers : cleanup_ms,
+                            added ? cleanup_ms : Object::kNoProducers);
+  }
+  constexpr int64_t kNone = ExpiryQueue::kNoExpiry;
+  const int64_t expires_ms = entry.next_element_expiry_ms();
+  if (expires_ms == kNone) return;
+  const uint64_t hash = database.dict.hash(entry.key());
+  database.expiring_elements.move(hash, added ? kNone : expires_ms, added ? expires_ms : kNone);
+}
+
+void Keyspace::tell_elements_expired(int db, std::string_view key, const std::vector<std::string>& fields, bool gone) {
+  for (KeyspaceObserver* observer : observers_) observer->elements_expired(db, key, fields, gone);
+}
+
+size_t Keyspace::expire_due_elements(int db, const Dict::Place& place, size_t most) {
+  const int64_t now_ms = to_unix_ms(now_);
+  if (!place.entry->is_packed()) {
+    const auto remove = [&](Object& object) { return object.remove_expired_elements(now_ms, most); };
+    return expire_elements<Object>(db, place, remove).changes;
+  }
+  // The keyspace does not know the classes of objects, so it edits the hash's flat table directly.
+  Database& database = databases_[db];
+  const std::string key(place.entry->key());
+  before(db, key, place.entry);
+  PackRoom room;
+  FlatTable table(LentBytes(place.entry->packed(), room));
+  const int64_t next_expiry = table.word(0);
+  const std::vector<std::string> fields = table.take_below(now_ms, most);
+  database.expiring_elements.move(place.hash, next_expiry, table.first_word_or(ExpiryQueue::kNoExpiry));
+  if (table.size() == 0) {
+    remove_emptied(db, place);
+  } else {
+    database.dict.repack(place, {ValueForm::flat_hash, table.bytes()});
+    after(db, key);
+  }
+  tell_elements_expired(db, key, fields, table.size() == 0);
+  return fields.size();
 }
 
 bool Keyspace::expire_elements_some(size_t most) {
   const int64_t now_ms = to_unix_ms(now_);
   for (int db = 0; db < database_count(); ++db) {
     Database& database = databases_[db];
-    while (!database.expiring_elements.empty() && database.expiring_elements.front().expires_ms < now_ms) {
+    while (database.expiring_elements.due(now_ms)) {
       if (most == 0) return true;
-      const std::string key = database.expiring_elements.front().key;
-      const Dict::Place place = database.dict.locate(key);
-      HOLDFAST_ASSERT(place.entry != nullptr);
-      if (is_expired(*place.entry)) {
-        remove_expired(db, *place.entry);
+      const ExpiryQueue::Item due = database.expiring_elements.front();
+      Entry* const entry = database.dict.find_by_hash(
+          due.hash, [&](const Entry& each) { return each.next_element_expiry_ms() == due.expires_ms; });
+      HOLDFAST_ASSERT(entry != nullptr);
+      if (is_expired(*entry)) {
+        remove_expired(db, *entry);
         --most;
         continue;
       }
-      most -= expire_elements(db, place, [&](Object& object) {
-                return object.remove_expired_elements(now_ms, most);
-              }).changes;
+      most -= expire_due_elements(db, database.dict.locate(entry->key()), most);
     }
   }
   return false;

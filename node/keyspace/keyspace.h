@@ -34,8 +34,8 @@
 #include "node/keyspace/access.h"
 #include "node/keyspace/data_visitor.h"
 #include "node/keyspace/dict.h"
-#include "node/keyspace/element_expiry_queue.h"
 #include "node/keyspace/entry_batch.h"
+#include "node/keyspace/expiry_queue.h"
 #include "node/keyspace/observer.h"
 #include "node/keyspace/producer_queue.h"
 #include "node/keyspace/reclaimer.h"
@@ -128,7 +128,7 @@ class Keyspace final : public DataSource, public DataLoader {
     size_t changes = 0;
     bool gone = false;  // the key has been deleted
   };
-  // `Type` is the object's own class; Object will do for a stream, and for a hash with a table. May move the entry.
+  // `Type` is the object's own class; Object will do for a value that is not packed. May move the entry.
   template <class Type = Object, class Change>
   ObjectChange change_object(int db, const Dict::Place& place, Change&& change) {
     if constexpr (Packable<Type>) {
@@ -147,9 +147,7 @@ class Keyspace final : public DataSource, public DataLoader {
         database.producers.move(place.entry->key(), cleanup_ms, object.producer_cleanup_ms());
       }
       gone = object.size() == 0 && object.gone();
-      if (object.next_expiry_ms() != next_expiry) {
-        database.expiring_elements.move(place.entry->key(), next_expiry, object.next_expiry_ms());
-      }
+      database.expiring_elements.move(place.hash, next_expiry, object.next_expiry_ms());
     });
     changes_ += static_cast<int64_t>(changes);
     if (gone) {
@@ -159,20 +157,18 @@ class Keyspace final : public DataSource, public DataLoader {
     }
     return {changes, gone};
   }
-  // Deletes expired fields: `change(Object&)` removes and returns them. Does not count as a change, as with expired
-  // keys.
-  template <class Change>
+  // Deletes expired fields: `change(Type&)` removes and returns them. Does not count as a change, as with expired keys.
+  // May move the entry.
+  template <class Type, class Change>
   ObjectChange expire_elements(int db, const Dict::Place& place, Change&& change) {
     const std::string key(place.entry->key());
     std::vector<std::string> fields;
-    const ObjectChange done = change_object(db, place, [&](Object& object) {
+    const ObjectChange done = change_object<Type>(db, place, [&](Type& object) {
       fields = change(object);
       return fields.size();
     });
     changes_ -= static_cast<int64_t>(done.changes);
-    if (!fields.empty()) {
-      for (KeyspaceObserver* observer : observers_) observer->elements_expired(db, key, fields, done.gone);
-    }
+    if (!fields.empty()) tell_elements_expired(db, key, fields, done.gone);
     return done;
   }
   // Returns the instant (unix milliseconds) before which expired elements are hidden from the current command.
@@ -307,7 +303,7 @@ class Keyspace final : public DataSource, public DataLoader {
   struct Database {
     explicit Database(HashSeed seed) : dict(seed) {}
     Dict dict;
-    ElementExpiryQueue expiring_elements;
+    ExpiryQueue expiring_elements;
     ProducerQueue producers;
     uint64_t expire_cursor = 0;   // the active expiry's place in the table
     uint64_t sample_cursor = 0;   // that of the samples for its statistics
@@ -333,7 +329,9 @@ class Keyspace final : public DataSource, public DataLoader {
     before(db, place.entry->key(), place.entry);
     PackRoom room, repacked;
     Type object(LentBytes(place.entry->packed(), room));
+    const int64_t next_expiry = object.next_expiry_ms();
     const size_t changes = change(object);
+    databases_[db].expiring_elements.move(place.hash, next_expiry, object.next_expiry_ms());
     changes_ += static_cast<int64_t>(changes);
     if (object.size() == 0) return remove_emptied(db, place), ObjectChange{changes, true};
     const auto packed = object.pack(repacked);
@@ -344,6 +342,9 @@ class Keyspace final : public DataSource, public DataLoader {
   }
   const Entry& store_unpacked(int db, const Dict::Place& place, Value&& value);
   void remove_emptied(int db, const Dict::Place& place);
+  // Deletes up to `most` expired fields of a hash, and returns their number.
+  size_t expire_due_elements(int db, const Dict::Place& place, size_t most);
+  void tell_elements_expired(int db, std::string_view key, const std::vector<std::string>& fields, bool gone);
   // Moves a present entry to an absent key.
   void relocate(Database& from, const Dict::Place& source, Database& to, std::string_view key);
   void remove_expired(int db, Entry& entry);
@@ -353,15 +354,12 @@ class Keyspace final : public DataSource, public DataLoader {
   void hand_over_value(Dict& dict, const Dict::Place& place);
   // Update the queues of expiring elements and of producers when an entry is added to the database, or removed.
   static void note_elements(Database& database, const Entry& entry) {
-    if (entry.payload() != Entry::Payload::object) return;
-    database.expiring_elements.add(entry.key(), entry.object()->next_expiry_ms());
-    database.producers.move(entry.key(), Object::kNoProducers, entry.object()->producer_cleanup_ms());
+    if (entry.may_have_element_expiry()) update_queues(database, entry, true);
   }
   static void forget_elements(Database& database, const Entry& entry) {
-    if (entry.payload() != Entry::Payload::object) return;
-    database.expiring_elements.remove(entry.key(), entry.object()->next_expiry_ms());
-    database.producers.move(entry.key(), entry.object()->producer_cleanup_ms(), Object::kNoProducers);
+    if (entry.may_have_element_expiry()) update_queues(database, entry, false);
   }
+  static void update_queues(Database& database, const Entry& entry, bool added);
   // Calls `call` for each observer that watches keys. One that stops watching meanwhile may still be called.
   template <class Call>
   void tell_watching(Call&& call) const {

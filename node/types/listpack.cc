@@ -164,7 +164,7 @@ void Listpack::set_count(size_t count) { store_word(data_ + 4, static_cast<uint1
 namespace {
 
 // Returns how many elements of a block have the short form of the backward length, or nothing if the block is invalid.
-std::optional<size_t> short_back_lengths(std::string_view block) {
+[[gnu::flatten]] std::optional<size_t> short_back_lengths(std::string_view block) {
   const auto* data = reinterpret_cast<const uint8_t*>(block.data());
   if (block.size() < Listpack::kHeaderBytes + 1 || block.size() > UINT32_MAX ||
       little_endian(data, 4) != block.size() || data[block.size() - 1] != kEndByte) {
@@ -246,7 +246,7 @@ Listpack::Position Listpack::at(int64_t index) const {
   return position;
 }
 
-Listpack::Element Listpack::element_at(const uint8_t* from) {
+[[gnu::flatten]] Listpack::Element Listpack::element_at(const uint8_t* from) {
   const uint8_t byte = from[0];
   if (byte < 0x80) return {int64_t{byte}, {}};
   const auto text = [&](Head head) {

@@ -34,7 +34,7 @@ std::string_view type_name(ValueType type);  // as TYPE returns it
 
 constexpr ValueType type_of(ValueForm form) {
   using enum ValueType;
-  constexpr ValueType kTypes[] = {string, string, string, list, set, set, zset, hash, hash};
+  constexpr ValueType kTypes[] = {string, string, string, list, set, set, zset, hash, hash, set, zset, hash};
   return form < ValueForm::list ? string : kTypes[static_cast<size_t>(form)];
 }
 

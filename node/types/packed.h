@@ -23,6 +23,9 @@ enum class ValueForm : uint8_t {
   zset,         // a listpack of members and scores
   hash,         // a listpack of fields and values
   shaped_hash,  // the values alone, see collections/shaped_fields.h
+  flat_set,     // a FlatTable of members
+  flat_zset,    // a FlatTable of members, ordered by their scores
+  flat_hash,    // a FlatTable of fields and values, those with an expiry ordered by it
 };
 
 struct Packed {

@@ -2,6 +2,7 @@
 
 #include "common/base/text.h"
 #include "node/types/compressed_text.h"
+#include "node/types/flat_table.h"
 
 namespace holdfast::node {
 
@@ -69,8 +70,16 @@ std::string_view Value::encoding() const {
   if (is_integer()) return "int";
   if (form_ == ValueForm::list) return "quicklist";
   if (form_ == ValueForm::intset) return "intset";
+  if (form_ == ValueForm::flat_zset) return "skiplist";
+  if (form_ == ValueForm::flat_set || form_ == ValueForm::flat_hash) return "hashtable";
   if (is_packed()) return "listpack";
   return text().size() <= kLongestEmbedded && form_ == ValueForm::plain ? "embstr" : "raw";
+}
+
+int64_t Value::next_element_expiry_ms() const {
+  if (is_object()) return object().next_expiry_ms();
+  return form_ == ValueForm::flat_hash ? FlatTable(LentBytes(packed())).first_word_or(Object::kNoElementExpiry)
+                                       : Object::kNoElementExpiry;
 }
 
 std::unique_ptr<Object> Value::take_object() && {

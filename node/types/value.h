@@ -70,6 +70,8 @@ class Value {
     if (const auto* borrowed = std::get_if<const Object*>(&data_)) return **borrowed;
     return *std::get<std::unique_ptr<Object>>(data_);
   }
+  // Returns Object::next_expiry_ms() for a value in any form.
+  int64_t next_element_expiry_ms() const;
   // Moves the object out. Clones a borrowed one.
   std::unique_ptr<Object> take_object() &&;
 

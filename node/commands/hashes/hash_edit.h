@@ -27,8 +27,8 @@ void expire_named_fields(Call& call, const Dict::Place& place, const FieldWords&
 // Finds the hash at `key`, and deletes those of the named fields that have expired.
 inline Dict::Place find_hash_place(Call& call, std::string_view key, const FieldWords& fields) {
   const Dict::Place place = call.keys.find_place(call.db(), key);
-  if (place.entry == nullptr || place.entry->is_packed() || place.entry->type() != ValueType::hash) return place;
-  const int64_t next = place.entry->object()->next_expiry_ms();
+  if (place.entry == nullptr) return place;
+  const int64_t next = place.entry->next_element_expiry_ms();
   if (next == Object::kNoElementExpiry || next >= call.keys.hidden_before_ms()) return place;
   expire_named_fields(call, place, fields);
   return call.keys.find_place(call.db(), key);

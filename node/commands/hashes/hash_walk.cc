@@ -66,6 +66,8 @@ class RandomFields {
     if (count >= size) {
       begin(size);
       hash_->for_each([&](std::string_view field, std::string_view value, int64_t) { one(field, value); }, before_);
+    } else if (const FlatTable* flat = hash_->flat()) {
+      pick(*flat, size, count);
     } else if (hash_->table() != nullptr && count * 3 < size) {
       draw(count);
     } else {
@@ -79,6 +81,15 @@ class RandomFields {
     if (with_values_ && call_.reply.protocol() > 2) call_.reply.array(2);
     call_.reply.bulk(field);
     if (with_values_) call_.reply.bulk(value);
+  }
+  // For a flat table, whose last `size` fields are the visible ones.
+  void pick(const FlatTable& flat, size_t size, size_t count) {
+    begin(count);
+    HashObject::Scratch field, value;
+    for (const size_t number : distinct_numbers(call_.node.random(), size, count)) {
+      const size_t index = flat.size() - size + number;
+      one(flat.name(index, field), flat.value(index, value));
+    }
   }
   // For few out of many: draws until enough differ.
   void draw(size_t count) {

@@ -11,8 +11,7 @@ namespace holdfast::node {
 void expire_named_fields(Call& call, const Dict::Place& place, const FieldWords& fields) {
   if (!call.keys.removes_expired()) return;
   const int64_t before = call.keys.hidden_before_ms();
-  call.keys.expire_elements(call.db(), place, [&](Object& object) {
-    auto& hash = static_cast<HashObject&>(object);
+  call.keys.expire_elements<HashObject>(call.db(), place, [&](HashObject& hash) {
     std::vector<std::string> gone;
     for (size_t i = 0; i < fields.count; ++i) {
       const std::string_view field = fields.at(call, i);
@@ -102,12 +101,13 @@ void hmget(Call& call) {
   const auto found = read_object<HashObject>(call, call.args[1]);
   if (found.wrong) return;
   call.reply.array(call.argc() - 2);
-  HashObject::Scratch scratch;
-  for (const std::string_view field : call.args.subspan(2)) {
-    const auto value =
-        found.object == nullptr ? std::nullopt : found.object->get(field, scratch, call.keys.hidden_before_ms());
-    value ? call.reply.bulk(*value) : call.reply.null();
+  if (found.object == nullptr) {
+    for (size_t i = 2; i < call.argc(); ++i) call.reply.null();
+    return;
   }
+  found.object->get_each(
+      call.args.subspan(2), call.keys.hidden_before_ms(),
+      [&](std::optional<std::string_view> value) { value ? call.reply.bulk(*value) : call.reply.null(); });
 }
 
 void hdel(Call& call) {

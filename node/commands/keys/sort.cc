@@ -118,8 +118,8 @@ std::optional<std::string> look_up(Call& call, std::string_view pattern, std::st
   if (found->expires_ms == HashObject::kNoExpiry || found->expires_ms >= before) return std::string(found->value);
   // Deletes the expired field, so that replicas drop it before they get a result that was made without it.
   if (stored && call.keys.removes_expired()) {
-    call.keys.expire_elements(call.db(), call.keys.find_place(call.db(), key), [&](Object& object) {
-      static_cast<HashObject&>(object).erase(field);
+    call.keys.expire_elements<HashObject>(call.db(), call.keys.find_place(call.db(), key), [&](HashObject& hash) {
+      hash.erase(field);
       return std::vector<std::string>{std::string(field)};
     });
   }

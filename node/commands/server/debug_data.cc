@@ -55,7 +55,9 @@ void append_table(std::string& text, const DictStatistics& table) {
     fmt::format_to(out, "No stats available for empty dictionaries\n");
     return;
   }
-  fmt::format_to(out, " table size: {}\n number of elements: {}\n", table.buckets * Bucket::kSlots, table.entries);
+  const size_t slots = table.buckets == 0 ? table.entries : table.buckets * Bucket::kSlots;
+  fmt::format_to(out, " table size: {}\n number of elements: {}\n", slots, table.entries);
+  if (table.buckets == 0) return;
   fmt::format_to(out, " segments: {}\n buckets: {}\n elements outside their bucket: {}\n", table.segments,
                  table.buckets, table.displaced);
   fmt::format_to(out, " Bucket fill distribution:\n");
@@ -94,9 +96,20 @@ const Dict* table_of(const Entry& entry) {
   return object == nullptr ? nullptr : object->table();
 }
 
+// Returns the flat table of a value, as the statistics of a table without buckets, or nothing if it has none.
+std::optional<DictStatistics> flat_statistics(const Entry& entry) {
+  const auto of = [](const auto& opened) -> std::optional<DictStatistics> {
+    if (opened->flat() == nullptr) return std::nullopt;
+    return DictStatistics{.entries = opened->size()};
+  };
+  if (entry.type() == ValueType::hash) return of(Opened<HashObject>(entry));
+  if (entry.type() == ValueType::set) return of(Opened<SetObject>(entry));
+  return entry.type() == ValueType::zset ? of(Opened<ZsetObject>(entry)) : std::nullopt;
+}
+
 // Returns a listpack without a block if the value is none.
 Listpack listpack_of(const Entry& entry) {
-  if (table_of(entry) != nullptr) return Listpack(nullptr);
+  if (entry.value().encoding() != "listpack") return Listpack(nullptr);
   if (PackRoom room; entry.type() == ValueType::hash)
     return Listpack::copy_of(Opened<HashObject>(entry)->listpack(room));
   return entry.type() == ValueType::zset ? Opened<ZsetObject>(entry)->packed()->clone() : Listpack(nullptr);
@@ -151,11 +164,12 @@ void debug_htstats_key(Call& call) {
   const Entry* entry = call.keys.find(call.db(), call.args[2]);
   if (entry == nullptr) return call.reply.error(kNoSuchKey);
   const Dict* table = table_of(*entry);
-  if (table == nullptr) {
+  const auto statistics = table != nullptr ? table->statistics() : flat_statistics(*entry);
+  if (!statistics) {
     return call.reply.error("ERR The value stored at the specified key is not represented using an hash table");
   }
   std::string text;
-  append_table(text, table->statistics());
+  append_table(text, *statistics);
   call.reply.verbatim(text);
 }
 

@@ -35,23 +35,44 @@ std::optional<FoundSets> find_sets(Call& call, std::span<const std::string_view>
   return found;
 }
 
+// A set that is asked for many members.
+struct ProbedSet {
+  const SetObject* set;
+  ListpackSearch search;
+  bool contains(std::string_view member) { return set->contains(member, &search); }
+};
+
+// Returns the sets behind the first, to be asked for its members. Leaves out absent ones, and the first set itself.
+std::vector<ProbedSet> other_sets(const Sets& sets) {
+  std::vector<ProbedSet> others;
+  others.reserve(sets.size() - 1);
+  for (const SetObject* set : sets) {
+    if (set != nullptr && set != sets.front()) others.push_back({set, ListpackSearch(sets.front()->size())});
+  }
+  return others;
+}
+
 // Calls visit(member) for each member that all sets have, until it returns false.
 template <class Visit>
 void intersect(Sets sets, Visit&& visit) {
   if (std::ranges::find(sets, nullptr) != sets.end()) return;
   // Walks the smallest set, and asks small sets first: they are the likeliest to lack a member.
   std::ranges::stable_sort(sets, {}, [](const SetObject* set) { return set->size(); });
+  std::vector<ProbedSet> others = other_sets(sets);
   sets.front()->for_each_while([&](std::string_view member) {
-    for (size_t i = 1; i < sets.size(); ++i) {
-      if (sets[i] != sets.front() && !sets[i]->contains(member)) return true;
+    for (ProbedSet& other : others) {
+      if (!other.contains(member)) return true;
     }
     return visit(member);
   });
 }
 
 void unite(const Sets& sets, SetObject& result, const EncodingLimits& limits) {
+  size_t members = 0;
+  for (const SetObject* set : sets) members += set == nullptr ? 0 : set->size();
+  ListpackSearch search(members);
   for (const SetObject* set : sets) {
-    if (set != nullptr) set->for_each([&](std::string_view member) { result.add(member, limits); });
+    if (set != nullptr) set->for_each([&](std::string_view member) { result.add(member, limits, &search); });
   }
 }
 
@@ -60,12 +81,10 @@ template <class Visit>
 void subtract(const Sets& sets, Visit&& visit) {
   const SetObject* first = sets.front();
   if (first == nullptr || std::find(sets.begin() + 1, sets.end(), first) != sets.end()) return;
-  Sets others;
-  std::copy_if(sets.begin() + 1, sets.end(), std::back_inserter(others),
-               [](const auto* set) { return set != nullptr; });
-  std::ranges::sort(others, std::greater(), [](const SetObject* set) { return set->size(); });
+  std::vector<ProbedSet> others = other_sets(sets);
+  std::ranges::sort(others, std::greater(), [](const ProbedSet& other) { return other.set->size(); });
   first->for_each([&](std::string_view member) {
-    if (std::ranges::none_of(others, [&](const SetObject* set) { return set->contains(member); })) visit(member);
+    if (std::ranges::none_of(others, [&](ProbedSet& other) { return other.contains(member); })) visit(member);
   });
 }
 
@@ -111,7 +130,9 @@ void store_result(Call& call, Operation operation, std::string_view event) {
   if (operation == Operation::united) {
     unite(found->sets, *result, limits);
   } else {
-    compute(operation, found->sets, limits, [&](std::string_view member) { result->add(member, limits); });
+    const SetObject* first = found->sets.front();  // the result has no more members than this
+    ListpackSearch search(first == nullptr ? 0 : first->size());
+    compute(operation, found->sets, limits, [&](std::string_view member) { result->add(member, limits, &search); });
   }
   const size_t size = result->size();
   if (size > 0) {

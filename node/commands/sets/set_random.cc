@@ -17,6 +17,11 @@ namespace {
 template <class Visit>
 void draw_distinct(const SetObject& set, RandomSource& random, size_t count, Visit&& visit) {
   const size_t size = set.size();
+  if (const FlatTable* flat = set.flat()) {
+    SetObject::Scratch scratch;
+    for (const size_t index : distinct_numbers(random, size, count)) visit(flat->name(index, scratch));
+    return;
+  }
   if (set.table() != nullptr && count * 3 < size) {
     std::unordered_set<std::string_view> known;
     SetObject::Scratch unused;

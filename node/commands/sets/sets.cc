@@ -13,7 +13,8 @@ void sadd(Call& call) {
   const EncodingLimits& limits = call.node.config().encodings;
   const auto edited = edit_object<SetObject>(call, key, IfAbsent::create, [&](SetObject& set) {
     size_t added = 0;
-    for (const std::string_view member : call.args.subspan(2)) added += set.add(member, limits);
+    ListpackSearch search(call.argc() - 2);
+    for (const std::string_view member : call.args.subspan(2)) added += set.add(member, limits, &search);
     return added;
   });
   if (!edited) return;
@@ -43,8 +44,9 @@ void smismember(Call& call) {
   const auto found = read_object<SetObject>(call, call.args[1]);
   if (found.wrong) return;
   call.reply.array(call.argc() - 2);
+  ListpackSearch search(call.argc() - 2);
   for (const std::string_view member : call.args.subspan(2)) {
-    call.reply.integer(found.object != nullptr && found.object->contains(member) ? 1 : 0);
+    call.reply.integer(found.object != nullptr && found.object->contains(member, &search) ? 1 : 0);
   }
 }
 

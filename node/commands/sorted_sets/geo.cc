@@ -99,8 +99,9 @@ void geopos(Call& call) {
   const auto found = read_object<ZsetObject>(call, call.args[1]);
   if (found.wrong) return;
   call.reply.array(call.argc() - 2);
+  ListpackSearch search(call.argc() - 2);
   for (const std::string_view member : call.args.subspan(2)) {
-    const auto score = found.object == nullptr ? std::nullopt : found.object->score(member);
+    const auto score = found.object == nullptr ? std::nullopt : found.object->score(member, &search);
     score ? reply_point(call, geo::decode(*score)) : call.reply.null_array();
   }
 }
@@ -109,8 +110,9 @@ void geohash(Call& call) {
   const auto found = read_object<ZsetObject>(call, call.args[1]);
   if (found.wrong) return;
   call.reply.array(call.argc() - 2);
+  ListpackSearch search(call.argc() - 2);
   for (const std::string_view member : call.args.subspan(2)) {
-    const auto score = found.object == nullptr ? std::nullopt : found.object->score(member);
+    const auto score = found.object == nullptr ? std::nullopt : found.object->score(member, &search);
     if (!score) {
       call.reply.null();
       continue;

@@ -34,9 +34,11 @@ class Input {
   }
 
   size_t size() const { return zset_ != nullptr ? zset_->size() : set_ != nullptr ? set_->size() : 0; }
+  // Announces how often score() will be called at most.
+  void expect_searches(size_t searches) { search_ = ListpackSearch(searches); }
   std::optional<double> score(std::string_view member) const {
-    if (zset_ != nullptr) return zset_->score(member);
-    if (set_ != nullptr && set_->contains(member)) return 1.0;
+    if (zset_ != nullptr) return zset_->score(member, &search_);
+    if (set_ != nullptr && set_->contains(member, &search_)) return 1.0;
     return std::nullopt;
   }
   // Calls visit(member, score) for each element until it returns false.
@@ -59,6 +61,7 @@ class Input {
   std::unique_ptr<Either> opened_;
   const ZsetObject* zset_ = nullptr;
   const SetObject* set_ = nullptr;
+  mutable ListpackSearch search_{0};
 };
 
 struct AlgebraRequest {
@@ -232,6 +235,7 @@ bool read_request(Call& call, size_t at, AlgebraRequest& request) {
   if (request.operation != Operation::subtract) {
     std::ranges::stable_sort(request.inputs, {}, [](const Input& input) { return input.size(); });
   }
+  for (Input& input : std::span(request.inputs).subspan(1)) input.expect_searches(request.inputs.front().size());
   return true;
 }
 

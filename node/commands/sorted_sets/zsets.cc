@@ -186,8 +186,9 @@ void zmscore(Call& call) {
   const auto members = call.args.subspan(2);
   call.reply.array(members.size());
   if (found.object != nullptr) found.object->prefetch(members, 1);
+  ListpackSearch search(members.size());
   for (const std::string_view member : members) {
-    const auto score = found.object == nullptr ? std::nullopt : found.object->score(member);
+    const auto score = found.object == nullptr ? std::nullopt : found.object->score(member, &search);
     score ? call.reply.real(*score) : call.reply.null();
   }
 }

@@ -204,13 +204,13 @@ bool read_rdb_hash_valkey(RdbDecoder& in, const EncodingLimits& limits, std::opt
 }
 
 uint8_t rdb_type_of(const HashObject& hash, RdbDialect dialect) {
-  if (hash.table() == nullptr) return rdb::kTypeHashListpack;
+  if (hash.is_listpack()) return rdb::kTypeHashListpack;
   if (hash.next_expiry_ms() == Object::kNoElementExpiry) return rdb::kTypeHash;
   return dialect == RdbDialect::valkey ? rdb::kTypeValkeyHash : rdb::kTypeHashMetadata;
 }
 
 void write_rdb_hash(RdbOutput& out, const HashObject& hash, RdbDialect dialect) {
-  if (PackRoom room; hash.table() == nullptr) return out.put_string(hash.listpack(room));
+  if (PackRoom room; hash.is_listpack()) return out.put_string(hash.listpack(room));
   if (hash.next_expiry_ms() != Object::kNoElementExpiry) {
     return dialect == RdbDialect::valkey ? write_for_valkey(out, hash) : write_with_expiry(out, hash);
   }

@@ -111,8 +111,7 @@ void write_rdb_value(RdbOutput& out, const Value& value, RdbDialect dialect) {
 
 int rdb_version_of(const Value& value, RdbDialect dialect) {
   if (rdb_type_of(value, dialect) == rdb::kTypeStream4) return rdb::kProducersVersion;
-  const bool expiring = value.is_object() && value.object().next_expiry_ms() != Object::kNoElementExpiry;
-  if (!expiring) return rdb::kWriteVersion;
+  if (value.next_element_expiry_ms() == Object::kNoElementExpiry) return rdb::kWriteVersion;
   return dialect == RdbDialect::valkey ? rdb::kMinValkeyVersion : rdb::kFieldExpiryVersion;
 }
 

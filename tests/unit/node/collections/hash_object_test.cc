@@ -129,6 +129,31 @@ TEST(HashObject, AgreesWithAMapThroughRandomChangesInEveryForm) {
   }
 }
 
+TEST(HashObject, AgreesWithAMapWhileItStaysFlat) {
+  SeededRandom random(1);
+  HashObject hash;
+  HashModel model;
+  hash.set("first", std::string(100, 'x'), {});
+  hash.erase("first");
+  for (int step = 0; step < 5'000; ++step) {
+    const std::string field = std::to_string(random.below(60));
+    const std::string value(random.below(100), 'v');
+    const int64_t when = random.below(4) == 0 ? HashObject::kNoExpiry : static_cast<int64_t>(random.below(100));
+    if (random.below(4) == 0) {
+      ASSERT_EQ(hash.erase(field), model.erase(field) == 1);
+    } else if (model.contains(field) && random.below(2) == 0) {
+      hash.set_expiry(field, when);
+      model[field].expires_ms = when;
+    } else {
+      ASSERT_EQ(hash.set(field, value, {}, when), !model.contains(field));
+      model[field] = {value, when};
+    }
+    if (step % 10 != 0) continue;
+    ASSERT_NO_FATAL_FAILURE(expect_equal(hash, model, static_cast<int64_t>(random.below(100))));
+  }
+  EXPECT_NE(hash.flat(), nullptr);
+}
+
 TEST(HashObject, ChangesItsFormAtTheBounds) {
   const EncodingLimits limits{.hash_entries = 3, .hash_value_bytes = 5};
   HashObject hash;

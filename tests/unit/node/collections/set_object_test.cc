@@ -2,6 +2,7 @@
 
 #include <gtest/gtest.h>
 
+#include <algorithm>
 #include <map>
 #include <set>
 #include <string>
@@ -84,6 +85,26 @@ TEST(SetObject, IsAListpackOfFewShortMembers) {
   EXPECT_EQ(encoding({"5", "100", "a"}, limits), "hashtable");
 }
 
+TEST(SetObject, WithALongMemberIsFlatUntilItOutgrowsALimit) {
+  for (const size_t length : {size_t{1}, size_t{200}}) {
+    for (const uint64_t most : {20u, 400u}) {
+      SetObject set;
+      SetModel model{"7", std::string(65, 'x')};
+      for (const auto& member : model) set.add(member, {});
+      while (set.flat() != nullptr) {
+        const std::string member = std::string(length, 'm') + std::to_string(model.size());
+        ASSERT_TRUE(set.add(member, {.set_entries = most}));
+        ASSERT_FALSE(set.add(member, {.set_entries = most}));
+        model.insert(member);
+        ASSERT_EQ(contents(SetObject(set)), model);
+        ASSERT_EQ(set.encoding(), "hashtable");
+      }
+      EXPECT_GT(model.size(), 20u);
+      EXPECT_LE(model.size(), std::min<uint64_t>(most, FlatTable::kMaxElements) + 1);
+    }
+  }
+}
+
 TEST(SetObject, DrawsMembersEvenly) {
   for (const bool text : {false, true}) {
     SCOPED_TRACE(text);
@@ -119,7 +140,7 @@ TEST(SetObject, ScanMeetsEveryMemberThatStays) {
 TEST(SetObject, WalkStopsWhereItIsTold) {
   for (const bool large : {false, true}) {
     SetObject set;
-    if (large) set.load_large();
+    if (large) set.add("text", {});
     for (int i = 0; i < 300; ++i) set.add(std::to_string(i), {});
     int visited = 0;
     EXPECT_FALSE(set.for_each_while([&](std::string_view) { return ++visited < 5; }));

@@ -123,10 +123,10 @@ void change_both(ZsetObject& set, Model& model, RandomSource& random, const Enco
   }
 }
 
-class ZsetObjectForms : public ::testing::TestWithParam<uint64_t> {};
+class ZsetObjectForms : public ::testing::TestWithParam<EncodingLimits> {};
 
 TEST_P(ZsetObjectForms, BehaveAsAMapOrderedByScoreAndMember) {
-  const EncodingLimits limits{.zset_entries = GetParam(), .zset_value_bytes = 4000};
+  const EncodingLimits limits = GetParam();
   for (uint64_t seed = 1; seed <= 4; ++seed) {
     SeededRandom random(seed);
     ZsetObject set;
@@ -142,7 +142,7 @@ TEST_P(ZsetObjectForms, BehaveAsAMapOrderedByScoreAndMember) {
 }
 
 TEST_P(ZsetObjectForms, FindRanksOfScoresAndMembers) {
-  const EncodingLimits limits{.zset_entries = GetParam(), .zset_value_bytes = 4000};
+  const EncodingLimits limits = GetParam();
   ZsetObject set;
   for (const double score : {1.0, 2.0, 2.5, 4.0}) {
     for (const char* member : {"a", "b", "c"}) set.set(std::to_string(score) + member, score, limits);
@@ -163,7 +163,7 @@ TEST_P(ZsetObjectForms, FindRanksOfScoresAndMembers) {
 }
 
 TEST_P(ZsetObjectForms, CloneStandsAlone) {
-  const EncodingLimits limits{.zset_entries = GetParam(), .zset_value_bytes = 4000};
+  const EncodingLimits limits = GetParam();
   SeededRandom random(5);
   ZsetObject set;
   Model model;
@@ -176,7 +176,7 @@ TEST_P(ZsetObjectForms, CloneStandsAlone) {
 }
 
 TEST_P(ZsetObjectForms, ScanMeetsEveryElement) {
-  const EncodingLimits limits{.zset_entries = GetParam()};
+  const EncodingLimits limits = GetParam();
   ZsetObject set;
   for (int i = 0; i < 1000; ++i) set.set("member" + std::to_string(i), i, limits);
   std::set<std::string> met;
@@ -190,9 +190,14 @@ TEST_P(ZsetObjectForms, ScanMeetsEveryElement) {
   EXPECT_EQ(met.size(), 1000u);
 }
 
-INSTANTIATE_TEST_SUITE_P(Packed, ZsetObjectForms, ::testing::Values(uint64_t{1} << 20));
-INSTANTIATE_TEST_SUITE_P(Large, ZsetObjectForms, ::testing::Values(uint64_t{0}));
-INSTANTIATE_TEST_SUITE_P(Growing, ZsetObjectForms, ::testing::Values(uint64_t{20}));
+auto with_limits(uint64_t entries, uint64_t member_bytes) {
+  return ::testing::Values(EncodingLimits{.zset_entries = entries, .zset_value_bytes = member_bytes});
+}
+INSTANTIATE_TEST_SUITE_P(Packed, ZsetObjectForms, with_limits(uint64_t{1} << 20, 4000));
+INSTANTIATE_TEST_SUITE_P(Flat, ZsetObjectForms, with_limits(uint64_t{1} << 20, 0));
+INSTANTIATE_TEST_SUITE_P(Large, ZsetObjectForms, with_limits(0, 4000));
+INSTANTIATE_TEST_SUITE_P(Growing, ZsetObjectForms, with_limits(20, 4000));
+INSTANTIATE_TEST_SUITE_P(GrowingThroughFlat, ZsetObjectForms, with_limits(60, 40));
 
 TEST(ZsetObject, BecomesLargeBeyondEitherLimit) {
   const EncodingLimits limits{.zset_entries = 3, .zset_value_bytes = 5};

@@ -1,0 +1,189 @@
+// A flat table: the few elements of a hash, set or sorted set in one block of bytes, with an index. It serves where
+// Redis would use a hash table for a small value, because an element is long or has an expiry. It is about as small as
+// a listpack, and as fast to search as a hash table. It exists only in memory.
+//
+//   records   for each element its name and its value, encoded as in a listpack but without the backward lengths
+//   words     8 bytes for each ordered element: an expiry or a score
+//   offsets   2 bytes for each element: where its record begins
+//   tags      1 byte for each element, from a hash of its name
+//   trailer   the number of elements (2 bytes), the number of ordered ones (2), and the owner's mark (1)
+//
+// An element is known by its index in the last three arrays. The ordered elements come first, in an order that the
+// owner chooses; records do not move when that order changes. A search scans the tags, and reads only records whose
+// tag matches. The memory is the table's own, or lent (packed.h). Not thread-safe; indexes and views are valid until a
+// change.
+#pragma once
+
+#include <algorithm>
+#include <cstddef>
+#include <cstdint>
+#include <cstdlib>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include "node/types/listpack.h"
+#include "node/types/listpack_codec.h"
+#include "node/types/packed.h"
+
+namespace holdfast::node {
+
+class FlatTable {
+ public:
+  // Adding or removing an element moves a part of the block. Within these limits, that costs about as much as the
+  // allocations of a hash table.
+  static constexpr size_t kMaxElements = 256, kMaxRecordBytes = 8192;
+  static constexpr size_t kNone = SIZE_MAX;
+  using Scratch = Listpack::Scratch;
+
+  FlatTable();
+  explicit FlatTable(const LentBytes& lent)
+      : data_(lent.data),
+        bytes_(static_cast<uint16_t>(lent.size)),
+        capacity_(static_cast<uint16_t>(lent.capacity)),
+        lent_(true) {}
+  ~FlatTable() {
+    if (!lent_) std::free(data_);
+  }
+  FlatTable(FlatTable&& other) noexcept { *this = std::move(other); }
+  FlatTable& operator=(FlatTable&& other) noexcept {
+    std::swap(data_, other.data_);
+    std::swap(bytes_, other.bytes_);
+    std::swap(capacity_, other.capacity_);
+    std::swap(lent_, other.lent_);
+    return *this;
+  }
+  FlatTable(const FlatTable&) = delete;
+  FlatTable& operator=(const FlatTable&) = delete;
+  FlatTable clone() const;
+  void own_bytes() {
+    if (lent_) *this = clone();
+  }
+
+  // Returns whether a table can hold so many elements, whose names and values take so many bytes in a listpack.
+  static bool holds(size_t elements, size_t bytes) { return elements <= kMaxElements && bytes <= kMaxRecordBytes; }
+  // Converts a listpack of names and values in turn, for which holds() must be true, and back.
+  static FlatTable of_pairs(const Listpack& pairs);
+  Listpack to_pairs() const;
+
+  std::string_view bytes() const { return {reinterpret_cast<const char*>(data_), bytes_}; }
+  // Returns the block as a packed value, if it has at most `most` bytes.
+  std::optional<Packed> as(ValueForm form, size_t most = Packed::kMaxBytes) const {
+    if (bytes_ > most) return std::nullopt;
+    return Packed{form, bytes()};
+  }
+  size_t memory_bytes() const { return capacity_; }
+  // Prefetches the end of the block, where a search begins.
+  void prefetch() const {
+    const ptrdiff_t end = bytes_ > Listpack::kPrefetchedBytes ? bytes_ - ptrdiff_t{Listpack::kPrefetchedBytes} : 0;
+    for (ptrdiff_t at = bytes_ - 1; at >= end; at -= 64) touch(data_ + at);
+  }
+  // Moves the block if it lies in a sparse slab.
+  void compact(Compaction& work);
+
+  // --- Reading ---
+  size_t size() const { return listpack::load_word<uint16_t>(trailer()); }
+  size_t ordered() const { return listpack::load_word<uint16_t>(trailer() + 2); }
+  bool marked() const { return trailer()[4] != 0; }
+  // Returns the index of the element with this name, or kNone.
+  size_t find(std::string_view name) const;
+  std::string_view name(size_t index, Scratch& scratch) const { return text_at(record(index), scratch); }
+  std::string_view value(size_t index, Scratch& scratch) const { return text_at(skip(record(index)), scratch); }
+  // The element must be ordered.
+  int64_t word(size_t index) const { return listpack::load_word<int64_t>(words() + index * kWordBytes); }
+  int64_t first_word_or(int64_t none) const { return ordered() == 0 ? none : word(0); }
+  // Returns the first ordered element for which is_before(word, index) is false, or ordered() if there is none.
+  template <class IsBefore>
+  size_t partition_point(IsBefore&& is_before) const {
+    const uint8_t* const all = words();
+    size_t low = 0, high = ordered();
+    while (low < high) {
+      const size_t middle = (low + high) / 2;
+      if (is_before(listpack::load_word<int64_t>(all + middle * kWordBytes), middle)) {
+        low = middle + 1;
+      } else {
+        high = middle;
+      }
+    }
+    return low;
+  }
+  // Calls visit(name) for each element until it returns false. Returns whether it never did.
+  template <class Visit>
+  bool for_each_name_while(Visit&& visit) const {
+    Scratch name;
+    for (const uint8_t *at = offsets(), *end = tags(); at != end; at += kOffsetBytes) {
+      if (!visit(text_at(data_ + listpack::load_word<uint16_t>(at), name))) return false;
+    }
+    return true;
+  }
+  // Calls visit(name, value, index) for the elements from `first` on.
+  template <class Visit>
+  void for_each(size_t first, Visit&& visit) const {
+    const uint8_t* const all = offsets();
+    Scratch name, value;
+    for (size_t index = first, count = size(); index < count; ++index) {
+      const uint8_t* const at = data_ + listpack::load_word<uint16_t>(all + index * kOffsetBytes);
+      visit(text_at(at, name), text_at(skip(at), value), index);
+    }
+  }
+
+  // --- Changing. Texts must not lie in the table ---
+  // Adds an unordered element at the end. Its name must be absent. These two return false and change nothing if the
+  // table would exceed its limits.
+  bool append(std::string_view name, std::string_view value = {});
+  bool set_value(size_t index, std::string_view value);
+  // Gives an element a word, and moves it in front of the element that now has the index `before`, which is at most
+  // ordered().
+  void order(size_t index, size_t before, int64_t word);
+  // Takes an ordered element's word away.
+  void unorder(size_t index);
+  void erase(size_t index);
+  // Removes up to `most` elements from the front while their words are below `limit`, and returns their names.
+  std::vector<std::string> take_below(int64_t limit, size_t most);
+  void mark() { trailer()[4] = 1; }
+
+ private:
+  static constexpr size_t kWordBytes = 8, kOffsetBytes = 2, kTrailerBytes = 5;
+
+  explicit FlatTable(size_t bytes);  // leaves the block uninitialised
+
+  uint8_t* trailer() const { return data_ + bytes_ - kTrailerBytes; }
+  uint8_t* tags() const { return trailer() - size(); }
+  uint8_t* offsets() const { return tags() - size() * kOffsetBytes; }
+  uint8_t* words() const { return offsets() - ordered() * kWordBytes; }
+  size_t record_bytes() const { return static_cast<size_t>(words() - data_); }
+  uint8_t* record(size_t index) const {
+    return data_ + listpack::load_word<uint16_t>(offsets() + index * kOffsetBytes);
+  }
+  static bool is_short_text(uint8_t head) { return (head & 0xc0) == listpack::kText6; }
+  static size_t length_at(const uint8_t* at) {
+    return is_short_text(*at) ? size_t{1} + (*at & 0x3f) : listpack::read_head(at).length();
+  }
+  static const uint8_t* skip(const uint8_t* at) { return at + length_at(at); }
+  static std::string_view text_at(const uint8_t* at, Scratch& scratch) {
+    const auto* text = reinterpret_cast<const char*>(at);
+    if (is_short_text(*at)) return {text + 1, static_cast<size_t>(*at & 0x3f)};
+    if ((*at & 0xf0) == listpack::kText12) return {text + 2, static_cast<size_t>((*at & 0x0f) << 8 | at[1])};
+    return other_text_at(at, scratch);
+  }
+  static std::string_view other_text_at(const uint8_t* at, Scratch& scratch);
+
+  void set_counts(size_t size, size_t ordered);
+  void reserve(size_t bytes);
+  // Gives memory back if much of it is unused.
+  void trim();
+  // Replaces `removed` bytes at `at` by `added` undefined ones, and returns their address.
+  uint8_t* splice(const uint8_t* at, size_t removed, size_t added);
+  // Adds `change` to the offsets of the records that begin after `offset`.
+  void shift_offsets(size_t offset, ptrdiff_t change);
+  // Moves an element's offset and tag to another index.
+  void move_index(size_t from, size_t to);
+
+  uint8_t* data_ = nullptr;
+  uint16_t bytes_ = 0, capacity_ = 0;
+  bool lent_ = false;
+};
+
+}  // namespace holdfast::node
