@@ -25,6 +25,12 @@ class Group:
 
 
 GROUPS = {
+    "small-shapes": Group(
+        "integration/test_small_shapes.py",
+        {"HOLDFAST_SHAPE_SIZES": "1,3,10,30,100,250,500"},
+        "Bytes of `used_memory` per key for Holdfast/Redis 8.8/Valkey 9.1, by the length of values or members and their number.",
+        ("", "1", "3", "10", "30", "100", "250", "500"),
+    ),
     "failover": Group(
         "integration/test_failover_time.py",
         {"HOLDFAST_FAILOVER_ROUNDS": "20", "HOLDFAST_FAILOVER_REDIS_ROUNDS": "3"},
