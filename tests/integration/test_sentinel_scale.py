@@ -23,7 +23,8 @@ pytestmark = pytest.mark.ours
 ASKED = int(os.environ.get("HOLDFAST_SCALE_PRIMARIES", "0"))
 PRIMARIES = ASKED or 100
 REPLICAS = 2
-CASES = [(kind, ms) for ms in (30000, 10000) for kind in (HOLDFAST, REDIS)] if ASKED else [(HOLDFAST, 2000)]
+# On a busy machine, the processes that play the nodes can stall for two seconds, which must not look like their death.
+CASES = [(kind, ms) for ms in (30000, 10000) for kind in (HOLDFAST, REDIS)] if ASKED else [(HOLDFAST, 8000)]
 PROCESSES = 3  # that play the nodes
 AT_REST = {}  # (kind, down-after): CPU seconds a second
 QUIET_SECONDS, REST_SECONDS, KILLS = (12, 30, 9) if ASKED else (1, 2, 5)
