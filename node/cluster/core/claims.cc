@@ -22,11 +22,13 @@ bool has_disowned(const Shared& s, const Member& owner, unsigned slot) {
 // Whether a slot can go from its owner to one who claims it under this epoch.
 bool yields(const Shared& s, const Member& owner, unsigned slot, const Member& claimant, uint64_t epoch) {
   if (owner.config_epoch < epoch) return true;
-  // This node took the epoch without being heard, and its replica was elected in the same one.
-  if (&owner == &s.myself()) {
-    return owner.config_epoch == epoch && s.health.won_epoch != epoch && s.peers.at(claimant.id).followed == owner.id;
-  }
-  return has_disowned(s, owner, slot);
+  if (&owner != &s.myself()) return has_disowned(s, owner, slot);
+  if (owner.config_epoch > epoch) return false;
+  // This node took the epoch without being heard. The claimant has the newer keys if the slot was moving to it, or if it
+  // was this node's replica and was elected in the same epoch.
+  const NodeId* target = s.table.migrating_to(slot);
+  if (target != nullptr && *target == claimant.id) return true;
+  return s.health.won_epoch != epoch && s.peers.at(claimant.id).followed == owner.id;
 }
 
 // The primary before this node had ended an import without being heard, and would win the slot now. This node has gone on with

@@ -314,6 +314,14 @@ TEST_F(AMember, YieldsToItsReplicaThatWasElectedInTheSameEpoch) {
   EXPECT_EQ(core_->table().myself().primary, node(kThird));
 }
 
+TEST_F(AMember, YieldsAMigratingSlotToItsTargetInTheSameEpoch) {
+  ASSERT_EQ(*core_->order(BumpEpoch{}, around_).result, "BUMPED 6");
+  ASSERT_TRUE(core_->order(SetSlot{.slot = 5, .to = SetSlot::To::migrating, .node = node(kPeer)}, around_).result);
+  (void)hear(claim(kPeer, 7001, 6, 5, 6));
+  EXPECT_EQ(core_->table().owner(5)->id, node(kPeer));
+  EXPECT_EQ(core_->table().owner(6)->id, node(kMe));
+}
+
 TEST_F(AMember, KeepsThatEpochForAWhileIfItHasASlotLeft) {
   Message replica = claim(kThird, 7002, 1, 0, 99);
   replica.header.primary = node(kMe);
