@@ -36,6 +36,14 @@ void flush(Node& node) {
   node.persistence().flushed_all();
 }
 
+// Once a slot is migrating, a key that a client has cached as missing can be created at the target.
+void invalidate_migrating(Node& node, const cluster::SetSlot& change) {
+  if (change.to != cluster::SetSlot::To::migrating) return;
+  cluster::SlotSet migrating;
+  migrating.add(change.slot);
+  node.invalidations().forget_slots(migrating);
+}
+
 // redis-cli gives such orders for each of thousands of slots: what they change is saved together, after the replies.
 bool is_one_of_many(const cluster::Order& order) {
   return std::holds_alternative<cluster::SetSlot>(order) || std::holds_alternative<cluster::AddSlots>(order) ||
@@ -229,13 +237,8 @@ void ClusterDriver::arm_timer() {
 Result<std::string> ClusterDriver::order(const cluster::Order& order) {
   auto [actions, result] = core_->order(order, around());
   env_.replication.role().set_cluster_node(table().myself().id);  // RESET HARD draws another
-  // From now on, a key that a client has cached as missing can be created at the target.
-  const auto* set_slot = std::get_if<cluster::SetSlot>(&order);
-  if (result && set_slot != nullptr && set_slot->to == cluster::SetSlot::To::migrating) {
-    cluster::SlotSet migrating;
-    migrating.add(set_slot->slot);
-    node_->invalidations().forget_slots(migrating);
-  }
+  if (const auto* change = std::get_if<cluster::SetSlot>(&order); change && result)
+    invalidate_migrating(*node_, *change);
   const bool binds = result && cluster::must_be_saved(order, table().myself().id);
   const bool waits = actions.persist_first != nullptr && (binds || !is_one_of_many(order));
   Actions once_saved;
@@ -255,6 +258,7 @@ Result<std::string> ClusterDriver::order(const cluster::Order& order) {
 void ClusterDriver::copy_open_slots(const cluster::SlotStates& states) {
   if (role_) return;  // they are those of the previous primary
   core_->copy_open_slots(states, env_.clock.now());
+  for (const cluster::SetSlot& change : states.slots) invalidate_migrating(*node_, change);
   arm_timer();
 }
 
