@@ -71,9 +71,11 @@ bool parse_options(const Call& call, size_t first, bool for_set, SetOptions& opt
 }
 
 // Returns whether the string at `key`, or its absence, meets the condition. Returns nothing after replying an error.
-std::optional<bool> meets(Call& call, std::string_view key, const ValueCondition& condition) {
+std::optional<bool> meets(Call& call, std::string_view key, const SetOptions& options) {
+  const ValueCondition& condition = options.condition;
   if (!condition) return true;
   const Entry* entry = call.keys.find(call.db(), key);
+  if (entry != nullptr && options.nx) return false;  // NX fails first, whatever the key's type.
   if (!string_or_none(call, entry)) return std::nullopt;
   if (entry == nullptr) return condition.holds_without_value();
   Value::Scratch scratch;
@@ -100,7 +102,7 @@ void set_generic(Call& call, std::string_view value, const SetOptions& options) 
     if (!expiry) return;
     expires_ms = *expiry;
   }
-  const auto met = meets(call, key, options.condition);
+  const auto met = meets(call, key, options);
   if (!met) return;
   if (options.get && !reply_string(call, key)) return;
   if (options.nx || options.xx || !*met) {

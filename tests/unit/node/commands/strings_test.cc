@@ -6,6 +6,12 @@ namespace {
 
 using Strings = testing::NodeTest;
 
+TEST_F(Strings, NxFailsBeforeAConditionChecksTheType) {
+  run("RPUSH l a");
+  EXPECT_EQ(run("SET l v IFNE x NX"), "$-1|");
+  EXPECT_TRUE(run("SET l v IFNE x").starts_with("-WRONGTYPE"));
+}
+
 TEST_F(Strings, TheLastOfARepeatedExpiryOptionCounts) {
   EXPECT_EQ(run("SET a v EX 10 EX 20"), "+OK|");
   EXPECT_EQ(run("TTL a"), ":20|");
