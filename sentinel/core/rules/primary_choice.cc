@@ -242,7 +242,7 @@ Decision choose_successor(const GroupState& group) {
 
 Decision decide(const GroupState& group) {
   const Member& primary = group.primary;
-  if (group.misdirected) return {.kind = Kind::reaffirm, .cause = Cause::lost_data};
+  if (group.misdirected && !primary.candidate.has_no_data) return {.kind = Kind::reaffirm, .cause = Cause::lost_data};
   if (!group.failed) {
     return can_be_compared(primary) && primary.info->role == Role::primary ? judge_living_primary(group) : Decision{};
   }

@@ -72,6 +72,18 @@ struct PrimaryChoice : testing::Test {
                    .down_after = 1000ms};
 };
 
+TEST_F(PrimaryChoice, APrimaryThatRestartedAsAReplicaIsCalledBackOnlyIfItHasData) {
+  add(kReplica1, 100);
+  primary().role = Role::replica;
+  group.follows_member = group.misdirected = true;
+  EXPECT_EQ(decide(group).kind, Kind::reaffirm);
+  wipe();
+  group.primary.candidate.lacks_data = group.primary.candidate.has_no_data = true;
+  EXPECT_EQ(decide(group).kind, Kind::wait);
+  group.failed = true;
+  expect_promoted(kReplica1, Cause::failure);
+}
+
 TEST_F(PrimaryChoice, APrimaryWithTheNewestDataIsConfirmed) {
   add(kReplica1, 90);
   add(kReplica2, 100);
