@@ -6,7 +6,6 @@
 
 #include "node/engine/blocking.h"
 #include "node/engine/node.h"
-#include "node/engine/persistence_control.h"
 #include "node/options/notify_events.h"
 
 namespace holdfast::node {
@@ -78,12 +77,9 @@ bool LostSlots::slice(Instant until) {
   const bool replica = node_.is_replica();
   if (replica) {
     left_ = trimmed_;
-    keeping_ = Keeping::no;
     update_flags();
   }
   if (!waiting() || !allowed()) return false;
-  if (keeping_ == Keeping::due) keep_data();
-  if (keeping_ != Keeping::no) return false;
   do {
     const unsigned slot = left_.next(0);
     if (delete_some(slot, !replica)) continue;
@@ -93,13 +89,6 @@ bool LostSlots::slice(Instant until) {
   node_.pass_on_removals();
   node_.blocking().serve();
   return waiting();
-}
-
-void LostSlots::keep_data() {
-  keeping_ = Keeping::running;
-  node_.persistence().keep_dataset("it has keys in slots that other nodes own", [this](bool interrupted) {
-    if (keeping_ == Keeping::running) keeping_ = interrupted ? Keeping::due : Keeping::no;
-  });
 }
 
 void LostSlots::finish_slot(unsigned slot) {

@@ -8,8 +8,6 @@
 //   background.want(task, LostSlots::kShare)   after add(), and at each tick while waiting()
 #pragma once
 
-#include <cstdint>
-
 #include "common/time/clock.h"
 #include "node/cluster/slots/slot_set.h"
 
@@ -27,8 +25,6 @@ class LostSlots {
   // Adds slots whose keys are to be deleted. Not for keys in foreign slots that a new primary finds: they may have been on
   // their way to the primary before it, and be nowhere else.
   void add(const cluster::SlotSet& slots);
-  // Makes the next slices wait until the dataset has been saved as kept data.
-  void keep_data_first() { keeping_ = Keeping::due; }
   // Deletes the keys of these slots that are left from add() or trim() before it returns. Call it before any of them takes
   // keys again, because it is this shard's again or is imported, and before a snapshot that must not have such keys.
   void finish(const cluster::SlotSet& slots);
@@ -52,9 +48,6 @@ class LostSlots {
   bool allowed() const;
 
  private:
-  enum class Keeping : uint8_t { no, due, running };
-
-  void keep_data();
   void finish_slot(unsigned slot);
   void remove(unsigned slot);
   void update_flags();
@@ -63,7 +56,6 @@ class LostSlots {
 
   Node& node_;
   bool waiting_ = false, trimming_ = false;  // whether the two sets have any slots
-  Keeping keeping_ = Keeping::no;
   cluster::SlotSet left_, trimmed_;
 };
 

@@ -58,9 +58,6 @@ class PersistenceControl {
   };
   virtual Result<> reload(const ReloadOptions& options) = 0;
   virtual Result<> reload_aof() = 0;  // DEBUG LOADAOF
-  // Saves the dataset as kept data in the background, if that is enabled. `reason` is for the server log. Calls `done`
-  // later, even after a failure; `interrupted` says that another snapshot or a load has cancelled this one.
-  virtual void keep_dataset(std::string_view reason, std::function<void(bool interrupted)> done) = 0;
 };
 
 }  // namespace holdfast::node

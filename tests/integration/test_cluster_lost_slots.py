@@ -8,7 +8,7 @@ from redis.crc import key_slot
 
 from cluster import PLAIN, Cluster, node_id
 from differential import Bare
-from harness import HOLDFAST, poll
+from harness import HOLDFAST, poll, redis_cli
 
 pytestmark = pytest.mark.ours
 
@@ -50,8 +50,8 @@ def two_shards(space, conf=""):
     return cluster, first, second
 
 
-def test_a_primary_that_starts_with_a_single_nodes_file_keeps_it_and_serves_its_own_keys(space):
-    keys = [f"k{i}" for i in range(200)]
+def test_a_primary_that_starts_with_a_single_nodes_file_keeps_the_keys_of_other_slots(space):
+    keys = [f"k{i}" for i in range(50)]
     single = space.node("single", PLAIN)
     with single.client() as client:
         client.mset(dict.fromkeys(keys, "value"))
@@ -61,14 +61,11 @@ def test_a_primary_that_starts_with_a_single_nodes_file_keeps_it_and_serves_its_
     node.stop()
     shutil.copy(single.folder / "dump.rdb", node.folder)
     node = cluster.restart(node)
-    own = [key for key in keys if key_slot(key.encode()) >= 8192]
-    assert sorted(node.cli("KEYS", "*").split()) == sorted(own)
-    assert "[" not in node.cli("CLUSTER", "NODES")
-    with node.client() as client:
-        poll(lambda: client.memory_stats()["keys.count"] == len(own), 20, "the other keys are deleted")
-    (kept,) = (node.folder / "kept-data").glob("*.rdb")
-    shutil.copy(kept, space.subfolder("look") / "dump.rdb")
-    assert space.node("look", PLAIN).cli("DBSIZE").strip() == str(len(keys))
+    cluster.wait_ok()
+    assert sorted(node.cli("KEYS", "*").split()) == sorted(keys)
+    output = redis_cli(node.port, "--cluster", "fix", f"127.0.0.1:{node.port}", stdin="yes\n", seconds=60)
+    assert "[" not in node.cli("CLUSTER", "NODES"), output
+    assert [node.cli("GET", key).strip() for key in keys] == ["value"] * len(keys)
 
 
 @pytest.mark.parametrize("order", ["MIGRATING", "NODE"])

@@ -69,7 +69,6 @@ struct Actions {
   std::optional<RoleChange> role;
   bool permit_sync = false;  // this replica may give up its data for its primary's, once
   SlotSet lost_slots;        // that this node has served and serves no more: its keys in them are to be deleted
-  bool keep_data = false;    // the dataset is to be saved as kept data before that
   SlotSet closed_slots;      // whose sharded channels end here
   bool flush = false;        // RESET of a replica: all keys are to be deleted
   // What a primary must add to its replication stream.

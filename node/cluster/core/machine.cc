@@ -19,7 +19,6 @@
 #include "node/cluster/core/members.h"
 #include "node/cluster/core/open_slots.h"
 #include "node/cluster/core/replica_migration.h"
-#include "node/cluster/core/stray_keys.h"
 
 namespace holdfast::cluster {
 
@@ -120,7 +119,7 @@ void Machine::start(Step& step, const SlotSet& keys_in, const Restart& restart) 
   note_offset(step);
   step.save_soon();
   begin_confirmation(step, keys_in, restart);
-  import_foreign(step, drop_stray_keys(step, keys_in));
+  import_foreign(step, keys_in);
   step.announce();  // its offset
 }
 

@@ -395,7 +395,6 @@ void ClusterDriver::keep_back(std::vector<cluster::SendBytes>& queue, cluster::S
 void ClusterDriver::finish(Actions& actions) {
   if (actions.role) role_ = std::move(actions.role);
   flushes_ = flushes_ || actions.flush;
-  if (actions.keep_data) lost_slots_->keep_data_first();
   actions.lost_slots.for_each([this](unsigned slot) { losing_.add(slot); });
   change_data();
   if (actions.open_slots) replicate(*actions.open_slots);

@@ -138,13 +138,6 @@ bool PersistenceDriver::finish(bool save_data, bool force, LastBase last_base) {
   return true;
 }
 
-void PersistenceDriver::keep_dataset(std::string_view reason, std::function<void(bool interrupted)> done) {
-  const KeptData::Piece piece{.kind = "replaced",
-                              .label = fmt::format("loaded-{}.rdb", to_unix_ms(context_.clock.wall_now())),
-                              .reason = std::string(reason)};
-  rdb_.keep_dataset(piece, [done = std::move(done)](const RdbSaver::Kept& kept) { done(kept.interrupted); });
-}
-
 // --- Loading ---
 
 Result<> PersistenceDriver::load() {

@@ -77,7 +77,6 @@ class PersistenceDriver final : public PersistenceControl {
   void reset_stats() override;
   Result<> reload(const ReloadOptions& options) override;
   Result<> reload_aof() override;
-  void keep_dataset(std::string_view reason, std::function<void(bool interrupted)> done) override;
 
  private:
   Result<> claim_files();  // those that the options name now

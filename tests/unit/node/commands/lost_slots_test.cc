@@ -127,22 +127,6 @@ TEST_F(LostSlotsTest, WaitsWhileTheDataMustNotChange) {
   EXPECT_EQ(run("dbsize"), ":2|");
 }
 
-TEST_F(LostSlotsTest, WaitsUntilTheDatasetHasBeenKept) {
-  lost.keep_data_first();
-  lost.add(slots({"a"}));
-  for (const bool interrupted : {true, false}) {
-    EXPECT_FALSE(slice());
-    const auto done = std::exchange(persistence.kept, nullptr);
-    ASSERT_TRUE(done);
-    EXPECT_FALSE(slice());
-    EXPECT_FALSE(persistence.kept) << "one snapshot is running";
-    EXPECT_EQ(node.keys().key_count(0), 4U);
-    done(interrupted);
-  }
-  slice();
-  EXPECT_EQ(node.keys().key_count(0), 2U);
-}
-
 TEST_F(LostSlotsTest, LeavesLargeValuesToTheReclaimer) {
   struct Holding final : Reclaimer {
     void reclaim(Garbage garbage, size_t) override { held.push_back(std::move(garbage)); }

@@ -132,7 +132,6 @@ class FakePersistence final : public PersistenceControl {
   void reset_stats() override {}
   Result<> reload(const ReloadOptions&) override { return {}; }
   Result<> reload_aof() override { return {}; }
-  void keep_dataset(std::string_view, std::function<void(bool)> done) override { kept = std::move(done); }
   Result<> restore(std::string_view, std::function<void(const Result<>&)>) override { return fail("ERR no files"); }
 
   std::optional<std::string> refusal;
@@ -140,7 +139,6 @@ class FakePersistence final : public PersistenceControl {
   uint64_t buffered = 0, logged = 0, synced = 0;
   bool logging = false;
   std::function<void()> on_save;
-  std::function<void(bool interrupted)> kept;
 };
 
 class FakeProcess final : public ProcessControl {
