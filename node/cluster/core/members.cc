@@ -113,7 +113,11 @@ void remove_member(Step& step, NodeId id) {
   }
   step.s.peers.erase(it);
   if (step.s.is_predecessor(id)) step.s.predecessor.reset();
-  for (auto& [other, peer] : step.s.peers) peer.reports.erase(id);
+  for (auto& [other, peer] : step.s.peers) {
+    peer.reports.erase(id);
+    // The node may return under the same ID as a new shard, which its former successor has nothing to do with.
+    if (peer.followed == id && !peer.member->is_replica()) peer.followed.reset();
+  }
   step.s.edit.remove(id);
   step.look_again();
 }

@@ -6,7 +6,13 @@ void note_promotion(Shared& s, const Member& member, const Header& header) {
   Peer& peer = s.peers.at(member.id);
   const Member* before = peer.followed ? s.table.find(*peer.followed) : nullptr;
   // CLUSTER RESET also turns a replica into a primary without slots, but not into one that takes replicas.
-  peer.took_over = before != nullptr && before->slot_count == 0 && (header.node_flags & node_flag::kTakesReplicas) != 0;
+  const bool takes_replicas = (header.node_flags & node_flag::kTakesReplicas) != 0;
+  peer.took_over = before != nullptr && before->slot_count == 0 && takes_replicas;
+  if (takes_replicas || !header.slots.empty()) return;
+  // A node that was reset begins a new shard, so the primary that once replaced it is no longer its successor.
+  for (auto& [id, other] : s.peers) {
+    if (other.followed == member.id && !other.member->is_replica()) other.followed.reset();
+  }
 }
 
 void note_lost_slots(Shared& s, const Member& head, const Member& claimant, const SlotSet& lost) {

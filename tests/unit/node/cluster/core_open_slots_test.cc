@@ -216,5 +216,29 @@ TEST_F(OpenSlotsTest, ASourceMovesOnToTheSuccessorOfATargetWithoutSlotsAndVotesF
   EXPECT_EQ(sent_count(MessageType::vote), 0U);
 }
 
+TEST_F(OpenSlotsTest, AMoveToAFormerPrimaryThatWasResetStaysWithIt) {
+  const Message successor = claim(kThird, 7002, 7);
+  Message demoted = claim(kPeer, 7001, 7);
+  demoted.header.primary = node(kThird);
+  (void)hear(successor);
+  (void)hear(demoted);
+  (void)hear(claim(kPeer, 7001, 2, 1, 0));
+  (void)order(SetSlot{5, SetSlot::To::migrating, node(kPeer)});
+  (void)hear(successor);
+  EXPECT_EQ(open(), "5>" + peer_ + ",");
+}
+
+TEST_F(OpenSlotsTest, AMoveToAFormerPrimaryThatWasForgottenAndAddedAgainStaysWithIt) {
+  Message successor = claim(kThird, 7002, 7);
+  (void)hear(successor);
+  (void)order(Forget{node(kPeer)});
+  around_.now += Seconds(62);
+  successor.body = Gossip{.entries = {{.id = node(kPeer), .ip = "127.0.0.1", .port = 7001, .bus_port = 17001}}};
+  (void)hear(successor);
+  (void)order(SetSlot{5, SetSlot::To::migrating, node(kPeer)});
+  (void)hear(successor);
+  EXPECT_EQ(open(), "5>" + peer_ + ",");
+}
+
 }  // namespace
 }  // namespace holdfast::cluster
