@@ -222,12 +222,12 @@ Result<SavedNodes> read_nodes(std::string_view text, bool tls_bus) {
     std::vector<std::string_view> words = split(line, ' ');
     std::erase(words, std::string_view());
     if (words.empty()) continue;
-    has_variables |= words[0] == "vars";
+    has_variables |= words[0] == "vars" && std::ranges::count(words, "lastVoteEpoch") > 0;
     const bool good = words[0] == "vars" ? read_variables(words, saved) : read_member(words, tls_bus, saved);
     if (!good) return fail("line {} cannot be read: {}", number, quoted(line.substr(0, 200)));
   }
   // A node that believed the remains would forget its votes, its peers or some of its slots.
-  if (!has_variables || !text.ends_with('\n')) {
+  if (!has_variables) {
     return fail(
         "the file is truncated, because it does not end with a complete vars line. Restore it, or delete it and add "
         "this node to its cluster again");
