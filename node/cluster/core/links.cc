@@ -52,7 +52,9 @@ Instant next_ping(const Shared& s, const Peer& peer, bool watched, bool uneasy) 
   if (watched) return peer.pinged + s.watch_interval();
   // Siblings compare their offsets in an election.
   const bool sibling = s.myself().primary && peer.member->primary == s.myself().primary;
-  if (!uneasy && !sibling && peer.told == s.news()) return next_idle_ping(s, peer);
+  // CLUSTER SLOTS lists a replica once it has data, and Redis does not announce that.
+  const bool unlisted = peer.member->is_replica() && peer.member->offset == 0 && !s.is_down(*peer.member);
+  if (!uneasy && !sibling && !unlisted && peer.told == s.news()) return next_idle_ping(s, peer);
   return peer.pinged + std::min(s.timeout() / 3, kLongestBriskInterval);
 }
 
