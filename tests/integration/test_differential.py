@@ -236,7 +236,7 @@ LATER = {"hexpire", "hpexpire", "hexpireat", "hpexpireat", "httl", "hpttl", "hex
          "hgetdel", "client|no-touch", "client|setinfo", "client|maint_notifications", "waitaof", "delex", "delifeq", "digest", "msetex",
          "increx", "xdelex", "xackdel", "xnack", "xcfgset", "xidmprecord", "script|show",
          "client|capa", "commandlog", "commandlog|get", "commandlog|help", "commandlog|len", "commandlog|reset",
-         "trimslots", "cluster|flushslot", "cluster|syncslots",
+         "trimslots", "cluster|flushslot", "cluster|myshardid", "cluster|syncslots",
          "dataset", "dataset|help", "dataset|restore"}
 # Later versions gave them options.
 LATER_ARITY = {"zrank", "zrevrank"}
