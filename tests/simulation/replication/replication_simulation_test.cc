@@ -114,7 +114,7 @@ TEST(ReplicationSimulation, FindsALoadThatCountsAsSilence) {
 }
 
 TEST(ReplicationSimulation, FindsAFailoverThatLosesWrites) {
-  expect_found({.hand_over_unasked = true}, {"takes over at"});
+  expect_found({.hand_over_unasked = true}, {"takes over at", "the group has the wrong data"});
 }
 
 TEST(ReplicationSimulation, FindsACrashRecoveryWithoutItsRecord) {
