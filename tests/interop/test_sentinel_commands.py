@@ -4,6 +4,7 @@ and their order, texts of errors, over RESP2 and RESP3. Then a failover of each,
 With --kind redis both are Redis's: that proves the tests. What differs on purpose is in docs/differences.md.
 """
 
+import contextlib
 import re
 
 import pytest
@@ -184,7 +185,20 @@ def test_errors_are_the_same(pair, protocol):
 
 @pytest.mark.parametrize("protocol", [2, 3])
 def test_changes_are_answered_alike(pair, protocol):
-    answers = {f"{i} {line}": pair.ask(line, protocol) for i, line in enumerate(CHANGES)}
+    def ask(line):
+        """Repeats a question about a primary until both agree, because its flags change with each attempt to connect."""
+        both = pair.ask(line, protocol)
+
+        def agree():
+            both[:] = pair.ask(line, protocol)
+            return both[0] == both[1]
+
+        if line.startswith("SENTINEL MASTER ") and both[0] != both[1]:
+            with contextlib.suppress(AssertionError):  # The comparison below shows the difference.
+                poll(agree, 15, "both show the same")
+        return both
+
+    answers = {f"{i} {line}": ask(line) for i, line in enumerate(CHANGES)}
     assert {k: b for k, (a, b) in answers.items() if a != b} == {k: a for k, (a, b) in answers.items() if a != b}
 
 
