@@ -117,7 +117,7 @@ std::optional<HashObject::Field> HashObject::find(std::string_view field, Scratc
     if (index == FlatTable::kNone) return std::nullopt;
     const int64_t expires_ms = expiry_of(*fields, index);
     if (hidden(expires_ms, hidden_before)) return std::nullopt;
-    return Field{fields->value(index, scratch), expires_ms};
+    return Field{fields->value(index), expires_ms};
   }
   const Listpack& pack = *packed();
   const auto at = find_field(pack, field);
@@ -177,7 +177,7 @@ std::pair<std::string_view, std::string_view> HashObject::random(RandomSource& r
   if (const FlatTable* fields = flat()) {
     const size_t first = count_hidden(*fields, hidden_before);
     const size_t index = first + random.below(fields->size() - first);
-    return {fields->name(index, field), fields->value(index, value)};
+    return {fields->name(index), fields->value(index)};
   }
   // Limit the random tries: if nearly all fields are hidden, they would take long.
   for (int tries = 0; tries < 100; ++tries) {
@@ -216,17 +216,17 @@ std::unique_ptr<HashObject::Table> HashObject::to_table() const {
   return table;
 }
 
-void HashObject::leave_listpack(size_t more_bytes) {
+void HashObject::leave_listpack() {
   if (shaped() != nullptr) unshape();
-  if (FlatTable::holds(size(), packed()->size_bytes() + more_bytes)) {
-    form_ = FlatTable::of_pairs(*packed());
+  if (auto fields = FlatTable::of_pairs(*packed())) {
+    form_ = std::move(*fields);
   } else {
     form_ = to_table();
   }
 }
 
 void HashObject::note_long_element() {
-  if (is_listpack()) leave_listpack(0);
+  if (is_listpack()) leave_listpack();
   if (auto* fields = std::get_if<FlatTable>(&form_)) fields->mark();
 }
 
@@ -261,7 +261,7 @@ bool HashObject::set(std::string_view field, std::string_view value, const Encod
       if (size() > limits.hash_entries) form_ = to_table();
       return true;
     }
-    leave_listpack(field.size() + value.size());
+    leave_listpack();
   }
   if (auto* fields = std::get_if<FlatTable>(&form_)) {
     const size_t index = fields->find(field);
@@ -307,15 +307,12 @@ bool HashObject::erase(std::string_view field) {
 void HashObject::set_expiry(std::string_view field, int64_t expires_ms) {
   if (is_listpack()) {
     if (expires_ms == kNoExpiry) return;
-    leave_listpack(0);
+    leave_listpack();
   }
   if (auto* fields = std::get_if<FlatTable>(&form_)) {
     const size_t index = fields->find(field);
     HOLDFAST_ASSERT(index != FlatTable::kNone);
-    set_flat_expiry(*fields, index, expires_ms);
-    // set() does not do this when it clears the last expiry, because HSET is often followed by HEXPIRE.
-    if (fields->ordered() == 0 && !fields->marked()) form_ = fields->to_pairs();
-    return;
+    return set_flat_expiry(*fields, index, expires_ms);
   }
   Table& table = *large();
   const Dict::Place place = table.dict.locate(field);

@@ -2,9 +2,8 @@
 //
 // A small hash is one listpack: field, value, field, value ... ("listpack"), or in its key's block the values alone if
 // many hashes have its names (shaped_fields.h). A small hash with a long element or an expiry is a flat table, and a
-// large one is a table of entries; both are called "hashtable". A flat table that never had a long element becomes a
-// listpack again when its last expiry is persisted. The limits are passed with each change, so that the options can
-// change at any time.
+// large one is a table of entries; both are called "hashtable". As in Redis, a hash never returns to a smaller form.
+// The limits are passed with each change, so that the options can change at any time.
 //
 // A field's expiry is in unix milliseconds; the hash reads no clock. Readers pass `hidden_before`: fields that expired
 // before it are neither found nor visited (kHideNothing: all are). They stay, and size() counts them, until they are
@@ -177,8 +176,8 @@ class HashObject final : public Object {
   // Sets a field of a hash that is_listpack(). Returns whether it is new.
   bool set_packed(std::string_view field, std::string_view value);
   void unshape();
-  // Changes a hash that is_listpack() to a flat table, if that can hold it and `more_bytes`, or else to a table.
-  void leave_listpack(size_t more_bytes);
+  // Changes a hash that is_listpack() to a flat table, if that can hold it, or else to a table.
+  void leave_listpack();
   void note_long_element();
   std::unique_ptr<Table> to_table() const;
 

@@ -84,7 +84,7 @@ std::string_view SetObject::random(RandomSource& random, Scratch& scratch) const
   if (const Listpack* pack = packed()) {
     return pack->get(pack->at(static_cast<int64_t>(random.below(pack->count())))).view(scratch);
   }
-  if (const FlatTable* members = flat()) return members->name(random.below(members->size()), scratch);
+  if (const FlatTable* members = flat()) return members->name(random.below(members->size()));
   return table()->random(random)->key();
 }
 

@@ -101,17 +101,20 @@ std::unique_ptr<ZsetObject::Large> ZsetObject::to_large() const {
 }
 
 void ZsetObject::leave_packed(size_t elements, const EncodingLimits& limits) {
-  if (elements > limits.zset_entries || !FlatTable::holds(elements, packed()->size_bytes())) {
-    form_ = to_large();
-    return;
-  }
   FlatTable members;
-  for_each([&](std::string_view member, double score) {
-    const size_t index = members.size();
-    members.append(member);  // it fits, because it takes fewer bytes than in the listpack
-    members.order(index, index, std::bit_cast<int64_t>(score));
-  });
-  form_ = std::move(members);
+  bool fits = elements <= std::min<size_t>(limits.zset_entries, FlatTable::kMaxElements);
+  if (fits) {
+    for_each([&](std::string_view member, double score) {
+      const size_t index = members.size();
+      fits = fits && members.append(member);
+      if (fits) members.order(index, index, std::bit_cast<int64_t>(score));
+    });
+  }
+  if (fits) {
+    form_ = std::move(members);
+  } else {
+    form_ = to_large();
+  }
 }
 
 void ZsetObject::expect(size_t elements, size_t longest_member, const EncodingLimits& limits) {
@@ -133,10 +136,9 @@ void ZsetObject::set_packed(Listpack& pack, Listpack::Position found, std::strin
 }
 
 void ZsetObject::order_flat(FlatTable& members, size_t index, std::string_view member, double score) {
-  Listpack::Scratch scratch;
   const size_t before = members.partition_point([&](int64_t word, size_t at) {
     const auto other = std::bit_cast<double>(word);
-    return other != score ? other < score : members.name(at, scratch) < member;
+    return other != score ? other < score : members.name(at) < member;
   });
   members.order(index, before, std::bit_cast<int64_t>(score));
 }
@@ -274,7 +276,7 @@ size_t ZsetObject::rank_of_member(std::string_view member, bool inclusive) const
   Listpack::Scratch scratch;
   if (const FlatTable* members = flat()) {
     return members->partition_point([&](int64_t, size_t index) {
-      const int order = members->name(index, scratch).compare(member);
+      const int order = members->name(index).compare(member);
       return order < 0 || (inclusive && order == 0);
     });
   }
@@ -302,7 +304,7 @@ ZsetObject::Cursor ZsetObject::at(size_t rank) const {
   return cursor;
 }
 
-std::string_view ZsetObject::Cursor::flat_member() const { return flat_->name(at_ - 1, scratch_); }
+std::string_view ZsetObject::Cursor::flat_member() const { return flat_->name(at_ - 1); }
 
 double ZsetObject::Cursor::small_score() const {
   return pack_ != nullptr ? score_at(*pack_, at_) : score_at(*flat_, at_ - 1);

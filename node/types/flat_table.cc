@@ -16,10 +16,6 @@ static_assert(FlatTable::kMaxRecordBytes <= INT16_MAX, "shift_offsets() compares
 
 uint8_t tag_of(std::string_view name) { return static_cast<uint8_t>(quick_hash(name) >> 24); }
 
-uint8_t* put_encoded(uint8_t* to, std::string_view text, const Listpack::Form& form) {
-  return form.integer ? listpack::put_integer(to, *form.integer) : listpack::put_text(to, text);
-}
-
 // Moves one item of an unaligned array to another index, and the items in between by one.
 template <class Item>
 void move_item(uint8_t* items, size_t from, size_t to) {
@@ -108,136 +104,84 @@ void FlatTable::move_index(size_t from, size_t to) {
   move_item<uint8_t>(tags(), from, to);
 }
 
-// --- From and to a listpack ---
-
-FlatTable FlatTable::of_pairs(const Listpack& pairs) {
-  const size_t count = pairs.count() / 2;
-  // Each element loses a backward length of one byte or more, so this is an upper bound.
-  FlatTable table(pairs.size_bytes() - Listpack::kEmptyBytes.size() + count + kTrailerBytes);
-  std::array<uint16_t, kMaxElements> offsets;
-  std::array<uint8_t, kMaxElements> tags;
-  const auto* from = reinterpret_cast<const uint8_t*>(pairs.bytes().data()) + Listpack::kHeaderBytes;
-  uint8_t* to = table.data_;
-  const auto copy_element = [&] {
-    const size_t length = length_at(from);
-    to = std::copy_n(from, length, to);
-    from += length + listpack::back_length_bytes(length);
-  };
-  Scratch scratch;
-  for (size_t index = 0; index < count; ++index) {
-    offsets[index] = static_cast<uint16_t>(to - table.data_);
-    tags[index] = tag_of(text_at(from, scratch));
-    copy_element();
-    copy_element();
-  }
-  for (size_t index = 0; index < count; ++index, to += kOffsetBytes) listpack::store_word(to, offsets[index]);
-  to = std::fill_n(std::copy_n(tags.data(), count, to), kTrailerBytes, uint8_t{0});
-  table.bytes_ = static_cast<uint16_t>(to - table.data_);
-  table.set_counts(count, 0);
-  return table;
-}
-
-Listpack FlatTable::to_pairs() const {
-  // A backward length takes at most two bytes here.
-  std::array<uint8_t, Listpack::kEmptyBytes.size() + kMaxRecordBytes + 4 * kMaxElements> block;
-  uint8_t* to = block.data() + Listpack::kHeaderBytes;
-  const uint8_t* const end = words();
-  for (const uint8_t* from = data_; from != end;) {
-    const size_t length = length_at(from);
-    to = listpack::put_back_length(std::copy_n(from, length, to), length);
-    from += length;
-  }
-  *to++ = listpack::kEndByte;
-  const auto total = static_cast<uint32_t>(to - block.data());
-  listpack::store_word(block.data(), total);
-  listpack::store_word(block.data() + sizeof total, static_cast<uint16_t>(2 * size()));
-  return Listpack::copy_of({reinterpret_cast<const char*>(block.data()), total});
-}
-
 // --- Elements ---
 
-// Has its own conversion of integers, which is three times as fast as Listpack::Element::view(), because it writes the
-// digits backwards. A hash table stores them as text, and the flat table should not be much slower to read.
-std::string_view FlatTable::other_text_at(const uint8_t* at, Scratch& scratch) {
-  using listpack::load_word;
-  static constexpr auto kPairs = [] {
-    std::array<char, 200> digits{};
-    for (size_t i = 0; i < 100; ++i) {
-      digits[2 * i] = static_cast<char>('0' + i / 10);
-      digits[2 * i + 1] = static_cast<char>('0' + i % 10);
+uint8_t* FlatTable::put_text(uint8_t* to, std::string_view text) {
+  if (text.size() >= kLongText) *to++ = static_cast<uint8_t>(kLongText | text.size() >> 8);
+  *to++ = static_cast<uint8_t>(text.size());
+  if (!text.empty()) std::memcpy(to, text.data(), text.size());
+  return to + text.size();
+}
+
+std::optional<FlatTable> FlatTable::of_pairs(const Listpack& pairs) {
+  const size_t count = pairs.count() / 2;
+  if (count > kMaxElements) return std::nullopt;
+  std::array<uint8_t, kMaxRecordBytes> records;
+  std::array<uint16_t, kMaxElements> offsets;
+  std::array<uint8_t, kMaxElements> tags;
+  size_t bytes = 0, element = 0;
+  Listpack::Scratch scratch;
+  for (auto at = pairs.first(); at != Listpack::kEnd; at = pairs.next(at), ++element) {
+    const std::string_view text = pairs.get(at).view(scratch);
+    if (!holds(count, bytes + stored_bytes(text))) return std::nullopt;
+    if (element % 2 == 0) {
+      offsets[element / 2] = static_cast<uint16_t>(bytes);
+      tags[element / 2] = tag_of(text);
     }
-    return digits;
-  }();
-  int64_t number = *at;
-  switch (*at) {
-    case listpack::kText32:
-      return {reinterpret_cast<const char*>(at + 5), load_word<uint32_t>(at + 1)};
-    case listpack::kInt16:
-      number = load_word<int16_t>(at + 1);
-      break;
-    case listpack::kInt24:
-      number = load_word<int32_t>(at) >> 8;
-      break;
-    case listpack::kInt32:
-      number = load_word<int32_t>(at + 1);
-      break;
-    case listpack::kInt64:
-      number = load_word<int64_t>(at + 1);
-      break;
-    default:
-      if (*at >= listpack::kInt13) number = listpack::sign_extended(static_cast<uint64_t>(*at & 0x1f) << 8 | at[1], 13);
+    put_text(records.data() + bytes, text);
+    bytes += stored_bytes(text);
   }
-  char* const end = scratch.text + sizeof scratch.text;
-  char* first = end;
-  uint64_t left = number < 0 ? 0 - static_cast<uint64_t>(number) : static_cast<uint64_t>(number);
-  do {
-    first -= 2;
-    std::memcpy(first, &kPairs[2 * (left % 100)], 2);
-    left /= 100;
-  } while (left != 0);
-  if (*first == '0') ++first;
-  if (number < 0) *--first = '-';
-  return {first, end};
+  FlatTable table(bytes + count * (kOffsetBytes + 1) + kTrailerBytes);
+  uint8_t* to = std::copy_n(records.data(), bytes, table.data_);
+  for (size_t index = 0; index < count; ++index, to += kOffsetBytes) listpack::store_word(to, offsets[index]);
+  std::fill_n(std::copy_n(tags.data(), count, to), kTrailerBytes, uint8_t{0});
+  table.set_counts(count, 0);
+  return table;
 }
 
 size_t FlatTable::find(std::string_view name) const {
   const uint8_t tag = tag_of(name);
   const uint8_t* const first = tags();
   const uint8_t* const end = trailer();
-  Scratch scratch;
   for (const uint8_t* at = first; at != end; ++at) {
     at = static_cast<const uint8_t*>(std::memchr(at, tag, static_cast<size_t>(end - at)));
     if (at == nullptr) break;
     const auto index = static_cast<size_t>(at - first);
-    if (text_at(record(index), scratch) == name) return index;
+    if (text_at(record(index)) == name) return index;
   }
   return kNone;
 }
 
 bool FlatTable::append(std::string_view name, std::string_view value) {
-  const Listpack::Form name_form(name), value_form(value);
   const size_t count = size(), ordered_count = ordered();
-  const size_t offset = record_bytes(), length = name_form.length + value_form.length;
+  const size_t offset = record_bytes(), length = stored_bytes(name) + stored_bytes(value);
   if (!holds(count + 1, offset + length)) return false;
-  *splice(trailer(), 0, 1) = tag_of(name);
-  listpack::store_word(splice(trailer() - count - 1, 0, kOffsetBytes), static_cast<uint16_t>(offset));
-  put_encoded(put_encoded(splice(data_ + offset, 0, length), name, name_form), value, value_form);
+  // Open all gaps in one pass from the end: each piece moves by the sum of the gaps before it.
+  const size_t added = length + kOffsetBytes + 1;
+  reserve(bytes_ + added);
+  uint8_t* const end_of_offsets = tags();
+  uint8_t* const end_of_tags = end_of_offsets + count;
+  std::memmove(end_of_tags + added, end_of_tags, kTrailerBytes);
+  end_of_tags[added - 1] = tag_of(name);
+  std::memmove(end_of_offsets + length + kOffsetBytes, end_of_offsets, count);
+  listpack::store_word(end_of_offsets + length, static_cast<uint16_t>(offset));
+  std::memmove(data_ + offset + length, data_ + offset, static_cast<size_t>(end_of_offsets - data_) - offset);
+  put_text(put_text(data_ + offset, name), value);
+  bytes_ = static_cast<uint16_t>(bytes_ + added);
   set_counts(count + 1, ordered_count);
   return true;
 }
 
 bool FlatTable::set_value(size_t index, std::string_view value) {
-  const Listpack::Form form(value);
-  uint8_t* at = record(index);
-  at += length_at(at);
-  const size_t before = length_at(at);
-  if (form.length == before) {
-    put_encoded(at, value, form);
+  const auto offset = static_cast<size_t>(end_of(name(index)) - data_);
+  const size_t before = stored_bytes(text_at(data_ + offset)), after = stored_bytes(value);
+  if (after == before) {
+    put_text(data_ + offset, value);
     return true;
   }
-  if (!holds(size(), record_bytes() - before + form.length)) return false;
-  shift_offsets(static_cast<size_t>(at - data_), static_cast<ptrdiff_t>(form.length) - static_cast<ptrdiff_t>(before));
-  put_encoded(splice(at, before, form.length), value, form);
+  if (!holds(size(), record_bytes() - before + after)) return false;
+  shift_offsets(offset, static_cast<ptrdiff_t>(after) - static_cast<ptrdiff_t>(before));
+  put_text(splice(data_ + offset, before, after), value);
   trim();
   return true;
 }
@@ -258,12 +202,13 @@ void FlatTable::unorder(size_t index) {
   splice(words() + index * kWordBytes, kWordBytes, 0);
   set_counts(size(), ordered() - 1);
   move_index(index, ordered());
+  trim();
 }
 
 void FlatTable::erase(size_t index) {
   const size_t count = size(), ordered_count = ordered();
   const uint8_t* const first = record(index);
-  const auto length = static_cast<size_t>(skip(skip(first)) - first);
+  const auto length = static_cast<size_t>(end_of(text_after(text_at(first))) - first);
   const bool has_word = index < ordered_count;
   shift_offsets(static_cast<size_t>(first - data_), -static_cast<ptrdiff_t>(length));
   // Close all gaps in one pass: each piece between two of them moves by the sum of those before it.
@@ -289,9 +234,8 @@ void FlatTable::erase(size_t index) {
 
 std::vector<std::string> FlatTable::take_below(int64_t limit, size_t most) {
   std::vector<std::string> names;
-  Scratch scratch;
   while (names.size() < most && ordered() > 0 && word(0) < limit) {
-    names.emplace_back(name(0, scratch));
+    names.emplace_back(name(0));
     erase(0);
   }
   return names;

@@ -2,7 +2,8 @@
 // Redis would use a hash table for a small value, because an element is long or has an expiry. It is about as small as
 // a listpack, and as fast to search as a hash table. It exists only in memory.
 //
-//   records   for each element its name and its value, encoded as in a listpack but without the backward lengths
+//   records   for each element its name and its value, each after its length (1 byte below 128, or else 2). Integers
+//             are text too, as in a hash table, because formatting them would slow down every read.
 //   words     8 bytes for each ordered element: an expiry or a score
 //   offsets   2 bytes for each element: where its record begins
 //   tags      1 byte for each element, from a hash of its name
@@ -36,7 +37,6 @@ class FlatTable {
   // allocations of a hash table.
   static constexpr size_t kMaxElements = 256, kMaxRecordBytes = 8192;
   static constexpr size_t kNone = SIZE_MAX;
-  using Scratch = Listpack::Scratch;
 
   FlatTable();
   explicit FlatTable(const LentBytes& lent)
@@ -62,11 +62,8 @@ class FlatTable {
     if (lent_) *this = clone();
   }
 
-  // Returns whether a table can hold so many elements, whose names and values take so many bytes in a listpack.
-  static bool holds(size_t elements, size_t bytes) { return elements <= kMaxElements && bytes <= kMaxRecordBytes; }
-  // Converts a listpack of names and values in turn, for which holds() must be true, and back.
-  static FlatTable of_pairs(const Listpack& pairs);
-  Listpack to_pairs() const;
+  // Converts a listpack of names and values in turn. Returns nothing if they exceed the limits.
+  static std::optional<FlatTable> of_pairs(const Listpack& pairs);
 
   std::string_view bytes() const { return {reinterpret_cast<const char*>(data_), bytes_}; }
   // Returns the block as a packed value, if it has at most `most` bytes.
@@ -89,8 +86,8 @@ class FlatTable {
   bool marked() const { return trailer()[4] != 0; }
   // Returns the index of the element with this name, or kNone.
   size_t find(std::string_view name) const;
-  std::string_view name(size_t index, Scratch& scratch) const { return text_at(record(index), scratch); }
-  std::string_view value(size_t index, Scratch& scratch) const { return text_at(skip(record(index)), scratch); }
+  std::string_view name(size_t index) const { return text_at(record(index)); }
+  std::string_view value(size_t index) const { return text_after(name(index)); }
   // The element must be ordered.
   int64_t word(size_t index) const { return listpack::load_word<int64_t>(words() + index * kWordBytes); }
   int64_t first_word_or(int64_t none) const { return ordered() == 0 ? none : word(0); }
@@ -112,9 +109,8 @@ class FlatTable {
   // Calls visit(name) for each element until it returns false. Returns whether it never did.
   template <class Visit>
   bool for_each_name_while(Visit&& visit) const {
-    Scratch name;
     for (const uint8_t *at = offsets(), *end = tags(); at != end; at += kOffsetBytes) {
-      if (!visit(text_at(data_ + listpack::load_word<uint16_t>(at), name))) return false;
+      if (!visit(text_at(data_ + listpack::load_word<uint16_t>(at)))) return false;
     }
     return true;
   }
@@ -122,10 +118,9 @@ class FlatTable {
   template <class Visit>
   void for_each(size_t first, Visit&& visit) const {
     const uint8_t* const all = offsets();
-    Scratch name, value;
     for (size_t index = first, count = size(); index < count; ++index) {
-      const uint8_t* const at = data_ + listpack::load_word<uint16_t>(all + index * kOffsetBytes);
-      visit(text_at(at, name), text_at(skip(at), value), index);
+      const std::string_view name = text_at(data_ + listpack::load_word<uint16_t>(all + index * kOffsetBytes));
+      visit(name, text_after(name), index);
     }
   }
 
@@ -146,6 +141,7 @@ class FlatTable {
 
  private:
   static constexpr size_t kWordBytes = 8, kOffsetBytes = 2, kTrailerBytes = 5;
+  static constexpr uint8_t kLongText = 128;  // the least length that takes two bytes, and the flag in the first of them
 
   explicit FlatTable(size_t bytes);  // leaves the block uninitialised
 
@@ -157,18 +153,19 @@ class FlatTable {
   uint8_t* record(size_t index) const {
     return data_ + listpack::load_word<uint16_t>(offsets() + index * kOffsetBytes);
   }
-  static bool is_short_text(uint8_t head) { return (head & 0xc0) == listpack::kText6; }
-  static size_t length_at(const uint8_t* at) {
-    return is_short_text(*at) ? size_t{1} + (*at & 0x3f) : listpack::read_head(at).length();
-  }
-  static const uint8_t* skip(const uint8_t* at) { return at + length_at(at); }
-  static std::string_view text_at(const uint8_t* at, Scratch& scratch) {
+  static std::string_view text_at(const uint8_t* at) {
     const auto* text = reinterpret_cast<const char*>(at);
-    if (is_short_text(*at)) return {text + 1, static_cast<size_t>(*at & 0x3f)};
-    if ((*at & 0xf0) == listpack::kText12) return {text + 2, static_cast<size_t>((*at & 0x0f) << 8 | at[1])};
-    return other_text_at(at, scratch);
+    if (*at < kLongText) return {text + 1, *at};
+    return {text + 2, static_cast<size_t>((*at - kLongText) << 8 | at[1])};
   }
-  static std::string_view other_text_at(const uint8_t* at, Scratch& scratch);
+  static const uint8_t* end_of(std::string_view text) {
+    return reinterpret_cast<const uint8_t*>(text.data()) + text.size();
+  }
+  static std::string_view text_after(std::string_view text) { return text_at(end_of(text)); }
+  static size_t stored_bytes(std::string_view text) { return (text.size() < kLongText ? 1 : 2) + text.size(); }
+  // Stores a text with its length, and returns the end.
+  static uint8_t* put_text(uint8_t* to, std::string_view text);
+  static bool holds(size_t elements, size_t bytes) { return elements <= kMaxElements && bytes <= kMaxRecordBytes; }
 
   void set_counts(size_t size, size_t ordered);
   void reserve(size_t bytes);

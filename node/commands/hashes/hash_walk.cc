@@ -85,10 +85,9 @@ class RandomFields {
   // For a flat table, whose last `size` fields are the visible ones.
   void pick(const FlatTable& flat, size_t size, size_t count) {
     begin(count);
-    HashObject::Scratch field, value;
     for (const size_t number : distinct_numbers(call_.node.random(), size, count)) {
       const size_t index = flat.size() - size + number;
-      one(flat.name(index, field), flat.value(index, value));
+      one(flat.name(index), flat.value(index));
     }
   }
   // For few out of many: draws until enough differ.

@@ -18,8 +18,7 @@ template <class Visit>
 void draw_distinct(const SetObject& set, RandomSource& random, size_t count, Visit&& visit) {
   const size_t size = set.size();
   if (const FlatTable* flat = set.flat()) {
-    SetObject::Scratch scratch;
-    for (const size_t index : distinct_numbers(random, size, count)) visit(flat->name(index, scratch));
+    for (const size_t index : distinct_numbers(random, size, count)) visit(flat->name(index));
     return;
   }
   if (set.table() != nullptr && count * 3 < size) {

@@ -47,24 +47,29 @@ TEST_F(FlatValues, TakeOneSmallBlockAndLookLikeTables) {
   EXPECT_EQ(rdb_type("zset"), rdb::kTypeZset2);
 }
 
-TEST_F(FlatValues, AHashIsAListpackAgainAfterItsLastExpiryIsPersisted) {
+TEST_F(FlatValues, AHashShrinksButKeepsItsEncodingWhenItsExpiriesArePersisted) {
   for (const int fields : {3, 100}) {
     run("DEL h");
-    run("HSET h" + series(" {0} value{0}", 0, fields));
-    const std::string payload = run("DUMP h");
+    run("HSET h" + series(" field{0} value{0}", 0, fields));
     const size_t bytes = entry("h").memory_bytes();
-    run("HEXPIRE h 100 FIELDS 2 2 0");
-    run("HPERSIST h FIELDS 1 0");
+    const std::string names = fmt::format("FIELDS {}{}", fields, series(" field{}", 0, fields));
+    run("HEXPIRE h 100 " + names);
+    run("HPERSIST h " + names);
     EXPECT_EQ(run("OBJECT ENCODING h"), "$9|hashtable|");
-    run("HPERSIST h FIELDS 1 2");
-    EXPECT_EQ(run("OBJECT ENCODING h"), "$8|listpack|");
-    EXPECT_EQ(run("DUMP h"), payload);
-    EXPECT_EQ(entry("h").memory_bytes(), bytes);
+    EXPECT_EQ(rdb_type("h"), rdb::kTypeHash);
+    EXPECT_LE(entry("h").memory_bytes(), bytes + bytes / 2);
     EXPECT_FALSE(node.keys().has_element_expiry());
   }
-  run("HSETEX long EX 100 FIELDS 1 a " + long_text);
-  run("HPERSIST long FIELDS 1 a");
-  EXPECT_EQ(run("OBJECT ENCODING long"), "$9|hashtable|");
+}
+
+TEST_F(FlatValues, IntegersThatOutgrowAFlatTableAsTextAreKept) {
+  config.encodings.zset_entries = 256;
+  node.configure(config);
+  const std::string numbers = series(" 1 -922337203685477{:04}", 0, 150), words = series(" 2 {:x>60}", 0, 90);
+  run("ZADD z" + numbers + words);
+  ASSERT_EQ(run("OBJECT ENCODING z"), "$8|listpack|");
+  EXPECT_EQ(run("ZADD z 3 " + long_text), ":1|");
+  EXPECT_EQ(run("ZCOUNT z 1 3"), ":241|");
 }
 
 TEST_F(FlatValues, FieldsExpireInEveryFormWhereverTheKeyHasGone) {

@@ -103,7 +103,7 @@ TEST(FlatTable, AgreesWithAVectorThroughRandomChangesInOwnAndLentMemory) {
   }
 }
 
-TEST(FlatTable, ComesFromAListpackAndBecomesTheSameOneAgain) {
+TEST(FlatTable, ComesFromAListpack) {
   SeededRandom random(1);
   Listpack pairs;
   FlatModel model;
@@ -113,24 +113,17 @@ TEST(FlatTable, ComesFromAListpackAndBecomesTheSameOneAgain) {
     pairs.append_pair(name, value);
     model.push_back({name, value, std::nullopt});
   }
-  ASSERT_TRUE(FlatTable::holds(model.size(), pairs.size_bytes()));
-  FlatTable table = FlatTable::of_pairs(pairs);
-  EXPECT_EQ(elements_of(table), model);
-  EXPECT_FALSE(table.marked());
-  table.order(7, 0, 1);
-  EXPECT_EQ(table.to_pairs().bytes(), pairs.bytes());
+  const auto table = FlatTable::of_pairs(pairs);
+  ASSERT_TRUE(table);
+  EXPECT_EQ(elements_of(*table), model);
+  EXPECT_FALSE(table->marked());
 }
 
-TEST(FlatTable, ReturnsIntegersOfEverySizeAsText) {
-  FlatTable table;
-  FlatTable::Scratch scratch;
-  ASSERT_TRUE(table.append("number"));
-  for (int shift = 0; shift < 64; ++shift) {
-    for (const int64_t number : {INT64_MAX >> shift, INT64_MIN >> shift, (INT64_MAX >> shift) / 10 * 10}) {
-      ASSERT_TRUE(table.set_value(0, std::to_string(number)));
-      EXPECT_EQ(table.value(0, scratch), std::to_string(number));
-    }
-  }
+TEST(FlatTable, RefusesAListpackWhoseIntegersAreTooLongAsText) {
+  Listpack pairs;
+  for (int i = 0; i < 250; ++i) pairs.append_pair(std::to_string(INT64_MAX - i), std::to_string(INT64_MIN + i));
+  ASSERT_LT(pairs.size_bytes(), FlatTable::kMaxRecordBytes);
+  EXPECT_FALSE(FlatTable::of_pairs(pairs));
 }
 
 TEST(FlatTable, RefusesToExceedItsLimits) {
