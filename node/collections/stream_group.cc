@@ -1,6 +1,7 @@
 #include "node/collections/stream_group.h"
 
 #include <algorithm>
+#include <utility>
 
 #include "common/base/assert.h"
 
@@ -25,6 +26,7 @@ StreamGroup::StreamGroup(const StreamGroup& other)
       by_number_(other.by_number_.size()),
       free_numbers_(other.free_numbers_),
       pending_(other.pending_),
+      released_(other.released_),
       earliest_ms_(other.earliest_ms_),
       turns_(other.turns_) {
   for (const auto& [name, consumer] : other.consumers_) {
@@ -45,22 +47,30 @@ size_t StreamGroup::memory_bytes() const {
          bytes_of(free_numbers_) + index;
 }
 
-const StreamConsumer* StreamGroup::nobody() const {
-  const StreamConsumer* unnamed = find_consumer("");
-  return unnamed != nullptr && unnamed->is_nobody() ? unnamed : nullptr;
+size_t StreamGroup::consumer_count() const {
+  return consumers_.size() - (!consumers_.empty() && consumers_.begin()->second->is_nobody() ? 1 : 0);
 }
 
 const StreamConsumer* StreamGroup::find_consumer(std::string_view name) const {
   const auto found = consumers_.find(name);
-  return found == consumers_.end() ? nullptr : found->second.get();
+  return found == consumers_.end() || found->second->is_nobody() ? nullptr : found->second.get();
 }
 
 StreamConsumer* StreamGroup::find_consumer(std::string_view name) {
-  const auto found = consumers_.find(name);
-  return found == consumers_.end() ? nullptr : found->second.get();
+  return const_cast<StreamConsumer*>(std::as_const(*this).find_consumer(name));
+}
+
+StreamConsumer& StreamGroup::unnamed() {
+  StreamConsumer* known = find_consumer("");
+  return known != nullptr ? *known : create_consumer("", 0);
 }
 
 StreamConsumer& StreamGroup::create_consumer(std::string_view name, int64_t now_ms) {
+  if (name.empty() && consumer_count() < consumers_.size()) {
+    StreamConsumer& nobody = *consumers_.begin()->second;
+    nobody.seen_ms = now_ms;
+    return nobody;
+  }
   auto made = std::make_unique<StreamConsumer>();
   made->name = name;
   made->seen_ms = now_ms;
@@ -80,7 +90,18 @@ StreamConsumer& StreamGroup::create_consumer(std::string_view name, int64_t now_
 }
 
 size_t StreamGroup::delete_consumer(StreamConsumer& consumer) {
-  const size_t had = consumer.pending.size();
+  const size_t had = owned_count(consumer);
+  if (had < consumer.pending.size()) {  // It stays for the released entries.
+    std::vector<StreamId> owned;
+    for_each_owned(consumer, kFirstStreamId, [&](StreamId id, const PendingEntry&) {
+      owned.push_back(id);
+      return true;
+    });
+    for (const StreamId id : owned) acknowledge(id);
+    consumer.seen_ms = 0;
+    consumer.active_ms = StreamConsumer::kNever;
+    return had;
+  }
   for (auto at = consumer.pending.first(); at; at.next()) erase_pending(pending_.find(at.id()));
   consumer_bytes_ -= consumer_bytes(consumer);
   by_number_[consumer.number] = nullptr;
@@ -153,12 +174,18 @@ StreamGroup::Delivery StreamGroup::delivery_of(StreamId id, const PendingEntry& 
 }
 
 void StreamGroup::note_delivery(StreamId id, const PendingEntry& entry) {
+  released_ += is_released(entry) ? 1 : 0;
   const Delivery delivery = delivery_of(id, entry);
   earliest_ms_ = std::min(earliest_ms_, delivery.ms);
   if (by_delivery_) by_delivery_->insert(delivery, {});
 }
 
 void StreamGroup::forget_delivery(const Pending::Cursor& place) {
+  released_ -= is_released(*place) ? 1 : 0;
+  unindex_entry(place);
+}
+
+void StreamGroup::unindex_entry(const Pending::Cursor& place) {
   if (!by_delivery_) return;
   by_delivery_->erase(delivery_of(place.id(), *place));
   index_successor(place);
@@ -207,7 +234,7 @@ std::vector<StreamId> StreamGroup::delivered_until(int64_t until_ms, uint64_t mo
       at = by_delivery_->find(delivery);
       at.next();
     } else {
-      forget_delivery(place);
+      unindex_entry(place);
       pending_.edit(place).unclaimable = 1;
       at = by_delivery_->lower_bound(delivery);
     }
@@ -223,8 +250,10 @@ std::optional<StreamId> SavedPendingOrder::step() {
   }
   const StreamId id = at_.id();
   at_.next();
-  if (!released_) return id;
-  sorted_.emplace(group_.pending().find(id)->turn, id);
+  if (!has_released_) return id;
+  const PendingEntry& entry = *group_.pending().find(id);
+  if (!group_.is_released(entry)) return id;
+  sorted_.emplace(entry.turn, id);
   return std::nullopt;
 }
 

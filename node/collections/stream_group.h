@@ -34,7 +34,8 @@ struct StreamConsumer {
   int64_t active_ms = kNever;  // when it last got any
   StreamIdMap<Nothing> pending;
 
-  // Returns whether this stands for no consumer: it has the entries that XNACK gave back.
+  // The entries that XNACK released are listed under the empty name, which every version can load and replicate.
+  // Returns whether this exists only for them, because no client uses that name.
   bool is_nobody() const { return name.empty() && seen_ms == 0; }
 };
 
@@ -71,17 +72,37 @@ class StreamGroup {
   int64_t entries_read = kUnknown;  // number of entries ever added to the stream up to last_id
 
   const Pending& pending() const { return pending_; }
-  const Consumers& consumers() const { return consumers_; }
+  const Consumers& consumers() const { return consumers_; }  // including one that is_nobody()
   const StreamConsumer& consumer(uint32_t number) const { return *by_number_[number]; }
+  // These three leave out a consumer that is_nobody().
+  size_t consumer_count() const;
   const StreamConsumer* find_consumer(std::string_view name) const;
   StreamConsumer* find_consumer(std::string_view name);
-  // Returns the stand-in consumer that has the entries released by XNACK, or null.
-  const StreamConsumer* nobody() const;
+  bool is_released(const PendingEntry& entry) const {
+    return entry.delivered_ms == 0 && consumer(entry.consumer).name.empty();
+  }
+  size_t released_count() const { return released_; }
+  // Returns the number of a consumer's pending entries, without the released ones.
+  size_t owned_count(const StreamConsumer& owner) const {
+    return owner.pending.size() - (owner.name.empty() ? released_ : 0);
+  }
+  // Calls visit(id, entry) for these entries from `first` on, until it returns false. `visit` may call redeliver(), which invalidates `entry`.
+  template <class Visit>
+  void for_each_owned(const StreamConsumer& owner, StreamId first, Visit&& visit) const {
+    const bool shares = owner.name.empty();
+    for (auto at = owner.pending.lower_bound(first); at; at.next()) {
+      const PendingEntry& entry = *pending_.find(at.id());
+      if (!(shares && is_released(entry)) && !visit(at.id(), entry)) return;
+    }
+  }
   size_t memory_bytes() const;
 
-  // The name must be new.
+  // find_consumer() must not know the name.
   StreamConsumer& create_consumer(std::string_view name, int64_t now_ms);
-  // Deletes a consumer and its pending entries. Returns how many entries there were.
+  // Returns the consumer with the empty name, and creates it if necessary. An entry that is assigned to it with the
+  // time 0 is released.
+  StreamConsumer& unnamed();
+  // Deletes a consumer and the entries that it owns. Returns how many entries there were.
   size_t delete_consumer(StreamConsumer& consumer);
 
   // Makes the entry pending for `consumer`, and for no other one.
@@ -116,6 +137,7 @@ class StreamGroup {
   void note_delivery(StreamId id, const PendingEntry& entry);
   void forget_delivery(const Pending::Cursor& place);
   void index_entry(const Pending::Cursor& place);
+  void unindex_entry(const Pending::Cursor& place);
   void index_successor(Pending::Cursor place);
   void erase_pending(const Pending::Cursor& place);
 
@@ -128,17 +150,20 @@ class StreamGroup {
   MovableVector<uint32_t> free_numbers_;
   Pending pending_;
   size_t consumer_bytes_ = 0;
+  size_t released_ = 0;
   std::unique_ptr<DeliveryIndex> by_delivery_;  // null: not built
   int64_t earliest_ms_ = INT64_MAX;             // of all deliveries since nothing was pending
   uint32_t turns_ = 0;                          // wraps around, which can only misorder deliveries with equal times
 };
 
-// Yields a consumer's pending entries in the order in which files must list them: by ID, or in the order of their
-// release if XNACK released them. Sorting is spread over the calls, so that a snapshot can pause between them.
+// Yields a consumer's pending entries in the order in which files must list them: by ID, and then the released ones
+// in the order of their release. Sorting is spread over the calls, so that a snapshot can pause between them.
 class SavedPendingOrder {
  public:
   SavedPendingOrder(const StreamGroup& group, const StreamConsumer& consumer)
-      : group_(group), released_(consumer.is_nobody()), at_(consumer.pending.first()) {}
+      : group_(group),
+        has_released_(group.owned_count(consumer) < consumer.pending.size()),
+        at_(consumer.pending.first()) {}
 
   bool done() const { return !at_ && sorted_.empty(); }
   // Returns the next ID, or nothing after a step of sorting. Must not be called when done().
@@ -147,7 +172,7 @@ class SavedPendingOrder {
  private:
   using Turn = std::pair<uint32_t, StreamId>;
   const StreamGroup& group_;
-  const bool released_;
+  const bool has_released_;
   StreamIdMap<StreamConsumer::Nothing>::Cursor at_;
   std::priority_queue<Turn, std::vector<Turn>, std::greater<>> sorted_;
 };

@@ -108,8 +108,7 @@ bool Blocking::news_for(const Entry* entry, std::string_view group) const {
   const auto& stream = static_cast<const StreamObject&>(*entry->object());
   const StreamGroup* known = stream.find_group(group);
   if (known == nullptr || (stream.size() > 0 && stream.last_live_id() > known->last_id)) return true;
-  const StreamConsumer* nobody = known->nobody();
-  return nobody != nullptr && !nobody->pending.empty() && known->earliest_delivery_ms() == 0;
+  return known->released_count() > 0 && known->earliest_delivery_ms() == 0;
 }
 
 void Blocking::try_again(uint64_t client, std::string_view key) {

@@ -125,8 +125,7 @@ void propagate_consumer(Call& call, std::string_view key, std::string_view group
 // Every version can apply a claim by the consumer without a name. For a deleted entry, such a claim would remove the
 // pending entry, so it is sent without FORCE. No other propagated claim lacks FORCE, and Holdfast keeps the entry then.
 void release_entry(Call& call, const StreamObject& stream, StreamGroup& group, StreamId id, uint64_t deliveries) {
-  StreamConsumer* nobody = group.find_consumer("");
-  group.assign(id, nobody != nullptr ? *nobody : group.create_consumer("", 0), 0, deliveries);
+  group.assign(id, group.unnamed(), 0, deliveries);
   const std::string_view key = call.args[1], group_name = call.args[2];
   if (stream.contains(id)) return propagate_claim(call, key, group_name, group, "", id, {.deliveries = deliveries});
   push_effect(call, {"XCLAIM", key, group_name, "", "0", id.text(), "TIME", "0", "RETRYCOUNT",

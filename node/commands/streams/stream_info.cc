@@ -75,10 +75,6 @@ void reply_edge(Call& call, const StreamObject& stream, StreamRange::Order order
   }
 }
 
-size_t consumer_count(const StreamGroup& group) {
-  return group.consumers().size() - (group.nobody() != nullptr ? 1 : 0);
-}
-
 size_t up_to(size_t size, uint64_t most) { return most == 0 ? size : std::min<size_t>(size, most); }
 
 void reply_consumer(Call& call, const StreamGroup& group, const StreamConsumer& consumer, uint64_t most) {
@@ -87,17 +83,17 @@ void reply_consumer(Call& call, const StreamGroup& group, const StreamConsumer& 
   call.reply.bulk(consumer.name);
   field(call, "seen-time", static_cast<uint64_t>(consumer.seen_ms));
   field(call, "active-time", static_cast<uint64_t>(consumer.active_ms));
-  field(call, "pel-count", uint64_t{consumer.pending.size()});
+  field(call, "pel-count", uint64_t{group.owned_count(consumer)});
   call.reply.bulk("pending");
-  size_t left = up_to(consumer.pending.size(), most);
+  size_t left = up_to(group.owned_count(consumer), most);
   call.reply.array(left);
-  for (auto at = consumer.pending.first(); left > 0; at.next(), --left) {
-    const auto entry = group.pending().find(at.id());
+  group.for_each_owned(consumer, kFirstStreamId, [&](StreamId id, const PendingEntry& entry) {
     call.reply.array(3);
-    reply_stream_id(call, at.id());
-    call.reply.integer(entry->delivered_ms);
-    call.reply.integer(static_cast<int64_t>(entry->deliveries));
-  }
+    reply_stream_id(call, id);
+    call.reply.integer(entry.delivered_ms);
+    call.reply.integer(static_cast<int64_t>(entry.deliveries));
+    return --left > 0;
+  });
 }
 
 void reply_group(Call& call, const StreamObject& stream, std::string_view name, const StreamGroup& group,
@@ -110,8 +106,7 @@ void reply_group(Call& call, const StreamObject& stream, std::string_view name, 
   field(call, "entries-read", entries_read(group));
   field(call, "lag", stream.lag(group));
   field(call, "pel-count", uint64_t{group.pending().size()});
-  if (with_released)
-    field(call, "nacked-count", uint64_t{group.nobody() == nullptr ? 0 : group.nobody()->pending.size()});
+  if (with_released) field(call, "nacked-count", uint64_t{group.released_count()});
   call.reply.bulk("pending");
   size_t left = up_to(group.pending().size(), most);
   call.reply.array(left);
@@ -123,7 +118,7 @@ void reply_group(Call& call, const StreamObject& stream, std::string_view name, 
     call.reply.integer(static_cast<int64_t>(at->deliveries));
   }
   call.reply.bulk("consumers");
-  call.reply.array(consumer_count(group));
+  call.reply.array(group.consumer_count());
   for (const auto& [consumer_name, consumer] : group.consumers()) {
     if (!consumer->is_nobody()) reply_consumer(call, group, *consumer, most);
   }
@@ -175,7 +170,7 @@ void xinfo_groups(Call& call) {
     call.reply.map(6);
     call.reply.bulk("name");
     call.reply.bulk(name);
-    field(call, "consumers", uint64_t{consumer_count(*group)});
+    field(call, "consumers", uint64_t{group->consumer_count()});
     field(call, "pending", uint64_t{group->pending().size()});
     field(call, "last-delivered-id", group->last_id);
     field(call, "entries-read", entries_read(*group));
@@ -191,13 +186,13 @@ void xinfo_consumers(Call& call) {
     return call.reply.error(
         fmt::format("NOGROUP No such consumer group '{}' for key name '{}'", call.args[3], call.args[2]));
   }
-  call.reply.array(consumer_count(*group));
+  call.reply.array(group->consumer_count());
   for (const auto& [name, consumer] : group->consumers()) {
     if (consumer->is_nobody()) continue;
     call.reply.map(4);
     call.reply.bulk("name");
     call.reply.bulk(name);
-    field(call, "pending", uint64_t{consumer->pending.size()});
+    field(call, "pending", uint64_t{group->owned_count(*consumer)});
     field(call, "idle", static_cast<uint64_t>(elapsed_ms(call.now_ms(), consumer->seen_ms)));
     const bool active = consumer->active_ms != StreamConsumer::kNever;
     call.reply.bulk("inactive");

@@ -10,7 +10,7 @@ constexpr int kVainClaimsCreateConsumers = 0x070200;
 
 // Returns whether an entry has been idle for `least_ms`. A released entry is idle for any length of time.
 bool is_idle(const StreamGroup& group, const PendingEntry& entry, int64_t now_ms, int64_t least_ms) {
-  return elapsed_ms(now_ms, entry.delivered_ms) >= least_ms || group.consumer(entry.consumer).is_nobody();
+  return elapsed_ms(now_ms, entry.delivered_ms) >= least_ms || group.is_released(entry);
 }
 
 void reply_summary(Call& call, const StreamGroup& group) {
@@ -27,11 +27,12 @@ void reply_summary(Call& call, const StreamGroup& group) {
   const size_t mark = call.reply.begin_deferred();
   size_t count = 0;
   for (const auto& [name, consumer] : group.consumers()) {
-    if (consumer->pending.empty() || consumer->is_nobody()) continue;
+    const size_t owned = group.owned_count(*consumer);
+    if (owned == 0) continue;
     ++count;
     call.reply.array(2);
     call.reply.bulk(name);
-    call.reply.bulk_integer(static_cast<int64_t>(consumer->pending.size()));
+    call.reply.bulk_integer(static_cast<int64_t>(owned));
   }
   call.reply.end_deferred_array(mark, count);
 }
@@ -69,7 +70,6 @@ std::optional<PendingRequest> read_pending_request(Call& call) {
 void reply_pending(Call& call, const StreamGroup& group, const PendingRequest& request) {
   const StreamConsumer* wanted = nullptr;
   if (request.consumer && (wanted = group.find_consumer(*request.consumer)) == nullptr) return call.reply.array(0);
-  if (wanted != nullptr && wanted->is_nobody()) return call.reply.array(0);
   const size_t mark = call.reply.begin_deferred();
   int64_t count = 0;
   const int64_t now_ms = call.now_ms();
@@ -78,16 +78,17 @@ void reply_pending(Call& call, const StreamGroup& group, const PendingRequest& r
     ++count;
     call.reply.array(4);
     reply_stream_id(call, id);
-    const StreamConsumer& consumer = group.consumer(entry.consumer);
-    call.reply.bulk(consumer.name);
-    call.reply.integer(consumer.is_nobody() ? -1 : elapsed_ms(now_ms, entry.delivered_ms));
+    call.reply.bulk(group.consumer(entry.consumer).name);
+    call.reply.integer(group.is_released(entry) ? -1 : elapsed_ms(now_ms, entry.delivered_ms));
     call.reply.integer(static_cast<int64_t>(entry.deliveries));
   };
   const auto& [first, last] = request.interval;
   if (wanted != nullptr) {
-    for (auto at = wanted->pending.lower_bound(first); at && at.id() <= last && count < request.count; at.next()) {
-      reply(at.id(), *group.pending().find(at.id()));
-    }
+    group.for_each_owned(*wanted, first, [&](StreamId id, const PendingEntry& entry) {
+      if (id > request.interval.last || count >= request.count) return false;
+      reply(id, entry);
+      return true;
+    });
   } else {
     for (auto at = group.pending().lower_bound(first); at && at.id() <= last && count < request.count; at.next()) {
       reply(at.id(), *at);
@@ -134,7 +135,7 @@ class Claims {
     if (call_.node.config().answers_as < kVainClaimsCreateConsumers) return;
     if (group_.find_consumer(consumer_name()) == nullptr)
       propagate_consumer(call_, key(), group_name(), consumer_name());
-    if (StreamConsumer& asking = consumer(); !asking.is_nobody()) asking.seen_ms = call_.now_ms();
+    consumer().seen_ms = call_.now_ms();
   }
 
   // Returns whether a claim with this time is the propagated form of XNACK.

@@ -184,20 +184,18 @@ void reply_history(Call& call, const ReadRequest& request, const StreamObject& s
   size_t count = 0;
   const auto start = after.next();
   if (start) {
-    for (auto at = consumer.pending.lower_bound(*start); at && (request.count == 0 || count < request.count);
-         at.next()) {
-      ++count;
-      StreamRange entry(stream, at.id(), at.id());
+    group.for_each_owned(consumer, *start, [&](StreamId id, const PendingEntry& known) {
+      StreamRange entry(stream, id, id);
       if (entry.next()) {
         reply_stream_entry(call, entry);
-        PendingEntry known = *group.pending().find(at.id());
-        group.redeliver(at.id(), call.now_ms(), known.deliveries + 1);
+        group.redeliver(id, call.now_ms(), known.deliveries + 1);
       } else {
         call.reply.array(2);
-        reply_stream_id(call, at.id());
+        reply_stream_id(call, id);
         call.reply.null_array();
       }
-    }
+      return ++count != request.count;
+    });
   }
   call.reply.end_deferred_array(mark, count);
 }

@@ -20,7 +20,7 @@ enum class References : uint8_t {
 std::optional<References> references_named(std::string_view word);
 
 // A propagated XDEL that starts with this ID stands for trimming, which does not change max-deleted-entry-id. No entry
-// has the ID 0-0, so other servers ignore it, and clients do not spell it this way.
+// has the ID 0-0, so other servers ignore it. A client's XDEL is never propagated in this spelling.
 inline constexpr std::string_view kTrimmedMark = "00-00";
 
 // Returns whether a group has still to read or to acknowledge the entry.

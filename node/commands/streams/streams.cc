@@ -154,12 +154,16 @@ void xdel(Call& call) {
   if (found.object == nullptr) return call.reply.integer(0);
   std::vector<StreamId> ids;
   if (!read_ids(call, 2, ids)) return;
+  const bool marked = call.args[2] == kTrimmedMark, trims = marked && call.origin != Origin::client;
   const Edited edited = edit_object<StreamObject>(call, call.args[1], IfAbsent::leave, [&](StreamObject& stream) {
-    const bool trims = call.origin != Origin::client && call.args[2] == kTrimmedMark;
     size_t gone = 0;
     for (const StreamId id : ids) gone += (trims ? stream.trim_entry(id) : stream.erase(id)) ? 1 : 0;
     return gone;
   });
+  if (marked && !trims && edited.changes > 0) {
+    call.no_propagation();
+    propagate_ids(call, {"XDEL", call.args[1]}, ids);  // in the usual spelling
+  }
   call.reply.integer(static_cast<int64_t>(edited.changes));
   notify_edit(call, edited, kNotifyStream, "xdel", call.args[1]);
 }

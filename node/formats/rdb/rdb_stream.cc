@@ -196,8 +196,7 @@ bool StreamReader::read_released(StreamGroup& group, const StreamGroup::Pending&
   uint64_t count = 0;
   if (!in_.read_length(count)) return false;
   if (count == 0) return true;
-  StreamConsumer* nobody = group.find_consumer("");
-  return read_assigned(group, nobody != nullptr ? *nobody : group.create_consumer("", 0), pending, count);
+  return read_assigned(group, group.unnamed(), pending, count);
 }
 
 bool StreamReader::read_producers_field() {

@@ -86,6 +86,42 @@ TEST_F(StreamCopies, ADeletedEntryStaysPendingWhenItIsReleased) {
   EXPECT_EQ(run("XREADGROUP GROUP g d CLAIM 1000 STREAMS s >"), "*-1|");
 }
 
+TEST_F(StreamCopies, AConsumerWithAnEmptyNameDoesNotOwnTheReleasedEntries) {
+  const auto unnamed = [&](const std::vector<std::string>& words) {
+    std::string reply = test::call(node, client, words);
+    std::erase(reply, '\r');
+    std::ranges::replace(reply, '\n', '|');
+    return reply;
+  };
+  run("XNACK s g FAIL IDS 2 4-1 2-1");
+  EXPECT_EQ(unnamed({"XGROUP", "DELCONSUMER", "s", "g", ""}), ":0|");
+  EXPECT_EQ(unnamed({"XGROUP", "CREATECONSUMER", "s", "g", ""}), ":1|");
+  EXPECT_EQ(unnamed({"XCLAIM", "s", "g", "", "0", "3-1", "JUSTID"}), "*1|$3|3-1|");
+  run("XNACK s g FAIL IDS 1 1-1");
+  const std::string info = run("XINFO STREAM s FULL");
+  EXPECT_THAT(info, HasSubstr("pel-count|:6|$12|nacked-count|:3|"));
+  replay_effects();
+  reload_payload();
+  replay_rewrite();
+  EXPECT_EQ(run("XINFO STREAM s FULL"), info);
+
+  EXPECT_EQ(run("XPENDING s g"), "*4|:6|$3|1-1|$3|6-1|*2|*2|$0||$1|1|*2|$1|c|$1|2|");
+  EXPECT_EQ(unnamed({"XPENDING", "s", "g", "-", "+", "9", ""}), "*1|*4|$3|3-1|$0||:0|:1|");
+  EXPECT_EQ(unnamed({"XREADGROUP", "GROUP", "g", "", "STREAMS", "s", "0"}), "*1|*2|$1|s|*1|*2|$3|3-1|*2|$1|a|$1|b|");
+  EXPECT_EQ(unnamed({"XGROUP", "DELCONSUMER", "s", "g", ""}), ":1|");
+  EXPECT_THAT(run("XINFO GROUPS s"), HasSubstr("consumers|:1|$7|pending|:5|"));
+  for (const char* id : {"|4-1|", "|2-1|", "|1-1|"}) {
+    EXPECT_THAT(run("XREADGROUP GROUP g d CLAIM 1000 COUNT 1 STREAMS s >"), HasSubstr(id));
+  }
+  EXPECT_THAT(run("XINFO STREAM s FULL"), HasSubstr("nacked-count|:0|"));
+}
+
+TEST_F(StreamCopies, AClientsDeletionIsNeverTakenForTrimming) {
+  EXPECT_EQ(run("XDEL s 00-00 3-1"), ":1|");
+  replay_effects();
+  EXPECT_THAT(run("XINFO STREAM s"), HasSubstr("max-deleted-entry-id|$3|3-1|"));
+}
+
 TEST_F(StreamCopies, ClaimsThatFindNothingCreateTheConsumerSinceVersion72) {
   run("XCLAIM s g d 1000 1-1");
   run("XAUTOCLAIM s g e 1000 0");
