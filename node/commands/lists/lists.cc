@@ -165,8 +165,10 @@ void lset(Call& call) {
   const auto found = find_object<ListObject>(call, key);
   if (found.wrong) return;
   if (found.object == nullptr) return call.reply.error(kNoSuchKey);
-  const auto index = read_integer(call, call.args[2]);
+  auto index = read_integer(call, call.args[2]);
   if (!index) return;
+  // Redis and Valkey truncate the index to 32 bits, but propagate it as it was given.
+  if (call.origin != Origin::client && !found.object->at(*index)) index = static_cast<int32_t>(*index);
   if (!found.object->at(*index)) return call.reply.error(kIndexOutOfRange);
   edit_object<ListObject>(call, key, IfAbsent::leave, [&](ListObject& list) {
     list.replace(list.at(*index), call.args[3], list_limits(call));

@@ -73,6 +73,10 @@ TEST_F(Replay, TheLastOfTwoExpiriesCountsEvenInAnotherUnit) {
 }
 
 TEST_F(Replay, FormsThatOnlyClientsMayNotUseAreApplied) {
+  EXPECT_EQ(run("LSET l 4294967296 b"), "-ERR index out of range|");
+  EXPECT_TRUE(replay("LSET l 4294967296 b"));
+  EXPECT_EQ(run("LINDEX l 0"), "$1|b|");
+  EXPECT_TRUE(replay("LSET l 4294967295 a"));
   EXPECT_TRUE(run("LREM l -9223372036854775808 a").starts_with("-ERR value is out of range"));
   EXPECT_TRUE(replay("LREM l -9223372036854775808 a"));
   EXPECT_TRUE(replay("HGETDEL h FIELD 1 a"));
