@@ -8,6 +8,7 @@
 #include "common/base/ip_address.h"
 #include "node/cluster/core/detection.h"
 #include "node/cluster/core/forgetting.h"
+#include "node/cluster/core/successors.h"
 
 namespace holdfast::cluster {
 
@@ -113,11 +114,8 @@ void remove_member(Step& step, NodeId id) {
   }
   step.s.peers.erase(it);
   if (step.s.is_predecessor(id)) step.s.predecessor.reset();
-  for (auto& [other, peer] : step.s.peers) {
-    peer.reports.erase(id);
-    // The node may return under the same ID as a new shard, which its former successor has nothing to do with.
-    if (peer.followed == id && !peer.member->is_replica()) peer.followed.reset();
-  }
+  for (auto& [other, peer] : step.s.peers) peer.reports.erase(id);
+  note_new_shard(step.s, id);  // It may return under the same ID.
   step.s.edit.remove(id);
   step.look_again();
 }

@@ -8,10 +8,12 @@ void note_promotion(Shared& s, const Member& member, const Header& header) {
   // CLUSTER RESET also turns a replica into a primary without slots, but not into one that takes replicas.
   const bool takes_replicas = (header.node_flags & node_flag::kTakesReplicas) != 0;
   peer.took_over = before != nullptr && before->slot_count == 0 && takes_replicas;
-  if (takes_replicas || !header.slots.empty()) return;
-  // A node that was reset begins a new shard, so the primary that once replaced it is no longer its successor.
-  for (auto& [id, other] : s.peers) {
-    if (other.followed == member.id && !other.member->is_replica()) other.followed.reset();
+  if (!takes_replicas && header.slots.empty()) note_new_shard(s, member.id);
+}
+
+void note_new_shard(Shared& s, const NodeId& member) {
+  for (auto& [id, peer] : s.peers) {
+    if (peer.followed == member && !peer.member->is_replica()) peer.followed.reset();
   }
 }
 

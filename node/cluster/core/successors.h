@@ -8,6 +8,8 @@ namespace holdfast::cluster {
 
 // Call when a replica reports that it is a primary now, before its claims are taken.
 void note_promotion(Shared& s, const Member& member, const Header& header);
+// Call when a member begins a new shard, which the primary that once replaced it has nothing to do with.
+void note_new_shard(Shared& s, const NodeId& member);
 // Call when `claimant` has won these slots from `head`, the primary of this node's shard.
 void note_lost_slots(Shared& s, const Member& head, const Member& claimant, const SlotSet& lost);
 // The member is a replica now, or an operator has given it new work. It no longer has a successor to follow.
