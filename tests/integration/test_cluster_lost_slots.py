@@ -79,6 +79,22 @@ def test_a_key_cached_as_missing_is_invalidated_when_its_slot_moves(space, order
     reader.close()
 
 
+def test_a_key_cached_as_missing_at_a_replica_is_invalidated_when_its_slot_begins_to_move(space):
+    cluster, source, target = two_shards(space, "repl-diskless-sync-delay 0\n")
+    replica = cluster.add()
+    replica.cli("CLUSTER", "MEET", "127.0.0.1", source.port, source.bus)
+    cluster.wait_acquainted()
+    assert replica.cli("CLUSTER", "REPLICATE", node_id(source)) == "OK\n"
+    poll(lambda: replica.info("replication")["master_link_status"] == "up", 30, "the first sync")
+    reader = Bare(replica.port)
+    for command in (("HELLO", 3), ("READONLY",), ("CLIENT", "TRACKING", "ON")):
+        reader.call(*command)
+    poll(lambda: reader.call("GET", "{a}missing")[0] == "_", 30, "the replica serves the slot")
+    assert source.cli("CLUSTER", "SETSLOT", SLOT, "MIGRATING", node_id(target)) == "OK\n"
+    assert reader.read() == (">", [("$", b"invalidate"), ("*", [("$", b"{a}missing")])])
+    reader.close()
+
+
 def test_messages_for_a_stalled_member_evict_no_keys(space):
     _, node, stalled = two_shards(space, "maxmemory-policy allkeys-lru\n")
     with node.client() as client:

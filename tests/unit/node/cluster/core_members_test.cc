@@ -144,6 +144,35 @@ TEST_F(Membership, AReplicaKeepsAForgottenPrimaryWhileItFollowsIt) {
   EXPECT_EQ(member(kPeer), nullptr);
 }
 
+TEST_F(Membership, AReplicaIsPingedEverySecondUntilItHasData) {
+  options_.node_timeout = Seconds(600);
+  core_->configure(options_);
+  Message of_replica = claim(kThird, 7002, 2);
+  of_replica.header.primary = node(kPeer);
+  const auto pings_in_ten_seconds = [&] {
+    int pings = 0;
+    for (int step = 0; step < 100; ++step) {
+      around_.now += Millis(100);
+      const Actions actions = core_->advance(around_);
+      for (const Effect& effect : actions.sends) {
+        const auto* send = std::get_if<SendBytes>(&effect);
+        pings += send != nullptr && send->type == MessageType::ping && send->link == links_[17002] ? 1 : 0;
+      }
+      Message of_primary = ping();
+      of_primary.header.type = MessageType::pong;
+      of_primary.header.node_flags = node_flag::kTakesReplicas;
+      (void)core_->received(links_[17001], of_primary, around_);
+      hear_answers(of_replica);
+    }
+    return pings;
+  };
+  pings_in_ten_seconds();  // The news of the start goes out.
+  EXPECT_GE(pings_in_ten_seconds(), 9);
+  of_replica.header.offset = 14;
+  pings_in_ten_seconds();
+  EXPECT_LE(pings_in_ten_seconds(), 1);
+}
+
 TEST_F(Membership, MeetLooksANameUpUntilItResolves) {
   options_.node_timeout = Seconds(5);
   core_->configure(options_);
