@@ -38,12 +38,23 @@ bool has_heard_all(const Step& step) {
   });
 }
 
+// Returns whether a replica may be asking for votes without being able to tell this node. Redis and Valkey would grant them
+// although they have just answered this node, because they keep a primary marked FAIL for a while after it has returned.
+bool has_unheard_replica(const Shared& s) {
+  return s.health.lost_at && std::ranges::any_of(s.peers, [&](const auto& entry) {
+           const Peer& peer = entry.second;
+           return peer.member->primary == s.table.myself().id && !peer.refused && peer.confirmed < s.health.lost_at;
+         });
+}
+
 // Whether nobody can have been elected in this node's place without its hearing of it.
 bool can_trust(Step& step) {
   Shared& s = step.s;
   Health& health = s.health;
   if (health.trusted || (s.voters() == 1 && s.is_voter(s.table.myself()))) return true;
-  if (s.table.current_epoch() == health.trusted_epoch && health.trusted_epoch != health.taken_epoch) return true;
+  const bool no_election =
+      s.table.current_epoch() == health.trusted_epoch && health.trusted_epoch != health.taken_epoch;
+  if (no_election && !has_unheard_replica(s)) return true;
   if (!has_heard_all(step) && !step.due(*health.reached_since + quarantine(s))) return false;
   health.resumed_at = step.now;
   return true;

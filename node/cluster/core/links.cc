@@ -79,7 +79,9 @@ void watch_links(Step& step) {
       step.connect(member, peer);
     }
     if (!peer.up) {
-      if (step.due(peer.link_since + attempt)) reconnect(step, member, peer);
+      if (!step.due(peer.link_since + attempt)) continue;
+      peer.refused = false;  // The process may have restarted behind a partition.
+      reconnect(step, member, peer);
       continue;
     }
     const bool wanted = peer.ping_now || step.due(next_ping(s, peer, &peer == watched, uneasy));

@@ -46,6 +46,38 @@ TEST_F(ARestartedPrimary, ResumesImmediatelyAfterACleanShutdown) {
   EXPECT_FALSE(core_->unconfirmed());
 }
 
+TEST_F(ARestartedPrimary, ResumesAfterAPartitionOnceItsReplicaAnswersOrTheRejoinDelayIsOver) {
+  for (const bool answers : {true, false}) {
+    start_with(100, false);
+    pass_with_replica(Millis(200), 100);
+    ASSERT_TRUE(core_->table().ok());
+    around_.now += Millis(1100);
+    pass(Millis(200));
+    EXPECT_FALSE(core_->table().ok()) << "a voter that runs Redis may be about to elect the replica";
+    if (answers) {
+      pass_with_replica(Millis(20), 100);
+    } else {
+      pass(Millis(1000));
+    }
+    EXPECT_TRUE(core_->table().ok()) << answers;
+  }
+}
+
+TEST_F(ARestartedPrimary, TakesItsReplicaForDeadOnlyWhileConnectionsToItAreRefused) {
+  for (const bool refused_again : {true, false}) {
+    start_with(100, false);
+    pass_with_replica(Millis(200), 100);
+    end_process(17002);
+    around_.now += Millis(100);
+    note(core_->advance(around_));  // This attempt will time out.
+    around_.now += Millis(1100);
+    note(core_->advance(around_));
+    if (refused_again) note(core_->link_down(links_[17002], LinkEnd::refused, around_));
+    pass(Millis(200));
+    EXPECT_EQ(core_->table().ok(), refused_again);
+  }
+}
+
 TEST_F(ARestartedPrimary, ResumesOnceItsReplicaHasReportedNoMore) {
   start_with(100);
   pass(Millis(500));
