@@ -69,6 +69,7 @@ void World::slow_down_load(Member& member) {
 
 // The member executes one slow command after another.
 void World::keep_busy(Member& member, Instant until) {
+  replicate(member);  // It reads the replication stream between two slow commands.
   if (now() >= until) return;
   member.stalled_until = now() + between(80, 200);
   events().at(member.stalled_until + Millis(1), [this, &member, until] { keep_busy(member, until); });
