@@ -84,7 +84,7 @@ void add_snapshot_rows(Registry& r, NodeOptions& o) {
       "What to do when an RDB file contains a module value or an unsupported type: refuse to load "
       "the file, or skip the key.");
   r.integer("kept-data-max-files", o.kept_data.files_max, 0, kIntMax, kMutable | kOwn,
-            "Maximum number of files of each kind in the kept-data directory; 0 disables kept data.");
+            "Maximum number of kept files of each kind (replaced, cut, unnamed, dump); 0 disables kept data.");
   r.integer("kept-data-max-days", o.kept_data.days_max, 0, kIntMax, kMutable | kOwn,
             "Days after which kept data is deleted; 0 means never.");
   r.memory("kept-data-max-size", o.kept_data.bytes_max, 0, kMemoryMax, kMutable | kOwn,
@@ -172,7 +172,7 @@ void add_replica_rows(Registry& r, NodeOptions& o) {
       .alias("slave-read-only");
   r.boolean("replica-announced", o.replication.announced, kMutable, "Let sentinels report this replica to clients.");
   r.boolean("replica-guard-empty-primary", o.replication.guard_empty_primary, kMutable | config::kOwn,
-            "Refuse a full sync from a primary that restarted without its data.");
+            "Refuse a full sync, without a time limit, from a primary that is empty or belongs to another group.");
   r.boolean("replica-stop-on-unapplied", o.replication.stop_on_unapplied, kMutable | config::kOwn,
             "Stop replicating when a command from the primary cannot be applied.");
   r.boolean("step-down-on-hello", o.replication.step_down_on_hello, kMutable | config::kOwn,
@@ -298,7 +298,7 @@ void add_encoding_rows(Registry& r, NodeOptions& o) {
   r.integer("set-max-intset-entries", o.engine.encodings.set_intset_entries, 0, kLongMax, kMutable,
             "Maximum number of members in a packed set of integers.");
   r.integer("set-max-listpack-entries", o.engine.encodings.set_entries, 0, kLongMax, kMutable | kOwn,
-            "Maximum number of members in any other packed set.");
+            "Maximum number of members in a set that is stored as a listpack.");
   r.memory("set-max-listpack-value", o.engine.encodings.set_value_bytes, 0, kMemoryMax, kMutable | kOwn,
            "Maximum length of a member of a packed set.");
   r.integer("zset-max-listpack-entries", o.engine.encodings.zset_entries, 0, kLongMax, kMutable,
@@ -374,7 +374,7 @@ void add_cluster_rows(Registry& r, NodeOptions& o) {
   r.text("cluster-announce-human-nodename", o.cluster.announce_nodename, kMutable | kOwn,
          "Name of this node in the logs of other nodes.");
   r.integer("cluster-blacklist-ttl", o.cluster.blacklist_ttl, 0, kLongMax, kMutable | kOwn,
-            "Seconds for which CLUSTER FORGET spreads, and keeps gossip from adding the node again.");
+            "Seconds for which a forgotten node is announced to other members and cannot be added again by gossip.");
   using cluster::EndpointType;
   r.enumeration<EndpointType>(
       "cluster-preferred-endpoint-type", o.cluster.preferred_endpoint,

@@ -135,7 +135,7 @@ sentinel|masters
   Describes all primaries
   O(N), N the primaries
 sentinel|member group-name ip port
-  Reports on a joined group to the sentinel at that address; sentinels send it
+  Exchanges reports about a joined group; used between sentinels
 sentinel|monitor name ip port quorum
   Starts monitoring a primary
 sentinel|myid

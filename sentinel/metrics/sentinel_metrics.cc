@@ -89,7 +89,7 @@ void add_strict(metrics::MetricSet& set, const MonitoredPrimaryFacts& primary, c
             static_cast<double>(primary.strict->voters), name);
   set.gauge("holdfast_strict_copies_up", "Number of voters that this sentinel can reach.",
             static_cast<double>(primary.strict->voters_up), name);
-  set.gauge("holdfast_strict_keepers", "Sentinels that the membership record of strict mode names as its keepers.",
+  set.gauge("holdfast_strict_keepers", "Number of member sentinels in the strict-mode membership record.",
             static_cast<double>(primary.strict->keepers), name);
   set.gauge("holdfast_strict_keepers_up",
             "Keepers that this sentinel can reach, including itself. A failover needs a majority.",

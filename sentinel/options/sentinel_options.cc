@@ -47,7 +47,7 @@ void add_joining_rows(config::Registry& registry, SentinelOptions& options) {
       "group-members", options.group_members, members_codec(), kFlags | config::kMultiArgument,
       "Where the group's members are: DNS names or addresses, each as host[:node-port[:sentinel-port]].");
   registry.integer("group-size", options.group_size, 1, JoinOptions::kMaxSize, kFlags,
-                   "Number of nodes in the group, which has as many sentinels.");
+                   "Number of nodes in the group, and also of its sentinels.");
 }
 
 }  // namespace
