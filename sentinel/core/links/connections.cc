@@ -25,6 +25,7 @@ bool Connections::keep_connected(Step& step, Link& link, const LinkOwner& owner,
   if (link.state == Link::State::connecting && step.due(link.connect_started + patience(link, timeout))) {
     if (link.shakes_hands) {
       owner.refusals().note(Refusals::Of::connection, kNoHandshake);
+      ++link.abandoned_handshakes;
     } else {
       owner.refusals().forget();
     }
@@ -48,6 +49,7 @@ bool Connections::keep_connected(Step& step, Link& link, const LinkOwner& owner,
 
 void Connections::opened(Step& step, Link& link, std::string_view local_ip) {
   link.state = Link::State::up;
+  link.abandoned_handshakes = 0;
   link.local_ip = local_ip;
   link.last_activity = step.now;
   link.has_answered = false;

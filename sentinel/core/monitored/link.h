@@ -31,8 +31,9 @@ struct Link {
   State state = State::down;
   LinkId id = 0;
   Instant connect_started;
-  bool shakes_hands = false;  // this attempt has come as far as the TLS handshake
-  Instant retry_at;           // not tried again before
+  bool shakes_hands = false;     // this attempt has come as far as the TLS handshake
+  int abandoned_handshakes = 0;  // since it was last up
+  Instant retry_at;              // not tried again before
   std::string local_ip;
   std::optional<Instant> closed_by_order;  // about then: an order to a node closes its clients' connections, ours too
   std::vector<PendingRequest> pending;

@@ -148,6 +148,21 @@ TEST(GroupView, APortThatAnswersNoTlsHandshakeIsNotCalledSilent) {
   EXPECT_EQ(refusal(), "");
 }
 
+TEST(GroupView, EachAbandonedTlsHandshakeGetsMoreTime) {
+  UsualHarness group;
+  const auto attempts_in = [&](Seconds time) {
+    group.connects.clear();
+    group.run_for(time);
+    return std::ranges::count_if(group.connects, [](const ConnectLink& connect) {
+      return connect.address == kReplica1 && connect.kind == LinkKind::command;
+    });
+  };
+  group.server(kReplica1).no_handshake = true;
+  group.disconnect(kReplica1);
+  const auto first = attempts_in(4s);
+  EXPECT_LT(attempts_in(16s), 2 * first);
+}
+
 TEST(GroupView, TellsWhatANodeThatIsUpRefuses) {
   UsualHarness group;
   const auto refusal = [&](size_t at) { return group.core.instance_summaries("mymaster")->at(at).refusal; };
