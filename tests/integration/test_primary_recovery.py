@@ -108,6 +108,8 @@ def test_a_replica_that_was_promoted_does_so_too(space):
         client.execute_command("REPLICAOF", "127.0.0.1", primary.port)
     poll(lambda: link(replica) == "up", 20, "it follows the new primary")
     write(primary, "new", 100, 1)
+    state = primary.folder / f"node-{primary.port}.state"
+    poll(lambda: f"replica 127.0.0.1 {replica.port}" in state.read_text(), 20, "the state file, which is written in the background")
     primary.kill()
     primary = space.node("replica0", port=primary.port)
     assert keys(primary) == 200
