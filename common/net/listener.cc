@@ -75,7 +75,7 @@ std::unexpected<Error> close_and_fail(int fd, const std::string& what) {
 }  // namespace
 
 Result<std::unique_ptr<Listener>> Listener::tcp(boost::asio::io_context& io, const std::string& address, uint16_t port,
-                                                int backlog, OnAccept on_accept) {
+                                                int backlog, OnAccept on_accept, bool shared) {
   const auto where = parse_address(address, port);
   if (!where) return std::unexpected(where.error());
   const int fd = ::socket(where->storage.ss_family, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
@@ -83,6 +83,7 @@ Result<std::unique_ptr<Listener>> Listener::tcp(boost::asio::io_context& io, con
   if (fd < 0) return fail_errno(errno, what);
   const int on = 1;
   (void)::setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &on, sizeof on);
+  if (shared) (void)::setsockopt(fd, SOL_SOCKET, SO_REUSEPORT, &on, sizeof on);
   if (where->storage.ss_family == AF_INET6) (void)::setsockopt(fd, IPPROTO_IPV6, IPV6_V6ONLY, &on, sizeof on);
   if (::bind(fd, reinterpret_cast<const sockaddr*>(&where->storage), where->size) != 0) {
     return close_and_fail(fd, "bind: " + what);
@@ -93,12 +94,12 @@ Result<std::unique_ptr<Listener>> Listener::tcp(boost::asio::io_context& io, con
 
 Result<std::vector<std::unique_ptr<Listener>>> Listener::all(boost::asio::io_context& io,
                                                              const std::vector<std::string>& addresses, uint16_t port,
-                                                             int backlog, const OnAccept& on_accept) {
+                                                             int backlog, const OnAccept& on_accept, bool shared) {
   std::vector<std::unique_ptr<Listener>> opened;
   for (const std::string& written : addresses) {
     const bool optional = !written.empty() && written.front() == '-';
     const std::string address = optional ? written.substr(1) : written;
-    auto listener = tcp(io, address, port, backlog, on_accept);
+    auto listener = tcp(io, address, port, backlog, on_accept, shared);
     if (listener) {
       opened.push_back(std::move(*listener));
       continue;

@@ -23,26 +23,27 @@ class Listener {
 
   // `address` is a numeric IPv4 or IPv6 address, a name (resolving it blocks), "*" (any IPv4) or "::*" (any IPv6). If
   // the machine lacks the address, Error::code is EADDRNOTAVAIL or EAFNOSUPPORT: an address written with '-' may be
-  // missing.
+  // missing. `shared`: other processes of this user may listen on the same port, and get some of the connections.
   static Result<std::unique_ptr<Listener>> tcp(boost::asio::io_context& io, const std::string& address, uint16_t port,
-                                               int backlog, OnAccept on_accept);
+                                               int backlog, OnAccept on_accept, bool shared = false);
   // Listens on all of these addresses at one port. One that the machine lacks is left out if it is written with '-', or is
   // "::*". Fails if nothing is left, or with the first error, which is logged.
   static Result<std::vector<std::unique_ptr<Listener>>> all(boost::asio::io_context& io,
                                                             const std::vector<std::string>& addresses, uint16_t port,
-                                                            int backlog, const OnAccept& on_accept);
+                                                            int backlog, const OnAccept& on_accept,
+                                                            bool shared = false);
   // Replaces an existing socket file. `permissions` 0 keeps those that the umask gives. The destructor removes the
   // file.
   static Result<std::unique_ptr<Listener>> unix_socket(boost::asio::io_context& io, const std::string& path,
                                                        unsigned permissions, int backlog, OnAccept on_accept);
   ~Listener();
 
+  void accept_all();      // accepts the connections that are waiting now, as before the listener is closed
   uint16_t port() const;  // the port that it is bound to
 
  private:
   Listener(boost::asio::io_context& io, int fd, std::string path, OnAccept on_accept);
   void wait();
-  void accept_all();
 
   using Descriptor = boost::asio::posix::basic_stream_descriptor<Executor>;
   Descriptor descriptor_;

@@ -1,14 +1,13 @@
 #include "common/net/resp_link.h"
 
-#include <algorithm>
 #include <array>
-#include <boost/asio/ip/address.hpp>
 #include <boost/asio/post.hpp>
 #include <cerrno>
 #include <cstring>
 #include <utility>
 
 #include "common/base/text.h"
+#include "common/net/socket.h"
 #include "common/resp/writer.h"
 
 namespace holdfast::net {
@@ -22,11 +21,6 @@ constexpr int kReadsInTurn = 16;  // then other links get their turn
 // Received bytes are parsed at once, so all links of a thread share one buffer.
 thread_local std::array<char, kReadBuffer> received;
 
-Error to_error(const boost::system::error_code& code, std::string_view what) {
-  return {fmt::format("{}: {}", what, code.message()),
-          code.category() == boost::system::system_category() ? code.value() : 0};
-}
-
 }  // namespace
 
 std::shared_ptr<RespLink> RespLink::open(boost::asio::io_context& io, Options options, Handler& handler) {
@@ -36,109 +30,29 @@ std::shared_ptr<RespLink> RespLink::open(boost::asio::io_context& io, Options op
 }
 
 RespLink::RespLink(boost::asio::io_context& io, Options options, Handler& handler)
-    : io_(io),
-      options_(std::move(options)),
-      handler_(&handler),
-      socket_(io.get_executor()),
-      resolver_(io.get_executor()),
-      timer_(io),
-      parser_(options_.limits) {}
+    : io_(io), options_(std::move(options)), handler_(&handler), parser_(options_.limits) {}
 
-RespLink::~RespLink() = default;
+RespLink::~RespLink() { close(); }
 
 void RespLink::start() {
-  if (options_.connect_timeout.count() > 0) {
-    timer_.start(options_.connect_timeout, [this] {
-      const auto self = shared_from_this();
-      if (state_ == State::connecting) die({"Connection timed out", ETIMEDOUT});
-    });
-  }
-  boost::system::error_code error;
-  const auto numeric = boost::asio::ip::make_address(options_.address.host, error);
-  if (!error) {
-    candidates_ = {Tcp::endpoint(numeric, options_.address.port)};
-    try_next();
-  } else if (options_.resolve) {
-    resolve();
-  } else {
-    fail_later({fmt::format("'{}' is not an address", options_.address.host), 0});
-  }
-}
-
-void RespLink::resolve() try {
-  resolver_.async_resolve(
-      options_.address.host, std::to_string(options_.address.port), boost::asio::ip::resolver_base::numeric_service,
-      [self = shared_from_this()](boost::system::error_code error, const Tcp::resolver::results_type& results) {
-        if (self->state_ == State::dead) return;
-        if (error) return self->die(to_error(error, "Failed to resolve hostname"));
-        for (const auto& result : results) self->candidates_.push_back(result.endpoint());
-        std::reverse(self->candidates_.begin(), self->candidates_.end());
-        self->try_next();
-      });
-} catch (const boost::system::system_error& error) {  // asio failed to create its resolver thread
-  fail_later({fmt::format("Failed to resolve hostname: {}", error.what()), error.code().value()});
-}
-
-// Connects to the next address of the name. Reports immediate failures to the handler in a later turn of the event
-// loop.
-void RespLink::try_next() {
-  while (!candidates_.empty()) {
-    const Tcp::endpoint endpoint = candidates_.back();
-    candidates_.pop_back();
-    if (auto opened = open_socket(endpoint); !opened) {
-      last_error_ = opened.error();
-      continue;
-    }
-    socket_.async_connect(endpoint, [self = shared_from_this()](boost::system::error_code error) {
-      if (self->state_ == State::dead) return;
-      if (!error) return self->connected();
-      self->last_error_ = to_error(error, "connect");
-      self->try_next();
-    });
-    return;
-  }
-  fail_later(last_error_.text.empty() ? Error{"no address to connect to", 0} : last_error_);
-}
-
-Result<> RespLink::open_socket(const Tcp::endpoint& endpoint) {
-  boost::system::error_code error;
-  socket_.close(error);
-  socket_.open(boost::asio::generic::stream_protocol(endpoint.protocol()), error);
-  if (error) return std::unexpected(to_error(error, "socket"));
-  socket_.native_non_blocking(true, error);
-  set_no_delay(socket_.native_handle(), true);
-  set_keepalive(socket_.native_handle(), options_.keepalive_seconds);
-  if (!options_.source_address.empty()) bind_source(socket_.native_handle(), options_.source_address);
-  return {};
-}
-
-void RespLink::connected() {
-  const int fd = socket_.native_handle();
-  const std::string local = local_name(fd);
-  // On loopback, a connect to a port without a listener may reach itself through TCP's simultaneous open.
-  if (local == peer_name(fd)) {
-    last_error_ = {"connect: Connection refused", ECONNREFUSED};
-    return try_next();
-  }
-  boost::system::error_code error;
-  socket_.release(error);
-  if (options_.encryption != nullptr) return encrypt(fd, local);
-  open_stream(std::make_unique<SocketTransport>(fd), local);
-}
-
-void RespLink::encrypt(int fd, const std::string& local) {
-  const auto done = [self = shared_from_this(), local](Result<std::unique_ptr<Transport>> transport) {
-    self->handshake_.reset();
-    if (self->state_ == State::dead) return;
-    if (!transport) return self->die(transport.error());
-    self->open_stream(std::move(*transport), local);
+  const auto done = [this](Result<std::unique_ptr<Transport>> transport) {
+    const auto self = shared_from_this();
+    transport ? open_stream(std::move(*transport)) : die(transport.error());
   };
-  handshake_ = options_.encryption->connect(fd, done);
-  if (handler_ != nullptr) handler_->on_link_shakes_hands(*this);
+  connector_ = Connector::start(io_,
+                                {.address = options_.address,
+                                 .source_address = options_.source_address,
+                                 .resolve = options_.resolve,
+                                 .timeout = options_.connect_timeout,
+                                 .keepalive_seconds = options_.keepalive_seconds,
+                                 .encryption = options_.encryption,
+                                 .on_handshake = [this] { handler_->on_link_shakes_hands(*this); }},
+                                done);
 }
 
-void RespLink::open_stream(std::unique_ptr<Transport> transport, const std::string& local) {
-  timer_.stop();
+void RespLink::open_stream(std::unique_ptr<Transport> transport) {
+  connector_.reset();
+  const std::string local = local_name(transport->fd());
   StreamEvents& events = *this;
   stream_ = std::make_unique<Stream>(io_, std::move(transport), events);
   if (stream_->fd() < 0) return fail_later({"connect: could not register the socket with the event loop", ENOSPC});
@@ -284,12 +198,8 @@ void RespLink::close() {
   // Pending callbacks may refer to objects that the owner is about to destroy. A callback that is running has already
   // left the list.
   pending_.clear();
-  timer_.stop();
-  resolver_.cancel();
-  boost::system::error_code ignored;
-  socket_.close(ignored);
-  if (handshake_) options_.encryption->give_up(*std::exchange(handshake_, std::nullopt));
   stream_.reset();
+  if (connector_ != nullptr) std::exchange(connector_, nullptr)->cancel();
 }
 
 }  // namespace holdfast::net

@@ -13,7 +13,6 @@
 #pragma once
 
 #include <boost/asio/io_context.hpp>
-#include <boost/asio/ip/tcp.hpp>
 #include <cstdint>
 #include <functional>
 #include <memory>
@@ -25,10 +24,8 @@
 
 #include "common/base/endpoint.h"
 #include "common/base/result.h"
-#include "common/net/encryption.h"
-#include "common/net/socket.h"
+#include "common/net/connector.h"
 #include "common/net/stream.h"
-#include "common/net/timer.h"
 #include "common/resp/reply.h"
 #include "common/time/clock.h"
 
@@ -87,16 +84,10 @@ class RespLink final : public std::enable_shared_from_this<RespLink>, private St
     OnReplies done;
   };
   enum class State : uint8_t { connecting, up, dead };
-  using Tcp = boost::asio::ip::tcp;
 
   RespLink(boost::asio::io_context& io, Options options, Handler& handler);
   void start();
-  void resolve();
-  void try_next();
-  Result<> open_socket(const Tcp::endpoint& endpoint);
-  void connected();
-  void encrypt(int fd, const std::string& local);
-  void open_stream(std::unique_ptr<Transport> transport, const std::string& local);
+  void open_stream(std::unique_ptr<Transport> transport);
   void readable() override;
   void writable() override;
   bool receive();  // returns whether there may be more to read
@@ -112,14 +103,9 @@ class RespLink final : public std::enable_shared_from_this<RespLink>, private St
   const Options options_;
   Handler* handler_;  // null after close
   State state_ = State::connecting;
-  bool dying_ = false;                                // a failure is on its way to the handler
-  Socket socket_;                                     // used until connected; stream_ takes over
-  std::optional<Encryption::HandshakeId> handshake_;  // under way
+  bool dying_ = false;                    // a failure is on its way to the handler
+  std::shared_ptr<Connector> connector_;  // until it is connected
   std::unique_ptr<Stream> stream_;
-  boost::asio::ip::basic_resolver<Tcp, Executor> resolver_;
-  Timer timer_;
-  std::vector<Tcp::endpoint> candidates_;  // addresses still to try, the next one last
-  Error last_error_;
 
   std::string output_;
   size_t sent_ = 0;               // bytes of output_ already sent

@@ -107,6 +107,13 @@ void set_keepalive(int fd, int seconds) {
   (void)::setsockopt(fd, IPPROTO_TCP, TCP_KEEPCNT, &count, sizeof count);
 }
 
+void make_disposable(int fd, Millis patience) {
+  const auto milliseconds = static_cast<unsigned>(patience.count());
+  (void)::setsockopt(fd, IPPROTO_TCP, TCP_USER_TIMEOUT, &milliseconds, sizeof milliseconds);
+  const linger reset{.l_onoff = 1, .l_linger = 0};
+  (void)::setsockopt(fd, SOL_SOCKET, SO_LINGER, &reset, sizeof reset);
+}
+
 std::optional<Nanos> silence_of(int fd) {
   tcp_info info{};
   socklen_t size = sizeof info;

@@ -1,0 +1,132 @@
+#include "common/net/connector.h"
+
+#include <algorithm>
+#include <boost/asio/ip/address.hpp>
+#include <boost/asio/post.hpp>
+#include <cerrno>
+#include <utility>
+
+namespace holdfast::net {
+
+namespace {
+
+Error to_error(const boost::system::error_code& code, std::string_view what) {
+  return {fmt::format("{}: {}", what, code.message()),
+          code.category() == boost::system::system_category() ? code.value() : 0};
+}
+
+}  // namespace
+
+std::shared_ptr<Connector> Connector::start(boost::asio::io_context& io, Options options, Encryption::Done done) {
+  std::shared_ptr<Connector> connector(new Connector(io, std::move(options), std::move(done)));
+  connector->begin();
+  return connector;
+}
+
+Connector::Connector(boost::asio::io_context& io, Options options, Encryption::Done done)
+    : options_(std::move(options)),
+      done_(std::move(done)),
+      socket_(io.get_executor()),
+      resolver_(io.get_executor()),
+      timer_(io) {}
+
+void Connector::begin() {
+  if (options_.timeout.count() > 0) {
+    timer_.start(options_.timeout, [this] { finish(std::unexpected(Error{"Connection timed out", ETIMEDOUT})); });
+  }
+  boost::system::error_code error;
+  const auto numeric = boost::asio::ip::make_address(options_.address.host, error);
+  if (!error) {
+    candidates_ = {Tcp::endpoint(numeric, options_.address.port)};
+    try_next();
+  } else if (options_.resolve) {
+    resolve();
+  } else {
+    fail_later({fmt::format("'{}' is not an address", options_.address.host), 0});
+  }
+}
+
+void Connector::resolve() try {
+  resolver_.async_resolve(
+      options_.address.host, std::to_string(options_.address.port), boost::asio::ip::resolver_base::numeric_service,
+      [self = shared_from_this()](boost::system::error_code error, const Tcp::resolver::results_type& results) {
+        if (!self->done_) return;
+        if (error) return self->finish(std::unexpected(to_error(error, "Failed to resolve hostname")));
+        for (const auto& result : results) self->candidates_.push_back(result.endpoint());
+        std::ranges::reverse(self->candidates_);
+        self->try_next();
+      });
+} catch (const boost::system::system_error& error) {  // asio failed to create its resolver thread
+  fail_later({fmt::format("Failed to resolve hostname: {}", error.what()), error.code().value()});
+}
+
+void Connector::try_next() {
+  while (!candidates_.empty()) {
+    const Tcp::endpoint endpoint = candidates_.back();
+    candidates_.pop_back();
+    if (auto opened = open_socket(endpoint); !opened) {
+      last_error_ = opened.error();
+      continue;
+    }
+    socket_.async_connect(endpoint, [self = shared_from_this()](boost::system::error_code error) {
+      if (!self->done_) return;
+      if (!error) return self->connected();
+      self->last_error_ = to_error(error, "connect");
+      self->try_next();
+    });
+    return;
+  }
+  fail_later(last_error_);
+}
+
+Result<> Connector::open_socket(const Tcp::endpoint& endpoint) {
+  boost::system::error_code error;
+  socket_.close(error);
+  socket_.open(boost::asio::generic::stream_protocol(endpoint.protocol()), error);
+  if (error) return std::unexpected(to_error(error, "socket"));
+  socket_.native_non_blocking(true, error);
+  set_no_delay(socket_.native_handle(), true);
+  set_keepalive(socket_.native_handle(), options_.keepalive_seconds);
+  if (!options_.source_address.empty()) bind_source(socket_.native_handle(), options_.source_address);
+  return {};
+}
+
+void Connector::connected() {
+  const int fd = socket_.native_handle();
+  // On loopback, a connect to a port without a listener may reach itself through TCP's simultaneous open.
+  if (local_name(fd) == peer_name(fd)) {
+    last_error_ = {"connect: Connection refused", ECONNREFUSED};
+    return try_next();
+  }
+  boost::system::error_code error;
+  socket_.release(error);
+  if (options_.encryption == nullptr) return finish(std::make_unique<SocketTransport>(fd));
+  handshake_ = options_.encryption->connect(fd, [self = shared_from_this()](Result<std::unique_ptr<Transport>> result) {
+    self->handshake_.reset();
+    self->finish(std::move(result));
+  });
+  if (options_.on_handshake) options_.on_handshake();
+}
+
+void Connector::fail_later(Error error) {
+  boost::asio::post(socket_.get_executor(),
+                    [self = shared_from_this(), error = std::move(error)] { self->finish(std::unexpected(error)); });
+}
+
+void Connector::finish(Result<std::unique_ptr<Transport>> result) {
+  const auto self = shared_from_this();
+  const Encryption::Done done = std::exchange(done_, nullptr);
+  cancel();
+  if (done) done(std::move(result));
+}
+
+void Connector::cancel() {
+  done_ = nullptr;
+  timer_.stop();
+  resolver_.cancel();
+  boost::system::error_code ignored;
+  socket_.close(ignored);
+  if (handshake_) options_.encryption->give_up(*std::exchange(handshake_, std::nullopt));
+}
+
+}  // namespace holdfast::net
