@@ -12,6 +12,7 @@ holdfast_library(common/access DEPENDS common/base common/time common/command LI
 holdfast_library(common/process DEPENDS common/base common/memory common/time common/fs common/log)
 holdfast_library(common/config DEPENDS common/base common/fs common/log common/access LIBRARIES Boost::program_options)
 holdfast_library(common/hello DEPENDS common/base)
+holdfast_library(common/link DEPENDS common/base)
 holdfast_library(common/metrics DEPENDS common/base LIBRARIES prometheus-cpp::core)
 holdfast_library(common/net ASIO DEPENDS common/base common/time common/log common/resp)
 holdfast_library(common/tls ASIO DEPENDS common/base common/memory common/time common/log common/process common/config
@@ -28,6 +29,7 @@ target_sources(common_page PRIVATE ${page_assets})
 # session/ is a client without its socket, server/ has the connections, and handlers/ the commands of both binaries.
 holdfast_library(common/session DEPENDS common/base common/memory common/time common/resp common/access common/net)
 holdfast_library(common/server ASIO DEPENDS common/base common/memory common/time common/fs common/log common/resp
-                 common/command common/access common/process common/config common/hello common/net common/session)
+                 common/command common/access common/process common/config common/hello common/link common/net
+                 common/session)
 holdfast_library(common/handlers DEPENDS common/base common/log common/command common/access common/config
                  common/session common/server)

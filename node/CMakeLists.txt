@@ -33,6 +33,8 @@ holdfast_library(node/strict DEPENDS common/base common/time common/quorum commo
 # role/ is pure: whether this node is a primary or a replica, and what may change that.
 holdfast_library(node/role DEPENDS common/base common/time common/quorum common/resp common/hello node/replication
                  node/strict)
+# proxy/ is pure: what a node remembers for the clients of proxies. links/, further down, serves them.
+holdfast_library(node/proxy DEPENDS common/time common/link node/replication)
 holdfast_library(node/transactions DEPENDS common/memory common/time node/keyspace)
 holdfast_library(node/tracking DEPENDS common/base common/time common/command common/session common/server
                  node/cluster/slots node/keyspace)
@@ -49,6 +51,8 @@ holdfast_library(node/engine DEPENDS common/base common/time common/log common/r
                  node/scripting/library node/scripting node/cluster/slots node/cluster/core node/cluster/routing
                  node/keyspace node/eviction node/collections node/formats/rdb node/replication node/role
                  node/transactions node/tracking node/options)
+holdfast_library(node/links DEPENDS common/base common/log common/hello common/server node/scripting node/replication
+                 node/proxy node/engine)
 holdfast_library(node/commands/support DEPENDS common/base node/types node/collections node/engine)
 set(command_families strings keys lists hashes sets sorted_sets streams transactions scripting server cluster)
 list(TRANSFORM command_families PREPEND node/commands/)
@@ -79,8 +83,8 @@ holdfast_library(node/io/cluster ASIO DEPENDS common/base common/time common/fs 
                  common/memory node/cluster/routing node/tracking node/options node/engine node/io/role node/io/process)
 holdfast_library(node/io ASIO DEPENDS common/base common/time common/fs common/log common/process common/config
                  common/net common/tls common/http common/server common/handlers node/tracking node/background
-                 node/options node/engine node/commands node/io/background node/io/persistence node/io/replication
-                 node/io/role node/io/process node/io/cluster)
+                 node/options node/engine node/links node/commands node/io/background node/io/persistence
+                 node/io/replication node/io/role node/io/process node/io/cluster)
 
 if(EXISTS ${CMAKE_CURRENT_SOURCE_DIR}/main.cc)
   add_executable(holdfast-node main.cc)

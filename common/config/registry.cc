@@ -163,6 +163,12 @@ Option& Registry::ignore(std::string name, Flags flags, std::string help) {
                        flags | kNoEffect | kHidden | kRaw | kShownIfSet, std::move(help));
 }
 
+void Registry::retain(const std::function<bool(const Option&)>& keep) {
+  std::erase_if(options_, [&](const auto& option) { return !keep(*option); });
+  by_name_.clear();
+  indexed_ = 0;
+}
+
 void Registry::check_rows() const {
   std::unordered_set<std::string> seen;
   for (const auto& option : options_) {

@@ -91,6 +91,9 @@ class Registry {
   // Adds an option without effect. It takes any value, also from CONFIG SET, and CONFIG GET and REWRITE reproduce it.
   Option& ignore(std::string name, Flags flags, std::string help);
 
+  // Removes the rows that `keep` rejects. To be called before on_change().
+  void retain(const std::function<bool(const Option&)>& keep);
+
   template <class E>
   static std::optional<E> find_name(const EnumNames<E>& names, std::string_view text) {
     for (const auto& [name, value] : names) {

@@ -25,6 +25,8 @@ int64_t kill_matching(CommandContext& context, const ClientFilter& filter, bool 
     ++killed;
     if (connection == &context.session) {
       connection->close_after_reply();
+    } else if (filter.has_only("TYPE")) {
+      connection->drop();  // sentinels do this after a change of role, and a proxy may continue the client
     } else {
       connection->close_now();
     }

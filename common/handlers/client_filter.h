@@ -19,6 +19,7 @@ class ClientFilter {
   void add(std::string word, std::function<bool(const Session&)> test) { tests_[std::move(word)] = std::move(test); }
 
   bool matches(const Session& session) const;
+  bool has_only(const std::string& word) const { return tests_.size() == 1 && tests_.contains(word); }
   std::optional<bool> skip_me;
 
  private:

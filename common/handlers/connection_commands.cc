@@ -5,6 +5,7 @@
 #include "common/command/command_replies.h"
 #include "common/handlers/permissions.h"
 #include "common/handlers/tracking_commands.h"
+#include "common/session/session_link.h"
 
 namespace holdfast::server {
 
@@ -15,6 +16,7 @@ bool authenticate(CommandContext& context, std::string_view name, std::string_vi
   if (auto user = context.server.users.authenticate(name, password)) {
     context.session.user = std::move(user);
     context.session.authenticated = true;
+    if (context.session.link != nullptr) context.session.link->logged_in(name, password);
     return true;
   }
   log_failed_login(context.server, context.session, context.args[0], name);
@@ -136,6 +138,7 @@ void reset_command(CommandContext& context) {
   session.reply_mode = ReplyMode::on;
   session.user = context.server.users.default_user();
   session.authenticated = context.server.users.open_to_all();
+  if (session.link != nullptr) session.link->logged_out();
   session.set_protocol(2);
   context.reply.simple("RESET");
 }

@@ -43,7 +43,7 @@ void LongArguments::received(size_t count, RequestParser& parser) {
 
 size_t LongArguments::whole_bytes() const {
   size_t bytes = 0;
-  for (const Place& place : places_) bytes += place.argument.size();
+  for (const Place& place : places_) bytes += place.argument.size() + 2;
   return bytes;
 }
 

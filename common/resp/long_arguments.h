@@ -27,7 +27,7 @@ class LongArguments {
 
   bool empty() const { return texts_.empty(); }
   size_t bytes() const;                                      // received so far
-  size_t whole_bytes() const;                                // of the arguments that are whole
+  size_t whole_bytes() const;                                // of the arguments that are whole, with their line ends
   size_t memory_bytes() const;                               // of all that no value has taken over
   std::span<memory::MutableText> texts() { return texts_; }  // for a TextOffer
   void clear();                                              // after the request

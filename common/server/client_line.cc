@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include "common/session/client_tracking.h"
+#include "common/session/session_link.h"
 
 namespace holdfast::server {
 
@@ -33,7 +34,7 @@ std::string client_line(Server& server, const Session& session) {
   return fmt::format(
       "id={} addr={} laddr={} fd={} name={} age={} idle={} flags={} db={} sub={} psub={} ssub={} multi={} qbuf={} "
       "qbuf-free={} argv-mem=0 multi-mem={} rbs={} rbp={} obl={} oll={} omem={} tot-mem={} events={} cmd={} user={} "
-      "redir={} resp={} lib-name={} lib-ver={} watch={} tot-net-in={} tot-net-out={} tot-cmds={} capa={}",
+      "redir={} resp={} lib-name={} lib-ver={} watch={} tot-net-in={} tot-net-out={} tot-cmds={} capa={}{}",
       session.id, session.remote_address(), session.local_address(), session.file_descriptor(), session.name,
       seconds(session.created), seconds(session.last_interaction), client_flags(server, session), session.db,
       session.channels.size(), session.patterns.size(), session.shard_channels.size(),
@@ -43,7 +44,8 @@ std::string client_line(Server& server, const Session& session) {
       output > 0 ? "rw" : "r", session.last_command.empty() ? "NULL" : session.last_command, session.user_name(),
       session.tracking == nullptr ? -1 : static_cast<int64_t>(session.tracking->redirect), session.protocol(),
       session.library_name, session.library_version, server.handler().watched_keys(session), session.received_bytes,
-      session.sent_bytes, session.handled_requests, session.takes_redirects ? "r" : "");
+      session.sent_bytes, session.handled_requests, session.takes_redirects ? "r" : "",
+      session.link == nullptr ? "" : fmt::format(" origin={}", session.link->origin()));
 }
 
 }  // namespace holdfast::server

@@ -7,6 +7,7 @@
 #include "common/hello/hello.h"
 #include "common/log/log.h"
 #include "common/net/socket.h"
+#include "common/server/link.h"
 #include "common/server/server.h"
 #include "common/server/turn.h"
 
@@ -41,6 +42,12 @@ Connection::Connection(Server& server, Turn& turn, std::unique_ptr<net::Transpor
   created = last_interaction = last_heard = server.now();
 }
 
+Connection::~Connection() { link_.reset(); }  // it looks at the other members
+
+size_t Connection::object_bytes() const {
+  return sizeof(Connection) + stream_.memory_bytes() + (link_ == nullptr ? 0 : link_->memory_bytes());
+}
+
 void Connection::start() {
   if (stream_.fd() < 0) return close_now();
   stream_.start(net::Stream::Delivery::at_once);
@@ -69,7 +76,7 @@ void Connection::read_on(net::Transfer received, int reads) {
          (reads == 0 || output_bytes() == 0);
        ++reads) {
     if (read_far_enough()) return;
-    received = input_.receive(stream_);
+    received = input_.receive(stream_, link_.get());
     bytes += received.count;
     count_input(received.count);
     if (received.is_over()) return end_of_input();
@@ -81,20 +88,22 @@ void Connection::read_on(net::Transfer received, int reads) {
 // Closes the connection, but first sends replies that wait at the gate: the client may have closed only its own
 // direction.
 void Connection::end_of_input() {
-  if (listed.at_gate && output_bytes() > 0) {
+  if (listed.at_gate && output_bytes() > 0 && link_ == nullptr) {
     close_after_reply();
   } else {
-    close_now();
+    drop();
   }
 }
 
 // Returns whether a suspended client has sent enough: its input is not executed until resume(). One that waits for an
-// element is read on, as only its input tells that it has gone.
+// element is read on, as only its input tells that it has gone. So is a link, whose window bounds its input.
 bool Connection::read_far_enough() const {
-  return suspended && (held_ || !blocked) && input_.unparsed_bytes() >= kSuspendedInput;
+  return suspended && (held_ || !blocked) && input_.unparsed_bytes() >= kSuspendedInput && link_ == nullptr;
 }
 
 void Connection::go_on_reading(net::Transfer received) {
+  if (link_ != nullptr && !closing) [[unlikely]]
+    link_->input_read();
   if (closing) return;
   if (received.status == net::IoStatus::done || std::exchange(event_missed_, false)) return stream_.read_again();
   if (received.must_wait()) return stream_.wait_readable(received.status);
@@ -115,7 +124,7 @@ void Connection::read_ahead(ReadAhead& ahead) {
   ahead.requests = 0;
   ahead.number = RequestHandler::kAlone;
   if (closing || read_far_enough()) return;
-  ahead.received = input_.receive(stream_);
+  ahead.received = input_.receive(stream_, link_.get());
   if (ahead.received.count > 0 && !suspended) ahead.requests = parse_batch(ahead.parsed).count;
 }
 
@@ -184,7 +193,11 @@ bool Connection::execute(std::span<const ParsedRequest> parsed) {
 [[gnu::always_inline]] inline bool Connection::execute_one(const ParsedRequest& parsed, size_t number) {
   const auto args = arguments(parsed);
   request_bytes = input_.bytes_of(parsed);
-  if (!args.empty() && !handle_request(args, number)) return false;
+  if (link_ != nullptr) [[unlikely]] {
+    if (!link_->execute(args, number)) return false;
+  } else if (!args.empty() && !handle_request(args, number)) {
+    return false;
+  }
   input_.executed(parsed);
   return true;
 }
@@ -205,7 +218,7 @@ bool Connection::execute_pipeline(std::span<const ParsedRequest> parsed) {
 }
 
 void Connection::start_tls() {
-  if (!unix_ && server_.accept_encrypted(stream_.fd(), input_.received())) return close_now();
+  if (!unix_ && link_ == nullptr && server_.accept_encrypted(stream_.fd(), input_.received())) return close_now();
   server_.tell_of_tls(*this);
   reply().error("ERR this port does not speak TLS");  // libraries take it for a "wrong version number" of TLS
   close_after_reply();
@@ -218,7 +231,15 @@ void Connection::refuse_input() {
   close_after_reply();
 }
 
-bool Connection::handle_request(std::span<const std::string_view> args, size_t number) {
+[[gnu::flatten]] bool Connection::handle_request(std::span<const std::string_view> args, size_t number) {
+  if (!run_request(args, number)) return false;
+  place_long_parts();
+  pass_gate();
+  check_output();
+  return true;
+}
+
+bool Connection::run_request(std::span<const std::string_view> args, size_t number) {
   const size_t output_before = output_.size();
   const ReplyMode mode_before = reply_mode;
   in_request_ = true;
@@ -226,8 +247,7 @@ bool Connection::handle_request(std::span<const std::string_view> args, size_t n
   in_request_ = false;
   if (listed.to_close) turn_.request_end();  // a turn that ended meanwhile could not close it
   if (outcome == Outcome::retry_later) {
-    input_.parse_again();
-    suspended = held_ = true;
+    hold_request();
     return false;
   }
   ++handled_requests;
@@ -238,14 +258,19 @@ bool Connection::handle_request(std::span<const std::string_view> args, size_t n
     write_unanswered &= output_bytes() > 0;
   }
   add_late_messages();
-  place_long_parts();
-  pass_gate();
-  if (output_bytes() > kUncheckedOutput) {
-    if (replies_.worth_block()) replies_.make_block();
-    check_output_limit();
-    server_.count_memory(*this);
-  }
   return true;
+}
+
+void Connection::hold_request() {
+  input_.parse_again();
+  suspended = held_ = true;
+}
+
+void Connection::check_output() {
+  if (output_bytes() <= kUncheckedOutput) return;
+  if (replies_.worth_block()) replies_.make_block();
+  check_output_limit();
+  server_.count_memory(*this);
 }
 
 // CLIENT REPLY: OFF drops every reply, SKIP that of the next command.
@@ -265,6 +290,8 @@ void Connection::apply_reply_mode(ReplyMode before, size_t output_before) {
 }
 
 void Connection::finish_batch() {
+  if (link_ != nullptr) [[unlikely]]
+    link_->end_batch();
   if (const size_t needed = input_.needed_bytes(); needed > server_.settings.max_query_bytes) {
     ++server_.stats.query_limit_disconnections;
     log::warning("Closing client that reached max query buffer length: id={} addr={} qbuf={}", id, remote_, needed);
@@ -280,6 +307,7 @@ void Connection::finish_batch() {
 void Connection::resume() {
   if (!suspended) return;
   suspended = held_ = false;
+  if (link_ != nullptr) link_->woken();
   turn_.resume_soon(*this);
 }
 
@@ -296,6 +324,11 @@ void Connection::close_now() {
   turn_.close_soon(*this);
 }
 
+void Connection::drop() {
+  if (link_ != nullptr && !leaving) link_->set_lost();
+  close_now();
+}
+
 void Connection::free_buffers(bool input_too) {
   if (!in_request_) {
     replies_.clear();
@@ -308,6 +341,7 @@ void Connection::tend() {
   check_output_limit();
   const Nanos idle = server_.now() - last_interaction;
   input_.tend(idle);
+  if (link_ != nullptr) link_->tend(idle);
   if (idle > kQuiet) stream_.free_buffers();
   replies_.tend(server_.settings.reply_buffer, idle, server_.now(), server_.stats);
 }
@@ -343,7 +377,7 @@ void Connection::add_late_messages() {
 
 void Connection::take_message(const std::shared_ptr<SharedMessage>& message) {
   if (closing) return;
-  if (being_written()) return Session::take_message(message);
+  if (being_written() || link_ != nullptr) return Session::take_message(message);
   messages_ += message->text().size();
   place_long_parts();  // they belong before it
   replies_.add(message);
@@ -387,13 +421,24 @@ void Connection::pass_gate() {
     // The gate itself may be waiting for the replicas or the sentinels, so it must not hold the stream or the hellos.
     if (messages_unmarked_) offset = hears_only_sentinels() ? dropped_offset_ : server_.gate().produced();
     if (type == ClientType::replica) offset = 0;
-    if (!replies_.checked() && offset > server_.gate().released()) {
-      replies_.hold(offset);
-      if (!listed.at_gate) turn_.wait_at_gate(*this);
-    }
+    return hold_output(offset);
   }
   messages_unmarked_ = false;
   replies_.set_checked();
+}
+
+void Connection::hold_output(uint64_t offset) {
+  if (!replies_.checked() && offset > server_.gate().released()) {
+    replies_.hold(offset);
+    if (!listed.at_gate) turn_.wait_at_gate(*this);
+  }
+  messages_unmarked_ = false;
+  replies_.set_checked();
+}
+
+void Connection::mark_output() {
+  if (being_written() || closing || replies_.checked()) return;
+  link_ == nullptr ? pass_gate() : link_->close_frame();
 }
 
 size_t Connection::sendable_end() {
@@ -421,14 +466,19 @@ void Connection::send_ahead() {
 }
 
 void Connection::make_block_if_full() {
-  if (replies_.worth_block() && !being_written()) replies_.make_block();
+  if (replies_.worth_block() && !being_written() && (link_ == nullptr || replies_.checked())) replies_.make_block();
 }
 
 void Connection::flush() {
   if (in_request_) return;  // its command serves others meanwhile: finish_batch() comes back to this
   if (!replying) place_long_parts();
+  if (link_ != nullptr && !leaving) [[unlikely]] {
+    if (replying) return;
+    link_->close_frame();
+    if (stream_.waits_writable()) make_block_if_full();
+  }
   if (stream_.waits_writable() || (closing && !close_when_sent_)) return;
-  if (write_unanswered && output_bytes() > 0 && !server_.may_acknowledge()) return close_now();
+  if (write_unanswered && output_bytes() > 0 && !server_.may_acknowledge()) return drop();
   replies_.note_peak();
   if (source_waits_ && source_ == nullptr) return close_now();
   if (source_waits_ && !send_source()) return;
@@ -452,7 +502,7 @@ bool Connection::send_replies(size_t end) {
 }
 
 bool Connection::prepare_thread_send() {
-  if (in_request_ || stream_.waits_writable() || replies_.blocks() > 0 ||
+  if (in_request_ || stream_.waits_writable() || replies_.blocks() > 0 || link_ != nullptr ||
       (write_unanswered && !server_.may_acknowledge()))
     return false;
   thread_send_begin_ = replies_.sent();
@@ -499,7 +549,7 @@ bool Connection::count_sent(net::Transfer sent) {
     return true;
   }
   if (!sent.must_wait()) {
-    close_now();
+    drop();
     return false;
   }
   make_block_if_full();  // more output may follow, and must not cause a copy of what is there

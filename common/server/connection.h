@@ -17,6 +17,7 @@
 
 namespace holdfast::server {
 
+class Link;
 class Server;
 class Turn;
 
@@ -38,6 +39,7 @@ class Connection final : public Session, private net::StreamEvents {
   };
 
   Connection(Server& server, Turn& turn, std::unique_ptr<net::Transport> transport, bool unix_socket, uint64_t id);
+  ~Connection() override;
 
   void start();  // begins to read
 
@@ -70,14 +72,13 @@ class Connection final : public Session, private net::StreamEvents {
   bool in_request() const { return in_request_; }
   bool waits_at_gate() const;
   // Marks what the gate holds back of the output so far, unless a command is writing it.
-  void mark_output() {
-    if (!being_written() && !closing && !replies_.checked()) pass_gate();
-  }
+  void mark_output();
 
   void output_ready() override;
   void send_ahead() override;
   void close_after_reply() override;
   void close_now() override;
+  void drop() override;
   void resume() override;
   void set_output_source(OutputSource* source) override;
   bool reply_too_long() override;
@@ -94,7 +95,7 @@ class Connection final : public Session, private net::StreamEvents {
   bool encrypted() const override { return stream_.encrypted(); }
   size_t input_bytes() const override { return input_.unparsed_bytes(); }
   size_t input_free_bytes() const override { return input_.buffer_bytes() - input_bytes(); }
-  size_t object_bytes() const override { return sizeof(Connection) + stream_.memory_bytes(); }
+  size_t object_bytes() const override;
   size_t output_bytes() const override { return replies_.waiting_bytes() + late_messages_.size(); }
   size_t output_blocks() const override { return replies_.blocks(); }
   size_t output_block_bytes() const override { return replies_.block_bytes(); }
@@ -105,6 +106,8 @@ class Connection final : public Session, private net::StreamEvents {
   Listed listed;
 
  private:
+  friend class Link;
+
   void readable() override;
   void writable() override;
   void read_on(net::Transfer received, int reads);
@@ -124,6 +127,9 @@ class Connection final : public Session, private net::StreamEvents {
   // `number` is the request's place among those prefetched (RequestHandler::handle()). Returns false if it must be
   // handed over again later.
   bool handle_request(std::span<const std::string_view> args, size_t number);
+  bool run_request(std::span<const std::string_view> args, size_t number);  // leaves out the gate and the limits
+  void hold_request();
+  void check_output();
   void apply_reply_mode(ReplyMode before, size_t output_before);
   void finish_batch();
 
@@ -132,7 +138,8 @@ class Connection final : public Session, private net::StreamEvents {
   void complete_output(size_t begin);  // copies them into it, from `begin` on
   void cut_output(size_t begin);
 
-  void pass_gate();  // marks the output since the last call if the gate holds it
+  void pass_gate();                   // marks the output since the last call if the gate holds it
+  void hold_output(uint64_t offset);  // the same with the offset that it waits for
   void wait_without_reply();
   bool hears_only_sentinels() const;
   size_t sendable_end();
@@ -153,6 +160,7 @@ class Connection final : public Session, private net::StreamEvents {
   std::string remote_, local_;
 
   RequestInput input_;
+  std::unique_ptr<Link> link_;  // null: a direct connection
 
   ReplyOutput replies_;
   resp::LongParts long_parts_;

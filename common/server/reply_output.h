@@ -46,6 +46,7 @@ class ReplyOutput {
   void hold(uint64_t offset);
   void set_checked() { checked_ = end(); }
   bool checked() const { return checked_ == end(); }
+  size_t unchecked_bytes() const { return end() - checked_; }
   bool held() const { return marks_ != nullptr && !marks_->empty(); }
   // Returns the place up to which output may be sent once the gate has released this offset.
   size_t sendable_end(uint64_t released);

@@ -4,6 +4,7 @@
 #include <cstring>
 
 #include "common/server/http_guard.h"
+#include "common/server/link.h"
 
 namespace holdfast::server {
 
@@ -15,15 +16,21 @@ constexpr Nanos kIdle = Seconds(2);                   // an empty buffer is free
 
 }  // namespace
 
-net::Transfer RequestInput::receive(net::Stream& stream) {
+net::Transfer RequestInput::receive(net::Stream& stream, Link* link) {
+  const auto read = [&](std::span<char> room) {
+    net::Transfer received = stream.read_some(room);
+    if (link != nullptr) [[unlikely]]
+      link->unwrap(received, room);
+    return received;
+  };
   if (begin_ < end_) end_ -= long_.begin(parser_, {buffer_.get() + begin_, bytes()});
   if (long_.receiving()) [[unlikely]] {
-    const net::Transfer received = stream.read_some(long_.room());
+    const net::Transfer received = read(long_.room());
     if (received.count > 0) long_.received(received.count, parser_);
     return received;
   }
   make_room();
-  const net::Transfer received = stream.read_some({buffer_.get() + end_, capacity_ - end_});
+  const net::Transfer received = read({buffer_.get() + end_, capacity_ - end_});
   if (received.count == 0) return received;
   end_ += received.count;
   free_of_http_ = false;

@@ -23,6 +23,8 @@
 
 namespace holdfast::server {
 
+class Link;
+
 // A request parsed ahead: its arguments among the parser's, and the end of its bytes in the input.
 struct ParsedRequest {
   size_t first, count, end;
@@ -32,8 +34,8 @@ class RequestInput {
  public:
   static constexpr size_t kBatch = RequestHandler::kMaxPrefetched;
 
-  // Makes room in the buffer and reads once.
-  net::Transfer receive(net::Stream& stream);
+  // Makes room in the buffer and reads once. With a `link`, the read may bring no input although bytes have moved.
+  net::Transfer receive(net::Stream& stream, Link* link = nullptr);
 
   struct Batch {
     size_t count = 0;        // 0: no complete request has arrived

@@ -29,7 +29,13 @@ constexpr std::string_view kTooManyWithCluster = "-ERR max number of clients + c
 constexpr int kHousekeepingSteps = 10;  // each second
 constexpr size_t kFewClients = 200;     // can all be looked at for one request
 constexpr Nanos kToldAgain = Seconds(60);
-constexpr std::string_view kDenied =
+
+// Tells a client why it is refused; it may be gone already.
+void refuse(net::Transport& client, std::string_view text) { (void)client.write_some(text); }
+
+}  // namespace
+
+const std::string_view Server::kProtectedModeReply =
     "-DENIED Redis is running in protected mode because protected mode is enabled and no password is set for the "
     "default user. In this mode connections are only accepted from the loopback interface. If you want to connect from "
     "external computers to Redis you may adopt one of the following solutions: 1) Just disable protected mode sending "
@@ -41,11 +47,6 @@ constexpr std::string_view kDenied =
     "started the server manually just for testing, restart it with the '--protected-mode no' option. 4) Setup an "
     "authentication password for the default user. NOTE: You only need to do one of the above things in order for the "
     "server to start accepting connections from the outside.\r\n";
-
-// Tells a client why it is refused; it may be gone already.
-void refuse(net::Transport& client, std::string_view text) { (void)client.write_some(text); }
-
-}  // namespace
 
 Server::Server(boost::asio::io_context& io, const Clock& clock, RequestHandler& handler)
     : io_(io),
@@ -152,9 +153,9 @@ void Server::accepted(std::unique_ptr<net::Transport> transport, bool unix_socke
   }
   if (!unix_socket) {
     const int fd = transport->fd();
-    if (settings.protected_mode && users.default_user()->nopass() && !net::peer_is_loopback(fd)) {
+    if (protects() && !net::peer_is_loopback(fd)) {
       ++stats.rejected_connections;
-      return refuse(*transport, kDenied);
+      return refuse(*transport, kProtectedModeReply);
     }
     net::set_no_delay(fd, true);
     net::set_keepalive(fd, settings.tcp_keepalive_seconds);
@@ -236,7 +237,7 @@ size_t Server::disown_writes() {
   size_t count = 0;
   for (const auto& [id, connection] : connections_) {
     if (!connection->write_unanswered || connection->output_bytes() == 0 || connection->leaving) continue;
-    connection->close_now();
+    connection->drop();
     ++count;
   }
   return count;

@@ -58,6 +58,9 @@ class Server {
   access::Users users;
   // Returns whether the client has logged in or need not. Removing the password admits connected clients as well.
   bool admits(const Session& session) const { return session.authenticated || users.open_to_all(); }
+  // Returns whether protected mode refuses clients from other hosts. They get this reply.
+  bool protects() const { return settings.protected_mode && users.default_user()->nopass(); }
+  static const std::string_view kProtectedModeReply;
   access::DenialLog denials;
   // The file for ACL LOAD and SAVE; null if there is none.
   const AclFile* acl_file() const { return acl_file_; }

@@ -267,7 +267,7 @@ void Turn::mark_output() {
 size_t Turn::disconnect_waiting() {
   for (Connection* connection : at_gate_) {
     connection->listed.at_gate = false;
-    connection->close_now();
+    connection->drop();
   }
   return std::exchange(at_gate_, {}).size();
 }

@@ -4,6 +4,7 @@
 
 #include "common/base/text.h"
 #include "common/session/broadcast.h"
+#include "common/session/session_link.h"
 
 namespace holdfast::server {
 
@@ -65,6 +66,25 @@ void confirm(Session& session, PubSub::Kind kind, std::string_view word, const s
   session.keep_message(begin);
 }
 
+void tell_link(Session& session, PubSub::Kind kind, std::string_view name, bool subscribed) {
+  if (session.link != nullptr) session.link->subscription_changed(words(kind).subscribe, name, subscribed);
+}
+
+void write_message(resp::Writer& to, std::string_view word, std::string_view channel, std::string_view message) {
+  to.push(3);
+  to.bulk(word);
+  to.bulk(channel);
+  to.bulk(message);
+}
+
+void write_matched(resp::Writer& to, std::string_view pattern, std::string_view channel, std::string_view message) {
+  to.push(4);
+  to.bulk("pmessage");
+  to.bulk(pattern);
+  to.bulk(channel);
+  to.bulk(message);
+}
+
 void update_type(Session& session) {
   if (session.type == ClientType::normal || session.type == ClientType::pubsub) {
     session.type = session.subscribed() ? ClientType::pubsub : ClientType::normal;
@@ -84,6 +104,7 @@ void PubSub::subscribe(Session& session, Kind kind, std::string_view name) {
     ++session.subscriptions_made;
     table(kind)[std::string(name)].push_back(&session);
     session.subscription_bytes += subscription_bytes(name);
+    tell_link(session, kind, name, true);
   }
   update_type(session);
   confirm(session, kind, words(kind).subscribe, &name);
@@ -94,6 +115,7 @@ bool PubSub::leave(Session& session, Kind kind, const std::string& name) {
   const auto found = listeners.find(name);
   if (found == listeners.end()) return false;
   if (std::erase(found->second, &session) == 0) return false;
+  tell_link(session, kind, name, false);
   if (found->second.empty()) listeners.erase(found);
   return true;
 }
@@ -150,12 +172,8 @@ int64_t PubSub::deliver(const Listeners& listeners, std::string_view word, std::
                         std::string_view message) {
   const auto found = listeners.find(channel);
   if (found == listeners.end()) return 0;
-  broadcast(found->second, channel.size() + message.size(), output_memory_, [&](resp::Writer& to) {
-    to.push(3);
-    to.bulk(word);
-    to.bulk(channel);
-    to.bulk(message);
-  });
+  broadcast(found->second, channel.size() + message.size(), output_memory_,
+            [&](resp::Writer& to) { write_message(to, word, channel, message); });
   return static_cast<int64_t>(found->second.size());
 }
 
@@ -163,13 +181,8 @@ int64_t PubSub::publish(std::string_view channel, std::string_view message) {
   int64_t receivers = deliver(channels_, "message", channel, message);
   for (const auto& [pattern, sessions] : patterns_) {
     if (!glob_match(pattern, channel)) continue;
-    broadcast(sessions, pattern.size() + channel.size() + message.size(), output_memory_, [&](resp::Writer& to) {
-      to.push(4);
-      to.bulk("pmessage");
-      to.bulk(pattern);
-      to.bulk(channel);
-      to.bulk(message);
-    });
+    broadcast(sessions, pattern.size() + channel.size() + message.size(), output_memory_,
+              [&](resp::Writer& to) { write_matched(to, pattern, channel, message); });
     receivers += static_cast<int64_t>(sessions.size());
   }
   return receivers;
@@ -177,6 +190,16 @@ int64_t PubSub::publish(std::string_view channel, std::string_view message) {
 
 int64_t PubSub::publish_shard(std::string_view channel, std::string_view message) {
   return deliver(shards_, "smessage", channel, message);
+}
+
+void PubSub::repeat(Session& session, bool to_shard, std::string_view channel, std::string_view message) {
+  if (names(session, to_shard ? Kind::shard : Kind::channel).contains(std::string(channel))) {
+    write_message(session.reply(), to_shard ? "smessage" : "message", channel, message);
+  }
+  if (to_shard) return;
+  for (const auto& [pattern, number] : session.patterns) {
+    if (glob_match(pattern, channel)) write_matched(session.reply(), pattern, channel, message);
+  }
 }
 
 std::vector<std::string_view> PubSub::channels(Kind kind, std::optional<std::string_view> pattern) const {

@@ -20,6 +20,7 @@
 namespace holdfast::server {
 
 struct ClientTracking;
+class SessionLink;
 
 // What a binary keeps for each client beside this (transaction, replica state ...).
 class SessionData {
@@ -70,6 +71,8 @@ class Session {
   virtual void close_after_reply() { closing = true; }
   // Closes soon without sending more; safe to call anywhere, the session stays valid until the end of the turn.
   virtual void close_now() { closing = leaving = true; }
+  // Does the same because of this server's state, not because of the client. A proxy may continue it on another link.
+  virtual void drop() { close_now(); }
   // To be called by a command whose answer comes later: the client executes no further request until answer().
   void answer_later() {
     blocked = true;
@@ -167,6 +170,7 @@ class Session {
   static constexpr uint32_t kUntracked = UINT32_MAX;
   uint32_t tracking_number = kUntracked;  // for the handler, which knows by it what the client has read
   std::unique_ptr<SessionData> data;
+  SessionLink* link = nullptr;  // null: the client does not come through the proxy
 
  protected:
   std::string output_;

@@ -55,6 +55,7 @@ void add_slowlog_commands(CommandTable& table);
 void add_debug_commands(CommandTable& table);
 void add_replication_commands(CommandTable& table);
 void add_publish_commands(CommandTable& table);
+void add_proxy_commands(CommandTable& table);
 void add_dataset_commands(CommandTable& table);
 void add_lolwut_commands(CommandTable& table);
 void add_cluster_commands(CommandTable& table);
@@ -113,6 +114,7 @@ CommandTable all_commands() {
   add_debug_commands(table);
   add_replication_commands(table);
   add_publish_commands(table);
+  add_proxy_commands(table);
   add_dataset_commands(table);
   add_lolwut_commands(table);
   add_cluster_commands(table);

@@ -4,6 +4,7 @@
 
 #include "node/collections/stream_object.h"
 #include "node/engine/execution_unit.h"
+#include "node/engine/link_control.h"
 #include "node/engine/node.h"
 #include "node/engine/process_control.h"
 #include "node/engine/redirections.h"
@@ -28,6 +29,7 @@ void Blocking::block(Call& call, std::span<const std::string_view> keys, Millis 
     call.blocked = false;
     return reply == BlockedReply::null ? call.reply.null() : call.reply.null_array();
   }
+  if (call.session.link != nullptr) timeout = node_.links()->blocks(call.session, timeout, options.run_as);
   std::vector<std::string_view> words(call.args.begin(), call.args.end());
   if (!options.run_as.empty()) words.assign(options.run_as.begin(), options.run_as.end());
   BlockedClients::Waiter waiter{.wishes = {},
@@ -121,10 +123,13 @@ void Blocking::try_again(uint64_t client, std::string_view key) {
   if (command == nullptr) return end_wait(*session, "ERR command not available");  // renamed since
   node_.server().refresh_now();
   const Request request(*session, args, *command, Origin::client);
-  const bool served = ExecutionUnit(node_, request).run(request, &key);
-  if (!served) return session->output_ready();
-  forget(client);
-  session->go_on();
+  const auto attempt = [&] {
+    const bool served = ExecutionUnit(node_, request).run(request, &key);
+    if (!served) return session->output_ready();
+    forget(client);
+    session->go_on();
+  };
+  session->link == nullptr ? attempt() : node_.links()->wake(*session, std::ref(attempt));
 }
 
 server::Session* Blocking::waiting_session(uint64_t client) const {

@@ -15,6 +15,9 @@ constexpr Reach joined_reach(Reach a, Reach b) {
   return static_cast<Reach>(static_cast<unsigned>(a) | static_cast<unsigned>(b));
 }
 
+constexpr std::string_view kMulti[] = {"MULTI"};
+constexpr std::string_view kExec[] = {"EXEC"};
+
 }  // namespace
 
 void Effects::feed(const Effect& effect, Reach reach) {
@@ -33,36 +36,64 @@ void Effects::push(const Effect& effect, Reach reach) { keep(effect, common_reac
 void Effects::push_last(const Effect& effect, Reach reach) {
   if (!enabled_) return;
   if (pending_.empty() && !held()) {
-    feed(effect, common_reach(reach, most_reach_));
+    reach = common_reach(reach, most_reach_);
+    if (enclosing_) [[unlikely]]
+      open_envelope(effect.db, reach);
+    feed(effect, reach);
   } else {
     push(effect, reach);
   }
 }
 
+void Effects::feed_all(std::span<const Pending> effects) {
+  for (const Pending& effect : effects) {
+    effect.command.views(scratch_);
+    feed({effect.db, scratch_}, effect.reach);
+  }
+}
+
 void Effects::flush_pending(Wrap wrap) {
-  static constexpr std::string_view kMulti[] = {"MULTI"};
-  static constexpr std::string_view kExec[] = {"EXEC"};
   // Sinks must not produce effects. The list is moved away all the same, so that no effect would be lost.
   std::vector<Pending> pending = std::move(pending_);
   pending_.clear();
   const auto behind = std::ranges::stable_partition(pending, [](const Pending& effect) { return !effect.behind; });
   const std::span together(pending.begin(), behind.begin());
+  const bool enclosed = wrap == Wrap::transaction && enclosing_;
   const bool wrapped = wrap == Wrap::transaction && together.size() > 1;
   // A sink that gets none of the effects must not get an empty transaction either.
   Reach reach = Reach::none;
-  for (const Pending& effect : together) reach = joined_reach(reach, effect.reach);
+  for (const Pending& effect : enclosed ? pending : together) reach = joined_reach(reach, effect.reach);
   // MULTI belongs to the first command's database: SELECT comes before it, as in Redis.
   const auto first = std::ranges::find_if(together, [](const Pending& effect) { return effect.db >= 0; });
-  if (wrapped) feed({first == together.end() ? Effect::kNoDb : first->db, kMulti}, reach);
-  const auto feed_all = [&](std::span<const Pending> effects) {
-    for (const Pending& effect : effects) {
-      effect.command.views(scratch_);
-      feed({effect.db, scratch_}, effect.reach);
-    }
-  };
+  const int db = first == together.end() ? Effect::kNoDb : first->db;
+  if (enclosed) {
+    open_envelope(db, reach);
+    feed_all(together);
+    std::ranges::move(behind, std::back_inserter(behind_envelope_));
+    return;
+  }
+  if (wrapped) feed({db, kMulti}, reach);
   feed_all(together);
   if (wrapped) feed({Effect::kNoDb, kExec}, reach);
   feed_all(std::span(behind.begin(), behind.end()));
+}
+
+// The replicas always get the envelope, because they need the receipts.
+void Effects::open_envelope(int db, Reach reach) {
+  if (reach == Reach::none) return;
+  const bool changes = common_reach(reach, Reach::log) != Reach::none;
+  const Reach wanted = changes ? Reach::all : Reach::replicas;
+  if (envelope_ != Reach::all && envelope_ != wanted) {
+    feed({db, kMulti}, envelope_ == Reach::none ? wanted : Reach::log);
+    envelope_ = wanted;
+  }
+  ++enclosed_.effects;
+  if (changes) ++enclosed_.changes;
+}
+
+void Effects::close_envelope() {
+  feed({Effect::kNoDb, kExec}, std::exchange(envelope_, Reach::none));
+  if (!behind_envelope_.empty()) feed_all(std::exchange(behind_envelope_, {}));
 }
 
 }  // namespace holdfast::node

@@ -7,6 +7,7 @@
 #pragma once
 
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "node/keyspace/effect_sink.h"
@@ -59,6 +60,23 @@ class Effects {
   // Drops pending effects, for a process that ends in the middle of a script.
   void discard() { pending_.clear(); }
 
+  // The envelope is one transaction around the effects of several units, which ends with the receipts of proxy links
+  // (node/links). While enclosing() is on, the first effect opens it. Its owner must close it before the turn ends, and
+  // before a snapshot or a change of role. Returns the previous setting.
+  bool set_enclosing(bool on) { return std::exchange(enclosing_, on); }
+  bool enclosing() const { return enclosing_; }
+  struct Enclosed {
+    uint64_t effects = 0;
+    uint64_t changes = 0;  // of these: effects that are more than messages
+  };
+  Enclosed enclosed() const { return enclosed_; }  // counts since the start
+  void open_envelope(int db, Reach reach);         // as an effect of this reach would
+  bool envelope_open() const { return envelope_ != Reach::none; }
+  bool envelope_is_logged() const { return envelope_ == Reach::all; }
+  bool envelope_must_close() const { return !behind_envelope_.empty(); }
+  void add_to_envelope(const Effect& effect) { feed(effect, envelope_); }
+  void close_envelope();
+
   enum class Wrap : uint8_t { transaction, none };
   // Does nothing while the effects are held.
   void flush(Wrap wrap = Wrap::transaction) {
@@ -79,10 +97,15 @@ class Effects {
   void keep(const Effect& effect, Reach reach, bool behind);
   void flush_pending(Wrap wrap);
   void feed(const Effect& effect, Reach reach);
+  void feed_all(std::span<const Pending> effects);
 
   bool enabled_ = true;
   Reach most_reach_ = Reach::all;
   int holds_ = 0;
+  bool enclosing_ = false;
+  Reach envelope_ = Reach::none;  // the sinks that have got its MULTI
+  Enclosed enclosed_;
+  std::vector<Pending> behind_envelope_;
   std::vector<Sink> sinks_;
   std::vector<Pending> pending_;
   std::vector<std::string_view> scratch_;

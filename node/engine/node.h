@@ -45,6 +45,7 @@ class Evictor;
 class ForeignMigrations;
 class Invalidations;
 class Libraries;
+class LinkControl;
 class LocalExpiries;
 class LostSlots;
 class MigrationPeers;
@@ -200,6 +201,9 @@ class Node final : public server::RequestHandler, private KeyspaceObserver {
   // Return null if the node is not in cluster mode.
   ClusterControl* cluster() const { return parts_.cluster; }
   Redirections* redirections() const { return redirections_.get(); }
+  // Returns null if the node accepts no proxy links, as in unit tests.
+  LinkControl* links() const { return links_; }
+  void set_links(LinkControl& links) { links_ = &links; }
   bool is_replica() const { return parts_.role.is_replica(); }
 
   // --- For handlers ---
@@ -253,6 +257,7 @@ class Node final : public server::RequestHandler, private KeyspaceObserver {
   NodeConfig config_;
   Parts parts_;
   server::Server* server_ = nullptr;
+  LinkControl* links_ = nullptr;
   Keyspace keys_;
   Effects effects_;
   server::Dispatcher<Call> commands_;

@@ -58,6 +58,8 @@ NodeServer::NodeServer(NodeOptions& options, config::Registry& registry, std::st
       node_(options.databases, node_config(options), all_commands(),
             {clock_, random_, replication_.role(), replication_.acknowledgements(), replication_, persistence_,
              process_, config_, migration_, cluster_.get()}),
+      links_(node_, replication_.stream(),
+             {[this] { start_stream(); }, [this] { persistence_.aof().record_position(); }}),
       server_(io_, clock_, node_),
       acl_file_(fs_, options.aclfile),
       background_(io_, clock_),
@@ -72,6 +74,7 @@ NodeServer::NodeServer(NodeOptions& options, config::Registry& registry, std::st
       tick_timer_(io_.get_executor()),
       publish_timer_(io_.get_executor()) {
   node_.attach(server_);
+  node_.set_links(links_);
   node_.keys().set_reclaimer(&lazy_free_);
   if (cluster_ != nullptr) cluster_->attach(node_);
   config_.attach(node_);
@@ -82,11 +85,17 @@ NodeServer::NodeServer(NodeOptions& options, config::Registry& registry, std::st
   process_.attach(node_, persistence_);
   replication_host_.attach(node_, persistence_, snapshots_);
   replication_host_.on_primary_change([this](const auto& primary) { options_.replicaof = primary; });
+  replication_host_.on_identity_change([this] { links_.history_changed(); });
   server_.on_unpause([this] { replication_.pause_ended(); });
   server_.on_acknowledge([this] { return replication_.role().may_acknowledge(); });
   node_.commit_gate().on_confirm([this] { replication_.role().strict().confirm(); });
   snapshots_.on_idle([this] { replication_.save_ended(); });
   node_.effects().add_sink(replication_.stream(), Effects::SinkKind::stream);
+}
+
+void NodeServer::start_stream() {
+  replication_.stream().activate(RunId::random(random_));
+  replication_.role().identity_changed();
 }
 
 // Applies oom-score-adj for a role, which is an index into its values: 0 for a primary, 1 for a replica (2 is for
@@ -114,6 +123,7 @@ void NodeServer::tune_process() {
   });
   replication_host_.on_role_change([this](bool replica) {
     (void)apply_oom_score(replica ? 1 : 0);
+    links_.drop_all();  // first, so that their blocked commands get no error
     if (replica) node_.blocking().end_all();
     process_.run_soon([this] { start_publishing(); });  // a load balancer must not send writes to a former primary
   });
@@ -304,6 +314,7 @@ void NodeServer::configure_parts() {
   server_.denials.set_limit(static_cast<size_t>(options_.acllog_max_len));
   server::apply_options(options_, server_.settings);
   server_.limit_client_memory(client_memory_limit(options_));
+  links_.limit_memory(options_.proxy_receipts_memory);
   lazy_free_.limit_memory(options_.engine.max_memory_bytes);
   node_.configure(node_config(options_));
   set_double_format(node_.config().double_format());
@@ -392,6 +403,7 @@ void NodeServer::register_changes() {
 // Passes this turn's writes to the AOF and to the replicas before their replies leave.
 void NodeServer::end_turn() {
   node_.end_turn();
+  links_.end_turn();
   persistence_.flush_aof();
   replication_.end_turn();
   node_.commit_gate().end_turn(
@@ -421,6 +433,7 @@ void NodeServer::tick() {
   if (node_.active_expiry().running()) background_.want(expiry_, ExpiryCycle::share(options_.engine.expire_effort));
   if (node_.invalidations().must_tidy()) background_.want(tracked_keys_, kTidyingShare);
   if (const double share = node_.script_garbage_share(); share > 0) background_.want(script_garbage_, share);
+  links_.tick();
   compactor_.tick();
   compression_.tick();
   snapshots_.tick();

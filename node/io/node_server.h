@@ -34,6 +34,7 @@
 #include "node/io/process/process_driver.h"
 #include "node/io/replication/replication_host.h"
 #include "node/io/role/role_driver.h"
+#include "node/links/proxy_links.h"
 #include "node/options/node_options.h"
 
 namespace holdfast::node {
@@ -57,6 +58,7 @@ class NodeServer {
   Result<> join_cluster();
   void share_connections();
   Result<> serve();  // loads the data set, and runs until a shutdown
+  void start_stream();
   void write_pid_file();
   void tune_process();
   Result<> apply_oom_score(size_t role);
@@ -96,6 +98,7 @@ class NodeServer {
   LazyFree lazy_free_;
   PurgeThread purge_;
   Node node_;
+  ProxyLinks links_;
   server::Server server_;
   server::AclFile acl_file_;
   BackgroundDriver background_;

@@ -89,6 +89,17 @@ void add_kept_data(metrics::MetricSet& set, const metrics::InfoText& info) {
   set.counter("holdfast_kept_data_added_total", "Number of times the node has kept data since it started.", *added);
 }
 
+void add_proxy_links(metrics::MetricSet& set, const metrics::InfoText& info) {
+  const auto add = [&](std::string_view name, std::string_view help, std::string_view field) {
+    if (const auto value = info.number(field)) set.gauge(name, help, *value);
+  };
+  add("holdfast_links", "Number of connections from proxies, one for each of their clients.", "proxy_links");
+  add("holdfast_receipts_bytes", "Memory of the replies that clients of proxies may still need.",
+      "proxy_receipts_bytes");
+  add("holdfast_receipts_horizon_seconds", "Age of the newest receipt that this node no longer has.",
+      "proxy_receipts_horizon_seconds");
+}
+
 // How long what is going on will take, if it goes on as it did.
 void add_time_left(metrics::MetricSet& set, const NodeFacts& facts, const metrics::InfoText& info) {
   const auto add = [&](const std::string& task, std::string_view field) {
@@ -145,6 +156,7 @@ metrics::MetricSet node_metrics(const NodeFacts& facts, bool answers) {
   add_refusals(set, facts);
   add_strict_mode(set, facts, info);
   add_kept_data(set, info);
+  add_proxy_links(set, info);
   if (facts.cluster) add_cluster(set, *facts.cluster);
   set.gauge("holdfast_loading_progress_ratio", "Fraction of the dataset that is loaded; 1 when not loading.",
             facts.health.loading() ? facts.health.loading_progress.value_or(0) : 1);

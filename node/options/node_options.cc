@@ -173,6 +173,8 @@ void add_replica_rows(Registry& r, NodeOptions& o) {
   r.boolean("replica-announced", o.replication.announced, kMutable, "Let sentinels report this replica to clients.");
   r.boolean("replica-guard-empty-primary", o.replication.guard_empty_primary, kMutable | config::kOwn,
             "Refuse a full sync, without a time limit, from a primary that is empty or belongs to another group.");
+  r.memory("proxy-receipts-memory", o.proxy_receipts_memory, 0, kMemoryMax, kMutable | kOwn,
+           "Memory for the replies that clients of the proxy may still need after a failover.");
   r.boolean("replica-stop-on-unapplied", o.replication.stop_on_unapplied, kMutable | config::kOwn,
             "Stop replicating when a command from the primary cannot be applied.");
   r.boolean("step-down-on-hello", o.replication.step_down_on_hello, kMutable | config::kOwn,

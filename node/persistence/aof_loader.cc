@@ -77,6 +77,7 @@ class Loader {
   HeldCommands held_;
   bool counts_ = false;                             // the replication position grows with each command
   std::optional<aof::StreamPlace> in_transaction_;  // that position, with what the open transaction adds
+  bool receipts_in_doubt_ = false;  // since the start of the file or a `#REPL:`, nothing has said that receipts follow
   uint64_t next_progress_ = 0;
 };
 
@@ -158,6 +159,7 @@ Result<uint64_t> Loader::load_preamble(File& file, const AofFile& entry) {
   log_rdb_load(*loaded);
   if (options_.on_libraries) options_.on_libraries(loaded->libraries);
   if (options_.on_slot_records) options_.on_slot_records(loaded->slot_records);
+  if (options_.on_link_record) options_.on_link_record(loaded->link_record);
   load_.keys += loaded->keys_loaded;
   load_.keys_foreign += loaded->keys_foreign;
   load_.replication = loaded->replication;
@@ -169,6 +171,7 @@ Result<> Loader::load_commands(File& file, uint64_t offset, bool last) {
   AofCommandReader reader(file, offset);
   TornTurnFinder finder(file);
   transactions_ = {};
+  receipts_in_doubt_ = true;
   counts_ = false;  // a file that notes no place says nothing of how far its commands go
   while (true) {
     const auto item = reader.next();
@@ -178,6 +181,7 @@ Result<> Loader::load_commands(File& file, uint64_t offset, bool last) {
     if (auto done = progress(reader.offset()); !done) return done;
     switch (*item) {
       case AofCommandReader::Item::command:
+        if (std::exchange(receipts_in_doubt_, false) && options_.on_link_record) options_.on_link_record({});
         if (options_.prefetch && !reader.batch().empty()) options_.prefetch(reader.batch());
         if (auto done = load_command(reader); !done) return done;
         break;
@@ -288,6 +292,11 @@ void Loader::load_annotation(std::string_view annotation, uint64_t at) {
     load_.replication = position;
     load_.replication_exact = true;
     counts_ = false;
+    receipts_in_doubt_ = true;
+  } else if (annotation == aof::kReceipts) {
+    if (std::exchange(receipts_in_doubt_, false) && load_.replication && options_.on_receipts) {
+      options_.on_receipts(load_.replication->offset);
+    }
   } else if (std::optional<aof::StreamPlace> place; aof::parse_place(annotation, at, place) && load_.replication) {
     counts_ = load_.replication_exact = place.has_value();
     if (place) {

@@ -91,6 +91,9 @@ class ReplicationLog final : public EffectSink {
   void activate(const RunId& fresh_id);
   // Ends the stream, and with it the history's id, after repl-backlog-ttl without a replica.
   void deactivate(const RunId& fresh_id);
+  // Proxy links need the stream even without a replica.
+  void set_needed(bool needed) { needed_ = needed; }
+  bool needed() const { return needed_; }
 
   // Continues the history under a new id only: a replica that asks to continue the old one gets a full resync.
   void change_id(const RunId& fresh_id);
@@ -151,6 +154,7 @@ class ReplicationLog final : public EffectSink {
   bool active_ = false;
   bool replica_ = false;
   bool has_history_ = false;  // as a replica: the data set is a prefix of history id_ at offset()
+  bool needed_ = false;
   bool quiet_ = false;
   bool still_ = false;
   int selected_db_ = -1;

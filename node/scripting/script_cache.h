@@ -25,6 +25,9 @@ struct Script final : Program {
   std::string text;
   Digest digest{};
   bool loaded = false;  // by SCRIPT LOAD
+  // Whether the replicas have been sent it for the sake of proxy links.
+  enum class Shared : uint8_t { no, as_evaluated, as_loaded };
+  mutable Shared shared = Shared::no;
 };
 
 class ScriptCache {
@@ -44,6 +47,13 @@ class ScriptCache {
   bool knows(const Digest& digest) const { return by_digest_.contains(digest); }
   // Returns the flags that a script declares, given its text or digest. The script need not be cached.
   ScriptFlags flags_of(std::string_view text_or_digest) const;
+
+  // Visits the least recently used scripts first.
+  template <class Visit>
+  void for_each(Visit&& visit) const {
+    for (const Script& script : loaded_) visit(script);
+    for (auto script = evaluated_.rbegin(); script != evaluated_.rend(); ++script) visit(*script);
+  }
 
   Interpreter& interpreter() { return interpreter_; }  // runs the scripts
   const Interpreter& interpreter() const { return interpreter_; }

@@ -115,6 +115,7 @@ class Transaction {
   uint64_t common_flags() const { return common_flags_; }
   // Returns whether a watched key has changed: EXEC will answer nil.
   bool stale() const { return stale_; }
+  void make_stale() { stale_ = true; }  // for a client whose watched keys this node does not know
 
   // Closes the transaction and returns its queue for execution. Leaves the watched keys to WatchTable::unwatch.
   std::vector<OwnedCommand> take() {

@@ -4,6 +4,7 @@
 #include "common/handlers/connection_commands.h"
 #include "node/commands/scripting/invocation.h"
 #include "node/commands/support/arguments.h"
+#include "node/engine/link_control.h"
 #include "node/scripting/script_cache.h"
 
 namespace holdfast::node {
@@ -13,6 +14,10 @@ using scripting::Script;
 
 constexpr std::string_view kUnknownScript = "NOSCRIPT No matching script. Please use EVAL.";
 
+void share(Call& call, const Script& script) {
+  if (call.session.link != nullptr) call.node.links()->share_script(call, script);
+}
+
 template <bool read_only>
 void eval(Call& call) {
   const auto keys = read_key_count(call, kNotInteger);
@@ -21,6 +26,7 @@ void eval(Call& call) {
   scripting::ScriptCache& scripts = call.node.scripts();
   const auto script = call.origin == Origin::client ? scripts.evaluate(call.args[1]) : scripts.load(call.args[1]);
   if (!script) return call.reply.error(script.error().text);
+  share(call, **script);
   run_program(call, call.node.scripts().interpreter(), **script, *keys, read_only);
 }
 
@@ -33,6 +39,7 @@ void evalsha(Call& call) {
   const auto digest = scripting::parse_digest(call.args[1]);
   const Script* script = digest ? call.node.scripts().find(*digest) : nullptr;
   if (script == nullptr) return call.reply.error(kUnknownScript);
+  share(call, *script);
   run_program(call, call.node.scripts().interpreter(), *script, *keys, read_only);
 }
 
@@ -40,6 +47,7 @@ void script_load(Call& call) {
   if (refuse_inside_script(call)) return;
   const auto script = call.node.scripts().load(call.args[2]);
   if (!script) return call.reply.error(script.error().text);
+  share(call, **script);
   call.reply.bulk(scripting::to_hex((*script)->digest));
 }
 
@@ -63,6 +71,7 @@ void script_flush(Call& call) {
   if (!how) return call.reply.error("ERR SCRIPT FLUSH only support SYNC|ASYNC option");
   if (refuse_inside_script(call)) return;
   call.node.forget_scripts(*how);
+  if (call.node.links() != nullptr) call.node.links()->scripts_flushed(call);
   call.reply.ok();
 }
 

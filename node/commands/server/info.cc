@@ -14,6 +14,7 @@
 #include "node/engine/cluster_control.h"
 #include "node/engine/evictor.h"
 #include "node/engine/libraries.h"
+#include "node/engine/link_control.h"
 #include "node/engine/local_expiries.h"
 #include "node/engine/migration_peers.h"
 #include "node/engine/node.h"
@@ -125,6 +126,13 @@ void clients_section(InfoWriter& out, Node& node) {
   out.field("total_watched_keys", node.watches().watched_keys());
   out.field("total_blocking_keys", node.blocking().awaited_keys());
   out.field("total_blocking_keys_on_nokey", node.blocking().awaited_group_keys());
+  if (node.links() == nullptr) return;
+  const LinkControl::Facts links = node.links()->facts();
+  out.field("proxy_links", links.links);
+  out.field("proxy_receipts", links.receipts);
+  out.field("proxy_receipts_bytes", links.receipt_bytes);
+  out.field("proxy_receipts_horizon_seconds", links.horizon_age.count());
+  out.field("proxy_messages_bytes", links.message_bytes);
 }
 
 void allocator_fields(InfoWriter& out, const MemoryReport& report) {

@@ -3,12 +3,14 @@
 #include "common/hello/hello.h"
 #include "common/server/server.h"
 #include "node/engine/cluster_control.h"
+#include "node/engine/link_control.h"
 #include "node/engine/node.h"
 
 namespace holdfast::node {
 namespace {
 
 void pass_on(Call& call, bool to_shard) {
+  if (call.node.links() != nullptr) call.node.links()->published(call, to_shard);
   if (call.node.cluster() == nullptr) return call.force_propagation(Effects::Reach::replicas);
   call.node.cluster()->publish(call.args[1], call.args[2], to_shard);
 }

@@ -3,6 +3,7 @@
 #include <optional>
 #include <utility>
 
+#include "node/engine/link_control.h"
 #include "node/engine/node.h"
 
 namespace holdfast::node {
@@ -11,6 +12,7 @@ void wait_for_replicas(Call& call, ClientState::Wait command, const AckTarget& t
                        std::function<void(server::Session&, size_t)> answer) {
   Node& node = call.node;
   const uint64_t id = call.session.id;
+  if (call.session.link != nullptr) timeout_ms = node.links()->blocks(call.session, Millis(timeout_ms), {}).count();
   call.session.answer_later();
   ClientState& client = ClientState::of(call.session);
   client.waits_in = command;

@@ -31,6 +31,7 @@ void put_command_trailer(CommandOutput& out, const RdbHeader& header) {
   for (const std::vector<std::string>& record : header.slot_records) {
     out.put(std::vector<std::string_view>(record.begin(), record.end()));
   }
+  if (!header.link_record.empty()) out.put(std::array<std::string_view, 2>{"PING", header.link_record});
   if (header.replication) out.put_raw(aof::format_replication(*header.replication));
 }
 

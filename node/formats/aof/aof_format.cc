@@ -8,7 +8,8 @@
 namespace holdfast::node::aof {
 
 std::string format_replication(const ReplicationPosition& position) {
-  return fmt::format("#{}{} {} {}\r\n", kReplication, position.id.view(), position.offset, position.stream_db);
+  return fmt::format("#{}{} {} {}\r\n{}", kReplication, position.id.view(), position.offset, position.stream_db,
+                     position.receipts ? fmt::format("#{}\r\n", kReceipts) : "");
 }
 
 std::optional<ReplicationPosition> parse_replication(std::string_view annotation) {

@@ -118,6 +118,7 @@ inline constexpr std::string_view kAuxAofPreamble = "aof-preamble";        // th
 inline constexpr std::string_view kAuxMigrationTask = "cluster-asm-task";  // Redis: a running slot migration, or empty
 inline constexpr std::string_view kAuxSlotRecord =
     "slot-record";  // ours, repeated: a command with commas between its arguments
+inline constexpr std::string_view kAuxLinkRecord = "holdfast-receipts";
 inline constexpr std::string_view kAuxReplStreamDb = "repl-stream-db";
 inline constexpr std::string_view kAuxReplId = "repl-id";
 inline constexpr std::string_view kAuxReplOffset = "repl-offset";

@@ -199,6 +199,7 @@ bool Reader::read_aux() {
   std::string name;
   std::string value;
   if (!in_.read_string(name) || !in_.read_string(value)) return false;
+  if (name == rdb::kAuxLinkRecord) return load_.link_record = std::move(value), true;
   if (name == rdb::kAuxAofBase || name == rdb::kAuxAofPreamble) load_.aof_base = value != "0";
   if (name == rdb::kAuxUsedMemory && options_.used_memory != nullptr) {
     options_.used_memory->store(parse_uint64(value).value_or(0), std::memory_order_relaxed);

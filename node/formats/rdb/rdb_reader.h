@@ -62,6 +62,7 @@ struct RdbLoad {
   uint64_t bytes = 0;                  // of the source, up to the end of the RDB
   std::vector<std::string> libraries;  // source code of function libraries
   SlotRecords slot_records;            // also those that Redis and Valkey store in their own forms
+  std::string link_record;             // see RdbHeader
   std::vector<std::string> warnings;   // for the log
 };
 

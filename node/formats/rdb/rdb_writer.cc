@@ -35,6 +35,7 @@ void RdbWriter::begin(const RdbHeader& header) {
     }
   }
   if (!header.open_slots.empty()) aux(rdb::kAuxOpenSlots, header.open_slots);
+  if (!header.link_record.empty()) aux(rdb::kAuxLinkRecord, header.link_record);
   aux(rdb::kAuxAofBase, header.aof_base ? "1" : "0");
   for (const std::vector<std::string>& record : header.slot_records) {
     aux(rdb::kAuxSlotRecord, fmt::format("{}", fmt::join(record, ",")));

@@ -30,6 +30,7 @@ struct ReplicationPosition {
   int stream_db = 0;  // the database that the stream has selected; -1: none yet
   RunId former_id{};  // the history before this one, and the last offset that both share; zero: not told
   int64_t former_offset = 0;
+  bool receipts = false;  // in an AOF: the receipts of proxy links follow with their writes
   bool operator==(const ReplicationPosition&) const = default;
 };
 
@@ -46,6 +47,7 @@ struct RdbHeader {
   std::string open_slots{};            // of a cluster node, in a full sync
   std::vector<std::string> libraries;  // source code of function libraries
   SlotRecords slot_records = {};       // no argument may contain a comma
+  std::string link_record = {};        // what the node knows of proxy links (node/proxy/stream_record.h)
   UseRules uses;                       // what background saves tell of each key; save_rdb() asks its caller
 };
 

@@ -133,7 +133,8 @@ void AofDriver::feed(const Effect& effect) {
   context_.node->server().request_turn_end();
 }
 
-void AofDriver::note_identity(const ReplicationPosition& position) {
+void AofDriver::note_identity(ReplicationPosition position) {
+  position.receipts = context_.keeps_receipts();
   if (file_.state() != AppendOnlyFile::State::off) file_.annotate(position);
 }
 

@@ -37,7 +37,7 @@ class AofDriver final : public EffectSink {
   // Makes replies to writes wait for the disk, whatever appendfsync says.
   void sync_each_write(bool on);
   // Records a new replication ID in the AOF.
-  void note_identity(const ReplicationPosition& position);
+  void note_identity(ReplicationPosition position);
 
   AofOffset appended_offset() const { return connected_ ? file_.appended_offset() : AofOffset{}; }
   AofOffset synced_offset() const { return synced_; }

@@ -11,6 +11,7 @@
 #include "common/resp/reply.h"
 #include "node/engine/foreign_migrations.h"
 #include "node/engine/libraries.h"
+#include "node/engine/link_control.h"
 #include "node/engine/statistics.h"
 #include "node/io/persistence/key_delay.h"
 
@@ -149,6 +150,7 @@ Result<RdbLoad> DatasetLoader::load_into(Keyspace& keys, const std::string& path
   loading_ended();
   if (loaded) {
     log_rdb_load(*loaded);
+    if (LinkControl* links = node_->links()) links->load(loaded->link_record);
     if (filtering.skipped > 0) log::warning("Skipped {} keys that belong to other shards", filtering.skipped);
     if (in_place) {
       merge ? node_->libraries().add(loaded->libraries) : node_->libraries().replace(loaded->libraries);
@@ -231,6 +233,10 @@ Result<std::optional<AofLoad>> DatasetLoader::replay(AppendOnlyFile& aof) {
   options.on_libraries = [this](const std::vector<std::string>& codes) { node_->libraries().replace(codes); };
   node_->foreign_migrations().clear();
   options.on_slot_records = [this](const SlotRecords& records) { node_->foreign_migrations().load(records); };
+  if (LinkControl* links = node_->links()) {
+    options.on_link_record = [links](std::string_view record) { links->load(record); };
+    options.on_receipts = [links](int64_t offset) { links->receipts_follow(offset); };
+  }
   options.rdb = load_options();
   options.rdb.on_progress = serve_while_loading(0);
   options.on_size = [this](uint64_t bytes) {

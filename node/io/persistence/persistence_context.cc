@@ -5,6 +5,7 @@
 #include "common/memory/usage.h"
 #include "node/engine/foreign_migrations.h"
 #include "node/engine/libraries.h"
+#include "node/engine/link_control.h"
 #include "node/formats/rdb/rdb_format.h"
 
 namespace holdfast::node {
@@ -13,8 +14,11 @@ std::optional<ReplicationPosition> PersistenceContext::current_position() const 
   if (node == nullptr) return std::nullopt;
   const auto saved = node->replication().saved_position();
   if (!saved) return std::nullopt;
-  return ReplicationPosition{saved->id, saved->offset, saved->stream_db};
+  return ReplicationPosition{
+      .id = saved->id, .offset = saved->offset, .stream_db = saved->stream_db, .receipts = keeps_receipts()};
 }
+
+bool PersistenceContext::keeps_receipts() const { return node->links() != nullptr && node->links()->in_use(); }
 
 RdbHeader PersistenceContext::snapshot_header(std::optional<ReplicationPosition> position) const {
   RdbHeader header;
@@ -23,6 +27,7 @@ RdbHeader PersistenceContext::snapshot_header(std::optional<ReplicationPosition>
   header.replication = position;
   header.libraries = node->libraries().codes();
   header.slot_records = node->foreign_migrations().records();
+  if (keeps_receipts()) header.link_record = node->links()->snapshot();
   header.dialect = options.engine.rdb_dialect;
   // As in Redis, each key carries its idle time or its access frequency if the eviction policy uses that.
   const EvictionPolicy policy = options.engine.eviction_policy;

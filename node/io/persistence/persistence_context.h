@@ -18,6 +18,7 @@ namespace holdfast::node {
 struct PersistenceContext {
   // Returns the dataset's position in the replication stream, if it has one.
   std::optional<ReplicationPosition> current_position() const;
+  bool keeps_receipts() const;  // of proxy links
   // Returns the header for an RDB file or an AOF base of the current dataset.
   RdbHeader snapshot_header(std::optional<ReplicationPosition> position) const;
   // Creates a hard link to a file in the kept data, so that its content survives a replacement, unless it already has one.

@@ -513,7 +513,7 @@ void ReplicaSender::run_cron() {
   if (!attachments_.empty()) schedule_flush();  // soft output limits expire even without appends
   const auto ttl = env_.config.backlog_ttl;
   if (alone_since_ && ttl.count() > 0 && !env_.config.strict && now - *alone_since_ >= ttl && env_.stream.active() &&
-      !env_.stream.is_replica()) {
+      !env_.stream.is_replica() && !env_.stream.needed()) {
     env_.stream.deactivate(RunId::random(env_.random));
     env_.identity_changed();
     log::notice("Replication backlog freed after {} seconds without connected replicas.", ttl.count());

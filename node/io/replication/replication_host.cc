@@ -304,6 +304,7 @@ void ReplicationHostDriver::role_changed(bool replica) {
 }
 
 void ReplicationHostDriver::identity_changed(const Replication::SavedPosition& position) {
+  if (on_identity_change_) on_identity_change_();
   persistence_->aof().note_identity(position_of(position));
 }
 

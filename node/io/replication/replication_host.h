@@ -25,6 +25,7 @@ class ReplicationHostDriver final : public ReplicationHost {
 
   void attach(Node& node, PersistenceDriver& persistence, SnapshotRunner& snapshots);
 
+  void on_identity_change(std::function<void()> callback) { on_identity_change_ = std::move(callback); }
   void on_role_change(std::function<void(bool replica)> callback) { on_role_change_ = std::move(callback); }
   void on_primary_change(std::function<void(const std::optional<Endpoint>&)> callback) {
     on_primary_change_ = std::move(callback);
@@ -92,6 +93,7 @@ class ReplicationHostDriver final : public ReplicationHost {
   Node* node_ = nullptr;
   PersistenceDriver* persistence_ = nullptr;
   SnapshotRunner* snapshots_ = nullptr;
+  std::function<void()> on_identity_change_;
   std::function<void(bool)> on_role_change_;
   std::function<void(const std::optional<Endpoint>&)> on_primary_change_;
   std::function<void()> load_;  // to be begun

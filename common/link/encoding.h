@@ -1,0 +1,83 @@
+// The numbers and strings that the messages of a proxy link consist of. Pure.
+//
+// A number is written in groups of seven bits, lowest first, and the high bit of a byte says that another one follows. A
+// word is eight bytes, little-endian. A string is its length as a number, followed by its bytes.
+#pragma once
+
+#include <cstdint>
+#include <cstring>
+#include <string>
+#include <string_view>
+
+namespace holdfast::link {
+
+inline constexpr size_t kMaxNumberBytes = 10;
+
+inline char* put_number(char* to, uint64_t number) {
+  for (; number >= 0x80; number >>= 7) *to++ = static_cast<char>(number | 0x80);
+  *to++ = static_cast<char>(number);
+  return to;
+}
+
+inline void put_number(std::string& to, uint64_t number) {
+  char bytes[kMaxNumberBytes];
+  to.append(bytes, static_cast<size_t>(put_number(bytes, number) - bytes));
+}
+
+inline void put_word(std::string& to, uint64_t word) {
+  char bytes[sizeof word];
+  for (size_t i = 0; i < sizeof word; ++i) bytes[i] = static_cast<char>(word >> (8 * i));
+  to.append(bytes, sizeof bytes);
+}
+
+inline void put_string(std::string& to, std::string_view text) {
+  put_number(to, text.size());
+  to += text;
+}
+
+// Reads values from the front of a text. After a value that is incomplete or too large, ok() is false for good.
+class Reader {
+ public:
+  explicit Reader(std::string_view text) : rest_(text) {}
+
+  // Accepts up to 56 bits, so that callers can add numbers and convert them to offsets without an overflow.
+  uint64_t number() {
+    uint64_t number = 0;
+    for (size_t i = 0; i < rest_.size() && i < kLongestNumber; ++i) {
+      const auto byte = static_cast<uint8_t>(rest_[i]);
+      number |= uint64_t{byte & 0x7fU} << (7 * i);
+      if (byte >= 0x80) continue;
+      rest_.remove_prefix(i + 1);
+      return number;
+    }
+    ok_ = false;
+    return 0;
+  }
+  int64_t offset() { return static_cast<int64_t>(number()); }
+  uint64_t word() {
+    uint64_t word = 0;
+    const std::string_view text = bytes(sizeof word);
+    for (size_t i = 0; i < text.size(); ++i) word |= uint64_t{static_cast<uint8_t>(text[i])} << (8 * i);
+    return word;
+  }
+  std::string_view bytes(uint64_t count) {
+    ok_ &= count <= rest_.size();
+    if (!ok_) return {};
+    const std::string_view taken = rest_.substr(0, count);
+    rest_.remove_prefix(count);
+    return taken;
+  }
+  std::string_view string() { return bytes(number()); }
+
+  std::string_view rest() const { return rest_; }
+  bool ok() const { return ok_; }
+  bool finished() const { return ok_ && rest_.empty(); }
+
+  static constexpr size_t kLongestNumber = 8;
+
+ private:
+  std::string_view rest_;
+  bool ok_ = true;
+};
+
+}  // namespace holdfast::link

@@ -1,0 +1,153 @@
+#include "common/link/node_end.h"
+
+#include <algorithm>
+#include <cstring>
+#include <utility>
+
+namespace holdfast::link {
+
+void NodeEnd::welcome(std::string& output, const RunId& history, int64_t offset) {
+  const size_t begin = output.size();
+  output += text_of(Welcome{id_, history});
+  wrap_frame(output, begin,
+             {.flags = static_cast<uint8_t>(Frame::kWelcome | state_flags()), .window = window_, .offset = offset});
+}
+
+// --- Input.
+
+Result<size_t> NodeEnd::unwrap(std::span<char> bytes) {
+  std::string_view rest(bytes.data(), bytes.size());
+  size_t count = 0;
+  while (!rest.empty()) {
+    const bool in_head = chunk_left_ == 0;
+    const std::string_view piece = rest.substr(0, in_head ? ChunkHead::kBytes - partial_.size() : chunk_left_);
+    rest.remove_prefix(piece.size());
+    if (!in_head) chunk_left_ -= piece.size();
+    if (!in_head && chunk_kind_ == ChunkHead::Kind::input) {
+      std::memmove(bytes.data() + count, piece.data(), piece.size());
+      count += piece.size();
+      continue;
+    }
+    partial_ += piece;
+    if (in_head ? partial_.size() < ChunkHead::kBytes : chunk_left_ > 0) break;
+    if (auto taken = in_head ? begin_chunk(partial_) : set_up(partial_); !taken) return std::unexpected(taken.error());
+    partial_.clear();
+  }
+  received_ += count;
+  if (received_ > told_window_ && (told_flags_ & Frame::kRaw) == 0) return fail("the input exceeds the window");
+  return count;
+}
+
+Result<> NodeEnd::begin_chunk(std::string_view bytes) {
+  const auto head = parse_chunk_head(bytes);
+  if (!head) return fail("a chunk has an invalid head");
+  if ((head->kind == ChunkHead::Kind::setup) != awaits_setup_ || (input_ended_ && head->body_bytes > 0)) {
+    return fail("a chunk is out of order");
+  }
+  if (head->acknowledged > closed_) return fail("a chunk acknowledges a frame that was not sent");
+  chunk_kind_ = head->kind;
+  chunk_left_ = head->body_bytes;
+  input_ended_ |= head->kind == ChunkHead::Kind::last;
+  if (head->acknowledged > acknowledged_) acknowledge(head->acknowledged);
+  return {};
+}
+
+Result<> NodeEnd::set_up(std::string_view text) {
+  const auto setup = parse_setup(text);
+  if (!setup) return fail("the setup is invalid");
+  setup_ = *setup;
+  keep_ = setup_.keep;
+  answered_ = told_answered_ = setup_.answered;
+  awaits_setup_ = false;
+  return {};
+}
+
+void NodeEnd::acknowledge(uint64_t number) {
+  acknowledged_ = number;
+  const size_t left = number == closed_ ? 0 : frames_after(unacknowledged_, number).size();
+  const size_t dropped = unacknowledged_.size() - left;
+  unacknowledged_.erase(0, dropped);
+  replicated_bytes_ -= std::min(replicated_bytes_, dropped);
+  logged_bytes_ -= std::min(logged_bytes_, dropped);
+}
+
+bool NodeEnd::sent_before(size_t bytes) const {
+  return executed_ >= setup_.note_bytes && static_cast<uint64_t>(position()) + bytes <= setup_.sent;
+}
+
+void NodeEnd::answered(bool keep_input) {
+  if (position() <= static_cast<int64_t>(answered_)) return;
+  answered_ = static_cast<uint64_t>(position());
+  if (!keep_input) keep_ = answered_;
+}
+
+void NodeEnd::stopped(bool needs_input) {
+  window_ = std::max(window_, (needs_input ? received_ : executed_) + kWindow);
+  const bool has_all = received_ >= setup_.note_bytes + setup_.sent - setup_.keep;
+  caught_up_ |= !replaying() && (has_all || !needs_input);
+}
+
+// --- Frames.
+
+bool NodeEnd::may_write(size_t payload_bytes) {
+  // New messages may keep the frames from ever being all acknowledged, so a write waits only once.
+  if (awaited_) return wait_is_over() ? (awaited_.reset(), true) : false;
+  const bool recordable = !secret_ && unrecordable_ <= acknowledged_ && payload_bytes <= kMaxRecordedReads;
+  if (recordable && unacknowledged_.size() + payload_bytes + notes_.size() <= kMaxUnacknowledged) return true;
+  awaited_ = closed_ + (payload_bytes > 0 || has_progress() ? 1 : 0);
+  if (wait_is_over()) return awaited_.reset(), true;
+  asks_ = true;
+  return false;
+}
+
+uint8_t NodeEnd::state_flags() const { return (pinned_ ? Frame::kPinned : 0) | (caught_up_ ? Frame::kCaughtUp : 0); }
+
+bool NodeEnd::has_news() const {
+  return has_progress() || asks_ || state_flags() != told_flags_ || window_ - told_window_ >= kWindow / 4;
+}
+
+void NodeEnd::close_frame(std::string& output, size_t begin, int64_t offset, uint8_t flags) {
+  close(output, begin, offset, flags, false);
+}
+
+Receipt NodeEnd::close_frame_with_receipt(std::string& output, size_t begin, int64_t offset, bool wrote, bool logged) {
+  close(output, begin, offset, wrote ? Frame::kWrote : 0, true);
+  const size_t recorded = logged ? logged_bytes_ : replicated_bytes_;
+  replicated_bytes_ = unacknowledged_.size();
+  if (logged) logged_bytes_ = replicated_bytes_;
+  return {id_, acknowledged_, closed_, offset, std::string_view(unacknowledged_).substr(recorded)};
+}
+
+void NodeEnd::close(std::string& output, size_t begin, int64_t offset, uint8_t flags, bool receipt) {
+  const bool numbered = receipt || output.size() > begin || has_progress();
+  // An early acknowledgement spares a long pipeline the wait.
+  const bool asks = std::exchange(asks_, false) || (receipt && unacknowledged_.size() > kMaxUnacknowledged / 2);
+  told_flags_ = state_flags() | (flags & Frame::kRaw);
+  Frame frame{.flags = static_cast<uint8_t>(flags | told_flags_ | (asks ? Frame::kAcknowledge : 0)),
+              .window = told_window_ = window_,
+              .offset = offset};
+  if (!numbered) return wrap_frame(output, begin, frame);
+  frame.number = ++closed_;
+  frame.answered = told_answered_ = answered_;
+  frame.keep = keep_;
+  frame.notes = notes_;
+  wrap_frame(output, begin, frame);
+  notes_.clear();
+  const size_t bytes = output.size() - begin;
+  const bool fits = receipt ? bytes <= kMaxRecordedWrites
+                            : bytes <= kMaxRecordedReads && unacknowledged_.size() <= kMaxUnacknowledged;
+  if (!std::exchange(secret_, false) && fits) {
+    unacknowledged_.append(output, begin);
+    return;
+  }
+  unrecordable_ = closed_;
+  unacknowledged_.clear();
+  replicated_bytes_ = logged_bytes_ = 0;
+}
+
+void NodeEnd::free_memory() {
+  unacknowledged_.shrink_to_fit();
+  notes_.shrink_to_fit();
+}
+
+}  // namespace holdfast::link

@@ -1,0 +1,102 @@
+// The node's end of a link: takes the client's input out of chunks, numbers the frames, and remembers those that a
+// receipt may have to carry. Pure. sentinel/proxy/core/proxied_client.h is the other end.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <span>
+#include <string>
+#include <string_view>
+
+#include "common/link/wire.h"
+
+namespace holdfast::link {
+
+class NodeEnd {
+ public:
+  // The proxy may send this much input ahead. The node always reads it, so that it sees acknowledgements behind it.
+  static constexpr uint64_t kWindow = 1024 * 1024;
+  // A write waits while more than this is unacknowledged, which bounds a link's entry in the receipt table.
+  static constexpr size_t kMaxUnacknowledged = 64 * 1024;
+  // Larger frames are not recorded. After reads of that size, waiting a round trip costs less than replicating them.
+  static constexpr size_t kMaxRecordedReads = 8 * 1024, kMaxRecordedWrites = 1024 * 1024;
+
+  NodeEnd(LinkId id, bool resumed) : id_(id), awaits_setup_(resumed) {}
+  LinkId id() const { return id_; }
+
+  // Appends the welcome, which must be the first frame.
+  void welcome(std::string& output, const RunId& history, int64_t offset);
+
+  // --- Input.
+  // Processes received bytes, moves the client's input among them to their front, and returns its length.
+  Result<size_t> unwrap(std::span<char> bytes);
+  bool input_ended() const { return input_ended_; }
+  // Returns whether the next request only restores state that the client had before a resume. It gets no reply.
+  bool replaying() const { return awaits_setup_ || position() < static_cast<int64_t>(setup_.answered); }
+  // Returns whether the client's next request, of this length, has been sent to a node before.
+  bool sent_before(size_t bytes) const;
+  // Returns how long the proxy has held the next request.
+  uint64_t waited_ms() const { return position() == static_cast<int64_t>(setup_.answered) ? setup_.waited_ms : 0; }
+  void executed(size_t bytes) { executed_ += bytes; }
+  // Reports that all executed requests have their replies. `keep_input`: they have left state that no note describes.
+  void answered(bool keep_input);
+  // Reports that nothing more can be executed now. `needs_input`: more input would change that.
+  void stopped(bool needs_input);
+
+  // --- The open frame, whose payload is in the caller's buffer.
+  void note(const Note& note) { put_note(notes_, note); }
+  void keep_secret() { secret_ = true; }  // it is never recorded
+  void set_pinned(bool pinned) { pinned_ = pinned; }
+  // Returns whether a write may run now. If not, it may once the proxy has acknowledged the frames so far and the open
+  // one, which the caller must close.
+  bool may_write(size_t payload_bytes);
+  bool waits_for_proxy() const { return awaited_.has_value(); }
+  bool wait_is_over() const { return awaited_ && *awaited_ <= acknowledged_; }
+  // Returns whether the proxy needs a frame even if there is no payload.
+  bool has_news() const;
+
+  // Turns the end of `output`, from `begin` on, into a frame. `flags` may have kEnd or kRaw.
+  void close_frame(std::string& output, size_t begin, int64_t offset, uint8_t flags = 0);
+  // Does the same for a frame whose requests have put something into the replication stream, and returns their receipt,
+  // which is valid until the next call of any function. `wrote`: they changed data. `logged`: the AOF gets the receipt.
+  Receipt close_frame_with_receipt(std::string& output, size_t begin, int64_t offset, bool wrote, bool logged);
+
+  size_t memory_bytes() const { return unacknowledged_.capacity() + notes_.capacity(); }
+  void free_memory();  // for an idle link
+
+ private:
+  // The client's input begins at 0, so the notes that come before it after a resume may lie below 0.
+  int64_t position() const { return static_cast<int64_t>(setup_.keep + executed_ - setup_.note_bytes); }
+  Result<> begin_chunk(std::string_view head);
+  Result<> set_up(std::string_view text);
+  void acknowledge(uint64_t number);
+  bool has_progress() const { return !notes_.empty() || answered_ != told_answered_; }
+  uint8_t state_flags() const;
+  void close(std::string& output, size_t begin, int64_t offset, uint8_t flags, bool receipt);
+
+  const LinkId id_;
+
+  std::string partial_;  // of a chunk's head, or of the setup
+  ChunkHead::Kind chunk_kind_ = ChunkHead::Kind::input;
+  size_t chunk_left_ = 0;
+  uint64_t received_ = 0, executed_ = 0;  // bytes of input on this link
+  uint64_t window_ = kWindow, told_window_ = kWindow;
+  Setup setup_;
+  bool awaits_setup_;
+  bool input_ended_ = false;
+  bool caught_up_ = !awaits_setup_;
+
+  uint64_t answered_ = 0, told_answered_ = 0, keep_ = 0;
+  std::string notes_;
+  bool secret_ = false, pinned_ = false, asks_ = false;
+  uint8_t told_flags_ = state_flags();
+
+  uint64_t closed_ = 0, acknowledged_ = 0;  // numbers of frames
+  uint64_t unrecordable_ = 0;               // the last frame that no receipt can carry
+  std::optional<uint64_t> awaited_;         // a write waits for the acknowledgement of this frame
+  std::string unacknowledged_;              // the frames after both acknowledged_ and unrecordable_
+  // How many bytes of these are in a receipt already. The AOF does not get the receipts of messages.
+  size_t replicated_bytes_ = 0, logged_bytes_ = 0;
+};
+
+}  // namespace holdfast::link

@@ -1,0 +1,226 @@
+#include "common/server/link.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "common/log/log.h"
+#include "common/server/connection.h"
+#include "common/server/server.h"
+#include "common/server/turn.h"
+#include "common/session/client_tracking.h"
+
+namespace holdfast::server {
+
+namespace {
+
+// Keeps the proxy's offset ahead of the receipts and messages that nodes forget.
+constexpr Seconds kHeartbeat{5};
+constexpr Seconds kIdleLink{2};
+// The proxy passes on only whole frames, so a long pipeline gets several.
+constexpr size_t kFullFrame = 32 * 1024;
+
+}  // namespace
+
+Link::Link(Connection& connection, Opening opening)
+    : connection_(connection),
+      end_(opening.id, opening.resumed_from.has_value()),
+      origin_(std::move(opening.origin)),
+      local_(opening.local),
+      resumed_from_(opening.resumed_from),
+      last_frame_(connection.server_.now()) {}
+
+bool Link::may_open(const Connection& connection) {
+  return connection.link == nullptr && connection.handled_requests == 0 &&
+         connection.input_.bytes() == connection.request_bytes;
+}
+
+void Link::open(std::unique_ptr<Link> link, const RunId& history) {
+  Connection& connection = link->connection_;
+  link->end_.welcome(connection.output_, history, link->resumed_from_.value_or(link->stream_offset()));
+  connection.reply() = resp::Writer(connection.output_);  // a frame must lie in the buffer as a whole
+  connection.loopback_ &= link->local_;
+  link->logged_out();
+  connection.link = link.get();
+  connection.link_ = std::move(link);
+}
+
+Session& Link::session() const { return connection_; }
+
+bool Link::must_not_resume() const { return connection_.closing && !lost_ && !end_told_; }
+
+// --- Input.
+
+// May run on an I/O thread.
+void Link::unwrap(net::Transfer& received, std::span<char> bytes) {
+  if (!problem_.empty()) return void(received.count = 0);
+  const auto count = end_.unwrap(bytes.first(received.count));
+  received.count = count.value_or(0);
+  if (!count) problem_ = count.error().text;
+}
+
+// A chunk may have had no input, but an acknowledgement, a setup or the end.
+void Link::input_read() {
+  if (!problem_.empty()) {
+    ++connection_.server_.stats.protocol_errors;
+    log::verbose("Closing the proxy link id={} addr={}, because {}.", connection_.id, connection_.remote_, problem_);
+    return connection_.close_now();
+  }
+  if (end_.wait_is_over() && connection_.held_) return connection_.resume();
+  if (!connection_.listed.to_resume) connection_.finish_batch();
+}
+
+bool Link::execute(std::span<const std::string_view> args, size_t number) {
+  finish_replay();
+  const Next next = args.empty() ? Next::skip : before_request(args);
+  if (next == Next::wait) {
+    connection_.hold_request();
+    return false;
+  }
+  if (next == Next::end) {
+    connection_.close_after_reply();
+    return false;
+  }
+  if (next == Next::execute && !run_request(args, number)) return false;
+  end_.executed(connection_.request_bytes);
+  awaits_answer_ = connection_.suspended;
+  if (!awaits_answer_) record_answer();
+  depend_on_gate();
+  if (next == Next::execute) after_request();
+  if (replaying()) {
+    connection_.output_.resize(payload_begin());
+    if (!connection_.closing) finish_replay();
+  }
+  if (payload_bytes() >= kFullFrame) {
+    after_batch();
+    close_frame();
+  }
+  if (connection_.replies_.checked()) connection_.check_output();
+  return true;
+}
+
+bool Link::run(std::span<const std::string_view> args, size_t number) { return connection_.run_request(args, number); }
+
+void Link::record_answer() {
+  const ClientTracking* tracking = connection_.tracking.get();
+  end_.answered(in_transaction() || connection_.reply_mode == ReplyMode::skipping ||
+                (tracking != nullptr && tracking->said_caching));
+}
+
+void Link::woken() {
+  if (!std::exchange(awaits_answer_, false)) return;
+  note(LinkNotes::kBlockedCommand, {});
+  record_answer();
+}
+
+// Messages that came while the subscriptions were being restored are dropped, because restored() sends them in order.
+void Link::finish_replay() {
+  if (!replaying() || end_.replaying()) return;
+  connection_.output_.resize(payload_begin());
+  restored(*std::exchange(resumed_from_, std::nullopt));
+  connection_.messages_unmarked_ = true;
+}
+
+void Link::end_batch() {
+  after_batch();
+  if (connection_.closing) return;
+  finish_replay();
+  end_.stopped(!connection_.suspended);
+  // As on a direct connection, requests that are still waiting when the client leaves are not executed.
+  if (end_.input_ended() && !end_.waits_for_proxy()) return connection_.close_after_reply();
+  if (end_.has_news()) connection_.turn_.flush_soon(connection_);
+}
+
+// --- Frames.
+
+size_t Link::payload_bytes() const { return connection_.replies_.unchecked_bytes(); }
+size_t Link::payload_begin() const { return connection_.output_.size() - payload_bytes(); }
+
+bool Link::may_write() {
+  if (end_.may_write(payload_bytes())) return true;
+  after_batch();
+  close_frame();
+  return false;
+}
+
+bool Link::pinned() const {
+  return connection_.monitor || connection_.type == ClientType::replica ||
+         (connection_.tracking != nullptr && connection_.tracking->redirect != 0);
+}
+
+void Link::depend_on_gate() {
+  ReplyGate& gate = connection_.server_.gate();
+  if (gate.holding()) dependence_ = std::max(dependence_, gate.take_dependence());
+}
+
+void Link::close_frame() {
+  if (raw_) return connection_.pass_gate();
+  if (replaying()) connection_.output_.resize(payload_begin());
+  const bool ends = connection_.close_when_sent_ && !end_told_;
+  end_.set_pinned(pinned());
+  if (payload_bytes() == 0 && !ends && !heartbeat_due_ && !end_.has_news()) return;
+  end_told_ |= ends;
+  raw_ = connection_.type == ClientType::replica;
+  const uint8_t flags = (ends ? link::Frame::kEnd : 0) | (raw_ ? link::Frame::kRaw : 0);
+  end_.close_frame(connection_.output_, payload_begin(), resumed_from_.value_or(stream_offset()), flags);
+  pass_gate();
+}
+
+link::Receipt Link::close_frame_with_receipt(bool wrote, bool logged) {
+  if (connection_.leaving) end_.keep_secret();  // its output may have been cut
+  end_.set_pinned(pinned());
+  const link::Receipt receipt =
+      end_.close_frame_with_receipt(connection_.output_, payload_begin(), stream_offset(), wrote, logged);
+  connection_.messages_unmarked_ = true;
+  pass_gate();
+  return receipt;
+}
+
+void Link::pass_gate() {
+  const bool messages = connection_.messages_unmarked_;
+  connection_.hold_output(messages ? connection_.server_.gate().produced()
+                                   : std::max(dependence_, connection_.dropped_offset_));
+  dependence_ = 0;
+  heartbeat_due_ = false;
+  last_frame_ = connection_.server_.now();
+}
+
+void Link::tend(Nanos idle) {
+  if (idle > kIdleLink) end_.free_memory();
+  if (connection_.server_.now() - last_frame_ < kHeartbeat || connection_.output_bytes() > 0) return;
+  heartbeat_due_ = true;
+  connection_.turn_.flush_soon(connection_);
+}
+
+// --- Notes. The proxy has those that it replays.
+
+void Link::note(std::string_view key, std::span<const std::string_view> command) {
+  if (!notes_.worth_sending(key, !command.empty()) || replaying()) return;
+  std::string text;
+  if (!command.empty()) resp::Writer(text).command(command);
+  end_.note({key, text});
+}
+
+void Link::note_state() {
+  notes_.find_changes(connection_,
+                      [this](std::string_view key, std::span<const std::string_view> command) { note(key, command); });
+}
+
+void Link::logged_in(std::string_view user, std::string_view password) {
+  const std::string_view command[] = {"AUTH", user, password};
+  note(LinkNotes::kLogin, command);
+  if (!replaying()) end_.keep_secret();
+}
+
+// A client that needed no password must be disconnected by a primary that requires one, instead of getting NOAUTH there.
+void Link::logged_out() {
+  static constexpr std::string_view kWithoutPassword[] = {"AUTH", access::kDefaultUser, ""};
+  note(LinkNotes::kLogin,
+       connection_.authenticated ? std::span(kWithoutPassword) : std::span<const std::string_view>());
+}
+
+void Link::subscription_changed(std::string_view command, std::string_view name, bool subscribed) {
+  const std::string_view words[] = {command, name};
+  note(LinkNotes::subscription_key(command, name), subscribed ? std::span(words) : std::span<const std::string_view>());
+}
+
+}  // namespace holdfast::server

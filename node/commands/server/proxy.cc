@@ -1,0 +1,67 @@
+// PROXY, with which holdfast-sentinel --proxy turns a connection into a link, and the PINGs that carry records about links.
+#include "common/handlers/connection_commands.h"
+#include "node/engine/link_control.h"
+#include "node/engine/node.h"
+
+namespace holdfast::node {
+namespace {
+
+template <bool resume>
+void open(Call& call) {
+  if (call.node.links() == nullptr) return call.reply.error("NOPROTO This node accepts no proxy links");
+  call.node.links()->open(call, resume);
+}
+
+void ping(Call& call) {
+  const bool may_be_record = call.origin != Origin::client && call.argc() == 2 && call.node.links() != nullptr;
+  if (!may_be_record || !call.node.links()->apply_record(call)) server::ping_command(call);
+}
+
+using namespace command;  // flags
+
+constexpr CommandSpec opening(std::string_view name, int arity) {
+  return {
+      .name = name,
+      .arity = arity,
+      .flags = kNoAuth | kNoScript | kNoMulti | kLoading | kStale | kAllowBusy | kSkipMonitor | kSkipSlowlog | kFast,
+      .categories = kConnection,
+      .group = "connection",
+      .since = "7.4.0",
+      .secrets = {.first = 6}};
+}
+
+constexpr CommandRow kOpeningRows[] = {
+    {{.name = "help",
+      .arity = 2,
+      .flags = kLoading | kStale,
+      .categories = kConnection,
+      .group = "connection",
+      .since = "7.4.0"},
+     server::adapted<Call, server::help_command>},
+    {opening("open", 6), open<false>},
+    {opening("resume", 7), open<true>},
+};
+
+constexpr CommandRow kProxyRows[] = {
+    {{.name = "proxy", .arity = -2, .group = "connection", .since = "7.4.0"}, nullptr, kOpeningRows},
+};
+
+constexpr std::string_view kProxyReference = R"(
+proxy
+  Turns a connection into a link of Holdfast's proxy
+proxy|help
+  Lists the subcommands
+proxy|open version origin place=(LOCAL | REMOTE) hold-time:integer
+  Opens a link for a new client; the proxy sends it
+proxy|resume version origin place=(LOCAL | REMOTE) hold-time:integer claim
+  Opens a link for a client whose previous link was lost; the proxy sends it
+)";
+
+}  // namespace
+
+void add_proxy_commands(CommandTable& table) {
+  table.add(kProxyRows, kProxyReference);
+  table.find("ping")->handler = ping;
+}
+
+}  // namespace holdfast::node

@@ -1,0 +1,59 @@
+// The links of proxies, as commands and persistence see them. node/links implements this. Executor thread only.
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <optional>
+#include <span>
+#include <string>
+#include <string_view>
+
+#include "common/session/session.h"
+#include "common/time/clock.h"
+
+namespace holdfast::node {
+
+struct Call;
+namespace scripting {
+struct Script;
+}
+
+class LinkControl {
+ public:
+  virtual ~LinkControl() = default;
+
+  // --- Commands.
+  virtual void open(Call& call, bool resume) = 0;  // PROXY OPEN and PROXY RESUME
+  // Applies a PING from the primary or the AOF. Returns false if its argument is no record (node/proxy/stream_record.h).
+  virtual bool apply_record(Call& call) = 0;
+  virtual void published(Call& call, bool to_shard) = 0;
+  // Passes a script that a link uses on to the replicas, so that its client can go on calling it after a failover.
+  virtual void share_script(Call& call, const scripting::Script& script) = 0;
+  virtual void scripts_flushed(Call& call) = 0;
+
+  // --- Commands that wait. The session must have a link.
+  // Returns what is left of a timeout, in which 0 means never, after the time for which the proxy has held the request.
+  // `run_as` is the command to execute after a resume, if that is not the request itself.
+  virtual Millis blocks(server::Session& session, Millis timeout, std::span<const std::string> run_as) = 0;
+  // Runs `attempt`, which may give the session its answer.
+  virtual void wake(server::Session& session, const std::function<void()>& attempt) = 0;
+
+  // --- Files.
+  // Returns whether this node or its primary has ever had a link. Until then, files say nothing of links.
+  virtual bool in_use() const = 0;
+  virtual std::string snapshot() const = 0;  // a record; empty unless in_use()
+  // Replaces what this node knows with a snapshot's record. An empty one says that data without receipts was loaded.
+  virtual void load(std::string_view record) = 0;
+  // Reports that the AOF has the receipts of all writes from this offset on.
+  virtual void receipts_follow(int64_t offset) = 0;
+
+  struct Facts {
+    size_t links = 0;
+    size_t receipts = 0;
+    uint64_t receipt_bytes = 0, message_bytes = 0;
+    Seconds horizon_age{0};
+  };
+  virtual Facts facts() const = 0;
+};
+
+}  // namespace holdfast::node

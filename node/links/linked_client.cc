@@ -1,0 +1,205 @@
+#include "node/links/linked_client.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "common/base/text.h"
+#include "node/engine/client_state.h"
+#include "node/engine/evictor.h"
+#include "node/engine/node.h"
+#include "node/engine/statistics.h"
+#include "node/links/proxy_links.h"
+
+namespace holdfast::node {
+
+namespace {
+
+// Notes of state that no ordinary command restores. Only a replay accepts them.
+constexpr std::string_view kNoteCommand = "PROXY", kWatched = "WATCHED", kInstead = "INSTEAD";
+constexpr std::string_view kInvalidations = "__redis__:invalidate";
+
+bool may_match_keyspace_events(std::string_view name, bool pattern) {
+  const std::string_view fixed = pattern ? name.substr(0, name.find_first_of("*?[\\")) : name;
+  return std::ranges::any_of(std::initializer_list<std::string_view>{"__keyspace@", "__keyevent@"},
+                             [&](std::string_view prefix) {
+                               return fixed.starts_with(prefix) || (fixed != name && prefix.starts_with(fixed));
+                             });
+}
+
+}  // namespace
+
+LinkedClient::LinkedClient(ProxyLinks& links, Node& node, server::Connection& connection, Opening opening,
+                           Millis hold_time)
+    : Link(connection, std::move(opening)), links_(links), node_(node), hold_time_(hold_time) {}
+
+LinkedClient::~LinkedClient() {
+  if (subscriptions_ > 0) links_.count_subscriber(false);
+  links_.remove(id());
+}
+
+const Transaction* LinkedClient::transaction() const {
+  const ClientState* state = ClientState::if_any(session());
+  return state == nullptr ? nullptr : &state->transaction;
+}
+
+bool LinkedClient::in_transaction() const { return transaction() != nullptr && transaction()->open(); }
+
+int64_t LinkedClient::stream_offset() const { return links_.offset(); }
+
+// --- Requests.
+
+LinkedClient::Traits LinkedClient::traits_of(std::span<const std::string_view> args) const {
+  using namespace command;  // flags
+  const CommandInfo* command = node_.look_up(args);
+  if (command == nullptr) return {.secret = true};  // the error may repeat the password of a misspelt AUTH
+  const CommandSpec& spec = *command->spec;
+  Traits traits{.queued = in_transaction() && !spec.has(kNeverQueued)};
+  if (spec.has(kReadonly) && !spec.has(kRunsScript | kAdmin)) return traits.has_state = false, traits;
+  const bool exec = spec.has(kRunsTransaction) && in_transaction();
+  const uint64_t flags = spec.flags | (exec ? transaction()->flags() : 0);
+  const bool migrates = spec.name == "migrate";
+  traits.writes = (flags & (kWrite | kMayReplicate)) != 0 && !spec.has(kAdmin);
+  traits.once = spec.has(kAdmin) || migrates;
+  traits.secret = exec
+                      ? secret_transaction_
+                      : spec.has(kAdmin) || (spec.secrets.first != 0 && !migrates) || command->name.starts_with("acl|");
+  traits.scripts = (spec.categories & kScripting) != 0 && !spec.has(kAllowBusy);
+  // A replica drops a whole transaction if it does not know one of its commands.
+  const bool simple = traits.writes && (spec.keys.first != 0 || spec.has(kPubsub)) && !traits.scripts && !migrates;
+  traits.joins = simple && !traits.queued && spec.since < "7.2";
+  traits.has_state = !simple;
+  return traits;
+}
+
+server::Link::Next LinkedClient::before_request(std::span<const std::string_view> args) {
+  if (replaying() && args[0] == kNoteCommand) return replay_note(args);
+  request_ = traits_of(args);
+  // Making room may end the turn, which must not happen inside a transaction.
+  request_.joins &= node_.config().max_memory_bytes == 0 || !node_.evictor().wanted();
+  if (!request_.joins) links_.seal();
+  const bool writes_now = request_.writes && !request_.queued;
+  // A SHUTDOWN that is sent again would stop one primary after the other.
+  if ((request_.once && end().sent_before(session().request_bytes)) || (replaying() && writes_now)) return Next::end;
+  if (links_.holds(session(), request_.writes, request_.scripts, hold_time_)) return Next::wait;
+  return writes_now && !may_write() ? Next::wait : Next::execute;
+}
+
+server::Link::Next LinkedClient::replay_note(std::span<const std::string_view> args) {
+  if (args.size() == 2 && args[1] == kWatched) {
+    ClientState::of(session()).transaction.make_stale();
+    watches_ = true;
+    note(server::LinkNotes::kWatch, args);
+  } else if (args.size() > 2 && args[1] == kInstead) {
+    instead_.assign(args.begin() + 2, args.end());
+    note(server::LinkNotes::kBlockedCommand, args);
+  } else {
+    return Next::end;
+  }
+  return Next::skip;
+}
+
+bool LinkedClient::run_request(std::span<const std::string_view> args, size_t number) {
+  std::vector<std::string_view> words;
+  if (!instead_.empty() && !replaying() && iequals(instead_[0], args[0])) {
+    words.assign(instead_.begin(), instead_.end());
+    args = words;
+    number = Node::kAlone;
+  }
+  const uint64_t errors = node_.statistics().counters.error_replies;
+  bool executed = false;
+  if (request_.writes && !request_.queued) {
+    enclose([&] { executed = run(args, number); });
+  } else {
+    executed = run(args, number);
+  }
+  if (!executed) return false;
+  if (replaying()) {
+    if (node_.statistics().counters.error_replies != errors) session().close_after_reply();
+  } else if (!instead_.empty()) {
+    instead_.clear();
+    if (!session().blocked) note(server::LinkNotes::kBlockedCommand, {});
+  }
+  return true;
+}
+
+void LinkedClient::after_request() {
+  if (request_.secret && !replaying()) end().keep_secret();
+  secret_transaction_ = in_transaction() && (secret_transaction_ || request_.secret);
+  if (request_.has_state) {
+    note_state();
+    const bool watches = transaction() != nullptr && (transaction()->watched_keys() > 0 || transaction()->stale());
+    static constexpr std::string_view kWords[] = {kNoteCommand, kWatched};
+    if (std::exchange(watches_, watches) != watches) {
+      note(server::LinkNotes::kWatch, watches ? std::span(kWords) : std::span<const std::string_view>());
+    }
+  }
+  links_.request_ended(request_.joins && payload_bytes() < link::NodeEnd::kMaxRecordedReads / 2);
+}
+
+void LinkedClient::after_batch() { links_.seal(); }
+
+Millis LinkedClient::blocks(Millis timeout, std::span<const std::string> run_as) {
+  if (!run_as.empty()) {
+    std::vector<std::string_view> words{kNoteCommand, kInstead};
+    words.insert(words.end(), run_as.begin(), run_as.end());
+    note(server::LinkNotes::kBlockedCommand, words);
+  }
+  if (timeout == Millis(0)) return timeout;
+  return std::max(Millis(1), timeout - Millis(static_cast<int64_t>(end().waited_ms())));
+}
+
+// --- Receipts.
+
+LinkedClient::Enclosure LinkedClient::begin_enclosure() {
+  Effects& effects = node_.effects();
+  return {effects.set_enclosing(true), effects.enclosed(), node_.keys().changes()};
+}
+
+void LinkedClient::end_enclosure(const Enclosure& before) {
+  Effects& effects = node_.effects();
+  // A script can keep its writes out of the stream, but they must not be repeated either.
+  const bool changed = node_.keys().changes() != before.changes;
+  if (changed && request_.scripts && !effects.held()) effects.open_envelope(Effect::kNoDb, Effects::Reach::all);
+  effects.set_enclosing(before.enclosing);
+  const Effects::Enclosed count = effects.enclosed();
+  if (count.effects == before.count.effects) return;
+  wrote_ |= count.changes != before.count.changes;
+  if (!std::exchange(unsealed_, true)) links_.enclosed(*this);
+}
+
+link::Receipt LinkedClient::seal(bool logged) {
+  unsealed_ = false;
+  return close_frame_with_receipt(std::exchange(wrote_, false), logged);
+}
+
+// --- State.
+
+void LinkedClient::subscription_changed(std::string_view command, std::string_view name, bool subscribed) {
+  Link::subscription_changed(command, name, subscribed);
+  const auto count = [&](size_t& number) { subscribed ? ++number : --number; };
+  if (command != "ssubscribe" && may_match_keyspace_events(name, command == "psubscribe"))
+    count(keyspace_subscriptions_);
+  count(subscriptions_);
+  if (subscriptions_ == (subscribed ? 1 : 0)) links_.count_subscriber(subscribed);
+}
+
+bool LinkedClient::pinned() const {
+  if (Link::pinned() || (transaction() != nullptr && transaction()->refused())) return true;
+  if (subscriptions_ == 0) return false;
+  // The messages of a script that is still running have no offset yet.
+  return (keyspace_subscriptions_ > 0 && node_.config().notify_events != 0) || node_.in_transaction() ||
+         session().channels.contains(std::string(kInvalidations));
+}
+
+void LinkedClient::restored(int64_t offset) {
+  server::Session& client = session();
+  node_.note_write(client);  // WAIT counts the replicas that have everything so far
+  if (client.tracking != nullptr && client.protocol() == 3) {
+    client.reply().push(2);
+    client.reply().bulk("invalidate");
+    client.reply().null();
+  }
+  if (client.subscribed() && !links_.send_missed_messages(client, offset)) client.close_after_reply();
+}
+
+}  // namespace holdfast::node

@@ -1,0 +1,80 @@
+// One client that comes through the proxy: decides when its requests may run, and which of them share a receipt.
+// Executor thread only.
+#pragma once
+
+#include <span>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "common/server/link.h"
+#include "node/engine/effects.h"
+
+namespace holdfast::node {
+
+class Node;
+class ProxyLinks;
+class Transaction;
+
+class LinkedClient final : public server::Link {
+ public:
+  LinkedClient(ProxyLinks& links, Node& node, server::Connection& connection, Opening opening, Millis hold_time);
+  ~LinkedClient() override;
+
+  Millis blocks(Millis timeout, std::span<const std::string> run_as);
+  // Runs `work` so that its effects enter the envelope and get a receipt of this link.
+  template <class Work>
+  void enclose(Work&& work) {
+    const Enclosure before = begin_enclosure();
+    work();
+    end_enclosure(before);
+  }
+  // Closes the frame of the enclosed requests, and returns their receipt.
+  link::Receipt seal(bool logged);
+  void subscription_changed(std::string_view command, std::string_view name, bool subscribed) override;
+
+ private:
+  // What the link needs to know about a request.
+  struct Traits {
+    bool writes = false;    // it may put something into the replication stream, unless it is queued
+    bool queued = false;    // in a transaction
+    bool joins = false;     // it may share a transaction with the writes before and after it
+    bool secret = false;    // its reply must not reach other nodes or files
+    bool once = false;      // it must not be executed if it may have been before
+    bool scripts = false;   // it may share a script
+    bool has_state = true;  // it may change the state of the connection
+  };
+  struct Enclosure {
+    bool enclosing;
+    Effects::Enclosed count;
+    int64_t changes;
+  };
+
+  Next before_request(std::span<const std::string_view> args) override;
+  bool run_request(std::span<const std::string_view> args, size_t number) override;
+  void after_request() override;
+  void after_batch() override;
+  void restored(int64_t offset) override;
+  bool in_transaction() const override;
+  bool pinned() const override;
+  int64_t stream_offset() const override;
+
+  Traits traits_of(std::span<const std::string_view> args) const;
+  const Transaction* transaction() const;
+  Next replay_note(std::span<const std::string_view> args);
+  Enclosure begin_enclosure();
+  void end_enclosure(const Enclosure& before);
+
+  ProxyLinks& links_;
+  Node& node_;
+  const Millis hold_time_;
+  Traits request_;                    // of the one that is executed
+  std::vector<std::string> instead_;  // replaces the first request after a resume
+  bool secret_transaction_ = false;   // a secret command is queued
+  bool watches_ = false;              // as noted
+  bool unsealed_ = false, wrote_ = false;
+  size_t subscriptions_ = 0;
+  size_t keyspace_subscriptions_ = 0;  // that may match keyspace notifications
+};
+
+}  // namespace holdfast::node

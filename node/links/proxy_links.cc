@@ -1,0 +1,366 @@
+#include "node/links/proxy_links.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "common/base/random.h"
+#include "common/base/text.h"
+#include "common/hello/hello.h"
+#include "common/log/log.h"
+#include "common/server/connection.h"
+#include "node/engine/admission.h"
+#include "node/engine/execution_unit.h"
+#include "node/engine/node.h"
+#include "node/links/linked_client.h"
+#include "node/scripting/script_cache.h"
+
+namespace holdfast::node {
+
+namespace {
+
+using Kind = StreamRecord::Kind;
+
+constexpr size_t kMaxEnclosedRequests = 32;
+constexpr size_t kMaxOrigin = 128;
+constexpr Millis kMaxHoldTime = std::chrono::hours(1);
+constexpr Seconds kSilentPrimary{15};  // longer than between its pings
+constexpr size_t kMaxEnded = 100'000;
+constexpr size_t kKeptRecord = 16 * 1024;  // a larger buffer is freed after use
+
+// What keeps requests of links waiting, as bits.
+constexpr uint8_t kLacksReplicas = 1, kStreamPaused = 2;
+uint8_t obstacles_of(const WriteStatus& status) {
+  return (status.has(Obstacle::min_replicas, Obstacle::unconfirmed, Obstacle::isolated) ? kLacksReplicas : 0) |
+         (status.has(Obstacle::fenced, Obstacle::draining, Obstacle::paused) ? kStreamPaused : 0);
+}
+
+bool is_printable(std::string_view text) {
+  return std::ranges::all_of(text, [](char c) { return c >= '!' && c <= '~'; });
+}
+
+LinkedClient& client_of(server::Session& session) { return static_cast<LinkedClient&>(*session.link); }
+
+}  // namespace
+
+ProxyLinks::ProxyLinks(Node& node, ReplicationLog& stream, Hooks hooks)
+    : node_(node), stream_(stream), hooks_(std::move(hooks)), moved_at_(node.clock().now()) {
+  receipts_.reset(0, node.clock().now());
+}
+
+Instant ProxyLinks::age_clock() const { return node_.server().now() - stalled_; }
+
+// --- Opening and closing.
+
+// PROXY OPEN|RESUME version origin LOCAL|REMOTE hold-time-ms [claim]
+void ProxyLinks::open(Call& call, bool resume) {
+  if (const auto refused = refusal_to_open(call, resume)) return call.reply.error(*refused);
+  const std::string_view origin = call.args[3];
+  const bool local = iequals(call.args[4], "local");
+  const auto hold_time = parse_int64(call.args[5]);
+  const auto claim = resume ? link::parse_claim(call.args[6]) : std::nullopt;
+  if (origin.size() > kMaxOrigin || !is_printable(origin) || !hold_time || *hold_time < 0 || (resume && !claim)) {
+    return call.reply.error("ERR syntax error");
+  }
+  if (!local && call.server.protects()) return call.reply.raw(server::Server::kProtectedModeReply);
+
+  begin_use(false);
+  if (!stream_.active()) hooks_.start_stream();
+  history_changed();
+  if (!announced_ && may_add_record()) {
+    announced_ = true;
+    add_record(StreamRecord::begin(Kind::in_use), false);
+  }
+  const auto resumption = claim ? judge(*claim) : Resumption{};
+  if (!resumption) return call.reply.error(link::error_of(resumption.error()));
+  call.reply.simple(link::kLinked);
+  call.reply.raw(resumption->frames);
+  if (resume) {
+    // The recorded replies may be those of writes that are not committed yet.
+    ExecutionUnit::confirm_primary(node_);
+    call.reply_dependence = UINT64_MAX;
+  }
+  auto client =
+      std::make_unique<LinkedClient>(*this, node_, *call.server.connections().at(call.session.id),
+                                     server::Link::Opening{system_random(), std::string(origin), local,
+                                                           resume ? std::optional(resumption->offset) : std::nullopt},
+                                     std::min(Millis(*hold_time), kMaxHoldTime));
+  links_[client->id()] = client.get();
+  stream_.set_needed(true);
+  server::Link::open(std::move(client), stream_.id());
+}
+
+std::optional<std::string> ProxyLinks::refusal_to_open(const Call& call, bool resume) const {
+  const auto connection = call.server.connections().find(call.session.id);
+  if (connection == call.server.connections().end() || !server::Link::may_open(*connection->second)) {
+    return "ERR PROXY must be the first command of a connection, and nothing may follow it before its reply";
+  }
+  if (call.args[2] != link::kVersion) return "NOPROTO This node does not know that version of the link protocol";
+  if (node_.cluster() != nullptr) return "NOPROTO A node in cluster mode accepts no proxy links";
+  const WriteStatus status = node_.admission().write_status();
+  if (node_.is_replica() || node_.loading()) return "TRYAGAIN This node is not serving as a primary";
+  // A script that is still running may belong to the old link, and has no receipt yet.
+  const bool undecided = node_.in_transaction() || status.may_be_replaced() ||
+                         status.has(Obstacle::unconfirmed, Obstacle::draining, Obstacle::paused);
+  if (resume && undecided) return "TRYAGAIN This primary accepts no writes at the moment";
+  return std::nullopt;
+}
+
+std::expected<Resumption, link::Refusal> ProxyLinks::judge(const link::Claim& claim) {
+  if (const auto old = links_.find(claim.link); old != links_.end()) {
+    if (old->second->must_not_resume()) return std::unexpected(link::Refusal::ended);
+    old->second->session().drop();
+  }
+  if (ended_.contains(claim.link)) return std::unexpected(link::Refusal::ended);
+  return judge_resume(claim, {stream_.id(), stream_.offset()}, {stream_.id2(), stream_.second_offset() - 1}, receipts_);
+}
+
+void ProxyLinks::remove(link::LinkId link) {
+  const auto found = links_.find(link);
+  if (found == links_.end()) return;
+  if (found->second->must_not_resume()) remember_ended(link);
+  links_.erase(found);
+  stream_.set_needed(!links_.empty());
+}
+
+void ProxyLinks::remember_ended(link::LinkId link) {
+  ended_.insert(link);
+  ended_order_.emplace_back(node_.clock().now(), link);
+  if (ended_order_.size() <= kMaxEnded) return;
+  ended_.erase(ended_order_.front().second);
+  ended_order_.pop_front();
+}
+
+void ProxyLinks::drop_all() {
+  for (const auto& [id, client] : links_) client->session().drop();
+}
+
+void ProxyLinks::history_changed() {
+  if (std::exchange(history_, stream_.id()) != stream_.id()) {
+    announced_ = false;
+    drop_all();
+  }
+  receipts_.limit_to(stream_.offset(), age_clock());
+  if (in_use_) messages_.limit_to(stream_.offset());
+}
+
+void ProxyLinks::begin_use(bool loading) {
+  if (std::exchange(in_use_, true) || loading) return;
+  messages_.reset(stream_.offset());
+  hooks_.record_position();
+}
+
+void ProxyLinks::tick() {
+  if (!in_use_) return;
+  const Instant now = node_.clock().now();
+  if (std::exchange(seen_offset_, offset()) != offset() || !node_.is_replica()) moved_at_ = now;
+  if (now - moved_at_ > kSilentPrimary) stalled_ += now - std::max(ticked_at_, moved_at_ + kSilentPrimary);
+  ticked_at_ = now;
+  receipts_.expire(age_clock());
+  messages_.expire(age_clock());
+  for (; !ended_order_.empty() && now - ended_order_.front().first > ReceiptTable::kLifetime;
+       ended_order_.pop_front()) {
+    ended_.erase(ended_order_.front().second);
+  }
+  if (refusing_since_ && (obstacles_of(node_.admission().write_status()) & kLacksReplicas) == 0)
+    refusing_since_.reset();
+  release_held(true);
+}
+
+// --- Requests that wait.
+
+// A new primary lacks replicas for a moment. If that lasts longer than the hold time, requests fail at once, as they do on
+// a direct connection.
+bool ProxyLinks::holds(server::Session& session, bool writes, bool scripts, Millis hold_time) {
+  if (!writes && !scripts && !node_.server().gate().holding()) return false;
+  const WriteStatus status = node_.admission().write_status();
+  const uint8_t obstacles = obstacles_of(status);
+  if (obstacles == 0) return false;
+  const Instant now = node_.server().now();
+  bool waits = scripts && (obstacles & kStreamPaused) != 0;
+  if ((obstacles & kLacksReplicas) != 0) {
+    if (!refusing_since_) refusing_since_ = now;
+    waits = (writes || status.has(Obstacle::unconfirmed)) && now - *refusing_since_ < hold_time;
+  }
+  if (!waits) return false;
+  held_.push_back(session.id);
+  held_for_ = obstacles;
+  return true;
+}
+
+void ProxyLinks::release_held(bool all) {
+  if (!all && obstacles_of(node_.admission().write_status()) == held_for_) return;
+  for (const uint64_t id : std::exchange(held_, {})) {
+    if (server::Session* session = node_.server().find(id)) session->resume();
+  }
+}
+
+Millis ProxyLinks::blocks(server::Session& session, Millis timeout, std::span<const std::string> run_as) {
+  return client_of(session).blocks(timeout, run_as);
+}
+
+// If an envelope is open, the link that is being served closes it.
+void ProxyLinks::wake(server::Session& session, const std::function<void()>& attempt) {
+  const bool outermost = !node_.effects().envelope_open();
+  client_of(session).enclose(attempt);
+  if (outermost) seal();
+}
+
+// --- Receipts.
+
+void ProxyLinks::request_ended(bool may_continue) {
+  if (unsealed_.empty()) return;
+  if (!may_continue || ++enclosed_requests_ == kMaxEnclosedRequests || node_.effects().envelope_must_close()) seal();
+}
+
+void ProxyLinks::write_receipts() {
+  Effects& effects = node_.effects();
+  const bool logged = effects.envelope_is_logged();
+  for (LinkedClient* client : unsealed_) {
+    const link::Receipt receipt = client->seal(logged);
+    receipts_.apply(receipt, age_clock());
+    record_.assign(StreamRecord::kTag).push_back(static_cast<char>(logged ? Kind::receipt : Kind::message_receipt));
+    link::put_receipt(record_, receipt);
+    const std::string_view ping[] = {"PING", record_};
+    effects.add_to_envelope({Effect::kNoDb, ping});
+  }
+  effects.close_envelope();
+  unsealed_.clear();
+  enclosed_requests_ = 0;
+  if (record_.capacity() > kKeptRecord) std::string().swap(record_);
+}
+
+// Records must not move a stream that waits for a successor, nor make replies wait for a disk or voters that have failed.
+bool ProxyLinks::may_add_record() const {
+  const WriteStatus status = node_.admission().write_status();
+  return !node_.is_replica() && (obstacles_of(status) & kStreamPaused) == 0 &&
+         !status.has(Obstacle::disk, Obstacle::unconfirmed);
+}
+
+void ProxyLinks::add_record(std::string_view record, bool logged) {
+  const std::string_view ping[] = {"PING", record};
+  node_.effects().push({Effect::kNoDb, ping}, logged ? Effects::Reach::all : Effects::Reach::replicas);
+}
+
+bool ProxyLinks::apply_record(Call& call) {
+  const auto record = StreamRecord::parse(call.args[1]);
+  if (!record) return false;
+  begin_use(call.origin == Origin::log);
+  call.monitored = true;  // a link's ID is secret
+  switch (record->kind) {
+    case Kind::receipt:
+    case Kind::message_receipt:
+      apply_receipt(call, record->body);
+      break;
+    case Kind::evaluated_script:
+    case Kind::loaded_script:
+      add_script(record->body, record->kind == Kind::loaded_script);
+      break;
+    case Kind::scripts_flushed:
+      if (node_.running_script() == nullptr) node_.forget_scripts(Keyspace::Free::lazily);
+      break;
+    case Kind::snapshot:
+      if (call.origin == Origin::log) load(call.args[1]);
+      break;
+    case Kind::in_use:
+      break;
+  }
+  if (record->kind != Kind::in_use && record->kind != Kind::message_receipt) call.force_propagation();
+  call.reply.ok();
+  return true;
+}
+
+void ProxyLinks::apply_receipt(const Call& call, std::string_view body) {
+  const Instant now = age_clock();
+  if (const auto receipt = link::parse_receipt(body)) return receipts_.apply(*receipt, now);
+  receipts_.reset(call.origin == Origin::log ? ReceiptTable::kUnknown : stream_.offset() + 1, now);
+  if (std::exchange(told_of_damage_, true)) return;
+  log::warning(
+      "A receipt from the {} is malformed. The data is not affected, but proxy clients with earlier requests in flight "
+      "cannot continue on this node.",
+      call.origin == Origin::log ? "AOF" : "primary");
+}
+
+// --- Messages.
+
+void ProxyLinks::published(Call& call, bool to_shard) {
+  const bool from_client = call.origin == Origin::client;
+  if (!in_use_ || call.args[1] == kHelloChannel || (from_client && node_.is_replica())) return;
+  messages_.add(stream_.offset(), to_shard, call.args[1], call.args[2], age_clock());
+  // In strict mode, a link sees a message only once a successor would have it, so that it is neither lost nor repeated.
+  const bool concerns_link = subscribers_ > 0 || node_.effects().enclosing();
+  if (from_client && concerns_link && may_add_record()) ExecutionUnit::confirm_primary(node_);
+}
+
+bool ProxyLinks::send_missed_messages(server::Session& session, int64_t offset) const {
+  if (!messages_.reach_back_to(offset)) return false;
+  for (const RecentMessages::Message& message : messages_.since(offset)) {
+    server::PubSub::repeat(session, message.to_shard, message.channel, message.text);
+  }
+  return true;
+}
+
+// --- Scripts.
+
+void ProxyLinks::share_script(Call& call, const scripting::Script& script) {
+  using Shared = scripting::Script::Shared;
+  const Shared wanted = script.loaded ? Shared::as_loaded : Shared::as_evaluated;
+  if (script.shared == wanted || call.origin != Origin::client || !may_add_record()) return;
+  script.shared = wanted;
+  add_record(StreamRecord::begin(script.loaded ? Kind::loaded_script : Kind::evaluated_script) + script.text, true);
+}
+
+void ProxyLinks::scripts_flushed(Call& call) {
+  if (in_use_ && call.origin == Origin::client && may_add_record()) {
+    add_record(StreamRecord::begin(Kind::scripts_flushed), true);
+  }
+}
+
+void ProxyLinks::add_script(std::string_view text, bool loaded) {
+  using Shared = scripting::Script::Shared;
+  if (node_.running_script() != nullptr) return;  // compiling would disturb it
+  const auto script = loaded ? node_.scripts().load(text) : node_.scripts().evaluate(text);
+  if (script) (*script)->shared = loaded ? Shared::as_loaded : Shared::as_evaluated;
+}
+
+// --- Files.
+
+// The body is the receipt table, followed by a record for each script, all as strings.
+std::string ProxyLinks::snapshot() const {
+  if (!in_use_) return {};
+  std::string record = StreamRecord::begin(Kind::snapshot), table;
+  receipts_.save(table);
+  link::put_string(record, table);
+  if (node_.scripts_if_any() == nullptr) return record;
+  node_.scripts_if_any()->for_each([&](const scripting::Script& script) {
+    if (script.shared == scripting::Script::Shared::no) return;
+    link::put_string(record,
+                     StreamRecord::begin(script.loaded ? Kind::loaded_script : Kind::evaluated_script) + script.text);
+  });
+  return record;
+}
+
+void ProxyLinks::load(std::string_view text) {
+  messages_.reset(RecentMessages::kUnknown);
+  const auto record = StreamRecord::parse(text);
+  link::Reader reader(record ? record->body : std::string_view());
+  if (!receipts_.load(reader.string(), age_clock())) return;
+  begin_use(true);
+  while (const auto script = StreamRecord::parse(reader.string())) {
+    add_script(script->body, script->kind == Kind::loaded_script);
+  }
+}
+
+void ProxyLinks::receipts_follow(int64_t offset) {
+  begin_use(true);
+  receipts_.limit_to(offset, age_clock());
+}
+
+LinkControl::Facts ProxyLinks::facts() const {
+  return {.links = links_.size(),
+          .receipts = receipts_.size(),
+          .receipt_bytes = receipts_.memory_bytes(),
+          .message_bytes = messages_.memory_bytes(),
+          .horizon_age = std::chrono::duration_cast<Seconds>(age_clock() - receipts_.horizon_time())};
+}
+
+}  // namespace holdfast::node

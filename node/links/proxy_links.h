@@ -1,0 +1,114 @@
+// All that a node does for proxies: it opens and resumes their links, writes receipts, and keeps the receipts, messages
+// and scripts that a client needs to continue here after a failover. See docs/internals/proxy.md. Executor thread only.
+#pragma once
+
+#include <deque>
+#include <functional>
+#include <optional>
+#include <unordered_map>
+#include <unordered_set>
+#include <vector>
+
+#include "node/engine/link_control.h"
+#include "node/proxy/receipt_table.h"
+#include "node/proxy/recent_messages.h"
+#include "node/proxy/resume_verdict.h"
+#include "node/proxy/stream_record.h"
+#include "node/replication/replication_log.h"
+
+namespace holdfast::node {
+
+class LinkedClient;
+class Node;
+
+class ProxyLinks final : public LinkControl {
+ public:
+  struct Hooks {
+    std::function<void()> start_stream;     // as for the first replica
+    std::function<void()> record_position;  // makes the AOF say where in the stream it is, and that receipts follow
+  };
+  // Must outlive the server's connections.
+  ProxyLinks(Node& node, ReplicationLog& stream, Hooks hooks);
+
+  void limit_memory(uint64_t bytes) { receipts_.limit_memory(bytes); }
+  // Closes all links without executing or sending anything more, so that their proxies look for the primary.
+  void drop_all();
+  void history_changed();  // the stream may have a new replication ID or offset
+  void end_turn() {
+    if (!held_.empty()) release_held(false);
+  }
+  void tick();
+
+  // --- LinkControl.
+  void open(Call& call, bool resume) override;
+  bool apply_record(Call& call) override;
+  void published(Call& call, bool to_shard) override;
+  void share_script(Call& call, const scripting::Script& script) override;
+  void scripts_flushed(Call& call) override;
+  Millis blocks(server::Session& session, Millis timeout, std::span<const std::string> run_as) override;
+  void wake(server::Session& session, const std::function<void()>& attempt) override;
+  bool in_use() const override { return in_use_; }
+  std::string snapshot() const override;
+  void load(std::string_view record) override;
+  void receipts_follow(int64_t offset) override;
+  Facts facts() const override;
+
+  // --- For LinkedClient.
+  int64_t offset() const { return stream_.offset(); }
+  // Returns whether a request must wait instead of being refused. The session is then resumed later.
+  bool holds(server::Session& session, bool writes, bool scripts, Millis hold_time);
+  void enclosed(LinkedClient& client) { unsealed_.push_back(&client); }
+  // `may_continue`: the client's next write may enter the same envelope.
+  void request_ended(bool may_continue);
+  // Ends the envelope with a receipt for each link that has effects in it. None of them may be in a request.
+  void seal() {
+    if (!unsealed_.empty()) write_receipts();
+  }
+  // Returns false if some of the messages are gone.
+  bool send_missed_messages(server::Session& session, int64_t offset) const;
+  void count_subscriber(bool added) { added ? ++subscribers_ : --subscribers_; }
+  void remove(link::LinkId link);
+  void remember_ended(link::LinkId link);
+
+ private:
+  Instant age_clock() const;
+  std::optional<std::string> refusal_to_open(const Call& call, bool resume) const;
+  std::expected<Resumption, link::Refusal> judge(const link::Claim& claim);
+  void begin_use(bool loading);
+  bool may_add_record() const;
+  void add_record(std::string_view record, bool logged);
+  void write_receipts();
+  void apply_receipt(const Call& call, std::string_view body);
+  void add_script(std::string_view text, bool loaded);
+  void release_held(bool all);
+
+  Node& node_;
+  ReplicationLog& stream_;
+  const Hooks hooks_;
+  bool in_use_ = false;
+  RunId history_;           // the replication ID under which the links were opened
+  bool announced_ = false;  // the replicas have been told of links under this ID
+
+  std::unordered_map<link::LinkId, LinkedClient*> links_;
+  size_t subscribers_ = 0;
+  std::unordered_set<link::LinkId> ended_;  // links whose clients this node has disconnected
+  std::deque<std::pair<Instant, link::LinkId>> ended_order_;
+
+  std::vector<LinkedClient*> unsealed_;
+  size_t enclosed_requests_ = 0;
+  std::string record_;  // reused for each receipt
+
+  std::vector<uint64_t> held_;  // client IDs
+  uint8_t held_for_ = 0;
+  std::optional<Instant> refusing_since_;
+
+  ReceiptTable receipts_;
+  RecentMessages messages_;
+  // Receipts and messages do not age while a replica hears nothing from its primary, however long the outage lasts.
+  int64_t seen_offset_ = 0;
+  Instant moved_at_, ticked_at_;
+  Nanos stalled_{0};
+  bool told_of_damage_ = false;
+};
+
+}  // namespace holdfast::node

@@ -1,0 +1,62 @@
+// Remembers, for each proxy link that has written recently, the frames that its proxy may not have received. Every node
+// builds the table from the receipts in its replication stream and files, so it always matches the node's data. Pure.
+#pragma once
+
+#include <cstdint>
+#include <list>
+#include <string>
+#include <string_view>
+#include <unordered_map>
+
+#include "common/link/wire.h"
+#include "common/time/clock.h"
+
+namespace holdfast::node {
+
+class ReceiptTable {
+ public:
+  static constexpr Seconds kLifetime{60};  // of an entry after its last receipt
+  static constexpr int64_t kUnknown = INT64_MAX;
+
+  struct Entry {
+    link::LinkId link = 0;
+    uint64_t last = 0;   // the number of the newest frame that a receipt has named
+    int64_t offset = 0;  // of that frame
+    std::string frames;  // consecutive frames that end with that one, or none
+    Instant updated;
+  };
+
+  void apply(const link::Receipt& receipt, Instant now);
+  const Entry* find(link::LinkId link) const;
+  // No receipt is missing for a frame with a higher offset than this.
+  int64_t horizon() const { return horizon_; }
+  // Returns when the newest receipt that is missing was applied.
+  Instant horizon_time() const { return horizon_time_; }
+
+  // Evicts old entries.
+  void expire(Instant now);
+  void limit_memory(uint64_t bytes);
+  // Empties the table, because the data has writes without receipts up to this offset, which may be kUnknown.
+  void reset(int64_t horizon, Instant now);
+  // Reports the offset of the data. Resets the table if it speaks of later offsets, which belong to another history.
+  void limit_to(int64_t offset, Instant now);
+
+  void save(std::string& to) const;
+  // Replaces the table with one from save(). If that is malformed, returns false and leaves the horizon unknown.
+  bool load(std::string_view text, Instant now);
+
+  size_t size() const { return entries_.size(); }
+  uint64_t memory_bytes() const { return bytes_; }
+
+ private:
+  void evict_oldest();
+
+  std::list<Entry> entries_;  // the least recently updated first
+  std::unordered_map<link::LinkId, std::list<Entry>::iterator> by_link_;
+  int64_t horizon_ = 0;
+  int64_t newest_offset_ = 0;
+  Instant horizon_time_;
+  uint64_t bytes_ = 0, max_bytes_ = UINT64_MAX;
+};
+
+}  // namespace holdfast::node

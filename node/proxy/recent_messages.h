@@ -1,0 +1,50 @@
+// Keeps the latest published messages with their replication offsets, so that a subscriber whose proxy link is resumed
+// gets those that it has missed. Pure.
+#pragma once
+
+#include <cstdint>
+#include <deque>
+#include <ranges>
+#include <string>
+#include <string_view>
+
+#include "common/time/clock.h"
+
+namespace holdfast::node {
+
+class RecentMessages {
+ public:
+  static constexpr Seconds kLifetime{60};
+  static constexpr size_t kMaxBytes = 8 * 1024 * 1024;
+  static constexpr int64_t kUnknown = INT64_MAX;
+
+  struct Message {
+    int64_t offset = 0;  // before the message entered the stream, or before its transaction did
+    Instant published;
+    bool to_shard = false;
+    std::string channel, text;
+  };
+
+  // Offsets must not decrease.
+  void add(int64_t offset, bool to_shard, std::string_view channel, std::string_view text, Instant now);
+  // Returns whether all messages from this offset on are here.
+  bool reach_back_to(int64_t offset) const { return complete_from_ <= offset; }
+  std::ranges::subrange<std::deque<Message>::const_iterator> since(int64_t offset) const;
+
+  void expire(Instant now);
+  // Forgets all messages. Those from this offset on, which may be kUnknown, will be added.
+  void reset(int64_t offset);
+  // Reports the offset of the data. Forgets all messages if they speak of later offsets.
+  void limit_to(int64_t offset);
+
+  size_t memory_bytes() const { return bytes_; }
+
+ private:
+  void drop_oldest();
+
+  std::deque<Message> messages_;
+  int64_t complete_from_ = kUnknown;
+  size_t bytes_ = 0;
+};
+
+}  // namespace holdfast::node

@@ -1,0 +1,29 @@
+#include "node/proxy/resume_verdict.h"
+
+#include <algorithm>
+
+namespace holdfast::node {
+
+std::expected<Resumption, link::Refusal> judge_resume(const link::Claim& claim, const HistoryPosition& present,
+                                                      const HistoryPosition& former, const ReceiptTable& receipts) {
+  using link::Refusal;
+  const bool same_history = claim.history == present.id;
+  if (!same_history && (former.id.is_zero() || claim.history != former.id)) {
+    return std::unexpected(Refusal::unknown_history);
+  }
+  // The offset of a frame that wrote lies inside its transaction, and histories part only between transactions.
+  const int64_t shared = same_history ? present.offset : former.offset;
+  if (claim.written > shared) return std::unexpected(Refusal::write_lost);
+  const int64_t seen = std::min(claim.offset, shared);
+  const ReceiptTable::Entry* entry = receipts.find(claim.link);
+  if (entry == nullptr) {
+    if (claim.in_flight && claim.offset < receipts.horizon()) return std::unexpected(Refusal::receipt_gone);
+    return Resumption{{}, seen};
+  }
+  if (entry->last <= claim.frames) return Resumption{{}, seen};
+  const std::string_view frames = link::frames_after(entry->frames, claim.frames);
+  if (link::first_number(frames, 0) != claim.frames + 1) return std::unexpected(Refusal::receipt_gone);
+  return Resumption{frames, entry->offset};
+}
+
+}  // namespace holdfast::node

@@ -1,0 +1,24 @@
+// Decides whether a client may continue on a new link. It may only if this primary can prove which of its requests the
+// data includes. Pure.
+#pragma once
+
+#include <expected>
+#include <string_view>
+
+#include "common/link/wire.h"
+#include "node/proxy/receipt_table.h"
+#include "node/replication/lineage.h"
+
+namespace holdfast::node {
+
+struct Resumption {
+  std::string_view frames;  // that the proxy lacks; valid until the table changes
+  int64_t offset = 0;       // the client has seen this primary's stream up to here
+};
+
+// `present` is the primary's replication ID and offset. `former` is the ID before that one, or zero, and the last offset
+// that both share. The old link must be closed.
+std::expected<Resumption, link::Refusal> judge_resume(const link::Claim& claim, const HistoryPosition& present,
+                                                      const HistoryPosition& former, const ReceiptTable& receipts);
+
+}  // namespace holdfast::node

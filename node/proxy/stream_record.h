@@ -1,0 +1,34 @@
+// What nodes tell their replicas and their AOF about proxy links. A record is the only argument of a PING, which Redis,
+// Valkey and earlier versions of Holdfast execute without effect. Pure.
+#pragma once
+
+#include <optional>
+#include <string>
+#include <string_view>
+
+namespace holdfast::node {
+
+struct StreamRecord {
+  enum class Kind : char {
+    in_use = 'U',            // the primary has links, so its replicas should keep messages
+    receipt = 'W',           // of writes
+    message_receipt = 'M',   // of messages only, which the AOF does not get
+    evaluated_script = 'E',  // the text of a script that a link has run
+    loaded_script = 'L',     // the same for one from SCRIPT LOAD
+    scripts_flushed = 'F',
+    snapshot = 'S',  // the receipt table and the scripts, in a snapshot
+  };
+  static constexpr std::string_view kTag{"\0HF", 3};
+
+  // Returns the beginning of a record, to which the caller appends the body.
+  static std::string begin(Kind kind) { return std::string(kTag) + static_cast<char>(kind); }
+  static std::optional<StreamRecord> parse(std::string_view text) {
+    if (!text.starts_with(kTag) || text.size() == kTag.size()) return std::nullopt;
+    return StreamRecord{static_cast<Kind>(text[kTag.size()]), text.substr(kTag.size() + 1)};
+  }
+
+  Kind kind;
+  std::string_view body;
+};
+
+}  // namespace holdfast::node

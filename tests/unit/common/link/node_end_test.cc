@@ -1,0 +1,118 @@
+#include "common/link/node_end.h"
+
+#include <gtest/gtest.h>
+
+namespace holdfast::link {
+namespace {
+
+std::string chunk(std::string_view body, uint64_t acknowledged = 0, ChunkHead::Kind kind = ChunkHead::Kind::input) {
+  std::string text;
+  put_chunk_head(text, {kind, body.size(), acknowledged});
+  return text.append(body);
+}
+
+Result<std::string> receive(NodeEnd& end, std::string bytes) {
+  const auto count = end.unwrap(bytes);
+  if (!count) return std::unexpected(count.error());
+  return bytes.substr(0, *count);
+}
+
+Frame frame_of(std::string_view text) { return *take_frame(text).value(); }
+
+// Returns the frame that answers a request of one byte.
+std::string answer_read(NodeEnd& end, std::string reply) {
+  end.executed(1);
+  end.answered(false);
+  end.close_frame(reply, 0, 0);
+  return reply;
+}
+
+Receipt answer_write(NodeEnd& end, bool logged = true, std::string reply = ":1\r\n") {
+  end.executed(1);
+  end.answered(false);
+  return end.close_frame_with_receipt(reply, 0, 7, logged, logged);
+}
+
+TEST(NodeEnd, InputMayArriveInPiecesOfAnySize) {
+  const std::string bytes = chunk("abc") + chunk("") + chunk("defg") + chunk("", 0, ChunkHead::Kind::last);
+  for (size_t piece = 1; piece <= bytes.size(); ++piece) {
+    NodeEnd end(1, false);
+    std::string input;
+    for (size_t at = 0; at < bytes.size(); at += piece) input += receive(end, bytes.substr(at, piece)).value();
+    EXPECT_EQ(input, "abcdefg");
+    EXPECT_TRUE(end.input_ended());
+  }
+}
+
+TEST(NodeEnd, RejectsWhatNoProxySends) {
+  const auto problem = [](bool resumed, std::string bytes) {
+    NodeEnd end(1, resumed);
+    const auto input = receive(end, std::move(bytes));
+    return input ? "" : input.error().text;
+  };
+  std::string flood;
+  while (flood.size() < 2 * NodeEnd::kWindow) flood += chunk(std::string(ChunkHead::kMaxBody, 'x'));
+  EXPECT_EQ(problem(false, flood), "the input exceeds the window");
+  EXPECT_EQ(problem(false, chunk("a", 1)), "a chunk acknowledges a frame that was not sent");
+  EXPECT_EQ(problem(false, chunk(text_of(link::Setup{}), 0, ChunkHead::Kind::setup)), "a chunk is out of order");
+  EXPECT_EQ(problem(true, chunk("a")), "a chunk is out of order");
+  EXPECT_EQ(problem(true, chunk(text_of(link::Setup{.keep = 1}), 0, ChunkHead::Kind::setup)), "the setup is invalid");
+}
+
+TEST(NodeEnd, ReplaysNotesAndKeptInputBeforeTheUnansweredRequests) {
+  NodeEnd end(1, true);
+  const link::Setup setup{.note_bytes = 5, .keep = 2, .answered = 4, .sent = 6, .waited_ms = 900};
+  ASSERT_TRUE(receive(end, chunk(text_of(setup), 0, ChunkHead::Kind::setup) + chunk("notes2345")));
+  EXPECT_TRUE(end.replaying());
+  EXPECT_FALSE(end.sent_before(5)) << "a note is no request of the client";
+  end.executed(7);
+  EXPECT_FALSE(end.replaying());
+  EXPECT_EQ(end.waited_ms(), 900);
+  EXPECT_TRUE(end.sent_before(2));
+  EXPECT_FALSE(end.sent_before(3)) << "no node has had all of it";
+  const Frame frame = frame_of(answer_read(end, "+OK\r\n"));
+  EXPECT_EQ(frame.answered, 5);
+  EXPECT_EQ(end.waited_ms(), 0);
+}
+
+TEST(NodeEnd, AReceiptHasTheFramesThatAreNeitherAcknowledgedNorRecorded) {
+  NodeEnd end(1, false);
+  answer_read(end, "a");
+  answer_read(end, "b");
+  ASSERT_TRUE(receive(end, chunk("", 1)));
+  EXPECT_EQ(first_number(answer_write(end).frames, 0), 2);
+  EXPECT_EQ(first_number(answer_write(end, false).frames, 0), 4);
+  EXPECT_EQ(first_number(answer_write(end, false).frames, 0), 5);
+  EXPECT_EQ(first_number(answer_write(end).frames, 0), 4) << "the AOF lacks the receipts of the messages";
+}
+
+TEST(NodeEnd, AWriteWaitsUntilASecretIsAcknowledged) {
+  NodeEnd end(1, false);
+  end.keep_secret();
+  EXPECT_FALSE(end.may_write(5));
+  EXPECT_TRUE(frame_of(answer_read(end, "+OK\r\n")).has(Frame::kAcknowledge));
+  EXPECT_FALSE(end.may_write(0));
+  ASSERT_TRUE(receive(end, chunk("", 1)));
+  EXPECT_TRUE(end.may_write(0));
+  EXPECT_EQ(first_number(answer_write(end).frames, 0), 2);
+}
+
+TEST(NodeEnd, AFlowOfLongMessagesDoesNotStarveAWrite) {
+  NodeEnd end(1, false);
+  const std::string message(2 * NodeEnd::kMaxRecordedReads, 'm');
+  answer_read(end, message);
+  EXPECT_FALSE(end.may_write(0));
+  answer_read(end, message);
+  ASSERT_TRUE(receive(end, chunk("", 1)));
+  EXPECT_TRUE(end.may_write(0));
+}
+
+TEST(NodeEnd, AReplyThatIsTooLongIsRecordedAsMissing) {
+  NodeEnd end(1, false);
+  const Receipt receipt = answer_write(end, true, std::string(NodeEnd::kMaxRecordedWrites, 'x'));
+  EXPECT_EQ(receipt.last, 1);
+  EXPECT_EQ(receipt.frames, "");
+}
+
+}  // namespace
+}  // namespace holdfast::link
