@@ -29,9 +29,18 @@ holdfast_library(sentinel/io ASIO DEPENDS common/base common/time common/fs comm
                  common/hello common/metrics common/net common/http common/tls common/page common/server common/handlers
                  sentinel/model sentinel/core sentinel/state sentinel/metrics sentinel/page sentinel/status
                  sentinel/commands)
+# start/ has the steps of starting the process that a sentinel and the proxy share.
+holdfast_library(sentinel/start DEPENDS common/base common/fs common/log common/process common/config common/tls
+                 common/http)
+# The proxy (--proxy) uses nothing of the sentinel's core. Its own core/ decides and is pure, and its io/ owns the sockets.
+holdfast_library(sentinel/proxy/core DEPENDS common/base common/time common/resp common/link)
+holdfast_library(sentinel/proxy DEPENDS common/base common/time common/config common/metrics common/http common/page
+                 sentinel/proxy/core)
+holdfast_library(sentinel/proxy/io ASIO DEPENDS common/base common/log common/process common/config common/net common/tls
+                 common/http common/server sentinel/start sentinel/proxy/core sentinel/proxy)
 
 if(EXISTS ${CMAKE_CURRENT_SOURCE_DIR}/main.cc)
   add_executable(holdfast-sentinel main.cc)
   target_precompile_headers(holdfast-sentinel REUSE_FROM holdfast_pch_asio)
-  target_link_libraries(holdfast-sentinel PRIVATE sentinel_io sentinel_options common_process common_tls)
+  target_link_libraries(holdfast-sentinel PRIVATE sentinel_io sentinel_options sentinel_start sentinel_proxy_io)
 endif()

@@ -21,11 +21,9 @@
 #include "common/base/version.h"
 #include "common/config/command_line.h"
 #include "common/config/exit_code.h"
-#include "common/config/listening.h"
 #include "common/config/loader.h"
 #include "common/config/mistakes.h"
 #include "common/config/option_list.h"
-#include "common/config/text_file.h"
 #include "common/fs/file_system.h"
 #include "common/log/log.h"
 #include "common/net/socket.h"
@@ -35,31 +33,18 @@
 #include "common/process/title.h"
 #include "common/server/client_settings.h"
 #include "common/server/process_title.h"
-#include "common/tls/check.h"
 #include "common/tls/service.h"
 #include "sentinel/io/sentinel_server.h"
 #include "sentinel/io/status_program.h"
 #include "sentinel/options/script_path.h"
 #include "sentinel/options/sentinel_options.h"
+#include "sentinel/proxy/io/proxy_program.h"
+#include "sentinel/start/start_up.h"
 #include "sentinel/state/overruled_lines.h"
 #include "sentinel/state/sentinel_lines.h"
 
 namespace holdfast::sentinel {
 namespace {
-
-constexpr std::string_view kDefaultPidFile = "/var/run/redis.pid";
-
-void print(std::FILE* to, std::string_view text) { std::fwrite(text.data(), 1, text.size(), to); }
-
-int refuse(std::string_view reason) {
-  for (const std::string_view line : split(reason, '\n')) log::warning("{}", line);
-  return 1;
-}
-
-int refuse_mistake(std::string_view reason) {
-  (void)refuse(reason);
-  return config::exit_code_for_mistake();
-}
 
 // The usage, or the options with this in their name.
 void print_help(std::span<const std::string> part) {
@@ -80,6 +65,7 @@ Every directive of the config file is also an option:
                            (all of them with "")
   --version
   --status [HOST:PORT]     show what a running sentinel sees (--status --help)
+  --proxy                  run as a proxy for the primary instead (--proxy --help)
   --check-config           report every error in the configuration
   --print-config           show the value of every option
   --check-system           check this host's kernel settings, memory and disk
@@ -92,22 +78,10 @@ void print_version() {
                             kRedisVersion, build_commit(), sizeof(void*) * 8, build_commit(), holdfast_version()));
 }
 
-std::string current_directory() {
-  char path[PATH_MAX];
-  return ::getcwd(path, sizeof path) == nullptr ? "/" : path;
-}
-
 std::string executable_path() {
   char path[PATH_MAX];
   const ssize_t length = ::readlink("/proc/self/exe", path, sizeof path);
   return length > 0 ? std::string(path, static_cast<size_t>(length)) : "holdfast-sentinel";
-}
-
-std::string standard_input() {
-  std::string text;
-  char buffer[4096];
-  for (size_t count = 0; (count = std::fread(buffer, 1, sizeof buffer, stdin)) > 0;) text.append(buffer, count);
-  return text;
 }
 
 // The whole configuration: the options, and the state that the `sentinel ...` lines hold.
@@ -193,18 +167,9 @@ config::LoadReport interpret_lines(Configuration& configuration) {
 
 // An error text if the file cannot be read.
 Result<> load(const config::CommandLine& line, FileSystem& fs, Configuration& configuration) {
-  std::string file_text;
-  if (!line.config_file.empty()) {
-    auto text = config::read_text_file(fs, line.config_file);
-    if (!text) {
-      const int code = text.error().code;
-      return fail("Fatal error, can't open config file '{}': {}", line.config_file,
-                  code != 0 ? std::strerror(code) : text.error().text.c_str());
-    }
-    file_text = std::move(*text);
-  }
-  const std::string given = line.from_stdin ? config::plain_text(standard_input()) : std::string();
-  configuration.sources = config::sources_of(std::move(file_text), given, line, current_directory());
+  auto sources = read_sources(line, fs);
+  if (!sources) return std::unexpected(sources.error());
+  configuration.sources = std::move(*sources);
   add_sentinel_rows(configuration.registry, configuration.options);
   configuration.report = load_sentinel(configuration.sources, configuration.registry, configuration.options, fs);
   drop_overruled_lines(configuration);
@@ -245,11 +210,7 @@ SentinelServer::Options server_options(const Configuration& configuration, const
   result.renamed_commands = options.renamed_commands;
   result.links.source_address = options.bind_source_addr;
   result.links.keepalive_seconds = static_cast<int>(options.tcp_keepalive.count());
-  for (const auto& address : split(options.http_bind, ' ')) {
-    if (!address.empty()) result.http.binds.emplace_back(address);
-  }
-  result.http.port = options.http_port;
-  if (options.http_tls) result.http.encryption = encryption;
+  result.http = http_options(options, encryption);
   const uint16_t shown_port = options.port != 0 ? options.port : options.tls_port;
   result.facts = {RunId::random(random), shown_port,  executable_path(),
                   config_file,           clock.now(), std::string(process::supervisor())};
@@ -269,7 +230,7 @@ void wait_for_signals(boost::asio::signal_set& signals, SentinelServer& server) 
   });
 }
 
-int run(Configuration& configuration, const config::CommandLine& line, bool background) {
+int run(Configuration& configuration, const config::CommandLine& line) {
   const SentinelOptions& options = configuration.options;
   log::warning("oO0OoO0OoO0Oo Redis is starting oO0OoO0OoO0Oo");
   log::warning("Redis version={}, bits={}, commit={}, modified=0, pid={}, just started (Holdfast {})", kRedisVersion,
@@ -302,32 +263,15 @@ int run(Configuration& configuration, const config::CommandLine& line, bool back
     return config::exit_code_for(started.error());
   }
   server::show_title(options, "[sentinel]", line.config_file);
-  const std::string pid_file = options.pidfile.empty() && background ? std::string(kDefaultPidFile) : options.pidfile;
-  if (!pid_file.empty()) (void)process::write_pid_file(pid_file);
   wait_for_signals(signals, server);
-  if (process::supervisor() == "systemd") {
-    process::notify_systemd("STATUS=Ready to accept connections\nREADY=1\n");
-  }
-  io.run();
-  if (!pid_file.empty()) process::remove_pid_file(pid_file);
+  announce_and_serve(options, [] { io.run(); });
   log::warning("Sentinel is now ready to exit, bye bye...");
   return 0;
-}
-
-// Into the folder of `dir`, where the start goes on.
-Result<> change_directory(SentinelOptions& options) {
-  if (::chdir(options.dir.c_str()) != 0) return fail("Can't chdir to '{}': {}", options.dir, std::strerror(errno));
-  options.dir = current_directory();
-  return {};
 }
 
 Result<> check_writable(const std::string& config_file) {
   if (::access(config_file.c_str(), W_OK) == 0) return {};
   return fail("Sentinel config file {} is not writable: {}. Exiting...", config_file, std::strerror(errno));
-}
-
-config::LoadReport check_tls(const Configuration& configuration, FileSystem& fs) {
-  return tls::check(configuration.options, configuration.sources, configuration.registry, fs);
 }
 
 // --check-config, with what a start would refuse before it opens a port. The exit code.
@@ -337,14 +281,10 @@ int check_config(Configuration& configuration, const std::string& config_file, F
   const auto add = [&](const config::LateMistake& mistake) {
     found.errors.push_back(config::error_of(mistake, configuration.sources, configuration.registry, fs));
   };
-  const auto check = [&](std::vector<std::string> options, const Result<>& done) {
-    if (!done) add({std::move(options), done.error().text});
-  };
-  if (!config_file.empty()) check({}, check_writable(config_file));
-  check({"dir"}, change_directory(configuration.options));
-  found.add(check_tls(configuration, fs));
-  check({"logfile"}, config::check_log(configuration.options, fs));
-  std::ranges::for_each(config::check_listening(configuration.options, fs), add);
+  if (!config_file.empty()) {
+    if (const auto writable = check_writable(config_file); !writable) add({{}, writable.error().text});
+  }
+  found.add(check_start(configuration.options, configuration.sources, configuration.registry, fs));
   log::set_level(log::Level::nothing);  // what a start would tell is not asked for
   const SystemClock clock;
   boost::asio::io_context io(net::kOneThread);
@@ -386,27 +326,15 @@ int start(const config::CommandLine& line) {
     return 0;
   }
   if (auto writable = check_writable(line.config_file); !writable) return refuse(writable.error().text);
-  SentinelOptions& options = configuration.options;
-  if (auto changed = change_directory(options); !changed) return refuse(changed.error().text);
-  if (const auto tls = check_tls(configuration, fs); !tls.ok()) {
-    print(stderr, config::fatal_block(tls.errors.front()));
-    return 1;
-  }
-  if (auto done = config::set_up_log(options); !done) {
-    print(stderr, done.error().text);
-    return 1;
-  }
-  const bool supervised = process::find_supervisor(configuration.registry.find("supervised")->get()) != "no";
-  const bool background = options.daemonize && !supervised;
-  if (background) {
-    if (auto done = process::daemonize(); !done) return refuse(done.error().text);
-  }
-  return run(configuration, line, background);
+  if (!prepare_process(configuration.options, configuration.sources, configuration.registry, fs)) return 1;
+  return run(configuration, line);
 }
 
 int main_with(std::span<const std::string> arguments) {
   if (arguments.size() > 1 && arguments[1] == "--status") return run_status(arguments.subspan(2));
-  const auto line = config::parse_command_line(arguments, current_directory());
+  std::vector<std::string> words(arguments.begin(), arguments.end());
+  const bool as_proxy = std::erase(words, "--proxy") > 0;
+  const auto line = config::parse_command_line(words, current_directory());
   if (!line) {
     print(stderr, line.error().text + "\n");
     return config::exit_code_for_mistake();
@@ -416,7 +344,7 @@ int main_with(std::span<const std::string> arguments) {
       print_version();
       return 0;
     case config::Mode::help:
-      print_help(line->arguments);
+      as_proxy ? proxy::print_help(line->arguments) : print_help(line->arguments);
       return 0;
     case config::Mode::test_memory:
       return process::run_memory_test(*parse_uint64(line->arguments.front()));
@@ -424,7 +352,7 @@ int main_with(std::span<const std::string> arguments) {
     case config::Mode::check_system:
     case config::Mode::check_config:
     case config::Mode::print_config:
-      return start(*line);
+      return as_proxy ? proxy::start(*line) : start(*line);
     case config::Mode::check_rdb:
     case config::Mode::check_aof:
       break;

@@ -1,0 +1,295 @@
+#include "sentinel/proxy/core/proxied_client.h"
+
+#include <algorithm>
+#include <utility>
+#include <vector>
+
+#include "common/resp/reply.h"
+#include "common/resp/writer.h"
+
+namespace holdfast::sentinel::proxy {
+
+namespace {
+
+using link::ChunkHead;
+using link::Frame;
+
+constexpr size_t kBacklog = 128 * 1024;  // the proxy stops reading what it cannot pass on beyond this
+constexpr size_t kMaxAnswer = 4096;      // to the greeting
+constexpr size_t kNoteOverhead = 128;
+// A client may send its requests and leave at once. They are passed on unless it may have left because of the wait.
+constexpr Seconds kShortWait{1};
+
+constexpr std::string_view kNoPrimary =
+    "-MASTERDOWN The proxy could not reach a primary within proxy-hold-time. Nothing was executed.";
+constexpr std::string_view kProtected =
+    "-DENIED The proxy is running in protected mode, and the primary would take this remote client for a local one. "
+    "Set a password on the primary, and then set 'protected-mode no' in the proxy's config file.";
+
+bool starts_with_any(std::string_view text, std::initializer_list<std::string_view> prefixes) {
+  return std::ranges::any_of(prefixes, [&](std::string_view prefix) { return text.starts_with(prefix); });
+}
+
+std::optional<Disconnect> reason_for(link::Refusal refusal) {
+  switch (refusal) {
+    case link::Refusal::unknown_history:
+      return Disconnect::unknown_history;
+    case link::Refusal::write_lost:
+      return Disconnect::write_lost;
+    case link::Refusal::receipt_gone:
+      return Disconnect::receipt_gone;
+    case link::Refusal::ended:
+      break;
+  }
+  return std::nullopt;  // as the primary would have closed a direct connection
+}
+
+}  // namespace
+
+size_t ProxiedClient::buffered_bytes() const {
+  return input_.size() + replayed_notes_.size() + partial_.size() + to_client_.size() + to_node_.size() + note_bytes_;
+}
+
+// --- The client.
+
+bool ProxiedClient::takes_input() const {
+  if (state_ == State::ended || input_ended_) return false;
+  return state_ == State::relayed ? to_node_.size() < kBacklog : received_ - sent_ < kBacklog;
+}
+
+void ProxiedClient::take_input(std::string_view bytes, Instant now) {
+  if (state_ == State::ended) return;
+  if (state_ == State::relayed) return to_node_.append(bytes);
+  if (!waits_for_reply()) waiting_since_ = now;
+  input_.append(bytes);
+  received_ += bytes.size();
+}
+
+void ProxiedClient::end_input() {
+  input_ended_ = true;
+  const bool resuming = claim_ && state_ != State::linked;
+  if (state_ != State::relayed && (resuming || !waits_for_reply())) end(std::nullopt);
+}
+
+void ProxiedClient::end(std::optional<Disconnect> reason) {
+  if (std::exchange(state_, State::ended) == State::ended) return;
+  disconnect_ = reason;
+  for (ByteQueue* queue : {&input_, &replayed_notes_, &partial_, &to_node_}) queue->clear();
+  notes_.clear();
+  note_bytes_ = 0;
+}
+
+void ProxiedClient::check_hold_time(Millis hold_time, Instant now) {
+  if ((state_ != State::held && state_ != State::greeting) || now - held_since_ < hold_time) return;
+  if (!claim_) to_client_.append(std::string(kNoPrimary) + "\r\n");
+  end(Disconnect::hold_time);
+}
+
+// --- The greeting.
+
+void ProxiedClient::greet(const Greeting& greeting, Instant now) {
+  if (input_ended_ && now - held_since_ > kShortWait) return end(std::nullopt);
+  const std::string hold_time = std::to_string(greeting.hold_time.count());
+  std::vector<std::string_view> words{"PROXY",         claim_ ? "RESUME" : "OPEN",          link::kVersion,
+                                      greeting.origin, greeting.local ? "LOCAL" : "REMOTE", hold_time};
+  std::string claim;
+  if (claim_) {
+    claim_->in_flight = sent_ > answered_;
+    words.emplace_back(claim = link::text_of(*claim_));
+  }
+  resp::Writer(to_node_.tail()).command(words);
+  may_relay_ = greeting.may_relay;
+  state_ = State::greeting;
+}
+
+void ProxiedClient::take_answer(std::string_view line) {
+  if (line.starts_with('+') && line.substr(1) == link::kLinked) {
+    accepted_ = true;
+  } else if (!line.starts_with('-')) {
+    try_again("its answer is not that of a node");
+  } else if (const auto refusal = link::parse_refusal(line.substr(1))) {
+    end(reason_for(*refusal));
+  } else if (starts_with_any(line, {"-ERR unknown command", "-NOPROTO", "-NOAUTH", "-NOPERM"})) {
+    begin_relay();
+  } else if (claim_ || starts_with_any(line, {"-TRYAGAIN", "-LOADING", "-BUSY"})) {
+    try_again(resp::without_arguments(line.substr(1)));
+  } else {
+    refuse(line);  // such as protected mode or maxclients
+  }
+}
+
+void ProxiedClient::begin_relay() {
+  if (claim_) return end(Disconnect::relayed);
+  if (!may_relay_) return refuse(kProtected);
+  state_ = State::relayed;
+  to_node_ = std::exchange(input_, {});
+  answered_ = received_;
+}
+
+void ProxiedClient::refuse(std::string_view error) {
+  to_client_.append(std::string(error) + "\r\n");
+  end(std::nullopt);
+}
+
+void ProxiedClient::try_again(std::string_view error) {
+  last_error_ = error;
+  state_ = State::held;
+  accepted_ = false;
+  for (ByteQueue* queue : {&replayed_notes_, &partial_, &to_node_}) queue->clear();
+  if (input_ended_) end(std::nullopt);
+}
+
+void ProxiedClient::link_lost(bool switched, Instant now) {
+  if (state_ == State::ended) return;
+  if (state_ == State::relayed) return end(switched ? std::optional(Disconnect::relayed) : std::nullopt);
+  if (state_ == State::linked) {
+    if (pinned_) return end(Disconnect::pinned);
+    // A primary that drops the client again and again must not hold it for ever.
+    if (caught_up_) held_since_ = now;
+    recorded_frames_ = 0;
+  }
+  try_again("");
+}
+
+// --- Output.
+
+// A client may send a whole pipeline before it reads, so its replies must not stop the link.
+bool ProxiedClient::takes_output() const {
+  return to_client_.size() < kBacklog || state_ == State::greeting ||
+         (state_ == State::linked && !raw_ && waits_for_reply());
+}
+
+void ProxiedClient::take_output(std::string_view bytes, Instant now) {
+  if (state_ == State::held || state_ == State::ended) return;
+  if (state_ == State::relayed || raw_) return to_client_.append(bytes);
+  // Taken out of its member, which a change of state clears.
+  ByteQueue partial = std::exchange(partial_, {});
+  if (!partial.empty()) {
+    partial.append(bytes);
+    bytes = partial.view();
+  }
+  if (!accepted_) {
+    if (const size_t end = bytes.find("\r\n"); end != std::string_view::npos) {
+      take_answer(bytes.substr(0, end));
+      bytes.remove_prefix(end + 2);
+    } else if (bytes.size() > kMaxAnswer) {
+      take_answer({});
+    }
+  }
+  if (accepted_) take_frames(bytes, now);
+  if (state_ == State::held || state_ == State::ended) return;
+  if (state_ == State::relayed || raw_) return to_client_.append(bytes);
+  if (partial.empty()) return partial_.append(bytes);
+  partial.take(partial.size() - bytes.size());
+  partial_ = std::move(partial);
+}
+
+void ProxiedClient::take_frames(std::string_view& bytes, Instant now) {
+  while (!bytes.empty() && state_ != State::ended && !raw_) {
+    const auto frame = link::take_frame(bytes);
+    if (frame && !*frame) return;
+    if (!frame || !take_frame(**frame, now)) return end(Disconnect::protocol);
+  }
+}
+
+// Returns false if the frame is not one that the primary can have sent now.
+bool ProxiedClient::take_frame(const Frame& frame, Instant now) {
+  if (frame.has(Frame::kWelcome)) return state_ == State::greeting && take_welcome(frame, now);
+  const bool recorded = state_ == State::greeting;
+  if (!claim_ || (frame.number == 0 ? recorded || !frame.payload.empty() : !take_progress(frame, now))) return false;
+  claim_->offset = frame.offset;
+  pinned_ = frame.has(Frame::kPinned);
+  if (frame.has(Frame::kCaughtUp)) suspect_ = 0;
+  if (recorded) {
+    recorded_frames_ += frame.has(Frame::kWrote) ? 1 : 0;
+    return true;
+  }
+  window_ = std::max(window_, frame.window);
+  must_acknowledge_ |= frame.has(Frame::kAcknowledge);
+  caught_up_ |= frame.has(Frame::kCaughtUp);
+  if (frame.has(Frame::kRaw)) {
+    raw_ = pinned_ = true;
+    window_ = UINT64_MAX;
+  }
+  if (frame.has(Frame::kEnd)) end(caught_up_ ? std::nullopt : std::optional(Disconnect::state));
+  return true;
+}
+
+bool ProxiedClient::take_progress(const Frame& frame, Instant now) {
+  const uint64_t passed_on = state_ == State::linked ? std::max(next_, answered_) : sent_;
+  if (frame.number != claim_->frames + 1 || frame.answered < answered_ || frame.answered > passed_on ||
+      frame.keep < keep_ || (state_ == State::linked && frame.keep > next_)) {
+    return false;
+  }
+  for (std::string_view notes = frame.notes; !notes.empty();) {
+    const auto note = link::take_note(notes);
+    if (!note) return false;
+    if (const auto old = notes_.find(note->key); old != notes_.end()) {
+      note_bytes_ -= old->first.size() + old->second.size() + kNoteOverhead;
+      notes_.erase(old);
+    }
+    if (note->command.empty()) continue;
+    notes_.emplace(note->key, note->command);
+    note_bytes_ += note->key.size() + note->command.size() + kNoteOverhead;
+  }
+  claim_->frames = frame.number;
+  if (frame.has(Frame::kWrote)) claim_->written = frame.offset;
+  if (std::exchange(answered_, frame.answered) < frame.answered) waiting_since_ = now;
+  input_.take(frame.keep - std::exchange(keep_, frame.keep));
+  to_client_.append(frame.payload);
+  return true;
+}
+
+bool ProxiedClient::take_welcome(const Frame& frame, Instant now) {
+  const auto welcome = link::parse_welcome(frame.payload);
+  if (!welcome) return false;
+  const std::optional<link::Claim> old = claim_;
+  claim_ = {
+      .link = welcome->link, .history = welcome->history, .offset = frame.offset, .written = old ? old->written : 0};
+  state_ = State::linked;
+  next_ = keep_;
+  link_bytes_ = 0;
+  window_ = frame.window;
+  must_acknowledge_ = false;
+  caught_up_ = !old;
+  last_error_ = {};
+  if (!old) return true;
+  // The input may be what has crashed the primary, and it must not crash them all.
+  const bool repeats = old->history != welcome->history && std::exchange(suspect_, sent_) > answered_;
+  if (pinned_ || repeats) return end(pinned_ ? Disconnect::pinned : Disconnect::repeated), true;
+  for (const auto& [key, command] : notes_) replayed_notes_.append(command);
+  const auto waited = static_cast<uint64_t>(waits_for_reply() ? count_ms(now - waiting_since_) : 0);
+  add_chunk(ChunkHead::Kind::setup,
+            link::text_of(link::Setup{replayed_notes_.size(), keep_, answered_, sent_, waited}));
+  return true;
+}
+
+// --- Chunks.
+
+void ProxiedClient::add_chunk(ChunkHead::Kind kind, std::string_view body) {
+  link::put_chunk_head(to_node_.tail(), {kind, body.size(), claim_->frames});
+  to_node_.append(body);
+  must_acknowledge_ = false;
+}
+
+ByteQueue& ProxiedClient::to_node() {
+  if (state_ != State::linked) return to_node_;
+  while (to_node_.size() < ChunkHead::kMaxBody) {
+    const bool notes = !replayed_notes_.empty();
+    const std::string_view unsent = notes ? replayed_notes_.view() : input_.view().substr(next_ - keep_);
+    const std::string_view body = unsent.substr(0, std::min<uint64_t>(ChunkHead::kMaxBody, window_ - link_bytes_));
+    if (body.empty()) {
+      if (unsent.empty() && input_ended_ && !std::exchange(end_sent_, true)) add_chunk(ChunkHead::Kind::last, {});
+      if (must_acknowledge_) add_chunk(ChunkHead::Kind::input, {});
+      break;
+    }
+    add_chunk(ChunkHead::Kind::input, body);
+    link_bytes_ += body.size();
+    notes ? replayed_notes_.take(body.size()) : void(next_ += body.size());
+    sent_ = std::max(sent_, next_);
+    if (raw_) input_.take(next_ - std::exchange(keep_, answered_ = next_));
+  }
+  return to_node_;
+}
+
+}  // namespace holdfast::sentinel::proxy

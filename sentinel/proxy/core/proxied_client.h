@@ -1,0 +1,107 @@
+// The proxy's end of one client: keeps its input until the primary has answered, passes on whole frames, and continues
+// on a new link when the old one is lost. It parses neither requests nor replies. Pure.
+//
+// The driver moves bytes and acts on changes of state(). common/link/node_end.h is the other end.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <string>
+#include <string_view>
+
+#include "common/link/wire.h"
+#include "common/time/clock.h"
+#include "sentinel/proxy/core/byte_queue.h"
+#include "sentinel/proxy/core/disconnect.h"
+
+namespace holdfast::sentinel::proxy {
+
+class ProxiedClient {
+ public:
+  enum class State : uint8_t {
+    held,      // it needs a connection to the primary; any earlier one must be closed
+    greeting,  // it waits for the primary's welcome
+    linked,
+    relayed,  // the primary knows no links, so bytes pass through as they are
+    ended,    // close the connection to the primary, and the client's once to_client() is sent
+  };
+  struct Greeting {
+    std::string_view origin;  // the client's address
+    bool local = false;       // it is on this host
+    bool may_relay = true;    // false: a relay would get it past the primary's protected mode
+    Millis hold_time{0};
+  };
+
+  explicit ProxiedClient(Instant now) : held_since_(now), waiting_since_(now) {}
+
+  State state() const { return state_; }
+  bool has_been_linked() const { return claim_.has_value(); }
+  bool waits_for_reply() const { return answered_ < received_; }
+  Instant held_since() const { return held_since_; }
+  std::optional<Disconnect> disconnect() const { return disconnect_; }  // why it has ended, if not in the ordinary way
+  uint64_t recorded_frames() const { return recorded_frames_; }         // with writes, since the link was lost
+  const std::string& last_error() const { return last_error_; }         // why the last greeting failed
+  size_t buffered_bytes() const;
+
+  // --- The client.
+  bool takes_input() const;
+  void take_input(std::string_view bytes, Instant now);
+  void end_input();  // it sends no more, but may still read
+  bool input_ended() const { return input_ended_; }
+  ByteQueue& to_client() { return to_client_; }
+
+  // --- The primary.
+  void greet(const Greeting& greeting, Instant now);  // a connection has been made
+  bool takes_output() const;
+  void take_output(std::string_view bytes, Instant now);
+  ByteQueue& to_node();
+  // The connection has failed or could not be made. `switched`: the proxy has closed it for another primary.
+  void link_lost(bool switched, Instant now);
+
+  // Ends a client that has waited for too long. Call it regularly.
+  void check_hold_time(Millis hold_time, Instant now);
+  void end(std::optional<Disconnect> reason);
+
+ private:
+  void take_answer(std::string_view line);
+  void take_frames(std::string_view& bytes, Instant now);
+  bool take_frame(const link::Frame& frame, Instant now);
+  bool take_progress(const link::Frame& frame, Instant now);
+  bool take_welcome(const link::Frame& frame, Instant now);
+  void begin_relay();
+  void try_again(std::string_view error);
+  void refuse(std::string_view error);
+  void add_chunk(link::ChunkHead::Kind kind, std::string_view body);
+
+  State state_ = State::held;
+  std::optional<Disconnect> disconnect_;
+  bool may_relay_ = true;
+  bool accepted_ = false;  // the primary has answered the greeting, and frames follow
+  bool raw_ = false;       // the frames have ended, and the rest is for the client
+  bool pinned_ = false;
+  bool input_ended_ = false, end_sent_ = false;
+  bool must_acknowledge_ = false;
+  bool caught_up_ = false;  // the primary has dealt with all that was sent again
+
+  // Offsets in the client's input: keep_ <= answered_ <= sent_ <= received_.
+  uint64_t keep_ = 0, answered_ = 0, sent_ = 0, received_ = 0;
+  uint64_t suspect_ = 0;  // the input up to here has been sent to a second primary, which has not caught up yet
+  uint64_t next_ = 0;     // to be sent on this link
+  uint64_t link_bytes_ = 0, window_ = 0;  // of input on this link
+  ByteQueue input_;                       // from keep_ on
+  ByteQueue replayed_notes_;              // go before it
+  ByteQueue partial_;                     // of a frame, or of the answer to the greeting
+  ByteQueue to_client_, to_node_;
+
+  std::optional<link::Claim> claim_;  // describes the current or last link
+  std::map<std::string, std::string, std::less<>> notes_;
+  size_t note_bytes_ = 0;
+
+  Instant held_since_;
+  Instant waiting_since_;  // the first unanswered request
+  uint64_t recorded_frames_ = 0;
+  std::string last_error_;
+};
+
+}  // namespace holdfast::sentinel::proxy

@@ -1,0 +1,34 @@
+#include "sentinel/proxy/core/waiting_room.h"
+
+#include <algorithm>
+
+namespace holdfast::sentinel::proxy {
+
+WaitingRoom::Ticket WaitingRoom::enter(ClientId client, bool urgent) {
+  return waiting_.emplace(Ticket(!urgent, ++tickets_), client).first->first;
+}
+
+std::optional<WaitingRoom::ClientId> WaitingRoom::admit(Instant now) {
+  const bool may = down_since_ ? attempts_ == 0 && now >= next_attempt_ : attempts_ < kMaxAttempts;
+  if (waiting_.empty() || !may) return std::nullopt;
+  auto next = waiting_.begin();
+  // A primary may accept new clients before it resumes old ones, so the probes go to everybody in turn.
+  const auto patient = waiting_.lower_bound(Ticket(true, 0));
+  if (down_since_ && patient != waiting_.end() && patient->first.second < next->first.second) next = patient;
+  ++attempts_;
+  return waiting_.extract(next).mapped();
+}
+
+void WaitingRoom::attempt_ended(Outcome outcome, Instant now) {
+  --attempts_;
+  if (outcome == Outcome::served) down_since_.reset();
+  if (outcome != Outcome::failed) return;
+  if (!down_since_) down_since_ = now;
+  next_attempt_ = now + kRetryPause;
+}
+
+std::optional<Instant> WaitingRoom::deadline() const {
+  return down_since_ && attempts_ == 0 && !waiting_.empty() ? std::optional(next_attempt_) : std::nullopt;
+}
+
+}  // namespace holdfast::sentinel::proxy

@@ -1,0 +1,126 @@
+#include "sentinel/proxy/io/client.h"
+
+#include <utility>
+
+#include "common/net/socket.h"
+
+namespace holdfast::sentinel::proxy {
+
+using State = ProxiedClient::State;
+
+// --- One socket.
+
+void Client::Side::readable() {
+  pending = true;
+  client.owner_.serve_soon(client);
+}
+
+void Client::Side::writable() { client.owner_.serve_soon(client); }
+
+void Client::Side::open(boost::asio::io_context& io, std::unique_ptr<net::Transport> transport) {
+  stream = std::make_unique<net::Stream>(io, std::move(transport), *this);
+  if (stream->fd() < 0) return close();
+  stream->start(net::Stream::Delivery::at_once);
+}
+
+void Client::Side::close() {
+  stream.reset();
+  pending = unconfirmed = false;
+}
+
+net::Transfer Client::Side::read(std::span<char> buffer) {
+  const net::Transfer received = stream->read_some(buffer);
+  pending = received.status == net::IoStatus::done;
+  unconfirmed = received.status == net::IoStatus::drained;
+  if (received.must_wait()) stream->wait_readable(received.status);
+  return received;
+}
+
+bool Client::Side::write(ByteQueue& queue) {
+  while (!queue.empty() && !stream->waits_writable()) {
+    const net::Transfer sent = stream->write_some(queue.view());
+    if (sent.is_over()) return false;
+    sent.must_wait() ? stream->wait_writable(sent.status) : queue.take(sent.count);
+  }
+  return true;
+}
+
+// --- Both.
+
+Client::Client(boost::asio::io_context& io, Owner& owner, uint64_t id, std::unique_ptr<net::Transport> transport,
+               Instant now)
+    : id(id), core(now), io_(io), owner_(owner), real_(transport != nullptr) {
+  if (!real_) return;
+  local_ = net::peer_is_loopback(transport->fd());
+  // The path of a unix socket may have any characters, and says nothing about the client.
+  const std::string name = net::peer_name(transport->fd());
+  origin_ = name.ends_with(":0") ? "unixsocket" : name;
+  client_.open(io, std::move(transport));
+  if (!has_client()) close_client();
+}
+
+Client::~Client() { close_node(); }
+
+void Client::connected(std::unique_ptr<net::Transport> transport, const ProxyOptions& options, Instant now) {
+  const bool may_relay = local_ || !options.protected_mode || !net::peer_is_loopback(transport->fd());
+  node_.open(io_, std::move(transport));
+  if (node_.stream != nullptr) core.greet({origin_, local_, may_relay, options.hold_time}, now);
+}
+
+void Client::close_node() {
+  if (connector != nullptr) std::exchange(connector, nullptr)->cancel();
+  node_.close();
+  node_deaf_ = false;
+}
+
+void Client::close_client() {
+  client_.close();
+  core.end(std::nullopt);
+  core.to_client().clear();
+}
+
+bool Client::read_client(std::span<char> buffer, Instant now) {
+  if (!client_.pending || !core.takes_input()) return false;
+  const net::Transfer received = client_.read(buffer);
+  if (received.count > 0) core.take_input({buffer.data(), received.count}, now);
+  // A client that closes its socket without reading its replies resets the connection, but its requests still count.
+  if (received.is_over()) core.end_input();
+  return true;
+}
+
+bool Client::read_node(std::span<char> buffer, Instant now) {
+  if (!node_.pending || !core.takes_output()) return false;
+  const net::Transfer received = node_.read(buffer);
+  if (received.count > 0) core.take_output({buffer.data(), received.count}, now);
+  if (received.is_over()) core.link_lost(false, now);
+  return true;
+}
+
+void Client::write() {
+  if (has_client() && !client_.write(core.to_client())) {
+    // What it has sent is still passed on.
+    client_.close();
+    core.end_input();
+  }
+  if (!has_client()) core.to_client().clear();
+  if (node_.stream == nullptr) return;
+  while (!node_deaf_ && !node_.stream->waits_writable() && !core.to_node().empty()) {
+    // The last replies may still be in the socket, and the read finds the failure behind them.
+    if (!node_.write(core.to_node())) node_deaf_ = node_.pending = true;
+  }
+  if (core.state() == State::relayed && core.input_ended() && core.to_node().empty() && !node_deaf_) {
+    const net::IoStatus status = node_.stream->shutdown();
+    node_deaf_ = !net::Transfer{.status = status}.must_wait();
+    if (!node_deaf_) node_.stream->wait_writable(status);
+  }
+}
+
+bool Client::has_more_to_read() const {
+  return (client_.pending && core.takes_input()) || (node_.pending && core.takes_output());
+}
+
+void Client::confirm() {
+  for (Side* side : {&client_, &node_}) side->pending |= std::exchange(side->unconfirmed, false);
+}
+
+}  // namespace holdfast::sentinel::proxy

@@ -1,0 +1,86 @@
+// The two sockets of one client, and the ProxiedClient between them. It moves bytes; ProxyServer decides when, and acts
+// on the changes of state. Executor thread only.
+#pragma once
+
+#include <boost/asio/io_context.hpp>
+#include <memory>
+#include <optional>
+#include <span>
+#include <string>
+
+#include "common/net/connector.h"
+#include "common/net/stream.h"
+#include "sentinel/proxy/core/proxied_client.h"
+#include "sentinel/proxy/core/waiting_room.h"
+#include "sentinel/proxy/proxy_options.h"
+
+namespace holdfast::sentinel::proxy {
+
+class Client {
+ public:
+  class Owner {
+   public:
+    virtual void serve_soon(Client& client) = 0;
+
+   protected:
+    ~Owner() = default;
+  };
+
+  // Without a transport, the client only watches whether the primary serves.
+  Client(boost::asio::io_context& io, Owner& owner, uint64_t id, std::unique_ptr<net::Transport> transport,
+         Instant now);
+  ~Client();
+
+  bool is_real() const { return real_; }
+  void connected(std::unique_ptr<net::Transport> transport, const ProxyOptions& options, Instant now);
+  void close_node();  // and gives up connecting
+  void close_client();
+  bool has_client() const { return client_.stream != nullptr; }
+  int node_descriptor() const { return node_.stream->fd(); }
+
+  // Read once, if there may be something and the core takes it. Return whether they have.
+  bool read_client(std::span<char> buffer, Instant now);
+  bool read_node(std::span<char> buffer, Instant now);
+  void write();
+  bool has_more_to_read() const;
+  // An end of the stream that arrives with the last bytes raises no event, so each socket needs one more read in the end.
+  bool needs_confirmation() const { return client_.unconfirmed || node_.unconfirmed; }
+  void confirm();
+
+  const uint64_t id;
+  ProxiedClient core;
+
+  // For the owner.
+  ProxiedClient::State known_state = ProxiedClient::State::held;
+  std::optional<WaitingRoom::Ticket> ticket;
+  std::shared_ptr<net::Connector> connector;
+  bool attempting = false, interrupted = false;
+  bool scheduled = false, to_confirm = false;
+  size_t counted_bytes = 0;
+  Instant ended;
+
+ private:
+  struct Side final : net::StreamEvents {
+    explicit Side(Client& client) : client(client) {}
+    void readable() override;
+    void writable() override;
+    void open(boost::asio::io_context& io, std::unique_ptr<net::Transport> transport);
+    void close();
+    net::Transfer read(std::span<char> buffer);
+    bool write(ByteQueue& queue);  // returns false if the connection has failed
+
+    Client& client;
+    std::unique_ptr<net::Stream> stream;
+    bool pending = false, unconfirmed = false;
+  };
+
+  boost::asio::io_context& io_;
+  Owner& owner_;
+  const bool real_;
+  bool local_ = true;
+  bool node_deaf_ = false;  // nothing more is written to it
+  std::string origin_ = "proxy";
+  Side client_{*this}, node_{*this};
+};
+
+}  // namespace holdfast::sentinel::proxy

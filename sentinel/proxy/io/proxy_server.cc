@@ -1,0 +1,385 @@
+#include "sentinel/proxy/io/proxy_server.h"
+
+#include <sys/resource.h>
+
+#include <algorithm>
+#include <boost/asio/post.hpp>
+#include <utility>
+
+#include "common/config/exit_code.h"
+#include "common/log/log.h"
+#include "common/process/open_files.h"
+#include "common/process/process.h"
+#include "sentinel/start/start_up.h"
+
+namespace holdfast::sentinel::proxy {
+
+namespace {
+
+using Outcome = WaitingRoom::Outcome;
+using State = ProxiedClient::State;
+
+constexpr size_t kReadBuffer = 64 * 1024;
+constexpr int kReadsInTurn = 4;  // then other clients get their turn
+constexpr Millis kConfirmPause{100};
+constexpr Millis kSweepPeriod{250};
+constexpr Seconds kConnectTimeout{2};
+// A link fails after about this long without a sign of the primary's machine. A stalled process is for the sentinels.
+constexpr Seconds kLinkPatience{15};
+constexpr int kLinkKeepaliveSeconds = 7;
+constexpr Seconds kWatcherPause{1};
+constexpr Seconds kShutdownPatience{5};
+constexpr Seconds kToldAgain{60};
+constexpr size_t kKeptEvents = 20;
+constexpr uint32_t kSpareFiles = process::kOwnFiles + 2 * PrimaryLocator::kMaxLearned;
+constexpr std::string_view kTooManyClients = "-ERR max number of clients reached\r\n";
+
+// Each client takes two descriptors.
+size_t clients_that_fit(uint32_t wanted) {
+  rlimit limit{};
+  const uint64_t most = ::getrlimit(RLIMIT_NOFILE, &limit) == 0 ? std::min<uint64_t>(limit.rlim_max, UINT32_MAX) : 1024;
+  const auto clients = std::min<uint64_t>(wanted, (std::max<uint64_t>(most, kSpareFiles + 2) - kSpareFiles) / 2);
+  process::fit_open_files(static_cast<uint32_t>(2 * clients + kSpareFiles - process::kOwnFiles));
+  if (clients < wanted) {
+    log::warning(
+        "The limit of {} open files leaves room for {} clients, although maxclients is {}. Each client needs two, so raise "
+        "'ulimit -n' to {}.",
+        most, clients, wanted, 2 * uint64_t{wanted} + kSpareFiles);
+  }
+  return clients;
+}
+
+}  // namespace
+
+ProxyServer::ProxyServer(boost::asio::io_context& io, const Clock& clock, const ProxyOptions& options,
+                         tls::Service& tls)
+    : io_(io),
+      clock_(clock),
+      options_(options),
+      tls_(tls),
+      outgoing_encryption_(options.tls.replication ? &tls : nullptr),
+      max_clients_(clients_that_fit(options.maxclients)),
+      now_(clock.now()),
+      sentinels_(io, clock, options, outgoing_encryption_, [this] { primary_changed(); }),
+      room_(now_),
+      buffer_(kReadBuffer),
+      admit_timer_(io),
+      confirm_timer_(io),
+      sweep_timer_(io) {
+  facts_.group = options.group;
+}
+
+Result<> ProxyServer::start() {
+  auto http = http::Server::start(http_options(options_, &tls_));
+  if (!http) return fail("Failed listening on the HTTP port {}: {}", options_.http_port, http.error().text);
+  http_ = std::move(*http);
+  if (auto listening = listen(); !listening) return listening;
+  sentinels_.start();
+  sweep();
+  return {};
+}
+
+void ProxyServer::shut_down() {
+  now_ = clock_.now();
+  stop_at_ = now_ + kShutdownPatience;
+  // The kernel would reset the connections in the queue instead of giving them to another process on the port.
+  for (const auto& listener : listeners_) listener->accept_all();
+  listeners_.clear();
+  for (const auto& [id, client] : clients_) serve_soon(*client);
+  sweep();
+}
+
+// --- New clients.
+
+Result<> ProxyServer::listen() {
+  for (const bool encrypted : {false, true}) {
+    const uint16_t port = encrypted ? options_.tls_port : options_.port;
+    if (port == 0 || options_.bind.empty()) continue;
+    auto opened = net::Listener::all(
+        io_, options_.bind, port, options_.tcp_backlog, [this, encrypted](int fd) { accept(fd, encrypted); },
+        options_.share_port);
+    if (!opened) return fail("Failed listening on port {} ({}), aborting.", port, encrypted ? "TLS" : "TCP");
+    std::ranges::move(*opened, std::back_inserter(listeners_));
+  }
+  if (!options_.unixsocket.empty()) {
+    auto opened = net::Listener::unix_socket(io_, options_.unixsocket, options_.unixsocketperm, options_.tcp_backlog,
+                                             [this](int fd) { accept(fd, false); });
+    if (!opened) return fail("Failed opening Unix socket: {}", opened.error().text);
+    listeners_.push_back(std::move(*opened));
+  }
+  if (listeners_.empty())
+    return std::unexpected(Error{"Configured to not listen anywhere, exiting.", config::kMistake});
+  return {};
+}
+
+void ProxyServer::accept(int fd, bool encrypted) {
+  now_ = clock_.now();
+  const size_t clients = clients_.size() - (watcher_ != 0 ? 1 : 0);
+  if (clients >= max_clients_) {
+    net::SocketTransport refused(fd);
+    if (!encrypted) (void)refused.write_some(kTooManyClients);
+    ++facts_.rejected_connections;
+    if (told_of_limit_ && now_ - *told_of_limit_ < kToldAgain) return;
+    told_of_limit_ = now_;
+    return log::warning("Refusing new clients, because {} are connected. Raise maxclients to accept more.", clients);
+  }
+  net::set_no_delay(fd, true);
+  net::set_keepalive(fd, static_cast<int>(options_.tcp_keepalive.count()));
+  if (!encrypted) return add_client(std::make_unique<net::SocketTransport>(fd));
+  tls_.accept(fd, {}, max_clients_ - clients, [this](Result<std::unique_ptr<net::Transport>> transport) {
+    now_ = clock_.now();
+    if (transport) add_client(std::move(*transport));
+  });
+}
+
+void ProxyServer::add_client(std::unique_ptr<net::Transport> transport) {
+  const uint64_t id = next_id_++;
+  transport != nullptr ? void(++facts_.connections) : void(watcher_ = id);
+  Client::Owner& owner = *this;
+  serve_soon(*(clients_[id] = std::make_unique<Client>(io_, owner, id, std::move(transport), now_)));
+}
+
+Client* ProxyServer::find(uint64_t id) {
+  const auto found = clients_.find(id);
+  return found == clients_.end() ? nullptr : found->second.get();
+}
+
+// --- Turns. Events only schedule a client, so that no socket is closed from within its own event.
+
+void ProxyServer::serve_soon(Client& client) {
+  if (std::exchange(client.scheduled, true)) return;
+  scheduled_.push_back(&client);
+  if (!std::exchange(turn_posted_, true)) boost::asio::post(io_.get_executor(), [this] { turn(); });
+}
+
+void ProxyServer::turn() {
+  turn_posted_ = false;
+  now_ = clock_.now();
+  serving_.swap(scheduled_);
+  for (Client* client : serving_) serve(*client);
+  serving_.clear();
+  admit();
+  if (stop_at_ && clients_.empty()) io_.stop();
+}
+
+void ProxyServer::serve(Client& client) {
+  ProxiedClient& core = client.core;
+  for (int i = 0; i < kReadsInTurn && (i == 0 || client.has_more_to_read()); ++i) {
+    client.read_client(buffer_, now_);
+    follow_state(client);
+    client.read_node(buffer_, now_);
+    follow_state(client);
+    client.write();
+  }
+  // A client that leaves during an outage has given up on its requests.
+  if (core.input_ended() && core.state() == State::held && room_.down_since()) core.end(std::nullopt);
+  const bool idle = !client.is_real() || (core.state() == State::linked && !core.waits_for_reply());
+  if (stop_at_ && idle) core.end(std::nullopt);
+  follow_state(client);
+  count_memory(client);
+  if (core.state() == State::ended && core.to_client().empty()) return remove(client);
+  client.scheduled = false;
+  if (client.has_more_to_read()) serve_soon(client);
+  if (client.needs_confirmation()) confirm_later(client);
+  if (facts_.buffer_bytes > options_.max_memory) limit_memory();
+}
+
+// Does what the client's state calls for.
+void ProxyServer::follow_state(Client& client) {
+  const State state = client.core.state(), before = std::exchange(client.known_state, state);
+  if (state != before) {
+    if (state == State::linked || state == State::relayed) note_arrival(client);
+    if (state == State::ended) note_end(client);
+    if (state == State::held && client.attempting) {
+      const std::string& error = client.core.last_error();
+      attempt_failed(client, error.empty() ? "it closed the connection" : error);
+    } else if (state == State::held) {
+      client.close_node();
+      if (!client.is_real()) client.core = ProxiedClient(now_);
+      if (client.is_real() && !std::exchange(client.interrupted, true)) interruptions_.client_waits(now_);
+    }
+  }
+  if (client.core.state() == State::held && !client.attempting && !client.ticket) {
+    client.ticket = room_.enter(client.id, client.core.waits_for_reply());
+  }
+}
+
+void ProxyServer::note_arrival(Client& client) {
+  end_attempt(client, Outcome::served);
+  if (client.core.state() == State::linked) net::make_disposable(client.node_descriptor(), kLinkPatience);
+  if (client.core.state() == State::relayed && !std::exchange(told_of_relay_, true)) {
+    log::notice(
+        "The primary does not support proxy links. The proxy relays its clients, and a failover disconnects them.");
+  }
+  if (!std::exchange(client.interrupted, false)) return;
+  const Nanos pause = now_ - client.core.held_since();
+  ++facts_.resumes;
+  facts_.recorded_replies += client.core.recorded_frames();
+  facts_.pauses.observe(pause);
+  interruptions_.client_resumed(pause, client.core.recorded_frames(), now_);
+}
+
+void ProxyServer::note_end(Client& client) {
+  client.ended = now_;
+  end_attempt(client, Outcome::abandoned);
+  client.close_node();
+  if (client.ticket) room_.leave(*std::exchange(client.ticket, std::nullopt));
+  if (std::exchange(client.interrupted, false)) interruptions_.client_gone(now_);
+  if (const auto reason = client.core.disconnect(); reason && client.is_real()) {
+    ++facts_.disconnects.at(static_cast<size_t>(*reason));
+    interruptions_.client_disconnected(*reason, now_);
+  }
+}
+
+void ProxyServer::remove(Client& client) {
+  if (client.id == watcher_) watcher_ = 0;
+  clients_.erase(client.id);
+}
+
+void ProxyServer::count_memory(Client& client) {
+  const size_t bytes = client.core.buffered_bytes();
+  facts_.buffer_bytes += bytes - std::exchange(client.counted_bytes, bytes);
+}
+
+void ProxyServer::limit_memory() {
+  while (facts_.buffer_bytes > options_.max_memory) {
+    Client& largest =
+        *std::ranges::max_element(clients_, {}, [](const auto& entry) { return entry.second->counted_bytes; })->second;
+    largest.core.end(Disconnect::memory);
+    largest.close_client();
+    count_memory(largest);
+    serve_soon(largest);
+  }
+}
+
+void ProxyServer::confirm_later(Client& client) {
+  if (std::exchange(client.to_confirm, true)) return;
+  unconfirmed_.push_back(client.id);
+  if (unconfirmed_.size() > 1) return;
+  confirm_timer_.start(kConfirmPause, [this] {
+    for (const uint64_t id : std::exchange(unconfirmed_, {})) {
+      Client* waiting = find(id);
+      if (waiting == nullptr) continue;
+      waiting->to_confirm = false;
+      waiting->confirm();
+      serve_soon(*waiting);
+    }
+  });
+}
+
+// --- Connections to the primary.
+
+void ProxyServer::admit() {
+  if (!sentinels_.locator().primary()) return;
+  while (const auto id = room_.admit(now_)) connect(*find(*id));
+  const auto deadline = room_.deadline();
+  if (!deadline || deadline == admit_at_) return;
+  admit_at_ = deadline;
+  admit_timer_.start(*deadline - now_, [this] {
+    admit_at_.reset();
+    now_ = clock_.now();
+    admit();
+  });
+}
+
+void ProxyServer::connect(Client& client) {
+  client.ticket.reset();
+  client.attempting = true;
+  const auto done = [this, &client](Result<std::unique_ptr<net::Transport>> transport) {
+    now_ = clock_.now();
+    client.connector.reset();
+    if (transport && client.core.state() == State::held) client.connected(std::move(*transport), options_, now_);
+    if (client.core.state() == State::held) {
+      attempt_failed(client, transport ? "the event loop has no room for the socket" : transport.error().text);
+    }
+    follow_state(client);
+    serve_soon(client);
+  };
+  client.connector = net::Connector::start(io_,
+                                           {.address = *sentinels_.locator().primary(),
+                                            .source_address = options_.bind_source_addr,
+                                            .timeout = kConnectTimeout,
+                                            .keepalive_seconds = kLinkKeepaliveSeconds,
+                                            .encryption = outgoing_encryption_},
+                                           done);
+}
+
+void ProxyServer::attempt_failed(Client& client, std::string_view problem) {
+  const Endpoint& primary = *sentinels_.locator().primary();
+  if (facts_.problem.empty()) {
+    log::warning("Holding clients, because the primary {}:{} does not serve them: {}", primary.host, primary.port,
+                 problem);
+  }
+  facts_.problem = problem;
+  end_attempt(client, Outcome::failed);
+  client.close_node();
+}
+
+void ProxyServer::end_attempt(Client& client, Outcome outcome) {
+  if (!std::exchange(client.attempting, false)) return;
+  room_.attempt_ended(outcome, now_);
+  if (outcome == Outcome::served && !std::exchange(facts_.problem, {}).empty())
+    log::notice("The primary serves clients.");
+}
+
+void ProxyServer::primary_changed() {
+  now_ = clock_.now();
+  const Endpoint& primary = *sentinels_.locator().primary();
+  const std::string text = fmt::format("The primary of {} is {}:{}, in config epoch {}.", options_.group, primary.host,
+                                       primary.port, sentinels_.locator().epoch());
+  log::notice("{}", text);
+  if (std::exchange(facts_.primary, primary)) add_event(text);
+  told_of_relay_ = false;
+  next_watcher_ = now_;
+  for (const auto& [id, client] : clients_) {
+    if (client->ticket) continue;
+    end_attempt(*client, Outcome::abandoned);
+    client->core.link_lost(true, now_);
+    client->close_node();
+    if (client->known_state == State::greeting) client->known_state = State::held;
+    follow_state(*client);
+    serve_soon(*client);
+  }
+  room_.primary_changed();
+  admit();
+}
+
+// --- Time limits and reports.
+
+void ProxyServer::sweep() {
+  now_ = clock_.now();
+  if (watcher_ == 0 && !stop_at_ && now_ >= next_watcher_) {
+    next_watcher_ = now_ + kWatcherPause;
+    add_client(nullptr);
+  }
+  facts_.linked = facts_.relayed = facts_.held = 0;
+  for (const auto& [id, client] : clients_) {
+    if (!client->is_real()) continue;
+    client->core.check_hold_time(options_.hold_time, now_);
+    const State state = client->core.state();
+    const bool unread = client->known_state == State::ended && now_ - client->ended > options_.hold_time;
+    if (unread) client->close_client();
+    if (unread || state != client->known_state) serve_soon(*client);
+    if (state != State::ended) {
+      ++(state == State::linked ? facts_.linked : state == State::relayed ? facts_.relayed : facts_.held);
+    }
+  }
+  if (const auto interruption = interruptions_.take_finished(now_)) {
+    log::warning("{}", interruption->text());
+    add_event(interruption->text());
+  }
+  facts_.serving = !room_.down_since();
+  facts_.given_up = room_.down_since() && now_ - *room_.down_since() > options_.hold_time;
+  facts_.stopping = stop_at_.has_value();
+  facts_.sentinels_up = sentinels_.locator().sentinels_up();
+  if (options_.http_port != 0) http_->publish(proxy_snapshot(std::make_shared<const ProxyFacts>(facts_)));
+  if (stop_at_ && (clients_.empty() || now_ >= *stop_at_)) return io_.stop();
+  sweep_timer_.start(kSweepPeriod, [this] { sweep(); });
+}
+
+void ProxyServer::add_event(std::string text) {
+  facts_.events.push_front({to_unix_ms(clock_.wall_now()), std::move(text)});
+  if (facts_.events.size() > kKeptEvents) facts_.events.pop_back();
+}
+
+}  // namespace holdfast::sentinel::proxy

@@ -1,0 +1,87 @@
+// The proxy's driver: accepts clients, connects them to the primary as the WaitingRoom admits them, and publishes what
+// it sees. See docs/internals/proxy.md. Executor thread only.
+#pragma once
+
+#include <boost/asio/io_context.hpp>
+#include <memory>
+#include <unordered_map>
+#include <vector>
+
+#include "common/http/server.h"
+#include "common/net/listener.h"
+#include "common/net/timer.h"
+#include "common/tls/service.h"
+#include "sentinel/proxy/core/interruptions.h"
+#include "sentinel/proxy/io/client.h"
+#include "sentinel/proxy/io/sentinel_links.h"
+#include "sentinel/proxy/proxy_report.h"
+
+namespace holdfast::sentinel::proxy {
+
+class ProxyServer final : private Client::Owner {
+ public:
+  ProxyServer(boost::asio::io_context& io, const Clock& clock, const ProxyOptions& options, tls::Service& tls);
+
+  Result<> start();
+  // Stops listening, closes each client once it has nothing in flight, and then stops the event loop.
+  void shut_down();
+
+ private:
+  Result<> listen();
+  void accept(int fd, bool encrypted);
+  void add_client(std::unique_ptr<net::Transport> transport);
+  Client* find(uint64_t id);
+
+  void serve_soon(Client& client) override;
+  void turn();
+  void serve(Client& client);
+  void follow_state(Client& client);
+  void end_attempt(Client& client, WaitingRoom::Outcome outcome);
+  void note_arrival(Client& client);
+  void note_end(Client& client);
+  void remove(Client& client);
+  void count_memory(Client& client);
+  void limit_memory();
+  void confirm_later(Client& client);
+
+  void admit();
+  void connect(Client& client);
+  void attempt_failed(Client& client, std::string_view problem);
+  void primary_changed();
+
+  void sweep();
+  void add_event(std::string text);
+
+  boost::asio::io_context& io_;
+  const Clock& clock_;
+  const ProxyOptions& options_;
+  tls::Service& tls_;
+  net::Encryption* const outgoing_encryption_;
+  const size_t max_clients_;
+  Instant now_;  // of the current event
+
+  std::vector<std::unique_ptr<net::Listener>> listeners_;
+  std::unique_ptr<http::Server> http_;
+  SentinelLinks sentinels_;
+  WaitingRoom room_;
+  Interruptions interruptions_;
+
+  std::unordered_map<uint64_t, std::unique_ptr<Client>> clients_;
+  uint64_t next_id_ = 1;
+  // A link without a client. It shows whether the primary serves, and prepares the replicas before the first client.
+  uint64_t watcher_ = 0;
+  Instant next_watcher_;
+  std::vector<Client*> scheduled_, serving_;
+  bool turn_posted_ = false;
+  std::vector<uint64_t> unconfirmed_;
+  std::vector<char> buffer_;  // for every read
+
+  net::Timer admit_timer_, confirm_timer_, sweep_timer_;
+  std::optional<Instant> admit_at_;
+  std::optional<Instant> stop_at_;
+  std::optional<Instant> told_of_limit_;
+  bool told_of_relay_ = false;
+  ProxyFacts facts_;
+};
+
+}  // namespace holdfast::sentinel::proxy

@@ -1,0 +1,154 @@
+#include "sentinel/proxy/io/sentinel_links.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "common/base/text.h"
+#include "common/log/log.h"
+
+namespace holdfast::sentinel::proxy {
+
+namespace {
+
+using Command = net::RespLink::Command;
+using resp::Reply;
+
+constexpr Seconds kPeriod{1};
+constexpr Seconds kPatience{3};  // for a connection and for an answer
+constexpr resp::ReplyLimits kLimits{.max_bulk = 64 * 1024, .max_items = 64 * 1024};
+
+// Reads a map, or the flat array that stands for one in RESP2.
+std::string_view field(const Reply& fields, std::string_view name) {
+  for (size_t i = 0; i + 1 < fields.items.size(); i += 2) {
+    if (fields.items[i].text == name) return fields.items[i + 1].text;
+  }
+  return {};
+}
+
+std::optional<Endpoint> endpoint_of(std::string_view host, std::string_view port) {
+  const int64_t number = parse_int64(port).value_or(0);
+  if (host.empty() || number <= 0 || number > UINT16_MAX) return std::nullopt;
+  return Endpoint{std::string(host), static_cast<uint16_t>(number)};
+}
+
+}  // namespace
+
+SentinelLinks::SentinelLinks(boost::asio::io_context& io, const Clock& clock, const ProxyOptions& options,
+                             net::Encryption* encryption, std::function<void()> primary_changed)
+    : io_(io),
+      clock_(clock),
+      options_(options),
+      encryption_(encryption),
+      primary_changed_(std::move(primary_changed)),
+      locator_(options.sentinels),
+      timer_(io) {}
+
+SentinelLinks::~SentinelLinks() {
+  for (auto& [address, sentinel] : sentinels_) {
+    if (sentinel.link != nullptr) sentinel.link->close();
+  }
+}
+
+void SentinelLinks::tick() {
+  const std::vector<Endpoint> wanted = locator_.sentinels();
+  std::erase_if(sentinels_, [&](const auto& entry) {
+    if (std::ranges::binary_search(wanted, entry.first)) return false;
+    if (entry.second.link != nullptr) entry.second.link->close();
+    return true;
+  });
+  for (const Endpoint& address : wanted) {
+    Sentinel& sentinel = sentinels_[address];
+    if (sentinel.asked && clock_.now() - *sentinel.asked > kPatience) disconnect(address, "it does not answer");
+    if (sentinel.link == nullptr) connect(address, sentinel);
+    if (!sentinel.asked) ask(address);
+  }
+  timer_.start(kPeriod, [this] { tick(); });
+}
+
+void SentinelLinks::connect(const Endpoint& address, Sentinel& sentinel) {
+  sentinel.link = net::RespLink::open(io_,
+                                      {.address = address,
+                                       .source_address = options_.bind_source_addr,
+                                       .connect_timeout = kPatience,
+                                       .encryption = encryption_,
+                                       .limits = kLimits},
+                                      *this);
+  if (!options_.sentinel_pass.empty()) {
+    Command login{"AUTH", options_.sentinel_pass};
+    if (!options_.sentinel_user.empty()) login.insert(login.begin() + 1, options_.sentinel_user);
+    sentinel.link->send({&login, 1}, [this, address](std::span<const Reply> replies) {
+      if (replies[0].text.starts_with("WRONGPASS")) disconnect(address, "it rejects sentinel-user or sentinel-pass");
+    });
+  }
+  // RESP3 lets one connection carry both the questions and the announcements.
+  const Command hello{"HELLO", "3"};
+  sentinel.link->send({&hello, 1}, [this, address](std::span<const Reply> replies) {
+    if (replies[0].is_error()) return;
+    const Command subscriptions[] = {{"SUBSCRIBE", "+switch-master"}, {"SUBSCRIBE", "+promoted-slave"}};
+    sentinels_[address].link->send(subscriptions, nullptr);
+  });
+}
+
+void SentinelLinks::on_link_push(net::RespLink& link, const Reply& message) {
+  if (message.items.size() != 3 || !message.items[2].text.contains(options_.group)) return;
+  Sentinel& sentinel = sentinels_[link.address()];
+  sentinel.asked ? void(sentinel.ask_again = true) : ask(link.address());
+}
+
+// The leader of a failover names the promoted replica only in GET-MASTER-ADDR-BY-NAME at first. That comes after the
+// epoch, so that the address is never older than the epoch.
+void SentinelLinks::ask(const Endpoint& address) {
+  Sentinel& sentinel = sentinels_[address];
+  sentinel.asked = clock_.now();
+  const Command questions[] = {{"SENTINEL", "MASTER", options_.group},
+                               {"SENTINEL", "GET-MASTER-ADDR-BY-NAME", options_.group},
+                               {"SENTINEL", "SENTINELS", options_.group},
+                               {"SENTINEL", "MYID"}};
+  sentinel.link->send(questions, [this, address](std::span<const Reply> replies) { answered(address, replies); });
+}
+
+void SentinelLinks::answered(const Endpoint& address, std::span<const Reply> replies) {
+  const Reply &group = replies[0], &primary = replies[1], &others = replies[2], &id = replies[3];
+  Sentinel& sentinel = sentinels_[address];
+  sentinel.asked.reset();
+  if (std::exchange(sentinel.ask_again, false)) ask(address);
+  if (group.is_error() || primary.is_error()) {
+    locator_.lost(address);
+    return report_problem(address, std::string(resp::without_arguments((group.is_error() ? group : primary).text)));
+  }
+  PrimaryLocator::Report report{.id = id.is_error() ? fmt::format("{}:{}", address.host, address.port) : id.text,
+                                .epoch = parse_uint64(field(group, "config-epoch")).value_or(0)};
+  if (primary.items.size() == 2) report.primary = endpoint_of(primary.items[0].text, primary.items[1].text);
+  for (const Reply& other : others.items) {
+    if (const auto at = endpoint_of(field(other, "ip"), field(other, "port")))
+      report.others[*at] = field(other, "runid");
+  }
+  report_problem(address, "");
+  check_hold_time(Millis(parse_int64(field(group, "down-after-milliseconds")).value_or(0)));
+  if (locator_.heard(address, std::move(report), clock_.now())) primary_changed_();
+}
+
+void SentinelLinks::disconnect(const Endpoint& address, const std::string& problem) {
+  Sentinel& sentinel = sentinels_[address];
+  locator_.lost(address);
+  report_problem(address, problem);
+  sentinel.asked.reset();
+  if (const auto link = std::exchange(sentinel.link, nullptr)) link->close();
+}
+
+void SentinelLinks::report_problem(const Endpoint& address, const std::string& problem) {
+  if (std::exchange(sentinels_[address].problem, problem) == problem) return;
+  if (problem.empty()) return log::notice("The sentinel at {}:{} answers again.", address.host, address.port);
+  log::warning("Cannot ask the sentinel at {}:{} for the primary of {}: {}", address.host, address.port, options_.group,
+               problem);
+}
+
+void SentinelLinks::check_hold_time(Millis down_after) {
+  if (down_after < options_.hold_time || std::exchange(told_of_hold_time_, true)) return;
+  log::warning(
+      "The sentinels wait {} ms before they fail over, but the proxy holds clients for only {} ms, so a crash of the "
+      "primary will disconnect them. Lower down-after-milliseconds, or raise proxy-hold-time.",
+      down_after.count(), options_.hold_time.count());
+}
+
+}  // namespace holdfast::sentinel::proxy

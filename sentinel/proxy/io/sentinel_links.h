@@ -1,0 +1,58 @@
+// Asks the sentinels for the primary, at each of their announcements and once a second, and passes their answers to the
+// PrimaryLocator. Executor thread only.
+#pragma once
+
+#include <boost/asio/io_context.hpp>
+#include <functional>
+#include <map>
+#include <memory>
+#include <string>
+
+#include "common/net/resp_link.h"
+#include "common/net/timer.h"
+#include "sentinel/proxy/core/primary_locator.h"
+#include "sentinel/proxy/proxy_options.h"
+
+namespace holdfast::sentinel::proxy {
+
+class SentinelLinks final : private net::RespLink::Handler {
+ public:
+  SentinelLinks(boost::asio::io_context& io, const Clock& clock, const ProxyOptions& options,
+                net::Encryption* encryption, std::function<void()> primary_changed);
+  ~SentinelLinks() override;
+
+  void start() { tick(); }
+  const PrimaryLocator& locator() const { return locator_; }
+
+ private:
+  struct Sentinel {
+    std::shared_ptr<net::RespLink> link;  // null: not connected
+    std::optional<Instant> asked;         // it has not answered since
+    bool ask_again = false;
+    std::string problem;  // the last one that was logged
+  };
+
+  void tick();
+  void connect(const Endpoint& address, Sentinel& sentinel);
+  void ask(const Endpoint& address);
+  void answered(const Endpoint& address, std::span<const resp::Reply> replies);
+  void disconnect(const Endpoint& address, const std::string& problem);
+  void report_problem(const Endpoint& address, const std::string& problem);
+  void check_hold_time(Millis down_after);
+
+  void on_link_up(net::RespLink&, const std::string&) override {}
+  void on_link_down(net::RespLink& link, const Error& error) override { disconnect(link.address(), error.text); }
+  void on_link_push(net::RespLink& link, const resp::Reply& message) override;
+
+  boost::asio::io_context& io_;
+  const Clock& clock_;
+  const ProxyOptions& options_;
+  net::Encryption* const encryption_;
+  const std::function<void()> primary_changed_;
+  PrimaryLocator locator_;
+  std::map<Endpoint, Sentinel> sentinels_;
+  net::Timer timer_;
+  bool told_of_hold_time_ = false;
+};
+
+}  // namespace holdfast::sentinel::proxy

@@ -1,0 +1,97 @@
+#include "sentinel/proxy/proxy_options.h"
+
+#include <algorithm>
+
+#include "common/base/text.h"
+
+namespace holdfast::sentinel::proxy {
+
+namespace {
+
+constexpr std::string_view kServerOptions[] = {
+    "bind",           "bind-source-addr", "protected-mode", "port",           "tcp-backlog",
+    "unixsocket",     "unixsocketperm",   "tcp-keepalive",  "http-port",      "http-bind",
+    "http-tls",       "daemonize",        "supervised",     "pidfile",        "dir",
+    "set-proc-title", "loglevel",         "logfile",        "syslog-enabled", "proc-title-template",
+    "syslog-ident",   "syslog-facility",  "maxclients"};
+
+bool applies(const config::Option& option) {
+  const std::string& name = option.name();
+  const bool tls = name.starts_with("tls-") && name != "tls-cluster" && !option.has(config::kNoEffect);
+  return tls || std::ranges::find(kServerOptions, name) != std::end(kServerOptions);
+}
+
+config::Codec<std::vector<Endpoint>> sentinels_codec() {
+  using Sentinels = std::vector<Endpoint>;
+  const auto lines = [](const Sentinels& sentinels) {
+    std::vector<config::Option::Line> all;
+    for (const Endpoint& sentinel : sentinels) all.push_back({{sentinel.host, std::to_string(sentinel.port)}});
+    return all;
+  };
+  return {.parse = [](Sentinels& sentinels, const config::Words& words, size_t) -> Result<> {
+            const auto port = words.size() == 2 ? parse_int64(words[1]) : std::nullopt;
+            if (!port || *port < 1 || *port > UINT16_MAX || words[0].empty()) {
+              return fail("expected a host and a port, such as: proxy-sentinel 10.0.0.1 26379");
+            }
+            sentinels.push_back({words[0], static_cast<uint16_t>(*port)});
+            return {};
+          },
+          .get =
+              [](const Sentinels& sentinels) {
+                std::string text;
+                for (const Endpoint& sentinel : sentinels) {
+                  text += fmt::format("{}{} {}", text.empty() ? "" : " ", sentinel.host, sentinel.port);
+                }
+                return text;
+              },
+          .lines = lines};
+}
+
+}  // namespace
+
+void add_proxy_rows(config::Registry& registry, ProxyOptions& options) {
+  constexpr config::Flags kFlags = config::kOwn | config::kImmutable;
+  config::add_server_rows(registry, options);
+  registry.retain(applies);
+  registry.text("proxy-group", options.group, kFlags, "Name under which the sentinels monitor the primary.");
+  registry.custom<std::vector<Endpoint>>("proxy-sentinel", options.sentinels, sentinels_codec(),
+                                         kFlags | config::kMultiArgument,
+                                         "Host and port of a sentinel. Repeat the line for each sentinel.");
+  registry.text("sentinel-user", options.sentinel_user, kFlags, "User with which the proxy logs in to the sentinels.");
+  registry.text("sentinel-pass", options.sentinel_pass, kFlags | config::kSensitive,
+                "Password with which the proxy logs in to the sentinels.");
+  registry.integer("proxy-hold-time", options.hold_time, 1000, 3'600'000, kFlags,
+                   "Milliseconds for which a client waits for a primary before it is disconnected.");
+  registry.memory("proxy-max-memory", options.max_memory, 1 << 20, INT64_MAX, kFlags,
+                  "Limit for the buffers of all clients. Above it, the client with the largest is disconnected.");
+  registry.boolean("proxy-share-port", options.share_port, kFlags,
+                   "Let several proxies listen on the same port, for more cores or an upgrade.");
+  // Registry::refuse() would show the line, which may hold a password.
+  const auto refuse = [&](const char* name, const std::string& reason) {
+    const auto parse = [reason](std::string&, const config::Words&, size_t) -> Result<> { return fail("{}", reason); };
+    registry.custom<std::string>(name, options.refused,
+                                 {.parse = parse, .get = [](const std::string& none) { return none; }},
+                                 config::kSensitive | config::kNoCommand | config::kHidden | config::kRaw, reason);
+  };
+  for (const char* name : {"requirepass", "masterauth", "masteruser", "user", "aclfile"}) {
+    refuse(name, "the proxy has no users or credentials for nodes, because clients log in to the primary");
+  }
+  refuse("sentinel", "this line is for a sentinel; a proxy uses proxy-group and proxy-sentinel");
+  registry.check_rows();
+}
+
+config::LoadReport load_proxy(const config::Sources& sources, config::Registry& registry, const ProxyOptions& options,
+                              FileSystem& fs) {
+  config::LoadReport report = config::load(sources, registry, fs);
+  const auto require = [&](bool holds, config::LateMistake mistake) {
+    if (!holds) report.errors.push_back(config::error_of(mistake, sources, registry, fs));
+  };
+  if (!report.ok()) return report;
+  require(!options.group.empty(), {{"proxy-group"}, "proxy-group must name the group that the sentinels monitor"});
+  require(!options.sentinels.empty(), {{}, "at least one proxy-sentinel line is required"});
+  require(options.sentinel_user.empty() || !options.sentinel_pass.empty(),
+          {{"sentinel-user"}, "sentinel-user requires sentinel-pass"});
+  return report;
+}
+
+}  // namespace holdfast::sentinel::proxy

@@ -1,0 +1,45 @@
+// What the proxy shows on its HTTP port: metrics, health checks and a live page. Pure.
+#pragma once
+
+#include <array>
+#include <cstdint>
+#include <deque>
+#include <memory>
+#include <optional>
+#include <string>
+
+#include "common/base/endpoint.h"
+#include "common/http/snapshot.h"
+#include "common/metrics/metric_set.h"
+#include "common/time/clock.h"
+#include "sentinel/proxy/core/disconnect.h"
+
+namespace holdfast::sentinel::proxy {
+
+struct ProxyFacts {
+  std::string group;
+  std::optional<Endpoint> primary;
+  bool serving = false;   // the primary accepts links
+  bool given_up = false;  // it has not for longer than the hold time
+  bool stopping = false;
+  std::string problem;  // with the primary
+  size_t sentinels_up = 0;
+
+  size_t linked = 0, relayed = 0, held = 0;  // clients
+  uint64_t buffer_bytes = 0;
+  uint64_t connections = 0, rejected_connections = 0;
+  uint64_t resumes = 0, recorded_replies = 0;
+  std::array<uint64_t, kDisconnects.size()> disconnects{};
+  metrics::LatencyHistogram pauses;
+
+  struct Event {
+    int64_t unix_ms = 0;
+    std::string text;
+  };
+  std::deque<Event> events;  // the newest first
+};
+
+metrics::MetricSet proxy_metrics(const ProxyFacts& facts);
+std::shared_ptr<const http::Snapshot> proxy_snapshot(std::shared_ptr<const ProxyFacts> facts);
+
+}  // namespace holdfast::sentinel::proxy

@@ -1,0 +1,121 @@
+#include "sentinel/start/start_up.h"
+
+#include <unistd.h>
+
+#include <cerrno>
+#include <climits>
+#include <cstring>
+
+#include "common/base/text.h"
+#include "common/config/exit_code.h"
+#include "common/config/listening.h"
+#include "common/config/text_file.h"
+#include "common/fs/file_system.h"
+#include "common/log/log.h"
+#include "common/process/process.h"
+#include "common/tls/check.h"
+
+namespace holdfast::sentinel {
+
+namespace {
+
+constexpr std::string_view kDefaultPidFile = "/var/run/redis.pid";
+
+std::string standard_input() {
+  std::string text;
+  char buffer[4096];
+  for (size_t count = 0; (count = std::fread(buffer, 1, sizeof buffer, stdin)) > 0;) text.append(buffer, count);
+  return text;
+}
+
+Result<> change_directory(config::ServerOptions& options) {
+  if (::chdir(options.dir.c_str()) != 0) return fail("Can't chdir to '{}': {}", options.dir, std::strerror(errno));
+  options.dir = current_directory();
+  return {};
+}
+
+bool runs_in_background(const config::ServerOptions& options) {
+  return options.daemonize && process::supervisor() == "no";
+}
+
+}  // namespace
+
+void print(std::FILE* to, std::string_view text) { std::fwrite(text.data(), 1, text.size(), to); }
+
+int refuse(std::string_view reason) {
+  for (const std::string_view line : split(reason, '\n')) log::warning("{}", line);
+  return 1;
+}
+
+int refuse_mistake(std::string_view reason) {
+  (void)refuse(reason);
+  return config::exit_code_for_mistake();
+}
+
+std::string current_directory() {
+  char path[PATH_MAX];
+  return ::getcwd(path, sizeof path) == nullptr ? "/" : path;
+}
+
+Result<config::Sources> read_sources(const config::CommandLine& line, FileSystem& fs) {
+  std::string file_text;
+  if (!line.config_file.empty()) {
+    auto text = config::read_text_file(fs, line.config_file);
+    if (!text) {
+      const int code = text.error().code;
+      return fail("Fatal error, can't open config file '{}': {}", line.config_file,
+                  code != 0 ? std::strerror(code) : text.error().text.c_str());
+    }
+    file_text = std::move(*text);
+  }
+  const std::string given = line.from_stdin ? config::plain_text(standard_input()) : std::string();
+  return config::sources_of(std::move(file_text), given, line, current_directory());
+}
+
+config::LoadReport check_start(config::ServerOptions& options, const config::Sources& sources,
+                               const config::Registry& registry, FileSystem& fs) {
+  config::LoadReport found;
+  const auto add = [&](const config::LateMistake& mistake) {
+    found.errors.push_back(config::error_of(mistake, sources, registry, fs));
+  };
+  if (const auto changed = change_directory(options); !changed) add({{"dir"}, changed.error().text});
+  found.add(tls::check(options, sources, registry, fs));
+  if (const auto writable = config::check_log(options, fs); !writable) add({{"logfile"}, writable.error().text});
+  for (const config::LateMistake& mistake : config::check_listening(options, fs)) add(mistake);
+  return found;
+}
+
+bool prepare_process(config::ServerOptions& options, const config::Sources& sources, const config::Registry& registry,
+                     FileSystem& fs) {
+  if (auto changed = change_directory(options); !changed) return refuse(changed.error().text), false;
+  if (const auto checked = tls::check(options, sources, registry, fs); !checked.ok()) {
+    print(stderr, config::fatal_block(checked.errors.front()));
+    return false;
+  }
+  if (auto opened = config::set_up_log(options); !opened) return print(stderr, opened.error().text), false;
+  process::find_supervisor(registry.find("supervised")->get());
+  if (!runs_in_background(options)) return true;
+  if (auto detached = process::daemonize(); !detached) return refuse(detached.error().text), false;
+  return true;
+}
+
+http::ServerOptions http_options(const config::ServerOptions& options, net::Encryption* encryption) {
+  http::ServerOptions http;
+  for (const std::string_view address : split(options.http_bind, ' ')) {
+    if (!address.empty()) http.binds.emplace_back(address);
+  }
+  http.port = options.http_port;
+  if (options.http_tls) http.encryption = encryption;
+  return http;
+}
+
+void announce_and_serve(const config::ServerOptions& options, const std::function<void()>& serve) {
+  const bool by_default = options.pidfile.empty() && runs_in_background(options);
+  const std::string pid_file = by_default ? std::string(kDefaultPidFile) : options.pidfile;
+  if (!pid_file.empty()) (void)process::write_pid_file(pid_file);
+  if (process::supervisor() == "systemd") process::notify_systemd("STATUS=Ready to accept connections\nREADY=1\n");
+  serve();
+  if (!pid_file.empty()) process::remove_pid_file(pid_file);
+}
+
+}  // namespace holdfast::sentinel
