@@ -23,6 +23,8 @@ void fuzz_restore(std::string_view input);
 void fuzz_scripts(std::string_view input);
 // What arrives on a link of the cluster bus (bus_fuzz.cc).
 void fuzz_bus(std::string_view input);
+// What arrives at either end of a proxy link, and receipts (link_fuzz.cc).
+void fuzz_link(std::string_view input);
 
 // The names of all commands, for the mutator.
 std::span<const std::string_view> command_names();

@@ -18,6 +18,7 @@ constexpr uint64_t kCommandInputs = 2000;
 constexpr uint64_t kRestoreInputs = 3000;
 constexpr uint64_t kScriptInputs = 1000;
 constexpr uint64_t kBusInputs = 5000;
+constexpr uint64_t kLinkInputs = 5000;
 
 std::vector<std::string> corpus(const char* folder) {
   std::vector<std::filesystem::path> paths;
@@ -149,6 +150,18 @@ TEST(Bus, PassesChangesOfTheCorpus) {
   Replay replay("bus", fuzz_bus);
   const auto inputs = corpus("bus");
   for (uint64_t seed = 1; seed <= kBusInputs; ++seed) {
+    SeededRandom random(seed);
+    if (!replay.passes(change_bytes(inputs[random.below(inputs.size())], random), "seed " + std::to_string(seed)))
+      return;
+  }
+}
+
+TEST(Link, PassesTheCorpusAndChangesOfIt) {
+  Replay replay("link", fuzz_link);
+  const auto inputs = corpus("link");
+  ASSERT_GE(inputs.size(), 6u);
+  for (size_t i = 0; i < inputs.size(); ++i) replay.passes(inputs[i], "file " + std::to_string(i + 1));
+  for (uint64_t seed = 1; seed <= kLinkInputs; ++seed) {
     SeededRandom random(seed);
     if (!replay.passes(change_bytes(inputs[random.below(inputs.size())], random), "seed " + std::to_string(seed)))
       return;

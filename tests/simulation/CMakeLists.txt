@@ -1,4 +1,4 @@
-# The four simulators and the kit that they share. See docs/internals/simulators.md.
+# The simulators and the kit that they share. See docs/internals/simulators.md.
 
 function(simulation_library name)
   cmake_parse_arguments(ARG "" "" "SOURCES;LIBRARIES" ${ARGN})
@@ -30,6 +30,7 @@ simulator(simulation sentinel simulated_sentinels)
 simulator(replication_simulation replication node_replication node_role common_resp tests_support)
 simulator(strict_simulation strict simulated_sentinels node_role)
 simulator(cluster_simulation cluster node_cluster_core)
+simulator(proxy_simulation proxy node_proxy sentinel_proxy_core)
 
 # The kit's own tests are too small for a binary of their own.
 target_sources(test_simulation PRIVATE kit/kit_test.cc)

@@ -1,0 +1,83 @@
+// Gives one input to each parser of proxy links: as frames for the proxy, chunks for a node, receipts and a saved table.
+#include "common/link/node_end.h"
+#include "node/proxy/resume_verdict.h"
+#include "sentinel/proxy/core/proxied_client.h"
+#include "tests/fuzz/fuzz_targets.h"
+
+namespace holdfast::fuzz {
+
+namespace {
+
+using sentinel::proxy::ProxiedClient;
+
+// With `cuts`, the rest of the input answers a resume.
+void as_frames(std::string_view input, size_t piece, bool cuts) {
+  const Instant now;
+  ProxiedClient client(now);
+  client.take_input(std::string(200, 'i'), now);
+  client.greet({}, now);
+  client.take_output("+LINKED\r\n", now);
+  for (size_t at = 0; at < input.size(); at += piece) {
+    client.take_output(input.substr(at, piece), now);
+    client.to_node().clear();
+    if (!cuts || at != 3 * piece) continue;
+    client.link_lost(false, now);
+    if (client.state() != ProxiedClient::State::held) break;
+    client.greet({}, now);
+    client.take_output("+LINKED\r\n", now);
+  }
+  if (client.buffered_bytes() > 1000 + 200 * input.size()) throw Finding("the proxy holds more than it was sent");
+}
+
+Result<std::string> as_chunks(std::string_view input, size_t piece, bool resumed) {
+  link::NodeEnd end(1, resumed);
+  std::string frames, received;
+  for (int i = 0; i < 3; ++i) end.close_frame_with_receipt(frames = "reply", 0, 0, true, true);
+  for (size_t at = 0; at < input.size(); at += piece) {
+    std::string bytes(input.substr(at, piece));
+    const auto count = end.unwrap(bytes);
+    if (!count) return std::unexpected(count.error());
+    received.append(bytes, 0, *count);
+    end.executed(*count);
+    end.answered(false);
+    end.stopped(true);
+  }
+  frames.clear();
+  std::string text;
+  link::put_receipt(text, end.close_frame_with_receipt(frames, 0, 0, true, true));
+  return received;
+}
+
+void as_receipts(std::string_view input) {
+  const Instant now;
+  node::ReceiptTable table, copy;
+  if (!table.load(input, now)) table.reset(0, now);
+  link::Claim claim = link::parse_claim(input).value_or(link::Claim());
+  for (link::Reader reader(input); reader.ok() && !reader.rest().empty();) {
+    const auto receipt = link::parse_receipt(reader.string());
+    if (!receipt) continue;
+    table.apply(*receipt, now);
+    claim.link = receipt->link;
+    claim.frames = receipt->acknowledged;
+  }
+  (void)node::judge_resume(claim, {claim.history, claim.written}, {}, table);
+  std::string saved;
+  table.save(saved);
+  if (!copy.load(saved, now) || copy.size() != table.size()) throw Finding("a saved table does not load");
+}
+
+}  // namespace
+
+void fuzz_link(std::string_view input) {
+  as_frames(input, 1, false);
+  as_frames(input, 20, true);
+  for (const bool resumed : {false, true}) {
+    const auto whole = as_chunks(input, input.size(), resumed), bytewise = as_chunks(input, 1, resumed);
+    if (whole.value_or("failed") != bytewise.value_or("failed") && input.size() < link::NodeEnd::kWindow) {
+      throw Finding("the input depends on the pieces in which it arrives");
+    }
+  }
+  as_receipts(input);
+}
+
+}  // namespace holdfast::fuzz

@@ -1,0 +1,325 @@
+// A node as the proxy meets it. It calls the shipped code in the same order as server::Link and ProxyLinks.
+#include <algorithm>
+
+#include "common/base/text.h"
+#include "common/resp/request_parser.h"
+#include "tests/simulation/proxy/world.h"
+
+namespace holdfast::simulation::proxy {
+
+namespace {
+
+using link::NodeEnd;
+
+constexpr std::string_view kPassword = "secret";
+
+}  // namespace
+
+ModelNode::ModelNode(World& world) : world_(world) {
+  messages_.reset(0);
+  receipts_.save(snapshot_);
+}
+
+// --- Data and roles.
+
+int ModelNode::length(int db) const {
+  int length = 0;
+  for (const Entry& entry : stream) {
+    for (const Entry::Write& write : entry.writes) length += write.db == db ? write.change : 0;
+  }
+  return length;
+}
+
+std::vector<size_t> ModelNode::writes_of(int client, const Entry& envelope) const {
+  std::vector<size_t> requests;
+  for (size_t i = 0; i <= stream.size(); ++i) {
+    for (const Entry::Write& write : (i < stream.size() ? stream[i] : envelope).writes) {
+      if (write.client == client) requests.push_back(write.request);
+    }
+  }
+  return requests;
+}
+
+void ModelNode::append(const Entry& entry) {
+  for (const Entry::Write& write : entry.writes) {
+    if (write.client >= 0 && std::ranges::count(writes_of(write.client, {}), write.request) > 0) {
+      world_.fail("a write was applied twice");
+    }
+  }
+  for (const uint64_t message : entry.messages)
+    messages_.add(offset(), false, "", std::to_string(message), world_.now());
+  stream.push_back(entry);
+  if (entry.receipt.empty()) return;
+  if (entry.receipt.contains(kPassword)) world_.fail("a password is in a receipt");
+  const auto receipt = link::parse_receipt(entry.receipt);
+  if (!receipt) return world_.fail("a receipt is malformed");
+  receipts_.apply(*receipt, world_.now());
+  if (receipts_.find(receipt->link)->frames.size() > 2 * NodeEnd::kMaxUnacknowledged) {
+    world_.fail("the table grows without bound");
+  }
+}
+
+void ModelNode::close_links() {
+  for (Connection& connection : world_.connections) connection.node_open &= connection.node != this;
+}
+
+void ModelNode::become_primary() {
+  primary = true;
+  former = std::exchange(id, RunId::random(world_.random()));
+  fork = stream.size();
+  append({.id = world_.fresh()});  // the epoch's marker
+}
+
+// The AOF has neither messages nor their receipts.
+void ModelNode::restart(size_t length) {
+  const std::vector<Entry> log(stream.begin() + static_cast<ptrdiff_t>(snapshot_length_),
+                               stream.begin() + static_cast<ptrdiff_t>(std::max(length, snapshot_length_)));
+  stream.resize(snapshot_length_);
+  if (!receipts_.load(snapshot_, world_.now())) world_.fail("a saved table is malformed");
+  for (Entry entry : log) {
+    if (entry.writes.empty() && !entry.messages.empty()) entry.receipt.clear();
+    append(entry);
+  }
+  messages_.reset(offset());
+  close_links();
+}
+
+void ModelNode::follow(const ModelNode& source, bool full, bool bare) {
+  if (std::exchange(primary, false) && !world_.makes(Mistake::links_outlive_role)) close_links();
+  const bool is_prefix = stream.size() <= source.stream.size() &&
+                         (stream.empty() || stream.back().id == source.stream[stream.size() - 1].id);
+  id = source.id;
+  if (is_prefix && !full) return;
+  stream = source.stream;
+  snapshot_.clear();
+  if (!bare) source.receipts_.save(snapshot_);
+  receipts_.load(snapshot_, world_.now());
+  receipts_.limit_to(bare && world_.makes(Mistake::bare_snapshot) ? 0 : offset(), world_.now());
+  messages_.reset(offset());
+  snapshot_length_ = stream.size();
+  snapshot_.clear();
+  receipts_.save(snapshot_);
+}
+
+void ModelNode::evict() {
+  if (receipts_.size() == 0) return;
+  receipts_.limit_memory(receipts_.memory_bytes() - 1);
+  receipts_.limit_memory(UINT64_MAX);
+}
+
+// --- Opening.
+
+std::expected<node::Resumption, link::Refusal> ModelNode::judge(link::Claim claim) {
+  for (Connection& old : world_.connections) {
+    const bool succeeded = old.node == this && old.end && old.end->id() == claim.link;
+    if (succeeded && !world_.makes(Mistake::old_link_lives)) old.node_open = false;
+  }
+  if (claim.in_flight && world_.makes(Mistake::always_refuse)) return std::unexpected(link::Refusal::receipt_gone);
+  if (world_.makes(Mistake::no_horizon)) claim.in_flight = false;
+  if (world_.makes(Mistake::loss_hidden)) claim.written = 0;
+  if (world_.makes(Mistake::any_history) && claim.history != former) claim.history = id;
+  const auto verdict = node::judge_resume(claim, {id, offset()}, {former, 2 * static_cast<int64_t>(fork)}, receipts_);
+  const bool unrecorded =
+      !verdict && verdict.error() == link::Refusal::receipt_gone && receipts_.find(claim.link) != nullptr;
+  if (unrecorded && world_.makes(Mistake::large_is_absent)) return node::Resumption{{}, offset()};
+  return verdict;
+}
+
+void ModelNode::open(Connection& connection) {
+  resp::RequestParser parser;
+  if (parser.parse(connection.input, {}) != resp::RequestParser::Status::request) return;
+  const auto claim = parser.args()[1] == "RESUME" ? link::parse_claim(parser.args().back()) : std::nullopt;
+  connection.input.clear();
+  if (!primary) return void(connection.down += "-TRYAGAIN\r\n");
+  const auto resumption = claim ? judge(*claim) : node::Resumption{};
+  if (!resumption) return void(connection.down += fmt::format("-{}\r\n", link::error_of(resumption.error())));
+  for (std::string_view frames = resumption->frames; !frames.empty() && world_.makes(Mistake::writes_only);) {
+    for (const std::string_view line : split(link::take_frame(frames).value()->payload, '\n')) {
+      if (!line.starts_with('R')) continue;
+      Reply& reply = world_.replies[*parse_uint64(line.substr(1, line.find(' ') - 1))];
+      if (!reply.wrote) reply.own_writes = writes_of(connection.client, {});
+    }
+  }
+  std::string answer = fmt::format("+{}\r\n{}", link::kLinked, resumption->frames);
+  connection.history = id;
+  if (claim) connection.resumed_from = resumption->offset;
+  connection.end.emplace(world_.fresh(), claim.has_value());
+  connection.end->welcome(answer, id, connection.resumed_from.value_or(offset()));
+  const bool waits = claim && !world_.makes(Mistake::resume_skips_gate);
+  connection.output.push_back({waits ? stream.size() : 0, std::move(answer), 0});
+}
+
+// --- Requests.
+
+void ModelNode::receive(Connection& connection) {
+  std::string piece = world_.take_piece(connection.up);
+  if (!connection.end) {
+    connection.input += piece;
+    return open(connection);
+  }
+  const auto count = connection.end->unwrap(piece);
+  if (!count) return world_.fail("the node rejects a chunk: {}", count.error().text);
+  connection.input.append(piece, 0, *count);
+}
+
+void ModelNode::finish_replay(Connection& connection) {
+  if (!connection.resumed_from || connection.end->replaying()) return;
+  const int64_t from = *std::exchange(connection.resumed_from, std::nullopt);
+  connection.payload.clear();
+  if (!connection.subscribed || world_.makes(Mistake::messages_skipped)) return;
+  if (!messages_.reach_back_to(from)) {
+    world_.without_messages.insert(connection.client);
+    connection.end->close_frame(connection.payload, 0, offset(), link::Frame::kEnd);
+    connection.down += connection.payload;
+    connection.node_open = false;
+    return;
+  }
+  for (const auto& message : messages_.since(from)) {
+    connection.payload += fmt::format("M{} \n", message.text);
+    ++world_.outcome.repeated_messages;
+  }
+  connection.needs = stream.size();
+}
+
+void ModelNode::execute_batch(Connection& connection) {
+  Entry envelope;
+  bool needs_input = false, waits = false;
+  for (uint64_t left = 1 + world_.random().below(6); left > 0 && !needs_input && !waits; --left) {
+    finish_replay(connection);
+    if (!connection.node_open) return;
+    const size_t end = connection.input.find('\n');
+    needs_input = end == std::string::npos;
+    waits = !needs_input && !execute(connection, std::string_view(connection.input).substr(0, end + 1), envelope);
+    if (!needs_input && !waits) connection.input.erase(0, end + 1);
+  }
+  seal(connection, envelope);
+  finish_replay(connection);
+  if (!connection.node_open) return;
+  needs_input |= !connection.input.contains('\n');
+  if (needs_input || waits) connection.end->stopped(needs_input);
+  close_frame(connection, false);
+}
+
+// Returns false if the request has to wait.
+bool ModelNode::execute(Connection& connection, std::string_view line, Entry& envelope) {
+  NodeEnd& end = *connection.end;
+  const char request = line[0];
+  const size_t number = parse_uint64(line.substr(1, line.find(' ') - 1)).value_or(0);
+  const bool queues = connection.queued >= 0 && request != kExec;
+  const bool pushes = request == kPush || request == kLargePush, pops = request == kPop || request == kBlockingPop;
+  const bool writes = !queues && (pushes || pops || request == kExec || request == kPublish);
+  if (!writes || request == kBlockingPop || pops) seal(connection, envelope);
+  if (writes && !world_.makes(Mistake::no_window) && !end.may_write(connection.payload.size())) {
+    ++world_.outcome.waits;
+    return false;
+  }
+  if (request == kBlockingPop && length(connection.db) == 0) return false;
+
+  const bool replaying = end.replaying();
+  const auto note = [&](std::string_view key, const std::string& command) {
+    if (!replaying) end.note({key, command});
+  };
+  Reply reply{.request = number, .own_writes = writes_of(connection.client, envelope), .queued = connection.queued};
+  int change = 0;
+  if (queues) {
+    ++connection.queued;
+  } else if (request == kMulti) {
+    connection.queued = 0;
+  } else if (request == kExec) {
+    change = std::max(std::exchange(connection.queued, -1), 0);
+  } else if (request == kSelect) {
+    connection.db = 1 - connection.db;
+    note("b", connection.db == 0 ? "" : fmt::format("{}0 \n", char{kSelect}));
+  } else if (request == kLogin) {
+    connection.logged_in = true;
+    note("a", fmt::format("{}0 {}\n", char{kLogin}, kPassword));
+    if (!replaying && !world_.makes(Mistake::login_recorded)) end.keep_secret();
+  } else if (request == kSubscribe) {
+    connection.subscribed = true;
+    note("c", fmt::format("{}0 \n", char{kSubscribe}));
+  } else if (request == kPublish) {
+    publish(envelope, world_.fresh());
+  } else if (pushes || pops) {
+    change = pushes ? 1 : -std::min(1, length(connection.db));
+  }
+  end.executed(line.size());
+  end.answered(connection.queued >= 0 && !world_.makes(Mistake::multi_forgotten));
+  if (replaying) return true;
+
+  if (change != 0) envelope.writes.push_back({connection.client, number, connection.db, change});
+  reply.wrote = change != 0;
+  reply.db = connection.db;
+  reply.logged_in = connection.logged_in;
+  reply.length = connection.needs = stream.size();
+  reply.last_entry = stream.back().id;
+  reply.executed_at = world_.fresh();
+  const size_t padding = request == kLargePush ? NodeEnd::kMaxRecordedWrites : request == kLargeRead ? 20'000 : 0;
+  connection.payload += fmt::format("R{} {}\n", world_.replies.size(), std::string(padding, '.'));
+  world_.replies.push_back(std::move(reply));
+  return true;
+}
+
+void ModelNode::publish(Entry& entry, uint64_t message) {
+  entry.messages.push_back(message);
+  for (Connection& connection : world_.connections) {
+    if (connection.node != this || !connection.node_open || !connection.subscribed) continue;
+    connection.payload += fmt::format("M{} \n", message);
+    connection.needs = stream.size() + 1;
+  }
+}
+
+// --- Frames.
+
+std::string ModelNode::distorted(link::Receipt receipt, const Connection& connection) const {
+  std::string frames;
+  if (world_.makes(Mistake::trim_when_sent)) {
+    receipt.acknowledged = std::max(receipt.acknowledged, connection.sent_frames);
+    receipt.frames = link::frames_after(receipt.frames, receipt.acknowledged);
+  } else if (world_.makes(Mistake::notes_left_out)) {
+    for (std::string_view rest = receipt.frames; !rest.empty();) {
+      link::Frame frame = *link::take_frame(rest).value();
+      const size_t begin = frames.size();
+      frame.notes = {};
+      link::wrap_frame(frames.append(frame.payload), begin, frame);
+    }
+    receipt.frames = frames;
+  }
+  std::string text;
+  if (!world_.makes(Mistake::no_receipts)) link::put_receipt(text, receipt);
+  return text;
+}
+
+void ModelNode::seal(Connection& connection, Entry& envelope) {
+  if (envelope.writes.empty() && envelope.messages.empty()) return;
+  const bool wrote = !envelope.writes.empty();
+  std::string receipt = distorted(
+      connection.end->close_frame_with_receipt(connection.payload, 0, offset() + 1, wrote, wrote), connection);
+  envelope.id = world_.fresh();
+  if (!world_.makes(Mistake::receipt_apart)) envelope.receipt = std::exchange(receipt, {});
+  append(std::exchange(envelope, {}));
+  connection.needs = stream.size();
+  if (!receipt.empty()) append({.id = world_.fresh(), .receipt = receipt});
+  queue_frame(connection);
+}
+
+void ModelNode::close_frame(Connection& connection, bool always) {
+  if (connection.resumed_from) connection.payload.clear();
+  if (connection.payload.empty() && !connection.end->has_news() && !always) return;
+  connection.end->close_frame(connection.payload, 0, connection.resumed_from.value_or(offset()));
+  queue_frame(connection);
+}
+
+void ModelNode::queue_frame(Connection& connection) {
+  const uint64_t number = link::first_number(connection.payload, 0);
+  connection.output.push_back({connection.needs, std::exchange(connection.payload, {}), number});
+}
+
+void ModelNode::send(Connection& connection) {
+  const Connection::Output& next = connection.output.front();
+  if (world_.settings.strict && next.needs > world_.commits[connection.history]) return;
+  connection.down += next.bytes;
+  connection.sent_frames = std::max(connection.sent_frames, next.number);
+  connection.output.pop_front();
+}
+
+}  // namespace holdfast::simulation::proxy
