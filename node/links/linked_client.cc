@@ -159,7 +159,8 @@ void LinkedClient::end_enclosure(const Enclosure& before) {
   Effects& effects = node_.effects();
   // A script can keep its writes out of the stream, but they must not be repeated either.
   const bool changed = node_.keys().changes() != before.changes;
-  if (changed && request_.scripts && !effects.held()) effects.open_envelope(Effect::kNoDb, Effects::Reach::all);
+  const bool finished = !effects.held() && !node_.server().stopped();
+  if (changed && request_.scripts && finished) effects.open_envelope(Effect::kNoDb, Effects::Reach::all);
   effects.set_enclosing(before.enclosing);
   const Effects::Enclosed count = effects.enclosed();
   if (count.effects == before.count.effects) return;

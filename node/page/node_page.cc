@@ -90,8 +90,12 @@ page::Page node_page(const NodeFacts& facts) {
   std::vector<page::Section> sections{{"now", now_section(state, info, condition)},
                                       {"links", links_section(facts, info, condition)}};
   if (facts.cluster) sections.push_back({"cluster", cluster_section(*facts.cluster)});
+  std::string clients = page::count_words(condition.clients, "client");
+  if (const double links = info.number("proxy_links").value_or(0); links > 0) {
+    clients += fmt::format(", {:.0f} of them from proxies", links);
+  }
   sections.push_back({"memory", html("<section><h2>Memory</h2><p class=\"answer\">{}</p><p>{}</p></section>",
-                                     page::memory_words(condition), page::count_words(condition.clients, "client"))});
+                                     page::memory_words(condition), clients)});
   sections.push_back(
       {"disk", html("<section><h2>Disk</h2><p class=\"answer\">{}</p></section>", page::disk_words(condition))});
   sections.push_back({"foot", html("<footer><a href=\"metrics\">Metrics</a></footer>")});

@@ -32,7 +32,7 @@ def order_failover(group):
 @pytest.fixture
 def single(space, request):
     """A node, and a sentinel that names it."""
-    node = space.node("node", NO_FILES)
+    node = space.node("node", NO_FILES, http=True)
     sentinel = ScriptedSentinel(node.port)
     request.addfinalizer(sentinel.close)
     return node, sentinel
@@ -144,6 +144,17 @@ def test_limits_harm_no_other_client(space, single):
         assert modest("STRLEN k") == 1_000_000
 
 
+def test_a_primary_that_refuses_every_client_is_reported(space, single):
+    node, sentinel = single
+    with PlainClient(node.port) as only:
+        assert only("CONFIG SET maxclients 1") == "OK"
+        proxy = start_proxy(space, sentinel, wait=False)
+        proxy.wait_log("does not serve them: ERR max number of clients reached")
+        with PlainClient(proxy.port) as client:
+            assert client.read() == "ERR max number of clients reached"
+    proxy.wait_ready()
+
+
 def test_a_subscriber_that_never_reads_meets_the_limit_of_the_node(space, single):
     node, sentinel = single
     node.cli("CONFIG", "SET", "client-output-buffer-limit", "pubsub 1mb 0 0")
@@ -169,6 +180,15 @@ def test_a_new_process_takes_over_the_port(space, single):
             direct("RPUSH jobs a")
         assert busy.read() == ["jobs", "a"] and busy.is_closed()
     assert old.wait_exit() == 0 and new.cli("PING") == "PONG\n"
+
+
+def test_the_node_reports_its_links(space, single):
+    node, sentinel = single
+    with PlainClient(start_proxy(space, sentinel).port) as client:
+        assert client("INCR n") == 1
+        poll(lambda: "2 of them from proxies" in get(node, "/")[1], 20, "the page counts the client and the proxy's own link")
+        poll(lambda: "holdfast_links 2\n" in get(node, "/metrics")[1], 20, "so do the metrics")
+        assert node.info("clients")["proxy_receipts"] == 1
 
 
 def test_a_unix_socket(space, single):

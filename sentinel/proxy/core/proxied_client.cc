@@ -99,6 +99,7 @@ void ProxiedClient::greet(const Greeting& greeting, Instant now) {
   }
   resp::Writer(to_node_.tail()).command(words);
   may_relay_ = greeting.may_relay;
+  last_error_ = {};
   state_ = State::greeting;
 }
 
@@ -127,6 +128,7 @@ void ProxiedClient::begin_relay() {
 }
 
 void ProxiedClient::refuse(std::string_view error) {
+  last_error_ = error.substr(1, error.find(". ") - 1);
   to_client_.append(std::string(error) + "\r\n");
   end(std::nullopt);
 }
@@ -252,7 +254,6 @@ bool ProxiedClient::take_welcome(const Frame& frame, Instant now) {
   window_ = frame.window;
   must_acknowledge_ = false;
   caught_up_ = !old;
-  last_error_ = {};
   if (!old) return true;
   // The input may be what has crashed the primary, and it must not crash them all.
   const bool repeats = old->history != welcome->history && std::exchange(suspect_, sent_) > answered_;

@@ -221,6 +221,9 @@ void ProxyServer::note_arrival(Client& client) {
 
 void ProxyServer::note_end(Client& client) {
   client.ended = now_;
+  if (!client.is_real() && client.attempting && !client.core.last_error().empty()) {
+    attempt_failed(client, client.core.last_error());  // such as protected mode
+  }
   end_attempt(client, Outcome::abandoned);
   client.close_node();
   if (client.ticket) room_.leave(*std::exchange(client.ticket, std::nullopt));
