@@ -62,6 +62,10 @@ CLUSTER_CALLS = ["CLUSTER MYSHARDID"]
 # A node accepts these only from its primary or its AOF.
 RECORDS = [*each("CLUSTER FLUSHSLOT 1 {}", ["ASYNC", "SYNC"]), "CLUSTER SYNCSLOTS CAPA x", "TRIMSLOTS RANGES 1 0 10"]
 
+# Each must be the first command of a connection. The claim names a replication ID that no node has.
+PROXY_OPENS = each("PROXY OPEN 1 client {} 1000", ["LOCAL", "REMOTE"])
+PROXY_RESUMES = each(f"PROXY RESUME 1 client {{}} 1000 link-id-{'1' * 40}0000", ["LOCAL", "REMOTE"])
+
 SENTINEL_CALLS = [
     *CLIENT_CALLS, "SENTINEL API topology", "SENTINEL PRIMARIES",
     *each("SENTINEL {} group", ["FAILOVER-HISTORY", "GET-PRIMARY-ADDR-BY-NAME", "PRIMARY"]),
@@ -84,14 +88,15 @@ def uncalled(program, calls):
     missing = []
     for kind, table in tables:
         for first, second in re.findall(r"^\| `(.*?)` \| (.*) \|$", table, re.M):
-            name = re.match(r"(CLIENT|CLUSTER|COMMANDLOG|DATASET|SCRIPT|SENTINEL) \S+|\S+", first)[0]
+            name = re.match(r"(CLIENT|CLUSTER|COMMANDLOG|DATASET|PROXY|SCRIPT|SENTINEL) \S+|\S+", first)[0]
             called = {word for call in calls if f"{call} ".startswith(f"{name} ") for word in call.split()}
             missing += [f"{name}: {word}" for word in keywords(first if kind == "added" else f"{first} {second}") - called]
     return missing
 
 
 def test_the_calls_cover_the_reference():
-    assert not uncalled("node", [*NODE_CALLS, SHUTDOWN, *CLUSTER_CALLS, *RECORDS]) + uncalled("sentinel", SENTINEL_CALLS)
+    node_calls = [*NODE_CALLS, SHUTDOWN, *CLUSTER_CALLS, *RECORDS, *PROXY_OPENS, *PROXY_RESUMES]
+    assert not uncalled("node", node_calls) + uncalled("sentinel", SENTINEL_CALLS)
 
 
 def test_the_calls_cover_the_additions_that_the_differences_name():
@@ -115,6 +120,14 @@ def errors(client, calls, before=()):
 def test_a_node_accepts_the_calls(space):
     node = space.node("node", 'save ""\n', kind=HOLDFAST)
     assert not errors(Bare(node.port), NODE_CALLS, KEYS)
+
+
+def test_a_node_accepts_the_calls_of_a_proxy(space):
+    node = space.node("node", 'save ""\nprotected-mode no\n', kind=HOLDFAST)
+    for call in PROXY_OPENS:
+        assert not errors(Bare(node.port), [call])
+    for call in PROXY_RESUMES:
+        assert errors(Bare(node.port), [call]) == {call: b"REFUSED unknown_history"}
 
 
 def test_a_cluster_node_accepts_the_calls(space):

@@ -12,10 +12,13 @@ import pathlib
 import re
 import subprocess
 import sys
+import urllib.request
+from types import SimpleNamespace
 
 import redis
 
 from harness import REDIS, ROOT, Workspace
+from proxies import start_proxy
 
 PAGES = ROOT / "docs/reference"
 COMMAND = "tests/integration/support/reference.py"
@@ -60,9 +63,9 @@ class Redis:
         return name in self._fields
 
 
-def options(program):
+def options(*program):
     """Returns (name, default, description) for each option that `--help ""` lists."""
-    text = subprocess.run([program, "--help", ""], capture_output=True, text=True, check=True).stdout
+    text = subprocess.run([*program, "--help", ""], capture_output=True, text=True, check=True).stdout
     return re.findall(r"^(\S+) ?(.*)\n    (.*)", text, re.M)
 
 
@@ -77,8 +80,8 @@ def node_options(node, theirs):
             for name, default, description in options(node.argv[0]) if name not in theirs.options]
 
 
-def sentinel_options(sentinel, theirs):
-    return [(code(name), code(default), description) for name, default, description in options(sentinel.argv[0])
+def sentinel_options(sentinel, theirs, *mode):
+    return [(code(name), code(default), description) for name, default, description in options(sentinel.argv[0], *mode)
             if name not in theirs.options]
 
 
@@ -152,7 +155,19 @@ def metrics(directory):
         for kind, name, words, rest in re.findall(rf'\.(gauge|counter|histogram)\(\s*"(holdfast_\w+)",\s*{LITERALS}(.*?)\);', text, re.S):
             labels = re.findall(r'\{"(\w+)",', variables.get(rest.split(",")[-1].strip(), rest))
             rows.append((code(name), kind, ", ".join(map(code, labels)), "".join(re.findall(r'"(.*)"', words))))
+        # These are gauges that repeat an INFO field: add("holdfast_name", "Help.", "field").
+        rows += [(code(name), "gauge", "", words) for name, words in re.findall(r'\badd\("(holdfast_\w+)",\s*"(.*?)",\s*"\w+"\);', text)]
     return sorted(rows, key=lambda row: row[0].strip("`"))
+
+
+def proxy_metrics(space, sentinel):
+    """A proxy always exports all of its series, so they are read from a running one."""
+    proxy = start_proxy(space, SimpleNamespace(name="group", sentinels=[sentinel]), wait=False)
+    with urllib.request.urlopen(f"http://127.0.0.1:{proxy.http_port}/metrics", timeout=20) as response:
+        text = response.read().decode()
+    families = re.findall(r"^# HELP (holdfast_\w+) (.*)\n# TYPE \1 (\w+)\n(.*)", text, re.M)
+    return sorted((code(name), kind, ", ".join(code(label) for label in re.findall(r'(\w+)="', sample) if label != "le"), words)
+                  for name, words, kind, sample in families)
 
 
 def events():
@@ -166,12 +181,14 @@ def tables(space):
     return {
         "node options": node_options(node, theirs),
         "sentinel options": sentinel_options(sentinel, theirs),
+        "proxy options": sentinel_options(sentinel, theirs, "--proxy"),
         "sentinel directives": sentinel_directives(theirs),
         **command_tables("node", node, theirs.node),
         **command_tables("sentinel", sentinel, theirs.sentinel),
         "info fields": info_fields(theirs),
         "node metrics": metrics("node/metrics"),
         "sentinel metrics": metrics("sentinel/metrics"),
+        "proxy metrics": proxy_metrics(space, sentinel),
         "events": events(),
     }
 
