@@ -1,5 +1,6 @@
 """What deploy/ ships is valid: Prometheus's files, systemd's units, the script for backups, and the list of packages."""
 
+import gzip
 import os
 import re
 import shutil
@@ -49,6 +50,28 @@ def test_prometheus_asks_the_ports_of_the_samples():
         assert f'"127.0.0.1:{port}"' in targets
 
 
+def test_the_sample_of_the_proxy_shows_every_option_with_its_default(tmp_path):
+    sample, program = ROOT / "configs/proxy.conf", (BIN / "holdfast-sentinel", "--proxy")
+    code, settings = run(*program, "--print-config", sample)
+    assert code == 0, settings
+    names = {line.split()[0] for line in settings.splitlines()}
+    # A paragraph ends with its directive.
+    lines = [paragraph.splitlines()[-1].removeprefix("# ") for paragraph in sample.read_text().split("\n\n")]
+    directives = [line for line in lines if line.split()[0] in names]
+    assert {line.split()[0] for line in directives} == names
+    uncommented = tmp_path / "proxy.conf"
+    uncommented.write_text("\n".join(directives))
+    assert run(*program, "--print-config", uncommented) == (0, settings)
+
+
+def test_each_unit_has_its_manual_page(tmp_path):
+    assert run(DEPLOY / "package/manuals", BIN, tmp_path) == (0, "")
+    pages = {path.name.removesuffix(".1.gz"): gzip.decompress(path.read_bytes()).decode() for path in tmp_path.iterdir()}
+    assert set(pages) == {unit.name.removesuffix("@.service") for unit in DEPLOY.glob("systemd/*.service")}
+    assert r"\fBproxy\-hold\-time 30000\fR" in pages["holdfast-proxy"]
+    assert r"/etc/holdfast/proxy\-NAME.conf" in pages["holdfast-proxy"]
+
+
 def test_a_backup_that_is_interrupted_leaves_nothing(tmp_path):
     old = tmp_path / ".new.old"  # a power cut has left this
     old.touch()
@@ -71,11 +94,11 @@ def test_haproxy_accepts_its_file():
 
 
 @pytest.mark.skipif(not shutil.which("systemd-analyze"), reason="no systemd on this machine")
-@pytest.mark.parametrize("name", ["node", "sentinel", "backup"])
+@pytest.mark.parametrize("name", ["node", "sentinel", "proxy", "backup"])
 def test_systemd_accepts_the_units(tmp_path, name):
     text = (DEPLOY / f"systemd/holdfast-{name}@.service").read_text()
     unit = tmp_path / f"holdfast-{name}@1.service"
-    unit.write_text(text.replace(f"ExecStart=holdfast-{name}", f"ExecStart={shutil.which('true')}"))
+    unit.write_text(re.sub(r"ExecStart=holdfast-\w+", f"ExecStart={shutil.which('true')}", text))
     # verify exits with 0 on a misspelt key: any word of it is a failure.
     code, said = run("systemd-analyze", "verify", "--man=no", unit)
     if "Failed to" in said and "bus" in said.lower():

@@ -181,13 +181,33 @@ def test_a_node_starts_once_its_address_is_there(machine):
     machine.run(f"systemctl stop {unit}")
 
 
-@pytest.mark.parametrize("role", ["node", "sentinel"])
+@pytest.mark.parametrize("role", ["node", "sentinel", "proxy"])
 def test_a_mistake_in_a_conf_file_is_a_failure_that_systemd_lists(machine, role):
-    instance(machine, "wrong", "prot 7105")
+    instance(machine, "proxy-wrong" if role == "proxy" else "wrong", "prot 7105")
     unit = f"holdfast-{role}@wrong.service"
     machine.run(f"systemctl start {unit}", check=False)
     assert unit in machine.run("systemctl --failed")
     assert machine.run(f"systemctl show -P NRestarts {unit}; systemctl reset-failed") == "0\n"
+
+
+def test_a_proxy_runs_by_its_unit_and_is_restarted_by_an_upgrade(machine):
+    node = instance(machine, "behind", "port 7106")
+    instance(machine, "finder", "port 7107", "sentinel monitor mymaster 127.0.0.1 7106 1")
+    units = f"{node} holdfast-sentinel@finder holdfast-proxy@6379"
+    socket = "/run/holdfast-proxy-6379/socket"
+    machine.run(f"""
+        cd /etc/holdfast
+        sed -i 's/^port .*/port 7108/; s/^proxy-sentinel .*/proxy-sentinel localhost 7107/' proxy-6379.conf
+        printf '%s\\n' 'unixsocket {socket}' 'logfile /var/log/holdfast/proxy-6379.log' >>proxy-6379.conf
+        systemctl start {units}""")
+    assert machine.run(f"redis-cli -p 7108 set key value; redis-cli -s {socket} get key; redis-cli -p 7106 get key").split() == [
+        "OK", "value", "value"]
+    assert "Ready to accept connections" in machine.run("cat /var/log/holdfast/proxy-6379.log")
+    before = machine.run("systemctl show -P MainPID holdfast-proxy@6379")
+    machine.run("dpkg -i holdfast_*.deb")
+    assert machine.run("systemctl show -P MainPID holdfast-proxy@6379") not in (before, "0\n")
+    poll(lambda: machine.run("redis-cli -p 7108 ping", check=False) == "PONG\n", 30, "the new proxy serves", 0.2)
+    assert machine.run(f"systemctl stop {units}; systemctl show -P Result holdfast-proxy@6379") == "success\n"
 
 
 def test_data_may_lie_behind_links_to_other_disks(machine):
@@ -255,6 +275,7 @@ def test_the_shell_completes_options(machine):
 
     assert complete("holdfast-node", "--check-c") == ["--check-config"]
     assert complete("holdfast-sentinel", "--log") == ["--logfile", "--loglevel"]
+    assert complete("holdfast-sentinel", "--proxy", "--proxy-h") == ["--proxy-hold-time"]
     assert complete("holdfast-node", "--appendonly", "y") == ["yes"]
 
 
