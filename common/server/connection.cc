@@ -231,15 +231,7 @@ void Connection::refuse_input() {
   close_after_reply();
 }
 
-[[gnu::flatten]] bool Connection::handle_request(std::span<const std::string_view> args, size_t number) {
-  if (!run_request(args, number)) return false;
-  place_long_parts();
-  pass_gate();
-  check_output();
-  return true;
-}
-
-bool Connection::run_request(std::span<const std::string_view> args, size_t number) {
+bool Connection::handle_request(std::span<const std::string_view> args, size_t number) {
   const size_t output_before = output_.size();
   const ReplyMode mode_before = reply_mode;
   in_request_ = true;
@@ -258,6 +250,11 @@ bool Connection::run_request(std::span<const std::string_view> args, size_t numb
     write_unanswered &= output_bytes() > 0;
   }
   add_late_messages();
+  if (link_ != nullptr) [[unlikely]]
+    return true;  // its output passes the gate and the limits a frame at a time
+  place_long_parts();
+  pass_gate();
+  if (output_bytes() > kUncheckedOutput) check_output();
   return true;
 }
 

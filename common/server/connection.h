@@ -127,7 +127,6 @@ class Connection final : public Session, private net::StreamEvents {
   // `number` is the request's place among those prefetched (RequestHandler::handle()). Returns false if it must be
   // handed over again later.
   bool handle_request(std::span<const std::string_view> args, size_t number);
-  bool run_request(std::span<const std::string_view> args, size_t number);  // leaves out the gate and the limits
   void hold_request();
   void check_output();
   void apply_reply_mode(ReplyMode before, size_t output_before);

@@ -98,7 +98,9 @@ bool Link::execute(std::span<const std::string_view> args, size_t number) {
   return true;
 }
 
-bool Link::run(std::span<const std::string_view> args, size_t number) { return connection_.run_request(args, number); }
+bool Link::run(std::span<const std::string_view> args, size_t number) {
+  return connection_.handle_request(args, number);
+}
 
 void Link::record_answer() {
   const ClientTracking* tracking = connection_.tracking.get();
