@@ -85,6 +85,22 @@ groups:
           summary: "{{ $labels.instance }} saved data to kept-data before discarding it"
           runbook_url: "file:///usr/share/doc/holdfast/operating/alerts.md#holdfastdatakept"
 
+      # This fires per proxy, because one may be cut off from a group that is healthy.
+      - alert: HoldfastProxyNoPrimary
+        expr: holdfast_proxy_primary_up == 0
+        for: 10s
+        labels: {severity: critical}
+        annotations:
+          summary: "The proxy {{ $labels.instance }} cannot reach a primary of {{ $labels.master_name }}"
+          runbook_url: "file:///usr/share/doc/holdfast/operating/alerts.md#holdfastproxynoprimary"
+
+      - alert: HoldfastProxyDisconnects
+        expr: increase(holdfast_proxy_disconnects_total[10m]) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: "The proxy {{ $labels.instance }} disconnected clients of {{ $labels.master_name }}: {{ $labels.reason }}"
+          runbook_url: "file:///usr/share/doc/holdfast/operating/alerts.md#holdfastproxydisconnects"
+
       # This fires per node, because a partitioned node rejects requests while the others keep serving.
       - alert: HoldfastClusterDown
         expr: redis_cluster_state == 0

@@ -162,3 +162,39 @@ tests:
             value: 0
           - labels: 'redis_up{instance="n2", job="databases"}'
             value: 0
+
+  - interval: 5s
+    input_series:
+      - series: 'holdfast_proxy_primary_up{instance="p1", master_name="m"}'
+        values: "1 0x4 1x150"
+      # An ordinary failover, which one scrape happens to see.
+      - series: 'holdfast_proxy_primary_up{instance="p2", master_name="m"}'
+        values: "1 1 1 0 1x150"
+      - series: 'holdfast_proxy_disconnects_total{instance="p1", master_name="m", reason="write_lost"}'
+        values: "0 0 3x150"
+      - series: 'holdfast_proxy_disconnects_total{instance="p1", master_name="m", reason="pinned"}'
+        values: "0x150"
+      # A restart resets the counter.
+      - series: 'holdfast_proxy_disconnects_total{instance="p2", master_name="m", reason="pinned"}'
+        values: "7 7 0x150"
+    alert_rule_test:
+      - eval_time: 15s
+        alertname: HoldfastProxyNoPrimary
+        exp_alerts:
+          - exp_labels: {severity: critical, instance: p1, master_name: m}
+            exp_annotations:
+              summary: "The proxy p1 cannot reach a primary of m"
+              runbook_url: "file:///usr/share/doc/holdfast/operating/alerts.md#holdfastproxynoprimary"
+      - eval_time: 30s
+        alertname: HoldfastProxyNoPrimary
+        exp_alerts: []
+      - eval_time: 30s
+        alertname: HoldfastProxyDisconnects
+        exp_alerts:
+          - exp_labels: {severity: warning, instance: p1, master_name: m, reason: write_lost}
+            exp_annotations:
+              summary: "The proxy p1 disconnected clients of m: write_lost"
+              runbook_url: "file:///usr/share/doc/holdfast/operating/alerts.md#holdfastproxydisconnects"
+      - eval_time: 11m
+        alertname: HoldfastProxyDisconnects
+        exp_alerts: []

@@ -11,6 +11,7 @@ import redis
 from certificates import Certificates
 from harness import ROOT, Group, Workspace, free_port, poll
 from prometheus_server import RULES, Prometheus, rules_in_a_hurry
+from proxies import start_proxy
 from test_newest_data import wait_seen
 
 pytestmark = pytest.mark.ours
@@ -19,7 +20,7 @@ SECRET = "secret"
 
 
 class Watched:
-    """A group whose nodes want a password, and a Prometheus with the shipped rules."""
+    """A group whose nodes want a password, a proxy in front of it, and a Prometheus with the shipped rules."""
 
     def __init__(self, space):
         self.space = space
@@ -36,7 +37,8 @@ class Watched:
             with node.client() as client:
                 client.config_rewrite()
         self.group.wait_settled()
-        self.processes = self.group.nodes + self.group.sentinels
+        self.proxy = start_proxy(space, self.group, password=SECRET)
+        self.processes = [*self.group.nodes, *self.group.sentinels, self.proxy]
         self.prometheus = Prometheus(space, [self.target(p) for p in self.processes], rules_in_a_hurry())
         poll(lambda: self.prometheus.query("sum(up)") == {"": len(self.processes)}, 20, "all are scraped", 0.2)
         self.seen = set()
@@ -98,11 +100,22 @@ def test_a_group_that_has_nobody_left_to_promote(watched):
     watched.fire("HoldfastNoReplica")
     dead = watched.primary()
     dead.kill()
-    watched.fire("HoldfastNoPrimary", "HoldfastFailoversFail")
+    watched.fire("HoldfastNoPrimary", "HoldfastFailoversFail", "HoldfastProxyNoPrimary")
     for replica in replicas:
         replica.resume()
     watched.group.wait_new_primary(dead, 40)
     watched.start_again(dead)
+    watched.settle()
+
+
+def test_a_client_that_the_proxy_cannot_resume(watched):
+    old = watched.primary()
+    with watched.proxy.client() as client, client.monitor():
+        with watched.group.sentinels[0].client() as operator:
+            operator.execute_command("SENTINEL", "FAILOVER", watched.group.name)
+        watched.fire("HoldfastProxyDisconnects")
+    assert watched.prometheus.query('holdfast_proxy_disconnects_total{reason="pinned"}') == {watched.target(watched.proxy): 1}
+    watched.group.wait_new_primary(old, 40)
     watched.settle()
 
 

@@ -9,6 +9,7 @@ import redis
 
 from harness import REDIS, Group, Workspace, free_port, poll
 from prometheus_server import Prometheus, fetch
+from proxies import start_proxy
 
 pytestmark = pytest.mark.ours
 
@@ -50,8 +51,8 @@ def test_prometheus_scrapes_all_six(space, group):
     poll(lambda: query("sum(holdfast_failovers_total{result=\"success\"})") == {"": 1.0}, 20, "one failover is counted", 0.2)
 
 
-def test_holdfast_names_pass_promtool(group):
-    for process in group.nodes + group.sentinels:
+def test_holdfast_names_pass_promtool(space, group):
+    for process in [*group.nodes, *group.sentinels, start_proxy(space, group)]:
         status, text = fetch(process.http_port, "/metrics")
         assert status == 200
         ours = "\n".join(l for l in text.splitlines() if re.match(r"(# \w+ )?holdfast_", l)) + "\n"
