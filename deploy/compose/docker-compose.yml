@@ -1,12 +1,12 @@
-# A group to look at: a primary, two replicas, three sentinels, HAProxy before them, Prometheus with our alerts, and
-# Grafana with our dashboard.
+# A group to look at: a primary, two replicas, three sentinels, a proxy in front of them, Prometheus with our alerts,
+# and Grafana with our dashboard.
 #
 #   docker compose -f deploy/compose/docker-compose.yml up --build
-#   redis-cli -p 6379 set foo bar        through HAProxy, which always leads to the primary
+#   redis-cli -p 6379 set foo bar        through the proxy, which always leads to the primary
 #   docker compose -f deploy/compose/docker-compose.yml kill node1
 #
 # http://127.0.0.1:3000 is the dashboard, http://127.0.0.1:9090/alerts the alerts, http://127.0.0.1:9500 the live page of a
-# sentinel. There is no password: every port is open to this machine only.
+# sentinel, and http://127.0.0.1:9359 that of the proxy. There is no password: every port is open to this machine only.
 version: "3.8"
 
 x-holdfast: &holdfast
@@ -57,13 +57,15 @@ services:
     volumes: ["..:/deploy:ro", "sentinel3:/var/lib/holdfast"]
     networks: {holdfast: {ipv4_address: 172.30.79.23}}
 
-  haproxy:
-    image: haproxy:2.8
-    command: [haproxy, -f, /deploy/compose/haproxy.cfg]
-    volumes: ["..:/deploy:ro"]
+  proxy:
+    <<: *holdfast
+    entrypoint: [holdfast-sentinel, --proxy]  # it has no state, so it needs no config file
+    command: [
+      --bind, 0.0.0.0, --http-port, "9359", --http-bind, 0.0.0.0, --proxy-group, mymaster,
+      --proxy-sentinel, 172.30.79.21, "26379", --proxy-sentinel, 172.30.79.22, "26379", --proxy-sentinel, 172.30.79.23, "26379"]
     networks: {holdfast: {ipv4_address: 172.30.79.31}}
-    ports: ["127.0.0.1:6379:6379", "127.0.0.1:6380:6380"]
-    restart: unless-stopped
+    ports: ["127.0.0.1:6379:6379", "127.0.0.1:9359:9359"]
+
   prometheus:
     image: prom/prometheus:v2.53.0
     command: [--config.file=/deploy/compose/prometheus.yml, --storage.tsdb.path=/prometheus]

@@ -22,6 +22,8 @@ def table(outcomes: dict[str, Outcome]) -> str:
         "writes unavailable for": [f"{o.standstill:.2f} s" for o in outcomes.values()],
         "  the configured wait (down-after)": [f"{wait:.2f} s" for _ in outcomes],
         "  the failover itself": [f"{max(o.standstill - wait, 0):.2f} s" for o in outcomes.values()],
+        "errors seen by clients": [str(o.errors) for o in outcomes.values()],
+        "writes applied twice": [str(o.duplicated) for o in outcomes.values()],
         "acknowledged writes lost": [f"{o.lost} of {o.acknowledged}" for o in outcomes.values()],
     }
     lines = [f"  {name:36s}" + "".join(f"{cell:>16s}" for cell in cells) for name, cells in rows.items()]
@@ -41,6 +43,8 @@ def show(folder: pathlib.Path, binaries: pathlib.Path, groups: list[Group], inte
     for group in groups:
         group.start()
     print("Killing a Holdfast primary and a Redis primary while clients write. This takes about 20 s.")
+    print("Holdfast runs in strict mode, and its clients use the proxy's address and never retry.")
+    print("The clients of Redis ask the sentinels, and retry after an error.")
     print(f"Live: http://127.0.0.1:{holdfast.page_port}/", flush=True)
     for group in groups:
         group.wait_settled()
@@ -73,7 +77,7 @@ def main() -> int:
         return 0
     except (DemoError, redis.exceptions.RedisError, OSError) as error:
         print(f"the demo failed: {error}", file=sys.stderr)
-        for server in [server for group in groups for server in group.nodes + group.sentinels]:
+        for server in [server for group in groups for server in group.servers()]:
             print(f"--- {server.log}\n{server.log.read_text(errors='replace')[-1500:]}", file=sys.stderr)
         return 1
     except (KeyboardInterrupt, EOFError):

@@ -6,7 +6,7 @@ import time
 
 from observers import EventListener
 from servers import DemoError, Server, free_ports, uninterrupted, wait
-from writer import Writer
+from writer import PlainWriter, SentinelWriter, Writer
 
 NAME = "demo"
 DOWN_AFTER_MS = 1000
@@ -30,25 +30,29 @@ class Outcome:
     phases: dict[str, float]
     acknowledged: int
     lost: int
+    errors: int
+    duplicated: int
 
 
 class Group:
-    """`has_page`: whether its first sentinel serves a live page, at `page_port`."""
+    """A group of Holdfast runs in strict mode, its clients use a proxy, and its first sentinel serves a live page at
+    `page_port`. The clients of a group of Redis ask the sentinels."""
 
-    def __init__(self, folder: pathlib.Path, node: str, sentinel: str, has_page: bool) -> None:
+    def __init__(self, folder: pathlib.Path, node: str, sentinel: str, is_holdfast: bool) -> None:
         self.folder = folder
         self.nodes: list[Server] = []
         self.sentinels: list[Server] = []
+        self.proxy: Server | None = None
         self.page_port = 0
-        self._node, self._sentinel, self._has_page = node, sentinel, has_page
+        self._node, self._sentinel, self._is_holdfast = node, sentinel, is_holdfast
         self._watchers: list[EventListener | Writer] = []
         self._rounds = 0
 
     def start(self) -> None:
         self.folder.mkdir()
-        ports = free_ports(7)
+        ports = free_ports(8)
         self.page_port = ports[6]
-        storage = 'save ""\nappendonly yes\nrepl-diskless-sync-delay 0\n'
+        storage = 'save ""\nappendonly yes\nrepl-diskless-sync-delay 0\n' + ("strict-mode yes\n" if self._is_holdfast else "")
         self._add_node("node1", ports[0], storage)
         for i in (1, 2):
             self._add_node(f"node{i + 1}", ports[i], f"{storage}replicaof 127.0.0.1 {ports[0]}\n")
@@ -60,11 +64,18 @@ class Group:
             f"sentinel failover-timeout {NAME} 20000\n"
         )
         for i in range(3):
-            page = f"http-port {self.page_port}\n" if self._has_page and i == 0 else ""
+            page = f"http-port {self.page_port}\n" if self._is_holdfast and i == 0 else ""
             with uninterrupted():
                 self.sentinels.append(Server(f"sentinel{i + 1}", self._sentinel, self.folder, ports[3 + i], conf + page))
         for sentinel in self.sentinels:
             wait(sentinel.answers, 15, f"{sentinel.name} answers")
+        if self._is_holdfast:
+            conf = f"proxy-group {NAME}\n" + "".join(f"proxy-sentinel 127.0.0.1 {s.port}\n" for s in self.sentinels)
+            with uninterrupted():
+                self.proxy = Server("proxy", self._sentinel, self.folder, ports[7], conf, "--proxy")
+
+    def servers(self) -> list[Server]:
+        return self.nodes + self.sentinels + ([self.proxy] if self.proxy else [])
 
     def _add_node(self, name: str, port: int, conf: str) -> None:
         with uninterrupted():
@@ -90,6 +101,9 @@ class Group:
 
         for sentinel in self.sentinels:
             wait(lambda: knows_all(sentinel), 60, "the sentinels know each other and the replicas")
+        if self.proxy:
+            wait(lambda: self.primary().replication().get("strict_voters") == 3, 30, "strict mode counts all nodes")
+            wait(self.proxy.answers, 15, "the proxy answers")
 
     def primary(self) -> Server:
         with self.sentinels[0].client() as client:
@@ -104,7 +118,8 @@ class Group:
         self._rounds += 1
         addresses = [("127.0.0.1", sentinel.port) for sentinel in self.sentinels]
         listeners = [EventListener(address) for address in addresses]
-        writers = [Writer(f"round{self._rounds}:writer{i}", addresses, NAME) for i in range(WRITERS)]
+        names = [f"round{self._rounds}:writer{i}" for i in range(WRITERS)]
+        writers = [PlainWriter(name, self.proxy.port) if self.proxy else SentinelWriter(name, addresses, NAME) for name in names]
         self._watchers = [*listeners, *writers]
         for writer in writers:
             wait(lambda: writer.acknowledged() >= 100, 30, "the writers write")
@@ -120,6 +135,7 @@ class Group:
         new = self.primary()
         with new.client() as client:
             lost = sum(writer.missing_at(client) for writer in writers)
+            duplicated = sum(writer.duplicated_at(client) for writer in writers)
         phases = {
             event: min(seen) - killed
             for event in PHASES
@@ -130,6 +146,8 @@ class Group:
             phases=phases,
             acknowledged=sum(writer.acknowledged() for writer in writers),
             lost=lost,
+            errors=sum(writer.errors for writer in writers),
+            duplicated=duplicated,
         ), old
 
     def bring_back(self, old: Server) -> tuple[float, int]:
@@ -167,7 +185,7 @@ class Group:
 
     def stop(self) -> None:
         self._stop_watching()
-        servers = self.nodes + self.sentinels
+        servers = self.servers()
         for server in servers:
             if server.process.poll() is None:
                 server.process.terminate()

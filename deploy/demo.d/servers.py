@@ -1,4 +1,4 @@
-"""Processes of the demo: nodes and sentinels, of Holdfast or of Redis, on loopback ports that nobody uses."""
+"""Processes of the demo: nodes, sentinels and a proxy, of Holdfast or of Redis, on loopback ports that nobody uses."""
 
 import contextlib
 import pathlib
@@ -75,7 +75,7 @@ def uninterrupted() -> Iterator[None]:
 class Server:
     """One process, with a conf file and a log in a folder of its own."""
 
-    def __init__(self, name: str, binary: str, folder: pathlib.Path, port: int, conf: str) -> None:
+    def __init__(self, name: str, binary: str, folder: pathlib.Path, port: int, conf: str, *flags: str) -> None:
         self.name, self.port = name, port
         self.folder = folder / name
         self.folder.mkdir()
@@ -83,7 +83,7 @@ class Server:
         path = self.folder / f"{name}.conf"
         path.write_text(f"port {port}\nbind 127.0.0.1\ndir {self.folder}\n{conf}")
         # It ends with the demo, however that ends.
-        self._command = ["setpriv", "--pdeathsig", "TERM", binary, str(path)]
+        self._command = ["setpriv", "--pdeathsig", "TERM", binary, str(path), *flags]
         self.start()
 
     def start(self) -> None:

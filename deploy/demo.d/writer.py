@@ -1,4 +1,4 @@
-"""A client application: writes through redis-py in Sentinel mode, and tries again when it fails."""
+"""Client applications that write through redis-py: one with a plain address, and one that asks the sentinels."""
 
 import bisect
 import threading
@@ -11,31 +11,30 @@ PAUSE_S = 0.003
 
 
 class Writer:
-    """A thread that writes keys of its own one after the other. Remembers when each was acknowledged."""
+    """A thread that increments keys of its own, each once, so that a key's value says how often its write was applied.
+    It counts errors, and remembers when each write was acknowledged. Without `retries`, it gives up a write that failed."""
 
-    def __init__(self, name: str, sentinels: list[tuple[str, int]], group: str, password: str | None = None) -> None:
+    def __init__(self, name: str, client: redis.Redis, retries: bool) -> None:
         self.name = name
-        self._times: list[float] = []  # of acknowledgement i, which is for key i
+        self.errors = 0
+        self._client, self._retries = client, retries
+        self._keys: list[str] = []  # of the acknowledged writes
+        self._times: list[float] = []  # of their acknowledgements
         self._stop = threading.Event()
-        self._group = group
-        self._sentinel = redis.sentinel.Sentinel(sentinels, socket_timeout=0.3, socket_connect_timeout=0.3)
-        self.use_password(password)
         self._thread = threading.Thread(target=self._run, daemon=True)
         self._thread.start()
 
     def _run(self) -> None:
         while not self._stop.is_set():
-            i = len(self._times)
+            given_up = 0 if self._retries else self.errors
+            key = f"{self.name}:{len(self._keys) + given_up}"
             try:
-                self._client.set(f"{self.name}:{i}", i)
+                self._client.incr(key)
+                self._keys.append(key)
                 self._times.append(time.monotonic())
             except redis.exceptions.RedisError:
-                pass  # not acknowledged: the same key again
+                self.errors += 1
             time.sleep(PAUSE_S)
-
-    def use_password(self, password: str | None) -> None:
-        """Logs in with it from the next write on."""
-        self._client = self._sentinel.master_for(self._group, socket_timeout=0.5, socket_connect_timeout=0.3, password=password)
 
     def acknowledged(self) -> int:
         return len(self._times)
@@ -56,13 +55,39 @@ class Writer:
 
     def missing_at(self, node: redis.Redis) -> int:
         """How many acknowledged writes that node does not have."""
-        missing = 0
-        for begin in range(0, len(self._times), 1000):
-            numbers = range(begin, min(begin + 1000, len(self._times)))
-            found = node.mget([f"{self.name}:{i}" for i in numbers])
-            missing += sum(value != str(i) for i, value in zip(numbers, found))
-        return missing
+        return self._applied_at(node).count(0)
+
+    def duplicated_at(self, node: redis.Redis) -> int:
+        """How many acknowledged writes that node has applied more than once."""
+        return sum(times > 1 for times in self._applied_at(node))
+
+    def _applied_at(self, node: redis.Redis) -> list[int]:
+        batches = (self._keys[begin:begin + 1000] for begin in range(0, len(self._keys), 1000))
+        return [int(value or 0) for keys in batches for value in node.mget(keys)]
 
     def stop(self) -> None:
         self._stop.set()
         self._thread.join()
+        self._client.close()
+
+
+class PlainWriter(Writer):
+    """Knows one address and never retries. It has a single connection, because a pool would hide a disconnect."""
+
+    def __init__(self, name: str, port: int) -> None:
+        client = redis.Redis("127.0.0.1", port, socket_timeout=20, single_connection_client=True)
+        super().__init__(name, client, retries=False)
+
+
+class SentinelWriter(Writer):
+    """Asks the sentinels for the primary, and retries a write until it is acknowledged."""
+
+    def __init__(self, name: str, sentinels: list[tuple[str, int]], group: str, password: str | None = None) -> None:
+        self._group = group
+        self._sentinel = redis.sentinel.Sentinel(sentinels, socket_timeout=0.3, socket_connect_timeout=0.3)
+        self.use_password(password)
+        super().__init__(name, self._client, retries=True)
+
+    def use_password(self, password: str | None) -> None:
+        """Logs in with it from the next write on."""
+        self._client = self._sentinel.master_for(self._group, socket_timeout=0.5, socket_connect_timeout=0.3, password=password)

@@ -26,7 +26,6 @@ install(FILES ${package}/holdfast/lintian-overrides DESTINATION ${overrides} REN
 install(FILES ${package}/holdfast-redis/lintian-overrides DESTINATION ${overrides} RENAME holdfast-redis ${redis})
 install(FILES ${package}/completion DESTINATION ${completions} RENAME holdfast-node)
 install(FILES ${package}/copyright ${package}/sysctl.conf DESTINATION ${CMAKE_INSTALL_DOCDIR})
-install(FILES deploy/compose/haproxy.cfg DESTINATION ${CMAKE_INSTALL_DOCDIR})
 install(CODE "execute_process(COMMAND ${CMAKE_SOURCE_DIR}/${package}/pages
   \"\$ENV{DESTDIR}\${CMAKE_INSTALL_PREFIX}/${CMAKE_INSTALL_DOCDIR}\" COMMAND_ERROR_IS_FATAL ANY)")
 install(DIRECTORY deploy/prometheus deploy/grafana DESTINATION ${CMAKE_INSTALL_DOCDIR} PATTERN *_test.yml EXCLUDE)

@@ -3,6 +3,8 @@
 Grafana and the images are not run here.
 """
 
+import contextlib
+import http.client
 import os
 import subprocess
 
@@ -10,7 +12,7 @@ import pytest
 import redis
 import yaml
 
-from harness import BIN, ROOT, Workspace, poll
+from harness import BIN, ROOT, SLOW, Workspace, poll
 from hosts import Network, available
 
 COMPOSE = ROOT / "deploy/compose"
@@ -48,36 +50,45 @@ class Service:
             return client.execute_command(*command)
 
 
-def test_haproxy_leads_to_the_primary_through_a_failover():
+def has_metrics(target):
+    with contextlib.closing(http.client.HTTPConnection(target, timeout=5)) as connection:
+        connection.request("GET", "/metrics")
+        return b"holdfast_" in connection.getresponse().read()
+
+
+def test_a_client_of_the_proxy_stays_connected_through_a_failover():
     described = services()
-    names = [f"{kind}{number}" for kind in ("node", "sentinel") for number in (1, 2, 3)] + ["haproxy"]
+    names = [f"{kind}{number}" for kind in ("node", "sentinel") for number in (1, 2, 3)] + ["proxy"]
     assert set(described) == {*names, "prometheus", "grafana"}
     with Network(len(names)) as hosts, Workspace() as space:
         group = {name: Service(space, host, name, described[name]) for name, host in zip(names, hosts)}
-        client = group["haproxy"]
-        for service in (group["node1"], group["node2"], group["node3"], client):
+        proxy, dead = group["proxy"], group["node1"]
+        for service in (dead, group["node2"], group["node3"], proxy):
             service.start()
-
-        def replicas():
-            role, _, replicas, *_ = client.ask(6379, "ROLE")
-            return role == "master" and len(replicas)
-
-        poll(lambda: replicas() == 2, 40, "the primary has two replicas")
-        poll(lambda: client.ask(6380, "ROLE")[0] == "slave", 10, "the other port leads to a replica")
+        poll(lambda: len(dead.ask(6379, "ROLE")[2]) == 2, 40, "the primary has two replicas")
         for number in (1, 2, 3):  # only now: a sentinel asks for the replicas when it starts, and then each 10 s
             group[f"sentinel{number}"].start()
         poll(lambda: group["sentinel1"].ask(26379, "SENTINEL", "CKQUORUM", "mymaster").startswith("OK 3"), 20, "a quorum")
-        client.ask(6379, "SET", "foo", "bar")
-        poll(lambda: all(group[f"node{number}"].ask(6379, "GET", "foo") == "bar" for number in (2, 3)), 10, "both replicas have it")
+        poll(lambda: proxy.ask(6379, "PING"), 20, "the proxy has found the primary")
 
-        dead = group["node1"]
-        dead.process.kill()
-        poll(lambda: client.ask(6379, "SET", "after", "failover"), 20, "writes go on")
-        assert client.ask(6379, "GET", "foo") == "bar"
+        # From another host, as through a published port. With a single connection, redis-py cannot reconnect silently.
+        with group["sentinel1"].host:
+            client = redis.Redis(proxy.address, socket_timeout=60 * SLOW, single_connection_client=True)
+            jobs = yaml.safe_load((COMPOSE / "prometheus.yml").read_text())["scrape_configs"]
+            targets = [target for job in jobs for target in job["static_configs"][0]["targets"]]
+            assert sorted(target.split(":")[0] for target in targets) == sorted(service.address for service in group.values())
+            for target in targets:
+                poll(lambda: has_metrics(target), 20, f"{target} can be scraped")
+        with client:
+            assert client.incr("counter") == 1
+            poll(lambda: all(group[f"node{number}"].ask(6379, "GET", "counter") == "1" for number in (2, 3)), 10, "both replicas have it")
+            dead.process.kill()
+            assert client.incr("counter") == 2
 
-        def demoted():
-            assert client.ask(6379, "GET", "after") == "failover"  # nobody was led to the old one
-            return dead.ask(6379, "ROLE")[0] == "slave"
+            def demoted():
+                assert client.get("counter") == b"2"  # nobody was led to the old one
+                return dead.ask(6379, "ROLE")[0] == "slave"
 
-        dead.start()  # as a primary: its conf file does not know better
-        poll(demoted, 30, "the old primary becomes a replica")
+            dead.start()  # as a primary: its conf file does not know better
+            poll(demoted, 30, "the old primary becomes a replica")
+            assert client.incr("counter") == 3

@@ -53,7 +53,9 @@ def test_says_what_a_failover_costs(demo):
     assert ours > 0 and theirs > 0, text
     # The wait of 1 s counts from the sentinels' last reply, which may be a ping or two before the death.
     time_limit(0.8 <= ours < theirs, text)
-    assert re.search(r"writes lost +\d+ of \d{3,} ", text), text
+    assert re.search(r"errors seen by clients +0 +[1-9]\d*\n", text), text
+    assert re.search(r"writes applied twice +0 +\d+\n", text), text
+    assert re.search(r"writes lost +0 of \d{3,} ", text), text
     assert re.search(r"old primary is back: .* the same \d+ keys", text), text
     with urllib.request.urlopen(re.search(r"http://\S+", text)[0], timeout=5) as answer:
         assert answer.status == 200

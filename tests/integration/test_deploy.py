@@ -45,7 +45,7 @@ def test_the_guide_has_prometheus_scrape_often_enough():
 
 def test_prometheus_asks_the_ports_of_the_samples():
     targets = (DEPLOY / "prometheus/prometheus.yml").read_text()
-    for sample in ("node", "replica", "sentinel"):
+    for sample in ("node", "replica", "sentinel", "proxy"):
         port = re.search(r"^http-port (\d+)", (ROOT / f"configs/{sample}.conf").read_text(), re.M)[1]
         assert f'"127.0.0.1:{port}"' in targets
 
@@ -86,11 +86,6 @@ def test_a_backup_that_is_interrupted_leaves_nothing(tmp_path):
             os.killpg(backup.pid, signal.SIGTERM)
             assert backup.wait(30 * SLOW) != 0
     assert list(tmp_path.iterdir()) == []
-
-
-def test_haproxy_accepts_its_file():
-    code, text = run("haproxy", "-c", "-f", DEPLOY / "compose/haproxy.cfg")
-    assert code == 0 and "WARNING" not in text, text
 
 
 @pytest.mark.skipif(not shutil.which("systemd-analyze"), reason="no systemd on this machine")

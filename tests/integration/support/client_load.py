@@ -7,7 +7,7 @@ import redis
 from harness import ROOT, poll
 
 sys.path.insert(0, str(ROOT / "deploy/demo.d"))
-from writer import Writer  # noqa: E402
+from writer import SentinelWriter  # noqa: E402
 
 PASSWORD = "p@$$w#rd!%"  # Redis's sentinels cannot read quotes and spaces back
 
@@ -19,7 +19,7 @@ class Load:
         self.machines = machines
         addresses = [(m.address, 26379) for m in machines]
         with machines[0]:
-            self.writers = [Writer(f"writer{i}", addresses, "mymaster", PASSWORD) for i in range(3)]
+            self.writers = [SentinelWriter(f"writer{i}", addresses, "mymaster", PASSWORD) for i in range(3)]
         self.wait_for_more()
 
     def wait_for_more(self):
