@@ -90,6 +90,22 @@ GROUPS = {
         "clients, and the times are those of the other two clients.",
         ("fault", "", "rounds", "median", "max", "acknowledged writes", "lost"),
     ),
+    "proxy": Group(
+        "integration/test_proxy_cost.py::test_what_a_request_costs",
+        {"HOLDFAST_PROXY_ROUNDS": "5"},
+        "CPU time per request in µs, through the proxy/through HAProxy in TCP mode, followed by the median ratio within a round. Values have 64 "
+        "bytes, and the group is in plain mode with one replica. The proxy or HAProxy has one core, and the nodes share the other with the load "
+        "generator. The goal for the proxy is a ratio of 1.1. For the nodes it is 1.05 for reads, 1.15 for writes and 1.5 for pipelined writes.",
+        ("", "proxy", "primary", "replica", "1000 requests/s"),
+    ),
+    "proxy-clients": Group(
+        "integration/test_proxy_cost.py::test_what_many_clients_cost",
+        {"HOLDFAST_PROXY_ROUNDS": "5"},
+        "Many clients of one proxy in front of three nodes in strict mode. Memory is the growth of the resident size, without the kernel's socket "
+        "buffers. The time to resume runs from `kill -9` until the last client is served, so it includes the failover with `fast-down`. The goals "
+        "are 4 KB and one second for 10,000 clients. There are fewer clients if the file limit does not allow two descriptors for each.",
+        ("", "clients", "proxy", "HAProxy"),
+    ),
     "sentinel-scale": Group(
         "integration/test_sentinel_scale.py",
         {"HOLDFAST_SCALE_PRIMARIES": "1000"},

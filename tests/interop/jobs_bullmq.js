@@ -3,6 +3,7 @@
 // `add` gives a queue <count> jobs and a repeated one, and ends. Some are delayed, some fail at first, some belong to a
 // flow. Each has an id, so that adding one again changes nothing: a batch that no replica has yet is added again. `work`
 // runs jobs until SIGTERM. `look` says what monitoring would show. One JSON line for each event (see jobs.py).
+// With HOLDFAST_URL, it connects to that address instead and never reconnects.
 'use strict';
 const Redis = require('ioredis');
 const { FlowProducer, Queue, Worker } = require('bullmq');
@@ -12,13 +13,17 @@ const QUEUE = 'mail';
 const BATCH = 100;
 const say = (event, id, more) => process.stdout.write(JSON.stringify({ event, id, at: Date.now(), ...more }) + '\n');
 const complain = (error) => say('error', String(error));
-const connection = {
+const url = process.env.HOLDFAST_URL;
+const throughSentinel = {
   name,
   sentinels: ports.map((port) => ({ host: '127.0.0.1', port: Number(port) })),
   sentinelRetryStrategy: () => 50,
   retryStrategy: () => 50,
   maxRetriesPerRequest: null,
 };
+const connect = () => (url ? new Redis(url, { retryStrategy: null, maxRetriesPerRequest: null }) : new Redis(throughSentinel));
+const connection = () => (url ? connect().on('error', complain) : throughSentinel);
+const lockDuration = url ? 120000 : 5000; // Behind the proxy no job needs to be recovered, so no lock should expire.
 
 function job(n) {
   const jobId = `job-${n}`;
@@ -44,7 +49,7 @@ async function add(client, batch) {
 }
 
 async function produce() {
-  const client = new Redis(connection);
+  const client = connect();
   client.connections = 0;
   client.on('error', complain).on('close', () => (client.connections += 1));
   const queue = new Queue(QUEUE, { connection: client });
@@ -72,7 +77,7 @@ function work() {
       if (task.name === 'flow') return Object.keys(await task.getChildrenValues()).length;
       return task.data.n;
     },
-    { connection, concurrency: 50, lockDuration: 5000, stalledInterval: 1000, maxStalledCount: 10, metrics: { maxDataPoints: 60 } },
+    { connection: connection(), concurrency: 50, lockDuration, stalledInterval: 1000, maxStalledCount: 10, metrics: { maxDataPoints: 60 } },
   );
   worker.on('error', complain);
   worker.on('completed', (task) => say('done', `${task.id}/${task.attemptsMade - 1}`));
@@ -80,7 +85,7 @@ function work() {
 }
 
 async function look() {
-  const queue = new Queue(QUEUE, { connection });
+  const queue = new Queue(QUEUE, { connection: connection() });
   const unfinished = ['wait', 'active', 'delayed', 'prioritized', 'waiting-children', 'paused'];
   while ((await queue.getJobCountByTypes(...unfinished)) > 0) await new Promise((resolve) => setTimeout(resolve, 50));
   say('look', {

@@ -2,7 +2,7 @@
 
 `python3 jobs_celery.py add <count>` sends that many jobs, `... look <count>` waits until nothing is left to do, and asks the
 workers what there is to know. HOLDFAST_GROUP has the primary's name and the sentinels' ports. One JSON line for each event
-(see jobs.py).
+(see jobs.py). With HOLDFAST_URL, it connects to that address instead, with Celery's default transport options.
 """
 
 import json
@@ -13,14 +13,17 @@ import time
 import celery
 import celery.result
 
-NAME, *PORTS = os.environ["HOLDFAST_GROUP"].split()
-URL = ";".join(f"sentinel://127.0.0.1:{port}" for port in PORTS)
-OPTIONS = {"master_name": NAME, "visibility_timeout": 5, "retry_policy": {"timeout": 5.0}}
+if "HOLDFAST_URL" in os.environ:
+    URL, OPTIONS = os.environ["HOLDFAST_URL"], {}
+else:
+    NAME, *PORTS = os.environ["HOLDFAST_GROUP"].split()
+    URL = ";".join(f"sentinel://127.0.0.1:{port}" for port in PORTS)
+    OPTIONS = {"master_name": NAME, "visibility_timeout": 5, "retry_policy": {"timeout": 5.0}}
 
 app = celery.Celery("jobs_celery", broker=URL, backend=URL)
 app.conf.update(
     broker_transport_options=OPTIONS, result_backend_transport_options=OPTIONS, broker_connection_max_retries=None,
-    task_acks_late=True, result_backend_always_retry=True, worker_redirect_stdouts=False,
+    task_acks_late=True, result_backend_always_retry=bool(OPTIONS), worker_redirect_stdouts=False,
 )
 
 

@@ -2,16 +2,20 @@
 #
 # `ruby jobs_sidekiq.rb add <count>` sends that many, some for later, some that fail at first. `... look` waits until nothing
 # is left to do, and tells Sidekiq's statistics. HOLDFAST_GROUP has the primary's name and the sentinels' ports. One JSON line
-# for each event (see jobs.py).
+# for each event (see jobs.py). With HOLDFAST_URL, it connects to that address instead and never sends a command again.
 require 'json'
 require 'sidekiq'
 require 'sidekiq/api'
 
-NAME, *PORTS = ENV.fetch('HOLDFAST_GROUP').split
-SERVER = {
-  url: "redis://#{NAME}", role: :master, reconnect_attempts: 20, reconnect_delay: 0.1, reconnect_delay_max: 0.5,
-  sentinels: PORTS.map { |port| { host: '127.0.0.1', port: port.to_i } }
-}.freeze
+def server
+  return { url: ENV['HOLDFAST_URL'], reconnect_attempts: 0, network_timeout: 60 } if ENV.key?('HOLDFAST_URL')
+
+  name, *ports = ENV.fetch('HOLDFAST_GROUP').split
+  { url: "redis://#{name}", role: :master, reconnect_attempts: 20, reconnect_delay: 0.1, reconnect_delay_max: 0.5,
+    sentinels: ports.map { |port| { host: '127.0.0.1', port: port.to_i } } }
+end
+
+SERVER = server.freeze
 
 def say(event, id)
   $stdout.write("#{{ event: event, id: id, at: Time.now.to_f * 1000 }.to_json}\n")
@@ -41,7 +45,9 @@ end
 Sidekiq.configure_client { |config| config.redis = SERVER }
 Sidekiq.configure_server do |config|
   config.redis = SERVER
+  config.error_handlers << ->(error, _context) { say('error', error.to_s) if error.is_a?(Redis::BaseError) }
   config.average_scheduled_poll_interval = 1
+  config[:poll_interval_average] = 1 if ENV.key?('HOLDFAST_URL') # skips the scheduler's initial wait of 10 s
   config.server_middleware { |chain| chain.add Attempts }
 end
 

@@ -41,6 +41,7 @@ HOLDFAST_REPLICATION_SECONDS=60 HOLDFAST_REPLICATION_SEED=2 step replication-lon
 
 HOLDFAST_RESTART_STEPS=all step sentinel-restarts-long pytest release tests/integration/test_sentinel_restarts.py
 HOLDFAST_MIXED_FAILOVERS=30 step mixed-quorum-long pytest release tests/interop/test_mixed_quorum.py
+HOLDFAST_PROXY_FAILOVERS=1000 step proxy-failovers-long pytest release tests/integration/test_proxy_failovers.py
 HOLDFAST_CRASH_ROUNDS=1000 step crash-long pytest release tests/integration/test_crash.py
 HOLDFAST_SLOW=4 step integration-asan-long pytest asan tests/integration tests/interop
 HOLDFAST_DIFFERENTIAL_COMMANDS=200000 HOLDFAST_DIFFERENTIAL_SEED=2 step differential-long pytest release \

@@ -1,0 +1,80 @@
+"""The command transcripts and the differential tests, with the proxy between the clients and our node.
+
+The differential tests are those of test_differential.py, with half of their commands. There the node has a replica, which
+must reach the same data from a stream that is full of receipts.
+"""
+
+import functools
+
+import pytest
+
+import test_differential as direct
+from differential import Bare, Generator, Pair
+from differential_types import TypeGenerator, comparable_types, excused
+from harness import REDIS, Group, poll
+from proxies import start_proxy
+from transcripts import FOLDER, answer
+
+pytestmark = pytest.mark.ours
+
+
+def behind_proxy(space, node_conf, replicas):
+    group = Group(space, replicas, sentinels=1, down_after_ms=600_000, node_conf=node_conf + "repl-diskless-sync-delay 0\n")
+    return group, start_proxy(space, group)
+
+
+def test_transcripts(space):
+    group, proxy = behind_proxy(space, 'save ""\n', replicas=0)
+    paths = sorted(FOLDER.glob("*.txt"))
+    assert paths
+    for path in paths:
+        client, lines = Bare(proxy.port), path.read_text().splitlines()
+        assert b" origin=" in client.call("CLIENT", "INFO")[1], "the client is relayed instead of linked"
+        for line, expected in zip(lines, lines[1:]):
+            if line.startswith("> "):
+                assert answer(client, line[2:]) == expected, f"{path.name}: {line}"
+        client.close()
+
+
+def replicated_command(generator, any_command=Generator.command):
+    """Leaves out DEBUG POPULATE, whose keys do not reach a replica."""
+    while "POPULATE" in (words := any_command(generator)):
+        pass
+    return words
+
+
+def pipelines(peers):
+    """Consecutive requests of a pipeline share a frame and a receipt, which single requests never do."""
+    generator = TypeGenerator(direct.SEED * 10 + 4)
+    pair = Pair(*(peer.port for peer in peers), 2, comparable_types, excused)
+    while len(pair.history) < direct.COMMANDS * 2:
+        pair.call_all([generator.command() for _ in range(generator.random.randint(2, 80))])
+    pair.call("DISCARD")
+    pair.call("DEBUG", "DIGEST")
+    pair.close()
+
+
+COMPARISONS = {
+    "strings-resp2": functools.partial(direct.test_replies_and_data_are_the_same, protocol=2),
+    "strings-resp3": functools.partial(direct.test_replies_and_data_are_the_same, protocol=3),
+    "types-resp2": functools.partial(direct.test_replies_and_data_of_every_type_are_the_same, protocol=2),
+    "types-resp3": functools.partial(direct.test_replies_and_data_of_every_type_are_the_same, protocol=3),
+    "pipelines": pipelines,
+    "events": direct.test_keyspace_events_are_the_same,
+    "changes": direct.test_the_same_commands_count_as_changes,
+    "watch": direct.test_two_clients_watch_the_same_keys,
+    "invalidations": functools.partial(direct.test_invalidations_are_the_same, no_loop=False),
+    "caching": direct.test_caching_is_said_of_a_refused_command_too,
+}
+
+
+@pytest.mark.parametrize("comparison", COMPARISONS)
+def test_replies_are_those_of_redis(space, monkeypatch, comparison):
+    monkeypatch.setattr(direct, "COMMANDS", direct.COMMANDS // 2)
+    monkeypatch.setattr(Generator, "command", replicated_command)
+    group, proxy = behind_proxy(space, direct.OURS, replicas=1)
+    COMPARISONS[comparison]((proxy, space.node("theirs", direct.CONF, kind=REDIS)))
+    primary, replica = group.nodes
+    poll(lambda: replica.cli("DEBUG", "DIGEST") == primary.cli("DEBUG", "DIGEST"), 20, "the replica has the same data")
+    assert replica.info("replication")["repl_unapplied_commands"] == 0
+    assert primary.info("stats")["sync_full"] == 1
