@@ -234,6 +234,7 @@ void Connection::refuse_input() {
 bool Connection::handle_request(std::span<const std::string_view> args, size_t number) {
   const size_t output_before = output_.size();
   const ReplyMode mode_before = reply_mode;
+  const bool framed = link_ != nullptr;  // the reply to the request that opens a link is not
   in_request_ = true;
   const Outcome outcome = server_.handler().handle(*this, args, number);
   in_request_ = false;
@@ -250,8 +251,8 @@ bool Connection::handle_request(std::span<const std::string_view> args, size_t n
     write_unanswered &= output_bytes() > 0;
   }
   add_late_messages();
-  if (link_ != nullptr) [[unlikely]]
-    return true;  // its output passes the gate and the limits a frame at a time
+  if (framed) [[unlikely]]
+    return true;  // the output passes the gate and the limits a frame at a time
   place_long_parts();
   pass_gate();
   if (output_bytes() > kUncheckedOutput) check_output();
