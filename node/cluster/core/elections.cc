@@ -86,6 +86,14 @@ Instant own_turn(Step& step, const Peer& primary) {
   return std::max(wanted, *s.health.reached_since) + (ahead + 1) * kBetweenRanks + equal * kBetweenEquals;
 }
 
+// Returns when a lease of the primary has ended that depends on this replica's answer (health.h). Redis voters ignore
+// leases, so the candidate has to wait. A primary that stays in touch with this replica alone delays it only once.
+Instant end_of_lease(const Shared& s, const Peer& primary) {
+  const Instant wanted = *s.candidacy.wanted_since;
+  if (s.candidacy.forced || primary.refused || primary.unready || primary.heard <= primary.met) return wanted;
+  return std::min(primary.heard, wanted) + s.timeout();
+}
+
 // Returns whether the primary answers, but has been loading or unconfirmed for as long as it takes a dead one to fail.
 bool is_overdue(Step& step, const Peer& primary) {
   const Shared& s = step.s;
@@ -258,7 +266,7 @@ void watch_candidacy(Step& step) {
   if (!ordered) {
     const Instant turn = own_turn(step, peer->second);
     if (turn == kNever) return;
-    when = std::max(when, turn + shards_ahead(s, *primary) * kBetweenShards);
+    when = std::max(when, std::max(turn, end_of_lease(s, peer->second)) + shards_ahead(s, *primary) * kBetweenShards);
   }
   if (!step.due(when)) return;
   stand(step, *primary);

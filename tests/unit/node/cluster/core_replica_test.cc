@@ -144,6 +144,14 @@ TEST_F(AReplica, TellsAllMembersAtOnceWhomItFollows) {
   EXPECT_EQ(pongs_, before + 4);
 }
 
+TEST_F(AReplica, WaitsUntilTheLeaseOfAPrimaryThatItHasJustHeardIsOver) {
+  ASSERT_FALSE(hear(from(kPrimary, 7001, 1, slots(0, 99))));
+  change_link();
+  EXPECT_FALSE(stands_when_failed(kPrimary));
+  EXPECT_FALSE(stands_within(Millis(700)));
+  EXPECT_TRUE(stands_within(Millis(100)));
+}
+
 TEST_F(AReplica, StandsForItsPrimary) {
   around_.link_up = false;
   around_.link_down_since = around_.now;
@@ -397,6 +405,7 @@ TEST_F(AReplica, StandsForTheSuccessorOfItsPrimary) {
   (void)hear(from(kSibling, 7002, 6, slots(0, 99)));
   ASSERT_EQ(core_->table().myself().primary, node(kSibling));
   change_link();
+  ASSERT_FALSE(stands_within(Millis(1000)));
   EXPECT_TRUE(stands_when_failed(kSibling));
 }
 
