@@ -54,7 +54,7 @@ def test_the_sample_of_the_proxy_shows_every_option_with_its_default(tmp_path):
     sample, program = ROOT / "configs/proxy.conf", (BIN / "holdfast-sentinel", "--proxy")
     code, settings = run(*program, "--print-config", sample)
     assert code == 0, settings
-    names = {line.split()[0] for line in settings.splitlines()}
+    names = {line.split()[0] for line in settings.splitlines() if not line.startswith("#")}
     # A paragraph ends with its directive.
     lines = [paragraph.splitlines()[-1].removeprefix("# ") for paragraph in sample.read_text().split("\n\n")]
     directives = [line for line in lines if line.split()[0] in names]

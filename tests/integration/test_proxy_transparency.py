@@ -24,7 +24,7 @@ def behind_proxy(space, node_conf, replicas):
 
 
 def test_transcripts(space):
-    group, proxy = behind_proxy(space, 'save ""\n', replicas=0)
+    group, proxy = behind_proxy(space, 'save ""\nredis-version 7.4.1\n', replicas=0)  # The transcripts have the newer answers.
     paths = sorted(FOLDER.glob("*.txt"))
     assert paths
     for path in paths:
@@ -37,8 +37,8 @@ def test_transcripts(space):
 
 
 def replicated_command(generator, any_command=Generator.command):
-    """Leaves out DEBUG POPULATE, whose keys do not reach a replica."""
-    while "POPULATE" in (words := any_command(generator)):
+    """Leaves out DEBUG POPULATE, whose keys do not reach a replica, and WAIT, which counts a replica that Redis lacks here."""
+    while "POPULATE" in (words := any_command(generator)) or words[0] in ("WAIT", "wait"):
         pass
     return words
 

@@ -47,7 +47,7 @@ Sidekiq.configure_server do |config|
   config.redis = SERVER
   config.error_handlers << ->(error, _context) { say('error', error.to_s) if error.is_a?(Redis::BaseError) }
   config.average_scheduled_poll_interval = 1
-  config[:poll_interval_average] = 1 if ENV.key?('HOLDFAST_URL') # skips the scheduler's initial wait of 10 s
+  config.options[:poll_interval_average] = 1 if ENV.key?('HOLDFAST_URL') # skips the scheduler's initial wait of 10 s
   config.server_middleware { |chain| chain.add Attempts }
 end
 

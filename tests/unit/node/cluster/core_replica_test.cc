@@ -405,8 +405,8 @@ TEST_F(AReplica, StandsForTheSuccessorOfItsPrimary) {
   (void)hear(from(kSibling, 7002, 6, slots(0, 99)));
   ASSERT_EQ(core_->table().myself().primary, node(kSibling));
   change_link();
-  ASSERT_FALSE(stands_within(Millis(1000)));
-  EXPECT_TRUE(stands_when_failed(kSibling));
+  EXPECT_FALSE(stands_when_failed(kSibling)) << "it has just been heard";
+  EXPECT_TRUE(stands_within(Millis(800)));
 }
 
 // This node handed over and stopped before its other replica had named the successor, which then handed over too.
