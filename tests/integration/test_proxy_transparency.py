@@ -37,10 +37,11 @@ def test_transcripts(space):
 
 
 def replicated_command(generator, any_command=Generator.command):
-    """Leaves out DEBUG POPULATE, whose keys do not reach a replica, and WAIT, which counts a replica that Redis lacks here."""
-    while "POPULATE" in (words := any_command(generator)) or words[0] in ("WAIT", "wait"):
-        pass
-    return words
+    """Leaves out what changes data on the primary alone, and WAIT, which counts a replica that Redis does not have here."""
+    while True:
+        words = any_command(generator)
+        if "POPULATE" not in words and "hll-sparse-max-bytes" not in words and words[0].upper() != "WAIT":
+            return words
 
 
 def pipelines(peers):
