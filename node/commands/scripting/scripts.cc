@@ -5,6 +5,7 @@
 #include "node/commands/scripting/invocation.h"
 #include "node/commands/support/arguments.h"
 #include "node/engine/link_control.h"
+#include "node/engine/node.h"
 #include "node/scripting/script_cache.h"
 
 namespace holdfast::node {
