@@ -6,6 +6,7 @@
 #include <sys/resource.h>
 #include <sys/socket.h>
 #include <sys/un.h>
+#include <sys/wait.h>
 #include <unistd.h>
 
 #include <algorithm>
@@ -39,6 +40,7 @@ namespace {
   say("=== end of the report; please include the server log when you report this crash\n");
   ::signal(number, SIG_DFL);
   ::raise(number);
+  ::_exit(128 + number);  // The kernel ignores that signal in PID 1.
 }
 
 }  // namespace
@@ -164,6 +166,13 @@ void ask_for_time() {
 void set_up_signals() {
   ::signal(SIGPIPE, SIG_IGN);
   ::signal(SIGHUP, SIG_IGN);
+  // PID 1 of a container inherits every orphan, which would remain a zombie. While SIGCHLD is ignored, the kernel reaps
+  // them. A part that starts children of its own installs a handler, and must then reap all children (ScriptRunner).
+  if (::getpid() == 1) {
+    ::signal(SIGCHLD, SIG_IGN);
+    while (::waitpid(-1, nullptr, WNOHANG) > 0) {
+    }
+  }
 #if !defined(__SANITIZE_ADDRESS__) && !defined(__SANITIZE_THREAD__)
   void* warm_up[1];
   (void)::backtrace(warm_up, 1);  // loads its library now rather than in the handler

@@ -103,18 +103,17 @@ void ScriptRunner::wait_for_children() {
   });
 }
 
+// Children that are not scripts are orphans that this process has inherited as PID 1 of a container.
 void ScriptRunner::reap() {
-  std::vector<std::pair<uint64_t, int>> running;
-  for (const auto& script : queue_.scripts()) {
-    if (script.pid > 0) running.emplace_back(script.id, script.pid);
-  }
-  for (const auto& [id, pid] : running) {
-    int status = 0;
-    if (::waitpid(pid, &status, WNOHANG) != pid) continue;
+  int status = 0;
+  for (pid_t pid = 0; (pid = ::waitpid(-1, &status, WNOHANG)) > 0;) {
+    const auto& scripts = queue_.scripts();
+    const auto script = std::ranges::find_if(scripts, [&](const auto& one) { return one.pid == pid; });
+    if (script == scripts.end()) continue;
     const ScriptQueue::End end =
         WIFSIGNALED(status) ? ScriptQueue::End{WTERMSIG(status), true} : ScriptQueue::End{WEXITSTATUS(status), false};
     log::debug("-script-child {} {} {}", pid, end.by_signal ? 0 : end.code, end.by_signal ? end.code : 0);
-    ended(id, end);
+    ended(script->id, end);
   }
   step();
 }
