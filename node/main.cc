@@ -18,6 +18,7 @@
 #include "common/config/option_list.h"
 #include "common/config/text_file.h"
 #include "common/log/log.h"
+#include "common/process/memory_limit.h"
 #include "common/process/memory_test.h"
 #include "common/process/process.h"
 #include "common/process/system_check.h"
@@ -122,9 +123,9 @@ int check_system(const node::NodeOptions& options, FileSystem& fs) {
                                    {.directory = options.dir,
                                     .tcp_backlog = options.tcp_backlog,
                                     .max_clients = options.maxclients,
-                                    .disk_bytes = std::max(options.engine.max_memory_bytes, kMinDisk),
+                                    .disk_bytes = std::max(options.maxmemory.bytes, kMinDisk),
                                     .keeps_data = true,
-                                    .maxmemory = options.engine.max_memory_bytes,
+                                    .maxmemory = options.maxmemory.bytes,
                                     .disable_huge_pages = options.disable_thp},
                                    node::check_bus_port(options, fs));
 }
@@ -153,6 +154,10 @@ int serve(node::NodeOptions& options, config::Registry& registry, const std::str
         "holdfast-node /path/to/redis.conf");
   } else {
     log::warning("Configuration loaded");
+  }
+  PosixFileSystem kernel_files;
+  if (const auto warning = process::memory_warning(process::memory_limit(kernel_files), options.maxmemory.bytes)) {
+    log::warning("{}", *warning);
   }
   options.maxclients = process::fit_open_files(options.maxclients);  // before anything needs descriptors
   const auto ended = node::NodeServer(options, registry, config_file).run();

@@ -13,6 +13,9 @@
 #include <string>
 #include <system_error>
 
+#include "common/fs/file_system.h"
+#include "common/process/control_groups.h"
+
 namespace holdfast::process {
 
 namespace {
@@ -20,14 +23,11 @@ namespace {
 // Returns the pids.max of the nearest control group that has one, from this process's own upwards. In a container, only
 // the groups visible there count.
 std::string group_limit() {
-  std::ifstream groups("/proc/self/cgroup");
-  for (std::string line; std::getline(groups, line);) {
-    if (!line.starts_with("0::/")) continue;
-    for (std::string path = line.substr(3); !path.empty(); path.resize(path.rfind('/'))) {
-      std::ifstream file("/sys/fs/cgroup" + (path == "/" ? "" : path) + "/pids.max");
-      std::string limit;
-      if (std::getline(file, limit) && limit != "max") return limit;
-    }
+  PosixFileSystem fs;
+  for (const std::string& group : control_groups(fs, "pids")) {
+    std::ifstream file(group + "/pids.max");
+    std::string limit;
+    if (std::getline(file, limit) && limit != "max") return limit;
   }
   return "";
 }

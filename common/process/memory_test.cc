@@ -6,7 +6,7 @@
 
 #include <cstdio>
 
-#include "common/process/available_memory.h"
+#include "common/process/memory_limit.h"
 
 namespace holdfast::process {
 

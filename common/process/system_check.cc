@@ -97,13 +97,16 @@ Finding clock_source(const SystemFacts& facts) {
 }
 
 Finding memory(const SystemFacts& facts, const SystemNeeds& needs) {
-  if (!facts.memory_bytes) return unknown("memory", "/proc/meminfo cannot be read here");
-  const uint64_t most = *facts.memory_bytes / 4 * 3;
-  std::string found = readable(*facts.memory_bytes);
-  if (needs.maxmemory == 0) return good("memory", found + ", no maxmemory is set");
-  found += fmt::format(", maxmemory {}", readable(needs.maxmemory));
-  if (needs.maxmemory <= most) return good("memory", std::move(found));
-  return lacking("memory", std::move(found), fmt::format("# in the config file: maxmemory {}mb", most / kMegabyte),
+  const MemoryLimit& limit = facts.memory;
+  std::string found =
+      fmt::format("{}{}, {}", readable(limit.bytes), limit.of_control_group ? " (cgroup limit)" : "",
+                  needs.maxmemory == 0 ? "no maxmemory is set" : "maxmemory " + readable(needs.maxmemory));
+  std::string remedy = "# in the config file: maxmemory 75%";
+  if (needs.maxmemory == 0 && limit.of_control_group) {
+    return lacking("memory", std::move(found), std::move(remedy), "otherwise the kernel kills the node at the limit");
+  }
+  if (needs.maxmemory <= limit.bytes / 4 * 3) return good("memory", std::move(found));
+  return lacking("memory", std::move(found), std::move(remedy),
                  "leave a quarter of the memory for replication, clients and the system");
 }
 
@@ -181,6 +184,14 @@ std::string system_report(const std::vector<Finding>& findings) {
       "{}\nTo fix this, run as root (to persist, put sysctl settings in /etc/sysctl.d and run echo "
       "lines at boot):\n{}",
       table, remedies);
+}
+
+std::optional<std::string> memory_warning(const MemoryLimit& limit, uint64_t maxmemory) {
+  if (!limit.of_control_group || (maxmemory != 0 && maxmemory < limit.bytes)) return std::nullopt;
+  return fmt::format(
+      "WARNING: This process has a memory limit (cgroup) of {}, but maxmemory is {}. The kernel will kill the node when "
+      "it reaches the limit. Set 'maxmemory 75%' to reject writes or evict keys before that.",
+      readable(limit.bytes), maxmemory == 0 ? "not set" : readable(maxmemory));
 }
 
 int run_system_check(FileSystem& fs, SystemNeeds needs, std::vector<Finding> others) {

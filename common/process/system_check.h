@@ -4,10 +4,12 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <vector>
 
 #include "common/fs/file_system.h"
+#include "common/process/memory_limit.h"
 #include "common/process/system_facts.h"
 
 namespace holdfast::process {
@@ -38,6 +40,9 @@ std::vector<Finding> check_system(const SystemFacts& facts, const SystemNeeds& n
 
 // Returns a table of the findings, and below it the remedies as lines for a shell.
 std::string system_report(const std::vector<Finding>& findings);
+
+// Returns a line for the server log if a node would reach the limit of its control group before `maxmemory`.
+std::optional<std::string> memory_warning(const MemoryLimit& limit, uint64_t maxmemory);
 
 // Prints the report, with `others` at its end. Returns the exit status: 1 if anything is lacking, else 0. What is unknown does
 // not count.

@@ -16,7 +16,6 @@ namespace {
 
 constexpr const char* kHugePages = "/sys/kernel/mm/transparent_hugepage/enabled";
 constexpr const char* kClockSources = "/sys/devices/system/clocksource/clocksource0/";
-constexpr const char* kMemoryLimits[] = {"/sys/fs/cgroup/memory.max", "/sys/fs/cgroup/memory/memory.limit_in_bytes"};
 
 std::string text_of(FileSystem& fs, const std::string& path) {
   const auto content = read_whole_file(fs, path);
@@ -30,26 +29,6 @@ std::string chosen_word(std::string_view text) {
   const size_t begin = text.find('['), end = text.find(']');
   if (begin == std::string_view::npos || end == std::string_view::npos || end < begin) return {};
   return std::string(text.substr(begin + 1, end - begin - 1));
-}
-
-// A line of /proc/meminfo: "MemTotal:       24683520 kB".
-std::optional<uint64_t> bytes_in(std::string_view text, std::string_view name) {
-  for (const std::string_view line : split(text, '\n')) {
-    if (!line.starts_with(name)) continue;
-    const std::string_view value = trim(line.substr(name.size()));
-    const auto kilobytes = parse_uint64(value.substr(0, value.find(' ')));
-    if (kilobytes) return *kilobytes * 1024;
-  }
-  return std::nullopt;
-}
-
-std::optional<uint64_t> memory_of(FileSystem& fs, std::string_view meminfo) {
-  std::optional<uint64_t> bytes = bytes_in(meminfo, "MemTotal:");
-  for (const char* path : kMemoryLimits) {
-    const auto limit = number_of(fs, path);
-    if (limit) bytes = std::min(bytes.value_or(UINT64_MAX), *limit);
-  }
-  return bytes;
 }
 
 uint64_t raise_open_files(uint64_t wanted) {
@@ -98,7 +77,6 @@ Result<Nanos> time_to_sync(FileSystem& fs, const Clock& clock, const std::string
 }  // namespace
 
 SystemFacts read_system_facts(FileSystem& fs, const Clock& clock, const std::string& directory, uint64_t open_files) {
-  const std::string meminfo = text_of(fs, "/proc/meminfo");
   const std::string sources = text_of(fs, fmt::format("{}available_clocksource", kClockSources));
   return {
       .overcommit_memory = number_of(fs, "/proc/sys/vm/overcommit_memory"),
@@ -108,8 +86,8 @@ SystemFacts read_system_facts(FileSystem& fs, const Clock& clock, const std::str
       .huge_pages = chosen_word(text_of(fs, kHugePages)),
       .can_disable_huge_pages = disable_huge_pages(),
       .open_files = raise_open_files(open_files),
-      .memory_bytes = memory_of(fs, meminfo),
-      .swap_bytes = bytes_in(meminfo, "SwapTotal:"),
+      .memory = memory_limit(fs),
+      .swap_bytes = machine_memory(fs, "SwapTotal:"),
       .clock_source = text_of(fs, fmt::format("{}current_clocksource", kClockSources)),
       .has_tsc = std::ranges::count(split(sources, ' '), "tsc") != 0,
       .clock_time = time_to_read(clock),

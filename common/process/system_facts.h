@@ -10,6 +10,7 @@
 
 #include "common/base/result.h"
 #include "common/fs/file_system.h"
+#include "common/process/memory_limit.h"
 #include "common/time/clock.h"
 
 namespace holdfast::process {
@@ -17,10 +18,10 @@ namespace holdfast::process {
 // A fact that the system does not tell is nullopt: in a container, files of /proc and /sys may be missing or hidden.
 struct SystemFacts {
   std::optional<uint64_t> overcommit_memory, somaxconn, syncookies, swappiness;  // sysctl settings
-  std::string huge_pages;                // "always", "madvise", "never", or "" if unknown
-  bool can_disable_huge_pages = false;   // whether this process can do without them
-  uint64_t open_files = 0;               // how many this process may have, up to the number that was asked for
-  std::optional<uint64_t> memory_bytes;  // of the machine, or of the container if that is less
+  std::string huge_pages;               // "always", "madvise", "never", or "" if unknown
+  bool can_disable_huge_pages = false;  // whether this process can do without them
+  uint64_t open_files = 0;              // how many this process may have, up to the number that was asked for
+  MemoryLimit memory;
   std::optional<uint64_t> swap_bytes;
   std::string clock_source;        // "" if unknown
   bool has_tsc = false;            // whether the kernel offers tsc as a clock source

@@ -315,7 +315,7 @@ void NodeServer::configure_parts() {
   server::apply_options(options_, server_.settings);
   server_.limit_client_memory(client_memory_limit(options_));
   links_.limit_memory(options_.proxy_receipts_memory);
-  lazy_free_.limit_memory(options_.engine.max_memory_bytes);
+  lazy_free_.limit_memory(options_.maxmemory.bytes);
   node_.configure(node_config(options_));
   set_double_format(node_.config().double_format());
   node_.set_hz(hz_);

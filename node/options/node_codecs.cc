@@ -1,6 +1,7 @@
 #include "node/options/node_codecs.h"
 
 #include <algorithm>
+#include <utility>
 
 #include "common/base/ip_address.h"
 #include "common/base/text.h"
@@ -128,6 +129,29 @@ Codec<std::optional<Endpoint>> replicaof_codec() {
               [](const std::optional<Endpoint>& value) {
                 if (!value) return std::vector<Option::Line>{{{"no", "one"}}};
                 return std::vector<Option::Line>{{{value->host, fmt::format("{}", value->port)}}};
+              }};
+}
+
+Codec<MaxMemory> maxmemory_codec(std::function<uint64_t()> memory_limit) {
+  return {.parse = [limit = std::move(memory_limit)](MaxMemory& value, const Words& words, size_t) -> Result<> {
+            const std::string_view text = words[0];
+            if (text.ends_with('%')) {
+              const uint64_t percent = parse_uint64(text.substr(0, text.size() - 1)).value_or(0);
+              if (percent < 1 || percent > 100) return fail("a percentage must be a whole number from 1 to 100");
+              value = {.bytes = limit() * percent / 100, .percent = percent};
+              return {};
+            }
+            const auto bytes = config::parse_memory_in(text, 0, UINT64_MAX);
+            if (!bytes) return std::unexpected(bytes.error());
+            value = {.bytes = *bytes};
+            return {};
+          },
+          .get = [](const MaxMemory& value) { return fmt::format("{}", value.bytes); },
+          .lines =
+              [](const MaxMemory& value) {
+                const std::string text =
+                    value.percent != 0 ? fmt::format("{}%", value.percent) : config::format_memory_unit(value.bytes);
+                return std::vector<Option::Line>{{{text}}};
               }};
 }
 

@@ -4,6 +4,7 @@
 #include <limits>
 
 #include "common/base/text.h"
+#include "common/process/memory_limit.h"
 #include "node/options/node_codecs.h"
 
 namespace holdfast::node {
@@ -25,7 +26,6 @@ constexpr int64_t kIntMax = std::numeric_limits<int32_t>::max();
 constexpr int64_t kIntMin = std::numeric_limits<int32_t>::min();
 constexpr int64_t kLongMax = std::numeric_limits<int64_t>::max();
 constexpr uint64_t kMemoryMax = std::numeric_limits<int64_t>::max();
-constexpr uint64_t kUnsignedMax = std::numeric_limits<uint64_t>::max();
 
 Result<> check_redis_version(const std::string& version) {
   const auto parts = split(version, '.');
@@ -235,8 +235,9 @@ std::string policy_caveat(const config::Words& words) {
 }
 
 void add_memory_rows(Registry& r, NodeOptions& o) {
-  r.memory("maxmemory", o.engine.max_memory_bytes, 0, kUnsignedMax, kMutable,
-           "Memory limit for the dataset; 0 means no limit.");
+  r.custom<MaxMemory>(
+      "maxmemory", o.maxmemory, maxmemory_codec(process::memory_limit_bytes), kMutable,
+      "Memory limit for the dataset, in bytes or as a percentage of the container's or machine's memory; 0 means no limit.");
   r.enumeration<EvictionPolicy>("maxmemory-policy", o.engine.eviction_policy, policies_of_all_versions(), kMutable,
                                 "Which keys to evict when maxmemory is reached.")
       .caveat(policy_caveat);

@@ -29,6 +29,16 @@ enum class ForeignValues : uint8_t { refuse, skip };
 enum class SanitizePayload : uint8_t { no, yes, clients };
 enum class PropagationErrors : uint8_t { ignore, panic, panic_on_replicas };
 
+// The value of `maxmemory`.
+struct MaxMemory {
+  uint64_t bytes = 0;    // 0: no limit
+  uint64_t percent = 0;  // of the process's memory limit, if `bytes` was computed from that
+  // A percentage remains the same setting when the limit changes.
+  bool operator==(const MaxMemory& other) const {
+    return percent == other.percent && (percent != 0 || bytes == other.bytes);
+  }
+};
+
 struct NodeOptions : config::ServerOptions {
   // Options that only one part uses are in a struct of that part.
   EngineOptions engine;
@@ -39,6 +49,7 @@ struct NodeOptions : config::ServerOptions {
 
   std::string redis_version{kRedisVersion};  // that clients are told
   int databases = 16;
+  MaxMemory maxmemory;
   uint64_t proxy_receipts_memory = 32ULL << 20;
   bool value_compression = false;
 

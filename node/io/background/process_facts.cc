@@ -10,6 +10,7 @@
 
 #include "common/memory/jemalloc.h"
 #include "common/memory/usage.h"
+#include "common/process/memory_limit.h"
 
 namespace holdfast::node {
 
@@ -93,7 +94,8 @@ uint64_t resident_set_bytes() {
 }
 
 uint64_t system_memory_bytes() {
-  return static_cast<uint64_t>(::sysconf(_SC_PHYS_PAGES)) * static_cast<uint64_t>(::sysconf(_SC_PAGESIZE));
+  static const uint64_t bytes = process::memory_limit_bytes();  // read once, because INFO is frequent
+  return bytes;
 }
 
 std::string system_name() {

@@ -16,6 +16,7 @@ constexpr std::string_view kAnswersUnlessSet = "7.0.15";
 NodeConfig node_config(const NodeOptions& options) {
   NodeConfig config{options.engine};
   config.access.count_frequency = by_frequency(config.eviction_policy);
+  config.max_memory_bytes = options.maxmemory.bytes;
   config.max_bulk_bytes = static_cast<int64_t>(options.proto_max_bulk_len);
   config.hz = config.configured_hz = options.hz;
   config.debug = options.enable_debug_command;
@@ -45,7 +46,7 @@ NodeConfig node_config(const NodeOptions& options) {
 Result<> check_strict_mode(const NodeOptions& options) {
   if (!options.replication.strict) return {};
   if (options.cluster.enabled) return fail("strict-mode needs sentinels, and does not work in a cluster");
-  if (options.engine.max_memory_bytes != 0 && options.engine.eviction_policy != EvictionPolicy::noeviction) {
+  if (options.maxmemory.bytes != 0 && options.engine.eviction_policy != EvictionPolicy::noeviction) {
     log::warning(
         "Strict mode does not prevent eviction. Set maxmemory-policy noeviction to keep every acknowledged write.");
   }
@@ -126,8 +127,7 @@ cluster::Options cluster_options(const NodeOptions& options) {
 uint64_t client_memory_limit(const NodeOptions& options) {
   const config::MemoryOrPercent& limit = options.maxmemory_clients;
   if (!limit.percent) return limit.value;
-  return static_cast<uint64_t>(static_cast<double>(options.engine.max_memory_bytes) * static_cast<double>(limit.value) /
-                               100);
+  return static_cast<uint64_t>(static_cast<double>(options.maxmemory.bytes) * static_cast<double>(limit.value) / 100);
 }
 
 }  // namespace holdfast::node

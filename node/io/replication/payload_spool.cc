@@ -11,7 +11,7 @@
 #include <vector>
 
 #include "common/log/log.h"
-#include "common/process/available_memory.h"
+#include "common/process/memory_limit.h"
 
 namespace holdfast::node {
 

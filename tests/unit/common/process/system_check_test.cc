@@ -26,7 +26,7 @@ SystemFacts good_machine() {
           .huge_pages = "always",
           .can_disable_huge_pages = true,
           .open_files = 65536,
-          .memory_bytes = 16ULL << 30,
+          .memory = {.bytes = 16ULL << 30},
           .swap_bytes = 0,
           .clock_source = "tsc",
           .has_tsc = true,
@@ -58,7 +58,7 @@ TEST(SystemCheck, NamesWhatIsLackingAndTheCommandThatMendsIt) {
   facts.swap_bytes = 1 << 30;
   facts.can_disable_huge_pages = false;
   facts.open_files = 1024;
-  facts.memory_bytes = 9ULL << 30;
+  facts.memory.bytes = 9ULL << 30;
   facts.clock_source = "acpi_pm";
   facts.clock_time = Nanos(900);
   facts.disk->available = 1ULL << 30;
@@ -67,7 +67,7 @@ TEST(SystemCheck, NamesWhatIsLackingAndTheCommandThatMendsIt) {
   for (const char* remedy :
        {"sysctl -w vm.overcommit_memory=1", "sysctl -w net.core.somaxconn=511", "sysctl -w net.ipv4.tcp_syncookies=1",
         "sysctl -w vm.swappiness=1", "echo madvise > /sys/kernel/mm/transparent_hugepage/enabled", "ulimit -n 10032",
-        "maxmemory 6912mb", "echo tsc > ", "# make room for 8.0 GB", "# use a faster disk for /data"}) {
+        "maxmemory 75%", "echo tsc > ", "# make room for 8.0 GB", "# use a faster disk for /data"}) {
     EXPECT_THAT(text, HasSubstr(remedy));
   }
   EXPECT_THAT(text, Not(HasSubstr("ok ")));
@@ -75,12 +75,32 @@ TEST(SystemCheck, NamesWhatIsLackingAndTheCommandThatMendsIt) {
 
 TEST(SystemCheck, WhatTheSystemDoesNotTellIsUnknownAndNotLacking) {
   SystemFacts facts = good_machine();
-  facts.overcommit_memory = facts.somaxconn = facts.syncookies = facts.swap_bytes = facts.memory_bytes = std::nullopt;
+  facts.overcommit_memory = facts.somaxconn = facts.syncookies = facts.swap_bytes = std::nullopt;
   facts.huge_pages = facts.clock_source = "";
   facts.disk = fail("/data: Permission denied");
   facts.sync_time = fail("/data: Permission denied");
   const std::string text = report(facts);
   EXPECT_THAT(text, AllOf(HasSubstr("unknown"), HasSubstr("Permission denied"), Not(HasSubstr("LACKING"))));
+}
+
+TEST(SystemCheck, AContainerWithALimitNeedsMaxmemory) {
+  SystemFacts facts = good_machine();
+  SystemNeeds needs = kNode;
+  needs.maxmemory = 0;
+  EXPECT_THAT(report(facts, needs), HasSubstr("No problems found"));
+  facts.memory = {.bytes = 96 << 20, .of_control_group = true};
+  EXPECT_THAT(report(facts, needs),
+              AllOf(HasSubstr("96 MB (cgroup limit), no maxmemory is set"), HasSubstr("maxmemory 75%")));
+  needs.maxmemory = 72 << 20;
+  EXPECT_THAT(report(facts, needs), HasSubstr("No problems found"));
+}
+
+TEST(SystemCheck, WarnsAtStartupIfTheLimitComesBeforeMaxmemory) {
+  const MemoryLimit container{.bytes = 96 << 20, .of_control_group = true};
+  EXPECT_THAT(memory_warning(container, 0).value_or(""), HasSubstr("of 96 MB, but maxmemory is not set"));
+  EXPECT_THAT(memory_warning(container, 1 << 30).value_or(""), HasSubstr("of 96 MB, but maxmemory is 1.0 GB"));
+  EXPECT_EQ(memory_warning(container, 80 << 20), std::nullopt);
+  EXPECT_EQ(memory_warning({.bytes = 96 << 20}, 0), std::nullopt);
 }
 
 TEST(SystemCheck, ASentinelNeedsNothingForData) {
@@ -105,7 +125,7 @@ TEST(SystemFacts, AreReadFromTheKernelsFiles) {
   EXPECT_EQ(facts.overcommit_memory, 0);
   EXPECT_EQ(facts.somaxconn, 4096);
   EXPECT_EQ(facts.syncookies, std::nullopt);
-  EXPECT_EQ(facts.memory_bytes, 8 << 20);
+  EXPECT_EQ(facts.memory.bytes, 8 << 20);
   EXPECT_EQ(facts.swap_bytes, 2 << 20);
   EXPECT_EQ(facts.huge_pages, "madvise");
   EXPECT_EQ(facts.clock_source, "hpet");

@@ -4,6 +4,7 @@
 
 #include "common/config/loader.h"
 #include "common/config/rewriter.h"
+#include "node/options/node_codecs.h"
 #include "tests/support/faulty_file_system.h"
 
 namespace holdfast::node {
@@ -100,7 +101,7 @@ TEST_F(NodeOptionsTest, MistakesHaveRedisReasons) {
   EXPECT_EQ(mistake("appendfilename a/b"), "appendfilename can't be a path, just a filename");
   EXPECT_EQ(mistake("appendfilename \"\""), "appendfilename can't be empty");
   EXPECT_EQ(mistake("appenddirname a/b"), "appenddirname can't be a path, just a dirname");
-  EXPECT_EQ(mistake("maxmemory 10%"), "argument must be a memory value");
+  EXPECT_EQ(mistake("maxmemory lots"), "argument must be a memory value");
   EXPECT_EQ(mistake("repl-backlog-size 0"), "argument must be between 1 and 9223372036854775807 inclusive");
   EXPECT_EQ(mistake("appendfsync sometimes"), "argument(s) must be one of the following: everysec, always, no");
   EXPECT_EQ(mistake("cluster-announce-hostname a_b"),
@@ -114,11 +115,39 @@ TEST_F(NodeOptionsTest, MistakesHaveRedisReasons) {
 
 TEST_F(NodeOptionsTest, MemoryTakesUnitsAndSaturates) {
   EXPECT_TRUE(load("maxmemory 1K\n").ok());
-  EXPECT_EQ(options.engine.max_memory_bytes, 1000u);
+  EXPECT_EQ(options.maxmemory.bytes, 1000u);
   EXPECT_TRUE(load("maxmemory 2GB\n").ok());
   EXPECT_EQ(get("maxmemory"), "2147483648");
   EXPECT_TRUE(load("maxmemory 99999999999999999999999\n").ok());
-  EXPECT_EQ(options.engine.max_memory_bytes, UINT64_MAX);
+  EXPECT_EQ(options.maxmemory.bytes, UINT64_MAX);
+}
+
+TEST_F(NodeOptionsTest, APercentageOfMemoryIsAWholeNumberUpTo100) {
+  for (const char* value : {"0%", "101%", "7.5%", "-5%", "%", "1gb%"}) {
+    EXPECT_EQ(mistake(fmt::format("maxmemory {}", value)), "a percentage must be a whole number from 1 to 100")
+        << value;
+  }
+  EXPECT_EQ(mistake("maxmemory 100%"), "none");
+}
+
+TEST(MaxMemoryOption, APercentageIsShownInBytesAndWrittenAsAPercentage) {
+  uint64_t limit = 96 << 20;
+  MaxMemory value;
+  config::TypedOption<MaxMemory> option("maxmemory", value, maxmemory_codec([&] { return limit; }), config::kMutable,
+                                        "");
+  ASSERT_TRUE(option.set("75%"));
+  EXPECT_EQ(option.get(), "75497472");
+  EXPECT_EQ(option.lines().at(0).words, config::Words{"75%"});
+
+  limit *= 2;  // The container was resized.
+  const std::vector<config::Occurrence> in_file{{.words = {"75%"}}};
+  EXPECT_TRUE(option.matches(in_file));
+  ASSERT_TRUE(option.set("75%"));
+  EXPECT_EQ(value.bytes, 144U << 20);
+
+  ASSERT_TRUE(option.set("144mb"));
+  EXPECT_FALSE(option.matches(in_file));
+  EXPECT_EQ(option.lines().at(0).words, config::Words{"144mb"});
 }
 
 TEST_F(NodeOptionsTest, ImmutableOptionsCannotBeSet) {

@@ -164,10 +164,10 @@ TEST_F(RewriteRule, ACommandLineThatChangesCountsAgain) {
   ASSERT_TRUE(config::rewrite_config_file(fs, kFile, run.registry, before));
   Started same, other;
   ASSERT_TRUE(same.start({fs.content(kFile), before.given, "/etc"}, fs).ok());
-  EXPECT_EQ(same.options.engine.max_memory_bytes, 200ULL << 20);
+  EXPECT_EQ(same.options.maxmemory.bytes, 200ULL << 20);
   EXPECT_FALSE(same.options.replicaof);
   ASSERT_TRUE(other.start({fs.content(kFile), "maxmemory 300mb\nreplicaof 10.0.0.2 1\n", "/etc"}, fs).ok());
-  EXPECT_EQ(other.options.engine.max_memory_bytes, 300ULL << 20);
+  EXPECT_EQ(other.options.maxmemory.bytes, 300ULL << 20);
   EXPECT_EQ(other.options.replicaof, (Endpoint{"10.0.0.2", 1}));
 }
 
@@ -300,7 +300,7 @@ TEST_F(RewriteRule, AnOperatorsLineAfterAnIncludeAlwaysOverridesIt) {
   ASSERT_TRUE(config::rewrite_config_file(fs, kFile, run.registry, {"", "", "/etc"}));
   fs.put("/etc/more.conf", "maxmemory 200\n");
   EXPECT_TRUE(next.start({fs.content(kFile), "", "/etc"}, fs).warnings.empty());
-  EXPECT_EQ(next.options.engine.max_memory_bytes, 160u);
+  EXPECT_EQ(next.options.maxmemory.bytes, 160u);
 }
 
 }  // namespace

@@ -1,0 +1,83 @@
+#include "common/process/memory_limit.h"
+
+#include <unistd.h>
+
+#include <algorithm>
+#include <string>
+
+#include "common/base/text.h"
+#include "common/process/control_groups.h"
+
+namespace holdfast::process {
+
+namespace {
+
+// Returns the number after `name` in a file with lines of the form `name number ...`, or the file's first word if `name`
+// is empty. Returns nullopt for "max".
+std::optional<uint64_t> number_in(FileSystem& fs, const std::string& path, std::string_view name = {}) {
+  const std::string text = read_whole_file(fs, path).value_or("");
+  for (const std::string_view line : split(text, '\n')) {
+    if (!line.starts_with(name)) continue;
+    const std::string_view value = trim(line.substr(name.size()));
+    return parse_uint64(value.substr(0, value.find(' ')));
+  }
+  return std::nullopt;
+}
+
+// The first file is that of v2. In v1, memory.stat also covers the groups above, which a container cannot see.
+std::optional<uint64_t> limit_of_group(FileSystem& fs, const std::string& group) {
+  if (const auto limit = number_in(fs, group + "/memory.max")) return limit;
+  if (const auto limit = number_in(fs, group + "/memory.stat", "hierarchical_memory_limit ")) return limit;
+  return number_in(fs, group + "/memory.limit_in_bytes");
+}
+
+// The kernel frees a group's inactive page cache when memory is short, so that does not count as used.
+uint64_t used_by_group(FileSystem& fs, const std::string& group) {
+  const auto in_v2 = number_in(fs, group + "/memory.current");
+  const uint64_t used = in_v2 ? *in_v2 : number_in(fs, group + "/memory.usage_in_bytes").value_or(0);
+  const auto cached = number_in(fs, group + "/memory.stat", in_v2 ? "inactive_file " : "total_inactive_file ");
+  return used - std::min(used, cached.value_or(0));
+}
+
+uint64_t physical_memory() {
+  return static_cast<uint64_t>(::sysconf(_SC_PHYS_PAGES)) * static_cast<uint64_t>(::sysconf(_SC_PAGESIZE));
+}
+
+}  // namespace
+
+std::optional<uint64_t> machine_memory(FileSystem& fs, std::string_view name) {
+  const auto kilobytes = number_in(fs, "/proc/meminfo", name);
+  return kilobytes ? std::optional(*kilobytes * 1024) : std::nullopt;
+}
+
+MemoryLimit memory_limit(FileSystem& fs) {
+  // /proc/meminfo comes first because LXC shows a container's limit there. A sandbox may hide the file.
+  MemoryLimit lowest{.bytes = machine_memory(fs, "MemTotal:").value_or(physical_memory())};
+  for (const std::string& group : control_groups(fs, "memory")) {
+    const auto limit = limit_of_group(fs, group);
+    if (limit && *limit < lowest.bytes) lowest = {.bytes = *limit, .of_control_group = true};
+  }
+  return lowest;
+}
+
+uint64_t memory_limit_bytes() {
+  PosixFileSystem fs;
+  return memory_limit(fs).bytes;
+}
+
+uint64_t available_memory(FileSystem& fs) {
+  uint64_t available = machine_memory(fs, "MemAvailable:").value_or(UINT64_MAX);
+  for (const std::string& group : control_groups(fs, "memory")) {
+    const auto limit = limit_of_group(fs, group);
+    if (!limit || *limit >= physical_memory()) continue;
+    available = std::min(available, *limit - std::min(*limit, used_by_group(fs, group)));
+  }
+  return available;
+}
+
+uint64_t available_memory() {
+  PosixFileSystem fs;
+  return available_memory(fs);
+}
+
+}  // namespace holdfast::process

@@ -1,0 +1,30 @@
+// How much memory the machine and the control groups (a container's limit, systemd's MemoryMax) allow this process.
+//
+// Each call reads a few small files of the kernel.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string_view>
+
+#include "common/fs/file_system.h"
+
+namespace holdfast::process {
+
+struct MemoryLimit {
+  uint64_t bytes = 0;
+  bool of_control_group = false;  // false: the machine's memory is the only limit
+};
+
+// Returns the lowest limit of the process's control groups, or the machine's memory if that is less.
+MemoryLimit memory_limit(FileSystem& fs);
+uint64_t memory_limit_bytes();  // the same, from the operating system's files
+
+// Returns what the system can still give this process without taking any from others, or UINT64_MAX if it is unknown.
+uint64_t available_memory(FileSystem& fs);
+uint64_t available_memory();  // the same, from the operating system's files
+
+// Returns a line of /proc/meminfo, such as "SwapTotal:", in bytes.
+std::optional<uint64_t> machine_memory(FileSystem& fs, std::string_view name);
+
+}  // namespace holdfast::process
