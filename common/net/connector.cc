@@ -27,8 +27,9 @@ Connector::Connector(boost::asio::io_context& io, Options options, Encryption::D
     : options_(std::move(options)),
       done_(std::move(done)),
       socket_(io.get_executor()),
-      resolver_(io.get_executor()),
-      timer_(io) {}
+      resolver_(io),
+      timer_(io),
+      address_timer_(io) {}
 
 void Connector::begin() {
   if (options_.timeout.count() > 0) {
@@ -46,18 +47,13 @@ void Connector::begin() {
   }
 }
 
-void Connector::resolve() try {
-  resolver_.async_resolve(
-      options_.address.host, std::to_string(options_.address.port), boost::asio::ip::resolver_base::numeric_service,
-      [self = shared_from_this()](boost::system::error_code error, const Tcp::resolver::results_type& results) {
-        if (!self->done_) return;
-        if (error) return self->finish(std::unexpected(to_error(error, "Failed to resolve hostname")));
-        for (const auto& result : results) self->candidates_.push_back(result.endpoint());
-        std::ranges::reverse(self->candidates_);
-        self->try_next();
-      });
-} catch (const boost::system::system_error& error) {  // asio failed to create its resolver thread
-  fail_later({fmt::format("Failed to resolve hostname: {}", error.what()), error.code().value()});
+void Connector::resolve() {
+  resolver_.look_up(options_.address.host, [self = shared_from_this()](const Resolver::Addresses& addresses) {
+    if (!addresses) return self->finish(fail("Failed to resolve hostname: {}", addresses.error().text));
+    for (const auto& address : *addresses) self->candidates_.emplace_back(address, self->options_.address.port);
+    std::ranges::reverse(self->candidates_);
+    self->try_next();
+  });
 }
 
 void Connector::try_next() {
@@ -68,8 +64,16 @@ void Connector::try_next() {
       last_error_ = opened.error();
       continue;
     }
+    // A vanished host at the head of the list must not use up the time of the other addresses.
+    if (options_.timeout.count() > 0 && !candidates_.empty()) {
+      address_timer_.start(options_.timeout / 3, [this] {
+        boost::system::error_code ignored;
+        socket_.cancel(ignored);
+      });
+    }
     socket_.async_connect(endpoint, [self = shared_from_this()](boost::system::error_code error) {
       if (!self->done_) return;
+      self->address_timer_.stop();
       if (!error) return self->connected();
       self->last_error_ = to_error(error, "connect");
       self->try_next();
@@ -123,6 +127,7 @@ void Connector::finish(Result<std::unique_ptr<Transport>> result) {
 void Connector::cancel() {
   done_ = nullptr;
   timer_.stop();
+  address_timer_.stop();
   resolver_.cancel();
   boost::system::error_code ignored;
   socket_.close(ignored);

@@ -12,6 +12,7 @@
 
 #include "common/base/endpoint.h"
 #include "common/net/encryption.h"
+#include "common/net/resolver.h"
 #include "common/net/socket.h"
 #include "common/net/timer.h"
 
@@ -49,8 +50,8 @@ class Connector final : public std::enable_shared_from_this<Connector> {
   Encryption::Done done_;  // null once it is over
   Socket socket_;
   std::optional<Encryption::HandshakeId> handshake_;
-  boost::asio::ip::basic_resolver<Tcp, Executor> resolver_;
-  Timer timer_;
+  Resolver resolver_;
+  Timer timer_, address_timer_;
   std::vector<Tcp::endpoint> candidates_;  // addresses still to try, the next one last
   Error last_error_{"no address to connect to"};
 };

@@ -1,6 +1,6 @@
 // The client side of a RESP connection: resolves, connects, sends commands and returns their replies in order.
 //
-// Executor thread only; nothing blocks (Asio's resolver resolves names in the background). Callbacks never run inside
+// Executor thread only; nothing blocks (names are resolved in the background). Callbacks never run inside
 // open(), send() or close(), nor after close(). A link is used once: after on_link_down it is dead, and its owner opens
 // a new one. Commands may be sent before the link is connected; they leave once it is.
 //

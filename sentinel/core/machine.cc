@@ -179,6 +179,7 @@ void Machine::look_at(Step& step, MonitoredPrimary& p) {
     survey_.ask(step, p);
     if (p.has_primary()) hellos_.publish(step, p);
     observer_.ping(step, p);
+    hurry_names(step, p);
     step.primaries.look_at(p, step.next_due());
     if (!step.looks_again()) return;
   }

@@ -1,5 +1,6 @@
 #include "sentinel/core/resolved_names.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "sentinel/core/failover/failovers.h"
@@ -8,6 +9,8 @@
 namespace holdfast::sentinel {
 
 namespace {
+
+constexpr Millis kLookUpWhileUnreachable{1000};
 
 // Moves replicas to their new addresses in the map. Removes those that turn out to be the primary or another replica.
 void replace_replicas(Step& step, Connections& connections, MonitoredPrimary& p) {
@@ -42,6 +45,19 @@ bool stays(const MonitoredPrimary& p, const Node& node, const Endpoint& address)
 }
 
 }  // namespace
+
+// A primary that has only moved must be found before it is voted down, however short down-after-milliseconds is.
+void hurry_names(Step& step, const MonitoredPrimary& p) {
+  if (!step.globals.resolve_hostnames) return;
+  const auto hurry = [&](const Endpoint& address, const Link& link, Millis period) {
+    const bool is_silent = link.silent_since && step.now - *link.silent_since >= period;
+    if (!link.up() || is_silent) step.names.hurry(address, period);
+  };
+  const Millis before_vote = std::clamp(p.settings.down_after / 4, Millis(50), kLookUpWhileUnreachable);
+  hurry(p.node->address, p.node->command, p.node->s_down ? kLookUpWhileUnreachable : before_vote);
+  for (const auto& [address, replica] : p.replicas) hurry(address, replica->command, kLookUpWhileUnreachable);
+  for (const auto& [id, view] : p.peers) hurry(view.peer->address, view.peer->link, kLookUpWhileUnreachable);
+}
 
 void move_to_resolved(Step& step, Connections& connections, Peers& peers, const std::string& name,
                       const std::vector<std::string>& addresses) {

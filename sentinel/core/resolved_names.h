@@ -1,4 +1,4 @@
-// Applies the result of resolving a host name to the instances that were given by that name.
+// Makes the instances that were given by host names follow those names to new addresses.
 #pragma once
 
 #include <string>
@@ -9,6 +9,9 @@
 #include "sentinel/core/peers/peers.h"
 
 namespace holdfast::sentinel {
+
+// Has the names of the group's unreachable instances looked up again soon. Nothing waits for the answers.
+void hurry_names(Step& step, const MonitoredPrimary& p);
 
 // `addresses` is empty if the name could not be resolved. Closes the connections of instances whose address changes.
 void move_to_resolved(Step& step, Connections& connections, Peers& peers, const std::string& name,

@@ -66,7 +66,7 @@ std::vector<net::RespLink::Command> greeting(const ConnectLink& wanted) {
 }  // namespace
 
 Links::Links(boost::asio::io_context& io, const Clock& clock, LinkListener& listener, Options options)
-    : io_(io), resolver_(io.get_executor()), clock_(clock), listener_(listener), options_(std::move(options)) {}
+    : io_(io), resolver_(io), clock_(clock), listener_(listener), options_(std::move(options)) {}
 
 Links::~Links() { close_all(); }
 
@@ -76,19 +76,16 @@ void Links::close_all() {
   links_.clear();
 }
 
-// The resolver has a thread of its own, where a slow name server makes nobody else wait.
 void Links::look_up(const std::string& name) {
-  resolver_.async_resolve(name, "",
-                          [this, name](boost::system::error_code error, const Resolver::results_type& results) {
-                            if (error == boost::asio::error::operation_aborted) return;
-                            std::vector<std::string> addresses;
-                            if (!error) {
-                              for (const auto& result : results)
-                                addresses.push_back(result.endpoint().address().to_string());
-                            }
-                            if (error) log::debug("{} does not resolve: {}", name, error.message());
-                            listener_.name_resolved(name, addresses);
-                          });
+  resolver_.look_up(name, [this, name](const net::Resolver::Addresses& found) {
+    std::vector<std::string> addresses;
+    if (found) {
+      for (const auto& address : *found) addresses.push_back(address.to_string());
+    } else {
+      log::debug("{} does not resolve: {}", name, found.error().text);
+    }
+    listener_.name_resolved(name, addresses);
+  });
 }
 
 void Links::perform(const Effect& effect, bool resolve) {

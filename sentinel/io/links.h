@@ -3,7 +3,6 @@
 #pragma once
 
 #include <boost/asio/io_context.hpp>
-#include <boost/asio/ip/tcp.hpp>
 #include <map>
 #include <memory>
 #include <set>
@@ -13,6 +12,7 @@
 #include <unordered_map>
 #include <vector>
 
+#include "common/net/resolver.h"
 #include "common/net/resp_link.h"
 #include "common/net/socket.h"
 #include "sentinel/commands/host.h"
@@ -80,10 +80,8 @@ class Links final : private net::RespLink::Handler {
   void on_link_shakes_hands(net::RespLink& link) override { listener_.link_shakes_hands(link.tag()); }
   void on_link_push(net::RespLink& link, const resp::Reply& message) override;
 
-  using Resolver = boost::asio::ip::basic_resolver<boost::asio::ip::tcp, net::Executor>;
-
   boost::asio::io_context& io_;
-  Resolver resolver_;
+  net::Resolver resolver_;
   const Clock& clock_;
   LinkListener& listener_;
   const Options options_;

@@ -97,12 +97,22 @@ std::string HostNames::answered(const std::string& name, const std::vector<std::
   const auto found = names_.find(name);
   if (found == names_.end()) return "";
   Name& entry = found->second;
+  entry.answered_at = now;
   entry.due = now + (addresses.empty() && entry.address.empty() ? kRetry : kRefresh);
   next_ = std::min(next_, entry.due);
   if (addresses.empty() || std::ranges::find(addresses, entry.address) != addresses.end()) return "";
   entry.address = addresses.front();
   std::erase_if(instances_, [&](const auto& instance) { return iequals(instance.second, name); });
   return entry.address;
+}
+
+void HostNames::hurry(const Endpoint& instance, Nanos period) {
+  const auto given = instances_.find(instance);
+  const auto found = given == instances_.end() ? names_.end() : names_.find(given->second);
+  if (found == names_.end() || found->second.due == Instant::max()) return;
+  Name& entry = found->second;
+  entry.due = std::min(entry.due, entry.answered_at + period);
+  next_ = std::min(next_, entry.due);
 }
 
 std::vector<std::string> HostNames::take_due(Instant now) {

@@ -52,6 +52,8 @@ class HostNames {
   // them. Returns the new address if it has changed, else "".
   std::string answered(const std::string& name, const std::vector<std::string>& addresses, Instant now);
 
+  // If this instance was given by a name, has that looked up again `period` after its last answer at the latest.
+  void hurry(const Endpoint& instance, Nanos period);
   // Returns the names to be resolved now. Each is returned once until it is answered.
   std::vector<std::string> take_due(Instant now);
   Instant next_due() const { return next_; }
@@ -60,6 +62,7 @@ class HostNames {
   struct Name {
     std::string address;  // "": none yet
     Instant due;          // Instant::max(): being looked up
+    Instant answered_at{};
   };
   struct IgnoringCase {
     using is_transparent = void;

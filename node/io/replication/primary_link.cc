@@ -28,6 +28,8 @@ namespace {
 constexpr size_t kReadBuffer = 256 * 1024;
 constexpr size_t kKeepBuffer = 4 * 1024 * 1024;  // frees a buffer that grew beyond this for a large command
 constexpr int64_t kProgressStep = 64 * 1024;     // bytes of a large command between two reports to a strict primary
+// A vanished host refuses nothing. This lets the kernel send three SYNs, and then the name is looked up again.
+constexpr Millis kConnectTimeout{3500};
 // The primary has accepted these commands already, so this node refuses only sizes that it cannot hold.
 constexpr resp::RequestLimits kStreamLimits{.max_bulk = INT64_MAX / 2};
 
@@ -87,7 +89,8 @@ PrimaryLink::PrimaryLink(Environment environment)
       machine_(env_.config, &env_.judge),
       spool_(env_.files),
       resolver_(env_.io),
-      timer_(env_.io) {}
+      timer_(env_.io),
+      connect_timer_(env_.io) {}
 
 PrimaryLink::~PrimaryLink() {
   *alive_ = false;
@@ -163,21 +166,11 @@ void PrimaryLink::perform(link_action::Connect& action) {
     connect_to(connection, {address, action.to.port});
     return;
   }
-  const auto resolved = [this, alive = alive_, connection](error_code failed,
-                                                           const tcp::resolver::results_type& results) {
-    if (!*alive || connection != connection_) return;
-    if (failed || results.empty()) {
-      lost(connection, failed ? failed.message() : "no address");
-    } else {
-      const auto turn = static_cast<std::ptrdiff_t>(failed_connects_ % results.size());
-      connect_to(connection, std::next(results.begin(), turn)->endpoint());
-    }
-  };
-  try {
-    resolver_.async_resolve(action.to.host, std::to_string(action.to.port), resolved);
-  } catch (const boost::system::system_error& error) {  // asio failed to create its resolver thread
-    asio::post(env_.io, [resolved, code = error.code()] { resolved(code, {}); });
-  }
+  resolver_.look_up(action.to.host, [this, connection, port = action.to.port](const net::Resolver::Addresses& found) {
+    if (connection != connection_) return;
+    if (!found) return lost(connection, found.error().text);
+    connect_to(connection, {(*found)[failed_connects_ % found->size()], port});
+  });
 }
 
 void PrimaryLink::connect_to(std::shared_ptr<Connection> connection, const tcp::endpoint& to) {
@@ -187,6 +180,7 @@ void PrimaryLink::connect_to(std::shared_ptr<Connection> connection, const tcp::
     net::bind_source(connection->socket.native_handle(), env_.config.bind_source);
   const auto tried = [this, alive = alive_, connection](error_code error) {
     if (!*alive || connection != connection_) return;
+    connect_timer_.stop();
     if (error) {
       lost(connection, error.message());
       return;
@@ -208,6 +202,7 @@ void PrimaryLink::connect_to(std::shared_ptr<Connection> connection, const tcp::
     asio::post(env_.io, [tried, failed] { tried(failed); });
     return;
   }
+  connect_timer_.start(kConnectTimeout, [this] { lost(std::shared_ptr(connection_), "Connection timed out"); });
   connection->socket.async_connect(to, tried);
 }
 
@@ -229,6 +224,7 @@ void PrimaryLink::connected(const std::shared_ptr<Connection>& connection, std::
 
 void PrimaryLink::perform(link_action::Close&) {
   resolver_.cancel();
+  connect_timer_.stop();
   if (connection_) {
     if (connection_->stream == nullptr) ++failed_connects_;
     connection_->close();

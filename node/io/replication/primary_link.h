@@ -16,6 +16,7 @@
 
 #include "common/base/endpoint.h"
 #include "common/fs/file_system.h"
+#include "common/net/resolver.h"
 #include "common/net/timer.h"
 #include "common/resp/request_parser.h"
 #include "common/time/clock.h"
@@ -137,8 +138,8 @@ class PrimaryLink {
   size_t failed_connects_ = 0;  // selects the next address of a host name that has several
   bool loading_ = false;
   uint64_t load_number_ = 0;  // tells the end of the present load from that of an abandoned one
-  boost::asio::ip::tcp::resolver resolver_;
-  net::Timer timer_;
+  net::Resolver resolver_;
+  net::Timer timer_, connect_timer_;
   std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);  // pending handlers check it
 };
 

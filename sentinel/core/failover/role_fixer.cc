@@ -14,6 +14,12 @@ constexpr Millis kAskAgain{500};  // peers that did not confirm our configuratio
 constexpr int kMaxDoublings = 3;
 constexpr Millis kLeaderGoesFirst{1000};  // strict mode: who has led the failover gives the orders
 
+// Returns whether waiting is costly. A second primary accepts writes. And when the primary of a joined group returns at
+// a new address, its writes have no copy until the replicas have been told.
+bool is_urgent(const MonitoredPrimary& p, const Node& node) {
+  return node.role_reported == Role::primary || (p.joined && !node.info.link_up);
+}
+
 }  // namespace
 
 // Waits for a while, because a newer configuration that has not reached us yet may be the cause. A node that reports to be
@@ -41,8 +47,9 @@ void RoleFixer::fix(Step& step, MonitoredPrimary& p) {
       continue;
     }
     const bool waited = step.due(since + 4 * step.timings.publish_period);
-    const bool answered = as_primary && p.node->info_at >= since && ConfigurationSurvey::is_newest_by_answers(p, since);
-    if (as_primary && !answered && step.due(p.configurations_asked + kAskAgain)) ConfigurationSurvey::want(step, p);
+    const bool urgent = is_urgent(p, replica);
+    const bool answered = urgent && p.node->info_at >= since && ConfigurationSurvey::is_newest_by_answers(p, since);
+    if (urgent && !answered && step.due(p.configurations_asked + kAskAgain)) ConfigurationSurvey::want(step, p);
     const bool confirmed = answered || (as_primary && step.due(since + step.timings.publish_period) &&
                                         ConfigurationSurvey::is_newest_by_hellos(step, p, since));
     if ((!waited && !confirmed) || !step.due(p.candidacy->next_attempt_at) || !step.due(change.next_order)) continue;
@@ -73,7 +80,7 @@ void RoleFixer::on_info(Step& step, MonitoredPrimary& p, Node& node) {
     change.orders = 0;
   } else if (!misplaced_since) {
     misplaced_since = step.now;
-    if (node.info.role == Role::primary) {  // what fix() needs to know
+    if (is_urgent(p, node)) {  // what fix() needs to know
       ConfigurationSurvey::want(step, p);
       NodeObserver::want_info(step, *p.node);
     }

@@ -113,8 +113,8 @@ void SentinelLinks::answered(const Endpoint& address, std::span<const Reply> rep
   sentinel.asked.reset();
   if (std::exchange(sentinel.ask_again, false)) ask(address);
   if (group.is_error() || primary.is_error()) {
-    locator_.lost(address);
-    return report_problem(address, std::string(resp::without_arguments((group.is_error() ? group : primary).text)));
+    // A name or a load balancer may lead to a sentinel of the right group next time.
+    return disconnect(address, std::string(resp::without_arguments((group.is_error() ? group : primary).text)));
   }
   PrimaryLocator::Report report{.id = id.is_error() ? fmt::format("{}:{}", address.host, address.port) : id.text,
                                 .epoch = parse_uint64(field(group, "config-epoch")).value_or(0)};

@@ -1,0 +1,123 @@
+#include "common/net/resolver.h"
+
+#include <fmt/format.h>
+#include <netdb.h>
+#include <sys/socket.h>
+
+#include <boost/asio/detail/signal_blocker.hpp>
+#include <boost/asio/executor_work_guard.hpp>
+#include <boost/asio/ip/tcp.hpp>
+#include <boost/asio/post.hpp>
+#include <cstring>
+#include <deque>
+#include <map>
+#include <mutex>
+#include <system_error>
+#include <thread>
+
+namespace holdfast::net {
+
+namespace {
+
+// The lookups of one event loop.
+class Lookups final : public boost::asio::io_context::service {
+ public:
+  static inline boost::asio::io_context::id id;
+
+  struct Request {
+    std::weak_ptr<bool> wanted;
+    Resolver::Done done;
+  };
+
+  explicit Lookups(boost::asio::io_context& io) : boost::asio::io_context::service(io) {}
+
+  void add(const std::string& name, const Resolver::Query& query, Request request) {
+    const auto [entry, is_new] = lookups_.try_emplace(name, Lookup{query, make_work_guard(get_io_context()), {}});
+    std::vector<Request>& requests = entry->second.requests;
+    if (requests.size() == requests.capacity()) {
+      std::erase_if(requests, [](const Request& each) { return each.wanted.expired(); });
+    }
+    requests.push_back(std::move(request));
+    if (is_new) waiting_.push_back(name);
+    start_waiting();
+  }
+
+ private:
+  struct Lookup {
+    Resolver::Query query;
+    boost::asio::executor_work_guard<boost::asio::io_context::executor_type> keeps_loop_running;
+    std::vector<Request> requests;
+  };
+  // A thread may outlive the event loop.
+  struct Mailbox {
+    std::mutex mutex;
+    bool open = true;
+  };
+
+  void start_waiting() {
+    for (; !waiting_.empty() && lookups_.size() - waiting_.size() < Resolver::kMaxThreads; waiting_.pop_front()) {
+      start(waiting_.front());
+    }
+  }
+
+  void start(const std::string& name) try {
+    const boost::asio::detail::signal_blocker inherited_by_the_thread;
+    std::thread([this, mailbox = mailbox_, name, query = lookups_.at(name).query] {
+      Resolver::Addresses addresses = query(name);
+      const std::scoped_lock lock(mailbox->mutex);
+      if (mailbox->open) finish_later(name, std::move(addresses));
+    }).detach();
+  } catch (const std::system_error& error) {
+    finish_later(name, fail("cannot start a thread: {}", error.what()));
+  }
+
+  void finish_later(const std::string& name, Resolver::Addresses addresses) {
+    boost::asio::post(get_io_context().get_executor(), [this, name, addresses = std::move(addresses)] {
+      const auto finished = lookups_.extract(name);
+      start_waiting();
+      for (const Request& request : finished.mapped().requests) {
+        if (!request.wanted.expired()) request.done(addresses);
+      }
+    });
+  }
+
+  void shutdown() override {
+    {
+      const std::scoped_lock lock(mailbox_->mutex);
+      mailbox_->open = false;
+    }
+    lookups_.clear();
+  }
+
+  std::map<std::string, Lookup> lookups_;  // running or waiting
+  std::deque<std::string> waiting_;
+  const std::shared_ptr<Mailbox> mailbox_ = std::make_shared<Mailbox>();
+};
+
+}  // namespace
+
+Resolver::Addresses Resolver::ask_system(const std::string& name) {
+  addrinfo hints{};
+  hints.ai_socktype = SOCK_STREAM;
+  addrinfo* found = nullptr;
+  if (const int code = ::getaddrinfo(name.c_str(), nullptr, &hints, &found); code != 0) {
+    return fail("{}", ::gai_strerror(code));
+  }
+  std::vector<boost::asio::ip::address> addresses;
+  for (const addrinfo* each = found; each != nullptr; each = each->ai_next) {
+    boost::asio::ip::tcp::endpoint endpoint;
+    if (each->ai_addrlen > endpoint.capacity()) continue;
+    std::memcpy(endpoint.data(), each->ai_addr, each->ai_addrlen);
+    addresses.push_back(endpoint.address());
+  }
+  ::freeaddrinfo(found);
+  if (addresses.empty()) return fail("the name has no IP address");
+  return addresses;
+}
+
+void Resolver::look_up(const std::string& name, Done done) {
+  if (wanted_ == nullptr) wanted_ = std::make_shared<bool>();
+  boost::asio::use_service<Lookups>(io_).add(name, query_, {wanted_, std::move(done)});
+}
+
+}  // namespace holdfast::net
