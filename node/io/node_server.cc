@@ -82,7 +82,7 @@ NodeServer::NodeServer(NodeOptions& options, config::Registry& registry, std::st
   persistence_.restorer().attach([this] { replication_.role().restore_saved(); },
                                  [this] { return replication_.role().strict().restore_committed(); });
   server_.on_turn_end([this] { end_turn(); });
-  process_.attach(node_, persistence_);
+  process_.attach(node_, persistence_, replication_.role());
   replication_host_.attach(node_, persistence_, snapshots_);
   replication_host_.on_primary_change([this](const auto& primary) { options_.replicaof = primary; });
   replication_host_.on_identity_change([this] { links_.history_changed(); });

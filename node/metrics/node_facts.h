@@ -4,6 +4,7 @@
 #pragma once
 
 #include <array>
+#include <cstddef>
 #include <cstdint>
 #include <memory>
 #include <optional>
@@ -30,6 +31,12 @@ struct NodeHealth {
   std::optional<double> loading_progress;  // 0 to 1, while loading
   // While a full sync is received: the bytes that have come, and their total if the primary tells it.
   std::optional<uint64_t> sync_read_bytes, sync_total_bytes;
+  bool holding = false;  // a replica keeps its data instead of syncing
+  // In a group that was joined by name:
+  size_t sentinels = 0;         // that reach this node, and know no later epoch than it does
+  size_t sentinels_needed = 0;  // a majority of group-size
+  bool awaits_vote = false;     // strict mode: it could be a voter, and is none
+  std::string not_joined{};     // the verdict of JoinCheck
 
   bool loading() const { return writes.has(Obstacle::loading, Obstacle::recovering); }
 };

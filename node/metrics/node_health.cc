@@ -38,6 +38,8 @@ std::string why_not(HealthCheck check, const NodeHealth& facts, const http::Requ
       return hung ? unavailable : "";
     case HealthCheck::startup:
       return facts.started ? "" : "loading the dataset";
+    case HealthCheck::joined:
+      return facts.not_joined.empty() ? unavailable : facts.not_joined;
     default:
       break;
   }
@@ -85,9 +87,9 @@ std::shared_ptr<http::Snapshot> node_snapshot(std::shared_ptr<const NodeFacts> f
     return http::Response{200, std::string(metrics::kContentType), node_metrics(*facts, answers).text()};
   });
   constexpr std::pair<std::string_view, HealthCheck> kChecks[] = {
-      {"/primary", HealthCheck::primary}, {"/replica", HealthCheck::replica}, {"/read-only", HealthCheck::read_only},
-      {"/health", HealthCheck::health},   {"/livez", HealthCheck::live},      {"/readyz", HealthCheck::ready},
-      {"/startupz", HealthCheck::startup}};
+      {"/primary", HealthCheck::primary},  {"/replica", HealthCheck::replica}, {"/read-only", HealthCheck::read_only},
+      {"/health", HealthCheck::health},    {"/livez", HealthCheck::live},      {"/readyz", HealthCheck::ready},
+      {"/startupz", HealthCheck::startup}, {"/joinedz", HealthCheck::joined}};
   for (const auto& [path, check] : kChecks) {
     snapshot->add(std::string(path),
                   [facts, check](const http::Request& request) { return node_health(check, facts->health, request); });

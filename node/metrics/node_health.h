@@ -6,6 +6,7 @@
 //   /health          it serves clients, whatever its role, and takes writes if it is the primary
 //   /livez           it need not be restarted: also while loading
 //   /readyz          traffic may be sent to it
+//   /joinedz         it has its place in its group, so the next member may be stopped (join_check.h)
 //   /startupz        the load at start-up is over
 //
 // Facts older than kSilent mean that the main loop is busy and serves nobody: then only /livez (up to kHung) and
@@ -23,7 +24,7 @@ namespace holdfast::node {
 inline constexpr std::chrono::seconds kSilent{5};
 inline constexpr std::chrono::seconds kHung{120};  // /livez fails past this when not loading
 
-enum class HealthCheck : uint8_t { primary, replica, read_only, health, live, ready, startup };
+enum class HealthCheck : uint8_t { primary, replica, read_only, health, live, ready, joined, startup };
 
 http::Response node_health(HealthCheck check, const NodeHealth& facts, const http::Request& request);
 

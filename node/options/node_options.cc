@@ -189,8 +189,8 @@ void add_replica_rows(Registry& r, NodeOptions& o) {
          "Join the group of this name. The node serves nothing until that group's sentinels have given it a role.");
   r.accept("group-members", config::kOwn,
            "The DNS names of the group's members. Only sentinels use it, but nodes may have the same line.");
-  r.accept("group-size", config::kOwn,
-           "The number of members in the group. Only sentinels use it, but nodes may have the same line.");
+  r.integer("group-size", o.group_size, 1, 64, config::kOwn | config::kImmutable,
+            "The number of members in the group. /joinedz waits for a majority of this many sentinels.");
   r.boolean("strict-mode", o.replication.strict, kMutable | config::kOwn,
             "Acknowledge a write only when enough nodes have it to survive a failover. Requires Holdfast sentinels.");
   r.integer("replica-priority", o.replication.priority, 0, kIntMax, kMutable,

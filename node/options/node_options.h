@@ -77,6 +77,7 @@ struct NodeOptions : config::ServerOptions {
   std::chrono::seconds shutdown_handover_timeout{5};
 
   // Replication.
+  int group_size = 3;
   std::optional<Endpoint> replicaof;  // none: a primary
   DisklessLoad repl_diskless_load = DisklessLoad::disabled;
   bool replica_ignore_disk_write_errors = false;

@@ -69,6 +69,8 @@ class ReplicationLog final : public EffectSink {
   void feed_getack(bool synced);
   // Strict mode: begins an epoch, or repeats its marker. `committed`: the offset up to which enough copies have the data.
   void feed_marker(uint64_t epoch, int64_t committed);
+  // Strict mode: tells the replicas who the voters are. Other servers and older versions ignore the argument.
+  void feed_voters(std::string_view argument) { feed_question({"REPLCONF", "GETACK", argument}); }
   // Cluster mode: passes on a change of the open slots. It follows the arguments of a REPLCONF GETACK, where Redis,
   // Valkey and older versions ignore it.
   void feed_open_slots(std::string_view text);

@@ -4,10 +4,11 @@
 // does this node end, so that nobody waits for its silence to be noticed, and it comes back as a replica. Pure.
 //
 // This node goes on taking writes until FAILOVER holds them back. If no sentinel responds (redis-sentinel does not know the
-// message) or none succeeds, it ends as the primary.
+// message) or none succeeds, it ends as the primary. While there is hope, it asks them again until its time is over.
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <optional>
 #include <string_view>
 #include <utility>
@@ -20,13 +21,16 @@ namespace holdfast::node {
 
 class Resignation {
  public:
-  static constexpr Millis kResponse{500};       // for a sentinel to be elected and to send FAILOVER
-  static constexpr Millis kConfirmation{2000};  // for the sentinels to confirm the role, after a hand-over
+  static constexpr Millis kResponse{500};        // for a sentinel to be elected and to send FAILOVER
+  static constexpr Millis kLaterResponse{1000};  // after the first round, so that slow elections do not compete
+  static constexpr Millis kConfirmation{2000};   // the least time for the sentinels to confirm the role
 
   struct State {
     bool replica = false;       // this node has handed over
     bool failing_over = false;  // FAILOVER is being executed
     bool confirmed = false;     // a sentinel has confirmed the role since
+    bool fenced = false;        // strict mode: a sentinel is draining or has fenced this node
+    bool may_succeed = false;   // see RoleMachine::handover_may_succeed()
   };
   enum class Act : uint8_t {
     wait,   // poll again
@@ -40,15 +44,16 @@ class Resignation {
     std::string_view reason{};
   };
 
-  // `sentinels`: whom to ask, in this order.
-  Resignation(std::vector<RunId> sentinels, Instant now, Nanos timeout)
+  // `sentinels` returns whom to ask in the next round, in this order.
+  Resignation(std::function<std::vector<RunId>()> sentinels, Instant now, Nanos timeout)
       : sentinels_(std::move(sentinels)), deadline_(now + timeout), next_at_(now) {}
 
   Step poll(Instant now, const State& state);
 
  private:
-  std::vector<RunId> sentinels_;
-  size_t asked_ = 0;
+  std::function<std::vector<RunId>()> sentinels_;
+  std::vector<RunId> to_ask_;  // the rest of this round, the next one last
+  unsigned rounds_ = 0;
   Instant deadline_;  // for the hand-over to be complete
   Instant next_at_;   // when to ask the next sentinel
   bool was_failing_over_ = false;

@@ -13,6 +13,8 @@ namespace {
 constexpr std::string_view kLoading = "LOADING Redis is loading the dataset in memory";
 constexpr std::string_view kSentinelsDecide =
     "ERR In strict mode the sentinels decide about this node's role: use SENTINEL FAILOVER";
+constexpr Seconds kSentinelSilence{5};  // sentinels send a request at least once a second
+constexpr Seconds kReconnecting{3};     // after a promotion, replicas and sentinels need a moment to connect
 
 }  // namespace
 
@@ -161,7 +163,10 @@ void RoleMachine::become_primary() {
   update_isolation();
   end_handover();
   env_.notice("MASTER MODE enabled");
-  if (!restarted) return;
+  if (!restarted) {
+    promoted_at_ = env_.clock.now();
+    return;
+  }
   membership_.save(true);  // unlike a failover, a restart can afford to wait for the new branch to be on disk
   strict_.configure();     // configure() left this out meanwhile
 }
@@ -521,6 +526,22 @@ std::optional<Replication::SavedPosition> RoleMachine::saved_position() const {
   const ReplicationLog& stream = env_.stream;
   if (!stream.active()) return std::nullopt;
   return {{stream.id(), stream.offset(), is_replica() ? env_.host.primary_stream_db() : stream.selected_db()}};
+}
+
+size_t RoleMachine::agreeing_sentinels() const {
+  const uint64_t epoch = membership_.describe().epoch;
+  return static_cast<size_t>(std::ranges::count_if(sentinels_.all(), [&](const auto& sentinel) {
+    const Nanos silence = env_.links.silence_of(sentinel.connection).value_or(Nanos(0));
+    return sentinel.config_epoch <= epoch && silence < kSentinelSilence;
+  }));
+}
+
+// Only Holdfast sentinels give a node a group ID, and Redis sentinels would ignore the request.
+bool RoleMachine::handover_may_succeed() const {
+  if (!membership_.supervised()) return false;
+  if (promoted_at_ && env_.clock.now() - *promoted_at_ < kReconnecting) return true;
+  const auto is_online = [](const ReplicaRow& row) { return row.state == "online"; };
+  return !sentinels_.all().empty() && (is_replica() || std::ranges::any_of(env_.links.replicas(), is_online));
 }
 
 std::vector<RunId> RoleMachine::watching_sentinels() const {

@@ -137,6 +137,12 @@ class RoleMachine final : public RoleControl {
   const StrictMachine& strict() const { return strict_; }
   FailoverState failover_state() const { return handover_.state(); }
   bool leaving() const { return leaving_; }
+  // Returns whether a handover before a shutdown is worth its whole timeout: Holdfast sentinels and a replica are
+  // connected, or are about to reconnect.
+  bool handover_may_succeed() const;
+  bool joined() const { return membership_.joined(); }
+  // Returns how many sentinels reach this node at present, and know no later epoch of its group than it does.
+  size_t agreeing_sentinels() const;
   std::optional<Replication::SavedPosition> saved_position() const;
   std::string info() const;  // our own INFO fields
 
@@ -187,6 +193,7 @@ class RoleMachine final : public RoleControl {
   Membership membership_;
   std::optional<Endpoint> primary_;
   std::optional<Replication::SavedPosition> restored_;  // where the loaded files end
+  std::optional<Instant> promoted_at_;
   bool loaded_ = false;
   bool unconfirmed_ = false;
   bool may_be_behind_ = false;

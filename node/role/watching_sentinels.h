@@ -16,23 +16,26 @@ class WatchingSentinels {
   struct Sentinel {
     RunId id;
     Endpoint address;
+    uint64_t connection = 0;
+    uint64_t config_epoch = 0;  // of its last hello
   };
 
   // `connection`: the id of the client that published the hello.
   void heard(uint64_t connection, const Hello& hello) {
     if (sentinels_.size() >= kMax && !sentinels_.contains(connection)) return;
-    sentinels_[connection] = {hello.run_id, hello.sentinel};
+    sentinels_[connection] = {hello.run_id, hello.sentinel, connection, hello.config_epoch};
   }
   void closed(uint64_t connection) {
     if (!sentinels_.empty()) sentinels_.erase(connection);
   }
 
-  // Returns each sentinel once, however many groups it knows this node by.
+  // Returns each sentinel once, however many groups it knows this node by, with its newest connection.
   std::vector<Sentinel> all() const {
     std::vector<Sentinel> found;
     for (const auto& [connection, sentinel] : sentinels_) {
       const auto known = [&](const Sentinel& other) { return other.id == sentinel.id; };
-      if (std::ranges::none_of(found, known)) found.push_back(sentinel);
+      const auto older = std::ranges::find_if(found, known);
+      older == found.end() ? found.push_back(sentinel) : void(*older = sentinel);
     }
     return found;
   }

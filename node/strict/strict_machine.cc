@@ -23,6 +23,7 @@ constexpr Millis kNewsPeriod{100};
 constexpr Millis kStandstill{100};
 
 constexpr std::string_view kLastEpochSection = "strict-epoch";
+constexpr std::string_view kRecordPrefix = "record:";
 
 std::string names_of(const std::vector<RunId>& ids) {
   std::string text;
@@ -305,6 +306,8 @@ void StrictMachine::begin_epoch(const GroupRecord& record, const std::vector<Run
   end_ = env_.stream.offset();
   next_marker_ = now + kMarkPeriod;
   told_ = 0;
+  voters_told_ = false;
+  primarys_record_.reset();
   wanted_ = INT64_MAX;
   keep_again_ = now;  // there is a marker now
   ended_.reset();
@@ -405,6 +408,10 @@ void StrictMachine::data_lost() {
 
 void StrictMachine::getack_received(std::string_view argument) {
   if (!on()) return;
+  if (argument.starts_with(kRecordPrefix)) {
+    primarys_record_ = parse_group_record(argument.substr(kRecordPrefix.size()));
+    return;
+  }
   const size_t colon = argument.find(':');
   if (colon == std::string_view::npos) return;
   const auto epoch = parse_uint64(argument.substr(0, colon));
@@ -470,6 +477,7 @@ void StrictMachine::ask_voters(Instant now) {
 void StrictMachine::attached(const RunId& copy) {
   if (!list_) return;
   list_->attached(copy, env_.clock.now());
+  voters_told_ = false;
   poll();
 }
 
@@ -591,7 +599,15 @@ void StrictMachine::advance(Instant now) {
     env_.notice("Membership record {}:{} is in force, with the voters {}.", record.epoch, record.version,
                 names_of(record.voters));
     env_.links.voters_changed();
+    voters_told_ = false;
   }
+  tell_voters();
+}
+
+// A replica needs this only for /joinedz. It must follow the epoch's marker, or it would count as data of the last epoch.
+void StrictMachine::tell_voters() {
+  if (env_.config.group_name.empty() || frozen_ || std::exchange(voters_told_, true)) return;
+  env_.stream.feed_voters(fmt::format("{}{}", kRecordPrefix, text_of(list_->record())));
 }
 
 // A rebuild would overlook a record that sentinels have seen and this voter has forgotten, so it is saved first.
@@ -675,6 +691,12 @@ void StrictMachine::update_writes(Instant now) {
 }
 
 // --- Reports.
+
+bool StrictMachine::awaits_vote() const {
+  if (!on() || list_) return false;
+  if (env_.stream.is_replica() && (!env_.config.may_vote || behind_replica_)) return false;
+  return !primarys_record_ || !primarys_record_->has_voter(copy());
+}
 
 WriteStatus StrictMachine::write_status() const {
   return WriteStatus()

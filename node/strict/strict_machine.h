@@ -98,6 +98,8 @@ class StrictMachine final : public CommitListener {
   const EpochPromise::Kept& kept() const { return promise_->kept(); }
   DataPosition position() const { return promise_->position(env_.stream.offset()); }
   const std::optional<VoterList>& voters() const { return list_; }  // empty unless this is the primary of an epoch
+  // Returns whether this node of a joined group could be a voter, and does not know that it is one.
+  bool awaits_vote() const;
   WriteStatus write_status() const;
   // Returns the replication offset that the voters must have before the replies of this turn may leave.
   int64_t changes_end() const {
@@ -135,6 +137,7 @@ class StrictMachine final : public CommitListener {
   void advance(Instant now);
   int64_t committed_stream() const;
   void mark(Instant now);
+  void tell_voters();
   void ask_voters(Instant now);
   void note_marker(uint64_t epoch, int64_t offset);
   void update_gate(Instant now);
@@ -179,12 +182,14 @@ class StrictMachine final : public CommitListener {
   Instant marked_at_{}, next_marker_ = Instant::max();
   std::optional<std::pair<int64_t, Instant>> timed_;  // a write whose commit is being timed
   metrics::LatencyHistogram commit_times_;
+  bool voters_told_ = false;  // the attached replicas have been sent the record in force
 
   // As a replica.
-  std::optional<KnownCommit> known_;  // set while replies wait for the primary's markers
-  bool unconfirmed_reads_ = false;    // the markers have stalled
-  bool wanted_below_ = false;         // a replica of this replica is waiting for a marker
-  bool behind_replica_ = false;       // this is a replica of a replica, which the primary does not count
+  std::optional<KnownCommit> known_;            // set while replies wait for the primary's markers
+  std::optional<GroupRecord> primarys_record_;  // the last one in the stream
+  bool unconfirmed_reads_ = false;              // the markers have stalled
+  bool wanted_below_ = false;                   // a replica of this replica is waiting for a marker
+  bool behind_replica_ = false;                 // this is a replica of a replica, which the primary does not count
   // A replica that starts in strict mode waits for markers too, until this time or until it knows that none will come.
   std::optional<Instant> doubted_until_;
 

@@ -88,6 +88,7 @@ std::optional<StrictView> strict_view_of(const MonitoredPrimary& p) {
   view.copies_of_write = 1 + acks_needed(view.voters);
   view.keepers = record.keepers.size();
   view.keepers_up = live_keepers(p, record);
+  view.is_keeper = record.has_keeper(p.strict->keeper);
   return view;
 }
 

@@ -24,6 +24,13 @@ const MonitoredPrimaryFacts* find(const SentinelFacts& facts, std::string_view n
 
 constexpr std::string_view kSilentReason = "the event loop is stalled";
 
+// A primary that is down is no reason: its sentinels are needed most then.
+std::string_view why_not_joined(const MonitoredPrimaryFacts& primary) {
+  if (primary.address.port == 0) return "the group has no primary yet";
+  if (!primary.quorum_reachable) return "quorum or majority cannot be reached";
+  return primary.strict && !primary.strict->is_keeper ? "this sentinel does not keep the membership record yet" : "";
+}
+
 }  // namespace
 
 http::Response live_response(const SentinelFacts&, const http::Request& request) {
@@ -38,6 +45,14 @@ http::Response ready_response(const SentinelFacts& facts, const http::Request& r
     reason = "starting or stopping";
   }
   return reply(reason, {{"masters", facts.primaries.size()}, {"tilt", facts.tilt}});
+}
+
+http::Response joined_response(const SentinelFacts& facts, const http::Request& request) {
+  for (const MonitoredPrimaryFacts& primary : facts.primaries) {
+    const std::string_view reason = why_not_joined(primary);
+    if (!reason.empty()) return reply(reason, {{"master", primary.name}});
+  }
+  return ready_response(facts, request);
 }
 
 http::Response quorum_response(const SentinelFacts& facts, const http::Request& request) {
@@ -83,6 +98,7 @@ std::shared_ptr<http::Snapshot> sentinel_snapshot(std::shared_ptr<const Sentinel
   });
   snapshot->add("/livez", [facts](const http::Request& request) { return live_response(*facts, request); });
   snapshot->add("/readyz", [facts](const http::Request& request) { return ready_response(*facts, request); });
+  snapshot->add("/joinedz", [facts](const http::Request& request) { return joined_response(*facts, request); });
   snapshot->add_prefix("/quorum/", [facts](const http::Request& request) { return quorum_response(*facts, request); });
   snapshot->add_prefix("/primary/",
                        [facts](const http::Request& request) { return primary_response(*facts, request); });

@@ -2,6 +2,7 @@
 //
 //   /livez             it need not be restarted
 //   /readyz            it answers clients and watches something
+//   /joinedz           for each group, it knows the primary, reaches a majority and, in strict mode, keeps the record
 //   /quorum/{master}   enough sentinels can be reached to fail this primary over (CKQUORUM)
 //   /primary/{master}  the address that clients are told; 503 while that node is objectively down. In a planned failover the
 //                      old primary serves until the new one does, and behind the promotion only replicas are still moved
@@ -20,6 +21,7 @@ inline constexpr std::chrono::seconds kHung{60};   // /livez fails past this
 
 http::Response live_response(const SentinelFacts& facts, const http::Request& request);
 http::Response ready_response(const SentinelFacts& facts, const http::Request& request);
+http::Response joined_response(const SentinelFacts& facts, const http::Request& request);
 http::Response quorum_response(const SentinelFacts& facts, const http::Request& request);
 http::Response primary_response(const SentinelFacts& facts, const http::Request& request);
 

@@ -92,6 +92,7 @@ struct StrictView {
   size_t copies_of_write = 0;       // how many machines have a write that was answered
   size_t keepers = 0;               // sentinels that keep the record
   size_t keepers_up = 0;            // that could vote now
+  bool is_keeper = false;           // this sentinel is one of the keepers
   std::string missing;              // what a failover, or the beginning of the mode, waits for, in words
 };
 

@@ -88,11 +88,25 @@ def test_it_does_not_wait_for_those_who_cannot_help(space, why):
     begin = time.monotonic()
     group.primary.signal(signal.SIGTERM)
     assert group.primary.wait_exit(20) == 0
-    time_limit(time.monotonic() - begin < (4 if why != "no replica answers" else 10) * SLOW)
+    time_limit(time.monotonic() - begin < (4 if why == "redis-sentinel" else 10) * SLOW)
     for replica in group.nodes[1:]:
         replica.resume()
         poll(lambda: replica.client().get("last") == "write", 10, f"{replica.name} has the last write")
         assert replica.info("replication")["role"] == "slave"
+
+
+def test_it_keeps_asking_until_a_majority_of_the_sentinels_is_back(space):
+    group = Group(space, down_after_ms=PATIENT, node_conf='save ""\nrepl-diskless-sync-delay 0\nshutdown-handover-timeout 600\n')
+    old, late = group.primary, group.sentinels[1]
+    poll(lambda: old.info("replication")["group_id"], 20, "the primary knows that its sentinels are Holdfast's")
+    assert late.cli("SENTINEL", "FLUSHCONFIG").strip() == "OK"
+    for sentinel in group.sentinels[1:]:
+        sentinel.kill()
+    old.signal(signal.SIGTERM)
+    poll(lambda: old.log().count("Asking sentinel") > 3, 20, "the primary asks again")
+    space.sentinel(late.name, port=late.port)
+    assert old.wait_exit(30) == 0
+    assert "Handover before shutdown: a replica has taken over" in old.log()
 
 
 def test_a_write_that_a_failed_hand_over_has_held_back_is_not_accepted(space):

@@ -1,5 +1,6 @@
 #include "node/io/process/facts_publisher.h"
 
+#include "common/quorum/majority.h"
 #include "node/cluster/core/reports.h"
 #include "node/commands/server/info.h"
 #include "node/engine/admission.h"
@@ -36,6 +37,7 @@ void FactsPublisher::publish(http::Server& http, bool started, bool stopping) {
   auto facts = std::make_shared<NodeFacts>();
   facts->health = {.started = started, .stopping = stopping};
   add_health(facts->health);
+  facts->health.not_joined = join_check_.update(facts->health, from_.node.clock().now());
   const std::string_view everything[] = {"everything"};
   facts->info = info_text(from_.node, everything);
   facts->databases = from_.node.keys().database_count();
@@ -72,10 +74,17 @@ void FactsPublisher::add_health(NodeHealth& health) {
   if (const auto& loading = node.loading(); loading && loading->total_bytes > 0) {
     health.loading_progress = static_cast<double>(loading->loaded_bytes) / static_cast<double>(loading->total_bytes);
   }
+  const RoleMachine& role = from_.replication.role();
+  if (role.joined()) {
+    health.sentinels = role.agreeing_sentinels();
+    health.sentinels_needed = majority_of(static_cast<size_t>(from_.options.group_size));
+    health.awaits_vote = role.strict().awaits_vote();
+  }
   const std::optional<ReplicaFacts> replica = from_.replication.replica_facts();
   if (!replica) return;
   health.role = NodeHealth::Role::replica;
   health.link_up = replica->link_up;
+  health.holding = role.hold() != Hold::none;
   // A replica knows only what it has received and not yet applied. The link notices a silent primary.
   if (replica->link_up) health.lag_bytes = std::max<int64_t>(replica->read_offset - from_.replication.offset(), 0);
   if (!replica->sync_in_progress) return;

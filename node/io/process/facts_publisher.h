@@ -10,6 +10,7 @@
 #include "node/io/persistence/persistence_driver.h"
 #include "node/io/persistence/snapshot_runner.h"
 #include "node/io/role/role_driver.h"
+#include "node/metrics/join_check.h"
 #include "node/metrics/node_facts.h"
 #include "node/options/node_options.h"
 
@@ -36,6 +37,7 @@ class FactsPublisher {
   void add_latencies(NodeFacts& facts);
 
   Sources from_;
+  JoinCheck join_check_;
   metrics::LatencyHistogram stalls_;
   // Counting the commands' histograms walks through all of them, so it is done at most once a second.
   std::shared_ptr<const std::vector<CommandLatencies>> commands_;

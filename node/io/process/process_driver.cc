@@ -19,6 +19,7 @@
 #include "node/engine/debug_switches.h"
 #include "node/io/background/process_facts.h"
 #include "node/io/persistence/persistence_driver.h"
+#include "node/role/role_machine.h"
 #include "node/snapshot/snapshot.h"
 
 namespace holdfast::node {
@@ -67,9 +68,10 @@ ProcessDriver::ProcessDriver(boost::asio::io_context& io, const Clock& clock, co
       alarm_(io),
       handover_timer_(io) {}
 
-void ProcessDriver::attach(Node& node, PersistenceDriver& persistence) {
+void ProcessDriver::attach(Node& node, PersistenceDriver& persistence, const RoleMachine& role) {
   node_ = &node;
   persistence_ = &persistence;
+  role_ = &role;
 }
 
 // As in Redis, what OpenSSL holds for connections does not count: it would have keys evicted for clients.
@@ -178,11 +180,10 @@ bool ProcessDriver::begin_handover() {
     return true;
   }
   const auto is_online = [](const ReplicaRow& row) { return row.state == "online"; };
-  if (std::ranges::none_of(role.report().replicas, is_online)) return false;
-  auto sentinels = role.watching_sentinels();
-  if (sentinels.empty()) return false;
+  const bool is_possible = std::ranges::any_of(role.report().replicas, is_online) && !role.watching_sentinels().empty();
+  if (!is_possible && !role_->handover_may_succeed()) return false;
   stage_ = Stage::handing_over;
-  resignation_.emplace(std::move(sentinels), clock_.now(), timeout);
+  resignation_.emplace([&role] { return role.watching_sentinels(); }, clock_.now(), timeout);
   process::notify_systemd("STATUS=Handing over to a replica before shutdown\n");
   go_on_handing_over();
   return true;
@@ -204,8 +205,11 @@ void ProcessDriver::go_on_handing_over() {
     return wait_for_replicas();
   }
   const Resignation::Step step = resignation_->poll(
-      clock_.now(),
-      {.replica = role.is_replica(), .failing_over = role.failing_over(), .confirmed = role.handover_confirmed()});
+      clock_.now(), {.replica = role.is_replica(),
+                     .failing_over = role.failing_over(),
+                     .confirmed = role.handover_confirmed(),
+                     .fenced = role.write_status(clock_.now()).has(Obstacle::draining, Obstacle::fenced),
+                     .may_succeed = role_->handover_may_succeed()});
   switch (step.act) {
     case Resignation::Act::wait:
       break;

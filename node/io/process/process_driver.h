@@ -22,6 +22,7 @@
 namespace holdfast::node {
 
 class PersistenceDriver;
+class RoleMachine;
 
 class ProcessDriver final : public ProcessControl {
  public:
@@ -29,7 +30,7 @@ class ProcessDriver final : public ProcessControl {
                 RunId run_id);
 
   // Call both before the first request.
-  void attach(Node& node, PersistenceDriver& persistence);
+  void attach(Node& node, PersistenceDriver& persistence, const RoleMachine& role);
   void note_startup_memory();
 
   void shutdown(const ShutdownRequest& request, std::function<void(std::string_view error)> failed) override;
@@ -78,6 +79,7 @@ class ProcessDriver final : public ProcessControl {
   const Instant started_;
   Node* node_ = nullptr;
   PersistenceDriver* persistence_ = nullptr;
+  const RoleMachine* role_ = nullptr;
   uint64_t startup_bytes_ = 0;
   boost::asio::steady_timer alarm_;
   Instant alarm_due_ = Instant::max();

@@ -64,6 +64,8 @@ class Member:
                 conf.write_text(self.group.conf(role))
             argv = [self.group.space.binary(role), conf, "--port", self.ports[role], "--dir", self.volume]
             argv += ["--bind", self.host, "--bind-source-addr", self.host]
+            if self.group.http_ports:
+                argv += ["--http-bind", self.host, "--http-port", self.group.http_ports[role]]
             server = PlacedServer(f"{self.name}-{role}", self.group.prefix + argv, self.group.space.folder, self.host, self.ports[role])
             self.group.space.processes.append(server)
             setattr(self, role, server)
@@ -96,6 +98,7 @@ class JoinedGroup:
         self.space, self.dns, self.regenerate, self.strict = space, dns, regenerate, strict
         self.cache, self.down_after_ms = cache, int(down_after_ms * SLOW)
         self.size = 3
+        self.http_ports = None  # by role
         self.dns_works = True
         self.prefix = self._private_hosts() if dns else []
         self.addresses = (f"127.0.1.{i}" for i in itertools.count(1))

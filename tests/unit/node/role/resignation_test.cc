@@ -18,7 +18,8 @@ class ResignationTest : public testing::Test {
   }
 
   Instant now_{Seconds(1000)};
-  Resignation resignation_{{id_of('1'), id_of('2')}, now_, Seconds(5)};
+  std::vector<RunId> watching_{id_of('1'), id_of('2')};
+  Resignation resignation_{[this] { return watching_; }, now_, Seconds(5)};
 };
 
 TEST_F(ResignationTest, EndsOnceTheNewRoleIsConfirmed) {
@@ -53,6 +54,45 @@ TEST_F(ResignationTest, AsksTheNextSentinelIfOneIsSilentOrFails) {
   EXPECT_EQ(poll(Millis(1)).sentinel, id_of('2'));
   EXPECT_EQ(poll(Millis(10), {.failing_over = true}).act, Next::wait);
   EXPECT_EQ(poll(Millis(10)).act, Next::end) << "that failed, and nobody else can be asked";
+}
+
+TEST_F(ResignationTest, KeepsAskingUntilTheDeadlineWhileThereIsHope) {
+  std::string asked;
+  Resignation::Step step = poll(Nanos(0), {.may_succeed = true});
+  for (int ms = 0; step.act != Next::end; ms += 100, step = poll(Millis(100), {.may_succeed = true})) {
+    if (step.act == Next::ask) asked += std::to_string(ms) + ":" + step.sentinel.view().front() + " ";
+    if (ms == 2500) watching_ = {id_of('3')};
+  }
+  EXPECT_EQ(asked, "0:1 500:2 1000:1 2000:2 3000:3 4000:3 ");
+  EXPECT_EQ(step.reason, "no replica took over in time");
+}
+
+TEST_F(ResignationTest, WaitsForSentinelsThatAreReconnecting) {
+  watching_.clear();
+  EXPECT_EQ(poll(Nanos(0), {.may_succeed = true}).act, Next::wait);
+  watching_ = {id_of('1')};
+  EXPECT_EQ(poll(Millis(5), {.may_succeed = true}).act, Next::ask);
+}
+
+TEST_F(ResignationTest, DoesNotRepeatAFailedHandoverImmediately) {
+  watching_ = {id_of('1')};
+  poll(Nanos(0), {.may_succeed = true});
+  poll(Millis(10), {.failing_over = true, .may_succeed = true});
+  EXPECT_EQ(poll(Millis(10), {.may_succeed = true}).act, Next::wait);
+  EXPECT_EQ(poll(Resignation::kResponse, {.may_succeed = true}).act, Next::ask);
+}
+
+TEST_F(ResignationTest, DoesNotDisturbAStrictFailover) {
+  poll(Nanos(0));
+  EXPECT_EQ(poll(Seconds(4), {.fenced = true}).act, Next::wait);
+  EXPECT_EQ(poll(Seconds(1), {.fenced = true}).act, Next::end);
+}
+
+TEST_F(ResignationTest, WaitsForTheConfirmationUntilTheDeadlineWhileSentinelsWatch) {
+  poll(Nanos(0));
+  poll(Millis(100), {.replica = true, .may_succeed = true});
+  EXPECT_EQ(poll(Millis(4899), {.replica = true, .may_succeed = true}).act, Next::wait);
+  EXPECT_EQ(poll(Millis(1), {.replica = true, .may_succeed = true}).act, Next::end);
 }
 
 TEST_F(ResignationTest, EndsAFailoverThatTakesTooLong) {

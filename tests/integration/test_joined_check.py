@@ -1,0 +1,116 @@
+"""/joinedz tells a container platform when it may stop the next member of a joined group."""
+
+import concurrent.futures
+import json
+import threading
+import types
+import urllib.error
+import urllib.request
+
+import pytest
+
+from harness import free_port, patience, poll
+from joined_group import NAME, JoinedGroup
+from proxies import PlainClient, start_proxy
+
+pytestmark = pytest.mark.ours
+PATIENT = 600_000  # down-after-milliseconds that no test waits for
+MODES = [pytest.param(False, id="plain"), pytest.param(True, id="strict")]
+
+
+class ProbedGroup(JoinedGroup):
+    def __init__(self, space, strict=False):
+        super().__init__(space, dns=True, strict=strict, down_after_ms=PATIENT)
+        self.http_ports = {"node": free_port(), "sentinel": free_port()}
+        self.dns_is_stale = False
+
+    def publish(self):
+        if not self.dns_is_stale:
+            super().publish()
+
+    def reason(self, member, role, path="/joinedz"):
+        """Returns why the check fails, or None if it passes."""
+        try:
+            with urllib.request.urlopen(f"http://{member.host}:{self.http_ports[role]}{path}", timeout=patience(5)):
+                return None
+        except urllib.error.HTTPError as error:
+            assert error.code == 503
+            return json.load(error)["reason"]
+
+    def wait_joined(self, member, roles=("node", "sentinel")):
+        for role in roles:
+            poll(lambda role=role: self.reason(member, role) is None, 40, f"the {role} of {member.name} has joined")
+
+
+@pytest.mark.parametrize("strict", MODES)
+def test_a_member_joins_once_it_has_a_role_and_stays_while_the_primary_is_absent(space, strict):
+    group = ProbedGroup(space, strict)
+    first = group.members[0].start()
+    poll(lambda: group.reason(first, "node") == "this node has not been given a role yet", 10, "the node waits")
+    assert first.replication()["role"] == "master"
+    poll(lambda: group.reason(first, "sentinel") == "the group has no primary yet", 10, "the sentinel waits")
+    for member in group.members[1:]:
+        member.start()
+    for member in group.members:
+        group.wait_joined(member)
+    group.wait_primary().kill()
+    for member in group.running():
+        poll(lambda member=member: group.reason(member, "node", "/readyz"), 10, "the replica has lost its link")
+        assert group.reason(member, "node") is None and group.reason(member, "sentinel") is None
+
+
+def test_a_replica_that_only_a_minority_of_the_sentinels_reaches_has_not_joined(space):
+    group = ProbedGroup(space)
+    primary = group.start()
+    replica, other = (member for member in group.members if member is not primary)
+    replica.node.stop()
+    primary.sentinel.kill()
+    other.sentinel.kill()
+    conf = replica.volume / "node.conf"
+    conf.write_text(group.conf("node") + f"replicaof {primary.host} {primary.node.port}\n")
+    group.regenerate = False
+    replica.start(["node"])
+    poll(lambda: "and 2 are needed" in (group.reason(replica, "node") or ""), 20, "the replica waits for the sentinels")
+    assert group.reason(replica, "node", "/readyz") is None
+    other.start(["sentinel"])
+    group.wait_joined(replica, ["node"])
+
+
+@pytest.mark.parametrize("strict", MODES)
+def test_a_rolling_update_without_volumes_disturbs_no_client_of_the_proxy(space, strict):
+    """Only /joinedz paces it, each member returns at an address that DNS does not have yet, and the primary goes each time."""
+    group = ProbedGroup(space, strict)
+    group.start()
+    for member in group.members:
+        group.wait_joined(member)
+    seed = "proxy-sentinel {} {}\n".format(*group.members[0].sentinel.address)
+    proxy = start_proxy(space, types.SimpleNamespace(name=NAME, sentinels=[]), seed)
+    done = threading.Event()
+
+    def count():
+        with PlainClient(proxy.port) as client:
+            expected = 0
+            while not done.wait(0.005):
+                expected += 1
+                assert client("INCR counter") == expected
+            assert client("INCR counter") == expected + 1
+
+    with concurrent.futures.ThreadPoolExecutor() as pool:
+        counting = pool.submit(count)
+        try:
+            for _ in range(4):
+                leaving = next(member for member in group.members if member.replication()["role_state"] == "primary")
+                group.dns_is_stale = True
+                leaving.node.stop()
+                assert "Handover before shutdown: a replica has taken over" in leaving.node.log().rsplit("User requested shutdown")[-1]
+                leaving.kill(lose_volume=True)
+                group.wait_joined(leaving.start(), ["node"])
+                if strict:
+                    copy = leaving.replication()["strict_copy"]
+                    assert any(str(copy) in str(member.replication().get("strict_record")) for member in group.members)
+                group.wait_joined(leaving, ["sentinel"])
+                group.dns_is_stale = False
+                group.publish()
+        finally:
+            done.set()
+        counting.result()
