@@ -5,10 +5,20 @@ COPY . .
 RUN deploy/install-packages build && deploy/package/guided
 
 FROM debian:bookworm-slim
+# The user's IDs must never change, because it owns the files on existing volumes.
 RUN --mount=type=bind,from=build,source=/holdfast/build/guided/packages,target=/packages \
+    groupadd --system --gid 102 holdfast && \
+    useradd --system --uid 101 --gid 102 --home-dir /var/lib/holdfast --shell /usr/sbin/nologin holdfast && \
     apt-get update && apt-get install -y --no-install-recommends /packages/*.deb redis-tools && rm -rf /var/lib/apt/lists/*
-WORKDIR /var/lib/holdfast
-VOLUME /var/lib/holdfast
-USER holdfast
-EXPOSE 6379 26379
-CMD ["holdfast-node", "/etc/holdfast/node.conf", "--bind", "*"]
+# Any user may run the programs. node.conf listens on all of the container's addresses, and /var/lib/holdfast leads
+# to /data, so that a volume can be mounted at either path.
+RUN sed -i -e 's/^bind .*/bind * -::*/' -e 's/^http-bind .*/http-bind 0.0.0.0/' /etc/holdfast/node.conf && \
+    chmod -R a+rX /etc/holdfast && \
+    mv /var/lib/holdfast /data && chmod 777 /data && ln -s ../../data /var/lib/holdfast
+COPY deploy/package/entrypoint /usr/local/bin/holdfast-entrypoint
+WORKDIR /data
+VOLUME /data
+USER 101:102
+EXPOSE 6379 9379 26379
+ENTRYPOINT ["holdfast-entrypoint"]
+CMD ["/etc/holdfast/node.conf"]

@@ -11,6 +11,11 @@ if step packages build release deb && step debian tests/support/debian_root buil
   HOLDFAST_DEBIAN=$PWD/build/debian step package-long pytest release tests/integration/test_package.py
 fi
 
+rm -rf build/image-base
+if step image-base tests/support/image_base build/image-base; then
+  HOLDFAST_IMAGE_BASE=$PWD/build/image-base step image pytest release tests/integration/test_image.py
+fi
+
 if [[ -n ${HOLDFAST_REDIS_CHECKOUT:-} ]]; then
   step redis-suite tests/yardstick/run --redis "$HOLDFAST_REDIS_CHECKOUT" --logs "$LOGS/redis-suite"
 else
