@@ -7,6 +7,11 @@
 #
 # http://127.0.0.1:3000 is the dashboard, http://127.0.0.1:9090/alerts the alerts, http://127.0.0.1:9500 the live page of a
 # sentinel, and http://127.0.0.1:9359 that of the proxy. There is no password: every port is open to this machine only.
+#
+# All nodes have the same settings, and so have all sentinels. They find each other under the DNS name `members` and elect
+# the primary. An edited setting applies at the next `up`, because the volumes hold only data and learned state.
+#
+# If your containers come from a version of this file with fixed addresses, run `down` (without -v) before `up --build`.
 version: "3.8"
 
 x-holdfast: &holdfast
@@ -14,63 +19,64 @@ x-holdfast: &holdfast
   build:
     context: ../..
     dockerfile: deploy/package/Dockerfile
-  entrypoint: [sh, /deploy/compose/start]
   restart: unless-stopped
 
-services:
-  node1:
-    <<: *holdfast
-    command: [holdfast-node, protected-mode no, appendonly yes, http-port 9379, http-bind 0.0.0.0]
-    volumes: ["..:/deploy:ro", "node1:/var/lib/holdfast"]
-    networks: {holdfast: {ipv4_address: 172.30.79.11}}
-  node2:
-    <<: *holdfast
-    command: [holdfast-node, protected-mode no, appendonly yes, http-port 9379, http-bind 0.0.0.0, replicaof 172.30.79.11 6379]
-    volumes: ["..:/deploy:ro", "node2:/var/lib/holdfast"]
-    networks: {holdfast: {ipv4_address: 172.30.79.12}}
-  node3:
-    <<: *holdfast
-    command: [holdfast-node, protected-mode no, appendonly yes, http-port 9379, http-bind 0.0.0.0, replicaof 172.30.79.11 6379]
-    volumes: ["..:/deploy:ro", "node3:/var/lib/holdfast"]
-    networks: {holdfast: {ipv4_address: 172.30.79.13}}
+x-node: &node
+  <<: *holdfast
+  command: [holdfast-node]
+  environment:
+    HOLDFAST_GROUP_NAME: mymaster
+    HOLDFAST_STATE_DIR: /data
+    HOLDFAST_APPENDONLY: "yes"
+    HOLDFAST_PROTECTED_MODE: "no"
+    HOLDFAST_HTTP_PORT: "9379"
+    HOLDFAST_HTTP_BIND: 0.0.0.0
+  networks: &member {holdfast: {aliases: [members]}}
+  stop_grace_period: 1m  # for the handover and the last save
 
-  sentinel1:
-    <<: *holdfast
-    command: &sentinel
-      - holdfast-sentinel
-      - protected-mode no
-      - http-port 9500
-      - http-bind 0.0.0.0
-      - sentinel monitor mymaster 172.30.79.11 6379 2
-      - sentinel down-after-milliseconds mymaster 1000
-    volumes: ["..:/deploy:ro", "sentinel1:/var/lib/holdfast"]
-    networks: {holdfast: {ipv4_address: 172.30.79.21}}
-    ports: ["127.0.0.1:26379:26379", "127.0.0.1:9500:9500"]
-  sentinel2:
-    <<: *holdfast
-    command: *sentinel
-    volumes: ["..:/deploy:ro", "sentinel2:/var/lib/holdfast"]
-    networks: {holdfast: {ipv4_address: 172.30.79.22}}
-  sentinel3:
-    <<: *holdfast
-    command: *sentinel
-    volumes: ["..:/deploy:ro", "sentinel3:/var/lib/holdfast"]
-    networks: {holdfast: {ipv4_address: 172.30.79.23}}
+x-sentinel: &sentinel
+  <<: *holdfast
+  command: [holdfast-sentinel]
+  environment:
+    HOLDFAST_SENTINEL_GROUP_NAME: mymaster
+    HOLDFAST_SENTINEL_GROUP_MEMBERS: members
+    HOLDFAST_SENTINEL_GROUP_SIZE: "3"
+    HOLDFAST_SENTINEL_DOWN_AFTER_MILLISECONDS: mymaster 1000
+    HOLDFAST_SENTINEL_STATE_DIR: /data
+    HOLDFAST_SENTINEL_PROTECTED_MODE: "no"
+    HOLDFAST_SENTINEL_HTTP_PORT: "9500"
+    HOLDFAST_SENTINEL_HTTP_BIND: 0.0.0.0
+  networks: *member
+
+services:
+  node1: {<<: *node, volumes: ["node1:/data"]}
+  node2: {<<: *node, volumes: ["node2:/data"]}
+  node3: {<<: *node, volumes: ["node3:/data"]}
+
+  sentinel1: {<<: *sentinel, volumes: ["sentinel1:/data"], ports: ["127.0.0.1:26379:26379", "127.0.0.1:9500:9500"]}
+  sentinel2: {<<: *sentinel, volumes: ["sentinel2:/data"]}
+  sentinel3: {<<: *sentinel, volumes: ["sentinel3:/data"]}
 
   proxy:
     <<: *holdfast
-    entrypoint: [holdfast-sentinel, --proxy]  # it has no state, so it needs no config file
-    command: [
-      --bind, 0.0.0.0, --http-port, "9359", --http-bind, 0.0.0.0, --proxy-group, mymaster,
-      --proxy-sentinel, 172.30.79.21, "26379", --proxy-sentinel, 172.30.79.22, "26379", --proxy-sentinel, 172.30.79.23, "26379"]
-    networks: {holdfast: {ipv4_address: 172.30.79.31}}
+    command: [holdfast-sentinel, --proxy]
+    environment:
+      HOLDFAST_PROXY_GROUP: mymaster
+      HOLDFAST_PROXY_SENTINEL: |
+        sentinel1 26379
+        sentinel2 26379
+        sentinel3 26379
+      HOLDFAST_PROXY_BIND: 0.0.0.0
+      HOLDFAST_PROXY_HTTP_PORT: "9359"
+      HOLDFAST_PROXY_HTTP_BIND: 0.0.0.0
+    networks: [holdfast]
     ports: ["127.0.0.1:6379:6379", "127.0.0.1:9359:9359"]
 
   prometheus:
     image: prom/prometheus:v2.53.0
     command: [--config.file=/deploy/compose/prometheus.yml, --storage.tsdb.path=/prometheus]
     volumes: ["..:/deploy:ro", "prometheus:/prometheus"]
-    networks: {holdfast: {ipv4_address: 172.30.79.32}}
+    networks: [holdfast]
     ports: ["127.0.0.1:9090:9090"]
     restart: unless-stopped
   grafana:
@@ -80,13 +86,10 @@ services:
       GF_PATHS_PROVISIONING: /deploy/grafana/provisioning
       GF_DASHBOARDS_DEFAULT_HOME_DASHBOARD_PATH: /deploy/grafana/holdfast.json
     volumes: ["..:/deploy:ro"]
-    networks: {holdfast: {ipv4_address: 172.30.79.33}}
+    networks: [holdfast]
     ports: ["127.0.0.1:3000:3000"]
     restart: unless-stopped
 
 volumes: {node1: , node2: , node3: , sentinel1: , sentinel2: , sentinel3: , prometheus: }
 
-# Sentinels tell clients addresses, so nodes must keep theirs.
-networks:
-  holdfast:
-    ipam: {config: [{subnet: 172.30.79.0/24}]}
+networks: {holdfast: }

@@ -7,7 +7,7 @@ rule_files: [../prometheus/alerts.yml]
 scrape_configs:
   - job_name: holdfast
     static_configs:
-      - targets: ["172.30.79.11:9379", "172.30.79.12:9379", "172.30.79.13:9379", "172.30.79.21:9500", "172.30.79.22:9500", "172.30.79.23:9500"]
+      - targets: ["node1:9379", "node2:9379", "node3:9379", "sentinel1:9500", "sentinel2:9500", "sentinel3:9500"]
   - job_name: holdfast-proxy
     static_configs:
-      - targets: ["172.30.79.31:9359"]
+      - targets: ["proxy:9359"]

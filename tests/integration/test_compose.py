@@ -1,6 +1,6 @@
-"""deploy/compose as it is, without containers: each service's command on a host of its own with the service's address.
+"""deploy/compose as it is, without containers: each service's command on a host of its own, with a hosts file for DNS.
 
-Grafana and the images are not run here.
+test_image.py runs the image. Grafana is not run.
 """
 
 import contextlib
@@ -16,6 +16,8 @@ from harness import BIN, ROOT, SLOW, Workspace, poll
 from hosts import Network, available
 
 COMPOSE = ROOT / "deploy/compose"
+NODES, SENTINELS = ["node1", "node2", "node3"], ["sentinel1", "sentinel2", "sentinel3"]
+NAMES = [*NODES, *SENTINELS, "proxy"]
 pytestmark = [pytest.mark.ours, pytest.mark.skipif(bool(available()), reason=available() or "")]
 
 
@@ -27,68 +29,141 @@ def services():
     return yaml.safe_load(done.stdout)["services"]
 
 
-def here(word):
-    return word.replace("/deploy/", f"{ROOT}/deploy/")
+class Project:
+    """What `docker compose` does with the file. A service's volume is a directory that outlives its process."""
 
+    def __init__(self, space, hosts):
+        self.space, self.described = space, services()
+        assert set(self.described) == {*NAMES, "prometheus", "grafana"}
+        self.processes = {}
+        self.place(hosts)
 
-class Service:
-    def __init__(self, space, host, name, description):
-        self.space, self.host, self.name = space, host, name
-        self.address = description["networks"]["holdfast"]["ipv4_address"]
-        self.argv = [here(word) for word in description.get("entrypoint", []) + description["command"]]
-        host.ip(f"addr add {self.address}/24 dev eth0")
+    def place(self, hosts):
+        self.hosts = dict(zip(NAMES, hosts))
+        lines = []
+        for name, host in self.hosts.items():
+            network = self.described[name]["networks"]["holdfast"] or {}
+            assert "ipv4_address" not in network
+            lines += [f"{host.address} {alias}\n" for alias in (name, *network.get("aliases", []))]
+        (self.space.folder / "hosts").write_text("".join(lines))
 
-    def start(self):
-        """In a folder that stays, as the container's volume does."""
-        folder = self.space.subfolder(self.name)
-        environment = {"PATH": f"{BIN}:{os.environ['PATH']}"}
-        with self.host:
-            self.process = self.space.run(self.name, ["env", "-C", folder, *self.argv], env=environment)
+    def up(self, *names):
+        for name in names:
+            service, volume = self.described[name], self.space.subfolder(name)
+            assert service.get("volumes", []) == ([] if name == "proxy" else [f"{name}:/data:rw"])
+            environment = {key: str(volume) if value == "/data" else value for key, value in service["environment"].items()}
+            self.run(name, [ROOT / "deploy/package/entrypoint", *service["command"]], environment)
 
-    def ask(self, port, *command, address="127.0.0.1"):
-        with self.host, redis.Redis(address, port, socket_timeout=2, decode_responses=True) as client:
+    def run(self, name, argv, environment=()):
+        names = ["unshare", "--mount", "sh", "-c", 'mount --bind "$0" /etc/hosts && exec "$@"', self.space.folder / "hosts"]
+        environment = dict(environment, PATH=f"{BIN}:{os.environ['PATH']}", RESOLV_MULTI="on")
+        with self.hosts[name]:
+            self.processes[name] = self.space.run(name, [*names, "env", "-C", self.space.subfolder(name), *argv], env=environment)
+
+    def down(self):
+        for name in reversed(NAMES):
+            assert name not in self.processes or self.processes.pop(name).stop() == 0
+
+    def ask(self, name, *command):
+        port = 26379 if name in SENTINELS else 6379
+        with self.hosts[name], redis.Redis("127.0.0.1", port, socket_timeout=2 * SLOW, decode_responses=True) as client:
             return client.execute_command(*command)
 
+    def primary(self):
+        """Waits until a primary has both replicas and every sentinel knows the whole group. Returns its name."""
 
-def has_metrics(target):
-    with contextlib.closing(http.client.HTTPConnection(target, timeout=5)) as connection:
+        def complete():
+            for sentinel in SENTINELS:
+                state = self.ask(sentinel, "SENTINEL MASTER", "mymaster")
+                if (state["num-slaves"], state["num-other-sentinels"], state["flags"]) != (2, 2, "master"):
+                    return None
+            roles = {name: self.ask(name, "ROLE") for name in NODES}
+            primaries = [name for name, role in roles.items() if role[0] == "master"]
+            return sum(role[0] == "slave" and role[3] == "connected" for role in roles.values()) == 2 and primaries[0]
+
+        return poll(complete, 60, "the group is complete", 0.1)
+
+    def wait_replicated(self, key, value):
+        poll(lambda: all(self.ask(name, "GET", key) == value for name in NODES), 20, f"every node has {key} = {value}")
+
+
+@pytest.fixture
+def project():
+    with Network(len(NAMES)) as hosts, Workspace() as space:
+        yield Project(space, hosts)
+        space.print_logs()
+
+
+def has_metrics(address, port):
+    with contextlib.closing(http.client.HTTPConnection(address, port, timeout=5)) as connection:
         connection.request("GET", "/metrics")
         return b"holdfast_" in connection.getresponse().read()
 
 
-def test_a_client_of_the_proxy_stays_connected_through_a_failover():
-    described = services()
-    names = [f"{kind}{number}" for kind in ("node", "sentinel") for number in (1, 2, 3)] + ["proxy"]
-    assert set(described) == {*names, "prometheus", "grafana"}
-    with Network(len(names)) as hosts, Workspace() as space:
-        group = {name: Service(space, host, name, described[name]) for name, host in zip(names, hosts)}
-        proxy, dead = group["proxy"], group["node1"]
-        for service in (dead, group["node2"], group["node3"], proxy):
-            service.start()
-        poll(lambda: len(dead.ask(6379, "ROLE")[2]) == 2, 40, "the primary has two replicas")
-        for number in (1, 2, 3):  # only now: a sentinel asks for the replicas when it starts, and then each 10 s
-            group[f"sentinel{number}"].start()
-        poll(lambda: group["sentinel1"].ask(26379, "SENTINEL", "CKQUORUM", "mymaster").startswith("OK 3"), 20, "a quorum")
-        poll(lambda: proxy.ask(6379, "PING"), 20, "the proxy has found the primary")
+def test_a_client_of_the_proxy_stays_connected_through_a_failover(project):
+    project.up(*NAMES)
+    dead = project.primary()
+    poll(lambda: project.ask("proxy", "PING"), 20, "the proxy has found the primary")
 
-        # From another host, as through a published port. With a single connection, redis-py cannot reconnect silently.
-        with group["sentinel1"].host:
-            client = redis.Redis(proxy.address, socket_timeout=60 * SLOW, single_connection_client=True)
-            jobs = yaml.safe_load((COMPOSE / "prometheus.yml").read_text())["scrape_configs"]
-            targets = [target for job in jobs for target in job["static_configs"][0]["targets"]]
-            assert sorted(target.split(":")[0] for target in targets) == sorted(service.address for service in group.values())
-            for target in targets:
-                poll(lambda: has_metrics(target), 20, f"{target} can be scraped")
-        with client:
-            assert client.incr("counter") == 1
-            poll(lambda: all(group[f"node{number}"].ask(6379, "GET", "counter") == "1" for number in (2, 3)), 10, "both replicas have it")
-            dead.process.kill()
-            assert client.incr("counter") == 2
+    # From another host, as through a published port. With a single connection, redis-py cannot reconnect silently.
+    with project.hosts["sentinel1"]:
+        client = redis.Redis(project.hosts["proxy"].address, socket_timeout=60 * SLOW, single_connection_client=True)
+        jobs = yaml.safe_load((COMPOSE / "prometheus.yml").read_text())["scrape_configs"]
+        targets = dict(target.split(":") for job in jobs for target in job["static_configs"][0]["targets"])
+        assert sorted(targets) == sorted(NAMES)
+        for name, port in targets.items():
+            poll(lambda: has_metrics(project.hosts[name].address, int(port)), 20, f"{name} can be scraped")
+    with client:
+        assert client.incr("counter") == 1
+        project.wait_replicated("counter", "1")
+        project.processes[dead].kill()
+        assert client.incr("counter") == 2
 
-            def demoted():
-                assert client.get("counter") == b"2"  # nobody was led to the old one
-                return dead.ask(6379, "ROLE")[0] == "slave"
+        def demoted():
+            assert client.get("counter") == b"2"  # The client is never led to the old primary.
+            return project.ask(dead, "ROLE")[0] == "slave"
 
-            dead.start()  # as a primary: its conf file does not know better
-            poll(demoted, 30, "the old primary becomes a replica")
-            assert client.incr("counter") == 3
+        project.up(dead)
+        poll(demoted, 30, "the old primary becomes a replica")
+        assert client.incr("counter") == 3
+
+
+def test_down_and_up_keeps_the_data_with_new_addresses_and_applies_edited_settings(project):
+    project.up(*NAMES)
+    project.ask(project.primary(), "SET", "key", "value")
+    project.wait_replicated("key", "value")
+    project.down()
+    hosts = list(project.hosts.values())
+    project.place(hosts[2:] + hosts[:2])
+    for name in NODES:
+        project.described[name]["environment"]["HOLDFAST_MAXMEMORY"] = "100mb"
+    project.up(*NAMES)
+    project.primary()
+    project.wait_replicated("key", "value")
+    assert poll(lambda: project.ask("proxy", "INCRBY", "counter", 1), 20, "the proxy has found the primary")
+    assert [project.ask(name, "INFO")["maxmemory"] for name in NODES] == [100 << 20] * 3
+
+
+def test_the_volumes_of_the_file_with_fixed_addresses_keep_their_newest_data(project):
+    """That file ran a classic group, and kept each program's config file on its volume."""
+
+    def start(name, program, lines):
+        (project.space.subfolder(name) / f"{program}.conf").write_text(f"protected-mode no\n{lines}")
+        project.run(name, [program, f"{program}.conf"])
+
+    first = project.hosts["node1"].address
+    for name in NODES:
+        start(name, "holdfast-node", "appendonly yes\n" + (f"replicaof {first} 6379\n" if name != "node1" else ""))
+    poll(lambda: len(project.ask("node1", "ROLE")[2]) == 2, 40, "the primary has two replicas")
+    for name in SENTINELS:
+        start(name, "holdfast-sentinel", f"sentinel monitor mymaster {first} 6379 2\nsentinel down-after-milliseconds mymaster 1000\n")
+    project.ask(project.primary(), "SET", "key", "old")
+    project.wait_replicated("key", "old")
+    project.processes.pop("node1").kill()  # Its volume still says that it is the primary.
+    promoted = poll(lambda: [name for name in NODES[1:] if project.ask(name, "ROLE")[0] == "master"], 40, "a failover")[0]
+    poll(lambda: project.ask(promoted, "SET", "key", "new"), 20, "the new primary accepts a write")
+    project.down()
+
+    project.up(*NAMES)
+    project.primary()
+    project.wait_replicated("key", "new")
