@@ -5,8 +5,6 @@
 #include <clocale>
 #include <cstdio>
 #include <iostream>
-#include <iterator>
-#include <optional>
 #include <utility>
 
 #include "common/base/text.h"
@@ -16,7 +14,8 @@
 #include "common/config/listening.h"
 #include "common/config/loader.h"
 #include "common/config/option_list.h"
-#include "common/config/text_file.h"
+#include "common/config/read_sources.h"
+#include "common/config/state_directory.h"
 #include "common/log/log.h"
 #include "common/process/memory_limit.h"
 #include "common/process/memory_test.h"
@@ -26,6 +25,7 @@
 #include "common/tls/check.h"
 #include "node/io/cluster/cluster_checks.h"
 #include "node/io/node_server.h"
+#include "node/io/process/role_file.h"
 #include "node/persistence/file_checks.h"
 
 namespace {
@@ -36,6 +36,7 @@ constexpr std::string_view kUsage = R"(Usage: holdfast-node [CONFIG_FILE] [OPTIO
 
 Every directive of the config file is also an option:
   --port 7000 --replicaof 127.0.0.1 6379
+So is an environment variable such as HOLDFAST_MAXMEMORY=1gb.
 With "-", more directives are read from standard input.
 
   --help [WORD]            show this text, or the options with WORD in their name
@@ -57,24 +58,6 @@ With "-", more directives are read from standard input.
 std::string working_directory() {
   char path[4096];
   return ::getcwd(path, sizeof path) != nullptr ? path : ".";
-}
-
-// The whole configuration, or nothing when the file cannot be read (said on standard error).
-std::optional<config::Sources> read_config(const config::CommandLine& line, FileSystem& fs) {
-  std::string file_text, stdin_text;
-  if (!line.config_file.empty()) {
-    auto content = config::read_text_file(fs, line.config_file);
-    if (!content) {
-      fmt::print(stderr, "Fatal error, can't open config file '{}': {}\n", line.config_file,
-                 content.error().code != 0 ? std::strerror(content.error().code) : content.error().text);
-      return std::nullopt;
-    }
-    file_text = std::move(*content);
-  }
-  if (line.from_stdin) {
-    stdin_text = config::plain_text(std::string(std::istreambuf_iterator<char>(std::cin), {}));
-  }
-  return config::sources_of(std::move(file_text), stdin_text, line, working_directory());
 }
 
 // Into the folder of the data, where the start goes on. An error is whole.
@@ -102,6 +85,10 @@ int check_config(node::NodeOptions& options, config::Registry& registry, const c
     if (!done) add({{option}, done.error().text});
   };
   check("dir", change_directory(options));
+  check("state-dir", config::check_state_directory(options, fs));
+  if (auto role = node::RoleFile(fs, options).recall(); !role.warning.empty()) {
+    report.warnings.push_back({.reason = std::move(role.warning)});
+  }
   std::ranges::for_each(node::check_cluster(options), add);
   std::ranges::for_each(node::check_nodes_file(options, fs), add);
   add_doubts(report, options, sources, registry, fs);
@@ -148,7 +135,7 @@ int serve(node::NodeOptions& options, config::Registry& registry, const std::str
   log::warning("Holdfast {} (Redis {}), commit={}, bits=64, pid={}, just started", holdfast_version(), kRedisVersion,
                build_commit(), ::getpid());
   for (const std::string& warning : warnings) log::warning("{}", warning);
-  if (config_file.empty()) {
+  if (config_file.empty() && options.others.variables.empty() && options.state_dir.empty()) {
     log::warning(
         "Warning: no config file specified, using the default config. In order to specify a config file use "
         "holdfast-node /path/to/redis.conf");
@@ -222,8 +209,11 @@ int main(int argc, char** argv) {
     case config::Mode::print_config:
       break;
   }
-  auto sources = read_config(*line, fs);
-  if (!sources) return config::exit_code_for_mistake();
+  auto sources = config::read_sources(*line, working_directory(), {}, registry, fs);
+  if (!sources) {
+    fmt::print(stderr, "{}\n", sources.error().text);
+    return config::exit_code_for_mistake();
+  }
   auto report = config::load(*sources, registry, fs);
   if (line->mode == config::Mode::check_config) {
     return check_config(options, registry, *sources, report, line->config_file, fs);
@@ -234,6 +224,7 @@ int main(int argc, char** argv) {
   }
   if (line->mode == config::Mode::check_system) return check_system(options, fs);
   if (line->mode == config::Mode::print_config) {
+    options.replicaof = node::RoleFile(fs, options).recall().primary;
     fmt::print("{}", config::print_config(registry));
     return 0;
   }
@@ -241,8 +232,10 @@ int main(int argc, char** argv) {
     fmt::print(stderr, "{}", config::fatal_block(config::error_of(mistakes.front(), *sources, registry, fs)));
     return config::exit_code_for_mistake();
   }
-  if (auto changed = change_directory(options); !changed) {
-    fmt::print(stderr, "{}\n", changed.error().text);
+  auto prepared = change_directory(options);
+  if (prepared) prepared = config::prepare_state_directory(options, fs);
+  if (!prepared) {
+    fmt::print(stderr, "{}\n", prepared.error().text);
     return 1;
   }
   if (const auto tls = tls::check(options, *sources, registry, fs); !tls.ok()) {

@@ -11,6 +11,7 @@
 #include <csignal>
 #include <cstdio>
 #include <cstring>
+#include <memory>
 #include <optional>
 #include <span>
 #include <string>
@@ -24,7 +25,10 @@
 #include "common/config/loader.h"
 #include "common/config/mistakes.h"
 #include "common/config/option_list.h"
+#include "common/config/read_sources.h"
+#include "common/config/state_directory.h"
 #include "common/fs/file_system.h"
+#include "common/fs/name_lock.h"
 #include "common/log/log.h"
 #include "common/net/socket.h"
 #include "common/process/memory_test.h"
@@ -42,6 +46,8 @@
 #include "sentinel/start/start_up.h"
 #include "sentinel/state/overruled_lines.h"
 #include "sentinel/state/sentinel_lines.h"
+#include "sentinel/state/state_dir_store.h"
+#include "sentinel/state/state_store.h"
 
 namespace holdfast::sentinel {
 namespace {
@@ -58,8 +64,10 @@ void print_help(std::span<const std::string> part) {
   print(stdout, R"(Usage: holdfast-sentinel CONFIG_FILE [OPTION]...
 
 The sentinel stores its state in the config file, so the file must be writable.
+With --state-dir DIR, it stores its state there and needs no config file.
 Every directive of the config file is also an option:
   --port 26380 --loglevel verbose
+So is an environment variable such as HOLDFAST_SENTINEL_PORT=26380.
 
   --help [WORD]            show this text, or the options with WORD in their name
                            (all of them with "")
@@ -157,6 +165,10 @@ config::LoadReport interpret_lines(Configuration& configuration) {
     if (state && needs_group_name(words[i]) && !monitors_joined(words[i])) {
       add(i, "This group was joined by name. Set group-name to its name, or remove the lines of this group.");
     }
+    if (lines[i].line == config::kVariableLine && configuration.options.state_dir.empty()) {
+      add(i,
+          "This variable needs state-dir, because the sentinel would otherwise write its value into the config file.");
+    }
     if (words[i].size() != 3) continue;
     if (const auto problem = script_problem(words[i][0], words[i][2], configuration.options.dir)) {
       add(i, fmt::format("{}.", *problem));
@@ -167,10 +179,11 @@ config::LoadReport interpret_lines(Configuration& configuration) {
 
 // An error text if the file cannot be read.
 Result<> load(const config::CommandLine& line, FileSystem& fs, Configuration& configuration) {
-  auto sources = read_sources(line, fs);
+  add_sentinel_rows(configuration.registry, configuration.options);
+  auto sources =
+      config::read_sources(line, current_directory(), {"sentinel", is_sentinel_directive}, configuration.registry, fs);
   if (!sources) return std::unexpected(sources.error());
   configuration.sources = std::move(*sources);
-  add_sentinel_rows(configuration.registry, configuration.options);
   configuration.report = load_sentinel(configuration.sources, configuration.registry, configuration.options, fs);
   drop_overruled_lines(configuration);
   config::add_later(configuration.report, interpret_lines(configuration), configuration.sources, configuration.registry,
@@ -218,6 +231,46 @@ SentinelServer::Options server_options(const Configuration& configuration, const
   return result;
 }
 
+// The store of a running sentinel.
+struct Storage {
+  std::unique_ptr<NameLock> lock;  // two sentinels with one state-dir would have one ID
+  std::unique_ptr<JournaledStore> store;
+};
+
+// Completes `configuration.state` with what earlier processes have saved. The config file's journal also counts with
+// state-dir, because the previous process may have run without that option.
+Result<Storage> open_storage(Configuration& configuration, const std::string& config_file, FileSystem& fs) {
+  auto in_config = std::make_unique<ConfigFileStore>(fs, config_file);
+  in_config->know_lines_elsewhere(lines_elsewhere(configuration.options, "sentinel"));
+  Result<PersistentState> state = std::move(configuration.state);
+  if (!config_file.empty()) state = in_config->recover(std::move(*state));
+  if (!state) return std::unexpected(state.error());
+  configuration.state = *state;
+  const std::string directory = config::state_directory(configuration.options);
+  if (directory.empty()) return Storage{nullptr, std::move(in_config)};
+
+  auto store =
+      std::make_unique<StateDirStore>(fs, directory, [](const std::string& text) { log::warning("{}", text); });
+  auto lock =
+      NameLock::take(store->path(), fmt::format("the sentinel on port {}", configuration.options.announced_port()));
+  if (!lock && lock.error().code == NameLock::kTaken) {
+    return fail("{} is in use by {}. Give each sentinel its own state-dir", store->path(), lock.error().text);
+  }
+  state = store->open(std::move(*state));
+  if (!state) return std::unexpected(state.error());
+  configuration.state = std::move(*state);
+  if (!store->found()) {
+    if (auto saved = store->save(configuration.state); !saved)
+      return fail("can't save the state: {}", saved.error().text);
+    for (const char* suffix : {".data", ".failovers"}) {
+      if (config_file.empty()) break;
+      if (const auto text = read_whole_file(fs, config_file + suffix))
+        (void)atomic_replace(fs, store->path() + suffix, *text);
+    }
+  }
+  return Storage{lock ? std::move(*lock) : nullptr, std::move(store)};
+}
+
 // The first signal ends the process in order, a second one at once.
 void wait_for_signals(boost::asio::signal_set& signals, SentinelServer& server) {
   signals.async_wait([&](boost::system::error_code error, int number) {
@@ -242,22 +295,20 @@ int run(Configuration& configuration, const config::CommandLine& line) {
 
   SystemClock clock;
   PosixFileSystem fs;
-  ConfigFileStore store(fs, line.config_file);
-  store.know_lines_elsewhere(lines_elsewhere(options, "sentinel"));
-  auto recovered = store.recover(std::move(configuration.state));
-  if (!recovered) return refuse(fmt::format("Fatal error, {}. Exiting...", recovered.error().text));
-  configuration.state = std::move(*recovered);
+  const auto storage = open_storage(configuration, line.config_file, fs);
+  if (!storage) return refuse(fmt::format("Fatal error, {}. Exiting...", storage.error().text));
   // Never destroyed: that would wait for a resolver that hangs in a name server.
   static auto& io = *new boost::asio::io_context(net::kOneThread);
   tls::Service encryption(io);
   auto settings = server_options(configuration, line.config_file, clock,
                                  &encryption);  // makes room for descriptors, so it comes first
+  settings.state_path = storage->store->path();
   if (options.uses_tls()) {
     if (auto used = encryption.use(options.tls); !used) return refuse(used.error().text);
     settings.certificate_validity = [&encryption] { return encryption.certificate_validity(); };
   }
   boost::asio::signal_set signals(io, SIGTERM, SIGINT);
-  SentinelServer server(io, clock, fs, store, std::move(settings));
+  SentinelServer server(io, clock, fs, *storage->store, std::move(settings));
   if (auto started = server.start(); !started) {
     if (!started.error().text.empty()) (void)refuse(started.error().text);
     return config::exit_code_for(started.error());
@@ -269,8 +320,8 @@ int run(Configuration& configuration, const config::CommandLine& line) {
   return 0;
 }
 
-Result<> check_writable(const std::string& config_file) {
-  if (::access(config_file.c_str(), W_OK) == 0) return {};
+Result<> check_writable(const SentinelOptions& options, const std::string& config_file) {
+  if (!options.state_dir.empty() || ::access(config_file.c_str(), W_OK) == 0) return {};
   return fail("Sentinel config file {} is not writable: {}. Exiting...", config_file, std::strerror(errno));
 }
 
@@ -282,9 +333,14 @@ int check_config(Configuration& configuration, const std::string& config_file, F
     found.errors.push_back(config::error_of(mistake, configuration.sources, configuration.registry, fs));
   };
   if (!config_file.empty()) {
-    if (const auto writable = check_writable(config_file); !writable) add({{}, writable.error().text});
+    if (const auto writable = check_writable(configuration.options, config_file); !writable)
+      add({{}, writable.error().text});
   }
   found.add(check_start(configuration.options, configuration.sources, configuration.registry, fs));
+  if (const std::string directory = config::state_directory(configuration.options); !directory.empty() && report.ok()) {
+    StateDirStore store(fs, directory, [&](const std::string& text) { found.warnings.push_back({.reason = text}); });
+    if (const auto state = store.open(configuration.state); !state) add({{"state-dir"}, state.error().text});
+  }
   log::set_level(log::Level::nothing);  // what a start would tell is not asked for
   const SystemClock clock;
   boost::asio::io_context io(net::kOneThread);
@@ -300,7 +356,9 @@ int check_config(Configuration& configuration, const std::string& config_file, F
 // --check-system: the exit code.
 int check_system(const SentinelOptions& options, const std::string& config_file, FileSystem& fs) {
   constexpr uint64_t kMinDisk = 16 << 20;
-  return process::run_system_check(fs, {.directory = config_file.empty() ? options.dir : directory_of(config_file),
+  std::string directory = config::state_directory(options);
+  if (directory.empty()) directory = config_file.empty() ? options.dir : directory_of(config_file);
+  return process::run_system_check(fs, {.directory = fs.exists(directory) ? directory : directory_of(directory),
                                         .tcp_backlog = options.tcp_backlog,
                                         .max_clients = options.maxclients,
                                         .disk_bytes = kMinDisk});
@@ -309,12 +367,12 @@ int check_system(const SentinelOptions& options, const std::string& config_file,
 int start(const config::CommandLine& line) {
   PosixFileSystem fs;
   log::set_role('X');
-  const bool inspects = line.mode != config::Mode::run;
-  if (line.config_file.empty() && !inspects) {
-    return refuse_mistake("Sentinel needs config file on disk to save state. Exiting...");
-  }
   Configuration configuration;
   if (auto loaded = load(line, fs, configuration); !loaded) return refuse_mistake(loaded.error().text);
+  if (line.mode == config::Mode::run && line.config_file.empty() && configuration.options.state_dir.empty()) {
+    return refuse_mistake(
+        "Sentinel needs config file on disk to save state. Exiting...\nTo run without a config file, set state-dir.");
+  }
   if (line.mode == config::Mode::check_config) return check_config(configuration, line.config_file, fs);
   if (!configuration.report.ok()) {
     print(stderr, config::fatal_block(configuration.report.errors.front()));
@@ -325,7 +383,8 @@ int start(const config::CommandLine& line) {
     print(stdout, config::print_config(configuration.registry));
     return 0;
   }
-  if (auto writable = check_writable(line.config_file); !writable) return refuse(writable.error().text);
+  if (auto writable = check_writable(configuration.options, line.config_file); !writable)
+    return refuse(writable.error().text);
   if (!prepare_process(configuration.options, configuration.sources, configuration.registry, fs)) return 1;
   return run(configuration, line);
 }

@@ -65,6 +65,9 @@ class Reader {
     known_ = sources.included ? &*sources.included : nullptr;
     read(sources.file, "", 0);
     origin_ = Origin::given;
+    in_variable_ = true;
+    for (const Variable& variable : sources.variables) read(variable.lines, variable.name, 0);
+    in_variable_ = false;
     lines_before_ = sources.file.empty() ? 0 : static_cast<int>(std::ranges::count(sources.file, '\n')) + 1;
     read(sources.given, "", 0);
   }
@@ -82,7 +85,7 @@ class Reader {
     const Origin origin = depth != 0 && origin_ == Origin::own ? Origin::included : origin_;
     int number = depth == 0 ? lines_before_ : 0;
     for (const std::string_view raw : split_lines(plain)) {
-      ++number;
+      number = in_variable_ ? kVariableLine : number + 1;
       generated_ |= origin == Origin::own && trim(raw) == kRewriteSignature;
       auto words = split_line(raw);
       if (words && words->empty()) continue;
@@ -154,6 +157,7 @@ class Reader {
   std::string start_;                                 // where relative paths begin before the first `dir`
   Origin origin_ = Origin::own;                       // of the text that is read, whatever it includes
   int lines_before_ = 0;                              // of the texts before it, which errors count too
+  bool in_variable_ = false;                          // the text that is read is a variable's
   bool generated_ = false;                            // the config file's kRewriteSignature has been read
   const std::vector<IncludedFile>* known_ = nullptr;  // see Sources::included
   FileSystem& fs_;

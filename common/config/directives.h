@@ -28,6 +28,7 @@ struct Directive {
   bool overruled = false;  // the conf file says that this line does not count (overruled.h)
   bool generated = false;  // it stands below the comment under which CONFIG REWRITE appends its lines
 
+  bool in_environment() const { return line == kVariableLine; }
   Words whole() const;  // the name and the words
 };
 

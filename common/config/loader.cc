@@ -232,6 +232,7 @@ LoadReport load(const Sources& sources, Registry& registry, FileSystem& fs) {
   po::store(to_parsed_options(rows, loading), values);
   po::notify(values);
   warn_of_ignored_lines(loading);
+  for (const std::string& warning : sources.warnings) loading.warnings.emplace_back(0, ConfigError{.reason = warning});
   return {in_order(loading.errors), in_order(loading.warnings), std::move(list.included)};
 }
 
@@ -272,9 +273,10 @@ void add_later(LoadReport& report, LoadReport found, const Sources& sources, con
 
 std::string fatal_block(const ConfigError& error) {
   if (error.line == 0) return error.reason + '\n';
-  return fmt::format(
-      "\n*** FATAL CONFIG FILE ERROR (Redis {}) ***\nReading the configuration file, at line {}\n>>> '{}'\n{}{}\n",
-      kRedisVersion, error.line, error.text, error.reason, suggestion_of(error));
+  const std::string place = error.line == kVariableLine ? fmt::format("environment variable {}", error.file)
+                                                        : fmt::format("configuration file, at line {}", error.line);
+  return fmt::format("\n*** FATAL CONFIG FILE ERROR (Redis {}) ***\nReading the {}\n>>> '{}'\n{}{}\n", kRedisVersion,
+                     place, error.text, error.reason, suggestion_of(error));
 }
 
 std::string check_report(const LoadReport& report, std::string_view config_file) {
@@ -285,8 +287,9 @@ std::string check_report(const LoadReport& report, std::string_view config_file)
       return;
     }
     const std::string_view file = error.file.empty() ? config_file : std::string_view(error.file);
-    out += fmt::format("{}:{}: {}: {} ('{}')", file.empty() ? "options" : file, error.line, kind, error.reason,
-                       error.text);
+    out += file.empty() ? "options" : file;
+    if (error.line != kVariableLine) out += fmt::format(":{}", error.line);
+    out += fmt::format(": {}: {} ('{}')", kind, error.reason, error.text);
     out += suggestion_of(error) + '\n';
   };
   for (const ConfigError& error : report.errors) add(error, "error");
@@ -303,6 +306,10 @@ std::vector<std::string> start_warnings(const LoadReport& report) {
   for (const ConfigError& warning : report.warnings) {
     if (!warning.without_effect.empty()) {
       names += (names.empty() ? "" : ", ") + warning.without_effect;
+    } else if (warning.line == 0) {
+      lines.push_back("WARNING: " + warning.reason);
+    } else if (warning.line == kVariableLine) {
+      lines.push_back(fmt::format("WARNING: {}: {} ('{}')", warning.file, warning.reason, warning.text));
     } else {
       lines.push_back(fmt::format("WARNING: line {} of {}: {} ('{}')", warning.line,
                                   warning.file.empty() ? "the configuration" : warning.file, warning.reason,

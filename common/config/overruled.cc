@@ -13,7 +13,10 @@ constexpr std::string_view kOverrules = "# CONFIG REWRITE overrules ";
 constexpr size_t kDigits = 16;
 constexpr size_t kSecretDigits = 2;  // the last of these, made of the line's secrets if it has any
 
-std::string_view place(Origin origin) { return origin == Origin::given ? "the command line" : "an included file"; }
+std::string_view place(const Directive& line) {
+  if (line.in_environment()) return "the environment";
+  return line.origin == Origin::given ? "the command line" : "an included file";
+}
 
 struct Parts {
   Words open;
@@ -64,7 +67,7 @@ Parts parts_of(const Directive& line) {
 
 std::string line_digest(const Directive& line) {
   const Parts parts = parts_of(line);
-  std::string digest = access::hash_of(fmt::format("{}: {}", place(line.origin), write_line(parts.open)));
+  std::string digest = access::hash_of(fmt::format("{}: {}", place(line), write_line(parts.open)));
   digest.resize(kDigits);
   if (parts.hashes.empty()) return digest;
   std::string secrets = parts.hashes[0];
@@ -73,7 +76,7 @@ std::string line_digest(const Directive& line) {
 }
 
 std::string mark_subject(const Directive& line) {
-  std::string subject = fmt::format("{}: {}", place(line.origin), write_word(line.name));
+  std::string subject = fmt::format("{}: {}", place(line), write_word(line.name));
   if (line.name == "user" && !line.words.empty()) subject += ' ' + write_word(line.words[0]);
   return subject;
 }

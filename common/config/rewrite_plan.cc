@@ -1,5 +1,7 @@
 #include "common/config/rewrite_plan.h"
 
+#include <algorithm>
+
 namespace holdfast::config {
 
 namespace {
@@ -35,6 +37,11 @@ std::vector<OwnedLine> new_lines(const Option& option, const Mentions& mentions,
 
 OptionPlan plan_option(const Option& option, const Mentions& mentions, RewriteScope scope) {
   OptionPlan plan;
+  // A value from the environment may be a secret, and must cease to apply when its variable is removed.
+  if (std::ranges::any_of(mentions.given_lines, &Directive::in_environment) &&
+      matches_both(option, mentions.in_file, mentions.given)) {
+    return plan;
+  }
   const bool every = scope == RewriteScope::all && !mentions.own;
   bool overrule = false;
   if (!every && option.matches(mentions.in_file)) {

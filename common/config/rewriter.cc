@@ -160,8 +160,9 @@ std::string rewrite_text(std::string_view original, const KeyOf& key_of, std::sp
 Result<std::string> rewrite_config(const Sources& sources, const Registry& registry, FileSystem& fs, RewriteScope scope,
                                    const UserLines& users) {
   const std::vector<Directive> directives = read_directives(sources, registry, fs, Marks::ignore).directives;
-  const std::vector<Directive> on_disk =
-      read_directives({sources.file, sources.given, sources.folder}, registry, fs, Marks::ignore).directives;
+  Sources reread = sources;
+  reread.included.reset();
+  const std::vector<Directive> on_disk = read_directives(reread, registry, fs, Marks::ignore).directives;
   const std::vector<Directive> unread = lines_missing_in(directives, on_disk);
   AllMentions before = mentions_in(directives, registry, sources.folder, fs);
   note_marks(sources.file, before);

@@ -80,6 +80,8 @@ void add_process_rows(Registry& r, ServerOptions& o) {
                             kImmutable, "Service manager to notify when the server is ready.");
   r.text("pidfile", o.pidfile, kImmutable, "File for the process id.");
   r.text("dir", o.dir, kProtected | kDirectory | kNotWhileLoading, "Working directory: data files are written here.");
+  r.text("state-dir", o.state_dir, kOwn | kImmutable,
+         "Directory for what the server learns, such as roles and votes; the config file is then never written.");
   r.boolean("always-show-logo", o.always_show_logo, kImmutable | kNoEffect, "Print a logo at start.");
   r.boolean("set-proc-title", o.set_proc_title, kImmutable, "Show address and mode in the process list.");
   r.text("proc-title-template", o.proc_title_template, kMutable, "Template for the title in the process list.",

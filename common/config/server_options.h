@@ -66,6 +66,7 @@ struct ServerOptions {
   Supervised supervised = Supervised::none;
   std::string pidfile;
   std::string dir = ".";  // as given; the absolute path once the process has changed into it
+  std::string state_dir;  // see state_directory.h
   bool always_show_logo = false, set_proc_title = true;
   std::string proc_title_template = "{title} {listen-addr} {server-mode}";
   OomScoreAdj oom_score_adj = OomScoreAdj::no;

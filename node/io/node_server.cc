@@ -84,7 +84,7 @@ NodeServer::NodeServer(NodeOptions& options, config::Registry& registry, std::st
   server_.on_turn_end([this] { end_turn(); });
   process_.attach(node_, persistence_, replication_.role());
   replication_host_.attach(node_, persistence_, snapshots_);
-  replication_host_.on_primary_change([this](const auto& primary) { options_.replicaof = primary; });
+  replication_host_.on_primary_change([this](const auto& primary) { config_.primary_changed(primary); });
   replication_host_.on_identity_change([this] { links_.history_changed(); });
   server_.on_unpause([this] { replication_.pause_ended(); });
   server_.on_acknowledge([this] { return replication_.role().may_acknowledge(); });
@@ -130,6 +130,7 @@ void NodeServer::tune_process() {
 }
 
 Result<> NodeServer::run() {
+  config_.recall_role();
   tune_process();
   configure_parts();
   if (auto loaded = server::check_none(load_access()); !loaded) return loaded;

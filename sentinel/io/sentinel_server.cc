@@ -42,7 +42,7 @@ SentinelServer::SentinelServer(boost::asio::io_context& io, const Clock& clock, 
       clock_(clock),
       store_(store),
       options_(std::move(options)),
-      data_file_(fs, clock, options_.facts.config_file + ".data"),
+      data_file_(fs, clock, options_.state_path + ".data"),
       core_({.state = options_.state,
              .data = data_file_.load(),
              .encrypted = options_.links.encryption != nullptr,
@@ -63,7 +63,7 @@ SentinelServer::SentinelServer(boost::asio::io_context& io, const Clock& clock, 
       look_timer_(io.get_executor()),
       settle_timer_(io.get_executor()),
       end_timer_(io.get_executor()),
-      record_file_(fs, options_.facts.config_file + ".failovers"),
+      record_file_(fs, options_.state_path + ".failovers"),
       events_(to_unix_ms(clock.wall_now())) {
   dispatcher_.attach(server_);
   server_.settings = options_.clients;

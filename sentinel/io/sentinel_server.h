@@ -47,6 +47,7 @@ class SentinelServer final : public Host, private LinkListener {
   };
   struct Options {
     PersistentState state;
+    std::string state_path;  // of the store's file, after which the other files are named
     std::optional<JoinOptions> join;
     std::vector<std::string> bind;
     uint16_t port = 26379;

@@ -9,7 +9,7 @@
 #include "common/base/text.h"
 #include "common/config/exit_code.h"
 #include "common/config/listening.h"
-#include "common/config/text_file.h"
+#include "common/config/state_directory.h"
 #include "common/fs/file_system.h"
 #include "common/log/log.h"
 #include "common/process/process.h"
@@ -20,13 +20,6 @@ namespace holdfast::sentinel {
 namespace {
 
 constexpr std::string_view kDefaultPidFile = "/var/run/redis.pid";
-
-std::string standard_input() {
-  std::string text;
-  char buffer[4096];
-  for (size_t count = 0; (count = std::fread(buffer, 1, sizeof buffer, stdin)) > 0;) text.append(buffer, count);
-  return text;
-}
 
 Result<> change_directory(config::ServerOptions& options) {
   if (::chdir(options.dir.c_str()) != 0) return fail("Can't chdir to '{}': {}", options.dir, std::strerror(errno));
@@ -57,21 +50,6 @@ std::string current_directory() {
   return ::getcwd(path, sizeof path) == nullptr ? "/" : path;
 }
 
-Result<config::Sources> read_sources(const config::CommandLine& line, FileSystem& fs) {
-  std::string file_text;
-  if (!line.config_file.empty()) {
-    auto text = config::read_text_file(fs, line.config_file);
-    if (!text) {
-      const int code = text.error().code;
-      return fail("Fatal error, can't open config file '{}': {}", line.config_file,
-                  code != 0 ? std::strerror(code) : text.error().text.c_str());
-    }
-    file_text = std::move(*text);
-  }
-  const std::string given = line.from_stdin ? config::plain_text(standard_input()) : std::string();
-  return config::sources_of(std::move(file_text), given, line, current_directory());
-}
-
 config::LoadReport check_start(config::ServerOptions& options, const config::Sources& sources,
                                const config::Registry& registry, FileSystem& fs) {
   config::LoadReport found;
@@ -79,6 +57,8 @@ config::LoadReport check_start(config::ServerOptions& options, const config::Sou
     found.errors.push_back(config::error_of(mistake, sources, registry, fs));
   };
   if (const auto changed = change_directory(options); !changed) add({{"dir"}, changed.error().text});
+  if (const auto usable = config::check_state_directory(options, fs); !usable)
+    add({{"state-dir"}, usable.error().text});
   found.add(tls::check(options, sources, registry, fs));
   if (const auto writable = config::check_log(options, fs); !writable) add({{"logfile"}, writable.error().text});
   for (const config::LateMistake& mistake : config::check_listening(options, fs)) add(mistake);
@@ -88,6 +68,7 @@ config::LoadReport check_start(config::ServerOptions& options, const config::Sou
 bool prepare_process(config::ServerOptions& options, const config::Sources& sources, const config::Registry& registry,
                      FileSystem& fs) {
   if (auto changed = change_directory(options); !changed) return refuse(changed.error().text), false;
+  if (auto made = config::prepare_state_directory(options, fs); !made) return refuse(made.error().text), false;
   if (const auto checked = tls::check(options, sources, registry, fs); !checked.ok()) {
     print(stderr, config::fatal_block(checked.errors.front()));
     return false;

@@ -19,8 +19,6 @@ int refuse(std::string_view reason);
 int refuse_mistake(std::string_view reason);
 
 std::string current_directory();
-// Reads the config file and standard input, as the command line says.
-Result<config::Sources> read_sources(const config::CommandLine& line, FileSystem& fs);
 
 // For --check-config: changes into `dir`, and returns what a start would refuse of the directory, TLS, log and ports.
 config::LoadReport check_start(config::ServerOptions& options, const config::Sources& sources,

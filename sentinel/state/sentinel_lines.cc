@@ -413,6 +413,10 @@ bool needs_group_name(const LineWords& words) {
   return words.size() == 5 && iequals(words[0], "monitor") && (words[3] == "0" || words[4] == kMajority);
 }
 
+bool is_sentinel_directive(std::string_view word) {
+  return word == "monitor" || global_rows().contains(word) || primary_rows().contains(word);
+}
+
 std::string key_of_line(const LineWords& words) {
   if (words.empty()) return "";
   std::string key = to_lower(words[0]);

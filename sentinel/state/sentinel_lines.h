@@ -7,6 +7,7 @@
 #include <expected>
 #include <span>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "sentinel/model/types.h"
@@ -39,6 +40,9 @@ std::vector<StateLine> write_sentinel_lines(const PersistentState& state);
 LineWords monitor_line_of_joined_group(const std::string& name);
 // Returns whether this is a monitor line that only a joined group can have.
 bool needs_group_name(const LineWords& words);
+
+// Returns whether this word, in lower case, can follow "sentinel".
+bool is_sentinel_directive(std::string_view word);
 
 // Which line of a file a line replaces: its option, and its primary if it has one. known-slave is known-replica here.
 std::string key_of_line(const LineWords& words);

@@ -68,18 +68,9 @@ bool overruled_by(std::span<const config::Directive> elsewhere, std::string_view
 
 }  // namespace
 
-ConfigFileStore::ConfigFileStore(FileSystem& fs, std::string path) : fs_(fs), path_(std::move(path)) {}
+JournaledStore::JournaledStore(FileSystem& fs, std::string path) : fs_(fs), path_(std::move(path)) {}
 
-Result<PersistentState> ConfigFileStore::load() {
-  const auto text = config::read_text_file(fs_, path_);
-  if (!text) return std::unexpected(text.error());
-  const FileLines lines = sentinel_lines_of(*text);
-  auto state = read_sentinel_lines(lines.words);
-  if (!state) return fail("line {}: {}", lines.numbers[state.error().front().line], state.error().front().text);
-  return recover(std::move(*state));
-}
-
-Result<PersistentState> ConfigFileStore::recover(PersistentState in_file) {
+Result<PersistentState> JournaledStore::recover(PersistentState in_file) {
   normalize(in_file);
   file_ = last_ = std::move(in_file);
   known_ = true;
@@ -97,14 +88,14 @@ Result<PersistentState> ConfigFileStore::recover(PersistentState in_file) {
   return last_;
 }
 
-void ConfigFileStore::take_over_journal(const std::string& path) {
+void JournaledStore::take_over_journal(const std::string& path) {
   auto file = fs_.open(path, FileSystem::Mode::append);
   if (!file) return;
   journal_ = std::move(*file);
   inherited_ = true;
 }
 
-Result<> ConfigFileStore::save(const PersistentState& state) {
+Result<> JournaledStore::save(const PersistentState& state) {
   PersistentState wanted = state;
   normalize(wanted);
   if (known_ && journal_ != nullptr && wanted != last_) {
@@ -130,7 +121,7 @@ Result<> ConfigFileStore::save(const PersistentState& state) {
 }
 
 // False: what this state has decided is neither on disk nor could be brought there.
-bool ConfigFileStore::save_decisions(const PersistentState& state) {
+bool JournaledStore::save_decisions(const PersistentState& state) {
   if (!known_) return false;
   auto decided = with_decisions(last_, state);
   if (!decided) return false;
@@ -141,7 +132,7 @@ bool ConfigFileStore::save_decisions(const PersistentState& state) {
   return true;
 }
 
-Result<> ConfigFileStore::settle() {
+Result<> JournaledStore::settle() {
   if (!settled()) {
     const PersistentState wanted = unsaved_ ? unsaved_->state : last_;
     if (auto done = rewrite(wanted); !done) return done;
@@ -152,14 +143,14 @@ Result<> ConfigFileStore::settle() {
   return {};
 }
 
-void ConfigFileStore::close() {
+void JournaledStore::close() {
   if (journal_holds_) return;
   journal_.reset();
   if (fs_.exists(journal_path(path_))) (void)fs_.remove(journal_path(path_));
 }
 
 // After an error it is unknown what the journal holds: the rewrite that follows overtakes it, and starts a new one.
-Result<> ConfigFileStore::append(const JournalRecord& record) {
+Result<> JournaledStore::append(const JournalRecord& record) {
   journal_holds_ = true;
   Result<> done = fail("the journal is gone");  // its folder, perhaps: the open file would take the record all the same
   if (fs_.exists(journal_path(path_))) done = journal_->append(text_of_record(record));
@@ -170,7 +161,7 @@ Result<> ConfigFileStore::append(const JournalRecord& record) {
 
 // The file is up to date: what the journal holds is void. A new one for that of an earlier run: what a failed sync has
 // left is not to be trusted, even emptied. Without a journal each save rewrites the file.
-void ConfigFileStore::start_journal() {
+void JournaledStore::start_journal() {
   if (!known_ || (journal_ != nullptr && !journal_holds_ && !in_place_ && !inherited_)) return;
   if (journal_ != nullptr && !in_place_ && !inherited_ && journal_->truncate(0)) {
     journal_->reserve(kReserve);
@@ -188,7 +179,7 @@ void ConfigFileStore::start_journal() {
   if ((*file)->sync() && fs_.sync_directory(directory_of(path))) journal_ = std::move(*file);
 }
 
-Result<> ConfigFileStore::rewrite(const PersistentState& state) {
+Result<> JournaledStore::rewrite(const PersistentState& state) {
   const auto text = text_with(state);
   if (!text) return std::unexpected(text.error());
   // A mount point stays one: a new file would be written and synced for nothing, while somebody waits for a vote.
@@ -199,14 +190,23 @@ Result<> ConfigFileStore::rewrite(const PersistentState& state) {
   return {};
 }
 
-Result<> ConfigFileStore::overwrite(const PersistentState& state) {
+Result<> JournaledStore::overwrite(const PersistentState& state) {
   const auto text = text_with(state);
   if (!text) return std::unexpected(text.error());
   return overwrite_file(fs_, path_, *text);
 }
 
+Result<PersistentState> ConfigFileStore::load() {
+  const auto text = config::read_text_file(files(), path());
+  if (!text) return std::unexpected(text.error());
+  const FileLines lines = sentinel_lines_of(*text);
+  auto state = read_sentinel_lines(lines.words);
+  if (!state) return fail("line {}: {}", lines.numbers[state.error().front().line], state.error().front().text);
+  return recover(std::move(*state));
+}
+
 Result<std::string> ConfigFileStore::text_with(const PersistentState& state) {
-  auto original = read_whole_file(fs_, path_);
+  auto original = read_whole_file(files(), path());
   if (!original) return std::unexpected(original.error());
   original = config::plain_text(*std::move(original));
   const std::vector<StateLine> lines = write_sentinel_lines(state);

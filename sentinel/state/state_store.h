@@ -47,10 +47,10 @@ class StateStore {
   virtual void keep_users(UserLines lines) { (void)lines; }
 };
 
-// The store of the binaries. The file must exist.
-class ConfigFileStore final : public StateStore {
+// A file and its journal. A subclass provides the file's text.
+class JournaledStore : public StateStore {
  public:
-  ConfigFileStore(FileSystem& fs, std::string path);
+  JournaledStore(FileSystem& fs, std::string path);
 
   Result<> save(const PersistentState& state) override;
   Result<> settle() override;
@@ -58,19 +58,16 @@ class ConfigFileStore final : public StateStore {
   std::optional<Error> behind() const override { return unsaved_ ? std::optional(unsaved_->reason) : std::nullopt; }
   std::optional<Error> in_place() const override { return in_place_; }
   void close() override;
-  void keep_users(UserLines lines) override { user_lines_ = std::move(lines); }
-  // `sentinel` lines that the next start finds elsewhere, in included files and on the command line: the file overrules
-  // them where they would say something else than the state.
-  void know_lines_elsewhere(std::vector<config::Directive> lines) { elsewhere_ = std::move(lines); }
 
   // Before the first save: `in_file` is what the file's lines say (read_sentinel_lines); returns that with what the
   // journal adds to it. An error: there is a journal that cannot be read, so votes might be given twice.
   Result<PersistentState> recover(PersistentState in_file);
-  // Reads the `sentinel ...` lines of the file (other directives are passed over), then recovers. Errors: "line N: ..."
-  // as read_sentinel_lines.
-  Result<PersistentState> load();
 
   static std::string journal_path(const std::string& path) { return path + ".journal"; }
+  const std::string& path() const { return path_; }
+
+ protected:
+  FileSystem& files() const { return fs_; }
 
  private:
   struct Unsaved {
@@ -78,7 +75,7 @@ class ConfigFileStore final : public StateStore {
     Error reason;
   };
 
-  Result<std::string> text_with(const PersistentState& state);  // the file's, brought up to date
+  virtual Result<std::string> text_with(const PersistentState& state) = 0;  // the file's, brought up to date
   Result<> rewrite(const PersistentState& state);
   Result<> overwrite(const PersistentState& state);
   bool save_decisions(const PersistentState& state);
@@ -88,8 +85,6 @@ class ConfigFileStore final : public StateStore {
 
   FileSystem& fs_;
   const std::string path_;
-  UserLines user_lines_;  // none: the file's stay as they are
-  std::vector<config::Directive> elsewhere_;
   bool known_ = false;              // file_ and last_ are true
   PersistentState file_, last_;     // what the file says; with the journal's records. Normal
   std::unique_ptr<File> journal_;   // null: not started, or it failed; the file is rewritten instead
@@ -97,6 +92,27 @@ class ConfigFileStore final : public StateStore {
   bool inherited_ = false;          // journal_ is that of an earlier run
   std::optional<Unsaved> unsaved_;  // the last save, where only its epochs, votes and configurations are durable
   std::optional<Error> in_place_;
+};
+
+// The store of a sentinel without state-dir: its config file, which must exist.
+class ConfigFileStore final : public JournaledStore {
+ public:
+  using JournaledStore::JournaledStore;
+
+  void keep_users(UserLines lines) override { user_lines_ = std::move(lines); }
+  // `sentinel` lines that the next start finds elsewhere, in included files and on the command line: the file overrules
+  // them where they would say something else than the state.
+  void know_lines_elsewhere(std::vector<config::Directive> lines) { elsewhere_ = std::move(lines); }
+
+  // Reads the `sentinel ...` lines of the file (other directives are passed over), then recovers. Errors: "line N: ..."
+  // as read_sentinel_lines.
+  Result<PersistentState> load();
+
+ private:
+  Result<std::string> text_with(const PersistentState& state) override;
+
+  UserLines user_lines_;  // none: the file's stay as they are
+  std::vector<config::Directive> elsewhere_;
 };
 
 }  // namespace holdfast::sentinel

@@ -1,9 +1,28 @@
 #include "node/io/process/config_driver.h"
 
+#include <fmt/ranges.h>
+
+#include <algorithm>
+
 #include "common/config/user_lines.h"
 #include "common/log/log.h"
 
 namespace holdfast::node {
+
+void ConfigDriver::recall_role() {
+  const RoleFile::Recalled role = role_file_.recall();
+  if (!role.warning.empty()) log::warning("{}", role.warning);
+  if (role.primary != options_.replicaof) {
+    log::notice("This node starts as {}, as saved in its state-dir.",
+                role.primary ? fmt::format("a replica of {}:{}", role.primary->host, role.primary->port) : "a primary");
+  }
+  primary_changed(role.primary);
+}
+
+void ConfigDriver::primary_changed(const std::optional<Endpoint>& primary) {
+  options_.replicaof = primary;
+  role_file_.remember(primary);
+}
 
 std::vector<std::pair<std::string, std::string>> ConfigDriver::get(std::span<const std::string_view> globs) const {
   const std::vector<std::string> patterns(globs.begin(), globs.end());
@@ -13,6 +32,9 @@ std::vector<std::pair<std::string, std::string>> ConfigDriver::get(std::span<con
 Result<> ConfigDriver::set(std::span<const std::string_view> pairs, bool local_client) {
   std::vector<std::pair<std::string, std::string>> values;
   for (size_t i = 0; i + 1 < pairs.size(); i += 2) values.emplace_back(pairs[i], pairs[i + 1]);
+  for (const auto& [name, value] : values) {
+    if (const config::Option* option = registry_.find(name)) at_start_.try_emplace(option->name(), option->get());
+  }
   const bool protected_allowed = config::allowed(options_.enable_protected_configs, local_client);
   if (auto done = registry_.set(values, protected_allowed, node_->loading().has_value()); !done) return done;
   for (const std::string& warning : registry_.warnings_about(values)) log::warning("{}", warning);
@@ -34,7 +56,9 @@ Result<> ConfigDriver::rewrite(config::RewriteScope scope) {
   // In cluster mode nodes.conf says whom a replica follows.
   const std::optional<Endpoint> primary = options_.replicaof;
   if (options_.cluster.enabled) options_.replicaof.reset();
-  auto rewritten = config::rewrite_config_file(fs_, config_file_, registry_, options_.others, scope, users);
+  auto rewritten = options_.state_dir.empty()
+                       ? config::rewrite_config_file(fs_, config_file_, registry_, options_.others, scope, users)
+                       : save_state(users);
   options_.replicaof = primary;
   if (rewritten) {
     log::notice("CONFIG REWRITE executed with success.");
@@ -42,6 +66,21 @@ Result<> ConfigDriver::rewrite(config::RewriteScope scope) {
     log::warning("CONFIG REWRITE failed: {}", rewritten.error().text);
   }
   return rewritten;
+}
+
+// OK means, as it does without state-dir, that a restart reproduces the running configuration.
+Result<> ConfigDriver::save_state(const config::UserLines& users) {
+  if (auto saved = role_file_.sync(); !saved) return fail("ERR Saving the role in state-dir: {}", saved.error().text);
+  std::vector<std::string> changed;
+  for (const auto& [name, value] : at_start_) {
+    if (registry_.find(name)->get() != value) changed.push_back(name);
+  }
+  std::vector<config::Directive> declared;
+  for (const config::Words& words : options_.users.lines()) declared.push_back({.name = "user", .words = words});
+  if (users && std::ranges::any_of(users(declared), &config::OwnedLine::append)) changed.emplace_back("ACL users");
+  if (changed.empty()) return {};
+  return fail("ERR With state-dir, only the role is saved. Edit the configuration to keep the changes to: {}",
+              fmt::join(changed, ", "));
 }
 
 }  // namespace holdfast::node

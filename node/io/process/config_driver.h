@@ -3,6 +3,8 @@
 // Executor thread only.
 #pragma once
 
+#include <map>
+#include <optional>
 #include <string>
 
 #include "common/config/registry.h"
@@ -10,6 +12,7 @@
 #include "common/fs/file_system.h"
 #include "node/engine/node.h"
 #include "node/engine/process_control.h"
+#include "node/io/process/role_file.h"
 #include "node/options/node_options.h"
 
 namespace holdfast::node {
@@ -18,9 +21,16 @@ class ConfigDriver final : public ConfigControl {
  public:
   // `config_file` is empty if the node was started without one.
   ConfigDriver(FileSystem& fs, config::Registry& registry, NodeOptions& options, std::string config_file)
-      : fs_(fs), registry_(registry), options_(options), config_file_(std::move(config_file)) {}
+      : fs_(fs),
+        registry_(registry),
+        options_(options),
+        config_file_(std::move(config_file)),
+        role_file_(fs, options) {}
 
   void attach(Node& node) { node_ = &node; }  // must be called before the first request
+  // With state-dir, sets `replicaof` to the role that the previous process had.
+  void recall_role();
+  void primary_changed(const std::optional<Endpoint>& primary);  // none: the node is a primary
 
   std::vector<std::pair<std::string, std::string>> get(std::span<const std::string_view> globs) const override;
   Result<> set(std::span<const std::string_view> pairs, bool local_client) override;
@@ -30,11 +40,14 @@ class ConfigDriver final : public ConfigControl {
 
  private:
   Result<> rewrite(config::RewriteScope scope);
+  Result<> save_state(const config::UserLines& users);
 
   FileSystem& fs_;
   config::Registry& registry_;
   NodeOptions& options_;
   const std::string config_file_;
+  RoleFile role_file_;
+  std::map<std::string, std::string> at_start_;  // the first values of the options that CONFIG SET has named
   Node* node_ = nullptr;
 };
 

@@ -8,6 +8,7 @@
 #include "common/base/version.h"
 #include "common/config/exit_code.h"
 #include "common/config/option_list.h"
+#include "common/config/read_sources.h"
 #include "common/log/log.h"
 #include "common/net/event_loop.h"
 #include "common/process/process.h"
@@ -69,6 +70,7 @@ Gives clients one address that always leads to the primary, and keeps their
 connections open during a failover. The proxy neither monitors nor votes, and it
 writes no files. Every directive of the config file is also an option:
   --proxy-group mymaster --proxy-sentinel 10.0.0.1 26379
+So is an environment variable such as HOLDFAST_PROXY_PORT=6380.
 
   --help [WORD]   show this text, or the options with WORD in their name
                   (all of them with "")
@@ -81,11 +83,11 @@ writes no files. Every directive of the config file is also an option:
 int start(const config::CommandLine& line) {
   PosixFileSystem fs;
   log::set_role('P');
-  const auto sources = read_sources(line, fs);
-  if (!sources) return refuse_mistake(sources.error().text);
   ProxyOptions options;
   config::Registry registry;
   add_proxy_rows(registry, options);
+  const auto sources = config::read_sources(line, current_directory(), {.program = "proxy"}, registry, fs);
+  if (!sources) return refuse_mistake(sources.error().text);
   config::LoadReport report = load_proxy(*sources, registry, options, fs);
   if (line.mode == config::Mode::check_config) {
     config::add_later(report, check_start(options, *sources, registry, fs), *sources, registry, fs);
