@@ -25,7 +25,7 @@ Result<MemberName> parse_member_name(std::string_view text) {
   if (!ports.starts_with(':') || words.empty() || words.size() > 2) return invalid();
   for (size_t i = 0; i < words.size(); ++i) {
     const auto port = parse_uint64(words[i]);
-    if (!port || *port == 0 || *port > 65535) return invalid();
+    if (!port || (*port == 0 && i != 0) || *port > 65535) return invalid();
     (i == 0 ? member.node_port : member.sentinel_port) = static_cast<uint16_t>(*port);
   }
   return member;

@@ -15,7 +15,7 @@ namespace holdfast::sentinel {
 // One entry of group-members. Each address of the host may run a node, a sentinel or both.
 struct MemberName {
   std::string host;
-  uint16_t node_port = 6379;
+  uint16_t node_port = 6379;   // 0: the host is a load balancer in front of the sentinels
   uint16_t sentinel_port = 0;  // 0: the same as this sentinel's
   bool operator==(const MemberName&) const = default;
 };

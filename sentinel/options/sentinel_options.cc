@@ -21,10 +21,15 @@ config::Flags flags_of(std::string_view directive) {
 
 config::Codec<std::vector<std::string>> members_codec() {
   return {.parse = [](std::vector<std::string>& value, const config::Words& words, size_t) -> Result<> {
+            bool has_nodes = false;
             for (const std::string& word : words) {
               if (word.empty() && words.size() == 1) return value.clear(), Result<>();
-              if (const auto member = parse_member_name(word); !member) return std::unexpected(member.error());
+              const auto member = parse_member_name(word);
+              if (!member) return std::unexpected(member.error());
+              has_nodes |= member->node_port != 0;
             }
+            if (!has_nodes)
+              return fail("a host with the node port 0 is only a load balancer. List the members as well");
             value = words;
             return {};
           },

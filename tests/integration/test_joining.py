@@ -8,7 +8,7 @@ import pytest
 import redis
 
 from harness import poll
-from joined_group import NAME, JoinedGroup
+from joined_group import NAME, Balancer, JoinedGroup
 
 pytestmark = pytest.mark.ours
 long = pytest.mark.skipif(not os.environ.get("HOLDFAST_LONG"), reason="only with HOLDFAST_LONG")
@@ -197,6 +197,21 @@ def test_a_group_grows_and_shrinks(space, strict):
     group.assert_has(KEYS)
 
 
+def test_members_meet_through_a_load_balancer_while_dns_has_none_of_their_addresses(space):
+    group = JoinedGroup(space, dns=True)
+    group.dns_works = False
+    with contextlib.closing(Balancer(group)) as group.balancer:
+        group.write(group.start(), KEYS)
+        for member in group.members:
+            member.kill()
+        group.start()
+        group.assert_has(KEYS)
+    for member in group.members:
+        with member.sentinel.client() as client:
+            peers = {(peer["ip"], peer["port"]) for peer in client.sentinel_sentinels(NAME)}
+        assert peers == {other.sentinel.address for other in others(group, member)}
+
+
 def test_a_dns_outage_stops_neither_a_failover_nor_a_member_with_its_files(space):
     group = JoinedGroup(space, dns=True, regenerate=False)
     old = group.start()
@@ -246,7 +261,8 @@ def test_a_member_with_another_groups_volume_adopts_the_majoritys_id(space, stri
     "conf, complaint",
     [
         ("group-name shop\n", "group-name and group-members must be set together"),
-        ("group-name shop\ngroup-members 127.0.0.1:0\n", "is not a member"),
+        ("group-name shop\ngroup-members 127.0.0.1:1:0\n", "is not a member"),
+        ("group-name shop\ngroup-members 127.0.0.1:0\n", "is only a load balancer"),
         ("sentinel monitor shop 0.0.0.0 0 majority\n", "Set group-name"),
     ],
 )

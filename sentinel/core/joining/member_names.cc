@@ -45,6 +45,7 @@ bool MemberNames::answered(Step& step, const std::string& name, const std::vecto
 std::vector<Endpoint> MemberNames::nodes() const {
   std::vector<Endpoint> all;
   for (const Entry& entry : entries_) {
+    if (entry.is_balancer()) continue;
     for (const std::string& address : entry.addresses) all.push_back({address, entry.name.node_port});
   }
   return all;
@@ -53,6 +54,16 @@ std::vector<Endpoint> MemberNames::nodes() const {
 std::vector<Endpoint> MemberNames::sentinels(const Setup& setup) const {
   std::vector<Endpoint> all;
   for (const Entry& entry : entries_) {
+    if (entry.is_balancer()) continue;
+    for (const std::string& address : entry.addresses) all.push_back({address, entry.sentinel_port(setup)});
+  }
+  return all;
+}
+
+std::vector<Endpoint> MemberNames::balancers(const Setup& setup) const {
+  std::vector<Endpoint> all;
+  for (const Entry& entry : entries_) {
+    if (!entry.is_balancer()) continue;
     for (const std::string& address : entry.addresses) all.push_back({address, entry.sentinel_port(setup)});
   }
   return all;
@@ -61,7 +72,7 @@ std::vector<Endpoint> MemberNames::sentinels(const Setup& setup) const {
 std::vector<Endpoint> MemberNames::nodes_beside(const Endpoint& sentinel, const Setup& setup) const {
   std::vector<Endpoint> all;
   for (const Entry& entry : entries_) {
-    if (entry.is_address || entry.sentinel_port(setup) != sentinel.port) continue;
+    if (entry.is_address || entry.is_balancer() || entry.sentinel_port(setup) != sentinel.port) continue;
     all.push_back({sentinel.host, entry.name.node_port});
   }
   return all;

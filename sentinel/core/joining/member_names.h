@@ -21,6 +21,7 @@ class MemberNames {
 
   std::vector<Endpoint> nodes() const;
   std::vector<Endpoint> sentinels(const Setup& setup) const;
+  std::vector<Endpoint> balancers(const Setup& setup) const;
   // Returns where the node that runs beside this sentinel would listen.
   std::vector<Endpoint> nodes_beside(const Endpoint& sentinel, const Setup& setup) const;
   // Returns the names that have never resolved, separated by commas.
@@ -34,6 +35,7 @@ class MemberNames {
     bool in_progress = false;
     Instant answered_at = kLongAgo;
 
+    bool is_balancer() const { return name.node_port == 0; }
     uint16_t sentinel_port(const Setup& setup) const {
       return name.sentinel_port != 0 ? name.sentinel_port : setup.listen_port;
     }

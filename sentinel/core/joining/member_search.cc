@@ -43,6 +43,9 @@ void MemberSearch::search(Step& step, MonitoredPrimary& p) {
   const auto list = [&](const std::vector<Endpoint>& nodes) { listed_.insert(nodes.begin(), nodes.end()); };
   list(names_.nodes());
   for (const Endpoint& address : names_.sentinels(step.setup)) wanted[address] = Probe::Kind::sentinel;
+  if (!p.joined->has_all_sentinels) {
+    for (const Endpoint& address : names_.balancers(step.setup)) wanted[address] = Probe::Kind::balancer;
+  }
   for (const auto& [address, when] : callers_) wanted[address] = Probe::Kind::sentinel;
   for (const MemberReport& report : roll_call_.of_peers(p, step.now)) {
     for (const KnownSentinel& sentinel : report.sentinels) {
@@ -85,6 +88,7 @@ void MemberSearch::lost(Step& step, const MonitoredPrimary& p, Probe& probe, Lin
 }
 
 void MemberSearch::found_sentinel(Step& step, MonitoredPrimary& p, const Probe& probe, const MemberReport& report) {
+  if (probe.kind == Probe::Kind::balancer) return;  // that is not the sentinel's own address
   if (report.sentinel == step.setup.run_id || differ(report.group_id, p.group.id)) return;
   const auto known = p.peers.find(report.sentinel);
   if (known != p.peers.end() && is_present(*known->second.peer, step.now)) return;

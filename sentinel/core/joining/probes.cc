@@ -32,6 +32,10 @@ void Probes::run(Step& step, const MonitoredPrimary& p, Probe& probe, Millis per
   Node& node = *probe.node;
   Link& link = node.command;
   if (!link.pending.empty() && step.due(link.pending.front().sent + kProbeTimeout)) connections_.close(step, link);
+  const bool has_answered = link.up() && link.pending.empty() && probe.asked_at != kLongAgo;
+  if (probe.kind == Probe::Kind::balancer && has_answered && step.due(probe.asked_at + period)) {
+    connections_.close(step, link);  // so that the next connection can reach another sentinel
+  }
   if (!link.up()) {
     node.info_current = false;
     probe.found_at.reset();
@@ -49,7 +53,7 @@ void Probes::run(Step& step, const MonitoredPrimary& p, Probe& probe, Millis per
   probe.asked_at = step.now;
   link.asked(step.now);
   step.due(step.now + kProbeTimeout);
-  if (probe.kind == Probe::Kind::sentinel) return roll_call_.ask(step, p, link);
+  if (probe.kind != Probe::Kind::node) return roll_call_.ask(step, p, link);
   connections_.send(step, link, Request{.kind = Request::Kind::info, .renames = p.settings.renames}, p.id);
 }
 

@@ -12,7 +12,9 @@
 namespace holdfast::sentinel {
 
 struct Probe {
-  enum class Kind : uint8_t { node, sentinel };
+  // A balancer leads each connection to some sentinel, which thereby learns our address and probes it in return. That
+  // works while a DNS cache still has the old addresses of all members.
+  enum class Kind : uint8_t { node, sentinel, balancer };
 
   Kind kind = Kind::node;
   std::unique_ptr<Node> node;  // holds the connection, also for a sentinel

@@ -6,14 +6,18 @@ A member is a node and a sentinel that share an address and a volume. The config
 
 import itertools
 import os
+import random
 import re
+import select
 import shutil
+import socket
 import subprocess
 
 import pytest
 import redis
 
 from harness import ROOT, SLOW, Server, free_port, poll
+from proxies import ThreadedServer
 
 NAME = "shop"
 DNS_NAME = "members.test"
@@ -93,6 +97,21 @@ class Member:
         return self.node.info("replication")
 
 
+class Balancer(ThreadedServer):
+    """Relays each connection to a random sentinel, as a Kubernetes Service does."""
+
+    def __init__(self, group):
+        self.group = group
+        super().__init__()
+
+    def serve(self, connection):
+        member = random.choice(self.group.members)
+        with socket.create_connection((member.host, member.ports["sentinel"])) as sentinel:
+            other = {connection: sentinel, sentinel: connection}
+            while data := (source := select.select(list(other), [], [])[0][0]).recv(65536):
+                other[source].sendall(data)
+
+
 class JoinedGroup:
     def __init__(self, space, dns=False, regenerate=True, strict=False, cache=False, down_after_ms=1000):
         self.space, self.dns, self.regenerate, self.strict = space, dns, regenerate, strict
@@ -100,6 +119,7 @@ class JoinedGroup:
         self.size = 3
         self.http_ports = None  # by role
         self.dns_works = True
+        self.balancer = None
         self.prefix = self._private_hosts() if dns else []
         self.addresses = (f"127.0.1.{i}" for i in itertools.count(1))
         self.shared_ports = (free_port(), free_port())
@@ -123,7 +143,7 @@ class JoinedGroup:
 
     def conf(self, role):
         if self.dns:
-            members = f"{DNS_NAME}:{self.shared_ports[0]}"
+            members = f"{DNS_NAME}:{self.shared_ports[0]}" + (f" 127.0.0.1:0:{self.balancer.port}" if self.balancer else "")
         else:
             members = " ".join(f"127.0.0.1:{m.ports['node']}:{m.ports['sentinel']}" for m in self.members)
         text = guide_lines("group-name") + f"group-members {members}\ngroup-size {self.size}\n"

@@ -28,7 +28,7 @@ TEST(MemberName, HasOptionalPorts) {
   EXPECT_EQ(*parse_member_name("127.0.0.1:7001:27001"), (MemberName{"127.0.0.1", 7001, 27001}));
   EXPECT_EQ(*parse_member_name("::1"), (MemberName{"::1", 6379, 0}));
   EXPECT_EQ(*parse_member_name("[::1]:7001"), (MemberName{"::1", 7001, 0}));
-  for (const char* text : {"", ":1", "a:", "a:0", "a:65536", "a:1:2:3", "a:x", "a,b", "[::1", "[::1]7", "0.0.0.0"}) {
+  for (const char* text : {"", ":1", "a:", "a:1:0", "a:65536", "a:1:2:3", "a:x", "a,b", "[::1", "[::1]7", "0.0.0.0"}) {
     EXPECT_FALSE(parse_member_name(text)) << text;
   }
 }
