@@ -107,7 +107,7 @@ def test_systemd_accepts_the_units(tmp_path, name):
 def test_every_purpose_has_packages():
     text = (DEPLOY / "packages.txt").read_text()
     sections = dict(re.findall(r"^\[(\w+)\]\n((?:[a-z][\w.+-]*\n)+)", text, re.M))
-    assert set(sections) == {"build", "demo", "test", "long"}
+    assert set(sections) == {"build", "demo", "test", "long", "kubernetes"}
     for names in sections.values():
         assert len(names.split()) == len(set(names.split()))
 

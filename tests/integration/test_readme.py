@@ -27,5 +27,5 @@ def test_readme_leads_to_a_failover(tmp_path):
 
 def test_every_page_with_commands_is_typed_by_a_test():
     pages = [page.relative_to(ROOT).as_posix() for page in [ROOT / "README.md", *(ROOT / "docs/operating").glob("*.md")]]
-    tests = "".join(path.read_text() for path in (ROOT / "tests/integration").glob("test_*.py"))
+    tests = "".join(path.read_text() for path in (ROOT / "tests").glob("*/test_*.py"))
     assert [page for page in pages if blocks(page) and f'"{page}"' not in tests] == []

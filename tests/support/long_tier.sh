@@ -35,6 +35,7 @@ HOLDFAST_SNAPSHOT_ROUNDS=10000 HOLDFAST_SNAPSHOT_SEED=1000 step snapshots-long b
 
 # These steps also hold their tests to the time limits.
 timed() { HOLDFAST_TIME_LIMITS=1 pytest release "$@"; }
+on_kubernetes() { tests/kubernetes/bed "$PYTHON" -m pytest -n 2 --junitxml "$REPORT" tests/kubernetes; }
 step time-limits tests/bench/run --no-build time-limits
 HOLDFAST_FAILOVER_ROUNDS=100 step failover-long timed tests/integration/test_failover_time.py
 HOLDFAST_MASS_PRIMARIES=20 step mass-failover-long timed tests/integration/test_mass_failover.py
@@ -43,6 +44,12 @@ HOLDFAST_PLANNED_ROUNDS=20 step planned-failover-long timed tests/integration/te
 HOLDFAST_CLUSTER_FAILOVERS=20 step cluster-long timed tests/interop/test_cluster_clients.py tests/integration/test_cluster_partitions.py
 HOLDFAST_LINK_SECONDS=60 HOLDFAST_LINK_CUT=30 step slow-link-long timed tests/integration/test_slow_link.py
 HOLDFAST_REPLICATION_SECONDS=60 HOLDFAST_REPLICATION_SEED=2 step replication-long timed tests/interop/test_replication_matrix.py
+
+if obstacle=$(tests/kubernetes/bed --check); then
+  HOLDFAST_BIN=$PWD/build/release/bin HOLDFAST_TIME_LIMITS=1 step kubernetes on_kubernetes
+else
+  skip kubernetes "$obstacle"
+fi
 
 HOLDFAST_RESTART_STEPS=all step sentinel-restarts-long pytest release tests/integration/test_sentinel_restarts.py
 HOLDFAST_MIXED_FAILOVERS=30 step mixed-quorum-long pytest release tests/interop/test_mixed_quorum.py

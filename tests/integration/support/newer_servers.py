@@ -4,16 +4,12 @@ HOLDFAST_PEERS names a folder that holds them, as redis=8.8.0/bin/redis-server o
 not there comes from conda-forge, if micromamba is installed; else the test is skipped.
 """
 
-import fcntl
 import os
 import pathlib
-import shutil
-import subprocess
 
 import pytest
 
-KEPT = pathlib.Path(os.environ.get("XDG_CACHE_HOME", pathlib.Path.home() / ".cache")) / "holdfast-peers"
-INSTALL_SECONDS = 300
+from conda_forge import installed
 
 
 def newer_server(name):
@@ -24,20 +20,4 @@ def newer_server(name):
         if not (pathlib.Path(given) / program).exists():
             pytest.skip(f"HOLDFAST_PEERS has no {program}")
         return pathlib.Path(given) / program
-    if not shutil.which("micromamba"):
-        pytest.skip(f"needs {name}: name a folder with it in HOLDFAST_PEERS, or install micromamba")
-    KEPT.mkdir(parents=True, exist_ok=True)
-    with open(KEPT / "lock", "w") as lock:  # tests run side by side
-        fcntl.flock(lock, fcntl.LOCK_EX)
-        if not (KEPT / name / "whole").exists():
-            install(f"{maker}-server={version}", KEPT / name)
-    return KEPT / program
-
-
-def install(package, folder):
-    shutil.rmtree(folder, ignore_errors=True)
-    done = subprocess.run(["micromamba", "create", "-y", "-q", "-p", folder, "-c", "conda-forge", "--override-channels", package],
-                          capture_output=True, text=True, timeout=INSTALL_SECONDS, check=False)  # fmt: skip
-    if done.returncode != 0:
-        pytest.skip(f"needs {package}, which micromamba cannot install: {done.stderr[-300:]}")
-    (folder / "whole").touch()
+    return installed(name, [f"{maker}-server={version}"], "HOLDFAST_PEERS").parent / program

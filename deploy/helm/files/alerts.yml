@@ -1,0 +1,203 @@
+# Alerts for Holdfast groups. docs/operating/alerts.md explains each alert and what to do about it.
+#
+# A dead process exports nothing, so some rules use the sentinels' view of it (holdfast_instance_up). The scrape job may have
+# any name. If it starts with "holdfast", targets are checked from the first scrape; otherwise once they have responded.
+#
+# To check this file: promtool check rules; promtool test rules alerts_test.yml
+groups:
+  - name: holdfast
+    rules:
+      # Records redis_up as redis_exporter does, so that existing rules (redis_up == 0) detect a dead process.
+      - record: redis_up
+        expr: up{job=~"holdfast.*"} == 0 or (up == 0 and on (job, instance) count_over_time(holdfast_build_info[1d]))
+
+      - alert: HoldfastProcessDown
+        expr: up{job=~"holdfast.*"} == 0 or (up == 0 and on (job, instance) count_over_time(holdfast_build_info[1d]))
+        for: 15s
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} is not responding to scrapes"
+          runbook_url: "file:///usr/share/doc/holdfast/operating/alerts.md#holdfastprocessdown"
+
+      - alert: HoldfastNoPrimary
+        # This metric drops as soon as the primary stops responding, before the sentinels mark it as down.
+        expr: max by (master_name) (holdfast_group_writable) == 0
+        for: 10s
+        labels: {severity: critical}
+        annotations:
+          summary: "Clients cannot write to {{ $labels.master_name }}"
+          runbook_url: "file:///usr/share/doc/holdfast/operating/alerts.md#holdfastnoprimary"
+
+      - alert: HoldfastDataWait
+        expr: max by (master_name) (holdfast_data_wait) == 1
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.master_name }} has no primary: the failover is waiting for an unreachable node with newer data"
+          runbook_url: "file:///usr/share/doc/holdfast/operating/alerts.md#holdfastdatawait"
+
+      - alert: HoldfastInstanceDown
+        expr: max by (master_name, instance_address) (holdfast_instance_up) == 0
+        for: 15s
+        labels: {severity: critical}
+        annotations:
+          summary: "No sentinel of {{ $labels.master_name }} can reach {{ $labels.instance_address }}"
+          runbook_url: "file:///usr/share/doc/holdfast/operating/alerts.md#holdfastinstancedown"
+
+      - alert: HoldfastOneWayCut
+        expr: >
+          max by (master_name, instance_address) (holdfast_instance_up) == 1
+          and min by (master_name, instance_address) (holdfast_instance_up) == 0
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "Some sentinels of {{ $labels.master_name }} can reach {{ $labels.instance_address }} and others cannot"
+          runbook_url: "file:///usr/share/doc/holdfast/operating/alerts.md#holdfastonewaycut"
+
+      - alert: HoldfastNoQuorum
+        expr: min by (master_name) (redis_sentinel_master_ckquorum_status) == 0
+        for: 15s
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.master_name }} may be unable to fail over: a sentinel cannot reach a quorum or a majority"
+          runbook_url: "file:///usr/share/doc/holdfast/operating/alerts.md#holdfastnoquorum"
+
+      - alert: HoldfastFailover
+        expr: sum by (master_name) (increase(holdfast_failovers_total{result=~"success|timeout"}[10m])) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.master_name }} was failed over"
+          runbook_url: "file:///usr/share/doc/holdfast/operating/alerts.md#holdfastfailover"
+
+      # A sentinel that lost the election, or was superseded by another one, does not count as a failure.
+      - alert: HoldfastFailoversFail
+        expr: >
+          sum by (master_name) (increase(holdfast_failovers_total{result!~"success|timeout|superseded"}[10m])) > 0
+          unless sum by (master_name) (increase(holdfast_failovers_total{result=~"success|timeout"}[10m])) > 0
+        labels: {severity: critical}
+        annotations:
+          summary: "A failover of {{ $labels.master_name }} ended without a new primary"
+          runbook_url: "file:///usr/share/doc/holdfast/operating/alerts.md#holdfastfailoversfail"
+
+      - alert: HoldfastDataKept
+        expr: increase(holdfast_kept_data_added_total[10m]) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} saved data to kept-data before discarding it"
+          runbook_url: "file:///usr/share/doc/holdfast/operating/alerts.md#holdfastdatakept"
+
+      # This fires per proxy, because one may be partitioned from a group that is healthy.
+      - alert: HoldfastProxyNoPrimary
+        expr: holdfast_proxy_primary_up == 0
+        for: 10s
+        labels: {severity: critical}
+        annotations:
+          summary: "The proxy {{ $labels.instance }} cannot reach a primary of {{ $labels.master_name }}"
+          runbook_url: "file:///usr/share/doc/holdfast/operating/alerts.md#holdfastproxynoprimary"
+
+      - alert: HoldfastProxyDisconnects
+        expr: increase(holdfast_proxy_disconnects_total[10m]) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: "The proxy {{ $labels.instance }} disconnected clients of {{ $labels.master_name }}: {{ $labels.reason }}"
+          runbook_url: "file:///usr/share/doc/holdfast/operating/alerts.md#holdfastproxydisconnects"
+
+      # This fires per node, because a partitioned node rejects requests while the others keep serving.
+      - alert: HoldfastClusterDown
+        expr: redis_cluster_state == 0
+        for: 15s
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} is rejecting requests because it considers the cluster down"
+          runbook_url: "file:///usr/share/doc/holdfast/operating/alerts.md#holdfastclusterdown"
+
+      - alert: HoldfastShardWithoutReplica
+        expr: max(holdfast_cluster_shards_without_replica) > 0
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "Cluster shards without a replica to promote: {{ $value }}"
+          runbook_url: "file:///usr/share/doc/holdfast/operating/alerts.md#holdfastshardwithoutreplica"
+
+      - alert: HoldfastReplicaLinkDown
+        expr: redis_master_link_up == 0
+        for: 30s
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} is disconnected from its primary {{ $labels.master_host }}:{{ $labels.master_port }}"
+          runbook_url: "file:///usr/share/doc/holdfast/operating/alerts.md#holdfastreplicalinkdown"
+
+      - alert: HoldfastNoReplica
+        expr: max by (master_name) (redis_sentinel_master_ok_slaves) == 0
+        for: 30s
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.master_name }} has no healthy replica to promote"
+          runbook_url: "file:///usr/share/doc/holdfast/operating/alerts.md#holdfastnoreplica"
+
+      - alert: HoldfastWritesNotSaved
+        expr: redis_aof_last_write_status == 0 or redis_rdb_last_bgsave_status == 0
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} cannot write its data to disk"
+          runbook_url: "file:///usr/share/doc/holdfast/operating/alerts.md#holdfastwritesnotsaved"
+
+      - alert: HoldfastStateNotSaved
+        expr: increase(holdfast_state_save_errors_total[5m]) > 0
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} cannot save its state"
+          runbook_url: "file:///usr/share/doc/holdfast/operating/alerts.md#holdfaststatenotsaved"
+
+      - alert: HoldfastWritesRefused
+        expr: holdfast_writes_refused{reason!~"cluster|loading"} == 1
+        for: 10s
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} is rejecting writes: {{ $labels.reason }}"
+          runbook_url: "file:///usr/share/doc/holdfast/operating/alerts.md#holdfastwritesrefused"
+
+      - alert: HoldfastStrictModeDegraded
+        expr: holdfast_strict_state{state=~"alone|unguarded|waiting|starting|fenced"} == 1
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "Strict mode on {{ $labels.instance }} is in the state {{ $labels.state }}"
+          runbook_url: "file:///usr/share/doc/holdfast/operating/alerts.md#holdfaststrictmodedegraded"
+
+      # A node that evicts keys is expected to be full.
+      - alert: HoldfastMemoryNearlyFull
+        expr: >
+          redis_memory_used_bytes / (redis_memory_max_bytes > 0) > 0.9
+          and on (job, instance) redis_instance_info{maxmemory_policy="noeviction"}
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} will soon reject writes: {{ $value | humanizePercentage }} of maxmemory is used"
+          runbook_url: "file:///usr/share/doc/holdfast/operating/alerts.md#holdfastmemorynearlyfull"
+
+      - alert: HoldfastClientsNearlyFull
+        expr: redis_connected_clients / redis_config_maxclients > 0.9
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} will soon reject clients: {{ $value | humanizePercentage }} of maxclients are connected"
+          runbook_url: "file:///usr/share/doc/holdfast/operating/alerts.md#holdfastclientsnearlyfull"
+
+      - alert: HoldfastCertificateExpires
+        # Short-lived certificates are renewed with a half or a third of their lifetime left, and must not fire this.
+        expr: |
+          holdfast_tls_certificate_expiry_timestamp_seconds - time() < 7 * 86400
+          unless holdfast_tls_certificate_expiry_timestamp_seconds - time()
+            > (holdfast_tls_certificate_expiry_timestamp_seconds - holdfast_tls_certificate_start_timestamp_seconds) / 4
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} has a TLS certificate that expires in {{ $value | humanizeDuration }}"
+          runbook_url: "file:///usr/share/doc/holdfast/operating/alerts.md#holdfastcertificateexpires"
+
+      - alert: HoldfastEventLoopStalls
+        expr: rate(holdfast_event_loop_stall_seconds_sum[1m]) > 0.2
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} spends more than 20% of its time in slow event loop iterations"
+          runbook_url: "file:///usr/share/doc/holdfast/operating/alerts.md#holdfasteventloopstalls"

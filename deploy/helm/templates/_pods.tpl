@@ -1,0 +1,77 @@
+{{/* What the pods of members and proxies share. Takes the root context, the pods' values and their selector. */}}
+{{- define "holdfast.pod" -}}
+{{- $ := first . -}}
+{{- $values := index . 1 -}}
+{{- $selector := last . -}}
+automountServiceAccountToken: false
+{{- /* A Service named holdfast would add variables such as HOLDFAST_PORT, which the programs read as options. */}}
+enableServiceLinks: false
+securityContext: {{- toYaml $.Values.podSecurityContext | nindent 2 }}
+{{- with $.Values.image.pullSecrets }}
+imagePullSecrets:
+  {{- range . }}
+  - name: {{ quote . }}
+  {{- end }}
+{{- end }}
+{{- range $key := list "nodeSelector" "tolerations" "affinity" "priorityClassName" }}
+{{- with get $values $key }}
+{{ $key }}: {{- toYaml . | nindent 2 }}
+{{- end }}
+{{- end }}
+topologySpreadConstraints:
+  {{- range $key := list "kubernetes.io/hostname" "topology.kubernetes.io/zone" }}
+  - topologyKey: {{ $key }}
+    maxSkew: 1
+    {{- if and $values.requireSeparateMachines (eq $key "kubernetes.io/hostname") }}
+    whenUnsatisfiable: DoNotSchedule
+    {{- /* With fewer machines than minDomains, each takes at most maxSkew pods. */}}
+    minDomains: 64
+    {{- else }}
+    whenUnsatisfiable: ScheduleAnyway
+    {{- end }}
+    labelSelector:
+      matchLabels: {{- $selector | nindent 8 }}
+  {{- end }}
+{{- end }}
+
+{{/* What all containers share. Takes the root context, the container's values and its HTTP port. */}}
+{{- define "holdfast.container" -}}
+{{- $ := first . -}}
+{{- $values := index . 1 -}}
+image: "{{ $.Values.image.repository }}:{{ $values.imageTag | default $.Values.image.tag | default $.Chart.AppVersion }}"
+imagePullPolicy: {{ $.Values.image.pullPolicy }}
+resources: {{- toYaml $values.resources | nindent 2 }}
+securityContext:
+  allowPrivilegeEscalation: false
+  readOnlyRootFilesystem: true
+  capabilities: {drop: [ALL]}
+terminationMessagePolicy: FallbackToLogsOnError
+livenessProbe:
+  httpGet: {path: /livez, port: {{ last . }}}
+  timeoutSeconds: 5
+volumeMounts:
+  - {name: config, mountPath: /etc/holdfast/config, readOnly: true}
+  {{- if $.Values.auth.enabled }}
+  - {name: auth, mountPath: /etc/holdfast/auth, readOnly: true}
+  {{- end }}
+  {{- if $.Values.tls.existingSecret }}
+  - {name: tls, mountPath: /etc/holdfast/tls, readOnly: true}
+  {{- end }}
+{{- end }}
+
+{{- define "holdfast.volumes" -}}
+- name: config
+  configMap: {name: {{ include "holdfast.name" . }}}
+{{- if .Values.auth.enabled }}
+- name: auth
+  secret:
+    secretName: {{ include "holdfast.secret" . | quote }}
+    items:
+      - key: {{ ternary "passwords" .Values.auth.existingSecretKey (empty .Values.auth.existingSecret) | quote }}
+        path: passwords
+{{- end }}
+{{- with .Values.tls.existingSecret }}
+- name: tls
+  secret: {secretName: {{ quote . }}}
+{{- end }}
+{{- end }}

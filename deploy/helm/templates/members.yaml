@@ -1,0 +1,77 @@
+apiVersion: apps/v1
+kind: StatefulSet
+metadata: {{- include "holdfast.metadata" (list . "") | nindent 2 }}
+spec:
+  replicas: {{ add .Values.replicas .Values.retiring }}
+  serviceName: {{ include "holdfast.name" . }}-members
+  # No pod becomes ready alone, so starting them in order would wait forever.
+  podManagementPolicy: Parallel
+  selector:
+    matchLabels: {{- include "holdfast.member.selector" . | nindent 6 }}
+  template:
+    metadata:
+      labels:
+        {{- include "holdfast.member.selector" . | nindent 8 }}
+        {{- with .Values.members.labels }}{{ toYaml . | nindent 8 }}{{ end }}
+      annotations:
+        holdfast/config-checksum: {{ print (include "holdfast.node.conf" .) (include "holdfast.sentinel.conf" .) | sha256sum | quote }}
+        holdfast/group-size: {{ int .Values.replicas | quote }}
+        kubectl.kubernetes.io/default-container: node
+        {{- with .Values.members.annotations }}{{ toYaml . | nindent 8 }}{{ end }}
+    spec:
+      {{- include "holdfast.pod" (list . .Values.members (include "holdfast.member.selector" .)) | nindent 6 }}
+      terminationGracePeriodSeconds: {{ int .Values.members.terminationGracePeriodSeconds }}
+      initContainers:
+        # As a sidecar, the sentinel stops after the node, so it can vote in the node's handover.
+        - name: sentinel
+          restartPolicy: Always
+          command: [holdfast-sentinel, /etc/holdfast/config/sentinel.conf]
+          ports:
+            - {name: sentinel, containerPort: 26379}
+            - {name: sentinel-http, containerPort: 9369}
+          readinessProbe:
+            httpGet: {path: /joinedz, port: 9369}
+            periodSeconds: 2
+            timeoutSeconds: 2
+          {{- include "holdfast.container" (list . .Values.sentinel 9369) | nindent 10 }}
+            - {name: data, mountPath: /data}
+      containers:
+        - name: node
+          command: [holdfast-node, /etc/holdfast/config/node.conf]
+          ports:
+            - {name: node, containerPort: 6379}
+            - {name: node-http, containerPort: 9379}
+          # Updates and drains take the next pod once this one is ready. /livez succeeds while the node loads its data, so
+          # it needs no startup probe.
+          readinessProbe:
+            httpGet: {path: /joinedz, port: 9379}
+            periodSeconds: 2
+            timeoutSeconds: 2
+          {{- include "holdfast.container" (list . .Values.node 9379) | nindent 10 }}
+            - {name: data, mountPath: /data}
+      volumes:
+        {{- include "holdfast.volumes" . | nindent 8 }}
+        {{- if not .Values.persistence.enabled }}
+        - {name: data, emptyDir: {}}
+        {{- end }}
+  {{- if .Values.persistence.enabled }}
+  volumeClaimTemplates:
+    - apiVersion: v1
+      kind: PersistentVolumeClaim
+      metadata: {name: data}
+      spec:
+        accessModes: [ReadWriteOnce]
+        {{- with .Values.persistence.storageClass }}
+        storageClassName: {{ quote . }}
+        {{- end }}
+        resources:
+          requests: {storage: {{ .Values.persistence.size }}}
+  {{- end }}
+---
+apiVersion: policy/v1
+kind: PodDisruptionBudget
+metadata: {{- include "holdfast.metadata" (list . "") | nindent 2 }}
+spec:
+  maxUnavailable: 1
+  selector:
+    matchLabels: {{- include "holdfast.member.selector" . | nindent 6 }}

@@ -1,0 +1,45 @@
+apiVersion: apps/v1
+kind: Deployment
+metadata: {{- include "holdfast.metadata" (list . "-proxy") | nindent 2 }}
+spec:
+  replicas: {{ int .Values.proxy.replicas }}
+  strategy:
+    rollingUpdate: {maxUnavailable: 0, maxSurge: 1}
+  selector:
+    matchLabels: {{- include "holdfast.proxy.selector" . | nindent 6 }}
+  template:
+    metadata:
+      labels:
+        {{- include "holdfast.proxy.selector" . | nindent 8 }}
+        {{- with .Values.proxy.labels }}{{ toYaml . | nindent 8 }}{{ end }}
+      annotations:
+        holdfast/config-checksum: {{ include "holdfast.proxy.conf" . | sha256sum | quote }}
+        {{- with .Values.proxy.annotations }}{{ toYaml . | nindent 8 }}{{ end }}
+    spec:
+      {{- include "holdfast.pod" (list . .Values.proxy (include "holdfast.proxy.selector" .)) | nindent 6 }}
+      containers:
+        - name: proxy
+          command: [holdfast-sentinel, /etc/holdfast/config/proxy.conf, --proxy]
+          ports:
+            - {name: proxy, containerPort: 6379}
+            - {name: proxy-http, containerPort: 9359}
+          readinessProbe:
+            httpGet: {path: /readyz, port: 9359}
+            periodSeconds: 2
+            timeoutSeconds: 2
+          # New connections keep arriving until every machine has removed the pod from the Service.
+          lifecycle:
+            preStop:
+              sleep: {seconds: 5}
+          {{- include "holdfast.container" (list . .Values.proxy 9359) | nindent 10 }}
+      volumes:
+        {{- include "holdfast.volumes" . | nindent 8 }}
+---
+apiVersion: policy/v1
+kind: PodDisruptionBudget
+metadata: {{- include "holdfast.metadata" (list . "-proxy") | nindent 2 }}
+spec:
+  maxUnavailable: 1
+  unhealthyPodEvictionPolicy: AlwaysAllow
+  selector:
+    matchLabels: {{- include "holdfast.proxy.selector" . | nindent 6 }}

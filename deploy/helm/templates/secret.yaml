@@ -1,0 +1,11 @@
+{{- if and .Values.auth.enabled (not .Values.auth.existingSecret) }}
+{{- $installed := lookup "v1" "Secret" .Release.Namespace (include "holdfast.name" .) | dig "data" "password" "" | b64dec }}
+{{- $password := .Values.auth.password | default $installed | default (randAlphaNum 32) }}
+apiVersion: v1
+kind: Secret
+metadata: {{- include "holdfast.metadata" (list . "") | nindent 2 }}
+data:
+  # Applications read the first key, and the servers read the second.
+  password: {{ b64enc $password | quote }}
+  passwords: {{ list $password .Values.auth.secondPassword | compact | uniq | join "\n" | b64enc | quote }}
+{{- end }}

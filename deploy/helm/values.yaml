@@ -1,0 +1,134 @@
+# For a guide, see docs/operating/kubernetes.md.
+
+image:
+  # Build the image from deploy/package/Dockerfile, and push it to a registry that your cluster can reach.
+  repository: holdfast
+  # The default is the chart's appVersion.
+  tag: ""
+  pullPolicy: IfNotPresent
+  # Names of Secrets with credentials for the registry.
+  pullSecrets: []
+
+# Number of members. Each is a pod with a node and a sentinel.
+replicas: 3
+
+# Additional pods that keep running while the members learn a smaller size. To shrink a group from five to three, upgrade
+# with replicas=3 and retiring=2, and then with retiring=0.
+retiring: 0
+
+# Acknowledge a write only when a replica has it too. To restart unattended after all nodes have crashed at once, also add
+# `appendfsync always` to node.config.
+strictMode: false
+
+# Milliseconds for which a primary may be silent before it is replaced.
+downAfterMilliseconds: 5000
+
+# The name that clients with Sentinel support ask for. The default, <name>.<namespace>, is unique in the cluster. Groups that
+# share a name must have different passwords. Do not change it after the installation.
+groupName: ""
+
+# The name of the clients' Service, and the prefix of all other names. The default is <release>-holdfast.
+fullnameOverride: ""
+
+clusterDomain: cluster.local
+
+auth:
+  # Require a password on the nodes and the sentinels. A changed password takes effect within two minutes, without a restart.
+  enabled: true
+  # If this is empty, the chart generates a password and keeps it across upgrades. Tools that only render the chart, such as
+  # Argo CD, would generate another one each time, so give them a password or an existingSecret.
+  password: ""
+  # Another password that is accepted, while you move clients from one to the other.
+  secondPassword: ""
+  # A Secret of your own, in place of the two values above. Its key holds one password, or two on separate lines.
+  existingSecret: ""
+  existingSecretKey: password
+
+tls:
+  # A Secret with tls.crt, tls.key and ca.crt, as cert-manager writes it. With it, all ports except HTTP accept only TLS.
+  # The certificate must be valid for both servers and clients. Choose this at the installation, because pods with and
+  # without TLS cannot reach each other.
+  existingSecret: ""
+  # Require a certificate from clients.
+  authClients: false
+
+# Kubernetes does not allow these values to change after the installation.
+persistence:
+  # Without volumes, the data survives as long as one pod keeps running.
+  enabled: true
+  size: 8Gi
+  # The default is the cluster's default class.
+  storageClass: ""
+
+node:
+  # With a memory limit, maxmemory is 75% of it.
+  resources:
+    requests: {cpu: 100m, memory: 1Gi}
+    limits: {memory: 1Gi}
+  # Additional lines for node.conf, which override the chart's. For a cache:
+  #   config: |
+  #     maxmemory-policy allkeys-lru
+  #     appendonly no
+  #     save ""
+  config: ""
+
+sentinel:
+  resources:
+    requests: {cpu: 20m, memory: 32Mi}
+    limits: {memory: 128Mi}
+  # Additional lines for sentinel.conf.
+  config: ""
+
+# The pods of the members.
+members:
+  # Never put two members on one machine. Otherwise the scheduler only prefers different machines and zones.
+  requireSeparateMachines: false
+  # Time for the handover and the last save.
+  terminationGracePeriodSeconds: 120
+  annotations: {}
+  labels: {}
+  nodeSelector: {}
+  tolerations: []
+  affinity: {}
+  priorityClassName: ""
+
+# The pods behind the clients' Service. Restarting one disconnects its clients.
+proxy:
+  replicas: 2
+  # Set this to keep the proxies running while image.tag changes.
+  imageTag: ""
+  resources:
+    requests: {cpu: 100m, memory: 64Mi}
+    limits: {memory: 512Mi}
+  # Additional lines for proxy.conf. Keep proxy-max-memory, which the chart sets to 256mb, below the memory limit.
+  config: ""
+  annotations: {}
+  labels: {}
+  nodeSelector: {}
+  tolerations: []
+  affinity: {}
+  priorityClassName: ""
+
+# For all pods. On OpenShift, which assigns the IDs, set fsGroup to null.
+podSecurityContext:
+  runAsNonRoot: true
+  fsGroup: 999
+  fsGroupChangePolicy: OnRootMismatch
+  seccompProfile: {type: RuntimeDefault}
+
+networkPolicy:
+  enabled: false
+  # The peers that may connect to the proxies, nodes and sentinels. The default is every pod in the namespace.
+  clients:
+    - podSelector: {}
+  # The peers that may read the metrics and live pages.
+  monitoring: []
+
+monitoring:
+  # A PodMonitor and a PrometheusRule, for the Prometheus Operator. The alerts cover all groups, so enable them only once.
+  podMonitor: false
+  alerts: false
+  # A ConfigMap with the label grafana_dashboard, for Grafana's sidecar.
+  dashboard: false
+  # Labels by which your Prometheus and Grafana select these objects.
+  labels: {}

@@ -1,0 +1,43 @@
+"""Installs programs that Debian does not have from conda-forge, and keeps them in the user's cache directory."""
+
+import fcntl
+import os
+import pathlib
+import shutil
+import subprocess
+
+import pytest
+
+KEPT = pathlib.Path(os.environ.get("XDG_CACHE_HOME", pathlib.Path.home() / ".cache")) / "holdfast-peers"
+INSTALL_SECONDS = 300
+HELM = "kubernetes-helm=4.2"
+
+
+def installed(name, packages, variable):
+    """Returns the directory `name`, whose bin has the packages' programs, or skips the test.
+
+    `variable` is the one by which the user can provide the programs instead."""
+    if not shutil.which("micromamba"):
+        pytest.skip(f"needs {name}: name a directory with it in {variable}, or install micromamba")
+    KEPT.mkdir(parents=True, exist_ok=True)
+    with open(KEPT / "lock", "w") as lock:  # tests run side by side
+        fcntl.flock(lock, fcntl.LOCK_EX)
+        if not (KEPT / name / "whole").exists():
+            _install(packages, KEPT / name)
+    return KEPT / name
+
+
+def kubernetes_programs(*packages):
+    """Returns the directory with the programs of these packages, which HOLDFAST_KUBERNETES_BIN may name."""
+    if given := os.environ.get("HOLDFAST_KUBERNETES_BIN"):
+        return pathlib.Path(given).resolve()
+    return installed("+".join(packages), packages, "HOLDFAST_KUBERNETES_BIN") / "bin"
+
+
+def _install(packages, folder):
+    shutil.rmtree(folder, ignore_errors=True)
+    done = subprocess.run(["micromamba", "create", "-y", "-q", "-p", folder, "-c", "conda-forge", "--override-channels", *packages],
+                          capture_output=True, text=True, timeout=INSTALL_SECONDS, check=False)  # fmt: skip
+    if done.returncode != 0:
+        pytest.skip(f"needs {' '.join(packages)}, which micromamba cannot install: {done.stderr[-300:]}")
+    (folder / "whole").touch()

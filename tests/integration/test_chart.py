@@ -1,0 +1,145 @@
+"""The Helm chart renders valid objects and config files, and refuses bad values. tests/kubernetes runs it on a cluster."""
+
+import base64
+import json
+import re
+import subprocess
+
+import pytest
+import yaml
+
+from certificates import Certificates
+from conda_forge import HELM, kubernetes_programs
+from harness import BIN, ROOT
+
+pytestmark = pytest.mark.ours
+CHART = ROOT / "deploy/helm"
+EVERYTHING = {
+    "replicas": 5, "retiring": 2, "strictMode": True, "downAfterMilliseconds": 1_000_000, "groupName": "mymaster",
+    "image": {"tag": "1.0", "pullSecrets": ["registry"]},
+    "auth": {"existingSecret": "own", "existingSecretKey": "redis-password"},
+    "tls": {"existingSecret": "certificate", "authClients": True},
+    "persistence": {"storageClass": "fast"},
+    "node": {"config": 'appendfsync always\r\nsave ""\r\n'},
+    "sentinel": {"config": "sentinel parallel-syncs mymaster 2"},
+    "members": {"requireSeparateMachines": True, "labels": {"team": "a"}, "annotations": {"a": "b"}, "priorityClassName": "high",
+                "tolerations": [{"operator": "Exists"}], "nodeSelector": {"disk": "ssd"}},
+    "proxy": {"config": "maxclients 100", "imageTag": "0.9"},
+    "networkPolicy": {"enabled": True, "monitoring": [{"namespaceSelector": {}}]},
+    "monitoring": {"podMonitor": True, "alerts": True, "dashboard": True, "labels": {"release": "prometheus"}},
+}
+LEAST = {"auth": {"enabled": False}, "persistence": {"enabled": False}, "node": {"resources": None}}
+each_shape = pytest.mark.parametrize("values", [{}, EVERYTHING, LEAST], ids=["defaults", "everything", "least"])
+
+
+def helm(*arguments, values):
+    return subprocess.run([kubernetes_programs(HELM) / "helm", *arguments, CHART, "--kube-version", "1.30.0", "--values", "-"],
+                          input=json.dumps(values), capture_output=True, text=True, check=False)
+
+
+def render(values):
+    """Returns the objects by kind and name."""
+    done = helm("template", "shop", values=values)
+    assert done.returncode == 0 and not done.stderr, done.stderr
+    return {(each["kind"], each["metadata"]["name"]): each for each in yaml.safe_load_all(done.stdout) if each}
+
+
+def pod_templates(objects):
+    return [objects[key]["spec"]["template"] for key in (("StatefulSet", "shop-holdfast"), ("Deployment", "shop-holdfast-proxy"))]
+
+
+@each_shape
+def test_helm_lint_finds_nothing(values):
+    done = helm("lint", "--strict", values=values)
+    assert done.returncode == 0 and "WARNING" not in done.stdout, done.stdout + done.stderr
+
+
+@each_shape
+def test_each_container_accepts_its_config_file(values, tmp_path):
+    objects, certificates = render(values), Certificates(tmp_path)
+    authority, certificate, key = (path.read_text() for path in certificates.client_files("server"))
+    contents = {"config": objects["ConfigMap", "shop-holdfast"]["data"], "auth": {"passwords": "one\ntwo"}, "data": {},
+                "tls": {"ca.crt": authority, "tls.crt": certificate, "tls.key": key}}
+    containers = [each for pod in pod_templates(objects) for each in pod["spec"]["containers"] + pod["spec"].get("initContainers", [])]
+    assert len(containers) == 3
+    for container in containers:
+        root = tmp_path / container["name"]
+
+        def moved(text, root=root):
+            return re.sub(r"(?<![^ ])/(?=etc/|data)", f"{root}/", text)
+
+        for mount in container["volumeMounts"]:
+            directory = root / mount["mountPath"].lstrip("/")
+            directory.mkdir(parents=True)
+            for name, text in contents[mount["name"]].items():
+                (directory / name).write_text(moved(text))
+        program, *arguments = map(moved, container["command"])
+        done = subprocess.run([BIN / program, *arguments, "--check-config"], capture_output=True, text=True, check=False)
+        assert done.returncode == 0, done.stdout + done.stderr
+
+
+@pytest.mark.parametrize("values, named", [
+    ({"replica": 3}, "replica"),
+    ({"replicas": 2}, "replicas"),
+    ({"retiring": 3}, "retiring"),
+    ({"strictMode": "yes"}, "strictMode"),
+    ({"downAfterMilliseconds": 5}, "downAfterMilliseconds"),
+    ({"groupName": "two words"}, "groupName"),
+    ({"fullnameOverride": "Shop"}, "fullnameOverride"),
+    ({"image": {"tag": 1.0}}, "image.tag"),
+    ({"persistence": {"size": "8GB"}}, "persistence.size"),
+    ({"node": {"resources": {"limits": {"memory": "512m"}}}}, "node.resources.limits.memory"),
+    ({"auth": {"password": "line\n"}}, "auth.password"),
+    ({"auth": {"password": "a", "existingSecret": "own"}}, "auth.password"),
+    ({"auth": {"secondPassword": "a", "enabled": False}}, "auth.secondPassword"),
+    ({"tls": {"authClients": True}}, "tls.existingSecret"),
+    ({"node": {"config": "hz 20\n ReplicaOf old 6379"}}, "node.config must not set ReplicaOf"),
+    ({"sentinel": {"config": "sentinel monitor a b 6379 2"}}, "sentinel.config"),
+])
+def test_a_bad_value_is_refused_by_name(values, named):
+    done = helm("template", "shop", values=values)
+    assert done.returncode != 0 and named in done.stderr.replace("/", "."), done.stderr
+
+
+@pytest.mark.parametrize("change, restarted", [
+    ({"node": {"config": "hz 20"}}, [True, False]),
+    ({"downAfterMilliseconds": 3000}, [True, False]),
+    ({"replicas": 5}, [True, False]),
+    ({"retiring": 2}, [False, False]),
+    ({"auth": {"password": "another"}}, [False, False]),
+    ({"proxy": {"config": "maxclients 100"}}, [False, True]),
+    ({"image": {"tag": "next"}}, [True, True]),
+])
+def test_a_change_restarts_only_the_members_or_proxies_that_it_affects(change, restarted):
+    assert [old != new for old, new in zip(pod_templates(render({})), pod_templates(render(change)), strict=True)] == restarted
+
+
+def test_applications_get_one_password_and_servers_both():
+    secret = render({"auth": {"password": 'a "b" #c', "secondPassword": "d"}})["Secret", "shop-holdfast"]["data"]
+    assert {key: base64.b64decode(value) for key, value in secret.items()} == {"password": b'a "b" #c', "passwords": b'a "b" #c\nd'}
+
+
+def test_the_alerts_and_the_dashboard_are_current():
+    objects = render(EVERYTHING)
+    for original in (ROOT / "deploy/prometheus/alerts.yml", ROOT / "deploy/grafana/holdfast.json"):
+        assert (CHART / "files" / original.name).read_bytes() == original.read_bytes(), f"copy {original} to {CHART}/files"
+    assert objects["PrometheusRule", "shop-holdfast"]["spec"] == yaml.safe_load((CHART / "files/alerts.yml").read_text())
+    dashboard = objects["ConfigMap", "shop-holdfast-dashboard"]["data"]["holdfast.json"]
+    assert json.loads(dashboard) == json.loads((CHART / "files/holdfast.json").read_text())
+
+
+def test_monitoring_and_the_network_policy_cover_every_port():
+    objects = render(EVERYTHING)
+    ports = {port["name"]: port["containerPort"] for pod in pod_templates(objects)
+             for container in pod["spec"]["containers"] + pod["spec"].get("initContainers", []) for port in container["ports"]}
+    scraped = {endpoint["port"] for endpoint in objects["PodMonitor", "shop-holdfast"]["spec"]["podMetricsEndpoints"]}
+    assert scraped == {name for name in ports if name.endswith("-http")}
+    rules = objects["NetworkPolicy", "shop-holdfast"]["spec"]["ingress"]
+    assert {port["port"] for rule in rules for port in rule["ports"]} == set(ports.values()) and all(rule["from"] for rule in rules)
+
+
+def test_the_chart_and_its_guide_have_the_projects_version():
+    version = re.search(r"^project\(holdfast VERSION (\S+)", (ROOT / "CMakeLists.txt").read_text(), re.M)[1]
+    chart = yaml.safe_load((CHART / "Chart.yaml").read_text())
+    assert chart["version"] == chart["appVersion"] == version
+    assert f"holdfast:{version}\n" in (ROOT / "docs/operating/kubernetes.md").read_text()

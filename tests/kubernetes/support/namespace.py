@@ -1,0 +1,64 @@
+"""A Kubernetes namespace for one test: it enforces the restricted profile, provides volumes, and keeps the pods' logs."""
+
+import contextlib
+import json
+import os
+import pathlib
+import threading
+
+from control_plane import api, open_api
+from harness import poll
+from isolation import HOST_NAME
+
+
+class Namespace:
+    def __init__(self, name):
+        self.name, self.path = name, f"/api/v1/namespaces/{name}"
+        self.pods = {}  # by name; replaced as a whole, so that other threads can iterate over it
+        self.logs = pathlib.Path("/var/log/kept") / name
+        self.logs.mkdir(parents=True)
+        self._volumes, self._removed = [], threading.Event()
+        api("/api/v1/namespaces", "POST", {"metadata": {"name": name, "labels": {"pod-security.kubernetes.io/enforce": "restricted"}}})
+        for work in (self._follow_pods, self._keep_logs):
+            threading.Thread(target=work, daemon=True).start()
+
+    def provide_volumes(self, stateful_set, count=5):
+        """The volumes are `local`, because Kubernetes does not apply fsGroup to a hostPath."""
+        here = {"matchExpressions": [{"key": "kubernetes.io/hostname", "operator": "In", "values": [HOST_NAME]}]}
+        for ordinal in range(count):
+            name = f"{self.name}-{stateful_set}-{ordinal}"
+            os.makedirs(f"/var/lib/volumes/{name}")
+            api("/api/v1/persistentvolumes", "POST", {"metadata": {"name": name}, "spec": {
+                "claimRef": {"namespace": self.name, "name": f"data-{stateful_set}-{ordinal}"},
+                "local": {"path": f"/var/lib/volumes/{name}"}, "nodeAffinity": {"required": {"nodeSelectorTerms": [here]}},
+                "capacity": {"storage": "8Gi"}, "accessModes": ["ReadWriteOnce"]}})
+            self._volumes.append(name)
+
+    def add_secret(self, name, texts):
+        api(f"{self.path}/secrets", "POST", {"metadata": {"name": name}, "stringData": texts})
+
+    def remove(self):
+        api(self.path, "DELETE")
+        api(f"{self.path}/pods?gracePeriodSeconds=1", "DELETE")
+        poll(lambda: not self.pods, 180, f"the pods of {self.name} are gone", 0.2)
+        self._removed.set()
+        for name in self._volumes:
+            api(f"/api/v1/persistentvolumes/{name}", "DELETE")
+
+    def _follow_pods(self):
+        with open_api(f"{self.path}/pods?watch=true&timeoutSeconds=3600", timeout=None) as events:
+            for event in map(json.loads, events):
+                pod, pods = event["object"], dict(self.pods)
+                pods[pod["metadata"]["name"]] = pod
+                if event["type"] == "DELETED":
+                    del pods[pod["metadata"]["name"]]
+                self.pods = pods
+
+    def _keep_logs(self):
+        """The kubelet deletes the logs with their pod, so each gets a second link."""
+        while not self._removed.wait(0.5):
+            with contextlib.suppress(FileNotFoundError):
+                for log in pathlib.Path("/var/log/pods").glob(f"{self.name}_*/*/*.log"):
+                    _, pod, uid = log.parts[-3].split("_")
+                    with contextlib.suppress(FileExistsError):
+                        os.link(log, self.logs / f"{pod}.{uid[:4]}.{log.parent.name}.{log.name}")
