@@ -23,7 +23,7 @@ holdfast_library(node/formats DEPENDS node/formats/rdb node/formats/aof)
 holdfast_library(node/snapshot DEPENDS common/base common/memory common/time common/fs common/log common/process
                  node/types node/keyspace node/collections node/formats/rdb node/formats/aof)
 holdfast_library(node/replication DEPENDS common/base common/memory common/time common/quorum common/fs common/log
-                 common/resp node/keyspace)
+                 common/resp common/access node/keyspace)
 holdfast_library(node/persistence DEPENDS common/base common/memory common/time common/fs common/log common/resp
                  common/process common/metrics node/keyspace node/formats/rdb node/formats/aof node/snapshot
                  node/replication)
@@ -51,8 +51,8 @@ holdfast_library(node/engine DEPENDS common/base common/time common/log common/r
                  node/scripting/library node/scripting node/cluster/slots node/cluster/core node/cluster/routing
                  node/keyspace node/eviction node/collections node/formats/rdb node/replication node/role
                  node/transactions node/tracking node/options)
-holdfast_library(node/links DEPENDS common/base common/log common/hello common/server node/scripting node/replication
-                 node/proxy node/engine)
+holdfast_library(node/links DEPENDS common/base common/log common/access common/hello common/server common/handlers
+                 node/scripting node/replication node/proxy node/engine)
 holdfast_library(node/commands/support DEPENDS common/base node/types node/collections node/engine)
 set(command_families strings keys lists hashes sets sorted_sets streams transactions scripting server cluster)
 list(TRANSFORM command_families PREPEND node/commands/)
@@ -72,8 +72,8 @@ holdfast_library(node/io/persistence ASIO DEPENDS common/base common/memory comm
 holdfast_library(node/io/replication ASIO DEPENDS common/base common/memory common/time common/fs common/log common/resp
                  common/process common/hello common/net common/session node/formats/rdb node/replication node/engine
                  node/io/persistence)
-holdfast_library(node/io/role ASIO DEPENDS common/base common/log common/process common/net node/replication node/role
-                 node/io/replication)
+holdfast_library(node/io/role ASIO DEPENDS common/base common/log common/access common/process common/net
+                 node/replication node/role node/io/replication)
 holdfast_library(node/io/process ASIO DEPENDS common/base common/memory common/time common/fs common/log common/process
                  common/config common/hello common/tls common/http node/cluster/core node/snapshot node/replication
                  node/role node/metrics node/page node/options node/engine node/commands/server node/io/background

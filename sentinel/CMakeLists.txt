@@ -36,8 +36,9 @@ holdfast_library(sentinel/start DEPENDS common/base common/fs common/log common/
 holdfast_library(sentinel/proxy/core DEPENDS common/base common/time common/resp common/link)
 holdfast_library(sentinel/proxy DEPENDS common/base common/time common/config common/metrics common/http common/page
                  sentinel/proxy/core)
-holdfast_library(sentinel/proxy/io ASIO DEPENDS common/base common/log common/process common/config common/net common/tls
-                 common/http common/server sentinel/start sentinel/proxy/core sentinel/proxy)
+holdfast_library(sentinel/proxy/io ASIO DEPENDS common/base common/time common/fs common/log common/access common/process
+                 common/config common/net common/tls common/http common/server sentinel/start sentinel/proxy/core
+                 sentinel/proxy)
 
 if(EXISTS ${CMAKE_CURRENT_SOURCE_DIR}/main.cc)
   add_executable(holdfast-sentinel main.cc)

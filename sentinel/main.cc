@@ -220,6 +220,8 @@ SentinelServer::Options server_options(const Configuration& configuration, const
   result.users = {
       options.users.lines(), lines_elsewhere(options, "user"),       options.aclfile,
       options.requirepass,   options.acl_pubsub_default_allchannels, static_cast<size_t>(options.acllog_max_len)};
+  result.requirepass_file = options.requirepass_file;
+  result.masterauth_file = options.masterauth_file;
   result.renamed_commands = options.renamed_commands;
   result.links.source_address = options.bind_source_addr;
   result.links.keepalive_seconds = static_cast<int>(options.tcp_keepalive.count());

@@ -35,4 +35,11 @@ bool same_in_constant_time(std::string_view secret, std::string_view given) {
   return difference == 0;
 }
 
+bool matches_any(std::span<const std::string> hashes, std::string_view password) {
+  const std::string hash = hash_of(password);
+  bool known = false;
+  for (const std::string& one : hashes) known |= same_in_constant_time(one, hash);
+  return known;
+}
+
 }  // namespace holdfast::access

@@ -1,6 +1,7 @@
 // Password hashes as users store them: SHA-256 in lower-case hexadecimal digits. Pure; safe from any thread.
 #pragma once
 
+#include <span>
 #include <string>
 #include <string_view>
 
@@ -12,5 +13,7 @@ std::string hash_of(std::string_view password);
 bool is_hash(std::string_view text);
 // Compares in a time that does not depend on where the texts differ, so that timing reveals nothing about the secret.
 bool same_in_constant_time(std::string_view secret, std::string_view given);
+// Returns whether the password has one of these hashes, in a time that does not reveal which.
+bool matches_any(std::span<const std::string> hashes, std::string_view password);
 
 }  // namespace holdfast::access

@@ -87,13 +87,7 @@ Result<> User::add_selector(std::string_view rule) {
   return {};
 }
 
-bool User::accepts(std::string_view password) const {
-  if (nopass_) return true;
-  const std::string hash = hash_of(password);
-  bool known = false;
-  for (const std::string& one : passwords_) known |= same_in_constant_time(one, hash);
-  return known;
-}
+bool User::accepts(std::string_view password) const { return nopass_ || matches_any(passwords_, password); }
 
 Verdict User::check(const Catalog::Command& command, std::span<const std::string_view> args, int db) const {
   if (unrestricted_) return {};

@@ -13,6 +13,9 @@ using namespace std::string_view_literals;
 
 namespace {
 
+constexpr std::string_view kPasswordsAreInFile =
+    "The default user's passwords come from requirepass-file, so its ACL rules must not set any";
+
 bool bad_name(std::string_view name) {
   return name.empty() || name.find_first_of(" \t\r\n\v\f\0"sv) != std::string_view::npos;
 }
@@ -70,6 +73,7 @@ void Users::use_catalog(const Catalog& catalog) {
   const User before = *default_;
   *default_ = User::open(std::string(kDefaultUser), catalog_);
   if (before.nopass()) return;
+  (void)default_->apply("resetpass");
   for (const std::string& hash : before.passwords()) (void)default_->apply("#" + hash);
 }
 
@@ -85,13 +89,26 @@ void Users::set_default_password(std::string_view password) {
   if (!password.empty()) (void)default_->apply(fmt::format(">{}", password));
 }
 
+void Users::set_file_passwords(std::span<const std::string> passwords) {
+  (void)default_->apply("resetpass");
+  file_hashes_.clear();
+  for (const std::string& password : passwords) file_hashes_.push_back(hash_of(password));
+}
+
+Result<> Users::defer_to_file(User& user) const {
+  if (!has_file_passwords() || user.name() != kDefaultUser) return {};
+  if (!user.passwords().empty()) return fail("{}", kPasswordsAreInFile);
+  return user.apply("resetpass");
+}
+
 std::shared_ptr<User> Users::authenticate(std::string_view name, std::string_view password) const {
   auto user = find(name);
   if (user == nullptr) {
     (void)hash_of(password);  // timing must not reveal which users exist
     return nullptr;
   }
-  const bool accepted = user->accepts(password);
+  const bool accepted =
+      user == default_ && has_file_passwords() ? matches_any(file_hashes_, password) : user->accepts(password);
   return accepted && user->on() ? user : nullptr;
 }
 
@@ -106,6 +123,9 @@ Result<> Users::set(std::string_view name, std::span<const std::string_view> rul
     if (auto done = changed.apply(rule); !done) {
       return fail("ERR Error in ACL SETUSER modifier '{}': {}", rule, done.error().text);
     }
+  }
+  if (existing == default_ && has_file_passwords() && (changed.nopass() || !changed.passwords().empty())) {
+    return fail("ERR {}", kPasswordsAreInFile);
   }
   if (existing != nullptr) {
     *existing = std::move(changed);
@@ -127,6 +147,7 @@ Result<> Users::load_lines(std::span<const Words> lines) {
     if (bad_name(line[0])) return fail("Spaces not allowed in ACL usernames");
     User user = fresh(line[0]);
     if (auto done = apply_line(std::span(line).subspan(1), user); !done) return done;
+    if (auto done = defer_to_file(user); !done) return done;
     if (line[0] == kDefaultUser) {
       *default_ = std::move(user);
     } else {
@@ -140,7 +161,8 @@ bool Users::says_the_same(const Words& line) const {
   if (line.empty()) return false;
   const auto present = find(line[0]);
   User user = fresh(line[0]);
-  return present != nullptr && apply_line(std::span(line).subspan(1), user) && user.text() == present->text();
+  return present != nullptr && apply_line(std::span(line).subspan(1), user) && defer_to_file(user) &&
+         user.text() == present->text();
 }
 
 Result<> Users::load_text(std::string_view text, const std::string& path) {
@@ -164,11 +186,11 @@ Result<> Users::load_text(std::string_view text, const std::string& path) {
     User& user = loaded.emplace(name, fresh(name)).first->second;
     errors += apply_file_line(std::span(words).subspan(2), user, where);
   }
+  // The file's own default user stays, if it has one.
+  User& default_user = loaded.emplace(kDefaultUser, User::open(std::string(kDefaultUser), catalog_)).first->second;
+  if (auto done = defer_to_file(default_user); !done) errors += fmt::format("{}: {}. ", path, done.error().text);
   if (!errors.empty()) {
     return fail("{}WARNING: ACL errors detected, no change to the previously active ACL rules was performed", errors);
-  }
-  if (!loaded.contains(kDefaultUser)) {
-    loaded.emplace(kDefaultUser, User::open(std::string(kDefaultUser), catalog_));
   }
   std::erase_if(users_, [&](const auto& one) { return !loaded.contains(one.first); });
   for (auto& [name, user] : loaded) {

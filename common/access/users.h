@@ -37,6 +37,10 @@ class Users {
 
   // requirepass: makes this the default user's only password; "" means nopass.
   void set_default_password(std::string_view password);
+  // requirepass-file: from now on only these log the default user in, and its rules can have neither passwords nor
+  // nopass. They are kept apart from the rules, so that not even their hashes are shown or saved.
+  void set_file_passwords(std::span<const std::string> passwords);
+  bool has_file_passwords() const { return !file_hashes_.empty(); }
   // Returns the user, or null if the password is wrong, the user does not exist or it is off. Takes as long for an
   // unknown user as for a wrong password, so that timing does not reveal which users exist.
   std::shared_ptr<User> authenticate(std::string_view name, std::string_view password) const;
@@ -61,11 +65,14 @@ class Users {
 
  private:
   User fresh(std::string_view name) const;
+  // Removes nopass from a user whose passwords come from the file. Fails if its rules have passwords.
+  Result<> defer_to_file(User& user) const;
 
   const Catalog* catalog_ = nullptr;
   bool all_channels_ = false;
   std::shared_ptr<User> default_;
   Table users_;
+  std::vector<std::string> file_hashes_;
 };
 
 }  // namespace holdfast::access

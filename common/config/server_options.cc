@@ -140,6 +140,8 @@ void add_log_rows(Registry& r, ServerOptions& o) {
 
 void add_security_rows(Registry& r, ServerOptions& o) {
   r.text("requirepass", o.requirepass, kSensitive, "Password of the default user.");
+  r.text("requirepass-file", o.requirepass_file, kOwn | kImmutable,
+         "File with one or two passwords of the default user, one per line. It is reread every second.");
   r.text("aclfile", o.aclfile, kImmutable, "File that defines the ACL users.");
   r.integer("acllog-max-len", o.acllog_max_len, 0, kLongMax, kMutable, "Entries kept by ACL LOG.");
   r.enumeration<bool>("acl-pubsub-default", o.acl_pubsub_default_allchannels,

@@ -89,6 +89,7 @@ struct ServerOptions {
 
   // Security.
   std::string requirepass;
+  std::string requirepass_file, masterauth_file;  // each program has its own row for masterauth-file
   std::string aclfile;
   int64_t acllog_max_len = 128;
   bool acl_pubsub_default_allchannels = false;

@@ -19,6 +19,7 @@ std::vector<OwnedLine> user_lines(const access::Users& users, const std::string&
   }
   access::User usual = access::User::open(std::string(access::kDefaultUser), &users.catalog());
   if (!password.empty()) (void)usual.apply(">" + password);
+  if (users.has_file_passwords()) (void)usual.apply("resetpass");
   for (const auto& [name, user] : users.table()) {
     if (unchanged.contains(name)) continue;
     Words words{"user"};

@@ -134,6 +134,7 @@ Result<> NodeServer::run() {
   tune_process();
   configure_parts();
   if (auto loaded = server::check_none(load_access()); !loaded) return loaded;
+  watch_password_files();
   server_.use_io_threads(static_cast<unsigned>(options_.io_threads), options_.io_threads_do_reads);
   register_changes();
   if (auto possible = check_strict_mode(options_); !possible) {
@@ -301,13 +302,29 @@ std::vector<config::LateMistake> NodeServer::check_access() {
 
 std::vector<config::LateMistake> NodeServer::load_access() {
   server_.use_acl_file(acl_file_);
-  auto mistakes = server::load_users(server_.users, options_.users.lines(), acl_file_, options_.requirepass);
+  std::vector<config::LateMistake> mistakes;
+  requirepass_file_.load(options_.requirepass, mistakes);
+  masterauth_file_.load(options_.replication.primary_password, mistakes);
+  if (mistakes.empty() && requirepass_file_.configured())
+    server_.users.set_file_passwords(requirepass_file_.passwords());
+  std::ranges::move(server::load_users(server_.users, options_.users.lines(), acl_file_, options_.requirepass),
+                    std::back_inserter(mistakes));
   std::ranges::move(server::rename_commands(options_.renamed_commands,
                                             [this](const std::string& from, const std::string& to) {
                                               return node_.rename_command(from, to);
                                             }),
                     std::back_inserter(mistakes));
   return mistakes;
+}
+
+// This is not part of tick(), which starts only after the dataset has been loaded.
+void NodeServer::watch_password_files() {
+  if (!requirepass_file_.configured() && !masterauth_file_.configured()) return;
+  password_timer_.start(Seconds(1), [this] {
+    if (requirepass_file_.reread()) server_.users.set_file_passwords(requirepass_file_.passwords());
+    masterauth_file_.reread();
+    watch_password_files();
+  });
 }
 
 void NodeServer::configure_parts() {
@@ -325,6 +342,7 @@ void NodeServer::configure_parts() {
   compression_.set_enabled(options_.value_compression);
   ReplicationConfig replication = replication_config(options_);
   if (options_.tls.replication) replication.encryption = &tls_;
+  replication.file_passwords = &masterauth_file_.passwords();
   replication_.set_bound_addresses(options_.bind);
   replication_.configure(replication);
   migration_.use_encryption(options_.tls.cluster ? &tls_ : nullptr);
@@ -379,9 +397,11 @@ void NodeServer::register_changes() {
   on_port_change("port", options_.port, &NodeServer::listen_tcp);
   on_port_change("tls-port", options_.tls_port, &NodeServer::listen_tls);
   registry_.on_change({"requirepass"}, [this]() -> Result<> {
-    server_.users.set_default_password(options_.requirepass);
-    return {};
+    if (!requirepass_file_.configured()) server_.users.set_default_password(options_.requirepass);
+    return requirepass_file_.check_given(options_.requirepass);
   });
+  registry_.on_change({"masterauth"},
+                      [this] { return masterauth_file_.check_given(options_.replication.primary_password); });
   registry_.on_change({"oom-score-adj", "oom-score-adj-values"},
                       [this] { return apply_oom_score(node_.is_replica() ? 1 : 0); });
   registry_.on_change({"http-port", "http-bind", "http-tls"}, [this]() -> Result<> {

@@ -10,11 +10,13 @@
 #include <string>
 
 #include "common/base/random.h"
+#include "common/config/password_file.h"
 #include "common/config/registry.h"
 #include "common/fs/file_system.h"
 #include "common/http/server.h"
 #include "common/net/event_loop.h"
 #include "common/net/socket.h"
+#include "common/net/timer.h"
 #include "common/process/tuning.h"
 #include "common/server/server.h"
 #include "common/time/clock.h"
@@ -71,6 +73,7 @@ class NodeServer {
   void configure_parts();
   void show_title() const;
   std::vector<config::LateMistake> load_access();
+  void watch_password_files();
   void start_ticking();
   void tick();
   void end_turn();
@@ -88,6 +91,9 @@ class NodeServer {
   SeededRandom random_;
   process::OomScore oom_score_;
   tls::Service tls_;
+  config::PasswordFile requirepass_file_{fs_, "requirepass", options_.requirepass_file};
+  config::PasswordFile masterauth_file_{fs_, "masterauth", options_.masterauth_file};
+  net::Timer password_timer_{io_};
   ConfigDriver config_;
   PersistenceDriver persistence_;
   ProcessDriver process_;

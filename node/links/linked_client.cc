@@ -3,7 +3,9 @@
 #include <algorithm>
 #include <utility>
 
+#include "common/access/users.h"
 #include "common/base/text.h"
+#include "common/handlers/permissions.h"
 #include "node/engine/client_state.h"
 #include "node/engine/evictor.h"
 #include "node/engine/node.h"
@@ -15,7 +17,8 @@ namespace holdfast::node {
 namespace {
 
 // Notes of state that no ordinary command restores. Only a replay accepts them.
-constexpr std::string_view kNoteCommand = "PROXY", kWatched = "WATCHED", kInstead = "INSTEAD";
+constexpr std::string_view kNoteCommand = "PROXY", kWatched = "WATCHED", kInstead = "INSTEAD", kLogin = "LOGIN";
+constexpr size_t kMaxLoginWords = 5;  // with the client's own password, and the two of the proxy's masterauth-file
 constexpr std::string_view kInvalidations = "__redis__:invalidate";
 
 bool may_match_keyspace_events(std::string_view name, bool pattern) {
@@ -92,10 +95,25 @@ server::Link::Next LinkedClient::replay_note(std::span<const std::string_view> a
   } else if (args.size() > 2 && args[1] == kInstead) {
     instead_.assign(args.begin() + 2, args.end());
     note(server::LinkNotes::kBlockedCommand, args);
+  } else if (args.size() > 2 && args.size() <= kMaxLoginWords && args[1] == kLogin) {
+    if (!log_in_with_any(args.subspan(2))) return Next::end;
   } else {
     return Next::end;
   }
   return Next::skip;
+}
+
+bool LinkedClient::log_in_with_any(std::span<const std::string_view> passwords) {
+  for (const std::string_view password : passwords) {
+    auto user = node_.server().users.authenticate(access::kDefaultUser, password);
+    if (user == nullptr) continue;
+    session().user = std::move(user);
+    session().authenticated = true;
+    logged_in(access::kDefaultUser, password);
+    return true;
+  }
+  server::log_failed_login(node_.server(), session(), "AUTH", access::kDefaultUser);
+  return false;
 }
 
 bool LinkedClient::run_request(std::span<const std::string_view> args, size_t number) {

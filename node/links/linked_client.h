@@ -62,6 +62,7 @@ class LinkedClient final : public server::Link {
   Traits traits_of(std::span<const std::string_view> args) const;
   const Transaction* transaction() const;
   Next replay_note(std::span<const std::string_view> args);
+  bool log_in_with_any(std::span<const std::string_view> passwords);  // as the default user
   Enclosure begin_enclosure();
   void end_enclosure(const Enclosure& before);
 

@@ -135,6 +135,8 @@ void add_replication_link_rows(Registry& r, NodeOptions& o) {
                                     "Host and port of the primary to replicate; \"no one\" for a primary.")
       .alias("slaveof");
   r.text("masterauth", o.replication.primary_password, kSensitive, "Password for authenticating to the primary.");
+  r.text("masterauth-file", o.masterauth_file, kOwn | kImmutable,
+         "File with one or two passwords for the primary, in the format of requirepass-file. Both are tried.");
   r.text("masteruser", o.replication.primary_user, kSensitive, "User name for authenticating to the primary.");
   r.boolean("repl-diskless-sync", o.replication.diskless_sync, kMutable,
             "Stream a full sync without writing an RDB file first.");

@@ -4,6 +4,7 @@
 
 #include <cstdint>
 #include <string>
+#include <vector>
 
 #include "common/time/clock.h"
 
@@ -59,6 +60,7 @@ struct ReplicationConfig : ReplicationOptions {
   uint16_t plain_port = 0;                // what a sentinel without TLS connects to, if that is not `port`; 0: none
   std::string bind_source;                // bind-source-addr; "": any
   net::Encryption* encryption = nullptr;  // of the link to the primary (tls-replication); null: none
+  const std::vector<std::string>* file_passwords = nullptr;  // what masterauth-file has at the moment
 
   // client-output-buffer-limit replica <hard> <soft> <seconds>; 0: no limit
   uint64_t output_hard_limit_bytes = 256ull * 1024 * 1024;

@@ -107,15 +107,15 @@ void PrimaryLinkMachine::connected(Instant now, const std::optional<HistoryPosit
                                    bool takeover, const std::optional<CopyGreeting>& greeting) {
   if (phase_ != Phase::connecting) return;
   actions.push_back(note("Non blocking connect for SYNC fired the event."));
-  handshake_.emplace(HandshakeSettings{.user = config_.primary_user,
-                                       .password = config_.primary_password,
-                                       .listening_port = config_.announce_port ? config_.announce_port : config_.port,
-                                       .plain_port = config_.plain_port,
-                                       .announce_ip = config_.announce_ip,
-                                       .resume = resume,
-                                       .takeover = takeover,
-                                       .greeting = greeting,
-                                       .judge = judge_});
+  handshake_.emplace(
+      HandshakeSettings{.login = {config_.primary_user, config_.primary_password, config_.file_passwords},
+                        .listening_port = config_.announce_port ? config_.announce_port : config_.port,
+                        .plain_port = config_.plain_port,
+                        .announce_ip = config_.announce_ip,
+                        .resume = resume,
+                        .takeover = takeover,
+                        .greeting = greeting,
+                        .judge = judge_});
   upstream_.reset();
   takeover_ = takeover && resume;
   line_.clear();

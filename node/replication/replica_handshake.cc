@@ -64,7 +64,9 @@ HandshakeStep ReplicaHandshake::line(std::string_view line) {
       on_pong(line, step);
       break;
     case Expect::auth:
-      if (error) fail_with(step, fmt::format("Unable to AUTH to MASTER: {}", resp::without_arguments(line)));
+      if (settings_.login.fails_with(error ? line.substr(1) : "")) {
+        fail_with(step, fmt::format("Unable to AUTH to MASTER: {}", resp::without_arguments(line)));
+      }
       break;
     case Expect::port:
       if (error) note(step, fmt::format("(Non critical) Master does not understand REPLCONF listening-port: {}", line));
@@ -124,12 +126,9 @@ void ReplicaHandshake::on_pong(std::string_view line, HandshakeStep& step) {
 }
 
 void ReplicaHandshake::send_options(HandshakeStep& step) {
-  if (!settings_.password.empty()) {
-    if (settings_.user.empty()) {
-      add_command(step.send, {"AUTH", settings_.password});
-    } else {
-      add_command(step.send, {"AUTH", settings_.user, settings_.password});
-    }
+  for (const auto& command : settings_.login.commands()) {
+    const std::vector<std::string_view> words(command.begin(), command.end());
+    resp::Writer(step.send).command(words);
     expected_.push_back(Expect::auth);
   }
   add_command(step.send, {"REPLCONF", "listening-port", std::to_string(settings_.listening_port)});

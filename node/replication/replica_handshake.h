@@ -16,6 +16,7 @@
 #include <string_view>
 #include <vector>
 
+#include "common/access/login.h"
 #include "common/base/run_id.h"
 #include "common/log/notice.h"
 #include "node/replication/replication_log.h"
@@ -30,8 +31,7 @@ struct CopyGreeting {
 };
 
 struct HandshakeSettings {
-  std::string user;  // empty: authenticate with the password alone
-  std::string password;
+  access::Login login{};
   uint16_t listening_port = 0;
   uint16_t plain_port = 0;                // 0: none besides listening_port
   std::string announce_ip;                // empty or 0.0.0.0: the primary uses the address it sees

@@ -49,24 +49,16 @@ std::string renamed(const ConnectLink& wanted, const std::string& name) {
   return name;
 }
 
-// What goes first on a new connection.
-std::vector<net::RespLink::Command> greeting(const ConnectLink& wanted) {
-  std::vector<net::RespLink::Command> commands;
-  if (!wanted.auth_pass.empty()) {
-    net::RespLink::Command auth = {renamed(wanted, "AUTH")};
-    if (!wanted.auth_user.empty()) auth.push_back(wanted.auth_user);
-    auth.push_back(wanted.auth_pass);
-    commands.push_back(std::move(auth));
-  }
-  commands.push_back({renamed(wanted, "CLIENT"), "SETNAME", wanted.client_name});
-  if (wanted.kind == LinkKind::pubsub) commands.push_back({renamed(wanted, "SUBSCRIBE"), std::string(kHelloChannel)});
-  return commands;
-}
-
 }  // namespace
 
-Links::Links(boost::asio::io_context& io, const Clock& clock, LinkListener& listener, Options options)
-    : io_(io), resolver_(io), clock_(clock), listener_(listener), options_(std::move(options)) {}
+Links::Links(boost::asio::io_context& io, const Clock& clock, LinkListener& listener, Options options,
+             FilePasswords passwords)
+    : io_(io),
+      resolver_(io),
+      clock_(clock),
+      listener_(listener),
+      options_(std::move(options)),
+      passwords_(passwords) {}
 
 Links::~Links() { close_all(); }
 
@@ -113,12 +105,26 @@ void Links::connect(const ConnectLink& wanted, bool resolve) {
 
 // Each command by itself: who refuses the first one may close the connection without an answer to the others.
 void Links::greet(Open& open) {
-  const auto commands = greeting(open.wanted);
-  for (const auto& command : commands) {
-    const bool last = &command == &commands.back();
-    open.link->send({&command, 1}, [&open, last](std::span<const resp::Reply> replies) {
-      open.owner->greeted(open, replies[0], last);
+  const ConnectLink& wanted = open.wanted;
+  open.login = {wanted.auth_user, wanted.auth_pass, wanted.to_sentinel ? passwords_.of_sentinels : passwords_.of_nodes};
+  auto commands = open.login.commands(renamed(wanted, "AUTH"));
+  const size_t logins = commands.size();
+  commands.push_back({renamed(wanted, "CLIENT"), "SETNAME", wanted.client_name});
+  if (wanted.kind == LinkKind::pubsub) commands.push_back({renamed(wanted, "SUBSCRIBE"), std::string(kHelloChannel)});
+  for (size_t i = 0; i < commands.size(); ++i) {
+    const bool of_login = i < logins, last = i + 1 == commands.size();
+    open.link->send({&commands[i], 1}, [&open, of_login, last](std::span<const resp::Reply> replies) {
+      open.owner->greeted(open, replies[0], of_login, last);
     });
+  }
+}
+
+// A pubsub link needs no retry, because it is replaced when its SUBSCRIBE is denied.
+void Links::retry_logins() {
+  for (auto& [id, open] : links_) {
+    if (open.wanted.kind == LinkKind::pubsub || !std::exchange(open.wrong_password, false)) continue;
+    open.refused = false;
+    greet(open);
   }
 }
 
@@ -165,11 +171,12 @@ void Links::on_link_up(net::RespLink& link, const std::string& local_address) {
 }
 
 // A refusal is for the operator: nothing here can mend it. The link's last command decides whether it is of use.
-void Links::greeted(Open& open, const resp::Reply& reply, bool last) {
+void Links::greeted(Open& open, const resp::Reply& reply, bool of_login, bool last) {
   const ConnectLink& wanted = open.wanted;
-  const bool refused = reply.type == resp::Reply::Type::error;
   const std::string text(resp::without_arguments(reply.text));
+  const bool refused = of_login ? open.login.fails_with(reply.is_error() ? text : "") : reply.is_error();
   open.answers = true;
+  open.wrong_password |= refused && text.starts_with("WRONGPASS");
   if (refused && !std::exchange(open.refused, true)) {
     if (std::string& told = refusals_[wanted.address]; told != text) {
       told = text;

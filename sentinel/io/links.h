@@ -12,6 +12,7 @@
 #include <unordered_map>
 #include <vector>
 
+#include "common/access/login.h"
 #include "common/net/resolver.h"
 #include "common/net/resp_link.h"
 #include "common/net/socket.h"
@@ -47,12 +48,21 @@ class Links final : private net::RespLink::Handler {
     net::Encryption* encryption = nullptr;  // tls-replication; null: none
   };
 
-  Links(boost::asio::io_context& io, const Clock& clock, LinkListener& listener, Options options);
+  // What the password files have at the moment, for links that the core has no password for.
+  struct FilePasswords {
+    const access::Passwords* of_nodes = nullptr;
+    const access::Passwords* of_sentinels = nullptr;
+  };
+
+  Links(boost::asio::io_context& io, const Clock& clock, LinkListener& listener, Options options,
+        FilePasswords passwords);
   ~Links() override;
 
   // `resolve`: host names may be resolved (resolve-hostnames).
   void perform(const Effect& effect, bool resolve);
   void look_up(const std::string& name);
+  // Logs in again on the links whose password was wrong, because either side may have changed it since.
+  void retry_logins();
   void close_all();
 
   // The last INFO that the node at this address answered.
@@ -68,11 +78,13 @@ class Links final : private net::RespLink::Handler {
     bool up = false;
     bool answers = false;
     bool refused = false;  // something of the greeting was
+    access::Login login{};
+    bool wrong_password = false;
   };
 
   void connect(const ConnectLink& wanted, bool resolve);
   void greet(Open& open);
-  void greeted(Open& open, const resp::Reply& reply, bool last);
+  void greeted(Open& open, const resp::Reply& reply, bool of_login, bool last);
   void send(const SendRequest& request);
   void replied(const Open& open, RequestId id, std::span<const resp::Reply> replies);
   void on_link_up(net::RespLink& link, const std::string& local_address) override;
@@ -85,6 +97,7 @@ class Links final : private net::RespLink::Handler {
   const Clock& clock_;
   LinkListener& listener_;
   const Options options_;
+  const FilePasswords passwords_;
   std::unordered_map<LinkId, Open> links_;
   std::map<Endpoint, CachedInfo> cache_;
   std::map<Endpoint, std::string> refusals_;  // of what goes first on a connection; told once

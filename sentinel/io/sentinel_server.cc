@@ -42,6 +42,8 @@ SentinelServer::SentinelServer(boost::asio::io_context& io, const Clock& clock, 
       clock_(clock),
       store_(store),
       options_(std::move(options)),
+      requirepass_file_(fs, "requirepass", options_.requirepass_file),
+      masterauth_file_(fs, "masterauth", options_.masterauth_file),
       data_file_(fs, clock, options_.state_path + ".data"),
       core_({.state = options_.state,
              .data = data_file_.load(),
@@ -51,7 +53,7 @@ SentinelServer::SentinelServer(boost::asio::io_context& io, const Clock& clock, 
              .seed = options_.seed,
              .join = options_.join},
             clock.now()),
-      links_(io, clock, *this, options_.links),
+      links_(io, clock, *this, options_.links, {&masterauth_file_.passwords(), &requirepass_file_.passwords()}),
       scripts_(
           io, clock, [this]() -> const Timings& { return core_.timings(); },
           [this](const Notice& notice) { announce(notice); }),
@@ -76,6 +78,10 @@ SentinelServer::~SentinelServer() {
 std::vector<config::LateMistake> SentinelServer::prepare() {
   const auto rename = [this](const std::string& from, const std::string& to) { return dispatcher_.rename(from, to); };
   auto mistakes = server::rename_commands(options_.renamed_commands, rename, access::is_absent);
+  requirepass_file_.load(options_.users.password, mistakes);
+  masterauth_file_.load("", mistakes);
+  if (mistakes.empty() && requirepass_file_.configured())
+    server_.users.set_file_passwords(requirepass_file_.passwords());
   std::ranges::move(load_users(), std::back_inserter(mistakes));
   return mistakes;
 }
@@ -323,8 +329,15 @@ void SentinelServer::arm_timer() {
   });
 }
 
-// Statistics only: nothing that the core decides waits for this.
+void SentinelServer::follow_passwords() {
+  if (requirepass_file_.reread()) server_.users.set_file_passwords(requirepass_file_.passwords());
+  masterauth_file_.reread();
+  links_.retry_logins();
+}
+
+// Nothing that the core decides waits for this.
 void SentinelServer::housekeep() {
+  follow_passwords();
   dispatcher_.sample_rates(clock_.now());
   // Also if nobody asks: only who looks regularly can tell since when a group is as it is.
   if (!look_planned_) look_soon();

@@ -3,7 +3,7 @@
 //
 // Holds no policy. Every event (reply, hello, client's request, timer) goes to the core at once and its Actions are
 // carried out at once, in their order: save, send, send what depended on the save, report. There is one timer, at the
-// moment the core names; the once-a-second housekeeping serves statistics only.
+// moment the core names; the once-a-second housekeeping serves only statistics and password files.
 //
 // Errors of start() are those of listening, saving the first state or the HTTP port: the process cannot run. Later ones
 // (a failed save, a lost link) are logged, counted and told to the core.
@@ -20,6 +20,7 @@
 #include <utility>
 #include <vector>
 
+#include "common/config/password_file.h"
 #include "common/http/server.h"
 #include "common/server/server.h"
 #include "sentinel/commands/dispatch.h"
@@ -58,6 +59,7 @@ class SentinelServer final : public Host, private LinkListener {
     unsigned unix_socket_permissions = 0;
     server::ServerSettings clients;
     Users users;
+    std::string requirepass_file, masterauth_file;                      // "" = none
     std::vector<std::pair<std::string, std::string>> renamed_commands;  // from, to ("" = switched off)
     Links::Options links;
     net::Encryption* encryption = nullptr;                          // of the clients at tls_port
@@ -121,6 +123,7 @@ class SentinelServer final : public Host, private LinkListener {
   void arm_timer();
   void end_after(Nanos pause, Instant latest);
   void housekeep();
+  void follow_passwords();
   bool serves_http() const { return http_ != nullptr && options_.http.port != 0; }
   void publish_soon();
   void look_soon();
@@ -138,6 +141,7 @@ class SentinelServer final : public Host, private LinkListener {
   const Clock& clock_;
   StateStore& store_;
   const Options options_;
+  config::PasswordFile requirepass_file_, masterauth_file_;
   DataFile data_file_;
   Sentinel core_;
   Links links_;

@@ -13,13 +13,9 @@ constexpr Seconds kPatience{5};
 
 }  // namespace
 
-StatusClient::StatusClient(boost::asio::io_context& io, Endpoint sentinel, std::string user, std::string password,
+StatusClient::StatusClient(boost::asio::io_context& io, Endpoint sentinel, access::Login login,
                            net::Encryption* encryption)
-    : io_(io),
-      sentinel_(std::move(sentinel)),
-      user_(std::move(user)),
-      password_(std::move(password)),
-      encryption_(encryption) {}
+    : io_(io), sentinel_(std::move(sentinel)), login_(std::move(login)), encryption_(encryption) {}
 
 StatusClient::~StatusClient() {
   if (link_ != nullptr) link_->close();
@@ -52,16 +48,16 @@ Result<std::vector<Json>> StatusClient::ask(const std::vector<std::string>& path
 }
 
 Result<> StatusClient::log_in() {
-  if (password_.empty()) return {};
-  net::RespLink::Command command = {"AUTH"};
-  if (!user_.empty()) command.push_back(user_);
-  command.push_back(password_);
-  const auto replies = execute({command});
-  if (!replies) return std::unexpected(replies.error());
-  const resp::Reply& reply = replies->front();
-  // A password for a server that wants none is no mistake worth stopping for.
-  if (!reply.is_error() || reply.text.find("without any password configured") != std::string::npos) return {};
-  return std::unexpected(explained_refusal(reply.text));
+  access::Login login = login_;
+  for (const net::RespLink::Command& command : login.commands()) {
+    const auto replies = execute({command});
+    if (!replies) return std::unexpected(replies.error());
+    const resp::Reply& reply = replies->front();
+    // A password for a server that wants none is no mistake worth stopping for.
+    if (!reply.is_error() || reply.text.contains("without any password configured")) break;
+    if (login.fails_with(reply.text)) return std::unexpected(explained_refusal(reply.text));
+  }
+  return {};
 }
 
 // Runs the event loop until the replies are there.

@@ -8,6 +8,7 @@
 #include <string>
 #include <vector>
 
+#include "common/access/login.h"
 #include "common/net/resp_link.h"
 #include "sentinel/metrics/failover_json.h"
 
@@ -15,9 +16,8 @@ namespace holdfast::sentinel {
 
 class StatusClient final : private net::RespLink::Handler {
  public:
-  // Logs in if there is a password. `encryption`: null for none; it must outlive the client.
-  StatusClient(boost::asio::io_context& io, Endpoint sentinel, std::string user, std::string password,
-               net::Encryption* encryption);
+  // `encryption`: null for none; it must outlive the client.
+  StatusClient(boost::asio::io_context& io, Endpoint sentinel, access::Login login, net::Encryption* encryption);
   ~StatusClient() override;
 
   // Returns the answers in order. An error says in words for the user what is wrong: nobody listens there, the password,
@@ -37,7 +37,7 @@ class StatusClient final : private net::RespLink::Handler {
 
   boost::asio::io_context& io_;
   const Endpoint sentinel_;
-  const std::string user_, password_;
+  const access::Login login_;
   net::Encryption* const encryption_;
   std::shared_ptr<net::RespLink> link_;  // null: not connected
   std::optional<Error> failure_;

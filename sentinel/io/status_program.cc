@@ -10,6 +10,9 @@
 #include <cstdlib>
 #include <optional>
 
+#include "common/access/login.h"
+#include "common/config/password_file.h"
+#include "common/fs/file_system.h"
 #include "common/net/socket.h"
 #include "common/page/words.h"
 #include "common/time/clock.h"
@@ -148,6 +151,13 @@ int run_status(std::span<const std::string> words) {
     print(kStatusUsage);
     return kWritable;
   }
+  access::Login login(request->user, request->password);
+  if (!request->password_file.empty()) {
+    PosixFileSystem fs;
+    const auto passwords = config::read_passwords(fs, request->password_file);
+    if (!passwords) return refuse("Cannot use --pass-file: " + passwords.error().text);
+    login = {request->user, "", &*passwords};
+  }
   // Never destroyed: that would wait for a resolver that hangs in a name server.
   static auto& io = *new boost::asio::io_context(net::kOneThread);
   std::optional<tls::Service> encryption;
@@ -156,7 +166,7 @@ int run_status(std::span<const std::string> words) {
         {.cert_file = request->certificate, .key_file = request->key, .ca_cert_file = request->ca_certificate});
     if (!used) return refuse(used.error().text);
   }
-  StatusClient client(io, request->sentinel, request->user, request->password, encryption ? &*encryption : nullptr);
+  StatusClient client(io, request->sentinel, login, encryption ? &*encryption : nullptr);
   if (request->watch) return watch(io, client, *request);
   const auto answer = ask_safely(client, *request);
   if (!answer) return refuse(answer.error().text);

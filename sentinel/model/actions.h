@@ -52,6 +52,7 @@ struct ConnectLink {
   std::string auth_pass;
   std::string client_name;  // sentinel-<first 8 of the id>-cmd or -pubsub, and at a peer the rest of the id
   std::shared_ptr<const Renames> renames;
+  bool to_sentinel = false;  // decides which password file the driver uses if auth_pass is empty
 };
 
 // Closes a link in any state. The driver reports no further events of it. Unknown links are ignored.

@@ -69,6 +69,8 @@ std::optional<JoinOptions> SentinelOptions::join() const {
 void add_sentinel_rows(config::Registry& registry, SentinelOptions& options) {
   config::add_server_rows(registry, options);
   add_joining_rows(registry, options);
+  registry.text("masterauth-file", options.masterauth_file, config::kOwn | config::kImmutable,
+                "File with one or two passwords for the nodes of every group that has no auth-pass. Both are tried.");
   for (const std::string_view name : kNodeDirectives) {
     registry.accept(std::string(name), flags_of(name), "Applies to data nodes only.");
   }

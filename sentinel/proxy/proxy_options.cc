@@ -60,6 +60,11 @@ void add_proxy_rows(config::Registry& registry, ProxyOptions& options) {
   registry.text("sentinel-user", options.sentinel_user, kFlags, "User with which the proxy logs in to the sentinels.");
   registry.text("sentinel-pass", options.sentinel_pass, kFlags | config::kSensitive,
                 "Password with which the proxy logs in to the sentinels.");
+  registry.text("sentinel-pass-file", options.sentinel_pass_file, kFlags,
+                "File with one or two passwords for the sentinels, one per line. It is reread every second.");
+  registry.text(
+      "masterauth-file", options.masterauth_file, kFlags,
+      "The nodes' requirepass-file, with which the proxy resumes clients whose password has since been replaced.");
   registry.integer("proxy-hold-time", options.hold_time, 1000, 3'600'000, kFlags,
                    "Milliseconds for which a client waits for a primary before it is disconnected.");
   registry.memory("proxy-max-memory", options.max_memory, 1 << 20, INT64_MAX, kFlags,
@@ -73,8 +78,8 @@ void add_proxy_rows(config::Registry& registry, ProxyOptions& options) {
                                  {.parse = parse, .get = [](const std::string& none) { return none; }},
                                  config::kSensitive | config::kNoCommand | config::kHidden | config::kRaw, reason);
   };
-  for (const char* name : {"requirepass", "masterauth", "masteruser", "user", "aclfile"}) {
-    refuse(name, "the proxy has no users or credentials for nodes, because clients log in to the primary");
+  for (const char* name : {"requirepass", "requirepass-file", "masterauth", "masteruser", "user", "aclfile"}) {
+    refuse(name, "the proxy has no users and needs no login of its own, because clients log in to the primary");
   }
   refuse("sentinel", "this line is for a sentinel; a proxy uses proxy-group and proxy-sentinel");
   registry.check_rows();
@@ -89,8 +94,8 @@ config::LoadReport load_proxy(const config::Sources& sources, config::Registry& 
   if (!report.ok()) return report;
   require(!options.group.empty(), {{"proxy-group"}, "proxy-group must name the group that the sentinels monitor"});
   require(!options.sentinels.empty(), {{}, "at least one proxy-sentinel line is required"});
-  require(options.sentinel_user.empty() || !options.sentinel_pass.empty(),
-          {{"sentinel-user"}, "sentinel-user requires sentinel-pass"});
+  require(options.sentinel_user.empty() || !options.sentinel_pass.empty() || !options.sentinel_pass_file.empty(),
+          {{"sentinel-user"}, "sentinel-user requires sentinel-pass or sentinel-pass-file"});
   return report;
 }
 

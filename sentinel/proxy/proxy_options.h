@@ -17,7 +17,7 @@ struct ProxyOptions : config::ServerOptions {
 
   std::string group;
   std::vector<Endpoint> sentinels;
-  std::string sentinel_user, sentinel_pass;
+  std::string sentinel_user, sentinel_pass, sentinel_pass_file;
   Millis hold_time{30'000};
   uint64_t max_memory = uint64_t{1} << 30;
   bool share_port = false;

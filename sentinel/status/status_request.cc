@@ -18,6 +18,7 @@ const std::string_view kStatusUsage =
     "  --watch           refresh until Ctrl-C is pressed\n"
     "  --json            print JSON, the same as /api/v1 over HTTP\n"
     "  --pass PASSWORD   the sentinel's password (also -a; prefer REDISCLI_AUTH, which ps does not show)\n"
+    "  --pass-file FILE  take the password from a file, such as the sentinel's requirepass-file\n"
     "  --user NAME       an ACL user\n"
     "  --tls             use TLS, with --cacert FILE --cert FILE --key FILE\n\n"
     "Exit status: 0 if clients can write to all groups shown, 1 if not, 2 if the sentinel could not be queried.\n";
@@ -56,7 +57,7 @@ Result<StatusRequest> parse_status_request(std::span<const std::string> words, s
   const std::pair<std::string_view, std::string*> texts[] = {
       {"--group", &request.group},      {"--user", &request.user},      {"--pass", &request.password},
       {"-a", &request.password},        {"-h", &request.sentinel.host}, {"--cacert", &request.ca_certificate},
-      {"--cert", &request.certificate}, {"--key", &request.key}};
+      {"--cert", &request.certificate}, {"--key", &request.key},        {"--pass-file", &request.password_file}};
   bool has_address = false;
   for (size_t i = 0; i < words.size(); ++i) {
     const std::string& word = words[i];

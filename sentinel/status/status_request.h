@@ -13,6 +13,7 @@ namespace holdfast::sentinel {
 struct StatusRequest {
   Endpoint sentinel{"127.0.0.1", 26379};
   std::string user, password;  // "": does not log in
+  std::string password_file;   // replaces `password`
   bool tls = false;
   std::string ca_certificate, certificate, key;  // files, for TLS
   std::string group;                             // "": all

@@ -88,9 +88,10 @@ std::vector<LateMistake> doubts_in_cluster(const NodeOptions& options, FileSyste
   std::vector<LateMistake> doubts;
   if (!options.cluster.enabled) return doubts;
   const ClusterOptions& cluster = options.cluster;
-  if (!options.requirepass.empty() && options.replication.primary_password.empty()) {
-    doubts.push_back(
-        {{"requirepass"}, "without masterauth this node cannot replicate a primary that has the same password"});
+  const bool requires_password = !options.requirepass.empty() || !options.requirepass_file.empty();
+  if (requires_password && options.replication.primary_password.empty() && options.masterauth_file.empty()) {
+    doubts.push_back({{"requirepass", "requirepass-file"},
+                      "without masterauth this node cannot replicate a primary that has the same password"});
   }
   if (cluster.preferred_endpoint == cluster::EndpointType::hostname && cluster.announce_hostname.empty()) {
     doubts.push_back({{"cluster-preferred-endpoint-type"},

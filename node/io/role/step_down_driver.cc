@@ -1,5 +1,6 @@
 #include "node/io/role/step_down_driver.h"
 
+#include "common/access/login.h"
 #include "common/log/log.h"
 
 namespace holdfast::node {
@@ -10,16 +11,14 @@ void StepDownDriver::ask(const Endpoint& node, RoleLinks::Answered done) {
   link_ = net::RespLink::open(
       io_, {.address = node, .source_address = config_.bind_source, .encryption = config_.encryption}, *this);
   timer_.start(kPatience, [this] { finish(fail("it does not respond")); });
-  std::vector<net::RespLink::Command> commands;
-  if (!config_.primary_password.empty()) {
-    commands.push_back({"AUTH"});
-    if (!config_.primary_user.empty()) commands.back().push_back(config_.primary_user);
-    commands.back().push_back(config_.primary_password);
-    link_->send(commands, [node](std::span<const resp::Reply> replies) {
-      if (replies[0].is_error()) log::notice("AUTH at {}:{}: {}", node.host, node.port, replies[0].text);
-    });
-  }
-  commands = {{"ROLE"}, {"INFO", "replication"}};
+  access::Login login(config_.primary_user, config_.primary_password, config_.file_passwords);
+  link_->send(login.commands(), [node, login](std::span<const resp::Reply> replies) mutable {
+    for (const resp::Reply& reply : replies) {
+      if (!login.fails_with(reply.is_error() ? reply.text : "")) continue;
+      return log::notice("AUTH at {}:{}: {}", node.host, node.port, resp::without_arguments(reply.text));
+    }
+  });
+  const net::RespLink::Command commands[] = {{"ROLE"}, {"INFO", "replication"}};
   link_->send(commands, [this](std::span<const resp::Reply> replies) { finish(replies); });
 }
 

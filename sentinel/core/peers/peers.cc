@@ -193,7 +193,8 @@ ConnectLink Peers::target_of(const Step& step, const Endpoint& address) {
           .auth_user = has_login ? step.globals.sentinel_user : std::string(),
           .auth_pass = has_login ? step.globals.sentinel_pass : step.setup.password,
           .client_name = step.setup.name_at_peers(),
-          .renames = nullptr};
+          .renames = nullptr,
+          .to_sentinel = true};
 }
 
 void Peers::watch(Step& step, Peer& peer) {

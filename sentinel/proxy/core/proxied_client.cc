@@ -99,6 +99,7 @@ void ProxiedClient::greet(const Greeting& greeting, Instant now) {
   }
   resp::Writer(to_node_.tail()).command(words);
   may_relay_ = greeting.may_relay;
+  passwords_ = greeting.passwords;
   last_error_ = {};
   state_ = State::greeting;
 }
@@ -258,7 +259,9 @@ bool ProxiedClient::take_welcome(const Frame& frame, Instant now) {
   // The input may be what has crashed the primary, and it must not crash them all.
   const bool repeats = old->history != welcome->history && std::exchange(suspect_, sent_) > answered_;
   if (pinned_ || repeats) return end(pinned_ ? Disconnect::pinned : Disconnect::repeated), true;
-  for (const auto& [key, command] : notes_) replayed_notes_.append(command);
+  for (const auto& [key, command] : notes_) {
+    replayed_notes_.append(passwords_ != nullptr ? passwords_->replay_of(command) : std::string_view(command));
+  }
   const auto waited = static_cast<uint64_t>(waits_for_reply() ? count_ms(now - waiting_since_) : 0);
   add_chunk(ChunkHead::Kind::setup,
             link::text_of(link::Setup{replayed_notes_.size(), keep_, answered_, sent_, waited}));

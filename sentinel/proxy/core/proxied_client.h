@@ -14,6 +14,7 @@
 #include "common/time/clock.h"
 #include "sentinel/proxy/core/byte_queue.h"
 #include "sentinel/proxy/core/disconnect.h"
+#include "sentinel/proxy/core/known_passwords.h"
 
 namespace holdfast::sentinel::proxy {
 
@@ -31,6 +32,7 @@ class ProxiedClient {
     bool local = false;       // it is on this host
     bool may_relay = true;    // false: a relay would get it past the primary's protected mode
     Millis hold_time{0};
+    const KnownPasswords* passwords = nullptr;  // must outlive the client
   };
 
   explicit ProxiedClient(Instant now) : held_since_(now), waiting_since_(now) {}
@@ -97,6 +99,7 @@ class ProxiedClient {
   std::optional<link::Claim> claim_;  // describes the current or last link
   std::map<std::string, std::string, std::less<>> notes_;
   size_t note_bytes_ = 0;
+  const KnownPasswords* passwords_ = nullptr;
 
   Instant held_since_;
   Instant waiting_since_;  // the first unanswered request

@@ -61,10 +61,11 @@ Client::Client(boost::asio::io_context& io, Owner& owner, uint64_t id, std::uniq
 
 Client::~Client() { close_node(); }
 
-void Client::connected(std::unique_ptr<net::Transport> transport, const ProxyOptions& options, Instant now) {
+void Client::connected(std::unique_ptr<net::Transport> transport, const ProxyOptions& options,
+                       const KnownPasswords& passwords, Instant now) {
   const bool may_relay = local_ || !options.protected_mode || !net::peer_is_loopback(transport->fd());
   node_.open(io_, std::move(transport));
-  if (node_.stream != nullptr) core.greet({origin_, local_, may_relay, options.hold_time}, now);
+  if (node_.stream != nullptr) core.greet({origin_, local_, may_relay, options.hold_time, &passwords}, now);
 }
 
 void Client::close_node() {

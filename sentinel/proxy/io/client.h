@@ -32,7 +32,8 @@ class Client {
   ~Client();
 
   bool is_real() const { return real_; }
-  void connected(std::unique_ptr<net::Transport> transport, const ProxyOptions& options, Instant now);
+  void connected(std::unique_ptr<net::Transport> transport, const ProxyOptions& options,
+                 const KnownPasswords& passwords, Instant now);
   void close_node();  // and gives up connecting
   void close_client();
   bool has_client() const { return client_.stream != nullptr; }

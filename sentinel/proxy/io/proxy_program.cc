@@ -4,6 +4,7 @@
 
 #include <boost/asio/signal_set.hpp>
 #include <csignal>
+#include <utility>
 
 #include "common/base/version.h"
 #include "common/config/exit_code.h"
@@ -11,9 +12,12 @@
 #include "common/config/read_sources.h"
 #include "common/log/log.h"
 #include "common/net/event_loop.h"
+#include "common/net/timer.h"
 #include "common/process/process.h"
 #include "common/process/system_check.h"
+#include "common/server/acl_file.h"
 #include "common/server/process_title.h"
+#include "sentinel/proxy/io/proxy_passwords.h"
 #include "sentinel/proxy/io/proxy_server.h"
 #include "sentinel/start/start_up.h"
 
@@ -21,7 +25,7 @@ namespace holdfast::sentinel::proxy {
 
 namespace {
 
-int run(const ProxyOptions& options, const config::LoadReport& report, const std::string& config_file) {
+int run(const ProxyOptions& options, FileSystem& fs, const config::LoadReport& report, const std::string& config_file) {
   log::warning("Holdfast {} (commit {}) is starting as the proxy for {}, pid={}", holdfast_version(), build_commit(),
                options.group, ::getpid());
   for (const std::string& warning : config::start_warnings(report)) log::warning("{}", warning);
@@ -33,8 +37,12 @@ int run(const ProxyOptions& options, const config::LoadReport& report, const std
   if (options.uses_tls()) {
     if (auto used = encryption.use(options.tls); !used) return refuse(used.error().text);
   }
+  ProxyPasswords passwords(fs, options);
+  if (const auto loaded = server::check_none(passwords.load()); !loaded) return config::exit_code_for(loaded.error());
+  net::Timer password_timer(io);
+  passwords.watch(password_timer);
   boost::asio::signal_set signals(io, SIGTERM, SIGINT);
-  ProxyServer server(io, clock, options, encryption);
+  ProxyServer server(io, clock, options, passwords, encryption);
   if (auto started = server.start(); !started) {
     (void)refuse(started.error().text);
     return config::exit_code_for(started.error());
@@ -90,7 +98,11 @@ int start(const config::CommandLine& line) {
   if (!sources) return refuse_mistake(sources.error().text);
   config::LoadReport report = load_proxy(*sources, registry, options, fs);
   if (line.mode == config::Mode::check_config) {
-    config::add_later(report, check_start(options, *sources, registry, fs), *sources, registry, fs);
+    config::LoadReport found = check_start(options, *sources, registry, fs);
+    for (const config::LateMistake& mistake : ProxyPasswords(fs, options).load()) {
+      found.errors.push_back(config::error_of(mistake, *sources, registry, fs));
+    }
+    config::add_later(report, std::move(found), *sources, registry, fs);
     print(stdout, config::check_report(report, line.config_file));
     return report.ok() ? 0 : 1;
   }
@@ -103,7 +115,7 @@ int start(const config::CommandLine& line) {
     return process::run_system_check(
         fs, {.directory = options.dir, .tcp_backlog = options.tcp_backlog, .max_clients = 2 * options.maxclients});
   }
-  return prepare_process(options, *sources, registry, fs) ? run(options, report, line.config_file) : 1;
+  return prepare_process(options, *sources, registry, fs) ? run(options, fs, report, line.config_file) : 1;
 }
 
 }  // namespace holdfast::sentinel::proxy

@@ -52,15 +52,16 @@ size_t clients_that_fit(uint32_t wanted) {
 }  // namespace
 
 ProxyServer::ProxyServer(boost::asio::io_context& io, const Clock& clock, const ProxyOptions& options,
-                         tls::Service& tls)
+                         const ProxyPasswords& passwords, tls::Service& tls)
     : io_(io),
       clock_(clock),
       options_(options),
+      passwords_(passwords),
       tls_(tls),
       outgoing_encryption_(options.tls.replication ? &tls : nullptr),
       max_clients_(clients_that_fit(options.maxclients)),
       now_(clock.now()),
-      sentinels_(io, clock, options, outgoing_encryption_, [this] { primary_changed(); }),
+      sentinels_(io, clock, options, passwords, outgoing_encryption_, [this] { primary_changed(); }),
       room_(now_),
       buffer_(kReadBuffer),
       admit_timer_(io),
@@ -291,7 +292,9 @@ void ProxyServer::connect(Client& client) {
   const auto done = [this, &client](Result<std::unique_ptr<net::Transport>> transport) {
     now_ = clock_.now();
     client.connector.reset();
-    if (transport && client.core.state() == State::held) client.connected(std::move(*transport), options_, now_);
+    if (transport && client.core.state() == State::held) {
+      client.connected(std::move(*transport), options_, passwords_.of_clients(), now_);
+    }
     if (client.core.state() == State::held) {
       attempt_failed(client, transport ? "the event loop has no room for the socket" : transport.error().text);
     }

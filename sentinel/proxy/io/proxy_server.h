@@ -13,6 +13,7 @@
 #include "common/tls/service.h"
 #include "sentinel/proxy/core/interruptions.h"
 #include "sentinel/proxy/io/client.h"
+#include "sentinel/proxy/io/proxy_passwords.h"
 #include "sentinel/proxy/io/sentinel_links.h"
 #include "sentinel/proxy/proxy_report.h"
 
@@ -20,7 +21,8 @@ namespace holdfast::sentinel::proxy {
 
 class ProxyServer final : private Client::Owner {
  public:
-  ProxyServer(boost::asio::io_context& io, const Clock& clock, const ProxyOptions& options, tls::Service& tls);
+  ProxyServer(boost::asio::io_context& io, const Clock& clock, const ProxyOptions& options,
+              const ProxyPasswords& passwords, tls::Service& tls);
 
   Result<> start();
   // Stops listening, closes each client once it has nothing in flight, and then stops the event loop.
@@ -55,6 +57,7 @@ class ProxyServer final : private Client::Owner {
   boost::asio::io_context& io_;
   const Clock& clock_;
   const ProxyOptions& options_;
+  const ProxyPasswords& passwords_;
   tls::Service& tls_;
   net::Encryption* const outgoing_encryption_;
   const size_t max_clients_;

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "common/access/login.h"
 #include "common/base/text.h"
 #include "common/log/log.h"
 
@@ -34,10 +35,12 @@ std::optional<Endpoint> endpoint_of(std::string_view host, std::string_view port
 }  // namespace
 
 SentinelLinks::SentinelLinks(boost::asio::io_context& io, const Clock& clock, const ProxyOptions& options,
-                             net::Encryption* encryption, std::function<void()> primary_changed)
+                             const ProxyPasswords& passwords, net::Encryption* encryption,
+                             std::function<void()> primary_changed)
     : io_(io),
       clock_(clock),
       options_(options),
+      passwords_(passwords),
       encryption_(encryption),
       primary_changed_(std::move(primary_changed)),
       locator_(options.sentinels),
@@ -73,13 +76,14 @@ void SentinelLinks::connect(const Endpoint& address, Sentinel& sentinel) {
                                        .encryption = encryption_,
                                        .limits = kLimits},
                                       *this);
-  if (!options_.sentinel_pass.empty()) {
-    Command login{"AUTH", options_.sentinel_pass};
-    if (!options_.sentinel_user.empty()) login.insert(login.begin() + 1, options_.sentinel_user);
-    sentinel.link->send({&login, 1}, [this, address](std::span<const Reply> replies) {
-      if (replies[0].text.starts_with("WRONGPASS")) disconnect(address, "it rejects sentinel-user or sentinel-pass");
-    });
-  }
+  access::Login login = passwords_.login_to_sentinels();
+  sentinel.link->send(login.commands(), [this, address, login](std::span<const Reply> replies) mutable {
+    for (const Reply& reply : replies) {
+      if (login.fails_with(reply.is_error() ? reply.text : "") && reply.text.starts_with("WRONGPASS")) {
+        return disconnect(address, "it rejects sentinel-user or sentinel-pass");
+      }
+    }
+  });
   // RESP3 lets one connection carry both the questions and the announcements.
   const Command hello{"HELLO", "3"};
   sentinel.link->send({&hello, 1}, [this, address](std::span<const Reply> replies) {

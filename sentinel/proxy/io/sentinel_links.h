@@ -11,6 +11,7 @@
 #include "common/net/resp_link.h"
 #include "common/net/timer.h"
 #include "sentinel/proxy/core/primary_locator.h"
+#include "sentinel/proxy/io/proxy_passwords.h"
 #include "sentinel/proxy/proxy_options.h"
 
 namespace holdfast::sentinel::proxy {
@@ -18,7 +19,7 @@ namespace holdfast::sentinel::proxy {
 class SentinelLinks final : private net::RespLink::Handler {
  public:
   SentinelLinks(boost::asio::io_context& io, const Clock& clock, const ProxyOptions& options,
-                net::Encryption* encryption, std::function<void()> primary_changed);
+                const ProxyPasswords& passwords, net::Encryption* encryption, std::function<void()> primary_changed);
   ~SentinelLinks() override;
 
   void start() { tick(); }
@@ -47,6 +48,7 @@ class SentinelLinks final : private net::RespLink::Handler {
   boost::asio::io_context& io_;
   const Clock& clock_;
   const ProxyOptions& options_;
+  const ProxyPasswords& passwords_;
   net::Encryption* const encryption_;
   const std::function<void()> primary_changed_;
   PrimaryLocator locator_;

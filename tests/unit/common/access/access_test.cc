@@ -409,5 +409,47 @@ TEST(DenialLog, CountsWhatIsAlikeWithinAMinuteAndKeepsTheNewest) {
   EXPECT_EQ(log.counts().auth + log.counts().command + log.counts().channel, 0u);
 }
 
+TEST_F(Access, FilePasswordsLogInOnlyTheDefaultUserAndAreNeverShown) {
+  ASSERT_EQ(set("alice", "on >own"), "OK");
+  users_.set_file_passwords(Words{"old", "new"});
+  EXPECT_FALSE(users_.open_to_all());
+  EXPECT_NE(users_.authenticate("default", "old"), nullptr);
+  EXPECT_NE(users_.authenticate("default", "new"), nullptr);
+  EXPECT_EQ(users_.authenticate("default", ""), nullptr);
+  EXPECT_EQ(users_.authenticate("alice", "new"), nullptr);
+  EXPECT_NE(users_.authenticate("alice", "own"), nullptr);
+  EXPECT_EQ(users_.default_user()->text(), "default on ~* &* +@all");
+  users_.set_file_passwords(Words{"new"});
+  EXPECT_EQ(users_.authenticate("default", "old"), nullptr);
+  ASSERT_EQ(set("default", "off"), "OK");
+  EXPECT_EQ(users_.authenticate("default", "new"), nullptr);
+}
+
+TEST_F(Access, NoRuleGivesTheDefaultUserAPasswordBesideTheFile) {
+  users_.set_file_passwords(Words{"secret"});
+  EXPECT_TRUE(set("default", ">other").contains("requirepass-file"));
+  EXPECT_TRUE(set("default", "nopass").contains("requirepass-file"));
+  const std::vector<Words> lines{{"default", "on", ">other"}};
+  EXPECT_FALSE(users_.load_lines(lines));
+  EXPECT_FALSE(users_.load_text("user default on #" + hash_of("other") + "\n", "users.acl"));
+  EXPECT_EQ(users_.authenticate("default", "other"), nullptr);
+  EXPECT_NE(users_.authenticate("default", "secret"), nullptr);
+}
+
+// Redis writes such a line when it rewrites a file, and an ACL file without the default user implies it.
+TEST_F(Access, NopassInAFileDoesNotCancelThePasswordFile) {
+  users_.set_file_passwords(Words{"secret"});
+  const std::vector<Words> lines{{"default", "on", "nopass", "+get"}};
+  ASSERT_TRUE(users_.load_lines(lines));
+  EXPECT_FALSE(users_.open_to_all());
+  EXPECT_TRUE(users_.says_the_same(lines[0]));
+  for (const char* text : {"user default on nopass +get\n", "user alice on nopass\n"}) {
+    ASSERT_TRUE(users_.load_text(text, "users.acl"));
+    EXPECT_FALSE(users_.open_to_all());
+    EXPECT_EQ(users_.authenticate("default", "other"), nullptr);
+    EXPECT_NE(users_.authenticate("default", "secret"), nullptr);
+  }
+}
+
 }  // namespace
 }  // namespace holdfast::access

@@ -28,8 +28,7 @@ ReplicaHandshake at_psync(std::optional<HistoryPosition> resume) {
 }
 
 TEST(ReplicaHandshake, AsksInRedissOrder) {
-  ReplicaHandshake handshake({.user = "repl",
-                              .password = "secret",
+  ReplicaHandshake handshake({.login = {"repl", "secret"},
                               .listening_port = 6380,
                               .announce_ip = "10.0.0.9",
                               .resume = HistoryPosition{id_of('a'), 41}});
@@ -101,8 +100,22 @@ TEST(ReplicaHandshake, AsksForEverythingWithoutAHistory) {
   EXPECT_EQ(handshake.line("+OK").send, command({"PSYNC", "?", "-1"}));
 }
 
+TEST(ReplicaHandshake, OneOfTwoPasswordsIsEnough) {
+  const access::Passwords passwords{"old", "new"};
+  const auto verdict_after = [&](std::string_view first, std::string_view second) {
+    ReplicaHandshake handshake({.login = {"", "", &passwords}, .listening_port = 1});
+    handshake.start();
+    EXPECT_TRUE(handshake.line("+PONG").send.starts_with(command({"AUTH", "old"}) + command({"AUTH", "new"})));
+    EXPECT_EQ(handshake.line(first).verdict, Verdict::going_on);
+    return handshake.line(second).verdict;
+  };
+  EXPECT_EQ(verdict_after("+OK", "-WRONGPASS invalid"), Verdict::going_on);
+  EXPECT_EQ(verdict_after("-WRONGPASS invalid", "+OK"), Verdict::going_on);
+  EXPECT_EQ(verdict_after("-WRONGPASS invalid", "-WRONGPASS invalid"), Verdict::failed);
+}
+
 TEST(ReplicaHandshake, OnlyPingAndAuthMustSucceed) {
-  ReplicaHandshake options({.password = "x", .listening_port = 1});
+  ReplicaHandshake options({.login = {"", "x"}, .listening_port = 1});
   options.start();
   options.line("+PONG");
   options.line("+OK");
@@ -110,7 +123,7 @@ TEST(ReplicaHandshake, OnlyPingAndAuthMustSucceed) {
   EXPECT_EQ(options.line("-ERR unknown").verdict, Verdict::going_on);
   EXPECT_TRUE(options.line("-ERR unknown").psync_sent);
 
-  ReplicaHandshake auth({.password = "x", .listening_port = 1});
+  ReplicaHandshake auth({.login = {"", "x"}, .listening_port = 1});
   auth.start();
   auth.line("+PONG");
   EXPECT_EQ(auth.line("-WRONGPASS invalid").verdict, Verdict::failed);
