@@ -2,14 +2,16 @@
 
 import concurrent.futures
 import json
+import signal
 import threading
+import time
 import types
 import urllib.error
 import urllib.request
 
 import pytest
 
-from harness import free_port, patience, poll
+from harness import SLOW, free_port, patience, poll, time_limit
 from joined_group import NAME, JoinedGroup
 from proxies import PlainClient, start_proxy
 
@@ -114,3 +116,33 @@ def test_a_rolling_update_without_volumes_disturbs_no_client_of_the_proxy(space,
         finally:
             done.set()
         counting.result()
+
+
+def test_the_replicas_and_the_proxy_follow_a_primary_that_returns_at_a_new_address(space):
+    group = ProbedGroup(space)
+    primary = group.start()
+    proxy = start_proxy(space, types.SimpleNamespace(name=NAME, sentinels=[]), "proxy-sentinel {} {}\n".format(*primary.sentinel.address))
+    group.write(primary, ["key"])
+    primary.kill()
+    group.wait_joined(primary.start())
+    joined = time.monotonic()
+    assert group.wait_settled() is primary
+    time_limit(time.monotonic() - joined < 4 * SLOW)
+    assert proxy.cli("INCR", "key").strip() == "2"
+
+
+def test_a_successor_that_is_stopped_right_after_its_promotion_hands_over_too(space):
+    """Scaling down stops several members together."""
+    group = ProbedGroup(space)
+    old = group.start()
+    for member in group.members:
+        group.wait_joined(member)
+    group.write(old, ["key"])
+    rest = [member for member in group.members if member is not old]
+    old.node.signal(signal.SIGTERM)
+    successor = poll(lambda: next((m for m in rest if m.replication()["role"] == "master"), None), 20, "a replica takes over", 0.001)
+    successor.node.signal(signal.SIGTERM)
+    assert old.node.wait_exit(20) == successor.node.wait_exit(20) == 0
+    last = next(member for member in rest if member is not successor)
+    poll(lambda: last.replication()["role_state"] == "primary", 20, "the last node is the primary")
+    assert last.node.client().get("key") == "1"

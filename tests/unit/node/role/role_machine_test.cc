@@ -368,6 +368,45 @@ TEST_F(RoleMachineTest, AJoinedVoterOfAnEarlierGroupFollowsThePresentOneInALower
   EXPECT_NE(role_.strict().copy(), voter);
 }
 
+TEST_F(RoleMachineTest, AStrictReplicaLearnsFromTheStreamWhetherItVotes) {
+  config_.strict = true;
+  start_as_replica();
+  const auto hear_of = [&](const RunId& voter) {
+    role_.strict().getack_received("record:" + text_of(GroupRecord{1, 1, {voter}, {kLeadingSentinel}}));
+  };
+  EXPECT_TRUE(role_.strict().awaits_vote());
+  hear_of(role_.strict().copy());
+  EXPECT_FALSE(role_.strict().awaits_vote());
+  hear_of(id_of('9'));
+  EXPECT_TRUE(role_.strict().awaits_vote());
+  config_.may_vote = false;
+  EXPECT_FALSE(role_.strict().awaits_vote());
+}
+
+TEST_F(RoleMachineTest, ASentinelThatKnowsALaterEpochDoesNotAgree) {
+  leave_state({.group = id_of('6'), .name = "group", .epoch = 3});
+  start_as_replica();
+  EXPECT_EQ(role_.agreeing_sentinels(), 0u);
+  hear_hello(kPeer, 3);
+  EXPECT_EQ(role_.agreeing_sentinels(), 1u);
+  hear_hello(kOtherPeer, 4);
+  EXPECT_EQ(role_.agreeing_sentinels(), 0u);
+}
+
+TEST_F(RoleMachineTest, AHandoverMaySucceedWithPeersOrJustAfterAPromotion) {
+  leave_state({.group = id_of('6'), .name = "group"});
+  start_as_replica();
+  ASSERT_TRUE(role_.promote(RoleCause::command));
+  EXPECT_TRUE(role_.handover_may_succeed());
+  env_.run_for(Seconds(3));
+  hear_hello(kThisNode, 0);
+  EXPECT_FALSE(role_.handover_may_succeed()) << "it has no replica";
+  attach_peer();
+  EXPECT_TRUE(role_.handover_may_succeed());
+  role_.connection_closed(1);
+  EXPECT_FALSE(role_.handover_may_succeed()) << "it has no sentinel";
+}
+
 TEST_F(RoleMachineTest, AFencedReplicaReconnectsWhenStrictModeIsTurnedOff) {
   config_.strict = true;
   start_as_replica();

@@ -143,6 +143,7 @@ class Harness {
     }
     if (saved) enqueue(actions.after_persist);
     for (Notice& notice : actions.notices) notices.push_back(notice.log_line());
+    for (std::string& name : actions.resolves) lookups.push_back(std::move(name));
     for (FailoverRecord& record : actions.records) records.push_back(std::move(record));
     for (KnownData& known : actions.data) kept_data[known.primary] = std::move(known);
     if (!saved) perform(core.persist_failed(now));
@@ -227,6 +228,7 @@ class Harness {
   std::map<Endpoint, FakeServer> servers;
   std::map<LinkId, std::pair<Endpoint, LinkKind>> links;  // up
   std::vector<ConnectLink> connects;
+  std::vector<std::string> lookups;
   std::vector<std::string> notices;
   std::vector<FailoverRecord> records;
   std::map<std::string, KnownData> kept_data;  // by primary

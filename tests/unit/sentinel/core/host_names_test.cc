@@ -206,6 +206,42 @@ TEST(HostNames, ANameThatMovesTakesItsInstanceAlong) {
   EXPECT_EQ(harness.core.replica_fields("mymaster", harness.now)->size(), 1u);
 }
 
+TEST(HostNames, OfAnUnreachableInstanceAreLookedUpEverySecond) {
+  NamedHarness harness(false);
+  harness.lookups.clear();
+  harness.kill(kReplica1);
+  for (int second = 0; second < 4; ++second) {
+    harness.run_for(1s);
+    EXPECT_EQ(std::exchange(harness.lookups, {}), std::vector<std::string>{"db2"});
+    harness.perform(harness.core.resolved("db2", {kReplica1.host}, harness.now));
+    harness.run_for(300ms);
+  }
+}
+
+TEST(HostNames, APrimaryThatHasMovedIsFoundBeforeItCountsAsDown) {
+  NamedHarness harness(false);
+  const Endpoint elsewhere{"10.0.0.99", 6379};
+  harness.server(elsewhere) = harness.server(kPrimary);
+  harness.lookups.clear();
+  harness.kill(kPrimary);
+  for (const std::string& answer : {kPrimary.host, elsewhere.host}) {  // the first is stale
+    ASSERT_TRUE(harness.run_until([&] { return !harness.lookups.empty(); }, 1s));
+    EXPECT_EQ(std::exchange(harness.lookups, {}), std::vector<std::string>{"db1"});
+    harness.perform(harness.core.resolved("db1", {answer}, harness.now));
+  }
+  harness.run_for(2s);
+  EXPECT_EQ(harness.core.primary_address("mymaster"), elsewhere);
+  EXPECT_FALSE(harness.noticed("+sdown master"));
+}
+
+TEST(HostNames, AFailoverDoesNotWaitForALookup) {
+  NamedHarness harness(false);
+  harness.lookups.clear();
+  harness.kill(kPrimary);
+  EXPECT_TRUE(harness.run_until([&] { return harness.noticed("+failover-end"); }, 5s));
+  EXPECT_EQ(std::ranges::count(harness.lookups, "db1"), 1);
+}
+
 // Whoever moves the name after a failover does not mean that the old primary is gone.
 TEST(HostNames, ANameThatMovesToTheNewPrimaryLeavesTheOldOneBehind) {
   NamedHarness harness(false);

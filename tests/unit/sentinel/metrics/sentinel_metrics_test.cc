@@ -131,6 +131,23 @@ TEST(SentinelHealth, PrimaryTellsTheAddressAndItsState) {
   EXPECT_EQ(ask(facts, "/primary/").status, 404u);
 }
 
+TEST(SentinelHealth, HasJoinedOnceItCouldVoteEvenIfThePrimaryIsDown) {
+  SentinelFacts facts = facts_of_one_primary();
+  MonitoredPrimaryFacts& group = facts.primaries[0];
+  group.status = "odown";
+  EXPECT_EQ(ask(facts, "/joinedz").status, 200u);
+  EXPECT_EQ(ask(facts, "/joinedz", 6'000).status, 503u);
+  group.strict.emplace();
+  EXPECT_EQ(ask(facts, "/joinedz").status, 503u);
+  group.strict->is_keeper = true;
+  EXPECT_EQ(ask(facts, "/joinedz").status, 200u);
+  group.quorum_reachable = false;
+  EXPECT_EQ(ask(facts, "/joinedz").status, 503u);
+  group.quorum_reachable = true;
+  group.address.port = 0;
+  EXPECT_EQ(ask(facts, "/joinedz").status, 503u);
+}
+
 TEST(SentinelHealth, ASilentLoopIsNotReadyAndInTheEndNotAlive) {
   SentinelFacts facts = facts_of_one_primary();
   EXPECT_EQ(ask(facts, "/readyz", 4'000).status, 200u);
