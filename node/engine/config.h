@@ -15,6 +15,7 @@ namespace holdfast::node {
 
 struct NodeConfig : EngineOptions {
   int64_t max_bulk_bytes = 512 * 1024 * 1024;  // proto-max-bulk-len
+  uint64_t max_memory_bytes = 0;               // maxmemory; 0: no limit
   int hz = 10, configured_hz = 10;
   std::string availability_zone;  // that INFO tells clients, for those that read from the nearest node
 

@@ -26,7 +26,6 @@ struct EngineOptions {
   int expire_effort = 1;       // 1 to 10
   uint32_t notify_events = 0;  // bits of NotifyEvents
 
-  uint64_t max_memory_bytes = 0;  // 0: no limit
   EvictionPolicy eviction_policy = EvictionPolicy::noeviction;
   int eviction_samples = 5;
   int eviction_tenacity = 10;
