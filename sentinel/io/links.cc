@@ -53,12 +53,7 @@ std::string renamed(const ConnectLink& wanted, const std::string& name) {
 
 Links::Links(boost::asio::io_context& io, const Clock& clock, LinkListener& listener, Options options,
              FilePasswords passwords)
-    : io_(io),
-      resolver_(io),
-      clock_(clock),
-      listener_(listener),
-      options_(std::move(options)),
-      passwords_(passwords) {}
+    : io_(io), resolver_(io), clock_(clock), listener_(listener), options_(std::move(options)), passwords_(passwords) {}
 
 Links::~Links() { close_all(); }
 
