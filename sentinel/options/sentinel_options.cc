@@ -28,7 +28,7 @@ config::Codec<std::vector<std::string>> members_codec() {
               if (!member) return std::unexpected(member.error());
               has_nodes |= member->node_port != 0;
             }
-            if (!has_nodes)
+            if (!has_nodes && !words.empty())
               return fail("a host with the node port 0 is only a load balancer. List the members as well");
             value = words;
             return {};
