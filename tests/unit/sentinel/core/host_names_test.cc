@@ -79,11 +79,17 @@ struct NamedHarness : Harness {
     for (const char* name : {"db1", "db2", "db3", "s1", "s2"})
       server({name, 6379}).refuses = server({name, 26379}).refuses = true;
     start();
+    answer_all();
+    run_for(1500ms);
+    answer_all();  // The names were looked up again, because their links were not up yet.
+    run_for(1500ms);
+  }
+
+  void answer_all() {
     for (const auto& [name, ip] : std::map<std::string, std::string>{
              {"db1", "10.0.0.1"}, {"db2", "10.0.0.2"}, {"db3", "10.0.0.3"}, {"s1", "10.0.1.1"}, {"s2", "10.0.1.2"}}) {
       perform(core.resolved(name, {ip}, now));
     }
-    run_for(3s);
   }
 };
 
