@@ -17,6 +17,7 @@
 #include "common/config/read_sources.h"
 #include "common/config/state_directory.h"
 #include "common/log/log.h"
+#include "common/process/cpu_limit.h"
 #include "common/process/memory_limit.h"
 #include "common/process/memory_test.h"
 #include "common/process/process.h"
@@ -146,7 +147,13 @@ int serve(node::NodeOptions& options, config::Registry& registry, const std::str
   if (const auto warning = process::memory_warning(process::memory_limit(kernel_files), options.maxmemory.bytes)) {
     log::warning("{}", *warning);
   }
-  options.maxclients = process::fit_open_files(options.maxclients);  // before anything needs descriptors
+  if (options.io_threads.automatic) {
+    const unsigned cpus = process::usable_cpus(kernel_files, process::allowed_cpus(options.server_cpulist));
+    options.io_threads.choose(cpus);
+    log::notice("io-threads auto: using io-threads {}, for a CPU count of {}.", options.io_threads.count, cpus);
+  }
+  // This comes before anything needs descriptors.
+  options.maxclients = process::fit_open_files(options.maxclients, options.io_threads.open_files());
   const auto ended = node::NodeServer(options, registry, config_file).run();
   return ended ? 0 : config::exit_code_for(ended.error());
 }

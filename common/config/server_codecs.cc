@@ -92,6 +92,21 @@ Codec<std::vector<int>> oom_values_codec() {
           .get = [](const std::vector<int>& value) { return fmt::format("{}", fmt::join(value, " ")); }};
 }
 
+Codec<IoThreadCount> io_threads_codec() {
+  return {.parse = [](IoThreadCount& value, const Words& words, size_t) -> Result<> {
+            const bool automatic = iequals(words[0], "auto");
+            const auto count = automatic ? Result<int64_t>(1) : parse_integer(words[0], 1, 128);
+            if (!count) return std::unexpected(count.error());
+            value = {.count = static_cast<unsigned>(*count), .automatic = automatic};
+            return {};
+          },
+          .get = [](const IoThreadCount& value) { return fmt::format("{}", value.count); },
+          .lines =
+              [](const IoThreadCount& value) {
+                return std::vector<Option::Line>{{{value.automatic ? "auto" : fmt::format("{}", value.count)}}};
+              }};
+}
+
 Codec<unsigned> shutdown_codec() {
   static const EnumNames<unsigned> kNames = {{"default", 0}, {"save", 1},  {"nosave", 2},   {"now", 4},
                                              {"force", 8},   {"safe", 16}, {"failover", 32}};

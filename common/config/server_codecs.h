@@ -17,6 +17,8 @@ Codec<access::DeclaredUsers> users_codec();
 Codec<std::vector<std::pair<std::string, std::string>>> rename_codec();
 Codec<OutputBufferLimits> output_limits_codec();
 Codec<int> hz_codec();
+// CONFIG GET shows the number that `auto` stands for, because clients expect one; config files keep `auto`.
+Codec<IoThreadCount> io_threads_codec();
 Codec<std::vector<double>> percentiles_codec();
 Result<> check_proc_title_template(const std::string& text);
 

@@ -96,8 +96,11 @@ void add_process_rows(Registry& r, ServerOptions& o) {
       "oom-score-adj-values", o.oom_score_adj_values, oom_values_codec(), kMultiArgument,
       "OOM scores of a primary and a replica, from -2000 to 2000. The third is unused, because nothing forks.");
   r.boolean("disable-thp", o.disable_thp, kImmutable, "Turn transparent huge pages off for this process.");
-  r.integer("io-threads", o.io_threads, 1, 128, kImmutable, "Threads for socket input and output.");
-  r.boolean("io-threads-do-reads", o.io_threads_do_reads, kImmutable, "Threads also read and parse.");
+  r.custom<IoThreadCount>(
+      "io-threads", o.io_threads, io_threads_codec(), kImmutable,
+      "Threads that serve clients' sockets, counting the main thread; auto follows the usable CPUs.");
+  r.boolean("io-threads-do-reads", o.io_threads_do_reads, kImmutable,
+            "Has no effect, as in Redis 8: I/O threads always read and parse.");
   r.text("server_cpulist", o.server_cpulist, kImmutable | kQuietAliases,
          "CPUs of the main thread, in the notation of taskset.")
       .alias("server-cpulist");

@@ -4,6 +4,7 @@
 // Durations carry their unit; sizes are in bytes. An empty string is an option that is not set.
 #pragma once
 
+#include <algorithm>
 #include <array>
 #include <chrono>
 #include <cstdint>
@@ -25,6 +26,20 @@ enum class Supervised : uint8_t { none, systemd, upstart, automatic };
 enum class OomScoreAdj : uint8_t { no, relative, absolute };
 // Bits; none is "default".
 enum class ShutdownFlag : uint8_t { save = 1, nosave = 2, now = 4, force = 8, safe = 16, failover = 32 };
+
+// The value of `io-threads`.
+struct IoThreadCount {
+  unsigned count = 1;      // the main thread included
+  bool automatic = false;  // the node sets `count` with choose() when it starts
+
+  // Threads pay off from four CPUs on. One CPU is left for persistence and the kernel, and seven I/O threads are about as
+  // many as the main thread can keep busy.
+  void choose(unsigned cpus) { count = cpus < 4 ? 1 : std::min(cpus - 1, 8U); }
+  uint32_t open_files() const { return 2 * (count - 1); }
+  bool operator==(const IoThreadCount& other) const {
+    return automatic == other.automatic && (automatic || count == other.count);
+  }
+};
 
 // Classes of clients with an output-buffer limit each.
 enum class ClientClass : uint8_t { normal, replica, pubsub };
@@ -72,7 +87,7 @@ struct ServerOptions {
   OomScoreAdj oom_score_adj = OomScoreAdj::no;
   std::vector<int> oom_score_adj_values = {0, 200, 800};
   bool disable_thp = true;
-  int io_threads = 1;
+  IoThreadCount io_threads;
   bool io_threads_do_reads = false;
   std::string server_cpulist, bio_cpulist, aof_rewrite_cpulist, bgsave_cpulist;
   unsigned shutdown_on_sigint = 0, shutdown_on_sigterm = 0;  // bits of ShutdownFlag

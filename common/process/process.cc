@@ -90,15 +90,16 @@ void make_room_for_http(rlim_t wanted) {
 
 }  // namespace
 
-uint32_t fit_open_files(uint32_t clients) {
+uint32_t fit_open_files(uint32_t clients, uint32_t other_files) {
   rlimit limit{};
-  const rlim_t wanted = rlim_t{clients} + kOwnFiles;
+  const uint32_t own_files = kOwnFiles + other_files;
+  const rlim_t wanted = rlim_t{clients} + own_files;
   if (::getrlimit(RLIMIT_NOFILE, &limit) != 0) {
     log::warning(
         "Unable to obtain the current NOFILE limit ({}), assuming 1024 and setting the max clients configuration "
         "accordingly.",
         std::strerror(errno));
-    return 1024 - kOwnFiles;
+    return 1024 - own_files;
   }
   const rlim_t before = limit.rlim_cur;
   if (before >= wanted) {
@@ -120,14 +121,14 @@ uint32_t fit_open_files(uint32_t clients) {
     make_room_for_http(wanted);
     return clients;
   }
-  if (limit.rlim_cur <= kOwnFiles) {
+  if (limit.rlim_cur <= own_files) {
     log::warning(
         "Your current 'ulimit -n' of {} is not enough for the server to start. Please increase your open file "
         "limit to at least {}. Exiting.",
         before, wanted);
     std::exit(1);
   }
-  const auto fits = static_cast<uint32_t>(limit.rlim_cur - kOwnFiles);
+  const auto fits = static_cast<uint32_t>(limit.rlim_cur - own_files);
   log::warning("You requested maxclients of {} requiring at least {} max file descriptors.", clients, wanted);
   log::warning("Server can't set maximum open files to {} because of OS error: {}.", wanted, std::strerror(refused));
   log::warning(

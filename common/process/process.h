@@ -30,10 +30,10 @@ Result<> write_pid_file(const std::string& path);
 // Removes the pid file at the end, but only if it names this process: the file may belong to another one.
 void remove_pid_file(const std::string& path);
 
-// Raises the limit of open files so that `clients` fit beside the 32 files that the server itself needs. Returns how
-// many clients fit: fewer than `clients` if the limit cannot be raised, which is logged in Redis's words. Exits if
-// there is no room for any client.
-uint32_t fit_open_files(uint32_t clients);
+// Raises the limit of open files so that `clients` fit beside the 32 files that the server itself needs and
+// `other_files`. Returns how many clients fit: fewer than `clients` if the limit cannot be raised, which is logged in
+// Redis's words. Exits if there is no room for any client.
+uint32_t fit_open_files(uint32_t clients, uint32_t other_files = 0);
 
 // Sends a state to systemd ("READY=1", "STATUS=...", "STOPPING=1"). Does nothing without NOTIFY_SOCKET.
 void notify_systemd(std::string_view state);

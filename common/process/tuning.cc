@@ -64,8 +64,7 @@ Result<> OomScore::apply(Mode mode, int value) {
 
 bool disable_huge_pages() { return ::prctl(PR_SET_THP_DISABLE, 1, 0, 0, 0) == 0; }
 
-Result<> use_cpus(std::string_view list) {
-  if (list.empty()) return {};
+Result<cpu_set_t> parse_cpu_list(std::string_view list) {
   cpu_set_t cpus;
   CPU_ZERO(&cpus);
   for (const std::string_view part : split(list, ',')) {
@@ -80,7 +79,15 @@ Result<> use_cpus(std::string_view list) {
     }
     for (uint64_t cpu = *first; cpu <= *last; cpu += *step) CPU_SET(cpu, &cpus);
   }
-  if (::sched_setaffinity(0, sizeof cpus, &cpus) != 0) return fail_errno(errno, "sched_setaffinity");
+  if (CPU_COUNT(&cpus) == 0) return fail("the list of CPUs is empty");
+  return cpus;
+}
+
+Result<> use_cpus(std::string_view list) {
+  if (list.empty()) return {};
+  const auto cpus = parse_cpu_list(list);
+  if (!cpus) return std::unexpected(cpus.error());
+  if (::sched_setaffinity(0, sizeof *cpus, &*cpus) != 0) return fail_errno(errno, "sched_setaffinity");
   return {};
 }
 

@@ -4,6 +4,8 @@
 // child) that it should affect.
 #pragma once
 
+#include <sched.h>
+
 #include <optional>
 #include <string>
 #include <string_view>
@@ -27,7 +29,9 @@ class OomScore {
 // disable-thp: disables transparent huge pages for this process. Returns false if the kernel does not support that.
 bool disable_huge_pages();
 
-// Binds this thread to CPUs, listed as for taskset: "0,2-5", "0-10:2" (every second one). "" changes nothing.
+// Parses a list of CPUs as for taskset: "0,2-5", "0-10:2" (every second one).
+Result<cpu_set_t> parse_cpu_list(std::string_view list);
+// Binds this thread to the CPUs in such a list. "" changes nothing.
 Result<> use_cpus(std::string_view list);
 
 }  // namespace holdfast::process

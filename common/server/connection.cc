@@ -31,10 +31,10 @@ Connection::Connection(Server& server, Turn& turn, std::unique_ptr<net::Transpor
     : Session(id),
       server_(server),
       turn_(turn),
-      stream_(server.io(), std::move(transport), *this),
+      socket_(server.io(), turn.io_threads(), std::move(transport), *this),
       unix_(unix_socket),
       replies_(output_, server.output_memory, server.now()) {
-  const int fd = stream_.fd();
+  const int fd = socket_.fd();
   reply().gather(long_parts_);
   loopback_ = net::peer_is_loopback(fd);
   remote_ = net::peer_name(fd);
@@ -45,12 +45,12 @@ Connection::Connection(Server& server, Turn& turn, std::unique_ptr<net::Transpor
 Connection::~Connection() { link_.reset(); }  // it looks at the other members
 
 size_t Connection::object_bytes() const {
-  return sizeof(Connection) + stream_.memory_bytes() + (link_ == nullptr ? 0 : link_->memory_bytes());
+  return sizeof(Connection) + socket_.memory_bytes() + (link_ == nullptr ? 0 : link_->memory_bytes());
 }
 
 void Connection::start() {
-  if (stream_.fd() < 0) return close_now();
-  stream_.start(net::Stream::Delivery::at_once);
+  if (socket_.fd() < 0) return close_now();
+  socket_.start();
 }
 
 // --- Input.
@@ -68,6 +68,16 @@ void Connection::read() {
   read_on({}, 0);
 }
 
+// An I/O thread parses with the widest limits, and knows nothing of a link's chunks.
+[[gnu::always_inline]] inline net::Transfer Connection::receive() {
+  const ParsedInput* parsed = socket_.parsed_input();
+  if (parsed != nullptr && authenticated && link_ == nullptr &&
+      std::cmp_less_equal(parsed->bytes.size(), server_.settings.max_bulk_bytes) && input_.borrow(*parsed)) {
+    return socket_.skip_input();
+  }
+  return input_.receive(socket_, link_.get());
+}
+
 // Reads on in this turn. `reads` were made before, the last one with the result `received`.
 void Connection::read_on(net::Transfer received, int reads) {
   // Replies are sent first: once there are any, the rest is read in the next turn.
@@ -76,7 +86,7 @@ void Connection::read_on(net::Transfer received, int reads) {
          (reads == 0 || output_bytes() == 0);
        ++reads) {
     if (read_far_enough()) return;
-    received = input_.receive(stream_, link_.get());
+    received = receive();
     bytes += received.count;
     count_input(received.count);
     if (received.is_over()) return end_of_input();
@@ -105,8 +115,8 @@ void Connection::go_on_reading(net::Transfer received) {
   if (link_ != nullptr && !closing) [[unlikely]]
     link_->input_read();
   if (closing) return;
-  if (received.status == net::IoStatus::done || std::exchange(event_missed_, false)) return stream_.read_again();
-  if (received.must_wait()) return stream_.wait_readable(received.status);
+  if (received.status == net::IoStatus::done || std::exchange(event_missed_, false)) return socket_.read_again();
+  if (received.must_wait() || socket_.reads_on_thread()) return socket_.wait_readable(received.status);
   if (!listed.unconfirmed) turn_.confirm_later(*this);
 }
 
@@ -116,45 +126,48 @@ void Connection::count_input(size_t bytes) {
   server_.stats.input_bytes += bytes;
   received_bytes += bytes;
   ++server_.stats.reads;
+  server_.stats.threaded_reads += socket_.reads_on_thread() ? 1 : 0;
   server_.count_memory(*this);  // a client that is evicted for this input does not execute it
 }
 
 void Connection::read_ahead(ReadAhead& ahead) {
   ahead.received = {.status = net::IoStatus::wants_read};
-  ahead.requests = 0;
+  ahead.requests = {};
   ahead.number = RequestHandler::kAlone;
   if (closing || read_far_enough()) return;
-  ahead.received = input_.receive(stream_, link_.get());
-  if (ahead.received.count > 0 && !suspended) ahead.requests = parse_batch(ahead.parsed).count;
+  ahead.received = receive();
+  if (ahead.received.count == 0 || suspended) return;
+  ahead.requests =
+      input_.has_parsed() ? input_.next_parsed() : std::span(ahead.parsed.data(), parse_batch(ahead.parsed).count);
 }
 
-void Connection::finish_read(const ReadAhead& ahead, bool by_thread) {
+void Connection::finish_read(const ReadAhead& ahead) {
   const size_t bytes = ahead.received.count;
   if (closing || (bytes == 0 && read_far_enough())) return;
   count_input(bytes);
   if (ahead.received.is_over()) return end_of_input();
   if (bytes > 0 && !closing) {
-    if (by_thread) ++server_.stats.threaded_reads;
     if (suspended) {
       input_.parse_again();
-    } else if (ahead.requests == 1 && input_.long_texts().empty()) {
-      execute_one(ahead.parsed.front(), ahead.number);
-    } else if (ahead.requests > 0) {
-      execute({ahead.parsed.data(), ahead.requests});
+    } else if (ahead.requests.size() == 1 && input_.long_texts().empty()) {
+      execute_one(ahead.requests.front(), ahead.number);
+    } else if (!ahead.requests.empty()) {
+      execute(ahead.requests);
     }
     process_input();
   }
-  read_on(ahead.received, by_thread ? kReadsInTurn : 1);
+  read_on(ahead.received, 1);
 }
 
 void Connection::execute_rest() {
   process_input();
-  if (!closing) stream_.read_again();
+  if (!closing) socket_.read_again();
 }
 
 void Connection::process_input() {
   while (input_.bytes() > 0 && !closing && !suspended && execute_batch()) {
   }
+  input_.keep();
   finish_batch();
 }
 
@@ -218,7 +231,7 @@ bool Connection::execute_pipeline(std::span<const ParsedRequest> parsed) {
 }
 
 void Connection::start_tls() {
-  if (!unix_ && link_ == nullptr && server_.accept_encrypted(stream_.fd(), input_.received())) return close_now();
+  if (!unix_ && link_ == nullptr && server_.accept_encrypted(socket_.fd(), input_.received())) return close_now();
   server_.tell_of_tls(*this);
   reply().error("ERR this port does not speak TLS");  // libraries take it for a "wrong version number" of TLS
   close_after_reply();
@@ -340,7 +353,7 @@ void Connection::tend() {
   const Nanos idle = server_.now() - last_interaction;
   input_.tend(idle);
   if (link_ != nullptr) link_->tend(idle);
-  if (idle > kQuiet) stream_.free_buffers();
+  if (idle > kQuiet) socket_.free_buffers();
   replies_.tend(server_.settings.reply_buffer, idle, server_.now(), server_.stats);
 }
 
@@ -473,9 +486,9 @@ void Connection::flush() {
   if (link_ != nullptr && !leaving) [[unlikely]] {
     if (replying) return;
     link_->close_frame();
-    if (stream_.waits_writable()) make_block_if_full();
+    if (socket_.waits_writable()) make_block_if_full();
   }
-  if (stream_.waits_writable() || (closing && !close_when_sent_)) return;
+  if (socket_.waits_writable() || (closing && !close_when_sent_)) return;
   if (write_unanswered && output_bytes() > 0 && !server_.may_acknowledge()) return drop();
   replies_.note_peak();
   if (source_waits_ && source_ == nullptr) return close_now();
@@ -487,39 +500,16 @@ void Connection::flush() {
   write_unanswered = false;
   messages_ = 0;
   if (source_ != nullptr && !close_when_sent_ && !send_source()) return;
-  if (close_when_sent_) close_now();
+  if (close_when_sent_ && socket_.confirm_sent()) close_now();
 }
 
 // Sends what is before `end`, in one write. Returns false if some of it is left.
 bool Connection::send_replies(size_t end) {
   if (replies_.sent() == end) return true;
-  if (!count_sent(replies_.send(stream_, end))) return false;
+  if (!count_sent(replies_.send(socket_, end))) return false;
   if (replies_.sent() == end) return true;
   turn_.flush_soon(*this);
   return false;
-}
-
-bool Connection::prepare_thread_send() {
-  if (in_request_ || stream_.waits_writable() || replies_.blocks() > 0 || link_ != nullptr ||
-      (write_unanswered && !server_.may_acknowledge()))
-    return false;
-  thread_send_begin_ = replies_.sent();
-  thread_send_end_ = std::min(sendable_end(), thread_send_begin_ + kBurst);
-  return thread_send_begin_ < thread_send_end_;
-}
-
-void Connection::send_in_thread() {
-  while (replies_.sent() < thread_send_end_) {
-    if (replies_.send(stream_, thread_send_end_).count == 0) return;
-    ++thread_sends_;
-  }
-}
-
-void Connection::count_thread_sends() {
-  server_.stats.output_bytes += replies_.sent() - thread_send_begin_;
-  sent_bytes += replies_.sent() - thread_send_begin_;
-  server_.stats.writes += thread_sends_;
-  server_.stats.threaded_writes += std::exchange(thread_sends_, 0) > 0 ? 1 : 0;
 }
 
 bool Connection::send_source() {
@@ -527,7 +517,7 @@ bool Connection::send_source() {
   while (burst < kBurst) {
     const std::string_view bytes = source_->next();
     if (bytes.empty() || source_ == nullptr) return true;
-    const net::Transfer sent = stream_.write_some(bytes);
+    const net::Transfer sent = socket_.write_some(bytes);
     source_waits_ = sent.must_wait();
     if (!count_sent(sent)) return false;
     source_->consumed(sent.count);
@@ -544,6 +534,7 @@ bool Connection::count_sent(net::Transfer sent) {
     server_.stats.output_bytes += sent.count;
     sent_bytes += sent.count;
     ++server_.stats.writes;
+    server_.stats.threaded_writes += socket_.writes_on_thread() ? 1 : 0;
     return true;
   }
   if (!sent.must_wait()) {
@@ -551,7 +542,7 @@ bool Connection::count_sent(net::Transfer sent) {
     return false;
   }
   make_block_if_full();  // more output may follow, and must not cause a copy of what is there
-  stream_.wait_writable(sent.status);
+  socket_.wait_writable(sent.status);
   full_since_ = server_.now();
   if (!authenticated) check_output_limit();
   return false;
@@ -560,8 +551,7 @@ bool Connection::count_sent(net::Transfer sent) {
 void Connection::writable() {
   server_.refresh_now();
   last_interaction = server_.now();
-  flush();
-  server_.count_memory(*this);
+  turn_.flush_soon(*this);
 }
 
 void Connection::check_output_limit() {
@@ -569,7 +559,7 @@ void Connection::check_output_limit() {
   const OutputLimit& limit = server_.output_limit(type);
   const size_t pending = output_bytes();
   bool over = limit.hard_bytes > 0 && pending >= limit.hard_bytes;
-  over |= pending >= kStrangersOutput && stream_.waits_writable() && !server_.admits(*this);
+  over |= pending >= kStrangersOutput && socket_.is_full() && !server_.admits(*this);
   if (limit.soft_bytes > 0 && pending >= limit.soft_bytes) {
     if (!over_soft_limit_) {
       over_soft_limit_ = true;
@@ -588,7 +578,7 @@ void Connection::check_output_limit() {
 }
 
 bool Connection::stands_still() const {
-  if (!stream_.waits_writable()) return false;
+  if (!socket_.is_full()) return false;
   return messages_ > output_bytes() / 2 || server_.now() - std::max(full_since_, last_heard) > kPatience;
 }
 
@@ -597,9 +587,13 @@ bool Connection::reply_too_long() {
   return closing;
 }
 
+// The executor serves replicas itself: the stream must be in the kernel before any reply, or a crash of the process could
+// lose acknowledged writes.
 void Connection::set_output_source(OutputSource* source) {
   source_ = source;
-  if (source != nullptr) turn_.flush_soon(*this);
+  if (source == nullptr) return;
+  socket_.leave_thread();
+  turn_.flush_soon(*this);
 }
 
 }  // namespace holdfast::server

@@ -1,5 +1,5 @@
 // An accepted client: receives and executes its requests and sends its replies. Created and destroyed by Server.
-// Executor thread only, except for calls that may run on I/O threads while the executor waits.
+// Executor thread only.
 //
 // request_input.h holds what is received and not executed, reply_output.h what is to be sent. The Turn decides when a
 // connection reads, sends and closes, so a connection never closes in the middle of a call.
@@ -11,6 +11,7 @@
 #include <string>
 
 #include "common/net/stream.h"
+#include "common/server/client_socket.h"
 #include "common/server/reply_output.h"
 #include "common/server/request_input.h"
 #include "common/session/session.h"
@@ -26,8 +27,8 @@ class Connection final : public Session, private net::StreamEvents {
   // Requests that are received and parsed ahead of their execution, in a group with other clients.
   struct ReadAhead {
     net::Transfer received;
-    size_t requests = 0;                     // in `parsed`
-    size_t number = RequestHandler::kAlone;  // of its only request, in the prefetched group
+    std::span<const ParsedRequest> requests;  // in `parsed`, unless an I/O thread has parsed them
+    size_t number = RequestHandler::kAlone;   // of its only request, in the prefetched group
     std::array<ParsedRequest, RequestInput::kBatch> parsed;
   };
 
@@ -45,20 +46,15 @@ class Connection final : public Session, private net::StreamEvents {
 
   // Receives requests and executes them.
   void read();
-  // Do the same in two steps. read_ahead() may run on an I/O thread.
+  // Do the same in two steps.
   void read_ahead(ReadAhead& ahead);
-  void finish_read(const ReadAhead& ahead, bool by_thread);
+  void finish_read(const ReadAhead& ahead);
   std::span<const std::string_view> arguments(const ParsedRequest& parsed) const { return input_.arguments(parsed); }
   // Executes the requests that waited while the client was suspended, then reads on.
   void execute_rest();
 
   // Sends as much as the gate and the socket allow.
   void flush();
-  // Do the same with an I/O thread: return whether there is anything for it to send, send it, and count the sends.
-  // flush() must follow and sends the rest.
-  bool prepare_thread_send();
-  void send_in_thread();
-  void count_thread_sends();
 
   // Returns whether the client does not take its output: messages at the moment, or replies for ten seconds, in which it
   // sent nothing either. A client may send many requests before it reads, but does not know how many messages come.
@@ -89,10 +85,10 @@ class Connection final : public Session, private net::StreamEvents {
 
   std::string remote_address() const override { return remote_; }
   std::string local_address() const override { return local_; }
-  int file_descriptor() const override { return stream_.fd(); }
+  int file_descriptor() const override { return socket_.fd(); }
   bool from_loopback() const override { return loopback_; }
   bool from_unix_socket() const override { return unix_; }
-  bool encrypted() const override { return stream_.encrypted(); }
+  bool encrypted() const override { return socket_.encrypted(); }
   size_t input_bytes() const override { return input_.unparsed_bytes(); }
   size_t input_free_bytes() const override { return input_.buffer_bytes() - input_bytes(); }
   size_t object_bytes() const override;
@@ -110,6 +106,7 @@ class Connection final : public Session, private net::StreamEvents {
 
   void readable() override;
   void writable() override;
+  net::Transfer receive();
   void read_on(net::Transfer received, int reads);
   void go_on_reading(net::Transfer received);
   void count_input(size_t bytes);
@@ -153,7 +150,7 @@ class Connection final : public Session, private net::StreamEvents {
 
   Server& server_;
   Turn& turn_;
-  net::Stream stream_;
+  ClientSocket socket_;
   const bool unix_;
   bool loopback_;
   std::string remote_, local_;
@@ -173,8 +170,6 @@ class Connection final : public Session, private net::StreamEvents {
   bool source_waits_ = false;  // its last write had to wait, and must be repeated before any other
   Instant soft_limit_since_{};
   bool over_soft_limit_ = false;
-  size_t thread_send_begin_ = 0, thread_send_end_ = 0;  // places in the output, for an I/O thread
-  unsigned thread_sends_ = 0;                           // calls that it made
 
   bool in_request_ = false, event_missed_ = false;
   bool held_ = false;  // suspended with a request that must be handed over again

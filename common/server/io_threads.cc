@@ -1,80 +1,125 @@
 #include "common/server/io_threads.h"
 
-#include <pthread.h>
+#include <sys/eventfd.h>
 
 #include <algorithm>
+#include <utility>
 
 #include "common/log/log.h"
-#include "common/memory/usage.h"
-#include "common/process/helper_thread.h"
+#include "common/server/io_thread.h"
+#include "common/server/threaded_socket.h"
 
 namespace holdfast::server {
 
 namespace {
 
-// How often a thread looks for a new job before it sleeps, for some microseconds in all: a turn's two jobs follow one
-// another closely.
-constexpr int kLooks = 2000;
-
-inline void pause_briefly() {
-#if defined(__x86_64__) || defined(__i386__)
-  __builtin_ia32_pause();
-#endif
-}
-
-template <class Value>
-void wait_while(const std::atomic<Value>& value, Value old) {
-  for (int i = 0; i < kLooks; ++i) {
-    if (value.load(std::memory_order_acquire) != old) return;
-    pause_briefly();
-  }
-  value.wait(old, std::memory_order_acquire);
-}
+constexpr size_t kOutputOfABatch =
+    size_t{64} * 1024;  // a batch with this much is posted without waiting for the turn's end
 
 }  // namespace
 
-IoThreads::IoThreads(unsigned threads) {
-  for (unsigned i = 1; i < std::max(threads, 1u); ++i) {
-    auto worker = process::start_thread([this] { serve(); });
-    if (!worker) {
-      log::warning("io-threads: started only {} of {} threads: {}", i, threads, worker.error().text);
+IoThreads::IoThreads(boost::asio::io_context& io, unsigned count, std::function<void()> wake)
+    : wake_(std::move(wake)),
+      signals_(io, std::make_unique<net::SocketTransport>(::eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK)), *this) {
+  signals_.start(net::Stream::Delivery::at_once);
+  while (lanes_.size() < count) {
+    auto thread = signals_.fd() < 0 ? fail("cannot create an eventfd") : IoThread::start(signals_.fd());
+    if (!thread) {
+      log::warning("io-threads: started only {} of {} threads: {}", lanes_.size() + 1, count + 1, thread.error().text);
       break;
     }
-    workers_.push_back(std::move(*worker));
-    (void)pthread_setname_np(workers_.back().native_handle(), "io-thread");
+    lanes_.push_back({.thread = std::move(*thread)});
   }
 }
 
-IoThreads::~IoThreads() {
-  stopping_.store(true, std::memory_order_relaxed);
-  rounds_.fetch_add(1, std::memory_order_release);
-  rounds_.notify_all();
-  for (auto& worker : workers_) worker.join();
-}
+IoThreads::~IoThreads() { post(); }
 
-void IoThreads::run_job(Job job) {
-  job_ = job;
-  next_.store(0, std::memory_order_relaxed);
-  working_.store(static_cast<uint32_t>(workers_.size()), std::memory_order_relaxed);
-  rounds_.fetch_add(1, std::memory_order_release);
-  rounds_.notify_all();
-  take_part();
-  for (uint32_t left; (left = working_.load(std::memory_order_acquire)) != 0;) wait_while(working_, left);
-}
-
-void IoThreads::take_part() {
-  for (size_t i; (i = next_.fetch_add(1, std::memory_order_relaxed)) < job_.count;) job_.function(job_.context, i);
-}
-
-void IoThreads::serve() {
-  const memory::ThreadAccount account;
-  for (uint32_t seen = 0;;) {
-    wait_while(rounds_, seen);
-    seen = rounds_.load(std::memory_order_acquire);
-    if (stopping_.load(std::memory_order_relaxed)) return;
-    take_part();
-    if (working_.fetch_sub(1, std::memory_order_release) == 1) working_.notify_one();
+size_t IoThreads::deliver() {
+  const size_t delivery = delivered_.size();
+  for (const Lane& lane : lanes_) {
+    lane.thread->events().take(delivered_);
+    senders_.resize(delivered_.size(), lane.thread.get());
   }
+  for (size_t i = delivery; i < delivered_.size(); ++i) {
+    for (const IoEvent& event : delivered_[i]->events) {
+      if (event.kind == IoEvent::Kind::closed) free_slots_.push_back(event.slot);
+      if (ThreadedSocket* socket = sockets_[event.slot]) socket->notice(event, *delivered_[i]);
+    }
+  }
+  return delivery;
+}
+
+void IoThreads::release(size_t delivery) {
+  for (size_t i = delivery; i < delivered_.size(); ++i) {
+    for (const IoEvent& event : delivered_[i]->events) {
+      if (ThreadedSocket* socket = sockets_[event.slot]) socket->keep_input();
+    }
+    delivered_[i]->transports.clear();  // of clients that were closed while they were handed back
+    senders_[i]->events().recycle(std::move(delivered_[i]));
+  }
+  delivered_.resize(delivery);
+  senders_.resize(delivery);
+}
+
+void IoThreads::post() {
+  for (Lane& lane : lanes_) {
+    if (lane.orders != nullptr) lane.thread->orders().post(std::move(lane.orders));
+  }
+}
+
+bool IoThreads::has_orders() const {
+  return std::ranges::any_of(lanes_, [](const Lane& lane) { return lane.orders != nullptr; });
+}
+
+OrderBatch& IoThreads::orders_for(Place place) {
+  Lane& lane = lanes_[place.thread];
+  if (lane.orders == nullptr) {
+    lane.orders = lane.thread->orders().open();
+    wake_();
+  }
+  return *lane.orders;
+}
+
+IoThreads::Place IoThreads::adopt(ThreadedSocket& socket, std::unique_ptr<net::Transport> transport) {
+  if (free_slots_.empty()) {
+    free_slots_.push_back(static_cast<uint32_t>(sockets_.size()));
+    sockets_.push_back(nullptr);
+  }
+  const auto lane = std::ranges::min_element(lanes_, {}, &Lane::sockets);
+  const Place place{.thread = static_cast<uint32_t>(lane - lanes_.begin()), .slot = free_slots_.back()};
+  free_slots_.pop_back();
+  sockets_[place.slot] = &socket;
+  ++lane->sockets;
+  orders_for(place).transports.push_back(std::move(transport));
+  order(place, Order::Kind::adopt);
+  return place;
+}
+
+void IoThreads::order(Place place, Order::Kind kind) {
+  orders_for(place).orders.push_back({.kind = kind, .slot = place.slot});
+}
+
+// Consecutive pieces for one client become one order, and so one system call.
+void IoThreads::send(Place place, std::string_view bytes) {
+  Lane& lane = lanes_[place.thread];
+  OrderBatch* batch = &orders_for(place);
+  if (batch->bytes.size() >= kOutputOfABatch) {
+    lane.thread->orders().post(std::move(lane.orders));
+    lane.orders = lane.thread->orders().open_empty();
+    batch = lane.orders.get();
+  }
+  std::vector<Order>& orders = batch->orders;
+  if (orders.empty() || orders.back().kind != Order::Kind::send || orders.back().slot != place.slot) {
+    orders.push_back({.kind = Order::Kind::send, .slot = place.slot});
+  }
+  orders.back().size += static_cast<uint32_t>(bytes.size());
+  batch->bytes += bytes;
+}
+
+void IoThreads::close(Place place) {
+  sockets_[place.slot] = nullptr;
+  --lanes_[place.thread].sockets;
+  order(place, Order::Kind::close);
 }
 
 }  // namespace holdfast::server

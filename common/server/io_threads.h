@@ -1,52 +1,69 @@
-// Threads that share the work of one turn: receiving and parsing, or sending, for many clients at once.
-//
-// run() is a fork and join: the executor hands out the items, works on them as well, and continues when all are done.
-// Nothing else runs meanwhile, so the thread that has an item needs no lock. Idle threads sleep. Only the executor
-// calls run(); the work must not throw.
+// The executor's side of the I/O threads: gives each socket to a thread, collects orders for the threads in batches, and
+// passes their events to the sockets. Executor thread only. See docs/internals/event-loop.md.
 #pragma once
 
-#include <atomic>
 #include <cstddef>
 #include <cstdint>
-#include <thread>
+#include <functional>
+#include <memory>
+#include <string_view>
 #include <vector>
+
+#include "common/net/stream.h"
+#include "common/net/transport.h"
+#include "common/server/io_batches.h"
 
 namespace holdfast::server {
 
-class IoThreads {
+class IoThread;
+class ThreadedSocket;
+
+class IoThreads final : private net::StreamEvents {
  public:
-  // `threads` counts the caller: two mean one more thread. At least 1.
-  explicit IoThreads(unsigned threads);
+  // Starts this many threads, or logs why there are fewer. `wake` asks for a call of deliver() and then of post().
+  IoThreads(boost::asio::io_context& io, unsigned count, std::function<void()> wake);
+  // Waits until the threads have carried out all orders.
   ~IoThreads();
   IoThreads(const IoThreads&) = delete;
   IoThreads& operator=(const IoThreads&) = delete;
 
-  unsigned threads() const { return static_cast<unsigned>(workers_.size()) + 1; }
+  size_t count() const { return lanes_.size(); }
 
-  // Calls work(i) once for each i below `count`, on any of the threads.
-  template <class Work>
-  void run(size_t count, Work&& work) {
-    run_job(
-        {[](void* context, size_t i) { (*static_cast<std::remove_reference_t<Work>*>(context))(i); }, &work, count});
-  }
+  // Passes the threads' events to the sockets, whose input then lies in the threads' batches. The result is for
+  // release(), which gives those batches back. Such pairs of calls may be nested.
+  size_t deliver();
+  void release(size_t delivery);
+  // Sends the collected orders to the threads.
+  void post();
+  bool has_orders() const;
+
+  // --- For ThreadedSocket.
+  struct Place {
+    uint32_t thread, slot;
+  };
+  Place adopt(ThreadedSocket& socket, std::unique_ptr<net::Transport> transport);
+  void order(Place place, Order::Kind kind);
+  void send(Place place, std::string_view bytes);
+  void close(Place place);
 
  private:
-  struct Job {
-    void (*function)(void* context, size_t item) = nullptr;
-    void* context = nullptr;
-    size_t count = 0;
+  struct Lane {
+    std::unique_ptr<IoThread> thread;
+    std::unique_ptr<OrderBatch> orders;  // null: there are none
+    size_t sockets = 0;
   };
 
-  void run_job(Job job);
-  void take_part();
-  void serve();
+  void readable() override { wake_(); }
+  void writable() override {}
+  OrderBatch& orders_for(Place place);
 
-  Job job_;
-  alignas(64) std::atomic<size_t> next_{0};       // the next item to be taken
-  alignas(64) std::atomic<uint32_t> rounds_{0};   // changes with each new job
-  alignas(64) std::atomic<uint32_t> working_{0};  // workers that have not finished the job
-  std::atomic<bool> stopping_{false};
-  std::vector<std::thread> workers_;
+  const std::function<void()> wake_;
+  net::Stream signals_;  // the eventfd that the threads signal
+  std::vector<Lane> lanes_;
+  std::vector<ThreadedSocket*> sockets_;  // by slot; null: closed
+  std::vector<uint32_t> free_slots_;
+  std::vector<std::unique_ptr<EventBatch>> delivered_;
+  std::vector<IoThread*> senders_;  // of those
 };
 
 }  // namespace holdfast::server

@@ -50,7 +50,6 @@ bool Link::must_not_resume() const { return connection_.closing && !lost_ && !en
 
 // --- Input.
 
-// May run on an I/O thread.
 void Link::unwrap(net::Transfer& received, std::span<char> bytes) {
   if (!problem_.empty()) return void(received.count = 0);
   const auto count = end_.unwrap(bytes.first(received.count));

@@ -2,7 +2,7 @@
 // one by one as they are sent. A block is a former buffer, or a message shared with other clients.
 //
 // Places are counted in bytes from a start that the connection defines; the blocks lie without a gap from the place
-// where the first one was added. Executor thread only, except for gather().
+// where the first one was added. Executor thread only.
 #pragma once
 
 #include <sys/uio.h>

@@ -3,6 +3,8 @@
 #include <array>
 #include <utility>
 
+#include "common/server/client_socket.h"
+
 namespace holdfast::server {
 
 namespace {
@@ -67,23 +69,23 @@ size_t ReplyOutput::sendable_end(uint64_t released) {
   return marks_->empty() ? end() : marks_->front().begin;
 }
 
-net::Transfer ReplyOutput::send(net::Stream& stream, size_t end) {
+net::Transfer ReplyOutput::send(ClientSocket& socket, size_t end) {
   end = std::min(end, sent_ + kReplyBurst);
-  if (blocks_ != nullptr) return send_blocks(stream, end);
-  const net::Transfer sent = stream.write_some({buffer_.data() + sent_, end - sent_});
+  if (blocks_ != nullptr) return send_blocks(socket, end);
+  const net::Transfer sent = socket.write_some({buffer_.data() + sent_, end - sent_});
   sent_ += sent.count;
   return sent;
 }
 
 // Sends from the blocks and from the buffer behind them.
-net::Transfer ReplyOutput::send_blocks(net::Stream& stream, size_t end) {
+net::Transfer ReplyOutput::send_blocks(ClientSocket& socket, size_t end) {
   std::array<iovec, kReplyPiecesMax> pieces;
   size_t used = blocks_->gather(sent_, end, pieces);
   if (used < pieces.size() && end > begin_) {
     const size_t from = std::max(sent_, begin_);
     pieces[used++] = {buffer_.data() + (from - begin_), end - from};
   }
-  const net::Transfer sent = stream.write_pieces({pieces.data(), used});
+  const net::Transfer sent = socket.write_pieces({pieces.data(), used});
   sent_ += sent.count;
   blocks_->drop_before(sent_);
   return sent;

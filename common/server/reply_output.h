@@ -1,6 +1,6 @@
 // The output for a client: the buffer that commands write into, blocks in front of it if the client does not take the
 // output at once (output_blocks.h), the place up to which it is sent, and marks for parts that wait at the reply gate.
-// Executor thread only, except for send(), which may run on an I/O thread while the executor waits.
+// Executor thread only.
 //
 // Places in the output are counted in bytes, starting anew whenever all output has been sent.
 #pragma once
@@ -12,12 +12,14 @@
 #include <memory>
 #include <string>
 
-#include "common/net/stream.h"
+#include "common/net/transport.h"
 #include "common/server/output_blocks.h"
 #include "common/server/server_settings.h"
 #include "common/time/clock.h"
 
 namespace holdfast::server {
+
+class ClientSocket;
 
 class ReplyOutput {
  public:
@@ -52,7 +54,7 @@ class ReplyOutput {
   size_t sendable_end(uint64_t released);
 
   // Sends unsent output before `end`, in one write.
-  net::Transfer send(net::Stream& stream, size_t end);
+  net::Transfer send(ClientSocket& socket, size_t end);
   // Starts anew with a buffer of suitable size. Requires that all output is sent.
   void restart();
 
@@ -65,7 +67,7 @@ class ReplyOutput {
  private:
   static constexpr size_t kFullBlock = 12 * 1024;
 
-  net::Transfer send_blocks(net::Stream& stream, size_t end);
+  net::Transfer send_blocks(ClientSocket& socket, size_t end);
 
   std::string& buffer_;
   OutputMemory& all_;

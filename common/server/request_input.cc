@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <cstring>
 
+#include "common/server/client_socket.h"
 #include "common/server/http_guard.h"
 #include "common/server/link.h"
 
@@ -16,9 +17,9 @@ constexpr Nanos kIdle = Seconds(2);                   // an empty buffer is free
 
 }  // namespace
 
-net::Transfer RequestInput::receive(net::Stream& stream, Link* link) {
+net::Transfer RequestInput::receive(ClientSocket& socket, Link* link) {
   const auto read = [&](std::span<char> room) {
-    net::Transfer received = stream.read_some(room);
+    net::Transfer received = socket.read_some(room);
     if (link != nullptr) [[unlikely]]
       link->unwrap(received, room);
     return received;
@@ -36,6 +37,27 @@ net::Transfer RequestInput::receive(net::Stream& stream, Link* link) {
   free_of_http_ = false;
   peak_ = std::max(peak_, bytes());
   return received;
+}
+
+bool RequestInput::borrow(const ParsedInput& input) {
+  if (begin_ < end_ || !long_.empty()) return false;
+  borrowed_ = input.bytes.data();
+  begin_ = 0;
+  end_ = input.bytes.size();
+  waiting_ = input.requests;
+  arguments_ = input.arguments;
+  free_of_http_ = true;
+  return true;
+}
+
+void RequestInput::copy_borrowed() {
+  const std::string_view rest = received();
+  borrowed_ = nullptr;
+  waiting_ = {};
+  if (rest.size() > capacity_) use_buffer(std::max(rest.size(), kMinBuffer));
+  std::ranges::copy(rest, buffer_.get());
+  begin_ = 0;
+  end_ = rest.size();
 }
 
 // Makes room for at least one read: moves the rest to the front, or else doubles the buffer or adds what a long
@@ -74,13 +96,11 @@ void RequestInput::use_buffer(size_t bytes) {
 // Stops when `parsed` is full if the input is already known to be free of HTTP.
 RequestInput::Batch RequestInput::parse(std::span<ParsedRequest> parsed, resp::RequestLimits limits,
                                         bool authenticated) {
+  keep();
   Batch batch;
   size_t at = begin_;
   size_t unparsed = end_;  // an HTTP request may be from here on
-  if (!later_.empty()) {
-    later_.clear();
-    next_later_ = 0;
-  }
+  later_.clear();
   parser_.begin_batch();
   while (at < end_ && (batch.count < parsed.size() || !free_of_http_)) {
     const auto status = parser_.parse_next({buffer_.get() + at, end_ - at}, limits);
@@ -118,20 +138,20 @@ RequestInput::Batch RequestInput::parse(std::span<ParsedRequest> parsed, resp::R
     }
   }
   free_of_http_ = true;
+  waiting_ = later_;
+  arguments_ = parser_.batch_args();
   return batch;
 }
 
 std::span<const ParsedRequest> RequestInput::next_parsed() {
-  const auto next = std::span(later_).subspan(next_later_);
-  const size_t count = std::min(kBatch, next.size());
-  next_later_ += count;
-  return next.first(count);
+  const auto next = waiting_.first(std::min(kBatch, waiting_.size()));
+  waiting_ = waiting_.subspan(next.size());
+  return next;
 }
 
 void RequestInput::parse_again() {
   long_.empty() ? parser_.rewind() : parser_.repeat();
-  later_.clear();
-  next_later_ = 0;
+  waiting_ = {};
 }
 
 void RequestInput::tend(Nanos idle) {
@@ -141,13 +161,13 @@ void RequestInput::tend(Nanos idle) {
       use_buffer(idle > kIdle ? 0 : std::max(kMinBuffer, peak_));
       parser_.release_memory();
       std::vector<ParsedRequest>().swap(later_);
-      next_later_ = 0;
     }
   }
   peak_ = bytes();
 }
 
 void RequestInput::clear() {
+  borrowed_ = nullptr;
   use_buffer(0);
   long_.clear();
   parse_again();

@@ -3,8 +3,8 @@
 // The buffer grows only as bytes arrive, and is freed when the client is idle. Arguments of 4 MB or more lie beside it
 // (common/resp/long_arguments.h), and a request that has any is parsed alone. All requests that have arrived are
 // parsed before the first of them is executed: so none is executed if an HTTP request is among them (http_guard.h), and
-// the handler can prefetch what they will touch. receive() and parse() may run on an I/O thread while the executor
-// waits.
+// the handler can prefetch what they will touch. Requests that an I/O thread has parsed are executed where they lie,
+// without a copy. Executor thread only.
 #pragma once
 
 #include <algorithm>
@@ -15,27 +15,31 @@
 #include <string_view>
 #include <vector>
 
-#include "common/net/stream.h"
+#include "common/net/transport.h"
 #include "common/resp/long_arguments.h"
 #include "common/resp/request_parser.h"
+#include "common/server/parsed_input.h"
 #include "common/session/request_handler.h"
 #include "common/time/clock.h"
 
 namespace holdfast::server {
 
+class ClientSocket;
 class Link;
-
-// A request parsed ahead: its arguments among the parser's, and the end of its bytes in the input.
-struct ParsedRequest {
-  size_t first, count, end;
-};
 
 class RequestInput {
  public:
   static constexpr size_t kBatch = RequestHandler::kMaxPrefetched;
 
   // Makes room in the buffer and reads once. With a `link`, the read may bring no input although bytes have moved.
-  net::Transfer receive(net::Stream& stream, Link* link = nullptr);
+  net::Transfer receive(ClientSocket& socket, Link* link);
+  // Uses this input where it lies, and next_parsed() returns its requests. Returns false if earlier input is left, which
+  // these bytes may continue.
+  bool borrow(const ParsedInput& input);
+  // Copies what is left of borrowed input into the buffer. Must be called before that input's memory is used again.
+  void keep() {
+    if (borrowed_ != nullptr) copy_borrowed();
+  }
 
   struct Batch {
     size_t count = 0;        // 0: no complete request has arrived
@@ -47,14 +51,14 @@ class RequestInput {
   // Parses one at a time for a client that is not authenticated: logging in changes the limits of what follows.
   Batch parse(std::span<ParsedRequest> parsed, resp::RequestLimits limits, bool authenticated);
   // Return whether parse() found more requests than its batch, and the next of them, kBatch at most.
-  bool has_parsed() const { return next_later_ < later_.size(); }
+  bool has_parsed() const { return !waiting_.empty(); }
   std::span<const ParsedRequest> next_parsed();
   // Forgets requests that are parsed and not executed; parse() finds them again.
   void parse_again();
 
-  // Valid until the next parse(), receive() or parse_again().
+  // Valid until the next parse(), receive(), keep() or parse_again().
   std::span<const std::string_view> arguments(const ParsedRequest& parsed) const {
-    return {parser_.batch_args() + parsed.first, parsed.count};
+    return {arguments_ + parsed.first, parsed.count};
   }
   // Returns how many bytes the next request has.
   size_t bytes_of(const ParsedRequest& next) const {
@@ -71,11 +75,11 @@ class RequestInput {
   const std::string& error() const { return parser_.error(); }
 
   size_t bytes() const { return end_ - begin_; }  // without long arguments
-  std::string_view received() const { return {buffer_.get() + begin_, bytes()}; }
+  std::string_view received() const { return {(borrowed_ != nullptr ? borrowed_ : buffer_.get()) + begin_, bytes()}; }
   // Returns what an unfinished request takes, as far as its length is known.
   size_t needed_bytes() const { return std::max(bytes(), parser_.announced()) + long_.whole_bytes(); }
   size_t unparsed_bytes() const { return bytes() - parser_.parsed_ahead() + long_.bytes(); }
-  size_t buffer_bytes() const { return capacity_ + long_.memory_bytes(); }
+  size_t buffer_bytes() const { return std::max(capacity_, end_) + long_.memory_bytes(); }
 
   // Frees memory that a client does not need after being idle for so long. To be called now and then.
   void tend(Nanos idle);
@@ -84,15 +88,18 @@ class RequestInput {
 
  private:
   void make_room();
+  void copy_borrowed();
   void use_buffer(size_t bytes);
 
   std::unique_ptr<char[]> buffer_;
+  const char* borrowed_ = nullptr;  // if set, `begin_` and `end_` refer to it
   size_t capacity_ = 0, begin_ = 0, end_ = 0;
   size_t peak_ = 0;  // most bytes waiting since tend() looked last
   resp::RequestParser parser_;
-  resp::LongArguments long_;          // of the first request in the buffer
-  std::vector<ParsedRequest> later_;  // behind the batch
-  size_t next_later_ = 0;             // those before it have been handed over
+  resp::LongArguments long_;                     // of the first request in the buffer
+  std::vector<ParsedRequest> later_;             // behind the batch
+  std::span<const ParsedRequest> waiting_;       // of those or of borrowed ones, and not yet handed over
+  const std::string_view* arguments_ = nullptr;  // the parser's, or borrowed
   bool free_of_http_ = false;
 };
 

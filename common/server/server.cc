@@ -225,8 +225,8 @@ void Server::tell_of_tls(const Session& session) {
 void Server::on_turn_end(std::function<void()> hook) { turn_->on_end(std::move(hook)); }
 void Server::request_turn_end() { turn_->request_end(); }
 void Server::serve_meanwhile() { turn_->serve_meanwhile(); }
-void Server::use_io_threads(unsigned threads, bool reads) { turn_->use_io_threads(threads, reads); }
-bool Server::io_threads_active() const { return turn_->io_threads_active(); }
+void Server::use_io_threads(unsigned threads) { turn_->use_io_threads(threads); }
+bool Server::io_threads_active() const { return turn_->io_threads() != nullptr; }
 void Server::release_gate(uint64_t offset) { turn_->release_gate(offset); }
 size_t Server::disconnect_waiting() { return turn_->disconnect_waiting(); }
 void Server::mark_output() { turn_->mark_output(); }

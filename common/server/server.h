@@ -79,10 +79,9 @@ class Server {
   // Serves a client that is connected already.
   void adopt(std::unique_ptr<net::Transport> transport);
 
-  // Uses this many threads, the executor included, to send to many clients at once, and with `reads` also to receive
-  // and parse (io-threads). 1: the executor does it all. To be called before clients connect.
-  void use_io_threads(unsigned threads, bool reads);
-  // Returns whether the I/O threads were used in the last turn that had work for them.
+  // Sets io-threads, which counts the executor. Above 1, the other threads serve the clients' sockets. To be called
+  // once, before clients connect.
+  void use_io_threads(unsigned threads);
   bool io_threads_active() const;
 
   // Clients by id, in the order they came.

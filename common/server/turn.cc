@@ -26,17 +26,9 @@ struct Turn::Group {
     Connection* connection;
     Connection::ReadAhead ahead;
   };
-  std::unique_ptr<Member[]> members;
-  size_t room = 0, count = 0;
+  std::array<Member, kGroup> members;
+  size_t count = 0;
   size_t next = 0;  // those before it have been executed, or are being
-  bool by_threads = false;
-
-  // Members are large, so they are not cleared for every group.
-  void make_room(size_t wanted) {
-    if (wanted <= room) return;
-    room = std::max(wanted, kGroup);
-    members = std::make_unique_for_overwrite<Member[]>(room);
-  }
 };
 
 Turn::Turn(Server& server, std::function<void(Connection&)> closed)
@@ -53,7 +45,8 @@ void Turn::request_end() {
 void Turn::serve_meanwhile() {
   const bool before_hook = std::exchange(before_hook_, false);
   // Serves the other clients of this turn first.
-  const bool others = !to_flush_.empty() || group_->next < group_->count || next_to_read_ < to_read_.size();
+  const bool others = !to_flush_.empty() || group_->next < group_->count || next_to_read_ < to_read_.size() ||
+                      (io_threads_ != nullptr && io_threads_->has_orders());
   if (before_hook && others) end();
   net::poll_nested(server_.io());
   before_hook_ = before_hook;
@@ -69,14 +62,18 @@ void Turn::end() {
   // keeps it from starting anew what is under way.
   const bool nested = std::exchange(ending_, true);
   if (!nested && !to_resume_.empty()) resume_connections();
+  const size_t delivery = io_threads_ != nullptr ? io_threads_->deliver() : 0;
   read_connections(nested);
   before_hook_ = false;
   if (io.stopped()) return;
+  if (io_threads_ != nullptr) io_threads_->release(delivery);
   if (hook_) hook_();
+  posts_orders_ = true;
   if (!nested && !to_close_.empty()) close_connections();  // so that a killed client is gone before the killer knows
   flush_connections();
+  if (!nested && !to_close_.empty()) close_connections();
+  post_orders();
   if (nested) return tell_of_closed();
-  if (!to_close_.empty()) close_connections();
   ending_ = false;
   if (!to_resume_.empty()) request_end();
 }
@@ -108,9 +105,9 @@ void Turn::read_connections(bool nested) {
   Group& group = *group_;
   do {
     while (group.next < group.count && !io.stopped()) {
-      if (group.next % kGroup == 0) prefetch_group();
+      if (group.next == 0) prefetch_group();
       const Group::Member& member = group.members[group.next++];
-      member.connection->finish_read(member.ahead, group.by_threads);
+      member.connection->finish_read(member.ahead);
     }
     if (nested || io.stopped()) break;
     read_group();
@@ -124,16 +121,11 @@ void Turn::read_group() {
   Group& group = *group_;
   group.next = group.count = 0;
   const size_t clients = to_read_.size() - next_to_read_;
-  group.by_threads = threads_read_ && clients > 0 && worth_threads(clients);
   if (clients < 2) return;
-  const size_t wanted = group.by_threads ? clients : std::min(clients, kGroup);
-  group.make_room(wanted);
-  while (group.count < wanted) group.members[group.count++].connection = next_to_read();
-  auto read = [&](size_t i) { group.members[i].connection->read_ahead(group.members[i].ahead); };
-  if (group.by_threads) {
-    io_threads_->run(group.count, read);
-  } else {
-    for (size_t i = 0; i < group.count; ++i) read(i);
+  while (group.count < std::min(clients, kGroup)) {
+    Group::Member& member = group.members[group.count++];
+    member.connection = next_to_read();
+    member.connection->read_ahead(member.ahead);
   }
   const Instant now = server_.refresh_now();
   for (size_t i = 0; i < group.count; ++i) {
@@ -143,17 +135,17 @@ void Turn::read_group() {
   }
 }
 
-// Prefetches the requests of the next sixteen clients at once: one alone would wait for each of its few cache lines in
+// Prefetches the requests of the group at once: one alone would wait for each of its few cache lines in
 // turn. Pipelines are prefetched when they are executed.
 void Turn::prefetch_group() {
   Group& group = *group_;
   std::array<RequestHandler::Upcoming, kGroup> requests;
   size_t count = 0;
-  for (size_t i = group.next; i < std::min(group.count, group.next + kGroup); ++i) {
+  for (size_t i = 0; i < group.count; ++i) {
     auto& [connection, ahead] = group.members[i];
-    if (ahead.requests != 1 || connection->closing) continue;
+    if (ahead.requests.size() != 1 || connection->closing) continue;
     ahead.number = count;
-    requests[count++] = {connection, connection->arguments(ahead.parsed.front())};
+    requests[count++] = {connection, connection->arguments(ahead.requests.front())};
   }
   server_.handler().prefetch({requests.data(), count});
 }
@@ -206,7 +198,6 @@ void Turn::flush_soon(Connection& connection) {
 
 void Turn::flush_connections() {
   flushing_.swap(to_flush_);
-  if (io_threads_ != nullptr) send_in_threads();
   for (Connection* connection : flushing_) {
     connection->listed.to_flush = false;
     if (connection->listed.to_close) continue;
@@ -220,30 +211,20 @@ void Turn::send_now() {
   constexpr int kMaxBursts = 16;  // more than a socket takes at once
   if (hook_) hook_();
   for (int i = 0; i < kMaxBursts && !to_flush_.empty(); ++i) flush_connections();
+  post_orders();
 }
 
-void Turn::use_io_threads(unsigned threads, bool reads) {
-  io_threads_.reset();
-  if (threads > 1) io_threads_ = std::make_unique<IoThreads>(threads);
-  threads_read_ = reads && io_threads_ != nullptr;
+void Turn::use_io_threads(unsigned threads) {
+  if (threads <= 1) return;
+  io_threads_ = std::make_unique<IoThreads>(server_.io(), threads - 1, [this] {
+    if (!posts_orders_) request_end();
+  });
+  if (io_threads_->count() == 0) io_threads_.reset();
 }
 
-// Returns whether the threads are worth their cost: fewer than two clients per thread are served sooner without them
-// (Redis's rule).
-bool Turn::worth_threads(size_t clients) {
-  io_threads_active_ = io_threads_ != nullptr && clients >= 2 * io_threads_->threads();
-  return io_threads_active_;
-}
-
-// Sends what can be sent now; flush_connections() handles the rest.
-void Turn::send_in_threads() {
-  std::vector<Connection*> sending;
-  for (Connection* connection : flushing_) {
-    if (!connection->listed.to_close && connection->prepare_thread_send()) sending.push_back(connection);
-  }
-  if (!worth_threads(sending.size())) return;
-  io_threads_->run(sending.size(), [&](size_t i) { sending[i]->send_in_thread(); });
-  for (Connection* connection : sending) connection->count_thread_sends();
+void Turn::post_orders() {
+  if (io_threads_ != nullptr) io_threads_->post();
+  posts_orders_ = false;
 }
 
 void Turn::wait_at_gate(Connection& connection) {
@@ -253,11 +234,13 @@ void Turn::wait_at_gate(Connection& connection) {
 
 void Turn::release_gate(uint64_t offset) {
   if (!server_.gate().release(offset)) return;
+  posts_orders_ = true;
   std::erase_if(at_gate_, [](Connection* connection) {
     connection->flush();
     connection->listed.at_gate = connection->waits_at_gate();
     return !connection->listed.at_gate;
   });
+  post_orders();
 }
 
 void Turn::mark_output() {

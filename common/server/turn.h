@@ -1,7 +1,7 @@
 // The turn: what the event loop does for all clients between two waits for events. At its end it reads the clients that
 // have sent something and executes their requests, in groups with keys prefetched together; then it runs the hook
 // (which writes the log), sends all replies and closes connections. The calls below put work off until that end.
-// Executor thread only.
+// With I/O threads, the end begins by taking their batches and finishes by posting one to each. Executor thread only.
 #pragma once
 
 #include <cstddef>
@@ -49,10 +49,8 @@ class Turn {
   void mark_output();
   bool any_at_gate() const { return !at_gate_.empty(); }
 
-  // Uses this many threads, the executor included, to send to many clients at once, and with `reads` also to receive
-  // and parse. 1: the executor does it all.
-  void use_io_threads(unsigned threads, bool reads);
-  bool io_threads_active() const { return io_threads_active_; }  // in the last turn that had work for them
+  void use_io_threads(unsigned threads);                       // see Server
+  IoThreads* io_threads() const { return io_threads_.get(); }  // null: the executor serves all sockets
 
  private:
   struct Group;
@@ -64,8 +62,7 @@ class Turn {
   void read_group();
   void prefetch_group();
   void flush_connections();
-  void send_in_threads();
-  bool worth_threads(size_t clients);
+  void post_orders();
   void tell_of_closed();
   void close_connections();
   void confirm_silent();
@@ -89,9 +86,8 @@ class Turn {
   net::Timer confirm_timer_;
   bool confirming_ = false;
 
-  std::unique_ptr<IoThreads> io_threads_;  // null: none but the executor
-  bool threads_read_ = false;
-  bool io_threads_active_ = false;
+  std::unique_ptr<IoThreads> io_threads_;
+  bool posts_orders_ = false;  // the orders for the threads are about to be posted, and need no other end
 };
 
 }  // namespace holdfast::server

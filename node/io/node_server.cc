@@ -135,7 +135,7 @@ Result<> NodeServer::run() {
   configure_parts();
   if (auto loaded = server::check_none(load_access()); !loaded) return loaded;
   watch_password_files();
-  server_.use_io_threads(static_cast<unsigned>(options_.io_threads), options_.io_threads_do_reads);
+  server_.use_io_threads(options_.io_threads.count);
   register_changes();
   if (auto possible = check_strict_mode(options_); !possible) {
     log::warning("Can't start: {}", possible.error().text);
@@ -415,7 +415,7 @@ void NodeServer::register_changes() {
     return {};
   });
   registry_.on_change({"maxclients"}, [this]() -> Result<> {
-    const uint32_t fits = process::fit_open_files(options_.maxclients);
+    const uint32_t fits = process::fit_open_files(options_.maxclients, options_.io_threads.open_files());
     if (fits >= options_.maxclients) return {};
     return fail("The operating system is not able to handle the specified number of clients, try with {}", fits);
   });

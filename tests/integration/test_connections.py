@@ -1,6 +1,8 @@
 """Connections: I/O threads, as many clients as the file limit allows, replies longer than a client may have."""
 
 import os
+import pathlib
+import re
 import resource
 import subprocess
 import threading
@@ -51,7 +53,45 @@ def test_io_threads_serve_many_clients_at_once(space, reads):
     assert "rror" not in bench.stdout + bench.stderr
     facts = node.info()
     assert facts["io_threaded_writes_processed"] > 0
-    assert (facts["io_threaded_reads_processed"] > 0) == (reads == "yes")
+    assert facts["io_threaded_reads_processed"] > 0, "io-threads-do-reads is accepted and has no effect"
+
+
+def io_thread_count(node):
+    names = pathlib.Path(f"/proc/{node.pid}/task").glob("*/comm")
+    return sum(name.read_text() == "io-thread\n" for name in names)
+
+
+@pytest.mark.ours
+@pytest.mark.parametrize("cpus, threads", [("0-2", 1), ("0-3", 3), ("0-63", 8)])
+def test_io_threads_auto_follows_the_cpus(space, monkeypatch, cpus, threads):
+    """The list may name CPUs that the machine lacks, and a control group's quota may lower the result."""
+    monkeypatch.delenv("HOLDFAST_IO_THREADS", raising=False)
+    node = space.node("node", f"io-threads AUTO\nserver_cpulist {cpus}\n")
+    usable = int(re.search(r"for a CPU count of (\d+)", node.log())[1])
+    if usable != int(cpus.split("-")[1]) + 1:
+        threads = 1 if usable < 4 else min(usable - 1, 8)
+    with node.client() as client:
+        assert client.config_get("io-threads") == {"io-threads": str(threads)}
+        client.config_rewrite()
+    poll(lambda: io_thread_count(node) == threads - 1, 10, "the threads have started")
+    assert node.info()["io_threads_active"] == (threads > 1)
+    assert "io-threads auto\n" in (node.folder / "node.conf").read_text().lower()
+
+
+@pytest.mark.ours
+def test_idle_io_threads_sleep(space):
+    node = space.node("node", "io-threads 3\n")
+
+    def wakeups():
+        tasks = [task for task in pathlib.Path(f"/proc/{node.pid}/task").iterdir() if (task / "comm").read_text() == "io-thread\n"]
+        return [re.findall(r"ctxt_switches:\s+(\d+)|State:\s+([^S\s])", (task / "status").read_text()) for task in tasks]
+
+    with node.client() as client:
+        client.ping()
+        seen = [wakeups()]
+        poll(lambda: seen.append(wakeups()) or seen[-1] == seen[-2], 20, "the threads stop running", interval=0.5)
+        assert len(seen[-1]) >= 2 and not any(state for task in seen[-1] for _, state in task)
+        assert client.ping()
 
 
 def test_a_low_file_limit_reduces_maxclients_and_the_one_too_many_is_refused(space):

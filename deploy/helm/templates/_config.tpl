@@ -35,6 +35,7 @@ masterauth-file /etc/holdfast/auth/passwords
 {{ include "holdfast.network.conf" (list . 6379 9379) }}
 {{ include "holdfast.member.conf" . }}
 appendonly yes
+io-threads auto
 repl-diskless-sync-delay 0
 {{- if .Values.strictMode }}
 strict-mode yes

@@ -46,7 +46,7 @@ void FactsPublisher::publish(http::Server& http, bool started, bool stopping) {
     facts->cluster = cluster_facts(cluster->table());
   }
   add_latencies(*facts);
-  facts->io_threads = from_.options.io_threads;
+  facts->io_threads = static_cast<int>(from_.options.io_threads.count);
   facts->output_buffer_limits = from_.options.client_output_buffer_limit;
   facts->aof_fsync = from_.persistence.fsync_durations();
   facts->event_loop_stall = stalls_;

@@ -4,7 +4,7 @@
 namespace holdfast::server {
 namespace {
 
-TEST_F(ServerTest, AuthenticatesTheDefaultUser) {
+TEST_P(ServerTest, AuthenticatesTheDefaultUser) {
   server_.users.set_default_password("123456");
   const int fd = connect();
   send(fd, "AUTH 12345\r\nAUTH 1234567\r\nAUTH default 123456\r\nHELLO 3\r\n");
@@ -13,7 +13,7 @@ TEST_F(ServerTest, AuthenticatesTheDefaultUser) {
   EXPECT_EQ(received.substr(0, 2 * wrong.size() + 7), wrong + wrong + "+OK\r\n%6");
 }
 
-TEST_F(ServerTest, CommandListHasTheSubcommands) {
+TEST_P(ServerTest, CommandListHasTheSubcommands) {
   const int fd = connect();
   send(fd, "COMMAND LIST\r\n");
   const std::string all = settle(fd);
@@ -23,13 +23,13 @@ TEST_F(ServerTest, CommandListHasTheSubcommands) {
   EXPECT_EQ(settle(fd), "*1\r\n$11\r\nclient|kill\r\n");
 }
 
-TEST_F(ServerTest, TrackingWorksWhereNoKeyCanChange) {
+TEST_P(ServerTest, TrackingWorksWhereNoKeyCanChange) {
   const int fd = connect();
   send(fd, "CLIENT TRACKING OFF\r\nCLIENT TRACKING ON\r\nCLIENT TRACKING MAYBE\r\nCLIENT GETREDIR\r\n");
   EXPECT_EQ(settle(fd), "+OK\r\n+OK\r\n-ERR syntax error\r\n:0\r\n");
 }
 
-TEST_F(ServerTest, SubscriptionsEndInTheOrderTheyCame) {
+TEST_P(ServerTest, SubscriptionsEndInTheOrderTheyCame) {
   const int fd = connect();
   std::string subscribe = "PSUBSCRIBE", expected;
   for (int i = 0; i < 20; ++i) subscribe += " " + std::to_string(i * 7 % 20 + 10);
@@ -43,13 +43,15 @@ TEST_F(ServerTest, SubscriptionsEndInTheOrderTheyCame) {
   EXPECT_EQ(settle(fd), expected);
 }
 
-TEST_F(ServerTest, AnEmptyPatternMatchesNoChannel) {
+TEST_P(ServerTest, AnEmptyPatternMatchesNoChannel) {
   const int fd = connect(), asking = connect();
   send(fd, "SUBSCRIBE c\r\n");
   settle(fd);
   send(asking, "PUBSUB CHANNELS\r\nPUBSUB CHANNELS \"\"\r\nPUBSUB CHANNELS c\r\n");
   EXPECT_EQ(settle(asking), "*1\r\n$1\r\nc\r\n*0\r\n*1\r\n$1\r\nc\r\n");
 }
+
+INSTANTIATE_TEST_SUITE_P(IoThreads, ServerTest, ServerTest::with_and_without_threads());
 
 }  // namespace
 }  // namespace holdfast::server

@@ -6,7 +6,7 @@
 namespace holdfast::server {
 namespace {
 
-TEST_F(ServerTest, RefusesTheClientThatIsOneTooMany) {
+TEST_P(ServerTest, RefusesTheClientThatIsOneTooMany) {
   server_.settings.max_clients = 1;
   const int first = connect(), second = connect();
   EXPECT_EQ(settle(second), "-ERR max number of clients reached\r\n");
@@ -15,7 +15,7 @@ TEST_F(ServerTest, RefusesTheClientThatIsOneTooMany) {
   EXPECT_EQ(settle(first), "+PONG\r\n");
 }
 
-TEST_F(ServerTest, OtherAddressesOfOnePortTakeOver) {
+TEST_P(ServerTest, OtherAddressesOfOnePortTakeOver) {
   const auto connects = [](uint16_t port) {
     const int fd = ::socket(AF_INET, SOCK_STREAM, 0);
     sockaddr_in to{};
@@ -37,7 +37,7 @@ TEST_F(ServerTest, OtherAddressesOfOnePortTakeOver) {
   EXPECT_FALSE(connects(port));
 }
 
-TEST_F(ServerTest, AClientThatOnlyListensAnyMoreGetsItsReplies) {
+TEST_P(ServerTest, AClientThatOnlyListensAnyMoreGetsItsReplies) {
   const int fd = connect();
   std::string requests, replies;
   for (int i = 0; i < 1024; ++i) {
@@ -59,7 +59,7 @@ TEST_F(ServerTest, AClientThatOnlyListensAnyMoreGetsItsReplies) {
   EXPECT_TRUE(closed_by_server(writer));
 }
 
-TEST_F(ServerTest, SeesAnEndThatCameTogetherWithTheLastBytes) {
+TEST_P(ServerTest, SeesAnEndThatCameTogetherWithTheLastBytes) {
   const int fd = connect();
   send(fd, "PING\r\n");
   ASSERT_EQ(::shutdown(fd, SHUT_WR), 0);
@@ -73,7 +73,7 @@ TEST_F(ServerTest, SeesAnEndThatCameTogetherWithTheLastBytes) {
   EXPECT_TRUE(closed_by_server(fd));
 }
 
-TEST_F(ServerTest, AClientKilledWhileItsCommandLetsTheLoopGoOnStaysUntilThat) {
+TEST_P(ServerTest, AClientKilledWhileItsCommandLetsTheLoopGoOnStaysUntilThat) {
   const int fd = connect(), killer = connect();
   send(fd, "CLIENT ID\r\n");
   const std::string id = settle(fd).substr(1);
@@ -90,7 +90,7 @@ TEST_F(ServerTest, AClientKilledWhileItsCommandLetsTheLoopGoOnStaysUntilThat) {
   EXPECT_EQ(handler_.closed_ids.size(), 1u);
 }
 
-TEST_F(ServerTest, KillsByFilterAndAnswersTheKiller) {
+TEST_P(ServerTest, KillsByFilterAndAnswersTheKiller) {
   const int killer = connect(), victim = connect();
   send(killer, "CLIENT KILL TYPE normal\r\n");
   bool answered = false;
@@ -105,7 +105,7 @@ TEST_F(ServerTest, KillsByFilterAndAnswersTheKiller) {
   EXPECT_EQ(server_.connections().size(), 1u);
 }
 
-TEST_F(ServerTest, ClosesIdleClientsButNotThoseThatListen) {
+TEST_P(ServerTest, ClosesIdleClientsButNotThoseThatListen) {
   server_.settings.idle_timeout = Seconds(5);
   const int subscriber = connect(), monitor = connect(), idle = connect();
   auto connection = server_.connections().begin();

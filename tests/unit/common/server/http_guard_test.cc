@@ -36,7 +36,7 @@ class HttpGuardTest : public ServerTest {
   }
 };
 
-TEST_F(HttpGuardTest, NoCommandInFrontIsExecutedHoweverManyThereAre) {
+TEST_P(HttpGuardTest, NoCommandInFrontIsExecutedHoweverManyThereAre) {
   for (const size_t count : {1, 31, 32, 33, 64, 65, 500}) {
     const std::string what = std::to_string(count);
     expect_refused(times(count, kWrite) + std::string(kPost), what);
@@ -49,7 +49,7 @@ TEST_F(HttpGuardTest, NoCommandInFrontIsExecutedHoweverManyThereAre) {
   }
 }
 
-TEST_F(HttpGuardTest, NothingIsExecutedForAClientThatIsNotLoggedIn) {
+TEST_P(HttpGuardTest, NothingIsExecutedForAClientThatIsNotLoggedIn) {
   server_.users.set_default_password("secret");
   const std::string login = "*2\r\n$4\r\nAUTH\r\n$6\r\nsecret\r\n";
   for (const std::string& before : {login, login + std::string(kWrite), std::string(kWrite), login + times(50, kWrite),
@@ -59,7 +59,7 @@ TEST_F(HttpGuardTest, NothingIsExecutedForAClientThatIsNotLoggedIn) {
 }
 
 // What came in earlier packets is executed: nobody could know.
-TEST_F(HttpGuardTest, ALineThatComesInPiecesStopsWhatComesWithItsFirstWord) {
+TEST_P(HttpGuardTest, ALineThatComesInPiecesStopsWhatComesWithItsFirstWord) {
   const std::string request = times(40, kWrite) + std::string(kPost) + "WRITE\r\n";
   const size_t post = 40 * kWrite.size();
   for (const size_t cut : {post + 4, post, post - 1, post - 20, 20 * kWrite.size() + 3}) {
@@ -76,7 +76,7 @@ TEST_F(HttpGuardTest, ALineThatComesInPiecesStopsWhatComesWithItsFirstWord) {
   }
 }
 
-TEST_F(HttpGuardTest, ATlsClientIsToldThatItIsWrongHere) {
+TEST_P(HttpGuardTest, ATlsClientIsToldThatItIsWrongHere) {
   const int fd = connect();
   send(fd, std::string("\x16\x03\x01\x02\x00\x01\x00\x01\xfc\x03\x03 WRITE \n WRITE \n", 24));
   EXPECT_EQ(settle(fd), "-ERR this port does not speak TLS\r\n");
@@ -84,7 +84,7 @@ TEST_F(HttpGuardTest, ATlsClientIsToldThatItIsWrongHere) {
   EXPECT_EQ(handler_.offset, 0U);
 }
 
-TEST_F(HttpGuardTest, LongPipelinesAndValuesWithHttpInThemAreServed) {
+TEST_P(HttpGuardTest, LongPipelinesAndValuesWithHttpInThemAreServed) {
   const std::string page = times(2000, "\r\nPOST / HTTP/1.1\r\nHost: x\r\n\r\n");
   const std::string echo = "*2\r\n$4\r\nECHO\r\n" + bulk(page);
   const std::string small = "*2\r\n$4\r\nECHO\r\n" + bulk(kPost);
@@ -103,7 +103,7 @@ TEST_F(HttpGuardTest, LongPipelinesAndValuesWithHttpInThemAreServed) {
 }
 
 // Each stops what was parsed ahead, which is parsed again: nothing is lost, nothing executed twice.
-TEST_F(HttpGuardTest, RequestsParsedFarAheadSurviveWhatStopsTheirClient) {
+TEST_P(HttpGuardTest, RequestsParsedFarAheadSurviveWhatStopsTheirClient) {
   for (const size_t before : {0, 1, 31, 32, 63, 64, 90}) {
     const int fd = connect();
     server_.pause(Server::Pause::writes, clock_.now() + Seconds(100));
@@ -121,7 +121,7 @@ TEST_F(HttpGuardTest, RequestsParsedFarAheadSurviveWhatStopsTheirClient) {
   }
 }
 
-TEST_F(HttpGuardTest, ALoginWithinALongPipelineChangesNothingForTheRest) {
+TEST_P(HttpGuardTest, ALoginWithinALongPipelineChangesNothingForTheRest) {
   server_.users.set_default_password("secret");
   const int fd = connect();
   const std::string login = "*2\r\n$4\r\nAUTH\r\n$6\r\nsecret\r\n", reset = "*1\r\n$5\r\nRESET\r\n",
@@ -136,7 +136,7 @@ TEST_F(HttpGuardTest, ALoginWithinALongPipelineChangesNothingForTheRest) {
 }
 
 // Nothing of the buffer that an HTTP request came in is executed, and nothing behind it.
-TEST_F(HttpGuardTest, EndsTheConnectionAtAnHttpRequest) {
+TEST_P(HttpGuardTest, EndsTheConnectionAtAnHttpRequest) {
   const std::string request = "POST / HTTP/1.1\r\nHost: x\r\nContent-Length: 9\r\n\r\nWRITE\r\n";
   const std::string as_bulks = "*1\r\n$5\r\nWRITE\r\n";
   const std::vector<std::string> all = {request,
@@ -165,7 +165,7 @@ TEST_F(HttpGuardTest, EndsTheConnectionAtAnHttpRequest) {
   }
 }
 
-TEST_F(HttpGuardTest, HttpInsideOfArgumentsIsDataLikeAnyOther) {
+TEST_P(HttpGuardTest, HttpInsideOfArgumentsIsDataLikeAnyOther) {
   const int fd = connect();
   const std::string page = "GET / HTTP/1.1\r\nHost: x\r\n\r\nPOST / HTTP/1.1\r\n";
   const std::string bulk = "$" + std::to_string(page.size()) + "\r\n" + page + "\r\n";
@@ -177,6 +177,8 @@ TEST_F(HttpGuardTest, HttpInsideOfArgumentsIsDataLikeAnyOther) {
   send(fd, echo.substr(60) + "ECHO post\r\n");
   EXPECT_EQ(settle(fd), bulk + "$4\r\npost\r\n");
 }
+
+INSTANTIATE_TEST_SUITE_P(IoThreads, HttpGuardTest, ServerTest::with_and_without_threads());
 
 }  // namespace
 }  // namespace holdfast::server

@@ -4,7 +4,7 @@
 namespace holdfast::server {
 namespace {
 
-TEST_F(ServerTest, RetriesPausedRequestsInOrderAfterThePause) {
+TEST_P(ServerTest, RetriesPausedRequestsInOrderAfterThePause) {
   const int fd = connect();
   server_.pause(Server::Pause::writes, clock_.now() + Seconds(100));
   send(fd, "PING\r\nWRITE\r\nPING\r\n");
@@ -15,7 +15,7 @@ TEST_F(ServerTest, RetriesPausedRequestsInOrderAfterThePause) {
   EXPECT_EQ(settle(fd), "+OK\r\n+PONG\r\n");
 }
 
-TEST_F(ServerTest, ClientsHeldByAPauseCountAsBlocked) {
+TEST_P(ServerTest, ClientsHeldByAPauseCountAsBlocked) {
   const int fd = connect();
   server_.pause(Server::Pause::writes, clock_.now() + Seconds(100));
   send(fd, "WRITE\r\n");
@@ -30,7 +30,7 @@ TEST_F(ServerTest, ClientsHeldByAPauseCountAsBlocked) {
   EXPECT_FALSE(server_.find(1)->blocked);
 }
 
-TEST_F(ServerTest, EachPurposeEndsItsOwnPause) {
+TEST_P(ServerTest, EachPurposeEndsItsOwnPause) {
   using Purpose = Server::PausePurpose;
   const int fd = connect();
   server_.pause(Server::Pause::writes, Instant::max(), Purpose::failover);

@@ -4,7 +4,7 @@
 namespace holdfast::server {
 namespace {
 
-TEST_F(ServerTest, ALongReplyLeavesInPiecesWhateverTheSocketTakes) {
+TEST_P(ServerTest, ALongReplyLeavesInPiecesWhateverTheSocketTakes) {
   const int fd = connect();
   Session& session = *server_.connections().begin()->second;
   const int room = 1 << 20;
@@ -18,7 +18,7 @@ TEST_F(ServerTest, ALongReplyLeavesInPiecesWhateverTheSocketTakes) {
 }
 
 // Reads nothing until so much waits for each of them, then all of it.
-TEST_F(ServerTest, SlowClientsGetEverythingInOrderAndHoldLongMessagesTogether) {
+TEST_P(ServerTest, SlowClientsGetEverythingInOrderAndHoldLongMessagesTogether) {
   server_.settings.pubsub = {};
   constexpr size_t kClients = 5, kMessages = 400;
   std::vector<int> fds;
@@ -35,8 +35,7 @@ TEST_F(ServerTest, SlowClientsGetEverythingInOrderAndHoldLongMessagesTogether) {
     EXPECT_EQ(server_.pubsub.publish("c", message), static_cast<int64_t>(kClients));
     expected += "*3\r\n" + bulk("message") + bulk("c") + bulk(message);
     if (i % 4 != 0) continue;
-    io_.restart();
-    io_.poll();
+    run();
   }
   const Session& session = *server_.connections().rbegin()->second;
   EXPECT_GT(session.output_bytes(), 1'000'000U);
@@ -56,7 +55,7 @@ TEST_F(ServerTest, SlowClientsGetEverythingInOrderAndHoldLongMessagesTogether) {
 }
 
 // As when a client is woken with a long element, and hears at once that the key has changed.
-TEST_F(ServerTest, AMessageComesBehindALongReplyThatIsJustWritten) {
+TEST_P(ServerTest, AMessageComesBehindALongReplyThatIsJustWritten) {
   const int fd = connect();
   Session& session = *server_.connections().begin()->second;
   const memory::MutableText value(std::string(memory::MutableText::kMappedFrom, 'v'));
@@ -69,7 +68,7 @@ TEST_F(ServerTest, AMessageComesBehindALongReplyThatIsJustWritten) {
   EXPECT_TRUE(settle(fd) == reply + "+changed\r\n+OK\r\n");
 }
 
-TEST_F(ServerTest, ClosesSlowSubscribersAtTheHardLimit) {
+TEST_P(ServerTest, ClosesSlowSubscribersAtTheHardLimit) {
   server_.settings.pubsub = {100 * 1024, 0, Seconds(0)};
   const int fd = connect();
   send(fd, "SUBSCRIBE c\r\n");
@@ -77,14 +76,13 @@ TEST_F(ServerTest, ClosesSlowSubscribersAtTheHardLimit) {
   const std::string message(1024, 'x');
   for (int i = 0; i < 2000 && server_.connections().size() == 1; ++i) {
     server_.pubsub.publish("c", message);
-    io_.restart();
-    io_.poll();
+    run();
   }
   EXPECT_TRUE(server_.connections().empty());
   EXPECT_EQ(server_.stats.output_limit_disconnections, 1u);
 }
 
-TEST_F(ServerTest, OutputIsShedBySendingItAndThenByEndingWhoStandsStill) {
+TEST_P(ServerTest, OutputIsShedBySendingItAndThenByEndingWhoStandsStill) {
   server_.settings.pubsub = {};
   const std::string text(2'000'000, 'x');
   const int subscriber = connect(), protected_one = connect(), reader = connect();
@@ -94,8 +92,7 @@ TEST_F(ServerTest, OutputIsShedBySendingItAndThenByEndingWhoStandsStill) {
   settle(protected_one);
   handler_.nest = [&] { std::prev(server_.connections().end())->second->reply().bulk(text); };
   send(reader, "NEST\r\n");
-  io_.restart();
-  io_.poll();
+  run();
   const size_t replies = server_.output_memory.waiting;
   EXPECT_GT(replies, 1'000'000U);
   server_.shed_output(0);
@@ -108,30 +105,26 @@ TEST_F(ServerTest, OutputIsShedBySendingItAndThenByEndingWhoStandsStill) {
   for (int i = 0; i < 400; ++i) server_.pubsub.publish("c", std::string(5000, 'm'));
   EXPECT_GT(server_.output_memory.waiting, replies + 1'000'000);
   server_.shed_output(replies + 3'000'000);
-  io_.restart();
-  io_.poll();
+  run();
   EXPECT_EQ(server_.connections().size(), 3U) << "it is little enough";
   server_.shed_output(replies);
-  io_.restart();
-  io_.poll();
+  run();
   EXPECT_EQ(server_.connections().size(), 2U) << "all but those that may not go";
   EXPECT_EQ(server_.stats.output_limit_disconnections, 1U);
 
   clock_.advance(Seconds(11));
   server_.refresh_now();
   server_.shed_output(0);
-  io_.restart();
-  io_.poll();
+  run();
   EXPECT_EQ(server_.connections().size(), 1U) << "nor does anybody wait for a reader that reads nothing";
 }
 
-TEST_F(ServerTest, AReplyCountsForItsClientOnceTheDataHasItNoMore) {
+TEST_P(ServerTest, AReplyCountsForItsClientOnceTheDataHasItNoMore) {
   memory::MutableText value(std::string(5'000'000, 'v'));
   handler_.nest = [&] { std::prev(server_.connections().end())->second->reply().bulk(std::as_const(value)); };
   const int reader = connect();
   send(reader, "NEST\r\n");
-  io_.restart();
-  io_.poll();
+  run();
   server_.limit_client_memory(1'000'000);
   EXPECT_EQ(server_.stats.evicted_clients, 0U);
   EXPECT_LT(server_.output_memory.all_waiting(), 100'000U);
@@ -146,7 +139,7 @@ TEST_F(ServerTest, AReplyCountsForItsClientOnceTheDataHasItNoMore) {
   EXPECT_LT(server_.output_memory.all_waiting(), 100'000U);
 }
 
-TEST_F(ServerTest, ALongMessageThatIsNotReadShowsAtOnce) {
+TEST_P(ServerTest, ALongMessageThatIsNotReadShowsAtOnce) {
   const int fd = connect();
   Session& session = *server_.connections().begin()->second;
   memory::MutableText value(std::string(5'000'000, 'v'));
@@ -155,16 +148,14 @@ TEST_F(ServerTest, ALongMessageThatIsNotReadShowsAtOnce) {
   session.message_came(begin);
   session.output_ready();
   value = memory::MutableText();
-  io_.restart();
-  io_.poll();
+  run();
   server_.shed_output(0);
-  io_.restart();
-  io_.poll();
+  run();
   EXPECT_TRUE(server_.connections().empty());
   EXPECT_GT(settle(fd).size(), 1000U);
 }
 
-TEST_F(ServerTest, APipelineOverTheOutputLimitGetsNoReply) {
+TEST_P(ServerTest, APipelineOverTheOutputLimitGetsNoReply) {
   server_.settings.normal = {100 * 1024, 0, Seconds(0)};
   const int fd = connect();
   send(fd, "COMMAND\r\n");
@@ -179,7 +170,7 @@ TEST_F(ServerTest, APipelineOverTheOutputLimitGetsNoReply) {
   EXPECT_EQ(server_.stats.output_limit_disconnections, 1u);
 }
 
-TEST_F(ServerTest, EndsWhoeverDoesNotLogInAndDoesNotRead) {
+TEST_P(ServerTest, EndsWhoeverDoesNotLogInAndDoesNotRead) {
   server_.users.set_default_password("secret");
   const int stranger = connect(), late = connect();
   std::string requests;
@@ -188,8 +179,7 @@ TEST_F(ServerTest, EndsWhoeverDoesNotLogInAndDoesNotRead) {
   bool ended = false;
   for (int i = 0; i < 10'000 && !ended; ++i) {
     ended = ::send(stranger, requests.data(), requests.size(), MSG_NOSIGNAL) < 0 && errno != EAGAIN;
-    io_.restart();
-    io_.poll();
+    run();
     for (const auto& [id, connection] : server_.connections()) most = std::max(most, connection->memory_bytes());
   }
   EXPECT_TRUE(ended);
@@ -200,14 +190,13 @@ TEST_F(ServerTest, EndsWhoeverDoesNotLogInAndDoesNotRead) {
   EXPECT_EQ(settle(late), "+OK\r\n");
   for (int i = 0; i < 200; ++i) {
     (void)::send(late, requests.data(), requests.size(), MSG_NOSIGNAL);
-    io_.restart();
-    io_.poll();
+    run();
   }
   EXPECT_EQ(server_.connections().size(), 1U);
   EXPECT_GT(settle(late).size(), 100'000U);
 }
 
-TEST_F(ServerTest, ReplyModesDropReplies) {
+TEST_P(ServerTest, ReplyModesDropReplies) {
   const int fd = connect();
   send(fd, "CLIENT REPLY SKIP\r\nPING\r\nECHO a\r\n");
   EXPECT_EQ(settle(fd), "$1\r\na\r\n");
@@ -215,7 +204,7 @@ TEST_F(ServerTest, ReplyModesDropReplies) {
   EXPECT_EQ(settle(fd), "+OK\r\n");
 }
 
-TEST_F(ServerTest, MessagesAreNoReplies) {
+TEST_P(ServerTest, MessagesAreNoReplies) {
   const int fd = connect();
   send(fd, "CLIENT REPLY OFF\r\nSUBSCRIBE c\r\nPING\r\n");
   EXPECT_EQ(settle(fd), "*3\r\n$9\r\nsubscribe\r\n$1\r\nc\r\n:1\r\n");

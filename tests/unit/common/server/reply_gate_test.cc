@@ -4,7 +4,7 @@
 namespace holdfast::server {
 namespace {
 
-TEST_F(ServerTest, HoldsRepliesUntilTheGateIsReleased) {
+TEST_P(ServerTest, HoldsRepliesUntilTheGateIsReleased) {
   const int fd = connect();
   send(fd, "PING\r\nWRITE\r\nPING\r\n");
   EXPECT_EQ(settle(fd), "+PONG\r\n");
@@ -16,7 +16,7 @@ TEST_F(ServerTest, HoldsRepliesUntilTheGateIsReleased) {
   EXPECT_EQ(settle(fd), "+OK\r\n");
 }
 
-TEST_F(ServerTest, DisconnectsThoseWhoWaitWithoutAReply) {
+TEST_P(ServerTest, DisconnectsThoseWhoWaitWithoutAReply) {
   const int fd = connect();
   send(fd, "WRITE\r\n");
   EXPECT_EQ(settle(fd), "");
@@ -26,7 +26,7 @@ TEST_F(ServerTest, DisconnectsThoseWhoWaitWithoutAReply) {
   EXPECT_EQ(handler_.closed_ids.size(), 1u);
 }
 
-TEST_F(ServerTest, DisconnectsThoseWhoseMessagesCameInThisTurn) {
+TEST_P(ServerTest, DisconnectsThoseWhoseMessagesCameInThisTurn) {
   const int writer = connect(), listener = connect();
   send(listener, "SUBSCRIBE c\r\n");
   settle(listener);
@@ -40,7 +40,7 @@ TEST_F(ServerTest, DisconnectsThoseWhoseMessagesCameInThisTurn) {
   EXPECT_TRUE(closed_by_server(listener));
 }
 
-TEST_F(ServerTest, HoldsPushesOfNonDurableDataToo) {
+TEST_P(ServerTest, HoldsPushesOfNonDurableDataToo) {
   const int writer = connect(), listener = connect();
   send(listener, "SUBSCRIBE c\r\n");
   EXPECT_NE(settle(listener), "");
@@ -52,7 +52,7 @@ TEST_F(ServerTest, HoldsPushesOfNonDurableDataToo) {
   EXPECT_EQ(settle(listener), "*3\r\n$7\r\nmessage\r\n$1\r\nc\r\n$1\r\nm\r\n");
 }
 
-TEST_F(ServerTest, HoldsLongMessagesOfNonDurableDataToo) {
+TEST_P(ServerTest, HoldsLongMessagesOfNonDurableDataToo) {
   const int first = connect(), second = connect(), writer = connect();
   for (const int fd : {first, second}) {
     send(fd, "SUBSCRIBE c\r\n");

@@ -4,13 +4,13 @@
 namespace holdfast::server {
 namespace {
 
-TEST_F(ServerTest, AnswersAPipelineInOrder) {
+TEST_P(ServerTest, AnswersAPipelineInOrder) {
   const int fd = connect();
   send(fd, "PING\r\n*2\r\n$4\r\nECHO\r\n$2\r\nhi\r\nPING x\r\n");
   EXPECT_EQ(settle(fd), "+PONG\r\n$2\r\nhi\r\n$1\r\nx\r\n");
 }
 
-TEST_F(ServerTest, AnswersALongPipelineThatArrivesInPieces) {
+TEST_P(ServerTest, AnswersALongPipelineThatArrivesInPieces) {
   const int fd = connect();
   std::string requests, expected, received;
   for (int i = 0; i < 500; ++i) {
@@ -26,7 +26,7 @@ TEST_F(ServerTest, AnswersALongPipelineThatArrivesInPieces) {
   EXPECT_EQ(received, expected);
 }
 
-TEST_F(ServerTest, JudgesARequestByTheAuthenticationBeforeIt) {
+TEST_P(ServerTest, JudgesARequestByTheAuthenticationBeforeIt) {
   server_.users.set_default_password("123456");
   const int fd = connect();
   // Eleven arguments are too many before AUTH and fine after it, in the same pipeline.
@@ -37,14 +37,14 @@ TEST_F(ServerTest, JudgesARequestByTheAuthenticationBeforeIt) {
   EXPECT_FALSE(closed_by_server(fd));
 }
 
-TEST_F(ServerTest, AnswersWhatCameBeforeAProtocolError) {
+TEST_P(ServerTest, AnswersWhatCameBeforeAProtocolError) {
   const int fd = connect();
   send(fd, "*2\r\n$4\r\nECHO\r\n$1\r\na\r\n*1\r\n$4\r\nPING\r\n*1\r\n!\r\n");
   EXPECT_EQ(settle(fd), "$1\r\na\r\n+PONG\r\n-ERR Protocol error: expected '$', got '!'\r\n");
   EXPECT_TRUE(closed_by_server(fd));
 }
 
-TEST_F(ServerTest, ClosesAfterAProtocolErrorAndHarmsNobodyElse) {
+TEST_P(ServerTest, ClosesAfterAProtocolErrorAndHarmsNobodyElse) {
   const int bad = connect(), good = connect();
   send(bad, "*1\r\n$999999999999\r\n");
   EXPECT_EQ(settle(bad), "-ERR Protocol error: invalid bulk length\r\n");
@@ -63,8 +63,7 @@ class LongArguments : public ServerTest {
     for (int idle = 0; idle < 3;) {
       const ssize_t sent = bytes.empty() ? 0 : ::write(fd, bytes.data(), bytes.size());
       if (sent > 0) bytes.remove_prefix(static_cast<size_t>(sent));
-      io_.restart();
-      const size_t ran = io_.poll();
+      const size_t ran = run();
       const ssize_t count = ::read(fd, buffer.data(), buffer.size());
       if (count > 0) received.append(buffer.data(), static_cast<size_t>(count));
       idle = ran == 0 && count <= 0 && sent <= 0 ? idle + 1 : 0;
@@ -77,7 +76,7 @@ class LongArguments : public ServerTest {
   }
 };
 
-TEST_F(LongArguments, AreAnsweredInAPipeline) {
+TEST_P(LongArguments, AreAnsweredInAPipeline) {
   const int fd = connect();
   const std::string a = bulk(5'000'000, 'a'), b = bulk(4'194'304, 'b'), c = bulk(6'000'001, 'c');
   const std::string echo = "*2\r\n$4\r\nECHO\r\n";
@@ -85,13 +84,13 @@ TEST_F(LongArguments, AreAnsweredInAPipeline) {
   EXPECT_TRUE(received == "+PONG\r\n" + a + "$1\r\nx\r\n" + b + c + "+PONG\r\n") << received.size();
 }
 
-TEST_F(LongArguments, MayBeSeveralInARequest) {
+TEST_P(LongArguments, MayBeSeveralInARequest) {
   const int fd = connect();
   const std::string words = bulk(5'000'000, 'a') + "$1\r\nx\r\n" + bulk(4'500'000, 'b') + "$0\r\n\r\n";
   EXPECT_EQ(exchange(fd, "*5\r\n$4\r\nNONE\r\n" + words + "PING\r\n"), "-ERR unknown\r\n+PONG\r\n");
 }
 
-TEST_F(LongArguments, AreThereWhenAPauseHasEnded) {
+TEST_P(LongArguments, AreThereWhenAPauseHasEnded) {
   const int fd = connect();
   server_.pause(Server::Pause::writes, clock_.now() + Seconds(100));
   const std::string write = "*2\r\n$5\r\nWRITE\r\n" + bulk(5'000'000, 'a');
@@ -102,7 +101,7 @@ TEST_F(LongArguments, AreThereWhenAPauseHasEnded) {
   EXPECT_EQ(exchange(fd, ""), "+OK\r\n+PONG\r\n");
 }
 
-TEST_F(LongArguments, AreTakenOverAloneAndAmongOtherClients) {
+TEST_P(LongArguments, AreTakenOverAloneAndAmongOtherClients) {
   const int fd = connect(), other = connect();
   const std::string take = "*2\r\n$4\r\nTAKE\r\n" + bulk(5'000'000, 'a');
   EXPECT_EQ(exchange(fd, take), "+OK\r\n");
@@ -114,20 +113,20 @@ TEST_F(LongArguments, AreTakenOverAloneAndAmongOtherClients) {
   EXPECT_EQ(handler_.taken, 2);
 }
 
-TEST_F(LongArguments, TakeNoMemoryBeforeTheyCome) {
+TEST_P(LongArguments, TakeNoMemoryBeforeTheyCome) {
   const int fd = connect();
   exchange(fd, "*2\r\n$4\r\nECHO\r\n$500000000\r\nabc");
   EXPECT_LT(server_.connections().begin()->second->memory_bytes(), 1'000'000U);
 }
 
-TEST_F(LongArguments, AreNotSentToAClientWithoutReplies) {
+TEST_P(LongArguments, AreNotSentToAClientWithoutReplies) {
   const int fd = connect();
   const std::string echo = "*2\r\n$4\r\nECHO\r\n" + bulk(5'000'000, 'a');
   EXPECT_EQ(exchange(fd, "CLIENT REPLY SKIP\r\n" + echo + "PING\r\n"), "+PONG\r\n");
 }
 
 // maxmemory-clients counts a long argument from its beginning on, and each step of the buffer would be a copy.
-TEST_F(ServerTest, MakesRoomForALongArgumentAtOnce) {
+TEST_P(ServerTest, MakesRoomForALongArgumentAtOnce) {
   for (const size_t length : {220'200U, 1'048'576U, 3'000'000U}) {
     const int fd = connect();
     const std::string bulk = "$" + std::to_string(length) + "\r\n" + std::string(length, 'v') + "\r\n";
@@ -154,7 +153,7 @@ TEST_F(ServerTest, MakesRoomForALongArgumentAtOnce) {
   }
 }
 
-TEST_F(ServerTest, RefusesARequestBeyondTheLimitBeforeItHasArrived) {
+TEST_P(ServerTest, RefusesARequestBeyondTheLimitBeforeItHasArrived) {
   server_.settings.max_query_bytes = 5000;
   const int fd = connect();
   const std::string fits = "*2\r\n$4\r\nECHO\r\n$4000\r\n" + std::string(4000, 'x') + "\r\n";
@@ -166,7 +165,7 @@ TEST_F(ServerTest, RefusesARequestBeyondTheLimitBeforeItHasArrived) {
   EXPECT_EQ(server_.stats.query_limit_disconnections, 1u);
 }
 
-TEST_F(ServerTest, GivesBackTheBuffersOfAnIdleClient) {
+TEST_P(ServerTest, GivesBackTheBuffersOfAnIdleClient) {
   const int fd = connect();
   send(fd, "PING\r\n");
   settle(fd);
@@ -183,6 +182,8 @@ TEST_F(ServerTest, GivesBackTheBuffersOfAnIdleClient) {
   send(fd, "PING\r\n");
   EXPECT_EQ(settle(fd), "+PONG\r\n");
 }
+
+INSTANTIATE_TEST_SUITE_P(IoThreads, LongArguments, ServerTest::with_and_without_threads());
 
 }  // namespace
 }  // namespace holdfast::server

@@ -6,7 +6,10 @@
 #include <unistd.h>
 
 #include <boost/asio/io_context.hpp>
+#include <filesystem>
+#include <fstream>
 #include <functional>
+#include <thread>
 
 #include "common/base/text.h"
 #include "common/handlers/connection_rows.h"
@@ -66,9 +69,28 @@ class TestHandler : public RequestHandler {
   }
 };
 
-class ServerTest : public testing::Test {
+// Waits until all other threads of the process sleep. A write to a socket or an eventfd has woken its reader by the time
+// it returns, so the I/O threads have then done all that they can. Threads wake each other, hence the second pass.
+inline void wait_for_other_threads() {
+  for (int passes = 0; passes < 2; ++passes) {
+    for (const auto& task : std::filesystem::directory_iterator("/proc/self/task")) {
+      std::string stat;
+      std::getline(std::ifstream(task.path() / "stat"), stat);
+      if (stat.empty() || std::stoi(stat) == ::gettid() || stat.contains(") S ")) continue;
+      std::this_thread::yield();
+      passes = -1;
+    }
+  }
+}
+
+// The parameter is io-threads.
+class ServerTest : public testing::TestWithParam<unsigned> {
+ public:
+  static auto with_and_without_threads() { return testing::Values(1U, 3U); }
+
  protected:
   ServerTest() : server_(io_, clock_, handler_) {
+    server_.use_io_threads(GetParam());
     handler_.server = &server_;
     handler_.table.add(connection_rows<CommandContext>());
     server_.set_commands(&handler_.table.commands());
@@ -87,16 +109,29 @@ class ServerTest : public testing::Test {
     ASSERT_EQ(::write(fd, bytes.data(), bytes.size()), static_cast<ssize_t>(bytes.size()));
   }
 
+  bool has_threads() const { return server_.io_threads_active(); }
+
+  // Runs the server until it has nothing more to do, and returns how many handlers ran.
+  size_t run() {
+    io_.restart();
+    size_t ran = io_.poll();
+    for (size_t more = has_threads() ? 1 : 0; more > 0 && !io_.stopped(); ran += more) {
+      wait_for_other_threads();
+      more = io_.poll();
+    }
+    return ran;
+  }
+
   // What the client received by the time the server has nothing more to do.
   std::string settle(int fd) {
     std::string received;
     char buffer[4096];
     for (int idle = 0; idle < 3;) {
-      io_.restart();
-      const size_t ran = io_.poll();
-      const ssize_t count = ::read(fd, buffer, sizeof buffer);
-      if (count > 0) received.append(buffer, static_cast<size_t>(count));
-      idle = ran == 0 && count <= 0 ? idle + 1 : 0;
+      const size_t before = received.size(), ran = run();
+      for (ssize_t count = 0; (count = ::read(fd, buffer, sizeof buffer)) > 0;) {
+        received.append(buffer, static_cast<size_t>(count));
+      }
+      idle = ran == 0 && received.size() == before ? idle + 1 : 0;
     }
     return received;
   }
@@ -107,6 +142,7 @@ class ServerTest : public testing::Test {
     char buffer[4096];
     for (int i = 0; i < 50; ++i) {
       server_.serve_meanwhile();
+      if (has_threads()) wait_for_other_threads();
       const ssize_t count = ::read(fd, buffer, sizeof buffer);
       if (count > 0) received.append(buffer, static_cast<size_t>(count));
     }

@@ -5,7 +5,7 @@
 namespace holdfast::server {
 namespace {
 
-class TransportTest : public ServerTest, public testing::WithParamInterface<bool> {
+class TransportTest : public ServerTest {
  protected:
   int connect_with_difficulty() {
     int ends[2];
@@ -17,7 +17,6 @@ class TransportTest : public ServerTest, public testing::WithParamInterface<bool
 };
 
 TEST_P(TransportTest, AnswersWhateverItsTransportWaitsFor) {
-  if (GetParam()) server_.use_io_threads(3, true);
   constexpr int kClients = 12;
   std::vector<int> clients;
   for (int i = 0; i < kClients; ++i) clients.push_back(connect_with_difficulty());
@@ -32,7 +31,6 @@ TEST_P(TransportTest, AnswersWhateverItsTransportWaitsFor) {
 }
 
 TEST_P(TransportTest, ALongMessageForManyLeavesInPieces) {
-  if (GetParam()) server_.use_io_threads(3, true);
   const int first = connect_with_difficulty(), second = connect_with_difficulty();
   for (const int fd : {first, second}) {
     send(fd, "SUBSCRIBE c\r\n");
@@ -47,8 +45,7 @@ TEST_P(TransportTest, ALongMessageForManyLeavesInPieces) {
   EXPECT_TRUE(settle(second) == expected);
 }
 
-INSTANTIATE_TEST_SUITE_P(Io, TransportTest, testing::Bool(),
-                         [](const auto& info) { return info.param ? "OnThreads" : "OnTheExecutor"; });
+INSTANTIATE_TEST_SUITE_P(IoThreads, TransportTest, ServerTest::with_and_without_threads());
 
 }  // namespace
 }  // namespace holdfast::server

@@ -5,7 +5,7 @@ namespace holdfast::server {
 namespace {
 
 // All have sent by the time the loop looks, so they are read together.
-TEST_F(ServerTest, ClientsReadTogetherWithALongCommandAreAnsweredMeanwhile) {
+TEST_P(ServerTest, ClientsReadTogetherWithALongCommandAreAnsweredMeanwhile) {
   constexpr size_t kClients = 40;
   std::vector<int> clients;
   for (size_t i = 0; i < kClients; ++i) clients.push_back(connect());
@@ -27,7 +27,7 @@ TEST_F(ServerTest, ClientsReadTogetherWithALongCommandAreAnsweredMeanwhile) {
   EXPECT_EQ(settle(clients[0]), "$5\r\nearly\r\n");
 }
 
-TEST_F(ServerTest, RepliesOfATurnDoNotWaitForItsLastLongCommand) {
+TEST_P(ServerTest, RepliesOfATurnDoNotWaitForItsLastLongCommand) {
   const int first = connect(), last = connect();
   settle(first);
   std::string meanwhile;
@@ -39,21 +39,20 @@ TEST_F(ServerTest, RepliesOfATurnDoNotWaitForItsLastLongCommand) {
 }
 
 // What it saved has nothing of them, and what they are answered would be taken for kept.
-TEST_F(ServerTest, NothingIsExecutedAfterACommandThatStopsTheLoop) {
+TEST_P(ServerTest, NothingIsExecutedAfterACommandThatStopsTheLoop) {
   std::vector<int> clients;
   for (int i = 0; i < 40; ++i) clients.push_back(connect());
   settle(clients[0]);
   handler_.nest = [&] { io_.stop(); };
   send(clients[0], "NEST\r\n");
   for (size_t i = 1; i < clients.size(); ++i) send(clients[i], "WRITE\r\n");
-  io_.restart();
-  io_.poll();
+  run();
   EXPECT_TRUE(io_.stopped());
   EXPECT_EQ(handler_.offset, 0u);
 }
 
 // It is resumed in a turn that brings more of its bytes: these are not for the command that it executes then.
-TEST_F(ServerTest, ALongCommandOfAResumedClientIsExecutedOnce) {
+TEST_P(ServerTest, ALongCommandOfAResumedClientIsExecutedOnce) {
   const int held = connect(), other = connect();
   settle(held);
   server_.pause(Server::Pause::writes, clock_.now() + Seconds(100));
@@ -75,7 +74,7 @@ TEST_F(ServerTest, ALongCommandOfAResumedClientIsExecutedOnce) {
   EXPECT_EQ(received + settle(held), "+OK\r\n+OK\r\n+PONG\r\n");
 }
 
-TEST_F(ServerTest, AClientKilledByOneThatIsReadWithItExecutesNothing) {
+TEST_P(ServerTest, AClientKilledByOneThatIsReadWithItExecutesNothing) {
   const int killer = connect(), victim = connect(), other = connect();
   send(victim, "CLIENT ID\r\n");
   const std::string id = settle(victim).substr(1);
@@ -88,11 +87,7 @@ TEST_F(ServerTest, AClientKilledByOneThatIsReadWithItExecutesNothing) {
   EXPECT_EQ(handler_.offset, 0u);
 }
 
-// Many clients at once, so that the threads have their share of every turn.
-class ThreadedServerTest : public ServerTest, public testing::WithParamInterface<bool> {};
-
-TEST_P(ThreadedServerTest, AnswersEachClientInOrder) {
-  server_.use_io_threads(4, GetParam());
+TEST_P(ServerTest, AnswersEachClientInOrder) {
   constexpr int kClients = 40;
   std::vector<int> clients;
   for (int i = 0; i < kClients; ++i) clients.push_back(connect());
@@ -110,12 +105,11 @@ TEST_P(ThreadedServerTest, AnswersEachClientInOrder) {
     for (int i = 0; i < kClients; ++i) received[i] += settle(clients[i]);
   }
   EXPECT_EQ(received, expected);
-  EXPECT_GT(server_.stats.threaded_writes, 0u);
-  EXPECT_EQ(server_.stats.threaded_reads > 0, GetParam());
+  EXPECT_EQ(server_.stats.threaded_writes > 0, has_threads());
+  EXPECT_EQ(server_.stats.threaded_reads > 0, has_threads());
 }
 
-TEST_P(ThreadedServerTest, ClosesAndRefusesAsWithoutThreads) {
-  server_.use_io_threads(3, GetParam());
+TEST_P(ServerTest, ClosesAndRefusesManyClientsAtOnce) {
   std::vector<int> clients;
   for (int i = 0; i < 30; ++i) clients.push_back(connect());
   for (size_t i = 0; i < clients.size(); ++i) {
@@ -135,8 +129,7 @@ TEST_P(ThreadedServerTest, ClosesAndRefusesAsWithoutThreads) {
   EXPECT_TRUE(server_.connections().empty());
 }
 
-INSTANTIATE_TEST_SUITE_P(Io, ThreadedServerTest, testing::Bool(),
-                         [](const auto& info) { return info.param ? "ReadingToo" : "Sending"; });
+INSTANTIATE_TEST_SUITE_P(IoThreads, ServerTest, ServerTest::with_and_without_threads());
 
 }  // namespace
 }  // namespace holdfast::server

@@ -6,7 +6,7 @@
 namespace holdfast::server {
 namespace {
 
-TEST_F(ServerTest, DisconnectsWhoseWriteMayNoLongerBeAcknowledged) {
+TEST_P(ServerTest, DisconnectsWhoseWriteMayNoLongerBeAcknowledged) {
   const int writer = connect(), reader = connect(), waiting = connect(), early = connect();
   bool may = true;
   server_.on_acknowledge([&] { return may; });
@@ -31,7 +31,7 @@ TEST_F(ServerTest, DisconnectsWhoseWriteMayNoLongerBeAcknowledged) {
   }
 }
 
-TEST_F(ServerTest, DisownsWritesThatWaitAtTheGate) {
+TEST_P(ServerTest, DisownsWritesThatWaitAtTheGate) {
   const int writer = connect(), reader = connect();
   send(writer, "WRITE\r\n");
   EXPECT_EQ(settle(writer), "");

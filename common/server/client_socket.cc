@@ -1,0 +1,37 @@
+#include "common/server/client_socket.h"
+
+#include <utility>
+
+namespace holdfast::server {
+
+ClientSocket::ClientSocket(boost::asio::io_context& io, IoThreads* threads, std::unique_ptr<net::Transport> transport,
+                           net::StreamEvents& events)
+    : io_(io), events_(events), fd_(transport->fd()), encrypted_(transport->encrypted()) {
+  if (threads == nullptr) {
+    own_.emplace(io, std::move(transport), events);
+  } else {
+    threaded_ = std::make_unique<ThreadedSocket>(*threads, std::move(transport), events);
+  }
+}
+
+void ClientSocket::start() { own_ ? own_->start(net::Stream::Delivery::at_once) : threaded_->wait_readable(); }
+
+void ClientSocket::leave_thread() {
+  if (own_) return;
+  threaded_->hand_back([this](std::unique_ptr<net::Transport> transport) {
+    if (own_.emplace(io_, std::move(transport), events_).fd() >= 0) return start();
+    own_.reset();
+    threaded_->set_failed();
+  });
+}
+
+void ClientSocket::read_again() { threaded_ ? events_.readable() : own_->read_again(); }
+
+void ClientSocket::wait_readable(net::IoStatus wanted) {
+  if (!own_) return threaded_->wait_readable();
+  if (!threaded_) return own_->wait_readable(wanted);
+  if (!threaded_->has_input()) threaded_.reset();
+  read_again();
+}
+
+}  // namespace holdfast::server

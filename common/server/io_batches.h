@@ -1,0 +1,91 @@
+// What the executor and an I/O thread send to each other. They share no other memory.
+//
+// A client's socket is known by its slot, a number that the executor uses again only after the event `closed`.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <memory>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "common/net/transport.h"
+#include "common/server/parsed_input.h"
+
+namespace holdfast::server {
+
+// The executor hands a thread at most this much output of one client before the thread has reported it as sent.
+inline constexpr size_t kSendWindow = size_t{512} * 1024;
+
+struct Order {
+  enum class Kind : uint8_t {
+    adopt,         // takes the batch's next transport
+    read,          // allows one read, so a client's input waits in its socket while the executor is behind
+    send,          // sends the batch's next `size` bytes
+    confirm,       // asks for the event `sent` once everything is sent
+    free_buffers,  // the client is idle
+    hand_back,     // asks for the transport once everything is sent
+    close,
+  };
+  Kind kind;
+  uint32_t slot;
+  uint32_t size = 0;
+};
+
+// From the executor to a thread.
+struct OrderBatch {
+  void clear() {
+    orders.clear();
+    bytes.clear();
+    transports.clear();
+  }
+
+  std::vector<Order> orders;
+  std::string bytes;
+  std::vector<std::unique_ptr<net::Transport>> transports;
+  OrderBatch* next = nullptr;
+};
+
+struct IoEvent {
+  enum class Kind : uint8_t {
+    input,        // `size` bytes from `begin` on
+    sent,         // `size` more bytes have been sent, and the socket is not full
+    full,         // `size` more bytes have been sent, and the socket is full
+    ended,        // the client sends no more
+    failed,       // the connection is lost
+    handed_back,  // the transport is the batch's number `begin`
+    closed,
+  };
+  Kind kind;
+  uint32_t slot;
+  uint32_t size = 0, begin = 0;
+  uint32_t first_request = 0, request_count = 0;  // of input
+  uint32_t transport_bytes = 0;                   // the memory that the transport holds now
+};
+
+// From a thread to the executor.
+struct EventBatch {
+  void clear() {
+    events.clear();
+    used = 0;
+    requests.clear();
+    arguments.clear();
+    transports.clear();
+  }
+  ParsedInput input_of(const IoEvent& event) const {
+    return {.bytes = {bytes.get() + event.begin, event.size},
+            .requests = {requests.data() + event.first_request, event.request_count},
+            .arguments = arguments.data()};
+  }
+
+  std::vector<IoEvent> events;
+  std::unique_ptr<char[]> bytes;  // does not move while any are used, because the arguments point into it
+  size_t capacity = 0, used = 0;
+  std::vector<ParsedRequest> requests;
+  std::vector<std::string_view> arguments;
+  std::vector<std::unique_ptr<net::Transport>> transports;
+  EventBatch* next = nullptr;
+};
+
+}  // namespace holdfast::server

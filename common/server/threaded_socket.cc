@@ -1,0 +1,113 @@
+#include "common/server/threaded_socket.h"
+
+#include <algorithm>
+#include <utility>
+
+namespace holdfast::server {
+
+ThreadedSocket::ThreadedSocket(IoThreads& threads, std::unique_ptr<net::Transport> transport, net::StreamEvents& events)
+    : threads_(threads),
+      events_(events),
+      transport_bytes_(transport->memory_bytes()),
+      place_(threads.adopt(*this, std::move(transport))) {}
+
+ThreadedSocket::~ThreadedSocket() { threads_.close(place_); }
+
+void ThreadedSocket::notice(const IoEvent& event, EventBatch& batch) {
+  transport_bytes_ = event.transport_bytes;
+  switch (event.kind) {
+    case IoEvent::Kind::input:
+      input_ = batch.input_of(event);
+      reading_ = buffers_freed_ = false;
+      return events_.readable();
+    case IoEvent::Kind::sent:
+    case IoEvent::Kind::full:
+      unconfirmed_ -= event.size;
+      full_ = event.kind == IoEvent::Kind::full;
+      if (!full_) wake_writer();
+      return;
+    case IoEvent::Kind::ended:
+      after_input_ = net::IoStatus::ended;
+      return events_.readable();
+    case IoEvent::Kind::failed:
+      after_input_ = net::IoStatus::failed;
+      break;
+    case IoEvent::Kind::handed_back:
+      receiver_(std::move(batch.transports[event.begin]));
+      break;
+    case IoEvent::Kind::closed:
+      return;
+  }
+  events_.readable();
+  wake_writer();
+}
+
+// --- Input.
+
+net::Transfer ThreadedSocket::read_some(std::span<char> to) {
+  if (input_.bytes.empty()) return {.status = after_input_};
+  return consumed(input_.bytes.copy(to.data(), to.size()));
+}
+
+net::Transfer ThreadedSocket::skip_input() { return consumed(input_.bytes.size()); }
+
+net::Transfer ThreadedSocket::consumed(size_t count) {
+  input_ = {.bytes = input_.bytes.substr(count)};
+  if (input_.bytes.empty() && !kept_.empty()) std::string().swap(kept_);
+  const bool more = !input_.bytes.empty() || after_input_ != net::IoStatus::wants_read;
+  return {.count = count, .status = more ? net::IoStatus::done : net::IoStatus::drained};
+}
+
+// More input may have been delivered since the last read, while the client's command served other clients.
+void ThreadedSocket::wait_readable() {
+  if (!input_.bytes.empty() || after_input_ != net::IoStatus::wants_read) return events_.readable();
+  if (!std::exchange(reading_, true)) threads_.order(place_, Order::Kind::read);
+}
+
+// --- Output.
+
+net::Transfer ThreadedSocket::write_some(std::string_view bytes) {
+  if (after_input_ == net::IoStatus::failed) return {.status = net::IoStatus::failed};
+  if (full_ || receiver_ || unconfirmed_ == kSendWindow) return {.status = net::IoStatus::wants_write};
+  bytes = bytes.substr(0, kSendWindow - unconfirmed_);
+  threads_.send(place_, bytes);
+  unconfirmed_ += bytes.size();
+  buffers_freed_ = false;
+  return {.count = bytes.size()};
+}
+
+net::Transfer ThreadedSocket::write_pieces(std::span<iovec> pieces) {
+  size_t count = 0;
+  for (const iovec& piece : pieces) {
+    const net::Transfer written = write_some({static_cast<const char*>(piece.iov_base), piece.iov_len});
+    if (written.status != net::IoStatus::done && count == 0) return written;
+    count += written.count;
+    if (written.count < piece.iov_len) break;
+  }
+  return {.count = count};
+}
+
+bool ThreadedSocket::confirm_sent() {
+  if (unconfirmed_ == 0 || after_input_ == net::IoStatus::failed) return true;
+  threads_.order(place_, Order::Kind::confirm);
+  wait_writable();
+  return false;
+}
+
+void ThreadedSocket::wake_writer() {
+  if (std::exchange(waits_writable_, false)) events_.writable();
+}
+
+void ThreadedSocket::free_buffers() {
+  if (transport_bytes_ > 0 && !std::exchange(buffers_freed_, true)) threads_.order(place_, Order::Kind::free_buffers);
+}
+
+size_t ThreadedSocket::memory_bytes() const {
+  return sizeof *this + transport_bytes_ + kept_.size() + (full_ ? unconfirmed_ : 0);
+}
+
+void ThreadedSocket::hand_back(Receiver receiver) {
+  if (!std::exchange(receiver_, std::move(receiver))) threads_.order(place_, Order::Kind::hand_back);
+}
+
+}  // namespace holdfast::server
