@@ -112,7 +112,7 @@ proxy:
 # For all pods. On OpenShift, which assigns the IDs, set fsGroup to null.
 podSecurityContext:
   runAsNonRoot: true
-  fsGroup: 999
+  fsGroup: 102
   fsGroupChangePolicy: OnRootMismatch
   seccompProfile: {type: RuntimeDefault}
 

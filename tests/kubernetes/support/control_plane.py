@@ -25,6 +25,8 @@ API = f"https://{MACHINE}:6443"
 DIRECT_DOMAIN, CACHED_DOMAIN = "cluster.local", "cached.local"
 REPOSITORY, REDIS_IMAGE, PAUSE_IMAGE = "registry.example.com/holdfast", "localhost/redis:bed", "localhost/pause:bed"
 ADDRESSES = pathlib.Path("/var/lib/cni/networks/bed")  # a file for each address that a pod has
+# On a real cluster, the control plane and Helm have other machines. Here they must not take the processor from the pods.
+YIELDING = ("nice", "-n", "10")
 _children = {}
 
 
@@ -71,8 +73,8 @@ def _write(name, content):
 def _spawn(program, **options):
     flags = [f"--{name.replace('_', '-')}={value}" for name, value in options.items()]
     with open(f"/var/log/{program}.log", "w") as log:
-        _children[program] = subprocess.Popen([program, *flags], stdin=subprocess.DEVNULL, stdout=log, stderr=log, cwd=CONFIG,
-                                              start_new_session=True)
+        _children[program] = subprocess.Popen([*YIELDING, program, *flags], stdin=subprocess.DEVNULL, stdout=log, stderr=log,
+                                              cwd=CONFIG, start_new_session=True)
     _write(f"{program}.pid", str(_children[program].pid))
 
 

@@ -31,7 +31,7 @@ def image_of(name, programs, entry_point=()):
     config = {
         "os": "linux",
         "architecture": {"x86_64": "amd64", "aarch64": "arm64"}[platform.machine()],
-        "config": {"User": "999:999", "Env": ["PATH=/usr/bin"], "Entrypoint": list(entry_point)},
+        "config": {"User": "101:102", "Env": ["PATH=/usr/bin"], "Entrypoint": list(entry_point)},
         "rootfs": {"type": "layers", "diff_ids": [f"sha256:{hashlib.sha256(layer).hexdigest()}"]},
     }
     manifest = [{"RepoTags": [name], "Config": "config", "Layers": ["layer"]}]

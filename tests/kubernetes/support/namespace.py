@@ -1,6 +1,7 @@
 """A Kubernetes namespace for one test: it enforces the restricted profile, provides volumes, and keeps the pods' logs."""
 
 import contextlib
+import http.client
 import json
 import os
 import pathlib
@@ -27,7 +28,7 @@ class Namespace:
         here = {"matchExpressions": [{"key": "kubernetes.io/hostname", "operator": "In", "values": [HOST_NAME]}]}
         for ordinal in range(count):
             name = f"{self.name}-{stateful_set}-{ordinal}"
-            os.makedirs(f"/var/lib/volumes/{name}")
+            os.makedirs(f"/var/lib/volumes/{name}/lost+found", 0o700)  # as on a new ext4 volume
             api("/api/v1/persistentvolumes", "POST", {"metadata": {"name": name}, "spec": {
                 "claimRef": {"namespace": self.name, "name": f"data-{stateful_set}-{ordinal}"},
                 "local": {"path": f"/var/lib/volumes/{name}"}, "nodeAffinity": {"required": {"nodeSelectorTerms": [here]}},
@@ -46,8 +47,18 @@ class Namespace:
             api(f"/api/v1/persistentvolumes/{name}", "DELETE")
 
     def _follow_pods(self):
-        with open_api(f"{self.path}/pods?watch=true&timeoutSeconds=3600", timeout=None) as events:
+        while not self._removed.is_set():  # The API server may end a watch at any time.
+            with contextlib.suppress(OSError, http.client.HTTPException):
+                self._watch_pods()
+
+    def _watch_pods(self):
+        listed = api(f"{self.path}/pods")
+        self.pods = {pod["metadata"]["name"]: pod for pod in listed["items"]}
+        query = f"watch=true&timeoutSeconds=30&resourceVersion={listed['metadata']['resourceVersion']}"
+        with open_api(f"{self.path}/pods?{query}") as events:
             for event in map(json.loads, events):
+                if event["type"] == "ERROR":
+                    return
                 pod, pods = event["object"], dict(self.pods)
                 pods[pod["metadata"]["name"]] = pod
                 if event["type"] == "DELETED":

@@ -10,7 +10,7 @@ import socket
 import subprocess
 import time
 
-from control_plane import REPOSITORY, api
+from control_plane import REPOSITORY, YIELDING, api
 from harness import ROOT, Failure, poll
 from proxies import PlainClient
 
@@ -79,8 +79,8 @@ class Release:
         """Installs or upgrades the release, without waiting for the pods."""
         self.say(f"helm {changes}")
         values = _merged(self.values, changes)
-        done = subprocess.run(["helm", "upgrade", "--install", NAME, CHART, "--namespace", self.namespace.name, "--values", "-"],
-                              input=json.dumps(values), capture_output=True, text=True, check=False)
+        command = [*YIELDING, "helm", "upgrade", "--install", NAME, CHART, "--namespace", self.namespace.name, "--values", "-"]
+        done = subprocess.run(command, input=json.dumps(values), capture_output=True, text=True, check=False)
         if done.returncode != 0:
             raise Failure(done.stderr)
         self.values = values
@@ -246,10 +246,10 @@ class Release:
 
     def primary(self):
         def find():
-            return [member for member in self.members() if self.node(member).info()["role_state"] == "primary"]
+            found = [member for member in self.members() if self.node(member).info()["role_state"] == "primary"]
+            return len(found) == 1 and found
 
-        (member,) = poll(find, 10, "there is a primary")
-        return member
+        return poll(find, 10, "exactly one node calls itself the primary", 0.1)[0]
 
     def move_primary(self, member):
         def moved():
