@@ -256,12 +256,13 @@ def test_primary_is_late(release, witnesses):
 def test_swap_addresses(release, witnesses):
     start_with_primary(release, witnesses, 1)
     swapped = [release.address(member) for member in (1, 2, 0)]
+    latest = ADDRESSES / "last_reserved_ip.0"
     release.run_pods(0)
     witnesses.all_pods_were_lost()
     for member, address in enumerate(swapped):
         poll(lambda: not (ADDRESSES / address).exists(), 30, f"{address} is free")
-        (ADDRESSES / "last_reserved_ip.0").write_text(str(ipaddress.ip_address(address) - 1))  # The next pod gets the one after it.
+        latest.write_text(str(ipaddress.ip_address(address) - 1))  # The next pod gets the one after it.
         release.run_pods(member + 1)
-        poll((ADDRESSES / address).exists, 30, f"{address} is taken")
+        poll(lambda: latest.read_text() == address, 30, f"{address} is taken")
     witnesses.judge(pause=60)
     assert [release.address(member) for member in range(3)] == swapped

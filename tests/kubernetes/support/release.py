@@ -215,8 +215,8 @@ class Release:
         own, address = infos[primary], self.address(primary)
         if own["connected_slaves"] != str(self.size - 1):
             return f"the primary has {own['connected_slaves']} replicas"
-        if self.strict and (own["strict_state"], own["strict_voters"]) != ("on", str(self.size)):
-            return f"strict mode is {own['strict_state']} with {own['strict_voters']} voters"
+        if self.strict and (own["strict_state"], own.get("strict_voters")) != ("on", str(self.size)):
+            return f"strict mode is {own['strict_state']} with {own.get('strict_voters')} voters"
         for member, info in infos.items():
             if member != primary and (info["master_host"], info["master_link_status"]) != (address, "up"):
                 return f"node {member} follows {info['master_host']}, and its link is {info['master_link_status']}"
