@@ -173,6 +173,8 @@ void set_up_signals() {
     ::signal(SIGCHLD, SIG_IGN);
     while (::waitpid(-1, nullptr, WNOHANG) > 0) {
     }
+    // The kernel also discards the signals for which PID 1 has no handler. These last until the server installs its own.
+    for (const int number : {SIGTERM, SIGINT}) ::signal(number, [](int received) { ::_exit(128 + received); });
   }
 #if !defined(__SANITIZE_ADDRESS__) && !defined(__SANITIZE_THREAD__)
   void* warm_up[1];

@@ -18,6 +18,7 @@ from hosts import available
 pytestmark = [pytest.mark.ours, pytest.mark.skipif(bool(available()), reason=available() or "")]
 MB = 1 << 20
 WARNING = "has a memory limit (cgroup)"
+NEW_PID_NAMESPACE = ["unshare", "--pid", "--fork", "--kill-child", "--mount-proc"]
 
 
 def limited(space, megabytes):
@@ -83,7 +84,7 @@ def as_pid_1(space):
     started = []
 
     def run(role, conf):
-        server = start(space, ["unshare", "--pid", "--fork", "--kill-child", "--mount-proc"], role, conf)
+        server = start(space, NEW_PID_NAMESPACE, role, conf)
         server.wait_log("pid=1\\b")
         poll(lambda: socket.create_connection(server.address), 20, "it accepts connections").close()
         started.append((server, *children(server.pid)))
@@ -105,6 +106,15 @@ def test_pid_1_reaps_orphans(as_pid_1, role):
         assert probe.wait() == 0
         assert len(children(pid)) == 3
     poll(lambda: not children(pid), 20, "no zombie remains")
+
+
+def test_sigterm_ends_pid_1_while_it_is_starting(space):
+    """Kubernetes sends the signal only once, and then waits for the whole grace period."""
+    os.mkfifo(space.folder / "password")  # Opening it blocks the start.
+    node = start(space, NEW_PID_NAMESPACE, "node", f"requirepass-file {space.folder}/password\n")
+    node.wait_log("pid=1\\b")
+    os.kill(*children(node.pid), signal.SIGTERM)
+    assert node.wait_exit() == 128 + signal.SIGTERM
 
 
 def test_a_sentinel_as_pid_1_gets_the_exit_status_of_its_scripts(space, as_pid_1):
