@@ -38,6 +38,7 @@ MonitoredPrimaryFacts facts_of(const PrimarySummary& primary, const Sentinel& co
   facts.sentinels = static_cast<unsigned>(primary.sentinels);
   facts.ok_sentinels = static_cast<unsigned>(primary.usable_sentinels);
   facts.quorum_reachable = primary.quorum_reachable;
+  facts.peer_reaches_more = primary.peer_reaches_more;
   const auto verdict = core.check_quorum(primary.name);
   facts.quorum_message = verdict ? *verdict : verdict.error().text;
   facts.config_epoch = primary.config_epoch.value;

@@ -77,10 +77,11 @@ struct MonitoredPrimaryFacts {
   unsigned votes_needed = 0;  // for a failover: a majority, and at least the quorum
   unsigned replicas = 0;
   unsigned ok_replicas = 0;
-  unsigned sentinels = 1;         // with this one
-  unsigned ok_sentinels = 1;      // with this one
-  bool quorum_reachable = false;  // CKQUORUM says OK
-  std::string quorum_message;     // CKQUORUM's text
+  unsigned sentinels = 1;          // with this one
+  unsigned ok_sentinels = 1;       // with this one
+  bool quorum_reachable = false;   // CKQUORUM says OK
+  std::string quorum_message;      // CKQUORUM's text
+  bool peer_reaches_more = false;  // as in PrimarySummary
   uint64_t config_epoch = 0;
   Millis down_after{0}, failover_timeout{0};
   unsigned parallel_syncs = 1;

@@ -28,6 +28,8 @@ constexpr std::string_view kSilentReason = "the event loop is stalled";
 std::string_view why_not_joined(const MonitoredPrimaryFacts& primary) {
   if (primary.address.port == 0) return "the group has no primary yet";
   if (!primary.quorum_reachable) return "quorum or majority cannot be reached";
+  // If that sentinel's member stopped next, the rest might be cut off from each other, as by different passwords.
+  if (primary.peer_reaches_more) return "another sentinel reaches a node that this one cannot";
   return primary.strict && !primary.strict->is_keeper ? "this sentinel does not keep the membership record yet" : "";
 }
 

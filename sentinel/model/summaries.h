@@ -29,7 +29,8 @@ struct PrimarySummary {
   size_t usable_replicas = 0;   // not down
   size_t usable_sentinels = 0;  // not down, with this one
   uint32_t quorum = 0;
-  bool quorum_reachable = false;  // what CKQUORUM says
+  bool quorum_reachable = false;   // what CKQUORUM says
+  bool peer_reaches_more = false;  // in a joined group, another sentinel reaches more nodes than this one
   Epoch config_epoch;
   std::string failover_state;  // "none" ... "update_config"
   Millis down_after{0}, failover_timeout{0};

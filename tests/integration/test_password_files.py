@@ -1,6 +1,8 @@
 """Passwords from files: requirepass-file, masterauth-file and sentinel-pass-file, updated as Kubernetes updates a Secret."""
 
+import contextlib
 import hashlib
+import http.client
 import itertools
 import subprocess
 import threading
@@ -227,6 +229,36 @@ def test_a_direct_change_lets_a_rolling_update_finish(space):
         site.restart(second)
         site.restart(primary)
     assert_no_trace(space)
+
+
+def test_a_direct_change_holds_a_rolling_update_until_every_pod_has_the_password(space):
+    """If the primary's pod stopped earlier, the other two could not log in to each other, and both would be promoted."""
+    site = Site(space)
+    primary = site.wait_settled()
+    replaced, late = (pod for pod in site.pods if pod is not primary)
+    port = free_port()
+
+    def check():
+        with contextlib.closing(http.client.HTTPConnection("127.0.0.1", port, timeout=patience(5))) as connection:
+            connection.request("GET", "/joinedz")
+            response = connection.getresponse()
+            return response.status, response.read().decode()
+
+    def waits_for_the_late_pod():
+        status, text = check()
+        assert status == 503
+        return "another sentinel reaches a node that this one cannot" in text
+
+    replaced.stop()
+    replaced.update(NEW)
+    with open(replaced.sentinel.folder / f"{replaced.sentinel.name}.conf", "a") as conf:
+        print(f"http-port {port}", file=conf)
+    replaced.start(site.conf)
+    primary.update(NEW)
+    poll(lambda: waits_for_the_late_pod() and replaced.node.info("replication").get("master_link_status") == "up", 30,
+         "the replaced pod follows the primary, but has not joined")
+    late.update(NEW)
+    poll(lambda: check()[0] == 200, 30, "the replaced pod has joined")
 
 
 def test_a_sentinel_logs_in_once_the_node_accepts_its_auth_pass(space):

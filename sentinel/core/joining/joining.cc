@@ -75,9 +75,11 @@ void Joining::count_members(Step& step, MonitoredPrimary& p, std::span<const Mem
   size_ = options_.size;
   for (const MemberReport& report : reports) size_ = std::max(size_, report.group_size);
   std::vector<NamedNode> nodes = present_nodes(p, step.now);
+  JoinedGroup& joined = *p.joined;
+  joined.peer_reaches_more =
+      std::ranges::any_of(reports, [&](const MemberReport& report) { return report.nodes.size() > nodes.size(); });
   std::erase_if(nodes, [](const NamedNode& node) { return node.loading; });
   has_majority_of_nodes_ = nodes.size() >= majority_of(options_.size);
-  JoinedGroup& joined = *p.joined;
   joined.has_all_nodes = nodes.size() >= size_;
   joined.primary_has_left =
       joined.has_all_nodes && std::ranges::find(nodes, p.node->address, &NamedNode::address) == nodes.end();

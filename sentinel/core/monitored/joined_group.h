@@ -17,6 +17,7 @@ struct JoinedGroup {
   bool has_all_nodes = false;      // group-size nodes are present, so no other node needs to be waited for
   bool has_all_sentinels = false;  // the same for the sentinels
   bool primary_has_left = false;   // all nodes are present, and none of them is at the primary's address
+  bool peer_reaches_more = false;  // another sentinel reaches more nodes than this one
   bool is_searching = true;        // the missing nodes have not had down-after-milliseconds to be found
   bool may_found = false;          // no member has a group ID, and enough nodes are present to draw one
   std::string missing{};           // what prevents the election of a primary while there is none, for operators

@@ -144,6 +144,9 @@ TEST(SentinelHealth, HasJoinedOnceItCouldVoteEvenIfThePrimaryIsDown) {
   group.quorum_reachable = false;
   EXPECT_EQ(ask(facts, "/joinedz").status, 503u);
   group.quorum_reachable = true;
+  group.peer_reaches_more = true;
+  EXPECT_EQ(ask(facts, "/joinedz").status, 503u);
+  group.peer_reaches_more = false;
   group.address.port = 0;
   EXPECT_EQ(ask(facts, "/joinedz").status, 503u);
 }
