@@ -1,12 +1,11 @@
 """What the append-only file costs: every fsync takes 1 ms longer, for each make by the same shim (slow_fsync.cc)."""
 
-import contextlib
 import functools
 
 import machine
 from clients import load, redis_benchmark
-from saving import ON_BOTH_CORES
-from servers import BIN, FLOOR
+from saving import ON_BOTH_CORES, SHARED_CORES
+from servers import BIN, FLOOR, Server
 
 WRITES = "`always`, 50 clients writing"
 WRITES_SHARED = f"{WRITES}, {ON_BOTH_CORES}"
@@ -25,7 +24,7 @@ KEPT = ("p50_us", "p99_us", "p999_us", "max_us", "server_busy", "load_busy")
 
 def aof(bench):
     always(bench, WRITES, more=(from_afar, by_redis_benchmark, reads_beside_writes))
-    always(bench, WRITES_SHARED, shared=True)
+    always(bench, WRITES_SHARED, **SHARED_CORES)
     with machine.journaled_disk() as folder:
         if folder is None:
             bench.note(f"not measured: {WRITES_JOURNALED} (mounting needs root)")
@@ -39,19 +38,19 @@ def aof(bench):
 def always(bench, writes, more=(), environment=SLOW_DISK, **place):
     """50 clients writing, and then `more` loads on the same servers."""
     timing = {"seconds": bench.size(2, 1, 0.3), "warmup": bench.size(0.4, 0.3, 0.1), "keys": bench.keys()}
-    with contextlib.ExitStack() as stack:
-        servers = []
-        for index, make in enumerate(bench.in_turn()):
-            server = bench.start(make, index, environment=environment, **place, appendonly="yes",
-                                 appendfsync="always", **NO_REWRITE)  # fmt: skip
-            servers.append(stack.enter_context(server))
-            if make.name == FLOOR:
-                continue
-            load(servers[-1], "SET key:{seq} {value}", requests=bench.keys(), pipeline=32, connections=200)
-        for piece, server in bench.in_pieces(servers):
-            record(bench, writes, server, piece, load(server, SET, connections=50, seed=piece + 1, **timing))
-            for measure in more:
-                measure(bench, server, piece, timing)
+
+    def turn(server, piece):
+        record(bench, writes, server, piece, load(server, SET, connections=50, seed=piece + 1, **timing))
+        for measure in more:
+            measure(bench, server, piece, timing)
+
+    def fill(server):
+        if server.make.name != FLOOR:
+            load(server, "SET key:{seq} {value}", requests=bench.keys(), pipeline=32, connections=200)
+
+    options = {"environment": environment, "appendonly": "yes", "appendfsync": "always", **place, **NO_REWRITE}
+    with bench.paused_servers(fill, floor=True, **options) as servers:
+        bench.take_turns(writes, servers, turn)
 
 
 def from_afar(bench, server, piece, timing):
@@ -89,7 +88,7 @@ def everysec(bench):
     timing = {"seconds": bench.size(0.6, 0.5, 0.2), "warmup": bench.size(0.15, 0.1, 0.05), "keys": bench.keys()}
     for make in bench.in_turn(floor=False):
         logging = {"appendonly": "yes", "appendfsync": "everysec", **NO_REWRITE}
-        with bench.start(make, 0) as off, bench.start(make, 1, **logging) as on:
+        with Server(make) as off, Server(make, **logging) as on:
             for server in (off, on):
                 load(server, "SET key:{seq} {value}", requests=bench.keys(), pipeline=32)
                 server.pause()

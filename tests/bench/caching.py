@@ -4,8 +4,7 @@ import contextlib
 import threading
 
 from clients import load
-from servers import Connection, Failure
-from tls_works import record
+from servers import Connection, Failure, Server
 
 ONE, MANY = "1M keys read by 1 tracking client", "1M keys read by 100 tracking clients"
 READ, WRITE = "GET by tracking clients, pipeline 32", "SET of keys that a client has read, pipeline 32"
@@ -46,19 +45,11 @@ def caching(bench):
     keys = bench.keys()
     requests = reads(keys)
     for make in bench.in_turn(floor=False):
-        with filled(bench, make) as server:
+        with Server(make, tracking_table_max_keys=0) as server:
+            bench.fill(server)
             memory(bench, server, requests)
-    with contextlib.ExitStack() as stack:
-        servers = [stack.enter_context(filled(bench, make, index)) for index, make in enumerate(bench.in_turn(floor=False))]
-        for piece, server in bench.in_pieces(servers):
-            speed(bench, server, piece, requests)
-
-
-@contextlib.contextmanager
-def filled(bench, make, index=0):
-    with bench.start(make, index, tracking_table_max_keys=0) as server:
-        load(server, "SET key:{seq} {value}", requests=bench.keys(), pipeline=32)
-        yield server
+    with bench.paused_servers(bench.fill, tracking_table_max_keys=0) as servers:
+        bench.take_turns("reads and writes of tracked keys", servers, lambda server, piece: speed(bench, server, piece, requests))
 
 
 def memory(bench, server, requests):
@@ -74,14 +65,14 @@ def speed(bench, server, piece, requests):
     """The writes leave nothing that is tracked, so that all pieces begin alike."""
     options = {"connections": 50, "pipeline": 32, "keys": bench.keys(), "seed": bench.round + 1}
     timing = {"seconds": bench.size(1, 0.7, 0.5), "warmup": bench.size(0.2, 0.2, 0.05)}
-    record(bench, READ, server, piece, load(server, "GET key:{key}", first="CLIENT TRACKING ON", **timing, **options))
+    bench.record_load(READ, server, piece, load(server, "GET key:{key}", first="CLIENT TRACKING ON", **timing, **options))
     with Reader(server.port) as reader:
         reader.finish(requests)
         heard = []
         thread = threading.Thread(target=lambda: heard.append(reader.take()))
         thread.start()
         try:
-            record(bench, WRITE, server, piece, load(server, "SET key:{seq} {value}", requests=bench.keys(), **options))
+            bench.record_load(WRITE, server, piece, load(server, "SET key:{seq} {value}", requests=bench.keys(), **options))
         finally:
             reader.socket.sendall(b"ECHO finished\r\n")
             thread.join()

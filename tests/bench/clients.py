@@ -4,12 +4,16 @@ import contextlib
 import csv
 import itertools
 import json
+import os
 import signal
 import subprocess
+import time
 
 import machine
 from servers import BIN, Failure
 
+# bench_stall sets aside each stall in which the machine's host took any time. No host explains a longer one than this.
+HOST_MS = 100
 
 _seeds = itertools.count(1)
 
@@ -19,10 +23,11 @@ def load_anew(server, *commands, **options):
     return load(server, *commands, seed=next(_seeds), **options)
 
 
-def load(server, *commands, **options):
-    """Runs bench_load to its end; an option is its flag with underscores. Error replies are a Failure."""
+def load(server, *commands, others=(), **options):
+    """Runs bench_load to its end; an option is its flag with underscores. Error replies are a Failure. What `others`, more
+    servers, use is not noise."""
     flags = [f"--{name.replace('_', '-')}={value}" for name, value in options.items()]
-    watch = machine.NoiseWatch([server.pid])
+    watch = machine.NoiseWatch([server.pid, *(other.pid for other in others)])
     done = subprocess.run(
         [BIN / "bench_load", f"--port={server.port}", f"--server={server.pid}", *flags, *commands],
         capture_output=True, text=True, check=False, preexec_fn=machine.pinned_to(server.load_cores),
@@ -34,8 +39,9 @@ def load(server, *commands, **options):
         raise Failure(f"{server.make.name} answered {figures['first_error']!r} to {commands[0]!r}")
     figures["noise"] = watch.share()
     # Above 1 the load, not the server, is what limits the throughput.
-    figures["load_busy"] = figures["load_cpu_seconds"] / figures["seconds"]
-    figures["server_busy"] = figures["server_cpu_seconds"] / figures["seconds"]
+    seconds = max(figures["seconds"], 1e-9)  # A pause of the machine may cover all of a tiny load.
+    figures["load_busy"] = figures["load_cpu_seconds"] / seconds
+    figures["server_busy"] = figures["server_cpu_seconds"] / seconds
     return figures
 
 
@@ -67,6 +73,9 @@ def pinging(server, interval_us=500, others=()):
     )  # fmt: skip
     figures = {}
     try:
+        # It starts its threads once it is connected and handles SIGTERM.
+        while process.poll() is None and len(os.listdir(f"/proc/{process.pid}/task")) == 1:
+            time.sleep(0.005)
         yield figures
         process.send_signal(signal.SIGTERM)
         output, errors = process.communicate(timeout=150)
@@ -77,4 +86,5 @@ def pinging(server, interval_us=500, others=()):
     if process.returncode != 0:
         raise Failure(f"{server.make.name}: {errors.strip()}")
     figures.update(json.loads(output))
+    figures["longest_ms"] = max([figures["max_ms"], *(stall["ms"] for stall in figures["stolen"] if stall["ms"] > HOST_MS)])
     figures["noise"] = watch.share()

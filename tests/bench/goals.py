@@ -1,34 +1,43 @@
 """The goals that the figures are held against: each gives what was measured in words, and whether it is enough."""
 
 import statistics
+from collections.abc import Iterator
 
 from aof_works import EVERYSEC, READS, WRITES, WRITES_BENCHMARK, WRITES_DISTANT, WRITES_JOURNALED, WRITES_SHARED
 from caching import MANY, ONE
-from memory_kinds import KINDS
+from figures import Figures
+from headlines import synchronous_share
+from memory_kinds import KINDS, LISTS, SORTED_SETS, STRINGS
 from saving import ON_BOTH_CORES
+from servers import FLOOR, OURS, PEERS, REDIS
 from stalls import IDLE, WRITES as WRITES_ALONE
+from threads import MAIN_THREAD_WORKS
 from tls_works import GET, GET_PIPELINED, HANDSHAKES, IDLE as IDLE_TLS
-from works import SCRIPT_WORKS, STRING_WORKS
+from works import INCR, SCRIPT_WORKS
 
-PLAIN = [work.title for work in STRING_WORKS if work.pipeline == 1]
-PIPELINED = [work.title for work in STRING_WORKS if work.pipeline > 1]
+OLD_REDIS = "Redis 7.0"
+PLAIN = ["SET", "GET"]
+PIPELINED = [f"{work}, pipeline 32" for work in PLAIN]
 # Server CPU for a request, of redis-server's, at most.
 TYPES = {"ZRANK in 1M, pipeline 32": 0.35} | {
     f"{work}, pipeline 32": 0.67
     for work in ("LPUSH", "HSET", "SADD", "XADD", "LRANGE of 100", "ZRANGE of 100", "MGET of 100", "ZADD to 1M")
 }
+Judged = tuple[str, str, bool | None]
 
 
-def goals(figures):
-    """Yields (goal, measured, met) for what was measured; `figures` is a report.Figures."""
+def goals(figures: Figures, names: dict[str, str]) -> Iterator[Judged]:
+    """Yields (goal, measured, met) for what one group measured. A margin over redis-server refers to OLD_REDIS, so `met` is
+    None if another version ran."""
 
-    def ratio(goal, work, metric, bound, against="redis", more=False):
-        value = figures.ratio(work, "holdfast", against, metric)
-        if value is not None:
-            yield goal, f"{value:.2f}", (value >= bound if more else value <= bound)
+    def ratio(goal, work, metric, bound, against=REDIS, more=False):
+        if spread := figures.ratio(work, OURS, against, metric):
+            applies = bound == 1 or against != REDIS or names[REDIS] == OLD_REDIS
+            yield goal, f"{spread.median:.2f}", (spread.median >= bound if more else spread.median <= bound) if applies else None
 
+    yield from beside_current_peers(figures, names)
     for work in PLAIN:
-        yield from ratio(f"{work}: server CPU at most 1.18 of the floor's", work, "cpu_us", 1.18, against="floor")
+        yield from ratio(f"{work}: server CPU at most 1.05 of the floor's", work, "cpu_us", 1.05, against=FLOOR)
         yield from ratio(f"{work}: server CPU below redis-server's", work, "cpu_us", 1.0)
         yield from ratio(f"{work}: throughput not below redis-server's", work, "per_second", 1.0, more=True)
         yield from ratio(f"{work}: p99 not above redis-server's", work, "p99_us", 1.0)
@@ -63,6 +72,20 @@ def goals(figures):
         yield from ratio(f"{work}: memory not above redis-server's", work, "bytes_each", 1.0)
     for work in figures.works("count"):
         yield from ratio(f"{work}: not fewer than redis-server's", work, "count", 1.0, more=True)
+
+
+def beside_current_peers(figures: Figures, names: dict[str, str]) -> Iterator[Judged]:
+    margins = [(work, "cpu_us", 0.4, "server CPU") for work in (*PIPELINED, INCR.title)]
+    margins += [(kind.title, "bytes_per_key", 0.75, "memory") for kind in (STRINGS, LISTS, SORTED_SETS)]
+    for work, metric, bound, what in margins:
+        ratios = [spread.median for peer in PEERS if names[peer] != OLD_REDIS and (spread := figures.ratio(work, OURS, peer, metric))]
+        if ratios:
+            yield f"{work}: {what} at most {bound} of the better peer's", f"{max(ratios):.2f}", max(ratios) <= bound
+    for work, bound in zip(MAIN_THREAD_WORKS, (1.0, 0.5)):
+        if spread := figures.spread(work, OURS, "main_us"):
+            yield f"{work}: at most {bound} µs on the main thread", f"{spread.median:.2f}", spread.median <= bound
+    if share := synchronous_share(figures, OURS):
+        yield "strict mode, pipeline 32: at least 0.8 of plain mode's throughput", f"{share.median:.2f}", share.median >= 0.8
 
 
 def stalls_each_time(work, stall, quiet):
@@ -109,7 +132,7 @@ def bounded(figures):
             yield f"{work}: at most 155 bytes a key", f"{value:.0f}", value <= 155
     for kind in KINDS:
         value = figures.median(kind.title, "holdfast", "bytes_per_key")
-        if value is not None:
+        if value is not None and kind.goal:
             yield f"{kind.title}: at most {kind.goal} bytes a key", f"{value:.0f}", round(value) <= kind.goal
     for work in figures.works("extra_mb"):
         value = figures.median(work, "holdfast", "extra_mb")

@@ -19,11 +19,11 @@ PATIENCE = 120
 class Files:
     """Keys of 16 bytes with values of 64 that do not compress, as a log, and as the dump that redis-server makes of it."""
 
-    def __init__(self, keys, make, port):
+    def __init__(self, keys, make):
         self.folder = tempfile.TemporaryDirectory(prefix="bench-load-")
         self.path = pathlib.Path(self.folder.name)
         self.write_log(keys)
-        with self.server("log", make, port) as server:
+        with self.server("log", make) as server:
             if server.call("DBSIZE") != keys or server.call("SAVE") != "OK":
                 raise Failure(f"{make.name} did not make a dump of {keys:,} keys")
             os.link(self.path / "run" / DUMP, self.path / DUMP)
@@ -40,7 +40,7 @@ class Files:
                     for i in range(min(batch, keys - first))
                 ))  # fmt: skip
 
-    def server(self, kind, make, port):
+    def server(self, kind, make):
         """A server that starts with the dump or the log in a folder of its own."""
         run = self.path / "run"
         for path in sorted(run.glob("**/*"), reverse=True):
@@ -53,7 +53,7 @@ class Files:
             os.link(self.path / LOG, run / "appendonlydir" / LOG)
             (run / "appendonlydir/appendonly.aof.manifest").write_text(MANIFEST)
             options |= {"appendonly": "yes", "auto_aof_rewrite_percentage": 0}
-        return Server(make, port, **options)
+        return Server(make, **options)
 
     def check_untouched(self):
         for name, size in self.sizes.items():
@@ -65,13 +65,13 @@ def loading(bench):
     """The servers' own log line is the measure: the whole start of a process is more than the load."""
     keys = bench.size(5_000_000, 1_000_000, 10_000)
     if bench.prepared is None:
-        maker = next((make for make in bench.makes if make.name == REDIS), bench.makes[-1])
-        bench.prepared = Files(keys, maker, bench.port)
+        maker = next((make for make in bench.makes if make.name == REDIS), bench.makes[0])
+        bench.prepared = Files(keys, maker)
     titles = {"dump": f"RDB file of {keys / 1e6:g}M keys of 16 + 64 B", "log": f"AOF of {keys / 1e6:g}M SETs"}
     for kind, title in titles.items():
         for make in bench.in_turn(floor=False):
             watch = machine.NoiseWatch([])
-            with bench.prepared.server(kind, make, bench.port) as server:
+            with bench.prepared.server(kind, make) as server:
                 found = LOADED.search(server.log_text())
                 if found is None or server.call("DBSIZE") != keys:
                     raise Failure(f"{make.name} did not load the {kind}:\n{server.log_text()[-2000:]}")

@@ -3,6 +3,7 @@
 import contextlib
 import dataclasses
 import datetime
+import hashlib
 import os
 import pathlib
 import platform
@@ -15,6 +16,9 @@ import time
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 SERVER_CORE, LOAD_CORE = 0, 1
 BOTH_CORES = {SERVER_CORE, LOAD_CORE}
+ALL_CORES = os.sched_getaffinity(0)
+# What the servers are built from.
+SOURCES = ("CMakeLists.txt", "CMakePresets.json", "common", "node", "sentinel")
 TICK = os.sysconf("SC_CLK_TCK")
 
 
@@ -59,6 +63,20 @@ def journaled_disk():
 def cpu_seconds(pid):
     """utime + stime of all threads, ended ones too, in full resolution: the process's CPU-time clock."""
     return time.clock_gettime(((~pid) << 3) | 2)
+
+
+def main_thread_cpu_seconds(pid: int) -> float:
+    return int(pathlib.Path(f"/proc/{pid}/task/{pid}/schedstat").read_text().split()[0]) / 1e9
+
+
+def cores_by_siblings() -> list[int]:
+    """The usable CPUs, with the hardware threads of each physical core next to each other."""
+
+    def first_sibling(core: int) -> int:
+        siblings = pathlib.Path(f"/sys/devices/system/cpu/cpu{core}/topology/thread_siblings_list")
+        return int(re.split("[,-]", siblings.read_text())[0]) if siblings.exists() else core
+
+    return sorted(ALL_CORES, key=lambda core: (first_sibling(core), core))
 
 
 def resident_bytes(pid):
@@ -128,7 +146,7 @@ def describe():
     memory = re.search(r"^MemTotal:\s+(\d+)", pathlib.Path("/proc/meminfo").read_text(), re.M)
     return {
         "cpu": cpu.group(1) if cpu else platform.machine(),
-        "cores": os.cpu_count(),
+        "cores": len(ALL_CORES),
         "memory_gb": round(int(memory.group(1)) / 1024**2, 1),
         "kernel": platform.release(),
         "file_limit": resource.getrlimit(resource.RLIMIT_NOFILE)[1],
@@ -140,9 +158,19 @@ def commit():
         return subprocess.run(["git", *words], cwd=ROOT, capture_output=True, text=True, check=False).stdout.strip()
 
     # What the benchmarks write themselves does not make a tree another.
-    written = (":!docs/benchmarks", ":!docs/benchmarks.md")
+    written = (":!docs/benchmarks", ":!docs/benchmarks.md", ":!README.md")
     changed = git("status", "--porcelain", "--untracked-files=no", "--", ".", *written)
     return git("rev-parse", "--short=8", "HEAD") + (" with changes" if changed else "")
+
+
+def sources_digest() -> str:
+    """Two trees with the same digest build the same servers, whatever else differs between them."""
+    digest = hashlib.sha256()
+    for top in SOURCES:
+        for path in (ROOT / top, *sorted((ROOT / top).rglob("*"))):
+            if path.is_file():
+                digest.update(f"{path.relative_to(ROOT)}\0".encode() + path.read_bytes())
+    return digest.hexdigest()[:16]
 
 
 def today():

@@ -1,4 +1,4 @@
-"""Groups that are measured by tests with real processes: how each is run, and what its section of the page says."""
+"""Groups that are measured by tests with real processes: how each is run, and what its table means."""
 
 import dataclasses
 import json
@@ -31,7 +31,7 @@ GROUPS = {
         "Bytes of `used_memory` per key for Holdfast/Redis 8.8/Valkey 9.1, by the length of values or members and their number.",
         ("", "1", "3", "10", "30", "100", "250", "500"),
     ),
-    "failover": Group(
+    "failover-timeouts": Group(
         "integration/test_failover_time.py",
         {"HOLDFAST_FAILOVER_ROUNDS": "20", "HOLDFAST_FAILOVER_REDIS_ROUNDS": "3"},
         "The write outage when the primary dies, with three sentinels and two replicas. The fault is `kill -9` or SIGSTOP, and the number after "
@@ -42,7 +42,8 @@ GROUPS = {
     "mass-failover": Group(
         "integration/test_mass_failover.py",
         {"HOLDFAST_MASS_PRIMARIES": "20"},
-        "The same measurement when many primaries under the same three sentinels are killed at once, with `down-after-milliseconds` 1000.",
+        "The write outage in milliseconds when many primaries under the same three sentinels are killed at once, minus the "
+        "`down-after-milliseconds` of 1000.",
         ("", "primaries", "median", "last"),
     ),
     "planned-failover": Group(
@@ -74,14 +75,6 @@ GROUPS = {
         "shows the total time.",
         ("fault", "", "median", "min", "max", "rounds"),
     ),
-    "strict": Group(
-        "integration/test_strict_cost.py::test_what_a_write_costs",
-        {"HOLDFAST_STRICT_ROUNDS": "3"},
-        "SET with 64-byte values in [strict mode](operating/strict-mode.md), compared with the default (plain) mode with and without `WAIT 1 0` "
-        "after each pipeline. Figures are medians of three rounds. The only replica shares its core with the load generator, so with pipelining "
-        "a strict-mode primary spends half of its time waiting for it.",
-        ("", "", "primary's CPU, µs/SET", "1000 requests/s", "relative to plain", "p50, µs", "p99, µs"),
-    ),
     "strict-failover": Group(
         "integration/test_strict_cost.py::test_what_a_fault_costs",
         {"HOLDFAST_STRICT_ROUNDS": "8"},
@@ -90,7 +83,7 @@ GROUPS = {
         "clients, and the times are those of the other two clients.",
         ("fault", "", "rounds", "median", "max", "acknowledged writes", "lost"),
     ),
-    "proxy": Group(
+    "proxy-haproxy": Group(
         "integration/test_proxy_cost.py::test_what_a_request_costs",
         {"HOLDFAST_PROXY_ROUNDS": "5"},
         "CPU time per request in µs, through the proxy/through HAProxy in TCP mode, followed by the median ratio within a round. Values have 64 "
@@ -128,8 +121,8 @@ def hold_to_time_limits() -> bool:
     return not any(statuses)
 
 
-def measure(name: str) -> dict:
-    """Runs the group's test; raises Failure if it fails, for then its figures mean nothing."""
+def measure(name: str) -> list[list[str | float]]:
+    """Runs the group's test and returns its rows. Raises Failure if it fails, for then its figures mean nothing."""
     group = GROUPS[name]
     print(f"{name}: tests/{group.test}", flush=True)
     with tempfile.TemporaryDirectory(prefix="bench-") as folder:
@@ -142,4 +135,4 @@ def measure(name: str) -> dict:
         rows = [json.loads(line) for line in file.read_text(encoding="utf-8").splitlines()]
     if done.returncode != 0 or not rows:
         raise Failure(f"tests/{group.test} ended with {done.returncode}, and {len(rows)} rows")
-    return {"commit": machine.commit(), "date": machine.today(), "machine": machine.describe(), "rows": rows}
+    return rows

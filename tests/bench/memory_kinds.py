@@ -1,21 +1,21 @@
 """Resident bytes a key for what applications keep: sessions, records, tags, queues, rankings. The data is made up from a seed."""
 
 import base64
+import concurrent.futures
 import contextlib
 import dataclasses
+import functools
 import json
 import random
 import time
-from collections.abc import Callable, Iterator, Sequence
-from typing import TYPE_CHECKING
+from collections.abc import Callable, Sequence
 
 import machine
-from servers import OURS, Connection, Failure, Server
-from syncing import facts
+from bench import Bench, wait_until
+from servers import Connection, Failure, Server
 
-if TYPE_CHECKING:
-    from works import Bench
-
+KEYS = 200_000
+SETTLING_SECONDS = 15  # jemalloc returns free pages within about ten seconds.
 SESSION_BYTES = 1000
 BATCH = 500
 Command = Sequence[str | bytes | int]
@@ -97,85 +97,89 @@ def plain(chance: random.Random, number: int) -> Command:
     return "SET", f"key:{number:012}", token(chance, 16)
 
 
-@dataclasses.dataclass(frozen=True)
+def expiring_fields(chance: random.Random, number: int) -> Command:
+    fields = (word for field in range(500) for word in (f"field:{field:03}", token(chance, 10)))
+    return "HSETEX", f"cart:{number}", "EX", 100_000, "FIELDS", 500, *fields
+
+
+@dataclasses.dataclass(frozen=True, eq=False)
 class Kind:
     title: str
     command: Callable[[random.Random, int], Command]  # writes the key of this number
-    goal: int  # resident bytes a key
+    goal: int | None  # resident bytes a key
     options: dict[str, str] = dataclasses.field(default_factory=dict)  # Holdfast's; the others run as always
+    keys: int = KEYS
 
 
-SESSIONS = f"sessions of {SESSION_BYTES:,} B with an expiry"
-KINDS = [
-    Kind(f"{SESSIONS}, JSON", text_session, 1100),
-    Kind(f"{SESSIONS}, JSON, `value-compression yes`", text_session, 600, {"value_compression": "yes"}),
-    Kind(f"{SESSIONS}, random bytes", random_session, 1100),
-    Kind("hashes of the same ten small fields", user, 120),
-    Kind("sets of five short words", tags, 90),
-    Kind("lists of five jobs of 12 B", jobs, 100),
-    Kind("sorted sets of five members of 11 B", ranking, 90),
-    Kind("strings of 16 + 16 B", plain, 58),
-]
+# It comes first, so that it has the most time to compress.
+COMPRESSED = Kind("JSON of 1,000 B, compression on", text_session, 600, {"value_compression": "yes"}, KEYS // 2)
+SESSIONS = Kind("JSON of 1,000 B with an expiry", text_session, 1100, keys=KEYS // 2)
+RANDOM = Kind("1,000 random bytes with an expiry", random_session, 1100, keys=KEYS // 2)
+STRINGS = Kind("String, 16 + 16 B", plain, 58)
+HASHES = Kind("Hash of ten small fields", user, 120)
+SETS = Kind("Set of five words", tags, 90)
+LISTS = Kind("List of five, 12 B each", jobs, 100)
+SORTED_SETS = Kind("Sorted set of five, 11 B each", ranking, 90)
+EXPIRING = Kind("Hash of 500 expiring fields", expiring_fields, None, keys=KEYS // 100)
+KINDS = [COMPRESSED, SESSIONS, RANDOM, STRINGS, HASHES, SETS, LISTS, SORTED_SETS, EXPIRING]
 
 
-def batches(kind: Kind, keys: int) -> Iterator[bytes]:
-    """Requests in wire form, BATCH at a time; the same in every run."""
-    chance = random.Random(1)
-    for first in range(100_000, 100_000 + keys, BATCH):
+@functools.cache
+def batches(command: Callable[[random.Random, int], Command], keys: int) -> list[tuple[int, bytes]]:
+    """The number of requests in each batch, and their wire form. They are the same in every run."""
+    chance, numbers, made = random.Random(1), range(100_000, 100_000 + keys), []
+    for batch in (numbers[first : first + BATCH] for first in range(0, keys, BATCH)):
         pieces = []
-        for number in range(first, first + BATCH):
-            words = [word if isinstance(word, bytes) else str(word).encode() for word in kind.command(chance, number)]
+        for number in batch:
+            words = [word if isinstance(word, bytes) else str(word).encode() for word in command(chance, number)]
             pieces += [b"*%d\r\n" % len(words), *(b"$%d\r\n%s\r\n" % (len(word), word) for word in words)]
-        yield b"".join(pieces)
+        made.append((len(batch), b"".join(pieces)))
+    return made
 
 
-def fill(servers: list[Server], kind: Kind, keys: int) -> None:
-    with contextlib.ExitStack() as stack:
-        connections = [stack.enter_context(Connection(server.port)) for server in servers]
-        for batch in batches(kind, keys):
-            for connection in connections:
-                connection.socket.sendall(batch)
-                for _ in range(BATCH):
-                    connection.read()
-    for server in servers:
-        if (held := server.call("DBSIZE")) != keys:
-            raise Failure(f"{server.make.name} holds {held:,} of {keys:,} {kind.title}")
+def fill(server: Server, kind: Kind, keys: int) -> None:
+    with Connection(server.port) as connection, connection.socket.makefile("rb") as replies:
+        for count, batch in batches(kind.command, keys):
+            connection.socket.sendall(batch)
+            for _ in range(count):
+                if (reply := replies.readline())[:1] not in (b"+", b":"):
+                    raise Failure(f"{server.make.name} answered {reply!r}")
+    if (held := server.call("DBSIZE")) != keys:
+        raise Failure(f"{server.make.name} holds {held:,} of {keys:,} keys")
 
 
-def settled(servers: list[Server], quiet_seconds: float) -> list[tuple[int, int]]:
-    """Each server's resident bytes and used_memory, once none of them has changed by 0.2 % for so long."""
-
-    def look() -> list[tuple[int, int]]:
-        return [(machine.resident_bytes(server.pid), int(facts(server, "memory")["used_memory"])) for server in servers]
-
-    reference, since, deadline = look(), time.monotonic(), time.monotonic() + 180
-    while time.monotonic() < since + quiet_seconds:
-        if time.monotonic() > deadline:
-            raise Failure("the servers' memory does not settle")
-        time.sleep(0.1)
-        now = look()
-        if any(abs(new - old) > 0.002 * old for pair in zip(now, reference) for new, old in zip(*pair)):
-            reference, since = now, time.monotonic()
-    return look()
+def memory_of(server: Server) -> tuple[int, int]:
+    return machine.resident_bytes(server.pid), int(server.info("memory")["used_memory"])
 
 
-def memory_kinds(bench: "Bench") -> None:
-    """No time is taken, so the servers of a row are filled and waited for together."""
-    keys = bench.size(200_000, 200_000, 1_000)
+def memory_kinds(bench: Bench) -> None:
+    """Each kind has a fresh server of each make. No time is measured, so they share the cores and settle together."""
+    keys = {kind: bench.size(kind.keys, kind.keys, kind.keys // 200) for kind in KINDS}
     for kind in KINDS:
-        with contextlib.ExitStack() as stack:
-            try:
-                servers = [
-                    stack.enter_context(bench.start(make, index, **(kind.options if make.name == OURS else {})))
-                    for index, make in enumerate(bench.in_turn(floor=False))
-                ]
-            except Failure as failure:
-                if not any(name.replace("_", "-") in str(failure) for name in kind.options):
-                    raise
-                bench.note(f"{OURS} lacks an option of the row \"{kind.title}\"")
-                continue
-            empty = settled(servers, bench.size(1.5, 1.5, 0))
-            fill(servers, kind, keys)
-            for server, before, after in zip(servers, empty, settled(servers, bench.size(15, 15, 0))):
-                resident, used = ((new - old) / keys for new, old in zip(after, before))
-                bench.record(kind.title, server.make, 0, bytes_per_key=resident, used_per_key=used)
+        batches(kind.command, keys[kind])
+    started: dict[Server, Kind] = {}
+    empty: dict[Server, tuple[int, int]] = {}  # of the servers that were filled
+
+    def fill_one(server: Server, kind: Kind) -> None:
+        with bench.attempt(kind.title, server.make):
+            before = memory_of(server)
+            fill(server, kind, keys[kind])
+            if kind is COMPRESSED and server.make.is_holdfast and bench.scale != "smoke":
+                wait_until(lambda: int(server.info("memory")["compressed_values"]) > 0.95 * keys[kind], "the values are compressed", 40)
+            empty[server] = before
+
+    with contextlib.ExitStack() as stack:
+        for kind in KINDS:
+            for make in bench.in_turn(floor=False):
+                with bench.attempt(kind.title, make):
+                    options = kind.options if make.is_holdfast else {}
+                    started[stack.enter_context(Server(make, cores=machine.BOTH_CORES, **options))] = kind
+        time.sleep(bench.size(1.5, 1.5, 0))
+        with concurrent.futures.ThreadPoolExecutor(4) as pool:
+            list(pool.map(fill_one, started, started.values()))
+        time.sleep(bench.size(SETTLING_SECONDS, SETTLING_SECONDS, 0))
+        for server, kind in started.items():
+            if server in empty:
+                with bench.attempt(kind.title, server.make):
+                    resident, used = ((new - old) / keys[kind] for new, old in zip(memory_of(server), empty[server]))
+                    bench.record(kind.title, server.make, 0, bytes_per_key=resident, used_per_key=used)

@@ -6,30 +6,27 @@ import pathlib
 import threading
 import time
 
+import machine
 from clients import load, load_anew, pinging
-from servers import OURS, REDIS, Failure
+from servers import Failure, Server
 
 KEYS = "BGSAVE of {millions:g}M keys of 16 + 100 B under random writes"
 ON_BOTH_CORES = "server and load on both cores"
+SHARED_CORES = {"cores": machine.BOTH_CORES, "load_cores": machine.BOTH_CORES}
 SHARED = f"{KEYS}, {ON_BOTH_CORES}"
 VALUES = "BGSAVE of a sorted set and a hash of {millions:g}M each under random writes"
 WRITERS = {"connections": 50}
 PATIENCE = 300
 
 
-def resident(pid):
-    with open(f"/proc/{pid}/status", encoding="ascii") as status:
-        return next(int(line.split()[1]) * 1024 for line in status if line.startswith("VmRSS"))
-
-
 @contextlib.contextmanager
 def peak_of(server):
     """Yields a list whose only element becomes the most resident memory seen meanwhile."""
-    peak, done = [resident(server.pid)], threading.Event()
+    peak, done = [machine.resident_bytes(server.pid)], threading.Event()
 
     def watch():
         while not done.wait(0.02):
-            peak[0] = max(peak[0], resident(server.pid))
+            peak[0] = max(peak[0], machine.resident_bytes(server.pid))
 
     watcher = threading.Thread(target=watch)
     watcher.start()
@@ -40,9 +37,9 @@ def peak_of(server):
         watcher.join()
 
 
-def persistence(server):
-    lines = server.call("INFO", "persistence").splitlines()
-    return dict(line.split(":", 1) for line in lines if ":" in line)
+def copied_by_child(server: Server) -> int:
+    """The bytes that copy-on-write cost in the last fork, which the resident size of the parent does not show."""
+    return 0 if server.make.is_holdfast else int(server.info("persistence")["rdb_last_cow_size"])
 
 
 @dataclasses.dataclass
@@ -79,7 +76,7 @@ def save_in_turns(server, twin, commands, options):
         server.resume()
         begin = time.time()
         during.append(Turn.of(server, commands, options, first))
-        saves, first = persistence(server)["rdb_bgsave_in_progress"] == "1", ()
+        saves, first = server.info("persistence")["rdb_bgsave_in_progress"] == "1", ()
         took += (time.time() if saves else saved_at(server)) - begin
         server.pause()
         if took > PATIENCE:
@@ -102,18 +99,15 @@ def measure(bench, server, twin, work, commands, **options):
     options["seconds"] = bench.size(2, 1, 0.3)
     twin.pause()
     # One of the others, which take long and differ little.
-    for piece in range(bench.size(3, 1, 1) if server.make.name == OURS else 1):
+    for piece in range(bench.size(3, 1, 1) if server.make.is_holdfast else 1):
         server.resume()
         resident_before = server.resident(bench.size(1.5, 1.5, 0.2))
         with peak_of(server) as peak:
             during, without, took = save_in_turns(server, twin, commands, options)
         server.resume()
-        facts = persistence(server)
-        if facts["rdb_last_bgsave_status"] != "ok":
+        if server.info("persistence")["rdb_last_bgsave_status"] != "ok":
             raise Failure(f"{server.make.name} did not save:\n{server.log_text()[-2000:]}")
-        extra = peak[0] - resident_before
-        if server.make.name == REDIS:
-            extra += int(facts["rdb_last_cow_size"])  # of the child
+        extra = peak[0] - resident_before + copied_by_child(server)
         bench.record(
             work, server.make, max(turn.stalls["noise"] for turn in during), piece, stall_ms=longest(during),
             quiet_ms=longest(without), save_seconds=took,
@@ -146,14 +140,14 @@ def fill(servers, commands, requests):
 
 def saving(bench):
     keys = bench.size(10_000_000, 2_000_000, 20_000)
-    for work, shared in ((KEYS, False), (SHARED, True)):
+    for work, place in ((KEYS, {}), (SHARED, SHARED_CORES)):
         for make in bench.in_turn(floor=False):
-            with bench.start(make, 0, shared=shared) as server, bench.start(make, 1, shared=shared) as twin:
+            with Server(make, **place) as server, Server(make, **place) as twin:
                 fill((server, twin), ["SET key:{seq} {value:100}"], keys)
                 measure(bench, server, twin, work.format(millions=keys / 1e6), ["SET key:{key} {value:100}"], keys=keys)
     members = bench.size(5_000_000, 1_000_000, 10_000)
     for make in bench.in_turn(floor=False):
-        with bench.start(make, 0) as server, bench.start(make, 1) as twin:
+        with Server(make) as server, Server(make) as twin:
             fill((server, twin), ["ZADD sorted {rand:1000000} member:{seq}", "HSET hash field:{seq} {value:32}"], members)
             commands = ["ZADD sorted {rand:1000000} member:{key}", "HSET hash field:{key} {value:32}"]
             measure(bench, server, twin, VALUES.format(millions=members / 1e6), commands, keys=members)

@@ -1,4 +1,4 @@
-"""The makes that are compared, and a running server of one of them, pinned to the servers' core."""
+"""The makes that are compared, and a running server of one of them."""
 
 import contextlib
 import os
@@ -9,20 +9,36 @@ import socket
 import subprocess
 import tempfile
 import time
+from collections.abc import Iterator
 
 import machine
 
 BIN = pathlib.Path(os.environ.get("HOLDFAST_BIN", machine.ROOT / "build/release/bin")).resolve()
 FLOOR, REDIS, VALKEY, OURS = "floor", "redis", "valkey", "holdfast"
+OTHER = "other"  # another build of Holdfast
+PEERS = (REDIS, VALKEY)
+
+_given_ports: set[int] = set()
 
 
 class Failure(Exception):
     """Something that keeps a measurement from being made; the text says what."""
 
 
+def free_port() -> int:
+    """A loopback port that no earlier server of this run has had, so that no sentinel or replica still connects to it."""
+    while True:
+        with socket.create_server(("127.0.0.1", 0)) as probe:
+            port = probe.getsockname()[1]
+        if port not in _given_ports:
+            _given_ports.add(port)
+            return port
+
+
 class Make:
     def __init__(self, name, binary):
-        self.name, self.binary = name, pathlib.Path(binary)
+        self.name, self.binary = name, pathlib.Path(binary).absolute()
+        self.is_holdfast = name in (OURS, OTHER)
 
     def version(self):
         if self.name == FLOOR:
@@ -30,39 +46,38 @@ class Make:
         shown = subprocess.run([self.binary, "--version"], capture_output=True, text=True, check=False).stdout.strip()
         return re.sub(r"\s+", " ", shown)
 
-    def command(self, port, folder, options):
-        if self.name == FLOOR:
-            return [self.binary, str(port), *([f"{folder}/floor.log"] if options.get("appendonly") == "yes" else [])]
-        settings = {
-            "port": port, "bind": "127.0.0.1", "dir": folder, "save": "", "appendonly": "no", "loglevel": "notice",
-            "daemonize": "no", **options,
-        }  # fmt: skip
-        return [self.binary, *(word for name, value in settings.items() for word in (f"--{name}", str(value)))]
-
 
 class Server:
     """Use as a context: it is killed at the end, its files with it."""
 
     def __init__(
-        self, make, port, patience=20, environment=None, core=machine.SERVER_CORE, niceness=0, shared=False, folder=None,
-        **options
+        self, make, patience=20, environment=None, cores=(machine.SERVER_CORE,), load_cores=(machine.LOAD_CORE,), niceness=0,
+        folder=None, **options
     ):  # fmt: skip
-        """`shared`: the server and its load may both run on both cores. `folder`: in which it gets one for its files."""
-        self.make, self.port, self.patience = make, port, patience  # seconds until it must answer
+        """`load_cores`: where its clients run. `folder`: in which it gets one for its files."""
+        self.make, self.port, self.patience = make, free_port(), patience  # seconds until it must answer
         self.environment = {**os.environ, **(environment or {})}
-        self.cores, self.niceness = machine.BOTH_CORES if shared else {core}, niceness
-        self.load_cores = machine.BOTH_CORES if shared else {machine.LOAD_CORE}
+        self.cores, self.load_cores, self.niceness = cores, load_cores, niceness
         self.place = folder
         self.options = {k.replace("_", "-"): v for k, v in options.items()}
+
+    def command(self) -> list[str | pathlib.Path]:
+        if self.make.name == FLOOR:
+            log = [f"{self.folder.name}/floor.log"] if self.options.get("appendonly") == "yes" else []
+            return [self.make.binary, str(self.port), *log]
+        settings = {
+            "port": self.port, "bind": "127.0.0.1", "dir": self.folder.name, "save": "", "appendonly": "no", "loglevel": "notice",
+            "daemonize": "no", **self.options,
+        }  # fmt: skip
+        return [self.make.binary, *(word for name, value in settings.items() for word in (f"--{name}", str(value)))]
 
     def __enter__(self):
         self.folder = tempfile.TemporaryDirectory(prefix="bench-", dir=self.place)
         self.log = pathlib.Path(self.folder.name) / "log"
         with open(self.log, "wb") as log:
             self.process = subprocess.Popen(
-                self.make.command(self.port, self.folder.name, self.options), stdin=subprocess.DEVNULL, stdout=log,
-                stderr=subprocess.STDOUT, cwd=self.folder.name, env=self.environment,
-                preexec_fn=machine.pinned_to(self.cores, self.niceness), process_group=0,
+                self.command(), stdin=subprocess.DEVNULL, stdout=log, stderr=subprocess.STDOUT, cwd=self.folder.name,
+                env=self.environment, preexec_fn=machine.pinned_to(self.cores, self.niceness), process_group=0,
             )  # fmt: skip
         self.pid = self.process.pid
         try:
@@ -73,8 +88,7 @@ class Server:
         return self
 
     def __exit__(self, *_):
-        with contextlib.suppress(ProcessLookupError):  # it ended by itself, and nothing of it is left
-            os.killpg(self.pid, signal.SIGKILL)
+        self.kill()
         self.process.wait()
         self.folder.cleanup()
 
@@ -83,27 +97,53 @@ class Server:
         while time.monotonic() < deadline:
             if self.process.poll() is not None:
                 raise Failure(f"{self.make.name} ended at start:\n{self.log_text()[-2000:]}")
-            with contextlib.suppress(OSError, ReplyError), Connection(self.port) as connection:
-                connection.call("PING")  # an error: it is loading
+            if self.answers(self.patience):
                 return
             time.sleep(0.02)
         raise Failure(f"{self.make.name} does not answer on port {self.port}")
 
+    def answers(self, seconds: float) -> bool:
+        with contextlib.suppress(OSError, ReplyError), Connection(self.port, seconds) as connection:
+            return bool(connection.call("PING"))  # an error: it is loading
+        return False
+
     def log_text(self):
         return self.log.read_text(errors="replace")
 
+    def _signal(self, number: int) -> None:
+        with contextlib.suppress(ProcessLookupError):  # it ended by itself, and nothing of it is left
+            os.killpg(self.pid, number)
+
+    def kill(self) -> None:
+        self._signal(signal.SIGKILL)
+
     def pause(self):
         """Keeps a server that is not measured, and its children, from taking time from the one that is."""
-        os.killpg(self.pid, signal.SIGSTOP)
+        self._signal(signal.SIGSTOP)
 
     def resume(self):
-        os.killpg(self.pid, signal.SIGCONT)
-        with Connection(self.port) as connection:
-            connection.call("PING")
+        self._signal(signal.SIGCONT)
+        self.call("PING")
+
+    @contextlib.contextmanager
+    def resumed(self) -> Iterator[None]:
+        """Lets a paused server run for the body. One that hangs is killed, so that its later turns fail at once."""
+        try:
+            self.resume()
+            yield
+        except Exception:
+            if not self.answers(5):
+                self.kill()
+            raise
+        finally:
+            self.pause()
 
     def call(self, *words):
         with Connection(self.port) as connection:
             return connection.call(*words)
+
+    def info(self, section: str) -> dict[str, str]:
+        return dict(line.split(":", 1) for line in self.call("INFO", section).splitlines() if ":" in line)
 
     def resident(self, quiet_seconds=1.5):
         return machine.settled_resident_bytes(self.pid, quiet_seconds)

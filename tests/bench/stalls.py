@@ -3,16 +3,13 @@
 import contextlib
 import time
 from collections.abc import Callable, Iterator
-from typing import TYPE_CHECKING
 
 import machine
 import syncing
+from bench import Bench
 from clients import load, pinging
 from servers import Failure, Make, ReplyError, Server
-from syncing import Writing, facts
-
-if TYPE_CHECKING:
-    from works import Bench
+from syncing import Writing
 
 # What the machine and the load cause by themselves.
 IDLE, WRITES = "nothing, no load", f"nothing, {syncing.RATE:,} writes a second"
@@ -20,14 +17,12 @@ FILL, WRITE = "SET key:{seq} {value:100}", "SET key:{key} {value:100}"
 # A load that leaves the servers some breath: what stalls then is the server's doing, not its queue.
 GROWTH = {"connections": 4, "pipeline": 8, "rate": 250_000}
 PATIENCE = 120
-# bench_stall sets aside each stall in which the machine's host took any time. No host explains a longer one than this.
-HOST_MS = 100
 
 
 class Stalls:
     """The works of one make."""
 
-    def __init__(self, bench: "Bench", make: Make) -> None:
+    def __init__(self, bench: Bench, make: Make) -> None:
         self.bench, self.make = bench, make
         self.keys = bench.size(3_000_000, 1_000_000, 20_000)
         self.many = f"{self.keys / 1e6:g}M"
@@ -41,8 +36,7 @@ class Stalls:
             yield
             took = {"work_seconds": time.monotonic() - begin} if timed else {}
             time.sleep(self.bench.size(0.5, 0.5, 0))
-        longest = max([figures["max_ms"], *(stall["ms"] for stall in figures["stolen"] if stall["ms"] > HOST_MS)])
-        self.bench.record(work, self.make, figures["noise"], max_ms=longest, p999_ms=figures["p999_ms"], **took)
+        self.bench.record(work, self.make, figures["noise"], max_ms=figures["longest_ms"], p999_ms=figures["p999_ms"], **took)
         worst = (f"{stall['ms']:.1f} at {stall['at_s']:.1f} s (waited {stall['waited_ms']:.1f})" for stall in figures["worst"])
         aside = ", ".join(f"{stall['ms']:.1f}" for stall in figures["stolen"][:10])
         print(f"             longest, ms: {', '.join(worst)}; set aside: {aside or 'none'}", flush=True)
@@ -55,8 +49,8 @@ class Stalls:
             time.sleep(0.05)
 
     def until_written(self, server: Server, running: str, status: str) -> None:
-        self.until(lambda: facts(server, "persistence")[running] == "0", running)
-        if facts(server, "persistence")[status] != "ok":
+        self.until(lambda: server.info("persistence")[running] == "0", running)
+        if server.info("persistence")[status] != "ok":
             raise Failure(f"{self.make.name} did not write its file:\n{server.log_text()[-2000:]}")
 
     def writing(self, server: Server) -> Writing:
@@ -64,7 +58,7 @@ class Stalls:
 
     def copies(self) -> None:
         """One data set grows, is copied in each way under writes, and is cut down."""
-        with self.bench.start(self.make, **syncing.OPTIONS, auto_aof_rewrite_percentage=0) as server:
+        with Server(self.make, **syncing.OPTIONS, auto_aof_rewrite_percentage=0) as server:
             with self.row(IDLE, server, timed=False):
                 time.sleep(self.bench.size(5, 3, 0.1))
             with self.row(f"growth to {self.many} keys, {GROWTH['rate']:,} a second", server):
@@ -83,10 +77,10 @@ class Stalls:
         self.until_written(server, "rdb_bgsave_in_progress", "rdb_last_bgsave_status")
 
     def sync(self, primary: Server) -> None:
-        with self.bench.start(self.make, 1, core=machine.LOAD_CORE, niceness=5, **syncing.OPTIONS) as replica:
+        with Server(self.make, cores={machine.LOAD_CORE}, niceness=5, **syncing.OPTIONS) as replica:
             with self.row("full sync of a replica, under these writes", primary, replica):
                 replica.call("REPLICAOF", "127.0.0.1", primary.port)
-                self.until(lambda: facts(replica)["master_link_status"] == "up", "the full sync")
+                self.until(lambda: replica.info("replication")["master_link_status"] == "up", "the full sync")
 
     def rewrite(self, server: Server) -> None:
         """The second one, which also has files to delete."""
@@ -98,14 +92,14 @@ class Stalls:
         server.call("CONFIG", "SET", "appendonly", "no")
 
     def evict(self, server: Server) -> None:
-        limit = int(facts(server, "memory")["used_memory"]) * 3 // 4
+        limit = int(server.info("memory")["used_memory"]) * 3 // 4
         with self.row("eviction of a quarter by `allkeys-lru`, under these writes", server):
             server.call("CONFIG", "SET", "maxmemory-policy", "allkeys-lru", "maxmemory", limit)
-            self.until(lambda: int(facts(server, "memory")["used_memory"]) < 1.01 * limit, "the eviction")
+            self.until(lambda: int(server.info("memory")["used_memory"]) < 1.01 * limit, "the eviction")
 
     def expiry(self) -> None:
         """Two fills are flushed. They tell how long the third takes, whose keys all expire a little later."""
-        with self.bench.start(self.make) as server:
+        with Server(self.make) as server:
             fill_seconds = max(self.flush(server, "FLUSHALL ASYNC"), self.flush(server, "FLUSHALL"))
             instant = time.time() + 1.5 * fill_seconds + 1
             load(server, f"{FILL} PXAT {int(instant * 1000)}", requests=self.keys, pipeline=32)
@@ -128,12 +122,12 @@ class Stalls:
         """A row that lasts until the server has next to nothing left."""
         with self.row(work, server):
             yield
-            self.until(lambda: int(facts(server, "memory")["used_memory"]) < 20e6, work)
+            self.until(lambda: int(server.info("memory")["used_memory"]) < 20e6, work)
 
     def holes(self) -> None:
         """Memory goes back to the kernel: pages that deletes have left three quarters empty, then pages that are free."""
         options = {"active_defrag_ignore_bytes": "100kb", "active_defrag_cycle_min": 25, "activedefrag": "no"}
-        with self.bench.start(self.make, **options) as server:
+        with Server(self.make, **options) as server:
             load(server, FILL, requests=self.keys // 2, pipeline=32)
             for first in range(1, 4):
                 load(server, "DEL key:{seq}", requests=self.keys // 8, sequence=f"{first}:4", pipeline=32)
@@ -150,15 +144,15 @@ class Stalls:
         try:
             with self.row(f"defragmentation of {self.keys / 2e6:g}M keys, three of four deleted", server):
                 server.call("CONFIG", "SET", "activedefrag", "yes")
-                self.until(lambda: facts(server, "stats")["active_defrag_hits"] != "0", "the wait for defragmentation")
-                self.until(lambda: facts(server, "memory")["active_defrag_running"] == "0", "the defragmentation")
+                self.until(lambda: server.info("stats")["active_defrag_hits"] != "0", "the wait for defragmentation")
+                self.until(lambda: server.info("memory")["active_defrag_running"] == "0", "the defragmentation")
         except ReplyError:
             self.bench.note(f"This build of {self.make.name}-server cannot defragment.")
 
     def large_values(self) -> None:
         length = self.bench.size(100_000_000, 100_000_000, 5_000_000)
         value = "v" * length
-        with self.bench.start(self.make) as server:
+        with Server(self.make) as server:
             load(server, "SADD set member:{seq}", requests=self.keys, pipeline=32)
             saving = self.row(f"BGSAVE of a set of {self.many} members that gets {syncing.RATE:,} more a second", server)
             with Writing(server, self.keys, "SADD set new:{key}"), saving:
@@ -172,7 +166,7 @@ class Stalls:
                         server.call(command, *words)
 
 
-def stalls(bench: "Bench") -> None:
+def stalls(bench: Bench) -> None:
     for part in (Stalls.copies, Stalls.expiry, Stalls.holes, Stalls.large_values):
         for make in bench.in_turn(floor=False):
             part(Stalls(bench, make))

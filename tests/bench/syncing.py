@@ -9,8 +9,8 @@ import time
 
 import machine
 from clients import load, load_anew, pinging
-from saving import peak_of
-from servers import REDIS, Failure
+from saving import copied_by_child, peak_of
+from servers import Failure, Server
 
 WORK = "full sync of {millions:g}M keys of 16 + 600 B under {rate:,} writes a second"
 COMMAND = "SET key:{key} {value:600}"
@@ -19,10 +19,6 @@ RATE = 50_000
 WRITERS = {"connections": 8, "pipeline": 4, "rate": RATE}
 PATIENCE = 600
 OPTIONS = {"client_output_buffer_limit": "replica 0 0 0", "repl_diskless_sync_delay": 0}
-
-
-def facts(server, section="replication"):
-    return dict(line.split(":", 1) for line in server.call("INFO", section).splitlines() if ":" in line)
 
 
 class Writing:
@@ -66,8 +62,8 @@ def wait(condition, server):
 def syncing(bench):
     keys = bench.size(5_000_000, 1_000_000, 5_000)
     for make in bench.in_turn(floor=False):
-        replica_options = {"core": machine.LOAD_CORE, "niceness": 5, **OPTIONS}
-        with bench.start(make, **OPTIONS) as primary, bench.start(make, 1, **replica_options) as replica:
+        replica_options = {"cores": {machine.LOAD_CORE}, "niceness": 5, **OPTIONS}
+        with Server(make, **OPTIONS) as primary, Server(make, **replica_options) as replica:
             load(primary, "SET key:{seq} {value:600}", requests=keys, pipeline=32)
             measure(bench, primary, replica, keys)
 
@@ -80,15 +76,13 @@ def measure(bench, primary, replica, keys):
     with peak_of(primary) as peak, pinging(primary, others=[replica]) as stalls, Writing(primary, keys) as writing:
         begin = time.monotonic()
         replica.call("REPLICAOF", "127.0.0.1", primary.port)
-        wait(lambda: facts(replica)["master_link_status"] == "up", replica)
+        wait(lambda: replica.info("replication")["master_link_status"] == "up", replica)
         took = time.monotonic() - begin
         wait(lambda: behind(primary, replica) < 2**20, replica)
         caught_up = time.monotonic() - begin
-    if facts(primary, "stats")["sync_full"] != "1":
+    if primary.info("stats")["sync_full"] != "1":
         raise Failure(f"{primary.make.name} started over:\n{primary.log_text()[-2000:]}")
-    extra = peak[0] - before
-    if primary.make.name == REDIS:
-        extra += int(facts(primary, "persistence")["rdb_last_cow_size"])  # of the child
+    extra = peak[0] - before + copied_by_child(primary)
     bench.record(
         WORK.format(millions=keys / 1e6, rate=RATE), primary.make, stalls["noise"], sync_seconds=took,
         caught_up_seconds=caught_up, sync_extra_mb=extra / 2**20, sync_stall_ms=stalls["max_ms"], sync_quiet_ms=quiet["max_ms"],
@@ -99,4 +93,4 @@ def measure(bench, primary, replica, keys):
 
 
 def behind(primary, replica):
-    return int(facts(primary)["master_repl_offset"]) - int(facts(replica).get("slave_repl_offset", 0))
+    return int(primary.info("replication")["master_repl_offset"]) - int(replica.info("replication").get("slave_repl_offset", 0))

@@ -10,32 +10,27 @@ import threading
 import time
 
 from clients import load
-from servers import FLOOR
+from servers import free_port
 
 GET = "GET over TLS"
 GET_PIPELINED = "GET over TLS, pipeline 32"
 IDLE = "idle connections over TLS"
 HANDSHAKES = "GET over TLS beside 500 handshakes a second"
-KEPT = ("p50_us", "p99_us", "p999_us", "max_us", "server_busy", "load_busy")
-PORT_DISTANCE = 100  # from a server's plain port to its other one
 
 
 def tls(bench):
-    with tempfile.TemporaryDirectory(prefix="bench-tls-") as folder, contextlib.ExitStack() as stack:
+    def listen_and_fill(server):
+        server.tls_port = free_port()
+        server.call("CONFIG", "SET", "tls-port", server.tls_port)
+        bench.fill(server)
+
+    with tempfile.TemporaryDirectory(prefix="bench-tls-") as folder:
         make_certificates(pathlib.Path(folder))
         files = {"tls_cert_file": f"{folder}/server.crt", "tls_key_file": f"{folder}/server.key",
                  "tls_ca_cert_file": f"{folder}/ca.crt"}  # fmt: skip
-        servers = []
-        for index, make in enumerate(make for make in bench.in_turn() if make.name != FLOOR):
-            options = {"tls_port": bench.port + index + PORT_DISTANCE, "maxclients": 5000, **files}
-            servers.append(stack.enter_context(bench.start(make, index, **options)))
-            load(servers[-1], "SET key:{seq} {value}", requests=bench.keys(), pipeline=32)
-        for piece, server in bench.in_pieces(servers):
-            requests(bench, server, folder, piece)
-        for server in servers:
-            server.resume()
-            idle(bench, server, folder)
-            server.pause()
+        with bench.paused_servers(listen_and_fill, maxclients=5000, **files) as servers:
+            bench.take_turns(GET, servers, lambda server, piece: requests(bench, server, folder, piece))
+            bench.take_turns(IDLE, servers, lambda server, _: idle(bench, server, folder), pieces=1)
 
 
 def make_certificates(folder):
@@ -48,24 +43,13 @@ def make_certificates(folder):
         openssl("x509", "-req", "-in", f"{name}.csr", "-CA", "ca.crt", "-CAkey", "ca.key", "-CAcreateserial", "-out", f"{name}.crt")
 
 
-def tls_port(server):
-    return server.port + PORT_DISTANCE
-
-
 def requests(bench, server, folder, piece):
     timing = {"seconds": bench.size(1, 0.7, 0.5), "warmup": bench.size(0.2, 0.2, 0.05)}
-    options = {"connections": 50, "keys": bench.keys(), "seed": bench.round + 1, "port": tls_port(server), "tls": folder, **timing}
+    options = {"connections": 50, "keys": bench.keys(), "seed": bench.round + 1, "port": server.tls_port, "tls": folder, **timing}
     for work, more in ((GET, {}), (GET_PIPELINED, {"pipeline": 32})):
-        record(bench, work, server, piece, load(server, "GET key:{key}", **options, **more))
+        bench.record_load(work, server, piece, load(server, "GET key:{key}", **options, **more))
     with reconnecting(server, folder):
-        record(bench, HANDSHAKES, server, piece, load(server, "GET key:{key}", **options, rate=10_000))
-
-
-def record(bench, work, server, piece, figures):
-    bench.record(
-        work, server.make, figures["noise"], piece, cpu_us=figures["server_cpu_us"],
-        per_second=figures["requests_per_second"], **{name: figures[name] for name in KEPT},
-    )  # fmt: skip
+        bench.record_load(HANDSHAKES, server, piece, load(server, "GET key:{key}", **options, rate=10_000))
 
 
 def client_context(folder):
@@ -91,7 +75,7 @@ def reconnecting(server, folder, per_second=500):
         due = time.monotonic()
         while not stop.is_set():
             with contextlib.suppress(OSError):
-                connect(context, tls_port(server)).close()
+                connect(context, server.tls_port).close()
             due += 1 / per_second
             time.sleep(max(0, due - time.monotonic()))
 
@@ -110,7 +94,7 @@ def idle(bench, server, folder):
     before = server.resident()
     with contextlib.ExitStack() as stack:
         for _ in range(count):
-            connection = stack.enter_context(connect(context, tls_port(server)))
+            connection = stack.enter_context(connect(context, server.tls_port))
             connection.sendall(b"PING\r\n")
             connection.recv(100)
         bench.record(f"{count:,} {IDLE}", server.make, 0, bytes_each=(bench.settled(server) - before) / count)

@@ -1,9 +1,10 @@
-"""The benchmarks' harness runs from end to end: tiny sizes, both makes, a page that shows what it measured.
+"""The benchmarks' harness runs from end to end with tiny sizes, and its page shows what was measured.
 
 HOLDFAST_LONG adds the groups that take long even so."""
 
 import json
 import os
+import re
 import select
 import socket
 import subprocess
@@ -11,46 +12,61 @@ import subprocess
 import pytest
 
 import harness
-from harness import time_limit
+from harness import BIN, ROOT
 
 pytestmark = pytest.mark.ours
 LONG = bool(os.environ.get("HOLDFAST_LONG"))
-GROUPS = ["string", "load", "aof", "memory-kinds", *(["caching", "memory", "stalls", "save", "sync"] if LONG else [])]
+WITH_DEBIANS_REDIS = ("--redis=/usr/bin/redis-server", "--valkey=")
 
 
-def test_measures_both_makes_and_writes_the_page(tmp_path):
+def run(folder, *arguments, status=0):
     done = subprocess.run(
-        [harness.ROOT / "tests/bench/run", "--smoke", "--no-build", f"--output={tmp_path}", f"--port={harness.free_port()}", *GROUPS],
-        capture_output=True, text=True, timeout=300 * harness.SLOW, check=False,
+        [ROOT / "tests/bench/run", "--smoke", "--no-build", f"--output={folder}", *arguments],
+        capture_output=True, text=True, timeout=600 * harness.SLOW, check=False,
     )  # fmt: skip
-    assert done.returncode == 0, done.stdout + done.stderr
+    assert done.returncode == status, done.stdout + done.stderr
+    return done.stdout + done.stderr
 
-    results = json.loads((tmp_path / "benchmarks/results.json").read_text())
-    assert results.keys() == set(GROUPS)
-    for make in ("floor", "redis", "holdfast"):
-        measured = {
-            (s["work"], s["metric"]): s["value"] for s in results["string"]["samples"] if s["make"] == make
-        }  # fmt: skip
-        assert min(measured["GET", "cpu_us"], measured["GET, pipeline 32", "cpu_us"], measured["SET", "per_second"]) > 0
-        # A request costs any server more than 0.01 us and less than 10 ms.
-        time_limit(0.01 < measured["GET", "cpu_us"] < 10_000)
-        time_limit(measured["GET, pipeline 32", "cpu_us"] < measured["GET", "cpu_us"])
-        time_limit(measured["SET", "per_second"] > 10)
-    loaded = {(s["work"].split()[0], s["make"]) for s in results["load"]["samples"] if s["metric"] == "load_seconds"}
+
+def values(group, metric):
+    return {(sample["work"], sample["make"]): sample[metric] for sample in group["samples"] if metric in sample}
+
+
+def written(folder):
+    return {path: path.read_bytes() for path in folder.rglob("*") if path.is_file()}
+
+
+def test_compares_two_builds_and_writes_no_page(tmp_path):
+    output = run(tmp_path, f"--against={BIN / 'holdfast-node'}", "durability")
+    assert re.search(r"^\| `appendfsync always` \| requests per second \| [\d.,]+ \| [\d.,]+ \| [\d.,]+ \(", output, re.M)
+    assert [path.name for path in written(tmp_path)] == ["samples.json"]
+
+
+def test_named_groups_print_their_tables_and_write_no_page(tmp_path):
+    groups = ["threads", "load", "aof", *(["types", "tls", "caching", "memory-large", "stalls", "save", "sync"] if LONG else [])]
+    output = run(tmp_path, *WITH_DEBIANS_REDIS, *groups)
+    assert [path.name for path in written(tmp_path)] == ["samples.json"]
+    results = json.loads((tmp_path / "samples.json").read_text())
+    assert results.keys() == set(groups)
+    for work in {sample["work"] for group in results.values() for sample in group["samples"]}:
+        assert f"| {work} |" in output, "a table shows it"
+    assert "of redis-server's time to load: " in output
+
+    assert values(results["threads"], "per_second")["GET, `io-threads 2`", "holdfast"] > 0
+    loaded = {(work.split()[0], make) for work, make in values(results["load"], "load_seconds")}
     assert loaded == {(kind, make) for kind in ("RDB", "AOF") for make in ("redis", "holdfast")}
-    sessions = [s for s in results["memory-kinds"]["samples"] if s["metric"] == "used_per_key" and "random bytes" in s["work"]]
-    assert {s["make"] for s in sessions if s["value"] > 1000} == {"redis", "holdfast"}
     if LONG:
-        ours = [s["work"] for s in results["stalls"]["samples"] if s["metric"] == "max_ms" and s["make"] == "holdfast"]
+        ours = [work for work, make in values(results["stalls"], "max_ms") if make == "holdfast"]
         for kind in ("growth", "BGSAVE", "full sync", "BGREWRITEAOF", "eviction", "FLUSHALL", "defragmentation", "purge", "DEL", "SET"):
             assert any(work.startswith(kind) for work in ours), kind
-        synced = {s["make"] for s in results["sync"]["samples"] if s["metric"] == "sync_seconds" and s["value"] > 0}
-        assert synced == {"redis", "holdfast"}
+        assert {make for (_, make), seconds in values(results["sync"], "sync_seconds").items() if seconds > 0} == {"redis", "holdfast"}
 
-    page = (tmp_path / "benchmarks.md").read_text()
-    assert "GET: server CPU below redis-server's: " in done.stdout
-    for work in {s["work"] for group in results.values() for s in group["samples"]}:
-        assert f"| {work} |" in page, "a table shows it"
+
+def test_the_command_that_ends_a_pipeline_is_no_request(space):
+    node = space.node("node")
+    command = [BIN / "bench_load", f"--port={node.port}", "--pipeline=32", "--requests=3200", "--last=WAIT 0 0", "SET key:{key} {value}"]
+    assert json.loads(subprocess.run(command, capture_output=True, check=True).stdout)["requests"] == 3200
+    assert node.info("commandstats")["cmdstat_wait"]["calls"] == 100
 
 
 def train(port):

@@ -1,4 +1,5 @@
-"""What the proxy costs beside HAProxy: the rows of docs/benchmarks.md, if HOLDFAST_PROXY_ROUNDS says how many rounds to measure.
+"""What the proxy costs beside HAProxy: the rows of `tests/bench/run proxy-haproxy proxy-clients`, if HOLDFAST_PROXY_ROUNDS says how
+many rounds to measure.
 
 Without that variable, one tiny round shows that the measurements work, and that every request is executed once.
 """
@@ -22,7 +23,6 @@ from failing_group import FailingGroup
 from harness import BIN, SLOW, Group, Server, free_port, poll
 from proxies import start_proxy
 from test_planned_failover import NODE_CONF
-from test_strict_cost import pin
 
 pytestmark = pytest.mark.ours
 MEASURES = "HOLDFAST_PROXY_ROUNDS" in os.environ
@@ -38,6 +38,12 @@ WORKS = {  # command, connections, pipeline, requests
     "SET, 50 clients": (SET, 50, 1, 100_000),
     "SET, 50 clients, pipeline 32": (SET, 50, 32, 1_600_000),
 }
+
+
+def pin(process, core):
+    for thread in os.listdir(f"/proc/{process.pid}/task"):
+        with contextlib.suppress(ProcessLookupError):
+            os.sched_setaffinity(int(thread), {core})
 
 
 def start_haproxy(space, primary, clients):

@@ -1,12 +1,10 @@
-"""What strict mode costs, beside plain mode and beside WAIT: the rows of docs/benchmarks.md, if HOLDFAST_STRICT_ROUNDS says how
-many rounds to measure. Without it one short round of strict mode shows that it can be measured, and that nothing is lost.
+"""What a fault costs in strict mode and in plain mode: the rows of `tests/bench/run strict-failover`, if HOLDFAST_STRICT_ROUNDS says
+how many rounds to measure. Without it one short round of strict mode shows that it can be measured, and that nothing is lost.
 """
 
 import contextlib
-import json
 import os
 import statistics
-import subprocess
 
 import pytest
 
@@ -14,7 +12,7 @@ from bench_rows import record
 from fault_group import FaultGroup
 from fault_run import run
 from faults import FAULTS
-from harness import BIN, REDIS, Group, Workspace, poll
+from harness import Group, Workspace, poll
 from hosts import available
 from planned_load import Load
 from test_planned_failover import NODE_CONF, wait_sentinels_settled
@@ -22,52 +20,7 @@ from test_planned_failover import NODE_CONF, wait_sentinels_settled
 pytestmark = pytest.mark.ours
 MEASURES = "HOLDFAST_STRICT_ROUNDS" in os.environ
 ROUNDS = int(os.environ.get("HOLDFAST_STRICT_ROUNDS", "1"))
-WORKS = {"1 client": (1, 1), "50 clients": (50, 1), "50 clients, pipeline 32": (50, 32)}
-FIGURES = ("server_cpu_us", "requests_per_second", "p50_us", "p99_us")
-WAIT = "--last=WAIT 1 0"
 DOWN_AFTER_MS, CUT_SECONDS = 1000, 20
-
-
-def pin(process, core):
-    for thread in os.listdir(f"/proc/{process.pid}/task"):
-        with contextlib.suppress(ProcessLookupError):
-            os.sched_setaffinity(int(thread), {core})
-
-
-def set_load(primary, connections, pipeline, more):
-    times = ["--seconds=1.5", "--warmup=0.2"] if MEASURES else ["--requests=3200"]
-    argv = [BIN / "bench_load", f"--port={primary.port}", f"--server={primary.pid}", f"--connections={connections}",
-            f"--pipeline={pipeline}", "--keys=100000", *times, *more, "SET key:{key} {value}"]  # fmt: skip
-    done = subprocess.run([*(["taskset", "-c", "1"] if MEASURES else []), *argv], capture_output=True, text=True, check=False)
-    assert done.returncode == 0, done.stderr
-    figures = json.loads(done.stdout)
-    assert figures["errors"] == 0, figures["first_error"]
-    return figures
-
-
-@pytest.mark.skipif(not (BIN / "bench_load").exists(), reason="this build has no bench_load")
-def test_what_a_write_costs():
-    with contextlib.ExitStack() as ends:
-
-        def primary_of(**options):
-            group = Group(ends.enter_context(Workspace()), replicas=1, down_after_ms=30_000, **options)
-            if MEASURES:
-                for core, node in enumerate(group.nodes):
-                    pin(node, core)
-            return group.primary
-
-        strict = primary_of(strict=True)
-        modes = {"plain": (strict, []), "strict": (strict, []), "plain, WAIT": (strict, [WAIT])}
-        if MEASURES:
-            plain = primary_of()
-            modes |= {"plain": (plain, []), "plain, WAIT": (plain, [WAIT]), "redis-server, WAIT": (primary_of(node_kind=REDIS), [WAIT])}
-        for work, shape in WORKS.items():
-            rounds = [{mode: set_load(primary, *shape, more) for mode, (primary, more) in modes.items()} for _ in range(ROUNDS)]
-            for mode in modes:
-                assert MEASURES or rounds[0][mode]["requests"] == 3200, "WAIT is no request"
-                cpu, rate, p50, p99 = (statistics.median(each[mode][name] for each in rounds) for name in FIGURES)
-                share = statistics.median(each[mode]["requests_per_second"] / each["plain"]["requests_per_second"] for each in rounds)
-                record(work, mode, f"{cpu:.2f}", f"{rate / 1000:.4g}", f"{share:.2f}", round(p50), round(p99))
 
 
 def kill_primary(group):

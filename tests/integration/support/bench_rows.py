@@ -1,4 +1,4 @@
-"""What a measuring test hands to tests/bench/run: rows of docs/benchmarks.md."""
+"""What a measuring test hands to tests/bench/run: the rows of its table."""
 
 import json
 import os

@@ -1,0 +1,101 @@
+"""The total time without writes when a primary is killed or falls silent, with each make's own sentinels.
+
+The groups of a round start together, because that is mostly waiting. Their primaries then fail one after the other.
+"""
+
+import concurrent.futures
+import contextlib
+import itertools
+import random
+import time
+from collections.abc import Callable
+
+import machine
+from bench import Bench
+from replicated import NAME, ReplicatedGroup
+from servers import Connection, Failure, ReplyError, Server
+
+DOWN_AFTER_MS = 1000
+PATIENCE = 60
+KILLED, SILENT = "Primary killed", "Primary silent"
+FAULTS = {KILLED: Server.kill, SILENT: Server.pause}
+# What follows the fault in the name of a work.
+PLAIN, STRICT, PROXIED = "", ", strict", ", strict, proxy"
+
+
+def failover(bench: Bench) -> None:
+    with contextlib.ExitStack() as stack:
+        started = []
+        for fault, make in itertools.product(FAULTS, bench.in_turn(floor=False)):
+            for mode in (PLAIN, STRICT, PROXIED) if make.is_holdfast else (PLAIN,):
+                with bench.attempt(fault + mode, make):
+                    ends = stack.enter_context(contextlib.ExitStack())
+                    group = ReplicatedGroup(ends, make, 2, mode != PLAIN, machine.BOTH_CORES, machine.BOTH_CORES)
+                    started.append((fault, mode, group))
+        watched = []
+        for fault, mode, group in started:
+            with bench.attempt(fault + mode, group.make):
+                group.start_sentinels(DOWN_AFTER_MS)
+                watched.append((fault, mode, group))
+        ready = []
+        for fault, mode, group in watched:
+            with bench.attempt(fault + mode, group.make):
+                group.wait_until_settled()
+                ready.append((fault, mode, group, group.start_proxy() if mode == PROXIED else None))
+        # A smoke run measures nothing, so its faults may overlap.
+        with concurrent.futures.ThreadPoolExecutor(bench.size(1, 1, 10)) as pool:
+            list(pool.map(lambda case: measure(bench, *case), ready))
+
+
+def measure(bench: Bench, fault: str, mode: str, group: ReplicatedGroup, proxy: Server | None) -> None:
+    with bench.attempt(fault + mode, group.make), group.stack as stack:
+        # The fault must not be in step with the sentinels' timers.
+        time.sleep(random.uniform(0, bench.size(1, 1, 0)))
+        group.wait_until_settled()
+        with Connection(group.primary.port) as connection:
+            connection.call("SET", "before", "the fault")
+            if connection.call("WAIT", 2, PATIENCE * 1000) != 2:
+                raise Failure("the replicas did not acknowledge a write")
+        write = through_proxy(stack, proxy) if proxy else through_sentinels(stack, group)
+        begin = time.monotonic()
+        FAULTS[fault](group.primary)
+        connection = write()
+        seconds = time.monotonic() - begin
+        if connection.call("GET", "before") != "the fault":
+            raise Failure("the new primary lacks a replicated write")
+        bench.record(fault + mode, group.make, 0, outage_ms=1000 * seconds)
+
+
+def through_proxy(stack: contextlib.ExitStack, proxy: Server) -> Callable[[], Connection]:
+    """Returns a function that writes on a connection that is already open, and returns that connection."""
+    connection = stack.enter_context(Connection(proxy.port, PATIENCE))
+    connection.call("SET", "probe", "before")
+
+    def write() -> Connection:
+        time.sleep(0.01)  # A signal takes a moment to stop all threads, and the old primary must not answer.
+        connection.call("SET", "probe", "after")
+        return connection
+
+    return write
+
+
+def through_sentinels(stack: contextlib.ExitStack, group: ReplicatedGroup) -> Callable[[], Connection]:
+    """Returns a function that asks the sentinels in turn until a new primary accepts a write, and returns the connection to it."""
+    sentinels = [stack.enter_context(Connection(sentinel.port)) for sentinel in group.sentinels]
+
+    def write() -> Connection:
+        deadline = time.monotonic() + PATIENCE
+        for sentinel in itertools.cycle(sentinels):
+            port = int(sentinel.call("SENTINEL", "GET-MASTER-ADDR-BY-NAME", NAME)[1])
+            if port != group.primary.port:
+                with contextlib.suppress(ReplyError, ConnectionError), contextlib.ExitStack() as attempt:
+                    connection = attempt.enter_context(Connection(port, PATIENCE))
+                    connection.call("SET", "probe", "after")
+                    stack.push(attempt.pop_all())
+                    return connection
+            if time.monotonic() > deadline:
+                break
+            time.sleep(0.002)
+        raise Failure(f"no write was accepted within {PATIENCE} s of the fault")
+
+    return write

@@ -1,0 +1,165 @@
+"""The ten results that open the page: what each chart shows, and the text that explains it.
+
+The text says how a result was measured. Any figure in it is computed from the samples, and it never says who wins.
+"""
+
+import dataclasses
+from collections.abc import Callable, Iterable
+
+import failover
+import memory_kinds as kinds
+import persistence
+import replication_costs as costs
+import syncing
+import threads
+import works
+from charts import Bar, Panel
+from figures import Figures, Spread
+from servers import OURS, PEERS, REDIS, VALKEY
+
+MAKES = (OURS, *PEERS)
+
+
+@dataclasses.dataclass(frozen=True)
+class Headline:
+    heading: str
+    group: str
+    rows: list[list[Panel]]
+    text: str
+    conclusion: Callable[[Figures, dict[str, str]], str] = lambda figures, names: ""
+
+    @property
+    def anchor(self) -> str:
+        return self.heading.lower().replace("/", "").replace(" ", "-")
+
+
+def of_all(work: str, metric: str, title: str = "") -> Panel:
+    return Panel(title or work, metric, tuple(Bar(work, make) for make in MAKES))
+
+
+def throughputs(measured: Iterable[works.Work]) -> list[Panel]:
+    return [of_all(work.title, "per_second") for work in measured]
+
+
+def outage(fault: str) -> Panel:
+    ours = (Bar(fault + mode, OURS, mode) for mode in (failover.PLAIN, failover.STRICT, failover.PROXIED))
+    return Panel(fault, "outage_ms", (*ours, *(Bar(fault, peer) for peer in PEERS)))
+
+
+def metric_of(shape: str) -> str:
+    return "p50_us" if shape == costs.ALONE else "per_second"
+
+
+def strict_cost(shape: str) -> Panel:
+    plain, waiting = (costs.title("SET", shape, way) for way in (costs.ASYNCHRONOUS, costs.SYNCHRONOUS))
+    bars = (bar for make in MAKES for bar in (Bar(plain, make), Bar(waiting, make, ", strict" if make == OURS else ", WAIT")))
+    return Panel(shape, metric_of(shape), tuple(bars))
+
+
+def proxy_cost(command: str, shape: str) -> Panel:
+    direct, proxied = (costs.title(command, shape, way) for way in (costs.DIRECT, costs.PROXIED))
+    return Panel(f"{command}, {shape}", metric_of(shape), (Bar(direct, OURS), Bar(proxied, OURS, ", proxy")))
+
+
+def synchronous_share(figures: Figures, make: str) -> Spread:
+    """Pipelined throughput in strict mode or with WAIT, relative to asynchronous replication."""
+    waiting, plain = (costs.title("SET", costs.PIPELINED, way) for way in (costs.SYNCHRONOUS, costs.ASYNCHRONOUS))
+    return figures.ratio(waiting, make, make, "per_second", against_work=plain)
+
+
+def strict_conclusion(figures: Figures, _: dict[str, str]) -> str:
+    share = synchronous_share(figures, OURS)
+    return f"With pipelining, strict mode reaches {share.median:.0%} of the default mode's throughput." if share else ""
+
+
+def proxy_conclusion(figures: Figures, _: dict[str, str]) -> str:
+    direct, proxied = (figures.median(costs.title("GET", costs.ALONE, way), OURS, "p50_us") for way in (costs.DIRECT, costs.PROXIED))
+    cpu = figures.spread(costs.title("GET", costs.MANY, costs.PROXIED), OURS, "cpu_us")
+    if not (direct and proxied and cpu):
+        return ""
+    return f"A single GET takes {proxied:.0f} µs instead of {direct:.0f} µs. With 50 clients, the proxy uses {cpu.brief('µs')} of CPU time per GET."
+
+
+def ceiling(figures: Figures, names: dict[str, str]) -> str:
+    times = {make: [figures.median(work, make, "main_us") for work in threads.MAIN_THREAD_WORKS] for make in (OURS, REDIS)}
+    limits = {make: [f"{1 / microseconds:.2f}" for microseconds in pair if microseconds] for make, pair in times.items()}
+    projection = ""
+    if all(len(pair) == 2 for pair in limits.values()):
+        projection = (
+            f"With enough cores, these times would limit Holdfast to {limits[OURS][0]} million SETs per second, or {limits[OURS][1]} "
+            f"million with pipelines of 10, and {names[REDIS]} to {limits[REDIS][0]} and {limits[REDIS][1]} million. "
+            "**This is a projection, not measured throughput.** "
+        )
+    return projection + (
+        "Two cores cannot show how a server scales. On a machine with more, `tests/bench/run threads` measures the real throughput "
+        "of all three servers by the number of I/O threads."
+    )
+
+
+HEADLINES = [
+    Headline(
+        "Failover", "failover", [[outage(fault) for fault in failover.FAULTS]],
+        "The total time from the fault until a new primary accepts a write, including the `down-after-milliseconds` of "
+        f"{failover.DOWN_AFTER_MS}. That timeout starts at the primary's last reply, so the total can be shorter. Each group has two "
+        "replicas and three sentinels of the same product. The primary is killed with SIGKILL, or silenced with SIGSTOP so that its connections "
+        "stay open. The client polls the sentinels every 2 ms, or just waits on its connection to the proxy. A client library adds its "
+        "own timeouts.",
+    ),
+    Headline(
+        "Throughput", "string", [throughputs([works.SET, works.GET]), throughputs([works.SET_PIPELINED, works.GET_PIPELINED, works.INCR])],
+        "One core serves 50 clients, with a million keys and 64-byte values. [Further results](#further-results) gives the CPU time "
+        "of these requests.",
+    ),
+    Headline(
+        "Latency", "string",
+        [[of_all(work.title, metric, title) for metric in ("p50_us", "p99_us", "p999_us")]
+         for work, title in ((works.GET_ALONE, "1 client"), (works.GET, "50 clients"))],
+        "The round trip of a GET for one client, and for 50 clients that keep the server saturated.",
+    ),
+    Headline(
+        "Other commands", "commands", [throughputs(works.COMMAND_WORKS[first : first + 3]) for first in (0, 3, 6)],
+        "Collections, a script and large values, again with 50 clients.",
+    ),
+    Headline(
+        "I/O threads", "main-thread",
+        [[Panel(work, "main_us", (Bar(work, OURS), Bar(work, REDIS), Bar(work, VALKEY, ", at most"))) for work in threads.MAIN_THREAD_WORKS]],
+        "All three servers execute commands on one thread, so the CPU time that a request leaves on that thread bounds their throughput. "
+        f"Here {threads.CLIENTS} clients write, and no process is pinned to a core. Valkey's main thread spins while it waits, so its "
+        "figure is only an upper bound.",
+        ceiling,
+    ),
+    Headline(
+        "Memory", "memory",
+        [[of_all(kind.title, "bytes_per_key") for kind in row] for row in (
+            (kinds.STRINGS, kinds.HASHES, kinds.SETS), (kinds.LISTS, kinds.SORTED_SETS, kinds.EXPIRING), (kinds.SESSIONS, kinds.COMPRESSED),
+        )],
+        f"The growth of resident memory for [typical application data](../tests/bench/memory_kinds.py): {kinds.KEYS:,} small keys, "
+        f"{kinds.SESSIONS.keys:,} JSON values or {kinds.EXPIRING.keys:,} large hashes. The figures vary with the number of keys, because "
+        "hash tables grow in steps. [Compression](operating/tuning.md#compress-values) is an option of Holdfast, so the peers store those "
+        "values as they are.",
+    ),
+    Headline(
+        "Snapshots", "snapshot", [[of_all(persistence.BGSAVE, metric) for metric in ("extra_mb", "max_ms", "save_seconds")]],
+        f"BGSAVE of {persistence.SNAPSHOT_KEYS:,} keys with 100-byte values during {syncing.RATE:,} writes per second, on two cores. "
+        "Extra memory includes the pages that a forked child copies. The stall is the longest reply time of a PING that is sent every "
+        "0.5 ms.",
+    ),
+    Headline(
+        "Durable writes", "durability", [[of_all(work, "per_second") for work in persistence.AOF_WORKS]],
+        "SETs of 50 clients with the AOF enabled. The first two results depend on this machine's disk. The third adds a delay to every "
+        "fsync, to resemble network storage.",
+    ),
+    Headline(
+        "Strict mode", "strict", [[strict_cost(shape) for shape in costs.SHAPES]],
+        "SETs on a primary with one replica, in the default asynchronous mode and in [strict mode](operating/strict-mode.md). The "
+        "closest that the peers offer is `WAIT 1 0` after each pipeline, which guarantees less. The replica shares its core with the "
+        "load generator, so waiting for it costs more than on separate machines, but there is no network delay.",
+        strict_conclusion,
+    ),
+    Headline(
+        "Proxy", "proxy", [[proxy_cost(command, shape) for shape in costs.SHAPES] for command in ("GET", "SET")],
+        "Requests to a primary with one replica, directly and through the [proxy](operating/proxy.md). The proxy shares one core with "
+        "the load generator and the replica, so its CPU time lowers the throughput.",
+        proxy_conclusion,
+    ),
+]  # fmt: skip

@@ -1,0 +1,184 @@
+"""Writes docs/benchmarks.md, its charts and the figures in README.md from the results. Nothing is measured here."""
+
+import pathlib
+import re
+import statistics
+import textwrap
+from collections.abc import Iterator
+
+import charts
+import failover
+import machine
+import memory_kinds
+import persistence
+import replicated
+import threads
+import works
+from figures import METRICS, number
+from headlines import HEADLINES, MAKES, Headline, synchronous_share
+from results import NAMES, Results, figures_of, names_of, require_one_run
+from servers import FLOOR, OURS, PEERS, Failure
+from tables import cell, table
+
+README_PART = re.compile(r"(<!-- tests/bench/run writes this part\. -->\n).*?(<!-- End of the generated part\. -->\n)", re.S)
+# Group, work and metric.
+FURTHER = [
+    *(("string", work.title, "cpu_us") for work in works.STRING_WORKS if work is not works.GET_ALONE),
+    *(("main-thread", work, "cpu_us") for work in threads.MAIN_THREAD_WORKS),
+    ("snapshot", persistence.RESTART, "load_seconds"),
+]
+# Label, group, work and metric.
+README_ROWS = [
+    ("Time without writes after `kill -9`, including a timeout of 1 s", "failover", failover.KILLED, "outage_ms"),
+    ("The same when the primary falls silent", "failover", failover.SILENT, "outage_ms"),
+    ("SETs per second on one core, 50 clients", "string", works.SET.title, "per_second"),
+    ("The same with pipelines of 32", "string", works.SET_PIPELINED.title, "per_second"),
+    ("Bytes per key, 16-byte name and value", "memory", memory_kinds.STRINGS.title, "bytes_per_key"),
+    (f"Extra memory for BGSAVE of {persistence.SNAPSHOT_KEYS // 10**6} million keys under writes", "snapshot", persistence.BGSAVE, "extra_mb"),
+]
+
+
+def paragraph(text: str, first: str = "") -> str:
+    """Keeps each link on one line, which deploy/package/pages relies on."""
+    joined = re.sub(r"\[[^]]*\]\(", lambda link: link[0].replace(" ", "\0"), text)
+    lines = textwrap.fill(joined, 130, initial_indent=first, subsequent_indent=" " * len(first), break_on_hyphens=False, break_long_words=False)
+    return lines.replace("\0", " ")
+
+
+def provenance(results: Results) -> str:
+    if not results:
+        return "The figures have not been measured yet."
+    run = next(iter(results.values()))
+    rounds = sorted({group["rounds"] for group in results.values()})
+    count = f"{rounds[0]}" if len(rounds) == 1 else f"{rounds[0]} to {rounds[-1]}"
+    warning = "" if run["scale"] == "full" else f" **This was a {run['scale']} run with small sizes, so do not rely on them.**"
+    return (
+        f"The figures are medians of {count} {'round' if count == '1' else 'rounds'}, all measured at commit {run['commit']} on one "
+        f"machine with {run['machine']['cores']} cores.{warning}"
+    )
+
+
+def introduction(results: Results, names: dict[str, str]) -> Iterator[str]:
+    yield "# Benchmarks"
+    yield paragraph(
+        f"This page compares Holdfast with {' and '.join(names[peer] for peer in PEERS)}. {provenance(results)} A bar shows the median, "
+        "and its whisker the range of the rounds. An arrow shows whether higher or lower is better. "
+        "The [last table](#where-holdfast-is-behind) lists every result in which a peer does better."
+    )
+
+
+def section(headline: Headline, results: Results, names: dict[str, str]) -> Iterator[str]:
+    yield f"## {headline.heading}\n{paragraph(headline.text)}"
+    yield f"![Bar charts: {headline.heading}](benchmarks/{headline.anchor}.svg)"
+    if conclusion := headline.conclusion(figures_of(results, headline.group), names):
+        yield paragraph(conclusion)
+
+
+def method(results: Results) -> Iterator[str]:
+    points = [
+        "Every round starts fresh servers, which hold the same data and take short turns. A round's value is the median of its turns.",
+        "Unless a section says otherwise, the server runs on one core and the load generator on another, over loopback TCP. "
+        "Persistence is off. Replicas have no output buffer limit and sync without delay, and other options have their defaults.",
+        "The load is closed-loop, and the warm-up is discarded. Where the load generator saturates its core first, throughput "
+        "understates the differences between the servers.",
+        "CPU time is the user and system time of all threads. Throughput, latency and stalls exclude the time during which the "
+        "hypervisor paused a core.",
+        f"The sentinels' `failover-timeout` is {replicated.FAILOVER_TIMEOUT_MS}, so that a split election is repeated sooner than by default.",
+    ]
+    yield "## Method\n" + paragraph(
+        "`tests/bench/run` [takes all measurements](../tests/bench/README.md) and writes this page. "
+        "[results.json](benchmarks/results.json) contains every sample."
+    )
+    yield "\n".join(paragraph(point, "- ") for point in points)
+    if results:
+        yield paragraph(setup(results))
+    for group, measured in results.items():
+        failed = dict.fromkeys(f"{failure['work']} ({NAMES.get(failure['make'], 'all servers')})" for failure in measured["failures"])
+        if failed:
+            yield paragraph(f"Some measurements of the group `{group}` failed, so their results have fewer rounds: {'; '.join(failed)}.")
+
+
+def setup(results: Results) -> str:
+    run = next(iter(results.values()))
+    host, versions = run["machine"], run["versions"]
+    peers = " and ".join(f"{NAMES[peer]} {re.findall(r'v=([0-9.]+)', versions[peer])[0]}" for peer in PEERS if peer in versions)
+    noise = [sample["noise"] for group in results.values() for sample in group["samples"] if "per_second" in sample] or [0]
+    return (
+        f"The machine has {host['cores']} cores ({host['cpu']}) and {host['memory_gb']} GB of memory, and runs Linux {host['kernel']}. "
+        f"On {run['date'][:10]}, it ran the `release` build of Holdfast {versions[OURS].rpartition('holdfast=')[2]} beside {peers}. "
+        f"Other processes and the hypervisor took {statistics.mean(noise):.1%} of the two cores on average."
+    )
+
+
+def further(results: Results, names: dict[str, str]) -> Iterator[str]:
+    makes = (*MAKES, FLOOR)
+    rows = [
+        [f"{work}: {METRICS[metric]}", *(cell(figures_of(results, group).spread(work, make, metric)) for make in makes)]
+        for group, work, metric in FURTHER
+    ]
+    shares = (cell(synchronous_share(figures_of(results, "strict"), make)) for make in makes)
+    rows.append(["Strict mode or WAIT, pipeline 32: relative throughput", *shares])
+    yield "## Further results\n" + paragraph(
+        "Each cell gives the median and the range of the rounds. The floor is a minimal server that stores nothing and makes one `recv` "
+        "and one `send` per client and turn. The RDB file is the one from [Snapshots](#snapshots)."
+    )
+    yield table(["", *(names[make] for make in makes)], rows)
+
+
+def compared() -> dict[tuple[str, str, str], str]:
+    """The group, work and metric of each result that has bars or cells for the peers, and the anchor of its section."""
+    charted = {
+        (headline.group, bar.work, panel.metric): headline.anchor
+        for headline in HEADLINES for row in headline.rows for panel in row for bar in panel.bars if bar.make in PEERS
+    }  # fmt: skip
+    return charted | dict.fromkeys(FURTHER, "further-results")
+
+
+def losses(results: Results, names: dict[str, str]) -> Iterator[str]:
+    rows, count = [], 0
+    for (group, work, name), anchor in compared().items():
+        figures, metric = figures_of(results, group), METRICS[name]
+        ours = figures.spread(work, OURS, name)
+        peers = {peer: spread for peer in PEERS if (spread := figures.spread(work, peer, name))}
+        if not ours or not peers:
+            continue
+        count += 1
+        best = (max if metric.higher_is_better else min)(peers, key=lambda peer: peers[peer].median)
+        theirs = peers[best]
+        if metric.is_worse(ours.median, theirs.median) and number(ours.median) != number(theirs.median):
+            lost = [metric.is_worse(value, theirs.rounds[index]) for index, value in ours.rounds.items() if index in theirs.rounds]
+            rows.append([f"[{work}](#{anchor}): {metric}", ours.brief(), f"{theirs.brief()} ({names[best]})", f"{sum(lost)} of {len(lost)}"])
+    summary = f"A peer has a better median than Holdfast in {len(rows) or 'none'} of the {count} comparisons on this page."
+    yield f"## Where Holdfast is behind\n{summary if count else 'Nothing has been compared yet.'}"
+    if rows:
+        yield table(["", "Holdfast", "Best peer", "Rounds lost"], rows)
+
+
+def readme_part(results: Results, names: dict[str, str]) -> str:
+    rows = [
+        [label, *(figures_of(results, group).spread(work, make, metric).brief(METRICS[metric].unit) for make in MAKES)]
+        for label, group, work, metric in README_ROWS
+    ]
+    share = synchronous_share(figures_of(results, "strict"), OURS)
+    strict = f" With pipelining, strict mode reaches {share.median:.0%} of the default mode's throughput." if share else ""
+    text = paragraph(provenance(results) + strict)
+    return f"\n{table(['Measurement', *(names[make] for make in MAKES)], rows)}\n\n{text}\n"
+
+
+def write(results: Results, root: pathlib.Path) -> None:
+    """Writes the files below `root`. The rest of README.md is taken from the project's."""
+    require_one_run(list(results.values()))
+    names, folder = names_of(results), root / "docs/benchmarks"
+    folder.mkdir(parents=True, exist_ok=True)
+    blocks = list(introduction(results, names))
+    for headline in HEADLINES:
+        charts.draw(headline.rows, figures_of(results, headline.group), names, folder / f"{headline.anchor}.svg")
+        blocks += section(headline, results, names)
+    blocks += [*method(results), *further(results, names), *losses(results, names)]
+    (root / "docs/benchmarks.md").write_text("\n\n".join(blocks) + "\n", encoding="utf-8")
+    readme, found = README_PART.subn(
+        lambda part: part[1] + readme_part(results, names) + part[2], (machine.ROOT / "README.md").read_text(encoding="utf-8")
+    )  # fmt: skip
+    if not found:
+        raise Failure("README.md lacks the comments that mark its figures. Restore them, and run `tests/bench/run report`.")
+    (root / "README.md").write_text(readme, encoding="utf-8")

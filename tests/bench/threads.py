@@ -1,0 +1,72 @@
+"""I/O threads: the CPU time that stays on the main thread, and throughput by the number of threads."""
+
+import concurrent.futures
+import functools
+import time
+
+import machine
+from bench import Bench
+from clients import load_anew
+from servers import Server
+from works import GET, SET
+
+THREADS, CLIENTS = 4, 200
+MAIN_THREAD_WORKS = {f"SET, `io-threads {THREADS}`": 1, f"SET, `io-threads {THREADS}`, pipeline 10": 10}  # and their pipelines
+LOAD_LIMIT = 0.9  # A load generator that is busier than this may be what limits the throughput.
+
+
+def with_threads(count: int) -> dict[str, str | int]:
+    """Older servers read on their threads only if they are told to."""
+    return {"io_threads": count, "io_threads_do_reads": "yes"}
+
+
+def main_thread(bench: Bench) -> None:
+    """One thread executes all commands, so its time per request limits a server that has cores to spare."""
+    with bench.paused_servers(bench.fill, cores=machine.ALL_CORES, load_cores=machine.ALL_CORES, **with_threads(THREADS)) as servers:
+        for work in MAIN_THREAD_WORKS:
+            bench.take_turns(work, servers, functools.partial(measure_main_thread, bench, work), pieces=1)
+
+
+def measure_main_thread(bench: Bench, work: str, server: Server, piece: int) -> None:
+    def counters() -> tuple[float, ...]:
+        commands = int(server.info("stats")["total_commands_processed"])
+        return commands, machine.main_thread_cpu_seconds(server.pid), machine.cpu_seconds(server.pid)
+
+    shape = {"connections": CLIENTS, "pipeline": MAIN_THREAD_WORKS[work]}
+    # The counters are read while the load runs, because Valkey activates its threads only under load.
+    with concurrent.futures.ThreadPoolExecutor(1) as pool:
+        running = pool.submit(load_anew, server, SET.command, keys=bench.keys(), **shape, **bench.length(1.5, **shape))
+        time.sleep(bench.size(0.7, 0.7, 0))
+        before = counters()
+        concurrent.futures.wait([running], timeout=bench.size(1, 1, None))
+        commands, main, total = (after - earlier for after, earlier in zip(counters(), before))
+        figures = running.result()
+    bench.record(work, server.make, figures["noise"], piece, main_us=1e6 * main / commands, cpu_us=1e6 * total / commands)
+
+
+def threads(bench: Bench) -> None:
+    """The server gets half of the cores, and each of the others runs a load generator."""
+    cores = machine.cores_by_siblings()
+    # The load gets the first cores, because bench_load watches those for pauses.
+    load_cores, server_cores = cores[: len(cores) // 2], cores[len(cores) // 2 :]
+    bench.note(f"The server ran on {len(server_cores)} of {len(cores)} CPUs, and the load on the others.")
+    if len(server_cores) == 1:
+        bench.note("Two threads share one CPU here. To see them scale, use a machine with at least eight.")
+    most = min(16, max(2, len(server_cores)))
+    for count in sorted({count for count in (1, 2, 4, 8) if count < most} | {most}):
+        with bench.paused_servers(bench.fill, cores=server_cores, load_cores=load_cores, **with_threads(count)) as servers:
+            for name, command, pipeline in (("GET", GET.command, 1), ("SET", SET.command, 1), ("SET, pipeline 10", SET.command, 10)):
+                work = f"{name}, `io-threads {count}`"
+                bench.take_turns(work, servers, functools.partial(measure_throughput, bench, work, command, pipeline), pieces=1)
+
+
+def measure_throughput(bench: Bench, work: str, command: str, pipeline: int, server: Server, piece: int) -> None:
+    generators = len(server.load_cores)
+    shape = {"connections": max(50, CLIENTS // generators), "pipeline": pipeline}
+    one_load = functools.partial(load_anew, server, command, keys=bench.keys(), **shape, **bench.length(2, **shape))
+    with concurrent.futures.ThreadPoolExecutor(generators) as pool:
+        loads = [running.result() for running in [pool.submit(one_load) for _ in range(generators)]]
+    busy = max(figures["load_busy"] for figures in loads)
+    if busy > LOAD_LIMIT:
+        bench.note(f"The load generators may have limited {server.make.name} in {work}.")
+    bench.record(work, server.make, 0, piece, per_second=sum(figures["requests_per_second"] for figures in loads), load_busy=busy)
