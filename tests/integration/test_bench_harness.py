@@ -6,16 +6,21 @@ import json
 import os
 import re
 import select
+import shutil
 import socket
 import subprocess
+from xml.etree import ElementTree
 
 import pytest
 
 import harness
-from harness import BIN, ROOT
+from harness import BIN, ROOT, time_limit
+from newer_servers import newer_server
 
 pytestmark = pytest.mark.ours
 LONG = bool(os.environ.get("HOLDFAST_LONG"))
+RESULTS = "docs/benchmarks/results.json"
+MAKES = ("holdfast", "redis", "valkey")
 WITH_DEBIANS_REDIS = ("--redis=/usr/bin/redis-server", "--valkey=")
 
 
@@ -32,8 +37,113 @@ def values(group, metric):
     return {(sample["work"], sample["make"]): sample[metric] for sample in group["samples"] if metric in sample}
 
 
+def texts(chart):
+    return [element.text for element in ElementTree.parse(chart).iter("{http://www.w3.org/2000/svg}text")]
+
+
 def written(folder):
     return {path: path.read_bytes() for path in folder.rglob("*") if path.is_file()}
+
+
+def store(folder, results):
+    (folder / RESULTS).parent.mkdir(parents=True, exist_ok=True)
+    (folder / RESULTS).write_text(json.dumps(results))
+
+
+def made_up_group(samples, **changes):
+    """`samples` has the work, make, metric and each round's value."""
+    return {
+        "commit": "aaaaaaaa", "sources": "a", "date": "2026-01-01", "scale": "full", "rounds": 3, "minutes": 1, "notes": [], "failures": [],
+        "machine": {"cpu": "A CPU", "cores": 2, "memory_gb": 8, "kernel": "6.1"},
+        "versions": {"holdfast": "v=7.4.0 holdfast=0.4.0", "redis": "v=8.8.0", "valkey": "v=9.1.0"},
+        "samples": [
+            {"work": work, "make": make, "round": index, "piece": 0, "noise": 0, metric: value}
+            for work, make, metric, rounds in samples for index, value in enumerate(rounds)
+        ],
+    } | changes  # fmt: skip
+
+
+def test_one_command_measures_everything_on_the_page(tmp_path):
+    output = run(tmp_path, f"--redis={newer_server('redis=8.8.0')}", f"--valkey={newer_server('valkey=9.1.0')}")
+    assert "GET: server CPU below redis-server's: " in output
+
+    results = json.loads((tmp_path / RESULTS).read_text())
+    cpu = values(results["string"], "cpu_us")
+    for make in (*MAKES, "floor"):
+        assert min(cpu["GET", make], cpu["GET, pipeline 32", make]) > 0
+        # A request costs any server more than 0.01 us and less than 10 ms.
+        time_limit(0.01 < cpu["GET", make] < 10_000)
+        time_limit(cpu["GET, pipeline 32", make] < cpu["GET", make])
+        time_limit(values(results["string"], "per_second")["SET", make] > 10)
+    assert all(values(results["memory"], "used_per_key")["1,000 random bytes with an expiry", make] > 1000 for make in MAKES)
+
+    page, readme = (tmp_path / "docs/benchmarks.md").read_text(), (tmp_path / "README.md").read_text()
+    charts = re.findall(r"!\[.*\]\((.*)\)", page)
+    assert len(set(charts)) == 10
+    for chart in (tmp_path / "docs" / name for name in charts):
+        assert "Holdfast" in texts(chart) and "not measured" not in texts(chart), chart.name
+        assert chart.name == "proxy.svg" or "Redis 8.8" in texts(chart)
+        assert chart.stat().st_size < 30_000
+    assert "smoke run with small sizes" in page.replace("\n", " ") and "projection" in page
+    assert "| Measurement | Holdfast | Redis 8.8 | Valkey 9.1 |" in readme and "not measured" not in readme
+    assert all(re.search(r"\| [\d.,]+ \(", row) for row in re.findall(r"^\| \w.*", page, re.M)), "every further result has figures"
+
+    before = written(tmp_path)
+    run(tmp_path, "report")
+    assert written(tmp_path) == before, "the same results give the same bytes"
+
+
+def test_the_page_computes_medians_and_losses_from_the_rounds(tmp_path):
+    string = made_up_group([
+        ("SET", "holdfast", "per_second", (100, 130, 110)), ("SET", "redis", "per_second", (50, 50, 50)),
+        ("SET", "valkey", "per_second", (120, 120, 120)),
+        ("SET", "holdfast", "cpu_us", (5, 7, 6)), ("SET", "redis", "cpu_us", (8, 8, 8)),
+    ])  # fmt: skip
+    threads = made_up_group([
+        (work, make, "main_us", (microseconds,) * 3)
+        for work, microseconds in (("SET, `io-threads 4`", 2), ("SET, `io-threads 4`, pipeline 10", 0.5)) for make in MAKES
+    ], commit="bbbbbbbb")  # fmt: skip
+    store(tmp_path, {"string": string, "main-thread": threads})
+    run(tmp_path, "report")
+
+    page = (tmp_path / "docs/benchmarks.md").read_text()
+    assert "in 1 of the 4 comparisons" in page
+    assert "| [SET](#throughput): requests per second | 110 | 120 (Valkey 9.1) | 2 of 3 |" in page
+    assert "| 6.00 (5.00–7.00) | 8.00 (8.00–8.00) |" in page
+    assert "limit Holdfast to 0.50 million SETs per second, or 2.00 million" in page.replace("\n", " ")
+    assert {"110", "50.0", "120", "not measured"} <= set(texts(tmp_path / "docs/benchmarks/throughput.svg"))
+    assert "| 110 | 50.0 | 120 |" in (tmp_path / "README.md").read_text()
+
+
+def test_the_page_refuses_to_mix_builds(tmp_path):
+    store(tmp_path, {"string": made_up_group([]), "memory": made_up_group([], commit="bbbbbbbb", sources="b")})
+    assert "would mix different builds (aaaaaaaa and bbbbbbbb)" in run(tmp_path, "report", status=1)
+    store(tmp_path, {"string": made_up_group([])})
+    before = written(tmp_path)
+    assert "would mix different builds" in run(tmp_path, "--update", "snapshot", *WITH_DEBIANS_REDIS, status=1)
+    assert written(tmp_path) == before
+
+
+def test_a_failed_measurement_leaves_the_others_and_can_be_repeated(tmp_path):
+    redis = tmp_path / "redis-server"
+    redis.write_text('#!/bin/sh\ncase "$*" in *everysec*) exit 1 ;; esac\nexec /usr/bin/redis-server "$@"\n')
+    redis.chmod(0o755)
+    store(tmp_path, {})
+    assert "tests/bench/run --update durability" in run(tmp_path, "--update", "durability", f"--redis={redis}", "--valkey=", status=1)
+    assert len(values(json.loads((tmp_path / RESULTS).read_text())["durability"], "per_second")) == 5
+    assert "group `durability` failed" in (tmp_path / "docs/benchmarks.md").read_text()
+
+    run(tmp_path, "--update", "durability", *WITH_DEBIANS_REDIS)
+    assert len(values(json.loads((tmp_path / RESULTS).read_text())["durability"], "per_second")) == 6
+    assert "failed" not in (tmp_path / "docs/benchmarks.md").read_text()
+
+
+def test_the_manual_shows_the_stored_results(tmp_path):
+    (tmp_path / RESULTS).parent.mkdir(parents=True)
+    shutil.copy(ROOT / RESULTS, tmp_path / RESULTS)
+    run(tmp_path, "report")
+    for name in ("README.md", "docs/benchmarks.md"):
+        assert (tmp_path / name).read_text() == (ROOT / name).read_text(), "Run `tests/bench/run report`."
 
 
 def test_compares_two_builds_and_writes_no_page(tmp_path):
