@@ -34,6 +34,7 @@ clusterDomain: cluster.local
 
 auth:
   # Require a password on the nodes and the sentinels. A changed password takes effect within two minutes, without a restart.
+  # The pods get it at different times, so add it as secondPassword first.
   enabled: true
   # If this is empty, the chart generates a password and keeps it across upgrades. Tools that only render the chart, such as
   # Argo CD, would generate another one each time, so give them a password or an existingSecret.
