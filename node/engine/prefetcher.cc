@@ -26,7 +26,7 @@ constexpr uint32_t kOfObjects =
 // Prefetches all buckets, then all entries, then what lies behind those.
 void Prefetcher::prefetch(std::span<const Upcoming> requests) {
   uint32_t categories = 0;
-  std::array<const Bucket*, server::RequestHandler::kMaxPrefetched> buckets;
+  std::array<const Dict*, server::RequestHandler::kMaxPrefetched> tables;  // null: there is no key to look up
   const KnownHash* object_key = nullptr;  // the last key that a command for collections has named
   for (size_t i = 0; i < requests.size(); ++i) {
     const auto args = requests[i].args;
@@ -36,7 +36,7 @@ void Prefetcher::prefetch(std::span<const Upcoming> requests) {
     known.client = requests[i].session->id;
     known.command = args.empty() ? nullptr : table_.look_up(args);
     key.data = known.hashes.element.data = nullptr;
-    buckets[i] = nullptr;
+    tables[i] = nullptr;
     const size_t first = known.command == nullptr ? 0 : first_key_position(*known.command->spec, args);
     if (first == 0) continue;
     categories |= known.command->spec->categories;
@@ -51,7 +51,12 @@ void Prefetcher::prefetch(std::span<const Upcoming> requests) {
       }
     }
     key = keys_.hash_ahead(db, args[first]);
-    buckets[i] = keys_.prefetch_bucket(db, key.hash);
+    tables[i] = &keys_.table(db);
+  }
+  // A prefetch waits for its page's address. These waits overlap only if no hashing lies between them.
+  std::array<const Bucket*, server::RequestHandler::kMaxPrefetched> buckets;
+  for (size_t i = 0; i < requests.size(); ++i) {
+    buckets[i] = tables[i] == nullptr ? nullptr : tables[i]->prefetch_bucket(batch_[i].hashes.key.hash);
   }
   std::array<const Entry*, server::RequestHandler::kMaxPrefetched> entries;
   std::array<size_t, server::RequestHandler::kMaxPrefetched> displaced;

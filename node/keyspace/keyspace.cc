@@ -114,11 +114,8 @@ void Keyspace::prefetch(int db, std::span<const std::string_view> words, size_t 
   std::array<uint64_t, kPrefetch> hashes;
   std::array<const Bucket*, kPrefetch> buckets;
   size_t count = 0;
-  for (size_t i = 0; i < words.size() && count < kPrefetch; i += step) {
-    hashes[count] = key_hash(db, words[i]);
-    buckets[count] = prefetch_bucket(db, hashes[count]);
-    ++count;
-  }
+  for (size_t i = 0; i < words.size() && count < kPrefetch; i += step) hashes[count++] = key_hash(db, words[i]);
+  for (size_t i = 0; i < count; ++i) buckets[i] = prefetch_bucket(db, hashes[i]);
   size_t displaced = 0;
   for (size_t i = 0; i < count; ++i) {
     if (prefetch_entry(buckets[i], hashes[i]) == nullptr && Dict::may_be_displaced(buckets[i])) {
