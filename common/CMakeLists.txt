@@ -14,7 +14,7 @@ holdfast_library(common/config DEPENDS common/base common/fs common/log common/a
 holdfast_library(common/hello DEPENDS common/base)
 holdfast_library(common/link DEPENDS common/base)
 holdfast_library(common/metrics DEPENDS common/base LIBRARIES prometheus-cpp::core)
-holdfast_library(common/net ASIO DEPENDS common/base common/time common/log common/resp)
+holdfast_library(common/net ASIO DEPENDS common/base common/time common/log common/resp LIBRARIES uring)
 holdfast_library(common/tls ASIO DEPENDS common/base common/memory common/time common/log common/process common/config
                  common/net LIBRARIES OpenSSL::SSL)
 holdfast_library(common/http ASIO DEPENDS common/base common/memory common/time common/log common/process common/net

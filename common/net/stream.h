@@ -64,6 +64,7 @@ class Stream {
   IoStatus shutdown() { return transport_->shutdown(); }
   std::string problem() const { return transport_->problem(); }
   bool encrypted() const { return transport_ != nullptr && transport_->encrypted(); }
+  bool is_plain() const { return transport_ != nullptr && transport_->is_plain(); }
   void free_buffers() {
     if (transport_ != nullptr) transport_->free_buffers();
   }

@@ -51,6 +51,8 @@ class Transport {
   // Writes the pieces in order, as many bytes as are accepted. Requires at least one piece.
   virtual Transfer write_pieces(std::span<iovec> pieces);
   virtual bool encrypted() const { return false; }
+  // Returns whether sending to fd() has the same effect as write_some().
+  virtual bool is_plain() const { return false; }
   // Returns why the call before this one failed, in words.
   virtual std::string problem() const;
   // Returns how many bytes a read would return without reading from the socket.
@@ -73,6 +75,7 @@ class SocketTransport final : public Transport {
   Transfer read_some(std::span<char> to) override;
   Transfer write_some(std::string_view bytes) override;
   Transfer write_pieces(std::span<iovec> pieces) override;
+  bool is_plain() const override { return true; }
   IoStatus shutdown() override;
 };
 

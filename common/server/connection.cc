@@ -480,17 +480,36 @@ void Connection::make_block_if_full() {
   if (replies_.worth_block() && !being_written() && (link_ == nullptr || replies_.checked())) replies_.make_block();
 }
 
-void Connection::flush() {
-  if (in_request_) return;  // its command serves others meanwhile: finish_batch() comes back to this
+// Returns false if nothing may be sent now.
+bool Connection::prepare_sending() {
+  if (in_request_) return false;  // its command serves others meanwhile: finish_batch() comes back to this
   if (!replying) place_long_parts();
   if (link_ != nullptr && !leaving) [[unlikely]] {
-    if (replying) return;
+    if (replying) return false;
     link_->close_frame();
     if (socket_.waits_writable()) make_block_if_full();
   }
-  if (socket_.waits_writable() || (closing && !close_when_sent_)) return;
-  if (write_unanswered && output_bytes() > 0 && !server_.may_acknowledge()) return drop();
+  if (socket_.waits_writable() || (closing && !close_when_sent_)) return false;
+  if (write_unanswered && output_bytes() > 0 && !server_.may_acknowledge()) {
+    drop();
+    return false;
+  }
   replies_.note_peak();
+  return true;
+}
+
+net::SendBatch::Output Connection::output_for_batch() {
+  if (!socket_.is_plain() || source_waits_ || !prepare_sending()) return {};
+  return {socket_.fd(), replies_.unsent(sendable_end())};
+}
+
+void Connection::sent_in_batch(size_t count) {
+  replies_.count_sent(count);
+  count_sent({.count = count});
+}
+
+void Connection::flush() {
+  if (!prepare_sending()) return;
   if (source_waits_ && source_ == nullptr) return close_now();
   if (source_waits_ && !send_source()) return;
   if (!send_replies(sendable_end())) return;

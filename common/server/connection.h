@@ -10,6 +10,7 @@
 #include <span>
 #include <string>
 
+#include "common/net/send_batch.h"
 #include "common/net/stream.h"
 #include "common/server/client_socket.h"
 #include "common/server/reply_output.h"
@@ -55,6 +56,9 @@ class Connection final : public Session, private net::StreamEvents {
 
   // Sends as much as the gate and the socket allow.
   void flush();
+  // For net::SendBatch. flush() must follow.
+  net::SendBatch::Output output_for_batch();
+  void sent_in_batch(size_t count);
 
   // Returns whether the client does not take its output: messages at the moment, or replies for ten seconds, in which it
   // sent nothing either. A client may send many requests before it reads, but does not know how many messages come.
@@ -143,6 +147,7 @@ class Connection final : public Session, private net::StreamEvents {
   void add_late_messages();
   bool being_written() const { return in_request_ || replying; }
   void make_block_if_full();
+  bool prepare_sending();
   bool send_replies(size_t end);
   bool send_source();
   bool count_sent(net::Transfer sent);

@@ -77,6 +77,11 @@ net::Transfer ReplyOutput::send(ClientSocket& socket, size_t end) {
   return sent;
 }
 
+std::string_view ReplyOutput::unsent(size_t end) const {
+  if (blocks_ != nullptr) return {};
+  return {buffer_.data() + sent_, std::min(end - sent_, kReplyBurst)};
+}
+
 // Sends from the blocks and from the buffer behind them.
 net::Transfer ReplyOutput::send_blocks(ClientSocket& socket, size_t end) {
   std::array<iovec, kReplyPiecesMax> pieces;

@@ -55,6 +55,9 @@ class ReplyOutput {
 
   // Sends unsent output before `end`, in one write.
   net::Transfer send(ClientSocket& socket, size_t end);
+  // For a send that is made elsewhere: returns the same bytes, or none if there are blocks, and records what was sent.
+  std::string_view unsent(size_t end) const;
+  void count_sent(size_t count) { sent_ += count; }
   // Starts anew with a buffer of suitable size. Requires that all output is sent.
   void restart();
 

@@ -198,6 +198,7 @@ void Turn::flush_soon(Connection& connection) {
 
 void Turn::flush_connections() {
   flushing_.swap(to_flush_);
+  if (io_threads_ == nullptr) send_batch_.send(flushing_);
   for (Connection* connection : flushing_) {
     connection->listed.to_flush = false;
     if (connection->listed.to_close) continue;
@@ -235,6 +236,7 @@ void Turn::wait_at_gate(Connection& connection) {
 void Turn::release_gate(uint64_t offset) {
   if (!server_.gate().release(offset)) return;
   posts_orders_ = true;
+  if (io_threads_ == nullptr) send_batch_.send(at_gate_);
   std::erase_if(at_gate_, [](Connection* connection) {
     connection->flush();
     connection->listed.at_gate = connection->waits_at_gate();

@@ -10,6 +10,7 @@
 #include <memory>
 #include <vector>
 
+#include "common/net/send_batch.h"
 #include "common/net/timer.h"
 
 namespace holdfast::server {
@@ -86,6 +87,7 @@ class Turn {
   net::Timer confirm_timer_;
   bool confirming_ = false;
 
+  net::SendBatch send_batch_;
   std::unique_ptr<IoThreads> io_threads_;
   bool posts_orders_ = false;  // the orders for the threads are about to be posted, and need no other end
 };

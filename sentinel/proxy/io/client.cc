@@ -116,6 +116,15 @@ void Client::write() {
   }
 }
 
+// In one turn, a client rarely has output for both sockets.
+net::SendBatch::Output Client::output_for_batch() {
+  const bool replies = !core.to_client().empty();
+  const net::Stream* stream = (replies ? client_ : node_).stream.get();
+  if (stream == nullptr || !stream->is_plain() || stream->waits_writable() || (!replies && node_deaf_)) return {};
+  batched_ = replies ? &core.to_client() : &core.to_node();
+  return {stream->fd(), batched_->view()};
+}
+
 bool Client::has_more_to_read() const {
   return (client_.pending && core.takes_input()) || (node_.pending && core.takes_output());
 }

@@ -9,6 +9,7 @@
 #include <string>
 
 #include "common/net/connector.h"
+#include "common/net/send_batch.h"
 #include "common/net/stream.h"
 #include "sentinel/proxy/core/proxied_client.h"
 #include "sentinel/proxy/core/waiting_room.h"
@@ -43,6 +44,9 @@ class Client {
   bool read_client(std::span<char> buffer, Instant now);
   bool read_node(std::span<char> buffer, Instant now);
   void write();
+  // For net::SendBatch. write() must follow.
+  net::SendBatch::Output output_for_batch();
+  void sent_in_batch(size_t count) { batched_->take(count); }
   bool has_more_to_read() const;
   // An end of the stream that arrives with the last bytes raises no event, so each socket needs one more read in the end.
   bool needs_confirmation() const { return client_.unconfirmed || node_.unconfirmed; }
@@ -82,6 +86,7 @@ class Client {
   bool local_ = true;
   bool node_deaf_ = false;  // nothing more is written to it
   std::string origin_ = "proxy";
+  ByteQueue* batched_ = nullptr;  // the queue of the last output_for_batch()
   Side client_{*this}, node_{*this};
 };
 

@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <boost/asio/post.hpp>
+#include <span>
 #include <utility>
 
 #include "common/config/exit_code.h"
@@ -21,6 +22,7 @@ using State = ProxiedClient::State;
 
 constexpr size_t kReadBuffer = 64 * 1024;
 constexpr int kReadsInTurn = 4;  // then other clients get their turn
+constexpr size_t kGroup = 32;    // clients that are read before their output is sent together
 constexpr Millis kConfirmPause{100};
 constexpr Millis kSweepPeriod{250};
 constexpr Seconds kConnectTimeout{2};
@@ -157,19 +159,28 @@ void ProxyServer::turn() {
   turn_posted_ = false;
   now_ = clock_.now();
   serving_.swap(scheduled_);
-  for (Client* client : serving_) serve(*client);
+  for (size_t first = 0; first < serving_.size(); first += kGroup) {
+    const auto group = std::span(serving_).subspan(first, std::min(kGroup, serving_.size() - first));
+    for (Client* client : group) read(*client);
+    send_batch_.send(group);
+    for (Client* client : group) serve(*client);
+  }
   serving_.clear();
   admit();
   if (stop_at_ && clients_.empty()) io_.stop();
 }
 
+void ProxyServer::read(Client& client) {
+  client.read_client(buffer_, now_);
+  follow_state(client);
+  client.read_node(buffer_, now_);
+  follow_state(client);
+}
+
 void ProxyServer::serve(Client& client) {
   ProxiedClient& core = client.core;
   for (int i = 0; i < kReadsInTurn && (i == 0 || client.has_more_to_read()); ++i) {
-    client.read_client(buffer_, now_);
-    follow_state(client);
-    client.read_node(buffer_, now_);
-    follow_state(client);
+    read(client);
     client.write();
   }
   // A client that leaves during an outage has given up on its requests.

@@ -9,6 +9,7 @@
 
 #include "common/http/server.h"
 #include "common/net/listener.h"
+#include "common/net/send_batch.h"
 #include "common/net/timer.h"
 #include "common/tls/service.h"
 #include "sentinel/proxy/core/interruptions.h"
@@ -36,6 +37,7 @@ class ProxyServer final : private Client::Owner {
 
   void serve_soon(Client& client) override;
   void turn();
+  void read(Client& client);
   void serve(Client& client);
   void follow_state(Client& client);
   void end_attempt(Client& client, WaitingRoom::Outcome outcome);
@@ -75,6 +77,7 @@ class ProxyServer final : private Client::Owner {
   uint64_t watcher_ = 0;
   Instant next_watcher_;
   std::vector<Client*> scheduled_, serving_;
+  net::SendBatch send_batch_;
   bool turn_posted_ = false;
   std::vector<uint64_t> unconfirmed_;
   std::vector<char> buffer_;  // for every read

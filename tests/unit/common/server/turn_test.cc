@@ -109,6 +109,22 @@ TEST_P(ServerTest, AnswersEachClientInOrder) {
   EXPECT_EQ(server_.stats.threaded_reads > 0, has_threads());
 }
 
+// There are more clients than one batch of sends takes.
+TEST_P(ServerTest, RepliesThatAreSentTogetherEndAtTheGate) {
+  std::vector<int> clients(70);
+  for (int& client : clients) client = connect();
+  settle(clients[0]);
+  for (const int client : clients) send(client, "WRITE\r\n");
+  run();
+  const uint64_t first_writes = handler_.offset;
+  for (const int client : clients) send(client, "WRITE\r\n");
+  for (const int client : clients) EXPECT_EQ(settle(client), "");
+  for (const uint64_t offset : {first_writes, handler_.offset}) {
+    server_.release_gate(offset);
+    for (const int client : clients) EXPECT_EQ(settle(client), "+OK\r\n");
+  }
+}
+
 TEST_P(ServerTest, ClosesAndRefusesManyClientsAtOnce) {
   std::vector<int> clients;
   for (int i = 0; i < 30; ++i) clients.push_back(connect());
