@@ -27,6 +27,8 @@ class ReplicationHost : public FullSyncHost, public RoleHost {
   // primary's own bytes are forwarded. Fails, without having executed it, if the stream cannot go on here: the command
   // leads to a database that this node does not have.
   virtual Result<> execute_from_primary(std::span<const std::string_view> argv) = 0;
+  // Prefetches what the first commands in this part of the stream will touch, and returns their number. It is only a hint.
+  virtual size_t prefetch_stream(std::string_view) { return 0; }
   // Passes on what the primary's stream says about its open slots (ReplicationLog::feed_open_slots).
   virtual void read_open_slots(std::string_view text) { (void)text; }
   // Returns whether CLIENT PAUSE holds up the primary's stream. Received bytes then wait for

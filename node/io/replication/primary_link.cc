@@ -447,6 +447,7 @@ void PrimaryLink::process(const std::shared_ptr<Connection> connection) {
 // Executes the buffered commands. Returns false if the rest cannot be executed now.
 bool PrimaryLink::execute_stream(const std::shared_ptr<Connection>& connection) {
   machine_.stream_activity(env_.clock.now());
+  size_t prefetched = 0;  // commands that follow the current one
   while (connection == connection_ && machine_.state() == LinkState::connected && !connection->unread().empty()) {
     if (env_.host.stream_paused()) return false;
     const std::string_view input = connection->unread();
@@ -463,6 +464,7 @@ bool PrimaryLink::execute_stream(const std::shared_ptr<Connection>& connection) 
         break;
     }
     const size_t size = parser_.consumed();
+    if (prefetched == 0 || --prefetched == 0) prefetched = env_.host.prefetch_stream(input.substr(size));
     {
       const memory::TextOffer offer(connection->long_arguments.texts());
       execute(input.substr(0, size), parser_.args());

@@ -1,6 +1,7 @@
 #include "node/io/replication/replication_host.h"
 
 #include <algorithm>
+#include <array>
 #include <boost/asio/post.hpp>
 #include <utility>
 
@@ -100,6 +101,28 @@ Result<> ReplicationHostDriver::execute_from_primary(std::span<const std::string
   stream_->last_interaction = node_->server().now();
   node_->execute_from_primary(*stream_, argv);
   return {};
+}
+
+// The commands are parsed again when they are executed, which costs far less than the cache misses that this saves.
+size_t ReplicationHostDriver::prefetch_stream(std::string_view stream) {
+  constexpr size_t kMaxLookahead = size_t{16} * 1024;
+  if (!stream_ || stream.empty()) return 0;
+  stream = stream.substr(0, kMaxLookahead);
+  std::array<size_t, Node::kMaxPrefetched + 1> first_argument{};
+  size_t count = 0;
+  lookahead_.rewind();
+  while (count < Node::kMaxPrefetched && stream.starts_with('*') &&
+         lookahead_.parse_next(stream, {}) == resp::RequestParser::Status::request) {
+    first_argument[++count] = lookahead_.first_argument() + lookahead_.args().size();
+    stream.remove_prefix(lookahead_.consumed());
+  }
+  std::array<Node::Upcoming, Node::kMaxPrefetched> requests;
+  const std::string_view* arguments = lookahead_.batch_args();
+  for (size_t i = 0; i < count; ++i) {
+    requests[i] = {&*stream_, {arguments + first_argument[i], arguments + first_argument[i + 1]}};
+  }
+  node_->prefetch({requests.data(), count});
+  return count;
 }
 
 void ReplicationHostDriver::read_open_slots(std::string_view text) {

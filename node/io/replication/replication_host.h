@@ -9,6 +9,7 @@
 #include <string>
 #include <vector>
 
+#include "common/resp/request_parser.h"
 #include "node/engine/admission.h"
 #include "node/engine/node.h"
 #include "node/io/persistence/counted_source.h"
@@ -34,6 +35,7 @@ class ReplicationHostDriver final : public ReplicationHost {
   void begin_primary_stream(int db) override;
   void primary_connected(int descriptor) override;
   Result<> execute_from_primary(std::span<const std::string_view> argv) override;
+  size_t prefetch_stream(std::string_view stream) override;
   void read_open_slots(std::string_view text) override;
   bool stream_paused() const override;
   bool in_command() const override;
@@ -102,6 +104,7 @@ class ReplicationHostDriver final : public ReplicationHost {
   bool payload_fits_ = false;               // the loaded one could be a dump that this node wrote
   bool abandoned_ = false;                  // the payload that is being checked is not wanted any more
   std::unique_ptr<PrimarySession> stream_;  // the client that runs the primary's commands
+  resp::RequestParser lookahead_;
 };
 
 }  // namespace holdfast::node
