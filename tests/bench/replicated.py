@@ -83,6 +83,11 @@ class ReplicatedGroup:
         return all(replica.info("replication").get("master_link_status") == "up" for replica in self._replicas())
 
     def _settled(self) -> bool:
+        with contextlib.suppress(ConnectionResetError):  # A node drops its clients when a sentinel assigns its role.
+            return self._everyone_agrees()
+        return False
+
+    def _everyone_agrees(self) -> bool:
         for sentinel in self.sentinels[:1]:  # On a busy machine, the group may have failed over by itself.
             port = sentinel.primary_port()
             self.primary = next(node for node in self.nodes if node.port == port)
