@@ -695,6 +695,8 @@ void StrictMachine::update_writes(Instant now) {
 bool StrictMachine::awaits_vote() const {
   if (!on() || list_) return false;
   if (env_.stream.is_replica() && (!env_.config.may_vote || behind_replica_)) return false;
+  // A rolling update that enables the mode would wait forever, because no node votes until the primary has the option.
+  if (env_.stream.is_replica() && !has_record() && !doubted_until_) return false;
   return !primarys_record_ || !primarys_record_->has_voter(copy());
 }
 
