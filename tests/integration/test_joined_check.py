@@ -118,6 +118,21 @@ def test_a_rolling_update_without_volumes_disturbs_no_client_of_the_proxy(space,
         counting.result()
 
 
+@pytest.mark.parametrize("strict", MODES)
+def test_a_rolling_update_without_volumes_changes_the_mode(space, strict):
+    group = ProbedGroup(space, not strict)
+    group.down_after_ms = int(2000 * SLOW)  # The last voter cannot hand over, so it needs an ordinary failover.
+    primary = group.start()
+    group.write(primary, ["key"])
+    group.strict = strict
+    for member in sorted(group.members, key=lambda member: member is primary):
+        member.node.stop()
+        member.kill(lose_volume=True)
+        group.wait_joined(member.start())
+    group.write(group.wait_settled(), ["later"])
+    group.assert_has(["key", "later"])
+
+
 def test_the_replicas_and_the_proxy_follow_a_primary_that_returns_at_a_new_address(space):
     group = ProbedGroup(space)
     primary = group.start()

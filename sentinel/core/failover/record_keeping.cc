@@ -38,6 +38,10 @@ bool is_credible(const MonitoredPrimary& p, const Node& node, const GroupRecord&
   return Epoch{record.epoch} >= *p.config_epoch && (p.speaks_strict() || node.info.strict->serves());
 }
 
+bool is_answering(const Node& node) {
+  return node.command.up() && node.info_current && !node.info.loading && !node.belongs_to_other_group;
+}
+
 // Returns whether an operator has switched the mode off. A primary that merely restarts without the option is replaced.
 bool has_ended(const MonitoredPrimary& p) {
   const Node& primary = *p.node;
@@ -53,10 +57,18 @@ bool has_ended(const MonitoredPrimary& p) {
   bool no_voter_left = 1 + p.replicas.size() >= record.voters.size();
   for_each_member(p, [&](const Node& node) {
     const bool has_left = !node.info.strict || (was_switched_off && !record.has_voter(node.info.strict->copy));
-    no_voter_left &=
-        node.command.up() && node.info_current && !node.info.loading && !node.belongs_to_other_group && has_left;
+    no_voter_left &= is_answering(node) && has_left;
   });
   return no_voter_left;
+}
+
+// A rolling update that disables the mode would leave a joined group waiting forever for its last voter, if that primary
+// returns at another address without its volume. Returns whether the group is complete without any node in strict mode.
+bool has_ended_without_primary(const MonitoredPrimary& p) {
+  if (!p.joined || !p.joined->primary_has_left || reports_voter_id(*p.node)) return false;
+  return p.replicas.size() >= p.strict->record->voters.size() && std::ranges::all_of(p.replicas, [](const auto& entry) {
+           return is_answering(*entry.second) && !entry.second->info.strict;
+         });
 }
 
 // The keeper ID ends with the record.
@@ -147,6 +159,10 @@ void RecordKeeping::on_info(Step& step, MonitoredPrimary& p, Node& node) {
   if (node.belongs_to_other_group) return;
   step.hear_epoch(Epoch{node.info.final_strict_epoch}, p);
   if (p.is_strict() && has_ended(p)) end_strict_mode(step, p);
+  if (p.is_strict() && has_ended_without_primary(p)) {
+    p.node->info.strict.reset();  // its last INFO must not prevent a plain failover
+    end_strict_mode(step, p);
+  }
   const std::optional<StrictInfo>& info = node.info.strict;
   if (!info) return;
   step.hear_epoch(Epoch{info->promised}, p);
