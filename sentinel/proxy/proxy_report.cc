@@ -20,6 +20,8 @@ http::Response health(std::string_view reason) {
 std::string_view why_not_ready(const ProxyFacts& facts, const http::Request& request) {
   if (request.snapshot_age > kSilent) return kStalled;
   if (facts.stopping) return "the proxy is shutting down";
+  // A rolling update must not replace working proxies by ones with a wrong password or group name.
+  if (!facts.primary) return "no sentinel has named a primary yet";
   return facts.given_up ? "no primary has served within proxy-hold-time" : "";
 }
 

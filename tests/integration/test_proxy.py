@@ -3,6 +3,7 @@
 import signal
 import socket
 import subprocess
+import types
 import urllib.error
 import urllib.request
 
@@ -106,6 +107,14 @@ def test_clients_wait_for_a_primary_until_the_hold_time_ends(space, single):
     assert "Holding clients, because the primary" in proxy.log()
     space.node("node", port=node.port)
     poll(lambda: get(proxy, "/readyz")[0] == 200, 20, "the proxy is ready again without a client's help")
+
+
+def test_a_proxy_is_not_ready_until_a_sentinel_names_a_primary(space):
+    node, sentinel = space.node("node", NO_FILES), space.sentinel("sentinel", "")
+    proxy = start_proxy(space, types.SimpleNamespace(name="shop", sentinels=[sentinel]), wait=False)
+    poll(lambda: "no sentinel has named a primary" in get(proxy, "/readyz")[1], 10, "the proxy is not ready")
+    sentinel.cli("SENTINEL", "MONITOR", "shop", "127.0.0.1", str(node.port), "1")
+    poll(lambda: get(proxy, "/readyz")[0] == 200, 20, "the proxy is ready")
 
 
 def test_a_client_that_gave_up_during_an_outage_executes_nothing(space, single):
