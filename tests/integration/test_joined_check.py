@@ -78,6 +78,29 @@ def test_a_replica_that_only_a_minority_of_the_sentinels_reaches_has_not_joined(
     group.wait_joined(replica, ["node"])
 
 
+def test_a_node_that_cannot_save_does_not_fail_the_check_of_another_member(space):
+    group = ProbedGroup(space)
+    primary = group.start()
+    failing = next(member for member in group.members if member is not primary)
+    (failing.volume / "dump.rdb").unlink(missing_ok=True)
+    (failing.volume / "dump.rdb").mkdir()
+    with failing.node.client() as node, primary.sentinel.client() as sentinel:
+        node.config_set("save", "3600 1")
+        poll(node.bgsave, 20, "the save begins")
+        poll(lambda: node.info()["rdb_last_bgsave_status"] == "err", 20, "the save has failed")
+
+        def has_failed_pings_for(milliseconds):
+            return any(replica["last-ok-ping-reply"] > milliseconds for replica in sentinel.sentinel_slaves(NAME))
+
+        poll(lambda: has_failed_pings_for(2500), 20, "the node replies MISCONF", 0.1)
+        for client in node.client_list("normal"):
+            if client["addr"].startswith(f"{primary.host}:"):
+                node.client_kill(client["addr"])  # as a failover does to all sentinels but its leader
+        poll(lambda: has_failed_pings_for(5000), 20, "it does so on the new connection too", 0.1)
+    group.wait_joined(primary)
+    failing.kill()  # It would refuse to shut down.
+
+
 @pytest.mark.parametrize("strict", MODES)
 def test_a_rolling_update_without_volumes_disturbs_no_client_of_the_proxy(space, strict):
     """Only /joinedz paces it, each member returns at an address that DNS does not have yet, and the primary goes each time."""

@@ -7,12 +7,23 @@
 #include "common/quorum/majority.h"
 #include "sentinel/core/failover/primary_switch.h"
 #include "sentinel/core/joining/presence.h"
+#include "sentinel/core/monitored/strict_copies.h"
 
 namespace holdfast::sentinel {
 
 namespace {
 
 constexpr Millis kWaitIsNews{5000};  // an ordinary start takes less
+
+// A node with a full disk fails its PINGs, so it is present only for sentinels whose connection is older than that. It must
+// count as reached for the others too, or /joinedz would fail on the healthy members.
+size_t reached_nodes(const MonitoredPrimary& p) {
+  size_t count = 0;
+  for_each_member(p, [&](const Node& node) {
+    if (node.command.up() && node.info_current && node.info.member && !node.belongs_to_other_group) ++count;
+  });
+  return count;
+}
 
 }  // namespace
 
@@ -76,8 +87,9 @@ void Joining::count_members(Step& step, MonitoredPrimary& p, std::span<const Mem
   for (const MemberReport& report : reports) size_ = std::max(size_, report.group_size);
   std::vector<NamedNode> nodes = present_nodes(p, step.now);
   JoinedGroup& joined = *p.joined;
+  const size_t reached = std::max(nodes.size(), reached_nodes(p));
   joined.peer_reaches_more =
-      std::ranges::any_of(reports, [&](const MemberReport& report) { return report.nodes.size() > nodes.size(); });
+      std::ranges::any_of(reports, [&](const MemberReport& report) { return report.nodes.size() > reached; });
   std::erase_if(nodes, [](const NamedNode& node) { return node.loading; });
   has_majority_of_nodes_ = nodes.size() >= majority_of(options_.size);
   joined.has_all_nodes = nodes.size() >= size_;
