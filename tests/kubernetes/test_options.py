@@ -6,7 +6,7 @@ import pytest
 
 from certificates import Certificates
 from control_plane import api
-from harness import poll
+from harness import Failure, poll
 from release import NODE, Release
 from witnesses import Witnesses
 
@@ -35,6 +35,16 @@ def test_tls_with_client_certificates(namespace, tmp_path):
         for address in (release.service(), release.address(0)):
             with pytest.raises(OSError):
                 release.connect(address, NODE)
+
+
+def test_an_upgrade_that_would_split_the_group_is_refused(namespace):
+    release = Release(namespace, {})
+    release.apply()
+    for named, change in {"auth.enabled": {"auth": {"enabled": False, "password": ""}}, "groupName": {"groupName": "other"},
+                          "tls.existingSecret": {"tls": {"existingSecret": "tls"}}}.items():
+        with pytest.raises(Failure, match=f"change of {named}"):
+            release.apply(**change)
+    release.apply(groupName=release.group)
 
 
 def test_the_cluster_accepts_the_optional_objects(namespace):

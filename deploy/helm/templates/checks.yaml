@@ -20,6 +20,16 @@
 {{- end }}
 {{- end }}
 
+{{- /* Pods that differ in these lines cannot work together, so the rollout would stop at its first pod. */}}
+{{- with lookup "v1" "ConfigMap" .Release.Namespace $name | dig "data" "sentinel.conf" "" }}
+{{- $installed := . }}
+{{- range $value, $line := dict "auth.enabled" "(?m)^requirepass-file " "tls.existingSecret" "(?m)^tls-port " "groupName" "(?m)^group-name .*" }}
+{{- if ne (regexFind $line $installed) (regexFind $line (include "holdfast.sentinel.conf" $)) }}
+{{- fail (printf "This change of %s would isolate the new pods from the old ones. Keep the installed value, or uninstall the release and install it again, which keeps only data on persistent volumes." $value) }}
+{{- end }}
+{{- end }}
+{{- end }}
+
 {{- range $key := list "password" "secondPassword" }}
 {{- with get $.Values.auth $key }}
 {{- if or $.Values.auth.existingSecret (not $.Values.auth.enabled) }}
