@@ -111,6 +111,14 @@ def test_change_setting(release, witnesses):
         assert release.sentinel(member).fields("SENTINEL", "MASTER", release.group)["down-after-milliseconds"] == "3000"
 
 
+def test_change_mode(release, witnesses):
+    """When strict mode is turned off, its last voter cannot hand over, so writes pause until that pod is back."""
+    witnesses.start_writing()
+    release.apply(strictMode=not release.strict)
+    release.wait_rolled_out(150)
+    witnesses.judge(pause=30)
+
+
 def wait_accepting(release, *expected):
     def accepted(member, port):
         for password in (FIRST_PASSWORD, SECOND_PASSWORD):
