@@ -81,12 +81,12 @@ def proxy_conclusion(figures: Figures, _: dict[str, str]) -> str:
 
 
 def ceiling(figures: Figures, names: dict[str, str]) -> str:
-    times = {make: [figures.median(work, make, "main_us") for work in threads.MAIN_THREAD_WORKS] for make in (OURS, REDIS)}
+    times = {make: [figures.median(work, make, "main_us") for work in threads.BACKLOG_WORKS] for make in (OURS, REDIS)}
     limits = {make: [f"{1 / microseconds:.2f}" for microseconds in pair if microseconds] for make, pair in times.items()}
     projection = ""
     if all(len(pair) == 2 for pair in limits.values()):
         projection = (
-            f"With enough cores, these times would limit Holdfast to {limits[OURS][0]} million SETs per second, or {limits[OURS][1]} "
+            f"With enough cores, the times with a backlog would limit Holdfast to {limits[OURS][0]} million SETs per second, or {limits[OURS][1]} "
             f"million with pipelines of 10, and {names[REDIS]} to {limits[REDIS][0]} and {limits[REDIS][1]} million. "
             "**This is a projection, not measured throughput.** "
         )
@@ -122,10 +122,12 @@ HEADLINES = [
     ),
     Headline(
         "I/O threads", "main-thread",
-        [[Panel(work, "main_us", (Bar(work, OURS), Bar(work, REDIS), Bar(work, VALKEY, ", at most"))) for work in threads.MAIN_THREAD_WORKS]],
+        [[Panel(work, "main_us", (Bar(work, OURS), Bar(work, REDIS), Bar(work, VALKEY, ", at most"))) for work in row]
+         for row in (threads.MAIN_THREAD_WORKS, threads.BACKLOG_WORKS)],
         "All three servers execute commands on one thread, so the CPU time that a request leaves on that thread bounds their throughput. "
-        f"Here {threads.CLIENTS} clients write, and no process is pinned to a core. Valkey's main thread spins while it waits, so its "
-        "figure is only an upper bound.",
+        f"Here {threads.CLIENTS} clients write. In the first row, nothing is pinned to a core, and the main thread wakes up for a few "
+        "requests at a time. In the second, it shares a core with a busy loop, so requests queue up as they do at a server's limit. "
+        "Valkey's main thread spins while it waits, so its figures are only upper bounds.",
         ceiling,
     ),
     Headline(

@@ -1,8 +1,12 @@
 """I/O threads: the CPU time that stays on the main thread, and throughput by the number of threads."""
 
 import concurrent.futures
+import contextlib
 import functools
+import os
+import subprocess
 import time
+from collections.abc import Iterator
 
 import machine
 from bench import Bench
@@ -12,6 +16,7 @@ from works import GET, SET
 
 THREADS, CLIENTS = 4, 200
 MAIN_THREAD_WORKS = {f"SET, `io-threads {THREADS}`": 1, f"SET, `io-threads {THREADS}`, pipeline 10": 10}  # and their pipelines
+BACKLOG_WORKS = {f"{work}, with a backlog": pipeline for work, pipeline in MAIN_THREAD_WORKS.items()}
 LOAD_LIMIT = 0.9  # A load generator that is busier than this may be what limits the throughput.
 
 
@@ -23,16 +28,39 @@ def with_threads(count: int) -> dict[str, str | int]:
 def main_thread(bench: Bench) -> None:
     """One thread executes all commands, so its time per request limits a server that has cores to spare."""
     with bench.paused_servers(bench.fill, cores=machine.ALL_CORES, load_cores=machine.ALL_CORES, **with_threads(THREADS)) as servers:
-        for work in MAIN_THREAD_WORKS:
-            bench.take_turns(work, servers, functools.partial(measure_main_thread, bench, work), pieces=1)
+
+        def measure(works: dict[str, int]) -> None:
+            for work, pipeline in works.items():
+                bench.take_turns(work, servers, functools.partial(measure_main_thread, bench, work, pipeline), pieces=1)
+
+        measure(MAIN_THREAD_WORKS)
+        with backlog(servers):
+            measure(BACKLOG_WORKS)
 
 
-def measure_main_thread(bench: Bench, work: str, server: Server, piece: int) -> None:
+@contextlib.contextmanager
+def backlog(servers: list[Server]) -> Iterator[None]:
+    """Makes requests queue up for the main threads, as they do at a server's limit: each shares its core with a busy loop, which
+    it cannot preempt. The other threads and the load stay on the other core from now on."""
+    for server in servers:
+        server.load_cores = {machine.LOAD_CORE}
+        for thread in map(int, os.listdir(f"/proc/{server.pid}/task")):
+            os.sched_setaffinity(thread, {machine.SERVER_CORE} if thread == server.pid else server.load_cores)
+        os.sched_setscheduler(server.pid, os.SCHED_BATCH, os.sched_param(0))
+    loop = "while kill -0 $PPID; do :; done"
+    with subprocess.Popen(["sh", "-c", loop], preexec_fn=machine.pinned_to({machine.SERVER_CORE})) as busy:
+        try:
+            yield
+        finally:
+            busy.kill()
+
+
+def measure_main_thread(bench: Bench, work: str, pipeline: int, server: Server, piece: int) -> None:
     def counters() -> tuple[float, ...]:
         commands = int(server.info("stats")["total_commands_processed"])
         return commands, machine.main_thread_cpu_seconds(server.pid), machine.cpu_seconds(server.pid)
 
-    shape = {"connections": CLIENTS, "pipeline": MAIN_THREAD_WORKS[work]}
+    shape = {"connections": CLIENTS, "pipeline": pipeline}
     # The counters are read while the load runs, because Valkey activates its threads only under load.
     with concurrent.futures.ThreadPoolExecutor(1) as pool:
         running = pool.submit(load_anew, server, SET.command, keys=bench.keys(), **shape, **bench.length(1.5, **shape))

@@ -100,7 +100,7 @@ def test_the_page_computes_medians_and_losses_from_the_rounds(tmp_path):
         ("SET", "holdfast", "cpu_us", (5, 7, 6)), ("SET", "redis", "cpu_us", (8, 8, 8)),
     ])  # fmt: skip
     threads = made_up_group([
-        (work, make, "main_us", (microseconds,) * 3)
+        (f"{work}, with a backlog", make, "main_us", (microseconds,) * 3)
         for work, microseconds in (("SET, `io-threads 4`", 2), ("SET, `io-threads 4`, pipeline 10", 0.5)) for make in MAKES
     ], commit="bbbbbbbb")  # fmt: skip
     store(tmp_path, {"string": string, "main-thread": threads})
