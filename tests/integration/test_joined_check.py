@@ -53,6 +53,7 @@ def test_a_member_joins_once_it_has_a_role_and_stays_while_the_primary_is_absent
     poll(lambda: group.reason(first, "sentinel") == "the group has no primary yet", 10, "the sentinel waits")
     for member in group.members[1:]:
         member.start()
+    group.wait_settled()
     for member in group.members:
         group.wait_joined(member)
     group.wait_primary().kill()

@@ -14,6 +14,8 @@ namespace holdfast::sentinel {
 namespace {
 
 constexpr Millis kWaitIsNews{5000};  // an ordinary start takes less
+// When a node dies, the peers' reports list it a little longer, and that must not fail /joinedz on the healthy members.
+constexpr Millis kLostNodeCounts{4000};
 
 // A node with a full disk fails its PINGs, so it is present only for sentinels whose connection is older than that. It must
 // count as reached for the others too, or /joinedz would fail on the healthy members.
@@ -88,8 +90,12 @@ void Joining::count_members(Step& step, MonitoredPrimary& p, std::span<const Mem
   std::vector<NamedNode> nodes = present_nodes(p, step.now);
   JoinedGroup& joined = *p.joined;
   const size_t reached = std::max(nodes.size(), reached_nodes(p));
+  if (reached >= reached_ || step.now - reached_at_ >= kLostNodeCounts) {
+    reached_ = reached;
+    reached_at_ = step.now;
+  }
   joined.peer_reaches_more =
-      std::ranges::any_of(reports, [&](const MemberReport& report) { return report.nodes.size() > reached; });
+      std::ranges::any_of(reports, [&](const MemberReport& report) { return report.nodes.size() > reached_; });
   std::erase_if(nodes, [](const NamedNode& node) { return node.loading; });
   has_majority_of_nodes_ = nodes.size() >= majority_of(options_.size);
   joined.has_all_nodes = nodes.size() >= size_;

@@ -67,6 +67,8 @@ class Joining {
   // While the group is being resized, its sentinels have different sizes. This is the largest, so that no member is
   // dropped or overlooked too early.
   size_t size_ = 0;
+  size_t reached_ = 0;  // the most nodes that this sentinel has reached recently
+  Instant reached_at_;
   bool has_majority_of_nodes_ = false;
   std::optional<Instant> heard_majority_at_;
   std::optional<RunId> other_id_;
