@@ -464,7 +464,7 @@ bool PrimaryLink::execute_stream(const std::shared_ptr<Connection>& connection) 
         break;
     }
     const size_t size = parser_.consumed();
-    if (prefetched == 0 || --prefetched == 0) prefetched = env_.host.prefetch_stream(input.substr(size));
+    prefetched = prefetched > 1 ? prefetched - 1 : env_.host.prefetch_stream(input.substr(size));
     {
       const memory::TextOffer offer(connection->long_arguments.texts());
       execute(input.substr(0, size), parser_.args());
