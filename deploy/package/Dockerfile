@@ -5,11 +5,12 @@ COPY . .
 RUN deploy/install-packages build && deploy/package/guided
 
 FROM debian:bookworm-slim
+# A bind mount would save this layer, but podman 4.3 mounts the wrong files when the first stage comes from its cache.
+COPY --from=build /holdfast/build/guided/packages/*.deb /packages/
 # The user's IDs must never change, because it owns the files on existing volumes.
-RUN --mount=type=bind,from=build,source=/holdfast/build/guided/packages,target=/packages \
-    groupadd --system --gid 102 holdfast && \
+RUN groupadd --system --gid 102 holdfast && \
     useradd --system --uid 101 --gid 102 --home-dir /var/lib/holdfast --shell /usr/sbin/nologin holdfast && \
-    apt-get update && apt-get install -y --no-install-recommends /packages/*.deb redis-tools && rm -rf /var/lib/apt/lists/*
+    apt-get update && apt-get install -y --no-install-recommends /packages/*.deb redis-tools && rm -rf /packages /var/lib/apt/lists/*
 # Any user may run the programs. node.conf listens on all of the container's addresses, and /var/lib/holdfast leads
 # to /data, so that a volume can be mounted at either path.
 RUN sed -i -e 's/^bind .*/bind * -::*/' -e 's/^http-bind .*/http-bind 0.0.0.0/' /etc/holdfast/node.conf && \
