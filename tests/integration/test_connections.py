@@ -94,12 +94,14 @@ def test_idle_io_threads_sleep(space):
         assert client.ping()
 
 
-def test_a_low_file_limit_reduces_maxclients_and_the_one_too_many_is_refused(space):
+@pytest.mark.parametrize("threads, files", [(1, 160), (3, 164)])  # Each I/O thread needs two descriptors.
+def test_a_low_file_limit_reduces_maxclients_and_the_one_too_many_is_refused(space, monkeypatch, threads, files):
     def limited():
-        resource.setrlimit(resource.RLIMIT_NOFILE, (160, 160))
+        resource.setrlimit(resource.RLIMIT_NOFILE, (files, files))
 
+    monkeypatch.setenv("HOLDFAST_IO_THREADS", str(threads))
     node = space.node("limited", "maxclients 1000\n", preexec_fn=limited)
-    node.wait_log(r"Current maximum open files is 160\. maxclients has been reduced to 128 to compensate for low ulimit\. "
+    node.wait_log(rf"Current maximum open files is {files}\. maxclients has been reduced to 128 to compensate for low ulimit\. "
                   r"If you need higher maxclients increase 'ulimit -n'\.")  # fmt: skip
     held = [node.client() for _ in range(128)]
     assert all(client.ping() for client in held[:-1])
