@@ -86,11 +86,14 @@ def test_idle_io_threads_sleep(space):
         tasks = [task for task in pathlib.Path(f"/proc/{node.pid}/task").iterdir() if (task / "comm").read_text() == "io-thread\n"]
         return [re.findall(r"ctxt_switches:\s+(\d+)|State:\s+([^S\s])", (task / "status").read_text()) for task in tasks]
 
+    def slept_since_last_call():
+        seen.append(wakeups())
+        return seen[-1] == seen[-2] and len(seen[-1]) >= 2 and not any(state for task in seen[-1] for _, state in task)
+
     with node.client() as client:
         client.ping()
-        seen = [wakeups()]
-        poll(lambda: seen.append(wakeups()) or seen[-1] == seen[-2], 20, "the threads stop running", interval=0.5)
-        assert len(seen[-1]) >= 2 and not any(state for task in seen[-1] for _, state in task)
+        seen = [None]
+        poll(slept_since_last_call, 20, "the threads stop running", interval=0.5)
         assert client.ping()
 
 

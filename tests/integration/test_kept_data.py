@@ -1,9 +1,11 @@
 """A data set that a full resync replaces is kept if its successor lacks writes of it, and only then."""
 
+import contextlib
 import shutil
 import signal
 
 import pytest
+import redis
 from faulty_disk import Disk
 from harness import HOLDFAST, REDIS, poll
 from client_load import PASSWORD
@@ -125,9 +127,10 @@ def test_clients_read_while_a_dump_is_kept_and_the_link_lasts(space):
         mine.replicaof("127.0.0.1", new.port)
         poll(lambda: "Keeping the old dataset started" in old.log(), 10, "the dump is written")
         reads = 0
-        while not kept(old) or kept(old)[0].startswith("temp-"):
-            assert mine.get("mine") == "1"
-            reads += 1
+        with contextlib.suppress(redis.BusyLoadingError):
+            while mine.get("mine") == "1":
+                reads += 1
+        assert not kept(old)[0].startswith("temp-"), "the old data is served until its file is complete"
         assert reads > 100
     wait_up(old)
     assert new.info("stats")["sync_full"] == 1
