@@ -48,13 +48,17 @@ Instant next_idle_ping(const Shared& s, const Peer& peer) {
   return peer.pinged + period - Nanos(static_cast<int64_t>(position % static_cast<uint64_t>(period.count())));
 }
 
+// Redis announces neither that it has become a replica nor that it has data, and CLUSTER SLOTS needs both to list it.
+bool may_have_news(const Shared& s, const Peer& peer) {
+  const Member& member = *peer.member;
+  return (peer.role_in_doubt || (member.is_replica() && member.offset == 0)) && !s.is_down(member);
+}
+
 Instant next_ping(const Shared& s, const Peer& peer, bool watched, bool uneasy) {
   if (watched) return peer.pinged + s.watch_interval();
   // Siblings compare their offsets in an election.
   const bool sibling = s.myself().primary && peer.member->primary == s.myself().primary;
-  // CLUSTER SLOTS lists a replica once it has data, and Redis does not announce that.
-  const bool unlisted = peer.member->is_replica() && peer.member->offset == 0 && !s.is_down(*peer.member);
-  if (!uneasy && !sibling && !unlisted && peer.told == s.news()) return next_idle_ping(s, peer);
+  if (!uneasy && !sibling && !may_have_news(s, peer) && peer.told == s.news()) return next_idle_ping(s, peer);
   return peer.pinged + std::min(s.timeout() / 3, kLongestBriskInterval);
 }
 

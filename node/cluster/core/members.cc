@@ -228,6 +228,10 @@ void learn_gossip(Step& step, Member& sender, const Gossip& gossip) {
     }
     if (member == &s.myself()) continue;
     hear_report(step, sender, *member, down);
+    if (!down && (entry.flags & (member->is_replica() ? kPrimary : kReplica)) != 0) {
+      s.peers.at(entry.id).role_in_doubt = true;
+      step.look_again();
+    }
     // The sender reaches it, and we do not: perhaps it has moved.
     const bool lost_here = s.is_down(*member) || member->has(kNoAddress);
     if (lost_here && !down && (entry.flags & (kNoAddress | kHandshake)) == 0 && !entry.ip.empty()) {

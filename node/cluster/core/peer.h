@@ -33,8 +33,9 @@ struct Peer {
   std::deque<Instant> pings;  // when the unanswered ones on this link left, the oldest first
   Instant pinged;             // when the last one left
   bool ping_now = false;
-  uint64_t told = 0;     // Shared::news() at the last PING
-  bool accused = false;  // another member has reported it down, and it has not answered since
+  bool role_in_doubt = false;  // since the last PING, gossip has shown it in another role than the table does
+  uint64_t told = 0;           // Shared::news() at the last PING
+  bool accused = false;        // another member has reported it down, and it has not answered since
 
   Instant looked_up;                  // its host name, last
   Instant met;                        // since when it is known

@@ -143,7 +143,7 @@ void Step::ping(Peer& peer) {
   if (peer.pings.empty()) member.ping_sent = around.wall;
   peer.pings.push_back(now);
   peer.pinged = now;
-  peer.ping_now = false;
+  peer.ping_now = peer.role_in_doubt = false;
   peer.told = s.news();
   if (!peer.owes_since) peer.owes_since = now;
 }

@@ -144,33 +144,54 @@ TEST_F(Membership, AReplicaKeepsAForgottenPrimaryWhileItFollowsIt) {
   EXPECT_EQ(member(kPeer), nullptr);
 }
 
-TEST_F(Membership, AReplicaIsPingedEverySecondUntilItHasData) {
-  options_.node_timeout = Seconds(600);
-  core_->configure(options_);
-  Message of_replica = claim(kThird, 7002, 2);
-  of_replica.header.primary = node(kPeer);
-  const auto pings_in_ten_seconds = [&] {
+// The node timeout is so long that idle members hardly ping each other.
+class IdleMembership : public Membership {
+ protected:
+  void SetUp() override {
+    Membership::SetUp();
+    options_.node_timeout = Seconds(600);
+    core_->configure(options_);
+  }
+
+  // Counts the PINGs to `kThird`, while `kPeer` sends this gossip ten times a second.
+  int pings_in_ten_seconds(const Gossip& gossip = {}) {
+    Message of_primary = ping(gossip);
+    of_primary.header.type = MessageType::pong;
+    of_primary.header.node_flags = node_flag::kTakesReplicas;
     int pings = 0;
     for (int step = 0; step < 100; ++step) {
       around_.now += Millis(100);
-      const Actions actions = core_->advance(around_);
-      for (const Effect& effect : actions.sends) {
-        const auto* send = std::get_if<SendBytes>(&effect);
-        pings += send != nullptr && send->type == MessageType::ping && send->link == links_[17002] ? 1 : 0;
+      for (const Actions& actions : {core_->advance(around_), core_->received(links_[17001], of_primary, around_)}) {
+        for (const Effect& effect : actions.sends) {
+          const auto* send = std::get_if<SendBytes>(&effect);
+          pings += send != nullptr && send->type == MessageType::ping && send->link == links_[17002] ? 1 : 0;
+        }
       }
-      Message of_primary = ping();
-      of_primary.header.type = MessageType::pong;
-      of_primary.header.node_flags = node_flag::kTakesReplicas;
-      (void)core_->received(links_[17001], of_primary, around_);
-      hear_answers(of_replica);
+      hear_answers(of_third_);
     }
     return pings;
-  };
+  }
+
+  Message of_third_ = claim(kThird, 7002, 2);
+};
+
+TEST_F(IdleMembership, AReplicaIsPingedEverySecondUntilItHasData) {
+  of_third_.header.primary = node(kPeer);
   pings_in_ten_seconds();  // The news of the start goes out.
   EXPECT_GE(pings_in_ten_seconds(), 9);
-  of_replica.header.offset = 14;
+  of_third_.header.offset = 14;
   pings_in_ten_seconds();
   EXPECT_LE(pings_in_ten_seconds(), 1);
+}
+
+TEST_F(IdleMembership, AMemberIsPingedEverySecondWhileGossipShowsItInAnotherRole) {
+  const auto showing = [](uint16_t role) { return Gossip{.entries = {{.id = node(kThird), .flags = role}}}; };
+  of_third_.header.slots = SlotSet();
+  pings_in_ten_seconds();
+  ASSERT_FALSE(member(kThird)->is_replica());
+  EXPECT_LE(pings_in_ten_seconds(showing(node_flag::kPrimary)), 1);
+  EXPECT_NEAR(pings_in_ten_seconds(showing(node_flag::kReplica)), 10, 1);
+  EXPECT_LE(pings_in_ten_seconds(showing(node_flag::kPrimary)), 2);
 }
 
 TEST_F(Membership, MeetLooksANameUpUntilItResolves) {
