@@ -3,6 +3,7 @@
 #include <arpa/inet.h>
 #include <netinet/in.h>
 #include <netinet/tcp.h>
+#include <poll.h>
 #include <sys/socket.h>
 #include <sys/un.h>
 
@@ -73,6 +74,11 @@ bool peer_is_loopback(int fd) {
     default:
       return false;
   }
+}
+
+bool peer_has_closed(int fd) {
+  pollfd socket{.fd = fd, .events = POLLRDHUP, .revents = 0};
+  return ::poll(&socket, 1, 0) > 0;
 }
 
 void bind_source(int fd, const std::string& address) {

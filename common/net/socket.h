@@ -24,6 +24,7 @@ using Socket = boost::asio::basic_stream_socket<boost::asio::generic::stream_pro
 std::string peer_name(int fd);
 std::string local_name(int fd);
 bool peer_is_loopback(int fd);  // 127.0.0.0/8, ::1, or a unix socket
+bool peer_has_closed(int fd);   // even if some of its input is still unread
 
 // Makes a socket connect from this local address (bind-source-addr). If that fails, the system chooses the address, and
 // the log reports the failure once for as long as it lasts.

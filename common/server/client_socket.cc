@@ -14,7 +14,7 @@ ClientSocket::ClientSocket(boost::asio::io_context& io, IoThreads* threads, std:
   }
 }
 
-void ClientSocket::start() { own_ ? own_->start(net::Stream::Delivery::at_once) : threaded_->wait_readable(); }
+void ClientSocket::start() { own_ ? own_->start(net::Stream::Delivery::at_once) : threaded_->wait_readable(0); }
 
 void ClientSocket::leave_thread() {
   if (own_) return;
@@ -27,8 +27,8 @@ void ClientSocket::leave_thread() {
 
 void ClientSocket::read_again() { threaded_ ? events_.readable() : own_->read_again(); }
 
-void ClientSocket::wait_readable(net::IoStatus wanted) {
-  if (!own_) return threaded_->wait_readable();
+void ClientSocket::wait_readable(net::IoStatus wanted, size_t request_bytes) {
+  if (!own_) return threaded_->wait_readable(request_bytes);
   if (!threaded_) return own_->wait_readable(wanted);
   if (!threaded_->has_input()) threaded_.reset();
   read_again();

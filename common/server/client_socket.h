@@ -9,10 +9,12 @@
 #include <optional>
 #include <span>
 #include <string_view>
+#include <utility>
 
 #include "common/net/stream.h"
 #include "common/net/transport.h"
 #include "common/server/io_threads.h"
+#include "common/server/loan.h"
 #include "common/server/parsed_input.h"
 #include "common/server/threaded_socket.h"
 
@@ -38,15 +40,17 @@ class ClientSocket {
   const ParsedInput* parsed_input() const { return threaded_ ? threaded_->parsed_input() : nullptr; }
   net::Transfer skip_input() { return threaded_->skip_input(); }
   void read_again();
-  // A socket that reads on a thread also needs this call after `drained`.
-  void wait_readable(net::IoStatus wanted);
+  // A socket that reads on a thread also needs this call after `drained`, and the size of an unfinished request.
+  void wait_readable(net::IoStatus wanted, size_t request_bytes);
 
   net::Transfer write_some(std::string_view bytes) {
     return own_ ? own_->write_some(bytes) : threaded_->write_some(bytes);
   }
-  net::Transfer write_pieces(std::span<iovec> pieces) {
-    return own_ ? own_->write_pieces(pieces) : threaded_->write_pieces(pieces);
-  }
+  // A socket that writes on a thread has loans instead of write_pieces(). See ThreadedSocket.
+  net::Transfer write_pieces(std::span<iovec> pieces) { return own_->write_pieces(pieces); }
+  net::IoStatus lending_status() const { return threaded_->write_status(); }
+  void lend(Loan loan) { threaded_->lend(std::move(loan)); }
+  size_t take_sent_of_loan() { return threaded_ ? threaded_->take_sent_of_loan() : 0; }
   void wait_writable(net::IoStatus wanted) { own_ ? own_->wait_writable(wanted) : threaded_->wait_writable(); }
   bool waits_writable() const { return own_ ? own_->waits_writable() : threaded_->waits_writable(); }
   // Returns whether output waits because the client does not take it.

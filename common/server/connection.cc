@@ -95,15 +95,15 @@ void Connection::read_on(net::Transfer received, int reads) {
   go_on_reading(received);
 }
 
-// Closes the connection, but first sends replies that wait at the gate: the client may have closed only its own
-// direction.
+// Closes the connection, but first sends the remaining replies: the client may have closed only its own direction.
 void Connection::end_of_input() {
-  if (listed.at_gate && output_bytes() > 0 && link_ == nullptr) {
-    close_after_reply();
-  } else {
-    drop();
-  }
+  if ((output_bytes() == 0 && !socket_.is_full()) || link_ != nullptr || type == ClientType::replica) return drop();
+  input_ended_ = true;
+  full_since_ = server_.now();
+  close_after_reply();
 }
+
+bool Connection::has_left_unnoticed() const { return socket_.reads_on_thread() && net::peer_has_closed(socket_.fd()); }
 
 // Returns whether a suspended client has sent enough: its input is not executed until resume(). One that waits for an
 // element is read on, as only its input tells that it has gone. So is a link, whose window bounds its input.
@@ -116,7 +116,9 @@ void Connection::go_on_reading(net::Transfer received) {
     link_->input_read();
   if (closing) return;
   if (received.status == net::IoStatus::done || std::exchange(event_missed_, false)) return socket_.read_again();
-  if (received.must_wait() || socket_.reads_on_thread()) return socket_.wait_readable(received.status);
+  if (received.must_wait() || socket_.reads_on_thread()) {
+    return socket_.wait_readable(received.status, input_.bytes() == 0 ? 0 : input_.needed_bytes());
+  }
   if (!listed.unconfirmed) turn_.confirm_later(*this);
 }
 
@@ -349,6 +351,7 @@ void Connection::free_buffers(bool input_too) {
 }
 
 void Connection::tend() {
+  if (input_ended_ && stands_still()) drop();
   check_output_limit();
   const Nanos idle = server_.now() - last_interaction;
   input_.tend(idle);
@@ -514,12 +517,16 @@ void Connection::flush() {
   if (source_waits_ && !send_source()) return;
   if (!send_replies(sendable_end())) return;
   if (output_bytes() > 0) return check_output_limit();
+  restart_output();
+  if (source_ != nullptr && !close_when_sent_ && !send_source()) return;
+  if (close_when_sent_ && socket_.confirm_sent()) close_now();
+}
+
+void Connection::restart_output() {
   replies_.restart();
   over_soft_limit_ = false;
   write_unanswered = false;
   messages_ = 0;
-  if (source_ != nullptr && !close_when_sent_ && !send_source()) return;
-  if (close_when_sent_ && socket_.confirm_sent()) close_now();
 }
 
 // Sends what is before `end`, in one write. Returns false if some of it is left.
@@ -570,6 +577,11 @@ bool Connection::count_sent(net::Transfer sent) {
 void Connection::writable() {
   server_.refresh_now();
   last_interaction = server_.now();
+  // A client that is leaving may have had its output freed.
+  if (const size_t count = socket_.take_sent_of_loan(); count > 0 && !leaving) {
+    sent_in_batch(count);
+    if (output_bytes() == 0 && !being_written()) restart_output();
+  }
   turn_.flush_soon(*this);
 }
 

@@ -79,6 +79,7 @@ class Connection final : public Session, private net::StreamEvents {
   void close_after_reply() override;
   void close_now() override;
   void drop() override;
+  bool has_left_unnoticed() const override;
   void resume() override;
   void set_output_source(OutputSource* source) override;
   bool reply_too_long() override;
@@ -143,11 +144,12 @@ class Connection final : public Session, private net::StreamEvents {
   void wait_without_reply();
   bool hears_only_sentinels() const;
   size_t sendable_end();
-  // Returns whether a command is writing into the buffer, and may remember places in it.
   void add_late_messages();
+  // Returns whether a command is writing into the buffer, and may remember places in it.
   bool being_written() const { return in_request_ || replying; }
   void make_block_if_full();
   bool prepare_sending();
+  void restart_output();
   bool send_replies(size_t end);
   bool send_source();
   bool count_sent(net::Transfer sent);
@@ -178,7 +180,7 @@ class Connection final : public Session, private net::StreamEvents {
 
   bool in_request_ = false, event_missed_ = false;
   bool held_ = false;  // suspended with a request that must be handed over again
-  bool close_when_sent_ = false;
+  bool close_when_sent_ = false, input_ended_ = false;
 };
 
 }  // namespace holdfast::server

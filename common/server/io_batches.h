@@ -1,4 +1,4 @@
-// What the executor and an I/O thread send to each other. They share no other memory.
+// What the executor and an I/O thread send to each other. They share no other memory that changes.
 //
 // A client's socket is known by its slot, a number that the executor uses again only after the event `closed`.
 #pragma once
@@ -11,18 +11,20 @@
 #include <vector>
 
 #include "common/net/transport.h"
+#include "common/server/loan.h"
 #include "common/server/parsed_input.h"
 
 namespace holdfast::server {
 
-// The executor hands a thread at most this much output of one client before the thread has reported it as sent.
-inline constexpr size_t kSendWindow = size_t{512} * 1024;
+// The executor copies at most this much output of one client to a thread before the thread has reported it as sent.
+inline constexpr size_t kSendWindow = size_t{64} * 1024;
 
 struct Order {
   enum class Kind : uint8_t {
     adopt,         // takes the batch's next transport
-    read,          // allows one read, so a client's input waits in its socket while the executor is behind
+    read,          // allows one read of `size` bytes, so input waits in its socket while the executor is behind
     send,          // sends the batch's next `size` bytes
+    lend,          // sends what the socket takes of the batch's next loan
     confirm,       // asks for the event `sent` once everything is sent
     free_buffers,  // the client is idle
     hand_back,     // asks for the transport once everything is sent
@@ -38,11 +40,13 @@ struct OrderBatch {
   void clear() {
     orders.clear();
     bytes.clear();
+    loans.clear();
     transports.clear();
   }
 
   std::vector<Order> orders;
   std::string bytes;
+  std::vector<Loan> loans;
   std::vector<std::unique_ptr<net::Transport>> transports;
   OrderBatch* next = nullptr;
 };
@@ -52,6 +56,7 @@ struct IoEvent {
     input,        // `size` bytes from `begin` on
     sent,         // `size` more bytes have been sent, and the socket is not full
     full,         // `size` more bytes have been sent, and the socket is full
+    returned,     // `size` bytes of the loan have been sent, and the thread holds nothing of it
     ended,        // the client sends no more
     failed,       // the connection is lost
     handed_back,  // the transport is the batch's number `begin`
@@ -66,6 +71,8 @@ struct IoEvent {
 
 // From a thread to the executor.
 struct EventBatch {
+  static constexpr size_t kUsualCapacity = size_t{64} * 1024;
+
   void clear() {
     events.clear();
     used = 0;

@@ -2,6 +2,7 @@
 
 #include <sys/epoll.h>
 #include <sys/eventfd.h>
+#include <sys/uio.h>
 #include <unistd.h>
 
 #include <algorithm>
@@ -17,10 +18,6 @@ namespace holdfast::server {
 
 namespace {
 
-// Reads grow from the first size to the second while a client fills them, because each takes a round trip to the executor.
-constexpr size_t kSmallestRead = size_t{16} * 1024;
-constexpr size_t kLargestRead = size_t{128} * 1024;
-constexpr size_t kInputOfABatch = size_t{64} * 1024;
 constexpr size_t kReadyAtOnce = 256;
 constexpr int kIdleMilliseconds = 2000;  // after which the thread frees its spare batches
 constexpr uint32_t kOrdersSlot = UINT32_MAX;
@@ -31,26 +28,31 @@ bool watch(int epoll, int operation, int fd, uint32_t events, uint32_t slot) {
   return ::epoll_ctl(epoll, operation, fd, &event) == 0;
 }
 
+// Returns what is left of the pieces after their first `count` bytes.
+std::span<iovec> after(std::span<iovec> pieces, size_t count) {
+  for (; !pieces.empty() && count >= pieces.front().iov_len; pieces = pieces.subspan(1))
+    count -= pieces.front().iov_len;
+  if (!pieces.empty()) pieces[0] = {static_cast<char*>(pieces[0].iov_base) + count, pieces[0].iov_len - count};
+  return pieces;
+}
+
 }  // namespace
 
 struct IoThread::Client {
-  bool is_full() const { return !unsent.empty(); }
-
   uint32_t slot = 0;
   std::unique_ptr<net::Transport> transport;
 
   // With TLS, a read may wait for room and a write for input.
   uint32_t read_awaits = EPOLLIN, write_awaits = EPOLLOUT;
 
-  size_t read_size = kSmallestRead;
-  bool may_read = false;  // the executor has allowed it
-  bool readable = true;   // a read may find something
-  bool hung_up = false;   // the end of the input raises no further event
+  size_t may_read = 0;   // bytes that the executor has allowed
+  bool readable = true;  // a read may find something
+  bool hung_up = false;  // the end of the input raises no further event
 
-  std::string unsent;  // what the socket has refused, from `unsent_begin` on
+  std::string unsent;  // copied bytes that the socket has refused, from `unsent_begin` on
   size_t unsent_begin = 0;
-  size_t unreported = 0;  // bytes that have been sent
-  bool reported_full = false;
+  size_t unreported = 0;  // copied bytes that have been sent
+  bool full = false, reported_full = false;
   bool confirms = false, leaves = false, failed = false;
 };
 
@@ -112,7 +114,7 @@ void IoThread::notice(Client& client, uint32_t epoll_events) {
   client.hung_up |= (epoll_events & (EPOLLRDHUP | kLost)) != 0;
   client.readable |= (epoll_events & (client.read_awaits | kLost)) != 0;
   read_soon(client);
-  if (client.is_full() && (epoll_events & (client.write_awaits | kLost)) != 0) send_rest(client);
+  if (client.full && (epoll_events & (client.write_awaits | kLost)) != 0) send_rest(client);
 }
 
 void IoThread::carry_out_orders() {
@@ -125,20 +127,21 @@ void IoThread::carry_out_orders() {
 }
 
 void IoThread::carry_out(OrderBatch& orders) {
-  size_t next_byte = 0, next_transport = 0;
+  size_t next_byte = 0, next_loan = 0, next_transport = 0;
   for (const Order& order : orders.orders) {
-    const std::string_view bytes(orders.bytes.data() + next_byte, order.size);
-    next_byte += order.size;
     if (order.kind == Order::Kind::adopt) {
       adopt(order.slot, std::move(orders.transports[next_transport++]));
     } else if (order.kind == Order::Kind::close) {
       release(order.slot);
       batch().events.push_back({.kind = IoEvent::Kind::closed, .slot = order.slot});
-    } else if (Client* client = clients_[order.slot].get()) {  // null: it has been handed back
+    } else if (Client* client = clients_[order.slot].get()) {  // null: handed back, after which no output comes
       if (order.kind == Order::Kind::send) {
-        send(*client, bytes);
+        send(*client, {orders.bytes.data() + next_byte, order.size});
+        next_byte += order.size;
+      } else if (order.kind == Order::Kind::lend) {
+        send_loan(*client, std::move(orders.loans[next_loan++]));
       } else if (order.kind == Order::Kind::read) {
-        client->may_read = true;
+        client->may_read = order.size;
         read_soon(*client);
       } else if (order.kind == Order::Kind::free_buffers) {
         client->transport->free_buffers();
@@ -177,32 +180,37 @@ uint32_t IoThread::await(const Client& client, net::IoStatus status) const {
 // --- Input.
 
 void IoThread::read_soon(Client& client) {
-  if (client.may_read && client.readable) to_read_.push_back(client.slot);
+  if (client.may_read > 0 && client.readable) to_read_.push_back(client.slot);
 }
 
 void IoThread::read_clients() {
   for (const uint32_t slot : to_read_) {
     Client* client = clients_[slot].get();
-    if (client != nullptr && client->may_read && client->readable && !client->failed) read(*client);
+    if (client != nullptr && client->may_read > 0 && client->readable && !client->failed) read(*client);
   }
   to_read_.clear();
   post_events();
 }
 
+// TLS returns a long input in parts. If the connection ends after some of them, the next call reports that.
 void IoThread::read(Client& client) {
-  make_room(client.read_size);
-  const net::Transfer received = client.transport->read_some({batch_->bytes.get() + batch_->used, client.read_size});
-  client.readable = received.status == net::IoStatus::done || (received.count > 0 && client.hung_up);
-  client.read_awaits = await(client, received.status);
-  if (received.must_wait()) return;
-  client.may_read = false;
-  if (received.status == net::IoStatus::failed) return report_failure(client);
-  if (received.status == net::IoStatus::ended) return void(report(client, IoEvent::Kind::ended));
-  client.read_size = received.count == client.read_size ? std::min(2 * client.read_size, kLargestRead) : kSmallestRead;
+  make_room(client.may_read);
+  size_t count = 0;
+  net::Transfer last;
+  while (last.status == net::IoStatus::done && count < client.may_read) {
+    last = client.transport->read_some({batch_->bytes.get() + batch_->used + count, client.may_read - count});
+    count += last.count;
+  }
+  client.readable = last.status == net::IoStatus::drained ? client.hung_up : !last.must_wait();
+  client.read_awaits = await(client, last.status);
+  if (count == 0 && last.must_wait()) return;
+  client.may_read = 0;
+  if (count == 0 && last.status == net::IoStatus::failed) return report_failure(client);
+  if (count == 0) return void(report(client, IoEvent::Kind::ended));
   IoEvent& input = report(client, IoEvent::Kind::input);
   input.begin = static_cast<uint32_t>(batch_->used);
-  input.size = static_cast<uint32_t>(received.count);
-  batch_->used += received.count;
+  input.size = static_cast<uint32_t>(count);
+  batch_->used += count;
   parse(input);
 }
 
@@ -213,7 +221,7 @@ void IoThread::make_room(size_t bytes) {
     batch_ = events_.open_empty();
   }
   if (batch_->capacity >= bytes) return;
-  batch_->capacity = std::max(bytes, kInputOfABatch);
+  batch_->capacity = std::max(bytes, EventBatch::kUsualCapacity);
   batch_->bytes = std::make_unique_for_overwrite<char[]>(batch_->capacity);
 }
 
@@ -239,12 +247,13 @@ void IoThread::parse(IoEvent& input) {
 // --- Output.
 
 void IoThread::send(Client& client, std::string_view bytes) {
-  if (!client.is_full()) bytes.remove_prefix(write(client, bytes));
+  bytes.remove_prefix(write(client, bytes));
   if (!bytes.empty() && !client.failed) client.unsent += bytes;
   after_sending(client);
 }
 
 void IoThread::send_rest(Client& client) {
+  client.full = false;
   client.unsent_begin += write(client, std::string_view(client.unsent).substr(client.unsent_begin));
   if (client.unsent_begin == client.unsent.size() || client.failed) {
     std::string().swap(client.unsent);
@@ -253,38 +262,53 @@ void IoThread::send_rest(Client& client) {
   after_sending(client);
 }
 
+// The rest goes back at once, so that closing a client that does not read frees its output at once too.
+void IoThread::send_loan(Client& client, Loan loan) {
+  size_t count = 0;
+  std::span<iovec> rest = loan.pieces;
+  while (!rest.empty() && !client.full && !client.failed) {
+    const size_t sent = count_write(client, client.transport->write_pieces(rest));
+    rest = after(rest, sent);
+    count += sent;
+  }
+  report(client, IoEvent::Kind::returned).size = static_cast<uint32_t>(count);
+  after_sending(client);
+}
+
 // Returns how many bytes the socket has taken.
 size_t IoThread::write(Client& client, std::string_view bytes) {
   size_t count = 0;
-  while (count < bytes.size() && !client.failed) {
-    const net::Transfer sent = client.transport->write_some(bytes.substr(count));
-    count += sent.count;
-    if (sent.must_wait()) {
-      client.write_awaits = await(client, sent.status);
-      break;
-    }
-    if (sent.is_over()) report_failure(client);
+  while (count < bytes.size() && !client.full && !client.failed) {
+    count += count_write(client, client.transport->write_some(bytes.substr(count)));
   }
   client.unreported += count;
   return count;
 }
 
+// Notes whether a write has found the socket full or broken, and returns its count.
+size_t IoThread::count_write(Client& client, net::Transfer sent) {
+  client.full = sent.must_wait();
+  if (client.full) client.write_awaits = await(client, sent.status);
+  if (sent.is_over()) report_failure(client);
+  return sent.count;
+}
+
 // Reports progress early enough that the executor never waits for a window that is in fact open.
 void IoThread::after_sending(Client& client) {
   if (client.failed) return;
-  const bool confirmed = !client.is_full() && std::exchange(client.confirms, false);
-  if (confirmed || client.is_full() != client.reported_full || client.unreported >= kSendWindow / 4) {
+  const bool confirmed = !client.full && std::exchange(client.confirms, false);
+  if (confirmed || client.full != client.reported_full || client.unreported >= kSendWindow / 4) {
     report_sent(client);
   }
-  if (!client.leaves || client.is_full()) return;
+  if (!client.leaves || client.full) return;
   IoEvent& event = report(client, IoEvent::Kind::handed_back);
   event.begin = static_cast<uint32_t>(batch_->transports.size());
   batch_->transports.push_back(release(client.slot));
 }
 
 void IoThread::report_sent(Client& client) {
-  client.reported_full = client.is_full();
-  report(client, client.is_full() ? IoEvent::Kind::full : IoEvent::Kind::sent).size =
+  client.reported_full = client.full;
+  report(client, client.full ? IoEvent::Kind::full : IoEvent::Kind::sent).size =
       static_cast<uint32_t>(std::exchange(client.unreported, 0));
 }
 

@@ -15,6 +15,7 @@
 #include "common/net/transport.h"
 #include "common/resp/request_parser.h"
 #include "common/server/io_batches.h"
+#include "common/server/loan.h"
 #include "common/server/mailbox.h"
 
 namespace holdfast::server {
@@ -52,7 +53,9 @@ class IoThread {
 
   void send(Client& client, std::string_view bytes);
   void send_rest(Client& client);
+  void send_loan(Client& client, Loan loan);
   size_t write(Client& client, std::string_view bytes);
+  size_t count_write(Client& client, net::Transfer sent);
   void after_sending(Client& client);
   void report_sent(Client& client);
   void report_failure(Client& client);

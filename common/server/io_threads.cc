@@ -13,8 +13,8 @@ namespace holdfast::server {
 
 namespace {
 
-constexpr size_t kOutputOfABatch =
-    size_t{64} * 1024;  // a batch with this much is posted without waiting for the turn's end
+// A batch with this much is posted without waiting for the turn's end.
+constexpr size_t kOutputOfABatch = size_t{64} * 1024;
 
 }  // namespace
 
@@ -36,12 +36,14 @@ IoThreads::~IoThreads() { post(); }
 
 size_t IoThreads::deliver() {
   const size_t delivery = delivered_.size();
+  delivered_inputs_ = 0;
   for (const Lane& lane : lanes_) {
     lane.thread->events().take(delivered_);
     senders_.resize(delivered_.size(), lane.thread.get());
   }
   for (size_t i = delivery; i < delivered_.size(); ++i) {
     for (const IoEvent& event : delivered_[i]->events) {
+      if (event.kind == IoEvent::Kind::input) ++delivered_inputs_;
       if (event.kind == IoEvent::Kind::closed) free_slots_.push_back(event.slot);
       if (ThreadedSocket* socket = sockets_[event.slot]) socket->notice(event, *delivered_[i]);
     }
@@ -54,6 +56,7 @@ void IoThreads::release(size_t delivery) {
     for (const IoEvent& event : delivered_[i]->events) {
       if (ThreadedSocket* socket = sockets_[event.slot]) socket->keep_input();
     }
+    if (delivered_[i]->capacity > 2 * EventBatch::kUsualCapacity) continue;  // too large to keep
     delivered_[i]->transports.clear();  // of clients that were closed while they were handed back
     senders_[i]->events().recycle(std::move(delivered_[i]));
   }
@@ -95,11 +98,10 @@ IoThreads::Place IoThreads::adopt(ThreadedSocket& socket, std::unique_ptr<net::T
   return place;
 }
 
-void IoThreads::order(Place place, Order::Kind kind) {
-  orders_for(place).orders.push_back({.kind = kind, .slot = place.slot});
+void IoThreads::order(Place place, Order::Kind kind, size_t size) {
+  orders_for(place).orders.push_back({.kind = kind, .slot = place.slot, .size = static_cast<uint32_t>(size)});
 }
 
-// Consecutive pieces for one client become one order, and so one system call.
 void IoThreads::send(Place place, std::string_view bytes) {
   Lane& lane = lanes_[place.thread];
   OrderBatch* batch = &orders_for(place);
@@ -108,12 +110,13 @@ void IoThreads::send(Place place, std::string_view bytes) {
     lane.orders = lane.thread->orders().open_empty();
     batch = lane.orders.get();
   }
-  std::vector<Order>& orders = batch->orders;
-  if (orders.empty() || orders.back().kind != Order::Kind::send || orders.back().slot != place.slot) {
-    orders.push_back({.kind = Order::Kind::send, .slot = place.slot});
-  }
-  orders.back().size += static_cast<uint32_t>(bytes.size());
   batch->bytes += bytes;
+  order(place, Order::Kind::send, bytes.size());
+}
+
+void IoThreads::lend(Place place, Loan loan) {
+  orders_for(place).loans.push_back(std::move(loan));
+  order(place, Order::Kind::lend);
 }
 
 void IoThreads::close(Place place) {

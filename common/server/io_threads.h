@@ -12,6 +12,7 @@
 #include "common/net/stream.h"
 #include "common/net/transport.h"
 #include "common/server/io_batches.h"
+#include "common/server/loan.h"
 
 namespace holdfast::server {
 
@@ -42,9 +43,11 @@ class IoThreads final : private net::StreamEvents {
     uint32_t thread, slot;
   };
   Place adopt(ThreadedSocket& socket, std::unique_ptr<net::Transport> transport);
-  void order(Place place, Order::Kind kind);
+  void order(Place place, Order::Kind kind, size_t size = 0);
   void send(Place place, std::string_view bytes);
+  void lend(Place place, Loan loan);
   void close(Place place);
+  size_t delivered_inputs() const { return delivered_inputs_; }  // by the last deliver()
 
  private:
   struct Lane {
@@ -64,6 +67,7 @@ class IoThreads final : private net::StreamEvents {
   std::vector<uint32_t> free_slots_;
   std::vector<std::unique_ptr<EventBatch>> delivered_;
   std::vector<IoThread*> senders_;  // of those
+  size_t delivered_inputs_ = 0;
 };
 
 }  // namespace holdfast::server

@@ -13,19 +13,19 @@ void OutputBlocks::release(const Block& block) {
   if (block.shared != nullptr) {
     block.shared->release();
   } else {
-    all_.waiting -= block.own.capacity();
+    all_.waiting -= block.own->capacity();
   }
 }
 
 void OutputBlocks::add(std::string text) {
-  const Block& block = blocks_.emplace_back(std::move(text), nullptr);
+  const Block& block = blocks_.emplace_back(std::make_shared<const std::string>(std::move(text)), nullptr);
   memory_ += block.memory_bytes();
-  all_.waiting += block.own.capacity();
+  all_.waiting += block.own->capacity();
 }
 
 void OutputBlocks::add(std::shared_ptr<SharedMessage> message) {
   message->hold();
-  memory_ += blocks_.emplace_back(std::string(), std::move(message)).memory_bytes();
+  memory_ += blocks_.emplace_back(nullptr, std::move(message)).memory_bytes();
 }
 
 size_t OutputBlocks::gather(size_t begin, size_t end, std::span<iovec> pieces) const {
@@ -41,6 +41,14 @@ size_t OutputBlocks::gather(size_t begin, size_t end, std::span<iovec> pieces) c
     at = next;
   }
   return used;
+}
+
+std::vector<std::shared_ptr<const void>> OutputBlocks::owners(size_t count) const {
+  std::vector<std::shared_ptr<const void>> owners(count);
+  for (size_t i = 0; i < count; ++i) {
+    owners[i] = blocks_[i].shared != nullptr ? blocks_[i].shared->owner() : blocks_[i].own;
+  }
+  return owners;
 }
 
 void OutputBlocks::drop_before(size_t place) {

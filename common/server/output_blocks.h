@@ -13,6 +13,7 @@
 #include <span>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "common/session/shared_message.h"
 
@@ -32,6 +33,8 @@ class OutputBlocks {
   // Fills `pieces` with the blocks' bytes from `begin` up to `end`, as far as they fit, and returns how many pieces are
   // used. `begin` must not be before the first block.
   size_t gather(size_t begin, size_t end, std::span<iovec> pieces) const;
+  // Returns what keeps the first `count` blocks alive, on any thread.
+  std::vector<std::shared_ptr<const void>> owners(size_t count) const;
   // Frees the blocks that end at or before this place.
   void drop_before(size_t place);
 
@@ -40,10 +43,12 @@ class OutputBlocks {
 
  private:
   struct Block {
-    std::string own;
+    std::shared_ptr<const std::string> own;
     std::shared_ptr<SharedMessage> shared;  // null: `own` is the text
-    std::string_view text() const { return shared != nullptr ? shared->text() : std::string_view(own); }
-    size_t memory_bytes() const { return sizeof(Block) + (shared != nullptr ? shared->text().size() : own.capacity()); }
+    std::string_view text() const { return shared != nullptr ? shared->text() : std::string_view(*own); }
+    size_t memory_bytes() const {
+      return sizeof(Block) + (shared != nullptr ? shared->text().size() : own->capacity());
+    }
   };
 
   void release(const Block& block);

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "common/server/client_socket.h"
+#include "common/server/loan.h"
 
 namespace holdfast::server {
 
@@ -13,6 +14,7 @@ constexpr size_t kReplyBufferMin = 1024;         // an empty buffer shrinks no f
 constexpr size_t kReplyBufferKept = 16 * 1024;   // an emptied one that is larger than twice this shrinks to it at once
 constexpr size_t kReplyBurst = 256 * 1024;       // sent to one client in one go, then others get their turn
 constexpr size_t kReplyPiecesMax = 64;           // blocks, likewise
+constexpr size_t kBurstsInLoan = 4;              // because a loan takes a round trip to the I/O thread
 constexpr Nanos kReplyBufferIdle = Seconds(10);  // an unused buffer is freed after so long
 
 // Returns an empty string that allocates this many bytes, one of them for its terminator.
@@ -70,6 +72,7 @@ size_t ReplyOutput::sendable_end(uint64_t released) {
 }
 
 net::Transfer ReplyOutput::send(ClientSocket& socket, size_t end) {
+  if (blocks_ != nullptr && socket.writes_on_thread()) return lend_blocks(socket, end);
   end = std::min(end, sent_ + kReplyBurst);
   if (blocks_ != nullptr) return send_blocks(socket, end);
   const net::Transfer sent = socket.write_some({buffer_.data() + sent_, end - sent_});
@@ -91,9 +94,27 @@ net::Transfer ReplyOutput::send_blocks(ClientSocket& socket, size_t end) {
     pieces[used++] = {buffer_.data() + (from - begin_), end - from};
   }
   const net::Transfer sent = socket.write_pieces({pieces.data(), used});
-  sent_ += sent.count;
-  blocks_->drop_before(sent_);
+  count_sent(sent.count);
   return sent;
+}
+
+// The part in the buffer is copied, because commands go on writing there.
+net::Transfer ReplyOutput::lend_blocks(ClientSocket& socket, size_t end) {
+  if (const net::IoStatus status = socket.lending_status(); status != net::IoStatus::done) return {.status = status};
+  end = std::min(end, sent_ + kBurstsInLoan * kReplyBurst);
+  blocks_->drop_before(sent_);
+  Loan loan;
+  loan.pieces.resize(std::min(blocks_->count(), kBurstsInLoan * kReplyPiecesMax));
+  loan.pieces.resize(blocks_->gather(sent_, end, loan.pieces));
+  loan.owners = blocks_->owners(loan.pieces.size());
+  if (loan.pieces.size() == blocks_->count() && end > begin_) {
+    const size_t from = std::max(sent_, begin_);
+    auto copy = std::make_shared<std::string>(buffer_, from - begin_, end - from);
+    loan.pieces.push_back({copy->data(), copy->size()});
+    loan.owners.push_back(std::move(copy));
+  }
+  socket.lend(std::move(loan));
+  return {.status = net::IoStatus::wants_write};
 }
 
 void ReplyOutput::restart() {

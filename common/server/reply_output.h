@@ -53,11 +53,15 @@ class ReplyOutput {
   // Returns the place up to which output may be sent once the gate has released this offset.
   size_t sendable_end(uint64_t released);
 
-  // Sends unsent output before `end`, in one write.
+  // Sends unsent output before `end`, in one write. An I/O thread borrows the blocks instead, so the write has to wait,
+  // and count_sent() follows when they are returned.
   net::Transfer send(ClientSocket& socket, size_t end);
   // For a send that is made elsewhere: returns the same bytes, or none if there are blocks, and records what was sent.
   std::string_view unsent(size_t end) const;
-  void count_sent(size_t count) { sent_ += count; }
+  void count_sent(size_t count) {
+    sent_ += count;
+    if (blocks_ != nullptr) blocks_->drop_before(sent_);
+  }
   // Starts anew with a buffer of suitable size. Requires that all output is sent.
   void restart();
 
@@ -71,6 +75,7 @@ class ReplyOutput {
   static constexpr size_t kFullBlock = 12 * 1024;
 
   net::Transfer send_blocks(ClientSocket& socket, size_t end);
+  net::Transfer lend_blocks(ClientSocket& socket, size_t end);
 
   std::string& buffer_;
   OutputMemory& all_;

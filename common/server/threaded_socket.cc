@@ -5,6 +5,16 @@
 
 namespace holdfast::server {
 
+namespace {
+
+// Each read takes a round trip to the thread, so a lone pipeline needs large ones. But many large reads would delay other
+// clients and let publishers outrun their subscribers, so the clients of a turn share that allowance.
+constexpr size_t kUsualRead = size_t{16} * 1024;
+constexpr size_t kSharedRead = size_t{128} * 1024;
+constexpr size_t kLargestRead = size_t{1024} * 1024;
+
+}  // namespace
+
 ThreadedSocket::ThreadedSocket(IoThreads& threads, std::unique_ptr<net::Transport> transport, net::StreamEvents& events)
     : threads_(threads),
       events_(events),
@@ -18,6 +28,7 @@ void ThreadedSocket::notice(const IoEvent& event, EventBatch& batch) {
   switch (event.kind) {
     case IoEvent::Kind::input:
       input_ = batch.input_of(event);
+      sends_much_ = event.size >= kUsualRead;
       reading_ = buffers_freed_ = false;
       return events_.readable();
     case IoEvent::Kind::sent:
@@ -26,6 +37,10 @@ void ThreadedSocket::notice(const IoEvent& event, EventBatch& batch) {
       full_ = event.kind == IoEvent::Kind::full;
       if (!full_) wake_writer();
       return;
+    case IoEvent::Kind::returned:
+      sent_of_loan_ = event.size;
+      lent_ = waits_writable_ = false;
+      return events_.writable();
     case IoEvent::Kind::ended:
       after_input_ = net::IoStatus::ended;
       return events_.readable();
@@ -59,16 +74,22 @@ net::Transfer ThreadedSocket::consumed(size_t count) {
 }
 
 // More input may have been delivered since the last read, while the client's command served other clients.
-void ThreadedSocket::wait_readable() {
+void ThreadedSocket::wait_readable(size_t request_bytes) {
   if (!input_.bytes.empty() || after_input_ != net::IoStatus::wants_read) return events_.readable();
-  if (!std::exchange(reading_, true)) threads_.order(place_, Order::Kind::read);
+  if (std::exchange(reading_, true)) return;
+  const size_t share = sends_much_ ? kSharedRead / std::max<size_t>(threads_.delivered_inputs(), 1) : 0;
+  threads_.order(place_, Order::Kind::read, std::clamp(std::max(share, request_bytes), kUsualRead, kLargestRead));
 }
 
 // --- Output.
 
+net::IoStatus ThreadedSocket::write_status() const {
+  if (after_input_ == net::IoStatus::failed) return net::IoStatus::failed;
+  return full_ || lent_ || receiver_ || unconfirmed_ == kSendWindow ? net::IoStatus::wants_write : net::IoStatus::done;
+}
+
 net::Transfer ThreadedSocket::write_some(std::string_view bytes) {
-  if (after_input_ == net::IoStatus::failed) return {.status = net::IoStatus::failed};
-  if (full_ || receiver_ || unconfirmed_ == kSendWindow) return {.status = net::IoStatus::wants_write};
+  if (const net::IoStatus status = write_status(); status != net::IoStatus::done) return {.status = status};
   bytes = bytes.substr(0, kSendWindow - unconfirmed_);
   threads_.send(place_, bytes);
   unconfirmed_ += bytes.size();
@@ -76,15 +97,10 @@ net::Transfer ThreadedSocket::write_some(std::string_view bytes) {
   return {.count = bytes.size()};
 }
 
-net::Transfer ThreadedSocket::write_pieces(std::span<iovec> pieces) {
-  size_t count = 0;
-  for (const iovec& piece : pieces) {
-    const net::Transfer written = write_some({static_cast<const char*>(piece.iov_base), piece.iov_len});
-    if (written.status != net::IoStatus::done && count == 0) return written;
-    count += written.count;
-    if (written.count < piece.iov_len) break;
-  }
-  return {.count = count};
+void ThreadedSocket::lend(Loan loan) {
+  threads_.lend(place_, std::move(loan));
+  lent_ = true;
+  buffers_freed_ = false;
 }
 
 bool ThreadedSocket::confirm_sent() {

@@ -3,19 +3,19 @@
 // to the kernel. Executor thread only.
 #pragma once
 
-#include <sys/uio.h>
-
 #include <cstddef>
 #include <functional>
 #include <memory>
 #include <span>
 #include <string>
 #include <string_view>
+#include <utility>
 
 #include "common/net/stream.h"
 #include "common/net/transport.h"
 #include "common/server/io_batches.h"
 #include "common/server/io_threads.h"
+#include "common/server/loan.h"
 #include "common/server/parsed_input.h"
 
 namespace holdfast::server {
@@ -33,11 +33,15 @@ class ThreadedSocket {
   // all clients. skip_input() counts it as read.
   const ParsedInput* parsed_input() const { return input_.requests.empty() ? nullptr : &input_; }
   net::Transfer skip_input();
-  // Lets the thread read once more. Requires that all input has been read.
-  void wait_readable();
+  // Lets the thread read once more, and more than usual for a long unfinished request. All input must have been read.
+  void wait_readable(size_t request_bytes);
 
+  // Returns `done` if a write or a loan is possible now.
+  net::IoStatus write_status() const;
   net::Transfer write_some(std::string_view bytes);
-  net::Transfer write_pieces(std::span<iovec> pieces);
+  // The thread sends as much as the socket takes at once. Then writable() is called, which must take that count.
+  void lend(Loan loan);
+  size_t take_sent_of_loan() { return std::exchange(sent_of_loan_, 0); }
   void wait_writable() { waits_writable_ = true; }
   bool waits_writable() const { return waits_writable_; }
   bool is_full() const { return full_; }  // the real socket, so the client is behind and not the thread
@@ -75,9 +79,11 @@ class ThreadedSocket {
   std::string kept_;
   net::IoStatus after_input_ = net::IoStatus::wants_read;  // or ended, or failed
   bool reading_ = false;                                   // the thread may read
+  bool sends_much_ = false;
 
-  size_t unconfirmed_ = 0;  // bytes that the thread has not reported as sent
-  bool full_ = false, waits_writable_ = false;
+  size_t unconfirmed_ = 0;  // copied bytes that the thread has not reported as sent
+  size_t sent_of_loan_ = 0;
+  bool lent_ = false, full_ = false, waits_writable_ = false;
   bool buffers_freed_ = false;
   Receiver receiver_;  // set while the socket is being handed back
 };

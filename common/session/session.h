@@ -73,6 +73,8 @@ class Session {
   virtual void close_now() { closing = leaving = true; }
   // Does the same because of this server's state, not because of the client. A proxy may continue it on another link.
   virtual void drop() { close_now(); }
+  // Returns whether the client has disconnected, and the current request has overtaken that news on another I/O thread.
+  virtual bool has_left_unnoticed() const { return false; }
   // To be called by a command whose answer comes later: the client executes no further request until answer().
   void answer_later() {
     blocked = true;

@@ -31,7 +31,10 @@ struct OutputMemory {
 class SharedMessage {
  public:
   // `memory` must outlive the message.
-  SharedMessage(std::string text, OutputMemory& memory) : own_(std::move(text)), text_(own_), memory_(memory) {}
+  SharedMessage(std::string text, OutputMemory& memory)
+      : owner_(std::make_shared<const std::string>(std::move(text))),
+        text_(*static_cast<const std::string*>(owner_.get())),
+        memory_(memory) {}
   // Makes a message of a string that lies elsewhere. If it is a part of the data, that counts as one more holder.
   SharedMessage(resp::LongPart part, OutputMemory& memory)
       : owner_(std::move(part.owner)),
@@ -46,14 +49,15 @@ class SharedMessage {
   SharedMessage& operator=(const SharedMessage&) = delete;
 
   std::string_view text() const { return text_; }
+  // Keeps the text alive, on any thread.
+  const std::shared_ptr<const void>& owner() const { return owner_; }
 
   // Count the clients that have the message in their waiting output.
   void hold() { (holders_++ > 0 ? memory_.counted_again : memory_.waiting) += text_.size(); }
   void release() { (--holders_ > 0 ? memory_.counted_again : memory_.waiting) -= text_.size(); }
 
  private:
-  const std::string own_;
-  const std::shared_ptr<const void> owner_;  // null: `own_` is the text
+  const std::shared_ptr<const void> owner_;
   const std::string_view text_;
   OutputMemory& memory_;
   const size_t in_text_ = 0;

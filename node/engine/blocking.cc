@@ -120,7 +120,8 @@ void Blocking::try_again(uint64_t client, std::string_view key) {
   std::vector<std::string_view> args;
   waiter->command.views(args);
   CommandTable::Entry* command = node_.look_up(args);
-  if (command == nullptr) return end_wait(*session, "ERR command not available");  // renamed since
+  if (command == nullptr) return end_wait(*session, "ERR command not available");    // renamed since
+  if (command->spec->has(command::kWrite) && session->has_left_unnoticed()) return;  // The element would be lost.
   node_.server().refresh_now();
   const Request request(*session, args, *command, Origin::client);
   const auto attempt = [&] {

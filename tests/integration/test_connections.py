@@ -4,6 +4,7 @@ import os
 import pathlib
 import re
 import resource
+import signal
 import subprocess
 import threading
 
@@ -54,6 +55,27 @@ def test_io_threads_serve_many_clients_at_once(space, reads):
     facts = node.info()
     assert facts["io_threaded_writes_processed"] > 0
     assert facts["io_threaded_reads_processed"] > 0, "io-threads-do-reads is accepted and has no effect"
+
+
+@pytest.mark.ours
+def test_a_blocked_client_that_has_disconnected_gets_no_element(space):
+    """The two clients are on different threads, and the node learns of the close and the push in the same turn."""
+    node = space.node("node", "io-threads 3\n")
+    with node.client() as client:
+        for attempt in range(20):
+            first, second = Bare(node.port), Bare(node.port)
+            worker, producer = (first, second) if attempt % 2 else (second, first)
+            producer.call("PING")
+            worker.send("BLPOP", "jobs", 0)
+            poll(lambda: client.info("clients")["blocked_clients"] == 1, 10, "the worker waits")
+            os.kill(node.pid, signal.SIGSTOP)
+            worker.close()
+            producer.send("RPUSH", "jobs", "job")
+            os.kill(node.pid, signal.SIGCONT)
+            producer.read()
+            producer.close()
+            assert client.lpop("jobs") == "job"
+            poll(lambda: client.info("clients")["blocked_clients"] == 0, 10, "the worker has gone")
 
 
 def io_thread_count(node):

@@ -1,19 +1,25 @@
 // What could go wrong between the executor and its I/O threads. Each case must end as it does without threads.
 #include <gtest/gtest.h>
+#include <sys/socket.h>
 #include <unistd.h>
 
 #include <algorithm>
 #include <cstddef>
+#include <memory>
 #include <string>
 #include <string_view>
 #include <vector>
 
-#include "common/server/io_batches.h"
+#include "common/server/connection.h"
 #include "common/session/session.h"
+#include "common/session/shared_message.h"
+#include "common/time/clock.h"
 #include "tests/unit/common/server/server_fixture.h"
 
 namespace holdfast::server {
 namespace {
+
+constexpr size_t kMoreThanASocketTakes = 523'000;
 
 std::string bulk_of(std::string_view text) {
   return "$" + std::to_string(text.size()) + "\r\n" + std::string(text) + "\r\n";
@@ -77,7 +83,7 @@ TEST_P(ServerTest, AHeldClientIsReadOnlyUpToALimit) {
 }
 
 TEST_P(ServerTest, AClientThatQuitsStaysListedUntilItHasTakenAllOfItsReplies) {
-  for (const size_t size : {kSendWindow - 1000, 4 * kSendWindow}) {
+  for (const size_t size : {kMoreThanASocketTakes, 4 * kMoreThanASocketTakes}) {
     const int fd = connect();
     const std::string text(size, 'x');
     handler_.nest = [&] { server_.connections().begin()->second->reply().bulk(text); };
@@ -92,7 +98,7 @@ TEST_P(ServerTest, AClientThatQuitsStaysListedUntilItHasTakenAllOfItsReplies) {
 
 TEST_P(ServerTest, AClientThatQuitsAndLeavesItsRepliesUnreadIsClosed) {
   const int fd = connect();
-  handler_.nest = [&] { server_.connections().begin()->second->reply().bulk(std::string(kSendWindow - 1000, 'x')); };
+  handler_.nest = [&] { server_.connections().begin()->second->reply().bulk(std::string(kMoreThanASocketTakes, 'x')); };
   send(fd, "NEST\r\nQUIT\r\n");
   run();
   std::erase(fds_, fd);
@@ -101,11 +107,107 @@ TEST_P(ServerTest, AClientThatQuitsAndLeavesItsRepliesUnreadIsClosed) {
   EXPECT_TRUE(server_.connections().empty());
 }
 
+TEST_P(ServerTest, AClientThatHasClosedOnlyItsOwnDirectionGetsAllOfItsReplies) {
+  const int fd = connect();
+  const std::string text(4 * kMoreThanASocketTakes, 'x');
+  handler_.nest = [&] { server_.connections().begin()->second->reply().bulk(text); };
+  send(fd, "NEST\r\n");
+  ::shutdown(fd, SHUT_WR);
+  run();
+  for (const auto& [id, connection] : server_.connections()) {
+    if (!connection->closing) connection->read();  // The end came with the request, and raised no event of its own.
+  }
+  EXPECT_TRUE(settle(fd) == bulk_of(text) + "+OK\r\n");
+  EXPECT_TRUE(closed_by_server(fd));
+}
+
+TEST_P(ServerTest, AClientThatHasClosedItsDirectionAndDoesNotReadIsClosed) {
+  const int fd = connect();
+  Connection& connection = *server_.connections().begin()->second;
+  connection.reply().bulk(std::string(kMoreThanASocketTakes, 'x'));
+  connection.output_ready();
+  run();
+  ::shutdown(fd, SHUT_WR);
+  run();
+  ASSERT_EQ(server_.connections().size(), 1U);
+  clock_.advance(Seconds(11));
+  server_.refresh_now();
+  connection.tend();
+  run();
+  EXPECT_TRUE(server_.connections().empty());
+}
+
+TEST_P(ServerTest, AMessageThatWaitsForManyClientsIsInMemoryOnce) {
+  const std::vector<int> fds = {connect(), connect(), connect()};
+  const std::string text(kMoreThanASocketTakes, 'm');
+  const auto message = std::make_shared<SharedMessage>(text, server_.output_memory);
+  for (const auto& [id, connection] : server_.connections()) {
+    connection->take_message(message);
+    connection->output_ready();
+  }
+  run();
+  EXPECT_EQ(server_.output_memory.waiting, text.size());
+  for (const auto& [id, connection] : server_.connections()) {
+    EXPECT_LT(connection->object_bytes(), 10'000U);
+    EXPECT_TRUE(connection->stands_still());
+  }
+  for (const int fd : fds) EXPECT_TRUE(settle(fd) == text);
+  EXPECT_EQ(server_.output_memory.waiting, 0U);
+}
+
+TEST_P(ServerTest, OutputMayBeFreedWhileItIsBeingSent) {
+  const int fd = connect();
+  Connection& connection = *server_.connections().begin()->second;
+  const std::string text(kMoreThanASocketTakes, 'x');
+  connection.reply().bulk(text);
+  connection.output_ready();
+  connection.send_ahead();
+  connection.close_now();
+  connection.free_buffers(true);
+  EXPECT_EQ(server_.output_memory.waiting, 0U);
+  const std::string received = settle(fd);
+  EXPECT_TRUE(!received.empty() && bulk_of(text).starts_with(received));
+}
+
+TEST_P(ServerTest, AClientIsNotIdleWhileItReadsALongReply) {
+  const int fd = connect();
+  Session& session = *server_.connections().begin()->second;
+  session.reply().bulk(std::string(kMoreThanASocketTakes, 'x'));
+  session.output_ready();
+  run();
+  clock_.advance(Seconds(5));
+  std::string part(kMoreThanASocketTakes / 2, '\0');
+  ASSERT_GT(::read(fd, part.data(), part.size()), 0);
+  run();
+  EXPECT_EQ(session.last_interaction, clock_.now());
+}
+
+TEST_P(ServerTest, ManyPipelinesAreReadInSmallPartsAndLongArgumentsInLargeOnes) {
+  const auto reads_per_client = [&](size_t clients, const std::string& input) {
+    const auto before = server_.stats.reads;
+    for (size_t i = 0; i < clients; ++i) send(connect(), input);
+    io_.restart();
+    for (int idle = 0; idle < 3; wait_for_other_threads()) {  // Each turn finds all clients' input.
+      idle = io_.poll_one() == 0 ? idle + 1 : 0;
+    }
+    run();
+    return (server_.stats.reads - before) / clients;
+  };
+  constexpr size_t kInput = size_t{160} * 1024;
+  std::string pipeline;
+  while (pipeline.size() < kInput) pipeline += echo_of("in 32 bytes");  // No read ends within a request.
+  EXPECT_GE(reads_per_client(16, pipeline), 10U);
+  EXPECT_LE(reads_per_client(16, echo_of(std::string(kInput, 'x'))), 3U);
+  if (has_threads()) {
+    EXPECT_LE(reads_per_client(1, pipeline), 3U);
+  }
+}
+
 // The replication stream relies on this to be in the kernel before any reply.
 TEST_P(ServerTest, AClientWithAnOutputSourceIsServedByTheExecutor) {
   const int fd = connect();
   Session& session = *server_.connections().begin()->second;
-  const std::string before(kSendWindow - 1000, 'b');
+  const std::string before(kMoreThanASocketTakes, 'b');
   session.reply().bulk(before);
   session.output_ready();
   run();

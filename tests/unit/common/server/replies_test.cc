@@ -9,11 +9,11 @@ TEST_P(ServerTest, ALongReplyLeavesInPiecesWhateverTheSocketTakes) {
   Session& session = *server_.connections().begin()->second;
   const int room = 1 << 20;
   ASSERT_EQ(::setsockopt(session.file_descriptor(), SOL_SOCKET, SO_SNDBUF, &room, sizeof room), 0);
-  const std::string text(350'000, 'x');
+  const std::string text(has_threads() ? 1'100'000 : 350'000, 'x');
   handler_.nest = [&] { session.reply().bulk(text); };
   const uint64_t before = server_.stats.writes;
   send(fd, "NEST\r\n");
-  EXPECT_TRUE(settle(fd) == "$350000\r\n" + text + "\r\n+OK\r\n");
+  EXPECT_TRUE(settle(fd) == "$" + std::to_string(text.size()) + "\r\n" + text + "\r\n+OK\r\n");
   EXPECT_GE(server_.stats.writes - before, 2U);
 }
 
@@ -101,6 +101,7 @@ TEST_P(ServerTest, OutputIsShedBySendingItAndThenByEndingWhoStandsStill) {
   // The reader's place in the sockets is taken; the subscribers' is free.
   server_.pubsub.publish("c", std::string(5000, 'm'));
   server_.shed_output(replies);
+  if (has_threads()) run();  // The executor does not wait for its threads.
   EXPECT_EQ(server_.output_memory.waiting, replies) << "sent at once, in the middle of the turn";
   for (int i = 0; i < 400; ++i) server_.pubsub.publish("c", std::string(5000, 'm'));
   EXPECT_GT(server_.output_memory.waiting, replies + 1'000'000);

@@ -105,8 +105,10 @@ class ServerTest : public testing::TestWithParam<unsigned> {
     return ends[0];
   }
 
-  void send(int fd, std::string_view bytes) {
+  // The server's next turn finds these bytes, with I/O threads too.
+  void send(int fd, std::string_view bytes) const {
     ASSERT_EQ(::write(fd, bytes.data(), bytes.size()), static_cast<ssize_t>(bytes.size()));
+    if (has_threads()) wait_for_other_threads();
   }
 
   bool has_threads() const { return server_.io_threads_active(); }
