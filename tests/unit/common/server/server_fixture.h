@@ -151,7 +151,8 @@ class ServerTest : public testing::TestWithParam<unsigned> {
     return received;
   }
 
-  bool closed_by_server(int fd) {
+  bool closed_by_server(int fd) const {
+    if (has_threads()) wait_for_other_threads();
     char c;
     return ::read(fd, &c, 1) == 0;
   }
