@@ -189,7 +189,8 @@ def test_a_flush_does_not_wait_for_a_save_that_has_no_processor(space):
     time_limit(sorted(took)[2] < 0.05 * SLOW, took)
 
 
-def test_saves_leave_no_memory_behind(space):
+def test_saves_leave_no_memory_behind(space, monkeypatch):
+    monkeypatch.delenv("HOLDFAST_IO_THREADS", raising=False)  # A thread's spare buffers come and go in steps of 64 KB.
     node = space.node("node", 'save ""\n')
     with node.client() as client:
         client.mset({f"key:{i}": i for i in range(1000)})

@@ -98,7 +98,8 @@ def test_the_replicas_output_evicts_nothing(space):
             client.set(f"key:{i}", "x" * 10_000)
         memory = client.info("memory")
         client.config_set("maxmemory-policy", "allkeys-random")
-        client.config_set("maxmemory", memory["used_memory"] - memory["mem_not_counted_for_evict"] + MEGABYTE // 2)
+        room = MEGABYTE * 3 // 2 if primary.info()["io_threads_active"] else MEGABYTE // 2  # Threads have receive buffers.
+        client.config_set("maxmemory", memory["used_memory"] - memory["mem_not_counted_for_evict"] + room)
         replica.pause()
         try:
 
