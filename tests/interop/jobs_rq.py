@@ -5,6 +5,7 @@
 ports. One JSON line for each event (see jobs.py).
 """
 
+import gc
 import json
 import os
 import sys
@@ -61,6 +62,7 @@ class Worker(rq.Worker):
 
 def work(queue):
     """A worker ends when it loses its server at the wrong moment: this starts the next one, as a supervisor would."""
+    gc.disable()  # redis-py 4 deadlocks if an earlier worker's subscription is collected while the pool is locked.
     while not Worker.told_to_stop:
         try:
             Worker([queue], connection=queue.connection).work()
