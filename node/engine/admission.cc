@@ -26,9 +26,9 @@ constexpr std::string_view kMasterDown =
 constexpr std::string_view kReadOnly = "READONLY You can't write against a read only replica.";
 constexpr std::string_view kOutOfMemory = "OOM command not allowed when used memory > 'maxmemory'.";
 constexpr std::string_view kNoReplicas = "NOREPLICAS Not enough good replicas to write.";
-constexpr std::string_view kUnconfirmed =
+constexpr std::string_view kTooFewVoters =
     "NOREPLICAS Too few voters could confirm this write, so nothing was changed (strict-mode).";
-constexpr std::string_view kUnconfirmedValue =
+constexpr std::string_view kUncommittedValue =
     "NOREPLICAS Too few voters could confirm this value, and it might be lost (strict-mode).";
 constexpr std::string_view kIsolated =
     "NOREPLICAS This primary is isolated from its replicas and sentinels, and may have been replaced.";
@@ -114,12 +114,12 @@ std::optional<std::string> Admission::refusal(const Request& request) {
     return std::string(kLoadingError);
   }
   if (status.has(Obstacle::busy) && !spec.has(command::kAllowBusy)) return busy_;
-  if (status.has(Obstacle::unconfirmed) && shows_unconfirmed(request)) return std::string(kUnconfirmedValue);
+  if (status.has(Obstacle::too_few_voters) && shows_uncommitted(request)) return std::string(kUncommittedValue);
   return std::nullopt;
 }
 
 // Returns whether the reply would have to wait for copies of the data that are not there.
-bool Admission::shows_unconfirmed(const Request& request) const {
+bool Admission::shows_uncommitted(const Request& request) const {
   const server::ReplyGate& gate = node_.server().gate();
   if (!gate.holding()) return false;
   if (request.command.spec->has(command::kRunsTransaction)) return (request.flags & command::kReadonly) != 0;
@@ -197,7 +197,7 @@ std::optional<std::string> Admission::refusal_to_write(const Request& request, W
   if (!writes || node_.is_replica()) return std::nullopt;
   // A write that a script would make cannot wait.
   const bool cannot_wait = status.has(Obstacle::fenced, Obstacle::draining) && request.from == Request::From::script;
-  if (status.has(Obstacle::unconfirmed) || cannot_wait) return std::string(kUnconfirmed);
+  if (status.has(Obstacle::too_few_voters) || cannot_wait) return std::string(kTooFewVoters);
   if (status.has(Obstacle::min_replicas)) return std::string(kNoReplicas);
   if (status.has(Obstacle::isolated)) return std::string(kIsolated);
   return std::nullopt;
@@ -228,7 +228,8 @@ bool Admission::paused(const Request& request) const {
       // The order that ends this pause comes behind the sentinel's hellos.
       const bool hello = args.size() == 3 && iequals(args[0], "publish") && args[1] == kHelloChannel;
       const WriteStatus status = write_status();
-      if (hello || !status.has(Obstacle::fenced, Obstacle::draining) || status.has(Obstacle::unconfirmed)) return false;
+      if (hello || !status.has(Obstacle::fenced, Obstacle::draining) || status.has(Obstacle::too_few_voters))
+        return false;
       break;
     }
     case server::Server::Pause::writes:

@@ -60,7 +60,7 @@ class Admission {
   std::optional<std::string> refusal_by_row(const Request& request, bool in_multi) const;
   std::optional<std::string> refusal_by_user(const Request& request, bool in_multi) const;
   std::optional<std::string> refusal_to_write(const Request& request, WriteStatus status) const;
-  bool shows_unconfirmed(const Request& request) const;
+  bool shows_uncommitted(const Request& request) const;
   // Returns the word that sends a client to this replica's primary (CLIENT CAPA redirect), or nullopt.
   std::optional<std::string> redirection(const Request& request) const;
   // Returns whether a load of the data set refuses this command of a client.

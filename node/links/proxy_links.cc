@@ -30,7 +30,7 @@ constexpr size_t kKeptRecord = 16 * 1024;  // a larger buffer is freed after use
 // What keeps requests of links waiting, as bits.
 constexpr uint8_t kLacksReplicas = 1, kStreamPaused = 2;
 uint8_t obstacles_of(const WriteStatus& status) {
-  return (status.has(Obstacle::min_replicas, Obstacle::unconfirmed, Obstacle::isolated) ? kLacksReplicas : 0) |
+  return (status.has(Obstacle::min_replicas, Obstacle::too_few_voters, Obstacle::isolated) ? kLacksReplicas : 0) |
          (status.has(Obstacle::fenced, Obstacle::draining, Obstacle::paused) ? kStreamPaused : 0);
 }
 
@@ -100,7 +100,7 @@ std::optional<std::string> ProxyLinks::refusal_to_open(const Call& call, bool re
   if (node_.is_replica() || node_.loading()) return "TRYAGAIN This node is not serving as a primary";
   // A script that is still running may belong to the old link, and has no receipt yet.
   const bool undecided = node_.in_transaction() || status.may_be_replaced() ||
-                         status.has(Obstacle::unconfirmed, Obstacle::draining, Obstacle::paused);
+                         status.has(Obstacle::too_few_voters, Obstacle::draining, Obstacle::paused);
   if (resume && undecided) return "TRYAGAIN This primary accepts no writes at the moment";
   return std::nullopt;
 }
@@ -179,7 +179,7 @@ bool ProxyLinks::holds(server::Session& session, bool writes, bool scripts, Mill
   bool waits = scripts && (obstacles & kStreamPaused) != 0;
   if ((obstacles & kLacksReplicas) != 0) {
     if (!refusing_since_) refusing_since_ = now;
-    waits = (writes || status.has(Obstacle::unconfirmed)) && now - *refusing_since_ < hold_time;
+    waits = (writes || status.has(Obstacle::too_few_voters)) && now - *refusing_since_ < hold_time;
   }
   if (!waits) return false;
   held_.push_back(session.id);
@@ -233,7 +233,7 @@ void ProxyLinks::write_receipts() {
 bool ProxyLinks::may_add_record() const {
   const WriteStatus status = node_.admission().write_status();
   return !node_.is_replica() && (obstacles_of(status) & kStreamPaused) == 0 &&
-         !status.has(Obstacle::disk, Obstacle::unconfirmed);
+         !status.has(Obstacle::disk, Obstacle::too_few_voters);
 }
 
 void ProxyLinks::add_record(std::string_view record, bool logged) {

@@ -14,7 +14,8 @@ void add_refusals(metrics::MetricSet& set, const NodeFacts& facts) {
   const std::pair<const char*, bool> reasons[] = {
       {"disk", writes.has(Obstacle::disk)},
       {"memory", writes.has(Obstacle::memory)},
-      {"replicas", writes.has(Obstacle::min_replicas, Obstacle::unconfirmed, Obstacle::fenced, Obstacle::partitioned)},
+      {"replicas",
+       writes.has(Obstacle::min_replicas, Obstacle::too_few_voters, Obstacle::fenced, Obstacle::partitioned)},
       {"isolation", writes.has(Obstacle::isolated)},
       {"cluster", writes.has(Obstacle::cluster_down)},
       {"script", writes.has(Obstacle::busy)},

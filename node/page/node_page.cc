@@ -26,7 +26,7 @@ struct State {
 
 constexpr std::pair<Obstacle, std::string_view> kReasons[] = {
     {Obstacle::fenced, "it is waiting for the sentinels to name a primary (strict-mode)"},
-    {Obstacle::unconfirmed, "too few voters can confirm a write (strict-mode)"},
+    {Obstacle::too_few_voters, "too few voters can confirm a write (strict-mode)"},
     {Obstacle::partitioned, "too few voters are reachable (strict-mode)"},
     {Obstacle::min_replicas, "too few replicas are in sync (min-replicas-to-write)"},
     {Obstacle::disk, "its last save or AOF write failed"},

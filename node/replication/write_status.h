@@ -11,16 +11,16 @@ namespace holdfast::node {
 // Several obstacles can apply at the same time.
 enum class Obstacle : uint16_t {
   // These make the node refuse writes.
-  loading = 1 << 0,       // the dataset is being loaded
-  recovering = 1 << 1,    // after a crash, the primary is recovering missing writes from its replicas
-  read_only = 1 << 2,     // this is a replica with replica-read-only
-  busy = 1 << 3,          // a script has run for longer than busy-reply-threshold
-  cluster_down = 1 << 4,  // the cluster's state is `fail`
-  memory = 1 << 5,        // maxmemory is exceeded, and no key may be evicted
-  disk = 1 << 6,          // the last save or AOF write failed
-  min_replicas = 1 << 7,  // fewer replicas are in sync than min-replicas-to-write
-  unconfirmed = 1 << 8,   // strict mode: the voters cannot confirm a write (on a replica: a value that is read)
-  isolated = 1 << 9,      // isolated-primary-timeout has expired
+  loading = 1 << 0,         // the dataset is being loaded
+  recovering = 1 << 1,      // after a crash, the primary is recovering missing writes from its replicas
+  read_only = 1 << 2,       // this is a replica with replica-read-only
+  busy = 1 << 3,            // a script has run for longer than busy-reply-threshold
+  cluster_down = 1 << 4,    // the cluster's state is `fail`
+  memory = 1 << 5,          // maxmemory is exceeded, and no key may be evicted
+  disk = 1 << 6,            // the last save or AOF write failed
+  min_replicas = 1 << 7,    // fewer replicas are in sync than min-replicas-to-write
+  too_few_voters = 1 << 8,  // strict mode: the voters cannot confirm a write (on a replica: a value that is read)
+  isolated = 1 << 9,        // isolated-primary-timeout has expired
   // These make writes wait, unless one of the above applies too.
   fenced = 1 << 10,       // strict mode: the node waits for the outcome of a failover, or for its first sentinel
   draining = 1 << 11,     // strict mode: a planned failover is about to begin

@@ -426,12 +426,12 @@ void StrictMachine::getack_received(std::string_view argument) {
     return;
   wanted_below_ = false;  // it asks again if this is not enough
   env_.host.copies_have(*committed);
-  if (unconfirmed_reads_) update_clients();
+  if (refuses_reads_) update_clients();
 }
 
 std::optional<int64_t> StrictMachine::wanted() const {
   if (!known_ || !known_->behind()) return std::nullopt;
-  const bool waits = !known_->knows_any() || unconfirmed_reads_ || wanted_below_ || env_.host.clients_wait();
+  const bool waits = !known_->knows_any() || refuses_reads_ || wanted_below_ || env_.host.clients_wait();
   return waits ? std::optional(known_->end()) : std::nullopt;
 }
 
@@ -571,9 +571,9 @@ void StrictMachine::note_standstill(Instant now) {
 void StrictMachine::arm_timer(Instant now) {
   Instant next = list_ ? std::min(list_->deadline(), next_marker_) : Instant::max();
   if (frozen_ && writes_ == Writes::held) next = std::min(next, held_until_);
-  if (known_ && !unconfirmed_reads_) next = std::min(next, known_->stalls_at());
+  if (known_ && !refuses_reads_) next = std::min(next, known_->stalls_at());
   const bool waits =
-      list_ ? list_->committed() < end_ && !list_->stalled() : known_ && known_->behind() && !unconfirmed_reads_;
+      list_ ? list_->committed() < end_ && !list_->stalled() : known_ && known_->behind() && !refuses_reads_;
   if (waits) next = std::min(next, now + kStandstill);
   next = std::min({next, give_up_at_, doubted_until_.value_or(Instant::max())});
   if (next >= armed_) return;
@@ -666,12 +666,12 @@ void StrictMachine::update_writes(Instant now) {
   Writes writes = list_ && (list_->stalled() || list_->committed() < restored_at_) ? Writes::refused : Writes::taken;
   if (frozen) writes = now < held_until_ ? Writes::held : Writes::refused;
   const bool refused = writes == Writes::refused, was_refused = writes_ == Writes::refused;
-  const bool refused_before = refuses_unconfirmed();
-  unconfirmed_reads_ = known_ && now >= known_->stalls_at();
+  const bool refused_before = has_too_few_voters();
+  refuses_reads_ = known_ && now >= known_->stalls_at();
   if (refused && !was_refused && !env_.stream.is_replica()) {
     env_.warning("Refusing writes, because they cannot be committed (strict_missing:{}).", missing());
   }
-  if (!refused && !unconfirmed_reads_) {
+  if (!refused && !refuses_reads_) {
     give_up_at_ = Instant::max();
   } else if (!refused_before && list_ && !frozen) {
     give_up_at_ = now + kRecordChange;
@@ -702,7 +702,7 @@ bool StrictMachine::awaits_vote() const {
 
 WriteStatus StrictMachine::write_status() const {
   return WriteStatus()
-      .add(Obstacle::unconfirmed, refuses_unconfirmed())
+      .add(Obstacle::too_few_voters, has_too_few_voters())
       .add(drained_until_ ? Obstacle::draining : Obstacle::fenced, frozen_)
       .add(Obstacle::partitioned, list_ && list_->partitioned());
 }
@@ -733,7 +733,7 @@ std::string_view StrictMachine::state() const {
 
 std::string_view StrictMachine::missing() const {
   if (promise_->role() == Role::starting || promise_->role() == Role::fenced) return "sentinel";
-  if (unconfirmed_reads_) return "primary";
+  if (refuses_reads_) return "primary";
   switch (list_ ? list_->missing() : VoterList::Missing::nothing) {
     case VoterList::Missing::nothing:
       return "";

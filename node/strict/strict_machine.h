@@ -128,7 +128,7 @@ class StrictMachine final : public CommitListener {
   void role_changed();
   void doubt_data();
   bool unconfirmed() const { return promise_->role() == Role::starting && !plain_until_confirmed_; }
-  bool refuses_unconfirmed() const { return writes_ == Writes::refused || unconfirmed_reads_; }
+  bool has_too_few_voters() const { return writes_ == Writes::refused || refuses_reads_; }
   void hold_writes(Nanos patience) { held_until_ = env_.clock.now() + patience; }
   void poll();
   void update_clients();
@@ -187,7 +187,7 @@ class StrictMachine final : public CommitListener {
   // As a replica.
   std::optional<KnownCommit> known_;            // set while replies wait for the primary's markers
   std::optional<GroupRecord> primarys_record_;  // the last one in the stream
-  bool unconfirmed_reads_ = false;              // the markers have stalled
+  bool refuses_reads_ = false;                  // the markers have stalled
   bool wanted_below_ = false;                   // a replica of this replica is waiting for a marker
   bool behind_replica_ = false;                 // this is a replica of a replica, which the primary does not count
   // A replica that starts in strict mode waits for markers too, until this time or until it knows that none will come.

@@ -32,7 +32,7 @@ TEST_F(StrictMode, AFencedPrimaryHoldsWhatMayChangeItsData) {
   }
   EXPECT_EQ(run("GET a"), "$1|1|");
   EXPECT_EQ(run("PUBLISH __sentinel__:hello hi"), ":0|") << "an order may come behind it";
-  replication.obstacles = WriteStatus().add(Obstacle::unconfirmed);
+  replication.obstacles = WriteStatus().add(Obstacle::too_few_voters);
   EXPECT_TRUE(run("SET a 2").starts_with("-NOREPLICAS"));
   EXPECT_TRUE(run("EVAL \"return redis.call('set', 'a', 2)\" 0").starts_with("-NOREPLICAS"));
   EXPECT_EQ(run("EVAL \"return redis.call('get', 'a')\" 0"), "$1|1|");

@@ -206,7 +206,7 @@ TEST(NodeHealth, AnIsolatedPrimaryIsNoneToALoadBalancer) {
 TEST(NodeHealth, AShortStallInStrictModeDoesNotFailThePrimaryCheck) {
   NodeHealth facts;
   facts.started = true;
-  facts.writes.add(Obstacle::unconfirmed);
+  facts.writes.add(Obstacle::too_few_voters);
   EXPECT_EQ(status(HealthCheck::health, facts), 503u);
   EXPECT_EQ(status(HealthCheck::primary, facts), 200u);
   facts.writes.add(Obstacle::partitioned);

@@ -67,7 +67,7 @@ TEST_F(StrictTest, TakesNoWriteBeforeASentinelHasConfirmedIt) {
   EXPECT_TRUE(primary.writes().held());
   EXPECT_TRUE(primary.frozen);
   EXPECT_TRUE(until([&] { return primary.writes().refused(); }));
-  EXPECT_TRUE(primary.writes().has(node::Obstacle::unconfirmed));
+  EXPECT_TRUE(primary.writes().has(node::Obstacle::too_few_voters));
   follow(replica, primary);
   ASSERT_TRUE(settle(primary, replica));
   elect(1, {&primary, &replica});
