@@ -15,8 +15,8 @@ class RoleControl {
  public:
   virtual ~RoleControl() = default;
 
-  // An unconfirmed node is "recovering". It may follow a replica meanwhile, so is_replica() is true, but report() and
-  // INFO call it a primary, and clients get -LOADING.
+  // Outside strict mode, an unconfirmed node is "recovering". It may follow a replica meanwhile, so is_replica() is
+  // true, but report() and INFO call it a primary, and clients get -LOADING.
   virtual bool is_replica() const = 0;
   virtual bool recovering() const { return false; }
   virtual bool needs_pong() const { return false; }  // whether PING must succeed even so, for a replica's sake

@@ -26,7 +26,7 @@ std::string_view name_of(RoleState state) {
 
 RoleMachine::RoleMachine(const RoleEnvironment& environment)
     : env_(environment),
-      strict_(env_, [this] { identity_changed(); }),
+      strict_(env_, unconfirmed_, [this] { identity_changed(); }),
       recovery_(env_, [this](const auto& successor) { recovery_ended(successor); }),
       isolation_(env_),
       membership_(env_, sentinels_) {}
@@ -36,10 +36,16 @@ RoleMachine::RoleMachine(const RoleEnvironment& environment)
 // The state is derived from the part that holds each fact, so there is no second copy that could disagree.
 RoleState RoleMachine::state() const {
   if (!loaded_) return RoleState::loading;
-  if (unconfirmed_) return RoleState::unconfirmed;
   if (strict_.fenced()) return RoleState::fenced;
   if (failing_over()) return RoleState::handing_over;
+  if (unconfirmed_) return RoleState::unconfirmed;
   return is_replica() ? RoleState::replica : RoleState::primary;
+}
+
+// Sentinels would try to confirm a node that reports `unconfirmed` without an election. In strict mode, it therefore
+// reports `primary`, with `strict_state:starting`.
+RoleState RoleMachine::reported_state() const {
+  return state() == RoleState::unconfirmed && strict_.on() ? RoleState::primary : state();
 }
 
 Result<> RoleMachine::transition(const Change& change) {
@@ -60,11 +66,13 @@ Result<> RoleMachine::transition(const Change& change) {
       break;
     case RoleState::unconfirmed:
       unconfirmed_ = true;
+      if (strict_.on()) break;  // it recovers nothing, because the sentinels promote the voter with the newest data
       membership_.await_confirmation();
       env_.stream.become_replica();  // it may have to follow one of its replicas, and must not expire keys
       if (!loaded_) env_.stream.forget_history();
       break;
     case RoleState::primary:
+      if (strict_.on()) unconfirmed_ = !ordered;  // only the sentinels' promotion begins an epoch
       if (!ordered) strict_.await_confirmation();
       if (is_replica()) become_primary();
       break;
@@ -86,7 +94,8 @@ Result<> RoleMachine::transition(const Change& change) {
 
 void RoleMachine::become_replica(RoleCause cause, const Endpoint& primary) {
   // To its clients, a recovering node was a primary, although its stream was already a replica's.
-  const bool was_recovering = std::exchange(unconfirmed_, false), was_primary = !is_replica();
+  const bool was_recovering = recovering(), was_primary = !is_replica();
+  unconfirmed_ = false;
   const int db = std::max(0, env_.stream.selected_db());
   recovery_.call_off("it has another primary now");
   awaits_supervisor_ = false;
@@ -146,7 +155,8 @@ void RoleMachine::become_primary() {
   env_.links.stop_link();
   set_primary(std::nullopt);
   ReplicationLog& stream = env_.stream;
-  const bool restarted = std::exchange(unconfirmed_, false);
+  const bool restarted = recovering();
+  if (restarted) unconfirmed_ = false;
   awaits_supervisor_ = false;
   // A cache that has taken nothing back starts afresh, as on Redis. Its replicas must not bring old keys back later.
   const bool afresh = membership_.is_stale() || (env_.config.cache && !stream.resume_position());
@@ -207,7 +217,7 @@ Result<> RoleMachine::promote(RoleCause cause) {
 
 // A node that an operator detaches, for example to become a staging copy, no longer belongs to its group.
 Result<> RoleMachine::replicaof_no_one() {
-  const bool detaches = is_replica() && !unconfirmed_;
+  const bool detaches = is_replica() && !recovering();
   if (auto promoted = promote(RoleCause::command); !promoted || !detaches) return promoted;
   membership_.leave_group();
   membership_.save();
@@ -244,10 +254,10 @@ bool RoleMachine::takes_order(std::span<const std::string_view> argv) const {
 }
 
 Result<std::string> RoleMachine::obey(const GroupOrder& order) {
-  if (unconfirmed_ && env_.links.link().loading) return fail("{}", kLoading);
+  if (recovering() && env_.links.link().loading) return fail("{}", kLoading);
   if (auto obeyed = membership_.obey(order); !obeyed) return std::unexpected(obeyed.error());
   // A sentinel cannot compare this node with replicas that have no identity, and they would not hold against it.
-  if (unconfirmed_ && !recovery_.needs_pong()) (void)transition({RoleState::primary, RoleCause::recovery});
+  if (recovering() && !recovery_.needs_pong()) (void)transition({RoleState::primary, RoleCause::recovery});
   membership_.save();
   retry_if_holding();
   return "OK";
@@ -434,7 +444,7 @@ Result<> RoleMachine::take_over(std::string_view replication_id) {
 // --- Replicas and sentinels that connect to this node.
 
 std::optional<ProtocolReply> RoleMachine::psync(const Requester& replica, std::span<const std::string_view> argv) {
-  if (unconfirmed_) {
+  if (recovering()) {
     if (!recovery_.active() && lends_to(replica.connection)) return std::nullopt;
     if (!recovery_.active() || argv.size() != 3) return ProtocolReply::error("LOADING This primary is not ready");
     return recovery_.psync(replica.connection, replica.address, membership_.peer(replica.connection), argv[1],
@@ -511,7 +521,7 @@ WriteStatus RoleMachine::write_status(Instant now) {
 std::string RoleMachine::info() const {
   const bool holds = state() == RoleState::replica && hold() != Hold::none;
   return isolation_.info() + recovery_.info() + strict_.info() +
-         fmt::format("role_state:{}\r\n", holds ? "holding" : name_of(state())) + membership_.info();
+         fmt::format("role_state:{}\r\n", holds ? "holding" : name_of(reported_state())) + membership_.info();
 }
 
 RoleReport RoleMachine::report() const {

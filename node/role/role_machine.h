@@ -29,7 +29,7 @@ namespace holdfast::node {
 
 enum class RoleState : uint8_t {
   loading,       // the dataset has not been loaded yet
-  unconfirmed,   // a restarted member does not act as the primary until its replicas or a supervisor have been heard
+  unconfirmed,   // the node does not act as the primary until its replicas or a supervisor have been heard
   primary,       //
   handing_over,  // FAILOVER: writes are paused until a replica has caught up and taken over
   fenced,        // strict mode: the data does not change until the sentinels name the next primary
@@ -66,7 +66,7 @@ class RoleMachine final : public RoleControl {
 
   // --- RoleControl.
   bool is_replica() const override { return env_.stream.is_replica(); }
-  bool recovering() const override { return unconfirmed_; }
+  bool recovering() const override { return unconfirmed_ && !strict_.on(); }
   bool needs_pong() const override { return recovery_.needs_pong(); }
   bool link_up() const override { return is_replica() && env_.links.link().state == LinkState::connected; }
   Endpoint primary() const override { return primary_.value_or(Endpoint{}); }
@@ -102,7 +102,7 @@ class RoleMachine final : public RoleControl {
   void identify_source_by(std::function<bool()> vouches) { membership_.identify_source_by(std::move(vouches)); }
   bool may_be_behind() const { return may_be_behind_; }  // the loaded files may be missing writes
   // Returns the offset up to which an unconfirmed node's replicas have keys that were deleted since, or -1.
-  int64_t stale_up_to() const { return unconfirmed_ ? membership_.before().stale_up_to : -1; }
+  int64_t stale_up_to() const { return recovering() ? membership_.before().stale_up_to : -1; }
   bool catching_up() const { return recovery_.active(); }
   Hold hold() const { return membership_.hold(); }
   const Source& source() const { return membership_.source(); }
@@ -180,10 +180,12 @@ class RoleMachine final : public RoleControl {
   void end_handover();
   Result<> take_over(std::string_view replication_id);
 
-  bool may_step_down() const { return state() == RoleState::primary && !env_.host.in_command(); }
+  RoleState reported_state() const;
+  bool may_step_down() const { return reported_state() == RoleState::primary && !env_.host.in_command(); }
   void consider_step_down(const Hello& hello, bool names_us);
 
   RoleEnvironment env_;
+  bool unconfirmed_ = false;
   StrictMachine strict_;
   Handover handover_;
   CrashRecovery recovery_;
@@ -195,7 +197,6 @@ class RoleMachine final : public RoleControl {
   std::optional<Replication::SavedPosition> restored_;  // where the loaded files end
   std::optional<Instant> promoted_at_;
   bool loaded_ = false;
-  bool unconfirmed_ = false;
   bool may_be_behind_ = false;
   bool awaits_supervisor_ = false;  // only a sentinel or the cluster can confirm this node
   bool confirmed_ = false;          // see handover_confirmed()

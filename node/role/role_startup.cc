@@ -7,6 +7,7 @@ namespace holdfast::node {
 
 void RoleMachine::configure() {
   const bool fenced = strict_.fenced();
+  if (strict_.on() && !env_.config.strict) unconfirmed_ = false;  // an operator has ended the wait for the sentinels
   if (!recovering()) strict_.configure();
   if (fenced && !strict_.on() && primary_) env_.links.start_link(*primary_);
   update_isolation();
@@ -22,7 +23,7 @@ void RoleMachine::start(const std::optional<Endpoint>& primary) {
     membership_.forget_members();
   }
   if (primary) return (void)transition({RoleState::replica, RoleCause::startup, *primary});
-  if (strict_.on()) return;  // StrictMachine waits for the sentinels, which know who has the newest data
+  if (strict_.on()) return;  // loaded() decides, because the option can change during the load
   awaits_supervisor_ |= membership_.joined();
   const bool crashed = before.end == MemberState::End::running && before.primary && !before.replicas.empty();
   const bool may_be_behind = crashed || (membership_.supervised() && env_.member_file.found());
@@ -55,10 +56,12 @@ bool RoleMachine::loaded(bool exact, DataOrigin origin) {
       (before.end == MemberState::End::running || !env_.stream.history().descends_from(before.history))) {
     env_.stream.overrule(before.history);
   }
+  // In strict mode, only the sentinels know whether this node still has every acknowledged write.
+  if (strict_.on() && !is_replica()) (void)transition({RoleState::unconfirmed, RoleCause::startup});
   strict_.begin(exact && env_.stream.active(), origin);
   if (restored) identity_changed();
-  membership_.save(!unconfirmed_ && !is_replica());
-  if (unconfirmed_) {
+  membership_.save(!is_replica());
+  if (recovering()) {
     // Without a state file, as after an upgrade, the data files count if they are intact and have any data.
     may_be_behind_ = env_.member_file.found() || origin == DataOrigin::damaged || !env_.host.has_data();
     begin_recovery(exact, restored);
@@ -113,7 +116,7 @@ void RoleMachine::await_confirmation() {
 
 void RoleMachine::confirm() {
   awaits_supervisor_ = false;
-  if (unconfirmed_ && loaded_ && !recovery_.active()) (void)transition({RoleState::primary, RoleCause::recovery});
+  if (recovering() && loaded_ && !recovery_.active()) (void)transition({RoleState::primary, RoleCause::recovery});
 }
 
 void RoleMachine::shut_down(bool all_saved) {

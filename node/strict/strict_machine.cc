@@ -53,10 +53,7 @@ void StrictMachine::activate_stream() {
 
 // No record covers what this process has done so far, so it becomes a new voter.
 void StrictMachine::switch_on() {
-  const Role role = env_.stream.is_replica() ? Role::following : Role::starting;
-  start_as_new_voter(role);
-  // A node that starts in strict mode may have lost its data, so it accepts no write until a sentinel confirms it.
-  plain_until_confirmed_ = started_ && role == Role::starting;
+  start_as_new_voter(env_.stream.is_replica() ? Role::following : Role::starting);
   env_.notice("Strict mode is on. This node's voter ID is {}.", copy().view());
   if (started_) begin(false, DataOrigin::own);  // otherwise clients get -LOADING until begin()
 }
@@ -240,7 +237,6 @@ Result<> StrictMachine::follow(uint64_t epoch, uint64_t generation) {
 void StrictMachine::await_confirmation() {
   if (!on()) return;
   promise_ = EpochPromise(promise_->kept(), Role::starting);
-  plain_until_confirmed_ = false;
   hold_writes(kHold);
   role_changed();
 }
@@ -296,7 +292,6 @@ Result<> StrictMachine::promote(const PromoteOrder& order) {
 
 void StrictMachine::begin_epoch(const GroupRecord& record, const std::vector<RunId>& copies) {
   const Instant now = env_.clock.now();
-  plain_until_confirmed_ = false;
   update_writes(now);  // the marker is the first that may be appended
   activate_stream();
   begun_at_ = env_.stream.offset();
@@ -650,7 +645,7 @@ void StrictMachine::update_gate(Instant now) {
   if (doubted_until_ && (now >= *doubted_until_ || has_record())) doubted_until_.reset();
   const bool replica = on() && (env_.stream.is_replica() || promise_->role() == Role::following);
   const bool gated =
-      replica ? has_record() || doubted_until_ : on() && (promise_->role() != Role::starting || unconfirmed());
+      replica ? has_record() || doubted_until_ : on() && (promise_->role() != Role::starting || awaits_sentinel());
   if (!gated || !replica) {
     known_.reset();
   } else if (!known_) {
@@ -662,7 +657,7 @@ void StrictMachine::update_gate(Instant now) {
 void StrictMachine::update_writes(Instant now) {
   update_gate(now);
   if (drained_until_ && now >= *drained_until_) drained_until_.reset();
-  const bool frozen = on() && (promise_->role() == Role::fenced || unconfirmed() || drained_until_);
+  const bool frozen = on() && (promise_->role() == Role::fenced || awaits_sentinel() || drained_until_);
   Writes writes = list_ && (list_->stalled() || list_->committed() < restored_at_) ? Writes::refused : Writes::taken;
   if (frozen) writes = now < held_until_ ? Writes::held : Writes::refused;
   const bool refused = writes == Writes::refused, was_refused = writes_ == Writes::refused;

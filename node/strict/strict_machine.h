@@ -30,8 +30,10 @@ class StrictMachine final : public CommitListener {
   using Role = EpochPromise::Role;
 
   // `identity_changed` is called when this machine has started the stream under a new replication ID.
-  StrictMachine(const RoleEnvironment& environment, std::function<void()> identity_changed)
+  // `unconfirmed` belongs to RoleMachine, and is true while the node must not act as the primary.
+  StrictMachine(const RoleEnvironment& environment, const bool& unconfirmed, std::function<void()> identity_changed)
       : env_(environment),
+        unconfirmed_(unconfirmed),
         identity_changed_(std::move(identity_changed)),
         state_file_(env_.member_file, env_.files, env_.config) {}
 
@@ -127,7 +129,8 @@ class StrictMachine final : public CommitListener {
   void leave_epoch();
   void role_changed();
   void doubt_data();
-  bool unconfirmed() const { return promise_->role() == Role::starting && !plain_until_confirmed_; }
+  // A running primary that is switched to strict mode is `starting` too, but it continues to serve.
+  bool awaits_sentinel() const { return promise_->role() == Role::starting && unconfirmed_; }
   bool has_too_few_voters() const { return writes_ == Writes::refused || refuses_reads_; }
   void hold_writes(Nanos patience) { held_until_ = env_.clock.now() + patience; }
   void poll();
@@ -146,6 +149,7 @@ class StrictMachine final : public CommitListener {
   std::string_view missing() const;
 
   const RoleEnvironment& env_;
+  const bool& unconfirmed_;
   std::function<void()> identity_changed_;
   std::optional<EpochPromise> promise_;  // empty while the mode is off
   bool started_ = false;                 // begin() has been called
@@ -164,7 +168,6 @@ class StrictMachine final : public CommitListener {
 
   // The clients.
   Writes writes_ = Writes::taken;
-  bool plain_until_confirmed_ = false;    // a running primary was switched to strict mode, and no sentinel has come yet
   bool gated_ = false;                    // replies wait for the voters
   bool frozen_ = false;                   // the dataset must not change
   Instant held_until_{};                  // while frozen, writes wait until then and are refused afterwards

@@ -269,8 +269,28 @@ TEST_F(RoleMachineTest, SentinelsFencePromoteAndDemoteANode) {
 TEST_F(RoleMachineTest, AStrictPrimaryLeavesRecoveryToTheSentinels) {
   config_.strict = true;
   start_after_crash();
-  EXPECT_EQ(role_.state(), RoleState::primary);
+  EXPECT_EQ(role_.state(), RoleState::unconfirmed);
+  EXPECT_FALSE(role_.recovering());
   EXPECT_TRUE(write_status().has(Obstacle::fenced)) << "no sentinel has confirmed it yet";
+  EXPECT_THAT(role_.info(), HasSubstr("role_state:primary\r\n"));
+  EXPECT_THAT(role_.info(), HasSubstr("strict_state:starting\r\n"));
+  ASSERT_THAT(order_fence(1), StartsWith("FENCED"));
+  ASSERT_EQ(order_promote(1), "OK");
+  EXPECT_EQ(role_.state(), RoleState::primary);
+}
+
+TEST_F(RoleMachineTest, AStrictReplicaThatAnOperatorPromotesIsUnconfirmedUntilTheModeEnds) {
+  config_.strict = true;
+  start_as_replica();
+  ASSERT_TRUE(role_.replicaof_no_one());
+  EXPECT_EQ(role_.state(), RoleState::unconfirmed);
+  EXPECT_TRUE(write_status().held());
+  for (const bool strict : {false, true}) {
+    config_.strict = strict;
+    role_.configure();
+    EXPECT_EQ(role_.state(), RoleState::primary);
+    EXPECT_TRUE(write_status().accepted());
+  }
 }
 
 TEST_F(RoleMachineTest, AStrictNodeThatRestartsWithoutReplicaofContinuesTheHistoryInItsFiles) {
