@@ -36,40 +36,40 @@ class RoleHost {
 
   virtual void role_changed(bool replica) = 0;  // updates the server log's role letter, blocked clients and expiry
   // Notes the primary that this node follows, if any, for CONFIG GET and CONFIG REWRITE.
-  virtual void primary_changed(const std::optional<Endpoint>& /*primary*/) {}
+  virtual void primary_changed(const std::optional<Endpoint>& primary) = 0;
   // Writes the new replication ID and offset to the AOF, so that a restart finds them.
   virtual void identity_changed(const Replication::SavedPosition& position) = 0;
   // Begins a new stream from the primary, with this database selected and no transaction open.
   virtual void begin_primary_stream(int db) = 0;
   virtual int primary_stream_db() const = 0;
-  virtual bool has_data() const { return false; }  // the dataset has keys
+  virtual bool has_data() const = 0;  // the dataset has keys
   // Returns whether the event loop runs inside an unfinished command, such as a long script or DEBUG RELOAD.
-  virtual bool in_command() const { return false; }
+  virtual bool in_command() const = 0;
   // Pauses writes for a handover, independently of all other pauses. An empty `until` ends the pause.
   virtual void pause_writes(std::optional<Instant> until) = 0;
   // Disconnects the clients whose writes were executed but not acknowledged, and returns their number.
-  virtual size_t disown_writes() { return 0; }
+  virtual size_t disown_writes() = 0;
 
   // --- Strict mode.
   // Stops expiry and eviction, and makes writes wait while the WriteStatus says so. Each call re-examines them.
-  virtual void freeze_data(bool /*on*/) {}
+  virtual void freeze_data(bool on) = 0;
   // Returns the replication offset up to which the AOF is on disk; empty unless an AOF holds the whole dataset.
-  virtual std::optional<int64_t> durable_replication_offset() const { return std::nullopt; }
+  virtual std::optional<int64_t> durable_replication_offset() const = 0;
   // Returns the offset at which a restart would find that AOF. It can be lower, because the AOF has no markers or messages.
-  virtual int64_t recorded_replication_offset() const { return 0; }
+  virtual int64_t recorded_replication_offset() const = 0;
   // Makes the AOF record the replication offset at the end of this turn, even if no command has changed data.
-  virtual void record_position() {}
+  virtual void record_position() = 0;
   // Makes the AOF sync at the end of this turn, unless appendfsync is `no`, and updates the durable offset.
-  virtual void sync_log_soon() {}
+  virtual void sync_log_soon() = 0;
   // Makes replies to writes wait for the AOF's fsync, whatever appendfsync says.
-  virtual void sync_each_write(bool /*on*/) {}
+  virtual void sync_each_write(bool on) = 0;
   // Makes replies wait until enough voters have the data that they depend on. Turning this off releases them.
-  virtual void wait_for_copies(bool /*on*/) {}
-  virtual void copies_have(int64_t /*offset*/) {}  // enough voters have the stream up to this offset
-  virtual bool clients_wait() { return false; }    // some client's reply is waiting
+  virtual void wait_for_copies(bool on) = 0;
+  virtual void copies_have(int64_t offset) = 0;  // enough voters have the stream up to this offset
+  virtual bool clients_wait() = 0;               // some client's reply is waiting
   // Disconnects the clients whose replies wait, since their outcome is unknown. Returns their number.
-  virtual size_t disconnect_waiting() { return 0; }
-  virtual void tell_sentinels(const std::string& /*message*/) {}  // publishes on the hello channel
+  virtual size_t disconnect_waiting() = 0;
+  virtual void tell_sentinels(const std::string& message) = 0;  // publishes on the hello channel
 };
 
 // The node's connections to other processes, its timers and its server log.
@@ -90,30 +90,30 @@ class RoleLinks {
   virtual bool kill_primary_link() = 0;  // the link reconnects; returns false if there is no connection
   // Gives up a full sync; start_link() or stop_link() must follow. Returns false if it is already replacing the dataset.
   virtual bool abandon_load() = 0;
-  virtual void retry_load_soon() {}  // the cause of a failed load may be gone
+  virtual void retry_load_soon() = 0;  // the cause of a failed load may be gone
 
   // --- The replicas.
   virtual std::vector<ReplicaRow> replicas() const = 0;
-  virtual std::vector<uint64_t> replica_connections() const { return {}; }
-  virtual bool enough_good_replicas() const { return true; }  // min-replicas-to-write
+  virtual std::vector<uint64_t> replica_connections() const = 0;
+  virtual bool enough_good_replicas() const = 0;  // min-replicas-to-write
   virtual void disconnect_replicas(std::string_view reason) = 0;
-  virtual void ask_for_acks() {}
-  virtual void end_waits() {}  // ends WAIT and WAITAOF with an error
+  virtual void ask_for_acks() = 0;
+  virtual void end_waits() = 0;  // ends WAIT and WAITAOF with an error
   // Returns the voter IDs of the online replicas, and disconnects the others so that they introduce themselves again.
-  virtual std::vector<RunId> online_voters() { return {}; }
-  virtual void voters_changed() {}
-  virtual void answer_greetings() {}  // of the replicas that greeted this node while it was fenced
+  virtual std::vector<RunId> online_voters() = 0;
+  virtual void voters_changed() = 0;
+  virtual void answer_greetings() = 0;  // of the replicas that greeted this node while it was fenced
 
   // --- Other connections, which are named by their client IDs.
   // Returns how long ago this machine last heard from the peer, whether or not the process has read the bytes.
-  virtual std::optional<Nanos> silence_of(uint64_t /*connection*/) const { return std::nullopt; }
-  virtual void close_connection(uint64_t /*connection*/) {}
+  virtual std::optional<Nanos> silence_of(uint64_t connection) const = 0;
+  virtual void close_connection(uint64_t connection) = 0;
   virtual bool is_own_host(std::string_view host) const = 0;
-  virtual bool listens_on(std::string_view host) const { return is_own_host(host); }  // considers `bind` too
+  virtual bool listens_on(std::string_view host) const = 0;  // considers `bind` too
   // Sends ROLE and INFO replication to another node. Calls `done` later, unless cancel_question() comes first.
   using Answered = std::function<void(Result<std::span<const resp::Reply>>)>;
-  virtual void ask_role(const Endpoint& /*node*/, Answered /*done*/) {}
-  virtual void cancel_question() {}
+  virtual void ask_role(const Endpoint& node, Answered done) = 0;
+  virtual void cancel_question() = 0;
 
   // Calls `due` from the event loop after the delay, unless the same timer is started again or stopped first.
   enum class Timer : uint8_t { strict, greeting, handover, takeover, recovery, isolation, count };

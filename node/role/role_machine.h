@@ -132,6 +132,7 @@ class RoleMachine final : public RoleControl {
   void connection_closed(uint64_t connection);
   bool may_acknowledge() { return isolation_.may_acknowledge(); }  // whether the reply to a write may leave now
 
+  Result<> check_invariants() const;  // for the simulators, which call it between two turns of the event loop
   RoleState state() const;
   StrictMachine& strict() { return strict_; }
   const StrictMachine& strict() const { return strict_; }

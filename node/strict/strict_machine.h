@@ -92,6 +92,7 @@ class StrictMachine final : public CommitListener {
   int64_t committed() const override { return list_ ? list_->committed() : INT64_MAX; }
 
   // --- The state.
+  Result<> check_invariants() const;  // part of RoleMachine::check_invariants()
   bool fenced() const { return on() && promise_->role() == Role::fenced; }
   // Returns whether this node's group has a membership record. From then on, only the sentinels change its role.
   bool has_record() const { return promised() > 0; }

@@ -152,6 +152,8 @@ class Sentinel {
     bool knows_lineage = false;
   };
   std::vector<Leadership> leaderships() const;
+  // Fails if the state contradicts itself. The simulators call this after every event.
+  Result<> check_invariants() const;
 
  private:
   std::unique_ptr<Machine> machine_;

@@ -152,6 +152,30 @@ class Member final : public WireEnd, private node::RoleHost, private node::RoleL
   void start_timer(Timer timer, Nanos delay, std::function<void()> due) override;
   void stop_timer(Timer timer) override { ++timer_numbers_[timer]; }
   void report(const Notice& notice) override;
+  bool listens_on(std::string_view host) const override { return is_own_host(host); }
+  // This simulator has no scripts, WAIT, sentinels or strict mode, which the following serve.
+  bool in_command() const override { return false; }
+  size_t disown_writes() override { return 0; }
+  void freeze_data(bool) override {}
+  std::optional<int64_t> durable_replication_offset() const override { return std::nullopt; }
+  int64_t recorded_replication_offset() const override { return 0; }
+  void record_position() override {}
+  void sync_log_soon() override {}
+  void sync_each_write(bool) override {}
+  void wait_for_copies(bool) override {}
+  void copies_have(int64_t) override {}
+  bool clients_wait() override { return false; }
+  size_t disconnect_waiting() override { return 0; }
+  void tell_sentinels(const std::string&) override {}
+  std::vector<uint64_t> replica_connections() const override { return {}; }
+  bool enough_good_replicas() const override { return true; }
+  void end_waits() override {}
+  std::vector<RunId> online_voters() override { return {}; }
+  void voters_changed() override {}
+  void answer_greetings() override {}
+  std::optional<Nanos> silence_of(uint64_t) const override { return std::nullopt; }
+  void ask_role(const Endpoint&, Answered) override {}
+  void cancel_question() override {}
 
   std::optional<std::string> read(const std::string& path) override;
   void write(const std::string& path, std::string text) override;

@@ -164,6 +164,25 @@ class StrictNode final : public Server, private node::RoleHost, private node::Ro
   void start_timer(Timer timer, Nanos delay, std::function<void()> due) override;
   void stop_timer(Timer timer) override { ++running_->timers[static_cast<size_t>(timer)]; }
 
+  // --- The parts of both interfaces that have nothing to do in this node.
+  void primary_changed(const std::optional<Endpoint>&) override {}
+  bool in_command() const override { return false; }
+  size_t disown_writes() override { return 0; }
+  void freeze_data(bool) override {}
+  void sync_log_soon() override {}
+  void sync_each_write(bool) override {}
+  void retry_load_soon() override {}
+  std::vector<uint64_t> replica_connections() const override { return {}; }
+  bool enough_good_replicas() const override { return true; }
+  void ask_for_acks() override {}
+  void end_waits() override {}
+  void voters_changed() override {}
+  std::optional<Nanos> silence_of(uint64_t) const override { return std::nullopt; }
+  void close_connection(uint64_t) override {}
+  bool listens_on(std::string_view other) const override { return is_own_host(other); }
+  void ask_role(const Endpoint&, Answered) override {}
+  void cancel_question() override {}
+
   void write_nothing();
   Files take_files();
   void end_turn();

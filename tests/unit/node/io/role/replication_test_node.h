@@ -194,6 +194,14 @@ class ReplicationTestNode final : public server::RequestHandler, public node::Re
   std::optional<int64_t> synced_offset() const override { return synced; }
   std::optional<int64_t> durable_replication_offset() const override { return logged; }
   void sync_log_soon() override { ++syncs_asked; }
+  void primary_changed(const std::optional<Endpoint>&) override {}
+  bool has_data() const override { return false; }
+  bool in_command() const override { return false; }
+  size_t disown_writes() override { return 0; }
+  int64_t recorded_replication_offset() const override { return 0; }
+  void record_position() override {}
+  void sync_each_write(bool) override {}
+  bool clients_wait() override { return false; }
 
   node::ReplicationConfig config;
   MemoryDataSet data;
