@@ -28,7 +28,7 @@ holdfast_library(node/replication DEPENDS common/base common/memory common/time 
                  common/resp common/access node/keyspace)
 holdfast_library(node/persistence DEPENDS common/base common/memory common/time common/fs common/log common/resp
                  common/process common/metrics node/keyspace node/formats/rdb node/formats/aof node/snapshot
-                 node/replication)
+                 node/replication common/quorum)
 # strict/ decides what a voter has promised and which voters count. It reaches the disk only through a FileSystem.
 holdfast_library(node/strict DEPENDS common/base common/time common/quorum common/fs common/log common/process
                  common/metrics node/replication)
@@ -36,7 +36,7 @@ holdfast_library(node/strict DEPENDS common/base common/time common/quorum commo
 holdfast_library(node/role DEPENDS common/base common/time common/quorum common/resp common/hello node/replication
                  node/strict)
 # proxy/ is pure: what a node remembers for the clients of proxies. links/, further down, serves them.
-holdfast_library(node/proxy DEPENDS common/time common/link node/replication)
+holdfast_library(node/proxy DEPENDS common/time common/quorum common/link)
 holdfast_library(node/transactions DEPENDS common/memory common/time node/keyspace)
 holdfast_library(node/tracking DEPENDS common/base common/time common/command common/session common/server
                  node/cluster/slots node/keyspace)
@@ -73,7 +73,7 @@ holdfast_library(node/io/persistence ASIO DEPENDS common/base common/memory comm
                  node/io/background)
 holdfast_library(node/io/replication ASIO DEPENDS common/base common/memory common/time common/fs common/log common/resp
                  common/process common/hello common/net common/session node/formats/rdb node/replication node/engine
-                 node/io/persistence)
+                 node/io/persistence common/quorum)
 holdfast_library(node/io/role ASIO DEPENDS common/base common/log common/access common/process common/net
                  node/replication node/role node/io/replication)
 holdfast_library(node/io/process ASIO DEPENDS common/base common/memory common/time common/fs common/log common/process

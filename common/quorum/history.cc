@@ -44,6 +44,13 @@ History History::of_redis(const RunId& id, const RunId& id2, int64_t second_offs
   return history;
 }
 
+HistoryPosition History::last_write() const {
+  if (empty()) return {};
+  size_t i = branches.size() - 1;
+  while (i > 0 && !branches[i].supersedes && written <= branches[i].from) --i;
+  return {branches[i].id, written};
+}
+
 bool History::has(const RunId& id) const { return std::ranges::find(branches, id, &Branch::id) != branches.end(); }
 
 bool History::passes_through(const RunId& id, int64_t at) const {
@@ -57,6 +64,7 @@ bool History::passes_through(const RunId& id, int64_t at) const {
 
 // A branch that has added no write holds the same data as the one before it, so either of them may be the common one.
 bool History::descends_from(const History& other) const {
+  if (other.written == kSomewhere) return branch() == other.branch();  // It may be ahead of any successor.
   for (auto branch = other.branches.rbegin(); branch != other.branches.rend(); ++branch) {
     if (passes_through(branch->id, other.written)) return true;
     if (branch->supersedes || other.written > branch->from) return false;

@@ -27,8 +27,15 @@ struct Branch {
   bool operator==(const Branch&) const = default;
 };
 
+struct HistoryPosition {
+  RunId id;
+  int64_t offset = 0;
+};
+
 struct History {
   static constexpr size_t kMaxBranches = 64;
+  // A value of `written`: a replica's data ends somewhere in the newest branch. It never appears in the text form.
+  static constexpr int64_t kSomewhere = -1;
 
   std::vector<Branch> branches;  // the newest last; empty if the node has no data with a known origin
   int64_t offset = 0;            // of the replication stream
@@ -40,6 +47,7 @@ struct History {
   bool operator==(const History&) const = default;
   bool empty() const { return branches.empty(); }
   RunId branch() const { return empty() ? RunId() : branches.back().id; }  // the newest
+  HistoryPosition last_write() const;  // in the oldest branch that has all of the writes
   bool has(const RunId& id) const;
   // Returns whether this dataset has, or has deliberately replaced, the writes of that branch up to that offset.
   bool passes_through(const RunId& id, int64_t at) const;

@@ -11,8 +11,8 @@
 #include <string_view>
 #include <vector>
 
+#include "common/quorum/history.h"
 #include "node/persistence/repair_mark.h"
-#include "node/replication/lineage.h"
 #include "node/replication/member_state.h"
 
 namespace holdfast::node {

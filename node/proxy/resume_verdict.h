@@ -6,8 +6,8 @@
 #include <string_view>
 
 #include "common/link/wire.h"
+#include "common/quorum/history.h"
 #include "node/proxy/receipt_table.h"
-#include "node/replication/lineage.h"
 
 namespace holdfast::node {
 

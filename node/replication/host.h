@@ -12,8 +12,8 @@
 #include <string_view>
 
 #include "common/base/result.h"
+#include "common/quorum/history.h"
 #include "node/replication/full_sync_host.h"
-#include "node/replication/lineage.h"
 #include "node/replication/role_environment.h"
 
 namespace holdfast::node {
@@ -53,8 +53,8 @@ class ReplicationHost : public FullSyncHost, public RoleHost {
   struct LoadTerms {
     bool same_history = false;    // the payload continues the history of the present data set
     bool only_with_keys = false;  // refuse a payload without keys if the data set has some
-    Lineage present;              // of the data set; one with writes that the payload lacks is kept in a file first
-    HistoryPosition payload;      // the payload's own lineage begins here, and may say more in its header
+    History present;              // If the payload is missing any of these writes, the dataset is kept in a file first.
+    HistoryPosition payload;      // Its header may add the previous replication ID.
     std::function<void(uint64_t bytes)> loaded_up_to = {};  // reports progress: bytes before this are not read again
   };
   virtual void load_payload(const std::string& path, LoadTerms terms,

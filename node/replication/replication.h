@@ -12,10 +12,10 @@
 #include "common/base/endpoint.h"
 #include "common/base/result.h"
 #include "common/base/run_id.h"
+#include "common/quorum/history.h"
 #include "common/time/clock.h"
 #include "node/keyspace/aof_offset.h"
 #include "node/replication/config.h"
-#include "node/replication/lineage.h"
 
 namespace holdfast::server {
 class Session;  // passed through by reference only

@@ -55,11 +55,9 @@ void ReplicationLog::begin_branch(const RunId& id, bool supersedes) {
   history_.add({.id = id, .from = offset(), .served_ms = 0, .supersedes = supersedes});
 }
 
-Lineage ReplicationLog::lineage() const {
-  Lineage found{.present = {id_, written_}};
-  if (!id2_.is_zero()) found.former = {id2_, second_offset_ - 1};
-  found.part_of = part_of_;
-  return found;
+History ReplicationLog::data_history() const {
+  if (history_.empty()) return {{{id_}}, offset(), written_};
+  return {history_.branches, offset(), replica_ && !has_history_ ? History::kSomewhere : changed_};
 }
 
 void ReplicationLog::feed_ping() {
@@ -123,7 +121,6 @@ void ReplicationLog::become_primary(const RunId& fresh_id) {
   HOLDFAST_ASSERT(replica_);
   replica_ = false;
   has_history_ = false;
-  part_of_ = RunId();
   id2_ = id_;
   second_offset_ = offset() + 1;
   // Without a stream nothing tells of its writes, so its data must not pass for the old history's.
@@ -144,7 +141,6 @@ void ReplicationLog::supersede(const RunId& fresh_id, const History& old, int64_
   active_ = false;
   history_.branches = old.branches;
   change_id(fresh_id);
-  part_of_ = RunId();
   loaded_id_.reset();
   changed_ = written_ = ++offset_;
   has_history_ = replica_;
@@ -193,7 +189,6 @@ void ReplicationLog::adopt(const HistoryPosition& position) {
   id_ = position.id;
   id2_ = RunId();
   second_offset_ = -1;
-  part_of_ = RunId();
   history_.branches = {{id_}};
   offset_ = changed_ = written_ = position.offset;
   has_history_ = true;
@@ -202,7 +197,6 @@ void ReplicationLog::adopt(const HistoryPosition& position) {
 
 void ReplicationLog::restore_part_of(const RunId& history) {
   HOLDFAST_ASSERT(replica_ && !has_history_);
-  part_of_ = history;
   history_.branches = {{history}};
 }
 

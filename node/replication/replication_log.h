@@ -25,7 +25,6 @@
 #include "common/resp/gathered_text.h"
 #include "common/time/clock.h"
 #include "node/keyspace/effect_sink.h"
-#include "node/replication/lineage.h"
 #include "node/replication/stream_backlog.h"
 
 namespace holdfast::node {
@@ -51,9 +50,12 @@ class ReplicationLog final : public EffectSink {
   const RunId& id2() const { return id2_; }
   int64_t offset() const { return active_ ? stream_.end() : offset_; }
   int64_t second_offset() const { return second_offset_; }  // -1: none
-  // Returns where the data set stands. Pings and questions at the stream's end do not count.
-  Lineage lineage() const;
+  // Returns the previous replication ID and the last offset that this one shares with it. The ID is zero if there is none.
+  HistoryPosition former() const { return {id2_, id2_.is_zero() ? 0 : second_offset_ - 1}; }
   History history() const;
+  // Returns what another dataset must descend from to have all of this node's data. history() is what the node is sure
+  // to have, which is less if a replica has lost its position.
+  History data_history() const;
   bool active() const { return active_; }
   bool is_replica() const { return replica_; }
   StreamBacklog& stream() { return stream_; }
@@ -124,7 +126,7 @@ class ReplicationLog final : public EffectSink {
 
   // --- After a restart, with the position that the files give.
   void restore_as_replica(const HistoryPosition& position);
-  // For a replica whose files do not tell the offset: lineage() will name the history, but it cannot be continued.
+  // For a replica whose files do not tell the offset: history() will name the replication ID, but it cannot be continued.
   void restore_part_of(const RunId& history);
   // Continues under a new id, because the tail of the old history may be lost.
   void restore_as_primary(const HistoryPosition& position, const RunId& fresh_id);
@@ -147,7 +149,6 @@ class ReplicationLog final : public EffectSink {
   RunId id2_;
   std::optional<RunId> loaded_id_;
   int64_t second_offset_ = -1;
-  RunId part_of_;        // see Lineage
   int64_t offset_ = 0;   // while not active
   int64_t written_ = 0;  // the offset after the last write or message
   int64_t changed_ = 0;  // the offset after the last write

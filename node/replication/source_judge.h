@@ -5,8 +5,8 @@
 #include <cstdint>
 #include <optional>
 
+#include "common/quorum/history.h"
 #include "common/quorum/identity.h"
-#include "node/replication/lineage.h"
 
 namespace holdfast::node {
 

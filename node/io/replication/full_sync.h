@@ -20,6 +20,7 @@
 
 #include "common/base/random.h"
 #include "common/fs/file_system.h"
+#include "common/quorum/history.h"
 #include "common/time/clock.h"
 #include "node/io/replication/full_sync_replicas.h"
 #include "node/io/replication/replica_source.h"
@@ -27,7 +28,6 @@
 #include "node/replication/config.h"
 #include "node/replication/full_sync_host.h"
 #include "node/replication/full_sync_scheduler.h"
-#include "node/replication/lineage.h"
 
 namespace holdfast::node {
 

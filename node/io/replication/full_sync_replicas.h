@@ -9,10 +9,10 @@
 #include <optional>
 #include <string_view>
 
+#include "common/quorum/history.h"
 #include "common/time/clock.h"
 #include "node/io/replication/replica_source.h"
 #include "node/io/replication/stream_spill.h"
-#include "node/replication/lineage.h"
 #include "node/replication/replication.h"
 #include "node/replication/stream_backlog.h"
 

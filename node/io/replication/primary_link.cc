@@ -328,7 +328,7 @@ void PrimaryLink::perform(link_action::Load& action) {
   const auto present = env_.stream.resume_position();
   const ReplicationHost::LoadTerms terms{.same_history = present && present->id == action.position.id,
                                          .only_with_keys = env_.judge.needs_keys(),
-                                         .present = env_.stream.lineage(),
+                                         .present = env_.stream.data_history(),
                                          .payload = action.position,
                                          .loaded_up_to = [this](uint64_t bytes) { spool_.forget_below(bytes); }};
   env_.host.load_payload(spool_.path(), terms,

@@ -523,7 +523,7 @@ void ReplicaSender::run_cron() {
 // --- Full resyncs.
 
 Replication::SavedPosition ReplicaSender::cut_stream() {
-  Replication::SavedPosition position{env_.stream.id(), env_.stream.offset(), 0, env_.stream.lineage().former};
+  Replication::SavedPosition position{env_.stream.id(), env_.stream.offset(), 0, env_.stream.former()};
   if (env_.stream.is_replica()) {
     position.stream_db = env_.host.primary_stream_db();
   } else {

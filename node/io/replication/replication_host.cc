@@ -26,9 +26,10 @@ ReplicationPosition position_of(const Replication::SavedPosition& saved) {
 
 // `header`: the position that the payload itself states, if it has been read.
 bool lacks_writes(const ReplicationHost::LoadTerms& terms, const std::optional<ReplicationPosition>& header) {
-  Lineage payload{.present = terms.payload};
-  if (header && header->id == terms.payload.id) payload.former = {header->former_id, header->former_offset};
-  return !payload.includes(terms.present);
+  const auto& [id, offset] = terms.payload;
+  const HistoryPosition former =
+      header && header->id == id ? HistoryPosition{header->former_id, header->former_offset} : HistoryPosition{};
+  return !History::of_redis(id, former.id, std::min(former.offset, offset) + 1, offset).descends_from(terms.present);
 }
 
 // Returns whether all that open this node's dumps open this file, too.
@@ -197,7 +198,10 @@ void ReplicationHostDriver::check_and_load(const std::string& path, const LoadTe
 
 // The dump is written in the background, so that clients can read meanwhile, and the link shows that it is alive.
 void ReplicationHostDriver::keep_and_load(const std::string& path, const LoadTerms& terms, const LoadDone& done) {
-  const HistoryPosition name = terms.present.oldest_name();
+  // Data at an unknown offset gets a name of its own, so that no other kept file is taken for a later state of it.
+  const HistoryPosition name = terms.present.written == History::kSomewhere
+                                   ? HistoryPosition{node_->process().facts().run_id}
+                                   : terms.present.last_write();
   const std::string_view history = name.id.view().substr(0, 8);
   const Endpoint primary = node_->role_control().primary();
   KeptData::Piece piece{

@@ -96,13 +96,14 @@ void Member::check_replacement(const HistoryPosition& position) {
   if (data_.digest() == DataSet().digest()) return;
   ++world_.outcome().replaced;
   const auto words = split(std::string_view(spool_).substr(0, spool_.find('\n')), ' ');
-  Lineage payload{.present = position};
-  if (words.size() == 3) payload.former = {*RunId::parse(words[1]), parse_int64(words[2]).value_or(0)};
-  const Lineage own = stream_.lineage();
-  const HistoryPosition name = own.oldest_name();
-  if (!payload.includes(own) && !world_.faults().replace_unkept) {
+  HistoryPosition former;
+  if (words.size() == 3) former = {*RunId::parse(words[1]), parse_int64(words[2]).value_or(0)};
+  const auto payload = holdfast::History::of_redis(position.id, former.id, former.offset + 1, position.offset);
+  const holdfast::History own = stream_.data_history();
+  const HistoryPosition name = own.last_write();
+  if (!payload.descends_from(own) && !world_.faults().replace_unkept) {
     if (world_.history().is_prefix(position.id, name.id, name.offset)) ++world_.outcome().kept_in_vain;
-    world_.note(index_, "keeps its data of {}:{}", own.present.id.view().substr(0, 6), own.present.offset);
+    world_.note(index_, "keeps its data of {}:{}", name.id.view().substr(0, 6), name.offset);
     ++world_.outcome().kept;
     return;
   }

@@ -65,7 +65,7 @@ struct Disk {
 // A snapshot for replicas: made while time passes, then sent.
 struct SnapshotJob {
   bool diskless = false;
-  node::HistoryPosition position;
+  HistoryPosition position;
   std::string bytes;
   std::string mark;
   size_t available = 0;  // so much is made; into a file: nothing is sent before all is
@@ -129,7 +129,7 @@ class Member final : public WireEnd, private node::RoleHost, private node::RoleL
   // member_role.cc: the commands that reach the RoleMachine, and its environment.
   void replicaof(std::optional<size_t> primary);
   bool admit_psync(Session& session, std::span<const std::string_view> argv);
-  void check_takeover(const Session& session, const node::HistoryPosition& end);
+  void check_takeover(const Session& session, const HistoryPosition& end);
 
   void role_changed(bool replica) override;
   void primary_changed(const std::optional<Endpoint>& primary) override;
@@ -196,9 +196,9 @@ class Member final : public WireEnd, private node::RoleHost, private node::RoleL
   void perform(node::link_action::Resume& action);
   void perform(node::link_action::Takeover& action) { role_.takeover_progressed(action); }
   void perform(Notice& action) { report(action); }
-  void check_replacement(const node::HistoryPosition& position);
-  void begin_load(const node::HistoryPosition& position);
-  void finish_load(const node::HistoryPosition& position, bool succeeds, bool lost);
+  void check_replacement(const HistoryPosition& position);
+  void begin_load(const HistoryPosition& position);
+  void finish_load(const HistoryPosition& position, bool succeeds, bool lost);
   void process_primary();
   bool execute_stream();
   void execute(std::string_view raw, std::span<const std::string_view> argv);

@@ -337,7 +337,7 @@ void Member::start_snapshot(const FullSyncScheduler::Start& start) {
   job_->diskless = start.diskless;
   job_->position = {stream_.id(), stream_.offset()};
   job_->mark = RunId::random(world_.random()).str();
-  const HistoryPosition former = stream_.lineage().former;
+  const HistoryPosition former = stream_.former();
   const auto content = [this, stream_db, former] {
     std::string text = fmt::format("{} {} {}\n{}", stream_db, former.id.view(), former.offset, data_.serialize());
     text += std::string(world_.random().below(world_.random().chance(0.2) ? 60000 : 500), 'p') + "\nend\n";

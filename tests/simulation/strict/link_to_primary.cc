@@ -169,7 +169,7 @@ void LinkToPrimary::perform(const action::Load& action) {
   });
 }
 
-void LinkToPrimary::load(const node::HistoryPosition& position) {
+void LinkToPrimary::load(const HistoryPosition& position) {
   Dataset data(payload_.size() / sizeof(Entry));
   if (!data.empty()) std::memcpy(data.data(), payload_.data(), data.size() * sizeof(Entry));
   node_.replace_data(std::move(data));

@@ -50,7 +50,7 @@ class LinkToPrimary {
   void perform(const node::link_action::Resume& action);
   void perform(const node::link_action::Takeover& action);
   void perform(const Notice& notice);
-  void load(const node::HistoryPosition& position);
+  void load(const HistoryPosition& position);
   void process();
   void execute(std::string_view raw, std::span<const std::string_view> argv);
   void acknowledge_batch();
