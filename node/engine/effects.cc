@@ -28,7 +28,8 @@ void Effects::feed(const Effect& effect, Reach reach) {
 }
 
 void Effects::keep(const Effect& effect, Reach reach, bool behind) {
-  if (reach != Reach::none && wanted()) pending_.push_back({effect.db, reach, OwnedCommand(effect.argv), behind});
+  if (reach != Reach::none && wanted())
+    pending_.push_back({effect.db, reach, OwnedCommand(effect.argv), behind, effect.expiry});
 }
 
 void Effects::push(const Effect& effect, Reach reach) { keep(effect, common_reach(reach, most_reach_), false); }
@@ -48,7 +49,7 @@ void Effects::push_last(const Effect& effect, Reach reach) {
 void Effects::feed_all(std::span<const Pending> effects) {
   for (const Pending& effect : effects) {
     effect.command.views(scratch_);
-    feed({effect.db, scratch_}, effect.reach);
+    feed({effect.db, scratch_, effect.expiry}, effect.reach);
   }
 }
 

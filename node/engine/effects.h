@@ -93,6 +93,7 @@ class Effects {
     Reach reach;
     OwnedCommand command;
     bool behind = false;
+    bool expiry = false;
   };
   void keep(const Effect& effect, Reach reach, bool behind);
   void flush_pending(Wrap wrap);

@@ -452,7 +452,7 @@ void Node::missed(int db, std::string_view key) { notify(kNotifyKeyMiss, "keymis
 
 void Node::expired(int db, std::string_view key) {
   const std::string_view words[] = {config_.lazyfree_expire ? "UNLINK" : "DEL", key};
-  effects_.push_always({db, words});
+  effects_.push_always({.db = db, .argv = words, .expiry = true});
   notify(kNotifyExpired, "expired", db, key);
 }
 
@@ -460,7 +460,7 @@ void Node::elements_expired(int db, std::string_view key, std::span<const std::s
   statistics_->counters.expired_fields += fields.size();
   std::vector<std::string_view> words{"HDEL", key};
   words.insert(words.end(), fields.begin(), fields.end());
-  effects_.push_always({db, words});
+  effects_.push_always({.db = db, .argv = words, .expiry = true});
   notify(kNotifyHash, "hexpired", db, key);
   if (gone) notify(kNotifyGeneric, "del", db, key);
 }

@@ -11,10 +11,11 @@ namespace holdfast::node {
 
 // A command that reproduces a change of the dataset. It does not own its arguments.
 struct Effect {
-  static constexpr int kNoDb = -1;  // for commands that need no SELECT (MULTI, EXEC, PING, PUBLISH)
+  static constexpr int kNoDb = -1;  // for commands that need no SELECT (EXEC, PING)
 
   int db = kNoDb;
   std::span<const std::string_view> argv;
+  bool expiry = false;  // It only removes what has expired, as any node with this data would.
 };
 
 class EffectSink {

@@ -4,19 +4,9 @@
 #include <utility>
 
 #include "common/base/assert.h"
-#include "common/base/text.h"
 #include "common/resp/writer.h"
 
 namespace holdfast::node {
-
-StreamContent content_of(std::span<const std::string_view> argv) {
-  if (argv.empty()) return StreamContent::nothing;
-  const std::string_view name = argv[0];
-  if (name.size() == 3) return StreamContent::write;  // SET and DEL need no comparison
-  if (iequals(name, "ping") || iequals(name, "replconf")) return StreamContent::nothing;
-  const bool message = iequals(name, "publish") || iequals(name, "spublish") || iequals(name, "select");
-  return message ? StreamContent::message : StreamContent::write;
-}
 
 ReplicationLog::ReplicationLog(const RunId& id, uint64_t backlog_bytes)
     : id_(id), history_{.branches = {{.id = id, .served_ms = 0}}}, stream_(backlog_bytes) {}
@@ -40,7 +30,7 @@ void ReplicationLog::feed(const Effect& effect) {
   scratch_.parts.clear();
   wake();
   written_ = stream_.end();
-  if (effect.db != Effect::kNoDb || content_of(effect.argv) == StreamContent::write) changed_ = written_;
+  if (classifier_.next(effect.argv) == StreamContent::write || effect.db != Effect::kNoDb) changed_ = written_;
 }
 
 History ReplicationLog::history() const { return {history_.branches, offset(), changed_}; }

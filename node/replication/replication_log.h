@@ -26,6 +26,7 @@
 #include "common/time/clock.h"
 #include "node/keyspace/effect_sink.h"
 #include "node/replication/stream_backlog.h"
+#include "node/replication/stream_content.h"
 
 namespace holdfast::node {
 
@@ -33,14 +34,6 @@ inline constexpr std::string_view kGetackSynced = "FACK";  // the last word of a
 
 // Cluster mode: the capability of a replica that reads open slots, and the option of REPLCONF GETACK that carries them.
 inline constexpr std::string_view kOpenSlotsWord = "open-slots";
-
-// What a command in the replication stream does.
-enum class StreamContent : uint8_t {
-  nothing,  // it keeps the link alive, or asks for an acknowledgement
-  message,  // clients may see it, but it changes no data
-  write,
-};
-StreamContent content_of(std::span<const std::string_view> argv);  // EXEC stands for its transaction
 
 class ReplicationLog final : public EffectSink {
  public:
@@ -161,6 +154,7 @@ class ReplicationLog final : public EffectSink {
   bool quiet_ = false;
   bool still_ = false;
   int selected_db_ = -1;
+  StreamClassifier classifier_;
   StreamBacklog stream_;
   resp::GatheredText scratch_;
   std::function<void()> wake_;

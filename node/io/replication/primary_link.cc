@@ -562,8 +562,9 @@ void PrimaryLink::execute(std::string_view raw, std::span<const std::string_view
 // Appends an executed command to the stream, or keeps it until its transaction ends.
 void PrimaryLink::forward(std::string_view raw, std::span<const std::string_view> argv) {
   const resp::LongArguments& apart = connection_->long_arguments;
+  const StreamContent content = classifier_.next(argv);
   if (!apart.empty() && !forwarder_.in_transaction()) {
-    return apart.for_each_piece(raw, [&](std::string_view piece) { env_.stream.forward(piece); });
+    return apart.for_each_piece(raw, [&](std::string_view piece) { env_.stream.forward(piece, content); });
   }
   std::string gathered;
   if (!apart.empty()) {
@@ -571,7 +572,7 @@ void PrimaryLink::forward(std::string_view raw, std::span<const std::string_view
     raw = gathered;
   }
   const std::string_view whole = forwarder_.take(raw, argv);
-  if (!whole.empty()) env_.stream.forward(whole, content_of(argv));
+  if (!whole.empty()) env_.stream.forward(whole, content);
 }
 
 // A voter must not acknowledge a command that it could not apply. A full sync brings the result of that command instead.

@@ -126,6 +126,7 @@ class PrimaryLink {
   std::shared_ptr<Connection> connection_;
   resp::RequestParser parser_;
   StreamForwarder forwarder_;
+  StreamClassifier classifier_;
   int64_t acknowledged_ = -1;            // on this connection
   int64_t reported_ = 0;                 // strict mode: the read offset in the last report of progress
   bool asked_commit_ = false;            // strict mode: by the last acknowledgement

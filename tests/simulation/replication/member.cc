@@ -235,8 +235,9 @@ void Member::execute(std::string_view raw, std::span<const std::string_view> arg
     primary_session_.execute(data_, argv);
   }
   const std::string_view whole = world_.faults().forward_inside_transaction ? raw : forwarder_.take(raw, argv);
+  const StreamContent content = classifier_.next(argv);
   if (whole.empty()) return;
-  stream_.forward(whole, content_of(argv));
+  stream_.forward(whole, content);
   if (!world_.faults().forward_inside_transaction) check_against_history("a command of the stream");
 }
 

@@ -254,6 +254,7 @@ class Member final : public WireEnd, private node::RoleHost, private node::RoleL
   DataSet data_;
   StreamSession primary_session_;  // the primary's
   node::StreamForwarder forwarder_;
+  node::StreamClassifier classifier_;
   std::optional<size_t> follows_;
   WireId primary_wire_ = 0;
   resp::RequestParser parser_;
