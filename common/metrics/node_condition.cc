@@ -41,14 +41,44 @@ std::vector<NodeCondition::Replica> replicas_of(const InfoText& info) {
   return replicas;
 }
 
+// Redis, Valkey and Holdfast 0.4.0 do not report whether they accept writes.
+std::string_view guess_write_obstacle(const InfoText& info, const NodeCondition& node) {
+  if (node.loading) return "loading";
+  if (info.find("strict_state") == "starting" || info.find("strict_state") == "fenced") return "fenced";
+  if (is_set(info, "isolated_primary")) return "isolated";
+  if (node.memory_full) return "memory";
+  return info.find("min_slaves_good_slaves") == "0" ? "min_replicas" : "none";
+}
+
 }  // namespace
 
-std::string_view NodeCondition::refuses_writes() const {
-  if (loading) return "it is loading its data";
-  if (cut_off) return "it refuses writes: it is isolated";
-  if (memory_full) return "it refuses writes: its memory is full";
-  if (short_of_replicas) return "it refuses writes: no replica is in sync (min-replicas-to-write)";
-  return "";
+std::string_view explain_write_obstacle(std::string_view name) {
+  static constexpr std::pair<std::string_view, std::string_view> kExplanations[] = {
+      {"loading", "it is loading its data"},
+      {"unconfirmed", "it has restarted and is not confirmed yet"},
+      {"read_only", "it is a replica"},
+      {"fenced", "it is waiting for the sentinels to name a primary (strict-mode)"},
+      {"too_few_voters", "too few voters can confirm a write (strict-mode)"},
+      {"partitioned", "too few voters are reachable (strict-mode)"},
+      {"min_replicas", "too few replicas are in sync (min-replicas-to-write)"},
+      {"disk", "its last save or AOF write failed"},
+      {"isolated", "it is isolated"},
+      {"memory", "its memory is full"},
+      {"cluster_down", "the cluster is down"},
+      {"busy", "it is busy running a script"},
+      {"paused", "writes are paused"},
+  };
+  for (const auto& [known, explanation] : kExplanations) {
+    if (known == name) return explanation;
+  }
+  return "see write_obstacle in its INFO";
+}
+
+std::string NodeCondition::refuses_writes() const {
+  // The last INFO of a new primary may be from before its promotion.
+  if (write_obstacle == "none" || write_obstacle == "read_only") return "";
+  const std::string explanation(explain_write_obstacle(write_obstacle));
+  return write_obstacle == "loading" || write_obstacle == "paused" ? explanation : "it refuses writes: " + explanation;
 }
 
 NodeCondition condition_of(std::string_view text) {
@@ -78,8 +108,8 @@ NodeCondition condition_of(std::string_view text) {
   node.changes_since_save = count(info, "rdb_changes_since_last_save");
   node.logs_writes = is_set(info, "aof_enabled");
   node.log_ok = !failed(info, "aof_last_write_status");
-  node.cut_off = is_set(info, "isolated_primary");
-  node.short_of_replicas = info.find("min_slaves_good_slaves") == "0";  // shown only where some are wanted
+  node.write_obstacle = info.find("write_obstacle").value_or(guess_write_obstacle(info, node));
+  if (node.write_obstacle == "memory") node.memory_full = true;
   node.replicas = replicas_of(info);
   return node;
 }

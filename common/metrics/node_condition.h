@@ -39,14 +39,14 @@ struct NodeCondition {
   bool logs_writes = false;
   bool log_ok = true;
 
-  // Of a primary: why it refuses writes.
-  bool short_of_replicas = false;  // fewer follow than min-replicas-to-write
-  bool cut_off = false;            // it hears nobody
-  std::vector<Replica> replicas;   // of a primary, as it lists them
+  std::string write_obstacle = "none";  // INFO's field of that name, or a guess for servers without it
+  std::vector<Replica> replicas;        // of a primary, as it lists them
 
-  // Returns why it refuses writes, as far as INFO tells it; "" if it does not.
-  std::string_view refuses_writes() const;
+  // Returns why clients cannot write to this node if it is the primary, or "" if they can.
+  std::string refuses_writes() const;
 };
+
+std::string_view explain_write_obstacle(std::string_view name);
 
 NodeCondition condition_of(std::string_view info);
 

@@ -7,6 +7,7 @@
 #include "common/page/node_words.h"
 #include "common/page/words.h"
 #include "node/page/cluster_section.h"
+#include "node/replication/obstacle_name.h"
 
 namespace holdfast::node {
 
@@ -24,17 +25,6 @@ struct State {
   std::string reason;
 };
 
-constexpr std::pair<Obstacle, std::string_view> kReasons[] = {
-    {Obstacle::fenced, "it is waiting for the sentinels to name a primary (strict-mode)"},
-    {Obstacle::too_few_voters, "too few voters can confirm a write (strict-mode)"},
-    {Obstacle::partitioned, "too few voters are reachable (strict-mode)"},
-    {Obstacle::min_replicas, "too few replicas are in sync (min-replicas-to-write)"},
-    {Obstacle::disk, "its last save or AOF write failed"},
-    {Obstacle::isolated, "it is isolated and may have been replaced"},
-    {Obstacle::memory, "its memory is full"},
-    {Obstacle::cluster_down, "the cluster is down"},
-    {Obstacle::busy, "it is busy running a script"}};
-
 State state_of(const NodeFacts& facts) {
   const NodeHealth& health = facts.health;
   const bool primary = health.role == NodeHealth::Role::primary;
@@ -48,12 +38,10 @@ State state_of(const NodeFacts& facts) {
     if (health.link_up) return {"writable", page::Sign::well, role, "in sync", ""};
     return {"not_writable", page::Sign::bad, role, "DISCONNECTED", "it is not connected to its primary"};
   }
-  for (const auto& [obstacle, reason] : kReasons) {
-    if (health.writes.has(obstacle))
-      return {"not_writable", page::Sign::bad, role, "NOT WRITABLE", std::string(reason)};
-  }
-  if (health.writes.held()) return {"failing_over", page::Sign::moving, role, "writes are paused", ""};
-  return {"writable", page::Sign::well, role, "writable", ""};
+  if (health.writes.accepted()) return {"writable", page::Sign::well, role, "writable", ""};
+  const std::string_view obstacle = obstacle_name(health.writes), reason = metrics::explain_write_obstacle(obstacle);
+  if (obstacle == "paused") return {"failing_over", page::Sign::moving, role, reason, ""};
+  return {"not_writable", page::Sign::bad, role, "NOT WRITABLE", std::string(reason)};
 }
 
 Html now_section(const State& state, const InfoText& info, const NodeCondition& condition) {

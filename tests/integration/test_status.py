@@ -71,6 +71,22 @@ def test_a_group_before_during_and_after_a_failover(space):
     assert json.loads(status(space, port, "--json", "--history")[1])["failovers"][0]["trigger"] == "crash"
 
 
+@pytest.mark.parametrize("conf, reason, remedy", [
+    ("min-replicas-to-write 2\n", "too few replicas are in sync", ("min-replicas-to-write", 1)),
+    ("maxmemory 1\nmaxmemory-policy volatile-lru\n", "its memory is full", ("maxmemory", 0)),
+    ("strict-mode yes\n", "waiting for the sentinels to name a primary", ("strict-mode", "no")),
+], ids=["replicas", "memory", "strict"])
+def test_it_reports_a_primary_that_responds_but_refuses_writes(space, conf: str, reason: str, remedy: tuple[str, object]) -> None:
+    node = space.node("node", 'save ""\n' + conf)
+    space.node("replica", f'save ""\nreplicaof 127.0.0.1 {node.port}\n')
+    sentinel = space.sentinel("sentinel", f"sentinel monitor shop 127.0.0.1 {node.port} 2\n")
+    poll(lambda: reason in status(space, sentinel.port)[1], 30, "the status names the reason")
+    assert status(space, sentinel.port)[0] == 1
+    node.cli("CONFIG", "SET", *remedy)
+    poll(lambda: status(space, sentinel.port)[0] == 0, 30, "the group is writable")
+    assert node.cli("SET", "key", "value").strip() == "OK"
+
+
 @pytest.mark.parametrize("nodes", [HOLDFAST, REDIS])
 def test_it_says_why_nodes_refuse_the_sentinel(space, nodes):
     users = "user default on >right ~* &* +@all\nuser watcher on >eye ~* &* +@all -ping -info\nuser deaf on >eye ~* resetchannels +@all\n"

@@ -72,6 +72,8 @@ def wait_for_reports(node, expected):
 def expect(node, expected, reply):
     """The reports come first, because they must not depend on a client's attempt to write."""
     wait_for_reports(node, expected)
+    if reply != "-BUSY":  # A busy node does not reply to INFO.
+        assert (node.info("replication")["write_obstacle"] == "none") == (reply == "+OK")
     assert write(node).startswith(reply)
 
 

@@ -23,6 +23,7 @@
 #include "node/engine/statistics.h"
 #include "node/engine/visible_keys.h"
 #include "node/keyspace/compression_cycle.h"
+#include "node/replication/obstacle_name.h"
 #include "node/scripting/script_cache.h"
 #include "node/tracking/invalidations.h"
 #include "node/transactions/watch_table.h"
@@ -272,6 +273,7 @@ void stats_section(InfoWriter& out, Node& node) {
 void replication_section(InfoWriter& out, Node& node) {
   out.heading("Replication");
   out.text(node.replication().info());
+  out.field("write_obstacle", obstacle_name(node.admission().write_status()));
 }
 
 void cpu_section(InfoWriter& out, const ProcessFacts& facts) {

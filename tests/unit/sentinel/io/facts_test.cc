@@ -58,6 +58,16 @@ TEST(Facts, GroupsMayComeAndGoWhileTheyAreCollected) {
   EXPECT_TRUE(collection.instances.contains(kReplica1));
 }
 
+TEST(Facts, TheNodeSaysWhetherItAcceptsWrites) {
+  Collected group;
+  group.infos[kPrimary] = {"write_obstacle:too_few_voters\r\n", group.now};
+  EXPECT_EQ(group.service().reason, "it refuses writes: too few voters can confirm a write (strict-mode)");
+  group.infos[kPrimary] = {"write_obstacle:of_a_later_version\r\n", group.now + 1ms};
+  EXPECT_EQ(group.service().state, "not_writable");
+  group.infos[kPrimary] = {"write_obstacle:none\r\nmin_slaves_good_slaves:0\r\n", group.now + 2ms};
+  EXPECT_EQ(group.service().state, "writable");
+}
+
 TEST(Facts, WhatInfoTellsForbidsWritesAsWell) {
   Collected group;
   group.infos[kPrimary] = {"isolated_primary:1\r\n", group.now};
