@@ -47,9 +47,10 @@ def wipe(node, keep=()):
 
 def served_value(nodes):
     """Returns KEY's value once one of these nodes serves it."""
+    not_yet = ("MOVED", "CLUSTERDOWN", "LOADING", "Could not connect")
 
     def replies():
-        return [reply for node in nodes if not (reply := node.cli("GET", KEY).strip()).startswith(("MOVED", "CLUSTERDOWN", "LOADING"))]
+        return [reply for node in nodes if not (reply := node.cli("GET", KEY).strip()).startswith(not_yet)]
 
     return poll(replies, 40, "the key's slot is served")[0]
 

@@ -51,6 +51,7 @@ def test_hosts_are_stopped_and_replaced():
             assert not is_primary(first[0]), "its stop has handed over"
             (primary,) = filter(is_primary, first)
             primary.run("systemctl kill -s KILL holdfast-node@6379; sleep 2.5")  # more than down-after-milliseconds
+            ask(primary, "until redis-cli ping | grep PONG; do sleep 0.1; done")
             assert is_primary(primary)
             return "redis-cli -p 26379 sentinel ckquorum mymaster | grep NOQUORUM"
 
