@@ -13,6 +13,7 @@
 #include "node/engine/commit_gate.h"
 #include "node/engine/foreign_migrations.h"
 #include "node/engine/libraries.h"
+#include "node/engine/process_control.h"
 #include "node/formats/rdb/rdb_format.h"
 #include "node/formats/rdb/rdb_reader.h"
 
