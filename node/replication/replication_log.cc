@@ -30,7 +30,8 @@ void ReplicationLog::feed(const Effect& effect) {
   scratch_.parts.clear();
   wake();
   written_ = stream_.end();
-  if (classifier_.next(effect.argv) == StreamContent::write || effect.db != Effect::kNoDb) changed_ = written_;
+  // If the sentinels' hellos or expiry counted as writes, an idle primary would seem to have data worth keeping.
+  if (!effect.expiry && classifier_.next(effect.argv) == StreamContent::write) changed_ = written_;
 }
 
 History ReplicationLog::history() const { return {history_.branches, offset(), changed_}; }

@@ -56,6 +56,20 @@ TEST_F(DataHistoryTest, PingsAreNoWrites) {
   EXPECT_EQ(replica_.data_history().written, 500);
 }
 
+TEST_F(DataHistoryTest, MessagesAndExpiryAreNotWrites) {
+  replica_.become_primary(id_of('b'));
+  const std::string_view hello[] = {"PUBLISH", "__sentinel__:hello", "text"}, deletion[] = {"DEL", "key"};
+  const std::string_view multi[] = {"MULTI"}, exec[] = {"EXEC"};
+  primary_.feed({0, hello});
+  primary_.feed({0, multi});
+  primary_.feed({.db = 0, .argv = deletion, .expiry = true});
+  primary_.feed({0, hello});
+  primary_.feed({Effect::kNoDb, exec});
+  EXPECT_TRUE(replica_.history().descends_from(primary_.history()));
+  primary_.feed({0, deletion});
+  EXPECT_FALSE(replica_.history().descends_from(primary_.history()));
+}
+
 TEST_F(DataHistoryTest, ARestartedPrimaryIsKnownByItsFileUntilItWrites) {
   const int64_t offset = primary_.offset();
   ReplicationLog restarted(id_of('3'), 1 << 20);
