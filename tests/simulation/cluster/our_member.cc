@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <utility>
 
 #include "node/cluster/core/reports.h"
@@ -192,7 +193,10 @@ bool OurMember::save(const std::string& text) {
 void OurMember::perform(Actions actions) {
   for (const Notice& notice : actions.notices) {
     world_.simulation.note("{}: {}", host, notice.text);
+    const Instant now = world_.simulation.now();
+    if (!candidate_since_ && notice.text.starts_with("Asking for votes")) candidate_since_ = now;
     if (!notice.text.starts_with("Elected in epoch")) continue;
+    world_.longest_candidacy = std::max(world_.longest_candidacy, now - *std::exchange(candidate_since_, std::nullopt));
     ++world_.takeovers;
     world_.invariants.elected(id, config_epoch(), true);
   }

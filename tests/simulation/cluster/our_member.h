@@ -22,7 +22,8 @@ class OurMember final : public Member {
     uint64_t& takeovers;  // counts the elections that were won
     std::function<NodeId(size_t host)> id_of;
     Plant plant = nullptr;
-    double crash_on_save = 0;  // the chance
+    double crash_on_save = 0;    // the chance
+    Nanos longest_candidacy{0};  // from a winner's first request for votes
   };
 
   OurMember(size_t host, NodeId id, const cluster::Options& options, World& world)
@@ -72,6 +73,7 @@ class OurMember final : public Member {
   std::map<Connection, cluster::LinkId> links_;
   std::map<cluster::LinkId, size_t> hosts_;
   Instant timer_ = Instant::max();
+  std::optional<Instant> candidate_since_;
   NodeId follows_id_;
   std::vector<std::string> stream_;  // what it has sent or forwarded about open slots
   uint64_t replica_arrivals_ = 0;

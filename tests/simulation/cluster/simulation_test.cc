@@ -173,6 +173,43 @@ TEST(ClusterSimulation, ManyLostPrimariesDoNotSpoilEachOthersElections) {
   }
 }
 
+struct Contest {
+  std::string_view name;
+  std::vector<Cause> causes;
+  size_t shards = 5, replicas = 1;
+  Millis slow_delay{25};  // of every other seed; it also stands for the time that a save takes
+};
+
+const Contest kContests[] = {
+    {"Failovers", std::vector(3, Cause::failover)},
+    {"FailoversOfBothShards", std::vector(2, Cause::failover), 2},
+    {"FailoversOfAllShards", std::vector(8, Cause::failover), 8},
+    {"ForcedFailovers", std::vector(2, Cause::forced_failover)},
+    {"Shutdowns", std::vector(4, Cause::shutdown)},
+    {"Crashes", std::vector(3, Cause::crash), 7},
+    {"LongLoads", std::vector(2, Cause::long_load)},
+    {"LostFiles", std::vector(3, Cause::lost_files), 3},
+    {"DifferentCauses", {Cause::failover, Cause::shutdown, Cause::forced_failover, Cause::failover}},
+    {"Siblings", {Cause::crash}, 3, 3, Millis(80)},
+};
+
+class SimultaneousElections : public testing::TestWithParam<Contest> {};
+
+TEST_P(SimultaneousElections, DoNotWaitForATimeout) {
+  const Contest& contest = GetParam();
+  const Shape shape{.shards = contest.shards, .replicas = contest.replicas, .node_timeout = Millis(4000)};
+  const auto history = [&](uint64_t seed, bool traced) {
+    return World(seed, shape, traced).run_elections(contest.causes, seed % 2 == 0 ? Micros(300) : contest.slow_delay);
+  };
+  Nanos slowest{0};
+  run_seeds(chosen_seeds(std::max<uint64_t>(total_seeds() / 50, 10)), history,
+            [&](const Outcome& outcome) { slowest = std::max(slowest, outcome.healing); });
+  fmt::print("the slowest election took {} ms\n", count_ms(slowest));
+}
+
+INSTANTIATE_TEST_SUITE_P(ClusterSimulation, SimultaneousElections, testing::ValuesIn(kContests),
+                         [](const auto& info) { return std::string(info.param.name); });
+
 // A simulator that finds nothing proves nothing: each planted fault must be found, and for what it is.
 constexpr uint64_t kSeedsToFind = 2000;
 

@@ -25,6 +25,9 @@ struct Shape {
   bool loads_for_ever = false;  // in time_failover: the primary restarts soon, and never finishes loading
 };
 
+// Why a shard holds an election.
+enum class Cause : uint8_t { failover, forced_failover, shutdown, crash, long_load, lost_files };
+
 struct Outcome : simulation::BasicOutcome {
   uint64_t takeovers = 0;
   Nanos healing{0};
@@ -58,6 +61,10 @@ class World final : public Simulation {
 
   // Nodes of ours that know nobody are made a cluster, as redis-cli does it; one is taken out again.
   Outcome run_formed();
+
+  // One shard for each cause holds an election, while a message takes between `delay` and twice as long. No winner may
+  // need a second, which is how long a candidate waits for votes if the node timeout is 4 s or more.
+  Outcome run_elections(const std::vector<Cause>& causes, Micros delay);
 
   // Kills so many primaries at once. Returns the time until each slot is served again, nothing: it took over a minute.
   std::optional<Nanos> time_failover(size_t primaries = 1);
@@ -100,6 +107,7 @@ class World final : public Simulation {
   void keep_busy(Member& member, Instant until);
   void check_acknowledged();
 
+  void cause_election(size_t shard, Cause cause);
   Member& add_empty_shard();
   void change_primary(const std::vector<Member*>& shard);
 
