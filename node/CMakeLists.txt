@@ -10,7 +10,9 @@ holdfast_library(node/cluster/wire DEPENDS common/base node/cluster/slots)
 holdfast_library(node/cluster/core DEPENDS common/base common/time common/quorum common/log node/cluster/slots
                  node/cluster/wire)
 holdfast_library(node/cluster/routing DEPENDS node/cluster/core)
-holdfast_library(node/cluster DEPENDS node/cluster/slots node/cluster/wire node/cluster/core node/cluster/routing)
+holdfast_library(node/cluster/role DEPENDS node/cluster/core node/cluster/routing node/replication node/role)
+holdfast_library(node/cluster DEPENDS node/cluster/slots node/cluster/wire node/cluster/core node/cluster/routing
+                 node/cluster/role)
 holdfast_library(node/keyspace DEPENDS common/base common/memory common/time node/types node/cluster/slots)
 holdfast_library(node/eviction DEPENDS common/base common/time node/keyspace)
 holdfast_library(node/collections DEPENDS common/base common/memory node/types node/keyspace)
@@ -82,7 +84,8 @@ holdfast_library(node/io/process ASIO DEPENDS common/base common/memory common/t
                  node/io/persistence node/io/role common/quorum)
 holdfast_library(node/io/cluster ASIO DEPENDS common/base common/time common/fs common/log common/resp common/process
                  common/config common/net common/server node/cluster/slots node/cluster/wire node/cluster/core
-                 common/memory node/cluster/routing node/tracking node/options node/engine node/io/role node/io/process)
+                 common/memory node/cluster/routing node/cluster/role node/tracking node/options node/engine node/io/role
+                 node/io/process)
 holdfast_library(node/io ASIO DEPENDS common/base common/time common/fs common/log common/process common/config
                  common/net common/tls common/http common/server common/handlers node/tracking node/background
                  node/options node/engine node/links node/commands node/io/background node/io/persistence

@@ -107,6 +107,7 @@ bool Cluster::vouches_for_primary(const Surroundings& around) const {
   return peer->second.confirmed >= std::max(peer->second.link_since, around.link_down_since.value_or(Instant()));
 }
 
+Result<> Cluster::check_invariants() const { return machine_->check_invariants(); }
 const Table& Cluster::table() const { return std::as_const(*machine_).shared().table; }
 Nanos Cluster::node_timeout() const { return std::as_const(*machine_).shared().timeout(); }
 const MessageCounts& Cluster::counts() const { return std::as_const(*machine_).shared().counts; }

@@ -156,6 +156,7 @@ class Cluster {
   // identifies the server at its address, if that refuses CLUSTER MYID.
   bool vouches_for_primary(const Surroundings& around) const;
 
+  Result<> check_invariants() const;  // for the simulator, which calls it after every event
   const Table& table() const;
   Nanos node_timeout() const;
   const MessageCounts& counts() const;

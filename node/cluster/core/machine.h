@@ -43,6 +43,7 @@ class Machine {
   void configure(const Options& options);
   std::optional<std::string> unsaved_state(const Surroundings& around) const;
   std::optional<FollowPrimary> primary_to_follow() const;
+  Result<> check_invariants() const;
 
   Shared& shared() { return shared_; }
   const Shared& shared() const { return shared_; }
@@ -73,6 +74,7 @@ class Machine {
   Instant next_complaint_;
   std::optional<RoleChange> role_;  // as ordered last
   bool writes_held_ = false;
+  mutable uint64_t checked_version_ = 0;  // of the table, when check_invariants() last examined its slots
 };
 
 }  // namespace holdfast::cluster

@@ -27,15 +27,6 @@ namespace {
 constexpr Millis kSlowSave{500};
 constexpr size_t kMaxKeptBackBytes = size_t{64} << 20;
 
-void flush(Node& node) {
-  node.keys().flush(-1, Keyspace::Free::lazily);
-  constexpr std::string_view kFlushAll[] = {"FLUSHALL"};
-  node.effects().push_always({0, kFlushAll});
-  node.pass_on_removals();
-  node.role_control().flushed(true);
-  node.persistence().flushed_all();
-}
-
 // Once a slot is migrating, a key that a client has cached as missing can be created at the target.
 void invalidate_migrating(Node& node, const cluster::SetSlot& change) {
   if (change.to != cluster::SetSlot::To::migrating) return;
@@ -56,7 +47,7 @@ ClusterDriver::ClusterDriver(const Environment& environment)
     : env_(environment),
       file_(env_.files, join_path(env_.options.dir, env_.options.cluster.config_file), "cluster-file"),
       bus_(env_.io, env_.clock, *this),
-      resolver_(env_.io.get_executor()),
+      resolver_(env_.io),
       timer_(env_.io) {}
 
 ClusterDriver::~ClusterDriver() = default;
@@ -71,29 +62,19 @@ Result<> ClusterDriver::open() {
     return fail("{} belongs to another node that is running: each needs a cluster-config-file of its own", path);
   const auto text = file_.read();
   if (!text) return std::unexpected(text.error());
-  auto opened = cluster::Cluster::open(*text, cluster_options(env_.options), system_random(), around());
+  auto opened = cluster::Cluster::open(*text, cluster_options(env_.options), system_random(),
+                                       {.now = env_.clock.now(), .wall = env_.clock.wall_now()});
   if (!opened) return fail("{}: {}", path, opened.error().text);
   core_ = std::move(*opened);
+  role_.emplace(*core_, env_.replication.role(), env_.replication.stream(), static_cast<ClusterRole::Host&>(*this));
   bus_port_ = cluster_bus_port(env_.options);
   tls_bus_ = env_.options.tls.cluster;
   configure();
   if (auto listening = bus_.listen(env_.options.bind, bus_port_, env_.options.tcp_backlog); !listening) {
     return fail("the cluster bus has no port: {}", listening.error().text);
   }
-  prepare_role();
-  look();
+  role_->prepare();
   return {};
-}
-
-void ClusterDriver::prepare_role() {
-  RoleMachine& role = env_.replication.role();
-  const cluster::Member& me = table().myself();
-  role.set_cluster_node(me.id);
-  role.identify_source_by([this] { return core_->vouches_for_primary(around()); });
-  if (me.primary) role.expect_source(*me.primary);
-  const auto follows_me = [&](const auto& entry) { return entry.second.primary == me.id; };
-  const bool has_slots = me.slot_count > 0 || (!me.is_replica() && !table().importing().empty());
-  if (has_slots && std::ranges::any_of(table().members(), follows_me)) role.await_confirmation();
 }
 
 std::optional<Endpoint> ClusterDriver::primary() const {
@@ -107,10 +88,7 @@ Result<> ClusterDriver::start() {
     return fail("cluster mode supports only database 0, but there are {} keys in database {}",
                 node_->keys().key_count(db), db);
   }
-  started_ = true;
-  RoleMachine& role = env_.replication.role();
-  act(core_->start(VisibleKeys(*node_).slots_with_keys() - losing_, around(), {.may_be_behind = role.may_be_behind()}));
-  if (core_->unconfirmed()) role.await_confirmation();
+  role_->start();
   finish_saving();
   // A member that cannot save what it has heard during the load continues, as it would later.
   const bool fatal = save_error_ && table().members().size() == 1;
@@ -139,56 +117,19 @@ void ClusterDriver::configure() {
 // --- Events.
 
 cluster::Surroundings ClusterDriver::around() const {
-  const ReplicationLog& stream = env_.replication.stream();
   const PrimaryLink& link = env_.replication.primary_link();
   cluster::Surroundings around;
   around.now = env_.clock.now();
   around.wall = env_.clock.wall_now();
-  around.offset = stream.is_replica() && !stream.resume_position() ? 0 : stream.offset();
-  const RoleMachine& role = env_.replication.role();
-  around.offset = std::max(around.offset, role.stale_up_to());
-  around.catching_up = role.catching_up();
   around.has_keys = node_->keys().key_count(0) > 0;
   around.loading = node_->loading().has_value();
-  if (!role_) {  // else the link is still that to the primary before
-    around.link_up = role.link_up();
-    around.primary_hides_open_slots = !env_.replication.role().source().sends_open_slots;
-    around.hold = hold();
-    if (around.hold == cluster::Hold::restore) around.successors_served = successors_served();
-    around.synced = stream.is_replica() && link.machine().synced();
-  }
+  around.synced = link.machine().synced();
   around.skipped_commands = env_.replication.unapplied().count() > 0;
   around.link_down_since = link.machine().down_since();
   around.replicas_read_open_slots = env_.replication.sender().open_slot_readers().all;
   around.replica_arrivals = env_.replication.sender().open_slot_arrivals();
+  role_->describe(around);
   return around;
-}
-
-// Translates the replica's hold into the core's terms.
-cluster::Hold ClusterDriver::hold() const {
-  RoleMachine& role = env_.replication.role();
-  if (role.hold() == Hold::none) return cluster::Hold::none;
-  const Source& source = role.source();
-  if ((source.node || source.identity) && source.node != table().myself().primary) return cluster::Hold::none;
-  if (role.hold() == Hold::restore) return cluster::Hold::restore;
-  // A replica holds against a descendant, or against a source without an identity, only if that has sent no keys.
-  if (!source.identity) return cluster::Hold::emptied;
-  const History& history = source.identity->history;
-  const bool emptied = history.written == 0 || history.descends_from(role.identity().history);
-  return emptied ? cluster::Hold::emptied : cluster::Hold::diverged;
-}
-
-Nanos ClusterDriver::successors_served() const {
-  RoleMachine& role = env_.replication.role();
-  const std::optional<RunId> claim = role.identity().restore_claim;
-  const std::optional<Identity>& source = role.source().identity;
-  if (!claim || !source) return Nanos::max();
-  // A successor that has lost its data has only what it has served since.
-  History history = source->history;
-  if (!history.has(*claim)) history.branches.insert(history.branches.begin(), {.id = *claim});
-  const std::optional<int64_t> served_ms = history.served_since(*claim);
-  constexpr int64_t kLongestMs = Nanos::max() / Millis(1);
-  return served_ms && *served_ms < kLongestMs ? Nanos(Millis(*served_ms)) : Nanos::max();
 }
 
 LinkId ClusterDriver::accepted(const std::string& peer_ip, const std::string& local_ip) {
@@ -202,22 +143,13 @@ void ClusterDriver::link_up(LinkId link, const std::string& local_ip) { act(core
 void ClusterDriver::link_down(LinkId link, cluster::LinkEnd how) { act(core_->link_down(link, how, around())); }
 
 void ClusterDriver::received(LinkId link, const cluster::Message& message) {
-  // A script that is running goes on writing, whatever is held: the replica has to try again.
-  if (message.header.type == cluster::MessageType::start_manual_failover && in_command()) return;
-  act(core_->received(link, message, around()));
+  if (role_->admits(message)) act(core_->received(link, message, around()));
 }
 
 void ClusterDriver::tick() {
-  if (!started_) return;
+  if (!joined()) return;
   bus_.tick();
-  // A catch-up follows its source if that seems to have been promoted. Only the cluster decides that.
-  const RoleMachine& role = env_.replication.role();
-  const bool strays = role.is_replica() && !role.recovering() && !table().myself().is_replica();
-  if (strays && !role_ && table().ok()) role_ = cluster::BecomePrimary{};
-  change_data();
-  // Replication reports neither a hold nor the progress of a catch-up as an event.
-  if (core_->unconfirmed() || role.hold() != Hold::none) look();
-  if (std::exchange(promoted_, false)) act(core_->promoted(VisibleKeys(*node_).slots_with_keys(), around()));
+  role_->tick();
 }
 
 void ClusterDriver::arm_timer() {
@@ -236,7 +168,6 @@ void ClusterDriver::arm_timer() {
 
 Result<std::string> ClusterDriver::order(const cluster::Order& order) {
   auto [actions, result] = core_->order(order, around());
-  env_.replication.role().set_cluster_node(table().myself().id);  // RESET HARD draws another
   if (const auto* change = std::get_if<cluster::SetSlot>(&order); change && result)
     invalidate_migrating(*node_, *change);
   const bool binds = result && cluster::must_be_saved(order, table().myself().id);
@@ -256,19 +187,19 @@ Result<std::string> ClusterDriver::order(const cluster::Order& order) {
 }
 
 void ClusterDriver::copy_open_slots(const cluster::SlotStates& states) {
-  if (role_) return;  // they are those of the previous primary
+  if (role_->changing()) return;  // they are those of the previous primary
   core_->copy_open_slots(states, env_.clock.now());
   for (const cluster::SetSlot& change : states.slots) invalidate_migrating(*node_, change);
   arm_timer();
 }
 
 void ClusterDriver::publish(std::string_view channel, std::string_view message, bool to_shard) {
-  if (!started_) return;
+  if (!joined()) return;
   act(core_->publish({std::string(channel), std::string(message)}, to_shard, around()));
 }
 
 void ClusterDriver::leave() {
-  if (!started_) return;
+  if (!joined()) return;
   act(core_->leave(around()));
 }
 
@@ -292,8 +223,7 @@ std::vector<ClusterControl::LinkRow> ClusterDriver::links() const {
 
 void ClusterDriver::act(Actions actions) {
   empty_returned_slots();
-  // At once: what the core sends says how far the stream goes.
-  if (actions.pause && actions.pause->on) hold_writes(*std::exchange(actions.pause, std::nullopt));
+  role_->before_sending(actions);
   carry_out(actions.sends);
   if (actions.persist_first != nullptr) {
     content_ = std::move(actions.persist_first);
@@ -393,13 +323,8 @@ void ClusterDriver::keep_back(std::vector<cluster::SendBytes>& queue, cluster::S
 }
 
 void ClusterDriver::finish(Actions& actions) {
-  if (actions.role) role_ = std::move(actions.role);
-  flushes_ = flushes_ || actions.flush;
-  actions.lost_slots.for_each([this](unsigned slot) { losing_.add(slot); });
-  change_data();
+  role_->apply(actions);
   if (actions.open_slots) replicate(*actions.open_slots);
-  if (actions.permit_sync && !role_) env_.replication.role().permit_sync();
-  if (actions.pause) hold_writes(*actions.pause);
   auto& pubsub = node_->server().pubsub;
   if (!actions.closed_slots.empty()) {
     node_->invalidations().forget_slots(actions.closed_slots);
@@ -411,7 +336,7 @@ void ClusterDriver::finish(Actions& actions) {
              : pubsub.publish(publication.channel, publication.message);
   }
   for (const std::string& hostname : actions.look_ups) look_up(hostname);
-  for (const Notice& notice : actions.notices) log::write(notice.level, notice.text);
+  for (const Notice& notice : actions.notices) report(notice);
 }
 
 void ClusterDriver::replicate(const cluster::SlotStates& states) {
@@ -432,75 +357,51 @@ void ClusterDriver::replicate(const cluster::SlotStates& states) {
   stream.feed_open_slots(cluster::slot_states_text(states));
 }
 
-void ClusterDriver::look_up(const std::string& hostname) try {
-  using boost::asio::ip::tcp;
-  resolver_.async_resolve(
-      hostname, "", [this, hostname](boost::system::error_code error, const tcp::resolver::results_type& results) {
-        if (error == boost::asio::error::operation_aborted) return;
-        std::vector<std::string> ips;
-        for (const auto& result : results) ips.push_back(result.endpoint().address().to_string());
-        act(core_->resolved(hostname, ips, around()));
-      });
-} catch (const boost::system::system_error& error) {  // asio failed to create its resolver thread
-  log::warning("Cannot look up {}: {}", hostname, error.what());
+void ClusterDriver::look_up(const std::string& hostname) {
+  resolver_.look_up(hostname, [this, hostname](const net::Resolver::Addresses& found) {
+    std::vector<std::string> ips;
+    if (found) {
+      for (const auto& address : *found) ips.push_back(address.to_string());
+    }
+    act(core_->resolved(hostname, ips, around()));
+  });
 }
 
-void ClusterDriver::hold_writes(const cluster::WritePause& pause) {
-  env_.replication.role().pause_writes(pause.on ? std::optional(pause.until) : std::nullopt);
-}
+void ClusterDriver::report(const Notice& notice) { log::write(notice.level, notice.text); }
 
-// A command that has not ended, though it lets the event loop go on, would see its data change.
+// --- The keys.
+
 bool ClusterDriver::in_command() const { return !node_->admission().busy().empty(); }
 
-// Does what the core has ordered of this node's data and its role, or leaves it to tick().
-void ClusterDriver::change_data() {
-  if (!started_ || in_command() || (role_ && !take_role())) return;
-  pass_on_confirmation();
-  if (env_.replication.role().recovering()) return;  // its data may have to continue a replica's stream
-  if (std::exchange(flushes_, false)) flush(*node_);
-  lost_slots_->add(std::exchange(losing_, {}));
+cluster::SlotSet ClusterDriver::slots_with_keys() const { return VisibleKeys(*node_).slots_with_keys(); }
+
+void ClusterDriver::flush() {
+  node_->keys().flush(-1, Keyspace::Free::lazily);
+  constexpr std::string_view kFlushAll[] = {"FLUSHALL"};
+  node_->effects().push_always({0, kFlushAll});
+  node_->pass_on_removals();
+  node_->role_control().flushed(true);
+  node_->persistence().flushed_all();
+}
+
+void ClusterDriver::discard_keys(const cluster::SlotSet& slots) {
+  lost_slots_->add(slots);
   node_->foreign_migrations().abort_imports();
 }
 
 // A slot that takes keys again must not show its old ones.
 void ClusterDriver::empty_returned_slots() {
-  if (!started_ || (losing_.empty() && !lost_slots_->waiting())) return;
-  cluster::SlotSet returned;
-  const auto look = [&](unsigned slot) {
+  if (!joined()) return;
+  cluster::SlotSet returned = role_->take_returned_slots();
+  if (returned.empty() && !lost_slots_->waiting()) return;
+  lost_slots_->left().for_each([&](unsigned slot) {
     if (cluster::stores(table(), slot)) returned.add(slot);
-  };
-  losing_.for_each(look);
-  lost_slots_->left().for_each(look);
-  returned.for_each([this](unsigned slot) { losing_.remove(slot); });
+  });
   lost_slots_->add(returned);
   lost_slots_->finish(returned);
 }
 
-// Returns false while a received payload replaces the data set: the role cannot change then.
-bool ClusterDriver::take_role() {
-  RoleMachine& role = env_.replication.role();
-  if (const auto* follow = std::get_if<cluster::FollowPrimary>(&*role_)) {
-    const auto followed = role.follow(RoleCause::cluster, follow->address, follow->id);
-    if (!followed && !node_->loading() && std::exchange(role_error_, followed.error().text) != followed.error().text) {
-      log::warning(
-          "This replica cannot follow its primary at {}:{}, and keeps trying. Check the announced addresses: {}",
-          follow->address.host, follow->address.port, role_error_);
-    }
-    if (!followed) return false;
-  } else if (!role.recovering()) {
-    const bool was_replica = role.is_replica();
-    if (!role.promote(RoleCause::cluster)) return false;
-    promoted_ = was_replica;
-  }
-  role_.reset();
-  role_error_.clear();
-  return true;
-}
-
-void ClusterDriver::pass_on_confirmation() {
-  RoleMachine& role = env_.replication.role();
-  if (role.recovering() && !core_->unconfirmed() && !table().myself().is_replica()) role.confirm();
-}
+// --- The shutdown.
 
 void ClusterDriver::close() {
   finish_saving();

@@ -1,4 +1,5 @@
-// Drives node/cluster/core: feeds it what the bus, the clock and commands bring, and carries out what it decides.
+// Drives the cluster core and ClusterRole: passes on the events of the bus, the clock and commands, and carries out
+// their decisions.
 //
 // Decides nothing about the cluster. While nodes.conf is being saved, messages wait for that, and all else goes on; the
 // newest state is saved next. Only orders wait for the disk, those that redirect a slot aside. Executor thread only.
@@ -8,7 +9,6 @@
 #pragma once
 
 #include <boost/asio/io_context.hpp>
-#include <boost/asio/ip/tcp.hpp>
 #include <memory>
 #include <optional>
 #include <string>
@@ -16,10 +16,12 @@
 
 #include "common/base/endpoint.h"
 #include "common/fs/file_system.h"
+#include "common/net/resolver.h"
 #include "common/net/timer.h"
 #include "common/process/state_file.h"
 #include "common/time/clock.h"
 #include "node/cluster/core/cluster.h"
+#include "node/cluster/role/cluster_role.h"
 #include "node/cluster/slots/slot_set.h"
 #include "node/engine/cluster_control.h"
 #include "node/engine/lost_slots.h"
@@ -31,7 +33,7 @@
 
 namespace holdfast::node {
 
-class ClusterDriver final : public ClusterControl, private ClusterBus::Handler {
+class ClusterDriver final : public ClusterControl, private ClusterBus::Handler, private ClusterRole::Host {
  public:
   struct Environment {
     boost::asio::io_context& io;
@@ -65,7 +67,7 @@ class ClusterDriver final : public ClusterControl, private ClusterBus::Handler {
   void close();
 
   const cluster::Cluster& cluster() const override { return *core_; }
-  bool joined() const override { return started_; }
+  bool joined() const override { return role_ && role_->started(); }
   Result<std::string> order(const cluster::Order& order) override;
   void copy_open_slots(const cluster::SlotStates& states) override;
   void publish(std::string_view channel, std::string_view message, bool to_shard) override;
@@ -74,7 +76,7 @@ class ClusterDriver final : public ClusterControl, private ClusterBus::Handler {
   size_t unsent_bytes() const override { return unsent_.memory_bytes(); }
   uint64_t buffer_limit_exceeded() const override { return bus_.closed_over_limit(); }
   void leave() override;
-  bool leaving() const override { return started_ && core_->leaving(); }
+  bool leaving() const override { return joined() && core_->leaving(); }
   void drop_messages(int type) override { core_->drop_messages(type); }
   void kill_links(const cluster::NodeId& member, bool to, bool from) override;
 
@@ -85,23 +87,21 @@ class ClusterDriver final : public ClusterControl, private ClusterBus::Handler {
   void heard(cluster::LinkId link) override { core_->heard(link, env_.clock.now()); }
   void received(cluster::LinkId link, const cluster::Message& message) override;
 
-  cluster::Surroundings around() const;
-  cluster::Hold hold() const;
-  Nanos successors_served() const;
-  void prepare_role();
-  void act(cluster::Actions actions);
+  cluster::Surroundings around() const override;
+  void act(cluster::Actions actions) override;
+  bool in_command() const override;
+  cluster::SlotSet slots_with_keys() const override;
+  void flush() override;
+  void discard_keys(const cluster::SlotSet& slots) override;
+  void report(const Notice& notice) override;
+
   void save();
   void saved(const Result<>& result);
   void carry_out(std::vector<cluster::Effect>& effects);
   void finish(cluster::Actions& actions);
   void replicate(const cluster::SlotStates& states);
   void look_up(const std::string& hostname);
-  void hold_writes(const cluster::WritePause& pause);
-  bool in_command() const;
   void empty_returned_slots();
-  void change_data();
-  bool take_role();
-  void pass_on_confirmation();
   void finish_saving();
   void arm_timer();
   void look() override { act(core_->advance(around())); }
@@ -117,20 +117,15 @@ class ClusterDriver final : public ClusterControl, private ClusterBus::Handler {
   uint16_t bus_port_ = 0;  // as opened
   bool tls_bus_ = false;
   std::unique_ptr<cluster::Cluster> core_;
-  bool started_ = false;
-  std::optional<cluster::RoleChange> role_;  // ordered, and not taken yet
-  std::string role_error_;                   // why not, as last logged
+  std::optional<ClusterRole> role_;  // from open() on
   LostSlots* lost_slots_ = nullptr;
-  cluster::SlotSet losing_;                                       // what they get once the role is taken
-  bool flushes_ = false;                                          // once the role is taken
-  bool promoted_ = false;                                         // since the last tick
   std::optional<Error> save_error_;                               // of the last save
   std::shared_ptr<const std::string> content_;                    // to be saved once the save that runs has ended
   std::vector<cluster::SendBytes> behind_save_, behind_content_;  // what leaves after these
   bool save_binds_ = false, content_binds_ = false;               // messages wait for it
   size_t kept_back_bytes_ = 0;
   std::set<cluster::LinkId> lossy_;  // links that have lost messages to that limit
-  boost::asio::ip::basic_resolver<boost::asio::ip::tcp, net::Executor> resolver_;
+  net::Resolver resolver_;
   net::Timer timer_;
   Instant timer_due_ = Instant::max();
 };
