@@ -28,7 +28,7 @@ thread_local std::array<char, kReadBuffer> received;
 }  // namespace
 
 ClusterLink::ClusterLink(boost::asio::io_context& io, cluster::LinkId id, Owner& owner)
-    : io_(io), id_(id), owner_(&owner), socket_(io.get_executor()) {}
+    : io_(io), id_(id), owner_(&owner), resolver_(io), socket_(io.get_executor()) {}
 
 ClusterLink::~ClusterLink() = default;
 
@@ -43,20 +43,14 @@ void ClusterLink::connect(const std::string& host, uint16_t port, const std::str
   try_next(LinkEnd::lost);
 }
 
-void ClusterLink::resolve(const std::string& host, uint16_t port) try {
-  if (host.empty()) return end(LinkEnd::lost);  // for the resolver it would be this machine
-  resolver_.emplace(io_.get_executor());
-  resolver_->async_resolve(
-      host, std::to_string(port), boost::asio::ip::resolver_base::numeric_service,
-      [self = shared_from_this()](boost::system::error_code error, const Tcp::resolver::results_type& results) {
-        if (self->owner_ == nullptr) return;
-        if (error) return self->end(LinkEnd::lost);
-        for (const auto& result : results) self->endpoints_.push_back(result.endpoint());
-        std::ranges::reverse(self->endpoints_);
-        self->try_next(LinkEnd::lost);
-      });
-} catch (const boost::system::system_error&) {  // asio failed to create its resolver thread
-  end(LinkEnd::lost);
+void ClusterLink::resolve(const std::string& host, uint16_t port) {
+  if (host.empty()) return end(LinkEnd::lost);
+  resolver_.look_up(host, [this, port](const net::Resolver::Addresses& found) {
+    if (!found) return end(LinkEnd::lost);
+    for (const auto& address : *found) endpoints_.emplace_back(address, port);
+    std::ranges::reverse(endpoints_);
+    try_next(LinkEnd::lost);
+  });
 }
 
 // Connects to the last one of `endpoints_`, and to the others if that fails. `how`: the failure so far.
@@ -237,7 +231,7 @@ void ClusterLink::flush() {
 
 void ClusterLink::close() {
   owner_ = nullptr;
-  resolver_.reset();  // a look-up that still waits for its turn is left out
+  resolver_.cancel();
   boost::system::error_code ignored;
   socket_.close(ignored);
   if (handshake_) encryption_->give_up(*std::exchange(handshake_, std::nullopt));

@@ -16,6 +16,7 @@
 #include <vector>
 
 #include "common/net/encryption.h"
+#include "common/net/resolver.h"
 #include "common/net/socket.h"
 #include "common/net/stream.h"
 #include "node/cluster/core/actions.h"
@@ -76,7 +77,7 @@ class ClusterLink final : public std::enable_shared_from_this<ClusterLink>, priv
   boost::asio::io_context& io_;
   const cluster::LinkId id_;
   Owner* owner_;  // null after close()
-  std::optional<boost::asio::ip::basic_resolver<Tcp, net::Executor>> resolver_;
+  net::Resolver resolver_;
   std::vector<Tcp::endpoint> endpoints_;  // to try, the next one last
   std::string source_ip_;
   net::Socket socket_;  // until it is connected
