@@ -29,7 +29,7 @@ simulation_library(simulated_sentinels SOURCES ${sentinel_sources}
 simulator(simulation sentinel simulated_sentinels)
 simulator(replication_simulation replication node_replication node_role common_resp tests_support)
 simulator(strict_simulation strict simulated_sentinels node_role)
-simulator(cluster_simulation cluster node_cluster_core)
+simulator(cluster_simulation cluster node_cluster_role tests_support)
 simulator(proxy_simulation proxy node_proxy sentinel_proxy_core)
 
 # The kit's own tests are too small for a binary of their own.

@@ -11,7 +11,9 @@
 #include "node/cluster/core/cluster.h"
 #include "node/cluster/core/orders.h"
 #include "node/cluster/core/table.h"
+#include "tests/simulation/cluster/replication.h"
 #include "tests/simulation/kit/sockets.h"
+#include "tests/support/memory_state_store.h"
 
 namespace holdfast::cluster_simulation {
 
@@ -22,27 +24,6 @@ using simulation::Bytes;
 using simulation::Connection;
 using simulation::Simulation;
 using simulation::Sockets;
-
-// All that was written, the newest first: copies share what they have in common.
-struct Write {
-  std::shared_ptr<const Write> before;
-  uint64_t number = 0;
-  int64_t offset = 0;
-};
-
-struct Data {
-  std::shared_ptr<const Write> last;  // null: no data
-  int64_t offset() const { return last == nullptr ? 0 : last->offset; }
-  bool has(uint64_t number) const {
-    for (const Write* write = last.get(); write != nullptr; write = write->before.get()) {
-      if (write->number == number) return true;
-    }
-    return false;
-  }
-  void add(uint64_t number) {
-    last = std::make_shared<const Write>(Write{.before = last, .number = number, .offset = offset() + 1});
-  }
-};
 
 // What a node thinks of the cluster, for comparison.
 struct View {
@@ -58,7 +39,7 @@ inline bool is_down(const cluster::Table& table, const NodeId& id) {
 
 class Member : public simulation::SocketProcess {
  public:
-  Member(size_t on_host, NodeId id) : id(id) {
+  Member(size_t on_host, NodeId id, Simulation& simulation) : id(id), replication(*this, simulation) {
     host = on_host;
     up = false;
   }
@@ -70,25 +51,27 @@ class Member : public simulation::SocketProcess {
 
   NodeId id;         // a node that loses nodes.conf draws another
   std::string disk;  // nodes.conf
+  test::MemoryStateStore state_files;
   Data data;
-  bool data_survives = true;  // a restart
-  SlotSet slots_with_keys;    // matters only to a node without nodes.conf
-  bool crashed = false;       // its last process did not shut down cleanly
-  Millis load_time{0};        // of the next start
+  node::DataOrigin origin = node::DataOrigin::own;  // of the files that the next start loads
+  SlotSet keys_in;                                  // matters only to a node without nodes.conf
+  Millis load_time{0};                              // of the next start
   bool loading = false;
-  std::optional<Nanos> successors_served;  // it has handed over at its shutdown, and was then given a backup
   bool disk_fails = false;
   Instant primary_since;      // when it was seen as a replica last
   size_t followed = kNobody;  // whose then
 
-  // The replication, which the world moves. `follows`: empty for a primary.
-  std::optional<Endpoint> follows;
-  bool link_up = false;
-  std::optional<Instant> link_down_since;  // nothing: not up since the start
-  std::optional<Instant> full_sync_since;  // it copies the data of its primary
-  bool lags = false;                       // the stream does not arrive
+  Replication replication;
+  bool lags = false;  // the stream does not arrive
+
+  void lose_data() {
+    data = {};
+    origin = node::DataOrigin::damaged;
+  }
 
   virtual bool is_ours() const = 0;
+  virtual node::RoleMachine* role() { return nullptr; }
+  virtual void check_invariants() {}  // of the shipped machines
   virtual void start() = 0;
   virtual void crash(bool with_host) = 0;
   // Returns the error, if it is refused.
@@ -96,12 +79,9 @@ class Member : public simulation::SocketProcess {
 
   // As a client finds it.
   virtual bool serves(unsigned slot) const = 0;
-  virtual bool takes_replicas() const { return true; }  // PSYNC is answered
-  // The handshake with whichever node has the primary's address. Returns whether this replica goes on to sync.
-  virtual bool accepts_source(const Member& /*source*/) { return true; }
-  virtual void synced() {}
-  // Receives the open slots in the source's stream. `full_sync`: the source's data has just been copied.
-  virtual void read_stream(Member& /*source*/, bool /*full_sync*/) {}
+  virtual NodeId identify(const Member& source) const { return source.id; }  // in the replication handshake
+  virtual void stream_begun(Member& /*source*/, bool /*full_sync*/) {}
+  virtual void read_open_slots(const Member& /*source*/) {}
   virtual std::string open_slots() const { return {}; }  // as its replicas should have them
   virtual bool is_primary() const = 0;
   virtual NodeId owner(unsigned slot) const = 0;  // zeros: nobody

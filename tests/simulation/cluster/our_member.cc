@@ -12,53 +12,47 @@ namespace holdfast::cluster_simulation {
 using cluster::Actions;
 using cluster::LinkId;
 
-namespace {
-
-constexpr int64_t kWallAtStart = 1'700'000'000'000;
-
-}  // namespace
-
 cluster::Surroundings OurMember::around() const {
-  const Instant now = world_.simulation.now();
-  cluster::Surroundings around{.now = now,
-                               .wall = from_unix_ms(kWallAtStart + count_ms(now.time_since_epoch())),
-                               .offset = loading ? 0 : data.offset(),
+  cluster::Surroundings around{.now = process_->now(),
+                               .wall = process_->wall_now(),
                                .has_keys = !loading && data.last != nullptr,
-                               .loading = loading,
-                               .link_up = link_up,
-                               .link_down_since = link_down_since,
-                               .hold = hold_,
-                               .successors_served = successors_served.value_or(Nanos::max()),
-                               .primary_hides_open_slots = !source_is_ours_,
+                               .loading = loading || replication.replacing_data(),
+                               .link_down_since = replication.down_since(),
+                               .synced = replication.synced(),
                                .replicas_read_open_slots = replica_arrivals_ > 0,
                                .replica_arrivals = replica_arrivals_};
+  cluster_role_->describe(around);
   if (fault_) fault_->see(around);
   return around;
 }
 
 void OurMember::start() {
   mark_started();
-  if (!data_survives) data = {};
-  data_survives = true;
-  link_up = sync_permitted_ = paused_ = unsaved_ = false;
-  hold_ = cluster::Hold::none;
+  unsaved_ = false;
   loading = true;
-  link_down_since.reset();
-  full_sync_since.reset();
-  follows.reset();
   connections_.clear();
   links_.clear();
   hosts_.clear();
   replica_arrivals_ = 0;
   timer_ = Instant::max();
   fault_ = world_.plant == nullptr ? nullptr : world_.plant();
-  auto opened = cluster::Cluster::open(disk, options_, world_.simulation.random().next(), around());
-  if (!opened) return world_.simulation.note("{} cannot read its nodes.conf: {}", host, opened.error().text);
+  if (fault_ && fault_->forgets_crashes()) state_files.files.clear();
+  replication.begin_process();
+  process_ = std::make_unique<RoleProcess>(*this, world_.simulation, world_.addresses);
+  auto opened = cluster::Cluster::open(disk, options_, world_.simulation.random().next(),
+                                       {.now = process_->now(), .wall = process_->wall_now()});
+  if (!opened) {
+    world_.simulation.fail("{} cannot read its nodes.conf: {}", host, opened.error().text);
+    return crash(false);
+  }
   core_ = std::move(*opened);
   id = core_->table().myself().id;
   world_.invariants.saved(id, core_->table());
-  perform(core_->advance(around()));
+  cluster_role_.emplace(*core_, *role(), replication.stream(), static_cast<Host&>(*this));
+  cluster_role_->prepare();
   if (!up) return;
+  const std::optional<cluster::FollowPrimary> primary = core_->primary_to_follow();
+  role()->start(primary ? std::optional(primary->address) : std::nullopt);
   if (load_time == Millis(0)) return finish_load();
   after(world_.simulation.events(), std::exchange(load_time, Millis(0)), [this] { finish_load(); });
 }
@@ -66,48 +60,52 @@ void OurMember::start() {
 void OurMember::finish_load() {
   world_.simulation.note("{} has loaded its files, up to offset {}", host, data.offset());
   loading = false;
-  cluster::Restart restart{.may_be_behind = crashed};
-  if (fault_) fault_->recall(restart);
-  perform(core_->start(slots_with_keys, around(), restart));
+  if (data.position) role()->restore({data.position->id, data.position->offset, 0});
+  role()->loaded(true, std::exchange(origin, node::DataOrigin::own));
+  cluster_role_->start();
+  tick(1);
 }
 
-// What the node's replication decides from the two histories, this decides from the writes themselves.
-cluster::Hold OurMember::hold_against(const Member& source) const {
-  using cluster::Hold;
-  if (sync_permitted_ || data.last == nullptr || source.loading) return Hold::none;
-  if (successors_served) return Hold::restore;
-  if (!source.takes_replicas() || source.data.has(data.last->number)) return Hold::none;
-  return source.data.last == nullptr ? Hold::emptied : Hold::diverged;
+void OurMember::tick(unsigned number) {
+  if (!up) return;
+  after(world_.simulation.events(), Millis(100), [this, number] { tick(number + 1); });
+  if (number % 10 == 0) role()->replicas_changed();
+  cluster_role_->tick();
+  check_invariants();
 }
 
-bool OurMember::accepts_source(const Member& source) {
-  const bool stranger = source.id != follows_id_ && !(fault_ && fault_->follows_addresses());
-  const cluster::Hold hold = stranger ? cluster::Hold::none : hold_against(source);
-  if (std::exchange(hold_, hold) != hold) perform(core_->advance(around()));
-  return !stranger && hold == cluster::Hold::none;
-}
-
-void OurMember::synced() {
-  sync_permitted_ = false;
-  successors_served.reset();
-}
-
-// Unlike a real partial resync, this one does not deliver what the replica has missed.
-void OurMember::read_stream(Member& source, bool full_sync) {
-  const auto copy = [this](const std::string& text) {
-    core_->copy_open_slots(cluster::parse_slot_states(text), world_.simulation.now());
-    stream_.push_back(text);
-    set_timer();
-  };
-  source_is_ours_ = source.is_ours();
-  if (full_sync) copy("*," + source.open_slots());
-  if (!source_is_ours_) return;
-  auto& ours = static_cast<OurMember&>(source);
-  if (std::exchange(source_incarnation_, ours.incarnation) != ours.incarnation || !link_up) {
-    stream_read_ = ours.stream_.size();
-    ++ours.replica_arrivals_;
+void OurMember::check_invariants() {
+  if (!up) return;
+  for (const Result<>& checked :
+       {core_->check_invariants(), cluster_role_->check_invariants(), role()->check_invariants()}) {
+    if (!checked) world_.simulation.fail("at {}, {}", host, checked.error().text);
   }
-  while (stream_read_ < ours.stream_.size()) copy(ours.stream_[stream_read_++]);
+}
+
+NodeId OurMember::identify(const Member& source) const {
+  return fault_ && fault_->follows_addresses() ? primary().value_or(source.id) : source.id;
+}
+
+void OurMember::copy_open_slots(const std::string& text) {
+  if (cluster_role_->changing()) return;
+  core_->copy_open_slots(cluster::parse_slot_states(text), world_.simulation.now());
+  stream_.push_back(text);
+  set_timer();
+}
+
+// Unlike a real partial resync, this one does not deliver the open slots that the replica has missed.
+void OurMember::stream_begun(Member& source, bool full_sync) {
+  if (full_sync) copy_open_slots("*," + source.open_slots());
+  if (!source.is_ours()) return;
+  auto& ours = static_cast<OurMember&>(source);
+  stream_read_ = ours.stream_.size();
+  ++ours.replica_arrivals_;
+}
+
+void OurMember::read_open_slots(const Member& source) {
+  if (!source.is_ours()) return;
+  const auto& ours = static_cast<const OurMember&>(source);
+  while (stream_read_ < ours.stream_.size()) copy_open_slots(ours.stream_[stream_read_++]);
 }
 
 std::string OurMember::open_slots() const {
@@ -116,9 +114,19 @@ std::string OurMember::open_slots() const {
 
 void OurMember::crash(bool with_host) {
   mark_crashed(with_host);
-  crashed = true;
-  link_up = false;
+  replication.end_process();
   world_.sockets.crashed(*this);
+}
+
+void OurMember::leave() {
+  role()->set_leaving(true);
+  perform(core_->leave(around()));
+}
+
+void OurMember::shut_down() {
+  if (const auto state = core_->unsaved_state(around())) save(*state);
+  role()->shut_down(true);
+  crash(false);
 }
 
 std::optional<std::string> OurMember::order(const cluster::Order& order) {
@@ -161,7 +169,7 @@ void OurMember::received(Connection connection, const Bytes& bytes) {
   cluster::Parsed parsed = cluster::parse(*bytes);
   if (parsed.status != cluster::Parsed::Status::whole) return;
   core_->heard(link, world_.simulation.now());
-  if (fault_ && !fault_->hear(*core_, parsed.message)) return;
+  if (!cluster_role_->admits(parsed.message) || (fault_ && !fault_->hear(*core_, parsed.message))) return;
   perform(core_->received(link, parsed.message, around()));
   if (!fault_ || !up) return;
   const auto answer = fault_->answer(*core_, parsed.message);
@@ -190,16 +198,37 @@ bool OurMember::save(const std::string& text) {
   return true;
 }
 
+void OurMember::report(const Notice& notice) {
+  world_.simulation.note("{}: {}", host, notice.text);
+  const Instant now = world_.simulation.now();
+  if (!candidate_since_ && notice.text.starts_with("Asking for votes")) candidate_since_ = now;
+  if (!notice.text.starts_with("Elected in epoch")) return;
+  world_.longest_candidacy = std::max(world_.longest_candidacy, now - *std::exchange(candidate_since_, std::nullopt));
+  ++world_.takeovers;
+  world_.invariants.elected(id, config_epoch(), true);
+}
+
 void OurMember::perform(Actions actions) {
-  for (const Notice& notice : actions.notices) {
-    world_.simulation.note("{}: {}", host, notice.text);
-    const Instant now = world_.simulation.now();
-    if (!candidate_since_ && notice.text.starts_with("Asking for votes")) candidate_since_ = now;
-    if (!notice.text.starts_with("Elected in epoch")) continue;
-    world_.longest_candidacy = std::max(world_.longest_candidacy, now - *std::exchange(candidate_since_, std::nullopt));
-    ++world_.takeovers;
-    world_.invariants.elected(id, config_epoch(), true);
+  act(std::move(actions));
+  check_invariants();
+}
+
+// A replica takes over once it has reached the offset in such a message, so any later write would be lost.
+void OurMember::check_pause(const Actions& actions) {
+  constexpr size_t kMessageFlagsAt = 2253;
+  if (!process_->accepts_writes() || (actions.pause && !actions.pause->on)) return;
+  for (const cluster::Effect& effect : actions.sends) {
+    const auto* send = std::get_if<cluster::SendBytes>(&effect);
+    if (send == nullptr || (send->bytes->at(kMessageFlagsAt) & cluster::message_flag::kPaused) == 0) continue;
+    world_.simulation.fail("{} accepts writes, although it reports that they are paused", host);
   }
+}
+
+void OurMember::act(Actions actions) {
+  if (!up) return;
+  for (const Notice& notice : actions.notices) report(notice);
+  cluster_role_->before_sending(actions);
+  check_pause(actions);
   const bool saved = !actions.persist_first || save(*actions.persist_first);
   if (!up) return;
   for (const cluster::Effect& effect : actions.sends) perform(effect);
@@ -207,27 +236,10 @@ void OurMember::perform(Actions actions) {
     for (const cluster::Effect& effect : actions.after_persist) perform(effect);
   }
   if (actions.persist_first) unsaved_ = !saved;
-  if (!saved) perform(core_->persist_failed(actions.binding, around()));
-  if (actions.pause) paused_ = actions.pause->on;
-  if (actions.role) set_role(*actions.role);
+  cluster_role_->apply(actions);
   if (actions.open_slots) stream_.push_back(cluster::slot_states_text(*actions.open_slots));
-  if (actions.permit_sync) sync_permitted_ = true;
-  if (actions.flush) data = {};
+  if (!saved) act(core_->persist_failed(actions.binding, around()));
   set_timer();
-}
-
-void OurMember::set_role(const cluster::RoleChange& role) {
-  if (link_up) link_down_since = world_.simulation.now();
-  link_up = sync_permitted_ = false;
-  hold_ = cluster::Hold::none;
-  full_sync_since.reset();
-  if (const auto* primary = std::get_if<cluster::FollowPrimary>(&role)) {
-    follows = primary->address;
-    follows_id_ = primary->id;
-  } else {
-    follows.reset();
-    successors_served.reset();
-  }
 }
 
 void OurMember::perform(const cluster::Effect& effect) {
@@ -273,7 +285,7 @@ void OurMember::set_timer() {
 }
 
 bool OurMember::serves(unsigned slot) const {
-  if (!is_running(world_.simulation.now()) || paused_ || !is_primary()) return false;
+  if (!is_running(world_.simulation.now()) || loading || !process_->accepts_writes() || !is_primary()) return false;
   const cluster::Table& table = core_->table();
   if (table.owner(slot) != &table.myself()) return false;
   return table.ok() || (fault_ && fault_->serves_without_majority());

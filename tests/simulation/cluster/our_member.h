@@ -1,18 +1,19 @@
-// A simulated node of ours: drives a Cluster as holdfast-node does.
+// A simulated Holdfast node. It drives the shipped Cluster, ClusterRole and RoleMachine as holdfast-node does.
 #pragma once
 
 #include <functional>
 #include <map>
 
-#include "node/cluster/core/cluster.h"
+#include "node/cluster/role/cluster_role.h"
 #include "tests/simulation/cluster/addresses.h"
 #include "tests/simulation/cluster/invariants.h"
 #include "tests/simulation/cluster/member.h"
 #include "tests/simulation/cluster/planted_faults.h"
+#include "tests/simulation/cluster/role_process.h"
 
 namespace holdfast::cluster_simulation {
 
-class OurMember final : public Member {
+class OurMember final : public Member, private node::ClusterRole::Host {
  public:
   struct World {
     Simulation& simulation;
@@ -27,13 +28,16 @@ class OurMember final : public Member {
   };
 
   OurMember(size_t host, NodeId id, const cluster::Options& options, World& world)
-      : Member(host, id), options_(options), world_(world) {}
+      : Member(host, id, world.simulation), options_(options), world_(world) {}
 
   bool is_ours() const override { return true; }
+  node::RoleMachine* role() override { return &process_->machine(); }
+  void check_invariants() override;
   void start() override;
   void crash(bool with_host) override;
   std::optional<std::string> order(const cluster::Order& order) override;
-  void leave() { perform(core_->leave(around())); }
+  void leave();  // begins a clean shutdown
+  void shut_down();
 
   void accepted(Connection connection, size_t from) override;
   void opened(Connection connection) override;
@@ -41,10 +45,9 @@ class OurMember final : public Member {
   void received(Connection connection, const Bytes& bytes) override;
 
   bool serves(unsigned slot) const override;
-  bool takes_replicas() const override { return !core_->unconfirmed(); }
-  bool accepts_source(const Member& source) override;
-  void synced() override;
-  void read_stream(Member& source, bool full_sync) override;
+  NodeId identify(const Member& source) const override;
+  void stream_begun(Member& source, bool full_sync) override;
+  void read_open_slots(const Member& source) override;
   std::string open_slots() const override;
   bool is_primary() const override { return !core_->table().myself().is_replica(); }
   NodeId owner(unsigned slot) const override;
@@ -56,34 +59,38 @@ class OurMember final : public Member {
   const cluster::Cluster& core() const { return *core_; }
 
  private:
-  cluster::Surroundings around() const;
-  void perform(cluster::Actions actions);
+  cluster::Surroundings around() const override;
+  void act(cluster::Actions actions) override;
+  bool in_command() const override { return false; }
+  SlotSet slots_with_keys() const override { return keys_in; }
+  void flush() override { data.last = nullptr; }
+  void discard_keys(const SlotSet& slots) override { keys_in = keys_in - slots; }
+  void report(const Notice& notice) override;
+
+  void perform(cluster::Actions actions);  // of a whole event
   void perform(const cluster::Effect& effect);
+  void check_pause(const cluster::Actions& actions);
   void finish_load();
-  void set_role(const cluster::RoleChange& role);
-  cluster::Hold hold_against(const Member& source) const;
+  void tick(unsigned number);
+  void copy_open_slots(const std::string& text);
   void set_timer();
   bool save(const std::string& text);
 
   cluster::Options options_;
   World& world_;
   std::unique_ptr<cluster::Cluster> core_;
+  std::unique_ptr<RoleProcess> process_;
+  std::optional<node::ClusterRole> cluster_role_;
   std::unique_ptr<PlantedFault> fault_;
   std::map<cluster::LinkId, Connection> connections_;
   std::map<Connection, cluster::LinkId> links_;
   std::map<cluster::LinkId, size_t> hosts_;
   Instant timer_ = Instant::max();
   std::optional<Instant> candidate_since_;
-  NodeId follows_id_;
   std::vector<std::string> stream_;  // what it has sent or forwarded about open slots
   uint64_t replica_arrivals_ = 0;
   size_t stream_read_ = 0;  // of its source's
-  uint64_t source_incarnation_ = 0;
-  bool source_is_ours_ = false;
-  cluster::Hold hold_ = cluster::Hold::none;
-  bool sync_permitted_ = false;
-  bool paused_ = false;
-  bool unsaved_ = false;  // the last save has failed
+  bool unsaved_ = false;    // the last save has failed
 };
 
 }  // namespace holdfast::cluster_simulation

@@ -112,7 +112,7 @@ class OverlooksHold : public PlantedFault {
 
 class ServesUnconfirmed : public PlantedFault {
  public:
-  void recall(cluster::Restart& restart) const override { restart.may_be_behind = false; }
+  bool forgets_crashes() const override { return true; }
 };
 
 class IgnoresOffsetsOfSiblings : public PlantedFault {

@@ -31,7 +31,7 @@ class PlantedFault {
   }
   virtual bool serves_without_majority() const { return false; }
   virtual bool follows_addresses() const { return false; }
-  virtual void recall(cluster::Restart& /*restart*/) const {}
+  virtual bool forgets_crashes() const { return false; }
   virtual void see(cluster::Surroundings& /*around*/) const {}
 };
 

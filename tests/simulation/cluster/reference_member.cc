@@ -23,10 +23,7 @@ constexpr Nanos kManualLimit = Seconds(5);
 
 void ReferenceMember::start() {
   mark_started();
-  if (!data_survives) data = {};
-  data_survives = true;
-  link_up = false;
-  link_down_since.reset();
+  replication.begin_process();
   table_ = std::make_unique<cluster::Table>();
   edit_ = std::make_unique<cluster::TableEditor>(*table_);
   peers_.clear();
@@ -58,9 +55,15 @@ void ReferenceMember::start() {
   }
   edit_->raise_epoch(saved->current_epoch);
   edit_->set_last_vote(saved->last_vote_epoch);
-  follows.reset();
+  node::ReplicationLog& stream = replication.stream();
+  if (me().is_replica()) {
+    stream.become_replica();
+    data.position ? stream.restore_as_replica(*data.position) : stream.forget_history();
+  } else if (data.position) {
+    stream.restore_as_primary(*data.position, RunId::random(world_.simulation.random()));
+  }
   if (const cluster::Member* head = head_of(me()); me().is_replica() && head != nullptr) {
-    follows = {head->address.ip, head->address.port};
+    replication.start_link({head->address.ip, head->address.port});
   }
   simulation::EventQueue& events = world_.simulation.events();
   if (world_.tick_offset == Millis(0)) return execute(events, incarnation, [this] { tick(); });
@@ -69,7 +72,7 @@ void ReferenceMember::start() {
 
 void ReferenceMember::crash(bool with_host) {
   mark_crashed(with_host);
-  link_up = false;
+  replication.end_process();
   world_.sockets.crashed(*this);
 }
 
@@ -266,7 +269,8 @@ void ReferenceMember::stand_for_election() {
     return;
   }
   if (!manual_ready_) {
-    const Nanos age = link_up ? Nanos(0) : link_down_since ? now() - *link_down_since : Nanos::max();
+    const std::optional<Instant>& down_since = replication.down_since();
+    const Nanos age = replication.link_up() ? Nanos(0) : down_since ? now() - *down_since : Nanos::max();
     if (age > timeout_ * 11 + Seconds(10)) return;
   }
   const Nanos votes_for = std::max<Nanos>(2 * timeout_, Seconds(2));
@@ -318,8 +322,9 @@ void ReferenceMember::win() {
   edit_->become_primary(me());
   slots.for_each([&](unsigned slot) { edit_->give(slot, &me()); });
   me().config_epoch = election_;
-  follows.reset();
-  link_up = false;
+  replication.stop_link();
+  replication.stream().become_primary(RunId::random(world_.simulation.random()));
+  replication.disconnect_replicas();
   manual_until_.reset();
   manual_goal_.reset();
   manual_ready_ = false;
@@ -337,9 +342,8 @@ void ReferenceMember::follow(const NodeId& primary) {
   edit_->become_replica(me(), primary);
   edit_->close_slots();
   const cluster::Member* head = table_->find(primary);
-  if (head != nullptr) follows = {head->address.ip, head->address.port};
-  if (link_up) link_down_since = now();
-  link_up = false;
+  if (head != nullptr) replication.start_link({head->address.ip, head->address.port});
+  replication.stream().become_replica();
   writes_held_until_.reset();
   manual_until_.reset();
   manual_goal_.reset();

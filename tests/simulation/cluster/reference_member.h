@@ -23,7 +23,7 @@ class ReferenceMember final : public Member {
   };
 
   ReferenceMember(size_t host, NodeId id, Millis node_timeout, World& world)
-      : Member(host, id), timeout_(node_timeout), world_(world) {}
+      : Member(host, id, world.simulation), timeout_(node_timeout), world_(world) {}
 
   bool is_ours() const override { return false; }
   void start() override;

@@ -13,7 +13,6 @@ namespace {
 constexpr Millis kClientPeriod{10};
 constexpr Millis kLimit{60000};
 constexpr Millis kForGood{100000000};
-constexpr Nanos kFullSync = Millis(200);
 
 Shape random_shape(RandomSource& random) {
   Shape shape;
@@ -99,10 +98,10 @@ void World::crash(Member& member, bool with_host, Millis for_time) {
 
 void World::warm_up() {
   for (const auto& member : members_) {
-    if (member->host < shape_.shards) member->data.add(++last_write_);  // each shard has some data
+    if (member->host < shape_.shards) member->data.add(++last_write_, HistoryPosition{RunId::random(random()), 1});
     member->data = members_[member->host % shape_.shards]->data;
-    member->start();
   }
+  for (const auto& member : members_) member->start();
   tick();
   run_for(Millis(2500));
   std::string why;
@@ -119,34 +118,20 @@ void World::tick() {
 
 // A moment of a node's replication: its link comes and goes, its data follows.
 void World::replicate(Member& member) {
-  const std::optional<size_t> host = member.follows ? addresses_.host_at(member.follows->host) : std::nullopt;
-  if (member.follows) {
+  const std::optional<Endpoint>& primary = member.replication.primary();
+  const std::optional<size_t> host = primary ? addresses_.host_at(primary->host) : std::nullopt;
+  if (!member.is_primary()) {
     member.primary_since = now();
-    member.followed = host.value_or(kNobody);
+    const auto followed = std::ranges::find(members_, member.primary().value_or(NodeId()), &Member::id);
+    member.followed = followed == members_.end() ? kNobody : (*followed)->host;
   }
-  if (!member.is_running(now()) || member.loading || member.lags) return;
+  if (!primary || !member.is_running(now()) || member.loading || member.lags) return;
   Member* source = host ? members_[*host].get() : nullptr;
   const bool reachable =
       source != nullptr && source->is_running(now()) && source != &member && network().connected(member.host, *host);
-  if (reachable && !member.link_up && !member.accepts_source(*source)) return member.full_sync_since.reset();
-  if (!member.up) return;
-  const bool connected = reachable && source->takes_replicas() && (source->is_primary() || source->link_up);
-  const bool continues = connected && member.data.last != nullptr && source->data.has(member.data.last->number);
-  if (!connected || member.link_up || continues) {
-    member.full_sync_since.reset();
-  } else if (!member.full_sync_since) {
-    member.full_sync_since = now();
-  }
-  if (member.full_sync_since && now() - *member.full_sync_since < kFullSync) return;
-  if (connected) {
-    member.data = source->data;
-    member.read_stream(*source, member.full_sync_since.has_value());
-    member.synced();
-    member.link_up = true;
-  } else if (member.link_up) {
-    member.link_up = false;
-    member.link_down_since = now();
-  }
+  member.replication.step(reachable ? source : nullptr, {addresses_.ips[member.host], Member::kPort});
+  member.check_invariants();
+  if (reachable) source->check_invariants();
 }
 
 Member* World::serving(unsigned slot) {
@@ -164,7 +149,7 @@ void World::write() {
     if (shape_.ours == 1) {
       invariants_.writes(shard, member->host, member->primary_since, now(), 2 * shape_.node_timeout);
     }
-    member->data.add(++last_write_);
+    member->replication.write(++last_write_);
     acknowledged_[shard].push_back(last_write_);
   }
 }
@@ -209,7 +194,10 @@ bool World::agreed(std::string* why) {
     if (!member->up) return *why = fmt::format("{} is down", member->host), false;
     if (member->loading) return *why = fmt::format("{} is loading", member->host), false;
     if (!member->state_ok()) return *why = fmt::format("the state is not ok at {}", member->host), false;
-    if (member->follows && !member->link_up) return *why = fmt::format("{} has no data", member->host), false;
+    if (member->is_primary() == member->replication.stream().is_replica())
+      return *why = fmt::format("{} has not taken its role", member->host), false;
+    if (!member->is_primary() && !member->replication.receives_stream())
+      return *why = fmt::format("{} has no data", member->host), false;
   }
   for (const auto& member : members_) {
     for (const auto& other : members_) {
@@ -218,7 +206,7 @@ bool World::agreed(std::string* why) {
     }
   }
   for (const auto& member : members_) {
-    if (!member->is_ours() || !member->follows || member->followed == kNobody) continue;
+    if (!member->is_ours() || member->is_primary() || member->followed == kNobody) continue;
     if (member->open_slots() == members_[member->followed]->open_slots()) continue;
     return *why = fmt::format("{} has other open slots than its primary", member->host), false;
   }
@@ -339,8 +327,8 @@ Outcome World::run_emptied() {
     return finish(outcome_);
   }
   const uint64_t kept = old.data.last->number;
-  old.data_survives = false;
   crash(old, chance(0.5), between(10, 3000));
+  old.lose_data();
   run_for(Seconds(4));
   wait_for_agreement();
   const Member* now_serves = serving(watched_[shard]);

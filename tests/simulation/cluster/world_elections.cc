@@ -27,7 +27,7 @@ void World::cause_election(size_t shard, Cause cause) {
       return crash(primary, false, Millis(100));
     case Cause::lost_files:
       crash(primary, false, Millis(100));
-      primary.data = {};
+      primary.lose_data();
       replica.lags = true;  // otherwise the primary might copy it instead of handing over
       return;
   }

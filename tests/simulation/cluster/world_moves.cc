@@ -12,7 +12,7 @@ Member& World::add_empty_shard() {
   Member& replica = *members_[2 * shape_.shards + 1];
   if (const auto error = primary.order(cluster::Reset{})) fail(*error);
   primary.order(cluster::Meet{addresses_.ips[0], Member::kPort, Member::kBusPort});
-  primary.data.add(++last_write_);  // stands for the keys that are about to move
+  primary.replication.write(++last_write_);  // stands for the keys that are about to move
   wait_until(Seconds(5), "the new shard gets a replica",
              [&] { return !replica.order(cluster::Replicate{primary.id}); });
   run_for(Seconds(2));

@@ -51,8 +51,10 @@ std::vector<Member*> World::current_primaries() {
 }
 
 void World::age_files(Member& member) {
-  for (uint64_t lost = 1 + random().below(20); lost > 0 && member.data.offset() > 1; --lost) {
+  for (uint64_t lost = 1 + random().below(20);
+       lost > 0 && member.data.last != nullptr && member.data.last->before != nullptr; --lost) {
     member.data.last = member.data.last->before;
+    member.data.position = member.data.last->position;
   }
   note("{} has files up to offset {}", member.host, member.data.offset());
 }
@@ -60,7 +62,7 @@ void World::age_files(Member& member) {
 void World::spoil_files(Member& member) {
   if (chance(0.5)) return age_files(member);
   note("{} loses its data", member.host);
-  member.data = {};
+  member.lose_data();
 }
 
 void World::slow_down_load(Member& member) {
@@ -136,9 +138,12 @@ void World::replace_primary() {
   note("{} loses its nodes.conf", old.host);
   crash(old, false, between(20, 900));
   old.disk.clear();
-  if (chance(0.6)) old.data = {};
+  if (chance(0.6)) {
+    old.data = {};
+    old.state_files.files.clear();
+  }
   if (old.data.last == nullptr && chance(0.5)) old.data.add(++last_write_);
-  if (old.data.last != nullptr) old.slots_with_keys.add(watched_[shard]);
+  if (old.data.last != nullptr) old.keys_in.add(watched_[shard]);
   writes_ = true;
   run_for(Seconds(1));
   if (chance(0.3)) crash(old, false, Millis(20));
@@ -150,7 +155,8 @@ void World::replace_primary() {
   crash(old, false, Millis(20));
   old.disk.clear();
   old.data = {};
-  old.slots_with_keys = {};
+  old.keys_in = {};
+  old.state_files.files.clear();
   run_for(Millis(30));
   Member* successor = serving(watched_[shard]);
   if (successor == nullptr) return fail("shard {} has lost its new primary", shard);
@@ -177,8 +183,7 @@ bool World::stop(Member& member) {
   note("{} shuts down", member.host);
   ours.leave();
   while (ours.core().leaving()) run_for(Millis(5));
-  member.crash(false);
-  member.crashed = false;
+  ours.shut_down();
   run_for(between(0, 5));
   return was_primary && !member.is_primary();
 }
@@ -194,20 +199,18 @@ void World::restore_backups() {
   pause_writes();
   const uint64_t undone = last_write_;
   const Instant first_stop = now();
-  for (Member* primary : restored) {
-    if (stop(*primary)) primary->successors_served = Nanos(0);
-  }
+  for (Member* primary : restored) stop(*primary);
   for (const auto& member : members_) {
     if (member->up) stop(*member);
   }
   const bool empties_replicas = chance(0.5);
   for (const auto& member : members_) {
-    if (empties_replicas) member->data = {};
+    if (empties_replicas) member->lose_data();
     member->restart_after(events(), between(20, 300), [this, &member] { start(*member); });
   }
   for (size_t shard = 0; shard < shape_.shards; ++shard) {
     restored[shard]->data = backups[shard];
-    if (restored[shard]->successors_served) restored[shard]->successors_served = now() - first_stop;
+    restored[shard]->origin = node::DataOrigin::planted;
   }
   const bool in_time = now() - first_stop < shape_.node_timeout;
   acknowledged_ = acknowledged;
@@ -221,12 +224,11 @@ void World::restore_backups() {
 void World::plant_late_backup() {
   Member& old = *current_primaries()[random().below(shape_.shards)];
   const bool handed_over = stop(old);
-  const Instant stopped = now();
   if (handed_over) {
     writes_ = true;
     run_for(shape_.node_timeout + between(0, 1000));
     age_files(old);
-    old.successors_served = now() - stopped;
+    old.origin = node::DataOrigin::planted;
   }
   start(old);
 }
