@@ -3,6 +3,8 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <iterator>
+#include <tuple>
 #include <utility>
 
 #include "common/quorum/majority.h"
@@ -30,6 +32,7 @@ constexpr Nanos kHeadStart = Millis(250);
 constexpr Nanos kShortestTry = Millis(100);
 constexpr Nanos kLongestFirstTry = Seconds(1);
 constexpr unsigned kMaxDoublings = 5;
+constexpr Nanos kCompetesFor = Seconds(5);  // after a request for votes
 
 // How old this replica's data is; nothing: it cannot be told.
 std::optional<Nanos> data_age(const Step& step) {
@@ -119,18 +122,59 @@ int64_t shards_ahead(const Shared& s, const Member& primary) {
   });
 }
 
-Nanos patience(const Shared& s, unsigned tries) {
+// Returns how long this replica waits for votes.
+Nanos patience(const Shared& s) {
   const Nanos first = std::clamp<Nanos>(s.timeout() / 4, kShortestTry, kLongestFirstTry);
-  return std::min<Nanos>(first * (1 << std::min(tries, kMaxDoublings)), std::max<Nanos>(2 * s.timeout(), Seconds(2)));
+  const int factor = 1 << std::min(s.candidacy.doublings, kMaxDoublings);
+  return std::min<Nanos>(first * factor, std::max<Nanos>(2 * s.timeout(), Seconds(2)));
 }
 
-// Whether a majority can still come about.
+// The other replicas that have recently asked for votes, and have not won yet.
+struct Competitors {
+  bool any = false;
+  int64_t ahead = 0;  // have a lower ID than this one
+};
+
+Competitors find_competitors(const Step& step) {
+  Competitors found;
+  for (const auto& [id, peer] : step.s.peers) {
+    if (!peer.member->is_replica() || peer.asked_for_votes <= step.now - kCompetesFor) continue;
+    found.any = true;
+    found.ahead += id < step.s.myself().id ? 1 : 0;
+  }
+  return found;
+}
+
+// If a save or a message takes longer than the pause between two candidates, both would choose the same epoch again. So
+// competitors divide the next block of epochs among the members, in the same order in which they retry.
+uint64_t election_epoch(const Step& step) {
+  const uint64_t lowest = successors_epoch(step.s);
+  if (!find_competitors(step).any) return lowest;
+  const auto& members = step.s.table.members();
+  const auto place = static_cast<uint64_t>(std::distance(members.begin(), members.find(step.s.myself().id)));
+  return (lowest + members.size() - 1) / members.size() * members.size() + place;
+}
+
+Instant retry_time(const Step& step) {
+  const Candidacy& candidacy = step.s.candidacy;
+  if (!candidacy.lost_at) return candidacy.next_try;
+  const Competitors others = find_competitors(step);
+  const Nanos pause = others.any ? kShortestPause + others.ahead * kBetweenShards : candidacy.pause;
+  return std::max(candidacy.next_try, *candidacy.lost_at + pause);
+}
+
+// Returns whether the voters that may still reply can complete a majority.
 bool can_win(const Shared& s) {
-  size_t possible = s.candidacy.votes.size();
+  const Candidacy& candidacy = s.candidacy;
+  size_t possible = candidacy.votes.size();
   for (const auto& [id, peer] : s.peers) {
     const Member& member = *peer.member;
-    if (!s.is_voter(member) || s.is_down(member) || s.candidacy.votes.contains(id)) continue;
-    if (peer.current_epoch <= s.candidacy.epoch) ++possible;
+    if (!s.is_voter(member) || candidacy.votes.contains(id)) continue;
+    if (candidacy.asked.contains(id)) {
+      if (!s.is_down(member) && peer.current_epoch <= candidacy.epoch) ++possible;
+    } else if (member.config_epoch >= candidacy.epoch) {
+      return false;  // it has won this epoch or a later one, so a majority has no vote left to give
+    }
   }
   return possible >= majority_of(s.voters());
 }
@@ -138,10 +182,15 @@ bool can_win(const Shared& s) {
 void stand(Step& step, const Member& primary) {
   Shared& s = step.s;
   Candidacy& candidacy = s.candidacy;
-  s.edit.raise_epoch(successors_epoch(s));
+  s.edit.raise_epoch(election_epoch(step));
   candidacy.epoch = s.table.current_epoch();
+  candidacy.asked.clear();
+  for (const auto& [id, peer] : s.peers) {
+    if (s.is_voter(*peer.member)) candidacy.asked.insert(id);
+  }
   candidacy.votes.clear();
-  candidacy.try_until = step.now + patience(s, candidacy.tries++);
+  candidacy.lost_at.reset();
+  candidacy.try_until = step.now + patience(s);
   step.save_now();
   step.notify(Level::notice,
               fmt::format("Asking for votes in epoch {}, to replace {}", candidacy.epoch, shown(primary)));
@@ -153,8 +202,19 @@ void stand(Step& step, const Member& primary) {
   step.tell_all(MessageType::vote_request, {}, candidacy.forced ? message_flag::kForcedVote : uint8_t{0});
 }
 
-// Returns whether the election that runs is over.
-bool is_over(Step& step) {
+// Schedules the next request. Votes that are on their way still count until then.
+void prepare_retry(Step& step, std::string_view why) {
+  Candidacy& candidacy = step.s.candidacy;
+  if (!candidacy.expects_votes()) return;
+  step.notify(Level::notice,
+              fmt::format("This replica has no majority in epoch {}, and will ask again: {}", candidacy.epoch, why));
+  candidacy.lost_at = step.now;
+  const auto range = static_cast<uint64_t>((kLongestPause - kShortestPause).count() + 1);
+  candidacy.pause = kShortestPause + Millis(static_cast<int64_t>(step.s.random.below(range)));
+}
+
+// Counts the votes, and takes over if they are a majority. Returns whether another election is needed.
+bool needs_retry(Step& step) {
   Shared& s = step.s;
   Candidacy& candidacy = s.candidacy;
   // A voter that has been replaced since it voted must not count in addition to its successor.
@@ -167,14 +227,31 @@ bool is_over(Step& step) {
     take_over(step, candidacy.epoch);
     return false;
   }
-  if (can_win(s) && !step.due(candidacy.try_until)) return false;
-  step.notify(Level::notice,
-              fmt::format("The election in epoch {} ended without a majority for this replica", candidacy.epoch));
-  candidacy.epoch = 0;
-  const auto range = static_cast<uint64_t>((kLongestPause - kShortestPause).count() + 1);
-  candidacy.next_try =
-      std::max(candidacy.next_try, step.now + kShortestPause + Millis(static_cast<int64_t>(s.random.below(range))));
-  return true;
+  if (!can_win(s)) prepare_retry(step, "too few voters can still vote in it");
+  if (step.due(candidacy.try_until)) {
+    if (candidacy.expects_votes()) ++candidacy.doublings;  // the voters may be slow
+    prepare_retry(step, "the votes did not arrive in time");
+    candidacy.epoch = 0;
+  }
+  return !candidacy.expects_votes();
+}
+
+// Siblings that ask together split the votes in any epoch, because each voter stays with its candidate for kHeadStart.
+// The better one retries after that, and the other leaves it the time for a whole election.
+void hear_sibling_ask(Step& step, const Header& request) {
+  Shared& s = step.s;
+  Candidacy& candidacy = s.candidacy;
+  if (candidacy.epoch == 0 && s.manual.ready) return;
+  Nanos wait = kHeadStart;
+  const bool forced = (request.message_flags & message_flag::kForcedVote) != 0;
+  const Member& me = s.table.myself();
+  if (candidacy.epoch != 0 &&
+      std::tie(forced, request.offset, me.id) > std::tie(candidacy.forced, me.offset, request.sender)) {
+    wait += patience(s);
+    ++candidacy.doublings;
+  }
+  candidacy.next_try = std::max(candidacy.next_try, step.now + wait);
+  prepare_retry(step, "another replica of its primary is asking too");
 }
 
 Vote& vote_about(Shared& s, const Member& primary) {
@@ -260,11 +337,11 @@ void watch_candidacy(Step& step) {
     }
     return;
   }
-  if (!ordered && candidacy.epoch == 0 && awaits_sibling(step)) return candidacy.wanted_since.reset();
+  if (!ordered && !candidacy.expects_votes() && awaits_sibling(step)) return candidacy.wanted_since.reset();
   if (!candidacy.wanted_since) candidacy.wanted_since = step.now;
   candidacy.forced = ordered || (!failed && rescues_data(step));
-  if (candidacy.epoch != 0 && !is_over(step)) return;
-  Instant when = candidacy.next_try;
+  if (candidacy.epoch != 0 && !needs_retry(step)) return;
+  Instant when = retry_time(step);
   if (!ordered) {
     const Instant turn = own_turn(step, peer->second);
     if (turn == kNever) return;
@@ -278,15 +355,16 @@ void watch_candidacy(Step& step) {
 void hear_vote_request(Step& step, const Member& candidate, const Header& header) {
   Shared& s = step.s;
   const Member& me = s.table.myself();
-  if (me.is_replica() && header.primary == me.primary && !s.manual.ready) {
-    // A sibling stands: two at once would share the votes.
-    if (s.candidacy.epoch == 0) s.candidacy.next_try = std::max(s.candidacy.next_try, step.now + kHeadStart);
-    return;
-  }
+  Peer& peer = s.peers.at(candidate.id);
+  peer.asked_for_votes = step.now;
+  if (me.is_replica() && header.primary == me.primary) return hear_sibling_ask(step, header);
+  // The votes may be split so that neither wins, which no message would reveal.
+  if (header.current_epoch == s.candidacy.epoch) prepare_retry(step, "another shard is using the same epoch");
   if (!s.is_voter(me)) return;
   if (const std::string_view reason = reason_to_refuse(step, candidate, header); !reason.empty()) {
     step.notify(Level::notice,
                 fmt::format("No vote for {} in epoch {}: {}", shown(candidate), header.current_epoch, reason));
+    peer.ping_now |= header.current_epoch < s.table.current_epoch();  // shows the candidate the later epoch
     return;
   }
   s.edit.set_last_vote(header.current_epoch);
@@ -294,7 +372,7 @@ void hear_vote_request(Step& step, const Member& candidate, const Header& header
   // By force, without holding this node's writes: they must not go on beside those of the next primary.
   if (header.primary == me.id && s.manual.successor != candidate.id) doubt_own_place(step);
   step.save_now();
-  step.tell(s.peers.at(candidate.id), MessageType::vote);
+  step.tell(peer, MessageType::vote);
   step.notify(Level::notice, fmt::format("Voted for {} in epoch {}", shown(candidate), header.current_epoch));
 }
 

@@ -2,6 +2,9 @@
 //
 // An epoch has one vote of each voter, whoever has died, saved before it leaves; a majority elects. So two candidates can
 // never both win in one epoch. The best replica stands at once, the others some time later, and in new epochs until one wins.
+//
+// All shards share one sequence of epochs, and a voter refuses in silence. So candidates learn of each other from their
+// requests, which go to all members, and retry in order of their IDs, each in an epoch that the others do not use.
 #pragma once
 
 #include "node/cluster/core/step.h"

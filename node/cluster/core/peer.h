@@ -44,18 +44,19 @@ struct Peer {
   std::optional<Instant> owes_since;  // since when an answer, or a connection, is due
   // When the newest PING left that it has answered: until then, at least, it has heard from us.
   std::optional<Instant> confirmed;
-  std::optional<Instant> failed_since;  // since when it counts as FAIL here
-  std::map<NodeId, Instant> reports;    // primaries that say it is down, and when they said so last
-  bool unready = false;                 // it says that it is loading, or that it is an unconfirmed primary
-  Instant ready_at;                     // when it last said otherwise
-  std::optional<Instant> ok_since;      // since when it has said that its cluster state is ok
-  SlotSet disowned;                     // slots that it claims no more; they stay its own until another claims them
-  SlotSet unshown;                      // slots that it has here, and that the news of its epoch did not show
-  Instant epoch_since;                  // when it said its present configuration epoch first
-  uint64_t current_epoch = 0;           // as it said last
-  std::optional<NodeId> followed;       // its primary, when it was a replica last
-  bool took_over = false;               // it has replaced that primary, which has not followed it yet (successors.h)
-  Vote vote;                            // about who takes its place
+  std::optional<Instant> failed_since;     // since when it counts as FAIL here
+  std::map<NodeId, Instant> reports;       // primaries that say it is down, and when they said so last
+  bool unready = false;                    // it says that it is loading, or that it is an unconfirmed primary
+  Instant ready_at;                        // when it last said otherwise
+  std::optional<Instant> ok_since;         // since when it has said that its cluster state is ok
+  SlotSet disowned;                        // slots that it claims no more; they stay its own until another claims them
+  SlotSet unshown;                         // slots that it has here, and that the news of its epoch did not show
+  Instant epoch_since;                     // when it said its present configuration epoch first
+  uint64_t current_epoch = 0;              // as it said last
+  std::optional<NodeId> followed;          // its primary, when it was a replica last
+  bool took_over = false;                  // it has replaced that primary, which has not followed it yet (successors.h)
+  Vote vote;                               // about who takes its place
+  std::optional<Instant> asked_for_votes;  // when it last did
   bool had_replicas = false, had_slots = false;  // at the last look (replica_migration.h)
   std::optional<Instant> orphaned_since;         // a primary with slots: since when it has had no living replica
 

@@ -24,13 +24,18 @@ inline constexpr Instant kNever = Instant::max();
 // Of a replica that wants its primary's place.
 struct Candidacy {
   std::optional<Instant> wanted_since;  // nothing: there is no reason to stand
-  uint64_t epoch = 0;                   // of the election that runs; 0: none
+  uint64_t epoch = 0;                   // in which votes count; 0: none
+  std::set<NodeId> asked;               // the voters at the time of the request
   std::set<NodeId> votes;
-  Instant try_until;    // the election's end without a majority
-  Instant next_try;     // not before
-  unsigned tries = 0;   // since it is wanted
-  bool forced = false;  // voters are asked although the primary lives
+  Instant try_until;               // votes count until then, or until the next request
+  std::optional<Instant> lost_at;  // when this replica stopped expecting to win the epoch
+  Nanos pause{0};                  // between that and the next request, if no other candidate is known
+  Instant next_try;                // a sibling's head start ends
+  unsigned doublings = 0;          // of the wait for votes
+  bool forced = false;             // voters are asked although the primary lives
   bool said_too_old = false;
+
+  bool expects_votes() const { return epoch != 0 && !lost_at; }
 };
 
 // A failover on an operator's order, agreed with the primary unless it is forced.
