@@ -251,7 +251,5 @@ int main(int argc, char** argv) {
   }
   add_doubts(report, options, *sources, registry, fs);
   options.others = *std::move(sources);
-  options.others.file.clear();  // is read again when it is rewritten
-  options.others.included = std::move(report.included);
   return serve(options, registry, line->config_file, config::start_warnings(report));
 }

@@ -244,6 +244,7 @@ struct Storage {
 Result<Storage> open_storage(Configuration& configuration, const std::string& config_file, FileSystem& fs) {
   auto in_config = std::make_unique<ConfigFileStore>(fs, config_file);
   in_config->know_lines_elsewhere(lines_elsewhere(configuration.options, "sentinel"));
+  in_config->keep_edits(configuration.sources, configuration.registry, configuration.options.group_name);
   Result<PersistentState> state = std::move(configuration.state);
   if (!config_file.empty()) state = in_config->recover(std::move(*state));
   if (!state) return std::unexpected(state.error());

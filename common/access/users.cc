@@ -132,12 +132,14 @@ Result<> Users::set(std::string_view name, std::span<const std::string_view> rul
   } else {
     users_.emplace(name, std::make_shared<User>(std::move(changed)));
   }
+  if (changed_) changed_(name);
   return {};
 }
 
 bool Users::remove(std::string_view name) {
   const auto found = users_.find(name);
   if (found == users_.end() || found->second == default_) return false;
+  if (changed_) changed_(name);
   users_.erase(found);
   return true;
 }

@@ -2,6 +2,7 @@
 // always exists. Sessions share their user object, so a change applies to them at once. Executor thread only.
 #pragma once
 
+#include <functional>
 #include <map>
 #include <memory>
 #include <optional>
@@ -50,6 +51,8 @@ class Users {
   // ACL SETUSER: applies all rules or none. The error is the reply to the client.
   Result<> set(std::string_view name, std::span<const std::string_view> rules);
   bool remove(std::string_view name);  // returns false for an unknown user and for the default user
+  // Sets a function that is called whenever one of these two has succeeded.
+  void on_change(std::function<void(std::string_view name)> changed) { changed_ = std::move(changed); }
 
   // Loads the `user` lines of a conf file (DeclaredUsers). The error is the text for the log.
   Result<> load_lines(std::span<const Words> lines);
@@ -73,6 +76,7 @@ class Users {
   std::shared_ptr<User> default_;
   Table users_;
   std::vector<std::string> file_hashes_;
+  std::function<void(std::string_view)> changed_;
 };
 
 }  // namespace holdfast::access

@@ -62,7 +62,6 @@ class Reader {
 
   void read(const Sources& sources) {
     folder_ = start_ = sources.folder;
-    known_ = sources.included ? &*sources.included : nullptr;
     read(sources.file, "", 0);
     origin_ = Origin::given;
     in_variable_ = true;
@@ -127,19 +126,12 @@ class Reader {
       error({directive.file, directive.line, directive.text, "too many nested includes", {}});
       return;
     }
-    if (known_ != nullptr) {
-      for (const IncludedFile& file : *known_) {
-        if (file.pattern == pattern) read(file.text, file.path, depth + 1);
-      }
-      return;
-    }
+    list_.has_includes = true;
     std::string path = pattern;
     find_from_start(path);
     for (const std::string& one : included(path)) {
       const auto text = read_whole_file(fs_, one);
       if (text) {
-        const auto is_it = [&](const IncludedFile& file) { return file.pattern == pattern && file.path == one; };
-        if (std::ranges::none_of(list_.included, is_it)) list_.included.push_back({pattern, one, *text});
         read(*text, one, depth + 1);
       } else {
         error({directive.file,
@@ -154,12 +146,11 @@ class Reader {
 
   void error(ConfigError what) { list_.errors.emplace_back(list_.directives.size(), std::move(what)); }
 
-  std::string start_;                                 // where relative paths begin before the first `dir`
-  Origin origin_ = Origin::own;                       // of the text that is read, whatever it includes
-  int lines_before_ = 0;                              // of the texts before it, which errors count too
-  bool in_variable_ = false;                          // the text that is read is a variable's
-  bool generated_ = false;                            // the config file's kRewriteSignature has been read
-  const std::vector<IncludedFile>* known_ = nullptr;  // see Sources::included
+  std::string start_;            // where relative paths begin before the first `dir`
+  Origin origin_ = Origin::own;  // of the text that is read, whatever it includes
+  int lines_before_ = 0;         // of the texts before it, which errors count too
+  bool in_variable_ = false;     // the text that is read is a variable's
+  bool generated_ = false;       // the config file's kRewriteSignature has been read
   FileSystem& fs_;
   DirectiveList& list_;
   std::string folder_;  // "": the working directory

@@ -36,7 +36,7 @@ struct DirectiveList {
   std::vector<Directive> directives;
   // Errors, each with the count of directives that were read before it. Their texts may hold secrets.
   std::vector<std::pair<size_t, ConfigError>> errors;
-  std::vector<IncludedFile> included;
+  bool has_includes = false;
 };
 
 // The comment line under which CONFIG REWRITE appends new lines; written once.

@@ -233,7 +233,7 @@ LoadReport load(const Sources& sources, Registry& registry, FileSystem& fs) {
   po::notify(values);
   warn_of_ignored_lines(loading);
   for (const std::string& warning : sources.warnings) loading.warnings.emplace_back(0, ConfigError{.reason = warning});
-  return {in_order(loading.errors), in_order(loading.warnings), std::move(list.included)};
+  return {in_order(loading.errors), in_order(loading.warnings)};
 }
 
 ConfigError error_of(const LateMistake& mistake, const Sources& sources, const Registry& registry, FileSystem& fs) {

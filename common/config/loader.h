@@ -28,9 +28,8 @@ struct ConfigError {
 };
 
 struct LoadReport {
-  std::vector<ConfigError> errors;          // in order of reading
-  std::vector<ConfigError> warnings;        // options accepted without effect, values that may not be what was meant
-  std::vector<IncludedFile> included = {};  // for Sources::included
+  std::vector<ConfigError> errors;    // in order of reading
+  std::vector<ConfigError> warnings;  // options accepted without effect, values that may not be what was meant
   bool ok() const { return errors.empty(); }
   void add(LoadReport&& later);
 };

@@ -52,10 +52,8 @@ OptionPlan plan_option(const Option& option, const Mentions& mentions, RewriteSc
     overrule = !matches_both(option, std::move(present), mentions.given);
     // A value that the command line adds (`--save 60 5`) would count twice if the file had it too.
     if (overrule && !every && matches_both(option, mentions.in_file, mentions.given)) return plan;
-    // A new line would undo an edit that this process has never seen.
-    const bool only_from_removed = mentions.removed && matches_both(option, mentions.in_file, mentions.given);
-    plan.keep = !mentions.own && (mentions.unread || only_from_removed);
-    if (!plan.keep) plan.lines = new_lines(option, mentions, every);
+    plan.keep = false;
+    plan.lines = new_lines(option, mentions, every);
   }
   // An operator's own line after an `include` is meant to override it for good, so that line gets no marks.
   if ((mentions.marked && mentions.own) || (!plan.keep && must_append(mentions))) {

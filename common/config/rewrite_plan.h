@@ -19,9 +19,7 @@ struct Mentions {
   bool included = false;                         // an included file has one
   bool own_before_included = false;              // and the file has one before it
   std::vector<const Directive*> included_lines;  // those of the included files
-  bool marked = false;   // the file has a mark for one of these, so an earlier rewrite has overruled them
-  bool unread = false;   // a line was added or edited in an included file after the process read it
-  bool removed = false;  // a line that the process read is no longer there
+  bool marked = false;  // the file has a mark for one of these, so an earlier rewrite has overruled them
 };
 
 struct OptionPlan {

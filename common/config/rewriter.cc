@@ -11,10 +11,13 @@
 #include "common/config/overruled.h"
 #include "common/config/rewrite_plan.h"
 #include "common/config/text_file.h"
+#include "common/log/log.h"
 
 namespace holdfast::config {
 
 namespace {
+
+constexpr std::string_view kRoleOption = "replicaof";
 
 std::optional<Words> words_of(std::string_view raw) {
   auto words = split_line(raw);
@@ -68,16 +71,6 @@ const Mentions& of(const AllMentions& all, const Option& option) {
   return found == all.end() ? kNone : found->second;
 }
 
-// Returns the lines outside the config file that `others` does not have.
-std::vector<Directive> lines_missing_in(std::span<const Directive> others, std::vector<Directive> lines) {
-  std::erase_if(lines, [&](const Directive& line) {
-    return line.origin == Origin::own || std::ranges::any_of(others, [&](const Directive& other) {
-             return other.origin == line.origin && other.name == line.name && other.words == line.words;
-           });
-  });
-  return lines;
-}
-
 void note_marks(std::string_view file, AllMentions& all) {
   std::unordered_set<std::string_view> subjects;
   for (const std::string_view line : split_lines(file)) {
@@ -89,27 +82,24 @@ void note_marks(std::string_view file, AllMentions& all) {
   }
 }
 
-// A user may have one line only, so a user with an unread line gets none in the file.
-std::vector<OwnedLine> lines_of_users(const UserLines& users, std::span<const Directive> directives,
-                                      std::span<const Directive> unread) {
-  const auto is_user = [](const Directive& line) { return line.name == "user" && !line.words.empty(); };
-  std::unordered_set<std::string> edited;
-  for (const Directive& line : unread) {
-    if (is_user(line)) edited.insert(user_key(line.words[0]));
-  }
-  std::vector<Directive> elsewhere;
-  for (const Directive& line : directives) {
-    if (line.origin != Origin::own && is_user(line) && !edited.contains(user_key(line.words[0])))
-      elsewhere.push_back(line);
-  }
-  std::vector<OwnedLine> lines = users(elsewhere);
-  std::erase_if(lines, [&](const OwnedLine& line) { return edited.contains(line.key); });
-  return lines;
+std::vector<Directive> users_elsewhere(std::vector<Directive> directives) {
+  std::erase_if(directives, [](const Directive& line) {
+    return line.origin == Origin::own || line.name != "user" || line.words.empty();
+  });
+  return directives;
+}
+
+// Returns the option or user that a line sets, or whose line elsewhere it overrules.
+std::string subject_of_line(std::string_view line, const Registry& registry) {
+  if (const auto mark = read_mark(line)) line = mark->subject.substr(mark->subject.find(':') + 1);
+  const auto words = words_of(line);
+  if (!words) return {};
+  const LineParts parts =
+      parts_of_line({.name = words->front(), .words = {words->begin() + 1, words->end()}}, registry);
+  return parts.empty() ? std::string() : parts.front().first;
 }
 
 }  // namespace
-
-std::string user_key(std::string_view name) { return fmt::format("user {}", name); }
 
 OwnedLine overruling_line(const Directive& line) {
   std::string text = overruling_mark(line);
@@ -158,31 +148,37 @@ std::string rewrite_text(std::string_view original, const KeyOf& key_of, std::sp
 }
 
 Result<std::string> rewrite_config(const Sources& sources, const Registry& registry, FileSystem& fs, RewriteScope scope,
-                                   const UserLines& users) {
+                                   const UserLines& users, const Subjects& edited) {
+  const auto is_saved = [&](const std::string& subject) {
+    // The next start would refuse `replicaof` in cluster mode, and `user` lines beside an ACL file.
+    if (subject == kRoleOption) return !edited.contains("cluster-enabled");
+    if (subject.starts_with(user_key("")) && edited.contains("aclfile")) return false;
+    return scope != RewriteScope::role && !edited.contains(subject);
+  };
   const std::vector<Directive> directives = read_directives(sources, registry, fs, Marks::ignore).directives;
-  Sources reread = sources;
-  reread.included.reset();
-  const std::vector<Directive> on_disk = read_directives(reread, registry, fs, Marks::ignore).directives;
-  const std::vector<Directive> unread = lines_missing_in(directives, on_disk);
   AllMentions before = mentions_in(directives, registry, sources.folder, fs);
   note_marks(sources.file, before);
-  for (const Directive& line : unread) before[registry.find(line.name)].unread = true;
-  for (const Directive& line : lines_missing_in(on_disk, directives)) before[registry.find(line.name)].removed = true;
   std::vector<OwnedLine> wanted;
-  std::unordered_map<const Option*, bool> kept;
+  std::unordered_set<const Option*> replaced;
   for (const auto& option : registry.options()) {
-    if (option->has(kPreserve)) continue;
+    if (option->has(kPreserve) || !is_saved(option->name())) continue;
     OptionPlan plan = plan_option(*option, of(before, *option), scope);
-    kept[option.get()] = plan.keep;
+    if (!plan.keep) replaced.insert(option.get());
     for (OwnedLine& line : plan.lines) wanted.push_back(std::move(line));
   }
-  if (users) {
-    for (OwnedLine& line : lines_of_users(users, directives, unread)) wanted.push_back(std::move(line));
+  if (users && scope != RewriteScope::role) {
+    for (OwnedLine& line : users(users_elsewhere(directives))) {
+      if (is_saved(subject_of_line(line.text, registry))) wanted.push_back(std::move(line));
+    }
+  }
+  for (const std::string_view line : split_lines(sources.file)) {
+    if (!read_mark(line) || is_saved(subject_of_line(line, registry))) continue;
+    wanted.push_back({std::string(trim(line)), std::string(trim(line))});
   }
   const auto key_of = [&](const Words& words) -> std::optional<std::string> {
-    if (users && words[0] == "user" && words.size() > 1) return user_key(words[1]);
+    if (users && words[0] == "user" && words.size() > 1 && is_saved(user_key(words[1]))) return user_key(words[1]);
     const Option* option = registry.find(words[0]);
-    if (option == nullptr || option->has(kPreserve) || kept[option]) return std::nullopt;
+    if (option == nullptr || !replaced.contains(option)) return std::nullopt;
     return option->key(Words(words.begin() + 1, words.end()));
   };
   Sources next = sources;
@@ -190,7 +186,7 @@ Result<std::string> rewrite_config(const Sources& sources, const Registry& regis
   const auto again = read_directives(next, registry, fs).directives;
   const AllMentions after = mentions_in(again, registry, sources.folder, fs);
   for (const auto& option : registry.options()) {
-    if (option->has(kPreserve) || of(before, *option).unread) continue;
+    if (option->has(kPreserve) || !is_saved(option->name())) continue;
     const Mentions& mentions = of(after, *option);
     std::vector<Occurrence> all = mentions.in_file;
     all.insert(all.end(), mentions.given.begin(), mentions.given.end());
@@ -207,14 +203,24 @@ Result<> write_config_file(FileSystem& fs, const std::string& path, std::string_
 }
 
 Result<> rewrite_config_file(FileSystem& fs, const std::string& path, const Registry& registry, Sources others,
-                             RewriteScope scope, const UserLines& users) {
+                             RewriteScope scope, const UserLines& users, EditTracker* tracker) {
   if (path.empty()) return fail("ERR The server is running without a config file");
   auto original = read_text_file(fs, path);
   if (!original && original.error().code != ENOENT) return rewriting_failed(original.error());
   others.file = original ? *std::move(original) : std::string();
-  auto text = rewrite_config(others, registry, fs, scope, users);
+  if (!original && scope == RewriteScope::role) scope = RewriteScope::changed;  // the role alone is no configuration
+  Subjects edited;
+  for (const auto& [subject, edit] : tracker != nullptr ? tracker->find(others.file) : Edits()) edited.insert(subject);
+  const bool role_was_edited = edited.erase(std::string(kRoleOption)) > 0;
+  auto text = rewrite_config(others, registry, fs, scope, users, edited);
   if (!text) return std::unexpected(text.error());
-  return write_config_file(fs, path, *text);
+  if (auto written = write_config_file(fs, path, *text); !written) return written;
+  if (role_was_edited && *text != others.file) {
+    log::warning(
+        "The rewrite has saved this node's present role, although `replicaof` was edited. To change the role, use REPLICAOF, or edit the file while the node is stopped.");
+  }
+  if (tracker != nullptr) tracker->wrote(*text, edited);
+  return {};
 }
 
 }  // namespace holdfast::config

@@ -1,7 +1,8 @@
 // Rewrites a conf file: keeps comments, order and lines of others; updates owned lines in place, drops those no longer
 // wanted and appends new ones.
 //
-// After CONFIG REWRITE, a restart with the same command line and the same included files restores the values in force.
+// After CONFIG REWRITE, a restart with the same command line and the same included files restores the values in force,
+// except for those that an operator has edited in the meantime.
 // See docs/internals/configuration.md. rewrite_text is pure. The other functions belong to the thread that owns the
 // registry.
 #pragma once
@@ -15,6 +16,7 @@
 
 #include "common/base/result.h"
 #include "common/config/directives.h"
+#include "common/config/edits.h"
 #include "common/config/registry.h"
 #include "common/config/sources.h"
 #include "common/fs/file_system.h"
@@ -39,27 +41,29 @@ using KeyOf = std::function<std::optional<std::string>(const Words& words)>;
 // unbalanced quotes stays. Marks of overruled lines stay only if they are wanted.
 std::string rewrite_text(std::string_view original, const KeyOf& key_of, std::span<const OwnedLine> wanted);
 
-// Which options a rewrite writes: those that the file has or that differ from their defaults, or every one.
-enum class RewriteScope : uint8_t { changed, all };
+// Which options a rewrite writes: those that the file has or that differ from their defaults, every one, or only
+// `replicaof`.
+enum class RewriteScope : uint8_t { changed, all, role };
 
 // Returns the `user` lines for the file, with keys of user_key(), given those that stand elsewhere. If null, the file's
 // lines stay.
 using UserLines = std::function<std::vector<OwnedLine>(std::span<const Directive> elsewhere)>;
-std::string user_key(std::string_view name);
 
-// Returns the new text of a config file for the registry's present values; `sources` are those of the next start. Lines
-// that were edited in included files since `sources.included` was read are not overruled. Fails if the text would not
-// read back as the present values.
+// Returns the new text of a config file for the registry's present values; `sources` are those of the next start. The
+// lines of the `edited` subjects stay as they are. Fails if the others would not read back as the present values.
 Result<std::string> rewrite_config(const Sources& sources, const Registry& registry, FileSystem& fs,
-                                   RewriteScope scope = RewriteScope::changed, const UserLines& users = {});
+                                   RewriteScope scope = RewriteScope::changed, const UserLines& users = {},
+                                   const Subjects& edited = {});
 
 // Replaces the file durably (temporary file, sync, rename, sync of the folder). The error is the reply of CONFIG
 // REWRITE: "ERR Rewriting config file: Permission denied".
 Result<> write_config_file(FileSystem& fs, const std::string& path, std::string_view text);
 
 // CONFIG REWRITE: reads the file (a missing one counts as empty), rewrites and replaces it. `path` "" is the error
-// Redis gives a server that runs without a file. `others`: what the next start reads beside the file.
+// Redis gives a server that runs without a file. `others`: what the next start reads beside the file. The edits
+// that `tracker` finds are kept, except for those of `replicaof`.
 Result<> rewrite_config_file(FileSystem& fs, const std::string& path, const Registry& registry, Sources others = {},
-                             RewriteScope scope = RewriteScope::changed, const UserLines& users = {});
+                             RewriteScope scope = RewriteScope::changed, const UserLines& users = {},
+                             EditTracker* tracker = nullptr);
 
 }  // namespace holdfast::config

@@ -52,7 +52,7 @@ struct OutputBufferLimit {
 using OutputBufferLimits = std::array<OutputBufferLimit, 3>;  // by ClientClass
 
 struct ServerOptions {
-  Sources others;  // what was loaded beside the conf file, for CONFIG REWRITE
+  Sources others;  // what was loaded at startup, for CONFIG REWRITE
 
   // Network.
   std::vector<std::string> bind = {"*", "-::*"};  // a leading '-': an unavailable address is no error

@@ -1,18 +1,10 @@
 // What a server reads its configuration from, and will read again at its next start.
 #pragma once
 
-#include <optional>
 #include <string>
 #include <vector>
 
 namespace holdfast::config {
-
-// A file that an `include` line has read.
-struct IncludedFile {
-  std::string pattern;  // the argument of that line
-  std::string path;
-  std::string text;
-};
 
 // An environment variable that sets an option.
 struct Variable {
@@ -24,11 +16,9 @@ struct Variable {
 inline constexpr int kVariableLine = -1;
 
 struct Sources {
-  std::string file;    // the conf file's text
-  std::string given;   // standard input, then the command line's options, as lines of a conf file
-  std::string folder;  // where relative paths begin; "": at the working directory
-  // The included files as the running process read them. If this is set, they are not read from the disk again.
-  std::optional<std::vector<IncludedFile>> included = std::nullopt;
+  std::string file;                        // the conf file's text
+  std::string given;                       // standard input, then the command line's options, as lines of a conf file
+  std::string folder;                      // where relative paths begin; "": at the working directory
   std::vector<Variable> variables = {};    // read after the file and before `given`
   std::vector<std::string> warnings = {};  // about the sources themselves, each a complete message
 };

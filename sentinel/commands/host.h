@@ -48,6 +48,8 @@ class Host {
   // Settings that were changed, or instances that were found, are not on disk, though perform() went well: what votes and
   // failovers stand on is there.
   virtual bool lags_behind() const = 0;
+  // Makes the next save restore the groups that are missing from the config file.
+  virtual void restore_groups() = 0;
 
   // This sentinel has just started and is asking its peers: what it would tell clients may be stale.
   virtual bool catching_up() const = 0;

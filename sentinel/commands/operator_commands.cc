@@ -107,7 +107,10 @@ void failover_command(Context& context) {
   context.reply.simple("OK " + *age);
 }
 
-void flush_config_command(Context& context) { finish(context, context.host.core().flush_config(context.server.now())); }
+void flush_config_command(Context& context) {
+  context.host.restore_groups();
+  finish(context, context.host.core().flush_config(context.server.now()));
+}
 
 void debug_command(Context& context) {
   Timings timings = context.host.core().timings();

@@ -127,6 +127,7 @@ std::vector<config::LateMistake> SentinelServer::load_users() {
   server_.denials.set_limit(options_.users.log_length);
   server_.use_acl_file(acl_file_);
   store_.keep_users([this] { return user_lines(); });
+  server_.users.on_change([this](std::string_view name) { store_.user_changed(name); });
   return server::load_users(server_.users, options_.users.lines, acl_file_, options_.users.password);
 }
 

@@ -82,6 +82,7 @@ class SentinelServer final : public Host, private LinkListener {
 
   // Host
   Sentinel& core() override { return core_; }
+  void restore_groups() override { store_.restore_groups(); }
   Result<> perform(Actions actions) override;
   bool lags_behind() const override { return store_.behind().has_value(); }
   bool catching_up() const override { return catching_up_; }

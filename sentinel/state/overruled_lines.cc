@@ -26,6 +26,8 @@ std::string subject_of(const LineWords& words) {
 
 }  // namespace
 
+bool is_setting(const LineWords& words) { return subject_of(words).empty(); }
+
 std::vector<bool> overruled_lines(std::span<const SourcedLine> lines) {
   std::set<std::string> own;
   for (const SourcedLine& line : lines) {

@@ -18,6 +18,9 @@ struct SourcedLine {
   bool in_own_file = true;
 };
 
+// Returns whether this line is a setting, of which the last one counts wherever it stands.
+bool is_setting(const LineWords& words);
+
 // For each line whether it is overruled. Lines of the own file never are.
 std::vector<bool> overruled_lines(std::span<const SourcedLine> lines);
 

@@ -2,12 +2,14 @@
 
 #include <algorithm>
 #include <cerrno>
+#include <set>
 
 #include "common/base/text.h"
 #include "common/config/directives.h"
 #include "common/config/rewriter.h"
 #include "common/config/text_file.h"
 #include "common/config/tokenizer.h"
+#include "sentinel/state/edited_lines.h"
 #include "sentinel/state/overruled_lines.h"
 
 namespace holdfast::sentinel {
@@ -180,20 +182,37 @@ void JournaledStore::start_journal() {
 }
 
 Result<> JournaledStore::rewrite(const PersistentState& state) {
+  // A mount point stays one: a new file would be written and synced for nothing, while somebody waits for a vote.
+  if (in_place_ && in_place_->code == EBUSY) return overwrite(state);
   const auto text = text_with(state);
   if (!text) return std::unexpected(text.error());
-  // A mount point stays one: a new file would be written and synced for nothing, while somebody waits for a vote.
-  if (in_place_ && in_place_->code == EBUSY) return overwrite_file(fs_, path_, *text);
   auto replaced = replace_file(fs_, path_, *text);
   if (!replaced) return std::unexpected(replaced.error());
   in_place_ = std::move(replaced->in_place);
+  wrote(*text);
   return {};
 }
 
 Result<> JournaledStore::overwrite(const PersistentState& state) {
   const auto text = text_with(state);
   if (!text) return std::unexpected(text.error());
-  return overwrite_file(fs_, path_, *text);
+  auto done = overwrite_file(fs_, path_, *text);
+  if (done) wrote(*text);
+  return done;
+}
+
+void ConfigFileStore::keep_edits(config::Sources sources, const config::Registry& registry, std::string joined) {
+  edits_.emplace(std::move(sources), registry, files(), parts_of_sentinel_line);
+  joined_ = std::move(joined);
+}
+
+void ConfigFileStore::user_changed(std::string_view name) {
+  if (edits_) edits_->supersede(path(), {config::user_key(name)});
+}
+
+void ConfigFileStore::wrote(const std::string& text) {
+  restores_groups_ = false;
+  if (edits_) edits_->wrote(text, kept_);
 }
 
 Result<PersistentState> ConfigFileStore::load() {
@@ -220,7 +239,8 @@ Result<std::string> ConfigFileStore::text_with(const PersistentState& state) {
   if (user_lines_) {
     for (config::OwnedLine& line : user_lines_()) wanted.push_back(std::move(line));
   }
-  if (overruled_by(elsewhere_, *original, wanted, words_of(lines))) {
+  const bool overrules = overruled_by(elsewhere_, *original, wanted, words_of(lines));
+  if (overrules) {
     for (const config::Directive& line : elsewhere_) wanted.push_back(config::overruling_line(line));
   }
   const auto key_of = [this](const config::Words& words) -> std::optional<std::string> {
@@ -235,7 +255,28 @@ Result<std::string> ConfigFileStore::text_with(const PersistentState& state) {
   if (words_of(write_sentinel_lines(*again)) != words_of(lines)) {
     return fail("the rewritten config file would not reproduce the current state");
   }
-  return text;
+  // A copy of a setting from an included file would override later edits of that file.
+  if (!overrules && !elsewhere_.empty()) {
+    std::set<LineWords> stated;
+    for (const config::Directive& line : elsewhere_) {
+      if (is_setting(line.words)) stated.insert(line.words);
+    }
+    for (size_t i = 0; i < lines.size(); ++i) wanted[i].append &= !stated.contains(lines[i].words);
+    text = config::rewrite_text(*original, key_of, wanted);
+  }
+  // The edits are merged after that check, because a mistake in one must not keep the sentinel from saving a vote.
+  kept_.clear();
+  config::Edits edits = edits_ ? edits_->find(*original) : config::Edits();
+  if (edits.empty()) return text;
+  const EditedLines edited(std::move(edits), in_file(), state, joined_, restores_groups_);
+  kept_ = edited.kept();
+  edited.adjust(wanted);
+  const auto key_unless_kept = [&](const config::Words& words) {
+    auto key = key_of(words);
+    if (key && edited.is_kept(*key)) key.reset();
+    return key;
+  };
+  return config::rewrite_text(*original, key_unless_kept, wanted);
 }
 
 }  // namespace holdfast::sentinel

@@ -45,6 +45,10 @@ class StateStore {
   // The `user` lines that a rewrite of the file brings up to date as well, each with the key config::user_key().
   using UserLines = std::function<std::vector<config::OwnedLine>()>;
   virtual void keep_users(UserLines lines) { (void)lines; }
+  // A command has changed this user, which takes precedence over earlier edits of its line.
+  virtual void user_changed(std::string_view /*name*/) {}
+  // Makes the next rewrite restore the groups that are missing from the file.
+  virtual void restore_groups() {}
 };
 
 // A file and its journal. A subclass provides the file's text.
@@ -68,6 +72,7 @@ class JournaledStore : public StateStore {
 
  protected:
   FileSystem& files() const { return fs_; }
+  const PersistentState& in_file() const { return file_; }
 
  private:
   struct Unsaved {
@@ -76,6 +81,7 @@ class JournaledStore : public StateStore {
   };
 
   virtual Result<std::string> text_with(const PersistentState& state) = 0;  // the file's, brought up to date
+  virtual void wrote(const std::string& /*text*/) {}                        // the last result of text_with() is on disk
   Result<> rewrite(const PersistentState& state);
   Result<> overwrite(const PersistentState& state);
   bool save_decisions(const PersistentState& state);
@@ -103,6 +109,10 @@ class ConfigFileStore final : public JournaledStore {
   // `sentinel` lines that the next start finds elsewhere, in included files and on the command line: the file overrules
   // them where they would say something else than the state.
   void know_lines_elsewhere(std::vector<config::Directive> lines) { elsewhere_ = std::move(lines); }
+  // Makes rewrites keep what an operator edits after `sources` were loaded (edited_lines.h). `joined` is group-name.
+  void keep_edits(config::Sources sources, const config::Registry& registry, std::string joined);
+  void user_changed(std::string_view name) override;
+  void restore_groups() override { restores_groups_ = true; }
 
   // Reads the `sentinel ...` lines of the file (other directives are passed over), then recovers. Errors: "line N: ..."
   // as read_sentinel_lines.
@@ -110,9 +120,14 @@ class ConfigFileStore final : public JournaledStore {
 
  private:
   Result<std::string> text_with(const PersistentState& state) override;
+  void wrote(const std::string& text) override;
 
   UserLines user_lines_;  // none: the file's stay as they are
   std::vector<config::Directive> elsewhere_;
+  std::optional<config::EditTracker> edits_;
+  config::Subjects kept_;  // the edits in the last result of text_with()
+  std::string joined_;
+  bool restores_groups_ = false;
 };
 
 }  // namespace holdfast::sentinel

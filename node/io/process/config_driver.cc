@@ -9,6 +9,14 @@
 
 namespace holdfast::node {
 
+void ConfigDriver::attach(Node& node) {
+  node_ = &node;
+  if (config_file_.empty() || !options_.state_dir.empty()) return;
+  edits_.emplace(options_.others, registry_, fs_);
+  node.server().users.on_change(
+      [this](std::string_view name) { edits_->supersede(config_file_, {config::user_key(name)}); });
+}
+
 void ConfigDriver::recall_role() {
   const RoleFile::Recalled role = role_file_.recall();
   if (!role.warning.empty()) log::warning("{}", role.warning);
@@ -38,6 +46,11 @@ Result<> ConfigDriver::set(std::span<const std::string_view> pairs, bool local_c
   const bool protected_allowed = config::allowed(options_.enable_protected_configs, local_client);
   if (auto done = registry_.set(values, protected_allowed, node_->loading().has_value()); !done) return done;
   for (const std::string& warning : registry_.warnings_about(values)) log::warning("{}", warning);
+  config::Subjects changed;
+  for (const auto& [name, value] : values) {
+    for (const auto& part : config::parts_of_line({.name = name}, registry_)) changed.insert(part.first);
+  }
+  if (edits_) edits_->supersede(config_file_, changed);
   return {};
 }
 
@@ -57,7 +70,8 @@ Result<> ConfigDriver::rewrite(config::RewriteScope scope) {
   const std::optional<Endpoint> primary = options_.replicaof;
   if (options_.cluster.enabled) options_.replicaof.reset();
   auto rewritten = options_.state_dir.empty()
-                       ? config::rewrite_config_file(fs_, config_file_, registry_, options_.others, scope, users)
+                       ? config::rewrite_config_file(fs_, config_file_, registry_, options_.others, scope, users,
+                                                     edits_ ? &*edits_ : nullptr)
                        : save_state(users);
   options_.replicaof = primary;
   if (rewritten) {

@@ -27,7 +27,7 @@ class ConfigDriver final : public ConfigControl {
         config_file_(std::move(config_file)),
         role_file_(fs, options) {}
 
-  void attach(Node& node) { node_ = &node; }  // must be called before the first request
+  void attach(Node& node);  // must be called before the first request
   // With state-dir, sets `replicaof` to the role that the previous process had.
   void recall_role();
   void primary_changed(const std::optional<Endpoint>& primary);  // none: the node is a primary
@@ -37,6 +37,7 @@ class ConfigDriver final : public ConfigControl {
   bool sensitive(std::string_view name) const override;
   Result<> rewrite() override { return rewrite(config::RewriteScope::changed); }
   Result<> rewrite_all() override { return rewrite(config::RewriteScope::all); }
+  Result<> rewrite_role() override { return rewrite(config::RewriteScope::role); }
 
  private:
   Result<> rewrite(config::RewriteScope scope);
@@ -47,6 +48,7 @@ class ConfigDriver final : public ConfigControl {
   NodeOptions& options_;
   const std::string config_file_;
   RoleFile role_file_;
+  std::optional<config::EditTracker> edits_;     // empty if the config file is never rewritten
   std::map<std::string, std::string> at_start_;  // the first values of the options that CONFIG SET has named
   Node* node_ = nullptr;
 };

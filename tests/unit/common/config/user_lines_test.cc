@@ -33,14 +33,17 @@ class UserLinesTest : public ::testing::Test {
     if (!server.password.empty()) server.users.set_default_password(server.password);
     ASSERT_TRUE(server.users.load_lines(options.users.lines()));
   }
-  void rewrite(const Server& server) {
+  void rewrite(const Server& server, EditTracker* edits = nullptr) {
+    Subjects edited;
+    for (const auto& [subject, edit] : edits != nullptr ? edits->find(sources.file) : Edits()) edited.insert(subject);
     ServerOptions options;
     Registry registry;
     add_server_rows(registry, options);
     ASSERT_TRUE(load(sources, registry, fs).ok());
     const auto text = rewrite_config(
         sources, registry, fs, RewriteScope::changed,
-        [&](std::span<const Directive> elsewhere) { return user_lines(server.users, server.password, elsewhere); });
+        [&](std::span<const Directive> elsewhere) { return user_lines(server.users, server.password, elsewhere); },
+        edited);
     ASSERT_TRUE(text) << text.error().text;
     sources.file = *text;
   }
@@ -55,13 +58,31 @@ class UserLinesTest : public ::testing::Test {
 TEST_F(UserLinesTest, UsersThatAreEditedOrAddedInAnIncludedFileGetNoSecondLine) {
   fs.put("users.conf", "user edited on >a ~a\n");
   sources = {"include users.conf\n", "", ""};
-  sources.included = read_directives(sources, Registry(), fs).included;
+  const Registry registry;
+  EditTracker edits(sources, registry, fs);
   Server first;
   start(first);
   set(first, "added", {"on", ">b", "~b"});
   fs.put("users.conf", "user edited on >new ~a\nuser added on >b ~b\n");
-  rewrite(first);
+  rewrite(first, &edits);
   EXPECT_EQ(sources.file, "include users.conf\n");
+}
+
+TEST_F(UserLinesTest, AnEditLeavesNoOldPasswordOrUserValid) {
+  ServerOptions options;
+  Registry registry;
+  add_server_rows(registry, options);
+  for (const char* edited : {"requirepass new\nuser app on >new\nuser added on >c\n", "aclfile users.acl\n"}) {
+    sources = {"requirepass old\nuser app on >old\nuser gone on >b\n", "", ""};
+    EditTracker edits(sources, registry, fs);
+    Server server;
+    start(server);
+    set(server, "default", {">new"});
+    set(server, "added", {"on", ">temporary"});
+    sources.file = edited;
+    rewrite(server, &edits);
+    EXPECT_EQ(sources.file, edited);
+  }
 }
 
 TEST_F(UserLinesTest, UsersOfAllSourcesComeBackAsTheyAre) {

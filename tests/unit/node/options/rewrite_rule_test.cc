@@ -226,18 +226,22 @@ class EditedInclude : public RewriteRule, public ::testing::WithParamInterface<b
     sources = {fs.content(kFile), GetParam() ? "include more.conf\n" : "", "/etc"};
     auto report = run->start(sources, fs);
     ASSERT_TRUE(report.ok()) << config::check_report(report, kFile);
-    sources.included = report.included;
+    edits.emplace(sources, run->registry, fs);
     warnings = config::start_warnings(report);
   }
-  void set(const char* name, const char* value) { ASSERT_TRUE(run->registry.find(name)->set(value)); }
+  void set(const char* name, const char* value) {
+    ASSERT_TRUE(run->registry.find(name)->set(value));
+    edits->supersede(kFile, {name});
+  }
   std::string get(const char* name) const { return run->registry.find(name)->get(); }
-  void rewrite() {
-    const auto done = config::rewrite_config_file(fs, kFile, run->registry, sources);
+  void rewrite(config::RewriteScope scope = config::RewriteScope::changed) {
+    const auto done = config::rewrite_config_file(fs, kFile, run->registry, sources, scope, {}, &*edits);
     ASSERT_TRUE(done) << done.error().text;
   }
 
   std::optional<Started> run;
   Sources sources;
+  std::optional<config::EditTracker> edits;
   std::vector<std::string> warnings;
 };
 
@@ -287,6 +291,81 @@ TEST_P(EditedInclude, AnOverruledLineIsLoggedUntilItIsEdited) {
     EXPECT_EQ(get("requirepass"), password);
     EXPECT_TRUE(warnings.empty());
   }
+}
+
+TEST_P(EditedInclude, ALaterConfigSetWinsOverAnEdit) {
+  edit("maxmemory 100\n");
+  restart();
+  edit("maxmemory 200\n");
+  set("maxmemory", "100");
+  rewrite();
+  rewrite(config::RewriteScope::role);
+  restart();
+  EXPECT_EQ(get("maxmemory"), "100");
+}
+
+TEST_P(EditedInclude, TheRoleWinsOverAnEdit) {
+  edit("");
+  restart();
+  edit("slaveof 10.0.0.1 1\n");
+  rewrite(config::RewriteScope::role);
+  restart();
+  EXPECT_FALSE(run->options.replicaof);
+}
+
+TEST_P(EditedInclude, EditsOfTheMainFileOutlastRepeatedRewrites) {
+  edit("");
+  fs.put("/etc/old.conf", "maxclients 50\n");
+  fs.put("/etc/new.conf", "databases 3\n");
+  fs.put(kFile, "include old.conf\nrequirepass old\nhz 20\nsave 1 1\nslave-priority 5\n");
+  restart();
+  set("maxmemory", "150");
+  rewrite();
+  const std::string edited =
+      "include new.conf\nrequirepass new\nsave 1 1\nsave 2 2\nreplica-priority 6\ntimeout typo\n";
+  fs.put(kFile, edited);
+  for (int round = 0; round < 3; ++round) {
+    rewrite();
+    EXPECT_EQ(fs.content(kFile), edited);
+  }
+  set("timeout", "9");
+  rewrite();
+  restart();
+  EXPECT_EQ(get("timeout"), "9");
+  EXPECT_EQ(get("requirepass"), "new");
+}
+
+TEST_P(EditedInclude, ASentinelsRewriteSavesOnlyTheRole) {
+  edit("");
+  restart();
+  set("maxmemory", "150");
+  run->options.replicaof = Endpoint{"10.0.0.1", 1};
+  rewrite(config::RewriteScope::role);
+  EXPECT_TRUE(fs.content(kFile).ends_with("REWRITE\nreplicaof 10.0.0.1 1\n")) << fs.content(kFile);
+  rewrite();
+  restart();
+  EXPECT_EQ(get("maxmemory"), "150");
+}
+
+TEST_P(EditedInclude, NoLineIsAddedThatTheEditedFileWouldRefuse) {
+  edit("");
+  restart();
+  set("masterauth", "old");
+  run->options.replicaof = Endpoint{"10.0.0.1", 1};
+  const std::string edited = "cluster-enabled yes\nmasterauth-file /etc/password\n";
+  fs.put(kFile, edited);
+  rewrite();
+  EXPECT_EQ(fs.content(kFile), edited);
+}
+
+TEST_P(EditedInclude, AMissingFileIsWrittenAgain) {
+  edit("");
+  fs.put(kFile, "requirepass secret\n");
+  restart();
+  ASSERT_TRUE(fs.remove(kFile));
+  rewrite(config::RewriteScope::role);
+  restart();
+  EXPECT_EQ(get("requirepass"), "secret");
 }
 
 INSTANTIATE_TEST_SUITE_P(ByFileOrCommandLine, EditedInclude, ::testing::Bool());

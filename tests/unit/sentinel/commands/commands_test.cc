@@ -37,6 +37,7 @@ class FakeHost final : public Host {
     for (Notice& notice : actions.notices) notices.push_back(std::move(notice));
     return saved;
   }
+  void restore_groups() override {}
   bool lags_behind() const override { return file_is_old; }
   bool catching_up() const override { return behind; }
   const ProcessFacts& facts() const override { return facts_; }

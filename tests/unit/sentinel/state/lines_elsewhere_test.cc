@@ -42,6 +42,15 @@ class LinesElsewhere : public ::testing::Test {
   std::optional<ConfigFileStore> store;
 };
 
+TEST_F(LinesElsewhere, AnEditOfAnIncludedSettingAppliesAfterARewrite) {
+  files.put("included.conf", "sentinel auth-pass m old\n");
+  files.put(kConfFile, "sentinel monitor m 127.0.0.1 1 1\ninclude included.conf\n");
+  const PersistentState state = start("");
+  ASSERT_TRUE(store->save(state));
+  files.put("included.conf", "sentinel auth-pass m new\n");
+  EXPECT_EQ(start("").primaries.at(0).settings.auth_pass, "new");
+}
+
 TEST_F(LinesElsewhere, SettingsThatWereChangedSinceStay) {
   files.put("included.conf", "sentinel down-after-milliseconds m 5000\nsentinel auth-pass m old\n");
   files.put(kConfFile, "sentinel monitor m 127.0.0.1 1 1\ninclude included.conf\n");
