@@ -1,6 +1,7 @@
 """DATASET RESTORE replaces the data of a running group with an RDB file, or changes nothing."""
 
 import os
+import re
 import shutil
 import signal
 
@@ -9,7 +10,7 @@ import redis
 
 from cluster import Cluster, node_id
 from faulty_disk import Disk
-from harness import HOLDFAST, REDIS, Group, poll
+from harness import HOLDFAST, REDIS, Group, Workspace, poll
 from test_full_resync import wait_up
 
 pytestmark = pytest.mark.ours
@@ -94,11 +95,38 @@ def test_bad_files_and_paths_change_nothing(space):
     assert "No such file" in refusal(node, "missing.rdb")
     os.mkfifo(node.folder / "fifo")
     assert "not a regular file" in refusal(node, "fifo")
-    for content in (b"", b"no RDB file", good[:-12], good.replace(b"apples", b"apfles"), b"REDIS0099" + good[9:]):
+    for content in (b"", b"no RDB file", good[:-12], good.replace(b"apples", b"apfles"), b"REDIS0099" + good[9:],
+                    good[:9] + b"\xfe\x20"):
         (node.folder / "bad.rdb").write_bytes(content)
-        assert "cannot be loaded, so nothing was restored" in refusal(node, "bad.rdb")
+        error = refusal(node, "bad.rdb")
+        assert "cannot be loaded, so nothing was restored" in error and not re.search("(?i)abort|exiting|fatal", error)
     assert data_of(node) == MISTAKE
     assert node.info("persistence")["kept_data_files"] == 0
+
+
+@pytest.mark.parametrize("policy", ["noeviction", "allkeys-lru"])
+def test_a_file_must_fit_into_maxmemory(space: Workspace, policy: str) -> None:
+    node = space.node("node", RDB + f"maxmemory-policy {policy}\n")
+    with node.client() as client:
+        client.mset({f"big:{i}": "x" * 4000 for i in range(3000)})
+        for i in range(10):
+            client.hset(f"hash:{i}", mapping={field: "x" * 4000 for field in range(200)})
+        client.save()
+        shutil.copy(node.folder / "dump.rdb", node.folder / "big.rdb")
+        client.flushall()
+        back_up_and_spoil(node)
+        client.config_set("maxmemory", "16mb")
+        advice = re.search(r"nothing was restored. Raise maxmemory to more than (\d+)mb", refusal(node, "big.rdb"))
+        assert advice and data_of(node) == MISTAKE
+        client.config_set("maxmemory", f"{int(advice[1]) + 1}mb")
+        assert restore(node, "big.rdb") == "OK"
+        assert client.set("one", "more") and client.dbsize() == 3011
+        client.config_set("maxmemory", "16mb")
+        if policy == "allkeys-lru":  # a full cache can restore its own backup
+            poll(lambda: node.info("memory")["used_memory"] <= 16 << 20, 20, "the eviction has ended")
+            client.save()
+            assert restore(node, "dump.rdb") == "OK"
+    assert restore(node) == "OK" and data_of(node) == BACKUP
 
 
 def test_a_fault_that_only_the_load_finds_brings_the_previous_data_back(space):

@@ -173,9 +173,9 @@ class NullLoader final : public DataLoader {
 }  // namespace
 
 Result<RdbLoad> DatasetLoader::check_rdb(const std::string& path, const std::function<bool()>& wanted,
-                                         const KeyFilter& filter) {
+                                         const KeyFilter& filter, DataLoader* sink) {
   NullLoader nowhere;
-  FilteringLoader filtering(nowhere, filter);
+  FilteringLoader filtering(sink != nullptr ? *sink : nowhere, filter);
   RdbLoadOptions options;
   options.databases = node_->keys().database_count();
   options.limits = node_->config().encodings;

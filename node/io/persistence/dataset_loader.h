@@ -30,7 +30,9 @@ class DatasetLoader {
   // Returns whether a key is to be loaded. A null filter accepts all.
   using KeyFilter = std::function<bool(std::string_view key)>;
   // Returns what a load would find. Fails soon after `wanted` returns false; clients are served meanwhile.
-  Result<RdbLoad> check_rdb(const std::string& path, const std::function<bool()>& wanted, const KeyFilter& filter = {});
+  // The entries go to `sink`, if there is one.
+  Result<RdbLoad> check_rdb(const std::string& path, const std::function<bool()>& wanted, const KeyFilter& filter = {},
+                            DataLoader* sink = nullptr);
   enum class Expired : uint8_t { keep, drop };
   // `merge`: overwrites existing keys with the file's values; without it, an existing key is an error.
   // `loaded_up_to`: called during the load with the offset below which the file will not be read again.

@@ -1,26 +1,59 @@
 #include "node/io/persistence/dataset_restorer.h"
+#include "node/formats/rdb/rdb_decoder.h"
+#include "node/formats/rdb/rdb_format.h"
 
 #include <fcntl.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include <algorithm>
 #include <boost/asio/post.hpp>
 #include <cerrno>
 #include <cstring>
 #include <utility>
 
+#include "common/base/text.h"
 #include "common/log/log.h"
 #include "node/cluster/slots/slot.h"
 #include "node/engine/admission.h"
 #include "node/engine/blocking.h"
 #include "node/engine/cluster_control.h"
 #include "node/engine/commit_gate.h"
+#include "node/engine/evictor.h"
 #include "node/engine/libraries.h"
 #include "node/engine/persistence_control.h"
+#include "node/engine/process_control.h"
 #include "node/io/persistence/counted_source.h"
+#include "node/persistence/dataset_size.h"
 #include "node/transactions/watch_table.h"
 
 namespace holdfast::node {
+
+namespace {
+
+// The reader's errors are those of a Redis that exits, but this node continues.
+std::string_view restore_failure(std::string_view text) {
+  if (text == RdbDecoder::kShortRead) return "it is truncated or damaged";
+  if (text.starts_with("FATAL: Data file was created"))
+    return "it has more databases than this node. Raise `databases`";
+  return text.substr(0, text.rfind(". Aborting now."));
+}
+
+// A backup of a full cache must still fit, although the estimate and the node's overhead vary a little.
+Result<> check_memory(Node& node, uint64_t needed) {
+  constexpr uint64_t kTolerancePercent = 5;
+  const uint64_t limit = node.config().max_memory_bytes;
+  const MemoryLoad load = node.evictor().memory_load();
+  uint64_t replaced = load.not_counted;
+  for (int db = 0; db < node.keys().database_count(); ++db) replaced += node.keys().memory_bytes(db);
+  const uint64_t total = needed + load.used - std::min(load.used, replaced);
+  if (limit == 0 || total <= limit || total - limit <= limit / 100 * kTolerancePercent) return {};
+  return fail(
+      "OOM The file does not fit into maxmemory, so nothing was restored. Raise maxmemory to more than {}mb on every node",
+      (total >> 20) + 1);
+}
+
+}  // namespace
 
 Result<> DatasetRestorer::begin(std::string_view file, Done done) {
   if (job_) return fail("ERR Another DATASET RESTORE is in progress");
@@ -53,15 +86,14 @@ Result<DatasetRestorer::Job> DatasetRestorer::open(std::string_view file) const 
   return Job{.name = *path, .descriptor = owner, .bytes = static_cast<uint64_t>(status.st_size), .done = {}};
 }
 
-// A restore is refused whenever a write would be refused or delayed.
+// A restore is refused whenever a write would be refused or delayed. A lack of memory is the exception, because
+// the restore frees the present data.
 Result<> DatasetRestorer::check_node() const {
   Node& node = *context_.node;
   if (node.is_replica()) return fail("READONLY DATASET RESTORE works only at the primary");
   const WriteStatus status = node.admission().write_status();
   if (status.has(Obstacle::disk)) return fail("{}", node.persistence().write_refusal().value_or("MISCONF"));
-  if (status.has(Obstacle::memory))
-    return fail("OOM The node is over maxmemory, so nothing was restored. Raise it first");
-  if (!status.accepted()) {
+  if (!status.accepted_but_for(Obstacle::memory)) {
     return fail("TRYAGAIN This primary does not accept writes at the moment, so nothing was restored");
   }
   const ClusterControl* cluster = node.cluster();
@@ -83,8 +115,11 @@ Result<> DatasetRestorer::check_file() {
   uint64_t own = 0;
   DatasetLoader::KeyFilter count;
   if (const auto is_own = own_keys()) count = [&own, is_own](std::string_view key) { return is_own(key) && ++own > 0; };
-  const auto file = loader_.check_rdb(job_->path(), [] { return true; }, count);
-  if (!file) return fail("ERR The file cannot be loaded, so nothing was restored: {}", file.error().text);
+  DatasetSize size(context_.clock.wall_now());
+  const bool limited = context_.node->config().max_memory_bytes != 0;
+  const auto file = loader_.check_rdb(job_->path(), [] { return true; }, count, limited ? &size : nullptr);
+  if (!file)
+    return fail("ERR The file cannot be loaded, so nothing was restored: {}", restore_failure(file.error().text));
   if (file->aof_base && file->bytes < job_->bytes)
     return fail("ERR That is an AOF, and only RDB files can be restored");
   if (count && own == 0 && file->keys_loaded > 0) {
@@ -92,6 +127,14 @@ Result<> DatasetRestorer::check_file() {
         "ERR None of the file's {} keys is in this node's slots, so nothing was restored. Is it another shard's?",
         file->keys_loaded);
   }
+  uint64_t needed = size.bytes();
+  // The estimate is for uncompressed values. The node that wrote the file knew how far they shrink.
+  const auto used = file->aux.find(std::string(rdb::kAuxUsedMemory));
+  if (context_.options.value_compression && used != file->aux.end()) {
+    const uint64_t all = parse_uint64(used->second).value_or(UINT64_MAX);
+    needed = std::min(needed, all - std::min<uint64_t>(all, context_.node->process().facts().startup_bytes));
+  }
+  if (auto fits = check_memory(*context_.node, needed); !fits) return fits;
   const auto space = context_.files.space(context_.options.dir);
   if (persistent() && space && space->available + context_.kept_data.facts().bytes < job_->bytes) {
     return fail("ERR The disk has no room to save the restored data, so nothing was restored. Free {} MB",
@@ -179,7 +222,7 @@ void DatasetRestorer::load() {
   if (loaded) {
     log::warning("DATASET RESTORE: the dataset is now the {} keys of {}", total_keys(node.keys()), job_->name);
   } else {
-    job_->outcome = fail("ERR The file cannot be loaded: {}", loaded.error().text);
+    job_->outcome = fail("ERR The file cannot be loaded: {}", restore_failure(loaded.error().text));
     load_kept_data();
     if (context_.io.stopped()) return;
   }
