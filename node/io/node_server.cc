@@ -85,7 +85,10 @@ NodeServer::NodeServer(NodeOptions& options, config::Registry& registry, std::st
   process_.attach(node_, persistence_, replication_.role());
   replication_host_.attach(node_, persistence_, snapshots_);
   replication_host_.on_primary_change([this](const auto& primary) { config_.primary_changed(primary); });
-  replication_host_.on_identity_change([this] { links_.history_changed(); });
+  replication_host_.on_identity_change([this] {
+    links_.history_changed();
+    if (awaits_resync_) process_.run_soon([this] { check_resync(); });
+  });
   server_.on_unpause([this] { replication_.pause_ended(); });
   server_.on_acknowledge([this] { return replication_.role().may_acknowledge(); });
   node_.commit_gate().on_confirm([this] { replication_.role().strict().confirm(); });
@@ -208,10 +211,7 @@ void NodeServer::write_pid_file() {
 }
 
 Result<> NodeServer::serve() {
-  if (auto loaded = persistence_.load(); !loaded) {
-    log::warning("{}", loaded.error().text);
-    return loaded;
-  }
+  if (auto loaded = load_dataset(); !loaded) return loaded;
   if (io_.stopped()) {
     if (cluster_ != nullptr) cluster_->close();
     return {};
@@ -227,6 +227,7 @@ Result<> NodeServer::serve() {
   const bool supersedes = replication_.role().loaded(!persistence_.loaded_history(), persistence_.seal().origin());
   const HistoryPosition branch{replication_.stream().id(), replication_.stream().offset()};
   persistence_.seal().adopt(persistence_.aof().file(), supersedes ? std::optional(branch) : std::nullopt);
+  hold_former_primary();
   if (auto joined = join_cluster(); !joined) return joined;
   log_ready();
   start_ticking();
@@ -334,13 +335,16 @@ void NodeServer::configure_parts() {
   server_.limit_client_memory(client_memory_limit(options_));
   links_.limit_memory(options_.proxy_receipts_memory);
   lazy_free_.limit_memory(options_.maxmemory.bytes);
-  node_.configure(node_config(options_));
+  NodeConfig engine = node_config(options_);
+  if (awaits_resync_) engine.serve_stale_data = false;
+  node_.configure(engine);
   set_double_format(node_.config().double_format());
   node_.set_hz(hz_);
   purge_.set_running(options_.jemalloc_bg_thread);
   if (options_.compaction != compactor_.config()) compactor_.configure(options_.compaction);
   compression_.set_enabled(options_.value_compression);
   ReplicationConfig replication = replication_config(options_);
+  if (awaits_resync_) replication.priority = 0;
   if (options_.tls.replication) replication.encryption = &tls_;
   replication.file_passwords = &masterauth_file_.passwords();
   replication_.set_bound_addresses(options_.bind);
@@ -454,6 +458,7 @@ void NodeServer::tick() {
   if (node_.active_expiry().running()) background_.want(expiry_, ExpiryCycle::share(options_.engine.expire_effort));
   if (node_.invalidations().must_tidy()) background_.want(tracked_keys_, kTidyingShare);
   if (const double share = node_.script_garbage_share(); share > 0) background_.want(script_garbage_, share);
+  check_resync();
   links_.tick();
   compactor_.tick();
   compression_.tick();

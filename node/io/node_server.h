@@ -59,6 +59,10 @@ class NodeServer {
   Result<> join_cluster();
   void share_connections();
   Result<> serve();  // loads the data set, and runs until a shutdown
+  Result<> load_dataset();
+  bool group_has_data();
+  void hold_former_primary();
+  void check_resync();
   void start_stream();
   void write_pid_file();
   void tune_process();
@@ -115,6 +119,7 @@ class NodeServer {
   boost::asio::signal_set signals_;
   Timer tick_timer_, publish_timer_;
   bool started_ = false;
+  bool awaits_resync_ = false;  // damaged files were set aside, and the node has yet to get its data back
   bool has_pid_file_ = false;
   bool http_waits_ = false;  // the HTTP server could not start for lack of a thread
   bool interrupted_ = false;

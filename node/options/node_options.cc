@@ -84,7 +84,7 @@ void add_snapshot_rows(Registry& r, NodeOptions& o) {
       "What to do when an RDB file contains a module value or an unsupported type: refuse to load "
       "the file, or skip the key.");
   r.integer("kept-data-max-files", o.kept_data.files_max, 0, kIntMax, kMutable | kOwn,
-            "Maximum number of kept files of each kind (replaced, cut, unnamed, dump); 0 disables kept data.");
+            "Maximum number of kept files of each kind (replaced, cut, unnamed, dump, damaged); 0 disables kept data.");
   r.integer("kept-data-max-days", o.kept_data.days_max, 0, kIntMax, kMutable | kOwn,
             "Days after which kept data is deleted; 0 means never.");
   r.memory("kept-data-max-size", o.kept_data.bytes_max, 0, kMemoryMax, kMutable | kOwn,

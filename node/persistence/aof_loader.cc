@@ -12,6 +12,7 @@
 #include "node/formats/aof/aof_torn_turn.h"
 #include "node/formats/aof/aof_transactions.h"
 #include "node/formats/rdb/byte_stream.h"
+#include "node/persistence/damage.h"
 
 namespace holdfast::node {
 
@@ -105,7 +106,8 @@ Result<size_t> Loader::find_last(const std::vector<AofFile>& files) {
   for (size_t i = 0; i < files.size(); ++i) {
     auto file = fs_.open(join_path(directory_, files[i].name), FileSystem::Mode::read);
     if (!file && file.error().code == ENOENT) {
-      return fail("The AOF file {} is in the manifest but it does not exist: {}", files[i].name, std::strerror(ENOENT));
+      return damage(
+          fail("The AOF file {} is in the manifest but it does not exist: {}", files[i].name, std::strerror(ENOENT)));
     }
     if (!file) {
       return fail("Fatal error: can't open the append log file {} for reading: {}", files[i].name, file.error().text);
@@ -153,8 +155,9 @@ Result<uint64_t> Loader::load_preamble(File& file, const AofFile& entry) {
   FileSource source(file);
   auto loaded = load_rdb(source, data_, options);
   if (!loaded) {
-    return fail("Error reading the RDB preamble of the AOF file {}, AOF loading aborted: {}", name_,
-                loaded.error().text);
+    return damage(
+        fail("Error reading the RDB preamble of the AOF file {}, AOF loading aborted: {}", name_, loaded.error().text),
+        loaded.error());
   }
   log_rdb_load(*loaded);
   if (options_.on_libraries) options_.on_libraries(loaded->libraries);
@@ -176,7 +179,8 @@ Result<> Loader::load_commands(File& file, uint64_t offset, bool last) {
   while (true) {
     const auto item = reader.next();
     if (!item) {
-      return fail("Unrecoverable error reading the append only file {}: {}", name_, item.error().text);
+      return damage(fail("Unrecoverable error reading the append only file {}: {}", name_, item.error().text),
+                    item.error());
     }
     if (auto done = progress(reader.offset()); !done) return done;
     switch (*item) {
@@ -187,7 +191,8 @@ Result<> Loader::load_commands(File& file, uint64_t offset, bool last) {
         break;
       case AofCommandReader::Item::annotation:
         if (const auto torn = last ? begins_torn_turn(reader, finder) : false; !torn) {
-          return fail("Unrecoverable error reading the append only file {}: {}", name_, torn.error().text);
+          return damage(fail("Unrecoverable error reading the append only file {}: {}", name_, torn.error().text),
+                        torn.error());
         } else if (*torn) {
           return cut_turn(reader.offset());
         }
@@ -211,15 +216,15 @@ Result<> Loader::load_commands(File& file, uint64_t offset, bool last) {
 
 Result<> Loader::refuse_corrupt(const AofCommandReader& reader, std::string_view reason) const {
   if (const std::string_view found = reader.changed_line_end(); !found.empty()) {
-    return fail(
+    return damage(fail(
         "Bad file format reading the append only file {}: its line ends are {} instead of CR LF from offset {} on, as git "
         "or a text transfer changes them. Copy the original file here in binary mode",
-        name_, found, reader.offset());
+        name_, found, reader.offset()));
   }
-  return fail(
-      "Bad file format reading the append only file {}: make a backup of your AOF file, then use "
-      "./redis-check-aof --fix <filename.manifest> (at offset {}: {})",
-      name_, reader.offset(), reason);
+  return damage(
+      fail("Bad file format reading the append only file {}: make a backup of your AOF file, then use "
+           "./redis-check-aof --fix <filename.manifest> (at offset {}: {})",
+           name_, reader.offset(), reason));
 }
 
 Result<> Loader::load_command(AofCommandReader& reader) {
@@ -255,7 +260,8 @@ Result<> Loader::load_command(AofCommandReader& reader) {
     }
   }
   if (!done)
-    return fail("{} reading the append only file {} (at offset {})", done.error().text, name_, reader.offset());
+    return damage(fail("{} reading the append only file {} (at offset {})", done.error().text, name_, reader.offset()),
+                  done.error());
   load_.commands += *done;
   if (!counts_ && !iequals(argv[0], "SELECT")) load_.replication_exact = false;
   return {};
@@ -324,13 +330,14 @@ Result<> Loader::cut_turn(uint64_t valid_bytes) {
 
 Result<> Loader::cut_tail(uint64_t valid_bytes, bool last) {
   log::warning("!!! Warning: short read while loading the AOF file {}!!!", name_);
-  if (!last) return fail("Fatal error: the truncated file is not the last file ({} ends inside a command)", name_);
+  if (!last)
+    return damage(fail("Fatal error: the truncated file is not the last file ({} ends inside a command)", name_));
   if (!options_.load_truncated) {
-    return fail(
+    return damage(fail(
         "Unexpected end of file reading the append only file {}. You can: 1) Make a backup of your AOF file, then use "
         "./redis-check-aof --fix <filename.manifest>. 2) Alternatively you can set the 'aof-load-truncated' "
         "configuration option to yes and restart the server.",
-        name_);
+        name_));
   }
   if (auto kept = keep_tail(valid_bytes); !kept) return kept;
   log::warning("AOF {} loaded anyway because aof-load-truncated is enabled", name_);

@@ -10,6 +10,7 @@
 #include "common/base/text.h"
 #include "common/log/log.h"
 #include "node/formats/aof/aof_format.h"
+#include "node/persistence/damage.h"
 
 namespace holdfast::node {
 
@@ -53,7 +54,7 @@ Result<> AppendOnlyFile::read_manifest() {
       return fail("Fatal error: can't open the AOF manifest file {} for reading: {}", names_.manifest(),
                   text.error().text);
     auto manifest = AofManifest::parse(*text);
-    if (!manifest) return fail("*** FATAL AOF MANIFEST FILE ERROR ***\n{}", manifest.error().text);
+    if (!manifest) return damage(fail("*** FATAL AOF MANIFEST FILE ERROR ***\n{}", manifest.error().text));
     manifest_ = std::move(*manifest);
     manifest_outdated_ = !text->ends_with('\n');  // redis-server refuses it
   }
@@ -398,10 +399,10 @@ Result<> AppendOnlyFile::do_without_manifest(bool beside_rdb) {
     lost |= (*file)->size().value_or(1) > 0;
   }
   if (lost) {
-    return fail(
+    return damage(fail(
         "Fatal error: the AOF manifest file {} is missing, but {} holds files of an append-only file: {}. Restore the "
         "manifest, or move these files away to start without them.",
-        names_.manifest(), options_.folder, found);
+        names_.manifest(), options_.folder, found));
   }
   if (base.empty() || beside_rdb) return {};
   log::notice("There is no AOF manifest file {}: starting with the base {}", names_.manifest(), base);
@@ -459,6 +460,16 @@ void AppendOnlyFile::remove_leftovers() {
       log::notice("Removed the temporary file {} of an earlier run", name);
     }
   }
+}
+
+std::vector<std::string> AppendOnlyFile::files_on_disk() const {
+  std::vector<std::string> paths;
+  for (const std::string& name : fs_.list(folder_path()).value_or(std::vector<std::string>())) {
+    if (names_.sequence_of(name) || manifest_.mentions(name) || name == names_.journal())
+      paths.push_back(path_of(name));
+  }
+  if (fs_.exists(path_of(names_.manifest()))) paths.push_back(path_of(names_.manifest()));
+  return paths;
 }
 
 // Moves bases and increments away that are not `ours`, because the log would overwrite them. An interrupted rewrite

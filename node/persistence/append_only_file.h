@@ -151,6 +151,9 @@ class AppendOnlyFile final : public EffectSink {
   std::string folder_path() const { return join_path(directory_, options_.folder); }
   std::vector<std::string> files() const;  // the paths of what the log consists of, in order
 
+  // Returns the paths of all files that a start could load, also if the manifest is unreadable. The manifest comes last.
+  std::vector<std::string> files_on_disk() const;
+
  private:
   AofOffset offset_of(uint64_t writer_bytes) const { return AofOffset{offset_base_ + writer_bytes}; }
   std::string path_of(std::string_view name) const { return join_path(folder_path(), name); }

@@ -4,21 +4,9 @@
 
 #include "common/base/ip_address.h"
 #include "common/base/text.h"
+#include "node/role/info_field.h"
 
 namespace holdfast::node {
-
-namespace {
-
-// Returns the value of one line of INFO; empty if there is none.
-std::string_view info_field(std::string_view info, std::string_view name) {
-  for (std::string_view line : split(info, '\n')) {
-    if (line.ends_with('\r')) line.remove_suffix(1);
-    if (line.starts_with(name) && line.substr(name.size()).starts_with(':')) return line.substr(name.size() + 1);
-  }
-  return {};
-}
-
-}  // namespace
 
 StepDown::Group* StepDown::group_of(std::string_view name) {
   const auto found = std::ranges::find(groups_, name, &Group::name);

@@ -1,6 +1,7 @@
 #include "node/formats/rdb/rdb_reader.h"
 
 #include <algorithm>
+#include <cerrno>
 #include <map>
 #include <set>
 #include <string_view>
@@ -155,7 +156,7 @@ bool Reader::read_opcode(uint8_t opcode, bool& ended) {
     case rdb::kFunction2:
       return read_function();
     case rdb::kFunctionPreGa:
-      return in_.failed({"Pre-release function format not supported.", 0});
+      return in_.failed({"Pre-release function format not supported.", ENOTSUP});
     case rdb::kModuleAux:
       return read_module_aux();
     case rdb::kIdle:
@@ -232,7 +233,7 @@ bool Reader::read_select_db() {
     return in_.failed({fmt::format("FATAL: Data file was created with a Redis server configured to handle more than {} "
                                    "databases. Exiting",
                                    options_.databases),
-                       0});
+                       ENOTSUP});
   }
   db_ = static_cast<int>(db);
   if (!load_.replication) find_replication();  // its fields stand before the first database
@@ -331,7 +332,7 @@ bool Reader::read_foreign_entry(const RdbValueType& type) {
              "Key {} in DB {} is {}, which this server does not support. Delete it on the server that wrote the file{}",
              in_quotes(key_), db_, description,
              type.skip != nullptr ? ", or set `load-foreign-values skip` to leave such keys out" : ""),
-         0});
+         ENOTSUP});
   }
   if (!type.skip(in_)) return false;
   use_.reset();
@@ -402,7 +403,8 @@ bool begins_as_rdb(std::string_view first_bytes) {
 Result<int> rdb_version(std::string_view header) {
   const bool valkey = header.starts_with(rdb::kValkeyMagic);
   if (header.starts_with(rdb::kCompressedMagic) || header.starts_with(rdb::kEarlyCompressedMagic)) {
-    return fail("The file is compressed as a whole: save it with `rdbcompression yes` on the Valkey that wrote it");
+    return std::unexpected(Error{
+        "The file is compressed as a whole: save it with `rdbcompression yes` on the Valkey that wrote it", ENOTSUP});
   }
   if (!begins_as_rdb(header)) return fail("Wrong signature trying to load DB from file");
   const std::string_view digits = header.substr((valkey ? rdb::kValkeyMagic : rdb::kMagic).size());
@@ -414,8 +416,10 @@ Result<int> rdb_version(std::string_view header) {
   const int least = valkey ? rdb::kMinValkeyVersion : rdb::kMinVersion;
   const int most = valkey ? rdb::kMaxValkeyVersion : rdb::kMaxVersion;
   if (version < least || version > most) {
-    return fail("Can't handle RDB format version {}{}: this server reads versions {} to {}", version,
-                valkey ? " of Valkey" : "", least, most);
+    return std::unexpected(
+        Error{fmt::format("Can't handle RDB format version {}{}: this server reads versions {} to {}", version,
+                          valkey ? " of Valkey" : "", least, most),
+              ENOTSUP});
   }
   return version;
 }

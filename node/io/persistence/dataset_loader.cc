@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <array>
+#include <cerrno>
 
 #include "common/base/text.h"
 #include "common/log/log.h"
@@ -219,7 +220,9 @@ Result<std::optional<AofLoad>> DatasetLoader::replay(AppendOnlyFile& aof) {
     if (options_.key_load_delay.count() != 0 && number) [[unlikely]]
       slow.wait();
     if (node_->execute_from_log(session, argv, number.value_or(Node::kAlone))) return {};
-    return fail("{}", why_not_executed(argv, session.reply().buffer(), node_->keys().database_count()));
+    // Too few `databases` are no damage to the file.
+    return std::unexpected(Error{why_not_executed(argv, session.reply().buffer(), node_->keys().database_count()),
+                                 iequals(argv[0], "SELECT") ? ENOTSUP : 0});
   };
   AofLoadOptions options;
   options.beside_rdb = !options_.dbfilename.empty() && fs_.exists(join_path(options_.dir, options_.dbfilename));

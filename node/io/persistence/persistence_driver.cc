@@ -4,8 +4,11 @@
 
 #include "common/fs/spare_room.h"
 #include "common/log/log.h"
+#include "node/engine/foreign_migrations.h"
 #include "node/engine/libraries.h"
+#include "node/engine/link_control.h"
 #include "node/io/persistence/counted_source.h"
+#include "node/persistence/damage.h"
 
 namespace holdfast::node {
 
@@ -152,6 +155,7 @@ Result<> PersistenceDriver::load() {
   }
   if (!loaded) {
     context_.seal.load_failed();
+    found_damage_ = is_damage(loaded.error());
     return loaded;
   }
   rdb_.dataset_loaded();
@@ -159,6 +163,31 @@ Result<> PersistenceDriver::load() {
   if (total_keys(context_.node->keys()) > 0)
     log::notice("DB loaded from {}: {:.3f} seconds", options_.appendonly ? "append only file" : "disk", took);
   return {};
+}
+
+// The RDB file goes first, because without the AOF it could pass for a backup. The manifest goes last, so that a start
+// after a crash in between finds the AOF damaged again.
+Result<> PersistenceDriver::start_without_files() {
+  std::vector<std::string> paths = options_.appendonly ? aof_.file().files_on_disk() : std::vector<std::string>();
+  if (!options_.dbfilename.empty() && context_.files.exists(rdb_.path())) {
+    if (auto claimed = rdb_.claim(); !claimed) return claimed;
+    paths.insert(paths.begin(), rdb_.path());
+  }
+  for (const std::string& path : paths) {
+    const auto kept = context_.kept_data.take(path, {.kind = "damaged",
+                                                     .label = path.substr(path.rfind('/') + 1),
+                                                     .reason = "a full sync replaces this node's damaged data files"});
+    if (!kept) return fail("Can't move {} to kept-data: {}", path, kept.error().text);
+    if (auto removed = kept->empty() ? context_.files.remove(path) : Result<>(); !removed) return removed;
+  }
+  Node& node = *context_.node;
+  node.keys().flush(-1);
+  node.libraries().clear();
+  node.foreign_migrations().clear();
+  if (LinkControl* links = node.links()) links->load({});
+  loaded_position_.reset();
+  loaded_history_.reset();
+  return load();
 }
 
 Result<> PersistenceDriver::load_rdb() {
@@ -176,7 +205,7 @@ Result<> PersistenceDriver::load_rdb() {
   auto loaded = loader_.load_rdb(rdb_.path(), keeps ? DatasetLoader::Expired::keep : DatasetLoader::Expired::drop);
   if (!loaded) {
     if (!context_.io.stopped()) log::warning("Fatal error loading the DB, check server logs. Exiting.");
-    return fail("{}", loaded.error().text);
+    return damage(fail("{}", loaded.error().text), loaded.error());
   }
   if (loaded->keys_foreign > 0) keep_file_with_skipped_keys(rdb_.path(), options_.dbfilename);
   context_.seal.loaded_rdb(loaded->replication);

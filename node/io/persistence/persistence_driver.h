@@ -32,8 +32,11 @@ class PersistenceDriver final : public PersistenceControl {
   // points, the RDB file is claimed when it is written. Fails if another node holds a file, or if dbfilename is a directory.
   Result<> claim_first_files();
   // Loads the AOF if it is enabled, and otherwise the RDB file. Call it at startup. Clients get -LOADING meanwhile. After
-  // a failure, the process must exit.
+  // a failure, the process must exit or call start_without_files().
   Result<> load();
+  bool found_damage() const { return found_damage_; }  // that is why load() has failed
+  // Moves the data files to kept data, drops what was loaded from them, and starts with an empty dataset.
+  Result<> start_without_files();
   // Returns the replication position of the loaded dataset.
   const std::optional<ReplicationPosition>& loaded_position() const { return loaded_position_; }
   // Returns the replication ID of the loaded dataset if its offset is unknown.
@@ -95,6 +98,7 @@ class PersistenceDriver final : public PersistenceControl {
   Instant kept_data_refreshed_;
   std::optional<ReplicationPosition> loaded_position_;
   std::optional<RunId> loaded_history_;
+  bool found_damage_ = false;
   bool finished_whole_ = true;
   bool all_on_disk_ = false;
 };

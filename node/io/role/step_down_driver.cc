@@ -6,6 +6,12 @@
 namespace holdfast::node {
 
 void StepDownDriver::ask(const Endpoint& node, RoleLinks::Answered done) {
+  const net::RespLink::Command commands[] = {{"ROLE"}, {"INFO", "replication"}};
+  ask(node, commands, std::move(done));
+}
+
+void StepDownDriver::ask(const Endpoint& node, std::span<const net::RespLink::Command> commands,
+                         RoleLinks::Answered done) {
   constexpr Millis kPatience{1000};  // for connecting and for both replies
   done_ = std::move(done);
   link_ = net::RespLink::open(
@@ -18,7 +24,6 @@ void StepDownDriver::ask(const Endpoint& node, RoleLinks::Answered done) {
       return log::notice("AUTH at {}:{}: {}", node.host, node.port, resp::without_arguments(reply.text));
     }
   });
-  const net::RespLink::Command commands[] = {{"ROLE"}, {"INFO", "replication"}};
   link_->send(commands, [this](std::span<const resp::Reply> replies) { finish(replies); });
 }
 

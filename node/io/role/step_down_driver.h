@@ -18,6 +18,8 @@ class StepDownDriver final : private net::RespLink::Handler {
   ~StepDownDriver() override { cancel(); }
 
   void ask(const Endpoint& node, RoleLinks::Answered done);
+  // Sends other commands than ROLE and INFO.
+  void ask(const Endpoint& node, std::span<const net::RespLink::Command> commands, RoleLinks::Answered done);
   void cancel();
 
  private:

@@ -1,0 +1,20 @@
+// The syntax of one entry of group-members. Pure.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string_view>
+
+#include "common/base/endpoint.h"
+
+namespace holdfast {
+
+struct MemberAddress {
+  Endpoint node{"", 6379};     // port 0: the host is a load balancer in front of the sentinels
+  uint16_t sentinel_port = 0;  // 0: not given
+};
+
+// Parses "host[:node-port[:sentinel-port]]". An IPv6 address needs brackets if a port follows.
+std::optional<MemberAddress> parse_member_address(std::string_view text);
+
+}  // namespace holdfast
