@@ -15,4 +15,12 @@ namespace holdfast {
 std::string format_resignation(const RunId& sentinel);
 std::optional<RunId> parse_resignation(std::string_view text);
 
+// A sentinel publishes this on the same channel if asking it again is pointless, so that the primary need not wait.
+struct HandoverRefusal {
+  RunId sentinel;
+  bool paused = false;  // an operator has turned failovers off; otherwise the sentinel reaches no replica
+};
+std::string format_handover_refusal(const HandoverRefusal& refusal);
+std::optional<HandoverRefusal> parse_handover_refusal(std::string_view text);
+
 }  // namespace holdfast

@@ -56,6 +56,8 @@ class ProcessControl {
   // Begins to shut down. When it cannot (saving failed), `failed` is called, perhaps at once, with the error text.
   virtual void shutdown(const ShutdownRequest& request, std::function<void(std::string_view error)> failed) = 0;
   virtual bool abort_shutdown() = 0;  // false: none is in progress
+  // Passes on a message of the sentinels' channel, where they reply to a primary that asks for a handover.
+  virtual void heard_sentinel(std::string_view /*message*/) {}
   // Ends the process at once, without saving: the data cannot be trusted any more, and the configuration asks for this.
   virtual void panic(std::string_view why) = 0;
 

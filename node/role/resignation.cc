@@ -4,6 +4,10 @@
 
 namespace holdfast::node {
 
+void Resignation::refused(const HandoverRefusal& refusal) {
+  if (refusal.sentinel == asked_) refusal_ = refusal;
+}
+
 Resignation::Step Resignation::poll(Instant now, const State& state) {
   if (state.replica) {
     if (!handed_over_at_) handed_over_at_ = now;
@@ -21,6 +25,14 @@ Resignation::Step Resignation::poll(Instant now, const State& state) {
   }
   if (now >= deadline_) return {.act = Act::end, .reason = "no replica took over in time"};
   if (state.fenced && rounds_ > 0) return {};
+  // A sentinel may not have found a replica that has just connected.
+  const auto refusal = std::exchange(refusal_, std::nullopt);
+  if (refusal && (refusal->paused || !state.has_replica)) {
+    if (++refusals_ == round_size_) {
+      return {.act = Act::end, .reason = refusal->paused ? "failovers are paused" : "no replica is running"};
+    }
+    if (!to_ask_.empty()) next_at_ = now;
+  }
   // After a failed handover, a sentinel that has not been asked yet need not wait. Each attempt pauses the writes, so
   // repeated ones do.
   const bool has_failed = std::exchange(was_failing_over_, false);
@@ -32,12 +44,14 @@ Resignation::Step Resignation::poll(Instant now, const State& state) {
     to_ask_ = sentinels_();
     std::ranges::reverse(to_ask_);
     ++rounds_;
+    round_size_ = to_ask_.size();
+    refusals_ = 0;
   }
   if (to_ask_.empty()) return {};
   next_at_ = now + (rounds_ == 1 ? kResponse : kLaterResponse);
-  const RunId sentinel = to_ask_.back();
+  asked_ = to_ask_.back();
   to_ask_.pop_back();
-  return {.act = Act::ask, .sentinel = sentinel};
+  return {.act = Act::ask, .sentinel = asked_};
 }
 
 }  // namespace holdfast::node

@@ -5,6 +5,7 @@
 //
 // This node goes on taking writes until FAILOVER holds them back. If no sentinel responds (redis-sentinel does not know the
 // message) or none succeeds, it ends as the primary. While there is hope, it asks them again until its time is over.
+// It gives up immediately if all of them refuse.
 #pragma once
 
 #include <cstdint>
@@ -15,6 +16,7 @@
 #include <vector>
 
 #include "common/base/run_id.h"
+#include "common/hello/resignation.h"
 #include "common/time/clock.h"
 
 namespace holdfast::node {
@@ -31,6 +33,7 @@ class Resignation {
     bool confirmed = false;     // a sentinel has confirmed the role since
     bool fenced = false;        // strict mode: a sentinel is draining or has fenced this node
     bool may_succeed = false;   // see RoleMachine::handover_may_succeed()
+    bool has_replica = false;   // one is connected
   };
   enum class Act : uint8_t {
     wait,   // poll again
@@ -49,10 +52,14 @@ class Resignation {
       : sentinels_(std::move(sentinels)), deadline_(now + timeout), next_at_(now) {}
 
   Step poll(Instant now, const State& state);
+  void refused(const HandoverRefusal& refusal);
 
  private:
   std::function<std::vector<RunId>()> sentinels_;
-  std::vector<RunId> to_ask_;  // the rest of this round, the next one last
+  std::vector<RunId> to_ask_;               // the rest of this round, the next one last
+  RunId asked_;                             // the last one
+  std::optional<HandoverRefusal> refusal_;  // its reply
+  size_t round_size_ = 0, refusals_ = 0;
   unsigned rounds_ = 0;
   Instant deadline_;  // for the hand-over to be complete
   Instant next_at_;   // when to ask the next sentinel

@@ -85,7 +85,8 @@ Nanos SourceGuard::wait(const Self& self, const Source& source, Hold hold) const
   const bool is_stranger = hold == Hold::unrelated && !own.history.empty() && source.identity && source.identity->group;
   if (!own.group && !is_stranger && hold != Hold::restore) return Nanos(0);
   if (config_.strict || (config_.guard_empty_primary && hold == Hold::unrelated)) return Nanos::max();
-  return self.supervised ? Nanos(kSupervisedWait) : Nanos(config_.recovery_timeout);
+  // A restore claim shows that sentinels exist, although an operator may start them after the nodes.
+  return self.supervised || hold == Hold::restore ? Nanos(kSupervisedWait) : Nanos(config_.recovery_timeout);
 }
 
 SourceGuard::Verdict SourceGuard::Holding::renew(const RunId& source, Hold reason, Nanos wait, Instant now) {

@@ -5,6 +5,7 @@
 #include "node/engine/cluster_control.h"
 #include "node/engine/link_control.h"
 #include "node/engine/node.h"
+#include "node/engine/process_control.h"
 
 namespace holdfast::node {
 namespace {
@@ -19,6 +20,7 @@ void publish(Call& call) {
   const int64_t receivers = call.server.pubsub.publish(call.args[1], call.args[2]);
   if (call.args[1] == kHelloChannel && call.origin == Origin::client) {
     call.node.replication().heard_hello(call.session, call.args[2]);
+    call.node.process().heard_sentinel(call.args[2]);
   }
   pass_on(call, false);
   call.reply.integer(receivers);

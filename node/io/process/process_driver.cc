@@ -189,6 +189,11 @@ bool ProcessDriver::begin_handover() {
   return true;
 }
 
+void ProcessDriver::heard_sentinel(std::string_view message) {
+  if (!resignation_) return;
+  if (const auto refusal = parse_handover_refusal(message)) resignation_->refused(*refusal);
+}
+
 void ProcessDriver::look_again_at_handover() {
   handover_timer_.expires_after(kHandoverLook);
   handover_timer_.async_wait([this](boost::system::error_code error) {
@@ -209,7 +214,8 @@ void ProcessDriver::go_on_handing_over() {
                      .failing_over = role.failing_over(),
                      .confirmed = role.handover_confirmed(),
                      .fenced = role.write_status(clock_.now()).has(Obstacle::draining, Obstacle::fenced),
-                     .may_succeed = role_->handover_may_succeed()});
+                     .may_succeed = role_->handover_may_succeed(),
+                     .has_replica = !role.report().replicas.empty()});
   switch (step.act) {
     case Resignation::Act::wait:
       break;

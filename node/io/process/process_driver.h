@@ -35,6 +35,7 @@ class ProcessDriver final : public ProcessControl {
 
   void shutdown(const ShutdownRequest& request, std::function<void(std::string_view error)> failed) override;
   bool abort_shutdown() override;
+  void heard_sentinel(std::string_view message) override;
   void panic(std::string_view why) override;
   // Shuts down for a signal. While DEBUG PAUSE-CRON is on, waits until it ends: Redis handles signals in its cron. Under
   // systemd tries again if it fails, since systemd asks only once, and kills the process in the end.

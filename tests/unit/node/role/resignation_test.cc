@@ -67,6 +67,19 @@ TEST_F(ResignationTest, KeepsAskingUntilTheDeadlineWhileThereIsHope) {
   EXPECT_EQ(step.reason, "no replica took over in time");
 }
 
+TEST_F(ResignationTest, EndsImmediatelyOnceAllSentinelsHaveRefused) {
+  const Resignation::State state{.may_succeed = true, .has_replica = true};
+  poll(Nanos(0), state);
+  resignation_.refused(parse_handover_refusal(format_handover_refusal({id_of('1'), true})).value());
+  EXPECT_EQ(poll(Millis(1), state).sentinel, id_of('2'));
+  resignation_.refused({id_of('1'), true});
+  EXPECT_EQ(poll(Millis(1), state).act, Next::wait);
+  resignation_.refused({id_of('2'), false});
+  EXPECT_EQ(poll(Millis(1), state).act, Next::wait) << "it has yet to find the replica";
+  resignation_.refused({id_of('2'), false});
+  EXPECT_EQ(poll(Millis(1), {.may_succeed = true}).reason, "no replica is running");
+}
+
 TEST_F(ResignationTest, WaitsForSentinelsThatAreReconnecting) {
   watching_.clear();
   EXPECT_EQ(poll(Nanos(0), {.may_succeed = true}).act, Next::wait);
