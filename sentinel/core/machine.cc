@@ -7,6 +7,7 @@
 #include "common/hello/resignation.h"
 #include "sentinel/core/detection/detect.h"
 #include "sentinel/core/failover/primary_switch.h"
+#include "sentinel/core/leaving_primary.h"
 #include "sentinel/core/monitored/strict_keepers.h"
 #include "sentinel/core/one_process.h"
 #include "sentinel/core/own_host.h"
@@ -322,7 +323,9 @@ void Machine::hello_on_link(Step& step, LinkId id, std::string_view text) {
   MonitoredPrimary* p = step.primaries.with_id(owner->primary);
   if (p != nullptr && !NodeObserver::speaks_for_group(*p, *owner->node)) return;
   if (const auto asked = parse_resignation(text)) {
-    if (asked == step.setup.run_id && p != nullptr && owner->node == p->node.get()) replace_leaving(step, *p);
+    if (asked == step.setup.run_id && p != nullptr && owner->node == p->node.get()) {
+      replace_leaving_primary(step, *p, failovers_, connections_);
+    }
     return;
   }
   if (text.starts_with(kRecordNotice)) {
@@ -330,12 +333,6 @@ void Machine::hello_on_link(Step& step, LinkId id, std::string_view text) {
     return;
   }
   hello(step, text, owner->node->address);
-}
-
-// The primary was told to stop. It waits for a replica to take over without loss, and ends in any case.
-void Machine::replace_leaving(Step& step, MonitoredPrimary& p) {
-  const Result<> ordered = failovers_.order(step, p, {.coordinated = true});
-  step.notify(Event::leaving, p, ordered ? "" : fmt::format(" #{}", ordered.error().text));
 }
 
 void Machine::resolved(Step& step, const std::string& name, const std::vector<std::string>& addresses) {

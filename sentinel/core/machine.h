@@ -73,7 +73,6 @@ class Machine {
   MonitoredPrimary* joined_group() const;  // null if there is none
   void rejoin(Step& step, const RunId& group_id);
   void adopt(Step& step, const NewConfiguration& news);
-  void replace_leaving(Step& step, MonitoredPrimary& p);
   void replied_by_peer(Step& step, Peer& peer, const PendingRequest& request, std::span<const Reply> replies);
   void replied_by_node(Step& step, MonitoredPrimary& p, Node& node, const PendingRequest& request,
                        std::span<const Reply> replies);

@@ -7,9 +7,11 @@ import time
 import pytest
 import redis
 
-from harness import HOLDFAST, REDIS, SLOW, Group, poll, time_limit
+from harness import HOLDFAST, REDIS, SLOW, Group, Workspace, poll, time_limit
 from planned_load import Load
+from test_dataset_restore import AOF, BACKUP, MISTAKE, RDB, back_up_and_spoil, wait_data
 from test_long_ends import Systemd
+from test_planted_files import plant
 
 pytestmark = pytest.mark.ours
 PATIENT = 60_000  # down-after-milliseconds that no test waits for
@@ -169,3 +171,38 @@ def test_a_node_that_cannot_save_hands_over_all_the_same(space):
     poll(lambda: old.client().get("key") == "newer", 10, "the old primary lives on as a replica")
     old.cli("SHUTDOWN", "NOSAVE", "FORCE")
     assert old.wait_exit() == 0
+
+
+@pytest.mark.parametrize("strict", [False, pytest.param(True, marks=pytest.mark.long)])
+def test_it_stays_the_primary_while_failovers_are_paused(space: Workspace, strict: bool) -> None:
+    group = Group(space, strict=strict, node_conf=AOF + "shutdown-handover-timeout 600\n")
+    old = group.primary
+    poll(lambda: old.info("replication")["group_id"], 20, "the group has an ID")
+    for sentinel in group.sentinels:
+        sentinel.cli("SENTINEL", "SET", group.name, "quorum", 99)
+    old.stop()
+    assert "Handover before shutdown: failovers are paused" in old.log()
+    back = space.node(old.name, port=old.port)
+    poll(lambda: back.client().set("key", "value"), 20, "it accepts writes again")
+    wait_data(group.nodes[1:], {"key": "value"})
+
+
+@pytest.mark.parametrize("late_sentinels", [False, pytest.param(True, marks=pytest.mark.long)])
+def test_handovers_do_not_undo_a_restore(space: Workspace, late_sentinels: bool) -> None:
+    group = Group(space, node_conf=RDB)
+    old = group.primary
+    poll(lambda: all(node.info("replication")["group_id"] for node in group.nodes), 20, "the group has an ID")
+    back_up_and_spoil(old)
+    wait_data(group.nodes, MISTAKE)
+    old.stop()
+    time.sleep(1.5)  # the successor serves for longer than down-after-milliseconds
+    late = group.sentinels if late_sentinels else []
+    for server in group.nodes[1:] + late:
+        server.stop()
+    plant(old, old.folder / "backup.rdb")
+    nodes = [space.node(node.name, port=node.port) for node in group.nodes]
+    if late:
+        time.sleep(5)  # longer than primary-recovery-timeout
+    for sentinel in late:
+        space.sentinel(sentinel.name, port=sentinel.port)
+    wait_data(nodes[::-1], BACKUP)

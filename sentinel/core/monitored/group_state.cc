@@ -79,7 +79,12 @@ GroupState state_of_group(const MonitoredPrimary& p, Instant now, const Timings&
                    .incomplete = p.joined && !p.joined->has_all_nodes,
                    .searching = p.joined && p.joined->is_searching};
   group.replicas.reserve(p.replicas.size());
-  for (const auto& [address, replica] : p.replicas) group.replicas.push_back(member_of(p, *replica, timings));
+  for (const auto& [address, replica] : p.replicas) {
+    Member& member = group.replicas.emplace_back(member_of(p, *replica, timings));
+    if (!member.answers) continue;
+    member.uptime = replica->info.uptime + Millis(count_ms(now - replica->info_at.value_or(now)));
+    member.reachable_for = Millis(count_ms(now - replica->command.connect_started));
+  }
   if (p.names_the_nodes()) group.epoch = p.config_epoch->value;
   if (p.node->info_at && (p.served_at || group.primary.answers)) {
     group.unseen_service = std::max<Nanos>(Nanos(0), p.served_at.value_or(kLongAgo) - *p.node->info_at);

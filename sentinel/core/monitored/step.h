@@ -26,7 +26,7 @@ struct Setup {
   Globals globals;
   Timings timings;
 
-  // What our connections are called at data nodes: "sentinel-01234567-cmd", as the reference's. For people only.
+  // What our connections are called at data nodes: "sentinel-01234567-cmd", as Redis's. CONFIG REWRITE relies on it.
   std::string client_name(std::string_view purpose) const {
     return "sentinel-" + std::string(run_id.view().substr(0, 8)) + "-" + std::string(purpose);
   }

@@ -171,6 +171,8 @@ void parse_field(NodeInfo& info, std::string_view key, std::string_view value, b
     const auto seconds = parse_int64(value);
     // Bounded so that no later arithmetic on it can overflow.
     if (seconds && *seconds >= 0) info.link_down_for = Seconds(std::min<int64_t>(*seconds, int64_t{1} << 30));
+  } else if (key == "uptime_in_seconds") {
+    info.uptime = Seconds(std::clamp<int64_t>(parse_int64(value).value_or(0), 0, int64_t{1} << 30));
   } else if (key == "slave_priority") {
     if (const auto priority = parse_int64(value)) {
       info.priority = static_cast<int32_t>(std::clamp<int64_t>(*priority, INT32_MIN, INT32_MAX));

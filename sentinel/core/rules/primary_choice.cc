@@ -5,6 +5,7 @@
 #include <tuple>
 
 #include "sentinel/core/rules/adapter.h"
+#include "sentinel/core/rules/restore_claim.h"
 
 namespace holdfast::sentinel {
 
@@ -48,13 +49,13 @@ const Member* source_for(const GroupState& group, const Member& member) {
   return fullest;
 }
 
-// A backup that was planted after a handover wins only where Redis would have kept that node as the primary.
 bool has_valid_claim(const GroupState& group, const Member& member) {
   const std::optional<MemberInfo>& primary = group.primary.info->member;
   if (group.joined || !can_be_compared(member) || !has_restore_claim(*member.info)) return false;
   if (!primary || !group.unseen_service || !group_id_of(*member.info)) return false;
-  const auto served = primary->identity.history.served_since(*member.info->member->identity.restore_claim);
-  return served && *served < group.down_after.count() - count_ms(*group.unseen_service);
+  const RestoreClaim claim{*member.info->member->identity.restore_claim, member.uptime, member.reachable_for};
+  return claim.wins(primary->identity.history, Millis(count_ms(*group.unseen_service)),
+                    !group.failed && is_serving(*group.primary.info), group.down_after);
 }
 
 Decision promote(const Member& chosen, Cause cause, const Member* source = nullptr) {

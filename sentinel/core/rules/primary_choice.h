@@ -32,6 +32,7 @@ struct Member {
   bool syncs = false;              // it has agreed to a sync from the primary
   bool stale = false;              // it would bring back keys that the primary is known to have deleted or replaced
   size_t marks = 0;                // how many data marks it has reached (newest_data.h)
+  Millis uptime{0}, reachable_for{0};
 };
 
 struct GroupState {
