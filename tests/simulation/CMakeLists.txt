@@ -20,15 +20,20 @@ endfunction()
 simulation_library(simulation_kit SOURCES kit/network.cc kit/seeds.cc kit/simulation.cc kit/sockets.cc kit/wires.cc
                    LIBRARIES common_base common_time GTest::gtest)
 
-# The sentinel processes, and data nodes as they see them. The strict simulator uses these too.
+# The sentinel processes, and a model of Redis as they see it.
 set(sentinel_sources sentinel/data_node.cc sentinel/membership.cc sentinel/planted_faults.cc
                      sentinel/sentinel_process.cc sentinel/surroundings.cc)
 simulation_library(simulated_sentinels SOURCES ${sentinel_sources}
                    LIBRARIES simulation_kit tests_support sentinel_core sentinel_state)
 
+# The node that runs the shipped machines under those sentinels.
+file(GLOB node_sources CONFIGURE_DEPENDS node/*.cc)
+simulation_library(simulated_nodes SOURCES ${node_sources} LIBRARIES simulated_sentinels node_role)
+
 simulator(simulation sentinel simulated_sentinels)
 simulator(replication_simulation replication node_replication node_role common_resp tests_support)
-simulator(strict_simulation strict simulated_sentinels node_role)
+simulator(strict_simulation strict simulated_nodes)
+simulator(group_simulation group simulated_nodes)
 simulator(cluster_simulation cluster node_cluster_role tests_support)
 simulator(proxy_simulation proxy node_proxy sentinel_proxy_core)
 

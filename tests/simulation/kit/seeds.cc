@@ -39,9 +39,9 @@ uint64_t seed_count(uint64_t otherwise) { return from_environment("HOLDFAST_SIM_
 Seeds chosen_seeds(uint64_t count) { return {from_environment("HOLDFAST_SIM_FIRST_SEED", 1), count}; }
 
 void run_seeds(Seeds seeds, const RunSeed& run) {
-  constexpr int kMaxFailures = 10;
-  int failures = 0;
-  for (uint64_t seed = seeds.first; seed < seeds.first + seeds.count && failures < kMaxFailures; ++seed) {
+  const uint64_t most_failures = from_environment("HOLDFAST_SIM_FAILURES", 10);
+  uint64_t failures = 0;
+  for (uint64_t seed = seeds.first; seed < seeds.first + seeds.count && failures < most_failures; ++seed) {
     const BasicOutcome outcome = run(seed, false);
     if (!outcome.failure) continue;
     if (failures++ == 0) {

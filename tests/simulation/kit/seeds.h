@@ -25,7 +25,7 @@ Seeds chosen_seeds(uint64_t count);
 using RunSeed = std::function<BasicOutcome(uint64_t seed, bool traced)>;
 
 // Expects that no seed fails. The first failing seed runs again and is reported with its trace. A long run takes an hour,
-// so it continues after a failure, until ten seeds have failed.
+// so it continues after a failure, until HOLDFAST_SIM_FAILURES seeds have failed.
 void run_seeds(Seeds seeds, const RunSeed& run);
 
 // The same, and passes the outcome of each successful history to `take`.

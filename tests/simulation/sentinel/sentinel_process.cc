@@ -3,8 +3,6 @@
 #include <algorithm>
 #include <utility>
 
-#include "common/base/assert.h"
-
 namespace holdfast::simulation {
 
 namespace {
@@ -75,6 +73,7 @@ void SentinelProcess::crash() {
 }
 
 void SentinelProcess::perform(sentinel::Actions actions, std::function<void(bool)> answer) {
+  if (const auto checked = core_->check_invariants(); !checked) world_.fail("s{}: {}", index_, checked.error().text);
   const uint64_t alive = incarnation;
   bool saved = true;
   if (answer && fault_ && fault_->votes_before_save()) std::exchange(answer, {})(true);
@@ -122,8 +121,8 @@ void SentinelProcess::perform_effect(sentinel::Effect& effect) {
 
 void SentinelProcess::connect(const sentinel::ConnectLink& connect) {
   Server* server = world_.process_at(connect.address);
+  if (server == nullptr) server = &world_.nowhere();
   links_[connect.link] = Outgoing{.server = server, .kind = connect.kind};
-  HOLDFAST_ASSERT(server != nullptr);
   const ClientLink client{index_, incarnation, connect.link, connect.kind};
   world_.network().send(host, server->host, [this, server, client] {
     if (!server->up) {
@@ -271,7 +270,10 @@ void SentinelProcess::serve_configuration(const ClientLink& client, const sentin
   using sentinel::Reply;
   const auto fields = core_->primary_fields(send.request.text, world_.now());
   const auto address = core_->primary_address(send.request.text);
-  if (!fields) return;
+  if (!fields) {
+    const Reply no_vote = Reply::array({Reply::number(0), Reply::bulk("*"), Reply::number(0)});
+    return world_.reply(*this, client, send.id, {Reply::error(fields.error().text), Reply(), no_vote});
+  }
   const Reply named =
       address ? Reply::array({Reply::bulk(address->host), Reply::bulk(std::to_string(address->port))}) : Reply();
   std::vector<Reply> map;

@@ -24,9 +24,11 @@ class Surroundings : public Simulation {
   virtual std::unique_ptr<PlantedFault> plant() const = 0;  // null if no fault is planted
   const sentinel::Timings& timings() const { return timings_; }
   Server* process_at(const Endpoint& address);
+  Server& nowhere() { return nowhere_; }  // stands for every address that no host has
 
   void accepted(Server& server, const ClientLink& client) { server.clients.push_back(client); }
   void client_closed(SentinelProcess& client, Server& server, sentinel::LinkId link);
+  void drop_client(Server& server, const ClientLink& client);
   void server_vanished(Server& server);
   virtual void serve(Server& server, const ClientLink& client, const sentinel::SendRequest& request) = 0;
   void reply(Server& server, const ClientLink& client, sentinel::RequestId id, std::vector<sentinel::Reply> replies);
@@ -47,15 +49,16 @@ class Surroundings : public Simulation {
 
  protected:
   void add_server(Server& server) { by_address_[server.address] = &server; }
+  void remove_server(const Server& server) { by_address_.erase(server.address); }
   SentinelProcess& add_sentinel(size_t host);
   void restart_later(SentinelProcess& process, Nanos down_for);
-  void drop_client(Server& server, const ClientLink& client);
 
   sentinel::Timings timings_;
   std::vector<std::unique_ptr<SentinelProcess>> sentinels_;
 
  private:
   std::map<Endpoint, Server*> by_address_;
+  Server nowhere_{{.up = false, .vanished = true}};
 };
 
 }  // namespace holdfast::simulation

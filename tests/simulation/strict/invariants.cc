@@ -6,13 +6,13 @@
 
 #include "common/quorum/majority.h"
 #include "sentinel/core/rules/keeper_id.h"
-#include "tests/simulation/strict/strict_node.h"
+#include "tests/simulation/node/holdfast_node.h"
 
 namespace holdfast::simulation {
 
 // --- Copies.
 
-void Invariants::check_copy(const StrictNode& node) {
+void Invariants::check_copy(const HoldfastNode& node) {
   Copy& copy = copies_[node.copy()];
   const std::string& name = node.name();
   const uint64_t promised = node.role().strict().promised();
@@ -37,7 +37,7 @@ void Invariants::check_copy(const StrictNode& node) {
 // A kept copy may be fenced again after a restart, without the end that it had not counted for.
 void Invariants::fenced(const RunId& copy, uint64_t epoch, const DataPosition& at) { copies_[copy].fenced[epoch] = at; }
 
-void Invariants::counts(const RunId& id, const StrictNode& primary, int64_t offset) {
+void Invariants::counts(const RunId& id, const HoldfastNode& primary, int64_t offset) {
   Copy& copy = copies_[id];
   const uint64_t epoch = primary.list()->record().epoch;
   copy.counted = std::max(copy.counted, {epoch, offset});
@@ -53,7 +53,7 @@ void Invariants::counts(const RunId& id, const StrictNode& primary, int64_t offs
 
 // --- Primaries.
 
-void Invariants::begins(const StrictNode& primary, const DataPosition& position, const GroupRecord& record,
+void Invariants::begins(const HoldfastNode& primary, const DataPosition& position, const GroupRecord& record,
                         const DataPosition& at) {
   const uint64_t epoch = record.epoch;
   if (epochs_.contains(epoch)) return fail_(fmt::format("epoch {} has two primaries", epoch));
@@ -100,7 +100,7 @@ void Invariants::check_voters(const GroupRecord& record, const DataPosition& pos
   }
 }
 
-void Invariants::commits(const StrictNode& primary, int64_t offset) {
+void Invariants::commits(const HoldfastNode& primary, int64_t offset) {
   const GroupRecord& record = primary.list()->record();
   Epoch& epoch = epochs_[record.epoch];
   if (offset <= epoch.committed_offset) return;
@@ -115,13 +115,13 @@ void Invariants::commits(const StrictNode& primary, int64_t offset) {
   check_held(primary, record, offset);
 }
 
-void Invariants::publishes(const StrictNode& primary) {
+void Invariants::publishes(const HoldfastNode& primary) {
   const GroupRecord& record = primary.list()->published();
   records_.try_emplace(version_of(record), record);
   check_held(primary, record, epochs_[record.epoch].committed_offset);
 }
 
-void Invariants::check_held(const StrictNode& primary, const GroupRecord& record, int64_t offset) {
+void Invariants::check_held(const HoldfastNode& primary, const GroupRecord& record, int64_t offset) {
   const DataPosition needed{record.epoch, std::max(offset, primary.list()->marker_end())};
   counts(primary.copy(), primary, needed.offset);
   const auto holders =
@@ -136,12 +136,12 @@ void Invariants::in_force(const GroupRecord& record) {
   if (!has_majority(record)) fail_(fmt::format("record {}:{} counts before it is saved", record.epoch, record.version));
 }
 
-bool Invariants::has_all_committed(const StrictNode& node) const {
+bool Invariants::has_all_committed(const HoldfastNode& node) const {
   return std::ranges::all_of(epochs_,
                              [&](const auto& epoch) { return begins_with(node.entries(), epoch.second.committed); });
 }
 
-void Invariants::check_in_the_end(const StrictNode& primary) {
+void Invariants::check_in_the_end(const HoldfastNode& primary) {
   for (const auto& [epoch, facts] : epochs_) {
     if (!begins_with(primary.entries(), facts.committed)) fail_(fmt::format("what epoch {} committed is gone", epoch));
   }
@@ -156,7 +156,7 @@ bool Invariants::is_committed(size_t index, const Entry& entry) const {
   });
 }
 
-void Invariants::acknowledges(const StrictNode& node, size_t index, const Entry& write) {
+void Invariants::acknowledges(const HoldfastNode& node, size_t index, const Entry& write) {
   if (!is_committed(index, write)) fail_(fmt::format("{} acknowledges a write that is not committed", node.name()));
 }
 
@@ -166,12 +166,12 @@ uint64_t Invariants::newest_epoch_with_commits() const {
   return found == epochs_.rend() ? 0 : found->first;
 }
 
-void Invariants::confirms(const StrictNode& node, uint64_t epoch, uint64_t newest) {
+void Invariants::confirms(const HoldfastNode& node, uint64_t epoch, uint64_t newest) {
   if (epoch < newest)
     fail_(fmt::format("{} acknowledges a write on the outdated data of epoch {}", node.name(), epoch));
 }
 
-void Invariants::allows_reads(const StrictNode& replica, int64_t offset) {
+void Invariants::allows_reads(const HoldfastNode& replica, int64_t offset) {
   const size_t entries = entries_up_to(replica.entries(), offset);
   if (entries == 0 || is_committed(entries - 1, replica.entries()[entries - 1])) return;
   fail_(fmt::format("{} allows reads of data that is not committed", replica.name()));

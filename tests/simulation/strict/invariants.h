@@ -23,37 +23,37 @@
 #include <utility>
 
 #include "common/quorum/group_record.h"
-#include "tests/simulation/strict/dataset.h"
+#include "tests/simulation/node/dataset.h"
 
 namespace holdfast::simulation {
 
-class StrictNode;
+class HoldfastNode;
 
 class Invariants {
  public:
   explicit Invariants(std::function<void(const std::string&)> fail) : fail_(std::move(fail)) {}
 
   // --- Copies.
-  void check_copy(const StrictNode& node);
+  void check_copy(const HoldfastNode& node);
   void fenced(const RunId& copy, uint64_t epoch, const DataPosition& at);
-  void counts(const RunId& copy, const StrictNode& primary, int64_t offset);
+  void counts(const RunId& copy, const HoldfastNode& primary, int64_t offset);
 
   // --- Primaries.
   // Call before the marker is added to the dataset. The primary was at `position`, and its leader believed it to be `at`.
-  void begins(const StrictNode& primary, const DataPosition& position, const GroupRecord& record,
+  void begins(const HoldfastNode& primary, const DataPosition& position, const GroupRecord& record,
               const DataPosition& at);
-  void commits(const StrictNode& primary, int64_t offset);
-  void publishes(const StrictNode& primary);
+  void commits(const HoldfastNode& primary, int64_t offset);
+  void publishes(const HoldfastNode& primary);
   void in_force(const GroupRecord& record);
-  bool has_all_committed(const StrictNode& node) const;
-  void check_in_the_end(const StrictNode& primary);
+  bool has_all_committed(const HoldfastNode& node) const;
+  void check_in_the_end(const HoldfastNode& primary);
 
   // --- Clients.
-  void acknowledges(const StrictNode& node, size_t index, const Entry& write);
+  void acknowledges(const HoldfastNode& node, size_t index, const Entry& write);
   uint64_t newest_epoch_with_commits() const;
   // The primary of `epoch` acknowledges a write that changed nothing. The function above returned `newest` when it came.
-  void confirms(const StrictNode& node, uint64_t epoch, uint64_t newest);
-  void allows_reads(const StrictNode& replica, int64_t offset);
+  void confirms(const HoldfastNode& node, uint64_t epoch, uint64_t newest);
+  void allows_reads(const HoldfastNode& replica, int64_t offset);
 
   // --- Keepers.
   void saved(const RunId& sentinel, const GroupRecord& record);
@@ -84,7 +84,7 @@ class Invariants {
   bool has_majority(const GroupRecord& record) const;
   bool continues_newest(const GroupRecord& record) const;
   void check_voters(const GroupRecord& record, const DataPosition& position);
-  void check_held(const StrictNode& primary, const GroupRecord& record, int64_t offset);
+  void check_held(const HoldfastNode& primary, const GroupRecord& record, int64_t offset);
 
   std::function<void(const std::string&)> fail_;
   std::map<RunId, Copy> copies_;

@@ -9,8 +9,8 @@
 #include <string_view>
 #include <vector>
 
-#include "node/replication/replication.h"
 #include "node/strict/sentinel_order.h"
+#include "tests/simulation/node/node_fault.h"
 #include "tests/simulation/sentinel/planted_faults.h"
 
 namespace holdfast::simulation {
@@ -88,37 +88,9 @@ inline constexpr std::array kMistakes{
     PlantedMistake{Mistake::trusts_its_own_data, "TrustsItsOwnData"},
 };
 
-class StrictNode;
-
-using Words = std::vector<std::string>;  // a command
 std::optional<node::SentinelOrder> order_in(const Words& words);
 // Returns the command by which a keeper reports that it has saved this record.
 Words record_news(const GroupRecord& record, const RunId& keeper);
-
-// The places between a node's machines and their host at which a fault can be planted. This base class changes nothing.
-// Each node has its own object, which survives the node's crashes.
-class NodeFault {
- public:
-  virtual ~NodeFault() = default;
-
-  virtual void before_start(StrictNode&) {}
-  virtual void after_start(StrictNode&) {}
-  virtual void after_turn(StrictNode&) {}
-  virtual void before_crash(StrictNode&) {}
-  virtual void full_sync_begins(StrictNode&) {}
-
-  // The machines' inputs.
-  virtual node::ProtocolReply obey(StrictNode& node, const Words& words);
-  virtual uint64_t seed_of_voter_id(StrictNode&, uint64_t seed) { return seed; }
-  virtual std::optional<int64_t> durable(std::optional<int64_t> offset, int64_t /*stream_end*/) { return offset; }
-
-  // Their outputs.
-  virtual int64_t committed(StrictNode&, int64_t offset) { return offset; }
-  virtual int64_t countable(StrictNode&, int64_t offset) { return offset; }
-  virtual bool records_position() { return true; }
-  virtual bool confirms_unchanged_write() { return true; }
-  virtual bool stops_link(StrictNode&) { return true; }
-};
 
 std::unique_ptr<NodeFault> node_fault_of(Mistake mistake);
 std::unique_ptr<PlantedFault> sentinel_fault_of(Mistake mistake);  // null unless it is a sentinel's mistake

@@ -5,7 +5,7 @@
 #include <utility>
 
 #include "tests/simulation/strict/mistakes.h"
-#include "tests/simulation/strict/strict_node.h"
+#include "tests/simulation/node/holdfast_node.h"
 
 namespace holdfast::simulation {
 
@@ -17,10 +17,6 @@ std::optional<node::SentinelOrder> order_in(const Words& words) {
 
 Words record_news(const GroupRecord& record, const RunId& keeper) {
   return {"SLAVEOF", "RECORD", std::to_string(record.epoch), std::to_string(record.version), keeper.str()};
-}
-
-ProtocolReply NodeFault::obey(StrictNode& node, const Words& words) {
-  return node.role().obey(std::vector<std::string_view>(words.begin(), words.end()));
 }
 
 namespace {
@@ -35,7 +31,7 @@ bool is_fence(const Words& words) { return words[1] == "FENCE" && unscoped(words
 // --- Commits.
 
 class AnswersAtOnce final : public NodeFault {
-  int64_t committed(StrictNode& node, int64_t) override { return node.stream().offset(); }
+  int64_t committed(HoldfastNode& node, int64_t) override { return node.stream().offset(); }
 };
 
 class TrustsItsOwnData final : public NodeFault {
@@ -43,7 +39,7 @@ class TrustsItsOwnData final : public NodeFault {
 };
 
 class NeedsNoMarker final : public NodeFault {
-  int64_t committed(StrictNode& node, int64_t offset) override {
+  int64_t committed(HoldfastNode& node, int64_t offset) override {
     const Dataset& data = node.entries();
     const size_t earlier = node.list() != nullptr ? entries_up_to(data, node.list()->marker_end() - 1) : 0;
     if (earlier == 0 || node.list()->record().voters.size() == 1) return offset;
@@ -55,11 +51,11 @@ class NeedsNoMarker final : public NodeFault {
 };
 
 class FollowsALowerEpoch final : public NodeFault {
-  bool stops_link(StrictNode& node) override { return !node.role().strict().fenced(); }
+  bool stops_link(HoldfastNode& node) override { return !node.role().strict().fenced(); }
 };
 
 class DropsItsDataFirst final : public NodeFault {
-  void full_sync_begins(StrictNode& node) override {
+  void full_sync_begins(HoldfastNode& node) override {
     node.replace_data({});
     node.disconnect_replicas("the dataset is gone");
     node.stream().adopt({RunId(), 0});
@@ -69,7 +65,7 @@ class DropsItsDataFirst final : public NodeFault {
 // --- Fences and promotions.
 
 class NeedsOneFenceLess final : public NodeFault {
-  ProtocolReply obey(StrictNode& node, const Words& words) override {
+  ProtocolReply obey(HoldfastNode& node, const Words& words) override {
     if (!is_fence(words) || node.host != 1 || node.position().epoch == 0) return NodeFault::obey(node, words);
     return ProtocolReply::status(fmt::format("FENCED {} 0:0", node.copy().view()));
   }
@@ -77,7 +73,7 @@ class NeedsOneFenceLess final : public NodeFault {
 
 class IsPromotedAtAnyPosition : public NodeFault {
  protected:
-  ProtocolReply obey(StrictNode& node, const Words& words) override {
+  ProtocolReply obey(HoldfastNode& node, const Words& words) override {
     Words changed = words;
     if (words[1] == "NO") changed[5] = text_of(node.position());
     return NodeFault::obey(node, changed);
@@ -85,7 +81,7 @@ class IsPromotedAtAnyPosition : public NodeFault {
 };
 
 class PrefersTheLongestLog final : public IsPromotedAtAnyPosition {
-  ProtocolReply obey(StrictNode& node, const Words& words) override {
+  ProtocolReply obey(HoldfastNode& node, const Words& words) override {
     const ProtocolReply reply = IsPromotedAtAnyPosition::obey(node, words);
     if (!reply.text.starts_with("FENCED")) return reply;
     return ProtocolReply::status(fmt::format("FENCED {} 0:{}", node.copy().view(), node.position().offset));
@@ -93,18 +89,18 @@ class PrefersTheLongestLog final : public IsPromotedAtAnyPosition {
 };
 
 class IsPromotedForWhatItHad final : public IsPromotedAtAnyPosition {
-  void before_start(StrictNode& node) override {
-    if (node.has_late_order()) node.disk().primary.reset();  // so that it starts fenced
+  void before_start(HoldfastNode& node) override {
+    if (node.late_order) node.disk().primary.reset();  // so that it starts fenced
   }
 };
 
 // Replays the orders that made the previous process the primary.
 class StaysPrimary final : public NodeFault {
-  void before_crash(StrictNode& node) override {
+  void before_crash(HoldfastNode& node) override {
     record_ = node.list() != nullptr && !node.is_kept() ? std::optional(node.list()->record()) : std::nullopt;
     if (record_) copy_ = node.copy();
   }
-  void after_start(StrictNode& node) override {
+  void after_start(HoldfastNode& node) override {
     if (!record_) return;
     std::ranges::replace(record_->voters, copy_, node.copy());
     std::ranges::sort(record_->voters);
@@ -121,7 +117,7 @@ class StaysPrimary final : public NodeFault {
 
 class ForgesNews : public NodeFault {
  protected:
-  void report_saved_by_all(StrictNode& node) {
+  void report_saved_by_all(HoldfastNode& node) {
     if (node.list() == nullptr || node.list()->published() == node.list()->record()) return;
     const GroupRecord record = node.list()->published();
     for (const RunId& keeper : record.keepers) NodeFault::obey(node, record_news(record, keeper));
@@ -129,11 +125,11 @@ class ForgesNews : public NodeFault {
 };
 
 class UsesAListAtOnce final : public ForgesNews {
-  void after_turn(StrictNode& node) override { report_saved_by_all(node); }
+  void after_turn(HoldfastNode& node) override { report_saved_by_all(node); }
 };
 
 class NeedsOneKeeper final : public ForgesNews {
-  ProtocolReply obey(StrictNode& node, const Words& words) override {
+  ProtocolReply obey(HoldfastNode& node, const Words& words) override {
     const bool confirms = node.list() != nullptr && words[1] == "RECORD" &&
                           unscoped(words) == record_news(node.list()->published(), *RunId::parse(words[4]));
     if (confirms) report_saved_by_all(node);
@@ -143,7 +139,7 @@ class NeedsOneKeeper final : public ForgesNews {
 
 // The record between the two removals comes into force without having been saved.
 class DropsTwoKeepersAtOnce final : public ForgesNews {
-  ProtocolReply obey(StrictNode& node, const Words& words) override {
+  ProtocolReply obey(HoldfastNode& node, const Words& words) override {
     const ProtocolReply reply = NodeFault::obey(node, words);
     if (unscoped(words).size() != 7 || words[5] != "FORGET" || node.list() == nullptr) return reply;
     Words second = words;
@@ -155,14 +151,14 @@ class DropsTwoKeepersAtOnce final : public ForgesNews {
 };
 
 class SavesForALowerEpoch final : public NodeFault {
-  ProtocolReply obey(StrictNode& node, const Words& words) override {
+  ProtocolReply obey(HoldfastNode& node, const Words& words) override {
     const bool refusal = words[1] == "RECORD" && unscoped(words).size() == 6;
     return NodeFault::obey(node, refusal ? Words(words.begin(), words.begin() + 5) : words);
   }
 };
 
 class ListsCopiesThatLackData final : public NodeFault {
-  void after_turn(StrictNode& node) override {
+  void after_turn(HoldfastNode& node) override {
     if (node.list() == nullptr) return;
     const int64_t end = node.stream().offset();
     for (const RunId& copy : node.replica_links().online_copies()) {
@@ -178,7 +174,7 @@ class EditsStateFile final : public NodeFault {
   explicit EditsStateFile(void (*edit)(node::EpochPromise::Kept&)) : edit_(edit) {}
 
  private:
-  void before_start(StrictNode& node) override {
+  void before_start(HoldfastNode& node) override {
     auto state = node.saved_voter();
     if (!state) return;
     edit_(state->copy.promise);
@@ -189,12 +185,12 @@ class EditsStateFile final : public NodeFault {
 };
 
 class KeepsItsId final : public NodeFault {
-  uint64_t seed_of_voter_id(StrictNode& node, uint64_t) override { return node.host; }
+  uint64_t seed_of_voter_id(HoldfastNode& node, uint64_t) override { return node.host; }
 };
 
 // Puts the voter state back when it has been removed.
 class StaysKept final : public NodeFault {
-  void after_turn(StrictNode& node) override {
+  void after_turn(HoldfastNode& node) override {
     if (state_ && !node.saved_voter()) node.save_voter({.copy = state_->copy});
     state_ = node.saved_voter();
   }
@@ -203,7 +199,7 @@ class StaysKept final : public NodeFault {
 };
 
 class AcknowledgesBeforeTheSync final : public NodeFault {
-  int64_t countable(StrictNode& node, int64_t) override { return node.stream().offset(); }
+  int64_t countable(HoldfastNode& node, int64_t) override { return node.stream().offset(); }
 };
 
 class IsAloneWithoutADisk final : public NodeFault {
@@ -212,12 +208,12 @@ class IsAloneWithoutADisk final : public NodeFault {
 
 // A primary's machine believes that everything is on disk. Its replies still wait for the sync.
 class PublishesBeforeItsSync final : public NodeFault {
-  void after_turn(StrictNode& node) override { is_primary_ = node.list() != nullptr; }
-  void before_start(StrictNode&) override { is_primary_ = false; }
+  void after_turn(HoldfastNode& node) override { is_primary_ = node.list() != nullptr; }
+  void before_start(HoldfastNode&) override { is_primary_ = false; }
   std::optional<int64_t> durable(std::optional<int64_t> offset, int64_t end) override {
     return offset && is_primary_ ? end : offset;
   }
-  int64_t committed(StrictNode& node, int64_t offset) override {
+  int64_t committed(HoldfastNode& node, int64_t offset) override {
     if (node.list() == nullptr || !node.disk().aof) return offset;
     const int64_t synced = std::min(offset, node.disk().aof->on_disk().offset);
     return synced >= node.list()->marker_end() ? synced : 0;

@@ -1,12 +1,10 @@
 #include "tests/simulation/strict/strict_world.h"
 
 #include <fmt/format.h>
-#include <fmt/ranges.h>
 
 #include <algorithm>
 #include <utility>
 
-#include "common/log/log.h"
 #include "common/quorum/majority.h"
 #include "sentinel/core/rules/keeper_id.h"
 
@@ -16,17 +14,17 @@ namespace {
 
 constexpr Seconds kReturn{30};  // after the faults, a write must be acknowledged within this
 
-std::string name_of(const Server& process) { return process.address.host; }
+std::string name_of(const HoldfastNode& node) { return node.name(); }
 
 }  // namespace
 
 StrictWorld::StrictWorld(uint64_t seed, bool traced, Mistake mistake)
-    : Surroundings(seed, traced), mistake_(mistake), shape_(draw_shape(random())) {
+    : NodeWorld(seed, traced), mistake_(mistake), shape_(draw_shape(random())) {
   build();
 }
 
 StrictWorld::StrictWorld(uint64_t seed, const Shape& shape, bool traced)
-    : Surroundings(seed, traced), mistake_(Mistake::none), shape_(shape) {
+    : NodeWorld(seed, traced), mistake_(Mistake::none), shape_(shape) {
   build();
 }
 
@@ -50,15 +48,13 @@ StrictWorld::Shape StrictWorld::draw_shape(RandomSource& random) {
 }
 
 void StrictWorld::build() {
-  log::set_level(log::Level::nothing);  // VoterStateFile writes to the server log
-  timings_.tilt_period = Millis(4000);
   const size_t hosts = shape_.together ? std::max(shape_.nodes, shape_.sentinels) : shape_.nodes + shape_.sentinels;
   network().set_hosts(hosts);
   for (size_t i = 0; i < shape_.nodes; ++i) {
-    auto& node = nodes_.emplace_back(
-        std::make_unique<StrictNode>(*this, i, shape_.logs, shape_.syncs_always, node_fault_of(mistake_)));
-    if (i != 0) node->disk().primary = nodes_[0]->address;
-    add_server(*node);
+    const Persistence aof = shape_.syncs_always ? Persistence::aof_always : Persistence::aof;
+    HoldfastNode& node = add_node(shape_.logs ? aof : Persistence::none, node_fault_of(mistake_));
+    node.config().strict = true;
+    if (i != 0) node.disk().primary = nodes_[0]->address;
   }
   for (auto& node : nodes_) node->start();
   for (size_t i = 0; i < shape_.sentinels; ++i) {
@@ -73,24 +69,52 @@ void StrictWorld::build() {
 
 void StrictWorld::clients_write() {
   for (auto& node : nodes_) {
-    if (node->is_running(now()) && node->takes_writes()) node->write(++writes_);
+    // A primary that has just been switched on gives no guarantee yet.
+    if (!node->is_strict_member() || !node->role().strict().has_record() || !node->takes_writes()) continue;
+    ++writes_ % 7 == 0 ? node->write_nothing(invariants_.newest_epoch_with_commits()) : node->write(writes_);
   }
   events().after(Millis(5 + static_cast<int64_t>(random().below(20))), [this] { clients_write(); });
 }
 
-void StrictWorld::acknowledged() {
+void StrictWorld::acknowledged(HoldfastNode& node, const HoldfastNode::Write& write) {
+  if (write.unchanged_in) return invariants_.confirms(node, write.entry.epoch, *write.unchanged_in);
+  invariants_.acknowledges(node, write.index, write.entry);
   acknowledged_at_ = now();
   ++outcome_.acknowledged;
 }
 
-Nanos StrictWorld::sync_time() {
-  if (slow_disks_ && chance(0.05)) return between(100, 1500);
-  return Micros(200 + random().below(4000));
-}
-
 // --- What must hold.
 
-void StrictWorld::begins(const StrictNode& primary, const DataPosition& position, const node::PromoteOrder& order) {
+void StrictWorld::turn_ended(HoldfastNode& node) {
+  if (!node.is_strict_member()) return;
+  invariants_.check_copy(node);
+  const node::VoterList* voters = node.list();
+  if (voters == nullptr) return;
+  const Versions current{voters->record().version, voters->published().version};
+  const Versions last = std::exchange(versions_[node.host], current);
+  if (last.in_force != current.in_force) invariants_.in_force(voters->record());
+  invariants_.commits(node, node.committed());
+  if (last.published != current.published) invariants_.publishes(node);
+}
+
+void StrictWorld::voter_acknowledged(HoldfastNode& primary, const RunId& voter, int64_t offset) {
+  if (primary.list() != nullptr && offset >= primary.list()->marker_end()) invariants_.counts(voter, primary, offset);
+}
+
+void StrictWorld::obeyed(HoldfastNode& node, const Words& command, const DataPosition& before) {
+  const auto order = order_in(command);
+  if (!order || node.is_stranger()) return;
+  const auto* fence = std::get_if<node::FenceOrder>(&*order);
+  if (fence != nullptr && node.role().strict().fenced() && node.role().strict().promised() == fence->epoch) {
+    invariants_.fenced(node.copy(), fence->epoch, node.position());
+  }
+  if (const auto* promotion = std::get_if<node::PromoteOrder>(&*order)) {
+    begins(node, before, *promotion);
+    versions_[node.host] = {promotion->record.version, promotion->record.version};
+  }
+}
+
+void StrictWorld::begins(const HoldfastNode& primary, const DataPosition& position, const node::PromoteOrder& order) {
   note("{} begins epoch {} with {} entries", name_of(primary), order.epoch, primary.entries().size());
   ++outcome_.epochs;
   if (order.record.generation == order.epoch) ++outcome_.rebuilds;
@@ -105,9 +129,9 @@ void StrictWorld::begins(const StrictNode& primary, const DataPosition& position
 }
 
 void StrictWorld::check_positions() {
-  std::map<DataPosition, const StrictNode*> seen;
+  std::map<DataPosition, const HoldfastNode*> seen;
   for (const auto& node : nodes_) {
-    if (!node->is_member() || node->position().epoch == 0) continue;
+    if (!node->is_strict_member() || node->position().epoch == 0) continue;
     const auto [other, added] = seen.try_emplace(node->position(), node.get());
     if (!added && other->second->entries() != node->entries()) {
       fail("{} and {} are both at {}, with different data", name_of(*node), name_of(*other->second),
@@ -126,7 +150,7 @@ void StrictWorld::saved(SentinelProcess& process, const sentinel::PersistentStat
 
 // With its data in memory, a copy is gone after a crash. The voters that are left must be enough to begin an epoch, and one
 // of them must have each acknowledged write.
-bool StrictWorld::may_lose(const StrictNode& victim) const {
+bool StrictWorld::may_lose(const HoldfastNode& victim) const {
   const GroupRecord* newest = nullptr;
   for (const auto& [sentinel, record] : records_) {
     if (newest == nullptr || record.newer_than(*newest)) newest = &record;
@@ -137,7 +161,7 @@ bool StrictWorld::may_lose(const StrictNode& victim) const {
   if (static_cast<size_t>(saved) < majority_of(newest->keepers.size())) return false;
   size_t left = 0;
   for (const auto& node : nodes_) {
-    const bool counts = node->is_member() && newest->has_voter(node->copy());
+    const bool counts = node->is_strict_member() && newest->has_voter(node->copy());
     if (counts && node.get() != &victim && node->position().epoch >= newest->epoch) ++left;
     if (node->up && node->list() != nullptr && node->list()->published() != *newest) return false;
   }
@@ -149,28 +173,27 @@ bool StrictWorld::may_lose(const StrictNode& victim) const {
 
 // --- Faults.
 
-void StrictWorld::crash(StrictNode& node, StrictNode::Crash how, bool silently, Nanos down_for) {
-  if (!node.is_member() || !(node.is_kept() || may_lose(node))) return;
+void StrictWorld::crash(HoldfastNode& node, HoldfastNode::Crash how, bool silently, Nanos down_for) {
+  if (!node.is_strict_member() || !(node.is_kept() || may_lose(node))) return;
   has_lost_voter_ |= !node.is_kept();
   restart(node, how, silently, down_for);
 }
 
-void StrictWorld::restart(StrictNode& node, StrictNode::Crash how, bool silently, Nanos down_for) {
-  note("{} {}{}", name_of(node), how == StrictNode::Crash::power ? "loses power" : "is killed",
+void StrictWorld::restart(HoldfastNode& node, HoldfastNode::Crash how, bool silently, Nanos down_for) {
+  note("{} {}{}", name_of(node), how == HoldfastNode::Crash::power ? "loses power" : "is killed",
        silently ? ", silently" : "");
   node.crash(how, silently);
-  if (!silently) server_vanished(node);
-  node.clients.clear();
-  node.restart_after(events(), down_for, [this, &node] {
-    note("{} starts", name_of(node));
-    node.start();
-  });
+  node.restart_after(events(), down_for, [&node] { node.start(); });
 }
 
-bool StrictWorld::loses_power(StrictNode& node, double probability) {
-  if (!faulty_time_ || !node.is_kept() || !chance(probability)) return false;
-  events().after(Nanos(0), [this, &node] { crash(node, StrictNode::Crash::power, false, between(10, 300)); });
-  return true;
+// The power may fail just before or just after a promotion, and the command then reaches the next process as well.
+bool StrictWorld::commanded(HoldfastNode& node, size_t sentinel, const Words& command) {
+  if (node.is_stranger()) fail("s{} reconfigures {}, a node of another group", sentinel, node.name());
+  if (command[1] != "NO" || command.size() == 3 || !faulty_time_ || !node.is_kept()) return true;
+  if (!chance(node.disk().aof->on_disk().offset < node.stream().offset() ? 0.6 : 0.3)) return true;
+  events().after(Nanos(0), [this, &node] { crash(node, HoldfastNode::Crash::power, false, between(10, 300)); });
+  node.late_order = command;
+  return chance(0.5);
 }
 
 // It is up or comes back, and so offers to be a keeper again.
@@ -183,12 +206,15 @@ void StrictWorld::forget_keeper(const SentinelProcess& keeper) {
   if (!id) return;
   note("s{} is to be no keeper", keeper.index());
   for (auto& node : nodes_) {
-    if (node->is_running(now())) node->forget_keeper(*id);
+    if (!node->is_running(now()) || node->list() == nullptr || node->list()->published().keepers.size() < 3) continue;
+    Words order = record_news(node->list()->published(), *id);
+    order.insert(order.end(), {"FORGET", id->str()});
+    node->obey(order);
   }
 }
 
-StrictNode* StrictWorld::newest_primary() const {
-  StrictNode* primary = nullptr;
+HoldfastNode* StrictWorld::newest_primary() const {
+  HoldfastNode* primary = nullptr;
   for (const auto& node : nodes_) {
     if (node->list() != nullptr && (primary == nullptr || node->position() > primary->position())) primary = node.get();
   }
@@ -197,7 +223,7 @@ StrictNode* StrictWorld::newest_primary() const {
 
 // The first is back for the second failover, with more entries than the others and an older marker.
 void StrictWorld::lose_two_primaries() {
-  const StrictNode* primary = newest_primary();
+  const HoldfastNode* primary = newest_primary();
   if (primary == nullptr) return;
   note("{} is cut off until it has a successor", name_of(*primary));
   network().isolate(primary->host);
@@ -205,12 +231,12 @@ void StrictWorld::lose_two_primaries() {
 }
 
 // A voter leaves the record while one sentinel does not see the primary, and then there is an election.
-void StrictWorld::change_list_unseen(const SentinelProcess& blind, StrictNode& victim) {
-  StrictNode* primary = newest_primary();
+void StrictWorld::change_list_unseen(const SentinelProcess& blind, HoldfastNode& victim) {
+  HoldfastNode* primary = newest_primary();
   if (primary == nullptr || primary == &victim) return;
   note("s{} is cut off from {}, which will stand still", blind.index(), name_of(*primary));
   network().cut_both_ways(blind.host, primary->host);
-  crash(victim, StrictNode::Crash::killed, false, between(300, 1000));
+  crash(victim, HoldfastNode::Crash::killed, false, between(300, 1000));
   events().after(Millis(200), [this, primary] {
     if (faulty_time_) primary->stalled_until = now() + Seconds(3);
   });
@@ -226,12 +252,12 @@ void StrictWorld::fail_over_on_busy_disks(SentinelProcess& leader) {
 }
 
 void StrictWorld::one_fault() {
-  StrictNode& node = *nodes_[random().below(nodes_.size())];
+  HoldfastNode& node = *nodes_[random().below(nodes_.size())];
   SentinelProcess& sentinel = *sentinels_[random().below(sentinels_.size())];
   switch (random().below(16)) {
     case 15:
       note("a replication link is reset");
-      return sockets_.reset_any();
+      return sockets().reset_any();
     case 14:
       return fail_over_on_busy_disks(sentinel);
     case 13:
@@ -244,12 +270,12 @@ void StrictWorld::one_fault() {
       node.disk().busy_until = now() + between(50, 3000);
       return note("the disk of {} syncs nothing for {} ms", name_of(node), count_ms(node.disk().busy_until - now()));
     case 9:  // the whole site; what is on disk must suffice
-      if (!std::ranges::all_of(nodes_, [](const auto& each) { return each->is_member() && each->is_kept(); })) return;
-      for (auto& each : nodes_) crash(*each, StrictNode::Crash::power, chance(0.2), between(10, 3000));
+      if (!std::ranges::all_of(nodes_, [](const auto& each) { return each->is_strict_member() && each->is_kept(); })) return;
+      for (auto& each : nodes_) crash(*each, HoldfastNode::Crash::power, chance(0.2), between(10, 3000));
       return;
     case 0:
     case 1:
-      return crash(node, chance(0.4) ? StrictNode::Crash::power : StrictNode::Crash::killed, chance(0.3),
+      return crash(node, chance(0.4) ? HoldfastNode::Crash::power : HoldfastNode::Crash::killed, chance(0.3),
                    between(10, chance(0.5) ? 500 : 8000));
     case 2:
       node.stalled_until = now() + between(50, 6000);
@@ -261,7 +287,7 @@ void StrictWorld::one_fault() {
       return restart_later(sentinel, between(10, 4000));
     case 4:
     case 5:
-      return partition();
+      return partition(network().hosts());
     case 6:
       note("the network heals");
       return network().heal();
@@ -273,25 +299,6 @@ void StrictWorld::one_fault() {
       note("s{} is ordered to fail over", sentinel.index());
       return sentinel.failover("g", {});
   }
-}
-
-// Any number of directions between hosts are cut: a host alone, two sides, one way, halves that a third host joins.
-void StrictWorld::partition() {
-  const size_t hosts = network().hosts();
-  std::vector<int> side(hosts);
-  const size_t alone = random().below(hosts);
-  const bool one = chance(0.5), bridge = chance(0.2), one_way = chance(0.2);
-  for (size_t i = 0; i < hosts; ++i) side[i] = one ? i == alone : chance(0.5);
-  std::string names;
-  for (size_t a = 0; a < hosts; ++a) {
-    if (side[a] != 0) names += fmt::format(" {}", a);
-    for (size_t b = 0; b < hosts; ++b) {
-      if (side[a] == 0 || side[b] != 0 || (bridge && (a == alone || b == alone))) continue;
-      network().cut(a, b, true);
-      if (!one_way) network().cut(b, a, true);
-    }
-  }
-  note("a partition{}{}:{}", one_way ? " (one way)" : "", bridge ? " (with a bridge)" : "", names);
 }
 
 void StrictWorld::heal() {
@@ -322,7 +329,7 @@ bool StrictWorld::wait_for_write(Nanos limit) {
 }
 
 bool StrictWorld::agreed(std::string* why) const {
-  const StrictNode* primary = newest_primary();
+  const HoldfastNode* primary = newest_primary();
   const auto no = [&](std::string text) {
     *why = std::move(text);
     return false;
@@ -397,22 +404,22 @@ StrictWorld::Outcome StrictWorld::run() {
 std::optional<Nanos> StrictWorld::time_one(Fault fault) {
   if (!wait_for_write(kReturn)) return std::nullopt;
   run_for(Seconds(5));
-  StrictNode* primary = nullptr;
+  HoldfastNode* primary = nullptr;
   for (auto& node : nodes_) {
     if (node->list() != nullptr) primary = node.get();
   }
   if (primary == nullptr) return std::nullopt;
-  StrictNode& replica = *nodes_[primary == nodes_[0].get() ? 1 : 0];
+  HoldfastNode& replica = *nodes_[primary == nodes_[0].get() ? 1 : 0];
   const Instant begin = now();
   switch (fault) {
     case Fault::kill_primary:
-      crash(*primary, StrictNode::Crash::killed, false, Seconds(60));
+      crash(*primary, HoldfastNode::Crash::killed, false, Seconds(60));
       break;
     case Fault::cut_primary_off:
       network().isolate(primary->host);
       break;
     case Fault::kill_replica:
-      crash(replica, StrictNode::Crash::killed, false, Seconds(60));
+      crash(replica, HoldfastNode::Crash::killed, false, Seconds(60));
       break;
     case Fault::planned:
       sentinels_[0]->failover("g", {});
@@ -435,42 +442,10 @@ std::optional<Nanos> StrictWorld::time_one(Fault fault) {
 
 // --- Surroundings.
 
-StrictNode* StrictWorld::node_at(const Endpoint& address) {
-  Server* found = process_at(address);
-  return found == nullptr || found->is_sentinel ? nullptr : static_cast<StrictNode*>(found);
-}
-
 void StrictWorld::replying(Server& server, SentinelProcess& /*client*/, const std::vector<sentinel::Reply>& replies) {
   const std::vector<sentinel::Reply>& vote = replies.front().elements;
   if (!server.is_sentinel || vote.size() != 5) return;
   if (const auto record = parse_group_record(vote[3].text)) invariants_.tells(*RunId::parse(vote[4].text), *record);
-}
-
-void StrictWorld::serve(Server& server, const ClientLink& client, const sentinel::SendRequest& request) {
-  using sentinel::Reply;
-  using Kind = sentinel::Request::Kind;
-  if (server.is_sentinel) return static_cast<SentinelProcess&>(server).serve(client, request);
-  auto& node = static_cast<StrictNode&>(server);
-  switch (request.request.kind) {
-    case Kind::ping:
-      return reply(node, client, request.id, {Reply::status("PONG")});
-    case Kind::info:
-      return reply(node, client, request.id, {Reply::bulk(node.info())});
-    case Kind::publish_hello:
-      tell_sentinels(node, request.request.text);
-      return reply(node, client, request.id, {Reply::number(1)});
-    default: {
-      auto replies = node.serve(request.request);
-      if (request.request.kind == Kind::change_role && request.request.extras.close_clients) {
-        const auto is_other = [&](const ClientLink& other) { return !(other == client); };
-        for (const ClientLink& other : node.clients) {
-          if (is_other(other)) drop_client(node, other);
-        }
-        std::erase_if(node.clients, is_other);
-      }
-      return reply(node, client, request.id, std::move(replies));
-    }
-  }
 }
 
 bool StrictWorld::crashes_now(SentinelProcess& process) {
@@ -479,19 +454,6 @@ bool StrictWorld::crashes_now(SentinelProcess& process) {
   process.crash();
   restart_later(process, between(1, 3000));
   return true;
-}
-
-void StrictWorld::noticed(SentinelProcess& process, const sentinel::Notice& notice) {
-  if (traced()) note("s{} {}", process.index(), notice.log_line());
-}
-
-void StrictWorld::sending(SentinelProcess& process, Server& server, const sentinel::Request& request) {
-  using Kind = sentinel::Request::Kind;
-  const bool routine = request.kind == Kind::ping || request.kind == Kind::info || request.kind == Kind::publish_hello;
-  if (!traced() || routine || server.is_sentinel) return;
-  std::string text;
-  for (const auto& command : commands_of(request)) text += fmt::format(" {};", fmt::join(command, " "));
-  note("s{} -> {}:{}", process.index(), name_of(server), text);
 }
 
 }  // namespace holdfast::simulation

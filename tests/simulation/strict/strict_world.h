@@ -1,4 +1,4 @@
-// One simulated history of a group in strict mode: data nodes (strict_node.h), real sentinels, a client beside each node,
+// One simulated history of a group in strict mode: data nodes (holdfast_node.h), real sentinels, a client beside each node,
 // faults drawn from a seed, and then the healing. Besides the rules in invariants.h, it checks that:
 //   - two voters at the same position have the same data, and so do a replica and the stream that it continues;
 //   - after the healing, a write is acknowledged within 30 s, and all nodes and sentinels agree.
@@ -13,16 +13,13 @@
 #include <vector>
 
 #include "common/base/random.h"
-#include "tests/simulation/kit/sockets.h"
-#include "tests/simulation/sentinel/sentinel_process.h"
-#include "tests/simulation/sentinel/surroundings.h"
 #include "tests/simulation/strict/invariants.h"
 #include "tests/simulation/strict/mistakes.h"
-#include "tests/simulation/strict/strict_node.h"
+#include "tests/simulation/node/node_world.h"
 
 namespace holdfast::simulation {
 
-class StrictWorld final : public Surroundings {
+class StrictWorld final : public NodeWorld {
  public:
   // What operators and orchestrators do in a history, besides its faults (strict_world_operations.cc).
   enum class Operations : uint8_t {
@@ -56,54 +53,40 @@ class StrictWorld final : public Surroundings {
   enum class Fault : uint8_t { kill_primary, cut_primary_off, kill_replica, planned };
   std::optional<Nanos> time_one(Fault fault);
 
-  // For the nodes.
-  const Clock& clock() const { return clock_; }
-  Sockets& sockets() { return sockets_; }
-  Nanos sync_time();
-  StrictNode& node(size_t index) { return *nodes_[index]; }
-  StrictNode* node_at(const Endpoint& address);
-  Invariants& invariants() { return invariants_; }
-  void acknowledged();
-  void begins(const StrictNode& primary, const DataPosition& position, const node::PromoteOrder& order);
-  // Returns whether this node loses its power in a moment.
-  bool loses_power(StrictNode& node, double probability);
+  // --- NodeWorld ---
+  void turn_ended(HoldfastNode& node) override;
+  void acknowledged(HoldfastNode& node, const HoldfastNode::Write& write) override;
+  bool commanded(HoldfastNode& node, size_t sentinel, const Words& command) override;
+  void obeyed(HoldfastNode& node, const Words& command, const DataPosition& before) override;
+  void voter_acknowledged(HoldfastNode& primary, const RunId& voter, int64_t offset) override;
+  void allows_reads(HoldfastNode& replica, int64_t offset) override { invariants_.allows_reads(replica, offset); }
 
   // --- Surroundings ---
   std::unique_ptr<PlantedFault> plant() const override { return sentinel_fault_of(mistake_); }
-  void serve(Server& server, const ClientLink& client, const sentinel::SendRequest& request) override;
   bool crashes_now(SentinelProcess& process) override;
   void saved(SentinelProcess& process, const sentinel::PersistentState& state) override;
   void voted(SentinelProcess&, const RunId&, sentinel::Epoch, const Endpoint&) override {}
-  void noticed(SentinelProcess& process, const sentinel::Notice& notice) override;
-  void sending(SentinelProcess& process, Server& server, const sentinel::Request& request) override;
   void replying(Server& server, SentinelProcess& client, const std::vector<sentinel::Reply>& replies) override;
-  void sentinel_crashed(SentinelProcess&) override {}
 
  private:
-  class EventClock final : public Clock {
-   public:
-    explicit EventClock(const EventQueue& events) : events_(events) {}
-    Instant now() const override { return events_.now(); }
-    WallTime wall_now() const override { return {}; }
-
-   private:
-    const EventQueue& events_;
+  struct Versions {
+    uint64_t in_force = 0, published = 0;
   };
 
   static Shape draw_shape(RandomSource& random);
   void build();
   bool wait_for_write(Nanos limit);
   void clients_write();
+  void begins(const HoldfastNode& primary, const DataPosition& position, const node::PromoteOrder& order);
   void one_fault();
-  bool may_lose(const StrictNode& victim) const;
-  void crash(StrictNode& node, StrictNode::Crash how, bool silently, Nanos down_for);
-  void restart(StrictNode& node, StrictNode::Crash how, bool silently, Nanos down_for);  // whatever that loses
+  bool may_lose(const HoldfastNode& victim) const;
+  void crash(HoldfastNode& node, HoldfastNode::Crash how, bool silently, Nanos down_for);
+  void restart(HoldfastNode& node, HoldfastNode::Crash how, bool silently, Nanos down_for);  // whatever that loses
   void forget_keeper(const SentinelProcess& keeper);
-  StrictNode* newest_primary() const;
+  HoldfastNode* newest_primary() const;
   void lose_two_primaries();
   void fail_over_on_busy_disks(SentinelProcess& leader);
-  void change_list_unseen(const SentinelProcess& blind, StrictNode& victim);
-  void partition();
+  void change_list_unseen(const SentinelProcess& blind, HoldfastNode& victim);
   void heal();
   void check_positions();
   bool agreed(std::string* why) const;
@@ -115,21 +98,17 @@ class StrictWorld final : public Surroundings {
   void lose_files(SentinelProcess& process);
   void bring_back_files(SentinelProcess& process);
   void monitor_again(SentinelProcess& process);
-  void wipe(StrictNode& node);
-  void reuse_address(StrictNode& node);
-  void end_reuse(StrictNode& node);
+  void wipe(HoldfastNode& node);
+  void reuse_address(HoldfastNode& node);
+  void end_reuse(HoldfastNode& node);
   void switch_off_and_on();
-  bool is_forgotten(const StrictNode& node) const;
+  bool is_forgotten(const HoldfastNode& node) const;
   void introduce_forgotten_nodes();
   bool accept_loss();
 
   const Mistake mistake_;
   Shape shape_;
-  EventClock clock_{events()};
-  Sockets sockets_{*this};  // between the nodes
-  std::vector<std::unique_ptr<StrictNode>> nodes_;
   bool faulty_time_ = false;
-  bool slow_disks_ = false;
   bool stops_successor_ = false;  // see lose_two_primaries()
   bool lossy_ = false;            // the network
   double crash_on_save_ = 0;
@@ -137,6 +116,8 @@ class StrictWorld final : public Surroundings {
   Invariants invariants_{[this](const std::string& text) { fail(text); }};
   std::map<size_t, GroupRecord> records_;                            // sentinel -> the newest it has saved
   std::map<size_t, std::map<std::string, std::string>> lost_files_;  // by sentinel and path
+  std::map<size_t, Versions> versions_;  // of each primary's records, after its last turn
+  std::map<size_t, HoldfastNode::Disk> own_disks_;  // of the nodes whose address a stranger has
   bool has_lost_keepers_ = false, has_lost_voter_ = false, was_reset_ = false;
   Instant acknowledged_at_;
   Outcome outcome_;

@@ -19,7 +19,7 @@ std::string StrictWorld::sentinel_template(size_t index) const {
 }
 
 void StrictWorld::one_operation() {
-  StrictNode& node = *nodes_[random().below(nodes_.size())];
+  HoldfastNode& node = *nodes_[random().below(nodes_.size())];
   const auto with_sentinels = [this](const auto& action) {
     const size_t counts[] = {1, sentinels_.size() / 2 + 1, sentinels_.size()};
     const size_t first = random().below(sentinels_.size()), count = counts[random().below(std::size(counts))];
@@ -92,16 +92,15 @@ void StrictWorld::monitor_again(SentinelProcess& process) {
 
 // --- Nodes.
 
-void StrictWorld::wipe(StrictNode& node) {
-  if (!node.is_member() || !may_lose(node)) return;
-  note("{} will lose its disk", node.name());
-  crash(node, StrictNode::Crash::killed, false, between(10, 3000));
+void StrictWorld::wipe(HoldfastNode& node) {
+  if (!node.is_strict_member() || !may_lose(node)) return;
+  crash(node, HoldfastNode::Crash::killed, false, between(10, 3000));
   has_lost_voter_ = true;
   node.wipe();
 }
 
-void StrictWorld::reuse_address(StrictNode& node) {
-  const auto knows_group = [](const auto& each) { return each->is_member() && each->role().identity().group; };
+void StrictWorld::reuse_address(HoldfastNode& node) {
+  const auto knows_group = [](const auto& each) { return each->is_strict_member() && each->role().identity().group; };
   const auto has_group_id = [this](const auto& process) {
     if (!process->up) return false;
     const auto fields = process->core().primary_fields("g", now());
@@ -109,26 +108,40 @@ void StrictWorld::reuse_address(StrictNode& node) {
                                [](const auto& field) { return field.first == "group-id" && !field.second.empty(); });
   };
   if (!std::ranges::all_of(nodes_, knows_group) || !std::ranges::all_of(sentinels_, has_group_id)) return;
-  crash(node, StrictNode::Crash::killed, false, Seconds(60));
+  crash(node, HoldfastNode::Crash::killed, false, Seconds(60));
   if (node.up) return;
-  note("another group's primary takes the address {}", node.name());
-  node.lend_address();
+  note("another group's primary takes the address of {}", node.name());
+  own_disks_[node.host] = node.disk();
+  node.wipe();
+  node.disk().primary.reset();
+  node.group = 1;
+  node.start();
+  // The other group has the same name and has had more failovers.
+  const RunId sentinel = RunId::random(random());
+  const GroupRecord record{.epoch = 1000, .voters = {node.copy()}, .keepers = {sentinel}};
+  for (const Words& words :
+       {Words{"SLAVEOF", "FENCE", "1000", sentinel.str()},
+        Words{"SLAVEOF", "NO", "ONE", "1000", sentinel.str(), text_of(node.position()), text_of(record)},
+        Words{"SLAVEOF", "GROUP", "-", "1000", node.stream().id().str(), "g", "-"}}) {
+    const node::ProtocolReply reply = node.obey(words);
+    if (reply.kind == node::ProtocolReply::Kind::error) fail("the stranger cannot start: {}", reply.text);
+  }
   node.after(events(), between(500, 8000), [this, &node] { end_reuse(node); });
 }
 
-void StrictWorld::end_reuse(StrictNode& node) {
+void StrictWorld::end_reuse(HoldfastNode& node) {
   if (!node.is_stranger()) return;
   note("{} has its address back", node.name());
-  node.crash(StrictNode::Crash::killed, false);
-  server_vanished(node);
-  node.return_address();
+  node.crash(HoldfastNode::Crash::killed, false);
+  node.disk() = own_disks_[node.host];
+  node.group = 0;
   node.start();
 }
 
 // --- The mode. One sentinel may miss the pause, and one replica may be in its first sync when it ends.
 
 void StrictWorld::switch_off_and_on() {
-  StrictNode& primary = *newest_primary();
+  HoldfastNode& primary = *newest_primary();
   SentinelProcess& absent = *sentinels_[random().below(sentinels_.size())];
   const Nanos pause = chance(0.5) ? Nanos(0) : between(0, 3000);
   if (chance(0.5)) absent.stalled_until = now() + pause + between(0, 500);
@@ -141,10 +154,9 @@ void StrictWorld::switch_off_and_on() {
   for (auto& node : nodes_) {
     if (node.get() != &primary) node->set_strict(true);
   }
-  if (StrictNode& late = *nodes_[(primary.host + 1) % nodes_.size()]; chance(0.5)) {
+  if (HoldfastNode& late = *nodes_[(primary.host + 1) % nodes_.size()]; chance(0.5)) {
     note("{} is replaced, and cannot reach the primary for a while", late.name());
-    late.crash(StrictNode::Crash::killed, false);
-    server_vanished(late);
+    late.crash(HoldfastNode::Crash::killed, false);
     late.wipe();
     if (!shape_.together) network().cut_both_ways(late.host, primary.host);
     late.start();
@@ -160,26 +172,26 @@ void StrictWorld::switch_off_and_on() {
 // --- What an operator has to do afterwards.
 
 // SENTINEL RESET forgets the nodes that are unreachable at the time, as it does in Redis.
-bool StrictWorld::is_forgotten(const StrictNode& node) const {
+bool StrictWorld::is_forgotten(const HoldfastNode& node) const {
   return std::ranges::none_of(sentinels_, [&](const auto& process) {
     return std::ranges::any_of(process->replicas("g"), [&](const sentinel::InstanceFields& fields) {
       return std::ranges::any_of(fields,
-                                 [&](const auto& field) { return field.first == "ip" && field.second == node.name(); });
+                                 [&](const auto& field) { return field.first == "ip" && field.second == node.address.host; });
     });
   });
 }
 
 void StrictWorld::introduce_forgotten_nodes() {
-  const StrictNode* primary = newest_primary();
+  const HoldfastNode* primary = newest_primary();
   if (primary == nullptr || !has_lost_keepers_) return;
   for (auto& node : nodes_) {
     if (node.get() == primary || !is_forgotten(*node)) continue;
     node->disk().primary = primary->address;
     const node::VoterList& list = *primary->list();
     if (node->up && !list.record().has_voter(node->copy()) && !list.published().has_voter(node->copy())) {
-      restart(*node, StrictNode::Crash::killed, false, Millis(10));
+      restart(*node, HoldfastNode::Crash::killed, false, Millis(10));
     } else {
-      crash(*node, StrictNode::Crash::killed, false, Millis(10));
+      crash(*node, HoldfastNode::Crash::killed, false, Millis(10));
     }
   }
 }
@@ -215,8 +227,8 @@ bool StrictWorld::accept_loss() {
     has_lost_keepers_ |= std::ranges::any_of(newest->published.keepers, is_unsaved);
   }
   if (failed() || !has_lost_keepers_ || !has_lost_voter_ || outcome_.accepted_losses > 0) return false;
-  const auto rank = [](const StrictNode& node) { return std::pair(node.position(), node.list() != nullptr); };
-  const StrictNode* best = nullptr;
+  const auto rank = [](const HoldfastNode& node) { return std::pair(node.position(), node.list() != nullptr); };
+  const HoldfastNode* best = nullptr;
   for (const auto& node : nodes_) {
     if (node->up && invariants_.has_all_committed(*node) && (best == nullptr || rank(*node) > rank(*best)))
       best = node.get();

@@ -14,12 +14,12 @@
 
 namespace holdfast::simulation {
 
-class StrictNode;
+class HoldfastNode;
 
 class LinkToPrimary {
  public:
-  LinkToPrimary(StrictNode& node, const node::ReplicationConfig& config, node::SourceJudge& judge)
-      : node_(node), machine_(config, &judge) {}
+  LinkToPrimary(HoldfastNode& node, const node::ReplicationConfig& config, node::SourceJudge* judge)
+      : node_(node), machine_(config, judge) {}
 
   const node::PrimaryLinkMachine& machine() const { return machine_; }
   bool uses(Connection connection) const { return connection == connection_; }
@@ -28,6 +28,7 @@ class LinkToPrimary {
   void stop();
   bool kill();
   void abandon_load() { ++load_number_; }
+  void retry_load_soon();
   void aof_synced() { acknowledge_batch(); }
   void end_turn();
 
@@ -51,21 +52,24 @@ class LinkToPrimary {
   void perform(const node::link_action::Takeover& action);
   void perform(const Notice& notice);
   void load(const HistoryPosition& position);
+  void check_source() const;
   void process();
   void execute(std::string_view raw, std::span<const std::string_view> argv);
   void acknowledge_batch();
   bool streaming() const { return machine_.state() == node::LinkState::connected; }
   std::optional<RunId> voter_id() const;
 
-  StrictNode& node_;
+  HoldfastNode& node_;
   node::PrimaryLinkMachine machine_;
   resp::RequestParser parser_;
   Connection connection_ = 0;
+  const HoldfastNode* source_ = nullptr;  // at the other end
   std::string input_, payload_;
   std::optional<RunId> greeted_as_;
   int64_t acknowledged_ = -1;
   bool asked_commit_ = false;
-  uint64_t load_number_ = 0, timer_number_ = 0;  // a load or a timer with a lower number has been cancelled
+  uint64_t load_number_ = 0, connect_number_ = 0;  // a load or an attempt with a lower number has been cancelled
+  Instant timer_at_ = Instant::max();
 };
 
 }  // namespace holdfast::simulation

@@ -1,8 +1,12 @@
-#include "tests/simulation/strict/dataset.h"
+#include "tests/simulation/node/dataset.h"
 
 #include <algorithm>
 
 namespace holdfast::simulation {
+
+size_t count_writes(const Dataset& data) {
+  return static_cast<size_t>(std::ranges::count_if(data, [](const Entry& entry) { return entry.write != 0; }));
+}
 
 bool begins_with(const Dataset& data, const Dataset& part) {
   return part.size() <= data.size() && std::equal(part.begin(), part.end(), data.begin());
@@ -15,9 +19,9 @@ size_t entries_up_to(const Dataset& data, int64_t offset) {
 }
 
 std::optional<Aof::Version> Aof::append(const Dataset& data, const Place& place) {
-  if (rewriting() || place == written_.place) return std::nullopt;
+  if (rewriting() || (place == written_.place && data.size() == written_.entries)) return std::nullopt;
   while (entries_.size() < data.size()) entries_.push_back(data[entries_.size()]);
-  written_ = {written_.number + 1, place};
+  written_ = {written_.number + 1, place, data.size()};
   return written_;
 }
 
@@ -31,18 +35,16 @@ void Aof::end_rewrite(uint64_t rewrite, const Dataset& data, const Place& place)
   if (rewrite != rewrite_) return;
   rewrite_ = 0;
   entries_ = data;
-  synced_ = written_ = {written_.number + 1, place};
+  synced_ = written_ = {written_.number + 1, place, data.size()};
 }
 
 void Aof::crash(bool power_fails) {
   rewrite_ = 0;
   if (!power_fails) synced_ = written_;
-  cut_back_to(synced_.place.recorded);
-}
-
-void Aof::cut_back_to(int64_t offset) {
-  entries_.resize(entries_up_to(entries_, offset));
-  synced_ = written_ = {written_.number + 1, {synced_.place.id, offset, offset}};
+  const int64_t offset = synced_.place.recorded;
+  entries_.resize(synced_.entries);
+  while (!entries_.empty() && entries_.back().write == 0 && entries_.back().end > offset) entries_.pop_back();
+  synced_ = written_ = {written_.number + 1, {synced_.place.id, offset, offset}, entries_.size()};
 }
 
 }  // namespace holdfast::simulation

@@ -15,28 +15,34 @@
 
 namespace holdfast::simulation {
 
-class StrictNode;
+class HoldfastNode;
 
 class LinksToReplicas {
  public:
-  explicit LinksToReplicas(StrictNode& node) : node_(node) {}
+  explicit LinksToReplicas(HoldfastNode& node) : node_(node) {}
 
   std::vector<node::ReplicaRow> rows() const;
   std::vector<RunId> online_copies() const;
+  std::vector<uint64_t> connections() const;
+  std::optional<Nanos> silence_of(Connection connection) const;
+  void disconnect(Connection connection);
   void disconnect_all();
   void disconnect_syncing();
   void answer_greetings();
+  void each_second();
   void end_turn();  // sends what is new in the stream
 
   // Events of the connections.
-  void accepted(Connection connection, StrictNode& from) { replicas_[connection].node = &from; }
+  void accepted(Connection connection, HoldfastNode& from);
   void received(Connection connection, std::string_view bytes);
   void ended(Connection connection);
 
  private:
   enum class Phase : uint8_t { handshake, syncing, online };
   struct Replica {
-    StrictNode* node = nullptr;
+    HoldfastNode* node = nullptr;
+    Endpoint address;
+    Instant heard;
     Phase phase = Phase::handshake;
     std::optional<node::CopyGreeting> greeting;
     bool greeting_answered = false;
@@ -49,13 +55,15 @@ class LinksToReplicas {
   void answer_greeting(Connection connection, Replica& replica);
   void psync(Connection connection, Replica& replica, Argv argv);
   void acknowledged(Replica& replica, Argv argv);
+  void send_snapshot(Connection connection);
   void go_online(Replica& replica);
   template <class Predicate>
   void disconnect_if(Predicate predicate);
 
-  StrictNode& node_;
+  HoldfastNode& node_;
   resp::RequestParser parser_;
   std::map<Connection, Replica> replicas_;
+  Instant pinged_at_;
 };
 
 }  // namespace holdfast::simulation

@@ -1,4 +1,4 @@
-#include "tests/simulation/strict/links_to_replicas.h"
+#include "tests/simulation/node/links_to_replicas.h"
 
 #include <fmt/format.h>
 
@@ -7,27 +7,43 @@
 
 #include "common/base/text.h"
 #include "node/replication/psync.h"
-#include "tests/simulation/strict/strict_world.h"
+#include "tests/simulation/node/node_world.h"
 
 namespace holdfast::simulation {
+
+namespace {
+
+std::string wire_form(const node::ProtocolReply& reply) {
+  return fmt::format("{}{}\r\n", reply.kind == node::ProtocolReply::Kind::error ? '-' : '+', reply.text);
+}
+
+}  // namespace
+
+void LinksToReplicas::accepted(Connection connection, HoldfastNode& from) {
+  replicas_[connection] = {.node = &from, .address = from.address};
+}
 
 // A replica sends only whole commands.
 void LinksToReplicas::received(Connection connection, std::string_view bytes) {
   const auto found = replicas_.find(connection);
   if (found == replicas_.end()) return;
   Replica& replica = found->second;
-  while (!bytes.empty() && parser_.parse(bytes, {}) == resp::RequestParser::Status::request) {
+  replica.heard = node_.world().now();
+  while (!bytes.empty() && replicas_.contains(connection) && parser_.parse(bytes, {}) == resp::RequestParser::Status::request) {
     bytes.remove_prefix(parser_.consumed());
     const Argv argv = parser_.args();
     if (argv.empty()) continue;  // a sign of life during a full sync
     if (argv.size() > 2 && argv[1] == "ACK") {
       acknowledged(replica, argv);
+      node_.role().replconf_received();
+    } else if (argv[0] == "PING" && node_.role().recovering() && !node_.role().needs_pong()) {
+      node_.send(connection, "-LOADING This primary is not ready\r\n");
+    } else if (argv.size() > 2 && (argv[1] == "voter" ? !node_.commits().on() : argv[1] == "member" && node_.acts_as_redis)) {
+      node_.send(connection, "-ERR Unrecognized REPLCONF option\r\n");
     } else if (argv.size() > 2 && argv[1] == "voter") {
       greeted(connection, replica, argv);
     } else if (argv.size() > 2 && argv[1] == "member") {
-      const node::ProtocolReply reply = node_.role().greeted({connection, replica.node->address}, argv[2]);
-      node_.send(connection,
-                 fmt::format("{}{}\r\n", reply.kind == node::ProtocolReply::Kind::error ? '-' : '+', reply.text));
+      node_.send(connection, wire_form(node_.role().greeted({connection, replica.address}, argv[2])));
     } else if (argv[0] == "PSYNC") {
       psync(connection, replica, argv);
     } else {
@@ -50,7 +66,7 @@ void LinksToReplicas::answer_greeting(Connection connection, Replica& replica) {
   if (reply.kind == node::ProtocolReply::Kind::none) return;
   replica.greeting_answered = true;
   replica.greeted_in = node_.commits().promised();
-  node_.send(connection, fmt::format("+{}\r\n", reply.text));
+  node_.send(connection, wire_form(reply));
 }
 
 void LinksToReplicas::answer_greetings() {
@@ -61,11 +77,12 @@ void LinksToReplicas::answer_greetings() {
 
 void LinksToReplicas::psync(Connection connection, Replica& replica, Argv argv) {
   const node::ReplicationLog& stream = node_.stream();
-  if (const auto reply = node_.role().psync({connection, replica.node->address}, argv)) {
-    return node_.send(connection, fmt::format("-{}\r\n", reply->text));
+  if (const auto reply = node_.role().psync({connection, replica.address}, argv)) {
+    return node_.send(connection, wire_form(*reply));
   }
   const bool greeting_outdated = replica.greeting && replica.greeted_in != node_.commits().promised();
-  if ((stream.is_replica() && !node_.role().link_up()) || greeting_outdated) {
+  const bool catches_up = node_.role().lends_to(connection);
+  if ((stream.is_replica() && !node_.role().link_up() && !catches_up) || greeting_outdated) {
     return node_.send(connection, "-NOMASTERLINK\r\n");
   }
   const Dataset& data = node_.entries();
@@ -79,7 +96,20 @@ void LinksToReplicas::psync(Connection connection, Replica& replica, Argv argv) 
     return go_online(replica);
   }
   replica.phase = Phase::syncing;
-  replica.sent = stream.offset();
+  if (!stream.active()) {
+    node_.stream().activate(RunId::random(node_.world().random()));
+    node_.role().identity_changed();
+  }
+  if (catches_up || node_.config().diskless_delay == Seconds(0)) return send_snapshot(connection);
+  node_.in_turn_after(node_.config().diskless_delay, [this, connection] { send_snapshot(connection); });
+}
+
+void LinksToReplicas::send_snapshot(Connection connection) {
+  const auto found = replicas_.find(connection);
+  if (found == replicas_.end()) return;
+  const node::ReplicationLog& stream = node_.stream();
+  const Dataset& data = node_.entries();
+  found->second.sent = stream.offset();
   // The payload ends with a line feed, because it must not be empty.
   const std::string_view payload(reinterpret_cast<const char*>(data.data()), data.size() * sizeof(Entry));
   node_.send(connection,
@@ -88,7 +118,6 @@ void LinksToReplicas::psync(Connection connection, Replica& replica, Argv argv) 
 }
 
 void LinksToReplicas::go_online(Replica& replica) {
-  if (node_.is_stranger()) node_.world().fail("{} replicates from another group", replica.node->name());
   replica.phase = Phase::online;
   node_.role().replicas_changed();
   if (replica.greeting) node_.commits().attached(replica.greeting->copy);
@@ -104,9 +133,7 @@ void LinksToReplicas::acknowledged(Replica& replica, Argv argv) {
   replica.acked = std::max(replica.acked, offset);
   if (replica.phase == Phase::syncing) go_online(replica);
   if (replica.greeting) {
-    if (const node::VoterList* list = node_.list(); list != nullptr && offset >= list->marker_end()) {
-      node_.world().invariants().counts(replica.greeting->copy, node_, offset);
-    }
+    node_.world().voter_acknowledged(node_, replica.greeting->copy, offset);
     node_.commits().acknowledged(replica.greeting->copy, offset, offset);
   }
   if (argv.size() == 5) node_.commits().wanted_by_replica(*parse_int64(argv[4]));
@@ -143,10 +170,34 @@ void LinksToReplicas::disconnect_if(Predicate predicate) {
   for (const auto& [connection, replica] : replicas_) {
     if (replica.phase != Phase::handshake && predicate(replica)) chosen.push_back(connection);
   }
-  for (const Connection connection : chosen) {
-    node_.world().sockets().close(connection, node_.host);
-    ended(connection);
+  for (const Connection connection : chosen) disconnect(connection);
+}
+
+void LinksToReplicas::disconnect(Connection connection) {
+  node_.world().sockets().close(connection, node_.host);
+  ended(connection);
+}
+
+void LinksToReplicas::each_second() {
+  const Instant now = node_.world().now();
+  node_.role().replicas_changed();
+  disconnect_if([&](const Replica& replica) { return now - replica.heard > node_.config().timeout; });
+  if (now - pinged_at_ < node_.config().ping_period || connections().empty()) return;
+  pinged_at_ = now;
+  node_.stream().feed_ping();
+}
+
+std::vector<uint64_t> LinksToReplicas::connections() const {
+  std::vector<uint64_t> attached;
+  for (const auto& [connection, replica] : replicas_) {
+    if (replica.phase != Phase::handshake) attached.push_back(connection);
   }
+  return attached;
+}
+
+std::optional<Nanos> LinksToReplicas::silence_of(Connection connection) const {
+  const auto found = replicas_.find(connection);
+  return found == replicas_.end() ? std::nullopt : std::optional(node_.world().now() - found->second.heard);
 }
 
 void LinksToReplicas::disconnect_all() {
@@ -169,10 +220,10 @@ std::vector<node::ReplicaRow> LinksToReplicas::rows() const {
   std::vector<node::ReplicaRow> rows;
   for (const auto& [connection, replica] : replicas_) {
     if (replica.phase == Phase::handshake) continue;
-    rows.push_back({.ip = replica.node->address.host,
-                    .port = replica.node->address.port,
+    rows.push_back({.ip = replica.address.host,
+                    .port = replica.address.port,
                     .state = replica.phase == Phase::online ? "online" : "send_bulk",
-                    .offset = replica.acked});
+                    .offset = replica.acked, .lag_s = count_ms(node_.world().now() - replica.heard) / 1000});
   }
   return rows;
 }

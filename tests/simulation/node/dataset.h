@@ -1,4 +1,4 @@
-// The dataset of a simulated node in strict mode, and its AOF.
+// The dataset of a simulated node, and its files.
 #pragma once
 
 #include <cstdint>
@@ -19,6 +19,7 @@ struct Entry {
 using Dataset = std::vector<Entry>;
 
 inline uint64_t epoch_of(const Dataset& data) { return data.empty() ? 0 : data.back().epoch; }
+size_t count_writes(const Dataset& data);
 bool begins_with(const Dataset& data, const Dataset& part);
 // Returns the number of entries that end at or before this replication offset.
 size_t entries_up_to(const Dataset& data, int64_t offset);
@@ -36,6 +37,7 @@ class Aof {
   struct Version {
     uint64_t number = 0;
     Place place;
+    size_t entries = 0;
   };
 
   // Writes what is new in `data`, which ends at `place`. Returns the version to sync, if there is a new one.
@@ -46,7 +48,6 @@ class Aof {
   void end_rewrite(uint64_t rewrite, const Dataset& data, const Place& place);
 
   void crash(bool power_fails);
-  void cut_back_to(int64_t offset);
 
   const Dataset& entries() const { return entries_; }
   const Place& on_disk() const { return synced_.place; }
@@ -56,6 +57,12 @@ class Aof {
   Dataset entries_;
   Version written_, synced_;
   uint64_t rewrite_ = 0;  // the one that is running, if any
+};
+
+// An RDB file, or what a node would load from its AOF.
+struct Snapshot {
+  Dataset entries;
+  Aof::Place place;
 };
 
 }  // namespace holdfast::simulation

@@ -1,11 +1,11 @@
-#include "tests/simulation/strict/link_to_primary.h"
+#include "tests/simulation/node/link_to_primary.h"
 
 #include <cstring>
 #include <utility>
 
 #include "common/base/text.h"
 #include "common/resp/writer.h"
-#include "tests/simulation/strict/strict_world.h"
+#include "tests/simulation/node/node_world.h"
 
 namespace holdfast::simulation {
 
@@ -21,11 +21,19 @@ void LinkToPrimary::run(Event event) {
 }
 
 void LinkToPrimary::arm_timer() {
-  const uint64_t number = ++timer_number_;
-  if (machine_.deadline() == Instant::max()) return;
-  node_.in_turn_after(machine_.deadline() - node_.world().now(), [this, number] {
-    if (number == timer_number_) run([this](Instant now, LinkActions& due) { machine_.tick(now, due); });
+  if (machine_.deadline() >= timer_at_) return;
+  timer_at_ = machine_.deadline();
+  node_.in_turn_after(timer_at_ - node_.world().now(), [this, meant = timer_at_] {
+    if (meant != timer_at_) return;
+    timer_at_ = Instant::max();
+    run([this](Instant now, LinkActions& due) {
+      if (now >= machine_.deadline()) machine_.tick(now, due);
+    });
   });
+}
+
+void LinkToPrimary::retry_load_soon() {
+  run([this](Instant now, LinkActions&) { machine_.retry_load_soon(now); });
 }
 
 void LinkToPrimary::follow(const Endpoint& primary) {
@@ -50,9 +58,10 @@ std::optional<RunId> LinkToPrimary::voter_id() const {
 // --- The connection.
 
 void LinkToPrimary::opened() {
+  ++connect_number_;
   greeted_as_ = voter_id();
   run([this](Instant now, LinkActions& actions) {
-    machine_.connected(now, node_.stream().resume_position(), actions, false, node_.commits().greeting());
+    machine_.connected(now, node_.stream().resume_position(), actions, node_.role().wants_takeover(), node_.commits().greeting());
   });
 }
 
@@ -89,16 +98,24 @@ void LinkToPrimary::process() {
   acknowledge_batch();
 }
 
-// The stream consists of "SET <number>" and "REPLCONF GETACK <epoch>:<committed offset>".
+// The stream consists of "SET <number>", the sentinels' hellos, SELECT, PING and "REPLCONF GETACK <argument>". The
+// argument of a marker is "<epoch>:<committed offset>".
 void LinkToPrimary::execute(std::string_view raw, std::span<const std::string_view> argv) {
-  const bool is_write = argv.size() == 2;
-  if (!is_write) {
+  const bool is_getack = argv[0] == "REPLCONF";
+  if (is_getack) {
     node_.commits().getack_received(argv[2]);
     perform(action::Acknowledge{});
   }
-  node_.stream().forward(raw, is_write ? node::StreamContent::write : node::StreamContent::nothing);
-  if (is_write) return node_.add_write(*parse_uint64(argv[1]));
-  node_.add_marker(*parse_uint64(argv[2].substr(0, argv[2].find(':'))), node_.stream().offset());
+  node_.stream().forward(raw, node::content_of(argv));
+  if (argv[0] == "SET") node_.add_write(*parse_uint64(argv[1]));
+  if (argv[0] == "PUBLISH") node_.tell_sentinels(std::string(argv[2]));
+  const auto epoch = is_getack ? parse_uint64(argv[2].substr(0, argv[2].find(':'))) : std::nullopt;
+  if (epoch) node_.add_marker(*epoch, node_.stream().offset());
+}
+
+void LinkToPrimary::check_source() const {
+  if (!source_->up || source_->group == node_.group) return;
+  node_.world().fail("{} replicates from {}, a node of another group", node_.name(), source_->name());
 }
 
 void LinkToPrimary::acknowledge_batch() {
@@ -114,10 +131,16 @@ void LinkToPrimary::end_turn() {
 // --- Actions.
 
 void LinkToPrimary::perform(const action::Connect& action) {
-  connection_ = node_.world().sockets().connect(node_.host, node_.world().node_at(action.to)->host);
+  constexpr Millis kConnectTimeout{3500};
+  source_ = node_.world().node_at(action.to);
+  if (source_ != nullptr && source_ != &node_) connection_ = node_.world().sockets().connect(node_.host, source_->host);
+  node_.in_turn_after(kConnectTimeout, [this, number = ++connect_number_] {
+    if (number == connect_number_) ended();
+  });
 }
 
 void LinkToPrimary::perform(const action::Close&) {
+  ++connect_number_;
   node_.world().sockets().close(std::exchange(connection_, 0), node_.host);
   input_.clear();
   asked_commit_ = false;
@@ -140,9 +163,11 @@ void LinkToPrimary::perform(const action::Takeover& action) {
   if (action.what == action::Takeover::What::followed && machine_.upstream()) {
     node_.commits().primary_answered(*machine_.upstream());
   }
+  node_.role().takeover_progressed(action);
 }
 
 void LinkToPrimary::perform(const action::Resume& action) {
+  check_source();
   node_.commits().stream_resumed(machine_.upstream());
   const bool has_new_id = node_.stream().continued_as(action.new_id);
   node_.role().source_judge().linked();
@@ -172,12 +197,20 @@ void LinkToPrimary::perform(const action::Load& action) {
 void LinkToPrimary::load(const HistoryPosition& position) {
   Dataset data(payload_.size() / sizeof(Entry));
   if (!data.empty()) std::memcpy(data.data(), payload_.data(), data.size() * sizeof(Entry));
-  node_.replace_data(std::move(data));
+  if (node::SourceJudge& judge = node_.role().source_judge(); judge.needs_keys() && count_writes(data) == 0) {
+    judge.refused_empty(position);
+    run([this](Instant now, LinkActions& actions) { machine_.load_failed(now, "it has no keys", actions); });
+    return retry_load_soon();
+  }
+  node_.world().note("{} replaces its {} writes with {} from {}", node_.name(), count_writes(node_.entries()),
+                     count_writes(data), source_->name());
+  check_source();
+  node_.replace_data(std::move(data), {position.id, position.offset});
   node_.disconnect_replicas("a full resync replaced the dataset");
   node_.stream().forget_history();
   node_.stream().adopt(position);
-  node_.role().source_judge().linked();
   node_.commits().full_sync_loaded(machine_.upstream());
+  node_.role().source_judge().linked();
   node_.role().identity_changed();
   run([this](Instant now, LinkActions& actions) { machine_.loaded(now, actions); });
   if (greeted_as_ != voter_id()) kill();

@@ -1,0 +1,206 @@
+// The invariants of a GroupWorld, which group_world.h lists.
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <utility>
+
+#include "common/quorum/majority.h"
+#include "sentinel/core/rules/keeper_id.h"
+#include "tests/simulation/group/group_world.h"
+
+namespace holdfast::simulation {
+
+// --- The data.
+
+GroupWorld::Writes GroupWorld::writes_at(size_t host) const {
+  const Snapshot data = node(host).up ? node(host).snapshot() : node(host).disk().data();
+  Writes writes;
+  for (const Entry& entry : data.entries) {
+    if (entry.write != 0) writes.insert(writes.end(), entry.write);
+  }
+  return writes;
+}
+
+GroupWorld::Writes GroupWorld::common_writes(const Hosts& hosts) const {
+  Writes common = writes_at(hosts.front());
+  for (const size_t host : hosts) {
+    const Writes own = writes_at(host);
+    std::erase_if(common, [&](uint64_t write) { return !own.contains(write); });
+  }
+  return common;
+}
+
+void GroupWorld::acknowledged(HoldfastNode& node, const HoldfastNode::Write& write) {
+  ++outcome_.acknowledged;
+  Group& group = groups_[node.group];
+  if (group.strict || terms_.loses_nothing) group.promised.insert(write.entry.write);
+}
+
+void GroupWorld::check_promised(const Group& group, size_t host, std::string_view when) {
+  const Writes kept = writes_at(host);
+  const auto lost = std::ranges::count_if(group.promised, [&](uint64_t write) { return !kept.contains(write); });
+  if (lost > 0) fail("{} of {} promised writes are lost when n{} {}", lost, group.promised.size(), host, when);
+}
+
+// --- Primaries and elections.
+
+void GroupWorld::turn_ended(HoldfastNode& node) {
+  Host& host = hosts_[node.host];
+  if (std::exchange(host.seen_incarnation, node.incarnation) != node.incarnation) {
+    std::vector<uint64_t> epochs;
+    for (const size_t each : main_.sentinels) epochs.push_back(hosts_[each].saved_epoch);
+    std::ranges::sort(epochs);
+    host.majority_epoch_at_start = epochs[epochs.size() - majority_of(epochs.size())];
+  }
+  const bool serves = main_.strict ? node.list() != nullptr && node.committed() > 0 : !node.role().is_replica();
+  if (std::exchange(host.served, serves) || !serves || !main_.joined || node.is_stranger()) return;
+  if (!all_nodes_started_) fail("{} serves before all nodes have started", node.name());
+  check_promised(main_, node.host, "begins to serve");
+}
+
+bool GroupWorld::commanded(HoldfastNode& node, size_t sentinel, const Words& command) {
+  if (std::ranges::count(groups_[node.group].sentinels, sentinel) == 0 && sentinel_at(sentinel).up) {
+    fail("s{} reconfigures {}, a node of another group", sentinel, node.name());
+  }
+  const auto order = node::parse_group_order(argv_of(command));
+  if (!order || node.is_stranger()) return true;
+  if (node.role().recovering() && order->epoch < hosts_[node.host].majority_epoch_at_start) {
+    fail("s{} confirms {}, which a majority had replaced", sentinel, node.name());
+  }
+  return true;
+}
+
+void GroupWorld::saved(SentinelProcess& process, const sentinel::PersistentState& state) {
+  const auto group = std::ranges::find(state.primaries, main_.name, &sentinel::PersistentPrimary::name);
+  if (group != state.primaries.end()) hosts_[process.host].saved_epoch = group->config_epoch.value;
+}
+
+void GroupWorld::voted(SentinelProcess& process, const RunId& leader, sentinel::Epoch epoch, const Endpoint& primary) {
+  if (std::ranges::count(main_.sentinels, process.host) == 0) return;
+  const RunId& first = votes_.try_emplace({process.core().run_id(), primary, epoch.value}, leader).first->second;
+  if (first != leader) fail("s{} votes twice in epoch {}", process.host, epoch.value);
+}
+
+void GroupWorld::noticed(SentinelProcess& process, const sentinel::Notice& notice) {
+  NodeWorld::noticed(process, notice);
+  if (notice.event != sentinel::Event::switch_master) return;
+  ++outcome_.switches;
+  auto& [at, count] = hosts_[process.host].switches;
+  count = std::exchange(at, now()) == now() ? count + 1 : 1;
+  if (count > main_.nodes.size()) fail("s{} switches back and forth between primaries", process.host);
+}
+
+// --- Recovery.
+
+// Returns the node that accepts writes in the latest epoch.
+std::optional<size_t> GroupWorld::serving_node(const Group& group) const {
+  const auto epoch = [this](size_t host) { return node(host).role().identity().epoch; };
+  std::optional<size_t> newest;
+  for (const size_t host : group.nodes) {
+    if (node(host).takes_writes() && (!newest || epoch(host) > epoch(*newest))) newest = host;
+  }
+  return newest;
+}
+
+std::string GroupWorld::why_unsettled(const Group& group) const {
+  const auto serving = serving_node(group);
+  if (!serving) return "no node serves";
+  HoldfastNode& primary = node(*serving);
+  const auto id = primary.role().identity().group;
+  const auto& voters = primary.role().strict().voters();
+  for (const size_t host : group.nodes) {
+    HoldfastNode& member = node(host);
+    if (!member.is_running(now()) || member.role().leaving()) return fmt::format("n{} is down", host);
+    if (&member == &primary) continue;
+    if (member.role().primary() != primary.address || !member.role().link_up()) {
+      return fmt::format("n{} does not follow n{}", host, *serving);
+    }
+    if (!member.acts_as_redis && !primary.acts_as_redis && (!id || member.role().identity().group != id)) {
+      return fmt::format("n{} does not have the group ID", host);
+    }
+    if (group.strict && (!voters || !voters->record().has_voter(member.copy()))) return fmt::format("n{} has no vote", host);
+  }
+  if (voters && (voters->record() != voters->published() || voters->record().voters.size() > group.nodes.size())) {
+    return "the membership record is out of date";
+  }
+  for (const size_t host : group.sentinels) {
+    const std::string why = why_sentinel_unsettled(group, host, primary);
+    if (!why.empty()) return fmt::format("s{} {}", host, why);
+  }
+  return "";
+}
+
+std::string GroupWorld::why_sentinel_unsettled(const Group& group, size_t host, HoldfastNode& primary) const {
+  if (!sentinel_at(host).is_running(now())) return "is down";
+  const sentinel::Sentinel& core = sentinel_at(host).core();
+  const auto view = core.summary(group.name);
+  if (core.tilt_since(now())) return "is in TILT";
+  if (view->address != primary.address || view->s_down) return "does not name the serving primary";
+  if (view->failover_state != "none") return "is in a failover";
+  if (group.joined && view->config_epoch.value != primary.role().identity().epoch) return "has another epoch";
+  const size_t sentinels = group.sentinels.size(), replicas = group.nodes.size() - 1;
+  if (view->sentinels != sentinels || view->usable_sentinels != sentinels || view->usable_replicas != replicas ||
+      (group.joined && (view->replicas != replicas || view->quorum != majority_of(sentinels)))) {
+    return fmt::format("reaches {} of {} sentinels and {} of {} replicas", view->usable_sentinels, view->sentinels,
+                       view->usable_replicas, view->replicas);
+  }
+  if (const auto& voters = primary.role().strict().voters()) {
+    const GroupRecord& record = voters->record();
+    if (!sentinel::keeper_id_in(record, core.run_id())) return "is not a member sentinel";
+  }
+  return view->quorum_reachable ? "" : "has no quorum";
+}
+
+// The group must stay settled for a while, because a sentinel takes a moment to notice that a process is gone.
+void GroupWorld::settle(Group& group) {
+  constexpr Millis kPeriod{300};
+  const Instant limit = std::max(now(), dns_down_until_) + shape_.dns_ttl + terms_.settles_within;
+  for (int round = 1, settled_rounds = 0; settled_rounds < 5 && !failed(); ++round) {
+    run_for(kPeriod);
+    const std::string why = why_unsettled(group);
+    settled_rounds = why.empty() ? settled_rounds + 1 : 0;
+    if (!why.empty() && now() > limit) fail("{} does not recover: {}", group.name, why);
+    if (!why.empty() && round % 40 == 0 && group.strict && terms_.may_need_accept_loss) accept_loss();
+  }
+  if (failed()) return;
+  const size_t primary = *serving_node(group);
+  note("{} has settled with n{} as its primary", group.name, primary);
+  check_promised(group, primary, "has become the primary of all members");
+  const Identity identity = node(primary).role().identity();
+  if (group.joined && group.id && group.id != identity.group) fail("{} has changed its group ID", group.name);
+  group.id = identity.group;
+  if (&group != &main_) return;
+  primary_ = primary;
+  if (group.joined && primary_of_epoch_.try_emplace(identity.epoch, primary).first->second != primary) {
+    fail("two nodes have served in epoch {}", identity.epoch);
+  }
+}
+
+void GroupWorld::expect_successor() {
+  const auto has_successor = [this] { return serving_node(main_).value_or(primary_) != primary_; };
+  if (!run_until(terms_.settles_within, has_successor)) fail("no node has taken over from n{}", primary_);
+}
+
+// The operator names the node with the most data, so the promised writes are still checked.
+void GroupWorld::accept_loss() {
+  SentinelProcess& process = sentinel_at(any_of(main_.sentinels));
+  if (serving_node(main_) && process.core().check_quorum(main_.name)) return;
+  const auto rank = [this](size_t host) { return std::pair(writes_at(host).size(), node(host).list() != nullptr); };
+  const size_t best = std::ranges::max(main_.nodes, {}, rank);
+  auto outcome = process.core().failover(main_.name, {.target = node(best).address, .accepts_loss = true}, now());
+  note("an operator has s{} accept a loss at n{}: {}", process.host, best,
+       outcome.result ? "OK" : outcome.result.error().text);
+  process.perform(std::move(outcome.actions));
+}
+
+void GroupWorld::note_state() {
+  for (const auto& each : nodes_) note("{}", each->summary());
+  for (const size_t host : main_.sentinels) {
+    if (!sentinel_at(host).up) continue;
+    const sentinel::Sentinel& core = sentinel_at(host).core();
+    const auto verdict = core.check_quorum(main_.name);
+    note("s{} names {}: {}", host, core.summary(main_.name)->address.host, verdict ? *verdict : verdict.error().text);
+  }
+}
+
+}  // namespace holdfast::simulation

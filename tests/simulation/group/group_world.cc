@@ -1,0 +1,163 @@
+#include "tests/simulation/group/group_world.h"
+
+#include <fmt/format.h>
+#include <fmt/ranges.h>
+
+#include <algorithm>
+#include <numeric>
+
+#include "common/quorum/majority.h"
+
+namespace holdfast::simulation {
+
+GroupWorld::GroupWorld(uint64_t seed, bool traced, const Options& options)
+    : NodeWorld(seed, traced),
+      options_(options),
+      shape_(draw_shape(seed)),
+      main_(add_group("g0", shape_.strict, shape_.joined)) {
+  constexpr size_t kMostHosts = 48;
+  constexpr std::string_view kKinds[] = {"plain", "strict", "joined", "joined strict"};
+  constexpr std::string_view kFiles[] = {"no persistence", "RDB files", "an AOF", "appendfsync always"};
+  outcome_.kind = kKinds[seed % 4];
+  note("a {} group with {}; down-after-milliseconds {}, fast-down {}, config files are kept: {}", outcome_.kind,
+       kFiles[static_cast<size_t>(shape_.persistence)], shape_.down_after.count(), shape_.fast_down,
+       shape_.keeps_configs);
+  network().set_hosts(kMostHosts);
+  for (int i = 0; i < 3; ++i) add_member(main_);
+  if (!shape_.joined && chance(0.2)) assign_node(add_host(), main_);
+}
+
+GroupWorld::Shape GroupWorld::draw_shape(uint64_t seed) {
+  using enum Persistence;
+  constexpr Persistence kChoices[] = {none, rdb, rdb, aof, aof, aof_always, aof_always};
+  Shape shape{.strict = seed % 2 == 1, .joined = seed % 4 >= 2};
+  shape.persistence = kChoices[random().below(std::size(kChoices))];
+  shape.down_after = between(1000, 5000);
+  shape.full_sync_delay = Seconds(chance(0.3) ? 2 : 0);
+  shape.fast_down = chance(0.2);
+  shape.guards_isolation = chance(0.2);
+  if (!shape.joined) return shape;
+  shape.keeps_addresses = chance(0.4);
+  shape.keeps_configs = chance(0.5);
+  shape.dns_ttl = chance(0.3) ? between(1000, 15000) : Millis(0);
+  return shape;
+}
+
+std::vector<GroupWorld::Event> GroupWorld::possible_events() const {
+  const bool joined = shape_.joined, classic = !joined && !shape_.strict;
+  const bool persists = shape_.persistence != Persistence::none;
+  std::vector<Event> events{
+      {"crash_node", &GroupWorld::crash_node, true},
+      {"replace_host", &GroupWorld::replace_host, true},
+      {"isolate_host", &GroupWorld::isolate_host, true},
+      {"cut_power", &GroupWorld::cut_power, persists},
+      {"rebuild_hosts", &GroupWorld::rebuild_hosts, persists},
+      {"lose_primary_last", &GroupWorld::lose_primary_last, persists},
+      {"lose_all_but_backup_replica", &GroupWorld::lose_all_but_backup_replica, persists && !shape_.strict},
+      {"meet_stale_sentinel", &GroupWorld::meet_stale_sentinel, true},
+      // With fast-down, a replica is promoted before any primary can return.
+      {"crash_cache", &GroupWorld::crash_cache_beside_stale_replicas, classic && !persists && !shape_.fast_down},
+      {"storm", &GroupWorld::run_storm, true},
+      {"fail_over", &GroupWorld::fail_over, true},
+      {"restart_in_turn", &GroupWorld::restart_in_turn, true},
+      {"stop_and_start_all", &GroupWorld::stop_and_start_all, persists},
+      {"restart_sentinels", &GroupWorld::restart_sentinels, true},
+      {"resize", &GroupWorld::resize, joined},
+      {"restore", &GroupWorld::restore_by_replacing_files, classic && persists},
+      {"reuse_address", &GroupWorld::reuse_address, !joined},
+      {"reuse_member", &GroupWorld::reuse_member, true},
+      {"clone_replica", &GroupWorld::clone_replica, persists},
+      {"copy_all_volumes", &GroupWorld::copy_all_volumes, joined && persists},
+      {"plant_foreign_volume", &GroupWorld::plant_foreign_volume, joined && persists},
+  };
+  std::erase_if(events, [this](const Event& event) {
+    return !event.applies || (!options_.event.empty() && event.name != options_.event);
+  });
+  return events;
+}
+
+GroupWorld::Outcome GroupWorld::run() {
+  const std::vector<Event> events = possible_events();
+  if (events.empty()) return finish(outcome_);
+  clients_write();
+  found_group();
+  for (int i = 0; i < 2 && !failed(); ++i) run_event(events[random().below(events.size())]);
+  Outcome outcome = finish(outcome_);
+  if (outcome.failure) *outcome.failure += fmt::format(" [{}: {}]", outcome.kind, fmt::join(outcome.event_names, ", "));
+  return outcome;
+}
+
+// The processes of a joined group start in any order. In other groups, the sentinels come last.
+void GroupWorld::found_group() {
+  const size_t nodes = main_.nodes.size();
+  Hosts processes(nodes + main_.sentinels.size());
+  std::iota(processes.begin(), processes.end(), 0);
+  size_t nodes_up = 0, sentinels_up = 0;
+  for (const size_t process : shape_.joined ? shuffled(processes) : processes) {
+    ++(process < nodes ? nodes_up : sentinels_up);
+    all_nodes_started_ = nodes_up == nodes;
+    process < nodes ? node(process).start() : start_sentinel(process - nodes, main_);
+    run_for(shape_.joined && chance(0.05) ? between(1000, 8000) : between(10, 200));
+    if (!shape_.joined || (all_nodes_started_ && sentinels_up >= majority_of(nodes))) continue;
+    for (const auto& each : sentinels_) {
+      if (each->up && each->core().primary_address(main_.name)) fail("s{} names a primary too early", each->index());
+    }
+  }
+  settle(main_);
+}
+
+// An event may leave processes stopped and the network partitioned.
+void GroupWorld::run_event(const Event& event) {
+  terms_ = {};
+  write_burst();
+  terms_.clients_idle = chance(0.3);
+  run_for(between(0, 1000));
+  main_.promised.merge(common_writes(main_.nodes));
+  note("--- {}, with n{} as the primary ---", event.name, primary_);
+  outcome_.event_names.push_back(event.name);
+  if (shape_.joined && chance(0.1)) {
+    note("DNS is down");
+    dns_down_until_ = now() + between(1000, 20000);
+  }
+  (this->*event.run)();
+  if (failed()) return;
+  note("--- the event is over ---");
+  network().heal();
+  for (const size_t host : all_hosts()) start_host(host);
+  settle(main_);
+}
+
+// Clients find the primary through any sentinel. Strict mode must also protect those that write to other nodes.
+void GroupWorld::clients_write() {
+  events().after(between(20, 400), [this] { clients_write(); });
+  if (terms_.clients_idle) return;
+  for (const Group& group : groups_) {
+    for (const size_t host : group.nodes) {
+      const auto names_it = [&](size_t other) {
+        return sentinel_at(other).up && sentinel_at(other).core().primary_address(group.name) == node(host).address;
+      };
+      if (!node(host).takes_writes()) continue;
+      if (group.strict || std::ranges::any_of(group.sentinels, names_it)) node(host).write(++last_write_);
+    }
+  }
+}
+
+// Writes every few milliseconds. The linked replicas have all these writes when this returns.
+void GroupWorld::write_burst() {
+  for (int i = 0; i < 8; ++i) {
+    if (const auto host = serving_node(main_)) node(*host).write(++last_write_);
+    run_for(between(1, 3));
+  }
+  run_for(Millis(20));
+}
+
+bool GroupWorld::run_until(Nanos limit, const std::function<bool()>& done) {
+  const Instant end = now() + limit;
+  while (!done()) {
+    if (failed() || now() >= end) return false;
+    run_for(kTick);
+  }
+  return true;
+}
+
+}  // namespace holdfast::simulation

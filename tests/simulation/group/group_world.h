@@ -1,0 +1,198 @@
+// One history of a plain, strict, joined or joined strict group, in which the shipped sentinels supervise the shipped
+// machines of the nodes. The group is founded, and then undergoes failures and operations, one event at a time.
+//
+// Each write has a number, so the checks know what a dataset contains, whatever its IDs say. These invariants hold:
+// - The group keeps every write that docs/operating/guarantees.md and failovers.md promise to keep. A primary of a
+//   joined group has these writes from the moment that it serves.
+// - Groups never mix: no node replicates from another group, or is reconfigured by that group's sentinels.
+// - No sentinel confirms a primary that a majority had replaced, votes twice in an epoch, or switches back and forth.
+// - A joined group elects its first primary once all nodes have started, keeps its ID, and has one primary per epoch.
+// - After each event, all members follow one primary, and all sentinels name it and know the members.
+#pragma once
+
+#include <deque>
+#include <functional>
+#include <map>
+#include <set>
+#include <span>
+#include <string>
+#include <string_view>
+#include <tuple>
+#include <vector>
+
+#include "tests/simulation/node/node_world.h"
+
+namespace holdfast::simulation {
+
+class GroupWorld final : public NodeWorld {
+ public:
+  struct Options {
+    std::string_view event{};  // if it is named, the history has only this event, or ends if the event does not apply
+    Plant plant = nullptr;
+  };
+  struct Outcome : BasicOutcome {
+    std::string_view kind;
+    std::vector<std::string_view> event_names;
+    uint64_t acknowledged = 0, switches = 0;
+  };
+
+  // Consecutive seeds take turns among the four kinds of group.
+  GroupWorld(uint64_t seed, bool traced, const Options& options);
+  Outcome run();
+
+  // --- NodeWorld.
+  void turn_ended(HoldfastNode& node) override;
+  void acknowledged(HoldfastNode& node, const HoldfastNode::Write& write) override;
+  bool commanded(HoldfastNode& node, size_t sentinel, const Words& command) override;
+
+  // --- Surroundings.
+  std::unique_ptr<PlantedFault> plant() const override { return options_.plant ? options_.plant() : nullptr; }
+  void look_up(SentinelProcess& process, const std::string& name) override;
+  bool crashes_now(SentinelProcess& process) override;
+  void saved(SentinelProcess& process, const sentinel::PersistentState& state) override;
+  void voted(SentinelProcess& process, const RunId& leader, sentinel::Epoch epoch, const Endpoint& primary) override;
+  void noticed(SentinelProcess& process, const sentinel::Notice& notice) override;
+  void replying(Server&, SentinelProcess&, const std::vector<sentinel::Reply>&) override {}
+
+ private:
+  using Hosts = std::vector<size_t>;  // each host has a node and a sentinel, which need not run
+  using Writes = std::set<uint64_t>;
+  using Crash = HoldfastNode::Crash;
+  static constexpr Millis kTick{100};
+  static constexpr Millis kUntilPolled{11000};  // after this, every sentinel has seen a new INFO of every node
+
+  struct Shape {
+    bool strict = false, joined = false;
+    Persistence persistence = Persistence::aof;
+    Millis down_after{0};
+    Seconds full_sync_delay{0};
+    bool fast_down = false, guards_isolation = false;
+    // The platform of a joined group may give a restarted host a new address, and new config files.
+    bool keeps_addresses = true, keeps_configs = true;
+    Millis dns_ttl{0};
+  };
+  // A group as its operator has configured it.
+  struct Group {
+    size_t index = 0;
+    std::string name;
+    bool strict = false, joined = false;
+    Hosts nodes, sentinels;  // the config templates of a group that is not joined name the first node as the primary
+    std::optional<RunId> id;
+    Writes promised;  // these must not be lost
+    std::vector<std::string> dns_answer;
+    Instant dns_expires;
+  };
+  struct Host {
+    bool has_sentinel_config = false;
+    uint64_t saved_epoch = 0;                 // the config epoch in its sentinel's file
+    uint64_t seen_incarnation = 0;            // of its node
+    uint64_t majority_epoch_at_start = 0;     // the latest that a majority had saved when that process started
+    bool served = false;                      // after its node's last turn
+    std::pair<Instant, size_t> switches{};  // when its sentinel last switched, and how often at that instant
+  };
+  struct Event {
+    std::string_view name;
+    void (GroupWorld::*run)();
+    bool applies;
+  };
+
+  // group_world.cc: the course of a history, and the clients.
+  Shape draw_shape(uint64_t seed);
+  std::vector<Event> possible_events() const;
+  void found_group();
+  void run_event(const Event& event);
+  void clients_write();
+  void write_burst();
+  bool run_until(Nanos limit, const std::function<bool()>& done);
+
+  // hosts.cc: what an operator or a platform can do with one host.
+  Group& add_group(std::string name, bool strict, bool joined);
+  void retire(Group& group);
+  size_t add_host();
+  void assign_node(size_t host, Group& group);
+  size_t add_member(Group& group);
+  void regenerate_config(size_t host);
+  std::string sentinel_template(const Group& group) const;
+  void start_sentinel(size_t host, const Group& group);
+  void start_host(size_t host);
+  void start_host_after(Nanos delay, size_t host);
+  void kill(size_t host, Crash how = Crash::killed);
+  void shut_down(size_t host);
+  void stop_host(size_t host, Crash how = Crash::killed);
+  void rebuild(size_t host);
+  void set_address(size_t host, const std::string& address);
+  size_t start_stranger(const std::string& address, const std::string& name);
+  SentinelProcess& sentinel_at(size_t host) const { return *sentinels_[host]; }
+  size_t any_of(const Hosts& hosts) { return hosts[random().below(hosts.size())]; }
+  Hosts shuffled(Hosts hosts);
+  Hosts all_hosts() const;
+  Hosts replicas() const;
+
+  // failures.cc
+  void crash_node();
+  void replace_host();
+  void isolate_host();
+  void cut_power();
+  void rebuild_hosts();
+  void lose_primary_last();
+  void lose_all_but_backup_replica();
+  void meet_stale_sentinel();
+  void crash_cache_beside_stale_replicas();
+  void run_storm();
+  void one_fault();
+
+  // operations.cc
+  void fail_over();
+  void restart_in_turn();
+  void stop_and_start_all();
+  void restart_sentinels();
+  void resize();
+  void restore_by_replacing_files();
+
+  // other_groups.cc
+  void reuse_address();
+  void reuse_member();
+  void clone_replica();
+  void copy_all_volumes();
+  void plant_foreign_volume();
+
+  // checks.cc
+  Writes writes_at(size_t host) const;  // in memory, or on the disk of a node that is down
+  Writes common_writes(const Hosts& hosts) const;
+  void check_promised(const Group& group, size_t host, std::string_view when);
+  std::optional<size_t> serving_node(const Group& group) const;
+  std::string why_unsettled(const Group& group) const;
+  std::string why_sentinel_unsettled(const Group& group, size_t host, HoldfastNode& primary) const;
+  void settle(Group& group);
+  void expect_successor();
+  void accept_loss();
+  void note_state() override;
+
+  const Options options_;
+  const Shape shape_;
+  std::deque<Group> groups_;
+  Group& main_;  // the group that the events happen to
+  std::deque<Host> hosts_;
+  size_t primary_ = 0;  // of that group, when it last settled
+  std::vector<std::string> free_addresses_;
+  size_t last_address_ = 0;
+  Instant dns_down_until_;
+
+  // What the present event allows. run_event() resets this.
+  struct Terms {
+    bool clients_idle = false;
+    bool loses_nothing = false;          // every acknowledged write is promised, even without strict mode
+    bool may_need_accept_loss = false;   // strict mode
+    Seconds settles_within{50};          // less than a hold, so that no expired wait can repair a wrong decision
+    double crash_on_save = 0;
+  };
+  Terms terms_;
+
+  bool all_nodes_started_ = false;
+  uint64_t last_write_ = 0;
+  std::map<uint64_t, size_t> primary_of_epoch_;
+  std::map<std::tuple<RunId, Endpoint, uint64_t>, RunId> votes_;  // by sentinel, primary and epoch
+  Outcome outcome_;
+};
+
+}  // namespace holdfast::simulation

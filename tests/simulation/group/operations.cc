@@ -1,0 +1,116 @@
+// The events of a GroupWorld that an operator causes on purpose.
+#include <algorithm>
+
+#include "tests/simulation/group/group_world.h"
+
+namespace holdfast::simulation {
+
+void GroupWorld::fail_over() {
+  terms_.loses_nothing = true;
+  SentinelProcess& process = sentinel_at(any_of(main_.sentinels));
+  process.failover(main_.name, {.coordinated = chance(0.3)});
+  write_burst();
+  expect_successor();
+}
+
+void GroupWorld::restart_in_turn() {
+  terms_.loses_nothing = true;
+  for (const size_t host : chance(0.5) ? shuffled(main_.nodes) : Hosts{primary_}) {
+    shut_down(host);
+    if (chance(0.5)) stop_host(host);
+    run_for(between(10, 2000));
+    start_host(host);
+    settle(main_);
+    if (failed()) return;
+  }
+}
+
+// The group keeps everything that was written before the shutdown.
+void GroupWorld::stop_and_start_all() {
+  if (!shape_.strict) main_.promised = writes_at(primary_);
+  const bool at_once = chance(0.5);
+  for (const size_t host : at_once ? main_.nodes : Hosts()) node(host).shut_down();
+  for (const size_t host : shuffled(all_hosts())) {
+    shut_down(host);
+    stop_host(host);
+  }
+  for (const size_t host : shuffled(all_hosts())) {
+    run_for(chance(0.3) ? between(1000, 6000) : between(0, 300));
+    start_host(host);
+  }
+}
+
+// The template of a group that is not joined names its first node, which may have become a replica long ago.
+void GroupWorld::restart_sentinels() {
+  const size_t before = primary_;
+  const uint64_t epoch = node(before).role().identity().epoch;
+  const bool lose_files = chance(0.6);
+  // The primary may lose its files at the same time, because its replicas lead the new sentinels to the data.
+  const bool with_primary = lose_files && !shape_.strict && before == main_.nodes.front() && chance(0.2);
+  terms_.loses_nothing = !with_primary;
+  for (const size_t host : main_.sentinels) {
+    sentinel_at(host).crash();
+    if (lose_files) hosts_[host].has_sentinel_config = false;
+  }
+  if (with_primary) {
+    kill(before);
+    node(before).wipe();
+    start_host_after(between(1, 900), before);
+  }
+  for (const size_t host : shuffled(main_.sentinels)) {
+    run_for(between(0, with_primary ? 100 : 1000));
+    start_sentinel(host, main_);
+  }
+  settle(main_);
+  if (failed() || with_primary || !shape_.joined || shape_.strict) return;
+  if (primary_ != before || node(before).role().identity().epoch != epoch) {
+    fail("restarted sentinels have disturbed a serving primary");
+  }
+}
+
+// A group grows from three members to five, and may shrink again. Its sentinels learn each size by a rolling restart.
+void GroupWorld::resize() {
+  const auto restart_first_three = [this] {
+    for (size_t i = 0; i < 3; ++i) {
+      run_for(between(shape_.strict ? 3000 : 500, 5000));
+      sentinel_at(main_.sentinels[i]).crash();
+      run_for(between(100, 500));
+      start_sentinel(main_.sentinels[i], main_);
+    }
+    settle(main_);
+  };
+  terms_.loses_nothing = true;
+  if (main_.nodes.size() == 3) {
+    for (const size_t host : {add_member(main_), add_member(main_)}) start_host(host);
+    restart_first_three();
+    if (failed() || chance(0.5)) return;
+  }
+  note("the group shrinks");
+  while (main_.nodes.size() > 3) {
+    shut_down(main_.nodes.back());
+    stop_host(main_.nodes.back());
+    main_.nodes.pop_back();
+    main_.sentinels.pop_back();
+  }
+  restart_first_three();
+}
+
+// The primary hands over when it stops. Its backup counts as a restore unless the successor has served for too long.
+void GroupWorld::restore_by_replacing_files() {
+  const size_t host = primary_;
+  const Snapshot backup = node(host).snapshot();
+  write_burst();
+  const uint64_t later_write = last_write_;
+  const bool in_time = chance(0.5);
+  terms_.loses_nothing = !in_time;
+  if (!in_time) main_.promised = writes_at(host);
+  shut_down(host);
+  note("n{} is given a backup {}", host, in_time ? "in time" : "too late");
+  node(host).disk().replace_data(backup, node::DataOrigin::planted);
+  run_for(in_time ? between(1, 100) : shape_.down_after + between(1500, 5000));
+  start_host(host);
+  settle(main_);
+  if (in_time && writes_at(primary_).contains(later_write)) fail("the restore at n{} was undone", host);
+}
+
+}  // namespace holdfast::simulation

@@ -1,0 +1,130 @@
+// The events of a GroupWorld in which addresses, machines and directories are reused or copied.
+#include <algorithm>
+#include <string>
+
+#include "tests/simulation/group/group_world.h"
+
+namespace holdfast::simulation {
+
+// The other group has the same name. In a joined group, stop_host() gives addresses away.
+void GroupWorld::reuse_address() {
+  const size_t host = chance(0.7) ? primary_ : any_of(replicas());
+  kill(host);
+  run_for(between(1, 4000));
+  start_stranger(node(host).address.host, main_.name);
+  if (host == primary_) expect_successor();
+  run_for(between(3000, 15000));
+  retire(groups_.back());
+  add_server(node(host));
+}
+
+// A replica is replaced, and becomes the primary of a new group with the directory that it had. That group has another
+// name, and either the same sentinels or its own.
+void GroupWorld::reuse_member() {
+  terms_.loses_nothing = true;
+  const size_t leaver = any_of(replicas());
+  shut_down(leaver);
+  std::erase(main_.nodes, leaver);
+  if (shape_.joined) {
+    sentinel_at(leaver).crash();
+    std::erase(main_.sentinels, leaver);
+    start_host(add_member(main_));
+  } else {
+    assign_node(add_host(), main_);
+    nodes_.back()->disk().primary = node(primary_).address;
+    nodes_.back()->start();
+    for (const size_t host : main_.sentinels) {
+      run_for(between(500, 1500));
+      note("s{} is reset", host);
+      sentinel_at(host).perform(sentinel_at(host).core().reset(main_.name, now()).actions);
+    }
+    run_for(Seconds(3));
+  }
+  settle(main_);
+  if (failed()) return;
+
+  Group& other = add_group("jobs", false, false);
+  note("n{} becomes the primary of {}", leaver, other.name);
+  assign_node(leaver, other);
+  node(leaver).start();
+  if (!run_until(Seconds(10), [&] { return node(leaver).takes_writes(); })) return fail("n{} does not serve", leaver);
+  node(leaver).write(++last_write_);
+  other.sentinels = !shape_.joined && chance(0.5) ? main_.sentinels : Hosts{add_host(), add_host(), add_host()};
+  for (const size_t host : other.sentinels) {
+    SentinelProcess& process = sentinel_at(host);
+    if (process.up) process.monitor_anew(other.name, node(leaver).address, 2);
+    start_sentinel(host, other);
+  }
+  run_for(between(3000, 12000));
+  settle(other);
+  retire(other);
+}
+
+// A new node starts from a copy of a replica's directory. Later, a partition leaves the primary with one of the twins.
+void GroupWorld::clone_replica() {
+  const size_t original = any_of(replicas()), clone = add_host();
+  if (chance(0.5)) shut_down(original);
+  note("n{} is a clone of n{}", clone, original);
+  assign_node(clone, main_);
+  node(clone).disk() = node(original).disk();
+  node(clone).disk().primary = node(primary_).address;
+  if (node(clone).disk().aof) node(clone).disk().aof->crash(true);
+  for (const size_t host : shuffled({original, clone})) {
+    start_host(host);
+    run_for(between(0, 1000));
+  }
+  run_for(between(2000, 6000));
+  const size_t companion = chance(0.7) ? clone : original;
+  note("n{} and n{} are partitioned from the others", primary_, companion);
+  for (const size_t host : all_hosts()) {
+    if (host == primary_ || host == companion) continue;
+    network().cut_both_ways(host, primary_);
+    network().cut_both_ways(host, companion);
+  }
+  run_for(shape_.down_after + between(1000, 4000));
+  network().heal();
+  if (!shape_.joined) return;
+  run_for(Seconds(15));
+  shut_down(clone);  // the group has a fixed size
+  std::erase(main_.nodes, clone);
+}
+
+// A drill restores snapshots of all volumes on other hosts, whose group-members names only each other.
+void GroupWorld::copy_all_volumes() {
+  terms_.loses_nothing = true;
+  Group& drill = add_group(main_.name, shape_.strict, true);
+  for (const size_t original : main_.nodes) {
+    const size_t host = add_member(drill);
+    note("host {} gets a copy of the volume of host {}", host, original);
+    node(original).save();
+    node(host).disk() = node(original).disk();
+    regenerate_config(host);
+    test::FaultyFileSystem& files = sentinel_at(original).files();
+    for (const std::string& path : files.paths()) sentinel_at(host).files().put(path, files.content(path));
+    hosts_[host].has_sentinel_config = true;
+  }
+  for (const size_t host : shuffled(drill.nodes)) {
+    node(host).start();
+    start_sentinel(host, drill);
+    run_for(between(0, 1500));
+  }
+  // To the voters of a strict copy, the snapshot is a crash, after which they may need ACCEPT-LOSS.
+  shape_.strict ? run_for(Seconds(10)) : settle(drill);
+  settle(main_);
+  retire(drill);
+}
+
+// A replica returns with the volume of an earlier group of the same name, which had reached a later epoch.
+void GroupWorld::plant_foreign_volume() {
+  terms_.loses_nothing = true;
+  const size_t host = any_of(replicas()), stranger = start_stranger("", main_.name);
+  node(stranger).save();
+  retire(groups_.back());
+  stop_host(host);
+  rebuild(host);
+  note("n{} gets the volume of n{}", host, stranger);
+  node(host).disk() = node(stranger).disk();
+  run_for(between(100, 3000));
+}
+
+}  // namespace holdfast::simulation

@@ -1,0 +1,240 @@
+// A simulated Holdfast node, for plain, strict and joined groups alike. It hosts the shipped RoleMachine and
+// StrictMachine, as RoleDriver and ReplicationHostDriver do in a real node, and makes no decision itself. It provides a
+// dataset, files, links, timers and a reply gate, and it checks the machines' invariants after each turn of its event loop.
+#pragma once
+
+#include <array>
+#include <cstdint>
+#include <deque>
+#include <functional>
+#include <map>
+#include <memory>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "node/role/resignation.h"
+#include "node/role/role_machine.h"
+#include "node/strict/voter_state_file.h"
+#include "sentinel/model/reply.h"
+#include "tests/simulation/node/dataset.h"
+#include "tests/simulation/node/link_to_primary.h"
+#include "tests/simulation/node/links_to_replicas.h"
+#include "tests/simulation/node/node_fault.h"
+#include "tests/simulation/sentinel/server.h"
+#include "tests/support/faulty_file_system.h"
+#include "tests/support/memory_state_store.h"
+
+namespace holdfast::simulation {
+
+class NodeWorld;
+
+enum class Persistence : uint8_t { none, rdb, aof, aof_always };
+
+class HoldfastNode final : public Server, private node::RoleHost, private node::RoleLinks {
+ public:
+  // The node's directory and config file, which a world can copy or replace while the node is down.
+  struct Disk {
+    test::MemoryStateStore states;
+    std::optional<Aof> aof;  // empty without appendonly
+    Snapshot rdb;            // used only with Persistence::rdb
+    node::DataOrigin origin = node::DataOrigin::own;
+    std::optional<Endpoint> primary;  // the replicaof line
+    Instant busy_until{};             // no sync ends before this
+
+    Snapshot data() const { return aof ? Snapshot{aof->entries(), aof->on_disk()} : rdb; }
+    void replace_data(const Snapshot& snapshot, node::DataOrigin how);
+  };
+  struct Write {
+    size_t index = 0;  // in the dataset
+    Entry entry;
+    int64_t needs = 0;                       // the offset that the voters must have
+    std::optional<uint64_t> unchanged_in{};  // see write_nothing()
+  };
+  enum class Crash : uint8_t { killed, power };
+
+  // The node is alone on host `index`, apart from a sentinel. It is down until start().
+  HoldfastNode(NodeWorld& world, size_t index, Persistence persistence, std::unique_ptr<NodeFault> fault);
+  HoldfastNode(const HoldfastNode&) = delete;
+  ~HoldfastNode() override;
+
+  size_t group = 0;  // to which the operator has assigned it; 0 is the group that the history is about
+  // Makes the node stand for a Redis among Holdfast nodes: it has no identity or state file, and never holds.
+  bool acts_as_redis = false;
+  std::optional<Words> late_order;  // a command that reaches the next process as soon as it starts
+
+  // --- Events.
+  void start();
+  void crash(Crash how, bool with_host);
+  void shut_down();          // SIGTERM; the node stays up until it has handed over and saved its data
+  void set_strict(bool on);  // CONFIG SET strict-mode
+  void save();               // SAVE, or an fsync of the AOF
+  void wipe();               // deletes everything but the config file of a node that is down
+  bool takes_writes();
+  void write(uint64_t number);
+  // Executes a write that changes nothing. `newest_epoch` is the newest one with a commit at this moment.
+  void write_nothing(uint64_t newest_epoch);
+  std::vector<sentinel::Reply> serve(const ClientLink& client, const sentinel::Request& request);
+
+  // --- The state. Most of it exists only while the node is up.
+  std::string name() const { return "n" + std::to_string(host); }
+  Disk& disk() { return disk_; }
+  node::ReplicationConfig& config() { return config_; }
+  bool is_stranger() const { return group != 0; }
+  bool is_strict_member() const { return up && !is_stranger() && role().strict().on(); }
+  const Dataset& entries() const { return running_->data; }
+  Snapshot snapshot() const { return {entries(), place()}; }
+  const node::RoleMachine& role() const { return running_->role; }
+  const RunId& copy() const { return role().strict().copy(); }
+  DataPosition position() const { return role().strict().position(); }
+  int64_t committed() const { return running_->committed; }
+  const node::VoterList* list() const;  // null unless it is the running primary of an epoch
+  // Returns where this voter would be after a power failure. Empty if it would restart as a new voter.
+  std::optional<DataPosition> position_on_disk() const;
+  const std::optional<node::VoterState>& saved_voter() const;  // in the state file
+  bool is_kept() const { return position_on_disk().has_value(); }
+  bool follows_over(Connection connection) const { return up && running_->link.uses(connection); }
+  std::string info() const;
+  std::string summary() const;  // for the report of a failure
+
+  // --- For the links and the planted faults.
+  NodeWorld& world() const { return world_; }
+  NodeFault& fault() { return *fault_; }
+  node::RoleMachine& role() { return running_->role; }
+  node::CommitListener& commits() { return running_->role.strict(); }
+  node::ReplicationLog& stream() { return running_->stream; }
+  const LinksToReplicas& replica_links() const { return running_->replicas; }
+  int64_t countable() { return fault_->countable(*this, commits().countable()); }
+  node::ProtocolReply obey(const Words& words);
+  void add_write(uint64_t number);  // call once it is in the stream
+  void add_marker(uint64_t epoch, int64_t end);
+  void save_voter(const node::VoterState& state);
+  void replace_data(Dataset data, const Aof::Place& at = {});
+  void send(Connection connection, std::string bytes);
+  // Runs `action` in a turn of the event loop, unless the process has crashed by then.
+  void in_turn_after(Nanos delay, std::function<void()> action);
+  void disconnect_replicas(std::string_view) override { running_->replicas.disconnect_all(); }
+  void tell_sentinels(const std::string& message) override;
+  void report(const Notice& notice) override;
+
+ private:
+  class Kernel;
+  // What a crash destroys.
+  struct Running {
+    explicit Running(HoldfastNode& node);
+
+    RunId run_id;
+    node::ReplicationLog stream;
+    node::MemberFile member_file;
+    node::RoleMachine role;
+    LinkToPrimary link;
+    LinksToReplicas replicas;
+    Dataset data;
+    size_t keys_loaded = 0, changes = 0;
+    std::array<uint64_t, static_cast<size_t>(Timer::count)> timers{};  // how often each was started or stopped
+    uint64_t questions = 0;                                            // the same for ask_role()
+    std::map<uint64_t, Instant> sentinels_heard;                       // by connection
+
+    int64_t recorded = 0;  // the offset that the AOF was last given
+    bool records = false;  // this turn gives it the current one
+
+    std::optional<node::Resignation> resignation;
+    bool paused_for_handover = false, paused_for_shutdown = false;
+
+    // The reply gate.
+    bool gated = false;
+    int64_t committed = 0;
+    std::deque<Write> waiting;
+    std::vector<Write> released;  // in this turn
+  };
+
+  // --- RoleHost.
+  bool has_data() const override { return count_writes(entries()) > 0; }
+  void identity_changed(const node::Replication::SavedPosition& position) override {
+    running_->recorded = position.offset;
+  }
+  void pause_writes(std::optional<Instant> until) override { running_->paused_for_handover = until.has_value(); }
+  size_t disown_writes() override { return disconnect_waiting(); }
+  std::optional<int64_t> durable_replication_offset() const override;
+  int64_t recorded_replication_offset() const override { return disk_.aof ? disk_.aof->on_disk().recorded : 0; }
+  void record_position() override { running_->records |= fault_->records_position(); }
+  void wait_for_copies(bool on) override;
+  void copies_have(int64_t offset) override;
+  bool clients_wait() override { return !running_->waiting.empty(); }
+  size_t disconnect_waiting() override;
+  // The node has one database, no expiry, no scripts and no blocked clients, and it starts an fsync after every turn.
+  void role_changed(bool) override {}
+  void primary_changed(const std::optional<Endpoint>&) override {}
+  void begin_primary_stream(int) override {}
+  int primary_stream_db() const override { return 0; }
+  bool in_command() const override { return false; }
+  void freeze_data(bool) override {}
+  void sync_log_soon() override {}
+  void sync_each_write(bool) override {}
+
+  // --- RoleLinks.
+  Link link() const override;
+  void start_link(const Endpoint& primary) override { running_->link.follow(primary); }
+  void stop_link() override;
+  bool kill_primary_link() override { return running_->link.kill(); }
+  bool abandon_load() override;
+  void retry_load_soon() override { running_->link.retry_load_soon(); }
+  std::vector<node::ReplicaRow> replicas() const override { return running_->replicas.rows(); }
+  std::vector<uint64_t> replica_connections() const override { return running_->replicas.connections(); }
+  void ask_for_acks() override { stream().feed_getack(false); }
+  std::vector<RunId> online_voters() override;
+  void answer_greetings() override { running_->replicas.answer_greetings(); }
+  std::optional<Nanos> silence_of(uint64_t connection) const override;
+  void close_connection(uint64_t connection) override { running_->replicas.disconnect(connection); }
+  bool is_own_host(std::string_view other) const override { return other == address.host; }
+  bool listens_on(std::string_view other) const override { return is_own_host(other); }
+  void ask_role(const Endpoint& other, Answered done) override;
+  void cancel_question() override { ++running_->questions; }
+  void start_timer(Timer timer, Nanos delay, std::function<void()> due) override;
+  void stop_timer(Timer timer) override { ++running_->timers[static_cast<size_t>(timer)]; }
+  // The node has neither WAIT nor min-replicas-to-write.
+  bool enough_good_replicas() const override { return true; }
+  void end_waits() override {}
+  void voters_changed() override {}
+
+  bool is_paused() const { return running_->paused_for_handover || running_->paused_for_shutdown; }
+  void each_second();
+  void end_turn();
+  void release_replies();
+
+  // node_disk.cc
+  void load();
+  Aof::Place place() const;
+  Nanos sync_delay();
+  void flush_aof();
+  void aof_synced();
+  void rewrite_config();
+
+  // node_commands.cc
+  sentinel::Reply run_command(const ClientLink& client, const Words& words);
+  sentinel::Reply publish_hello(const ClientLink& client, const std::string& hello);
+  sentinel::Reply slaveof(const ClientLink& client, const Words& words);
+  sentinel::Reply role_reply() const;
+  void forget_closed_clients();
+
+  // node_shutdown.cc
+  void continue_handover();
+  void wait_for_replicas();
+  void exit_once_replicas_have(int64_t offset, Instant deadline);
+
+  NodeWorld& world_;
+  const Persistence persistence_;
+  const std::unique_ptr<NodeFault> fault_;
+  const std::unique_ptr<Kernel> kernel_;
+  node::ReplicationConfig config_;
+  SeededRandom random_{0};
+  test::FaultyFileSystem files_;  // the machines use it only for the files of earlier versions
+  Disk disk_;
+  std::unique_ptr<Running> running_;
+
+  // The state file as it was last parsed.
+  mutable std::map<std::string, std::string> state_files_;
+  mutable std::optional<node::VoterState> state_;
+};
+
+}  // namespace holdfast::simulation

@@ -1,0 +1,108 @@
+// The files of a HoldfastNode: its AOF or RDB file, its state file and its config file.
+#include <algorithm>
+#include <utility>
+
+#include "tests/simulation/node/node_world.h"
+
+namespace holdfast::simulation {
+
+void HoldfastNode::Disk::replace_data(const Snapshot& snapshot, node::DataOrigin how) {
+  origin = how;
+  if (aof) return aof->end_rewrite(aof->begin_rewrite(), snapshot.entries, snapshot.place);
+  rdb = snapshot;
+}
+
+void HoldfastNode::wipe() {
+  world_.note("{} loses its directory", name());
+  disk_.states.files.clear();
+  disk_.replace_data({}, node::DataOrigin::own);
+  late_order.reset();
+}
+
+void HoldfastNode::load() {
+  Snapshot found = disk_.data();
+  running_->data = std::move(found.entries);
+  running_->keys_loaded = count_writes(entries());
+  if (!found.place.id.is_zero()) role().restore({found.place.id, found.place.offset});
+  const bool begins_branch = role().loaded(true, std::exchange(disk_.origin, node::DataOrigin::own));
+  if (begins_branch) save();  // a real node notes the new position of its files in the state file
+}
+
+void HoldfastNode::save() {
+  if (persistence_ != Persistence::none) disk_.replace_data(snapshot(), node::DataOrigin::own);
+}
+
+Aof::Place HoldfastNode::place() const {
+  const node::ReplicationLog& stream = running_->stream;
+  return stream.active() ? Aof::Place{stream.id(), stream.offset(), running_->recorded} : Aof::Place{};
+}
+
+Nanos HoldfastNode::sync_delay() { return std::max<Nanos>(world_.sync_time(), disk_.busy_until - world_.now()); }
+
+// Syncs overlap, and they complete even while the process is stalled.
+void HoldfastNode::flush_aof() {
+  if (std::exchange(running_->records, false)) running_->recorded = stream().offset();
+  const auto version = disk_.aof ? disk_.aof->append(entries(), place()) : std::nullopt;
+  if (!version) return;
+  world_.events().after(sync_delay(), [this, meant = incarnation, version = *version] {
+    if (!is_alive(meant)) return;
+    disk_.aof->synced(version);
+    execute(world_.events(), meant, [this] {
+      aof_synced();
+      end_turn();
+    });
+  });
+}
+
+void HoldfastNode::aof_synced() {
+  role().strict().aof_synced();
+  running_->link.aof_synced();
+}
+
+// As in a real node, the AOF is turned off before the dataset is replaced, and rewritten afterwards.
+void HoldfastNode::replace_data(Dataset data, const Aof::Place& at) {
+  if (persistence_ == Persistence::rdb) disk_.rdb = {data, at};
+  if (disk_.aof) {
+    in_turn_after(sync_delay(), [this, rewrite = disk_.aof->begin_rewrite()] {
+      running_->recorded = stream().offset();
+      disk_.aof->end_rewrite(rewrite, entries(), place());
+      aof_synced();
+    });
+    aof_synced();
+  }
+  running_->data = std::move(data);
+}
+
+std::optional<int64_t> HoldfastNode::durable_replication_offset() const {
+  const bool whole = disk_.aof && !disk_.aof->rewriting() && role().state() != node::RoleState::loading;
+  return fault_->durable(whole ? std::optional(disk_.aof->on_disk().offset) : std::nullopt, running_->stream.offset());
+}
+
+const std::optional<node::VoterState>& HoldfastNode::saved_voter() const {
+  if (disk_.states.files == state_files_) return state_;
+  state_files_ = disk_.states.files;
+  test::MemoryStateStore store = disk_.states;
+  node::MemberFile file(store, config_);
+  file.load();
+  return state_ = node::parse_voter_state(file.section(node::VoterState::kSection));
+}
+
+void HoldfastNode::save_voter(const node::VoterState& state) {
+  node::MemberFile file(disk_.states, config_);
+  file.load();
+  (running_ ? running_->member_file : file).put_section(node::VoterState::kSection, text_of(state));
+}
+
+std::optional<DataPosition> HoldfastNode::position_on_disk() const {
+  if (!disk_.aof || !saved_voter()) return std::nullopt;
+  const int64_t offset = disk_.aof->on_disk().recorded;
+  if (offset < saved_voter()->synced) world_.fail("{} claims to have synced more than its AOF has", name());
+  const auto promise = saved_voter()->copy.at(offset);
+  return promise ? std::optional(DataPosition{promise->marked, offset}) : std::nullopt;
+}
+
+void HoldfastNode::rewrite_config() {
+  disk_.primary = role().is_replica() && !role().recovering() ? std::optional(role().primary()) : std::nullopt;
+}
+
+}  // namespace holdfast::simulation
