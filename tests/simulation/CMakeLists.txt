@@ -21,8 +21,8 @@ simulation_library(simulation_kit SOURCES kit/network.cc kit/seeds.cc kit/simula
                    LIBRARIES common_base common_time GTest::gtest)
 
 # The sentinel processes, and a model of Redis as they see it.
-set(sentinel_sources sentinel/data_node.cc sentinel/membership.cc sentinel/planted_faults.cc
-                     sentinel/sentinel_process.cc sentinel/surroundings.cc)
+set(sentinel_sources sentinel/data_node.cc sentinel/planted_faults.cc sentinel/sentinel_process.cc
+                     sentinel/surroundings.cc)
 simulation_library(simulated_sentinels SOURCES ${sentinel_sources}
                    LIBRARIES simulation_kit tests_support sentinel_core sentinel_state)
 

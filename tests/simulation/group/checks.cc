@@ -118,7 +118,8 @@ std::string GroupWorld::why_unsettled(const Group& group) const {
     if (!member.acts_as_redis && !primary.acts_as_redis && (!id || member.role().identity().group != id)) {
       return fmt::format("n{} does not have the group ID", host);
     }
-    if (group.strict && (!voters || !voters->record().has_voter(member.copy()))) return fmt::format("n{} has no vote", host);
+    if (group.strict && (!voters || !voters->record().has_voter(member.copy())))
+      return fmt::format("n{} has no vote", host);
   }
   if (voters && (voters->record() != voters->published() || voters->record().voters.size() > group.nodes.size())) {
     return "the membership record is out of date";

@@ -24,7 +24,8 @@ void GroupWorld::crash_node() {
     start_host_after(between(10, 5000), replica);
   }
   start_host_after(chance(0.6) ? between(1, 900) : between(1000, 8000), host);
-  run_until(Seconds(10), [this] { return std::ranges::all_of(main_.nodes, [this](size_t each) { return node(each).up; }); });
+  run_until(Seconds(10),
+            [this] { return std::ranges::all_of(main_.nodes, [this](size_t each) { return node(each).up; }); });
 }
 
 void GroupWorld::replace_host() {
@@ -216,7 +217,8 @@ void GroupWorld::one_fault() {
     case 0:
     case 1:
       // Strict mode does not cover overlapping crashes of voters whose data is only in memory.
-      if (!node(host).up || (shape_.strict && (shape_.persistence != Persistence::aof_always || !node(host).is_kept()))) return;
+      if (!node(host).up || (shape_.strict && (shape_.persistence != Persistence::aof_always || !node(host).is_kept())))
+        return;
       kill(host, chance(0.3) ? Crash::power : Crash::killed);
       if (!shape_.strict && host == primary_ && chance(0.3)) node(host).wipe();
       return node(host).restart_after(events(), between(10, 6000), [this, host] { node(host).start(); });

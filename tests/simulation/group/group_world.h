@@ -84,10 +84,10 @@ class GroupWorld final : public NodeWorld {
   };
   struct Host {
     bool has_sentinel_config = false;
-    uint64_t saved_epoch = 0;                 // the config epoch in its sentinel's file
-    uint64_t seen_incarnation = 0;            // of its node
-    uint64_t majority_epoch_at_start = 0;     // the latest that a majority had saved when that process started
-    bool served = false;                      // after its node's last turn
+    uint64_t saved_epoch = 0;               // the config epoch in its sentinel's file
+    uint64_t seen_incarnation = 0;          // of its node
+    uint64_t majority_epoch_at_start = 0;   // the latest that a majority had saved when that process started
+    bool served = false;                    // after its node's last turn
     std::pair<Instant, size_t> switches{};  // when its sentinel last switched, and how often at that instant
   };
   struct Event {
@@ -181,9 +181,9 @@ class GroupWorld final : public NodeWorld {
   // What the present event allows. run_event() resets this.
   struct Terms {
     bool clients_idle = false;
-    bool loses_nothing = false;          // every acknowledged write is promised, even without strict mode
-    bool may_need_accept_loss = false;   // strict mode
-    Seconds settles_within{50};          // less than a hold, so that no expired wait can repair a wrong decision
+    bool loses_nothing = false;         // every acknowledged write is promised, even without strict mode
+    bool may_need_accept_loss = false;  // strict mode
+    Seconds settles_within{50};         // less than a hold, so that no expired wait can repair a wrong decision
     double crash_on_save = 0;
   };
   Terms terms_;

@@ -64,9 +64,9 @@ void GroupWorld::regenerate_config(size_t host) {
 }
 
 std::string GroupWorld::sentinel_template(const Group& group) const {
-  const std::string primary =
-      group.joined ? "0.0.0.0 0 majority"
-                   : fmt::format("{} 6379 {}", node(group.nodes.front()).address.host, majority_of(group.sentinels.size()));
+  const std::string primary = group.joined ? "0.0.0.0 0 majority"
+                                           : fmt::format("{} 6379 {}", node(group.nodes.front()).address.host,
+                                                         majority_of(group.sentinels.size()));
   return fmt::format(
       "sentinel monitor {0} {1}\nsentinel down-after-milliseconds {0} {2}\nsentinel failover-timeout {0} 15000\n"
       "sentinel fast-down {0} {3}\n",

@@ -284,8 +284,8 @@ std::string HoldfastNode::summary() const {
   std::string text = role().info();
   std::erase(text, '\r');
   std::ranges::replace(text, '\n', ' ');
-  return fmt::format("{}: {} writes, follows '{}' ({}); {}", name(), count_writes(entries()),
-                     role().primary().host, node::link_state_name(link().state), text);
+  return fmt::format("{}: {} writes, follows '{}' ({}); {}", name(), count_writes(entries()), role().primary().host,
+                     node::link_state_name(link().state), text);
 }
 
 }  // namespace holdfast::simulation

@@ -61,7 +61,8 @@ void LinkToPrimary::opened() {
   ++connect_number_;
   greeted_as_ = voter_id();
   run([this](Instant now, LinkActions& actions) {
-    machine_.connected(now, node_.stream().resume_position(), actions, node_.role().wants_takeover(), node_.commits().greeting());
+    machine_.connected(now, node_.stream().resume_position(), actions, node_.role().wants_takeover(),
+                       node_.commits().greeting());
   });
 }
 

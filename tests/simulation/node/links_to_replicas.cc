@@ -29,7 +29,8 @@ void LinksToReplicas::received(Connection connection, std::string_view bytes) {
   if (found == replicas_.end()) return;
   Replica& replica = found->second;
   replica.heard = node_.world().now();
-  while (!bytes.empty() && replicas_.contains(connection) && parser_.parse(bytes, {}) == resp::RequestParser::Status::request) {
+  while (!bytes.empty() && replicas_.contains(connection) &&
+         parser_.parse(bytes, {}) == resp::RequestParser::Status::request) {
     bytes.remove_prefix(parser_.consumed());
     const Argv argv = parser_.args();
     if (argv.empty()) continue;  // a sign of life during a full sync
@@ -38,7 +39,8 @@ void LinksToReplicas::received(Connection connection, std::string_view bytes) {
       node_.role().replconf_received();
     } else if (argv[0] == "PING" && node_.role().recovering() && !node_.role().needs_pong()) {
       node_.send(connection, "-LOADING This primary is not ready\r\n");
-    } else if (argv.size() > 2 && (argv[1] == "voter" ? !node_.commits().on() : argv[1] == "member" && node_.acts_as_redis)) {
+    } else if (argv.size() > 2 &&
+               (argv[1] == "voter" ? !node_.commits().on() : argv[1] == "member" && node_.acts_as_redis)) {
       node_.send(connection, "-ERR Unrecognized REPLCONF option\r\n");
     } else if (argv.size() > 2 && argv[1] == "voter") {
       greeted(connection, replica, argv);
@@ -223,7 +225,8 @@ std::vector<node::ReplicaRow> LinksToReplicas::rows() const {
     rows.push_back({.ip = replica.address.host,
                     .port = replica.address.port,
                     .state = replica.phase == Phase::online ? "online" : "send_bulk",
-                    .offset = replica.acked, .lag_s = count_ms(node_.world().now() - replica.heard) / 1000});
+                    .offset = replica.acked,
+                    .lag_s = count_ms(node_.world().now() - replica.heard) / 1000});
   }
   return rows;
 }

@@ -1,6 +1,6 @@
-// A simulated data node: a role, a history and an offset in it, INFO, the role change by MULTI ... EXEC, FAILOVER, and
+// A model of Redis: a role, a history and an offset in it, INFO, the role change by MULTI ... EXEC, FAILOVER, and
 // pub/sub of hellos. Its role is in its configuration file (CONFIG REWRITE), so it survives a crash, as does its data;
-// FAILOVER does not write it. It behaves as Redis does, unless it has a Membership.
+// FAILOVER does not write it.
 #pragma once
 
 #include <optional>
@@ -12,7 +12,6 @@
 #include "common/base/run_id.h"
 #include "sentinel/model/actions.h"
 #include "sentinel/model/reply.h"
-#include "tests/simulation/sentinel/membership.h"
 #include "tests/simulation/sentinel/server.h"
 
 namespace holdfast::simulation {
@@ -55,16 +54,13 @@ struct DataNode : Server {
   bool has_log = true;                  // else it starts from a dump, which tells whose history it is
   std::vector<uint64_t> log;            // the writes it has, by number; only where the world counts them
   std::vector<Endpoint> replicas_seen;  // of a primary: who replicates from it now
-  std::optional<Membership> member;
-  bool is_stranger = false;  // another group's node has its address for the time being
 
   std::string info(Instant now) const;
   sentinel::Reply ping() const;
   // What a primary calls a replica, in INFO and in FAILOVER: not what the sentinels call it.
   static Endpoint as_called(const Endpoint& replica) { return {"::ffff:" + replica.host, replica.port}; }
-  bool is_unconfirmed() const { return member && member->unconfirmed_since; }
   bool takes_writes() const {
-    return up && is_primary && !is_unconfirmed() && !disk_fails && handing_over.phase == HandingOver::Phase::none;
+    return up && is_primary && !disk_fails && handing_over.phase == HandingOver::Phase::none;
   }
   void save_role() {
     saved_as_primary = is_primary;
@@ -77,18 +73,10 @@ struct DataNode : Server {
   }
   // Replies of a role change; the role is changed on return.
   std::vector<sentinel::Reply> change_role(const sentinel::Request& request, RandomSource& random, Instant now);
-  sentinel::Reply obey_group(const sentinel::GroupTerms& terms, RandomSource& random, Instant now);
-  sentinel::Reply catch_up(const sentinel::Request& request, Instant now);
-  History whole_history() const;
-  // Returns whether this replica would give up its data for the source. A member holds otherwise.
-  bool accepts(DataNode& source, Instant now);
-  // An unconfirmed primary takes missing writes from the replicas that have reported, and resumes when its wait is over.
-  void recover(std::span<const DataNode* const> reported, RandomSource& random, Instant now);
   // Its process starts; a primary's tells of the history before, or, as Redis with an append-only file, nothing of it.
   void restart(RandomSource& random, Instant now, bool from_log);
   void lose_data(RandomSource& random, Instant now);
   bool continues(const DataNode& source) const {
-    if (member && source.member) return source.whole_history().descends_from(whole_history());
     return history == source.history || (history == source.previous_history && offset < source.fork);
   }
   // A primary that starts to write goes on under a new name.
@@ -102,14 +90,10 @@ struct DataNode : Server {
 // are open. A replica that cannot continue keeps its own data until it has waited for a full sync.
 template <class Reaches>
 void replicate(std::span<DataNode> nodes, Instant now, uint64_t written, Nanos full_sync, const Reaches& reaches) {
-  for (DataNode& node : nodes) {
-    node.replicas_seen.clear();
-    if (node.member) node.member->holding_replicas.clear();
-  }
+  for (DataNode& node : nodes) node.replicas_seen.clear();
   for (DataNode& node : nodes) {
     if (!node.takes_writes() || node.stalled_until > now) continue;
     node.offset += written;
-    if (node.member && written > 0) node.member->written = static_cast<int64_t>(node.offset);
     if (node.emptied && written > 0 && written % 2 == 0) ++node.keys;
   }
   for (DataNode& node : nodes) {
@@ -118,10 +102,9 @@ void replicate(std::span<DataNode> nodes, Instant now, uint64_t written, Nanos f
     for (DataNode& other : nodes) {
       if (&other != &node && other.address == node.follows) source = &other;
     }
-    const bool catches_up = node.member && node.member->catching_up;
-    const bool connected = source != nullptr && source->up && (!source->is_unconfirmed() || catches_up) &&
-                           (source->is_primary || source->link_up || catches_up) && source->stalled_until <= now &&
-                           node.stalled_until <= now && reaches(node.host, source->host) && node.accepts(*source, now);
+    const bool connected = source != nullptr && source->up && (source->is_primary || source->link_up) &&
+                           source->stalled_until <= now && node.stalled_until <= now &&
+                           reaches(node.host, source->host);
     if (connected) source->replicas_seen.push_back(node.address);
     if (!connected || node.continues(*source)) {
       node.full_sync.reset();

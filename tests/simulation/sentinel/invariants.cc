@@ -108,7 +108,6 @@ void Invariants::noticed(const SentinelProcess& process, const sentinel::Notice&
       if (!of_primary && notice.event == Event::sdown_end) break;
       if (view.down) view.down_last = now;
       view.down = view.o_down = false;
-      view.called_empty &= notice.event != Event::switch_master;
       break;
     case Event::odown:
       view.o_down = true;
@@ -118,7 +117,6 @@ void Invariants::noticed(const SentinelProcess& process, const sentinel::Notice&
       view.o_down = false;
       break;
     case Event::reboot_empty:
-      view.called_empty = true;
       called_empty(notice, now);
       break;
     case Event::try_failover:
@@ -150,11 +148,7 @@ void Invariants::called_empty(const sentinel::Notice& notice, Instant now) {
   const auto words = split(notice.payload, ' ');
   const DataNode* node = find_node_({std::string(words[2]), 6379});
   if (node->restarted_empty != Instant{} && now - node->restarted_empty <= kEmptyRemembered) return;
-  const DataNode* fuller = find_node_({std::string(split(words.back(), ':')[0]), 6379});
-  const History own = node->whole_history(), other = fuller->whole_history();
-  if (node->member && other.descends_from(own) && !own.descends_from(other)) return;
-  fail_(fmt::format("{} is said to be empty, but has neither lost its data nor fallen behind {}", node->address.host,
-                    fuller->address.host));
+  fail_(fmt::format("{} is said to be empty, but has not lost its data", node->address.host));
 }
 
 void Invariants::elected(size_t sentinel, const sentinel::Notice& notice) {
@@ -177,7 +171,6 @@ void Invariants::selected(const SentinelProcess& process, const sentinel::Notice
   if (!chosen || chosen->is_primary) return;  // a primary: by a hand-over, or by an order whose answer was lost
   // Offsets compare within one history, and what the leader sees must be of it already. A failing disk comes last.
   const DataNode* promoted = find_node_(chosen->address);
-  if (promoted->member && promoted->member->restore_claim) return;  // a restore wins although it has less data
   const auto words = split(notice.payload, ' ');
   const DataNode* primary = find_node_({std::string(words[6]), 6379});
   // It has followed an old primary past the place from which this one went on.
@@ -193,11 +186,6 @@ void Invariants::selected(const SentinelProcess& process, const sentinel::Notice
     const bool better =
         other.priority < chosen->priority || (other.priority == chosen->priority && other.offset > chosen->offset);
     if (!better || !comparable(other)) continue;
-    // Among members, newer data counts more than priority, unless the replica stayed linked until the primary failed.
-    const DataNode& node = *find_node_(other.address);
-    const bool was_linked = node.follows == primary->address && (node.link_up || node.link_down_since);
-    const bool counts_as_newest = was_linked && !views_[{process.index(), notice.primary}].called_empty;
-    if (promoted->member && node.member && other.offset < chosen->offset && !counts_as_newest) continue;
     return fail_(fmt::format("sentinel {} chose {} (priority {}, offset {}), but {} has priority {}, offset {}",
                              process.index(), chosen->address.host, chosen->priority, chosen->offset,
                              other.address.host, other.priority, other.offset));

@@ -7,8 +7,7 @@
 //   - what is promoted is of the group's lineage where the leader could know it, and the best by priority and offset of
 //     those that the leader sees and that lack no data;
 //   - no node is told to follow itself;
-//   - a primary is said to be empty only if it has come back without its data, or if the member that is named instead has
-//     all of its writes and more;
+//   - a primary is said to be empty only if it has come back without its data;
 //   - a configuration epoch names one address, a sentinel's only grows, and no hello tells of one that is not saved.
 // That a healed history ends with one primary that all follow is World::agreed.
 #pragma once
@@ -55,7 +54,6 @@ class Invariants {
     Instant down_last;  // seen down until then; while `down`, until now
     bool started_by_odown = false;
     bool o_down = false;
-    bool called_empty = false;  // in this configuration
   };
 
   void elected(size_t sentinel, const sentinel::Notice& notice);

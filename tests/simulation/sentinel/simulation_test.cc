@@ -145,39 +145,6 @@ TEST(Simulation, PowerCutsLoseNothingThatANodeHasKept) {
   expect_all_well(&World::run_reboots, std::max<uint64_t>(total_seeds() / 100, 4), "power cuts", 0);
 }
 
-TEST(Simulation, EveryHistoryOfHoldfastNodesIsSafeAndHeals) {
-  expect_all_well(&World::run_with_identities, std::max<uint64_t>(total_seeds() / 4, 20), "Holdfast nodes", 1);
-}
-
-// A sentinel restarts while a replica with foreign data holds against a primary that has run since it was empty.
-TEST(Simulation, ARestartedSentinelKnowsThePrimaryByItsMarks) {
-  run_seeds({4435, 1}, history_of(&World::run_with_identities));
-}
-
-TEST(Simulation, OperationalEventsLoseNoData) {
-  expect_all_well(&World::run_operations, std::max<uint64_t>(total_seeds() / 20, 20), "operational events", 1);
-}
-
-TEST(Simulation, FindsThatGroupIdsAreIgnored) {
-  expect_found({1, 100}, {"another group", "has taken over"}, history_of(&World::run_operations, ignores_group_ids));
-}
-
-TEST(Simulation, FindsThatHoldsAreOverruled) {
-  expect_found({1, 100}, {"writes are lost"}, history_of(&World::run_operations, overrules_holds));
-}
-
-TEST(Simulation, FindsAConfirmationWithoutAMajority) {
-  expect_found({19, 100}, {"a majority had replaced"}, history_of(&World::run_operations, confirms_without_majority));
-}
-
-TEST(Simulation, FindsAPromotionWithoutTheCatchUp) {
-  expect_found({1, 100}, {"writes are lost"}, history_of(&World::run_operations, skips_catch_up));
-}
-
-TEST(Simulation, FindsThatARestoreIsUndone) {
-  expect_found({9, 100}, {"was undone"}, history_of(&World::run_operations, ignores_restore_claims));
-}
-
 TEST(Simulation, FindsThatNewerDataIsNotWaitedFor) {
   expect_found({1, 100}, {"is lost, though a node had kept it"}, history_of(&World::run_reboots, ignores_newer_data));
 }

@@ -69,7 +69,6 @@ void World::build(const Shape& shape) {
           shape.failover_timeout.count(), 1 + random().below(2));
       if (shape.fast_down) config += fmt::format("sentinel fast-down g{} yes\n", group);
     }
-    first_config_ = config;
     events().after(between(0, 300), [&process = *process, config] { process.boot(config); });
   }
   tick_replication();
@@ -104,13 +103,10 @@ void World::serve(Server& server, const ClientLink& client, const sentinel::Send
 void World::serve_node(DataNode& node, const ClientLink& client, const sentinel::SendRequest& request) {
   using sentinel::Reply;
   using Kind = sentinel::Request::Kind;
-  check_order(node, client, request.request);
+  if (request.request.group || request.request.kind == Kind::catch_up) {
+    fail("s{} sends a Redis a command that it does not know", client.sentinel);
+  }
   switch (request.request.kind) {
-    case Kind::name_group:
-      return reply(node, client, request.id, {node.obey_group(*request.request.group, random(), now())});
-    case Kind::catch_up:
-      note("{} is told by s{} to catch up with {}", node.address.host, client.sentinel, request.request.target.host);
-      return reply(node, client, request.id, {node.catch_up(request.request, now())});
     case Kind::ping:
       return reply(node, client, request.id, {node.ping()});
     case Kind::info:
@@ -147,8 +143,7 @@ void World::serve_node(DataNode& node, const ClientLink& client, const sentinel:
 
 void World::tick_replication() {
   if (counts_writes_) tick_clients();
-  tick_members();
-  replicate(std::span(nodes_), now(), writes_in_bursts_ ? 0 : 1 + random().below(100), shape_.full_sync,
+  replicate(std::span(nodes_), now(), 1 + random().below(100), shape_.full_sync,
             [this](size_t a, size_t b) { return network().connected(a, b); });
   for (const DataNode& node : nodes_) {  // what others copied, as their conf files told them, is the group's now
     if (!node.foreign || !node.link_up) continue;
@@ -171,7 +166,6 @@ void World::voted(SentinelProcess& process, const RunId& leader, sentinel::Epoch
 
 void World::saved(SentinelProcess& process, const sentinel::PersistentState& state) {
   invariants_->saved(process.index(), state);
-  if (!state.primaries.empty()) saved_epochs_[process.index()] = state.primaries.front().config_epoch.value;
 }
 
 void World::noticed(SentinelProcess& process, const sentinel::Notice& notice) {
@@ -225,8 +219,8 @@ bool World::agreed(std::string* why) const {
     }
     for (const DataNode& node : nodes_) {
       if (node.group != group) continue;
-      const bool right = node.address == *address ? node.is_primary && !node.is_unconfirmed()
-                                                  : !node.is_primary && node.follows == *address && node.link_up;
+      const bool right =
+          node.address == *address ? node.is_primary : !node.is_primary && node.follows == *address && node.link_up;
       if (!node.up || !right) {
         return no(fmt::format("{}: primary={} follows={} link={}, expected {}", node.address.host, node.is_primary,
                               node.follows.host, node.link_up, address->host));

@@ -62,14 +62,6 @@ class World final : public Surroundings {
   // sentinels are down or stand still. A node that can write must take its place.
   Outcome run_unserved();
 
-  // The faults of run(), among Holdfast nodes, of which one may be a Redis.
-  Outcome run_with_identities();
-
-  // Operational events among Holdfast nodes, one at a time: lost and planted files, reused addresses, sentinels without
-  // their state. No write may be lost that the replicas had, a restore must win or lose as documented, and no order may
-  // reach another group's node.
-  Outcome run_operations();
-
   // No faults but one: the primary is killed. The time from there until another node is a primary, and until all
   // sentinels name it; nothing if that takes too long.
   struct FailoverTimes {
@@ -129,23 +121,6 @@ class World final : public Surroundings {
   void tick_replication();
   void tick_clients();
   void begin_invariants();
-  // world_operations.cc
-  void give_identities(bool is_cache);
-  void tick_members();
-  void check_order(const DataNode& node, const ClientLink& client, const sentinel::Request& request);
-  DataNode& current_primary();
-  DataNode& some_replica();
-  void write_burst();
-  void wipe(DataNode& node, bool with_state_file, Nanos down_for);
-  void redeploy_sentinels();
-  void primary_loses_its_files();
-  void primary_loses_its_last_writes();
-  void only_a_backup_replica_keeps_the_data();
-  void address_is_reused();
-  void backup_is_planted_after_handover();
-  void replaced_primary_meets_a_stale_sentinel();
-  void primary_outlives_everything();
-  void cache_restarts_beside_stale_replicas();
   // world_handover.cc
   void hand_over(DataNode& node, const ClientLink& client, const sentinel::SendRequest& request);
   void wait_for_sync(DataNode& node, uint64_t number);
@@ -162,11 +137,6 @@ class World final : public Surroundings {
   Shape shape_;
   bool faulty_time_ = false;
   bool counts_writes_ = false;
-  bool writes_in_bursts_ = false;  // otherwise every primary writes all the time
-  uint64_t last_write_ = 0;
-  std::string first_config_;
-  std::map<size_t, uint64_t> saved_epochs_;         // of the first group, by sentinel
-  std::map<Endpoint, uint64_t> epochs_at_restart_;  // the latest that a majority had saved when the node started
   Millis write_period_{3};
   std::vector<uint64_t> acknowledged_;
   double crash_on_save_ = 0;

@@ -249,10 +249,6 @@ void World::restart_node(DataNode& node) {
   if (node.up) return;
   note("{} starts as a {}", node.address.host, node.is_primary ? "primary" : "replica");
   node.mark_started();
-  std::vector<uint64_t> epochs(sentinels_.size());
-  for (const auto& [sentinel, epoch] : saved_epochs_) epochs[sentinel] = epoch;
-  std::ranges::sort(epochs);
-  epochs_at_restart_[node.address] = epochs[(epochs.size() - 1) / 2];
   // Foreign data came with its id: in a log it could not be told from the group's.
   node.restart(random(), now(), node.has_log && !node.emptied && !node.foreign && chance(0.2));
   node.has_log = true;
@@ -263,7 +259,6 @@ void World::empty_primary(DataNode& node) {
   note("{} loses its data", node.address.host);
   crash_node(node, false, between(1, count_ms(shape_.down_after) - 100));
   node.lose_data(random(), now());
-  if (node.member && chance(0.5)) node.member = Membership{.branches = node.member->branches};
 }
 
 bool World::wait_for_agreement(Nanos limit) {
@@ -319,7 +314,6 @@ void World::replace_data() {
   if (lost) return;
   node.offset = offset + 1000000;
   node.keys = kForeignKeys;
-  if (node.member) node.member->written = static_cast<int64_t>(node.offset);
   node.emptied = false;
   node.foreign = true;
 }

@@ -4,8 +4,8 @@
 #include <algorithm>
 #include <utility>
 
-#include "tests/simulation/strict/mistakes.h"
 #include "tests/simulation/node/holdfast_node.h"
+#include "tests/simulation/strict/mistakes.h"
 
 namespace holdfast::simulation {
 

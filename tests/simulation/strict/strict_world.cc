@@ -270,7 +270,8 @@ void StrictWorld::one_fault() {
       node.disk().busy_until = now() + between(50, 3000);
       return note("the disk of {} syncs nothing for {} ms", name_of(node), count_ms(node.disk().busy_until - now()));
     case 9:  // the whole site; what is on disk must suffice
-      if (!std::ranges::all_of(nodes_, [](const auto& each) { return each->is_strict_member() && each->is_kept(); })) return;
+      if (!std::ranges::all_of(nodes_, [](const auto& each) { return each->is_strict_member() && each->is_kept(); }))
+        return;
       for (auto& each : nodes_) crash(*each, HoldfastNode::Crash::power, chance(0.2), between(10, 3000));
       return;
     case 0:

@@ -13,9 +13,9 @@
 #include <vector>
 
 #include "common/base/random.h"
+#include "tests/simulation/node/node_world.h"
 #include "tests/simulation/strict/invariants.h"
 #include "tests/simulation/strict/mistakes.h"
-#include "tests/simulation/node/node_world.h"
 
 namespace holdfast::simulation {
 
@@ -116,8 +116,8 @@ class StrictWorld final : public NodeWorld {
   Invariants invariants_{[this](const std::string& text) { fail(text); }};
   std::map<size_t, GroupRecord> records_;                            // sentinel -> the newest it has saved
   std::map<size_t, std::map<std::string, std::string>> lost_files_;  // by sentinel and path
-  std::map<size_t, Versions> versions_;  // of each primary's records, after its last turn
-  std::map<size_t, HoldfastNode::Disk> own_disks_;  // of the nodes whose address a stranger has
+  std::map<size_t, Versions> versions_;                              // of each primary's records, after its last turn
+  std::map<size_t, HoldfastNode::Disk> own_disks_;                   // of the nodes whose address a stranger has
   bool has_lost_keepers_ = false, has_lost_voter_ = false, was_reset_ = false;
   Instant acknowledged_at_;
   Outcome outcome_;

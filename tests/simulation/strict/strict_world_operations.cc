@@ -175,8 +175,8 @@ void StrictWorld::switch_off_and_on() {
 bool StrictWorld::is_forgotten(const HoldfastNode& node) const {
   return std::ranges::none_of(sentinels_, [&](const auto& process) {
     return std::ranges::any_of(process->replicas("g"), [&](const sentinel::InstanceFields& fields) {
-      return std::ranges::any_of(fields,
-                                 [&](const auto& field) { return field.first == "ip" && field.second == node.address.host; });
+      return std::ranges::any_of(
+          fields, [&](const auto& field) { return field.first == "ip" && field.second == node.address.host; });
     });
   });
 }
