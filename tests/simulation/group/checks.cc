@@ -58,12 +58,19 @@ void GroupWorld::turn_ended(HoldfastNode& node) {
   check_promised(main_, node.host, "begins to serve");
 }
 
+void GroupWorld::check_only_primary(size_t host, uint64_t epoch) {
+  const size_t first = primary_of_epoch_.try_emplace(epoch, host).first->second;
+  if (main_.joined && first != host) fail("n{} and n{} have both served in epoch {}", first, host, epoch);
+}
+
 bool GroupWorld::commanded(HoldfastNode& node, size_t sentinel, const Words& command) {
   if (std::ranges::count(groups_[node.group].sentinels, sentinel) == 0 && sentinel_at(sentinel).up) {
     fail("s{} reconfigures {}, a node of another group", sentinel, node.name());
   }
   const auto order = node::parse_group_order(argv_of(command));
   if (!order || node.is_stranger()) return true;
+  const bool was_just_promoted = !node.role().is_replica() && !node.role().identity().group;
+  if (was_just_promoted || node.role().recovering()) check_only_primary(node.host, order->epoch);
   if (node.role().recovering() && order->epoch < hosts_[node.host].majority_epoch_at_start) {
     fail("s{} confirms {}, which a majority had replaced", sentinel, node.name());
   }
@@ -172,9 +179,7 @@ void GroupWorld::settle(Group& group) {
   group.id = identity.group;
   if (&group != &main_) return;
   primary_ = primary;
-  if (group.joined && primary_of_epoch_.try_emplace(identity.epoch, primary).first->second != primary) {
-    fail("two nodes have served in epoch {}", identity.epoch);
-  }
+  check_only_primary(primary, identity.epoch);
 }
 
 void GroupWorld::expect_successor() {

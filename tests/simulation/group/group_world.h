@@ -160,6 +160,7 @@ class GroupWorld final : public NodeWorld {
   Writes writes_at(size_t host) const;  // in memory, or on the disk of a node that is down
   Writes common_writes(const Hosts& hosts) const;
   void check_promised(const Group& group, size_t host, std::string_view when);
+  void check_only_primary(size_t host, uint64_t epoch);
   std::optional<size_t> serving_node(const Group& group) const;
   std::string why_unsettled(const Group& group) const;
   std::string why_sentinel_unsettled(const Group& group, size_t host, HoldfastNode& primary) const;

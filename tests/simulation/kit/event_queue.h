@@ -25,6 +25,7 @@ class EventQueue {
     std::push_heap(heap_.begin(), heap_.end(), later);
   }
   void after(Nanos delay, Action action) { at(now_ + delay, std::move(action)); }
+  void after_every_event(Action check) { check_ = std::move(check); }
 
   // Executes everything up to and including `until`.
   void run_until(Instant until) {
@@ -35,6 +36,7 @@ class EventQueue {
       now_ = entry.when;
       ++executed_;
       entry.action();
+      if (check_) check_();
     }
     now_ = until;
   }
@@ -50,6 +52,7 @@ class EventQueue {
   }
 
   std::vector<Entry> heap_;
+  Action check_;
   Instant now_{std::chrono::hours(1)};
   uint64_t sequence_ = 0;
   uint64_t executed_ = 0;

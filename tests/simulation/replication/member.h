@@ -98,6 +98,7 @@ class Member final : public WireEnd, private node::RoleHost, private node::RoleL
   bool is_replica() const { return role_.is_replica(); }
   bool unconfirmed() const { return role_.recovering(); }
   bool link_up() const { return role_.link_up(); }
+  Result<> check_invariants() const { return role_.check_invariants(); }
   bool accepts_writes();
   const node::ReplicationLog& log() const { return stream_; }
   const DataSet& data() const { return data_; }

@@ -35,6 +35,12 @@ World::World(uint64_t seed, const Faults& faults, bool traced)
     if (i > 0) disks_[i].follows = chance(0.6) ? 0 : random().below(i);
   }
   if (chance(0.3)) slow_loader_ = any_member();
+  events().after_every_event([this] {
+    for (size_t i = 0; i < count_; ++i) {
+      const Result<> checked = members_[i] ? members_[i]->check_invariants() : Result<>();
+      if (!checked) fail("node {}: {}", i, checked.error().text);
+    }
+  });
 }
 
 node::ReplicationConfig World::draw_config() {
