@@ -26,6 +26,7 @@ bool is_state_of(const History& history, const RunId& id, int64_t offset) {
 void CrashRecovery::begin(const MemberState& before, bool take_back) {
   constexpr int64_t kEndless = std::numeric_limits<int64_t>::max();
   const Millis patience = env_.config.recovery_timeout;
+  active_ = true;
   known_ = before.history;
   known_.offset = kEndless;
   std::vector<Endpoint> replicas;
@@ -87,7 +88,7 @@ void CrashRecovery::poll() {
     env_.warning("Replica {}:{} has newer writes, but this node could not fetch them. Check masterauth on this node.",
                  source.host, source.port);
   }
-  if (!active()) return finish();
+  if (recovery_.phase() == WriteRecovery::Phase::off) return finish();
   arm_timer();
 }
 
@@ -137,6 +138,7 @@ void CrashRecovery::call_off(std::string_view why) {
 
 void CrashRecovery::stop() {
   env_.links.stop_timer(RoleLinks::Timer::recovery);
+  active_ = false;
   recovery_.end();
   follows_.reset();
   // They would wait for a stream that never comes.

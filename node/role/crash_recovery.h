@@ -22,7 +22,7 @@ class CrashRecovery {
   void begin(const MemberState& before, bool take_back);
   // Ends the recovery with the data that is there, because the node has been given a role.
   void call_off(std::string_view why);
-  bool active() const { return recovery_.phase() != WriteRecovery::Phase::off; }
+  bool active() const { return active_; }
   // A replica without an identity gives up its handshake unless its PING succeeds, and then never says what it has.
   bool needs_pong() const { return active() && foreign_; }
   int64_t highest_offset() const { return highest_; }  // that any replica has reported
@@ -46,6 +46,8 @@ class CrashRecovery {
   WriteRecovery recovery_;
   History known_;  // of the previous process, whose last branch has no known end
   size_t expected_ = 0;
+  // The last PSYNC can end recovery_ before the timer reports that. A role that arrives in between must stop the timer.
+  bool active_ = false;
   bool foreign_ = false;
   std::set<uint64_t> lent_;  // the replicas that were told to continue, so that they serve their data
   int64_t begun_at_ = -1;    // the offset of the loaded data
