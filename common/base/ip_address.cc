@@ -48,13 +48,16 @@ std::optional<IpAddress> parse_ip(std::string_view text) {
     std::copy_n(six.s6_addr + 12, sizeof four, reinterpret_cast<uint8_t*>(&four));
     return IpAddress{text_of(four), {}};
   }
+  if (percent != std::string_view::npos) return std::nullopt;
+  in_addr four{};
+  // inet_pton() accepts only the usual spelling, which need not be formatted again.
+  if (::inet_pton(AF_INET, address.c_str(), &four) == 1 && !address.contains('\0')) return IpAddress{address, {}};
   // inet_aton() ignores everything after a space, so check the characters first.
   const bool digits = std::ranges::all_of(address, [](char c) {
     const char low = to_lower(c);
     return (c >= '0' && c <= '9') || (low >= 'a' && low <= 'f') || low == 'x' || c == '.';
   });
-  in_addr four{};
-  if (percent != std::string_view::npos || !digits || ::inet_aton(address.c_str(), &four) == 0) return std::nullopt;
+  if (!digits || ::inet_aton(address.c_str(), &four) == 0) return std::nullopt;
   return IpAddress{text_of(four), {}};
 }
 
