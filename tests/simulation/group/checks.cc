@@ -54,7 +54,7 @@ void GroupWorld::turn_ended(HoldfastNode& node) {
   }
   const bool serves = main_.strict ? node.list() != nullptr && node.committed() > 0 : !node.role().is_replica();
   if (std::exchange(host.served, serves) || !serves || !main_.joined || node.is_stranger()) return;
-  if (!all_nodes_started_) fail("{} serves before all nodes have started", node.name());
+  if (!may_elect_) fail("{} serves before all nodes have started", node.name());
   check_promised(main_, node.host, "begins to serve");
 }
 
@@ -69,7 +69,7 @@ bool GroupWorld::commanded(HoldfastNode& node, size_t sentinel, const Words& com
   }
   const auto order = node::parse_group_order(argv_of(command));
   if (!order || node.is_stranger()) return true;
-  const bool was_just_promoted = !node.role().is_replica() && !node.role().identity().group;
+  const bool was_just_promoted = !main_.strict && !node.role().is_replica() && !node.role().identity().group;
   if (was_just_promoted || node.role().recovering()) check_only_primary(node.host, order->epoch);
   if (node.role().recovering() && order->epoch < hosts_[node.host].majority_epoch_at_start) {
     fail("s{} confirms {}, which a majority had replaced", sentinel, node.name());
@@ -187,16 +187,19 @@ void GroupWorld::expect_successor() {
   if (!run_until(terms_.settles_within, has_successor)) fail("no node has taken over from n{}", primary_);
 }
 
-// The operator names the node with the most data, so the promised writes are still checked.
+// The operator asks the sentinels in turn, and names the node with the most data, so the promised writes are still checked.
 void GroupWorld::accept_loss() {
-  SentinelProcess& process = sentinel_at(any_of(main_.sentinels));
-  if (serving_node(main_) && process.core().check_quorum(main_.name)) return;
   const auto rank = [this](size_t host) { return std::pair(writes_at(host).size(), node(host).list() != nullptr); };
   const size_t best = std::ranges::max(main_.nodes, {}, rank);
-  auto outcome = process.core().failover(main_.name, {.target = node(best).address, .accepts_loss = true}, now());
-  note("an operator has s{} accept a loss at n{}: {}", process.host, best,
-       outcome.result ? "OK" : outcome.result.error().text);
-  process.perform(std::move(outcome.actions));
+  for (const size_t host : shuffled(main_.sentinels)) {
+    SentinelProcess& process = sentinel_at(host);
+    if (serving_node(main_) && process.core().check_quorum(main_.name)) continue;
+    auto [actions, result] =
+        process.core().failover(main_.name, {.target = node(best).address, .accepts_loss = true}, now());
+    note("an operator has s{} accept a loss at n{}: {}", host, best, result ? "OK" : result.error().text);
+    process.perform(std::move(actions));
+    if (result) return;
+  }
 }
 
 void GroupWorld::note_state() {

@@ -92,13 +92,14 @@ void GroupWorld::found_group() {
   const size_t nodes = main_.nodes.size();
   Hosts processes(nodes + main_.sentinels.size());
   std::iota(processes.begin(), processes.end(), 0);
+  const bool is_cache = shape_.persistence == Persistence::none && !shape_.strict;
   size_t nodes_up = 0, sentinels_up = 0;
   for (const size_t process : shape_.joined ? shuffled(processes) : processes) {
     ++(process < nodes ? nodes_up : sentinels_up);
-    all_nodes_started_ = nodes_up == nodes;
+    may_elect_ = nodes_up >= (is_cache ? majority_of(nodes) : nodes);
     process < nodes ? node(process).start() : start_sentinel(process - nodes, main_);
     run_for(shape_.joined && chance(0.05) ? between(1000, 8000) : between(10, 200));
-    if (!shape_.joined || (all_nodes_started_ && sentinels_up >= majority_of(nodes))) continue;
+    if (!shape_.joined || (may_elect_ && sentinels_up >= majority_of(nodes))) continue;
     for (const auto& each : sentinels_) {
       if (each->up && each->core().primary_address(main_.name)) fail("s{} names a primary too early", each->index());
     }

@@ -189,7 +189,7 @@ class GroupWorld final : public NodeWorld {
   };
   Terms terms_;
 
-  bool all_nodes_started_ = false;
+  bool may_elect_ = false;  // enough nodes have started for the first election
   uint64_t last_write_ = 0;
   std::map<uint64_t, size_t> primary_of_epoch_;
   std::map<std::tuple<RunId, Endpoint, uint64_t>, RunId> votes_;  // by sentinel, primary and epoch

@@ -16,7 +16,7 @@ template <class Event>
 void LinkToPrimary::run(Event event) {
   LinkActions actions;
   event(node_.world().now(), actions);
-  for (const node::LinkAction& action : actions) std::visit([this](const auto& each) { perform(each); }, action);
+  for (const node::LinkAction& action : actions) std::visit([this](const auto& each) { this->perform(each); }, action);
   arm_timer();
 }
 
