@@ -2,6 +2,7 @@
 
 import base64
 import json
+import pathlib
 import re
 import subprocess
 
@@ -76,6 +77,19 @@ def test_each_container_accepts_its_config_file(values, tmp_path):
         program, *arguments = map(moved, container["command"])
         done = subprocess.run([BIN / program, *arguments, "--check-config"], capture_output=True, text=True, check=False)
         assert done.returncode == 0, done.stdout + done.stderr
+
+
+def test_objects_that_are_restored_into_another_namespace_name_only_its_services(tmp_path: pathlib.Path) -> None:
+    objects = render({"auth": {"enabled": False}})
+    assert "default.svc" not in json.dumps(list(objects.values()))
+    namespace, members = pod_templates(objects)[0]["spec"]["initContainers"][0]["env"]
+    assert namespace["valueFrom"] == {"fieldRef": {"fieldPath": "metadata.namespace"}}
+    conf = tmp_path / "sentinel.conf"
+    conf.write_text(objects["ConfigMap", "shop-holdfast"]["data"]["sentinel.conf"].replace("/data", str(tmp_path)))
+    environment = {members["name"]: members["value"].replace(f"$({namespace['name']})", "drill")}
+    done = subprocess.run([BIN / "holdfast-sentinel", conf, "--print-config"], env=environment, capture_output=True, text=True, check=True)
+    domain = "drill.svc.cluster.local."
+    assert f"group-members shop-holdfast-members.{domain} shop-holdfast-discovery.{domain}:0" in done.stdout.replace('"', "")
 
 
 @pytest.mark.parametrize("values, named", [

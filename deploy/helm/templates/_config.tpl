@@ -18,12 +18,12 @@ port {{ index . 1 }}
 {{- end }}
 {{- end }}
 
-{{/* What nodes and sentinels share. The final dot of a DNS name saves the lookups in the pod's search domains. */}}
+{{/* What nodes and sentinels share. No DNS name has the namespace, so that a copy in another one finds only itself. */}}
 {{- define "holdfast.member.conf" -}}
 dir /data
 state-dir /data
 group-name {{ include "holdfast.group" . }}
-group-members {{ include "holdfast.name" . }}-members.{{ include "holdfast.domain" . }}. {{ include "holdfast.name" . }}-discovery.{{ include "holdfast.domain" . }}.:0
+group-members {{ include "holdfast.name" . }}-members {{ include "holdfast.name" . }}-discovery:0
 group-size {{ int .Values.replicas }}
 {{- if .Values.auth.enabled }}
 requirepass-file /etc/holdfast/auth/passwords
@@ -60,7 +60,7 @@ sentinel fast-down {{ include "holdfast.group" . }} yes
 {{- define "holdfast.proxy.conf" -}}
 {{ include "holdfast.network.conf" (list . 6379 9359) }}
 proxy-group {{ include "holdfast.group" . }}
-proxy-sentinel {{ include "holdfast.name" . }}-sentinels.{{ include "holdfast.domain" . }}. 26379
+proxy-sentinel {{ include "holdfast.name" . }}-sentinels 26379
 proxy-hold-time {{ max 30000 (mul 2 (int .Values.downAfterMilliseconds)) }}
 proxy-max-memory 256mb
 {{- if .Values.auth.enabled }}
