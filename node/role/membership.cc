@@ -328,7 +328,10 @@ bool Membership::report(const SourceGuard::Verdict& verdict) {
 }
 
 bool Membership::accepts(const Source& source) {
+  const bool was_follower = is_follower();
   source_ = source;
+  // This handshake has already offered or withheld the node's vote, so it has to be repeated.
+  if (env_.config.strict && env_.config.may_vote && is_follower() != was_follower) return false;
   needs_keys_ = false;
   before_sync_ = env_.stream.history();
   if (source.identity && source.identity->run == run_) {

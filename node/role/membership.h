@@ -51,6 +51,8 @@ class Membership final : public SourceJudge {
 
   // --- The group.
   bool joined() const { return !env_.config.group_name.empty(); }
+  // Returns whether this replica follows a joined group without having group-name. Such a replica does not vote.
+  bool is_follower() const { return !joined() && source_.identity && source_.identity->joined; }
   Result<> obey(const GroupOrder& order);
   Result<> check_group(const std::optional<RunId>& group) const;  // fails for an order that is meant for another group
   void leave_group();

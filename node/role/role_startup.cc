@@ -17,12 +17,21 @@ void RoleMachine::configure() {
 
 void RoleMachine::start(const std::optional<Endpoint>& primary) {
   membership_.start();
+  strict_.abstain_while([this] { return membership_.is_follower(); });
   const MemberState& before = membership_.before();
   // A cloned volume must not lead the sentinels of another site to this group.
-  if (std::ranges::none_of(before.members, [this](const Endpoint& member) { return is_this_node(member); })) {
-    membership_.forget_members();
+  const bool is_in_place =
+      std::ranges::any_of(before.members, [this](const Endpoint& member) { return is_this_node(member); });
+  if (!is_in_place) membership_.forget_members();
+  // Nor must its `replicaof` line replace the copied data with that group's, or add a voter that is not in group-members.
+  const bool needs_admission =
+      membership_.joined() && !is_in_place && env_.config.priority > 0 && (before.group || strict_.on());
+  if (primary && !needs_admission) return (void)transition({RoleState::replica, RoleCause::startup, *primary});
+  if (primary) {
+    env_.notice(
+        "Ignoring replicaof, because this node has not been a member at this address. Its sentinels will give it a role.");
+    set_primary(std::nullopt);
   }
-  if (primary) return (void)transition({RoleState::replica, RoleCause::startup, *primary});
   if (strict_.on()) return;  // loaded() decides, because the option can change during the load
   awaits_supervisor_ |= membership_.joined();
   const bool crashed = before.end == MemberState::End::running && before.primary && !before.replicas.empty();

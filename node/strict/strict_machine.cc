@@ -331,7 +331,7 @@ Result<> StrictMachine::heard(const RecordNews& news) {
 // --- As a replica.
 
 std::optional<CopyGreeting> StrictMachine::greeting() const {
-  if (!on() || !env_.config.may_vote) return std::nullopt;
+  if (!on() || !may_vote()) return std::nullopt;
   return CopyGreeting{copy(), promised()};
 }
 
@@ -689,7 +689,7 @@ void StrictMachine::update_writes(Instant now) {
 
 bool StrictMachine::awaits_vote() const {
   if (!on() || list_) return false;
-  if (env_.stream.is_replica() && (!env_.config.may_vote || behind_replica_)) return false;
+  if (env_.stream.is_replica() && (!may_vote() || behind_replica_)) return false;
   // A rolling update that enables the mode would wait forever, because no node votes until the primary has the option.
   if (env_.stream.is_replica() && !has_record() && !doubted_until_) return false;
   return !primarys_record_ || !primarys_record_->has_voter(copy());
@@ -746,7 +746,7 @@ std::string StrictMachine::info() const {
   // Sentinels take any field that begins with "strict_" to mean that the mode is on.
   std::string ended = ended_ ? fmt::format("final_strict_epoch:{}\r\n", *ended_) : "";
   if (!on()) return ended;
-  const bool votes = !env_.stream.is_replica() || (env_.config.may_vote && !behind_replica_);
+  const bool votes = !env_.stream.is_replica() || (may_vote() && !behind_replica_);
   std::string text = fmt::format(
       "strict_state:{}\r\nstrict_missing:{}\r\nstrict_copy:{}\r\nstrict_votes:{}\r\nstrict_promised:{}\r\n"
       "strict_position:{}\r\n",

@@ -101,6 +101,8 @@ class StrictMachine final : public CommitListener {
   const EpochPromise::Kept& kept() const { return promise_->kept(); }
   DataPosition position() const { return promise_->position(env_.stream.offset()); }
   const std::optional<VoterList>& voters() const { return list_; }  // empty unless this is the primary of an epoch
+  // As a replica, this node does not offer its vote while the condition holds.
+  void abstain_while(std::function<bool()> condition) { abstains_ = std::move(condition); }
   // Returns whether this node of a joined group could be a voter, and does not know that it is one.
   bool awaits_vote() const;
   WriteStatus write_status() const;
@@ -113,6 +115,7 @@ class StrictMachine final : public CommitListener {
   std::string info() const;                                                        // lines for INFO replication
 
  private:
+  bool may_vote() const { return env_.config.may_vote && !(abstains_ && abstains_()); }
   enum class Writes : uint8_t { taken, held, refused };
 
   void switch_on();
@@ -194,6 +197,7 @@ class StrictMachine final : public CommitListener {
   bool refuses_reads_ = false;                  // the markers have stalled
   bool wanted_below_ = false;                   // a replica of this replica is waiting for a marker
   bool behind_replica_ = false;                 // this is a replica of a replica, which the primary does not count
+  std::function<bool()> abstains_;
   // A replica that starts in strict mode waits for markers too, until this time or until it knows that none will come.
   std::optional<Instant> doubted_until_;
 
