@@ -27,7 +27,8 @@ PrimarySummary summary_of(const SharedState& shared, const MonitoredPrimary& p) 
           .usable_replicas = p.usable_replicas(),
           .usable_sentinels = p.usable_sentinels(),
           .quorum = p.settings.quorum,
-          .quorum_reachable = check_quorum(p.voters(), p.usable_sentinels(), p.settings.quorum).has_value(),
+          .quorum_reachable =
+              !p.abstains() && check_quorum(p.voters(), p.usable_sentinels(), p.settings.quorum).has_value(),
           .peer_reaches_more = p.joined && p.joined->peer_reaches_more,
           .config_epoch = *p.config_epoch,
           .failover_state = std::string(name_of(p.failover->state)),

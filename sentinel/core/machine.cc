@@ -3,14 +3,17 @@
 #include <fmt/format.h>
 
 #include "common/base/assert.h"
+#include "common/base/text.h"
 #include "common/hello/record_notice.h"
 #include "common/hello/resignation.h"
 #include "sentinel/core/detection/detect.h"
 #include "sentinel/core/failover/primary_switch.h"
+#include "sentinel/core/joining/presence.h"
 #include "sentinel/core/leaving_primary.h"
 #include "sentinel/core/monitored/strict_keepers.h"
 #include "sentinel/core/one_process.h"
 #include "sentinel/core/own_host.h"
+#include "sentinel/core/peers/twins.h"
 #include "sentinel/core/resolved_names.h"
 
 namespace holdfast::sentinel {
@@ -43,7 +46,7 @@ Machine::Machine(Sentinel::Options options, Instant now)
   for (const PersistentPrimary& saved : options.state.primaries) orders_.watch(step, saved);
   for (const KnownData& known : options.data) orders_.recall(step, known);
   if (options.join) {
-    joining_.emplace(std::move(*options.join), connections_, observer_, peers_, hellos_, failovers_);
+    joining_.emplace(std::move(*options.join), connections_, observer_, peers_, failovers_);
     HOLDFAST_ASSERT(joined_group() != nullptr);
     joining_->begin(step, *joined_group());
   }
@@ -77,6 +80,12 @@ PersistentState Machine::state() const {
     }
     for (const auto& [id, view] : p->peers) {
       if (is_usable(view.peer->address, globals)) saved.sentinels.push_back({told(view.peer->address), id});
+    }
+    if (!p->joined) continue;
+    for (const KnownSentinel& known : p->joined->saved_sentinels) {
+      const bool is_replaced =
+          std::ranges::find(saved.sentinels, known.address, &KnownSentinel::address) != saved.sentinels.end();
+      if (!is_replaced && is_usable(known.address, globals)) saved.sentinels.push_back(known);
     }
   }
   return state;
@@ -163,6 +172,7 @@ void Machine::save_failed(Step& step) {
 void Machine::look_at(Step& step, MonitoredPrimary& p) {
   for (int round = 0; round < kMaxRounds; ++round) {
     step.begin_look();
+    judge_twin(step, p);
     if (p.joined) joining_->look(step, p);
     peers_.drop_unconfirmed(step, p);
     observer_.check_hearsay(step, p);
@@ -203,8 +213,21 @@ void Machine::adopt(Step& step, const NewConfiguration& news) {
 }
 
 Result<std::string> Machine::member_report(Step& step, std::string_view name, const Endpoint& caller) {
-  if (!joining_ || name != joining_->name()) return fail("ERR This sentinel has not joined a group with that name");
-  return joining_->report(step, *joined_group(), caller);
+  MonitoredPrimary* p = step.primaries.find(name);
+  if (p != nullptr && p->joined) return joining_->report(step, *p, caller);
+  if (p == nullptr || !p->group.id) return fail("ERR This sentinel has not joined a group with that name");
+  // The group is being converted, and this sentinel remains a voter for those that already have group-name.
+  return format_member_report(own_report(*p, step.setup.run_id, step.current_epoch(), step.now));
+}
+
+Result<> Machine::forget(Step& step, std::string_view name, std::string_view host, std::string_view port) {
+  MonitoredPrimary* p = step.primaries.find(name);
+  const size_t had_peers = p != nullptr ? p->peers.size() : 0;
+  Result<> result = orders_.forget(step, name, host, port);
+  const auto number = parse_uint64(port);
+  if (p == nullptr || !p->joined || !number || *number > UINT16_MAX) return result;
+  const Endpoint address = step.names.known_already({std::string(host), static_cast<uint16_t>(*number)}, step.globals);
+  return Joining::forget(step, *p, address, had_peers) ? Result<>() : result;
 }
 
 void Machine::prefer(Step& step, std::string_view name, const Endpoint& node) {

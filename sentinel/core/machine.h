@@ -43,6 +43,7 @@ class Machine {
   Instant next_deadline() const { return next_deadline_; }
 
   void start(Step& step);
+  Result<> forget(Step& step, std::string_view name, std::string_view host, std::string_view port);
   void save_failed(Step& step);
   void save_discoveries() { saves_.save_finds_now(); }
   void link_up(Step& step, LinkId id, std::string_view local_ip);

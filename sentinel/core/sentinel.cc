@@ -8,6 +8,7 @@
 #include "sentinel/core/instance_summaries.h"
 #include "sentinel/core/machine.h"
 #include "sentinel/core/monitored/strict_copies.h"
+#include "sentinel/core/peers/twins.h"
 #include "sentinel/core/rules/quorum.h"
 
 namespace holdfast::sentinel {
@@ -93,8 +94,7 @@ Outcome<> Sentinel::monitor(std::string_view name, std::string_view host, std::s
 }
 
 Outcome<> Sentinel::forget(std::string_view name, std::string_view host, std::string_view port, Instant now) {
-  return ordered(*machine_, now,
-                 [&](OperatorOrders& orders, Step& step) { return orders.forget(step, name, host, port); });
+  return ordered(*machine_, now, [&](OperatorOrders&, Step& step) { return machine_->forget(step, name, host, port); });
 }
 
 Outcome<> Sentinel::remove(std::string_view name, Instant now) {
@@ -206,6 +206,7 @@ Result<std::vector<InstanceFields>> Sentinel::sentinel_fields(std::string_view n
 Result<std::string> Sentinel::check_quorum(std::string_view name) const {
   const MonitoredPrimary* p = machine_->shared().primaries.find(name);
   if (p == nullptr) return no_such_master();
+  if (auto takes_part = check_participation(*p); !takes_part) return std::unexpected(takes_part.error());
   auto verdict = sentinel::check_quorum(p->voters(), p->usable_sentinels(), p->settings.quorum);
   if (p->strict->missing.empty()) return verdict;
   return fail("{} Strict mode waits: {}", verdict ? "NOQUORUM" : verdict.error().text + ".", p->strict->missing);

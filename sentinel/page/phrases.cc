@@ -21,6 +21,7 @@ constexpr Phrase kVerdicts[] = {
     {"disconnected", "is not connected to this sentinel"},
     {"stale-ping", "has not replied to PING recently"},
     {"stale-info", "has not replied to INFO recently"},
+    {"follower", "is never promoted (not in group-members)"},
     {"priority-zero", "is never promoted (replica-priority 0)"},
     {"link-down-too-long", "has been disconnected from the primary for too long"},
     {"loading", "is still loading its data"},

@@ -273,11 +273,16 @@ BallotAnswer answer_ballot(Step& step, const Ballot& ballot) {
   if (ballot.asks_record) answer.record = "";
   if (found == step.primaries.end() || ballot.epoch > kMaxEpoch) return answer;
   MonitoredPrimary& p = *found->second;
+  if (p.abstains()) {
+    answer.leader_epoch = p.candidacy->vote.epoch;
+    return answer;
+  }
+  const bool is_admitted = ballot.candidate && (!p.joined || p.peers.contains(*ballot.candidate));
   answer.down = p.node->s_down && !step.in_tilt;
   if (p.node->s_down) Poll::ask_back(step, p);
-  if (ballot.candidate) step.hear_epoch(ballot.epoch, p);
+  if (is_admitted) step.hear_epoch(ballot.epoch, p);
   const bool of_this_mode = is_of_this_mode(p, ballot);
-  if (ballot.candidate && ballot.record && ballot.record->epoch == ballot.epoch.value && of_this_mode) {
+  if (is_admitted && ballot.record && ballot.record->epoch == ballot.epoch.value && of_this_mode) {
     save_record(step, p, *ballot.record);
   }
   const auto tell_record = [&] {
@@ -297,7 +302,7 @@ BallotAnswer answer_ballot(Step& step, const Ballot& ballot) {
   const auto asker = p.peers.find(*ballot.candidate);
   const bool waits = p.data_wait->since && (p.data_wait->only_by_order() || step.now < p.data_wait_ends());
   const bool would_not_wait = waits && asker != p.peers.end() && !asker->second.knows_data;
-  if (!at_work && !would_not_wait && !ballot.record && of_this_mode &&
+  if (is_admitted && !at_work && !would_not_wait && !ballot.record && of_this_mode &&
       may_grant(Vote{.epoch = promised_epoch(p)}, *p.config_epoch, ballot.epoch)) {
     give_vote(step, p, *ballot.candidate, ballot.epoch);
   }

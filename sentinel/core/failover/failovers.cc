@@ -6,6 +6,7 @@
 #include "sentinel/core/failover/failover_writer.h"
 #include "sentinel/core/failover/founding.h"
 #include "sentinel/core/failover/transitions.h"
+#include "sentinel/core/peers/twins.h"
 #include "sentinel/core/rules/keeper_id.h"
 #include "sentinel/core/rules/quorum.h"
 
@@ -29,6 +30,16 @@ Result<> votes_can_be_had(const Step& step, const MonitoredPrimary& p) {
     others += fmt::format("{}{} {}", others.empty() ? "" : ", ", at.host, at.port);
   }
   if (reached >= needed) return {};
+  if (p.voters() > p.peers.size() + 1) {  // members of a joined group have not been found
+    for (const Endpoint& at : p.joined->unfound_sentinels)
+      others += fmt::format("{}{} {}", others.empty() ? "" : ", ", at.host, at.port);
+  }
+  if (others.empty()) {
+    return fail(
+        "NOQUORUM A failover needs the votes of {} of the {} sentinels, and {} can be reached. Start another of them, or "
+        "restart the remaining members with a lower group-size",
+        needed, p.voters(), reached);
+  }
   return fail(
       "NOQUORUM A failover needs the votes of {} of the {} sentinels, and {} can be reached. Start another of them, or "
       "drop each that is gone for good (SENTINEL FORGET {} ip port): {}",
@@ -54,6 +65,10 @@ void Failovers::reset(MonitoredPrimary& p, Instant now) {
 }
 
 void Failovers::lead(Step& step, MonitoredPrimary& p) {
+  if (p.abstains()) {
+    if (p.failover->before_promotion()) abort_failover(step, p, Event::failover_abort_not_elected, Nanos(0));
+    return;
+  }
   consider_election(step, p);
   if (p.failover->state != FailoverState::wait_start) {
     return p.failover->succession ? fencing_.drive(step, p) : promotion_.drive(step, p);
@@ -67,6 +82,7 @@ void Failovers::lead(Step& step, MonitoredPrimary& p) {
 
 void Failovers::place_nodes(Step& step, MonitoredPrimary& p) {
   moves_.move(step, p);
+  if (p.abstains()) return;
   fixer_.fix(step, p);
   group_orders_.give(step, p);
 }
@@ -74,7 +90,14 @@ void Failovers::place_nodes(Step& step, MonitoredPrimary& p) {
 // This needs an election too. Otherwise two configurations could have the same epoch.
 Result<> Failovers::order(Step& step, MonitoredPrimary& p, FailoverOrder order) {
   if (p.failover->before_promotion() || p.candidacy->forced_until) return fail("INPROG Failover already in progress");
+  if (auto takes_part = check_participation(p); !takes_part) return takes_part;
+  // Without a majority, a joined group has no nodes yet that could be named.
+  if (auto votes = votes_can_be_had(step, p); !votes && !p.has_primary()) return votes;
   if (order.target) order.target = step.known(*order.target);
+  if (const Node* target = order.target ? p.node_at(*order.target) : nullptr;
+      target != nullptr && target->is_follower) {
+    return fail("NOGOODSLAVE That replica is not in group-members, so it cannot be promoted");
+  }
   const bool names_primary = order.accepts_loss && order.target == p.node->address;  // which has lost data itself
   if (order.target && !p.replicas.contains(*order.target) && !names_primary) {
     return fail("ERR No such replica with that address");
@@ -120,7 +143,7 @@ void Failovers::on_info(Step& step, MonitoredPrimary& p, Node& node, bool new_pr
     ReplicaMoves::on_info(step, p, node);
   }
   Fencing::on_info(p, node);
-  records_.on_info(step, p, node);
+  if (!p.abstains()) records_.on_info(step, p, node);
 }
 
 void Failovers::on_role(Step& step, MonitoredPrimary& p, const Node& node, RequestId request, const Reply& reply) {

@@ -55,7 +55,7 @@ GroupTerms GroupOrders::terms_of(const Step& step, const MonitoredPrimary& p) {
   for (const auto& [address, replica] : p.replicas) {
     // After the sentinels have lost their files, this list may be the only trace of an unreachable voter.
     const bool is_member = !replica->belongs_to_other_group && (!replica->hearsay || p.speaks_strict());
-    if (is_member) terms.members.push_back(step.shown(address));
+    if (is_member && !replica->is_follower) terms.members.push_back(step.shown(address));
   }
   std::ranges::sort(terms.members);
   return terms;

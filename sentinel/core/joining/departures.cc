@@ -11,6 +11,12 @@ namespace holdfast::sentinel {
 
 namespace {
 
+// A follower with group-name cannot be told from a member that has left, so it is kept only while it replies.
+bool takes_a_place(const Node& node) {
+  const bool has_group_name = node.info.member && node.info.member->identity.joined;
+  return !node.is_follower || !node.info_at || has_group_name;
+}
+
 const Peer* departed_sentinel(const Step& step, const MonitoredPrimary& p, const std::vector<MemberReport>& reports) {
   for (const auto& entry : p.peers) {
     const Peer& peer = *entry.second.peer;
@@ -26,10 +32,11 @@ Node* departed_node(const Step& step, const MonitoredPrimary& p, const std::vect
   Node* found = nullptr;
   for (const auto& entry : p.replicas) {
     Node& node = *entry.second;
+    if (!takes_a_place(node)) continue;
     const auto reaches = [&](const MemberReport& report) {
       return std::ranges::find(report.nodes, node.address) != report.nodes.end();
     };
-    const bool is_stranger = node.command.up() && node.info_current && !as_named_node(p, node, step.now);
+    const bool is_stranger = node.command.up() && node.info_current && node.belongs_to_other_group;
     if (!is_absent(node.command, step.now) && !is_stranger) continue;
     if (std::ranges::any_of(reports, reaches) || is_listed_by_primary(p, node)) continue;
     if (found == nullptr || node.command.last_ok < found->command.last_ok) found = &node;
@@ -49,7 +56,11 @@ bool is_listed_by_primary(const MonitoredPrimary& p, const Node& node) {
 }
 
 void Departures::drop_absent(Step& step, MonitoredPrimary& p, size_t size) {
-  const size_t sentinels = p.peers.size() + 1, nodes = p.replicas.size() + (p.has_primary() ? 1 : 0);
+  const auto replicas = std::ranges::count_if(p.replicas, [&](const auto& entry) {
+    const Node& node = *entry.second;
+    return takes_a_place(node) && (!node.is_follower || is_absent(node.command, step.now));
+  });
+  const size_t sentinels = p.peers.size() + 1, nodes = static_cast<size_t>(replicas) + (p.has_primary() ? 1 : 0);
   if ((sentinels <= size && nodes <= size) || p.failover->before_promotion()) return;
   const std::vector<MemberReport> reports = roll_call_.of_peers(p, step.now, reports_since_);
   if (reports.size() + 1 < majority_of(p.voters())) return;

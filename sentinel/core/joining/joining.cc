@@ -22,7 +22,8 @@ constexpr Millis kLostNodeCounts{4000};
 size_t reached_nodes(const MonitoredPrimary& p) {
   size_t count = 0;
   for_each_member(p, [&](const Node& node) {
-    if (node.command.up() && node.info_current && node.info.member && !node.belongs_to_other_group) ++count;
+    if (node.command.up() && node.info_current && node.info.member && !node.belongs_to_other_group && !node.is_follower)
+      ++count;
   });
   return count;
 }
@@ -30,22 +31,27 @@ size_t reached_nodes(const MonitoredPrimary& p) {
 }  // namespace
 
 Joining::Joining(JoinOptions options, Connections& connections, NodeObserver& observer, Peers& peers,
-                 HelloExchange& hellos, Failovers& failovers)
+                 Failovers& failovers)
     : options_(std::move(options)),
       observer_(observer),
       peers_(peers),
       failovers_(failovers),
+      names_(options_.members),
       roll_call_(connections),
+      admission_(names_, connections, peers, roll_call_),
       departures_(connections, peers, roll_call_),
-      search_(options_, connections, hellos, roll_call_, departures_) {}
+      search_(names_, connections, admission_, roll_call_, departures_) {}
 
 void Joining::begin(Step& step, MonitoredPrimary& p) {
+  admission_.begin(step);
   search_.probes().stop(step);
-  p.joined = JoinedGroup{.size = options_.size, .saved_primary = p.node->address};
+  p.joined = JoinedGroup{.size = options_.size, .min_voters = options_.size, .saved_primary = p.node->address};
   p.group.joined = p.group.knows_members = true;
-  if (p.has_primary()) search_.remember(p.node->address);
-  for (const auto& [address, replica] : p.replicas) search_.remember(address);
+  if (p.has_primary()) search_.remember(step, p.node->address);
+  for (const auto& [address, replica] : p.replicas) search_.remember(step, address);
   p.replicas.clear();
+  for (const auto& [id, view] : p.peers) p.joined->saved_sentinels.push_back({view.peer->address, id});
+  for (const KnownSentinel& saved : p.joined->saved_sentinels) peers_.drop(step, p, saved.run_id);
   p.node = new_node(no_primary(), step.now);
   heard_majority_at_.reset();
   announced_at_ = step.now;
@@ -53,20 +59,12 @@ void Joining::begin(Step& step, MonitoredPrimary& p) {
 }
 
 void Joining::look(Step& step, MonitoredPrimary& p) {
-  std::vector<RunId> strangers;
-  for (auto& [id, view] : p.peers) {
-    const MemberReport* report = roll_call_.of(id);
-    view.knows_data |= report != nullptr;  // a peer without a primary cannot show that in a survey
-    if (report != nullptr && differ(report->group_id, p.group.id)) strangers.push_back(id);
-  }
-  for (const RunId& id : strangers) {
-    step.notify(Event::sentinel_forgotten, p, *p.peers.at(id).peer, " #it has another group ID");
-    peers_.drop(step, p, id);
-  }
+  admission_.review(step, p);
   roll_call_.ask_peers(step, p);
   const std::vector<MemberReport> reports = roll_call_.of_peers(p, step.now);
+  search_.review_nodes(step, p, reports);
   count_members(step, p, reports);
-  search_.search(step, p);
+  search_.search(step, p, reports);
   settle_group_id(step, p);
   for (const MemberReport& report : reports) step.hear_epoch(report.current_epoch, p);
   const bool hears_majority = reports.size() + 1 >= majority_of(p.voters());
@@ -79,7 +77,7 @@ void Joining::look(Step& step, MonitoredPrimary& p) {
   const std::string obstacle = p.has_primary() && p.group.id ? "" : why_not_ready(step, p, reports.size() + 1);
   p.joined->may_found = !p.group.id && obstacle.empty();
   note_missing(step, p, p.has_primary() ? "" : obstacle);
-  if (step.in_tilt) return;
+  if (step.in_tilt || p.abstains()) return;
   departures_.drop_absent(step, p, size_);
   if (hears_majority && has_majority_of_nodes_) search_.convert_other_ids(step, p, failovers_);
 }
@@ -89,6 +87,8 @@ void Joining::count_members(Step& step, MonitoredPrimary& p, std::span<const Mem
   for (const MemberReport& report : reports) size_ = std::max(size_, report.group_size);
   std::vector<NamedNode> nodes = present_nodes(p, step.now);
   JoinedGroup& joined = *p.joined;
+  joined.min_voters = std::min(p.voters(), joined.size);
+  if (joined.min_voters == joined.size) joined.forgotten_sentinels.clear();
   const size_t reached = std::max(nodes.size(), reached_nodes(p));
   if (reached >= reached_ || step.now - reached_at_ >= kLostNodeCounts) {
     reached_ = reached;
@@ -120,7 +120,7 @@ void Joining::count_members(Step& step, MonitoredPrimary& p, std::span<const Mem
 }
 
 void Joining::settle_group_id(Step& step, MonitoredPrimary& p) {
-  const auto id = choose_group_id(p.group.id, search_.named_nodes(step, p), roll_call_.all(), options_.size);
+  const auto id = choose_group_id(p.group.id, search_.named_nodes(step, p), roll_call_.of_members(), options_.size);
   if (!id || id == p.group.id) return;
   if (!p.group.id) return set_group_id(step, p, *id);
   if (std::exchange(other_id_, id) == id) return;
@@ -162,12 +162,17 @@ void Joining::find_primary(Step& step, MonitoredPrimary& p, std::span<const Memb
   }
   // Peers that have an older configuration would not vote for us, and they learn ours only once we have a primary.
   const auto has_primary = [](const MemberReport& report) { return report.primary.has_value(); };
-  if (!p.has_primary() && p.joined->saved_primary != no_primary() && std::ranges::any_of(reports, has_primary)) {
-    adopt_primary(step, p, p.joined->saved_primary, own.config_epoch);
-  }
+  const Endpoint saved = p.joined->saved_primary;
+  if (p.has_primary() || saved == no_primary() || std::ranges::none_of(reports, has_primary)) return;
+  if (p.joined->listed_nodes.contains(saved) || search_.has_met_saved_peer())
+    return adopt_primary(step, p, saved, own.config_epoch);
+  // The saved configuration may be a copy of another group's, so this sentinel continues as if it had lost it.
+  const MemberReport* best = better_configuration({}, reports);
+  adopt_primary(step, p, *best->primary, best->config_epoch);
 }
 
 std::string Joining::why_not_ready(const Step& step, const MonitoredPrimary& p, size_t sentinels) {
+  if (!p.joined->exclusion.empty()) return p.joined->exclusion;
   std::string reason;
   if (const size_t needed = majority_of(p.voters()); sentinels < needed) {
     reason = fmt::format("{} of {} sentinels have replied, and {} are needed", sentinels, p.voters(), needed);
@@ -178,7 +183,7 @@ std::string Joining::why_not_ready(const Step& step, const MonitoredPrimary& p, 
     reason = why_no_election(p.group.id, nodes, size_, !p.joined->is_searching);
     if (reason.empty() && !admitted) reason = "a node has just been found";
   }
-  const std::string unresolved = reason.empty() ? "" : search_.names().unresolved();
+  const std::string unresolved = reason.empty() ? "" : names_.unresolved();
   return unresolved.empty() ? reason : fmt::format("{}; DNS has no address for {}", reason, unresolved);
 }
 
@@ -205,26 +210,38 @@ void Joining::prefer(Step& step, MonitoredPrimary& p, const Endpoint& address) {
   const Probe* probe = search_.probes().at(address);
   if (probe == nullptr || p.group.id || !heard_majority_at_ || p.replicas.contains(address)) return;
   const auto named = as_named_node(p, *probe->node, step.now);
-  if (!named || !named->group_id) return;
+  if (!named || !named->group_id || probe->node->is_follower) return;
   set_group_id(step, p, *named->group_id);
   const Reply info = probe->info;
   observer_.on_info(step, p, search_.admit(step, p, *probe), {.sent = kLongAgo}, info);
 }
 
+bool Joining::forget(Step& step, MonitoredPrimary& p, const Endpoint& address, size_t had_peers) {
+  JoinedGroup& joined = *p.joined;
+  if (p.peers.size() == had_peers && joined.unfound_sentinels.erase(address) == 0) return false;
+  joined.min_voters = std::min(std::max(had_peers + 1, joined.min_voters) - 1, joined.size);
+  joined.forgotten_sentinels.insert(address);
+  step.touch(p);
+  return true;
+}
+
 void Joining::resolved(Step& step, MonitoredPrimary& p, const std::string& name,
                        const std::vector<std::string>& addresses) {
-  if (search_.names().answered(step, name, addresses)) step.touch(p);
+  if (names_.answered(step, name, addresses)) step.touch(p);
 }
 
 std::string Joining::report(Step& step, MonitoredPrimary& p, const Endpoint& caller) {
   if (caller.port != 0 && is_ip_address(caller.host)) search_.contacted_by(step, step.known(caller));
   step.touch(p);
-  return format_member_report(own_report(p, step.setup.run_id, step.current_epoch(), step.now));
+  MemberReport report = own_report(p, step.setup.run_id, step.current_epoch(), step.now);
+  report.listing = admission_.listing();
+  return format_member_report(report);
 }
 
 void Joining::replied_by_peer(Step& step, MonitoredPrimary& p, const Peer& peer, const PendingRequest& request,
                               const Reply& reply) {
-  if (roll_call_.answered(step, peer.address, request, reply)) step.touch(p);
+  roll_call_.answered(step, peer.address, peer.link, request, reply);
+  step.touch(p);
 }
 
 void Joining::probe_lost(Step& step, MonitoredPrimary& p, const Node& node, LinkEnd how) {
@@ -238,8 +255,8 @@ bool Joining::probe_replied(Step& step, MonitoredPrimary& p, Node& node, const P
   node.command.answered(step.now);
   step.touch(p);
   if (request.kind == Request::Kind::ask_member) {
-    const auto report = roll_call_.answered(step, node.address, request, reply);
-    if (report) search_.found_sentinel(step, p, probe, *report);
+    // A balancer's address is not that of the sentinel which has replied.
+    if (probe.kind != Probe::Kind::balancer) roll_call_.answered(step, node.address, node.command, request, reply);
     return false;
   }
   // No node is monitored before a majority has been heard, so that none can be taken for the primary.

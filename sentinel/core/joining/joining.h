@@ -20,8 +20,7 @@ namespace holdfast::sentinel {
 
 class Joining {
  public:
-  Joining(JoinOptions options, Connections& connections, NodeObserver& observer, Peers& peers, HelloExchange& hellos,
-          Failovers& failovers);
+  Joining(JoinOptions options, Connections& connections, NodeObserver& observer, Peers& peers, Failovers& failovers);
 
   const std::string& name() const { return options_.name; }
 
@@ -36,6 +35,9 @@ class Joining {
   bool accepts(Step& step, const NewConfiguration& news);
   // An operator wants this node to be the primary. If the group has no ID yet, it takes the node's.
   void prefer(Step& step, MonitoredPrimary& p, const Endpoint& node);
+  // Completes SENTINEL FORGET, which would otherwise not lower the majority. `had_peers` is their number before the
+  // command. Returns whether a sentinel was forgotten, which may be one that has not been found since the start.
+  static bool forget(Step& step, MonitoredPrimary& p, const Endpoint& address, size_t had_peers);
 
   void resolved(Step& step, MonitoredPrimary& p, const std::string& name, const std::vector<std::string>& addresses);
   // Returns this sentinel's report for the sentinel at that address.
@@ -61,7 +63,9 @@ class Joining {
   NodeObserver& observer_;
   Peers& peers_;
   Failovers& failovers_;
+  MemberNames names_;
   RollCall roll_call_;
+  Admission admission_;
   Departures departures_;
   MemberSearch search_;
   // While the group is being resized, its sentinels have different sizes. This is the largest, so that no member is

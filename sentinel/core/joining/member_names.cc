@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "common/base/ip_address.h"
+#include "common/base/text.h"
 
 namespace holdfast::sentinel {
 
@@ -42,31 +43,28 @@ bool MemberNames::answered(Step& step, const std::string& name, const std::vecto
   return found;
 }
 
-std::vector<Endpoint> MemberNames::nodes() const {
-  std::vector<Endpoint> all;
+Listing MemberNames::listing(const Setup& setup) const {
+  Listing listing;
   for (const Entry& entry : entries_) {
-    if (entry.is_balancer()) continue;
-    for (const std::string& address : entry.addresses) all.push_back({address, entry.name.node_port});
+    std::string host = to_lower(entry.name.host);
+    if (host.ends_with('.')) host.pop_back();
+    listing.names.push_back(address_text({std::move(host), entry.name.node_port}));
+    for (const std::string& address : entry.addresses) {
+      (entry.is_balancer() ? listing.balancers : listing.sentinels).push_back({address, entry.sentinel_port(setup)});
+      if (!entry.is_balancer()) listing.nodes.push_back({address, entry.name.node_port});
+    }
   }
-  return all;
+  return listing;
 }
 
-std::vector<Endpoint> MemberNames::sentinels(const Setup& setup) const {
-  std::vector<Endpoint> all;
-  for (const Entry& entry : entries_) {
-    if (entry.is_balancer()) continue;
-    for (const std::string& address : entry.addresses) all.push_back({address, entry.sentinel_port(setup)});
-  }
-  return all;
+bool MemberNames::is_exhaustive(size_t size) const {
+  return entries_.size() >= size &&
+         std::ranges::all_of(entries_, [](const Entry& entry) { return entry.is_address && !entry.is_balancer(); });
 }
 
-std::vector<Endpoint> MemberNames::balancers(const Setup& setup) const {
-  std::vector<Endpoint> all;
-  for (const Entry& entry : entries_) {
-    if (!entry.is_balancer()) continue;
-    for (const std::string& address : entry.addresses) all.push_back({address, entry.sentinel_port(setup)});
-  }
-  return all;
+bool MemberNames::has_looked_up() const {
+  return std::ranges::all_of(entries_,
+                             [](const Entry& entry) { return entry.is_address || entry.answered_at != kLongAgo; });
 }
 
 std::vector<Endpoint> MemberNames::nodes_beside(const Endpoint& sentinel, const Setup& setup) const {

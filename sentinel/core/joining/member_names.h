@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "sentinel/core/monitored/step.h"
+#include "sentinel/core/rules/member_report.h"
 #include "sentinel/model/join_options.h"
 
 namespace holdfast::sentinel {
@@ -19,9 +20,12 @@ class MemberNames {
   // Returns false if the name is not one of the members.
   bool answered(Step& step, const std::string& name, const std::vector<std::string>& addresses);
 
-  std::vector<Endpoint> nodes() const;
-  std::vector<Endpoint> sentinels(const Setup& setup) const;
-  std::vector<Endpoint> balancers(const Setup& setup) const;
+  // Returns the entries and their addresses. The other fields are left empty.
+  Listing listing(const Setup& setup) const;
+  // Returns whether the entries are the IP addresses of at least this many members, so that none can be elsewhere.
+  bool is_exhaustive(size_t size) const;
+  // Returns whether the first lookup of each name has ended, with or without an address.
+  bool has_looked_up() const;
   // Returns where the node that runs beside this sentinel would listen.
   std::vector<Endpoint> nodes_beside(const Endpoint& sentinel, const Setup& setup) const;
   // Returns the names that have never resolved, separated by commas.

@@ -4,6 +4,7 @@
 
 #include "sentinel/core/joining/presence.h"
 #include "sentinel/core/observation/node_observer.h"
+#include "sentinel/core/rules/adapter.h"
 
 namespace holdfast::sentinel {
 
@@ -14,6 +15,8 @@ constexpr Millis kLookUpWhenComplete{10000};
 constexpr Millis kProbeWhileSearching{250};
 constexpr Millis kProbeWhenComplete{2000};
 constexpr Millis kCallerLifetime{5000};
+constexpr Seconds kRememberedFor{600};  // a follower may start long after the members
+constexpr size_t kMaxFormerPrimaries = 64;
 constexpr size_t kMaxCallers = 4 * JoinOptions::kMaxSize;
 // The sentinels of a node that has another group ID have this long to report that it is theirs.
 constexpr Millis kClaimWait{3000};
@@ -24,6 +27,16 @@ bool is_complete(const MonitoredPrimary& p) {
 
 Millis probe_period(const MonitoredPrimary& p) { return is_complete(p) ? kProbeWhenComplete : kProbeWhileSearching; }
 
+// A node without group-name is a member only while the group is being converted. If it replicates from elsewhere, or is a
+// primary that no sentinel has promoted, an operator has taken it out of the group.
+bool was_taken_out(const MonitoredPrimary& p, const Node& node) {
+  const NodeInfo& info = node.info;
+  if (!info.member || info.member->identity.joined || !p.has_primary() || p.successor() == &node) return false;
+  if (p.is_strict() && info.strict && p.strict->record->has_voter(info.strict->copy)) return false;
+  const Epoch epoch{epoch_of(info)};
+  return !p.follows_group(info) && epoch <= *p.config_epoch && !(node.was_primary && epoch < *p.config_epoch);
+}
+
 }  // namespace
 
 void MemberSearch::contacted_by(const Step& step, const Endpoint& sentinel) {
@@ -33,66 +46,139 @@ void MemberSearch::contacted_by(const Step& step, const Endpoint& sentinel) {
   if (probe != nullptr && !probe->node->command.up()) probe->node->command.retry_at = step.now;
 }
 
-void MemberSearch::search(Step& step, MonitoredPrimary& p) {
-  names_.look_up(step, is_complete(p) ? kLookUpWhenComplete : kLookUpWhileSearching);
-  std::erase_if(callers_, [&](const auto& caller) { return step.now - caller.second > kCallerLifetime; });
-  if (is_complete(p)) remembered_.clear();
-
-  Probes::Wanted wanted;
-  listed_.clear();
-  const auto list = [&](const std::vector<Endpoint>& nodes) { listed_.insert(nodes.begin(), nodes.end()); };
-  list(names_.nodes());
-  for (const Endpoint& address : names_.sentinels(step.setup)) wanted[address] = Probe::Kind::sentinel;
-  if (!p.joined->has_all_sentinels) {
-    for (const Endpoint& address : names_.balancers(step.setup)) wanted[address] = Probe::Kind::balancer;
+// A peer's host counts as listed, because DNS may not have its new address yet.
+std::set<Endpoint> MemberSearch::listed_nodes(const Step& step, const MonitoredPrimary& p,
+                                              std::span<const MemberReport> reports) {
+  std::set<Endpoint> listed;
+  const auto list = [&](const std::vector<Endpoint>& nodes) { listed.insert(nodes.begin(), nodes.end()); };
+  list(admission_.listing().nodes);
+  for (const MemberReport& report : reports) {
+    if (report.listing) list(report.listing->nodes);
   }
-  for (const auto& [address, when] : callers_) wanted[address] = Probe::Kind::sentinel;
-  for (const MemberReport& report : roll_call_.of_peers(p, step.now)) {
-    for (const KnownSentinel& sentinel : report.sentinels) {
-      if (sentinel.run_id == step.setup.run_id) {
-        list(names_.nodes_beside(sentinel.address, step.setup));
-      } else {
-        wanted[sentinel.address] = Probe::Kind::sentinel;
-      }
+  if (listed.empty()) {  // DNS has been down since these sentinels started
+    for (const auto& [address, since] : remembered_) {
+      const Probe* probe = probes_.at(address);
+      const Node* node = probe != nullptr ? probe->node.get() : p.node_at(address);
+      if (node == nullptr || !node->info.member || !node->info.member->identity.joined) continue;
+      if (has_met_saved_peer_ || (names_.has_looked_up() && node->command.local_ip == address.host))
+        listed.insert(address);
     }
-    list(report.nodes);
-    list(names_.nodes_beside(p.peers.at(report.sentinel).peer->address, step.setup));
   }
-  for (const Endpoint& address : listed_) wanted[address] = Probe::Kind::node;
-  for (const Endpoint& address : remembered_) wanted.try_emplace(address, Probe::Kind::node);
-
-  release_strangers(step, p);
-  wanted.erase(p.node->address);
-  for (const auto& [address, replica] : p.replicas) wanted.erase(address);
-  for (const auto& [id, view] : p.peers) {
-    if (view.peer->reachable()) wanted.erase(view.peer->address);
+  for (const auto& [id, view] : p.peers) list(names_.nodes_beside(view.peer->address, step.setup));
+  for (const MemberReport& report : reports) {
+    const auto self = std::ranges::find(report.sentinels, step.setup.run_id, &KnownSentinel::run_id);
+    if (self != report.sentinels.end()) list(names_.nodes_beside(self->address, step.setup));
   }
-  probes_.run(step, p, wanted, probe_period(p));
+  return listed;
 }
 
-// A node that shows another group ID is no longer monitored, but only probed until it has adopted ours. Neither is a new
-// node at an address that has left the group's names, because it may belong to another group of the same name.
-void MemberSearch::release_strangers(Step& step, MonitoredPrimary& p) {
-  if (!p.group.id || p.failover->before_promotion()) return;
-  std::vector<Node*> strangers;
-  for (const auto& [address, replica] : p.replicas) {
-    const auto node = as_named_node(p, *replica, step.now);
-    if (!node || node->group_id == p.group.id || is_listed_by_primary(p, *replica)) continue;
-    if (node->group_id || !listed_.contains(address)) strangers.push_back(replica.get());
+// Membership belongs to the process, because a node can have several addresses. DNS may omit a member for a while, so it
+// loses its place only to a listed node.
+void MemberSearch::review_nodes(Step& step, MonitoredPrimary& p, std::span<const MemberReport> reports) {
+  JoinedGroup& joined = *p.joined;
+  std::vector<Endpoint>& primaries = joined.former_primaries;
+  if (p.has_primary() && (primaries.empty() || primaries.back() != p.node->address))
+    primaries.push_back(p.node->address);
+  if (primaries.size() > kMaxFormerPrimaries) primaries.erase(primaries.begin());
+  const std::set<Endpoint> foreign = admission_.nodes_of_other_groups();
+  joined.listed_nodes = listed_nodes(step, p, reports);
+  for (const Endpoint& address : foreign) joined.listed_nodes.erase(address);
+
+  std::set<RunId> members;
+  for (const Endpoint& address : joined.listed_nodes) {
+    const Probe* probe = probes_.at(address);
+    const Node* node = probe != nullptr ? probe->node.get() : p.node_at(address);
+    if (const auto named = node != nullptr ? as_named_node(p, *node, step.now) : std::nullopt)
+      members.insert(named->process);
   }
-  for (Node* node : strangers) departures_.drop_node(step, p, *node, " #it does not have this group's ID");
+  const bool has_vacancy = members.size() < joined.size;
+  p.node->is_follower = false;
+  if (p.node->info.member) members.insert(p.node->info.member->identity.run);
+  for (auto& [address, replica] : p.replicas) {
+    const std::optional<MemberInfo>& member = replica->info.member;
+    if (!member) {
+      replica->is_follower = replica->info_at || !joined.listed_nodes.contains(address);
+      continue;
+    }
+    const RunId& process = member->identity.run;
+    const bool keeps_place = has_vacancy && member_processes_.contains(process) && !foreign.contains(address);
+    if (keeps_place || joined.listed_nodes.contains(address)) members.insert(process);
+    replica->is_follower = !members.contains(process);
+  }
+  member_processes_ = std::move(members);
+  release_strangers(step, p);
+}
+
+// A node that shows another group ID is no longer monitored, but only probed until it has adopted ours.
+void MemberSearch::release_strangers(Step& step, MonitoredPrimary& p) {
+  if (p.failover->before_promotion()) return;
+  for (auto entry = p.replicas.begin(); entry != p.replicas.end();) {
+    Node& replica = *(entry++)->second;
+    if (!replica.command.up() || !replica.info_current || replica.hearsay) continue;
+    const auto named = as_named_node(p, replica, step.now);
+    if (replica.is_follower ? !p.follows_group(replica.info) : was_taken_out(p, replica)) {
+      departures_.drop_node(step, p, replica, " #it is not a member, and does not follow the group");
+    } else if (named && differ(named->group_id, p.group.id) && !is_listed_by_primary(p, replica)) {
+      departures_.drop_node(step, p, replica, " #it does not have this group's ID");
+    }
+  }
+}
+
+void MemberSearch::want_sentinels(const Step& step, MonitoredPrimary& p, std::span<const MemberReport> reports,
+                                  Probes::Wanted& wanted) {
+  JoinedGroup& joined = *p.joined;
+  std::erase_if(joined.saved_sentinels, [&](const KnownSentinel& saved) {
+    const auto view = p.peers.find(saved.run_id);
+    has_met_saved_peer_ |= view != p.peers.end() && view->second.peer->address == saved.address;
+    return view != p.peers.end() || joined.has_all_sentinels || names_.is_exhaustive(joined.size);
+  });
+  const Listing& own = admission_.listing();
+  std::set<Endpoint> addresses(own.sentinels.begin(), own.sentinels.end());
+  for (const KnownSentinel& saved : joined.saved_sentinels) addresses.insert(saved.address);
+  joined.unfound_sentinels = addresses;
+  for (const auto& [id, view] : p.peers) joined.unfound_sentinels.erase(view.peer->address);
+  std::erase_if(joined.unfound_sentinels, [&](const Endpoint& address) {
+    return roll_call_.heard().contains(address) || joined.forgotten_sentinels.contains(address);
+  });
+  for (const auto& [address, when] : callers_) addresses.insert(address);
+  for (const MemberReport& report : reports) {
+    for (const KnownSentinel& sentinel : report.sentinels) {
+      if (sentinel.run_id != step.setup.run_id) addresses.insert(sentinel.address);
+    }
+  }
+  for (const auto& [id, view] : p.peers) {
+    if (view.peer->reachable()) addresses.erase(view.peer->address);
+  }
+  if (!joined.has_all_sentinels) {
+    for (const Endpoint& address : own.balancers) wanted[address] = Probe::Kind::balancer;
+  }
+  for (const Endpoint& address : addresses) wanted[address] = Probe::Kind::sentinel;
+}
+
+void MemberSearch::search(Step& step, MonitoredPrimary& p, std::span<const MemberReport> reports) {
+  std::erase_if(callers_, [&](const auto& caller) { return step.now - caller.second > kCallerLifetime; });
+  const std::vector<Endpoint>& listed = admission_.listing().sentinels;
+  const bool has_applicant = std::ranges::any_of(callers_, [&](const auto& caller) {
+    return probes_.at(caller.first) != nullptr && std::ranges::find(listed, caller.first) == listed.end();
+  });
+  names_.look_up(step, is_complete(p) && !has_applicant ? kLookUpWhenComplete : kLookUpWhileSearching);
+  std::erase_if(remembered_, [&](const auto& entry) {
+    const Probe* probe = probes_.at(entry.first);
+    const bool has_answered = probe == nullptr || (probe->node->info_current && !p.follows_group(probe->node->info));
+    return is_complete(p) && (has_answered || step.now - entry.second > kRememberedFor);
+  });
+
+  Probes::Wanted wanted;
+  want_sentinels(step, p, reports, wanted);
+  for (const Endpoint& address : p.joined->listed_nodes) wanted[address] = Probe::Kind::node;
+  for (const auto& [address, since] : remembered_) wanted.try_emplace(address, Probe::Kind::node);
+  wanted.erase(p.node->address);
+  for (const auto& [address, replica] : p.replicas) wanted.erase(address);
+  probes_.run(step, p, wanted, probe_period(p));
 }
 
 void MemberSearch::lost(Step& step, const MonitoredPrimary& p, Probe& probe, LinkEnd how) {
   connections_.lost(step, probe.node->command, how, probe_period(p));
-}
-
-void MemberSearch::found_sentinel(Step& step, MonitoredPrimary& p, const Probe& probe, const MemberReport& report) {
-  if (probe.kind == Probe::Kind::balancer) return;  // that is not the sentinel's own address
-  if (report.sentinel == step.setup.run_id || differ(report.group_id, p.group.id)) return;
-  const auto known = p.peers.find(report.sentinel);
-  if (known != p.peers.end() && is_present(*known->second.peer, step.now)) return;
-  hellos_.meet(step, p, report.sentinel, probe.node->address);
 }
 
 bool MemberSearch::found_node(Step& step, MonitoredPrimary& p, Probe& probe, const Reply& reply) {
@@ -100,16 +186,23 @@ bool MemberSearch::found_node(Step& step, MonitoredPrimary& p, Probe& probe, con
   node.info_current = reply.type == Reply::Type::bulk;
   node.info = node.info_current ? parse_info(reply.text, step.setup.encrypted) : NodeInfo();
   probe.info = reply;
+  node.info.primary = step.known(node.info.primary, node.address);
   const auto named = as_named_node(p, node, step.now);
-  if (!named) {
-    probe.found_at.reset();
-    return false;
+  probe.found_at = named ? std::optional(probe.found_at.value_or(step.now)) : std::nullopt;
+  const auto is_same_process = [&](const Node& known) {
+    return known.command.up() && known.info_current && known.run_id && known.run_id == node.info.run_id;
+  };
+  const bool is_second_address = is_same_process(*p.node) || std::ranges::any_of(p.replicas, [&](const auto& entry) {
+                                   return is_same_process(*entry.second);
+                                 });
+  if (is_second_address || p.node_at(node.address) != nullptr) return false;
+  node.is_follower = !named || !p.joined->listed_nodes.contains(node.address);
+  if (node.is_follower) {
+    const bool may_be_member_elsewhere = named && node.info.member->identity.joined && node.info.priority != 0;
+    return p.has_primary() && !may_be_member_elsewhere && p.follows_group(node.info) &&
+           !p.has_other_group_id(node.info);
   }
-  if (!probe.found_at) probe.found_at = step.now;
-  if (named->group_id ? named->group_id != p.group.id : !listed_.contains(node.address)) return false;
-  const std::vector<NamedNode> members = present_nodes(p, step.now);
-  const bool is_second_address = std::ranges::find(members, named->process, &NamedNode::process) != members.end();
-  return !is_second_address && node.address != p.node->address && !p.replicas.contains(node.address);
+  return (!named->group_id || named->group_id == p.group.id) && !was_taken_out(p, node);
 }
 
 Node& MemberSearch::admit(Step& step, MonitoredPrimary& p, const Probe& probe) {
@@ -128,7 +221,8 @@ std::vector<NamedNode> MemberSearch::named_nodes(const Step& step, const Monitor
   std::vector<NamedNode> nodes;
   const auto add = [&](const Node& node) {
     const auto named = as_named_node(p, node, step.now);
-    if (named && (listed_.contains(node.address) || named->group_id == p.group.id)) add_once(nodes, *named);
+    if (named && (p.joined->listed_nodes.contains(node.address) || member_processes_.contains(named->process)))
+      add_once(nodes, *named);
   };
   add(*p.node);
   for (const auto& [address, replica] : p.replicas) add(*replica);
@@ -140,17 +234,18 @@ std::vector<NamedNode> MemberSearch::named_nodes(const Step& step, const Monitor
 // it is left alone. Sentinels that are merely in the minority adopt our ID, and then no longer do.
 void MemberSearch::convert_other_ids(Step& step, MonitoredPrimary& p, Failovers& failovers) {
   if (!p.group.id || p.decision.kind != Decision::Kind::keep || !p.looks_sane(step.now, step.timings)) return;
-  const std::vector<MemberReport> reports = roll_call_.all();
   for (auto& entry : probes_) {
     const Endpoint& address = entry.first;
     Probe& probe = entry.second;
     const auto node = as_named_node(p, *probe.node, step.now);
-    if (!node || node->loading || !differ(node->group_id, p.group.id) || !listed_.contains(address)) continue;
-    const auto claims = [&](const MemberReport& report) {
+    if (!node || node->loading || !differ(node->group_id, p.group.id) || !p.joined->listed_nodes.contains(address))
+      continue;
+    const auto claims = [&](const auto& heard) {
+      const MemberReport& report = heard.second.report;
       return differ(report.group_id, p.group.id) && std::ranges::find(report.nodes, address) != report.nodes.end();
     };
     if (!probe.found_at || !step.due(std::max(*probe.found_at, probe.ordered_at) + kClaimWait)) continue;
-    if (std::ranges::any_of(reports, claims)) continue;
+    if (std::ranges::any_of(roll_call_.heard(), claims)) continue;
     probe.ordered_at = step.now;
     step.notify(Event::convert_to_slave, p, *probe.node, " #it has another group ID");
     failovers.send_to_primary(step, p, *probe.node);

@@ -1,5 +1,6 @@
-// Finds the nodes and sentinels of a joined group, and adds them to the monitored group. Addresses come from DNS, from
-// the other sentinels' reports, from sentinels that contact this one, and from the config file.
+// Probes the addresses at which members of a joined group may be, and adds the nodes to the monitored group. Addresses
+// come from group-members, from the peers' reports, from sentinels that contact this one, and from the saved state. A node
+// that is not listed can only be a follower.
 #pragma once
 
 #include <map>
@@ -8,36 +9,38 @@
 #include <vector>
 
 #include "sentinel/core/failover/failovers.h"
+#include "sentinel/core/joining/admission.h"
 #include "sentinel/core/joining/departures.h"
 #include "sentinel/core/joining/member_names.h"
 #include "sentinel/core/joining/probes.h"
-#include "sentinel/core/peers/hello_exchange.h"
 #include "sentinel/core/rules/joining_rules.h"
 
 namespace holdfast::sentinel {
 
 class MemberSearch {
  public:
-  MemberSearch(const JoinOptions& options, Connections& connections, HelloExchange& hellos, RollCall& roll_call,
+  MemberSearch(MemberNames& names, Connections& connections, const Admission& admission, RollCall& roll_call,
                Departures& departures)
-      : names_(options.members),
+      : names_(names),
         probes_(connections, roll_call),
         connections_(connections),
-        hellos_(hellos),
+        admission_(admission),
         roll_call_(roll_call),
         departures_(departures) {}
 
-  MemberNames& names() { return names_; }
   Probes& probes() { return probes_; }
-  // Adds the address of a node from the config file.
-  void remember(const Endpoint& node) { remembered_.insert(node); }
+  // Adds the address of a node from the saved state.
+  void remember(const Step& step, const Endpoint& node) { remembered_[node] = step.now; }
+  // Returns whether a peer was admitted at its saved address, which shows that the saved state is not another site's.
+  bool has_met_saved_peer() const { return has_met_saved_peer_; }
   // A sentinel has told us its address.
   void contacted_by(const Step& step, const Endpoint& sentinel);
 
-  void search(Step& step, MonitoredPrimary& p);
+  // Notes which nodes are members and which are followers, and drops those that are neither.
+  void review_nodes(Step& step, MonitoredPrimary& p, std::span<const MemberReport> reports);
+  void search(Step& step, MonitoredPrimary& p, std::span<const MemberReport> reports);
   void lost(Step& step, const MonitoredPrimary& p, Probe& probe, LinkEnd how);
-  void found_sentinel(Step& step, MonitoredPrimary& p, const Probe& probe, const MemberReport& report);
-  // Notes a node's INFO. Returns whether the node is a member.
+  // Notes a node's INFO. Returns whether the node is a member or a follower.
   bool found_node(Step& step, MonitoredPrimary& p, Probe& probe, const Reply& reply);
   // Makes a probed node one of the group's replicas.
   Node& admit(Step& step, MonitoredPrimary& p, const Probe& probe);
@@ -48,16 +51,20 @@ class MemberSearch {
   void convert_other_ids(Step& step, MonitoredPrimary& p, Failovers& failovers);
 
  private:
+  std::set<Endpoint> listed_nodes(const Step& step, const MonitoredPrimary& p, std::span<const MemberReport> reports);
   void release_strangers(Step& step, MonitoredPrimary& p);
+  void want_sentinels(const Step& step, MonitoredPrimary& p, std::span<const MemberReport> reports,
+                      Probes::Wanted& wanted);
 
-  MemberNames names_;
+  MemberNames& names_;
   Probes probes_;
   Connections& connections_;
-  HelloExchange& hellos_;
+  const Admission& admission_;
   RollCall& roll_call_;
   Departures& departures_;
-  std::set<Endpoint> remembered_;
-  std::set<Endpoint> listed_;  // addresses of nodes according to DNS and to the peers
+  std::map<Endpoint, Instant> remembered_;
+  bool has_met_saved_peer_ = false;
+  std::set<RunId> member_processes_;
   std::map<Endpoint, Instant> callers_;
 };
 

@@ -17,7 +17,9 @@ std::optional<NamedNode> as_named_node(const MonitoredPrimary& p, const Node& no
   }
   const MemberInfo& member = *node.info.member;
   const Identity& identity = member.identity;
-  if (!identity.joined || identity.name != p.name) return std::nullopt;
+  // While a group is being converted, some of its nodes know the name only from their sentinels.
+  const bool is_unconverted = identity.group && !differ(identity.group, p.group.id);
+  if (identity.name != p.name || (!identity.joined && !is_unconverted)) return std::nullopt;
   const bool unconfirmed = member.state == MemberInfo::State::unconfirmed;
   // A node in strict mode restarts with the role of a primary, whatever it was before.
   const bool serves = node.info.strict ? node.info.strict->serves() : member.state == MemberInfo::State::primary;
@@ -41,7 +43,7 @@ std::vector<NamedNode> present_nodes(const MonitoredPrimary& p, Instant now) {
   std::vector<NamedNode> nodes;
   const auto add = [&](const Node& node) {
     const auto named = as_named_node(p, node, now);
-    if (named && !differ(named->group_id, p.group.id)) add_once(nodes, *named);
+    if (named && !node.is_follower && !differ(named->group_id, p.group.id)) add_once(nodes, *named);
   };
   add(*p.node);
   for (const auto& [address, replica] : p.replicas) add(*replica);
@@ -50,7 +52,7 @@ std::vector<NamedNode> present_nodes(const MonitoredPrimary& p, Instant now) {
 
 MemberReport own_report(const MonitoredPrimary& p, const RunId& id, Epoch current_epoch, Instant now) {
   MemberReport report{.sentinel = id,
-                      .group_size = p.joined->size,
+                      .group_size = p.joined ? p.joined->size : 1,
                       .group_id = p.group.id,
                       .current_epoch = current_epoch,
                       .config_epoch = *p.config_epoch};

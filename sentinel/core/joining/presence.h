@@ -20,10 +20,10 @@ bool is_present(const Peer& peer, Instant now);
 std::optional<NamedNode> as_named_node(const MonitoredPrimary& p, const Node& node, Instant now);
 // Adds a node to the list, unless the list has the same process at another address.
 void add_once(std::vector<NamedNode>& nodes, const NamedNode& node);
-// Returns the monitored nodes that are present, except those that have another group ID.
+// Returns the monitored nodes that are present, except followers and those that have another group ID.
 std::vector<NamedNode> present_nodes(const MonitoredPrimary& p, Instant now);
 
-// Returns what this sentinel tells the others.
+// Returns what this sentinel tells the others, without the listing. The group need not be a joined one.
 MemberReport own_report(const MonitoredPrimary& p, const RunId& id, Epoch current_epoch, Instant now);
 
 // Returns whether both IDs are known and differ.

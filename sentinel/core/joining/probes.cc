@@ -53,7 +53,7 @@ void Probes::run(Step& step, const MonitoredPrimary& p, Probe& probe, Millis per
   probe.asked_at = step.now;
   link.asked(step.now);
   step.due(step.now + kProbeTimeout);
-  if (probe.kind != Probe::Kind::node) return roll_call_.ask(step, p, link);
+  if (probe.kind != Probe::Kind::node) return roll_call_.ask(step, p, node.address, link);
   connections_.send(step, link, Request{.kind = Request::Kind::info, .renames = p.settings.renames}, p.id);
 }
 

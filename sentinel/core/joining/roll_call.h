@@ -13,36 +13,44 @@ namespace holdfast::sentinel {
 
 class RollCall {
  public:
+  struct Heard {
+    MemberReport report;
+    Instant asked_at;
+    LinkId link = 0;
+    Endpoint our_address;  // on that connection
+    // Admission sets these at each look.
+    bool is_admitted = false;
+    bool is_member = false;  // it also admits this sentinel
+  };
+
   explicit RollCall(Connections& connections) : connections_(connections) {}
 
   // Asks the known peers when that is due, and discards old reports.
   void ask_peers(Step& step, const MonitoredPrimary& p);
   // Makes the questions due immediately.
   void want() { asked_.clear(); }
-  // Asks the sentinel on this link. The question also tells it our address.
-  void ask(Step& step, const MonitoredPrimary& p, Link& link);
-  // Keeps and returns the report in a reply from this address. Returns nothing if the reply is not a report.
-  std::optional<MemberReport> answered(Step& step, const Endpoint& from, const PendingRequest& request,
-                                       const Reply& reply);
+  // Asks the sentinel at this address. The question also invites it to ask us, unless we have refused it.
+  void ask(Step& step, const MonitoredPrimary& p, const Endpoint& address, Link& link);
+  // Keeps the report in a reply from this address, if it is one.
+  void answered(const Step& step, const Endpoint& from, const Link& link, const PendingRequest& request,
+                const Reply& reply);
 
+  // Returns all recent reports by address, including those of sentinels that are not members.
+  std::map<Endpoint, Heard>& heard() { return heard_; }
   // Returns the reports of the present peers that were requested at or after `since`.
   std::vector<MemberReport> of_peers(const MonitoredPrimary& p, Instant now, Instant since = kLongAgo) const;
-  // Returns all reports, including those of sentinels that have another group ID and are therefore not peers.
-  std::vector<MemberReport> all() const;
+  // Returns the reports of all members, including those that have another group ID and are therefore not peers.
+  std::vector<MemberReport> of_members() const;
   const MemberReport* of(const RunId& sentinel) const;
 
  private:
-  struct Heard {
-    MemberReport report;
-    Instant asked_at;
-  };
   struct Asked {
     LinkId link = 0;
     Instant at = kLongAgo;
   };
 
   Connections& connections_;
-  std::map<RunId, Heard> heard_;
+  std::map<Endpoint, Heard> heard_;
   std::map<RunId, Asked> asked_;
 };
 

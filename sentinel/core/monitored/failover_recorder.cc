@@ -71,10 +71,13 @@ std::vector<CandidateVerdict> judge_replicas(const MonitoredPrimary& primary, co
     if (chosen != nullptr && candidate.address == chosen->address) best = &candidate;
   }
   for (const ReplicaCandidate& candidate : candidates) {
-    const std::string_view verdict = &candidate == best ? "chosen" : verdict_of(candidate, best, state.limits, now);
+    const Node& node = *primary.node_at(candidate.address);
+    const std::string_view verdict = node.is_follower     ? "follower"
+                                     : &candidate == best ? "chosen"
+                                                          : verdict_of(candidate, best, state.limits, now);
     verdicts.push_back({.address = candidate.address,
                         .run_id = candidate.run_id ? candidate.run_id->str() : std::string(),
-                        .priority = candidate.priority,
+                        .priority = node.info.priority,
                         .offset = candidate.offset,
                         .verdict = std::string(verdict)});
   }

@@ -27,7 +27,7 @@ Member member_of(const MonitoredPrimary& p, const Node& node, const Timings& tim
   const bool down = is_primary ? p.tenure.failed && p.successor() == nullptr : node.s_down;
   Member member{.candidate = p.candidate(node, timings),
                 .info = &info,
-                .is_ours = !node.belongs_to_other_group,
+                .is_ours = !node.belongs_to_other_group && !(node.is_follower && down),
                 .answers = node.command.up() && node.info_current && !down && node.info_at >= p.tenure.since,
                 .linked_to_the_end = p.was_linked_to_the_end(node, timings),
                 .marks = p.reached_by(node)};

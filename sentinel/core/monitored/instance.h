@@ -51,6 +51,8 @@ struct Node {
   std::optional<Instant> kept_since;
   // Only another node has reported it as a member. It is neither announced nor saved until it has proved that itself.
   bool hearsay = false;
+  // In a joined group: group-members does not admit it. It is moved to each new primary, but never becomes one.
+  bool is_follower = false;
   // It was found, and clients have not been told yet: they are when it has answered INFO, or then.
   std::optional<Instant> announce_by;
 

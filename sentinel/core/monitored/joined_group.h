@@ -3,14 +3,27 @@
 #pragma once
 
 #include <cstddef>
+#include <set>
 #include <string>
+#include <vector>
 
 #include "sentinel/model/join_options.h"
+#include "sentinel/model/types.h"
 
 namespace holdfast::sentinel {
 
 struct JoinedGroup {
-  size_t size = 0;  // group-size. This many sentinels count as voters, even before they have been found.
+  size_t size = 0;  // group-size
+  // This many sentinels count as voters, even before they have been found. It is group-size, except that SENTINEL FORGET
+  // lowers it until the sentinels are back or replaced.
+  size_t min_voters = 0;
+  std::set<Endpoint> unfound_sentinels{};  // listed or saved addresses at which no sentinel replies
+  std::set<Endpoint> forgotten_sentinels{};
+  // The peers of the saved configuration that have not been admitted again. They only say where to search.
+  std::vector<KnownSentinel> saved_sentinels{};
+  std::set<Endpoint> listed_nodes{};         // by this sentinel and its peers
+  std::vector<Endpoint> former_primaries{};  // of this process, the latest last
+  std::string exclusion{};                   // why the group does not admit this sentinel, for operators
   // The primary of the saved configuration. It is not used until a majority has been heard, because every address may
   // have changed since it was saved.
   Endpoint saved_primary = no_primary();

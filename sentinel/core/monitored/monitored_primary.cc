@@ -87,6 +87,13 @@ bool MonitoredPrimary::follows_primary(const Node& replica) const {
   return replica.info.role == Role::replica && replica.info.primary == node->address;
 }
 
+bool MonitoredPrimary::follows_group(const NodeInfo& info) const {
+  if (info.role != Role::replica) return false;
+  const Node* source = node_at(info.primary);
+  return (source != nullptr && !source->is_follower) || joined->listed_nodes.contains(info.primary) ||
+         std::ranges::find(joined->former_primaries, info.primary) != joined->former_primaries.end();
+}
+
 void MonitoredPrimary::exchange_primary(const Endpoint& address, Instant now) {
   const std::vector<Endpoint>& followers = node->info.replicas;
   const bool among_strangers = node->info.role == Role::replica ||
@@ -184,7 +191,7 @@ ReplicaCandidate MonitoredPrimary::candidate(const Node& replica, const Timings&
       .connected = replica.command.up(),
       .last_ok = replica.command.last_ok,
       .info_at = replica.info_current ? replica.info_at : std::nullopt,
-      .priority = replica.info.priority,
+      .priority = replica.is_follower ? 0 : replica.info.priority,
       .offset = replica.info.role == Role::primary ? replica.info.primary_offset : replica.info.offset,
       .place = place_of(replica),
       .loading = replica.info.loading,
@@ -211,7 +218,9 @@ Place MonitoredPrimary::place_of(const Node& replica) const {
   return new_id && of_us ? Place::lost : place;
 }
 
-bool MonitoredPrimary::may_promote(const Node& replica) const { return place_of(replica) != Place::foreign; }
+bool MonitoredPrimary::may_promote(const Node& replica) const {
+  return !replica.is_follower && place_of(replica) != Place::foreign;
+}
 
 bool MonitoredPrimary::may_promote_now(const Node& replica, Instant now, const Timings& timings) const {
   if (&replica == node.get()) return !node->is_new_since(failover->started) && !has_other_group_id(node->info);
@@ -360,8 +369,10 @@ Node* MonitoredPrimary::successor() const {
 
 // A node with a joined group's name and another ID is not a member until it has been told to adopt the group's ID.
 bool MonitoredPrimary::has_other_group_id(const NodeInfo& info) const {
-  const bool has_our_name = info.member && info.member->identity.joined && info.member->identity.name == name;
-  if (group.joined && info.role && !has_our_name) return true;
+  if (joined && info.role && (!info.member || info.member->identity.name != name)) {
+    const bool has_other_name = info.member && !info.member->identity.name.empty();
+    if (has_other_name || !follows_group(info)) return true;
+  }
   const std::optional<RunId> own = group_id_of(info);
   return group.id && own && own != group.id;
 }

@@ -14,6 +14,7 @@
 #include "sentinel/core/monitored/instance.h"
 #include "sentinel/core/monitored/joined_group.h"
 #include "sentinel/core/monitored/tenure.h"
+#include "sentinel/core/monitored/twin.h"
 #include "sentinel/core/rules/lineage.h"
 #include "sentinel/core/rules/newest_data.h"
 #include "sentinel/core/rules/replica_selection.h"
@@ -28,6 +29,7 @@ struct MonitoredPrimary {
   std::map<Endpoint, std::unique_ptr<Node>> replicas;
   std::map<RunId, PeerView> peers;
   std::optional<JoinedGroup> joined;
+  std::optional<Twin> twin;
   // Addresses that lead to a process which is known by another one (one_process.h).
   struct SecondAddress {
     RunId process;
@@ -86,7 +88,9 @@ struct MonitoredPrimary {
     return joined && !joined->missing.empty() && !failover->before_promotion() && !candidacy->forced_until;
   }
 
-  size_t voters() const { return std::max(peers.size() + 1, joined ? joined->size : 0); }
+  size_t voters() const { return std::max(peers.size() + 1, joined ? joined->min_voters : 0); }
+  // Returns whether this sentinel only watches: it neither votes nor sends commands to the nodes.
+  bool abstains() const { return (twin && twin->prevails) || (joined && !joined->exclusion.empty()); }
   size_t usable_sentinels() const;
   size_t usable_replicas() const;
   // Returns whether this replica can be told now to follow the primary: not if that would lead it to its own host,
@@ -98,6 +102,8 @@ struct MonitoredPrimary {
   bool is_second_address(const Endpoint& address, Instant now) const;
   // Returns whether this replica reports that it follows the primary.
   bool follows_primary(const Node& replica) const;
+  // Returns whether the node is a replica of a member or of a former primary. Requires a joined group.
+  bool follows_group(const NodeInfo& info) const;
   // Makes the node at this address the primary, and the primary a replica. The node objects are moved with their links
   // open. Forgets what peers said of the old primary, and the roles that the nodes have reported.
   void exchange_primary(const Endpoint& address, Instant now);

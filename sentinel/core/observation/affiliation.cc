@@ -115,6 +115,7 @@ void note_affiliation(const Step& step, const MonitoredPrimary& p, Node& replica
   const NodeInfo& info = replica.info;
   replica.belongs_to_other_group =
       can_compare_group_ids(p, info) ? p.has_other_group_id(info) : seems_to_have_joined_others(p, replica, step.now);
+  replica.belongs_to_other_group |= replica.is_follower && !p.follows_group(info);
   const bool linked = info.role == Role::replica && (info.link_up || info.syncing);
   replica.seen_joined = replica.belongs_to_other_group && (replica.seen_joined || linked);
 }

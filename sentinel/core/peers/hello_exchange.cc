@@ -1,11 +1,10 @@
 #include "sentinel/core/peers/hello_exchange.h"
 
-#include <fmt/format.h>
-
 #include <utility>
 
 #include "common/base/ip_address.h"
 #include "sentinel/core/links/pacing.h"
+#include "sentinel/core/peers/twins.h"
 
 namespace holdfast::sentinel {
 
@@ -18,6 +17,8 @@ constexpr size_t kMaxDuplicates = 10;  // anybody may publish hellos
 }  // namespace
 
 void HelloExchange::publish(Step& step, MonitoredPrimary& p) {
+  if (p.twin && p.twin->silent_from && step.due(*p.twin->silent_from)) return;
+  if (p.joined && !p.joined->exclusion.empty()) return;
   const Millis usual = step.timings.publish_period;
   const Millis rare = p.quiet() ? kQuietHellos * usual : usual;
   const auto drive = [&](Link& link, Instant& sent, Instant next, Millis period, const auto& renames) {
@@ -99,7 +100,9 @@ std::optional<NewConfiguration> HelloExchange::hear(Step& step, std::string_view
   // not know are ours only if they are heard of at our own primary.
   if (!p->peers.contains(hello->run_id) && !p->knows(hello->primary) && through != p->node->address)
     return std::nullopt;
-  PeerView& view = sender_of(step, *p, *hello);
+  // In a joined group, only group-members adds a peer or changes its address.
+  if (p->joined && !p->peers.contains(hello->run_id)) return std::nullopt;
+  PeerView& view = p->joined ? p->peers.at(hello->run_id) : sender_of(step, *p, *hello);
   step.hear_epoch(Epoch{hello->current_epoch}, *p);
   view.last_hello = step.now;
   if (std::exchange(view.confirm_by, std::nullopt)) step.notify(Event::sentinel, *p, *view.peer);
@@ -116,33 +119,17 @@ std::optional<NewConfiguration> HelloExchange::hear(Step& step, std::string_view
 // our conf file. It must be heard twice: a single one may be our own from before a restart at another address,
 // delivered late by a slow replica.
 void HelloExchange::notice_duplicate_id(Step& step, const Hello& hello) {
-  const MonitoredPrimary* p = step.primaries.find(hello.primary_name);
+  MonitoredPrimary* p = step.primaries.find(hello.primary_name);
   if (p == nullptr || own_addresses_.contains(hello.sentinel) || !is_usable(hello.sentinel, step.globals)) return;
   if (duplicates_.size() >= kMaxDuplicates && !duplicates_.contains(hello.sentinel)) return;
   const auto duplicate = duplicates_.try_emplace(hello.sentinel, step.now).first;
-  if (duplicate->second == kNever || step.now - duplicate->second < step.timings.publish_period / 2) return;
-  duplicate->second = kNever;
-  const Endpoint at = step.shown(p->node->address);
-  step.notify_bare(
-      Event::duplicate_myid,
-      fmt::format(
-          "sentinel {} {} {} @ {} {} {} #it has this sentinel's id: stop one of the two, remove the line 'sentinel "
-          "myid' from its config file, and start it again",
-          hello.run_id.view(), hello.sentinel.host, hello.sentinel.port, p->name, at.host, at.port),
-      p);
+  if (duplicate->second != kNever && step.now - duplicate->second < step.timings.publish_period / 2) return;
+  hear_twin(step, *p, hello.sentinel);
+  if (std::exchange(duplicate->second, kNever) != kNever) report_twin(step, *p, hello.sentinel);
 }
 
 PeerView& HelloExchange::sender_of(Step& step, MonitoredPrimary& p, const Hello& hello) {
-  // Drops sentinels with another id at the same address: one of them was replaced, or restarted without its state.
-  std::vector<RunId> replaced;
-  for (const auto& [id, view] : p.peers) {
-    if (id != hello.run_id && view.peer->address == hello.sentinel) replaced.push_back(id);
-  }
-  for (const RunId& id : replaced) {
-    step.notify(Event::sentinel_invalid_addr, p, *p.peers.at(id).peer);
-    peers_.drop(step, p, id);
-  }
-  PeerView& view = peers_.learn(step, p, hello.run_id, hello.sentinel, true);
+  PeerView& view = peers_.meet(step, p, hello.run_id, hello.sentinel);
   Peer& peer = *view.peer;
   // One with two network cards calls itself by the address that leads to each node. It stays where it is reached.
   const bool reached =
@@ -150,11 +137,7 @@ PeerView& HelloExchange::sender_of(Step& step, MonitoredPrimary& p, const Hello&
   if (peer.address == hello.sentinel) {
     peer.announced_at = step.now;
   } else if (!reached) {
-    step.notify(Event::sentinel_address_switch, p,
-                fmt::format(" ip {} port {} for {}", hello.sentinel.host, hello.sentinel.port, hello.run_id.view()));
-    peers_.move(step, peer, hello.sentinel);
-    peer.announced_at = step.now;
-    step.save();
+    peers_.switch_address(step, p, peer, hello.sentinel);
   }
   return view;
 }

@@ -29,11 +29,6 @@ class HelloExchange {
   // sender told us itself. Returns the configuration in it if that is newer than ours.
   std::optional<NewConfiguration> hear(Step& step, std::string_view text, const Endpoint& through);
 
-  // Notes that this sentinel of the group has answered at this address, as if it had sent a hello.
-  void meet(Step& step, MonitoredPrimary& p, const RunId& id, const Endpoint& address) {
-    sender_of(step, p, {.sentinel = address, .run_id = id});
-  }
-
  private:
   bool send_hello(Step& step, MonitoredPrimary& p, Link& link, const std::shared_ptr<const Renames>& renames);
   PeerView& sender_of(Step& step, MonitoredPrimary& p, const Hello& hello);

@@ -43,6 +43,26 @@ PeerView& Peers::learn(Step& step, MonitoredPrimary& p, const RunId& id, const E
   return entry->second;
 }
 
+PeerView& Peers::meet(Step& step, MonitoredPrimary& p, const RunId& id, const Endpoint& address) {
+  std::vector<RunId> replaced;
+  for (const auto& [other, view] : p.peers) {
+    if (other != id && view.peer->address == address) replaced.push_back(other);
+  }
+  for (const RunId& other : replaced) {
+    step.notify(Event::sentinel_invalid_addr, p, *p.peers.at(other).peer);
+    drop(step, p, other);
+  }
+  return learn(step, p, id, address, true);
+}
+
+void Peers::switch_address(Step& step, const MonitoredPrimary& p, Peer& peer, const Endpoint& address) {
+  step.notify(Event::sentinel_address_switch, p,
+              fmt::format(" ip {} port {} for {}", address.host, address.port, peer.id.view()));
+  move(step, peer, address);
+  peer.announced_at = step.now;
+  step.save();
+}
+
 void Peers::drop(Step& step, MonitoredPrimary& p, RunId id) {
   p.peers.erase(id);
   const bool used = std::any_of(step.primaries.begin(), step.primaries.end(),

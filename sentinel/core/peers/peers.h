@@ -16,6 +16,10 @@ class Peers {
 
   // Adds a sentinel of this primary. `found` is false if it was read from the conf file.
   PeerView& learn(Step& step, MonitoredPrimary& p, const RunId& id, const Endpoint& address, bool found);
+  // As learn(), for a sentinel that has just been heard. It replaces any other that was known at this address.
+  PeerView& meet(Step& step, MonitoredPrimary& p, const RunId& id, const Endpoint& address);
+  // Moves the peer, and announces and saves its new address.
+  void switch_address(Step& step, const MonitoredPrimary& p, Peer& peer, const Endpoint& address);
   // Removes a sentinel from this primary, and forgets it if it has no other.
   void drop(Step& step, MonitoredPrimary& p, RunId id);  // by value: it may be the key that goes
   void move(Step& step, Peer& peer, const Endpoint& address);

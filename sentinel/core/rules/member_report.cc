@@ -2,9 +2,13 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
+#include <span>
+
 #include "common/base/ip_address.h"
 #include "common/base/text.h"
 #include "common/hello/sentinel_id.h"
+#include "common/quorum/identity.h"
 #include "sentinel/model/join_options.h"
 
 namespace holdfast::sentinel {
@@ -13,6 +17,7 @@ namespace {
 
 constexpr std::string_view kNoValue = "-";
 constexpr size_t kReportFields = 9;
+constexpr size_t kListingFields = 7;
 constexpr size_t kMaxListed = 4 * JoinOptions::kMaxSize;
 
 std::string format_place(const Endpoint& place) { return fmt::format("{}:{}", place.host, place.port); }
@@ -36,7 +41,7 @@ std::optional<KnownSentinel> parse_listed_sentinel(std::string_view text) {
 template <class Item, class Format>
 std::string format_list(const std::vector<Item>& items, const Format& format) {
   std::string text;
-  for (const Item& item : items) text += (text.empty() ? "" : ",") + format(item);
+  for (size_t i = 0; i < std::min(items.size(), kMaxListed); ++i) text += (i == 0 ? "" : ",") + format(items[i]);
   return items.empty() ? std::string(kNoValue) : text;
 }
 
@@ -51,17 +56,35 @@ bool parse_list(std::string_view text, std::vector<Item>& items, const Parse& pa
   return true;
 }
 
+std::string format_listing(const Listing& listing) {
+  return fmt::format(" {} {} {} {} {} {} {}", listing.process.view(), format_list(listing.names, escape_word),
+                     format_list(listing.sentinels, format_place), format_list(listing.nodes, format_place),
+                     format_list(listing.balancers, format_place), listing.seeks_vacancy ? 1 : 0,
+                     format_list(listing.admitted, [](const RunId& id) { return id.str(); }));
+}
+
+std::optional<Listing> parse_listing(std::span<const std::string_view> words) {
+  const auto process = RunId::parse(words[0]);
+  if (!process) return std::nullopt;
+  Listing listing{.process = *process, .seeks_vacancy = words[5] == "1"};
+  const bool is_valid =
+      parse_list(words[1], listing.names, unescape_word) && parse_list(words[2], listing.sentinels, parse_place) &&
+      parse_list(words[3], listing.nodes, parse_place) && parse_list(words[4], listing.balancers, parse_place) &&
+      parse_list(words[6], listing.admitted, RunId::parse);
+  return is_valid ? std::optional(std::move(listing)) : std::nullopt;
+}
+
 }  // namespace
 
 std::string format_member_report(const MemberReport& report) {
   const auto format_sentinel = [](const KnownSentinel& known) {
     return fmt::format("{}@{}", known.run_id.view(), format_place(known.address));
   };
-  return fmt::format("{} {} {} {} {} {} {} {} {}", report.sentinel.view(), report.group_size,
+  return fmt::format("{} {} {} {} {} {} {} {} {}{}", report.sentinel.view(), report.group_size,
                      report.group_id ? report.group_id->view() : kNoValue, report.current_epoch.value,
                      report.config_epoch.value, report.primary ? format_place(*report.primary) : std::string(kNoValue),
                      report.primary_answers ? 1 : 0, format_list(report.sentinels, format_sentinel),
-                     format_list(report.nodes, format_place));
+                     format_list(report.nodes, format_place), report.listing ? format_listing(*report.listing) : "");
 }
 
 std::optional<MemberReport> parse_member_report(std::string_view text) {
@@ -83,6 +106,9 @@ std::optional<MemberReport> parse_member_report(std::string_view text) {
   if ((!report.group_id && words[2] != kNoValue) || (!report.primary && words[5] != kNoValue)) return std::nullopt;
   if (!parse_list(words[7], report.sentinels, parse_listed_sentinel)) return std::nullopt;
   if (!parse_list(words[8], report.nodes, parse_place)) return std::nullopt;
+  if (words.size() < kReportFields + kListingFields) return report;
+  report.listing = parse_listing(std::span(words).subspan(kReportFields));
+  if (!report.listing) return std::nullopt;
   return report;
 }
 

@@ -12,6 +12,17 @@
 
 namespace holdfast::sentinel {
 
+// What a sentinel's group-members says, and which sentinels it admits on that basis (admission_rules.h).
+struct Listing {
+  RunId process;                   // drawn at each start, so that a copy of the sentinel's files does not have it
+  std::vector<std::string> names;  // the entries, as "host:node-port"
+  // The addresses to which the entries have resolved.
+  std::vector<Endpoint> sentinels, nodes, balancers;
+  bool seeks_vacancy = false;   // the sentinel asks to be admitted even where it is not listed
+  std::vector<RunId> admitted;  // processes
+  bool operator==(const Listing&) const = default;
+};
+
 struct MemberReport {
   RunId sentinel;
   size_t group_size = 0;
@@ -23,6 +34,9 @@ struct MemberReport {
   // The members that the sentinel reaches at present.
   std::vector<KnownSentinel> sentinels;
   std::vector<Endpoint> nodes;
+  std::optional<Listing> listing;  // empty for version 0.4.0, and for a sentinel that has no group-name yet
+
+  const RunId& process() const { return listing ? listing->process : sentinel; }
   bool operator==(const MemberReport&) const = default;
 };
 

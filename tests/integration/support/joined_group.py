@@ -47,7 +47,7 @@ class PlacedServer(Server):
 class Member:
     def __init__(self, group, index, node_port, sentinel_port):
         self.group = group
-        self.name = f"member{index}"
+        self.name = f"{group.label}{index}"
         self.ports = {"node": node_port, "sentinel": sentinel_port}
         self.host = "127.0.0.1"
         self.node = self.sentinel = None
@@ -113,7 +113,8 @@ class Balancer(ThreadedServer):
 
 
 class JoinedGroup:
-    def __init__(self, space, dns=False, regenerate=True, strict=False, cache=False, down_after_ms=1000):
+    def __init__(self, space, dns=False, regenerate=True, strict=False, cache=False, down_after_ms=1000, label="member"):
+        self.label = label
         self.space, self.dns, self.regenerate, self.strict = space, dns, regenerate, strict
         self.cache, self.down_after_ms = cache, int(down_after_ms * SLOW)
         self.size = 3

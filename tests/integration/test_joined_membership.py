@@ -1,0 +1,209 @@
+"""Who belongs to a joined group: copies, followers, lost members, and a classic group that is being converted."""
+
+import concurrent.futures
+import contextlib
+import itertools
+import re
+import shutil
+import threading
+
+import pytest
+import redis
+
+from harness import Workspace, poll
+from joined_group import NAME, JoinedGroup, Member
+
+pytestmark = pytest.mark.ours
+long = pytest.mark.long
+each_mode = pytest.mark.parametrize("strict", [pytest.param(False, id="plain"), pytest.param(True, id="strict", marks=long)])
+KEYS = ["a", "b"]
+
+
+def ask(member: Member, *arguments: object) -> object:
+    with member.sentinel.client() as client:
+        return client.execute_command("SENTINEL", *arguments)
+
+
+def edit(member: Member, role: str, pattern: str, replacement: str = "", more: str = "") -> None:
+    conf = member.volume / f"{role}.conf"
+    conf.write_text(re.sub(pattern, replacement, conf.read_text(), flags=re.M) + more)
+
+
+def group_lines(group: JoinedGroup) -> str:
+    return "".join(re.findall(r"(?m)^group-.*\n", group.conf("node")))
+
+
+def replicas_of(group: JoinedGroup, primary: Member) -> list[Member]:
+    return [member for member in group.members if member is not primary]
+
+
+def clone(original: Member, copy: Member) -> None:
+    """Copies the volume with its rewritten config files, and gives these the group-members of the copy's group."""
+    ask(original, "FLUSHCONFIG")
+    poll(lambda: shutil.copytree(original.volume, copy.volume, dirs_exist_ok=True), 10, "the volume is copied")
+    for state in list(copy.volume.glob("node-*.state")):
+        state.rename(copy.volume / f"node-{copy.ports['node']}.state")
+    for role in copy.ports:
+        edit(copy, role, r"^(group-\w+|dir|port|bind\S*) .*\n", more=group_lines(copy.group))
+
+
+@each_mode
+def test_copied_volumes_form_a_separate_group(space: Workspace, strict: bool) -> None:
+    production = JoinedGroup(space, strict=strict)
+    primary = production.start()
+    production.write(primary, KEYS)
+    staging = JoinedGroup(space, strict=strict, regenerate=False, label="copy")
+    for original, copy in zip(production.members, staging.members):
+        poll(lambda o=original: not strict or any("\nstrict: " in state.read_text() for state in o.volume.glob("node-*.state")), 20,
+             "the voter state is saved")
+        clone(original, copy)
+    production.write(primary, ["production"])
+    replicas_of(production, primary)[0].kill()  # a vacancy must not let a copy in either
+    staging.write(staging.start(), ["staging"])
+    staging.assert_has(KEYS + ["staging"])
+    production.assert_has(KEYS + ["production"])
+    assert production.wait_primary().replication()["connected_slaves"] == 1
+
+
+@long
+def test_an_unlisted_clone_joins_only_once_it_is_listed(space: Workspace) -> None:
+    group = JoinedGroup(space, dns=True, regenerate=False, strict=True)
+    primary = group.start()
+    original, copy = replicas_of(group, primary)[0], Member(group, 3, *group.shared_ports)
+    clone(original, copy)
+    edit(copy, "sentinel", r"^sentinel myid .*\n")
+    copy.start()
+    poll(lambda: "complete without this sentinel" in copy.state()["join-missing"], 20, "the clone knows that it is not a member")
+    original.kill()
+    poll(lambda: "2 usable" in ask(primary, "CKQUORUM", NAME), 20, "the original counts as down")
+    assert copy.named() is None and primary.replication()["connected_slaves"] == 1
+    group.members.append(copy)
+    group.publish()
+    group.wait_settled()
+
+
+def test_a_listed_twin_does_not_stand_in_for_its_original(space: Workspace) -> None:
+    group = JoinedGroup(space, regenerate=False)
+    primary = group.start()
+    original, copy = replicas_of(group, primary)
+    copy.kill(lose_volume=True)
+    clone(original, copy)
+    copy.start(["sentinel"])
+    for member in (original, copy):
+        member.sentinel.wait_log(r"\+duplicate-myid")
+    original.sentinel.kill()
+    primary.sentinel.wait_log(rf"\+sdown sentinel \w+ 127.0.0.1 {original.sentinel.port}")
+    with pytest.raises(redis.ResponseError, match="has the same ID"):
+        ask(copy, "CKQUORUM", NAME)
+    assert "+sentinel-address-switch" not in primary.sentinel.log()
+    copy.sentinel.stop()
+    edit(copy, "sentinel", r"^sentinel myid .*\n")
+    copy.start()
+    original.start(["sentinel"])
+    group.wait_settled()
+
+
+@pytest.mark.parametrize("case", ["strict", *(pytest.param(case, marks=long) for case in ("plain", "redis", "named", "restarted"))])
+def test_a_follower_is_moved_to_the_new_primary_and_never_promoted(space: Workspace, case: str) -> None:
+    group = JoinedGroup(space, strict=case == "strict", regenerate=False)
+    old = group.start()
+    conf = f"replica-priority 1\nreplicaof 127.0.0.1 {old.node.port}\n"
+    conf += {"strict": "strict-mode yes\n", "named": f"group-name {NAME}\n"}.get(case, "")
+    follower = space.node("follower", conf=conf, kind="redis" if case == "redis" else None)
+    poll(lambda: follower.info("replication")["master_link_status"] == "up", 20, "the follower is in sync")
+    poll(lambda: all(member.state()["num-slaves"] == 3 for member in group.members), 20, "the sentinels know the follower")
+    with pytest.raises(redis.ResponseError, match="not in group-members"):
+        ask(old, "FAILOVER", NAME, "TO", "127.0.0.1", follower.port)
+    if group.strict:
+        assert follower.info("replication")["strict_copy"] not in old.replication()["strict_record"]
+    restarted = replicas_of(group, old) if case == "restarted" else []
+    for member in restarted:
+        member.sentinel.stop()
+    old.kill()
+    for member in restarted:
+        member.start(["sentinel"])
+    new = group.wait_primary()
+    group.write(new, KEYS, replicas=1)
+    with follower.client() as client:
+        poll(lambda: client.exists(*KEYS) == len(KEYS), 30, "the follower has the new primary's writes")
+        if case == "plain":
+            client.execute_command("REPLICAOF", "NO", "ONE")
+            new.sentinel.wait_log("does not follow the group", 30)
+            assert client.info("replication")["role"] == "master"
+
+
+@pytest.mark.parametrize("case", ["plain", *(pytest.param(case, marks=long) for case in ("strict", "restarted", "resized"))])
+def test_the_last_survivor_can_be_promoted(space: Workspace, case: str) -> None:
+    group = JoinedGroup(space, strict=case == "strict")
+    primary = group.start()
+    group.write(primary, KEYS)
+    survivor = replicas_of(group, primary)[0]
+    lost = replicas_of(group, survivor)
+    for member in lost:
+        member.kill(lose_volume=True)
+    if case in ("restarted", "resized"):
+        survivor.sentinel.stop()
+        group.size = 1 if case == "resized" else 3
+        survivor.start(["sentinel"])
+    for member in lost if case != "resized" else []:
+        ask(survivor, "FORGET", NAME, *member.sentinel.address)
+    order = ["FAILOVER", NAME, "TO", *survivor.node.address] + ["ACCEPT-LOSS"] * group.strict
+    poll(lambda: survivor.named() == survivor.node.address or ask(survivor, *order), 20, "the failover is accepted")
+    assert group.wait_primary() is survivor
+    group.size = 3
+    for member in lost:
+        member.start()
+    group.wait_settled()
+    group.assert_has(KEYS)
+    assert survivor.state()["quorum"] == 2
+
+
+def write_until(group: JoinedGroup, done: threading.Event) -> set[str]:
+    """Returns the acknowledged elements. It asks the sentinels in turn, so it would also write to a second primary."""
+    acknowledged = set()
+    for number, member in enumerate(itertools.cycle(group.members)):
+        if done.wait(0.01):
+            break
+        with contextlib.suppress(redis.RedisError):
+            if address := member.named():
+                with redis.Redis(*address, socket_timeout=20) as client:
+                    client.sadd("written", number)
+                acknowledged.add(str(number))
+    return acknowledged
+
+
+@pytest.mark.parametrize("strict", [pytest.param(False, id="plain"), pytest.param(True, id="strict", marks=pytest.mark.ci)])
+@pytest.mark.parametrize("fails_over", [False, pytest.param(True, marks=long)])
+def test_a_classic_group_is_converted_without_losing_a_write(space: Workspace, strict: bool, fails_over: bool) -> None:
+    group = JoinedGroup(space, strict=strict, regenerate=False, down_after_ms=5000)
+    lines, first = group_lines(group), group.members[0]
+    for member in group.members:
+        address = f"127.0.0.1 {first.ports['node']}"
+        classic = {"node": "" if member is first else f"replicaof {address}\n", "sentinel": f"sentinel monitor {NAME} {address} 2\n"}
+        for role, line in classic.items():
+            (member.volume / f"{role}.conf").write_text(group.conf(role).replace(lines, line))
+    group_id = group.start().replication()["group_id"]
+    done = threading.Event()
+    with concurrent.futures.ThreadPoolExecutor() as pool:
+        writer = pool.submit(write_until, group, done)
+        try:
+            for member in group.members:
+                member.sentinel.stop()
+                edit(member, "sentinel", r"^(sentinel monitor .*) 2$", r"\1 majority", lines)
+                member.start(["sentinel"])
+                primary = group.wait_settled()
+                if fails_over:
+                    poll(lambda m=member: ask(m, "FAILOVER", NAME), 20, "the failover is accepted")
+                    poll(lambda old=primary: group.wait_settled() is not old, 30, "another node is the primary")
+            primary = group.wait_primary()
+            for member in replicas_of(group, primary) + [primary]:
+                member.node.stop()
+                edit(member, "node", r"^replicaof .*\n", more=lines)
+                member.start(["node"])
+                group.wait_settled()
+        finally:
+            done.set()
+    acknowledged, primary = writer.result(), group.wait_settled()
+    assert primary.replication()["group_id"] == group_id
+    with primary.node.client() as client:
+        assert acknowledged and acknowledged <= client.smembers("written")

@@ -1,0 +1,64 @@
+// Two sentinels that have the same ID.
+#include "common/hello/hello.h"
+#include "tests/unit/sentinel/core/harness.h"
+
+namespace holdfast::sentinel::test {
+namespace {
+
+class TwinSentinels : public ::testing::Test {
+ protected:
+  void hear(const Endpoint& sender, char digit, bool directly) {
+    const std::string text =
+        format_hello({.sentinel = sender, .run_id = id(digit), .primary_name = "mymaster", .primary = kPrimary});
+    if (directly) return harness.perform(harness.core.hello_published(text, harness.now));
+    for (const auto& [link, target] : harness.links) {
+      if (target == std::pair(kPrimary, LinkKind::pubsub))
+        return harness.perform(harness.core.hello_on_link(link, text, harness.now));
+    }
+    FAIL() << "the sentinel is not subscribed";
+  }
+  // Only so many of the two peers connect to this sentinel rather than to its twin.
+  void run_beside_twin(int our_peers) {
+    for (int i = 0; i < 4; ++i) {
+      hear(kPeer1, 'b', our_peers > 0);
+      hear(kPeer2, 'c', our_peers > 1);
+      hear({"10.0.1.9", 26379}, 'a', false);
+      harness.run_for(Seconds(2));
+    }
+    EXPECT_EQ(harness.times_noticed("+duplicate-myid"), 1u);
+  }
+  bool votes() { return harness.ask({kPrimary, Epoch{50}, id('b')}).leader == id('b'); }
+
+  UsualHarness harness;
+};
+
+TEST_F(TwinSentinels, TheOneThatThePeersKnowContinues) {
+  run_beside_twin(2);
+  harness.kill(kPeer2);
+  harness.kill(kPrimary);
+  harness.run_for(Seconds(5));
+  EXPECT_TRUE(harness.noticed("+switch-master"));
+}
+
+TEST_F(TwinSentinels, TheCopyAbstainsEvenAfterTheOriginalIsGone) {
+  run_beside_twin(0);
+  const size_t hellos = harness.server(kPeer1).count(Request::Kind::publish_hello);
+  harness.kill(kPrimary);
+  harness.run_for(Seconds(90));
+  EXPECT_FALSE(harness.noticed("+try-failover"));
+  EXPECT_FALSE(votes());
+  EXPECT_EQ(harness.ask({.address = kPrimary, .asks_record = true}).keeper, "");
+  EXPECT_EQ(harness.server(kPeer1).count(Request::Kind::publish_hello), hellos);
+  EXPECT_TRUE(harness.core.check_quorum("mymaster").error().text.contains("10.0.1.9:26379 has the same ID"));
+  EXPECT_FALSE(harness.core.failover("mymaster", {}, harness.now).result);
+}
+
+TEST_F(TwinSentinels, NeitherVotesWhileThePeersDisagree) {
+  run_beside_twin(1);
+  EXPECT_FALSE(votes());
+  run_beside_twin(2);
+  EXPECT_TRUE(votes());
+}
+
+}  // namespace
+}  // namespace holdfast::sentinel::test
