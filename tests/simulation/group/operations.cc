@@ -95,22 +95,27 @@ void GroupWorld::resize() {
   restart_first_three();
 }
 
-// The primary hands over when it stops. Its backup counts as a restore unless the successor has served for too long.
+// The primary hands over when it stops. Its backup counts as a restore if it is back within down-after-milliseconds, or if
+// all nodes stop, in any order, and it starts first.
 void GroupWorld::restore_by_replacing_files() {
   const size_t host = primary_;
   const Snapshot backup = node(host).snapshot();
   write_burst();
   const uint64_t later_write = last_write_;
-  const bool in_time = chance(0.5);
-  terms_.loses_nothing = !in_time;
-  if (!in_time) main_.promised = writes_at(host);
-  shut_down(host);
-  note("n{} is given a backup {}", host, in_time ? "in time" : "too late");
+  const bool stops_all = chance(0.4), is_quick = chance(0.5), restores = stops_all || is_quick;
+  terms_.loses_nothing = !restores;
+  if (!restores) main_.promised = writes_at(host);
+  for (const size_t each : stops_all ? shuffled(main_.nodes) : Hosts{host}) shut_down(each);
+  note("n{} is given a backup {}", host, restores ? "in time" : "too late");
   node(host).disk().replace_data(backup, node::DataOrigin::planted);
-  run_for(in_time ? between(1, 100) : shape_.down_after + between(1500, 5000));
+  run_for(is_quick ? between(1, 100) : shape_.down_after + between(1500, 5000));
   start_host(host);
+  for (const size_t each : replicas()) {
+    run_for(between(100, 2000));
+    start_host(each);
+  }
   settle(main_);
-  if (in_time && writes_at(primary_).contains(later_write)) fail("the restore at n{} was undone", host);
+  if (restores && writes_at(primary_).contains(later_write)) fail("the restore at n{} was undone", host);
 }
 
 }  // namespace holdfast::simulation

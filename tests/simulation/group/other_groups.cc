@@ -18,8 +18,8 @@ void GroupWorld::reuse_address() {
   add_server(node(host));
 }
 
-// A replica is replaced, and becomes the primary of a new group with the directory that it had. That group has another
-// name, and either the same sentinels or its own.
+// A replica is replaced, and becomes the primary of a new group with the directory that it had. That group has the same
+// sentinels and another name, or its own sentinels and any name.
 void GroupWorld::reuse_member() {
   terms_.loses_nothing = true;
   const size_t leaver = any_of(replicas());
@@ -43,13 +43,14 @@ void GroupWorld::reuse_member() {
   settle(main_);
   if (failed()) return;
 
-  Group& other = add_group("jobs", false, false);
+  const bool shares_sentinels = !shape_.joined && chance(0.4);
+  Group& other = add_group(shares_sentinels || chance(0.5) ? "jobs" : main_.name, false, false);
   note("n{} becomes the primary of {}", leaver, other.name);
   assign_node(leaver, other);
   node(leaver).start();
   if (!run_until(Seconds(10), [&] { return node(leaver).takes_writes(); })) return fail("n{} does not serve", leaver);
   node(leaver).write(++last_write_);
-  other.sentinels = !shape_.joined && chance(0.5) ? main_.sentinels : Hosts{add_host(), add_host(), add_host()};
+  other.sentinels = shares_sentinels ? main_.sentinels : Hosts{add_host(), add_host(), add_host()};
   for (const size_t host : other.sentinels) {
     SentinelProcess& process = sentinel_at(host);
     if (process.up) process.monitor_anew(other.name, node(leaver).address, 2);
@@ -60,7 +61,8 @@ void GroupWorld::reuse_member() {
   retire(other);
 }
 
-// A new node starts from a copy of a replica's directory. Later, a partition leaves the primary with one of the twins.
+// A new node starts from a copy of a replica's directory. A partition, which begins before or after that start,
+// leaves the primary with one of the twins.
 void GroupWorld::clone_replica() {
   const size_t original = any_of(replicas()), clone = add_host();
   if (chance(0.5)) shut_down(original);
@@ -69,7 +71,7 @@ void GroupWorld::clone_replica() {
   node(clone).disk() = node(original).disk();
   node(clone).disk().primary = node(primary_).address;
   if (node(clone).disk().aof) node(clone).disk().aof->crash(true);
-  for (const size_t host : shuffled({original, clone})) {
+  for (const size_t host : chance(0.3) ? Hosts{original} : shuffled({original, clone})) {
     start_host(host);
     run_for(between(0, 1000));
   }
@@ -81,6 +83,8 @@ void GroupWorld::clone_replica() {
     network().cut_both_ways(host, primary_);
     network().cut_both_ways(host, companion);
   }
+  run_for(between(0, 500));
+  start_host(clone);
   run_for(shape_.down_after + between(1000, 4000));
   network().heal();
   if (!shape_.joined) return;

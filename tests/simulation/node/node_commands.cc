@@ -76,6 +76,8 @@ Reply HoldfastNode::run_command(const ClientLink& client, const Words& words) {
 Reply HoldfastNode::publish_hello(const ClientLink& client, const std::string& hello) {
   tell_sentinels(hello);
   if (!acts_as_redis) role().heard_hello(connection_of(client), hello);
+  const auto refusal = running_->resignation ? parse_handover_refusal(hello) : std::nullopt;
+  if (refusal) running_->resignation->refused(*refusal);
   const std::string_view argv[] = {"PUBLISH", kHelloChannel, hello};
   if (!is_paused()) stream().feed({.db = 0, .argv = argv});
   return Reply::number(1);

@@ -35,7 +35,8 @@ void HoldfastNode::continue_handover() {
                      .failing_over = role().failing_over(),
                      .confirmed = role().handover_confirmed(),
                      .fenced = role().write_status(world_.now()).has(node::Obstacle::draining, node::Obstacle::fenced),
-                     .may_succeed = role().handover_may_succeed()});
+                     .may_succeed = role().handover_may_succeed(),
+                     .has_replica = !replicas().empty()});
   if (step.act == Act::end) {
     world_.note("{}: Handover before shutdown: {}.", name(), step.reason);
     return wait_for_replicas();
