@@ -59,7 +59,7 @@ Decision decide_in_strict_mode(const MonitoredPrimary& p) {
 void accept_data(Step& step, MonitoredPrimary& p, Standing standing) {
   p.tenure.standing = standing;
   p.lineage.learn(p.node->info);
-  if (p.data.reached(position_of(p.node->info)) < p.data.count() || p.data.count() == 0) {
+  if (p.data.reached(p.node->info) < p.data.count() || p.data.count() == 0) {
     NodeObserver::want_info(step, *p.node);  // for a data mark
   }
   step.look_again();

@@ -259,7 +259,7 @@ std::optional<Lack> MonitoredPrimary::lack_by_marks(const Node& replica, const T
       (has == 0 || data.behind_for(has, newest) < timings.info_period)) {
     return std::nullopt;
   }
-  return data.lack(position_of(replica.info), has, newest);
+  return data.lack(replica.info, has, newest);
 }
 
 const Node& MonitoredPrimary::holder_for(const Node& replica) const {
@@ -278,7 +278,7 @@ size_t MonitoredPrimary::reached_by(const Node& any) const {
   // A planted backup supersedes the writes of its branch, but does not have them.
   if (&any != node.get() && (has_other_group_id(info) || has_restore_claim(info))) return 0;
   if (&any == node.get() && !has_copied && !is_unconfirmed(info)) return tenure.has_group_data() ? data.count() : 0;
-  const size_t reached = data.reached(position_of(info));
+  const size_t reached = data.reached(info);
   const bool lost_its_id = info.keys > 0 && info.has_made_up_id();
   return reached == 0 && lost_its_id && any.in_step_until ? data.reached(*any.in_step_until) : reached;
 }

@@ -15,7 +15,7 @@
 #include "sentinel/core/monitored/joined_group.h"
 #include "sentinel/core/monitored/tenure.h"
 #include "sentinel/core/monitored/twin.h"
-#include "sentinel/core/rules/lineage.h"
+#include "sentinel/core/rules/group_history.h"
 #include "sentinel/core/rules/newest_data.h"
 #include "sentinel/core/rules/replica_selection.h"
 
@@ -40,7 +40,7 @@ struct MonitoredPrimary {
   // Replicas that an operator wanted to be forgotten, and when.
   std::map<Endpoint, Instant> forgotten;
 
-  Lineage lineage;
+  GroupHistory lineage;
   NewestData data;
   GroupIdentity group;
   Tenure tenure;

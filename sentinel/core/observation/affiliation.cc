@@ -75,7 +75,7 @@ Standing standing_at_first_sight(const MonitoredPrimary& p) {
   const bool began_empty = has_loaded_nothing(info) && info.member->identity.history.branches.size() <= 1;
   const bool is_followed = group_id_of(info) && !info.replicas.empty() && info.member->holding_replicas.empty();
   // Unlike the lineage, the marks survive a restart of the sentinel.
-  const bool has_known_data = p.lineage.continued_by(info) || p.data.reached(position_of(info)) > 0;
+  const bool has_known_data = p.lineage.continued_by(info) || p.data.reached(info) > 0;
   const bool is_new_to_group = group_id_of(info) ? !has_known_data : p.group.id.has_value();
   return began_empty && !is_followed && is_new_to_group ? Standing::emptied : Standing::restarted;
 }

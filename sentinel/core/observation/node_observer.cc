@@ -51,7 +51,7 @@ bool shows_newest_data(const Step& step, const MonitoredPrimary& p) {
   const NodeInfo& info = p.node->info;
   if (!is_serving(info) || !p.tenure.has_group_data()) return false;
   if (p.tenure.standing == Standing::trusted || p.tenure.is_established(step.now)) return true;
-  return p.data.reached(position_of(info)) == p.data.count() || std::ranges::any_of(p.replicas, [&](const auto& entry) {
+  return p.data.reached(info) == p.data.count() || std::ranges::any_of(p.replicas, [&](const auto& entry) {
            return entry.second->info.replication_id == info.replication_id;
          });
 }

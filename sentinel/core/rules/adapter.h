@@ -12,6 +12,12 @@ namespace holdfast::sentinel {
 
 // The result is empty for a server that reports no replication ID, as before Redis 4.
 History history_of(const NodeInfo& info);
+// As history_of(), except that a Holdfast node which has no history yet is described by its replication ID.
+History stream_history_of(const NodeInfo& info);
+// Returns whether the node's data comes from this branch, even if the offset is unknown.
+bool stems_from(const NodeInfo& info, const RunId& branch);
+// Returns false for a primary that has no stream yet, because it takes a new ID when its first replica connects.
+bool keeps_its_branch(const NodeInfo& info);
 
 // Returns the branch that the node writes or follows, or the zero ID. A node's history is empty until it has a stream.
 inline RunId branch_of(const NodeInfo& info) {

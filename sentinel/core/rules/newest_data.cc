@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "common/base/text.h"
+#include "sentinel/core/rules/adapter.h"
 
 namespace holdfast::sentinel {
 
@@ -13,25 +14,11 @@ namespace {
 
 constexpr size_t kNeverThinned = 4;  // the newest marks
 
-bool has(const HistoryPosition& position, const DataMark& mark) {
-  if (position.whole != nullptr) {
-    return position.whole->passes_through(mark.history,
-                                          static_cast<int64_t>(std::min<uint64_t>(mark.offset, INT64_MAX)));
-  }
-  if (position.history == mark.history) return position.offset >= mark.offset;
-  return position.previous == mark.history && position.fork > mark.offset;
+bool has(const History& history, const DataMark& mark) {
+  return history.passes_through(mark.history, static_cast<int64_t>(std::min<uint64_t>(mark.offset, INT64_MAX)));
 }
 
 }  // namespace
-
-HistoryPosition position_of(const NodeInfo& info) {
-  return {.history = info.replication_id,
-          .previous = info.previous_id,
-          .fork = info.fork_offset,
-          .offset = info.data_offset(),
-          .keys = info.keys,
-          .whole = info.has_whole_history() ? &info.member->identity.history : nullptr};
-}
 
 bool NewestData::learn(const NodeInfo& primary, Instant now) {
   if (!primary.replication_id || primary.loading) return false;
@@ -39,22 +26,22 @@ bool NewestData::learn(const NodeInfo& primary, Instant now) {
   bool idle = writes.process && writes.changes && writes == writes_;
   writes_ = writes;
   looked_at_ = now;
-  HistoryPosition position = position_of(primary);
-  if (position.whole != nullptr) position.offset = static_cast<uint64_t>(position.whole->written);
-  if (std::exchange(switched_, false)) marks_.resize(reached(position));
+  const History history = stream_history_of(primary);
+  const auto written = static_cast<uint64_t>(history.written);
+  if (std::exchange(switched_, false)) marks_.resize(reached(primary));
   if (!marks_.empty()) {
     const DataMark& last = marks_.back();
-    const bool same_history = last.history == *position.history;
-    const bool same_place = last.offset == position.offset && last.keys == position.keys;
-    if (position.whole != nullptr) {
-      const bool restored = !same_history && position.whole->branches.back().supersedes;
-      idle = !restored && position.offset <= last.offset && position.keys == last.keys && has(position, last);
+    const bool same_history = last.history == history.branch();
+    const bool same_place = last.offset == written && last.keys == primary.keys;
+    if (primary.has_whole_history()) {
+      const bool restored = !same_history && history.branches.back().supersedes;
+      idle = !restored && written <= last.offset && primary.keys == last.keys && has(history, last);
     }
     if (same_history && (idle || (same_place && !writes.changes))) return false;
   }
-  add({.history = *position.history,
-       .offset = position.offset,
-       .keys = position.keys,
+  add({.history = history.branch(),
+       .offset = written,
+       .keys = primary.keys,
        .seen_at = now,
        .same_data = idle && !marks_.empty()},
       now);
@@ -88,9 +75,10 @@ void NewestData::thin_out(Instant now) {
   marks_.erase(marks_.begin() + static_cast<ptrdiff_t>(least));
 }
 
-size_t NewestData::reached(const HistoryPosition& position) const {
+size_t NewestData::reached(const NodeInfo& node) const {
+  const History history = stream_history_of(node);
   size_t count = marks_.size();
-  while (count > 0 && !has(position, marks_[count - 1])) --count;
+  while (count > 0 && !has(history, marks_[count - 1])) --count;
   while (count > 0 && count < marks_.size() && marks_[count].same_data) ++count;
   return count;
 }
@@ -100,14 +88,14 @@ size_t NewestData::reached(Instant in_step_until) const {
   return static_cast<size_t>(after - marks_.begin());
 }
 
-Lack NewestData::lack(const HistoryPosition& position, size_t has, size_t newest) const {
+Lack NewestData::lack(const NodeInfo& node, size_t has, size_t newest) const {
   const DataMark& last = marks_[newest - 1];
   Lack lack{.bytes = {},
             .time = last.seen_at - marks_[has == 0 ? 0 : has - 1].seen_at,
-            .keys = position.keys,
+            .keys = node.keys,
             .newest_keys = last.keys,
-            .has_none = position.keys == 0 && last.keys > 0};
-  if (has > 0 && last.offset > position.offset) lack.bytes = last.offset - position.offset;
+            .has_none = node.keys == 0 && last.keys > 0};
+  if (has > 0 && last.offset > node.data_offset()) lack.bytes = last.offset - node.data_offset();
   return lack;
 }
 

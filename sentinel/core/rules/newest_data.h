@@ -17,17 +17,6 @@
 
 namespace holdfast::sentinel {
 
-// Where a node's data is: its history, and the one that it continues, which is the same below `fork`.
-struct HistoryPosition {
-  std::optional<RunId> history, previous;
-  uint64_t fork = 0;
-  uint64_t offset = 0;
-  uint64_t keys = 0;
-  const History* whole = nullptr;  // if the node reports it; points into its INFO
-};
-
-HistoryPosition position_of(const NodeInfo& info);
-
 // What a node lacks of the newest data.
 struct Lack {
   std::optional<uint64_t> bytes;  // of the replication stream; nothing if the histories cannot be compared
@@ -55,14 +44,14 @@ class NewestData {
   // Another node is the primary now. What it turns out to lack, once it is looked at, is not the group's.
   void switched() { switched_ = true; }
 
-  // Marks are counted from the oldest. reached() returns how many of them the position includes; 0: none.
+  // Marks are counted from the oldest. reached() returns how many of them the node has; 0: none.
   size_t count() const { return marks_.size(); }
-  size_t reached(const HistoryPosition& position) const;
+  size_t reached(const NodeInfo& node) const;
   // As reached(), of a node that received all writes until then.
   size_t reached(Instant in_step_until) const;
 
   // Returns what a node lacks that has reached `has` marks, where another has reached `newest`. Requires has < newest.
-  Lack lack(const HistoryPosition& position, size_t has, size_t newest) const;
+  Lack lack(const NodeInfo& node, size_t has, size_t newest) const;
   // Returns how long before the newest mark the first one was seen that the node lacks.
   Nanos behind_for(size_t has, size_t newest) const { return marks_[newest - 1].seen_at - marks_[has].seen_at; }
 

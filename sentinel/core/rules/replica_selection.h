@@ -7,7 +7,7 @@
 #include <string_view>
 
 #include "common/base/endpoint.h"
-#include "sentinel/core/rules/lineage.h"
+#include "sentinel/core/rules/group_history.h"
 #include "sentinel/model/types.h"
 
 namespace holdfast::sentinel {

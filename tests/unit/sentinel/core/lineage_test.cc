@@ -1,5 +1,5 @@
 // Whose data is it: the rule, the choice that follows from it, and an heir that a primary follows.
-#include "sentinel/core/rules/lineage.h"
+#include "sentinel/core/rules/group_history.h"
 
 #include <gtest/gtest.h>
 
@@ -39,28 +39,28 @@ NodeInfo replica_of(char history, uint64_t offset) {
 }
 
 TEST(LineageRule, TheSameIdIsTheCurrentHistory) {
-  Lineage lineage;
+  GroupHistory lineage;
   lineage.learn(primary_of('1'));
   EXPECT_EQ(lineage.place(replica_of('1', 7)), Place::current);
   EXPECT_EQ(lineage.place(primary_after('1', 8, '2')), Place::current) << "promoted already";
 }
 
 TEST(LineageRule, TheIdBeforeIsCurrentBelowItsEnd) {
-  Lineage lineage;
+  GroupHistory lineage;
   lineage.learn(primary_after('1', 101, '2'));
   EXPECT_EQ(lineage.place(replica_of('1', 100)), Place::current);
   EXPECT_EQ(lineage.place(replica_of('1', 101)), Place::older) << "it has writes that the primary does not have";
 }
 
 TEST(LineageRule, AnIdThatTheGroupNeverHadIsForeign) {
-  Lineage lineage;
+  GroupHistory lineage;
   lineage.learn(primary_after('1', 101, '2'));
   EXPECT_EQ(lineage.place(replica_of('9', 100)), Place::foreign);
   EXPECT_EQ(lineage.place(primary_after('8', 101, '9')), Place::foreign);
 }
 
 TEST(LineageRule, AHistoryThatHadReplicasStaysKnownWithoutThem) {
-  Lineage lineage;
+  GroupHistory lineage;
   NodeInfo alone = primary_of('1');
   alone.replicas.clear();
   lineage.learn(alone);
@@ -74,7 +74,7 @@ TEST(LineageRule, AHistoryThatHadReplicasStaysKnownWithoutThem) {
 }
 
 TEST(LineageRule, APromotedReplicaKeepsItsIdWhenTheFirstOneFollowsIt) {
-  Lineage lineage;
+  GroupHistory lineage;
   NodeInfo promoted = primary_after('1', 101, '2');
   promoted.replicas.clear();
   lineage.learn(promoted);
@@ -82,14 +82,14 @@ TEST(LineageRule, APromotedReplicaKeepsItsIdWhenTheFirstOneFollowsIt) {
 }
 
 TEST(LineageRule, WhatIsNotKnownKeepsNobodyOut) {
-  Lineage lineage;
+  GroupHistory lineage;
   EXPECT_EQ(lineage.place(replica_of('9', 100)), Place::current);
   lineage.learn(primary_of('1'));
   EXPECT_EQ(lineage.place(NodeInfo{}), Place::current);
 }
 
 TEST(LineageRule, APrimaryRestartedWithoutItsHistoryLeavesItsReplicasAnOlderOne) {
-  Lineage lineage;
+  GroupHistory lineage;
   lineage.learn(primary_of('1'));
   const NodeInfo restarted =
       parse_info("role:master\r\nmaster_replid:" + id('2').str() + "\r\nmaster_replid2:" + RunId().str() +
@@ -104,7 +104,7 @@ TEST(LineageRule, APrimaryRestartedWithoutItsHistoryLeavesItsReplicasAnOlderOne)
 
 // Redis: the first replica makes it begin a stream, with a new id.
 TEST(LineageRule, APrimaryThatHadNoReplicasMayHaveAnotherIdByNow) {
-  Lineage lineage;
+  GroupHistory lineage;
   NodeInfo alone = primary_of('1');
   alone.replicas.clear();
   lineage.learn(alone);
@@ -116,7 +116,7 @@ TEST(LineageRule, APrimaryThatHadNoReplicasMayHaveAnotherIdByNow) {
 
 // Redis makes up an id for a replica until its first sync.
 TEST(LineageRule, AReplicaThatHasNotSyncedYetHoldsNothingForeign) {
-  Lineage lineage;
+  GroupHistory lineage;
   lineage.learn(primary_of('1'));
   const std::string head =
       "role:slave\r\nmaster_link_status:down\r\nmaster_link_down_since_seconds:-1\r\n"
@@ -129,7 +129,7 @@ TEST(LineageRule, AReplicaThatHasNotSyncedYetHoldsNothingForeign) {
 }
 
 TEST(LineageRule, AnEmptyReplicaOfTheGroupsHistoryIsOneLikeOthers) {
-  Lineage lineage;
+  GroupHistory lineage;
   lineage.learn(primary_of('1'));
   NodeInfo flushed = replica_of('1', 400);
   flushed.keys = 0;
@@ -137,7 +137,7 @@ TEST(LineageRule, AnEmptyReplicaOfTheGroupsHistoryIsOneLikeOthers) {
 }
 
 TEST(LineageRule, ABranchOfLongAgoIsOlder) {
-  Lineage lineage;
+  GroupHistory lineage;
   lineage.learn(primary_of('1'));
   lineage.learn(primary_after('1', 101, '2'));
   lineage.learn(primary_after('2', 201, '3'));

@@ -25,7 +25,7 @@ NodeInfo look(char history, uint64_t offset, uint64_t keys, uint64_t changes = 0
   return info;
 }
 
-HistoryPosition at(char history, uint64_t offset) { return {.history = id(history), .offset = offset, .keys = 1}; }
+NodeInfo at(char history, uint64_t offset) { return look(history, offset, 1); }
 
 TEST(NewestDataRule, ANodeHasTheMarksThatItHasPassed) {
   NewestData data;
@@ -69,13 +69,13 @@ TEST(NewestDataRule, ABranchHasWhatWasWrittenBeforeIt) {
   NewestData data;
   data.learn(look('1', 100, 10, 1), kStart);
   data.learn(look('1', 200, 20, 2), kStart + 10s);
-  HistoryPosition branch = at('2', 180);
-  branch.previous = id('1');
-  branch.fork = 151;
+  NodeInfo branch = at('2', 180);
+  branch.previous_id = id('1');
+  branch.fork_offset = 151;
   EXPECT_EQ(data.reached(branch), 1u);
   NodeInfo successor = look('2', 180, 15, 3);
-  successor.previous_id = branch.previous;
-  successor.fork_offset = branch.fork;
+  successor.previous_id = branch.previous_id;
+  successor.fork_offset = branch.fork_offset;
   data.switched();
   EXPECT_EQ(data.count(), 2u);
   data.learn(successor, kStart + 20s);

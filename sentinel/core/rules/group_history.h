@@ -1,5 +1,5 @@
-// Tells whether a replica's data belongs to its group, by the replication histories that the group's primaries have had
-// as far as this sentinel has seen. A Holdfast node reports its whole history, and other servers the last two IDs. Pure.
+// Tells whether a node's data belongs to its group, by comparing its history with those that this sentinel has seen at the
+// group's primaries. adapter.h supplies the history of a node without an identity. Pure.
 //
 // A replica whose data is from none of these histories must not be promoted: the group would get another data set.
 // Missing knowledge rules nobody out: servers before Redis 4 report no history, and a sentinel knows none until it has
@@ -24,25 +24,20 @@ enum class Place : uint8_t {
   foreign,  // from no history of the group
 };
 
-class Lineage {
+class GroupHistory {
  public:
   // Learns from INFO of the primary, or of a replica whose link to it is up.
   void learn(const NodeInfo& info);
   Place place(const NodeInfo& info) const;
   // Returns whether enough is known to call data foreign.
-  bool known() const { return !ids_.empty() && settled_; }
+  bool known() const { return settled_; }
   // Returns whether a node with this INFO continues one of the group's histories.
   bool continued_by(const NodeInfo& info) const;
 
  private:
-  bool has(const RunId& id) const;
-  void add(const RunId& id);
-
-  std::vector<RunId> ids_;  // the current one last
-  // False while the primary has had no replicas, and does not go on from an earlier history: Redis takes a new id when the
-  // first one connects.
-  bool settled_ = false;
-  uint64_t fork_ = 0;  // the current history and the one before are the same below this offset
+  History current_;              // of the primary
+  std::vector<RunId> branches_;  // of all primaries, the newest last; one without an identity reports only two
+  bool settled_ = false;         // the primary will keep its branch when a replica connects
 };
 
 }  // namespace holdfast::sentinel
