@@ -46,6 +46,7 @@ void read_state_line(MemberState& state, StateWords words) {
   if (key == "role") state.primary = value == "primary";
   if (key == "handed-over") state.handed_over = RunId::parse(value);
   if (key == "claimed") state.claimed = RunId::parse(value);
+  if (key == "others-persist") state.others_persist = value == "yes";
   if (key == "stale-up-to") state.stale_up_to = parse_int64(value).value_or(-1);
   if (const auto* const end = std::ranges::find(kProcessEnds, value); key == "process" && end != kProcessEnds.end()) {
     state.end = static_cast<MemberState::End>(end - kProcessEnds.begin());
@@ -139,6 +140,7 @@ std::string MemberFile::text() const {
   add_id("handed-over", state_.handed_over);
   add_id("claimed", state_.claimed);
   if (state_.stale_up_to >= 0) fmt::format_to(out, "stale-up-to {}\n", state_.stale_up_to);
+  if (state_.others_persist) text += "others-persist yes\n";
   for (const Endpoint& member : state_.members) add_address("member", member);
   for (const Endpoint& primary : state_.followed) add_address("followed", primary);
   for (const auto& [address, foreign] : state_.replicas) add_address("replica", address, foreign ? " foreign" : "");

@@ -50,6 +50,7 @@ struct MemberState {
   std::vector<Endpoint> followed;    // the recent values of `replicaof`; any other in the config file is an edit
   std::vector<Replica> replicas;     // of a primary
   int64_t stale_up_to = -1;          // a replica at this offset or below has keys that were deleted since
+  bool others_persist = false;       // another member has an AOF or save points
 
   bool operator==(const MemberState&) const = default;
 };

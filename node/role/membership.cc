@@ -5,6 +5,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "common/hello/node_notice.h"
+
 namespace holdfast::node {
 
 namespace {
@@ -51,7 +53,7 @@ bool Membership::loaded(DataOrigin origin) {
   }
 
   // A replica that has missed a few writes is still better than files that are gone or known to end even earlier.
-  if (origin == DataOrigin::damaged && !env_.config.cache && (position || !env_.host.has_data())) {
+  if (origin == DataOrigin::damaged && !is_cache() && (position || !env_.host.has_data())) {
     before_.stale_up_to = state_.stale_up_to = -1;
   }
 
@@ -159,6 +161,7 @@ void Membership::follow(const Endpoint& primary, const Following& how) {
   catching_up_ = how.catching_up;
   guard_.follow(how.permit);
   seen_.clear();
+  announced_.clear();
   state_.replicas.clear();
   state_.stale_up_to = -1;
   std::erase(state_.followed, primary);
@@ -220,9 +223,13 @@ void Membership::leave_group() {
 
 void Membership::greeted(uint64_t connection, const Endpoint& address, Identity identity) {
   const Instant now = env_.clock.now();
-  std::erase_if(holding_,
-                [&](const auto& each) { return each.first == address || now - each.second > kHoldingIsNews; });
-  if (identity.holding && holding_.size() < kMaxHolding) holding_[address] = now;
+  std::erase_if(holding_, [&](const auto& each) { return now - each.second > kHoldingIsNews; });
+  const bool held_before = holding_.erase(address) > 0;
+  if (identity.holding && holding_.size() < kMaxHolding) {
+    holding_[address] = now;
+    if (!held_before && !sentinels_.all().empty()) env_.host.tell_sentinels(std::string(kReplicaNotice));
+  }
+  if (!identity.group || identity.group == state_.group) note_persistence_of(identity);
   peers_[connection] = {address, std::move(identity)};
 }
 
@@ -257,9 +264,29 @@ void Membership::note_replicas() {
     }
     state_.replicas.clear();
     for (const auto& [address, seen] : seen_) state_.replicas.push_back({address, seen.foreign});
-    if (env_.config.cache || env_.config.has_log) note_stale_replicas(rows);
+    const bool all_are_here = peers_.size() >= seen_.size() && peers_.size() + 1 >= state_.members.size();
+    const auto persists = [](const auto& each) { return !each.second.identity.cache; };
+    if (all_are_here && !peers_.empty()) state_.others_persist &= std::ranges::any_of(peers_, persists);
+    if (is_cache() || env_.config.has_log) note_stale_replicas(rows);
+    announce_replicas(rows);
   }
   save();
+}
+
+// The sentinels poll a primary only every 10 s. If it died in that time, they could neither promote nor move a new replica.
+void Membership::announce_replicas(const std::vector<ReplicaRow>& rows) {
+  if (sentinels_.all().empty()) return;
+  std::set<Endpoint> connected;
+  for (const ReplicaRow& row : rows) connected.insert({row.ip, row.port});
+  if (!std::ranges::includes(announced_, connected)) env_.host.tell_sentinels(std::string(kReplicaNotice));
+  announced_ = std::move(connected);
+}
+
+// Data that any member persists is worth more than an empty dataset, even if it is missing the last writes.
+void Membership::note_persistence_of(const Identity& member) {
+  if (member.cache || cluster_node_) return;
+  if (is_cache()) state_.stale_up_to = -1;
+  state_.others_persist = true;
 }
 
 // A cache restarts without files, and a torn AOF without an offset. Only the state file can then tell that a replica
@@ -275,7 +302,7 @@ void Membership::note_stale_replicas(const std::vector<ReplicaRow>& rows) {
 // The node waits for the disk, because a crash after the reply could otherwise bring the keys back from a replica. A
 // node with files must not do so for FLUSHDB, since it would then refuse the other databases' last writes too.
 void Membership::flushed(bool all_databases) {
-  if (role_ != Identity::Role::primary || state_.replicas.empty() || (!all_databases && !env_.config.cache)) return;
+  if (role_ != Identity::Role::primary || state_.replicas.empty() || (!all_databases && !is_cache())) return;
   state_.stale_up_to = env_.stream.offset() + 1;  // the command itself ends after this offset
   save(true);
 }
@@ -371,6 +398,7 @@ void Membership::linked() {
       known.add({.id = stream.id(), .from = known.offset, .served_ms = 0, .supersedes = true});
     }
     stream.inherit(known);
+    note_persistence_of(source);
     if (source.group != state_.group && role_ == Identity::Role::replica) leave_group();
     if (source.group && role_ == Identity::Role::replica) {
       state_.group = source.group;

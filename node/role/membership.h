@@ -6,6 +6,7 @@
 #include <functional>
 #include <map>
 #include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -59,6 +60,8 @@ class Membership final : public SourceJudge {
   void forget_members() { state_.members.clear(); }
   void set_cluster_node(const RunId& node) { cluster_node_ = node; }
   void identify_source_by(std::function<bool()> vouches) { vouches_ = std::move(vouches); }
+  // Returns whether no member is known to have an AOF or save points. In a cluster, only this node's options count.
+  bool is_cache() const { return env_.config.cache && (!state_.others_persist || cluster_node_); }
   bool supervised() const { return state_.group || cluster_node_; }
   SourceGuard& guard() { return guard_; }
   const Source& source() const { return source_; }  // of the latest handshake
@@ -97,6 +100,8 @@ class Membership final : public SourceJudge {
   SourceGuard::Self self() const { return {describe(), env_.host.has_data(), !sentinels_.all().empty()}; }
   bool report(const SourceGuard::Verdict& verdict);
   void count_serving_time();
+  void announce_replicas(const std::vector<ReplicaRow>& rows);
+  void note_persistence_of(const Identity& member);
   void note_stale_replicas(const std::vector<ReplicaRow>& rows);
 
   const RoleEnvironment& env_;
@@ -119,6 +124,7 @@ class Membership final : public SourceJudge {
   std::map<uint64_t, Peer> peers_;        // by connection
   std::map<Endpoint, SeenReplica> seen_;  // the replicas that have been online
   std::map<Endpoint, Instant> holding_;   // the replicas that hold against this node, and when they last said so
+  std::set<Endpoint> announced_;          // the connected replicas that the sentinels have been notified of
   int64_t written_last_second_ = 0;
 };
 

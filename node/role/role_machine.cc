@@ -159,7 +159,7 @@ void RoleMachine::become_primary() {
   if (restarted) unconfirmed_ = false;
   awaits_supervisor_ = false;
   // A cache that has taken nothing back starts afresh, as on Redis. Its replicas must not bring old keys back later.
-  const bool afresh = membership_.is_stale() || (env_.config.cache && !stream.resume_position());
+  const bool afresh = membership_.is_stale() || (membership_.is_cache() && !stream.resume_position());
   if (restarted && membership_.before().primary && afresh) membership_.supersede(recovery_.highest_offset());
   membership_.lead();
   stream.become_primary(RunId::random(env_.random));

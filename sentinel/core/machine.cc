@@ -4,7 +4,7 @@
 
 #include "common/base/assert.h"
 #include "common/base/text.h"
-#include "common/hello/record_notice.h"
+#include "common/hello/node_notice.h"
 #include "common/hello/resignation.h"
 #include "sentinel/core/detection/detect.h"
 #include "sentinel/core/failover/primary_switch.h"
@@ -351,7 +351,7 @@ void Machine::hello_on_link(Step& step, LinkId id, std::string_view text) {
     }
     return;
   }
-  if (text.starts_with(kRecordNotice)) {
+  if (text.starts_with(kRecordNotice) || text == kReplicaNotice) {
     if (p != nullptr) NodeObserver::want_info(step, *owner->node), step.touch(*p);
     return;
   }

@@ -16,7 +16,7 @@ struct GroupIdentity {
   static constexpr Millis kListening{3000};
 
   std::optional<RunId> id;     // empty until a Holdfast node has been the primary under these sentinels
-  bool is_cache = false;       // the primary has neither an AOF nor save points
+  bool is_cache = false;       // no member has an AOF or save points
   bool joined = false;         // the group is configured with group-name
   bool knows_members = false;  // it has had state, or has read the members from a node
   Instant watched_since;

@@ -109,6 +109,21 @@ bool may_miss_voters(const MonitoredPrimary& p, const Node& node) {
   return live_keepers(p, record) < majority_of(record.keepers.size());
 }
 
+// One member that persists shows that the operator wants to keep the data. The INFO of a node without an identity does
+// not show its save points, so such a primary is assumed to have some. Until all have replied, the last result stands.
+bool is_cache_group(const MonitoredPrimary& p) {
+  const NodeInfo& primary = p.node->info;
+  bool knows_all = primary.role && !p.node->belongs_to_other_group;
+  if (knows_all && (!primary.member || !primary.member->identity.cache)) return false;
+  for (const auto& [address, replica] : p.replicas) {
+    if (replica->belongs_to_other_group) continue;
+    const NodeInfo& info = replica->info;
+    if (info.member ? !info.member->identity.cache : info.logs_writes) return false;
+    knows_all &= info.role.has_value();
+  }
+  return knows_all || p.group.is_cache;
+}
+
 }  // namespace
 
 void note_affiliation(const Step& step, const MonitoredPrimary& p, Node& replica) {
@@ -158,8 +173,7 @@ void learn_group(Step& step, MonitoredPrimary& p, const Node& node) {
   const bool is_primary = &node == p.node.get();
   const bool serves = is_primary && node.info.role == Role::primary && !node.info.loading;
   if (node.belongs_to_other_group) return;
-  if (const bool is_cache = node.info.member && node.info.member->identity.cache;
-      serves && is_cache != p.group.is_cache) {
+  if (const bool is_cache = is_cache_group(p); is_cache != p.group.is_cache) {
     p.group.is_cache = is_cache;
     step.keep_data(p);
   }

@@ -379,6 +379,45 @@ TEST_F(MembershipTest, ACacheStaysEmptyRatherThanCopyAStaleReplica) {
   EXPECT_TRUE(stream_.history().descends_from({{{kSavedId}}, 200, 200}));
 }
 
+TEST_F(MembershipTest, APrimaryWithoutPersistenceNeverSupersedesReplicasThatPersist) {
+  config_.cache = true;
+  MemberState state = member(true);
+  state.others_persist = true;
+  leave_state(state);
+  start(std::nullopt);
+  role_.loaded(true);
+  env_.run_for(Seconds(10));
+  ASSERT_EQ(role_.state(), RoleState::primary);
+  EXPECT_FALSE(stream_.history().descends_from(state.history));
+}
+
+TEST_F(MembershipTest, AGroupIsACacheAgainOnlyWhenItsPersistentReplicaReturnsAsOne) {
+  config_.cache = true;
+  start_as_primary();
+  const auto others_persist = [&] {
+    role_.replicas_changed();
+    return saved_state().value_or(MemberState()).others_persist;
+  };
+  (void)role_.greeted({kPeerConnection, kPeer}, text_of(Identity{.run = id_of('9')}));
+  EXPECT_TRUE(others_persist());
+  role_.connection_closed(kPeerConnection);
+  EXPECT_TRUE(others_persist());
+  (void)role_.greeted({kPeerConnection, kPeer}, text_of(Identity{.run = id_of('8'), .cache = true}));
+  EXPECT_FALSE(others_persist());
+}
+
+TEST_F(MembershipTest, TheSentinelsAreNotifiedOnceOfEachReplicaThatConnectsOrHolds) {
+  start_as_primary();
+  role_.replicas_changed();
+  EXPECT_TRUE(env_.published.empty());
+  hear_hello(kThisNode, 0);
+  for (int i = 0; i < 3; ++i) {
+    role_.replicas_changed();
+    (void)role_.greeted({kPeerConnection, kOtherPeer}, text_of(Identity{.run = id_of('9'), .holding = true}));
+    EXPECT_THAT(env_.published, testing::ElementsAre("new-replica", "new-replica"));
+  }
+}
+
 TEST_F(MembershipTest, AReplicaWithoutALinkServesOnlyAMemberThatCatchesUp) {
   restart_as_replica();
   Identity other{.run = id_of('9'), .role = Identity::Role::replica, .group = kGroup, .holding = true};

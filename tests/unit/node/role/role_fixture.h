@@ -29,6 +29,7 @@ struct FakeRoleEnvironment final : RoleHost, RoleLinks {
   void identity_changed(const Replication::SavedPosition& position) override { saved_id = position.id; }
   void begin_primary_stream(int db) override { stream_db = db; }
   int primary_stream_db() const override { return stream_db; }
+  void tell_sentinels(const std::string& message) override { published.push_back(message); }
   bool has_data() const override { return keys; }
   bool in_command() const override { return command_running; }
   void pause_writes(std::optional<Instant> until) override { paused = until.has_value(); }
@@ -82,6 +83,7 @@ struct FakeRoleEnvironment final : RoleHost, RoleLinks {
   std::vector<uint64_t> closed;
   std::optional<std::pair<Endpoint, Answered>> question;
   std::map<Timer, std::pair<Instant, std::function<void()>>> timers;
+  std::vector<std::string> published;
   std::string log;
 };
 
