@@ -14,6 +14,7 @@ namespace {
 constexpr size_t kMaxFollowed = 16;
 constexpr size_t kMaxHolding = 64;
 constexpr Seconds kHoldingIsNews{3};  // a replica that holds connects every second
+constexpr Seconds kNameLapses{10};    // a primary hears a hello every 2 s
 
 std::string_view hold_cause(Hold hold) {
   if (hold == Hold::restore) return "this node was started with a backup, which a sync would replace";
@@ -217,6 +218,22 @@ void Membership::leave_group() {
   state_.name.clear();
   state_.epoch = 0;
   state_.members.clear();
+}
+
+// Sentinels leave the epoch and the members alone while a node has another name than theirs, because two sets of them
+// may monitor it. Once the old name has fallen silent, the group has been renamed, or this node has been taken out of it.
+void Membership::monitored_as(const std::string& name, bool as_primary) {
+  if (name == state_.name || !state_.group || joined()) return other_name_since_.reset();
+  if (!as_primary || role_ != Identity::Role::primary || name.size() > Identity::kLongestName) return;
+  const Instant now = env_.clock.now();
+  if (!other_name_since_) other_name_since_ = now;
+  if (now - *other_name_since_ < kNameLapses) return;
+  env_.notice("No sentinel monitors this node as {} any more, so its group is now called {}.", escape_word(state_.name),
+              escape_word(name));
+  other_name_since_.reset();
+  state_.name = name;
+  state_.members.clear();
+  save();
 }
 
 // --- The replicas.
@@ -426,6 +443,13 @@ std::string Membership::info() const {
       "identity:{}\r\ngroup_id:{}\r\ngroup_epoch:{}\r\ngroup_members:{}\r\nhold_reason:{}\r\nholding_replicas:{}\r\n",
       text_of(describe()), state_.group ? state_.group->view() : "", state_.epoch, address_list(state_.members),
       name_of(guard_.hold()), address_list(holding));
+  std::string watchers;
+  for (const auto& [connection, sentinel] : sentinels_.by_connection()) {
+    if (env_.links.silence_of(connection).value_or(Nanos(0)) >= WatchingSentinels::kSilence) continue;
+    watchers += fmt::format("{}{};{}", watchers.empty() ? "" : ",", escape_word(sentinel.id.view()),
+                            escape_word(sentinel.name));
+  }
+  text += fmt::format("group_sentinels:{}\r\n", watchers);
   if (role_ != Identity::Role::unconfirmed) return text;
   text += fmt::format("last_role:{}\r\n", !env_.member_file.found() ? "none" : before_.primary ? "master" : "slave");
   if (state_.stale_up_to >= 0) {

@@ -57,6 +57,7 @@ class Membership final : public SourceJudge {
   Result<> obey(const GroupOrder& order);
   Result<> check_group(const std::optional<RunId>& group) const;  // fails for an order that is meant for another group
   void leave_group();
+  void monitored_as(const std::string& name, bool as_primary);  // call for each hello
   void forget_members() { state_.members.clear(); }
   void set_cluster_node(const RunId& node) { cluster_node_ = node; }
   void identify_source_by(std::function<bool()> vouches) { vouches_ = std::move(vouches); }
@@ -114,6 +115,7 @@ class Membership final : public SourceJudge {
   bool loaded_ = false, catching_up_ = false;
   bool restoring_ = false;
   Instant counted_until_;
+  std::optional<Instant> other_name_since_;  // since when no hello has had the group's name
 
   Source source_;           // of the present connection
   History before_sync_;     // this node's history when that connection was made

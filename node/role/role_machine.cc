@@ -13,8 +13,7 @@ namespace {
 constexpr std::string_view kLoading = "LOADING Redis is loading the dataset in memory";
 constexpr std::string_view kSentinelsDecide =
     "ERR In strict mode the sentinels decide about this node's role: use SENTINEL FAILOVER";
-constexpr Seconds kSentinelSilence{5};  // sentinels send a request at least once a second
-constexpr Seconds kReconnecting{3};     // after a promotion, replicas and sentinels need a moment to connect
+constexpr Seconds kReconnecting{3};  // after a promotion, replicas and sentinels need a moment to connect
 
 }  // namespace
 
@@ -471,6 +470,7 @@ void RoleMachine::heard_hello(uint64_t connection, std::string_view message) {
   const bool names_us = is_this_node(hello->primary);
   isolation_.heard(connection, *hello, names_us);
   sentinels_.heard(connection, *hello);
+  membership_.monitored_as(hello->primary_name, names_us);
   if (env_.config.step_down_on_hello && !strict_.has_record() && may_step_down()) consider_step_down(*hello, names_us);
 }
 
@@ -542,7 +542,7 @@ size_t RoleMachine::agreeing_sentinels() const {
   const uint64_t epoch = membership_.describe().epoch;
   return static_cast<size_t>(std::ranges::count_if(sentinels_.all(), [&](const auto& sentinel) {
     const Nanos silence = env_.links.silence_of(sentinel.connection).value_or(Nanos(0));
-    return sentinel.config_epoch <= epoch && silence < kSentinelSilence;
+    return sentinel.config_epoch <= epoch && silence < WatchingSentinels::kSilence;
   }));
 }
 

@@ -4,31 +4,39 @@
 #include <algorithm>
 #include <cstdint>
 #include <map>
+#include <string>
 #include <vector>
 
 #include "common/base/run_id.h"
 #include "common/hello/hello.h"
+#include "common/quorum/identity.h"
+#include "common/time/clock.h"
 
 namespace holdfast::node {
 
 class WatchingSentinels {
  public:
+  static constexpr Seconds kSilence{5};  // sentinels send a request at least once a second
+
   struct Sentinel {
     RunId id;
     Endpoint address;
     uint64_t connection = 0;
     uint64_t config_epoch = 0;  // of its last hello
+    std::string name;           // under which it monitors this node
   };
 
   // `connection`: the id of the client that published the hello.
   void heard(uint64_t connection, const Hello& hello) {
     if (sentinels_.size() >= kMax && !sentinels_.contains(connection)) return;
-    sentinels_[connection] = {hello.run_id, hello.sentinel, connection, hello.config_epoch};
+    sentinels_[connection] = {hello.run_id, hello.sentinel, connection, hello.config_epoch,
+                              hello.primary_name.substr(0, Identity::kLongestName)};
   }
   void closed(uint64_t connection) {
     if (!sentinels_.empty()) sentinels_.erase(connection);
   }
 
+  const std::map<uint64_t, Sentinel>& by_connection() const { return sentinels_; }
   // Returns each sentinel once, however many groups it knows this node by, with its newest connection.
   std::vector<Sentinel> all() const {
     std::vector<Sentinel> found;

@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include "sentinel/core/peers/backing.h"
 
 namespace holdfast::sentinel {
 
@@ -106,6 +107,21 @@ bool is_disconnected(const Link& link, Instant now) {
   return !link.up() && (!link.closed_by_order || now - *link.closed_by_order > kReplaced);
 }
 
+// Only Holdfast nodes wait for a sentinel's decision, so other groups keep the fields that Redis has.
+void add_membership(InstanceFields& fields, const SharedState& shared, const MonitoredPrimary& p, Instant now) {
+  if ((p.node->info.member || !p.node->info.role || p.group.id) && now < end_of_search(p))
+    fields.emplace_back("searching", "1");
+  if (!p.group.id) return;
+  std::string replicas;
+  for (const auto& [address, replica] : p.replicas) {
+    if (replica->hearsay || replica->belongs_to_other_group) continue;
+    if (!replicas.empty()) replicas += ',';
+    replicas += address_text(shared.shown(address));
+  }
+  fields.emplace_back("group-id", p.group.id->str());
+  fields.emplace_back("group-replicas", std::move(replicas));
+}
+
 }  // namespace
 
 std::string flags_of(const MonitoredPrimary& p, const Node& node, Instant now) {
@@ -162,7 +178,7 @@ InstanceFields fields_of_primary(const SharedState& shared, const MonitoredPrima
   }
   // Not the reference's.
   fields.emplace_back("newest-data", newest_data_text(p.data, now));
-  if (p.group.id) fields.emplace_back("group-id", p.group.id->str());
+  add_membership(fields, shared, p, now);
   add_data_wait(fields, shared, p, now);
   if (p.settings.newest_data_timeout) fields.emplace_back("newest-data-timeout", ms(*p.settings.newest_data_timeout));
   if (p.settings.fast_down) fields.emplace_back("fast-down", "yes");

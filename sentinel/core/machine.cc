@@ -11,6 +11,7 @@
 #include "sentinel/core/joining/presence.h"
 #include "sentinel/core/leaving_primary.h"
 #include "sentinel/core/monitored/strict_keepers.h"
+#include "sentinel/core/observation/hearsay.h"
 #include "sentinel/core/one_process.h"
 #include "sentinel/core/own_host.h"
 #include "sentinel/core/peers/twins.h"
@@ -175,7 +176,7 @@ void Machine::look_at(Step& step, MonitoredPrimary& p) {
     judge_twin(step, p);
     if (p.joined) joining_->look(step, p);
     peers_.drop_unconfirmed(step, p);
-    observer_.check_hearsay(step, p);
+    check_hearsay(step, p, connections_);
     if (p.has_primary()) observer_.watch(step, p, *p.node);
     for (auto& [address, replica] : p.replicas) observer_.watch(step, p, *replica);
     if (!step.in_tilt) {

@@ -6,6 +6,7 @@
 
 #include "sentinel/core/monitored/group_state.h"
 #include "sentinel/core/observation/node_observer.h"
+#include "sentinel/core/peers/backing.h"
 #include "sentinel/core/peers/configuration_survey.h"
 #include "sentinel/core/rules/adapter.h"
 #include "sentinel/core/rules/quorum.h"
@@ -118,10 +119,14 @@ void check_primary(Step& step, MonitoredPrimary& p, bool failed) {
   }
   p.decision = has_strict_members(p) ? decide_in_strict_mode(p) : decide(state_of_group(p, step.now, step.timings));
   if (awaits_second_look(step, p)) p.decision = {};
+  const Instant in_view_since = std::max(tenure.since, p.node->command.connect_started);
+  if (p.decision.may_discard && !has_backing(step, p, in_view_since)) p.decision = {};
   if (p.decision.primary_yields()) announce_yield(step, p);
   if (!p.decision.is_for_primary()) return;
   tenure.branch = branch_of(p.node->info);
-  if (p.decision.undisputed && tenure.standing != Standing::trusted) {
+  // A member that is found during the search must still be compared with the primary.
+  const bool has_looked = !p.node->info.member || p.is_strict() || step.due(end_of_search(p));
+  if (p.decision.undisputed && has_looked && tenure.standing != Standing::trusted) {
     tenure.yielded = false;
     accept_data(step, p, Standing::trusted);
   }

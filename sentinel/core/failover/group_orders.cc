@@ -5,6 +5,7 @@
 #include <set>
 
 #include "sentinel/core/failover/failover_writer.h"
+#include "sentinel/core/peers/backing.h"
 #include "sentinel/core/peers/configuration_survey.h"
 #include "sentinel/core/rules/adapter.h"
 
@@ -26,14 +27,11 @@ bool may_found_group(Step& step, MonitoredPrimary& p) {
   const auto has_answered = [](const auto& entry) { return entry.second->info_at && !entry.second->info.loading; };
   if (!std::ranges::all_of(p.replicas, has_answered) && !step.due(p.group.watched_since + Tenure::kProbation))
     return false;
-  if (ConfigurationSurvey::is_confirmed(p, step.now - kFreshSurvey)) return true;
-  if (step.due(p.configurations_asked + kRepeatSurvey)) ConfigurationSurvey::want(step, p);
-  return false;
+  return has_backing(step, p, step.now - kFreshSurvey);
 }
 
 // The primary may have been replaced while it was away.
 bool may_confirm(Step& step, MonitoredPrimary& p) {
-  if (p.peers.empty() && !step.due(p.group.listens_until())) return false;
   const Instant since = std::max(p.tenure.since, p.node->command.connect_started);
   if (ConfigurationSurvey::is_newest_by_answers(p, since)) return true;
   if (p.configurations_asked < since || step.due(p.configurations_asked + kRepeatSurvey)) {
@@ -53,8 +51,8 @@ GroupTerms GroupOrders::terms_of(const Step& step, const MonitoredPrimary& p) {
   GroupTerms terms{.id = p.group.id, .epoch = *p.config_epoch, .branch = p.tenure.branch, .name = p.name};
   terms.members.push_back(step.shown(p.node->address));
   for (const auto& [address, replica] : p.replicas) {
-    // After the sentinels have lost their files, this list may be the only trace of an unreachable voter.
-    const bool is_member = !replica->belongs_to_other_group && (!replica->hearsay || p.speaks_strict());
+    // After the sentinels have lost their files, this list may be the only trace of an unreachable member.
+    const bool is_member = !replica->belongs_to_other_group && !p.group.rejected.contains(address);
     if (is_member && !replica->is_follower) terms.members.push_back(step.shown(address));
   }
   std::ranges::sort(terms.members);

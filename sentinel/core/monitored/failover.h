@@ -59,7 +59,7 @@ struct Failover {
   FailoverOrder order_given;  // if forced
   bool repeated = false;      // strict mode: the order was tried before, and something came between
   bool adopting = false;      // a hand-over was completed that nobody leads: its outcome becomes the configuration
-  bool settling = false;      // the primary answers, but rule 4 needs a new epoch (rules/primary_choice.h)
+  bool settling = false;      // the primary answers, but decide() needs a new epoch (rules/primary_choice.h)
   bool finishing = false;     // strict mode: somebody has promised to obey an epoch, and it has no primary
   std::optional<Succession> succession{};  // strict mode
   Handover handover;

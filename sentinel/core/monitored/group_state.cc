@@ -43,6 +43,7 @@ Member member_of(const MonitoredPrimary& p, const Node& node, const Timings& tim
   const std::optional<RunId> named = info.member ? info.member->identity.named : std::nullopt;
   const bool is_named = named && history_of(p.node->info).has(*named) && !history_of(info).has(*named);
   member.syncs = is_serving(p.node->info) && (listed || (p.follows_primary(node) && (info.syncing || is_named)));
+  member.stopped_with_primary = p.tenure.served_before && node.in_step_until >= *p.tenure.served_before - kUsualLag;
   member.stale = p.tenure.standing != Standing::trusted && is_known_to_be_stale(p, node, member.marks);
   return member;
 }
@@ -74,10 +75,10 @@ GroupState state_of_group(const MonitoredPrimary& p, Instant now, const Timings&
                    .recovery_is_due = now >= tenure.since + Tenure::kRecoveryBegins,
                    .waited_for_absent = now >= tenure.since + p.settings.waits_for_data(),
                    .down_after = p.settings.down_after,
+                   .has_id = p.group.id.has_value(),
                    .is_cache = p.group.is_cache,
                    .joined = p.group.joined,
-                   .incomplete = p.joined && !p.joined->has_all_nodes,
-                   .searching = p.joined && p.joined->is_searching};
+                   .incomplete = p.joined && !p.joined->has_all_nodes};
   group.replicas.reserve(p.replicas.size());
   for (const auto& [address, replica] : p.replicas) {
     Member& member = group.replicas.emplace_back(member_of(p, *replica, timings));

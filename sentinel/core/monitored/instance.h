@@ -5,6 +5,7 @@
 #include <map>
 #include <memory>
 #include <optional>
+#include <vector>
 
 #include "sentinel/core/monitored/link.h"
 #include "sentinel/core/monitored/refusals.h"
@@ -166,11 +167,13 @@ struct PeerView {
   Instant configuration_asked;  // when the question that it answered last was sent
   Epoch answered_config_epoch;
   Endpoint answered_primary;
-  Epoch answered_vote;                // the newest epoch in which it voted for this primary
-  bool answered_at_work = false;      // it leads a failover itself
-  std::optional<Instant> confirm_by;  // kept by SENTINEL RESET: it must say by then that it watches this primary
-  bool knows_data = false;            // it tells how new the group's data was, so it waits for newer data as we do
-  std::optional<RunId> group_id;      // by the same answer
+  Epoch answered_vote;                    // the newest epoch in which it voted for this primary
+  bool answered_at_work = false;          // it leads a failover itself
+  std::optional<Instant> confirm_by;      // kept by SENTINEL RESET: it must say by then that it watches this primary
+  bool knows_data = false;                // it tells how new the group's data was, so it waits for newer data as we do
+  std::optional<RunId> group_id;          // by the same answer
+  bool is_searching = false;              // it is still looking for the members
+  std::vector<Endpoint> replicas_to_ask;  // it has reported them, and this sentinel has yet to look at the list
   Instant last_hello;
   Epoch hello_config_epoch;
   Endpoint hello_primary;

@@ -2,6 +2,7 @@
 // sentinel/core/observation and sentinel/core/detection write it.
 #pragma once
 
+#include <map>
 #include <optional>
 
 #include "common/base/run_id.h"
@@ -20,6 +21,14 @@ struct GroupIdentity {
   bool joined = false;         // the group is configured with group-name
   bool knows_members = false;  // it has had state, or has read the members from a node
   Instant watched_since;
+  std::optional<Instant> primary_reached_at;  // when a node at the primary's address first reported that it had loaded
+
+  // The nodes with this group's ID that were known by hearsay, and did not prove to be members.
+  struct Rejection {
+    int count = 0;
+    Instant ask_at = kNever;
+  };
+  std::map<Endpoint, Rejection> rejected;
 
   Instant listens_until() const { return watched_since + kListening; }
 };

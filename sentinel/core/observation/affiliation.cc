@@ -2,8 +2,7 @@
 
 #include <algorithm>
 
-#include "common/quorum/majority.h"
-#include "sentinel/core/monitored/strict_keepers.h"
+#include "sentinel/core/observation/hearsay.h"
 #include "sentinel/core/rules/adapter.h"
 
 namespace holdfast::sentinel {
@@ -101,12 +100,14 @@ void note_service(const Step& step, MonitoredPrimary& p) {
   p.tenure.serving_since = step.now - Millis(std::clamp<int64_t>(served, 0, Tenure::kProbation.count()));
 }
 
-// A fenced primary lists no replicas, and the first node that a sentinel without state meets may know only some members.
-bool may_miss_voters(const MonitoredPrimary& p, const Node& node) {
-  if (!node.info.strict || node.info.strict->promised == 0 || p.failover->before_promotion()) return false;
-  if (!p.is_strict() || !p.node->info.strict || !p.node->info.strict->serves()) return true;
-  const GroupRecord& record = *p.strict->record;
-  return live_keepers(p, record) < majority_of(record.keepers.size());
+// A replica that an operator moves between groups has the old group's ID until it has synced, and then the new one's. If
+// this group's primary had lost its data instead, the replica would hold. A voter in strict mode cannot be moved.
+bool is_moving_between_groups(const MonitoredPrimary& p, const Node& replica) {
+  const NodeInfo& info = replica.info;
+  if (info.role != Role::replica || p.node->info.role != Role::primary || p.lineage.continued_by(info)) return false;
+  if (info.strict && info.strict->promised > 0) return false;
+  return p.follows_primary(replica) ? info.member->state != MemberInfo::State::holding
+                                    : p.node_at(info.primary) == nullptr;
 }
 
 // One member that persists shows that the operator wants to keep the data. The INFO of a node without an identity does
@@ -126,11 +127,13 @@ bool is_cache_group(const MonitoredPrimary& p) {
 
 }  // namespace
 
-void note_affiliation(const Step& step, const MonitoredPrimary& p, Node& replica) {
+void note_affiliation(Step& step, const MonitoredPrimary& p, Node& replica) {
   const NodeInfo& info = replica.info;
   replica.belongs_to_other_group =
       can_compare_group_ids(p, info) ? p.has_other_group_id(info) : seems_to_have_joined_others(p, replica, step.now);
   replica.belongs_to_other_group |= replica.is_follower && !p.follows_group(info);
+  if (replica.hearsay && group_id_of(info) && !proves_membership(step, p, replica))
+    replica.belongs_to_other_group = true;
   const bool linked = info.role == Role::replica && (info.link_up || info.syncing);
   replica.seen_joined = replica.belongs_to_other_group && (replica.seen_joined || linked);
 }
@@ -173,6 +176,7 @@ void learn_group(Step& step, MonitoredPrimary& p, const Node& node) {
   const bool is_primary = &node == p.node.get();
   const bool serves = is_primary && node.info.role == Role::primary && !node.info.loading;
   if (node.belongs_to_other_group) return;
+  if (is_primary && !node.info.loading && !p.group.primary_reached_at) p.group.primary_reached_at = step.now;
   if (const bool is_cache = is_cache_group(p); is_cache != p.group.is_cache) {
     p.group.is_cache = is_cache;
     step.keep_data(p);
@@ -180,38 +184,13 @@ void learn_group(Step& step, MonitoredPrimary& p, const Node& node) {
   if (!node.info.member) return;
   const Identity& identity = node.info.member->identity;
   // A replica's address may have been reused, so its word counts only if it knows the group by the same name.
-  const bool is_believed = p.group.id ? serves && identity.name == p.name : is_primary || identity.name == p.name;
+  const bool is_believed = p.group.id ? serves && identity.name == p.name
+                                      : is_primary || (identity.name == p.name && !is_moving_between_groups(p, node));
   if (identity.group && identity.group != p.group.id && is_believed && !p.group.joined) {
     p.take_group_id(*identity.group);
     step.keep_data(p);
   }
   if (!identity.group || identity.group == p.group.id || is_primary) step.hear_epoch(Epoch{identity.epoch}, p);
-}
-
-void learn_members(Step& step, MonitoredPrimary& p, const Node& node) {
-  if (!node.info.member || node.belongs_to_other_group) return;
-  const auto ask = [&](const Endpoint& given) {
-    if (!is_usable(given, step.globals)) return;
-    const Endpoint address = step.known(given, node.address);
-    if (p.node_at(address) != nullptr || p.is_second_address(address, step.now)) return;
-    p.replicas.emplace(address, new_node(address, step.now)).first->second->hearsay = true;
-  };
-  const MemberInfo& member = *node.info.member;
-  if (&node == p.node.get()) std::ranges::for_each(member.holding_replicas, ask);
-  if (may_miss_voters(p, node)) {
-    std::ranges::for_each(member.members, ask);
-    if (node.info.role == Role::replica) ask(node.info.primary_as_called);
-  }
-  // Later on, the list could bring back members that an operator has removed.
-  if (p.group.knows_members || !p.group.id || member.identity.group != p.group.id || member.members.empty()) return;
-  p.group.knows_members = true;
-  std::ranges::for_each(member.members, ask);
-}
-
-bool proves_membership(const MonitoredPrimary& p, const Node& node) {
-  if (node.belongs_to_other_group) return false;
-  if (group_id_of(node.info)) return group_id_of(node.info) == p.group.id;
-  return node.info.role == Role::replica && p.node_at(node.info.primary) != nullptr;
 }
 
 }  // namespace holdfast::sentinel

@@ -7,18 +7,12 @@
 namespace holdfast::sentinel {
 
 // Updates Node::belongs_to_other_group after INFO of a replica.
-void note_affiliation(const Step& step, const MonitoredPrimary& p, Node& replica);
+void note_affiliation(Step& step, const MonitoredPrimary& p, Node& replica);
 
 // Updates the primary's standing after its INFO. Returns true if it has newly come into doubt.
 bool note_tenure(Step& step, MonitoredPrimary& p);
 
 // Learns the group ID and the epoch from a node of the group, and whether the group is a cache.
 void learn_group(Step& step, MonitoredPrimary& p, const Node& node);
-
-// Begins to ask the members that this node has reported, and that the sentinel does not know yet.
-void learn_members(Step& step, MonitoredPrimary& p, const Node& node);
-
-// Returns whether a node that another has reported as a member has turned out to be one. Requires that it has answered.
-bool proves_membership(const MonitoredPrimary& p, const Node& node);
 
 }  // namespace holdfast::sentinel

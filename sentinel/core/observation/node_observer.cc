@@ -8,6 +8,7 @@
 #include "sentinel/core/links/pacing.h"
 #include "sentinel/core/monitored/strict_copies.h"
 #include "sentinel/core/observation/affiliation.h"
+#include "sentinel/core/observation/hearsay.h"
 #include "sentinel/core/rules/adapter.h"
 
 namespace holdfast::sentinel {
@@ -68,30 +69,6 @@ bool may_be_unlisted_member(const MonitoredPrimary& p, const Node& replica) {
 
 void NodeObserver::introduce(const Step& step, const MonitoredPrimary& p, Node& replica) {
   replica.announce_by = step.now + std::min(kIntroduction, p.settings.down_after / 2);
-}
-
-void NodeObserver::check_hearsay(Step& step, MonitoredPrimary& p) {
-  for (auto entry = p.replicas.begin(); entry != p.replicas.end();) {
-    Node& node = *entry->second;
-    const bool answered = node.info_current && !node.info.loading;
-    if (node.hearsay && answered && proves_membership(p, node)) {
-      node.hearsay = false;
-      step.notify(Event::slave, p, node);
-      step.save_soon();
-    }
-    // A member that is down may return as a replica of the old primary, where nothing else would find it. In strict mode
-    // it may be a voter that a rebuild needs, so there is no time limit.
-    constexpr Seconds kAwaited{600};
-    const bool is_needed = p.speaks_strict() && !p.forgotten.contains(node.address);
-    const bool is_gone = node.hearsay && node.s_down && p.decision.kind == Decision::Kind::keep && !is_needed &&
-                         step.due(node.s_down_since + kAwaited);
-    if (node.hearsay && (answered || is_gone) && p.failover->promoted != &node) {
-      connections_.close(step, node);
-      entry = p.replicas.erase(entry);
-    } else {
-      ++entry;
-    }
-  }
 }
 
 void NodeObserver::watch(Step& step, MonitoredPrimary& p, Node& node) {

@@ -12,8 +12,6 @@ class NodeObserver {
 
   // Keeps the node connected, and requests INFO when it is due.
   void watch(Step& step, MonitoredPrimary& p, Node& node);
-  // Accepts the nodes that others have reported as members once they have proved it, and drops the rest.
-  void check_hearsay(Step& step, MonitoredPrimary& p);
   // Sends the PINGs that are due. Must be the last call in a look, because an INFO request or a hello can replace a
   // PING.
   void ping(Step& step, MonitoredPrimary& p);

@@ -87,6 +87,8 @@ std::optional<NewConfiguration> ConfigurationSurvey::answered(Step& step, const 
   if (const auto mark = parse_newest_data(newest.value_or(""), step.now); mark && same_configuration) {
     p->data.hear(*mark, step.now);
   }
+  view.is_searching = find_field(replies[0], "searching").has_value();
+  if (same_configuration) view.replicas_to_ask = parse_addresses(field_of(replies[0], "group-replicas"));
   view.group_id = same_configuration ? RunId::parse(field_of(replies[0], "group-id")) : std::nullopt;
   if (!p->group.id && view.group_id && !p->group.joined) {
     p->take_group_id(*view.group_id);
@@ -105,13 +107,14 @@ void ConfigurationSurvey::give_up_on(Step& step, const Peer& peer) {
   }
 }
 
+bool ConfigurationSurvey::confirms(const MonitoredPrimary& p, const PeerView& view, Instant since) {
+  return view.configuration_asked >= since && view.answered_config_epoch == *p.config_epoch &&
+         view.answered_primary == p.node->address;
+}
+
 bool ConfigurationSurvey::is_confirmed(const MonitoredPrimary& p, Instant since) {
-  const auto confirms = [&](const auto& entry) {
-    const PeerView& view = entry.second;
-    return view.configuration_asked >= since && view.answered_config_epoch == *p.config_epoch &&
-           view.answered_primary == p.node->address;
-  };
-  return 1 + static_cast<size_t>(std::ranges::count_if(p.peers, confirms)) >= majority_of(p.voters());
+  const auto agrees = [&](const auto& entry) { return confirms(p, entry.second, since); };
+  return 1 + static_cast<size_t>(std::ranges::count_if(p.peers, agrees)) >= majority_of(p.voters());
 }
 
 // A majority must have our configuration and must not have voted in a later epoch. A newer configuration needs an

@@ -28,7 +28,9 @@ class ConfigurationSurvey {
   // Stops waiting for the answer of a sentinel that cannot be reached.
   static void give_up_on(Step& step, const Peer& peer);
 
-  // Returns whether a majority has answered questions sent after `since` with the configuration that we have.
+  // Returns whether the peer has replied with our configuration to a request that was sent after `since`.
+  static bool confirms(const MonitoredPrimary& p, const PeerView& view, Instant since);
+  // Returns whether a majority has.
   static bool is_confirmed(const MonitoredPrimary& p, Instant since);
   // Returns whether the answers to questions sent after `since` prove that no newer configuration than ours was made
   // before.

@@ -4,6 +4,7 @@
 #include <iterator>
 
 #include "common/base/text.h"
+#include "common/hello/sentinel_id.h"
 
 namespace holdfast::sentinel {
 
@@ -92,19 +93,16 @@ void parse_strict_field(StrictInfo& info, std::string_view key, std::string_view
   }
 }
 
-// "10.0.0.1:6379,[::1]:6380"
-std::vector<Endpoint> parse_addresses(std::string_view value) {
-  constexpr size_t kMostAddresses = 256;
-  std::vector<Endpoint> addresses;
-  for (const std::string_view address : split(value, ',')) {
-    const size_t colon = address.rfind(':');
-    if (colon == std::string_view::npos || addresses.size() == kMostAddresses) continue;
-    std::string_view host = address.substr(0, colon);
-    if (host.starts_with('[') && host.ends_with(']')) host = host.substr(1, host.size() - 2);
-    const auto port = parse_port(address.substr(colon + 1));
-    if (port && !host.empty()) addresses.push_back({std::string(host), *port});
+// "<sentinel ID>;<name>,...", with both words escaped
+std::vector<MemberInfo::Watcher> parse_watchers(std::string_view value) {
+  std::vector<MemberInfo::Watcher> watchers;
+  for (const std::string_view watcher : split(value, ',')) {
+    const auto words = split(watcher, ';');
+    if (words.size() != 2) continue;
+    const auto id = parse_sentinel_id(unescape_word(words[0]).value_or(""));
+    if (id) watchers.push_back({*id, unescape_word(words[1]).value_or("")});
   }
-  return addresses;
+  return watchers;
 }
 
 // "<replication ID>:<offset>"
@@ -130,6 +128,8 @@ void parse_member_field(MemberInfo& member, std::string_view key, std::string_vi
     member.members = parse_addresses(value);
   } else if (key == "holding_replicas") {
     member.holding_replicas = parse_addresses(value);
+  } else if (key == "group_sentinels") {
+    member.watchers = parse_watchers(value);
   } else if (key == "last_role") {
     member.was_primary = value == "master";
   } else if (key == "lost_write") {
@@ -216,6 +216,20 @@ void parse_field(NodeInfo& info, std::string_view key, std::string_view value, b
 
 std::string_view name_of(StrictInfo::State state) {
   return state == StrictInfo::State::unknown ? std::string_view("unknown") : kStates[static_cast<size_t>(state)];
+}
+
+std::vector<Endpoint> parse_addresses(std::string_view value) {
+  constexpr size_t kMostAddresses = 256;
+  std::vector<Endpoint> addresses;
+  for (const std::string_view address : split(value, ',')) {
+    const size_t colon = address.rfind(':');
+    if (colon == std::string_view::npos || addresses.size() == kMostAddresses) continue;
+    std::string_view host = address.substr(0, colon);
+    if (host.starts_with('[') && host.ends_with(']')) host = host.substr(1, host.size() - 2);
+    const auto port = parse_port(address.substr(colon + 1));
+    if (port && !host.empty()) addresses.push_back({std::string(host), *port});
+  }
+  return addresses;
 }
 
 NodeInfo parse_info(std::string_view text, bool encrypted) {

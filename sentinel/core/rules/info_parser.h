@@ -49,11 +49,16 @@ struct MemberInfo {
     RunId branch;
     int64_t offset = 0;
   };
+  struct Watcher {
+    RunId id;
+    std::string name;  // under which that sentinel monitors the node
+  };
 
   State state = State::unknown;
   Identity identity;
   std::vector<Endpoint> members;           // as a sentinel last reported them to the node
   std::vector<Endpoint> holding_replicas;  // they refuse to sync from this node
+  std::vector<Watcher> watchers;           // the sentinels that publish hellos there; version 0.4 reports none
   std::optional<Write> lost_write;         // the last one that a cache remembers from before its restart
   bool was_primary = false;                // an unconfirmed node was the primary when it stopped
   bool recovering = false;                 // an unconfirmed primary is taking missing writes from a replica
@@ -100,6 +105,9 @@ struct NodeInfo {
   // makes one up, and counts from 0. A promotion goes on from there.
   bool has_made_up_id() const { return previous_id ? fork_offset == 1 : primary_offset == 0 && offset <= 1; }
 };
+
+// Parses a list such as "10.0.0.1:6379,[::1]:6380".
+std::vector<Endpoint> parse_addresses(std::string_view value);
 
 // `encrypted`: whether the replicas are for connections with TLS. A Holdfast node lists two ports for those that have both.
 NodeInfo parse_info(std::string_view text, bool encrypted = false);

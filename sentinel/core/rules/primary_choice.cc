@@ -166,7 +166,9 @@ bool waits_for(const GroupState& group, const Member& member) {
   if (!unconfirmed) return emptied;
   // A classic primary ends its wait by itself, after its own primary-recovery-timeout.
   if (!group.joined || emptied) return true;
-  return !group.waited_for_absent && (!member.candidate.down || member.marks > group.primary.marks);
+  // The marks can be 10 s old, so without a replica to compare with, nothing shows that the primary has its last writes.
+  const bool is_last_witness = member.stopped_with_primary && std::ranges::none_of(group.replicas, can_be_compared);
+  return !group.waited_for_absent && (!member.candidate.down || member.marks > group.primary.marks || is_last_witness);
 }
 
 Decision judge_living_primary(const GroupState& group) {
@@ -179,7 +181,7 @@ Decision judge_living_primary(const GroupState& group) {
   if (const auto decision = in_doubt ? recover_lost_data(group) : std::nullopt) return *decision;
   if (any([&](const Member& member) { return waits_for(group, member); })) return {};
   const bool needs_all = group.standing == Standing::emptied && !group.is_cache;
-  if (is_unconfirmed(*group.primary.info) && (group.searching || (group.incomplete && needs_all))) return {};
+  if (is_unconfirmed(*group.primary.info) && group.incomplete && needs_all) return {};
   // A node without an identity never holds, so there is nothing to decide for it.
   const auto would_hold = [&](const Member& member) {
     return member.info->role == Role::replica && group_id_of(*member.info) && !member.syncs &&
@@ -194,7 +196,19 @@ Decision judge_living_primary(const GroupState& group) {
 
   if (is_unconfirmed(*group.primary.info)) return {.kind = Kind::confirm};
   const auto disputes = [&](const Member& member) { return is_absent(member) || is_ahead_of_primary(group, member); };
-  return {.kind = Kind::keep, .undisputed = !in_doubt || !any(disputes)};
+  return {.kind = Kind::keep, .undisputed = !in_doubt || (!group.incomplete && !any(disputes))};
+}
+
+// Accepting a primary discards what a known member has beyond it. If the primary is unconfirmed or has lost its data or
+// its group ID, the same goes for members that have not been found. Nodes without an identity wait for no decision.
+bool may_discard_data(const GroupState& group) {
+  const NodeInfo& primary = *group.primary.info;
+  const bool has_lost_its_id = group.has_id && !group_id_of(primary) && group.standing != Standing::trusted;
+  if (primary.member && (is_unconfirmed(primary) || group.standing == Standing::emptied || has_lost_its_id))
+    return true;
+  return std::ranges::any_of(group.replicas, [&](const Member& member) {
+    return group_id_of(*member.info) && !member.syncs && is_ahead_of_primary(group, member);
+  });
 }
 
 }  // namespace
@@ -245,7 +259,10 @@ Decision decide(const GroupState& group) {
   const Member& primary = group.primary;
   if (group.misdirected && !primary.candidate.has_no_data) return {.kind = Kind::reaffirm, .cause = Cause::lost_data};
   if (!group.failed) {
-    return can_be_compared(primary) && primary.info->role == Role::primary ? judge_living_primary(group) : Decision{};
+    if (!can_be_compared(primary) || primary.info->role != Role::primary) return {};
+    Decision decision = judge_living_primary(group);
+    decision.may_discard = (decision.is_for_primary() || decision.kind == Kind::reaffirm) && may_discard_data(group);
+    return decision;
   }
   const Decision successor = choose_successor(group);
   if (successor.kind == Kind::promote || !group.follows_member || !primary.info->member) return successor;

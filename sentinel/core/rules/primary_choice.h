@@ -24,14 +24,15 @@ enum class Standing : uint8_t {
 
 struct Member {
   ReplicaCandidate candidate;
-  const NodeInfo* info = nullptr;  // its last INFO; never null
-  bool is_ours = true;             // it does not belong to another group
-  bool answers = false;            // its INFO is from the present connection, and newer than the primary's restart
-  bool has_group_data = false;     // according to its group ID or its history
-  bool linked_to_the_end = false;  // its link lasted until the primary failed
-  bool syncs = false;              // it has agreed to a sync from the primary
-  bool stale = false;              // it would bring back keys that the primary is known to have deleted or replaced
-  size_t marks = 0;                // how many data marks it has reached (newest_data.h)
+  const NodeInfo* info = nullptr;     // its last INFO; never null
+  bool is_ours = true;                // it does not belong to another group
+  bool answers = false;               // its INFO is from the present connection, and newer than the primary's restart
+  bool has_group_data = false;        // according to its group ID or its history
+  bool linked_to_the_end = false;     // its link lasted until the primary failed
+  bool stopped_with_primary = false;  // it was in sync until the primary's previous process stopped serving
+  bool syncs = false;                 // it has agreed to a sync from the primary
+  bool stale = false;                 // it would bring back keys that the primary is known to have deleted or replaced
+  size_t marks = 0;                   // how many data marks it has reached (newest_data.h)
   Millis uptime{0}, reachable_for{0};
 };
 
@@ -54,11 +55,11 @@ struct GroupState {
   // from sentinels that monitor them under another name.
   std::optional<uint64_t> epoch;
   Millis down_after{0};
+  bool has_id = false;  // the sentinel knows the group ID
   bool is_cache = false;
   bool joined = false;
   // A joined group knows its size, so it can be missing members that have no known address.
   bool incomplete = false;
-  bool searching = false;  // they may be found soon
 };
 
 struct Decision {
@@ -82,6 +83,8 @@ struct Decision {
   Endpoint chosen{};                 // of `promote`; it can be the primary itself if there is a source
   std::optional<Endpoint> source{};  // `chosen` must first catch up with this member
   bool undisputed = false;           // of `keep`: every member has answered, and none has writes that the primary lacks
+  // The decision is for the present primary, and can cost a member its data. It needs a majority (peers/backing.h).
+  bool may_discard = false;
 
   bool is_for_primary() const { return kind == Kind::keep || kind == Kind::confirm; }
   // Returns whether the primary is to count as down, although it answers.

@@ -223,6 +223,23 @@ TEST_F(MembershipTest, ACloneAtAnotherAddressDoesNotPublishTheMembers) {
   EXPECT_THAT(role_.info(), HasSubstr("group_members:\r\n"));
 }
 
+TEST_F(MembershipTest, APrimaryTakesAnotherNameOnlyOnceItsOwnHasFallenSilent) {
+  leave_state(member(true, MemberState::End::saved));
+  start_as_primary();
+  for (const bool under_both_names : {true, false}) {
+    for (int i = 0; i < 10; ++i) {
+      if (under_both_names) hear_hello(kThisNode, 4);
+      role_.heard_hello(2, format_hello({{"10.0.0.6", 26379}, id_of('4'), 0, "jobs", kThisNode, 0}));
+      env_.run_for(Seconds(2));
+    }
+    const MemberState saved = saved_state().value_or(MemberState());
+    EXPECT_EQ(saved.name, under_both_names ? "group" : "jobs");
+    EXPECT_EQ(saved.members.empty(), !under_both_names);
+  }
+  role_.connection_closed(1);
+  EXPECT_THAT(role_.info(), HasSubstr("group_sentinels:" + id_of('4').str() + ";jobs\r\n"));
+}
+
 TEST_F(MembershipTest, APrimaryThatSavedEverythingResumesAtOnce) {
   leave_state(member(true, MemberState::End::saved));
   start_as_primary();

@@ -219,6 +219,32 @@ TEST_F(PrimaryChoice, ASentinelWithoutStateFollowsTheLatestEpoch) {
   EXPECT_EQ(decide(group).kind, Kind::reaffirm);
 }
 
+TEST_F(PrimaryChoice, AJoinedPrimaryThatReturnsAloneWaitsForAReplicaThatStoppedWithIt) {
+  group.joined = true;
+  add_absent(kReplica1);
+  EXPECT_EQ(decide(group).kind, Kind::confirm);
+  group.replicas[0].stopped_with_primary = true;
+  EXPECT_EQ(decide(group).kind, Kind::wait);
+  add(kReplica2, 100);
+  EXPECT_EQ(decide(group).kind, Kind::confirm);
+  EXPECT_TRUE(decide(group).may_discard);
+}
+
+TEST_F(PrimaryChoice, APrimaryStaysInDoubtWhileAMemberHasNotBeenFound) {
+  resume(100);
+  EXPECT_TRUE(decide(group).undisputed);
+  group.incomplete = true;
+  EXPECT_FALSE(decide(group).undisputed);
+}
+
+TEST_F(PrimaryChoice, ReleasingAHoldNeedsAMajorityEvenUnderATrustedPrimary) {
+  resume(120);
+  group.standing = Standing::trusted;
+  EXPECT_FALSE(decide(group).may_discard);
+  add(kReplica1, 150);
+  EXPECT_TRUE(decide(group).may_discard);
+}
+
 std::string identity_lines(std::string_view state, const Identity& identity) {
   return "role_state:" + std::string(state) + "\r\nidentity:" + text_of(identity) + "\r\n";
 }

@@ -1,0 +1,149 @@
+#include "sentinel/core/observation/hearsay.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "common/quorum/majority.h"
+#include "sentinel/core/monitored/strict_keepers.h"
+#include "sentinel/core/rules/adapter.h"
+
+namespace holdfast::sentinel {
+
+namespace {
+
+constexpr Seconds kHearsayIsAwaited{600};
+// A rejected node's sentinels may turn out to be peers, or to be dead. So it is asked again a few times.
+constexpr Seconds kAskRejectedAfter{1};
+constexpr int kMostRejections = 8;
+
+// A fenced primary lists no replicas, and the first node that a sentinel without state meets may know only some members.
+bool may_miss_voters(const MonitoredPrimary& p, const Node& node) {
+  if (!node.info.strict || node.info.strict->promised == 0 || p.failover->before_promotion()) return false;
+  if (!p.is_strict() || !p.node->info.strict || !p.node->info.strict->serves()) return true;
+  const GroupRecord& record = *p.strict->record;
+  return live_keepers(p, record) < majority_of(record.keepers.size());
+}
+
+void ask_by_hearsay(Step& step, MonitoredPrimary& p, const Endpoint& given, const Endpoint& reporter) {
+  if (!is_usable(given, step.globals)) return;
+  const Endpoint address = step.known(given, reporter);
+  if (p.node_at(address) != nullptr || p.is_second_address(address, step.now)) return;
+  p.replicas.emplace(address, new_node(address, step.now)).first->second->hearsay = true;
+}
+
+// A primary that has lost its state file knows no members, but a peer that has kept its own files does.
+void learn_members_from_peers(Step& step, MonitoredPrimary& p) {
+  if (!p.node->info_current) return;
+  for (auto& [id, view] : p.peers) {
+    const std::vector<Endpoint> reported = std::exchange(view.replicas_to_ask, {});
+    if (p.joined || !p.node->info.member || group_id_of(p.node->info)) continue;
+    for (const Endpoint& address : reported) {
+      if (!p.forgotten.contains(address)) ask_by_hearsay(step, p, address, view.peer->address);
+    }
+  }
+}
+
+bool is_proven_member(const Step& step, const MonitoredPrimary& p, const Endpoint& address) {
+  const Node* node = p.node_at(address);
+  if (node == nullptr) return p.is_second_address(address, step.now);
+  return !node->hearsay && (node == p.node.get() || !node->belongs_to_other_group);
+}
+
+// Replication is configured, so it shows where an operator or a sentinel wants the node to be.
+bool replicates_with_group(const Step& step, const MonitoredPrimary& p, const Node& node) {
+  if (node.info.role == Role::replica && is_proven_member(step, p, node.info.primary)) return true;
+  if (p.node->belongs_to_other_group) return false;
+  const NodeInfo& primary = p.node->info;
+  return (primary.role == Role::replica && primary.primary == node.address && group_id_of(node.info)) ||
+         std::ranges::find(primary.replicas, node.address) != primary.replicas.end();
+}
+
+bool is_supervised_by_others(const Step& step, const MonitoredPrimary& p, const MemberInfo& member) {
+  const auto is_ours = [&](const MemberInfo::Watcher& watcher) {
+    return watcher.name == p.name && (watcher.id == step.setup.run_id || p.peers.contains(watcher.id));
+  };
+  return !member.watchers.empty() && std::ranges::none_of(member.watchers, is_ours);
+}
+
+// Returns whether the node's group has continued without any of the members that this sentinel knows.
+bool has_parted_from_us(Step& step, const MonitoredPrimary& p, const Node& node) {
+  if (node.info.role == Role::replica && p.group.rejected.contains(node.info.primary)) return true;
+  const std::vector<Endpoint>& members = node.info.member->members;
+  return !members.empty() && std::ranges::none_of(members, [&](const Endpoint& member) {
+    return is_usable(member, step.globals) && is_proven_member(step, p, step.known(member, node.address));
+  });
+}
+
+// A member that is down may return as a replica of the old primary, where nothing else would find it. In strict mode it
+// may be a voter that a rebuild needs, so there is no time limit.
+bool is_no_longer_awaited(Step& step, const MonitoredPrimary& p, const Node& node) {
+  const bool is_needed = p.speaks_strict() && !p.forgotten.contains(node.address);
+  return node.s_down && p.decision.kind == Decision::Kind::keep && !is_needed &&
+         step.due(node.s_down_since + kHearsayIsAwaited);
+}
+
+// Returns false if the node is to be dropped.
+bool judge_hearsay(Step& step, MonitoredPrimary& p, Node& node) {
+  if (!node.belongs_to_other_group && (!node.info_current || node.info.loading)) {
+    return !is_no_longer_awaited(step, p, node);
+  }
+  if (proves_membership(step, p, node)) {
+    node.hearsay = false;
+    step.notify(Event::slave, p, node);
+    step.save_soon();
+    return true;
+  }
+  if (p.group.id && group_id_of(node.info) == p.group.id) {
+    GroupIdentity::Rejection& rejection = p.group.rejected[node.address];
+    rejection.count = std::min(rejection.count + 1, kMostRejections);
+    if (rejection.count < kMostRejections) rejection.ask_at = step.now + kAskRejectedAfter;
+  }
+  return false;
+}
+
+}  // namespace
+
+void learn_members(Step& step, MonitoredPrimary& p, const Node& node) {
+  if (!node.info.member || node.belongs_to_other_group) return;
+  const auto ask = [&](const Endpoint& given) { ask_by_hearsay(step, p, given, node.address); };
+  const MemberInfo& member = *node.info.member;
+  if (&node == p.node.get()) std::ranges::for_each(member.holding_replicas, ask);
+  if (may_miss_voters(p, node)) {
+    std::ranges::for_each(member.members, ask);
+    if (node.info.role == Role::replica) ask(node.info.primary_as_called);
+  }
+  // Later on, the list could bring back members that an operator has removed.
+  if (p.group.knows_members || !p.group.id || member.identity.group != p.group.id || member.members.empty()) return;
+  p.group.knows_members = true;
+  if (member.identity.name == p.name) std::ranges::for_each(member.members, ask);
+}
+
+bool proves_membership(Step& step, const MonitoredPrimary& p, const Node& node) {
+  if (node.belongs_to_other_group || p.has_other_group_id(node.info)) return false;
+  if (!group_id_of(node.info)) return replicates_with_group(step, p, node);
+  const MemberInfo& member = *node.info.member;
+  const bool has_our_name = member.identity.name == p.name;
+  if (replicates_with_group(step, p, node)) return p.group.id || has_our_name;
+  return has_our_name && !is_supervised_by_others(step, p, member) && !has_parted_from_us(step, p, node);
+}
+
+void check_hearsay(Step& step, MonitoredPrimary& p, Connections& connections) {
+  for (auto entry = p.replicas.begin(); entry != p.replicas.end();) {
+    Node& node = *entry->second;
+    if (node.hearsay && !judge_hearsay(step, p, node) && p.failover->promoted != &node) {
+      connections.close(step, node);
+      entry = p.replicas.erase(entry);
+    } else {
+      ++entry;
+    }
+  }
+  std::erase_if(p.group.rejected, [&](const auto& entry) { return is_proven_member(step, p, entry.first); });
+  for (auto& [address, rejection] : p.group.rejected) {
+    if (!step.due(rejection.ask_at)) continue;
+    rejection.ask_at = kNever;
+    ask_by_hearsay(step, p, address, {});
+  }
+  learn_members_from_peers(step, p);
+}
+
+}  // namespace holdfast::sentinel
