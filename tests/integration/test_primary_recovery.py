@@ -4,7 +4,7 @@ import shutil
 
 import pytest
 import redis
-from harness import REDIS, poll
+from harness import REDIS, Group, poll
 
 DUMPS = "repl-diskless-sync-delay 0\nsave 3600 1\n"
 SAVES_NOTHING = 'repl-diskless-sync-delay 0\nsave ""\n'
@@ -198,6 +198,23 @@ def test_a_replica_that_is_gone_is_waited_for_in_vain(space):
     assert keys(primary) == 200
     assert "1 of 2 replicas did not reconnect in time" in primary.log()
     in_step([first], 200)
+
+
+def test_a_late_replica_is_promoted_over_a_primary_that_no_client_has_written_to(space) -> None:
+    members = Group(space, replicas=1, sentinels=1, quorum=1, node_conf=DUMPS + "primary-recovery-timeout 500\n")
+    primary, replica = members.nodes
+    poll(lambda: all(node.info("replication")["group_id"] for node in members.nodes), 20, "the group has an ID")
+    write(primary, "old", 10, 1)
+    primary.cli("SET", "session", "value", "PX", 2000)
+    primary.cli("SAVE")
+    write(primary, "new", 10, 1)
+    replica.stop()
+    primary.kill()
+    primary = space.node(primary.name, port=primary.port)
+    poll(lambda: keys(primary) == 10, 20, "the primary serves its old file, and the session has expired")
+    primary.cli("PUBLISH", "channel", "message")
+    replica = space.node(replica.name, port=replica.port)
+    poll(lambda: keys(primary) == keys(replica) == 20, 30, "both have the replica's data")
 
 
 def test_a_second_crash_before_any_save_loses_nothing(space):

@@ -139,8 +139,8 @@ Millis NodeObserver::usual_info_period(const Step& step, const MonitoredPrimary&
   if (&node == p.node.get()) {
     // Without a replica nobody could take over: the first one must be known before the primary dies.
     const bool trouble = node.role_reported == Role::replica || others_at_work || p.replicas.empty() ||
-                         node.info.loading || is_unconfirmed(node.info) || !p.tenure.has_group_data() ||
-                         is_leaving_replica_behind(step, p);
+                         node.info.loading || node.info.obstructed || is_unconfirmed(node.info) ||
+                         !p.tenure.has_group_data() || is_leaving_replica_behind(step, p);
     return trouble ? step.timings.info_period_in_trouble : step.timings.info_period;
   }
   if (p.failover->state == FailoverState::reconf_slaves &&

@@ -143,6 +143,8 @@ void parse_field(NodeInfo& info, std::string_view key, std::string_view value, b
   if (key.starts_with("strict_")) {
     if (!info.strict) info.strict.emplace();
     parse_strict_field(*info.strict, key.substr(7), value);
+  } else if (key == "write_obstacle") {
+    info.obstructed = value != "none";
   } else if (key == "final_strict_epoch") {
     info.final_strict_epoch = parse_uint64(value).value_or(0);
   } else if (key == "run_id") {

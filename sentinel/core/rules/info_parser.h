@@ -90,6 +90,7 @@ struct NodeInfo {
   bool loading = false;
   bool logs_writes = false;             // aof_enabled
   bool disk_fails = false;              // its last save, or write to its log, failed: as a primary it may refuse writes
+  bool obstructed = false;              // It reports a write_obstacle.
   uint64_t keys = 0;                    // of all databases
   std::optional<uint64_t> keys_loaded;  // rdb_last_load_keys_loaded, since Redis 7.0
   std::optional<StrictInfo> strict;     // nothing: `strict-mode no`, or another server
