@@ -69,7 +69,8 @@ test_set(unit_tests ${unit_tests} test_fuzz_replay)
 test_set(simulators test_simulation test_replication_simulation test_cluster_simulation test_strict_simulation
          test_group_simulation test_proxy_simulation)
 list(REMOVE_ITEM unit_tests test_tests_bench)
-test_set(asan_tests ${unit_tests} test_fuzz_replay WITH holdfast-node holdfast-sentinel faulty_disk faulty_clock)
+test_set(asan_unit_tests ${unit_tests})
+test_set(asan_tests test_fuzz_replay WITH holdfast-node holdfast-sentinel faulty_disk faulty_clock)
 # Threads meet in these directories. A snapshot's thread also reads the values of node/types and node/collections.
 test_set(tsan_tests test_common_http test_common_server test_common_tls test_node_types test_node_collections
          test_node_formats test_node_snapshot test_node_persistence test_node_io WITH holdfast-node)

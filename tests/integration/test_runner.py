@@ -42,7 +42,7 @@ def test_long_steps_are_selected_by_name():
     assert listed("arm64", "events-long-2") == ["install", "arm64", "events-long-2"]
     assert listed("fuzz-bus") == ["install", "fuzz-bus-1", "fuzz-bus-2"]
     assert listed("--long", "unit") == ["install", "unit", "unit-long"]
-    assert listed("--long") == listed("--ci") + listed("long")[1:]
+    assert listed("--long") == listed("--ci") + ["unit-asan", "tsan"] + listed("long")[1:]
     assert run("tests/run", "--list", "events-long-99").returncode == 2
 
 
