@@ -72,7 +72,7 @@ holdfast_library(node/io/background ASIO DEPENDS common/memory common/time commo
 holdfast_library(node/io/persistence ASIO DEPENDS common/base common/memory common/time common/fs common/log common/resp
                  common/process common/net node/cluster/slots node/keyspace node/formats/rdb node/formats/aof
                  node/snapshot node/persistence node/transactions node/background node/options node/engine
-                 node/io/background)
+                 node/io/background common/config common/quorum)
 holdfast_library(node/io/replication ASIO DEPENDS common/base common/memory common/time common/fs common/log common/resp
                  common/process common/hello common/net common/session node/formats/rdb node/replication node/engine
                  node/io/persistence common/quorum)

@@ -23,6 +23,7 @@
 #include "node/engine/blocking.h"
 #include "node/engine/commit_gate.h"
 #include "node/engine/statistics.h"
+#include "node/io/persistence/state_adoption.h"
 #include "node/io/process/settings.h"
 #include "node/tracking/invalidations.h"
 
@@ -133,6 +134,11 @@ void NodeServer::tune_process() {
 }
 
 Result<> NodeServer::run() {
+  if (auto claimed = persistence_.claim_first_files(); !claimed) {
+    log::warning("Can't start: {}", claimed.error().text);
+    return claimed;
+  }
+  adopt_state_files(fs_, options_);
   config_.recall_role();
   tune_process();
   configure_parts();
@@ -143,10 +149,6 @@ Result<> NodeServer::run() {
   if (auto possible = check_strict_mode(options_); !possible) {
     log::warning("Can't start: {}", possible.error().text);
     return possible;
-  }
-  if (auto claimed = persistence_.claim_first_files(); !claimed) {
-    log::warning("Can't start: {}", claimed.error().text);
-    return claimed;
   }
   if (auto configured = configure_tls(); !configured) return configured;
   if (auto opened = open_cluster(); !opened) return opened;

@@ -86,6 +86,8 @@ std::string MemberFile::path_of(std::string_view name, std::string_view extensio
   return join_path(config_.directory, fmt::format("{}-{}.{}", name, config_.port, extension));
 }
 
+bool MemberFile::in_place() const { return directory_of(path_) == directory_of(path_of("node", "state")); }
+
 void MemberFile::load() {
   path_ = path_of("node", "state");
   if (const auto text = store_.read(path_)) {

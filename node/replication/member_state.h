@@ -75,7 +75,7 @@ class MemberFile {
   void load();
   const std::optional<MemberState>& found() const { return found_; }
   bool exists() const { return exists_; }
-  bool in_place() const { return path_ == path_of("node", "state"); }  // `dir` and `port` have not changed since
+  bool in_place() const;  // `dir` has not changed since
 
   // These write the file in the background if it exists and anything has changed.
   void put(const MemberState& state);

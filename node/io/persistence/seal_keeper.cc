@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "common/log/log.h"
+#include "node/io/persistence/state_adoption.h"
 #include "node/persistence/fingerprint.h"
 
 namespace holdfast::node {
@@ -106,6 +107,7 @@ std::optional<ReplicationPosition> SealKeeper::adopted_position() const {
 
 void SealKeeper::adopt(const AppendOnlyFile& aof, const std::optional<HistoryPosition>& branch) {
   adopted_ = true;
+  state_->put_section(kDataFilesSection, data_files_of(options_));
   if (branch && loaded_.kind == LoadedFiles::Kind::rdb) {
     // No stream continues from the byte before the branch's first offset. That is needed, because the next load may
     // keep expired keys that this one has dropped.
@@ -212,6 +214,8 @@ void SealKeeper::closed(const AppendOnlyFile& aof) {
 }
 
 void SealKeeper::settle(const AppendOnlyFile& aof) {
+  // CONFIG SET may have changed which files the node uses.
+  if (adopted_ && state_->in_place()) state_->put_section(kDataFilesSection, data_files_of(options_));
   if (!adopted_ || (seal_.rdb_received.empty() && seal_.aof_next.empty())) return;
   if (!seal_.rdb_received.empty()) settle_rdb();
   if (!seal_.aof_next.empty() && aof.manifest().base() && aof.files().front() == next_base_) {
