@@ -96,6 +96,7 @@ Result<> OperatorOrders::remove(Step& step, std::string_view name) {
   if (p->joined)
     return fail("ERR This sentinel has joined that group by name. Remove group-name from its configuration");
   step.notify(Event::unmonitor, *p);
+  failovers_.removing(*p);
   forget_instances(step, *p);
   p->data = {};
   p->group = {};

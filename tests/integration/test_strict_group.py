@@ -113,3 +113,20 @@ def test_is_switched_on_and_off_in_a_running_group(space):
     poll(lambda: all("strict-record" in master(s, group.name) for s in group.sentinels), 60, "all sentinels keep the record")
     group.primary.cli("CONFIG", "SET", "strict-mode", "no")
     poll(lambda: not any("strict-record" in master(s, group.name) for s in group.sentinels), 60, "the record is gone")
+
+
+def test_a_primary_that_crashes_right_after_remove_and_monitor_is_replaced(space: Workspace) -> None:
+    group = Group(space, node_conf=CONF, strict=True)
+    first = group.primary
+    assert first.cli("SET", "key", "1") == "OK\n"
+    keepers = strict(first)["record"].split(":")[4]
+    for sentinel in group.sentinels:
+        assert sentinel.cli("SENTINEL", "REMOVE", group.name) == "OK\n"
+    for sentinel in group.sentinels:
+        assert sentinel.cli("SENTINEL", "MONITOR", group.name, *first.address, 2) == "OK\n"
+        assert sentinel.cli("SENTINEL", "SET", group.name, "down-after-milliseconds", 1000) == "OK\n"
+    poll(lambda: all(master(each, group.name)["num-slaves"] == "2" for each in group.sentinels), 20, "the replicas are known")
+    first.kill()
+    second = group.wait_new_primary(first, 60)
+    poll(lambda: second.cli("GET", "key") == "1\n", 20, "the new primary serves")
+    assert strict(second)["record"].split(":")[4] == keepers

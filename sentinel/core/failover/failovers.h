@@ -30,6 +30,8 @@ class Failovers {
   static void begin(const Step& step, MonitoredPrimary& p, const PersistentPrimary& saved);
   // Resets the state of a primary, except epochs and votes.
   static void reset(MonitoredPrimary& p, Instant now);
+  // Call before SENTINEL REMOVE drops the group.
+  void removing(const MonitoredPrimary& p) { records_.suspend(p); }
 
   // Stands for election if that is due, and continues a failover that this sentinel leads.
   void lead(Step& step, MonitoredPrimary& p);

@@ -26,6 +26,15 @@ std::string summary(const GroupRecord& record) {
                      record.voters.size(), record.keepers.size());
 }
 
+void keep_record(Step& step, MonitoredPrimary& p, const GroupRecord& record) {
+  StrictGroup& strict = FailoverWriter::strict(p);
+  strict.record = record;
+  strict.changed_at = step.now;
+  step.save();
+  step.notify(Event::strict_record, p, summary(record));
+  step.touch(p);
+}
+
 // Returns whether a record that this node reports is the group's, and is not void.
 bool is_credible(const MonitoredPrimary& p, const Node& node, const GroupRecord& record) {
   if (record.epoch <= p.node->info.final_strict_epoch) return false;
@@ -119,7 +128,7 @@ const RunId& keeper_id(Step& step, MonitoredPrimary& p) {
 
 // A promise binds only a keeper of the record. Any other sentinel may hold it, and does not report it as saved.
 bool save_record(Step& step, MonitoredPrimary& p, const GroupRecord& record) {
-  StrictGroup& strict = FailoverWriter::strict(p);
+  const StrictGroup& strict = *p.strict;
   if (strict.record == record) return true;
   const Epoch epoch{record.epoch}, promised = promised_epoch(p);
   if (epoch > kMaxEpoch || (record.has_keeper(keeper_id(step, p)) && epoch < promised)) return false;
@@ -128,11 +137,7 @@ bool save_record(Step& step, MonitoredPrimary& p, const GroupRecord& record) {
   // A later generation may have a lower epoch than the record that it replaces.
   if (promised > std::max(epoch, p.candidacy->vote.epoch))
     FailoverWriter::candidacy(p).vote = {.leader = {}, .epoch = promised};
-  strict.record = record;
-  strict.changed_at = step.now;
-  step.save();
-  step.notify(Event::strict_record, p, summary(record));
-  step.touch(p);
+  keep_record(step, p, record);
   return true;
 }
 
@@ -155,6 +160,24 @@ bool admits_configuration(Step& step, const NewConfiguration& news) {
   return false;
 }
 
+void RecordKeeping::suspend(const MonitoredPrimary& p) {
+  if (!p.is_strict() || !p.strict->record->has_keeper(p.strict->keeper)) return;
+  dormant_.add({p.strict->keeper, *p.strict->record, promised_epoch(p)});
+}
+
+// To the group, this is a keeper that was unreachable for a while. It is too late for that once the sentinel has saved a
+// record under another keeper ID, since the old promises may have forbidden it.
+void RecordKeeping::resume(Step& step, MonitoredPrimary& p, const StrictInfo& node) {
+  if (p.is_strict() || !p.speaks_strict() || p.failover->before_promotion()) return;
+  auto keeper = dormant_.take(node);
+  if (!keeper || keeper->record.epoch <= p.node->info.final_strict_epoch) return;
+  step.hear_epoch(keeper->promised, p);
+  if (keeper->promised > promised_epoch(p))
+    FailoverWriter::candidacy(p).vote = {.leader = {}, .epoch = keeper->promised};
+  FailoverWriter::strict(p).keeper = keeper->id;
+  keep_record(step, p, keeper->record);
+}
+
 void RecordKeeping::on_info(Step& step, MonitoredPrimary& p, Node& node) {
   if (node.belongs_to_other_group) return;
   step.hear_epoch(Epoch{node.info.final_strict_epoch}, p);
@@ -165,6 +188,7 @@ void RecordKeeping::on_info(Step& step, MonitoredPrimary& p, Node& node) {
   }
   const std::optional<StrictInfo>& info = node.info.strict;
   if (!info) return;
+  resume(step, p, *info);
   step.hear_epoch(Epoch{info->promised}, p);
   const bool is_primary = &node == p.node.get();
   if (is_primary && !info->generation && (!p.is_strict() || p.strict->record->has_voter(info->copy))) {

@@ -2,6 +2,7 @@
 // it, and learns from the primary's record that a failover was completed whose leader is gone.
 #pragma once
 
+#include "sentinel/core/failover/dormant_keepers.h"
 #include "sentinel/core/links/connections.h"
 #include "sentinel/core/monitored/step.h"
 #include "sentinel/core/peers/new_configuration.h"
@@ -26,12 +27,16 @@ class RecordKeeping {
 
   // Reads what the node's last INFO says of the group's record.
   void on_info(Step& step, MonitoredPrimary& p, Node& node);
+  // Sets this sentinel's promises aside, because an operator is removing the group.
+  void suspend(const MonitoredPrimary& p);
 
  private:
+  void resume(Step& step, MonitoredPrimary& p, const StrictInfo& node);
   void report(Step& step, MonitoredPrimary& p, Node& node, const GroupRecord& published);
   void report_gone_keepers(Step& step, MonitoredPrimary& p, Node& node, const GroupRecord& published);
 
   Connections& connections_;
+  DormantKeepers dormant_;
 };
 
 }  // namespace holdfast::sentinel

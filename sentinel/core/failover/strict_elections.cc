@@ -187,7 +187,10 @@ bool consider_strict_election(Step& step, MonitoredPrimary& p) {
     const Instant earliest = std::max(*strict.missing_since + kOldRecord, candidacy.needs_replica_until);
     if (!may_try || !step.due(earliest)) return stop_waiting(p), true;
   }
-  const bool others_may_act = reason == Reason::unfinished || rebuilds || (reason == Reason::begins && p.is_strict());
+  const bool is_unguarded =
+      reason == Reason::rebuilds && p.is_strict() && has_replaced_its_keepers(p, *newest_known_record(p));
+  const bool others_may_act =
+      reason == Reason::unfinished || (rebuilds && !is_unguarded) || (reason == Reason::begins && p.is_strict());
   const Instant turn = step.now +
                        rank_among(step, p, *p.config_epoch, reason == Reason::down) * step.timings.candidate_step +
                        (others_may_act ? kLeaderFinishes : Millis(0));

@@ -45,7 +45,17 @@ std::vector<RunId> gone_keepers(Step& step, const MonitoredPrimary& p, const Gro
   return gone;
 }
 
+bool has_replaced_its_keepers(const MonitoredPrimary& p, const GroupRecord& record) {
+  const auto known = std::ranges::count_if(record.keepers, [&](const RunId& keeper) {
+    return keeper == p.strict->keeper || peer_that_keeps(p, keeper) != nullptr;
+  });
+  const auto peers = std::ranges::count_if(p.peers, [](const auto& entry) { return entry.second.keeper.has_value(); });
+  return static_cast<size_t>(known) < majority_of(record.keepers.size()) &&
+         static_cast<size_t>(peers) + 1 >= std::max<size_t>(record.keepers.size(), 2);
+}
+
 bool has_lost_its_keepers(Step& step, const MonitoredPrimary& p, const GroupRecord& record) {
+  if (has_replaced_its_keepers(p, record)) return true;
   return record.keepers.size() - gone_keepers(step, p, record).size() < majority_of(record.keepers.size());
 }
 

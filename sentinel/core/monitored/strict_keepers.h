@@ -14,6 +14,10 @@ size_t live_keepers(const MonitoredPrimary& p, const GroupRecord& record);
 // Returns the keepers that no known sentinel is any longer: theirs was forgotten, or has lost its promises.
 std::vector<RunId> gone_keepers(Step& step, const MonitoredPrimary& p, const GroupRecord& record);
 
+// Returns whether as many sentinels have replied as the record has keepers, and too few of them are those keepers. No
+// failover is possible until the record is rebuilt, so the rebuild does not wait for further sentinels to be discovered.
+bool has_replaced_its_keepers(const MonitoredPrimary& p, const GroupRecord& record);
+
 // Returns whether so many keepers are gone that the others are no majority.
 bool has_lost_its_keepers(Step& step, const MonitoredPrimary& p, const GroupRecord& record);
 

@@ -195,7 +195,63 @@ TEST(KeeperId, AKeeperThatResetHasDroppedLeavesTheRecord) {
   EXPECT_THAT(group.orders, Contains(HasSubstr("FORGET " + id('c').str())));
 }
 
+void remove_and_monitor(UpgradedGroup& group) {
+  group.perform(group.core.remove("mymaster", group.now).actions);
+  group.perform(group.core.monitor("mymaster", kPrimary.host, "6379", "2", group.now).actions);
+  const std::string settings[] = {"down-after-milliseconds", "1000"};
+  group.perform(group.core.set("mymaster", settings, group.now).actions);
+  group.run_for(100ms);
+  group.hear_hello(kPeer1, 'b', kPrimary, 4);
+  group.hear_hello(kPeer2, 'c', kPrimary, 4);
+}
+
+TEST(KeeperId, SurvivesRemoveAndMonitor) {
+  UpgradedGroup group;
+  group.begin();
+  remove_and_monitor(group);
+  EXPECT_EQ(group.saved_state->primaries[0].record, kRecord);
+  group.kill(kPeer2);
+  group.kill_primary();
+  EXPECT_TRUE(group.run_until([&] { return group.current() != kPrimary; }, 5s));
+}
+
+TEST(KeeperId, KeepsItsPromiseAcrossRemoveAndMonitor) {
+  PersistentState state = StrictHarness::strict_state();
+  state.primaries[0].leader_epoch = state.current_epoch = Epoch{5};
+  UpgradedGroup group(state);
+  group.start();
+  group.nodes[kPrimary].record->version = 3;
+  group.tell();
+  remove_and_monitor(group);
+  EXPECT_EQ(group.saved_state->primaries[0].record, kRecord);
+}
+
+TEST(KeeperId, IsNotResumedForANewGroupWithTheSameNameAndAddresses) {
+  UpgradedGroup group;
+  group.begin();
+  char digit = '6';
+  for (auto& [address, node] : group.nodes) node = {.copy = id(digit++), .position = {0, 1000}, .generation = 0};
+  group.nodes[kPrimary].state = "starting";
+  group.peers_lose_their_files();
+  group.tell();
+  remove_and_monitor(group);
+  ASSERT_TRUE(group.run_until([&] { return group.primary_epoch() > 0; }, 10s));
+  EXPECT_FALSE(group.nodes[kPrimary].record->has_keeper(id('a')));
+}
+
 // --- The rebuild
+
+TEST(Rebuild, BeginsAsSoonAsEveryKeeperHasAReplacement) {
+  PersistentState state = StrictHarness::plain_state();
+  state.primaries[0].sentinels.clear();
+  UpgradedGroup group(state);
+  group.peers_lose_their_files();
+  group.start();
+  group.run_for(50ms);
+  group.hear_hello(kPeer1, 'b', kPrimary, 4);
+  group.hear_hello(kPeer2, 'c', kPrimary, 4);
+  EXPECT_TRUE(group.run_until([&] { return group.primary_epoch() > 4; }, 900ms));
+}
 
 TEST(Rebuild, FencesEveryVoterAndStartsAGeneration) {
   UpgradedGroup group;
