@@ -4,12 +4,19 @@
 
 #include <cstdint>
 #include <optional>
+#include <string>
 #include <string_view>
 
 #include "node/replication/replica_handshake.h"
 #include "node/replication/replication.h"
 
 namespace holdfast::node {
+
+// Where a replica's greeting comes from.
+struct Greeter {
+  uint64_t connection = 0;
+  std::string address;  // the peer's IP address, which a copied config file cannot change, and its listening port
+};
 
 class CommitListener {
  public:
@@ -18,6 +25,7 @@ class CommitListener {
   // --- The link to the primary.
   virtual std::optional<CopyGreeting> greeting() const = 0;  // for the handshake; empty unless this node may vote
   virtual void primary_answered(const Upstream& upstream) = 0;
+  virtual void voter_id_taken() = 0;  // the primary knows another node by this node's voter ID
   // Report a partial or a full resync. `upstream` is empty if the handshake had no greeting.
   virtual void stream_resumed(const std::optional<Upstream>& upstream) = 0;
   virtual void full_sync_loaded(const std::optional<Upstream>& upstream) = 0;
@@ -32,7 +40,9 @@ class CommitListener {
   virtual bool on() const = 0;
   virtual uint64_t promised() const = 0;  // the highest epoch that this node has promised to obey
   // Returns the reply to a replica's greeting. A fenced node returns none, and is asked again later.
-  virtual ProtocolReply greeted(const CopyGreeting& greeting) = 0;
+  // Only a status reply lets the connection use the voter ID, in place of any earlier connection.
+  virtual ProtocolReply greeted(const CopyGreeting& greeting, const Greeter& from) = 0;
+  virtual void connection_closed(uint64_t connection) = 0;
   virtual void attached(const RunId& copy) = 0;
   // `received` exceeds `offset` while the replica is in the middle of a large command or transaction.
   virtual void acknowledged(const RunId& copy, int64_t offset, int64_t received) = 0;

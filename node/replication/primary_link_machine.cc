@@ -196,6 +196,7 @@ size_t PrimaryLinkMachine::take_lines(Instant now, std::string_view bytes, LinkA
 void PrimaryLinkMachine::apply(HandshakeStep step, Instant now, LinkActions& actions) {
   for (auto& notice : step.notices) actions.push_back(std::move(notice));
   if (takeover_ && step.psync_sent) actions.push_back(Takeover{.what = Takeover::What::asked});
+  if (step.voter_id_taken) actions.emplace_back(link_action::ChangeVoterId{});
   const bool followed =
       step.verdict == HandshakeStep::Verdict::full_resync || step.verdict == HandshakeStep::Verdict::resumed;
   if (followed) {

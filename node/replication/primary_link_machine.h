@@ -56,7 +56,8 @@ struct Takeover {  // reports the progress of a FAILOVER
   What what = What::asked;
   std::string answer;  // refused
 };
-struct Resume {  // continue the stream from the current offset, under `new_id` if the id changed
+struct ChangeVoterId {};  // calls CommitListener::voter_id_taken()
+struct Resume {           // continue the stream from the current offset, under `new_id` if the id changed
   std::optional<RunId> new_id;
 };
 
@@ -66,7 +67,7 @@ namespace holdfast::node {
 
 using LinkAction = std::variant<link_action::Connect, link_action::Close, link_action::Send, link_action::Acknowledge,
                                 link_action::BeginSpool, link_action::Spool, link_action::Load, link_action::Resume,
-                                link_action::Takeover, Notice>;
+                                link_action::Takeover, link_action::ChangeVoterId, Notice>;
 using LinkActions = std::vector<LinkAction>;
 
 class PrimaryLinkMachine {

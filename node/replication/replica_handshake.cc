@@ -145,8 +145,14 @@ void ReplicaHandshake::send_options(HandshakeStep& step) {
   expected_.push_back(Expect::capa);
   // A primary applies the options in order, up to the first that it does not know. Valkey stops at plain-port, and sends
   // its own format. Holdfast reads on and sends Redis's, because in Valkey's format 0.3.0 omits the state of producers.
-  add_command(step.send, {"REPLCONF", "version", kValkeyFormat, "plain-port", std::to_string(settings_.plain_port),
-                          "version", kRedisFormat});
+  const std::string plain_port = std::to_string(settings_.plain_port);
+  std::vector<std::string_view> options{"REPLCONF", "version", kValkeyFormat, "plain-port",
+                                        plain_port, "version", kRedisFormat};
+  if (settings_.greeting && settings_.greeting->process) {
+    options.emplace_back("process");
+    options.push_back(settings_.greeting->process->view());
+  }
+  resp::Writer(step.send).command(options);
   expected_.push_back(Expect::version);
   if (settings_.judge != nullptr) {
     add_command(step.send, {"REPLCONF", "member", text_of(settings_.judge->identity())});
@@ -161,6 +167,11 @@ void ReplicaHandshake::send_options(HandshakeStep& step) {
 void ReplicaHandshake::on_voter_reply(std::string_view line, HandshakeStep& step) {
   if (must_wait(line)) return come_later(step, line);
   const auto words = split(line, ' ');
+  if (words[0] == "-TWIN") {
+    step.verdict = HandshakeStep::Verdict::retry_later;
+    step.voter_id_taken = true;
+    return;
+  }
   Upstream& upstream = source_.upstream.emplace();
   const auto epoch = words.size() >= 2 ? parse_uint64(words[1]) : std::nullopt;
   const auto marker_end = words.size() == 3 ? parse_int64(words[2]) : std::nullopt;

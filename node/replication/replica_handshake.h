@@ -28,6 +28,8 @@ namespace holdfast::node {
 struct CopyGreeting {
   RunId copy;
   uint64_t promised = 0;  // follow no primary of a lower epoch
+  // Differs for each process. Version 0.4.0 sends none, and does not understand -TWIN.
+  std::optional<RunId> process{};
 };
 
 struct HandshakeSettings {
@@ -50,6 +52,7 @@ struct HandshakeStep {
   bool psync_sent = false;
   bool psync_refused = false;  // failed: PSYNC was refused with `answer`
   std::string answer;
+  bool voter_id_taken = false;       // retry_later: the primary knows another node by the ID in the greeting
   std::optional<Upstream> upstream;  // full_resync, resumed: the answer to `greeting`
   std::vector<Notice> notices;
 };

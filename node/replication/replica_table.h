@@ -30,19 +30,20 @@ struct AttachedReplica {
   std::string peer_ip;
   std::string announced_ip;  // empty: peer_ip
   uint16_t port = 0;
-  uint16_t plain_port = 0;      // for connections without TLS, if `port` is for those with it
-  bool eof = false;             // understands a streamed payload
-  bool psync2 = false;          // understands +CONTINUE with an id
-  bool valkey = false;          // has announced a version of Valkey
-  bool open_slots = false;      // a Holdfast node in cluster mode, which reads its primary's open slots
-  bool setslot = false;         // a Valkey node in cluster mode, which needs them as CLUSTER SETSLOT
-  bool without_keys = false;    // wants only the parts of a payload that it named (rdb-filter-only)
-  bool with_functions = false;  // and named functions
-  bool payload_only = false;    // wants a payload but no stream (redis-cli --rdb)
-  bool old_sync = false;        // connected by SYNC: gets no +FULLRESYNC line, and may never send acknowledgements
-  std::optional<RunId> copy{};  // strict mode: the id of its copy of the data
-  uint64_t greeted_in = 0;      // what this node had promised when it answered the greeting
-  bool counts = true;           // for WAIT
+  uint16_t plain_port = 0;         // for connections without TLS, if `port` is for those with it
+  bool eof = false;                // understands a streamed payload
+  bool psync2 = false;             // understands +CONTINUE with an id
+  bool valkey = false;             // has announced a version of Valkey
+  bool open_slots = false;         // a Holdfast node in cluster mode, which reads its primary's open slots
+  bool setslot = false;            // a Valkey node in cluster mode, which needs them as CLUSTER SETSLOT
+  bool without_keys = false;       // wants only the parts of a payload that it named (rdb-filter-only)
+  bool with_functions = false;     // and named functions
+  bool payload_only = false;       // wants a payload but no stream (redis-cli --rdb)
+  bool old_sync = false;           // connected by SYNC: gets no +FULLRESYNC line, and may never send acknowledgements
+  std::optional<RunId> copy{};     // strict mode: the id of its copy of the data
+  std::optional<RunId> process{};  // see CopyGreeting
+  uint64_t greeted_in = 0;         // what this node had promised when it answered the greeting
+  bool counts = true;              // for WAIT
   ReplicaPhase phase = ReplicaPhase::announced;
   int64_t acked = 0;
   int64_t synced = -1;      // the offset that its append-only file has on disk; -1: not reported

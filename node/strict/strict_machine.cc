@@ -42,6 +42,7 @@ void StrictMachine::configure() {
 
 void StrictMachine::start_as_new_voter(Role role) {
   promise_.emplace(EpochPromise::Kept{.copy = RunId::random(env_.random)}, role);
+  if (!process_) process_ = copy();
   state_file_.replaced();
 }
 
@@ -230,6 +231,7 @@ Result<> StrictMachine::follow(uint64_t epoch, uint64_t generation) {
   if (auto given = give(next); !given) return given;
   if (gated_ && !env_.stream.is_replica()) (void)env_.host.disconnect_waiting();
   asked_ = 0;
+  owners_ = {};
   role_changed();
   return {};
 }
@@ -332,7 +334,7 @@ Result<> StrictMachine::heard(const RecordNews& news) {
 
 std::optional<CopyGreeting> StrictMachine::greeting() const {
   if (!on() || !may_vote()) return std::nullopt;
-  return CopyGreeting{copy(), promised()};
+  return CopyGreeting{copy(), promised(), process_};
 }
 
 void StrictMachine::primary_answered(const Upstream& upstream) {
@@ -345,6 +347,17 @@ void StrictMachine::primary_answered(const Upstream& upstream) {
   }
   behind_replica_ = upstream.kind == Upstream::Kind::replica;
   update_clients();
+}
+
+void StrictMachine::voter_id_taken() {
+  if (!on()) return;
+  (void)state_file_.forget();
+  synced_from_.reset();
+  promise_->lose_data(RunId::random(env_.random));
+  env_.warning(
+      "The primary knows this node's voter ID from another address or process, so this node has moved or is a copy. "
+      "It keeps its data, and votes with the new ID {} once it has synced.",
+      copy().view());
 }
 
 // The primary of an epoch has every write that was acknowledged in earlier epochs, so its data may replace what this
@@ -432,12 +445,34 @@ std::optional<int64_t> StrictMachine::wanted() const {
 
 // --- As a primary.
 
-ProtocolReply StrictMachine::greeted(const CopyGreeting& greeting) {
+bool StrictMachine::admit(const CopyGreeting& greeting, const Greeter& from) {
+  using Verdict = VoterOwners::Verdict;
+  const bool is_own = greeting.copy == copy();
+  const Verdict verdict = is_own ? Verdict::twin : owners_.judge(greeting, from);
+  if (verdict == Verdict::owner) {
+    owners_.bind(greeting, from);
+  } else if (verdict == Verdict::elsewhere) {
+    env_.notice("Replica {} must change its voter ID, which was last used at {}.", from.address,
+                owners_.address_of(greeting.copy));
+  } else {
+    ++twins_refused_;
+    env_.warning("Replica {} has the same voter ID as {}, probably because its directory is a copy. {}", from.address,
+                 is_own ? "this primary" : owners_.address_of(greeting.copy),
+                 greeting.process ? "It will continue with a new ID." : "It cannot replicate until it is upgraded.");
+  }
+  return verdict == Verdict::owner;
+}
+
+ProtocolReply StrictMachine::greeted(const CopyGreeting& greeting, const Greeter& from) {
   if (greeting.promised > std::max(promised(), heard_)) {
     heard_ = greeting.promised;  // this primary may have been replaced
     if (list_) env_.host.tell_sentinels("strict " + text_of(promise_->kept().records->published));
   }
   if (!on()) return ProtocolReply::status("OK");
+  // A replica that has promised a later epoch will not follow this node, and the next primary may need its vote.
+  const bool leads =
+      list_ ? greeting.promised <= promised() : promise_->role() == Role::starting && greeting.promised == 0;
+  if (leads && !admit(greeting, from)) return ProtocolReply::error("TWIN Another node has this voter ID");
   switch (promise_->role()) {
     case Role::primary:
       return ProtocolReply::status(fmt::format("VOTER {} {}", list_->record().epoch, list_->marker_end()));
@@ -758,6 +793,7 @@ std::string StrictMachine::info() const {
     text += fmt::format("strict_record:{}\r\nstrict_voters:{}\r\nstrict_uncommitted_bytes:{}\r\n",
                         text_of(kept.records->published), list_->record().voters.size(),
                         std::max<int64_t>(end_ - std::max(list_->committed(), begun_at_), 0));
+    text += fmt::format("strict_twins_refused:{}\r\n", twins_refused_);
   }
   return text;
 }

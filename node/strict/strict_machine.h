@@ -21,6 +21,7 @@
 #include "node/strict/known_commit.h"
 #include "node/strict/sentinel_order.h"
 #include "node/strict/voter_list.h"
+#include "node/strict/voter_owners.h"
 #include "node/strict/voter_state_file.h"
 
 namespace holdfast::node {
@@ -71,6 +72,7 @@ class StrictMachine final : public CommitListener {
   // --- CommitListener.
   std::optional<CopyGreeting> greeting() const override;
   void primary_answered(const Upstream& upstream) override;
+  void voter_id_taken() override;
   void stream_resumed(const std::optional<Upstream>& upstream) override;
   void full_sync_loaded(const std::optional<Upstream>& from) override;
   void data_lost() override;
@@ -79,7 +81,8 @@ class StrictMachine final : public CommitListener {
   std::optional<int64_t> wanted() const override;
   bool on() const override { return promise_.has_value(); }
   uint64_t promised() const override { return on() ? promise_->promised() : 0; }
-  ProtocolReply greeted(const CopyGreeting& greeting) override;
+  ProtocolReply greeted(const CopyGreeting& greeting, const Greeter& from) override;
+  void connection_closed(uint64_t connection) override { owners_.closed(connection); }
   void attached(const RunId& copy) override;
   void acknowledged(const RunId& copy, int64_t offset, int64_t received) override;
   void detached(const RunId& copy) override;
@@ -129,6 +132,7 @@ class StrictMachine final : public CommitListener {
   void note_last_epoch();
   void become_new_copy();
   void introduce_soon();
+  bool admit(const CopyGreeting& greeting, const Greeter& from);
   void maintain_state_file(Instant now);
   void leave_epoch();
   void role_changed();
@@ -161,6 +165,11 @@ class StrictMachine final : public CommitListener {
   std::optional<uint64_t> ended_;  // this primary was switched off in that epoch, which voids the records up to it
   uint64_t noted_epoch_ = 0;       // in the state file
   uint64_t heard_ = 0;             // the highest epoch that a sentinel or a replica has mentioned
+
+  // Twins.
+  std::optional<RunId> process_;  // the first voter ID that this process drew, which no copy of its files can draw
+  VoterOwners owners_;            // as a primary, across its epochs
+  uint64_t twins_refused_ = 0;
 
   // The voter state file. It may be written once the AOF is on disk up to synced_from_; from that offset on, only
   // synced data is acknowledged.

@@ -63,6 +63,7 @@ constexpr std::array<EventInfo, static_cast<size_t>(Event::kCount)> kEvents{{
     {Event::strict_record, "+strict-record", kNotice},
     {Event::strict_record_end, "-strict-record", kWarning},
     {Event::strict_wait, "+strict-wait", kWarning},
+    {Event::duplicate_voter, "+duplicate-voter", kWarning},
     {Event::join_wait, "+join-wait", kWarning},
     {Event::rejoin, "+rejoin", kWarning},
     {Event::convert_to_slave, "+convert-to-slave", kNotice},

@@ -63,6 +63,7 @@ enum class Event : uint8_t {
   strict_record,
   strict_record_end,
   strict_wait,
+  duplicate_voter,
   join_wait,
   rejoin,
   convert_to_slave,

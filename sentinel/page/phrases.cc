@@ -72,6 +72,7 @@ constexpr Phrase kInstanceEvents[] = {
     {"+late-guard", "would refuse writes too late in a partition"},
     {"+strict-record", "has a new set of voters or member sentinels"},
     {"-strict-record", "has left strict mode"},
+    {"+duplicate-voter", "has the voter ID of another node, and does not vote"},
     {"+strict-wait", "cannot fail over or start strict mode: too few members are reachable"},
 };
 

@@ -1,5 +1,6 @@
 """Sentinels lead a group in strict mode: they begin it, replace a dead primary, and move the role on order."""
 
+import shutil
 import socket
 
 import pytest
@@ -130,3 +131,26 @@ def test_a_primary_that_crashes_right_after_remove_and_monitor_is_replaced(space
     second = group.wait_new_primary(first, 60)
     poll(lambda: second.cli("GET", "key") == "1\n", 20, "the new primary serves")
     assert strict(second)["record"].split(":")[4] == keepers
+
+
+@pytest.mark.parametrize("source", ["stopped replica", *(pytest.param(f"running {role}", marks=pytest.mark.long)
+                                                         for role in ("replica", "primary"))])
+def test_a_copy_of_a_voter_becomes_a_voter_of_its_own(space: Workspace, source: str) -> None:
+    conf = CONF + "appendonly yes\nappendfsync always\n"
+    group = Group(space, replicas=1, node_conf=conf, strict=True)
+    primary = group.primary
+    assert primary.cli("SET", "key", "1") == "OK\n"
+    original = primary if source == "running primary" else group.nodes[1]
+    voter = strict(original)["copy"]
+    poll(lambda: voter in (original.folder / f"node-{original.port}.state").read_text(), 20, "the voter ID is saved")
+    if source == "stopped replica":
+        assert original.stop() == 0
+    shutil.copytree(original.folder, space.folder / "copy", ignore=shutil.ignore_patterns("*.tmp", "temp-*", "*.log"))
+    if source == "stopped replica":
+        original = space.node(original.name, port=original.port)
+        poll(lambda: original.info("replication")["master_link_status"] == "up", 20, "the original is back")
+    copy = space.node("copy", conf + f"replicaof 127.0.0.1 {primary.port}\n")
+    wait_on(primary, 3)
+    assert strict(original)["copy"] == voter != strict(copy)["copy"]
+    assert strict(primary)["twins_refused"] == "1"
+    assert copy.cli("GET", "key") == "1\n"

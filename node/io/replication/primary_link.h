@@ -97,6 +97,7 @@ class PrimaryLink {
   void perform(link_action::Load& action);
   void perform(link_action::Resume& action);
   void perform(link_action::Takeover& action);
+  void perform(link_action::ChangeVoterId&) { env_.commits.voter_id_taken(); }
   void perform(Notice& action);
 
   void connect_to(std::shared_ptr<Connection> connection, const boost::asio::ip::tcp::endpoint& to);

@@ -106,6 +106,8 @@ ProtocolReply ReplicaSender::replconf(server::Session& session, std::span<const 
       constexpr int64_t kFirst = 8;  // the first version of Valkey that announces itself
       const auto major = parse_int64(value.substr(0, value.find('.')));
       table_.enter(session.id, host_of(session.remote_address())).valkey = major && *major >= kFirst;
+    } else if (iequals(option, "process")) {
+      table_.enter(session.id, host_of(session.remote_address())).process = RunId::parse(value);
     } else if (iequals(option, "rdb-only")) {
       const auto flag = parse_int64(value);
       if (!flag) return not_an_integer();
@@ -134,17 +136,25 @@ ProtocolReply ReplicaSender::greeted(server::Session& session, std::span<const s
   if (!copy || !promised) return error("ERR syntax error");
   const AttachedReplica* known = table_.find(session.id);
   if (known && known->attached()) return error("ERR This replica is attached already");
-  std::vector<uint64_t> former;  // its last connection may not have ended for this node
-  for (const auto& [id, replica] : table_.all()) {
-    if (replica.copy == copy && id != session.id && replica.attached()) former.push_back(id);
+  const CopyGreeting greeting{*copy, *promised, known ? known->process : std::nullopt};
+  const ProtocolReply reply = answer_greeting(session, greeting);
+  if (reply.kind == ProtocolReply::Kind::none) greetings_[session.id] = {&session, greeting};
+  return reply;
+}
+
+ProtocolReply ReplicaSender::answer_greeting(server::Session& session, const CopyGreeting& greeting) {
+  AttachedReplica& replica = table_.enter(session.id, host_of(session.remote_address()));
+  const ProtocolReply reply =
+      env_.commits.greeted(greeting, {session.id, address_text({replica.peer_ip, replica.port})});
+  if (reply.kind != ProtocolReply::Kind::status) return reply;
+  replica.copy = greeting.copy;
+  replica.greeted_in = env_.commits.promised();
+  if (env_.stream.is_replica()) return reply;  // it counts no voters, so twins need not displace each other
+  std::vector<uint64_t> former;                // its last connection may not have ended for this node
+  for (const auto& [id, other] : table_.all()) {
+    if (other.copy == greeting.copy && id != session.id && other.attached()) former.push_back(id);
   }
   for (const uint64_t id : former) drop(id, "it has connected again");
-  AttachedReplica& replica = table_.enter(session.id, host_of(session.remote_address()));
-  replica.copy = copy;
-  replica.greeted_in = env_.commits.promised();
-  const CopyGreeting greeting{*copy, *promised};
-  const ProtocolReply reply = env_.commits.greeted(greeting);
-  if (reply.kind == ProtocolReply::Kind::none) greetings_[session.id] = {&session, greeting};
   return reply;
 }
 
@@ -155,15 +165,17 @@ void ReplicaSender::refresh_voters() {
 }
 
 void ReplicaSender::answer_greetings() {
-  std::erase_if(greetings_, [this](const auto& entry) {
-    const auto& [session, greeting] = entry.second;
-    const ProtocolReply reply = env_.commits.greeted(greeting);
-    if (reply.kind == ProtocolReply::Kind::none) return false;
-    table_.enter(session->id, host_of(session->remote_address())).greeted_in = env_.commits.promised();
-    session->reply().simple(reply.text);
+  for (const auto& [id, waiting] : std::exchange(greetings_, {})) {
+    if (const AttachedReplica* replica = table_.find(id); !replica || replica->attached()) continue;
+    const auto& [session, greeting] = waiting;
+    const ProtocolReply reply = answer_greeting(*session, greeting);
+    if (reply.kind == ProtocolReply::Kind::none) {
+      greetings_[id] = waiting;
+      continue;
+    }
+    reply.kind == ProtocolReply::Kind::error ? session->reply().error(reply.text) : session->reply().simple(reply.text);
     session->output_ready();
-    return true;
-  });
+  }
 }
 
 std::vector<RunId> ReplicaSender::copies() {
@@ -308,6 +320,7 @@ void ReplicaSender::session_closed(server::Session& session) {
 
 // Stops serving a replica, but leaves its connection open.
 void ReplicaSender::detach(uint64_t id) {
+  env_.commits.connection_closed(id);
   const auto it = attachments_.find(id);
   if (it == attachments_.end()) return;
   it->second.session->set_output_source(nullptr);

@@ -135,6 +135,7 @@ class ReplicaSender final : public Acknowledgements, private FullSyncReplicas {
   void finish_waits(const std::vector<AckWaits::Over>& over);
   void finish_satisfied_waits();
   void detach(uint64_t id);
+  ProtocolReply answer_greeting(server::Session& session, const CopyGreeting& greeting);
   ProtocolReply greeted(server::Session& session, std::span<const std::string_view> argv);
   Attachment& attach(server::Session& session, int64_t position);
   void send(Attachment& attachment, std::string_view text);

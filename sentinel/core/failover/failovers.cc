@@ -6,6 +6,7 @@
 #include "sentinel/core/failover/failover_writer.h"
 #include "sentinel/core/failover/founding.h"
 #include "sentinel/core/failover/transitions.h"
+#include "sentinel/core/failover/twin_voters.h"
 #include "sentinel/core/peers/twins.h"
 #include "sentinel/core/rules/keeper_id.h"
 #include "sentinel/core/rules/quorum.h"
@@ -144,6 +145,7 @@ void Failovers::on_info(Step& step, MonitoredPrimary& p, Node& node, bool new_pr
   }
   Fencing::on_info(p, node);
   if (!p.abstains()) records_.on_info(step, p, node);
+  note_voter_id(step, p, node);
 }
 
 void Failovers::on_role(Step& step, MonitoredPrimary& p, const Node& node, RequestId request, const Reply& reply) {

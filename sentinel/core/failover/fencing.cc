@@ -32,7 +32,7 @@ constexpr Millis kPromotionLimit{
 
 // Returns whether this failover fences the node.
 bool is_voter(Step& step, const MonitoredPrimary& p, const Node& node) {
-  if (!reports_voter_id(node)) return false;
+  if (!reports_voter_id(node) || is_twin(p, node)) return false;
   const Succession& succession = *p.failover->succession;
   if (node.info.strict->generation.value_or(0) > succession.generation) return false;  // it would refuse
   return succession.record ? succession.record->has_voter(node.info.strict->copy)
@@ -46,7 +46,8 @@ const Node* successor_of(const MonitoredPrimary& p, const GroupRecord& record, c
   for (const auto& [address, replica] : p.replicas) {
     const Node& node = *replica;
     if (target && address != *target) continue;
-    if (!reports_voter_id(node) || node.s_down || !record.has_voter(node.info.strict->copy)) continue;
+    if (!reports_voter_id(node) || node.s_down || is_twin(p, node) || !record.has_voter(node.info.strict->copy))
+      continue;
     if (!p.follows_primary(node) || !node.info.link_up || node.info.strict->state != StrictInfo::State::following)
       continue;
     if (best == nullptr || key(node) < key(*best)) best = &node;
@@ -188,6 +189,8 @@ void Fencing::begin(Step& step, MonitoredPrimary& p) {
   Failover& failover = FailoverWriter::failover(p);
   Succession& succession = *failover.succession;
   succession = *plan_succession(step, p, record_votes(step, p));
+  // The operator has chosen this node's data, even if it is a copy.
+  if (failover.order_given.accepts_loss) FailoverWriter::strict(p).claims.used(*failover.order_given.target, step.now);
   if (!succession.record) return;
   const bool replaces = failover.forced || p.node->refuses_writes;
   if (!replaces || !reports_voter_id(*p.node)) return;
@@ -232,7 +235,7 @@ size_t Fencing::send_fences(Step& step, MonitoredPrimary& p) {
   Succession& succession = *FailoverWriter::failover(p).succession;
   std::erase_if(succession.copies, [&](const auto& entry) {
     const Node* node = p.node_at(entry.first);
-    return node == nullptr || node->command.id != entry.second.link;
+    return node == nullptr || node->command.id != entry.second.link || is_twin(p, *node);
   });
   size_t awaited = 0;
   for_each_member(p, [&](Node& node) {

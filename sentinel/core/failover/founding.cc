@@ -83,7 +83,7 @@ template <class Test>
 size_t absent_voters(const MonitoredPrimary& p, const LastRecords& last, const Test& is_there) {
   std::set<RunId> absent = voters_to_fence(p, last);
   for_each_member(p, [&](const Node& node) {
-    if (can_vouch(node, last) && is_there(node)) absent.erase(node.info.strict->copy);
+    if (can_vouch(node, last) && !is_twin(p, node) && is_there(node)) absent.erase(node.info.strict->copy);
   });
   return absent.size();
 }
@@ -154,7 +154,7 @@ std::vector<RunId> voters_in_sync(Step& step, const MonitoredPrimary& p) {
   bool awaited = false;
   for_each_member(p, [&](const Node& node) {
     if (!is_fenced_and_informed(p, node)) {
-      awaited |= can_be_fenced(node) && node.info.strict->votes;
+      awaited |= can_be_fenced(node) && !is_twin(p, node) && node.info.strict->votes;
     } else if (has_same_data(p, node, *primary) && voters.size() < GroupRecord::kMaxMembers) {
       voters.insert(node.info.strict->copy);
     }

@@ -19,9 +19,9 @@ std::string_view why_unreachable(const Node& node) {
   return node.info.loading ? "loading" : "";
 }
 
-bool counts(const Node& node, const GroupRecord& record) {
+bool counts(const MonitoredPrimary& p, const Node& node, const GroupRecord& record) {
   const std::optional<StrictInfo>& info = node.info.strict;
-  return info && record.has_voter(info->copy) && info->generation.value_or(0) <= record.generation;
+  return info && record.has_voter(info->copy) && info->generation.value_or(0) <= record.generation && !is_twin(p, node);
 }
 
 auto preference(const Node& node) {
@@ -29,10 +29,11 @@ auto preference(const Node& node) {
   return std::tuple(~at.epoch, ~at.offset, node.refuses_writes, node.info.priority, node.address);
 }
 
-std::string_view verdict_of(const Node& node, const Node* chosen, const GroupRecord& record) {
+std::string_view verdict_of(const MonitoredPrimary& p, const Node& node, const Node* chosen,
+                            const GroupRecord& record) {
   if (&node == chosen) return "chosen";
   if (const std::string_view why = why_unreachable(node); !why.empty()) return why;
-  if (!counts(node, record)) return "no-voter";
+  if (!counts(p, node, record)) return "no-voter";
   if (chosen == nullptr || !chosen->info.strict) return "suitable";
   if (node.info.strict->position < chosen->info.strict->position) return "lower-offset";
   return node.info.priority == chosen->info.priority ? "higher-runid" : "lower-priority";
@@ -45,6 +46,20 @@ bool reports_voter_id(const Node& node) {
 }
 
 bool can_be_fenced(const Node& node) { return reports_voter_id(node) && why_unreachable(node).empty(); }
+
+VoterClaims::PresenceOf presence_in(const MonitoredPrimary& p) {
+  return [&p](const Endpoint& address) {
+    using Presence = VoterClaims::Presence;
+    const Node* node = p.node_at(address);
+    if (node == nullptr) return Presence::removed;
+    if (why_unreachable(*node).empty()) return Presence::reachable;
+    return p.joined && !p.joined->listed_nodes.contains(address) ? Presence::removed : Presence::unreachable;
+  };
+}
+
+bool is_twin(const MonitoredPrimary& p, const Node& node) {
+  return p.strict->claims.rival_of(node.address, presence_in(p)).has_value();
+}
 
 std::optional<GroupRecord> record_published_by(const MonitoredPrimary& p, const Node& node) {
   const std::optional<StrictInfo>& info = node.info.strict;
@@ -64,7 +79,7 @@ std::optional<StrictScope> scope_for(const MonitoredPrimary& p, const Node& node
 size_t reachable_voters(const MonitoredPrimary& p, const GroupRecord& record) {
   std::set<RunId> there;  // a node may be known at two addresses
   const auto look_at = [&](const Node& node) {
-    if (why_unreachable(node).empty() && counts(node, record)) there.insert(node.info.strict->copy);
+    if (why_unreachable(node).empty() && counts(p, node, record)) there.insert(node.info.strict->copy);
   };
   for_each_member(p, look_at);
   return there.size();
@@ -74,13 +89,13 @@ const Node* next_in_strict_mode(const MonitoredPrimary& p) {
   const GroupRecord& record = *p.strict->record;
   if (live_keepers(p, record) < majority_of(record.keepers.size())) return nullptr;
   const Node* best = nullptr;
-  size_t left = 0;
+  std::set<RunId> left;
   for (const auto& [address, replica] : p.replicas) {
-    if (!why_unreachable(*replica).empty() || !counts(*replica, record)) continue;
-    ++left;
+    if (!why_unreachable(*replica).empty() || !counts(p, *replica, record)) continue;
+    left.insert(replica->info.strict->copy);
     if (best == nullptr || preference(*replica) < preference(*best)) best = replica.get();
   }
-  return left >= fences_needed(record.voters.size()) ? best : nullptr;
+  return left.size() >= fences_needed(record.voters.size()) ? best : nullptr;
 }
 
 std::vector<CandidateVerdict> judge_copies(const MonitoredPrimary& p, const Node* chosen) {
@@ -91,7 +106,7 @@ std::vector<CandidateVerdict> judge_copies(const MonitoredPrimary& p, const Node
                         .run_id = replica->run_id ? replica->run_id->str() : std::string(),
                         .priority = replica->info.priority,
                         .offset = replica->info.offset,
-                        .verdict = std::string(verdict_of(*replica, chosen, *p.strict->record))});
+                        .verdict = std::string(verdict_of(p, *replica, chosen, *p.strict->record))});
   }
   return verdicts;
 }

@@ -21,6 +21,10 @@ void for_each_member(const MonitoredPrimary& p, const Visit& visit) {
 bool reports_voter_id(const Node& node);
 bool can_be_fenced(const Node& node);
 
+VoterClaims::PresenceOf presence_in(const MonitoredPrimary& p);
+// Returns whether the node's voter ID may belong to another node. It then counts for no record.
+bool is_twin(const MonitoredPrimary& p, const Node& node);
+
 // Returns the record that the node publishes as a primary. An older version knows no generations, and has ours.
 std::optional<GroupRecord> record_published_by(const MonitoredPrimary& p, const Node& node);
 

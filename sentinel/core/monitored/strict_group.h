@@ -10,6 +10,7 @@
 #include "common/base/endpoint.h"
 #include "common/quorum/group_record.h"
 #include "common/time/clock.h"
+#include "sentinel/core/rules/voter_claims.h"
 #include "sentinel/model/actions.h"
 
 namespace holdfast::sentinel {
@@ -23,6 +24,7 @@ struct StrictGroup {
   std::optional<RunId> process;
   uint64_t ended_generation = 0;  // of the record with which the mode last ended
   Epoch outbid;                   // of a configuration that was ignored because its primary is outside the record
+  VoterClaims claims{};
 
   std::string missing;  // what keeps the group from being served or failed over, in words; "": nothing
   std::optional<Instant> missing_since;

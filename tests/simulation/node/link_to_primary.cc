@@ -160,6 +160,8 @@ void LinkToPrimary::perform(const action::Acknowledge&) {
   node_.send(connection_, std::move(bytes));
 }
 
+void LinkToPrimary::perform(const action::ChangeVoterId&) { node_.commits().voter_id_taken(); }
+
 void LinkToPrimary::perform(const action::Takeover& action) {
   if (action.what == action::Takeover::What::followed && machine_.upstream()) {
     node_.commits().primary_answered(*machine_.upstream());

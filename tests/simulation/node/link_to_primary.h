@@ -50,6 +50,7 @@ class LinkToPrimary {
   void perform(const node::link_action::Load& action);
   void perform(const node::link_action::Resume& action);
   void perform(const node::link_action::Takeover& action);
+  void perform(const node::link_action::ChangeVoterId& action);
   void perform(const Notice& notice);
   void load(const HistoryPosition& position);
   void check_source() const;

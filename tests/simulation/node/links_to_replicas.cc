@@ -49,6 +49,7 @@ void LinksToReplicas::received(Connection connection, std::string_view bytes) {
     } else if (argv[0] == "PSYNC") {
       psync(connection, replica, argv);
     } else {
+      if (argv.size() > 2 && argv[argv.size() - 2] == "process") replica.process = RunId::parse(argv.back());
       node_.send(connection, "+OK\r\n");
     }
   }
@@ -56,16 +57,21 @@ void LinksToReplicas::received(Connection connection, std::string_view bytes) {
 
 // REPLCONF voter <copy> epoch <promised>
 void LinksToReplicas::greeted(Connection connection, Replica& replica, Argv argv) {
-  const node::CopyGreeting greeting{*RunId::parse(argv[2]), *parse_uint64(argv[4])};
-  // The end of its previous connection may not have reached this node.
-  disconnect_if([&](const Replica& other) { return other.greeting && other.greeting->copy == greeting.copy; });
-  replica.greeting = greeting;
+  replica.greeting = {*RunId::parse(argv[2]), *parse_uint64(argv[4]), replica.process};
   answer_greeting(connection, replica);
 }
 
 void LinksToReplicas::answer_greeting(Connection connection, Replica& replica) {
-  const node::ProtocolReply reply = node_.commits().greeted(*replica.greeting);
+  const node::ProtocolReply reply =
+      node_.commits().greeted(*replica.greeting, {connection, address_text(replica.address)});
   if (reply.kind == node::ProtocolReply::Kind::none) return;
+  if (reply.kind == node::ProtocolReply::Kind::error) {
+    replica.greeting.reset();
+  } else if (!node_.stream().is_replica()) {
+    // The end of its previous connection may not have reached this node.
+    disconnect_if(
+        [&](const Replica& other) { return other.greeting && other.greeting->copy == replica.greeting->copy; });
+  }
   replica.greeting_answered = true;
   replica.greeted_in = node_.commits().promised();
   node_.send(connection, wire_form(reply));
@@ -160,6 +166,7 @@ void LinksToReplicas::end_turn() {
 void LinksToReplicas::ended(Connection connection) {
   const auto gone = replicas_.extract(connection);
   node_.role().connection_closed(connection);
+  node_.commits().connection_closed(connection);
   if (gone && gone.mapped().greeting && gone.mapped().phase == Phase::online) {
     node_.commits().detached(gone.mapped().greeting->copy);
   }

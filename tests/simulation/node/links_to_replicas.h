@@ -45,6 +45,7 @@ class LinksToReplicas {
     Instant heard;
     Phase phase = Phase::handshake;
     std::optional<node::CopyGreeting> greeting;
+    std::optional<RunId> process{};
     bool greeting_answered = false;
     uint64_t greeted_in = 0;  // the epoch that this node had promised when it answered
     int64_t sent = 0, acked = 0;

@@ -196,6 +196,7 @@ class Member final : public WireEnd, private node::RoleHost, private node::RoleL
   void perform(node::link_action::Load& action);
   void perform(node::link_action::Resume& action);
   void perform(node::link_action::Takeover& action) { role_.takeover_progressed(action); }
+  void perform(node::link_action::ChangeVoterId&) { role_.strict().voter_id_taken(); }
   void perform(Notice& action) { report(action); }
   void check_replacement(const HistoryPosition& position);
   void begin_load(const HistoryPosition& position);

@@ -69,6 +69,12 @@ TEST(ReplicaHandshake, FollowsNoPrimaryOfALowerEpoch) {
   EXPECT_EQ(greeted("-NOMASTERLINK a failover is on", 0).verdict, Verdict::retry_later);
 }
 
+TEST(ReplicaHandshake, ReportsThatAnotherNodeHasItsVoterId) {
+  const auto refused = greeted("-TWIN Another node has this voter ID", 0);
+  EXPECT_EQ(refused.verdict, Verdict::retry_later);
+  EXPECT_TRUE(refused.voter_id_taken);
+}
+
 TEST(ReplicaHandshake, FollowsAnotherServerUntilItHasPromisedAnEpoch) {
   constexpr std::string_view kUnknown = "-ERR Unrecognized REPLCONF option: voter";
   EXPECT_EQ(greeted(kUnknown, 0).upstream->kind, Upstream::Kind::other);
