@@ -49,6 +49,10 @@ void Admission::review(Step& step, MonitoredPrimary& p) {
     heard.is_member = admits(heard.report, process);
     processes_[heard.report.sentinel] = heard.report.process();
   }
+  // A sentinel that was refused has to ask again for a later vacancy, because it may have withdrawn by then.
+  for (auto& [address, heard] : roll_call_.heard()) {
+    if (!heard.is_admitted && heard.report.listing) heard.report.listing->seeks_vacancy = false;
+  }
   for (const auto& [id, admitted] : processes_) own_.admitted.push_back(admitted);
   update_peers(step, p, all);
   note_exclusion(step, p, all);

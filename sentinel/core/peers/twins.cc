@@ -36,7 +36,8 @@ void judge_twin(Step& step, MonitoredPrimary& p) {
   if (ours > 0) {
     twin.silent_from.reset();
   } else if (twin.prevails && !twin.silent_from) {
-    twin.silent_from = step.now + step.timings.publish_period;  // one more hello lets the original report the twin too
+    twin.silent_from = step.now + Nanos(1);
+    p.node->hello_sent = kLongAgo;  // a last hello lets the original report the twin too
   }
   if (!twin.prevails && step.now - twin.heard_at > window) p.twin.reset();
 }

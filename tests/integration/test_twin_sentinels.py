@@ -1,0 +1,32 @@
+"""A sentinel of a classic group that is started from a copy of another one's files."""
+
+import re
+
+import pytest
+
+from harness import Workspace, poll
+
+pytestmark = pytest.mark.ours
+
+
+@pytest.mark.parametrize("strict", [pytest.param(False, marks=pytest.mark.long), True])
+def test_a_copy_abstains_until_it_has_its_own_id(space: Workspace, strict: bool) -> None:
+    primary = space.node("primary", "appendonly yes\n" + "strict-mode yes\n" * strict)
+    conf = f"sentinel monitor shop 127.0.0.1 {primary.port} 2\nsentinel down-after-milliseconds shop 3000\n"
+    original, peer, _ = sentinels = [space.sentinel(name, conf) for name in ("original", "peer", "third")]
+    poll(lambda: all("OK 3 usable" in each.cli("SENTINEL", "CKQUORUM", "shop") for each in sentinels), 20, "the sentinels have met")
+    if strict:
+        original.wait_log(r"\+strict-record")
+    original.cli("SENTINEL", "FLUSHCONFIG")
+    copy = space.sentinel("copy", re.sub(r"(?m)^(port|dir) .*\n", "", (original.folder / "original.conf").read_text()))
+    poll(lambda: "has the same ID" in copy.cli("SENTINEL", "CKQUORUM", "shop"), 20, "the copy abstains")
+    original.wait_log(r"\+duplicate-myid")
+    assert "OK 3 usable" in original.cli("SENTINEL", "CKQUORUM", "shop")
+    original.kill()
+    poll(lambda: "2 usable" in peer.cli("SENTINEL", "CKQUORUM", "shop"), 20, "the original counts as down")
+    assert "+sentinel-address-switch" not in peer.log()
+    copy.stop()
+    path = copy.folder / "copy.conf"
+    path.write_text(re.sub(r"(?m)^sentinel myid .*\n", "", path.read_text()))
+    space.sentinel("copy", port=copy.port)
+    poll(lambda: "3 usable" in peer.cli("SENTINEL", "CKQUORUM", "shop"), 20, "the copy counts under its own ID")
