@@ -45,14 +45,14 @@ def stopped_replica(space: Workspace, conf: str, kind: str = HOLDFAST) -> tuple[
     return primary, replica
 
 
-@pytest.mark.parametrize("conf, pattern, kind", [
+@pytest.mark.parametrize("conf, pattern, source", [
     (AOF, INCREMENT, HOLDFAST),
     pytest.param(RDB, "dump.rdb", HOLDFAST, marks=LONG),
     pytest.param(AOF, "appendonlydir/*.manifest", HOLDFAST, marks=LONG),
     pytest.param(AOF, "appendonlydir/*.base.rdb", REDIS, marks=LONG),
 ], ids=["increment", "rdb", "manifest", "base"])
-def test_a_replica_serves_nothing_until_it_has_resynced(space: Workspace, conf: str, pattern: str, kind: str) -> None:
-    primary, replica = stopped_replica(space, conf, kind)
+def test_a_replica_serves_nothing_until_it_has_resynced(space: Workspace, conf: str, pattern: str, source: str) -> None:
+    primary, replica = stopped_replica(space, conf, source)
     content = damage(replica, pattern).read_bytes()
     primary.cli("ACL", "SETUSER", "default", "-psync", "-sync")
     for restarted in (False, True):
