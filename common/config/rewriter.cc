@@ -207,8 +207,10 @@ Result<> rewrite_config_file(FileSystem& fs, const std::string& path, const Regi
   if (path.empty()) return fail("ERR The server is running without a config file");
   auto original = read_text_file(fs, path);
   if (!original && original.error().code != ENOENT) return rewriting_failed(original.error());
+  // If the file has been lost, the role alone would not be a usable configuration.
+  const bool is_lost = trim(original.value_or("")).empty() && !trim(others.file).empty();
+  if (is_lost && scope == RewriteScope::role) scope = RewriteScope::changed;
   others.file = original ? *std::move(original) : std::string();
-  if (!original && scope == RewriteScope::role) scope = RewriteScope::changed;  // the role alone is no configuration
   Subjects edited;
   for (const auto& [subject, edit] : tracker != nullptr ? tracker->find(others.file) : Edits()) edited.insert(subject);
   const bool role_was_edited = edited.erase(std::string(kRoleOption)) > 0;

@@ -60,7 +60,7 @@ Result<std::string> rewrite_config(const Sources& sources, const Registry& regis
 Result<> write_config_file(FileSystem& fs, const std::string& path, std::string_view text);
 
 // CONFIG REWRITE: reads the file (a missing one counts as empty), rewrites and replaces it. `path` "" is the error
-// Redis gives a server that runs without a file. `others`: what the next start reads beside the file. The edits
+// Redis gives a server that runs without a file. `others`: what the process has loaded at startup. The edits
 // that `tracker` finds are kept, except for those of `replicaof`.
 Result<> rewrite_config_file(FileSystem& fs, const std::string& path, const Registry& registry, Sources others = {},
                              RewriteScope scope = RewriteScope::changed, const UserLines& users = {},

@@ -358,9 +358,12 @@ TEST_P(EditedInclude, NoLineIsAddedThatTheEditedFileWouldRefuse) {
   EXPECT_EQ(fs.content(kFile), edited);
 }
 
-TEST_P(EditedInclude, AMissingFileIsWrittenAgain) {
+TEST_P(EditedInclude, AMissingOrBlankFileIsWrittenAgain) {
   edit("");
   fs.put(kFile, "requirepass secret\n");
+  restart();
+  fs.put(kFile, "\n");
+  rewrite(config::RewriteScope::role);
   restart();
   ASSERT_TRUE(fs.remove(kFile));
   rewrite(config::RewriteScope::role);
