@@ -36,7 +36,6 @@ void OurMember::start() {
   replica_arrivals_ = 0;
   timer_ = Instant::max();
   fault_ = world_.plant == nullptr ? nullptr : world_.plant();
-  if (fault_ && fault_->forgets_crashes()) state_files.files.clear();
   replication.begin_process();
   process_ = std::make_unique<RoleProcess>(*this, world_.simulation, world_.addresses);
   auto opened = cluster::Cluster::open(disk, options_, world_.simulation.random().next(),
@@ -113,6 +112,11 @@ std::string OurMember::open_slots() const {
 }
 
 void OurMember::crash(bool with_host) {
+  if (fault_ && fault_->forgets_crashes()) state_files.files.clear();
+  end_process(with_host);
+}
+
+void OurMember::end_process(bool with_host) {
   mark_crashed(with_host);
   replication.end_process();
   world_.sockets.crashed(*this);
@@ -126,7 +130,7 @@ void OurMember::leave() {
 void OurMember::shut_down() {
   if (const auto state = core_->unsaved_state(around())) save(*state);
   role()->shut_down(true);
-  crash(false);
+  end_process(false);
 }
 
 std::optional<std::string> OurMember::order(const cluster::Order& order) {

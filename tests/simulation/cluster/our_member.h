@@ -71,6 +71,7 @@ class OurMember final : public Member, private node::ClusterRole::Host {
   void perform(const cluster::Effect& effect);
   void check_pause(const cluster::Actions& actions);
   void finish_load();
+  void end_process(bool with_host);
   void tick(unsigned number);
   void copy_open_slots(const std::string& text);
   void set_timer();

@@ -142,7 +142,7 @@ void World::replace_primary() {
     old.data = {};
     old.state_files.files.clear();
   }
-  if (old.data.last == nullptr && chance(0.5)) old.data.add(++last_write_);
+  if (old.data.last == nullptr && chance(0.5)) old.data.add(++last_write_, HistoryPosition{RunId::random(random()), 1});
   if (old.data.last != nullptr) old.keys_in.add(watched_[shard]);
   writes_ = true;
   run_for(Seconds(1));
