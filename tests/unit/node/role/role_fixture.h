@@ -53,6 +53,7 @@ struct FakeRoleEnvironment final : RoleHost, RoleLinks {
   void end_waits() override { waits_ended = true; }
   void close_connection(uint64_t connection) override { closed.push_back(connection); }
   bool is_own_host(std::string_view host) const override { return host == kThisNode.host; }
+  bool listens_on(std::string_view host) const override { return is_own_host(host); }
   void ask_role(const Endpoint& node, Answered done) override { question.emplace(node, std::move(done)); }
   void cancel_question() override { question.reset(); }
   void start_timer(Timer timer, Nanos delay, std::function<void()> due) override {
@@ -60,6 +61,28 @@ struct FakeRoleEnvironment final : RoleHost, RoleLinks {
   }
   void stop_timer(Timer timer) override { timers.erase(timer); }
   void report(const Notice& notice) override { log += notice.text + "\n"; }
+
+  // This node has no clients, no AOF and no other voters.
+  size_t disown_writes() override { return 0; }
+  void freeze_data(bool) override {}
+  std::optional<int64_t> durable_replication_offset() const override { return std::nullopt; }
+  int64_t recorded_replication_offset() const override { return 0; }
+  void record_position() override {}
+  void sync_log_soon() override {}
+  void sync_each_write(bool) override {}
+  void wait_for_copies(bool) override {}
+  void copies_have(int64_t) override {}
+  bool clients_wait() override { return false; }
+  size_t disconnect_waiting() override { return 0; }
+  void tell_sentinels(const std::string&) override {}
+  void retry_load_soon() override {}
+  std::vector<uint64_t> replica_connections() const override { return {}; }
+  bool enough_good_replicas() const override { return true; }
+  void ask_for_acks() override {}
+  std::vector<RunId> online_voters() override { return {}; }
+  void voters_changed() override {}
+  void answer_greetings() override {}
+  std::optional<Nanos> silence_of(uint64_t) const override { return std::nullopt; }
 
   void run_for(Nanos duration) {
     const Instant end = clock.now() + duration;
