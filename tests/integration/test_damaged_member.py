@@ -4,6 +4,7 @@ from pathlib import Path
 
 import pytest
 
+from cluster import Cluster
 from harness import HOLDFAST, REDIS, Group, Server, Workspace, poll
 from test_dataset_restore import AOF, PLAIN, RDB, wait_data
 from test_full_resync import wait_up
@@ -98,3 +99,19 @@ def test_a_damaged_primary_is_replaced_and_rejoins(space: Workspace, conf: str) 
     wait_data([group.wait_new_primary(old), back], DATA)
     assert set_aside(back) and back.info("replication")["role"] == "slave"
     assert not group.strict or back.info("replication")["strict_copy"] != voter
+
+
+@LONG
+@pytest.mark.parametrize("role", ["primary", "replica"])
+def test_a_damaged_cluster_node_rejoins_its_shard(space: Workspace, role: str) -> None:
+    cluster = Cluster(space, conf=AOF).create()
+    primary = next(node for node in cluster.primaries() if node.cli("SET", "{a}", 1).strip() == "OK")
+    (replica,) = cluster.replicas_of(primary)
+    poll(lambda: replica.cli("KEYS", "*").split() == ["{a}"], 20, "the replica has the key")
+    poll(lambda: "\nreplica " in next(primary.folder.glob("*.state")).read_text(), 20, "the replica is recorded")
+    node = primary if role == "primary" else replica
+    node.kill()
+    damage(node, "appendonlydir/*.manifest")
+    back = space.node(node.name, port=node.port, wait=False)
+    poll(lambda: back.cli("KEYS", "*").split() == ["{a}"], 30, "the node has the key again")
+    assert set_aside(back) and back.info("replication")["role"] == "slave"
