@@ -1,6 +1,7 @@
 #include "sentinel/core/observation/affiliation.h"
 
 #include <algorithm>
+#include <ranges>
 
 #include "sentinel/core/observation/hearsay.h"
 #include "sentinel/core/rules/adapter.h"
@@ -71,7 +72,11 @@ Standing standing_at_first_sight(const MonitoredPrimary& p) {
   if (!info.member) return Standing::trusted;
   const bool knows_epoch = group_id_of(info) ? epoch_of(info) >= p.config_epoch->value : p.lineage.continued_by(info);
   if (p.node->run_id == p.tenure.elected && knows_epoch && !is_unconfirmed(info)) return Standing::trusted;
-  const bool began_empty = has_loaded_nothing(info) && info.member->identity.history.branches.size() <= 1;
+  // A new server begins a second branch when its first replica connects, which does not show that it ever had data.
+  const std::vector<Branch>& branches = info.member->identity.history.branches;
+  const bool is_new_server =
+      !group_id_of(info) && std::ranges::all_of(branches | std::views::drop(1), &Branch::supersedes);
+  const bool began_empty = has_loaded_nothing(info) && (branches.size() <= 1 || is_new_server);
   const bool is_followed = group_id_of(info) && !info.replicas.empty() && info.member->holding_replicas.empty();
   // Unlike the lineage, the marks survive a restart of the sentinel.
   const bool has_known_data = p.lineage.continued_by(info) || p.data.reached(info) > 0;

@@ -33,7 +33,7 @@ struct NewSentinel : testing::Test, Harness {
     node.more = fmt::format("role_state:{}\r\nidentity:{}\r\n{}", state, text_of(identity), more);
   }
   void run_wiped_primary() {
-    const Identity member = std::exchange(identity, {.history = {{{id('7'), 0, 0}}, 0, 0}});
+    const Identity member = std::exchange(identity, {.history = {{{id('6'), 0, 0}, {id('7'), 0, 0, true}}, 0, 0}});
     run_node(kPrimary, "primary");
     server(kPrimary).keys = 0;
     identity = member;
