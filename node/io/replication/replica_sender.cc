@@ -145,7 +145,7 @@ ProtocolReply ReplicaSender::greeted(server::Session& session, std::span<const s
 ProtocolReply ReplicaSender::answer_greeting(server::Session& session, const CopyGreeting& greeting) {
   AttachedReplica& replica = table_.enter(session.id, host_of(session.remote_address()));
   const ProtocolReply reply =
-      env_.commits.greeted(greeting, {session.id, address_text({replica.peer_ip, replica.port})});
+      env_.commits.greeted(greeting, {session.id, fmt::format("{}:{}", replica.peer_ip, replica.port)});
   if (reply.kind != ProtocolReply::Kind::status) return reply;
   replica.copy = greeting.copy;
   replica.greeted_in = env_.commits.promised();
