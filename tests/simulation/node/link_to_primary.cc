@@ -107,7 +107,7 @@ void LinkToPrimary::execute(std::string_view raw, std::span<const std::string_vi
     node_.commits().getack_received(argv[2]);
     perform(action::Acknowledge{});
   }
-  node_.stream().forward(raw, node::content_of(argv));
+  node_.stream().forward(raw, classifier_.next(argv));
   if (argv[0] == "SET") node_.add_write(*parse_uint64(argv[1]));
   if (argv[0] == "PUBLISH") node_.tell_sentinels(std::string(argv[2]));
   const auto epoch = is_getack ? parse_uint64(argv[2].substr(0, argv[2].find(':'))) : std::nullopt;

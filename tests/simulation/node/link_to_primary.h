@@ -10,6 +10,7 @@
 
 #include "common/resp/request_parser.h"
 #include "node/replication/primary_link_machine.h"
+#include "node/replication/stream_content.h"
 #include "tests/simulation/kit/sockets.h"
 
 namespace holdfast::simulation {
@@ -63,6 +64,7 @@ class LinkToPrimary {
   HoldfastNode& node_;
   node::PrimaryLinkMachine machine_;
   resp::RequestParser parser_;
+  node::StreamClassifier classifier_;
   Connection connection_ = 0;
   const HoldfastNode* source_ = nullptr;  // at the other end
   std::string input_, payload_;

@@ -62,8 +62,8 @@ void LinksToReplicas::greeted(Connection connection, Replica& replica, Argv argv
 }
 
 void LinksToReplicas::answer_greeting(Connection connection, Replica& replica) {
-  const node::ProtocolReply reply =
-      node_.commits().greeted(*replica.greeting, {connection, address_text(replica.address)});
+  const node::ProtocolReply reply = node_.commits().greeted(
+      *replica.greeting, {connection, fmt::format("{}:{}", replica.address.host, replica.address.port)});
   if (reply.kind == node::ProtocolReply::Kind::none) return;
   if (reply.kind == node::ProtocolReply::Kind::error) {
     replica.greeting.reset();
