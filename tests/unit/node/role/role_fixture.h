@@ -74,7 +74,6 @@ struct FakeRoleEnvironment final : RoleHost, RoleLinks {
   void copies_have(int64_t) override {}
   bool clients_wait() override { return false; }
   size_t disconnect_waiting() override { return 0; }
-  void tell_sentinels(const std::string&) override {}
   void retry_load_soon() override {}
   std::vector<uint64_t> replica_connections() const override { return {}; }
   bool enough_good_replicas() const override { return true; }
