@@ -170,7 +170,8 @@ void RoleMachine::become_primary() {
   identity_changed();
   env_.host.role_changed(false);
   update_isolation();
-  end_handover();
+  // A restarted cluster node may have paused writes for a manual failover, which its confirmation does not end.
+  if (!restarted) end_handover();
   env_.notice("MASTER MODE enabled");
   if (!restarted) {
     promoted_at_ = env_.clock.now();

@@ -335,9 +335,10 @@ void Machine::set_role(Step& step) {
   }
   if (role_ != role) step.actions.role = role;
   role_ = role;
-  const bool hold = s.manual.writes_held_until.has_value();
-  if (hold != writes_held_) step.actions.pause = {.on = hold, .until = s.manual.writes_held_until.value_or(step.now)};
-  writes_held_ = hold;
+  // A pause ends by itself, so a second manual failover must extend that of the first.
+  const std::optional<Instant> until = s.manual.writes_held_until;
+  if (until != paused_until_) step.actions.pause = {.on = until.has_value(), .until = until.value_or(step.now)};
+  paused_until_ = until;
 }
 
 void Machine::accepted(Step& step, LinkId link, std::string_view peer_ip, std::string_view local_ip) {

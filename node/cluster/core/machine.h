@@ -72,8 +72,8 @@ class Machine {
   std::optional<Instant> retry_at_;       // the last save failed
   std::vector<LinkId> links_after_save_;  // on which the last event sends if its save goes well
   Instant next_complaint_;
-  std::optional<RoleChange> role_;  // as ordered last
-  bool writes_held_ = false;
+  std::optional<RoleChange> role_;        // as ordered last
+  std::optional<Instant> paused_until_;   // likewise
   mutable uint64_t checked_version_ = 0;  // of the table, when check_invariants() last examined its slots
 };
 
