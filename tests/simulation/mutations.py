@@ -29,10 +29,15 @@ SOURCE_GUARD = "node/role/source_guard.cc"
 class Simulator:
     target: str
     tests: str  # a gtest filter for the tests that run seeds without planted faults
+    event: str = ""  # limits the group simulator to one event
 
 
 STRICT = Simulator("test_strict_simulation", "StrictSimulation.NoAcknowledgedWrite*")
 REPLICATION = Simulator("test_replication_simulation", "ReplicationSimulation.EveryHistory*")
+
+
+def group(event: str) -> Simulator:
+    return Simulator("test_group_simulation", "GroupSimulation.EveryGroup*", event)
 
 
 @dataclasses.dataclass(frozen=True)
@@ -93,9 +98,22 @@ MUTATIONS = [
              "other.history.descends_from(own.history)", "other.history.related_to(own.history)"),
     Mutation("descendant-is-refused", REPLICATION, SOURCE_GUARD,
              "if (other.history.descends_from(own.history)) return Hold::none;", ""),
-    Mutation("stale-replica-of-a-cache-wins", REPLICATION, MEMBERSHIP, "if (env_.config.cache || env_.config.has_log) note_stale_replicas(rows);", ""),
+    Mutation("stale-replica-of-a-cache-wins", REPLICATION, MEMBERSHIP, "note_stale_replicas(rows);", "(void)rows;"),
     Mutation("planted-file-is-old-data", REPLICATION, MEMBERSHIP, "origin != DataOrigin::planted", "true"),
     Mutation("restore-is-no-descendant", REPLICATION, ROLE_STARTUP, "env_.stream.history(), 0);", "History(), 0);"),
+
+    # The configuration says where a process belongs.
+    Mutation("remembered-address-proves-membership", group("reuse_member"), "sentinel/core/observation/hearsay.cc",
+             "return has_our_name && !is_supervised_by_others(step, p, member) && !has_parted_from_us(step, p, node);",
+             "return true;"),
+    # An ID belongs to one running process.
+    Mutation("twin-keeps-the-voter-id", group("clone_replica"), "node/strict/voter_owners.cc",
+             "if (found == owners_.end()) return Verdict::owner;", "return Verdict::owner;"),
+    Mutation("twin-is-fenced-as-the-voter", group("clone_replica"), "sentinel/core/rules/voter_claims.cc",
+             "if (found == claims_.end() || found->second.owner == address) return std::nullopt;", "return std::nullopt;"),
+    # Only a majority of sentinels that have looked for the members may discard data.
+    Mutation("one-new-sentinel-decides", group("rebuild_hosts"), "sentinel/core/peers/backing.cc",
+             "if (!step.due(end_of_search(p))) return false;", "return true;"),
 ]
 
 
@@ -146,9 +164,10 @@ def build_mutant(mutation: Mutation, build: pathlib.Path, scratch: pathlib.Path)
     return binary
 
 
-def first_failure(binary: pathlib.Path, tests: str, seeds: int) -> str:
-    environment = {**os.environ, "HOLDFAST_SIM_SEEDS": str(seeds), "HOLDFAST_SIM_TRACE": "0"}
-    with subprocess.Popen([binary, f"--gtest_filter={tests}"], env=environment, stdout=subprocess.PIPE,
+def first_failure(binary: pathlib.Path, chosen: Simulator, seeds: int) -> str:
+    environment = {**os.environ, "HOLDFAST_SIM_SEEDS": str(seeds), "HOLDFAST_SIM_TRACE": "0",
+                   "HOLDFAST_SIM_EVENT": chosen.event}
+    with subprocess.Popen([binary, f"--gtest_filter={chosen.tests}"], env=environment, stdout=subprocess.PIPE,
                           stderr=subprocess.STDOUT, text=True) as simulator:
         output = []
         for line in simulator.stdout:
@@ -175,7 +194,7 @@ def main() -> int:
         try:
             with tempfile.TemporaryDirectory() as scratch:
                 binary = build_mutant(mutation, options.build.resolve(), pathlib.Path(scratch))
-                print(f"{mutation.name}: found by {first_failure(binary, mutation.simulator.tests, options.seeds)}",
+                print(f"{mutation.name}: found by {first_failure(binary, mutation.simulator, options.seeds)}",
                       flush=True)
         except Failure as failure:
             failures += 1
