@@ -109,8 +109,7 @@ bool is_disconnected(const Link& link, Instant now) {
 
 // Only Holdfast nodes wait for a sentinel's decision, so other groups keep the fields that Redis has.
 void add_membership(InstanceFields& fields, const SharedState& shared, const MonitoredPrimary& p, Instant now) {
-  if ((p.node->info.member || !p.node->info.role || p.group.id) && now < end_of_search(p))
-    fields.emplace_back("searching", "1");
+  if ((p.node->info.member || p.group.id) && now < end_of_search(p)) fields.emplace_back("searching", "1");
   if (!p.group.id) return;
   std::string replicas;
   for (const auto& [address, replica] : p.replicas) {

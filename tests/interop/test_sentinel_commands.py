@@ -15,7 +15,7 @@ from test_sentinel import NAME, Events
 
 NODE = 'save ""\nrepl-diskless-sync-delay 0\n'
 # Times and counts of the moment, by field.
-OWN_FIELDS = (b"newest-data", b"data-wait", b"searching")  # how ours begin, behind those of Redis
+OWN_FIELDS = (b"newest-data", b"data-wait")  # how ours begin, behind those of Redis
 VOLATILE = {
     "last-ping-sent", "last-ok-ping-reply", "last-ping-reply", "info-refresh", "role-reported-time", "last-hello-message",
     "slave-repl-offset", "link-pending-commands", "s-down-time", "o-down-time", "retry-num", "run-time", "run-delay",

@@ -87,7 +87,8 @@ std::optional<NewConfiguration> ConfigurationSurvey::answered(Step& step, const 
   if (const auto mark = parse_newest_data(newest.value_or(""), step.now); mark && same_configuration) {
     p->data.hear(*mark, step.now);
   }
-  view.is_searching = find_field(replies[0], "searching").has_value();
+  // A peer without the primary's run ID has not reached it yet.
+  view.is_searching = find_field(replies[0], "searching") || find_field(replies[0], "runid") == std::string_view();
   if (same_configuration) view.replicas_to_ask = parse_addresses(field_of(replies[0], "group-replicas"));
   view.group_id = same_configuration ? RunId::parse(field_of(replies[0], "group-id")) : std::nullopt;
   if (!p->group.id && view.group_id && !p->group.joined) {

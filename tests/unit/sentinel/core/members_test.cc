@@ -68,6 +68,9 @@ TEST_F(NewSentinel, ConfirmsOnlyWithAMajorityThatHasLooked) {
   meet_peer();
   run_for(10s);
   EXPECT_FALSE(has_accepted_primary());
+  peer_fields = {"runid", ""};
+  run_for(2s);
+  EXPECT_FALSE(has_accepted_primary());
   peer_fields.clear();
   run_for(1s);
   EXPECT_TRUE(has_accepted_primary());
