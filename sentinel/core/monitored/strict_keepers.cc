@@ -50,8 +50,12 @@ bool has_replaced_its_keepers(const MonitoredPrimary& p, const GroupRecord& reco
     return keeper == p.strict->keeper || peer_that_keeps(p, keeper) != nullptr;
   });
   const auto peers = std::ranges::count_if(p.peers, [](const auto& entry) { return entry.second.keeper.has_value(); });
+  // The primary may already have published a record that names one of the new sentinels in addition.
+  const std::optional<StrictInfo>& primary = p.node->info.strict;
+  const bool is_published = primary && primary->last_records && primary->last_records->published == record;
+  const size_t expected = (is_published ? primary->last_records->in_force : record).keepers.size();
   return static_cast<size_t>(known) < majority_of(record.keepers.size()) &&
-         static_cast<size_t>(peers) + 1 >= std::max<size_t>(record.keepers.size(), 2);
+         static_cast<size_t>(peers) + 1 >= std::max<size_t>(expected, 2);
 }
 
 bool has_lost_its_keepers(Step& step, const MonitoredPrimary& p, const GroupRecord& record) {

@@ -246,6 +246,11 @@ TEST(Rebuild, BeginsAsSoonAsEveryKeeperHasAReplacement) {
   state.primaries[0].sentinels.clear();
   UpgradedGroup group(state);
   group.peers_lose_their_files();
+  GroupRecord next = record_of(4, 3, kVoters, {id('d'), id('e'), id('f'), keeper_id_for('b')});
+  std::ranges::sort(next.keepers);
+  group.nodes[kPrimary].record = next;
+  group.nodes[kPrimary].last_records = {record_of(4, 2, kVoters, {id('d'), id('e'), id('f')}), next};
+  group.tell();
   group.start();
   group.run_for(50ms);
   group.hear_hello(kPeer1, 'b', kPrimary, 4);
