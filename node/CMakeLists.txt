@@ -10,9 +10,6 @@ holdfast_library(node/cluster/wire DEPENDS common/base node/cluster/slots)
 holdfast_library(node/cluster/core DEPENDS common/base common/time common/quorum common/log node/cluster/slots
                  node/cluster/wire)
 holdfast_library(node/cluster/routing DEPENDS node/cluster/core)
-holdfast_library(node/cluster/role DEPENDS node/cluster/core node/cluster/routing node/replication node/role)
-holdfast_library(node/cluster DEPENDS node/cluster/slots node/cluster/wire node/cluster/core node/cluster/routing
-                 node/cluster/role)
 holdfast_library(node/keyspace DEPENDS common/base common/memory common/time node/types node/cluster/slots)
 holdfast_library(node/eviction DEPENDS common/base common/time node/keyspace)
 holdfast_library(node/collections DEPENDS common/base common/memory node/types node/keyspace)
@@ -37,6 +34,9 @@ holdfast_library(node/strict DEPENDS common/base common/time common/quorum commo
 # role/ is pure: whether this node is a primary or a replica, and what may change that.
 holdfast_library(node/role DEPENDS common/base common/time common/quorum common/resp common/hello node/replication
                  node/strict)
+holdfast_library(node/cluster/role DEPENDS node/cluster/core node/cluster/routing node/replication node/role)
+holdfast_library(node/cluster DEPENDS node/cluster/slots node/cluster/wire node/cluster/core node/cluster/routing
+                 node/cluster/role)
 # proxy/ is pure: what a node remembers for the clients of proxies. links/, further down, serves them.
 holdfast_library(node/proxy DEPENDS common/time common/quorum common/link)
 holdfast_library(node/transactions DEPENDS common/memory common/time node/keyspace)
