@@ -27,7 +27,7 @@ TEST_F(AMember, VotesOnceInAnEpochAndSavesThatFirst) {
   EXPECT_TRUE(std::ranges::none_of(voted.sends, [](const Effect& e) { return std::holds_alternative<SendBytes>(e); }));
   EXPECT_EQ(sent(voted), std::vector{MessageType::vote});
   EXPECT_TRUE(sent(hear(vote_request(6))).empty());
-  EXPECT_TRUE(sent(hear(vote_request(5))).empty());
+  EXPECT_EQ(sent(hear(vote_request(5))), std::vector{MessageType::ping});  // it shows the later epoch
 }
 
 TEST_F(AMember, RemembersItsVoteOverARestart) {
