@@ -24,6 +24,11 @@ def ask(member: Member, *arguments: object) -> object:
         return client.execute_command("SENTINEL", *arguments)
 
 
+def known_replicas(member: Member) -> list[dict]:
+    with member.sentinel.client() as client:
+        return client.sentinel_slaves(NAME)
+
+
 def edit(member: Member, role: str, pattern: str, replacement: str = "", more: str = "") -> None:
     conf = member.volume / f"{role}.conf"
     conf.write_text(re.sub(pattern, replacement, conf.read_text(), flags=re.M) + more)
@@ -107,11 +112,14 @@ def test_a_listed_twin_does_not_stand_in_for_its_original(space: Workspace) -> N
 def test_a_follower_is_moved_to_the_new_primary_and_never_promoted(space: Workspace, case: str) -> None:
     group = JoinedGroup(space, strict=case == "strict", regenerate=False)
     old = group.start()
-    conf = f"replica-priority 1\nreplicaof 127.0.0.1 {old.node.port}\n"
+    host = "127.0.0.1" if case == "plain" else "localhost"
+    conf = f"replica-priority 1\nreplicaof {host} {old.node.port}\n"
     conf += {"strict": "strict-mode yes\n", "named": f"group-name {NAME}\n"}.get(case, "")
     follower = space.node("follower", conf=conf, kind="redis" if case == "redis" else None)
     poll(lambda: follower.info("replication")["master_link_status"] == "up", 20, "the follower is in sync")
     poll(lambda: all(member.state()["num-slaves"] == 3 for member in group.members), 20, "the sentinels know the follower")
+    poll(lambda: all(replica["master-link-status"] == "ok" for member in group.members for replica in known_replicas(member)), 20,
+         "the sentinels have seen the follower in sync")
     with pytest.raises(redis.ResponseError, match="not in group-members"):
         ask(old, "FAILOVER", NAME, "TO", "127.0.0.1", follower.port)
     if group.strict:

@@ -37,6 +37,27 @@ bool was_taken_out(const MonitoredPrimary& p, const Node& node) {
   return !p.follows_group(info) && epoch <= *p.config_epoch && !(node.was_primary && epoch < *p.config_epoch);
 }
 
+void remember_primary(JoinedGroup& joined, const Endpoint& address) {
+  std::vector<Endpoint>& primaries = joined.former_primaries;
+  if (std::ranges::find(primaries, address) != primaries.end()) return;
+  if (primaries.size() == kMaxFormerPrimaries) primaries.erase(primaries.begin());
+  primaries.push_back(address);
+}
+
+// A replica may know the primary by a host name or a virtual IP. The replication ID alone would not show that, because a
+// copy of the group has it too, and the primary's list alone may be out of date.
+void learn_addresses_of_primary(MonitoredPrimary& p) {
+  if (!p.has_primary()) return;
+  remember_primary(*p.joined, p.node->address);
+  for (auto& [address, replica] : p.replicas) {
+    const NodeInfo& info = replica->info;
+    if (!info.link_up || p.follows_group(info) || info.replication_id != p.node->info.replication_id) continue;
+    if (!is_listed_by_primary(p, *replica)) continue;
+    remember_primary(*p.joined, info.primary);
+    replica->info_wanted = true;  // so that its affiliation is judged again
+  }
+}
+
 }  // namespace
 
 void MemberSearch::contacted_by(const Step& step, const Endpoint& sentinel) {
@@ -76,10 +97,7 @@ std::set<Endpoint> MemberSearch::listed_nodes(const Step& step, const MonitoredP
 // loses its place only to a listed node.
 void MemberSearch::review_nodes(Step& step, MonitoredPrimary& p, std::span<const MemberReport> reports) {
   JoinedGroup& joined = *p.joined;
-  std::vector<Endpoint>& primaries = joined.former_primaries;
-  if (p.has_primary() && (primaries.empty() || primaries.back() != p.node->address))
-    primaries.push_back(p.node->address);
-  if (primaries.size() > kMaxFormerPrimaries) primaries.erase(primaries.begin());
+  learn_addresses_of_primary(p);
   const std::set<Endpoint> foreign = admission_.nodes_of_other_groups();
   joined.listed_nodes = listed_nodes(step, p, reports);
   for (const Endpoint& address : foreign) joined.listed_nodes.erase(address);
@@ -116,7 +134,8 @@ void MemberSearch::release_strangers(Step& step, MonitoredPrimary& p) {
     Node& replica = *(entry++)->second;
     if (!replica.command.up() || !replica.info_current || replica.hearsay) continue;
     const auto named = as_named_node(p, replica, step.now);
-    if (replica.is_follower ? !p.follows_group(replica.info) : was_taken_out(p, replica)) {
+    const bool may_follow = p.follows_group(replica.info) || is_listed_by_primary(p, replica);
+    if (replica.is_follower ? !may_follow : was_taken_out(p, replica)) {
       departures_.drop_node(step, p, replica, " #it is not a member, and does not follow the group");
     } else if (named && differ(named->group_id, p.group.id) && !is_listed_by_primary(p, replica)) {
       departures_.drop_node(step, p, replica, " #it does not have this group's ID");
@@ -198,6 +217,11 @@ bool MemberSearch::found_node(Step& step, MonitoredPrimary& p, Probe& probe, con
   if (is_second_address || p.node_at(node.address) != nullptr) return false;
   node.is_follower = !named || !p.joined->listed_nodes.contains(node.address);
   if (node.is_follower) {
+    // The primary has failed while this sentinel was down, so it cannot confirm the name by which a saved follower knows it.
+    const bool is_orphan =
+        named && node.info.role == Role::replica && !node.info.link_up && named->group_id == p.group.id;
+    if (is_orphan && has_met_saved_peer_ && !is_ip_address(node.info.primary.host))
+      remember_primary(*p.joined, node.info.primary);
     const bool may_be_member_elsewhere = named && node.info.member->identity.joined && node.info.priority != 0;
     return p.has_primary() && !may_be_member_elsewhere && p.follows_group(node.info) &&
            !p.has_other_group_id(node.info);
