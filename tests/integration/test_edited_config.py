@@ -1,4 +1,4 @@
-"""The rewrites that a handover causes keep an operator's edits, and do not make temporary settings permanent."""
+"""The rewrites that a handover causes keep an operator's edits."""
 
 import pytest
 
@@ -36,7 +36,7 @@ def test_restarting_the_primary_keeps_the_edits_of_all_files(space: Workspace, s
     for node in group.nodes:
         node.wait_log("CONFIG REWRITE executed")
         text = config_of(node)
-        assert "maxmemory 200mb" in text and "user gone" not in text and "slowlog" not in text
+        assert "maxmemory 200mb" in text and "user gone" not in text and "slowlog-max-len 7" in text
         assert ("replicaof" in text) == (node is not new)
     for sentinel in group.sentinels:
         sentinel.stop()

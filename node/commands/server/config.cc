@@ -23,12 +23,8 @@ void config_set(Call& call) {
   set ? call.reply.ok() : call.reply.error(set.error().text);
 }
 
-// Stopping a primary makes the sentinels send this command to every node. That must not make an operator's temporary
-// CONFIG SET or command line permanent, so a sentinel's rewrite saves only the role.
 void config_rewrite(Call& call) {
-  const bool from_sentinel = call.session.name.starts_with("sentinel-") && call.session.name.ends_with("-cmd");
-  ConfigControl& control = call.node.config_control();
-  const Result<> rewritten = from_sentinel ? control.rewrite_role() : control.rewrite();
+  const Result<> rewritten = call.node.config_control().rewrite();
   rewritten ? call.reply.ok() : call.reply.error(rewritten.error().text);
 }
 
