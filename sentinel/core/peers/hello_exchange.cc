@@ -5,6 +5,7 @@
 #include "common/base/ip_address.h"
 #include "sentinel/core/links/pacing.h"
 #include "sentinel/core/peers/twins.h"
+#include "sentinel/core/rules/adapter.h"
 
 namespace holdfast::sentinel {
 
@@ -100,6 +101,10 @@ std::optional<NewConfiguration> HelloExchange::hear(Step& step, std::string_view
   // not know are ours only if they are heard of at our own primary.
   if (!p->peers.contains(hello->run_id) && !p->knows(hello->primary) && through != p->node->address)
     return std::nullopt;
+  // This sentinel must not count its predecessor at the same address as a peer, which would raise the majority for good. A
+  // node repeats such old hellos when it catches up on the replication stream, but a serving primary never does.
+  const bool may_be_repeated = !through.host.empty() && (through != p->node->address || !is_serving(p->node->info));
+  if (may_be_repeated && !p->peers.contains(hello->run_id) && own_addresses_.contains(sender)) return std::nullopt;
   // In a joined group, only group-members adds a peer or changes its address.
   if (p->joined && !p->peers.contains(hello->run_id)) return std::nullopt;
   PeerView& view = p->joined ? p->peers.at(hello->run_id) : sender_of(step, *p, *hello);
