@@ -67,7 +67,8 @@ bool MonitoredPrimary::can_be_followed_by(const Node& replica) const {
 
 // If the primary has never answered, the other members show the group's mode.
 bool MonitoredPrimary::speaks_strict() const {
-  if (is_strict() || node->info.role) return is_strict() || node->info.strict;
+  if (is_strict()) return true;
+  if (node->info.role && !node->belongs_to_other_group) return node->info.strict.has_value();
   return std::ranges::any_of(
       replicas, [](const auto& entry) { return entry.second->info.strict && !entry.second->belongs_to_other_group; });
 }
@@ -413,8 +414,8 @@ bool MonitoredPrimary::quiet() const {
 }
 
 bool MonitoredPrimary::looks_sane(Instant now, const Timings& timings) const {
-  return !node->s_down && !o_down && node->role_reported == Role::primary && node->info_at &&
-         now - *node->info_at < 2 * timings.info_period;
+  return !node->s_down && !o_down && !node->belongs_to_other_group && node->role_reported == Role::primary &&
+         node->info_at && now - *node->info_at < 2 * timings.info_period;
 }
 
 }  // namespace holdfast::sentinel
