@@ -444,8 +444,11 @@ std::string Membership::info() const {
       text_of(describe()), state_.group ? state_.group->view() : "", state_.epoch, address_list(state_.members),
       name_of(guard_.hold()), address_list(holding));
   std::string watchers;
+  bool has_other_name = false;  // one is enough, and a node may be monitored under hundreds
   for (const auto& [connection, sentinel] : sentinels_.by_connection()) {
+    if (has_other_name && sentinel.name != state_.name) continue;
     if (env_.links.silence_of(connection).value_or(Nanos(0)) >= WatchingSentinels::kSilence) continue;
+    has_other_name |= sentinel.name != state_.name;
     watchers += fmt::format("{}{};{}", watchers.empty() ? "" : ",", escape_word(sentinel.id.view()),
                             escape_word(sentinel.name));
   }

@@ -29,8 +29,8 @@ bool has_backing(Step& step, MonitoredPrimary& p, Instant since) {
   const auto backers = std::ranges::count_if(p.peers, [&](const auto& entry) {
     return !entry.second.is_searching && ConfigurationSurvey::confirms(p, entry.second, since);
   });
-  // The quorum shows how many sentinels there are at least, even if none of them has been discovered.
-  const size_t sentinels = p.joined ? p.voters() : std::max<size_t>(p.voters(), p.settings.quorum);
+  // A quorum above one shows that there are other sentinels, even if none of them has been discovered.
+  const size_t sentinels = !p.joined && p.peers.empty() ? p.settings.quorum : p.voters();
   if (1 + static_cast<size_t>(backers) >= majority_of(sentinels)) return true;
   if (p.configurations_asked < since || step.due(p.configurations_asked + kAskForBackingAgain)) {
     ConfigurationSurvey::want(step, p);
