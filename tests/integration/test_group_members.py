@@ -6,7 +6,7 @@ from collections.abc import Iterator
 import pytest
 
 from harness import Group, Server, Workspace, poll
-from joined_group import JoinedGroup
+from joined_group import NAME, JoinedGroup
 
 KEYS = 100
 NO_FILES = 'save ""\nrepl-diskless-sync-delay 0\n'
@@ -118,6 +118,10 @@ def test_a_joined_primary_with_older_files_waits_for_late_replicas(space: Worksp
     for member in replicas:
         poll(lambda node=member.node: not any(node.info()[f"aof_rewrite_{state}"] for state in ("scheduled", "in_progress")), 20,
              "the replica's AOF is complete")
+    for member in group.members:
+        with member.sentinel.client() as client:
+            poll(lambda client=client: all(each["master-link-status"] == "ok" for each in client.sentinel_slaves(NAME)), 20,
+                 "the sentinel has seen both replicas in sync")
     sizes = {path: path.stat().st_size for path in primary.volume.rglob("*.incr.aof")}
     group.write(primary, [f"key:{i}" for i in range(KEYS)])
     for role in roles:

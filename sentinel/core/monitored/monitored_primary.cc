@@ -16,6 +16,26 @@ constexpr Millis kLinkLossGrain{2000};  // replicas tell in whole seconds since 
 constexpr int kLongestChain = 8;        // of replicas that follow each other
 constexpr Millis kSameFor{600000};      // then it is looked again whether an address leads to the same process
 
+// Returns whether the primary has lost the group's ID or has never replied. The histories and marks that this sentinel
+// has seen may then come from a rebuilt host, so only the group ID shows who has the group's data.
+bool has_no_reference(const MonitoredPrimary& p) {
+  const NodeInfo& primary = p.node->info;
+  return p.group.id && !p.joined && !group_id_of(primary) && (primary.member || !primary.role);
+}
+
+// Returns a member that has the group's data, or may have it, if this node has started over without that data.
+const Node* survivor_beside(const MonitoredPrimary& p, const Node& node) {
+  const NodeInfo& info = node.info;
+  if (!has_no_reference(p) || p.group.is_cache || !info.member || group_id_of(info)) return nullptr;
+  if (&node == p.node.get() && info.role == Role::primary) return nullptr;  // its standing decides
+  for (const auto& [address, other] : p.replicas) {
+    const bool has_data = group_id_of(other->info) == p.group.id && other->info.keys > 0 &&
+                          !history_of(other->info).related_to(history_of(info));
+    if (has_data || (other->hearsay && !other->info_at)) return other.get();
+  }
+  return nullptr;
+}
+
 }  // namespace
 
 std::string_view name_of(FailoverState state) {
@@ -210,6 +230,10 @@ Place MonitoredPrimary::place_of(const Node& replica) const {
   const NodeInfo& info = replica.info;
   if (has_other_group_id(info)) return Place::foreign;
   const Place place = lineage.place(info);
+  if (place < Place::empty && survivor_beside(*this, replica) != nullptr) return Place::empty;
+  if (place == Place::foreign && has_no_reference(*this) && group_id_of(info) && !replica.belongs_to_other_group) {
+    return Place::older;
+  }
   const bool has_copied =
       (follows_primary(replica) && info.link_up) || info.replication_id == node->info.replication_id;
   if (place == Place::foreign && tenure.standing == Standing::emptied && has_copied) return Place::empty;
@@ -220,7 +244,7 @@ Place MonitoredPrimary::place_of(const Node& replica) const {
 }
 
 bool MonitoredPrimary::may_promote(const Node& replica) const {
-  return !replica.is_follower && place_of(replica) != Place::foreign;
+  return !replica.is_follower && place_of(replica) != Place::foreign && survivor_beside(*this, replica) == nullptr;
 }
 
 bool MonitoredPrimary::may_promote_now(const Node& replica, Instant now, const Timings& timings) const {
@@ -237,6 +261,9 @@ bool MonitoredPrimary::may_promote_now(const Node& replica, Instant now, const T
 std::optional<Lack> MonitoredPrimary::lack_of(const Node& replica, const Timings& timings) const {
   if (settings.newest_data_timeout == Millis(0) || replica.promoted_by_hand || !replica.info_at) return std::nullopt;
   if (joined && joined->primary_has_left) return std::nullopt;
+  if (const Node* survivor = survivor_beside(*this, replica)) {
+    return Lack{.bytes = {}, .keys = replica.info.keys, .newest_keys = survivor->info.keys, .has_none = true};
+  }
   if (auto lack = lack_by_marks(replica, timings)) return lack;
   // This sentinel has never seen the primary serve, and the replica has not reached it since its own start.
   const NodeInfo& info = replica.info;
@@ -264,6 +291,7 @@ std::optional<Lack> MonitoredPrimary::lack_by_marks(const Node& replica, const T
 }
 
 const Node& MonitoredPrimary::holder_for(const Node& replica) const {
+  if (const Node* survivor = survivor_beside(*this, replica)) return *survivor;
   const Node* holder = node.get();
   for (const auto& [address, other] : replicas) {
     if (other.get() != &replica && reached_by(*other) > reached_by(*holder)) holder = other.get();
@@ -274,6 +302,7 @@ const Node& MonitoredPrimary::holder_for(const Node& replica) const {
 // The primary has all that it was seen to have, unless it has lost or replaced its data since.
 size_t MonitoredPrimary::reached_by(const Node& any) const {
   const NodeInfo& info = any.info;
+  if (survivor_beside(*this, any) != nullptr) return 0;
   if (any.info_at && !info.replication_id) return data.count();  // what is not known keeps nobody out
   const bool has_copied = info.role == Role::replica && info.link_up;
   // A planted backup supersedes the writes of its branch, but does not have them.

@@ -31,12 +31,14 @@ void ask_by_hearsay(Step& step, MonitoredPrimary& p, const Endpoint& given, cons
   p.replicas.emplace(address, new_node(address, step.now)).first->second->hearsay = true;
 }
 
-// A primary that has lost its state file knows no members, but a peer that has kept its own files does.
+// A primary that is down or has lost its state file reports no members, but a peer that has kept its files does.
 void learn_members_from_peers(Step& step, MonitoredPrimary& p) {
-  if (!p.node->info_current) return;
+  if (!p.node->info_current && !p.node->s_down) return;
+  const NodeInfo& primary = p.node->info;
+  const bool is_needed = primary.role ? primary.member && !group_id_of(primary) : !p.group.knows_members;
   for (auto& [id, view] : p.peers) {
     const std::vector<Endpoint> reported = std::exchange(view.replicas_to_ask, {});
-    if (p.joined || !p.node->info.member || group_id_of(p.node->info)) continue;
+    if (p.joined || !is_needed) continue;
     for (const Endpoint& address : reported) {
       if (!p.forgotten.contains(address)) ask_by_hearsay(step, p, address, view.peer->address);
     }

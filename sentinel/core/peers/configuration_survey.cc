@@ -89,10 +89,12 @@ std::optional<NewConfiguration> ConfigurationSurvey::answered(Step& step, const 
   }
   // A peer without the primary's run ID has not reached it yet.
   view.is_searching = find_field(replies[0], "searching") || find_field(replies[0], "runid") == std::string_view();
-  if (same_configuration) view.replicas_to_ask = parse_addresses(field_of(replies[0], "group-replicas"));
-  view.group_id = same_configuration ? RunId::parse(field_of(replies[0], "group-id")) : std::nullopt;
-  if (!p->group.id && view.group_id && !p->group.joined) {
-    p->take_group_id(*view.group_id);
+  const bool is_up_to_date = same_configuration || view.answered_config_epoch > *p->config_epoch;
+  if (is_up_to_date) view.replicas_to_ask = parse_addresses(field_of(replies[0], "group-replicas"));
+  const std::optional<RunId> group_id = RunId::parse(field_of(replies[0], "group-id"));
+  view.group_id = same_configuration ? group_id : std::nullopt;
+  if (!p->group.id && group_id && is_up_to_date && !p->group.joined) {
+    p->take_group_id(*group_id);
     step.keep_data(*p);
   }
   if (view.answered_config_epoch <= *p->config_epoch) return std::nullopt;

@@ -101,6 +101,25 @@ TEST_F(NewSentinel, WaitsForAReplicaThatOnlyAPeerKnows) {
   EXPECT_TRUE(noticed("+reboot-empty"));
 }
 
+TEST_F(NewSentinel, PromotesTheSurvivorInsteadOfTheRebuiltNodeThatThePrimaryFollows) {
+  run_wiped_primary();
+  run_node(kReplica2, "holding");
+  server(kReplica2).follows = kReplica1;
+  identity = {};
+  run_node(kReplica1, "replica");
+  server(kReplica1).keys = 0;
+  start();
+  meet_peer();
+  peer_fields = {"group-id", id('9').str(), "group-replicas", "10.0.0.1:6379,10.0.0.3:6379"};
+  server(kPeer1).configured = {.address = kReplica1, .epoch = 1};
+  server(kPeer1).answer = [](const Request& request) {
+    return ballot(true, request.candidate.value_or(id('b')), request.candidate ? request.epoch.value : 0);
+  };
+  server(kPrimary).replicas = {kReplica1};
+  EXPECT_TRUE(run_until([&] { return noticed("+selected-slave"); }, 30s));
+  EXPECT_TRUE(noticed("+selected-slave slave 10.0.0.3"));
+}
+
 TEST_F(NewSentinel, DoesNotContactTheMembersOfAnotherName) {
   identity.name = "former";
   for (const Endpoint& node : {kPrimary, kReplica1}) run_node(node, "primary", kAllMembers);
