@@ -218,6 +218,7 @@ void Membership::leave_group() {
   state_.name.clear();
   state_.epoch = 0;
   state_.members.clear();
+  is_listed_ = false;
 }
 
 // Sentinels leave the epoch and the members alone while a node has another name than theirs, because two sets of them

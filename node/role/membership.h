@@ -52,8 +52,10 @@ class Membership final : public SourceJudge {
 
   // --- The group.
   bool joined() const { return !env_.config.group_name.empty(); }
-  // Returns whether this replica follows a joined group without having group-name. Such a replica does not vote.
-  bool is_follower() const { return !joined() && source_.identity && source_.identity->joined; }
+  // Returns whether this replica follows a joined group without being a member. Such a replica does not vote. During a
+  // conversion, a member without group-name finds itself in the sentinels' list, which omits followers.
+  bool is_follower() const { return !joined() && !is_listed_ && source_.identity && source_.identity->joined; }
+  void set_listed(bool is_listed) { is_listed_ = is_listed; }
   Result<> obey(const GroupOrder& order);
   Result<> check_group(const std::optional<RunId>& group) const;  // fails for an order that is meant for another group
   void leave_group();
@@ -114,6 +116,7 @@ class Membership final : public SourceJudge {
   std::optional<RunId> cluster_node_, claim_;
   bool loaded_ = false, catching_up_ = false;
   bool restoring_ = false;
+  bool is_listed_ = false;
   Instant counted_until_;
   std::optional<Instant> other_name_since_;  // since when no hello has had the group's name
 

@@ -22,6 +22,7 @@ void RoleMachine::start(const std::optional<Endpoint>& primary) {
   // A cloned volume must not lead the sentinels of another site to this group.
   const bool is_in_place =
       std::ranges::any_of(before.members, [this](const Endpoint& member) { return is_this_node(member); });
+  membership_.set_listed(is_in_place);
   if (!is_in_place) membership_.forget_members();
   // Nor must its `replicaof` line replace the copied data with that group's, or add a voter that is not in group-members.
   const bool needs_admission =

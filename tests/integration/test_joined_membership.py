@@ -208,7 +208,10 @@ def test_a_classic_group_is_converted_without_losing_a_write(space: Workspace, s
                 member.node.stop()
                 edit(member, "node", r"^replicaof .*\n", more=lines)
                 member.start(["node"])
-                group.wait_settled()
+                if group.wait_settled() is primary and fails_over:
+                    poll(lambda m=member: ask(m, "FAILOVER", NAME, "TO", *m.node.address), 20, "the failover is accepted")
+                    poll(lambda m=member: group.wait_settled() is m, 30, "the converted node is the primary")
+                    assert not strict or all(each.replication()["strict_votes"] == 1 for each in group.members)
         finally:
             done.set()
     acknowledged, primary = writer.result(), group.wait_settled()

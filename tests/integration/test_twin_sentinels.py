@@ -9,8 +9,8 @@ from harness import Workspace, poll
 pytestmark = pytest.mark.ours
 
 
-@pytest.mark.parametrize("strict", [pytest.param(False, marks=pytest.mark.long), True])
-def test_a_copy_abstains_until_it_has_its_own_id(space: Workspace, strict: bool) -> None:
+@pytest.mark.parametrize("strict, remedy", [(True, "new ID"), pytest.param(False, "restart", marks=pytest.mark.long)])
+def test_a_copy_abstains_until_an_operator_steps_in(space: Workspace, strict: bool, remedy: str) -> None:
     primary = space.node("primary", "appendonly yes\n" + "strict-mode yes\n" * strict)
     conf = f"sentinel monitor shop 127.0.0.1 {primary.port} 2\nsentinel down-after-milliseconds shop 3000\n"
     original, peer, _ = sentinels = [space.sentinel(name, conf) for name in ("original", "peer", "third")]
@@ -27,6 +27,7 @@ def test_a_copy_abstains_until_it_has_its_own_id(space: Workspace, strict: bool)
     assert "+sentinel-address-switch" not in peer.log()
     copy.stop()
     path = copy.folder / "copy.conf"
-    path.write_text(re.sub(r"(?m)^sentinel myid .*\n", "", path.read_text()))
+    if remedy == "new ID":
+        path.write_text(re.sub(r"(?m)^sentinel myid .*\n", "", path.read_text()))
     space.sentinel("copy", port=copy.port)
-    poll(lambda: "3 usable" in peer.cli("SENTINEL", "CKQUORUM", "shop"), 20, "the copy counts under its own ID")
+    poll(lambda: "3 usable" in peer.cli("SENTINEL", "CKQUORUM", "shop"), 20, "the copy counts as a voter")

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "sentinel/core/joining/presence.h"
+#include "sentinel/core/observation/hearsay.h"
 #include "sentinel/core/observation/node_observer.h"
 #include "sentinel/core/rules/adapter.h"
 
@@ -29,12 +30,20 @@ Millis probe_period(const MonitoredPrimary& p) { return is_complete(p) ? kProbeW
 
 // A node without group-name is a member only while the group is being converted. If it replicates from elsewhere, or is a
 // primary that no sentinel has promoted, an operator has taken it out of the group.
-bool was_taken_out(const MonitoredPrimary& p, const Node& node) {
+bool was_taken_out(const Step& step, const MonitoredPrimary& p, const Node& node) {
   const NodeInfo& info = node.info;
-  if (!info.member || info.member->identity.joined || !p.has_primary() || p.successor() == &node) return false;
+  if (!info.member || info.member->identity.joined || p.follows_group(info)) return false;
+  if (is_supervised_by_others(step, p, *info.member)) return true;
+  if (!p.has_primary() || p.successor() == &node) return false;
   if (p.is_strict() && info.strict && p.strict->record->has_voter(info.strict->copy)) return false;
   const Epoch epoch{epoch_of(info)};
-  return !p.follows_group(info) && epoch <= *p.config_epoch && !(node.was_primary && epoch < *p.config_epoch);
+  const bool was_promoted = p.node_at(node.address) == &node && epoch > *p.config_epoch;
+  return !was_promoted && !(node.was_primary && epoch < *p.config_epoch);
+}
+
+bool is_attached_to_primary(const MonitoredPrimary& p, const Node& node) {
+  const std::vector<Endpoint>& attached = p.node->info.replicas;
+  return !p.node->s_down && std::ranges::find(attached, node.address) != attached.end();
 }
 
 void remember_primary(JoinedGroup& joined, const Endpoint& address) {
@@ -52,7 +61,7 @@ void learn_addresses_of_primary(MonitoredPrimary& p) {
   for (auto& [address, replica] : p.replicas) {
     const NodeInfo& info = replica->info;
     if (!info.link_up || p.follows_group(info) || info.replication_id != p.node->info.replication_id) continue;
-    if (!is_listed_by_primary(p, *replica)) continue;
+    if (!is_attached_to_primary(p, *replica)) continue;
     remember_primary(*p.joined, info.primary);
     replica->info_wanted = true;  // so that its affiliation is judged again
   }
@@ -134,8 +143,8 @@ void MemberSearch::release_strangers(Step& step, MonitoredPrimary& p) {
     Node& replica = *(entry++)->second;
     if (!replica.command.up() || !replica.info_current || replica.hearsay) continue;
     const auto named = as_named_node(p, replica, step.now);
-    const bool may_follow = p.follows_group(replica.info) || is_listed_by_primary(p, replica);
-    if (replica.is_follower ? !may_follow : was_taken_out(p, replica)) {
+    const bool may_follow = p.follows_group(replica.info) || is_attached_to_primary(p, replica);
+    if (replica.is_follower ? !may_follow : was_taken_out(step, p, replica)) {
       departures_.drop_node(step, p, replica, " #it is not a member, and does not follow the group");
     } else if (named && differ(named->group_id, p.group.id) && !is_listed_by_primary(p, replica)) {
       departures_.drop_node(step, p, replica, " #it does not have this group's ID");
@@ -226,7 +235,7 @@ bool MemberSearch::found_node(Step& step, MonitoredPrimary& p, Probe& probe, con
     return p.has_primary() && !may_be_member_elsewhere && p.follows_group(node.info) &&
            !p.has_other_group_id(node.info);
   }
-  return (!named->group_id || named->group_id == p.group.id) && !was_taken_out(p, node);
+  return (!named->group_id || named->group_id == p.group.id) && !was_taken_out(step, p, node);
 }
 
 Node& MemberSearch::admit(Step& step, MonitoredPrimary& p, const Probe& probe) {

@@ -60,13 +60,6 @@ bool replicates_with_group(const Step& step, const MonitoredPrimary& p, const No
          std::ranges::find(primary.replicas, node.address) != primary.replicas.end();
 }
 
-bool is_supervised_by_others(const Step& step, const MonitoredPrimary& p, const MemberInfo& member) {
-  const auto is_ours = [&](const MemberInfo::Watcher& watcher) {
-    return watcher.name == p.name && (watcher.id == step.setup.run_id || p.peers.contains(watcher.id));
-  };
-  return !member.watchers.empty() && std::ranges::none_of(member.watchers, is_ours);
-}
-
 // Returns whether the node's group has continued without any of the members that this sentinel knows.
 bool has_parted_from_us(Step& step, const MonitoredPrimary& p, const Node& node) {
   if (node.info.role == Role::replica && p.group.rejected.contains(node.info.primary)) return true;
@@ -104,6 +97,13 @@ bool judge_hearsay(Step& step, MonitoredPrimary& p, Node& node) {
 }
 
 }  // namespace
+
+bool is_supervised_by_others(const Step& step, const MonitoredPrimary& p, const MemberInfo& member) {
+  const auto is_ours = [&](const MemberInfo::Watcher& watcher) {
+    return watcher.name == p.name && (watcher.id == step.setup.run_id || p.peers.contains(watcher.id));
+  };
+  return !member.watchers.empty() && std::ranges::none_of(member.watchers, is_ours);
+}
 
 void learn_members(Step& step, MonitoredPrimary& p, const Node& node) {
   if (!node.info.member || node.belongs_to_other_group) return;

@@ -18,4 +18,7 @@ bool proves_membership(Step& step, const MonitoredPrimary& p, const Node& node);
 // Accepts the nodes that have proved it, drops those that cannot, and begins to ask those that peers have reported.
 void check_hearsay(Step& step, MonitoredPrimary& p, Connections& connections);
 
+// Returns whether sentinels watch the node, and none of them is this one or a peer for this group.
+bool is_supervised_by_others(const Step& step, const MonitoredPrimary& p, const MemberInfo& member);
+
 }  // namespace holdfast::sentinel

@@ -52,7 +52,9 @@ void report_twin(Step& step, const MonitoredPrimary& p, const Endpoint& address)
 }
 
 std::string twin_text(const Endpoint& address) {
-  return fmt::format("the sentinel {} has the same ID; stop this sentinel, {}", address_text(address), kTwinRemedy);
+  return fmt::format(
+      "the sentinel {} has the same ID; if that one is gone for good, restart this one; otherwise stop this one, {}",
+      address_text(address), kTwinRemedy);
 }
 
 Result<> check_participation(const MonitoredPrimary& p) {
