@@ -302,7 +302,7 @@ void Membership::announce_replicas(const std::vector<ReplicaRow>& rows) {
 
 // Data that any member persists is worth more than an empty dataset, even if it is missing the last writes.
 void Membership::note_persistence_of(const Identity& member) {
-  if (member.cache || cluster_node_) return;
+  if (member.cache || cluster_node_ || (joined() && !member.joined)) return;
   if (is_cache()) state_.stale_up_to = -1;
   state_.others_persist = true;
 }

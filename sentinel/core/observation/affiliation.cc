@@ -122,7 +122,7 @@ bool is_cache_group(const MonitoredPrimary& p) {
   bool knows_all = primary.role && !p.node->belongs_to_other_group;
   if (knows_all && (!primary.member || !primary.member->identity.cache)) return false;
   for (const auto& [address, replica] : p.replicas) {
-    if (replica->belongs_to_other_group) continue;
+    if (replica->belongs_to_other_group || replica->is_follower) continue;
     const NodeInfo& info = replica->info;
     if (info.member ? !info.member->identity.cache : info.logs_writes) return false;
     knows_all &= info.role.has_value();

@@ -423,6 +423,19 @@ TEST_F(MembershipTest, AGroupIsACacheAgainOnlyWhenItsPersistentReplicaReturnsAsO
   EXPECT_FALSE(others_persist());
 }
 
+TEST_F(MembershipTest, ABackupReplicaOutsideAJoinedCacheDoesNotMakeItPersistent) {
+  config_.cache = true;
+  config_.group_name = "group";
+  leave_state(member(true));
+  start_as_primary();
+  for (const bool joined : {false, true}) {
+    (void)role_.greeted({kPeerConnection, kPeer},
+                        text_of(Identity{.run = id_of('9'), .name = "group", .joined = joined}));
+    role_.replicas_changed();
+    EXPECT_EQ(saved_state().value_or(MemberState()).others_persist, joined);
+  }
+}
+
 TEST_F(MembershipTest, TheSentinelsAreNotifiedOnceOfEachReplicaThatConnectsOrHolds) {
   start_as_primary();
   role_.replicas_changed();
