@@ -128,7 +128,8 @@ std::string GroupWorld::why_unsettled(const Group& group) const {
     if (group.strict && (!voters || !voters->record().has_voter(member.copy())))
       return fmt::format("n{} has no vote", host);
   }
-  if (voters && (voters->record() != voters->published() || voters->record().voters.size() > group.nodes.size())) {
+  if (voters && (voters->record() != voters->published() || voters->record().voters.size() > group.nodes.size() ||
+                 voters->record().keepers.size() > group.sentinels.size())) {
     return "the membership record is out of date";
   }
   for (const size_t host : group.sentinels) {

@@ -32,7 +32,7 @@ GroupWorld::Shape GroupWorld::draw_shape(uint64_t seed) {
   constexpr Persistence kChoices[] = {none, rdb, rdb, aof, aof, aof_always, aof_always};
   Shape shape{.strict = seed % 2 == 1, .joined = seed % 4 >= 2};
   shape.persistence = kChoices[random().below(std::size(kChoices))];
-  shape.down_after = between(1000, 5000);
+  shape.down_after = chance(0.7) ? Millis(5000) : between(1000, 4000);  // most of a history's cost is its pings
   shape.full_sync_delay = Seconds(chance(0.3) ? 2 : 0);
   shape.fast_down = chance(0.2);
   shape.guards_isolation = chance(0.2);
@@ -81,7 +81,9 @@ GroupWorld::Outcome GroupWorld::run() {
   if (events.empty()) return finish(outcome_);
   clients_write();
   found_group();
-  for (int i = 0; i < 2 && !failed(); ++i) run_event(events[random().below(events.size())]);
+  // After a failover, the config templates name another node than the primary.
+  if (!failed() && !shape_.joined && chance(0.4)) run_event({"fail_over", &GroupWorld::fail_over, true});
+  for (int left = chance(0.3) ? 2 : 1; left > 0 && !failed(); --left) run_event(events[random().below(events.size())]);
   Outcome outcome = finish(outcome_);
   if (outcome.failure) *outcome.failure += fmt::format(" [{}: {}]", outcome.kind, fmt::join(outcome.event_names, ", "));
   return outcome;

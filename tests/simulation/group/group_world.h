@@ -27,7 +27,7 @@ namespace holdfast::simulation {
 class GroupWorld final : public NodeWorld {
  public:
   struct Options {
-    std::string_view event{};  // if it is named, the history has only this event, or ends if the event does not apply
+    std::string_view event{};  // if it is named, the history draws only this event, or ends if the event does not apply
     Plant plant = nullptr;
   };
   struct Outcome : BasicOutcome {
