@@ -87,6 +87,20 @@ def test_an_unlisted_clone_joins_only_once_it_is_listed(space: Workspace) -> Non
     group.wait_settled()
 
 
+@long
+def test_a_primary_that_is_no_longer_listed_is_still_demoted(space: Workspace) -> None:
+    group = JoinedGroup(space, dns=True)
+    old = group.start()
+    group.members.remove(old)
+    group.members.append(Member(group, 3, *group.shared_ports))
+    group.members[-1].start()
+    poll(lambda: old.named() is None, 60, "the excluded sentinel names no primary")
+    old.node.pause()
+    group.wait_settled()
+    old.node.resume()
+    poll(lambda: old.replication()["role"] == "slave", 30, "the former primary is demoted")
+
+
 def test_a_listed_twin_does_not_stand_in_for_its_original(space: Workspace) -> None:
     group = JoinedGroup(space, regenerate=False)
     primary = group.start()

@@ -12,6 +12,7 @@ namespace holdfast::sentinel {
 
 namespace {
 
+constexpr size_t kMaxOutsiders = 4 * JoinOptions::kMaxSize;
 constexpr Millis kFirstLookUp{2000};     // after this, DNS counts as down
 constexpr Millis kAdmissionTakes{3000};  // a peer that has restarted has admitted us again by then
 
@@ -42,17 +43,19 @@ void Admission::review(Step& step, MonitoredPrimary& p) {
     return !p.peers.contains(entry.first) ||
            std::ranges::any_of(all, [&](const Applicant& each) { return each.report->process() == entry.second; });
   });
-  for (auto& [address, heard] : roll_call_.heard()) heard.is_admitted = heard.is_member = false;
+  for (auto& [address, heard] : roll_call_.heard()) {
+    heard.is_admitted = heard.is_member = false;
+    const auto outsider = outsiders_.find(heard.report.process());
+    if (heard.report.listing && outsider != outsiders_.end() && outsider->second.is_surplus)
+      heard.report.listing->seeks_vacancy = false;
+  }
   for (const Applicant& admitted : original_ ? std::vector<Applicant>() : admit_sentinels(terms, all)) {
     RollCall::Heard& heard = roll_call_.heard().at(admitted.address);
     heard.is_admitted = true;
     heard.is_member = admits(heard.report, process);
     processes_[heard.report.sentinel] = heard.report.process();
   }
-  // A sentinel that was refused has to ask again for a later vacancy, because it may have withdrawn by then.
-  for (auto& [address, heard] : roll_call_.heard()) {
-    if (!heard.is_admitted && heard.report.listing) heard.report.listing->seeks_vacancy = false;
-  }
+  note_surplus(step, p);
   for (const auto& [id, admitted] : processes_) own_.admitted.push_back(admitted);
   update_peers(step, p, all);
   note_exclusion(step, p, all);
@@ -69,6 +72,24 @@ std::vector<Applicant> Admission::applicants(const Step& step, const MonitoredPr
       all.push_back({address, &heard.report, heard.our_address, is_peer});
   }
   return all;
+}
+
+// A process that has run at the same time as all members has replaced none of them. It must not get a vacancy when one of
+// them stalls or fails later.
+void Admission::note_surplus(const Step& step, const MonitoredPrimary& p) {
+  if (outsiders_.size() > kMaxOutsiders) outsiders_.erase(outsiders_.begin());
+  for (const auto& [address, heard] : roll_call_.heard()) {
+    const RunId& process = heard.report.process();
+    const MemberReport* member = roll_call_.of(heard.report.sentinel);
+    if (heard.is_admitted || (member != nullptr && member->process() == process)) {
+      outsiders_.erase(process);
+      continue;
+    }
+    Outsider& outsider = outsiders_.try_emplace(process, Outsider{.since = step.now}).first->second;
+    if (outsider.is_surplus || process == own_.process) continue;
+    const size_t members = roll_call_.of_peers(p, step.now, outsider.since).size() + 1;
+    outsider.is_surplus = members >= std::max(p.joined->size, heard.report.group_size);
+  }
 }
 
 // A copy does not know the votes that the original has given since, so it stays out even when the original is down.
@@ -114,7 +135,8 @@ void Admission::update_peers(Step& step, MonitoredPrimary& p, std::span<const Ap
   refused_since_ = std::move(refused);
 }
 
-// A sentinel that has run beside the complete group is not a member that has moved, so it must not take the next vacancy.
+// A sentinel that the complete group keeps refusing abstains. It also stops seeking a vacancy, because a member that
+// restarts forgets whom it has refused.
 void Admission::note_exclusion(Step& step, MonitoredPrimary& p, std::span<const Applicant> applicants) {
   std::string& exclusion = p.joined->exclusion;
   if (original_) {

@@ -30,6 +30,12 @@ class Admission {
   std::set<Endpoint> nodes_of_other_groups() const;
 
  private:
+  struct Outsider {
+    Instant since;
+    bool is_surplus = false;
+  };
+
+  void note_surplus(const Step& step, const MonitoredPrimary& p);
   std::vector<Applicant> applicants(const Step& step, const MonitoredPrimary& p) const;
   void notice_twins(Step& step, const MonitoredPrimary& p, std::span<const Applicant> applicants);
   void update_peers(Step& step, MonitoredPrimary& p, std::span<const Applicant> applicants);
@@ -43,6 +49,7 @@ class Admission {
   Instant started_at_;
   std::map<RunId, RunId> processes_;        // the admitted process of each sentinel ID
   std::map<RunId, Instant> refused_since_;  // peers that reply, but are not members any more
+  std::map<RunId, Outsider> outsiders_;     // the processes that were refused
   std::set<RunId> twins_;                   // the processes with our ID that have been reported
   std::optional<Endpoint> original_;        // the member of which this sentinel is a copy
   std::optional<Instant> surplus_since_;    // the group has been complete without this sentinel

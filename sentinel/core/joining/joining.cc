@@ -60,6 +60,8 @@ void Joining::begin(Step& step, MonitoredPrimary& p) {
 
 void Joining::look(Step& step, MonitoredPrimary& p) {
   admission_.review(step, p);
+  // An excluded sentinel hears of no further failover, so it starts over rather than send clients to a former primary.
+  if (!p.joined->exclusion.empty() && p.has_primary()) other_id_ = p.group.id;
   roll_call_.ask_peers(step, p);
   const std::vector<MemberReport> reports = roll_call_.of_peers(p, step.now);
   search_.review_nodes(step, p, reports);

@@ -28,7 +28,8 @@ class Joining {
   void begin(Step& step, MonitoredPrimary& p);
   // Does what is due. It must be the first part to look at the group.
   void look(Step& step, MonitoredPrimary& p);
-  // Returns the ID that the majority has, if the group has a different one. Everything that this sentinel knows about the
+  // Returns the ID that the majority has, if the group has a different one or has excluded this sentinel.
+  // Everything that this sentinel knows about the
   // group is void then, so the caller must recreate the group and call begin().
   std::optional<RunId> take_other_id() { return std::exchange(other_id_, std::nullopt); }
   // Returns whether a configuration from a hello or a survey may be adopted. Those carry no group ID.

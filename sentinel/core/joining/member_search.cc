@@ -18,6 +18,7 @@ constexpr Millis kProbeWhenComplete{2000};
 constexpr Millis kCallerLifetime{5000};
 constexpr Seconds kRememberedFor{600};  // a follower may start long after the members
 constexpr size_t kMaxFormerPrimaries = 64;
+constexpr size_t kMaxUnlistedPrimaries = 8;
 constexpr size_t kMaxCallers = 4 * JoinOptions::kMaxSize;
 // The sentinels of a node that has another group ID have this long to report that it is theirs.
 constexpr Millis kClaimWait{3000};
@@ -102,6 +103,26 @@ std::set<Endpoint> MemberSearch::listed_nodes(const Step& step, const MonitoredP
   return listed;
 }
 
+// A primary that is removed from group-members remains a member until it has been demoted, or it would go on taking writes.
+void MemberSearch::keep_unlisted_primaries(MonitoredPrimary& p) {
+  std::set<Endpoint>& listed = p.joined->listed_nodes;
+  const Node& primary = *p.node;
+  if (primary.info.member && !primary.s_down && !primary.belongs_to_other_group) {
+    unlisted_primaries_[primary.address] = primary.info.member->identity.run;
+  }
+  std::erase_if(unlisted_primaries_, [&](const auto& entry) {
+    const Probe* probe = probes_.at(entry.first);
+    const Node* node = probe != nullptr ? probe->node.get() : p.node_at(entry.first);
+    if (listed.contains(entry.first)) return true;
+    if (node == nullptr || !node->info.role) return false;
+    const bool still_leads =
+        node->info.role == Role::primary && node->info.member && node->info.member->identity.run == entry.second;
+    if (still_leads) listed.insert(entry.first);
+    return !still_leads;
+  });
+  if (unlisted_primaries_.size() > kMaxUnlistedPrimaries) unlisted_primaries_.erase(unlisted_primaries_.begin());
+}
+
 // Membership belongs to the process, because a node can have several addresses. DNS may omit a member for a while, so it
 // loses its place only to a listed node.
 void MemberSearch::review_nodes(Step& step, MonitoredPrimary& p, std::span<const MemberReport> reports) {
@@ -109,6 +130,7 @@ void MemberSearch::review_nodes(Step& step, MonitoredPrimary& p, std::span<const
   learn_addresses_of_primary(p);
   const std::set<Endpoint> foreign = admission_.nodes_of_other_groups();
   joined.listed_nodes = listed_nodes(step, p, reports);
+  keep_unlisted_primaries(p);
   for (const Endpoint& address : foreign) joined.listed_nodes.erase(address);
 
   std::set<RunId> members;
@@ -158,11 +180,13 @@ void MemberSearch::want_sentinels(const Step& step, MonitoredPrimary& p, std::sp
   std::erase_if(joined.saved_sentinels, [&](const KnownSentinel& saved) {
     const auto view = p.peers.find(saved.run_id);
     has_met_saved_peer_ |= view != p.peers.end() && view->second.peer->address == saved.address;
-    return view != p.peers.end() || joined.has_all_sentinels || names_.is_exhaustive(joined.size);
+    return view != p.peers.end() || joined.has_all_sentinels;
   });
   const Listing& own = admission_.listing();
   std::set<Endpoint> addresses(own.sentinels.begin(), own.sentinels.end());
-  for (const KnownSentinel& saved : joined.saved_sentinels) addresses.insert(saved.address);
+  for (const KnownSentinel& saved : joined.saved_sentinels) {
+    if (!names_.is_exhaustive(joined.size)) addresses.insert(saved.address);
+  }
   joined.unfound_sentinels = addresses;
   for (const auto& [id, view] : p.peers) joined.unfound_sentinels.erase(view.peer->address);
   std::erase_if(joined.unfound_sentinels, [&](const Endpoint& address) {
@@ -200,6 +224,7 @@ void MemberSearch::search(Step& step, MonitoredPrimary& p, std::span<const Membe
   want_sentinels(step, p, reports, wanted);
   for (const Endpoint& address : p.joined->listed_nodes) wanted[address] = Probe::Kind::node;
   for (const auto& [address, since] : remembered_) wanted.try_emplace(address, Probe::Kind::node);
+  for (const auto& [address, process] : unlisted_primaries_) wanted.try_emplace(address, Probe::Kind::node);
   wanted.erase(p.node->address);
   for (const auto& [address, replica] : p.replicas) wanted.erase(address);
   probes_.run(step, p, wanted, probe_period(p));

@@ -52,6 +52,7 @@ class MemberSearch {
 
  private:
   std::set<Endpoint> listed_nodes(const Step& step, const MonitoredPrimary& p, std::span<const MemberReport> reports);
+  void keep_unlisted_primaries(MonitoredPrimary& p);
   void release_strangers(Step& step, MonitoredPrimary& p);
   void want_sentinels(const Step& step, MonitoredPrimary& p, std::span<const MemberReport> reports,
                       Probes::Wanted& wanted);
@@ -64,6 +65,7 @@ class MemberSearch {
   Departures& departures_;
   std::map<Endpoint, Instant> remembered_;
   bool has_met_saved_peer_ = false;
+  std::map<Endpoint, RunId> unlisted_primaries_;  // their processes
   std::set<RunId> member_processes_;
   std::map<Endpoint, Instant> callers_;
 };
