@@ -109,8 +109,8 @@ def test_new_sentinels_wait_for_the_last_replica_with_the_data(space: Workspace)
     wait_until_all_have_the_keys([*nodes, survivor])
 
 
-@pytest.mark.parametrize("roles", [pytest.param(["node"], id="nodes"),
-                                   pytest.param(["sentinel", "node"], id="hosts", marks=pytest.mark.long)])
+@pytest.mark.parametrize("roles", [pytest.param(["node"], id="nodes", marks=pytest.mark.long),
+                                   pytest.param(["sentinel", "node"], id="hosts")])
 def test_a_joined_primary_with_older_files_waits_for_late_replicas(space: Workspace, roles: list[str]) -> None:
     group = JoinedGroup(space, down_after_ms=2000)
     primary = group.start()
