@@ -112,7 +112,7 @@ MUTATIONS = [
     Mutation("twin-is-fenced-as-the-voter", group("clone_replica"), "sentinel/core/rules/voter_claims.cc",
              "if (found == claims_.end() || found->second.owner == address) return std::nullopt;", "return std::nullopt;"),
     # Only a majority of sentinels that have looked for the members may discard data.
-    Mutation("one-new-sentinel-decides", group("rebuild_hosts"), "sentinel/core/peers/backing.cc",
+    Mutation("one-new-sentinel-decides", group("cut_power"), "sentinel/core/peers/backing.cc",
              "if (!step.due(end_of_search(p))) return false;", "return true;"),
     Mutation("stranger-decides-the-mode", group("rebuild_hosts"), "sentinel/core/monitored/monitored_primary.cc",
              "if (node->info.role && !node->belongs_to_other_group) return", "if (node->info.role) return"),

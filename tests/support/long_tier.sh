@@ -29,7 +29,7 @@ simulation-long              6  Runs 18,000 seeds of the sentinel simulator.
 simulation-long-asan        10  Runs 2,000 of those seeds under AddressSanitizer.
 cluster-simulation-long      4  Runs 12,500 seeds of the cluster simulator.
 strict-simulation-long       4  Runs 12,500 seeds of the strict simulator.
-group-simulation-long        2  Runs 25,000 seeds of the group simulator.
+group-simulation-long        4  Runs 12,500 seeds of the group simulator.
 replication-simulation-long  2  Runs 25,000 seeds of the replication simulator.
 mutations                    1  Checks that the simulators find planted bugs.
 snapshots-long               1  Compares 10,000 snapshots with a model.
@@ -130,7 +130,7 @@ run_step() {
     simulation-long-asan) simulate asan test_simulation 2000 ;;
     cluster-simulation-long) simulate release test_cluster_simulation 12500 ;;
     strict-simulation-long) simulate release test_strict_simulation 12500 ;;
-    group-simulation-long) simulate release test_group_simulation 25000 ;;
+    group-simulation-long) simulate release test_group_simulation 12500 ;;
     replication-simulation-long) simulate release test_replication_simulation 25000 ;;
     mutations)
       build release simulators

@@ -86,6 +86,21 @@ TEST_F(Discovery, ANewIdAtAKnownAddressReplaces) {
   EXPECT_TRUE(harness.noticed("+sentinel sentinel " + id('d').str()));
 }
 
+// A replica that catches up on the replication stream publishes old hellos again.
+TEST_F(Discovery, ItsOwnPredecessorIsNoPeer) {
+  harness.run_for(3s);
+  const auto link = std::ranges::find_if(
+      harness.links, [](const auto& open) { return open.second == std::pair(kReplica1, LinkKind::pubsub); });
+  ASSERT_NE(link, harness.links.end());
+  const LinkId through_replica = link->first;
+  const Endpoint own_address{"10.9.9.9", 26379};
+  harness.perform(
+      harness.core.hello_on_link(through_replica, hello(own_address, id('d'), 4, kPrimary, 0), harness.now));
+  EXPECT_EQ(peers(), 2u);
+  harness.perform(harness.core.hello_on_link(through_replica, hello(kNew, id('e'), 4, kPrimary, 0), harness.now));
+  EXPECT_EQ(peers(), 3u);
+}
+
 TEST_F(Discovery, AdoptsANewerEpoch) {
   hear(hello(kPeer1, id('b'), 12, kPrimary, 0));
   EXPECT_EQ(harness.core.current_epoch(), Epoch{12});
