@@ -153,7 +153,7 @@ Result<std::string> rewrite_config(const Sources& sources, const Registry& regis
     // The next start would refuse `replicaof` in cluster mode, and `user` lines beside an ACL file.
     if (subject == kRoleOption) return !edited.contains("cluster-enabled");
     if (subject.starts_with(user_key("")) && edited.contains("aclfile")) return false;
-    return scope != RewriteScope::role && !edited.contains(subject);
+    return !edited.contains(subject);
   };
   const std::vector<Directive> directives = read_directives(sources, registry, fs, Marks::ignore).directives;
   AllMentions before = mentions_in(directives, registry, sources.folder, fs);
@@ -166,7 +166,7 @@ Result<std::string> rewrite_config(const Sources& sources, const Registry& regis
     if (!plan.keep) replaced.insert(option.get());
     for (OwnedLine& line : plan.lines) wanted.push_back(std::move(line));
   }
-  if (users && scope != RewriteScope::role) {
+  if (users) {
     for (OwnedLine& line : users(users_elsewhere(directives))) {
       if (is_saved(subject_of_line(line.text, registry))) wanted.push_back(std::move(line));
     }
@@ -207,9 +207,6 @@ Result<> rewrite_config_file(FileSystem& fs, const std::string& path, const Regi
   if (path.empty()) return fail("ERR The server is running without a config file");
   auto original = read_text_file(fs, path);
   if (!original && original.error().code != ENOENT) return rewriting_failed(original.error());
-  // If the file has been lost, the role alone would not be a usable configuration.
-  const bool is_lost = trim(original.value_or("")).empty() && !trim(others.file).empty();
-  if (is_lost && scope == RewriteScope::role) scope = RewriteScope::changed;
   others.file = original ? *std::move(original) : std::string();
   Subjects edited;
   for (const auto& [subject, edit] : tracker != nullptr ? tracker->find(others.file) : Edits()) edited.insert(subject);

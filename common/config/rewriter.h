@@ -41,9 +41,8 @@ using KeyOf = std::function<std::optional<std::string>(const Words& words)>;
 // unbalanced quotes stays. Marks of overruled lines stay only if they are wanted.
 std::string rewrite_text(std::string_view original, const KeyOf& key_of, std::span<const OwnedLine> wanted);
 
-// Which options a rewrite writes: those that the file has or that differ from their defaults, every one, or only
-// `replicaof`.
-enum class RewriteScope : uint8_t { changed, all, role };
+// Which options a rewrite writes: those that the file has or that differ from their defaults, or every one.
+enum class RewriteScope : uint8_t { changed, all };
 
 // Returns the `user` lines for the file, with keys of user_key(), given those that stand elsewhere. If null, the file's
 // lines stay.

@@ -9,7 +9,6 @@
 // EPROTO says that somebody is there, with whom this link cannot speak: TLS fails, or what comes is not RESP.
 //
 // Built for thousands of mostly silent links: one recv reads what has arrived, into a buffer that all links share.
-// Needs an io_context as Stream does.
 #pragma once
 
 #include <boost/asio/io_context.hpp>

@@ -92,8 +92,7 @@ class ConfigControl {
   // Returns whether the option's value is secret. An unknown option counts as secret, since it may be misspelt.
   virtual bool sensitive(std::string_view name) const = 0;
   virtual Result<> rewrite() = 0;
-  virtual Result<> rewrite_all() = 0;   // with every option, those at their defaults too
-  virtual Result<> rewrite_role() = 0;  // only `replicaof`
+  virtual Result<> rewrite_all() = 0;  // with every option, those at their defaults too
 };
 
 }  // namespace holdfast::node

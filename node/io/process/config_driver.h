@@ -37,7 +37,6 @@ class ConfigDriver final : public ConfigControl {
   bool sensitive(std::string_view name) const override;
   Result<> rewrite() override { return rewrite(config::RewriteScope::changed); }
   Result<> rewrite_all() override { return rewrite(config::RewriteScope::all); }
-  Result<> rewrite_role() override { return rewrite(config::RewriteScope::role); }
 
  private:
   Result<> rewrite(config::RewriteScope scope);

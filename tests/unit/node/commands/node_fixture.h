@@ -187,7 +187,6 @@ class FakeConfig final : public ConfigControl {
   }
   bool sensitive(std::string_view name) const override { return name != "maxmemory"; }
   Result<> rewrite() override { return fail("ERR The server is running without a config file"); }
-  Result<> rewrite_role() override { return {}; }
   Result<> rewrite_all() override { return {}; }
 };
 

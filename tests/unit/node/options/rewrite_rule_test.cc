@@ -299,7 +299,7 @@ TEST_P(EditedInclude, ALaterConfigSetWinsOverAnEdit) {
   edit("maxmemory 200\n");
   set("maxmemory", "100");
   rewrite();
-  rewrite(config::RewriteScope::role);
+  rewrite();
   restart();
   EXPECT_EQ(get("maxmemory"), "100");
 }
@@ -308,7 +308,7 @@ TEST_P(EditedInclude, TheRoleWinsOverAnEdit) {
   edit("");
   restart();
   edit("slaveof 10.0.0.1 1\n");
-  rewrite(config::RewriteScope::role);
+  rewrite();
   restart();
   EXPECT_FALSE(run->options.replicaof);
 }
@@ -335,18 +335,6 @@ TEST_P(EditedInclude, EditsOfTheMainFileOutlastRepeatedRewrites) {
   EXPECT_EQ(get("requirepass"), "new");
 }
 
-TEST_P(EditedInclude, ASentinelsRewriteSavesOnlyTheRole) {
-  edit("");
-  restart();
-  set("maxmemory", "150");
-  run->options.replicaof = Endpoint{"10.0.0.1", 1};
-  rewrite(config::RewriteScope::role);
-  EXPECT_TRUE(fs.content(kFile).ends_with("REWRITE\nreplicaof 10.0.0.1 1\n")) << fs.content(kFile);
-  rewrite();
-  restart();
-  EXPECT_EQ(get("maxmemory"), "150");
-}
-
 TEST_P(EditedInclude, NoLineIsAddedThatTheEditedFileWouldRefuse) {
   edit("");
   restart();
@@ -363,10 +351,10 @@ TEST_P(EditedInclude, AMissingOrBlankFileIsWrittenAgain) {
   fs.put(kFile, "requirepass secret\n");
   restart();
   fs.put(kFile, "\n");
-  rewrite(config::RewriteScope::role);
+  rewrite();
   restart();
   ASSERT_TRUE(fs.remove(kFile));
-  rewrite(config::RewriteScope::role);
+  rewrite();
   restart();
   EXPECT_EQ(get("requirepass"), "secret");
 }
