@@ -24,6 +24,13 @@ bool may_miss_voters(const MonitoredPrimary& p, const Node& node) {
   return live_keepers(p, record) < majority_of(record.keepers.size());
 }
 
+// A replica that attaches to the old primary around a failover would stay behind that node, and never become a candidate or
+// a voter. One that attaches later is part of a chain that an operator wants.
+bool may_have_unseen_replicas(const Step& step, const MonitoredPrimary& p, const Node& node) {
+  if (p.joined || !p.predecessor || p.predecessor->address != node.address) return false;
+  return node.info.role == Role::replica && step.now - node.role_reported_since < 2 * step.timings.info_period;
+}
+
 void ask_by_hearsay(Step& step, MonitoredPrimary& p, const Endpoint& given, const Endpoint& reporter) {
   if (!is_usable(given, step.globals)) return;
   const Endpoint address = step.known(given, reporter);
@@ -110,6 +117,11 @@ void learn_members(Step& step, MonitoredPrimary& p, const Node& node) {
   const auto ask = [&](const Endpoint& given) { ask_by_hearsay(step, p, given, node.address); };
   const MemberInfo& member = *node.info.member;
   if (&node == p.node.get()) std::ranges::for_each(member.holding_replicas, ask);
+  if (may_have_unseen_replicas(step, p, node)) {
+    for (const Endpoint& replica : node.info.replicas) {
+      if (!p.forgotten.contains(replica)) ask(replica);
+    }
+  }
   if (may_miss_voters(p, node)) {
     std::ranges::for_each(member.members, ask);
     if (node.info.role == Role::replica) ask(node.info.primary_as_called);

@@ -36,6 +36,14 @@ TEST(GroupSimulation, EveryGroupKeepsItsPromisesAndRecovers) {
   EXPECT_GT(switches, count);
 }
 
+// These events go wrong only in rare variants, which a short run of all events would seldom draw.
+TEST(GroupSimulation, ClonesFormerMembersAndRebuiltHostsDoNoHarm) {
+  for (const std::string_view event : {"clone_replica", "reuse_member", "rebuild_hosts"}) {
+    SCOPED_TRACE(event);
+    run_seeds(chosen_seeds(seed_count(2000) / 8), group_history({.event = event}));
+  }
+}
+
 TEST(GroupSimulation, OneSeedIsOneHistory) { expect_deterministic({1, 8}, group_history()); }
 
 struct GroupMistake {

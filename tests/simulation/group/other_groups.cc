@@ -71,8 +71,7 @@ void GroupWorld::clone_replica() {
   node(clone).disk() = node(original).disk();
   node(clone).disk().primary = node(primary_).address;
   if (node(clone).disk().aof) node(clone).disk().aof->crash(true);
-  const bool starts_late = chance(0.3);
-  for (const size_t host : starts_late ? Hosts{original} : shuffled({original, clone})) {
+  for (const size_t host : chance(0.3) ? Hosts{original} : shuffled({original, clone})) {
     start_host(host);
     run_for(between(0, 1000));
   }
@@ -88,19 +87,10 @@ void GroupWorld::clone_replica() {
   start_host(clone);
   run_for(shape_.down_after + between(1000, 4000));
   network().heal();
-  if (!shape_.joined && !starts_late) return;
+  if (!shape_.joined) return;
   run_for(Seconds(15));
-  if (shape_.joined) {  // the group has a fixed size
-    shut_down(clone);
-    std::erase(main_.nodes, clone);
-    return;
-  }
-  // As in Redis, the sentinels never learn of a node that has only followed a primary that they could not reach. It stays
-  // behind that node until an operator moves it.
-  const size_t successor = serving_node(main_).value_or(primary_);
-  if (successor == primary_ || node(clone).role().primary() != node(primary_).address) return;
-  shut_down(clone);
-  node(clone).disk().primary = node(successor).address;
+  shut_down(clone);  // the group has a fixed size
+  std::erase(main_.nodes, clone);
 }
 
 // A drill restores snapshots of all volumes on other hosts, whose group-members names only each other.
