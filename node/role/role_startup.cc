@@ -24,9 +24,15 @@ void RoleMachine::start(const std::optional<Endpoint>& primary) {
       std::ranges::any_of(before.members, [this](const Endpoint& member) { return is_this_node(member); });
   membership_.set_listed(is_in_place);
   if (!is_in_place) membership_.forget_members();
-  // Nor must its `replicaof` line replace the copied data with that group's, or add a voter that is not in group-members.
-  const bool needs_admission =
-      membership_.joined() && !is_in_place && env_.config.priority > 0 && (before.group || strict_.on());
+  // The sentinels search a listed host only at the default port, so a member that has left it must go to the primary.
+  constexpr uint16_t kDefaultMemberPort = 6379;
+  const bool has_changed_port =
+      before.end != MemberState::End::running && std::ranges::any_of(before.members, [this](const Endpoint& member) {
+        return member.port == kDefaultMemberPort && env_.links.listens_on(member.host);
+      });
+  // A clone's `replicaof` line must not replace the copied data with the original's, or add an unlisted voter.
+  const bool needs_admission = membership_.joined() && !is_in_place && !has_changed_port && env_.config.priority > 0 &&
+                               (before.group || strict_.on());
   if (primary && !needs_admission) return (void)transition({RoleState::replica, RoleCause::startup, *primary});
   if (primary) {
     env_.notice(

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "sentinel/core/joining/presence.h"
+#include "sentinel/core/monitored/strict_copies.h"
 #include "sentinel/core/observation/hearsay.h"
 #include "sentinel/core/observation/node_observer.h"
 #include "sentinel/core/rules/adapter.h"
@@ -100,6 +101,18 @@ std::set<Endpoint> MemberSearch::listed_nodes(const Step& step, const MonitoredP
     const auto self = std::ranges::find(report.sentinels, step.setup.run_id, &KnownSentinel::run_id);
     if (self != report.sentinels.end()) list(names_.nodes_beside(self->address, step.setup));
   }
+  // An entry without a port names a host. If nothing is at the default port, the host's node may have another one.
+  const auto list_by_host = [&](const Node& node) {
+    const Endpoint usual{node.address.host, MemberName().node_port};
+    if (!listed.contains(usual) || !node.info.member || node.info.priority == 0) return;
+    const Probe* probe = probes_.at(usual);
+    const Node* occupant = probe != nullptr ? probe->node.get() : p.node_at(usual);
+    const Identity& identity = node.info.member->identity;
+    const bool is_ours = identity.joined && identity.name == p.name && !differ(identity.group, p.group.id);
+    if (is_ours && (occupant == nullptr || !occupant->command.up())) listed.insert(node.address);
+  };
+  for_each_member(p, list_by_host);
+  for (const auto& [address, probe] : probes_) list_by_host(*probe.node);
   return listed;
 }
 
