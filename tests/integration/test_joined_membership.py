@@ -11,6 +11,7 @@ import pytest
 import redis
 
 from harness import Workspace, poll
+from hosts import Namespace, available
 from joined_group import NAME, JoinedGroup, Member
 
 pytestmark = pytest.mark.ours
@@ -99,6 +100,23 @@ def test_a_primary_that_is_no_longer_listed_is_still_demoted(space: Workspace) -
     group.wait_settled()
     old.node.resume()
     poll(lambda: old.replication()["role"] == "slave", 30, "the former primary is demoted")
+
+
+@long
+@pytest.mark.skipif(available() is not None, reason=str(available()))
+def test_a_member_may_leave_the_default_port(space: Workspace) -> None:
+    with contextlib.closing(Namespace()) as network, network:
+        group = JoinedGroup(space, dns=True, regenerate=False, strict=True)
+        group.shared_ports = (6379, group.shared_ports[1])
+        for member in group.members:
+            member.ports["node"] = 6379
+        moved = replicas_of(group, group.start())[0]
+        poll(lambda: f"{moved.host}:6379" in moved.replication()["group_members"], 20, "the node knows that it is a member")
+        moved.node.stop()
+        moved.ports["node"] = 6380
+        moved.start(["node"])
+        poll(lambda: ask(moved, "FAILOVER", NAME, "TO", *moved.node.address), 30, "the node is a candidate")
+        poll(lambda: group.wait_settled() is moved, 30, "it is the primary")
 
 
 def test_a_listed_twin_does_not_stand_in_for_its_original(space: Workspace) -> None:

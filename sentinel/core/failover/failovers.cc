@@ -68,6 +68,11 @@ void Failovers::reset(MonitoredPrimary& p, Instant now) {
 void Failovers::lead(Step& step, MonitoredPrimary& p) {
   if (p.abstains()) {
     if (p.failover->before_promotion()) abort_failover(step, p, Event::failover_abort_not_elected, Nanos(0));
+    // A twin may give promises under the same keeper ID, so this sentinel can only return as a new keeper.
+    if (p.is_strict() && p.strict->record->has_keeper(p.strict->keeper)) {
+      FailoverWriter::strict(p).keeper = new_keeper_id(step.setup.run_id, step.random);
+      step.save();
+    }
     return;
   }
   consider_election(step, p);

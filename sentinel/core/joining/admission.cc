@@ -92,8 +92,9 @@ void Admission::note_surplus(const Step& step, const MonitoredPrimary& p) {
   }
 }
 
-// A copy does not know the votes that the original has given since, so it stays out even when the original is down.
+// A copy does not know the votes that the original has given since, so it stays out while the original is listed.
 void Admission::notice_twins(Step& step, const MonitoredPrimary& p, std::span<const Applicant> applicants) {
+  if (original_ && std::ranges::find(own_.sentinels, *original_) == own_.sentinels.end()) original_.reset();
   std::set<RunId> twins;
   for (const Applicant& applicant : applicants) {
     const MemberReport& report = *applicant.report;

@@ -2,6 +2,8 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
+
 #include "sentinel/core/links/pacing.h"
 
 namespace holdfast::sentinel {
@@ -39,7 +41,11 @@ void judge_twin(Step& step, MonitoredPrimary& p) {
     twin.silent_from = step.now + Nanos(1);
     p.node->hello_sent = kLongAgo;  // a last hello lets the original report the twin too
   }
-  if (!twin.prevails && step.now - twin.heard_at > window) p.twin.reset();
+  // A twin that stays silent has been stopped, as after a move. But if both the primary and a peer are out of reach, it is
+  // more likely on their side of a partition.
+  const bool misses_peer = std::ranges::any_of(p.peers, [](const auto& entry) { return entry.second.s_down; });
+  if (twin.prevails && misses_peer && p.node->s_down) twin.heard_at = step.now;
+  if (step.due(twin.heard_at + window)) p.twin.reset();
 }
 
 void report_twin(Step& step, const MonitoredPrimary& p, const Endpoint& address) {
@@ -52,9 +58,8 @@ void report_twin(Step& step, const MonitoredPrimary& p, const Endpoint& address)
 }
 
 std::string twin_text(const Endpoint& address) {
-  return fmt::format(
-      "the sentinel {} has the same ID; if that one is gone for good, restart this one; otherwise stop this one, {}",
-      address_text(address), kTwinRemedy);
+  return fmt::format("the sentinel {} has the same ID; to run both, stop this one, {}", address_text(address),
+                     kTwinRemedy);
 }
 
 Result<> check_participation(const MonitoredPrimary& p) {

@@ -3,7 +3,7 @@
 //
 // Each peer connects to one address for each ID, and sends its hellos there. The twin that gets those of most peers
 // continues, and the other abstains. A twin that gets none also stops publishing, so that no peer switches to it when the
-// original is unreachable.
+// original is briefly unreachable. It takes over once the original has stayed silent, but never as the same keeper.
 #pragma once
 
 #include <string>

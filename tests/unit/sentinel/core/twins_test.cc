@@ -40,10 +40,11 @@ TEST_F(TwinSentinels, TheOneThatThePeersKnowContinues) {
   EXPECT_TRUE(harness.noticed("+switch-master"));
 }
 
-TEST_F(TwinSentinels, TheCopyAbstainsEvenAfterTheOriginalIsGone) {
+TEST_F(TwinSentinels, TheCopyAbstainsThroughoutAPartition) {
   run_beside_twin(0);
   const size_t hellos = harness.server(kPeer1).count(Request::Kind::publish_hello);
   harness.kill(kPrimary);
+  harness.kill(kPeer2);
   harness.run_for(Seconds(90));
   EXPECT_FALSE(harness.noticed("+try-failover"));
   EXPECT_FALSE(votes());
@@ -51,6 +52,14 @@ TEST_F(TwinSentinels, TheCopyAbstainsEvenAfterTheOriginalIsGone) {
   EXPECT_EQ(harness.server(kPeer1).count(Request::Kind::publish_hello), hellos);
   EXPECT_TRUE(harness.core.check_quorum("mymaster").error().text.contains("10.0.1.9:26379 has the same ID"));
   EXPECT_FALSE(harness.core.failover("mymaster", {}, harness.now).result);
+}
+
+TEST_F(TwinSentinels, TheCopyTakesOverOnceTheOriginalHasStayedSilent) {
+  run_beside_twin(0);
+  harness.run_for(Seconds(15));
+  EXPECT_FALSE(votes());
+  harness.run_for(Seconds(10));
+  EXPECT_TRUE(votes());
 }
 
 TEST_F(TwinSentinels, NeitherVotesWhileThePeersDisagree) {
