@@ -88,7 +88,10 @@ class Member final : public WireEnd, private node::RoleHost, private node::RoleL
   void abort_failover();
   void join(const RunId& group, uint64_t epoch, const RunId& branch);  // a sentinel's GROUP order
   void restore(const DataSet& backup);
-  void set_cache(bool cache) { config_.cache = cache; }
+  void set_cache(bool cache) {
+    config_.cache = cache;
+    kill_primary_link();  // the primary learns of it in the handshake
+  }
   void write_something(size_t commands, bool transaction, size_t padding);
   void pause_stream(Nanos duration);
   void ask_for_acks() override;

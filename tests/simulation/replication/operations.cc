@@ -129,15 +129,19 @@ void World::restore_a_backup() {
 
 // All replicas of a cache miss some writes, which may have deleted keys. Then its primary crashes.
 void World::crash_a_cache_with_stale_replicas() {
-  members_[primary_]->set_cache(true);
+  // A group is a cache only if no member persists its data.
+  const auto set_cache = [this](bool cache) {
+    for (size_t i = 0; i < count_; ++i) members_[i]->set_cache(configs_[i].cache = cache);
+    run_for(Seconds(3));
+  };
+  set_cache(true);
   isolate(primary_, true);
   members_[primary_]->write_something(5, false, 20);
   run_for(Seconds(4));
-  configs_[primary_].cache = true;
   restart_primary({.state = disks_[primary_].state});
   isolate(primary_, false);
   expect_everywhere(DataSet().digest(), "after a cache with stale replicas crashed");
-  members_[primary_]->set_cache(configs_[primary_].cache = false);
+  set_cache(false);
 }
 
 void World::operate() {
