@@ -73,7 +73,10 @@ MUTATIONS = [
              "} else if (!news.promised) {", "} else {"),
     Mutation("state-file-is-never-removed", STRICT, STRICT_MACHINE,
              "if (!wanted && !stays && now >= forget_again_ && !state_file_.forget()) forget_again_ = now + Seconds(1);",
-             "if (!wanted && !stays) synced_from_.reset();\n  if (!wanted && !stays && !list_) return;"),
+             "if (!wanted && !stays) synced_from_.reset();\n  if (!wanted && !stays && !list_) return;"),    Mutation("promotion-is-repeated-to-a-stranger", Simulator(STRICT.target, "*.APromotionIsNotRepeated*"),
+             "sentinel/core/failover/fencing.cc",
+             "node.belongs_to_other_group || step.due(failover.order_at", "step.due(failover.order_at"),
+
     Mutation("promotion-keeps-the-replicas", REPLICATION, ROLE_MACHINE,
              'env_.links.disconnect_replicas("the replication ID changed");', ""),
     Mutation("promotion-keeps-the-id", REPLICATION, ROLE_MACHINE,

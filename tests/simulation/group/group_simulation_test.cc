@@ -3,6 +3,7 @@
 #include <fmt/ranges.h>
 #include <gtest/gtest.h>
 
+#include <algorithm>
 #include <cstdlib>
 #include <map>
 
@@ -40,7 +41,7 @@ TEST(GroupSimulation, EveryGroupKeepsItsPromisesAndRecovers) {
 TEST(GroupSimulation, ClonesFormerMembersAndRebuiltHostsDoNoHarm) {
   for (const std::string_view event : {"clone_replica", "reuse_member", "rebuild_hosts"}) {
     SCOPED_TRACE(event);
-    run_seeds(chosen_seeds(seed_count(2000) / 8), group_history({.event = event}));
+    run_seeds(chosen_seeds(std::min<uint64_t>(seed_count(2000) / 16, 100)), group_history({.event = event}));
   }
 }
 

@@ -31,9 +31,8 @@ TEST(StrictSimulation, NoAcknowledgedWriteIsLostAndTheServiceReturns) {
 
 // Another group's primary takes the address of a node whose promotion is unanswered.
 TEST(StrictSimulation, APromotionIsNotRepeatedToAStranger) {
-  for (const uint64_t number : {46682, 46995}) {
-    run_seeds({number, 1}, [](uint64_t seed, bool traced) { return StrictWorld(seed, traced).run(); });
-  }
+  const StrictWorld::Shape shape{.syncs_always = true, .operations = StrictWorld::Operations::addresses};
+  run_seeds({1, 30}, [&](uint64_t seed, bool traced) { return StrictWorld(seed, shape, traced).run(); });
 }
 
 TEST(StrictSimulation, OneSeedIsOneHistory) {

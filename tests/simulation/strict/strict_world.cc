@@ -71,7 +71,8 @@ void StrictWorld::clients_write() {
   for (auto& node : nodes_) {
     // A primary that has just been switched on gives no guarantee yet.
     if (!node->is_strict_member() || !node->role().strict().has_record() || !node->takes_writes()) continue;
-    ++writes_ % 7 == 0 ? node->write_nothing(invariants_.newest_epoch_with_commits()) : node->write(writes_);
+    const bool changes_nothing = ++writes_ % 7 == 0 || now() < unchanged_until_;
+    changes_nothing ? node->write_nothing(invariants_.newest_epoch_with_commits()) : node->write(writes_);
   }
   events().after(Millis(5 + static_cast<int64_t>(random().below(20))), [this] { clients_write(); });
 }
@@ -228,6 +229,8 @@ void StrictWorld::lose_two_primaries() {
   note("{} is cut off until it has a successor", name_of(*primary));
   network().isolate(primary->host);
   stops_successor_ = true;
+  // Without a pending write, only asking the voters can show the primary that it has been replaced.
+  if (chance(0.3)) unchanged_until_ = now() + 2 * shape_.down_after;
 }
 
 // A voter leaves the record while one sentinel does not see the primary, and then there is an election.
@@ -305,6 +308,7 @@ void StrictWorld::one_fault() {
 void StrictWorld::heal() {
   note("--- healing ---");
   faulty_time_ = slow_disks_ = false;
+  unchanged_until_ = now();
   network().heal();
   network().set_profile(NetworkProfile{});
   for (auto& node : nodes_) {

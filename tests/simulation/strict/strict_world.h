@@ -66,6 +66,7 @@ class StrictWorld final : public NodeWorld {
   bool crashes_now(SentinelProcess& process) override;
   void saved(SentinelProcess& process, const sentinel::PersistentState& state) override;
   void voted(SentinelProcess&, const RunId&, sentinel::Epoch, const Endpoint&) override {}
+  void sending(SentinelProcess& process, Server& server, const sentinel::Request& request) override;
   void replying(Server& server, SentinelProcess& client, const std::vector<sentinel::Reply>& replies) override;
 
  private:
@@ -120,6 +121,7 @@ class StrictWorld final : public NodeWorld {
   std::map<size_t, HoldfastNode::Disk> own_disks_;                   // of the nodes whose address a stranger has
   bool has_lost_keepers_ = false, has_lost_voter_ = false, was_reset_ = false;
   Instant acknowledged_at_;
+  Instant unchanged_until_;  // the clients' writes change nothing until then
   Outcome outcome_;
 };
 

@@ -129,6 +129,16 @@ void StrictWorld::reuse_address(HoldfastNode& node) {
   node.after(events(), between(500, 8000), [this, &node] { end_reuse(node); });
 }
 
+// A node may also lose its address while its promotion is on the way.
+void StrictWorld::sending(SentinelProcess& process, Server& server, const sentinel::Request& request) {
+  NodeWorld::sending(process, server, request);
+  const bool promotes = request.kind == sentinel::Request::Kind::change_role && request.target.host.empty();
+  if (!promotes || !faulty_time_ || shape_.operations != Operations::addresses || !chance(0.3)) return;
+  events().after(Nanos(0), [this, host = server.host] {
+    if (faulty_time_) reuse_address(node(host));
+  });
+}
+
 void StrictWorld::end_reuse(HoldfastNode& node) {
   if (!node.is_stranger()) return;
   note("{} has its address back", node.name());
