@@ -120,7 +120,7 @@ class Site:
             if len(primaries) != 1 or primaries[0][1]["role_state"] != "primary":
                 return None
             primary, info = primaries[0]
-            if self.strict and info["strict_voters"] != 3:
+            if self.strict and info.get("strict_voters") != 3:
                 return None
             for pod in self.pods:
                 if pod.ask("SENTINEL GET-MASTER-ADDR-BY-NAME", NAME) != primary.node.address:

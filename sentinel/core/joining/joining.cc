@@ -96,8 +96,13 @@ void Joining::count_members(Step& step, MonitoredPrimary& p, std::span<const Mem
     reached_ = reached;
     reached_at_ = step.now;
   }
-  joined.peer_reaches_more =
-      std::ranges::any_of(reports, [&](const MemberReport& report) { return report.nodes.size() > reached_; });
+  // A peer may reach as many nodes as this sentinel, but other ones.
+  const auto is_unknown = [&](const Endpoint& node) {
+    return p.node_at(node) == nullptr && !p.is_second_address(node, step.now);
+  };
+  joined.peer_reaches_more = std::ranges::any_of(reports, [&](const MemberReport& report) {
+    return report.nodes.size() > reached_ || (reached_ < size_ && std::ranges::any_of(report.nodes, is_unknown));
+  });
   std::erase_if(nodes, [](const NamedNode& node) { return node.loading; });
   has_majority_of_nodes_ = nodes.size() >= majority_of(options_.size);
   joined.has_all_nodes = nodes.size() >= size_;
