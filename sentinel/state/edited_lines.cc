@@ -4,9 +4,6 @@
 #include <array>
 #include <map>
 
-#include "common/base/text.h"
-#include "sentinel/state/learned_state.h"
-
 namespace holdfast::sentinel {
 
 namespace {
@@ -44,12 +41,8 @@ const config::Statement* effective(const std::vector<config::Statement>& stateme
   return own != statements.end() ? &*own : statements.empty() ? nullptr : &statements.back();
 }
 
-// A template usually names the first primary, which must not be saved with the epoch of a later one.
-bool conflicts_with_election(const PersistentPrimary& group, const config::Words& address) {
-  if (group.record) return true;
-  if (group.config_epoch == Epoch{} || address.size() != 2) return false;
-  return may_be_member(group, {address[0], static_cast<uint16_t>(parse_uint64(address[1]).value_or(0))});
-}
+// A template usually names the first primary, which may have been retired since.
+bool has_elected_primary(const PersistentPrimary& group) { return group.record || group.config_epoch != Epoch{}; }
 
 }  // namespace
 
@@ -72,7 +65,9 @@ EditedLines::EditedLines(config::Edits edits, const PersistentState& written, co
   }
   for (const std::string& group : by_command) drop_edits_of(group);
   std::erase_if(edits_, [&](const auto& each) {
-    return option_of_key(each.first) != "monitor" && before[each.first] != now[each.first];
+    const auto& [subject, edit] = each;
+    const bool is_restored = restores_groups && edit.now.empty() && !now[subject].empty();
+    return option_of_key(subject) != "monitor" && (is_restored || before[subject] != now[subject]);
   });
   const auto renamed = edits_.find("group-name");
   config::Words next_joined{joined};
@@ -93,7 +88,7 @@ void EditedLines::judge_monitor_line(const PersistentPrimary& group, bool joined
   const config::Statement* address = effective(edit->second.now);
   if (address == nullptr && !joined && restores) return drop_edits_of(group.name);
   const config::Words present{group.address.host, std::to_string(group.address.port)};
-  if (address == nullptr ? !joined : address->words != present && !conflicts_with_election(group, address->words)) {
+  if (address == nullptr ? !joined : address->words != present && !has_elected_primary(group)) {
     untouched_.insert(group.name);
     return;
   }

@@ -20,7 +20,7 @@ config::LineParts parts_of_sentinel_line(const config::Directive& line, const co
 class EditedLines {
  public:
   // `written` is the state at the previous rewrite. What a command has changed since then takes precedence over an edit.
-  // The `joined` group needs no monitor line. `restores_groups` writes the other groups that have none, too.
+  // The `joined` group needs no monitor line. `restores_groups` writes the groups and settings that the file is missing.
   EditedLines(config::Edits edits, const PersistentState& written, const PersistentState& state,
               const std::string& joined, bool restores_groups);
 

@@ -26,6 +26,11 @@ bool may_be_same_node(const Endpoint& a, const Endpoint& b) {
   return a.port == b.port && (a.host == b.host || is_ip_address(a.host) != is_ip_address(b.host));
 }
 
+bool may_be_member(const PersistentPrimary& group, const Endpoint& node) {
+  return may_be_same_node(group.address, node) ||
+         std::ranges::any_of(group.replicas, [&](const Endpoint& replica) { return may_be_same_node(replica, node); });
+}
+
 // Until the first election, the configuration says where the primary is, so that a wrong address can be corrected.
 // Afterwards it only says where the primary once was.
 void add_learned(PersistentPrimary& group, const PersistentPrimary& learned, std::vector<std::string>& warnings) {
@@ -51,11 +56,6 @@ void add_learned(PersistentPrimary& group, const PersistentPrimary& learned, std
 }
 
 }  // namespace
-
-bool may_be_member(const PersistentPrimary& group, const Endpoint& node) {
-  return may_be_same_node(group.address, node) ||
-         std::ranges::any_of(group.replicas, [&](const Endpoint& replica) { return may_be_same_node(replica, node); });
-}
 
 PersistentState learned_part(const PersistentState& state) {
   PersistentState learned = state;

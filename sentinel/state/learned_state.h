@@ -16,9 +16,6 @@ PersistentState learned_part(const PersistentState& state);
 // Returns the settings, with the groups sorted by name.
 PersistentState settings_part(const PersistentState& state);
 
-// Returns whether a configured address, which may be a host name, can be the group's primary or a known replica.
-bool may_be_member(const PersistentPrimary& group, const Endpoint& node);
-
 // Write and read the text of a state file, which consists of `sentinel` lines. Reading fails if the text is damaged.
 std::string text_of_learned(const PersistentState& learned);
 Result<PersistentState> parse_learned(std::string_view text);

@@ -54,3 +54,14 @@ def test_the_later_of_an_edit_and_a_command_wins(space: Workspace) -> None:
     assert node.cli("CONFIG", "REWRITE").strip() == "OK"
     assert "hz 13\ntimeout 300\nuser a off\n" in config_of(node) and "user b" not in config_of(node)
     assert "has kept them: hz, user a" in node.log()
+
+
+def test_an_operators_rewrite_saves_runtime_settings_after_the_template_is_put_back(space: Workspace) -> None:
+    node = space.node("node", "hz 11\ntimeout 100\n")
+    template = config_of(node)
+    node.cli("CONFIG", "SET", "hz", 12)
+    node.cli("ACL", "SETUSER", "app", "on")
+    node.cli("CONFIG", "REWRITE")
+    edit(node, config_of(node), template.replace("timeout 100\n", ""))
+    node.cli("CONFIG", "REWRITE")
+    assert "hz 12" in config_of(node) and "user app on" in config_of(node) and "timeout 100" not in config_of(node)

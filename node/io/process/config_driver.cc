@@ -4,10 +4,28 @@
 
 #include <algorithm>
 
+#include "common/config/text_file.h"
 #include "common/config/user_lines.h"
 #include "common/log/log.h"
 
 namespace holdfast::node {
+
+namespace {
+
+// Returns the subjects whose edits have only undone our own rewrites, as when an unchanged template is put back.
+config::Subjects reverted_subjects(const config::Edits& since_rewrite, const config::Edits& since_start) {
+  const auto is_own = [](const config::Statement& statement) { return statement.origin == config::Origin::own; };
+  config::Subjects reverted;
+  for (const auto& [subject, edit] : since_rewrite) {
+    if (!since_start.contains(subject) && std::ranges::all_of(edit.before, is_own) &&
+        std::ranges::all_of(edit.now, is_own)) {
+      reverted.insert(subject);
+    }
+  }
+  return reverted;
+}
+
+}  // namespace
 
 void ConfigDriver::attach(Node& node) {
   node_ = &node;
@@ -60,6 +78,12 @@ bool ConfigDriver::sensitive(std::string_view name) const {
 }
 
 Result<> ConfigDriver::rewrite(config::RewriteScope scope) {
+  // An operator who asks for a rewrite wants the runtime settings saved. Sentinels ask inside a transaction.
+  if (edits_ && !node_->in_transaction()) {
+    const std::string text = config::read_text_file(fs_, config_file_).value_or("");
+    config::EditTracker since_start(options_.others, registry_, fs_);
+    edits_->supersede(config_file_, reverted_subjects(edits_->find(text), since_start.find(text)));
+  }
   config::UserLines users;  // empty if users have a file of their own
   if (options_.aclfile.empty()) {
     users = [this](std::span<const config::Directive> elsewhere) {

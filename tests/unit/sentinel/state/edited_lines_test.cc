@@ -74,12 +74,30 @@ TEST_F(EditedSentinelFile, GroupsStayAddedAndRemovedUntilFlushconfig) {
 TEST_F(EditedSentinelFile, AGroupThatIsMovedToOtherNodesKeepsOnlyItsVote) {
   start(monitor);
   edit("sentinel monitor m 10.0.9.9 6379 2\n");
-  fail_over();
+  state.current_epoch = group().leader_epoch = Epoch{4};
   const PersistentPrimary next = restarted().primaries.at(0);
   EXPECT_EQ(next.address.host, "10.0.9.9");
   EXPECT_EQ(next.config_epoch, Epoch{});
   EXPECT_EQ(next.leader_epoch, Epoch{4});
   EXPECT_TRUE(next.replicas.empty());
+}
+
+TEST_F(EditedSentinelFile, ATemplateDoesNotBringBackARetiredPrimary) {
+  start(monitor);
+  fail_over();
+  group().replicas.clear();
+  rewrite();
+  edit(monitor);
+  EXPECT_EQ(restarted(), state);
+}
+
+TEST_F(EditedSentinelFile, FlushconfigSavesASettingThatATemplateHasRemoved) {
+  start(monitor);
+  group().settings.auth_pass = "set";
+  rewrite();
+  edit(monitor);
+  store.restore_groups();
+  EXPECT_EQ(restarted(), state);
 }
 
 TEST_F(EditedSentinelFile, AJoinedGroupNeedsNoMonitorLine) {
