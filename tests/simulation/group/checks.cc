@@ -55,6 +55,11 @@ void GroupWorld::turn_ended(HoldfastNode& node) {
   const bool serves = main_.strict ? node.list() != nullptr && node.committed() > 0 : !node.role().is_replica();
   if (std::exchange(host.served, serves) || !serves || !main_.joined || node.is_stranger()) return;
   if (!may_elect_) fail("{} serves before all nodes have started", node.name());
+  // A strict primary that has stalled may learn of its first commit only after it has been replaced.
+  const auto is_in_later_epoch = [&](const auto& other) {
+    return other->is_strict_member() && other->position().epoch > node.position().epoch;
+  };
+  if (main_.strict && std::ranges::any_of(nodes_, is_in_later_epoch)) return;
   check_promised(main_, node.host, "begins to serve");
 }
 
