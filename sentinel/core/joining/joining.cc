@@ -97,11 +97,12 @@ void Joining::count_members(Step& step, MonitoredPrimary& p, std::span<const Mem
     reached_at_ = step.now;
   }
   // A peer may reach as many nodes as this sentinel, but other ones.
-  const auto is_unknown = [&](const Endpoint& node) {
-    return p.node_at(node) == nullptr && !p.is_second_address(node, step.now);
+  const auto was_never_reached = [&](const Endpoint& address) {
+    const Node* node = p.node_at(address);
+    return node != nullptr ? !node->info.member : !p.is_second_address(address, step.now);
   };
   joined.peer_reaches_more = std::ranges::any_of(reports, [&](const MemberReport& report) {
-    return report.nodes.size() > reached_ || (reached_ < size_ && std::ranges::any_of(report.nodes, is_unknown));
+    return report.nodes.size() > reached_ || (reached_ < size_ && std::ranges::any_of(report.nodes, was_never_reached));
   });
   std::erase_if(nodes, [](const NamedNode& node) { return node.loading; });
   has_majority_of_nodes_ = nodes.size() >= majority_of(options_.size);
