@@ -15,7 +15,7 @@ namespace holdfast::node {
 
 class DataSearch {
  public:
-  static constexpr Seconds kStartupWait{10};   // for members that start at the same time
+  static constexpr Seconds kStartupWait{5};    // for members that start at the same time
   static constexpr Seconds kFailoverWait{60};  // once a member has the data, for it to become the primary
 
   // `before` is from the state file, `source` from replicaof or nodes.conf, and `listed` from group-members.
