@@ -9,6 +9,7 @@
 #include "common/session/client_tracking.h"
 #include "node/collections/shape.h"
 #include "node/commands/server/memory_report.h"
+#include "node/engine/admission.h"
 #include "node/engine/blocking.h"
 #include "node/engine/client_state.h"
 #include "node/engine/cluster_control.h"
