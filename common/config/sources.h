@@ -16,8 +16,8 @@ struct Variable {
 inline constexpr int kVariableLine = -1;
 
 struct Sources {
-  std::string file;                        // the conf file's text
-  std::string given;                       // standard input, then the command line's options, as lines of a conf file
+  std::string file;                        // the config file's text
+  std::string given;                       // standard input, then the command line's options, as config file lines
   std::string folder;                      // where relative paths begin; "": at the working directory
   std::vector<Variable> variables = {};    // read after the file and before `given`
   std::vector<std::string> warnings = {};  // about the sources themselves, each a complete message
