@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <utility>
 
 #include "common/quorum/majority.h"
 #include "sentinel/core/joining/presence.h"
@@ -26,7 +27,7 @@ void Admission::begin(Step& step) {
 
 void Admission::review(Step& step, MonitoredPrimary& p) {
   const RunId process = own_.process;
-  own_ = names_.listing(step.setup);
+  if (!std::exchange(has_current_addresses_, true)) own_ = names_.listing(step.setup);
   own_.process = process;
   // Until DNS has replied, a copy at another site cannot tell that it is one.
   const bool has_asked_dns = names_.has_looked_up() || step.due(started_at_ + kFirstLookUp);
@@ -56,6 +57,7 @@ void Admission::review(Step& step, MonitoredPrimary& p) {
     processes_[heard.report.sentinel] = heard.report.process();
   }
   note_surplus(step, p);
+  own_.admitted.clear();
   for (const auto& [id, admitted] : processes_) own_.admitted.push_back(admitted);
   update_peers(step, p, all);
   note_exclusion(step, p, all);
@@ -64,6 +66,7 @@ void Admission::review(Step& step, MonitoredPrimary& p) {
 
 std::vector<Applicant> Admission::applicants(const Step& step, const MonitoredPrimary& p) const {
   std::vector<Applicant> all;
+  all.reserve(roll_call_.heard().size());
   for (const auto& [address, heard] : roll_call_.heard()) {
     const auto view = p.peers.find(heard.report.sentinel);
     const bool is_peer = view != p.peers.end() && view->second.peer->address == address;
@@ -144,14 +147,16 @@ void Admission::note_exclusion(Step& step, MonitoredPrimary& p, std::span<const 
     exclusion = twin_text(*original_);
     return;
   }
-  const bool has_majority = roll_call_.of_members().size() + 1 >= majority_of(p.voters());
-  if (has_majority) exclusion.clear();
+  if (roll_call_.of_members().size() + 1 >= majority_of(p.voters())) {
+    exclusion.clear();
+    return surplus_since_.reset();
+  }
   const auto complete = std::ranges::find_if(applicants, [&](const Applicant& applicant) {
     const MemberReport& report = *applicant.report;
     return roll_call_.heard().at(applicant.address).is_admitted && !admits(report, own_.process) &&
            report.sentinels.size() + 1 >= report.group_size;
   });
-  if (has_majority || complete == applicants.end()) return surplus_since_.reset();
+  if (complete == applicants.end()) return surplus_since_.reset();
   if (!surplus_since_) surplus_since_ = step.now;
   // The others may take that long to notice that our previous process is gone.
   if (!step.due(*surplus_since_ + p.settings.down_after + kAdmissionTakes)) return;

@@ -21,6 +21,8 @@ class Admission {
 
   // Draws the ID of this process, unless it has one.
   void begin(Step& step);
+  // Makes the next review read the addresses of group-members again.
+  void names_resolved() { has_current_addresses_ = false; }
   // Adds, moves and drops peers, and notes whether the group excludes this sentinel.
   void review(Step& step, MonitoredPrimary& p);
 
@@ -46,6 +48,7 @@ class Admission {
   Peers& peers_;
   RollCall& roll_call_;
   Listing own_;
+  bool has_current_addresses_ = false;
   Instant started_at_;
   std::map<RunId, RunId> processes_;        // the admitted process of each sentinel ID
   std::map<RunId, Instant> refused_since_;  // peers that reply, but are not members any more

@@ -17,7 +17,7 @@ bool takes_a_place(const Node& node) {
   return !node.is_follower || !node.info_at || has_group_name;
 }
 
-const Peer* departed_sentinel(const Step& step, const MonitoredPrimary& p, const std::vector<MemberReport>& reports) {
+const Peer* departed_sentinel(const Step& step, const MonitoredPrimary& p, const Reports& reports) {
   for (const auto& entry : p.peers) {
     const Peer& peer = *entry.second.peer;
     const auto reaches = [&](const MemberReport& report) {
@@ -28,7 +28,7 @@ const Peer* departed_sentinel(const Step& step, const MonitoredPrimary& p, const
   return nullptr;
 }
 
-Node* departed_node(const Step& step, const MonitoredPrimary& p, const std::vector<MemberReport>& reports) {
+Node* departed_node(const Step& step, const MonitoredPrimary& p, const Reports& reports) {
   Node* found = nullptr;
   for (const auto& entry : p.replicas) {
     Node& node = *entry.second;
@@ -62,7 +62,7 @@ void Departures::drop_absent(Step& step, MonitoredPrimary& p, size_t size) {
   });
   const size_t sentinels = p.peers.size() + 1, nodes = static_cast<size_t>(replicas) + (p.has_primary() ? 1 : 0);
   if ((sentinels <= size && nodes <= size) || p.failover->before_promotion()) return;
-  const std::vector<MemberReport> reports = roll_call_.of_peers(p, step.now, reports_since_);
+  const Reports reports = roll_call_.of_peers(p, step.now, reports_since_);
   if (reports.size() + 1 < majority_of(p.voters())) return;
   const Peer* peer = sentinels > size ? departed_sentinel(step, p, reports) : nullptr;
   Node* node = nodes > size ? departed_node(step, p, reports) : nullptr;

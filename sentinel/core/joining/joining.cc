@@ -63,7 +63,7 @@ void Joining::look(Step& step, MonitoredPrimary& p) {
   // An excluded sentinel hears of no further failover, so it starts over rather than send clients to a former primary.
   if (!p.joined->exclusion.empty() && p.has_primary()) other_id_ = p.group.id;
   roll_call_.ask_peers(step, p);
-  const std::vector<MemberReport> reports = roll_call_.of_peers(p, step.now);
+  const Reports reports = roll_call_.of_peers(p, step.now);
   search_.review_nodes(step, p, reports);
   count_members(step, p, reports);
   search_.search(step, p, reports);
@@ -84,7 +84,7 @@ void Joining::look(Step& step, MonitoredPrimary& p) {
   if (hears_majority && has_majority_of_nodes_) search_.convert_other_ids(step, p, failovers_);
 }
 
-void Joining::count_members(Step& step, MonitoredPrimary& p, std::span<const MemberReport> reports) {
+void Joining::count_members(Step& step, MonitoredPrimary& p, const Reports& reports) {
   size_ = options_.size;
   for (const MemberReport& report : reports) size_ = std::max(size_, report.group_size);
   std::vector<NamedNode> nodes = present_nodes(p, step.now);
@@ -144,14 +144,14 @@ void Joining::set_group_id(Step& step, MonitoredPrimary& p, const RunId& id) {
 }
 
 // The leader of a failover is about to make a later configuration than any of these.
-void Joining::find_primary(Step& step, MonitoredPrimary& p, std::span<const MemberReport> reports) {
+void Joining::find_primary(Step& step, MonitoredPrimary& p, const Reports& reports) {
   if (p.failover->before_promotion()) return;
-  MemberReport own = own_report(p, step.setup.run_id, step.current_epoch(), step.now);
+  const std::vector<NamedNode> nodes = present_nodes(p, step.now);
+  const MemberReport own = own_configuration(p, nodes);
   Epoch latest = own.config_epoch;
   for (const MemberReport& report : reports) latest = std::max(latest, report.config_epoch);
 
   // In a handover, the successor reports the old epoch for a moment. It is not unconfirmed, and must be left to the leader.
-  const std::vector<NamedNode> nodes = present_nodes(p, step.now);
   const NamedNode* node = has_majority_of_nodes_ ? primary_of_latest_epoch(nodes, latest) : nullptr;
   if (node != nullptr && node->address != p.node->address) {
     const bool has_moved = node->unconfirmed && !own.primary_answers;
@@ -235,7 +235,9 @@ bool Joining::forget(Step& step, MonitoredPrimary& p, const Endpoint& address, s
 
 void Joining::resolved(Step& step, MonitoredPrimary& p, const std::string& name,
                        const std::vector<std::string>& addresses) {
-  if (names_.answered(step, name, addresses)) step.touch(p);
+  if (!names_.answered(step, name, addresses)) return;
+  admission_.names_resolved();
+  step.touch(p);
 }
 
 std::string Joining::report(Step& step, MonitoredPrimary& p, const Endpoint& caller) {

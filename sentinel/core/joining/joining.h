@@ -6,7 +6,6 @@
 #pragma once
 
 #include <optional>
-#include <span>
 #include <string>
 #include <vector>
 
@@ -53,10 +52,10 @@ class Joining {
   bool probe_replied(Step& step, MonitoredPrimary& p, Node& node, const PendingRequest& request, const Reply& reply);
 
  private:
-  void count_members(Step& step, MonitoredPrimary& p, std::span<const MemberReport> reports);
+  void count_members(Step& step, MonitoredPrimary& p, const Reports& reports);
   void settle_group_id(Step& step, MonitoredPrimary& p);
   void set_group_id(Step& step, MonitoredPrimary& p, const RunId& id);
-  void find_primary(Step& step, MonitoredPrimary& p, std::span<const MemberReport> reports);
+  void find_primary(Step& step, MonitoredPrimary& p, const Reports& reports);
   std::string why_not_ready(const Step& step, const MonitoredPrimary& p, size_t sentinels);
   void note_missing(Step& step, MonitoredPrimary& p, std::string missing);
 

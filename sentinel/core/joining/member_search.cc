@@ -79,13 +79,12 @@ void MemberSearch::contacted_by(const Step& step, const Endpoint& sentinel) {
 }
 
 // A peer's host counts as listed, because DNS may not have its new address yet.
-std::set<Endpoint> MemberSearch::listed_nodes(const Step& step, const MonitoredPrimary& p,
-                                              std::span<const MemberReport> reports) {
+std::set<Endpoint> MemberSearch::listed_nodes(const Step& step, const MonitoredPrimary& p, const Reports& reports) {
   std::set<Endpoint> listed;
   const auto list = [&](const std::vector<Endpoint>& nodes) { listed.insert(nodes.begin(), nodes.end()); };
   list(admission_.listing().nodes);
   for (const MemberReport& report : reports) {
-    if (report.listing) list(report.listing->nodes);
+    if (report.listing && report.listing->nodes != admission_.listing().nodes) list(report.listing->nodes);
   }
   if (listed.empty()) {  // DNS has been down since these sentinels started
     for (const auto& [address, since] : remembered_) {
@@ -104,7 +103,7 @@ std::set<Endpoint> MemberSearch::listed_nodes(const Step& step, const MonitoredP
   // An entry without a port names a host. If nothing is at the default port, the host's node may have another one.
   const auto list_by_host = [&](const Node& node) {
     const Endpoint usual{node.address.host, MemberName().node_port};
-    if (!listed.contains(usual) || !node.info.member || node.info.priority == 0) return;
+    if (node.address == usual || !listed.contains(usual) || !node.info.member || node.info.priority == 0) return;
     const Probe* probe = probes_.at(usual);
     const Node* occupant = probe != nullptr ? probe->node.get() : p.node_at(usual);
     const Identity& identity = node.info.member->identity;
@@ -138,7 +137,7 @@ void MemberSearch::keep_unlisted_primaries(MonitoredPrimary& p) {
 
 // Membership belongs to the process, because a node can have several addresses. DNS may omit a member for a while, so it
 // loses its place only to a listed node.
-void MemberSearch::review_nodes(Step& step, MonitoredPrimary& p, std::span<const MemberReport> reports) {
+void MemberSearch::review_nodes(Step& step, MonitoredPrimary& p, const Reports& reports) {
   JoinedGroup& joined = *p.joined;
   learn_addresses_of_primary(p);
   const std::set<Endpoint> foreign = admission_.nodes_of_other_groups();
@@ -187,7 +186,7 @@ void MemberSearch::release_strangers(Step& step, MonitoredPrimary& p) {
   }
 }
 
-void MemberSearch::want_sentinels(const Step& step, MonitoredPrimary& p, std::span<const MemberReport> reports,
+void MemberSearch::want_sentinels(const Step& step, MonitoredPrimary& p, const Reports& reports,
                                   Probes::Wanted& wanted) {
   JoinedGroup& joined = *p.joined;
   std::erase_if(joined.saved_sentinels, [&](const KnownSentinel& saved) {
@@ -200,11 +199,12 @@ void MemberSearch::want_sentinels(const Step& step, MonitoredPrimary& p, std::sp
   for (const KnownSentinel& saved : joined.saved_sentinels) {
     if (!names_.is_exhaustive(joined.size)) addresses.insert(saved.address);
   }
-  joined.unfound_sentinels = addresses;
+  joined.unfound_sentinels.clear();
+  for (const Endpoint& address : addresses) {
+    if (!roll_call_.heard().contains(address) && !joined.forgotten_sentinels.contains(address))
+      joined.unfound_sentinels.insert(address);
+  }
   for (const auto& [id, view] : p.peers) joined.unfound_sentinels.erase(view.peer->address);
-  std::erase_if(joined.unfound_sentinels, [&](const Endpoint& address) {
-    return roll_call_.heard().contains(address) || joined.forgotten_sentinels.contains(address);
-  });
   for (const auto& [address, when] : callers_) addresses.insert(address);
   for (const MemberReport& report : reports) {
     for (const KnownSentinel& sentinel : report.sentinels) {
@@ -220,7 +220,7 @@ void MemberSearch::want_sentinels(const Step& step, MonitoredPrimary& p, std::sp
   for (const Endpoint& address : addresses) wanted[address] = Probe::Kind::sentinel;
 }
 
-void MemberSearch::search(Step& step, MonitoredPrimary& p, std::span<const MemberReport> reports) {
+void MemberSearch::search(Step& step, MonitoredPrimary& p, const Reports& reports) {
   std::erase_if(callers_, [&](const auto& caller) { return step.now - caller.second > kCallerLifetime; });
   const std::vector<Endpoint>& listed = admission_.listing().sentinels;
   const bool has_applicant = std::ranges::any_of(callers_, [&](const auto& caller) {
@@ -290,6 +290,7 @@ Node& MemberSearch::admit(Step& step, MonitoredPrimary& p, const Probe& probe) {
 
 std::vector<NamedNode> MemberSearch::named_nodes(const Step& step, const MonitoredPrimary& p) {
   std::vector<NamedNode> nodes;
+  nodes.reserve(p.joined->size);
   const auto add = [&](const Node& node) {
     const auto named = as_named_node(p, node, step.now);
     if (named && (p.joined->listed_nodes.contains(node.address) || member_processes_.contains(named->process)))

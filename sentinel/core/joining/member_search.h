@@ -5,7 +5,6 @@
 
 #include <map>
 #include <set>
-#include <span>
 #include <vector>
 
 #include "sentinel/core/failover/failovers.h"
@@ -37,8 +36,8 @@ class MemberSearch {
   void contacted_by(const Step& step, const Endpoint& sentinel);
 
   // Notes which nodes are members and which are followers, and drops those that are neither.
-  void review_nodes(Step& step, MonitoredPrimary& p, std::span<const MemberReport> reports);
-  void search(Step& step, MonitoredPrimary& p, std::span<const MemberReport> reports);
+  void review_nodes(Step& step, MonitoredPrimary& p, const Reports& reports);
+  void search(Step& step, MonitoredPrimary& p, const Reports& reports);
   void lost(Step& step, const MonitoredPrimary& p, Probe& probe, LinkEnd how);
   // Notes a node's INFO. Returns whether the node is a member or a follower.
   bool found_node(Step& step, MonitoredPrimary& p, Probe& probe, const Reply& reply);
@@ -51,11 +50,10 @@ class MemberSearch {
   void convert_other_ids(Step& step, MonitoredPrimary& p, Failovers& failovers);
 
  private:
-  std::set<Endpoint> listed_nodes(const Step& step, const MonitoredPrimary& p, std::span<const MemberReport> reports);
+  std::set<Endpoint> listed_nodes(const Step& step, const MonitoredPrimary& p, const Reports& reports);
   void keep_unlisted_primaries(MonitoredPrimary& p);
   void release_strangers(Step& step, MonitoredPrimary& p);
-  void want_sentinels(const Step& step, MonitoredPrimary& p, std::span<const MemberReport> reports,
-                      Probes::Wanted& wanted);
+  void want_sentinels(const Step& step, MonitoredPrimary& p, const Reports& reports, Probes::Wanted& wanted);
 
   MemberNames& names_;
   Probes probes_;

@@ -41,6 +41,7 @@ void add_once(std::vector<NamedNode>& nodes, const NamedNode& node) {
 
 std::vector<NamedNode> present_nodes(const MonitoredPrimary& p, Instant now) {
   std::vector<NamedNode> nodes;
+  nodes.reserve(p.replicas.size() + 1);
   const auto add = [&](const Node& node) {
     const auto named = as_named_node(p, node, now);
     if (named && !node.is_follower && !differ(named->group_id, p.group.id)) add_once(nodes, *named);
@@ -50,20 +51,28 @@ std::vector<NamedNode> present_nodes(const MonitoredPrimary& p, Instant now) {
   return nodes;
 }
 
-MemberReport own_report(const MonitoredPrimary& p, const RunId& id, Epoch current_epoch, Instant now) {
-  MemberReport report{.sentinel = id,
-                      .group_size = p.joined ? p.joined->size : 1,
-                      .group_id = p.group.id,
-                      .current_epoch = current_epoch,
-                      .config_epoch = *p.config_epoch};
+MemberReport own_configuration(const MonitoredPrimary& p, std::span<const NamedNode> present) {
+  MemberReport report{.config_epoch = *p.config_epoch};
   if (p.has_primary() && is_ip_address(p.node->address.host)) report.primary = p.node->address;
+  for (const NamedNode& node : present) {
+    if (node.address == report.primary) report.primary_answers = node.is_primary && node.group_id;
+  }
+  return report;
+}
+
+MemberReport own_report(const MonitoredPrimary& p, const RunId& id, Epoch current_epoch, Instant now) {
+  const std::vector<NamedNode> nodes = present_nodes(p, now);
+  MemberReport report = own_configuration(p, nodes);
+  report.sentinel = id;
+  report.group_size = p.joined ? p.joined->size : 1;
+  report.group_id = p.group.id;
+  report.current_epoch = current_epoch;
   for (const auto& [peer_id, view] : p.peers) {
     const Peer& peer = *view.peer;
     if (is_present(peer, now) && is_ip_address(peer.address.host)) report.sentinels.push_back({peer.address, peer_id});
   }
-  for (const NamedNode& node : present_nodes(p, now)) {
+  for (const NamedNode& node : nodes) {
     if (is_ip_address(node.address.host)) report.nodes.push_back(node.address);
-    if (node.address == report.primary) report.primary_answers = node.is_primary && node.group_id;
   }
   return report;
 }

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <optional>
+#include <span>
 #include <vector>
 
 #include "sentinel/core/monitored/step.h"
@@ -23,6 +24,8 @@ void add_once(std::vector<NamedNode>& nodes, const NamedNode& node);
 // Returns the monitored nodes that are present, except followers and those that have another group ID.
 std::vector<NamedNode> present_nodes(const MonitoredPrimary& p, Instant now);
 
+// Returns a report that has only the config epoch and the fields about the primary.
+MemberReport own_configuration(const MonitoredPrimary& p, std::span<const NamedNode> present);
 // Returns what this sentinel tells the others, without the listing. The group need not be a joined one.
 MemberReport own_report(const MonitoredPrimary& p, const RunId& id, Epoch current_epoch, Instant now);
 

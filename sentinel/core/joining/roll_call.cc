@@ -64,20 +64,22 @@ void RollCall::answered(const Step& step, const Endpoint& from, const Link& link
                   .our_address = our_address_on(step, link)};
 }
 
-std::vector<MemberReport> RollCall::of_peers(const MonitoredPrimary& p, Instant now, Instant since) const {
-  std::vector<MemberReport> reports;
+Reports RollCall::of_peers(const MonitoredPrimary& p, Instant now, Instant since) const {
+  Reports reports;
+  reports.reserve(heard_.size());
   for (const auto& [address, heard] : heard_) {
     const auto view = p.peers.find(heard.report.sentinel);
     if (!heard.is_member || view == p.peers.end() || !is_present(*view->second.peer, now)) continue;
-    if (heard.asked_at >= since && !differ(heard.report.group_id, p.group.id)) reports.push_back(heard.report);
+    if (heard.asked_at >= since && !differ(heard.report.group_id, p.group.id)) reports.emplace_back(heard.report);
   }
   return reports;
 }
 
-std::vector<MemberReport> RollCall::of_members() const {
-  std::vector<MemberReport> reports;
+Reports RollCall::of_members() const {
+  Reports reports;
+  reports.reserve(heard_.size());
   for (const auto& [address, heard] : heard_) {
-    if (heard.is_member) reports.push_back(heard.report);
+    if (heard.is_member) reports.emplace_back(heard.report);
   }
   return reports;
 }

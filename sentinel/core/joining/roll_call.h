@@ -3,7 +3,6 @@
 
 #include <map>
 #include <optional>
-#include <vector>
 
 #include "sentinel/core/links/connections.h"
 #include "sentinel/core/monitored/step.h"
@@ -37,10 +36,11 @@ class RollCall {
 
   // Returns all recent reports by address, including those of sentinels that are not members.
   std::map<Endpoint, Heard>& heard() { return heard_; }
+  // The following results are valid until the next call of ask_peers() or answered().
   // Returns the reports of the present peers that were requested at or after `since`.
-  std::vector<MemberReport> of_peers(const MonitoredPrimary& p, Instant now, Instant since = kLongAgo) const;
+  Reports of_peers(const MonitoredPrimary& p, Instant now, Instant since = kLongAgo) const;
   // Returns the reports of all members, including those that have another group ID and are therefore not peers.
-  std::vector<MemberReport> of_members() const;
+  Reports of_members() const;
   const MemberReport* of(const RunId& sentinel) const;
 
  private:

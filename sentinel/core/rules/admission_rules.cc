@@ -1,8 +1,9 @@
 #include "sentinel/core/rules/admission_rules.h"
 
 #include <algorithm>
-#include <set>
+#include <array>
 #include <tuple>
+#include <utility>
 
 namespace holdfast::sentinel {
 
@@ -13,19 +14,24 @@ bool overlap(const std::vector<Item>& a, const std::vector<Item>& b) {
   return std::ranges::find_first_of(a, b) != a.end();
 }
 
+template <class Item>
+bool contains(const std::vector<Item>& items, const Item& item) {
+  return std::ranges::find(items, item) != items.end();
+}
+
 // While the lists are being edited one member at a time, a new member must count for the old ones too, or they could
 // form a majority of their own. Only listed peers vouch, so that members which were removed cannot keep each other.
-std::set<RunId> listed_processes(const Listing& own, std::span<const Applicant> applicants) {
-  std::set<Endpoint> addresses(own.sentinels.begin(), own.sentinels.end());
+std::vector<RunId> listed_processes(const Listing& own, std::span<const Applicant> applicants) {
+  std::vector<RunId> processes;
+  processes.reserve(applicants.size());
   for (const Applicant& applicant : applicants) {
-    const std::optional<Listing>& listing = applicant.report->listing;
-    if (listing && admits(*applicant.report, own.process) && overlap(own.sentinels, {applicant.address})) {
-      addresses.insert(listing->sentinels.begin(), listing->sentinels.end());
-    }
-  }
-  std::set<RunId> processes;
-  for (const Applicant& applicant : applicants) {
-    if (addresses.contains(applicant.address)) processes.insert(applicant.report->process());
+    const auto vouches = [&](const Applicant& peer) {
+      const std::optional<Listing>& listing = peer.report->listing;
+      return listing && admits(*peer.report, own.process) && contains(own.sentinels, peer.address) &&
+             contains(listing->sentinels, applicant.address);
+    };
+    if (contains(own.sentinels, applicant.address) || std::ranges::any_of(applicants, vouches))
+      processes.push_back(applicant.report->process());
   }
   return processes;
 }
@@ -38,33 +44,38 @@ bool means_same_group(const AdmissionTerms& terms, const Applicant& applicant) {
   if (!other.seeks_vacancy || !share_a_name(own, other)) return false;
   if (!own.balancers.empty() && !other.balancers.empty()) return overlap(own.balancers, other.balancers);
   return own.sentinels.empty() || other.sentinels.empty() || overlap(own.sentinels, other.sentinels) ||
-         overlap(other.sentinels, {applicant.our_address});
+         contains(other.sentinels, applicant.our_address);
 }
 
 }  // namespace
 
 bool admits(const MemberReport& report, const RunId& process) {
-  return !report.listing || overlap(report.listing->admitted, {process});
+  return !report.listing || contains(report.listing->admitted, process);
 }
 
 bool share_a_name(const Listing& a, const Listing& b) { return overlap(a.names, b.names); }
 
 std::vector<Applicant> admit_sentinels(const AdmissionTerms& terms, std::span<const Applicant> applicants) {
-  const std::set<RunId> listed = listed_processes(terms.own, applicants);
+  const std::vector<RunId> listed = listed_processes(terms.own, applicants);
   // Stale DNS can list a sentinel of another group. That one does not admit us, and must not take a member's place.
-  std::vector<Applicant> ranked(applicants.begin(), applicants.end());
-  std::ranges::sort(ranked, {}, [&](const Applicant& applicant) {
-    return std::tuple(!admits(*applicant.report, terms.own.process), !listed.contains(applicant.report->process()),
-                      !applicant.is_peer, !overlap(terms.own.sentinels, {applicant.address}), applicant.address);
-  });
+  std::vector<std::pair<std::array<bool, 4>, const Applicant*>> ranked;
+  ranked.reserve(applicants.size());
+  for (const Applicant& applicant : applicants) {
+    const std::array rank{!admits(*applicant.report, terms.own.process), !contains(listed, applicant.report->process()),
+                          !applicant.is_peer, !contains(terms.own.sentinels, applicant.address)};
+    ranked.emplace_back(rank, &applicant);
+  }
+  std::ranges::sort(ranked, {}, [](const auto& entry) { return std::tie(entry.first, entry.second->address); });
   std::vector<Applicant> admitted;
-  std::set<RunId> ids{terms.sentinel};
+  admitted.reserve(applicants.size());
   size_t members = 1, size = terms.size;
-  for (const Applicant& applicant : ranked) {
+  for (const auto& entry : ranked) {
+    const Applicant& applicant = *entry.second;
     const MemberReport& report = *applicant.report;
     const bool is_vacancy = terms.offers_vacancies && members < std::max(size, report.group_size);
-    const bool has_place = listed.contains(report.process()) || (is_vacancy && means_same_group(terms, applicant));
-    if (!has_place || !ids.insert(report.sentinel).second) continue;
+    const bool has_place = contains(listed, report.process()) || (is_vacancy && means_same_group(terms, applicant));
+    const auto has_same_id = [&](const Applicant& other) { return other.report->sentinel == report.sentinel; };
+    if (!has_place || report.sentinel == terms.sentinel || std::ranges::any_of(admitted, has_same_id)) continue;
     admitted.push_back(applicant);
     if (!admits(report, terms.own.process)) continue;
     ++members;

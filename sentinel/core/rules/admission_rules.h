@@ -23,7 +23,7 @@ struct Applicant {
 };
 
 struct AdmissionTerms {
-  Listing own;
+  const Listing& own;
   RunId sentinel;
   size_t size = 0;
   std::optional<Endpoint> primary;

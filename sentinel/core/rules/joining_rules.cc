@@ -14,8 +14,8 @@ namespace {
 
 using IdCounts = std::map<RunId, size_t>;
 
-template <class Member>
-IdCounts count_ids(std::span<const Member> members) {
+template <class Member, class Members>
+IdCounts count_ids(const Members& members) {
   IdCounts counts;
   for (const Member& member : members) {
     if (member.group_id) ++counts[*member.group_id];
@@ -41,9 +41,9 @@ bool have_unrelated_data(std::span<const NamedNode> nodes) {
 }  // namespace
 
 std::optional<RunId> choose_group_id(const std::optional<RunId>& own, std::span<const NamedNode> nodes,
-                                     std::span<const MemberReport> reports, size_t size) {
-  const IdCounts of_nodes = count_ids(nodes);
-  IdCounts of_sentinels = count_ids(reports);
+                                     const Reports& reports, size_t size) {
+  const IdCounts of_nodes = count_ids<NamedNode>(nodes);
+  IdCounts of_sentinels = count_ids<MemberReport>(reports);
   if (own) ++of_sentinels[*own];
   if (const auto id = id_of_majority(of_nodes, std::max(size, nodes.size()))) return id;
   if (const auto id = id_of_majority(of_sentinels, std::max(size, reports.size() + 1))) return id;
@@ -55,7 +55,7 @@ std::optional<RunId> choose_group_id(const std::optional<RunId>& own, std::span<
 
 std::string why_no_election(const std::optional<RunId>& group_id, std::span<const NamedNode> nodes, size_t size,
                             bool waited) {
-  if (!group_id && (count_ids(nodes).size() > 1 || have_unrelated_data(nodes))) {
+  if (!group_id && (count_ids<NamedNode>(nodes).size() > 1 || have_unrelated_data(nodes))) {
     return "the nodes have unrelated datasets; choose the one to keep with SENTINEL FAILOVER name TO ip port";
   }
   const auto ready = static_cast<size_t>(std::ranges::count(nodes, false, &NamedNode::loading));
@@ -87,7 +87,7 @@ const NamedNode* primary_of_latest_epoch(std::span<const NamedNode> nodes, Epoch
   return found;
 }
 
-const MemberReport* better_configuration(const MemberReport& own, std::span<const MemberReport> reports) {
+const MemberReport* better_configuration(const MemberReport& own, const Reports& reports) {
   const auto answers = [&](const MemberReport& report) {
     const auto confirms = [&](const MemberReport& other) {
       return other.primary_answers && other.config_epoch == report.config_epoch && other.primary == report.primary;

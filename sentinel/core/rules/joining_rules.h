@@ -29,7 +29,7 @@ struct NamedNode {
 // Returns the ID that the group has. A majority of the nodes decides, or else a majority of the sentinels. Without
 // either, a sentinel keeps its `own` ID, and a sentinel that has none takes the only one that it finds.
 std::optional<RunId> choose_group_id(const std::optional<RunId>& own, std::span<const NamedNode> nodes,
-                                     std::span<const MemberReport> reports, size_t size);
+                                     const Reports& reports, size_t size);
 
 // Returns why a group that has no primary cannot elect one among these nodes, or "" if it can. `waited` says that the
 // absent nodes have had down-after-milliseconds to appear.
@@ -43,6 +43,6 @@ const NamedNode* primary_of_latest_epoch(std::span<const NamedNode> nodes, Epoch
 // Returns the report whose configuration should replace `own`, or null. A later epoch wins. Within one epoch, sentinels
 // can know the primary by different addresses, and would then ignore each other's vote requests. They settle on an
 // address at which the primary answers, and otherwise on the lowest one.
-const MemberReport* better_configuration(const MemberReport& own, std::span<const MemberReport> reports);
+const MemberReport* better_configuration(const MemberReport& own, const Reports& reports);
 
 }  // namespace holdfast::sentinel

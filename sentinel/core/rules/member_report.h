@@ -3,6 +3,7 @@
 #pragma once
 
 #include <cstddef>
+#include <functional>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -39,6 +40,9 @@ struct MemberReport {
   const RunId& process() const { return listing ? listing->process : sentinel; }
   bool operator==(const MemberReport&) const = default;
 };
+
+// A selection of reports that are stored elsewhere.
+using Reports = std::vector<std::reference_wrapper<const MemberReport>>;
 
 // The fields in the order above, separated by spaces. Lists are separated by commas, and "-" stands for none.
 std::string format_member_report(const MemberReport& report);

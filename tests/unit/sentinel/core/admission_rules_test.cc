@@ -30,7 +30,8 @@ class AdmissionRules : public ::testing::Test {
     return digits;
   }
 
-  AdmissionTerms terms{.own = listing('1', "123"), .sentinel = id_of('1'), .size = 3, .offers_vacancies = true};
+  Listing own = listing('1', "123");
+  AdmissionTerms terms{.own = own, .sentinel = id_of('1'), .size = 3, .offers_vacancies = true};
   std::deque<MemberReport> reports;
   std::vector<Applicant> applicants;
 };
@@ -62,7 +63,7 @@ TEST_F(AdmissionRules, ACopyWithOtherNamesOrOtherAnswersGetsNoVacancy) {
 }
 
 TEST_F(AdmissionRules, TheBalancerIdentifiesTheGroupWhileDnsIsStale) {
-  terms.own.balancers = add('7', "456").listing->balancers = {host('0')};
+  own.balancers = add('7', "456").listing->balancers = {host('0')};
   add('8', "").listing->balancers = {host('9')};
   EXPECT_EQ(admitted(), "7");
 }

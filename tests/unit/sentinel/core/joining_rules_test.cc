@@ -56,7 +56,8 @@ TEST(MemberReport, MalformedTextIsRejected) {
 }
 
 TEST(JoiningRules, TheMajorityOfTheNodesDecidesTheGroupId) {
-  const std::vector<MemberReport> peers{{.group_id = repeated_id('b')}, {.group_id = repeated_id('b')}};
+  const MemberReport peer{.group_id = repeated_id('b')};
+  const Reports peers{peer, peer};
   EXPECT_EQ(choose_group_id(repeated_id('b'), nodes_with_ids("aab"), peers, 3), repeated_id('a'));
   EXPECT_EQ(choose_group_id(repeated_id('a'), nodes_with_ids("ab"), peers, 3), repeated_id('b'));
   EXPECT_EQ(choose_group_id(repeated_id('a'), nodes_with_ids("b--"), {}, 3), repeated_id('a'));
@@ -102,7 +103,7 @@ TEST(JoiningRules, APrimaryOfAnEarlierEpochIsNotFollowed) {
 
 TEST(JoiningRules, SentinelsSettleOnOneAddressWithinAnEpoch) {
   const auto prefers = [](const MemberReport& own, const MemberReport& other) {
-    return better_configuration(own, {&other, 1}) != nullptr;
+    return better_configuration(own, {other}) != nullptr;
   };
   EXPECT_TRUE(prefers(report_of_primary(1, "10.0.0.1", true), report_of_primary(2, "10.0.0.2")));
   EXPECT_TRUE(prefers(report_of_primary(2, "10.0.0.1"), report_of_primary(2, "10.0.0.2", true)));
