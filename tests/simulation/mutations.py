@@ -73,7 +73,8 @@ MUTATIONS = [
              "} else if (!news.promised) {", "} else {"),
     Mutation("state-file-is-never-removed", STRICT, STRICT_MACHINE,
              "if (!wanted && !stays && now >= forget_again_ && !state_file_.forget()) forget_again_ = now + Seconds(1);",
-             "if (!wanted && !stays) synced_from_.reset();\n  if (!wanted && !stays && !list_) return;"),    Mutation("promotion-is-repeated-to-a-stranger", Simulator(STRICT.target, "*.APromotionIsNotRepeated*"),
+             "if (!wanted && !stays) synced_from_.reset();\n  if (!wanted && !stays && !list_) return;"),
+    Mutation("promotion-is-repeated-to-a-stranger", Simulator(STRICT.target, "*.APromotionIsNotRepeated*"),
              "sentinel/core/failover/fencing.cc",
              "node.belongs_to_other_group || step.due(failover.order_at", "step.due(failover.order_at"),
 
@@ -112,7 +113,7 @@ MUTATIONS = [
     # An ID belongs to one running process.
     Mutation("twin-keeps-the-voter-id", group("clone_replica"), "node/strict/voter_owners.cc",
              "if (found == owners_.end()) return Verdict::owner;", "return Verdict::owner;"),
-    Mutation("twin-is-fenced-as-the-voter", group("clone_replica"), "sentinel/core/rules/voter_claims.cc",
+    Mutation("twin-is-fenced-as-the-voter", group("start_clone_in_outage"), "sentinel/core/rules/voter_claims.cc",
              "if (found == claims_.end() || found->second.owner == address) return std::nullopt;", "return std::nullopt;"),
     # Only a majority of sentinels that have looked for the members may discard data.
     Mutation("one-new-sentinel-decides", group("cut_power"), "sentinel/core/peers/backing.cc",

@@ -33,12 +33,16 @@ GroupWorld::Writes GroupWorld::common_writes(const Hosts& hosts) const {
 void GroupWorld::acknowledged(HoldfastNode& node, const HoldfastNode::Write& write) {
   ++outcome_.acknowledged;
   Group& group = groups_[node.group];
+  if (group.strict) epoch_of_write_[write.entry.write] = write.entry.epoch;
   if (group.strict || terms_.loses_nothing) group.promised.insert(write.entry.write);
 }
 
-void GroupWorld::check_promised(const Group& group, size_t host, std::string_view when) {
+void GroupWorld::check_promised(const Group& group, size_t host, std::string_view when, uint64_t epoch) {
   const Writes kept = writes_at(host);
-  const auto lost = std::ranges::count_if(group.promised, [&](uint64_t write) { return !kept.contains(write); });
+  const auto lost = std::ranges::count_if(group.promised, [&](uint64_t write) {
+    const auto written = epoch_of_write_.find(write);
+    return !kept.contains(write) && (written == epoch_of_write_.end() || written->second <= epoch);
+  });
   if (lost > 0) fail("{} of {} promised writes are lost when n{} {}", lost, group.promised.size(), host, when);
 }
 
@@ -56,11 +60,7 @@ void GroupWorld::turn_ended(HoldfastNode& node) {
   if (std::exchange(host.served, serves) || !serves || !main_.joined || node.is_stranger()) return;
   if (!may_elect_) fail("{} serves before all nodes have started", node.name());
   // A strict primary that has stalled may learn of its first commit only after it has been replaced.
-  const auto is_in_later_epoch = [&](const auto& other) {
-    return other->is_strict_member() && other->position().epoch > node.position().epoch;
-  };
-  if (main_.strict && std::ranges::any_of(nodes_, is_in_later_epoch)) return;
-  check_promised(main_, node.host, "begins to serve");
+  check_promised(main_, node.host, "begins to serve", main_.strict ? node.position().epoch : UINT64_MAX);
 }
 
 void GroupWorld::check_only_primary(size_t host, uint64_t epoch) {
@@ -93,8 +93,22 @@ void GroupWorld::voted(SentinelProcess& process, const RunId& leader, sentinel::
   if (first != leader) fail("s{} votes twice in epoch {}", process.host, epoch.value);
 }
 
+// While a joined group is being resized, each sentinel goes by its own group-size.
+void GroupWorld::check_majority(const SentinelProcess& leader, uint64_t epoch) {
+  if (std::ranges::count(main_.sentinels, leader.host) == 0) return;
+  std::set<RunId> voters{leader.core().run_id()};
+  for (const auto& [ballot, candidate] : votes_) {
+    const auto& [voter, primary, voted_in] = ballot;
+    if (voted_in == epoch && candidate == leader.core().run_id()) voters.insert(voter);
+  }
+  const size_t needed = majority_of(leader.join ? leader.join->size : main_.sentinels.size());
+  if (voters.size() < needed)
+    fail("s{} leads epoch {} with {} of {} necessary votes", leader.host, epoch, voters.size(), needed);
+}
+
 void GroupWorld::noticed(SentinelProcess& process, const sentinel::Notice& notice) {
   NodeWorld::noticed(process, notice);
+  if (notice.event == sentinel::Event::elected_leader) check_majority(process, notice.epoch);
   if (notice.event != sentinel::Event::switch_master) return;
   ++outcome_.switches;
   auto& [at, count] = hosts_[process.host].switches;

@@ -1,6 +1,7 @@
 // The events of a GroupWorld in which processes, disks and networks fail. Unless an event says otherwise, it may lose
 // only writes that some member did not have when it began, and in strict mode no acknowledged write.
 #include <algorithm>
+#include <cerrno>
 
 #include "tests/simulation/group/group_world.h"
 
@@ -196,13 +197,19 @@ void GroupWorld::run_storm() {
   };
   if (redis != nullptr) switch_program();
   if (!shape_.strict) main_.promised.clear();
-  if (chance(0.5)) network().set_profile({.slow = 0.1, .slow_by = between(5, 400)});
+  network().set_profile({.slow = chance(0.5) ? 0.1 : 0,
+                         .slow_by = between(5, 400),
+                         .loss = chance(0.3) ? 0.03 : 0,
+                         .duplicate = chance(0.3) ? 0.05 : 0});
+  const bool saves_fail = chance(0.3);
   terms_.crash_on_save = shape_.keeps_configs && chance(0.3) ? 0.03 : 0;
   for (const Instant end = now() + between(4000, 12000); now() < end && !failed();) {
+    if (saves_fail) fail_next_saves(sentinel_at(any_of(main_.sentinels)));
     one_fault();
     run_for(between(50, 2500));
   }
   terms_.crash_on_save = 0;
+  for (const size_t host : main_.sentinels) sentinel_at(host).files().clear_failures();
   network().set_profile({});
   network().heal();
   if (redis == nullptr) return;
@@ -248,6 +255,14 @@ void GroupWorld::one_fault() {
       note("s{} is told to fail over", process.host);
       return process.failover(main_.name, {.coordinated = chance(0.3)});
   }
+}
+
+void GroupWorld::fail_next_saves(SentinelProcess& process) {
+  using Operation = test::FaultyFileSystem::Operation;
+  if (!process.up) return;
+  note("the disk of s{} fails for a moment", process.host);
+  const Operation operation = chance(0.7) ? Operation::sync : Operation::rename;
+  process.files().fail_operation(operation, EIO, 0, 1 + random().below(3));
 }
 
 bool GroupWorld::crashes_now(SentinelProcess& process) {

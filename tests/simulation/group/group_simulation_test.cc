@@ -57,6 +57,7 @@ const GroupMistake kGroupMistakes[] = {
     {"IgnoresGroupIds", {"reuse_address", ignores_group_ids}, {"another group", "has taken over"}},
     {"OverrulesHolds", {"crash_node", overrules_holds}, {"writes are lost"}},
     {"ConfirmsWithoutAMajority", {"meet_stale_sentinel", confirms_without_majority}, {"a majority had replaced"}},
+    {"NeedsOneVoteLess", {"storm", needs_one_vote_less}, {"necessary votes"}},
     {"SkipsTheCatchUp", {"lose_all_but_backup_replica", skips_catch_up}, {"writes are lost"}},
     {"IgnoresRestoreClaims", {"restore", ignores_restore_claims}, {"was undone"}},
 };

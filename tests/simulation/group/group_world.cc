@@ -67,8 +67,9 @@ std::vector<GroupWorld::Event> GroupWorld::possible_events() const {
       {"reuse_address", &GroupWorld::reuse_address, !joined},
       {"reuse_member", &GroupWorld::reuse_member, true},
       {"clone_replica", &GroupWorld::clone_replica, persists},
+      {"start_clone_in_outage", &GroupWorld::start_clone_in_outage, joined && persists},
       {"copy_all_volumes", &GroupWorld::copy_all_volumes, joined && persists},
-      {"plant_foreign_volume", &GroupWorld::plant_foreign_volume, joined && persists},
+      {"plant_foreign_volume", &GroupWorld::plant_foreign_volume, persists},
   };
   std::erase_if(events, [this](const Event& event) {
     return !event.applies || (!options_.event.empty() && event.name != options_.event);

@@ -6,6 +6,7 @@
 //   joined group has these writes from the moment that it serves.
 // - Groups never mix: no node replicates from another group, or is reconfigured by that group's sentinels.
 // - No sentinel confirms a primary that a majority had replaced, votes twice in an epoch, or switches back and forth.
+// - A leader has the votes of a majority of the sentinels.
 // - A joined group elects its first primary once all nodes have started, keeps its ID, and has one primary per epoch.
 // - After each event, all members follow one primary, and all sentinels name it and know the members.
 #pragma once
@@ -140,6 +141,7 @@ class GroupWorld final : public NodeWorld {
   void crash_cache_beside_stale_replicas();
   void run_storm();
   void one_fault();
+  void fail_next_saves(SentinelProcess& process);
 
   // operations.cc
   void fail_over();
@@ -152,14 +154,19 @@ class GroupWorld final : public NodeWorld {
   // other_groups.cc
   void reuse_address();
   void reuse_member();
+  size_t add_clone(size_t original);
+  void remove_clone(size_t clone);
   void clone_replica();
+  void start_clone_in_outage();
   void copy_all_volumes();
   void plant_foreign_volume();
 
   // checks.cc
   Writes writes_at(size_t host) const;  // in memory, or on the disk of a node that is down
   Writes common_writes(const Hosts& hosts) const;
-  void check_promised(const Group& group, size_t host, std::string_view when);
+  // Ignores the writes that were acknowledged in a strict-mode epoch after `epoch`.
+  void check_promised(const Group& group, size_t host, std::string_view when, uint64_t epoch = UINT64_MAX);
+  void check_majority(const SentinelProcess& leader, uint64_t epoch);
   void check_only_primary(size_t host, uint64_t epoch);
   std::optional<size_t> serving_node(const Group& group) const;
   std::string why_unsettled(const Group& group) const;
@@ -191,6 +198,7 @@ class GroupWorld final : public NodeWorld {
 
   bool may_elect_ = false;  // enough nodes have started for the first election
   uint64_t last_write_ = 0;
+  std::map<uint64_t, uint64_t> epoch_of_write_;  // strict mode
   std::map<uint64_t, size_t> primary_of_epoch_;
   std::map<std::tuple<RunId, Endpoint, uint64_t>, RunId> votes_;  // by sentinel, primary and epoch
   Outcome outcome_;

@@ -61,16 +61,29 @@ void GroupWorld::reuse_member() {
   retire(other);
 }
 
-// A new node starts from a copy of a replica's directory. A partition, which begins before or after that start,
-// leaves the primary with one of the twins.
-void GroupWorld::clone_replica() {
-  const size_t original = any_of(replicas()), clone = add_host();
+// Returns the host of the clone, which is down. The original may have been shut down for the copy.
+size_t GroupWorld::add_clone(size_t original) {
+  const size_t clone = add_host();
   if (chance(0.5)) shut_down(original);
   note("n{} is a clone of n{}", clone, original);
   assign_node(clone, main_);
   node(clone).disk() = node(original).disk();
   node(clone).disk().primary = node(primary_).address;
   if (node(clone).disk().aof) node(clone).disk().aof->crash(true);
+  return clone;
+}
+
+// A joined group has a fixed size, so its operator removes the clone after a while.
+void GroupWorld::remove_clone(size_t clone) {
+  run_for(Seconds(15));
+  shut_down(clone);
+  std::erase(main_.nodes, clone);
+}
+
+// A new node starts from a copy of a replica's directory. A partition, which begins before or after that start,
+// leaves the primary with one of the twins.
+void GroupWorld::clone_replica() {
+  const size_t original = any_of(replicas()), clone = add_clone(original);
   for (const size_t host : chance(0.3) ? Hosts{original} : shuffled({original, clone})) {
     start_host(host);
     run_for(between(0, 1000));
@@ -87,10 +100,30 @@ void GroupWorld::clone_replica() {
   start_host(clone);
   run_for(shape_.down_after + between(1000, 4000));
   network().heal();
-  if (!shape_.joined) return;
-  run_for(Seconds(15));
-  shut_down(clone);  // the group has a fixed size
-  std::erase(main_.nodes, clone);
+  if (shape_.joined) remove_clone(clone);
+}
+
+// The sentinels find a clone through DNS while the only nodes that have the latest writes, its original among them, stall.
+void GroupWorld::start_clone_in_outage() {
+  const Hosts order = shuffled(replicas());
+  const size_t original = order.front(), clone = add_clone(original);
+  start_host(original);
+  run_for(between(2000, 6000));
+  const Hosts behind(order.begin() + std::ssize(order) / 2, order.end());
+  for (const size_t host : behind) network().cut_both_ways(host, primary_);
+  node(primary_).disconnect_replicas("some are partitioned");
+  run_for(Millis(1500));
+  write_burst();
+  const Millis outage = shape_.down_after + between(2000, 6000);
+  for (const size_t host : main_.nodes) {
+    if (host == clone || std::ranges::count(behind, host) > 0) continue;
+    note("n{} stalls", host);
+    node(host).stalled_until = now() + outage;
+  }
+  network().heal();
+  start_host(clone);
+  run_for(outage);
+  remove_clone(clone);
 }
 
 // A drill restores snapshots of all volumes on other hosts, whose group-members names only each other.
@@ -119,16 +152,26 @@ void GroupWorld::copy_all_volumes() {
 }
 
 // A replica returns with the volume of an earlier group of the same name, which had reached a later epoch.
+// Without strict mode, the primary may fail just before, so that the replica looks like a candidate.
 void GroupWorld::plant_foreign_volume() {
-  terms_.loses_nothing = true;
   const size_t host = any_of(replicas()), stranger = start_stranger("", main_.name);
   node(stranger).save();
   retire(groups_.back());
-  stop_host(host);
-  rebuild(host);
+  if (shape_.joined) {
+    stop_host(host);
+    rebuild(host);
+  } else {
+    kill(host);
+  }
   note("n{} gets the volume of n{}", host, stranger);
   node(host).disk() = node(stranger).disk();
+  if (!shape_.joined) node(host).disk().primary = node(primary_).address;
+  terms_.loses_nothing = shape_.strict || chance(0.5);
   run_for(between(100, 3000));
+  if (terms_.loses_nothing) return;
+  kill(primary_);
+  start_host(host);
+  shape_.joined ? run_for(shape_.down_after + between(1000, 4000)) : expect_successor();
 }
 
 }  // namespace holdfast::simulation
