@@ -5,6 +5,7 @@
 #include <algorithm>
 
 #include "common/quorum/majority.h"
+#include "sentinel/core/failover/founding.h"
 #include "sentinel/core/joining/presence.h"
 
 namespace holdfast::sentinel {
@@ -15,6 +16,13 @@ namespace {
 bool takes_a_place(const Node& node) {
   const bool has_group_name = node.info.member && node.info.member->identity.joined;
   return !node.is_follower || !node.info_at || has_group_name;
+}
+
+// Dropping a voter frees its ID, so a failover could fence a clone in its place and lose acknowledged writes.
+bool is_listed_voter(const MonitoredPrimary& p, const Node& node) {
+  const GroupRecord* record = newest_known_record(p);
+  return record != nullptr && node.info.strict && record->has_voter(node.info.strict->copy) &&
+         p.joined->listed_nodes.contains(node.address);
 }
 
 const Peer* departed_sentinel(const Step& step, const MonitoredPrimary& p, const Reports& reports) {
@@ -32,7 +40,7 @@ Node* departed_node(const Step& step, const MonitoredPrimary& p, const Reports& 
   Node* found = nullptr;
   for (const auto& entry : p.replicas) {
     Node& node = *entry.second;
-    if (!takes_a_place(node)) continue;
+    if (!takes_a_place(node) || is_listed_voter(p, node)) continue;
     const auto reaches = [&](const MemberReport& report) {
       return std::ranges::find(report.nodes, node.address) != report.nodes.end();
     };
