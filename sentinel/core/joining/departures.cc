@@ -7,6 +7,7 @@
 #include "common/quorum/majority.h"
 #include "sentinel/core/failover/founding.h"
 #include "sentinel/core/joining/presence.h"
+#include "sentinel/core/monitored/strict_copies.h"
 
 namespace holdfast::sentinel {
 
@@ -18,11 +19,12 @@ bool takes_a_place(const Node& node) {
   return !node.is_follower || !node.info_at || has_group_name;
 }
 
-// Dropping a voter frees its ID, so a failover could fence a clone in its place and lose acknowledged writes.
+// Dropping a voter frees its ID, so a failover could fence a clone in its place and lose acknowledged writes. The former
+// address of a voter that has moved counts as a twin once the ID is in use at the new one.
 bool is_listed_voter(const MonitoredPrimary& p, const Node& node) {
   const GroupRecord* record = newest_known_record(p);
   return record != nullptr && node.info.strict && record->has_voter(node.info.strict->copy) &&
-         p.joined->listed_nodes.contains(node.address);
+         p.joined->listed_nodes.contains(node.address) && !is_twin(p, node);
 }
 
 const Peer* departed_sentinel(const Step& step, const MonitoredPrimary& p, const Reports& reports) {
