@@ -18,6 +18,7 @@ import rq.registry
 
 NAME, *PORTS = os.environ["HOLDFAST_GROUP"].split()
 SENTINEL = {"INSTANCES": [("127.0.0.1", int(port)) for port in PORTS], "MASTER_NAME": NAME}  # as `rq --config` reads it
+RETRIES = 2  # One for the failure that a job plans, and one for an attempt that the failover interrupts.
 
 
 def say(event, job):
@@ -26,7 +27,7 @@ def say(event, job):
 
 
 def send_mail(number):
-    attempt = 1 - rq.get_current_job().retries_left
+    attempt = RETRIES - rq.get_current_job().retries_left
     say("run", f"{number}/{attempt}")
     if number % 10 == 2 and attempt == 0:
         raise RuntimeError("try again")
@@ -37,7 +38,7 @@ def add(queue, count):
     for n in range(count):
         while True:
             try:
-                job = queue.enqueue("jobs_rq.send_mail", n, job_id=f"job-{n}", retry=rq.Retry(max=1),
+                job = queue.enqueue("jobs_rq.send_mail", n, job_id=f"job-{n}", retry=rq.Retry(max=RETRIES),
                                     depends_on=job if n % 10 == 3 else None)
                 break
             except redis.exceptions.RedisError as error:
