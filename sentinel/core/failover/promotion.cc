@@ -17,6 +17,7 @@ namespace {
 constexpr Millis kOrderRetry{1000};       // a refused promotion order is sent again
 constexpr Millis kRefusalPatience{2500};  // then another replica is tried, if there is one
 constexpr Millis kNoReplicaPause{1000};
+constexpr Millis kSlowReplicaWait{1000};
 
 // Returns whether this failover is only for a primary that came back empty, and no replica has more data any longer.
 bool nothing_left_to_save(const MonitoredPrimary& p) {
@@ -52,14 +53,14 @@ void give_up_on_replica(Step& step, MonitoredPrimary& p) {
   abort_failover(step, p, Event::failover_abort_slave_timeout, step.timings.candidate_step);
 }
 
-// Returns whether the selection should wait for INFO from after the failure or the order.
-bool awaits_info(const MonitoredPrimary& p) {
-  const auto is_awaited = [&](const Node& node) {
-    const bool answers = node.command.up() && !node.s_down && node.has_requests(Request::Kind::info);
-    return answers && (!node.info_at || *node.info_at < p.failover->fresh_after);
-  };
-  return is_awaited(*p.node) ||
-         std::ranges::any_of(p.replicas, [&](const auto& entry) { return is_awaited(*entry.second); });
+// Returns how long the selection should wait for this node's INFO from after the failure or the order.
+Millis wait_for_info(const Step& step, const MonitoredPrimary& p, const Node& node) {
+  const bool may_reply =
+      node.command.up() ? node.has_requests(Request::Kind::info) : node.was_up && !node.refused_since;
+  if (!may_reply || node.s_down || node.info_at >= p.failover->fresh_after) return Millis(0);
+  // A lagging replica would win against the old offset of one that has received every write since its last INFO.
+  const bool may_be_best = p.tenure.failed && node.info.link_up && node.info.priority != 0 && p.may_promote(node);
+  return may_be_best ? kSlowReplicaWait : step.timings.fresh_info_wait;
 }
 
 // Returns the replica that the primary has already handed over to, or null.
@@ -96,8 +97,9 @@ void Promotion::select(Step& step, MonitoredPrimary& p) {
   Failover& failover = FailoverWriter::failover(p);
   std::optional<Instant>& asked = failover.replicas_asked;
   if (!asked && step.due(failover.state_since + Millis(1))) asked = step.now;
-  const bool out_of_time = asked && step.due(*asked + step.timings.fresh_info_wait);
-  if (!out_of_time && awaits_info(p)) return;
+  Millis wait = wait_for_info(step, p, *p.node);
+  for (const auto& [address, replica] : p.replicas) wait = std::max(wait, wait_for_info(step, p, *replica));
+  if (wait > Millis(0) && !(asked && step.due(*asked + wait))) return;
   if (nothing_left_to_save(p)) return abort_failover(step, p, Event::failover_abort_no_good_slave, Nanos(0));
   if (Node* heir = p.decision.kind == Decision::Kind::reaffirm ? nullptr : heir_of(step, p)) {
     failover.promoted = heir;

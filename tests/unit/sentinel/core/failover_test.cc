@@ -136,6 +136,35 @@ TEST(Failover, TheWaitForOffsetsDoesNotCountTheTimeOfTheDisk) {
   EXPECT_EQ(harness.core.primary_address("mymaster"), kReplica2);
 }
 
+TEST(Failover, ASlowReplicaIsNotJudgedByItsOldOffset) {
+  UsualHarness harness;
+  harness.server(kReplica1).offset = 150;
+  harness.server(kReplica2).offset = 200;
+  harness.kill(kPrimary);
+  harness.run_for(850ms);
+  harness.server(kReplica2).silent = true;
+  harness.run_for(800ms);  // long enough for its connection to be replaced
+  harness.wake(kReplica2);
+  harness.run_for(10ms);
+  EXPECT_EQ(harness.core.primary_address("mymaster"), kReplica2);
+}
+
+TEST(Failover, ASilentReplicaDelaysItOnlyIfItCouldBePromoted) {
+  for (const auto& [priority, delay] : {std::pair(0, 200ms), std::pair(100, 1100ms)}) {
+    PersistentState state = usual_state();
+    state.primaries[0].settings.down_after = 30s;
+    UsualHarness harness(std::move(state));
+    harness.server(kReplica2).priority = priority;
+    harness.run_for(11s);
+    harness.kill(kPrimary);
+    harness.run_for(20s);
+    harness.server(kReplica2).silent = true;
+    ASSERT_TRUE(harness.run_until([&] { return harness.noticed("+odown"); }, 11s));
+    harness.run_for(delay);
+    EXPECT_EQ(harness.core.primary_address("mymaster"), kReplica1) << priority;
+  }
+}
+
 TEST(Failover, ARefusedOrderIsRepeatedUntilTheTimeout) {
   UsualHarness harness;
   harness.server(kReplica1).refuses_role = harness.server(kReplica2).refuses_role = true;
