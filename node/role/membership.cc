@@ -411,8 +411,10 @@ void Membership::linked() {
   if (source_.identity) {
     const Identity& source = *source_.identity;
     History known = source.history;
-    // A primary begins a branch when its first replica asks for the stream.
-    if (source.role == Identity::Role::primary && !known.has(stream.id()) && stream.id2().is_zero()) {
+    // The source begins a branch during the handshake if this is its first replica, or if this node hands over to it.
+    if (!known.has(stream.id()) && !stream.id2().is_zero()) {
+      known.add({.id = stream.id(), .from = stream.history().branches.back().from, .served_ms = 0});
+    } else if (!known.has(stream.id()) && source.role == Identity::Role::primary) {
       known.add({.id = stream.id(), .from = known.offset, .served_ms = 0, .supersedes = true});
     }
     stream.inherit(known);

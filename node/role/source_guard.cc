@@ -61,7 +61,8 @@ Hold SourceGuard::objection(const Self& self, const Source& source) const {
   if (is_named_source(named_, own.history, other.history) || is_reelected(named_, own, other)) return Hold::none;
   if (own.joined && other.name != own.name) return Hold::unrelated;
   // A replica that was moved to another group takes its own replicas along. Another process at its address does not.
-  const bool passed_on = is_named_source(other.named, own.history, other.history);
+  // A restore claim needs an order of its own, because the sentinels may have named the branch before they saw it.
+  const bool passed_on = !own.restore_claim && is_named_source(other.named, own.history, other.history);
   const bool was_moved = other.run == linked_process_ && !config_.strict;
   if (passed_on && other.role == Identity::Role::replica && !own.joined && (own.group == other.group || was_moved))
     return Hold::none;

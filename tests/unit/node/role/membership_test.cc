@@ -348,6 +348,29 @@ TEST_F(MembershipTest, APlantedFileAfterAHandoverIsClaimed) {
   EXPECT_FALSE(saved_state().value_or(MemberState()).claimed);
 }
 
+TEST_F(MembershipTest, ARestoreClaimYieldsOnlyToASentinelThatHasSeenIt) {
+  MemberState state = member(false, MemberState::End::saved);
+  state.handed_over = kSavedId;
+  leave_state(state);
+  start(kPeer);
+  load_planted();
+  Identity successor = source_at(kSavedOffset).identity.value_or(Identity());
+  successor.role = Identity::Role::replica;  // it has handed over in turn
+  successor.named = kNewBranch;
+  EXPECT_FALSE(accepts({successor}));
+  order_group(kGroup, 6, kNewBranch);
+  EXPECT_TRUE(accepts({successor}));
+}
+
+TEST_F(MembershipTest, TheServingTimeOfABranchThatBeginsDuringTheHandshakeIsKnown) {
+  restart_as_replica();
+  ASSERT_TRUE(accepts(
+      {Identity{.run = id_of('9'), .role = Identity::Role::replica, .group = kGroup, .history = stream_.history()}}));
+  ASSERT_TRUE(stream_.continued_as(kNewBranch));
+  role_.source_judge().linked();
+  EXPECT_EQ(stream_.history().served_since(kSavedId), 0);
+}
+
 TEST_F(MembershipTest, ARestoreClaimOutlastsTheWaitOfANodeThatIsConfiguredAsAPrimary) {
   MemberState state = member(false, MemberState::End::saved);
   state.handed_over = kSavedId;
