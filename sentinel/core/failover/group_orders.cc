@@ -18,6 +18,18 @@ constexpr int kMostGroupDoublings = 6;  // a node may refuse the order for good,
 constexpr Millis kRepeatSurvey{500};
 constexpr Millis kFreshSurvey{1000};
 
+// Rebuilt hosts look like a new deployment, and with an ID of their own they would take the surviving host for a stranger.
+// The quorum is usually a majority, so it shows whether a host is missing. The primary serves meanwhile, and the wait
+// ends once it would no longer yield to older data.
+bool awaits_surviving_host(Step& step, const MonitoredPrimary& p) {
+  const NodeInfo& primary = p.node->info;
+  if (p.speaks_strict() || p.group.is_cache || !has_loaded_nothing(primary) || !p.tenure.serving_since) return false;
+  const auto has_replied = [](const auto& entry) { return entry.second.configuration_asked != kLongAgo; };
+  const size_t sentinels = 1 + static_cast<size_t>(std::ranges::count_if(p.peers, has_replied));
+  if (sentinels >= 2 * size_t{p.settings.quorum} - 1) return false;
+  return primary.keys == 0 || !step.due(*p.tenure.serving_since + Tenure::kProbation);
+}
+
 // A replica that has not answered may know the ID of an existing group. And a sentinel that is partitioned with the
 // primary must not found one, because the majority is about to promote a replica, which would draw another ID.
 bool may_found_group(Step& step, MonitoredPrimary& p) {
@@ -27,7 +39,7 @@ bool may_found_group(Step& step, MonitoredPrimary& p) {
   const auto has_answered = [](const auto& entry) { return entry.second->info_at && !entry.second->info.loading; };
   if (!std::ranges::all_of(p.replicas, has_answered) && !step.due(p.group.watched_since + Tenure::kProbation))
     return false;
-  return has_backing(step, p, step.now - kFreshSurvey);
+  return has_backing(step, p, step.now - kFreshSurvey) && !awaits_surviving_host(step, p);
 }
 
 // The primary may have been replaced while it was away.

@@ -31,9 +31,9 @@ const Node* survivor_beside(const MonitoredPrimary& p, const Node& node) {
   for (const auto& [address, other] : p.replicas) {
     const bool has_data = group_id_of(other->info) == p.group.id && other->info.keys > 0 &&
                           !history_of(other->info).related_to(history_of(info));
-    if (has_data || (other->hearsay && !other->info_at)) return other.get();
+    if (has_data || !other->info_at) return other.get();
   }
-  return nullptr;
+  return p.node->info_at ? nullptr : p.node.get();
 }
 
 }  // namespace

@@ -43,7 +43,7 @@ struct Tenure {
   std::optional<RunId> elected;  // the process that was known at the address when the configuration named it
   Standing standing = Standing::trusted;
   Instant since = kLongAgo;              // when the process was judged, unless it was trusted
-  std::optional<Instant> serving_since;  // empty while it is unconfirmed
+  std::optional<Instant> serving_since;  // empty while it is unconfirmed, or emptied and without a write
   std::optional<Instant> served_before;  // when the previous process was last seen to serve
   std::optional<Instant> behind_since;   // since when a member has seemed to have more data
   bool failed = false;                   // it is down for a reason other than its data

@@ -101,6 +101,9 @@ void note_service(const Step& step, MonitoredPrimary& p) {
   const NodeInfo& info = p.node->info;
   if (p.tenure.serving_since || !is_serving(info)) return;
   const History history = history_of(info);
+  // Until its first write, a primary that has lost its data has nothing to weigh against a member that returns.
+  const bool is_unwritten = info.member && info.keys == 0 && history.written == 0;
+  if (is_unwritten && p.tenure.standing == Standing::emptied && !p.group.is_cache) return;
   const int64_t served = history.empty() ? 0 : history.branches.back().served_ms;
   p.tenure.serving_since = step.now - Millis(std::clamp<int64_t>(served, 0, Tenure::kProbation.count()));
 }

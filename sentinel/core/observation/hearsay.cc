@@ -116,7 +116,8 @@ void learn_members(Step& step, MonitoredPrimary& p, const Node& node) {
   if (!node.info.member || node.belongs_to_other_group) return;
   const auto ask = [&](const Endpoint& given) { ask_by_hearsay(step, p, given, node.address); };
   const MemberInfo& member = *node.info.member;
-  if (&node == p.node.get()) std::ranges::for_each(member.holding_replicas, ask);
+  // A replica without a group ID may have been the primary before its host was rebuilt.
+  if (&node == p.node.get() || !member.identity.group) std::ranges::for_each(member.holding_replicas, ask);
   if (may_have_unseen_replicas(step, p, node)) {
     for (const Endpoint& replica : node.info.replicas) {
       if (!p.forgotten.contains(replica)) ask(replica);

@@ -427,6 +427,10 @@ void NodeObserver::learn_lineage(MonitoredPrimary& p, const Node& node) {
   }
   const bool linked = node.info.role == Role::replica && node.info.link_up && node.info.primary == p.node->address;
   if (!linked || !p.node->info_current) return;
+  // A replica takes its source's group ID, so another ID shows that a new process has the primary's address.
+  if (node.info.member && group_id_of(p.node->info) && group_id_of(node.info) != group_id_of(p.node->info)) {
+    return;
+  }
   if (!p.lineage.continued_by(node.info)) p.lineage.learn(node.info);
 }
 

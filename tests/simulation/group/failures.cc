@@ -91,13 +91,19 @@ void GroupWorld::cut_power() {
   run_for(longest);
 }
 
-// All hosts but that of one replica are rebuilt from their templates.
+// All hosts but one are rebuilt from their templates. That one may be down too, and return after them.
 void GroupWorld::rebuild_hosts() {
-  Hosts survivors = replicas(), lost = all_hosts();
+  // Under `sentinel monitor`, rebuilt hosts in strict mode found a new group, as limitations.md says.
+  const bool returns_late = (shape_.joined || !shape_.strict) && chance(0.5);
+  Hosts survivors = returns_late ? main_.nodes : replicas(), lost = all_hosts();
   std::erase_if(survivors, [this](size_t host) { return !sentinel_at(host).up; });
   const size_t survivor = any_of(survivors);
   std::erase(lost, survivor);
   for (const size_t host : lost) stop_host(host);
+  if (returns_late) {
+    node(survivor).save();
+    stop_host(survivor);
+  }
   for (const size_t host : lost) {
     if (!node(host).is_stranger()) rebuild(host);
   }
@@ -109,6 +115,11 @@ void GroupWorld::rebuild_hosts() {
     start_host(host);
     run_for(between(0, 100));
   }
+  if (!returns_late) return;
+  run_for(terms_.clients_idle && !shape_.joined && chance(0.5) ? between(55000, 75000) : between(0, 15000));
+  if (shape_.joined || chance(0.3)) return;
+  chance(0.5) ? node(survivor).start() : start_sentinel(survivor, main_);
+  run_for(between(0, 10000));
 }
 
 // The primary accepts writes after everything else has stopped, and may return last. In a joined group, other members may

@@ -101,6 +101,47 @@ TEST_F(NewSentinel, WaitsForAReplicaThatOnlyAPeerKnows) {
   EXPECT_TRUE(noticed("+reboot-empty"));
 }
 
+// Two of three hosts have started without files, and nothing has been heard of the third.
+struct RebuiltHosts : NewSentinel {
+  RebuiltHosts() {
+    run_wiped_primary();
+    server(kPrimary).more += "rdb_last_load_keys_loaded:0\r\n";
+    server(kPrimary).replicas = {kReplica1};
+    const Identity member = std::exchange(identity, {.history = {{{id('7'), 0, 0, true}}, 0, 0}});
+    run_node(kReplica1, "replica");
+    server(kReplica1).keys = 0;
+    server(kReplica1).link_up = true;
+    identity = member;
+    start();
+    meet_peer();
+  }
+};
+
+TEST_F(RebuiltHosts, WaitForTheSurvivorWhileTheyAreEmpty) {
+  run_for(300s);
+  run_node(kReplica2, "holding");
+  server(kPrimary).more += "holding_replicas:10.0.0.3:6379\r\n";
+  run_for(11s);
+  EXPECT_FALSE(has_accepted_primary());
+  EXPECT_TRUE(noticed("+reboot-empty"));
+}
+
+TEST_F(RebuiltHosts, FoundAGroupAfterAMinuteIfClientsWrite) {
+  server(kPrimary).keys = 1;
+  run_for(59s);
+  EXPECT_FALSE(has_accepted_primary());
+  run_for(2s);
+  EXPECT_TRUE(has_accepted_primary());
+}
+
+TEST_F(RebuiltHosts, FoundAGroupAsSoonAsTheThirdSentinelIsNewToo) {
+  run_for(10s);
+  server(kPeer2).configured = {.address = kPrimary};
+  perform(core.hello_published("10.0.1.2,26379," + id('c').str() + ",4,mymaster,10.0.0.1,6379,0", now));
+  run_for(1s);
+  EXPECT_TRUE(has_accepted_primary());
+}
+
 TEST_F(NewSentinel, PromotesTheSurvivorInsteadOfTheRebuiltNodeThatThePrimaryFollows) {
   run_wiped_primary();
   run_node(kReplica2, "holding");
