@@ -46,6 +46,7 @@ GroupWorld::Shape GroupWorld::draw_shape(uint64_t seed) {
 std::vector<GroupWorld::Event> GroupWorld::possible_events() const {
   const bool joined = shape_.joined, classic = !joined && !shape_.strict;
   const bool persists = shape_.persistence != Persistence::none;
+  const bool copy_recovers = shape_.strict ? shape_.persistence == Persistence::aof_always : persists;
   std::vector<Event> events{
       {"crash_node", &GroupWorld::crash_node, true},
       {"replace_host", &GroupWorld::replace_host, true},
@@ -64,11 +65,15 @@ std::vector<GroupWorld::Event> GroupWorld::possible_events() const {
       {"restart_sentinels", &GroupWorld::restart_sentinels, true},
       {"resize", &GroupWorld::resize, joined},
       {"restore", &GroupWorld::restore_by_replacing_files, classic && persists},
+      {"boot_replaced_host", &GroupWorld::boot_replaced_host, joined},
+      {"grow_from_one_member", &GroupWorld::grow_from_one_member, joined},
+      {"move_replica", &GroupWorld::move_replica, !joined && persists},
       {"reuse_address", &GroupWorld::reuse_address, !joined},
       {"reuse_member", &GroupWorld::reuse_member, true},
       {"clone_replica", &GroupWorld::clone_replica, persists},
       {"start_clone_in_outage", &GroupWorld::start_clone_in_outage, joined && persists},
       {"copy_all_volumes", &GroupWorld::copy_all_volumes, joined && persists},
+      {"link_drill", &GroupWorld::link_drill, joined && copy_recovers && shape_.keeps_configs},
       {"plant_foreign_volume", &GroupWorld::plant_foreign_volume, persists},
   };
   std::erase_if(events, [this](const Event& event) {

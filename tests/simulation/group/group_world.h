@@ -78,6 +78,7 @@ class GroupWorld final : public NodeWorld {
     std::string name;
     bool strict = false, joined = false;
     Hosts nodes, sentinels;  // the config templates of a group that is not joined name the first node as the primary
+    bool lists_addresses = false;  // group-members has IP addresses instead of a DNS name
     std::optional<RunId> id;
     Writes promised;  // these must not be lost
     std::vector<std::string> dns_answer;
@@ -112,6 +113,7 @@ class GroupWorld final : public NodeWorld {
   size_t add_host();
   void assign_node(size_t host, Group& group);
   size_t add_member(Group& group);
+  std::vector<std::string> listed_members(const Group& group) const;
   void regenerate_config(size_t host);
   std::string sentinel_template(const Group& group) const;
   void start_sentinel(size_t host, const Group& group);
@@ -122,6 +124,7 @@ class GroupWorld final : public NodeWorld {
   void stop_host(size_t host, Crash how = Crash::killed);
   void rebuild(size_t host);
   void set_address(size_t host, const std::string& address);
+  void wait_for_dns();  // until every sentinel has a current answer
   size_t start_stranger(const std::string& address, const std::string& name);
   SentinelProcess& sentinel_at(size_t host) const { return *sentinels_[host]; }
   size_t any_of(const Hosts& hosts) { return hosts[random().below(hosts.size())]; }
@@ -151,6 +154,12 @@ class GroupWorld final : public NodeWorld {
   void resize();
   void restore_by_replacing_files();
 
+  // member_changes.cc
+  void replace_member(size_t leaver);
+  void boot_replaced_host();
+  void grow_from_one_member();
+  void move_replica();
+
   // other_groups.cc
   void reuse_address();
   void reuse_member();
@@ -158,7 +167,11 @@ class GroupWorld final : public NodeWorld {
   void remove_clone(size_t clone);
   void clone_replica();
   void start_clone_in_outage();
+  Group& start_drill();
   void copy_all_volumes();
+  void link_drill();
+  void move_follower_to(Group& drill);
+  void give_address_to(Group& drill);
   void plant_foreign_volume();
 
   // checks.cc

@@ -54,6 +54,15 @@ size_t GroupWorld::add_member(Group& group) {
   return host;
 }
 
+std::vector<std::string> GroupWorld::listed_members(const Group& group) const {
+  if (!group.joined) return {};
+  if (!group.lists_addresses) return {dns_name_of(group.index)};
+  std::vector<std::string> addresses;
+  addresses.reserve(group.nodes.size());
+  for (const size_t host : group.nodes) addresses.push_back(node(host).address.host);
+  return addresses;
+}
+
 void GroupWorld::regenerate_config(size_t host) {
   HoldfastNode& member = node(host);
   const Group& group = groups_[member.group];
@@ -80,7 +89,8 @@ void GroupWorld::start_sentinel(size_t host, const Group& group) {
   if (process.up) return;
   process.join.reset();
   if (group.joined) {
-    process.join = {.name = group.name, .members = {{.host = dns_name_of(group.index)}}, .size = group.nodes.size()};
+    process.join = {.name = group.name, .size = group.nodes.size()};
+    for (const std::string& entry : listed_members(group)) process.join->members.push_back({.host = entry});
   }
   const bool has_files = std::exchange(hosts_[host].has_sentinel_config, true) && shape_.keeps_configs;
   note("s{} starts{}", host, has_files ? "" : " from its template");
@@ -167,6 +177,8 @@ void GroupWorld::set_address(size_t host, const std::string& address) {
     if (!address.empty()) add_server(*server);
   }
 }
+
+void GroupWorld::wait_for_dns() { run_for(std::max(now(), dns_down_until_) - now() + shape_.dns_ttl + kUntilPolled); }
 
 void GroupWorld::look_up(SentinelProcess& process, const std::string& name) {
   Group& group = *std::ranges::find(groups_, name, [](const Group& each) { return dns_name_of(each.index); });

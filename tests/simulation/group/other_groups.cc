@@ -23,24 +23,7 @@ void GroupWorld::reuse_address() {
 void GroupWorld::reuse_member() {
   terms_.loses_nothing = true;
   const size_t leaver = any_of(replicas());
-  shut_down(leaver);
-  std::erase(main_.nodes, leaver);
-  if (shape_.joined) {
-    sentinel_at(leaver).crash();
-    std::erase(main_.sentinels, leaver);
-    start_host(add_member(main_));
-  } else {
-    assign_node(add_host(), main_);
-    nodes_.back()->disk().primary = node(primary_).address;
-    nodes_.back()->start();
-    for (const size_t host : main_.sentinels) {
-      run_for(between(500, 1500));
-      note("s{} is reset", host);
-      sentinel_at(host).perform(sentinel_at(host).core().reset(main_.name, now()).actions);
-    }
-    run_for(Seconds(3));
-  }
-  settle(main_);
+  replace_member(leaver);
   if (failed()) return;
 
   const bool shares_sentinels = !shape_.joined && chance(0.4);
@@ -127,28 +110,85 @@ void GroupWorld::start_clone_in_outage() {
 }
 
 // A drill restores snapshots of all volumes on other hosts, whose group-members names only each other.
-void GroupWorld::copy_all_volumes() {
-  terms_.loses_nothing = true;
+GroupWorld::Group& GroupWorld::start_drill() {
   Group& drill = add_group(main_.name, shape_.strict, true);
   for (const size_t original : main_.nodes) {
     const size_t host = add_member(drill);
     note("host {} gets a copy of the volume of host {}", host, original);
     node(original).save();
     node(host).disk() = node(original).disk();
-    regenerate_config(host);
+    if (!shape_.keeps_configs) regenerate_config(host);
     test::FaultyFileSystem& files = sentinel_at(original).files();
     for (const std::string& path : files.paths()) sentinel_at(host).files().put(path, files.content(path));
     hosts_[host].has_sentinel_config = true;
   }
+  if (main_.nodes.back() != primary_ && chance(0.3)) node(drill.nodes.back()).config().priority = 0;
   for (const size_t host : shuffled(drill.nodes)) {
     node(host).start();
     start_sentinel(host, drill);
     run_for(between(0, 1500));
   }
+  return drill;
+}
+
+void GroupWorld::copy_all_volumes() {
+  terms_.loses_nothing = true;
+  Group& drill = start_drill();
   // To the voters of a strict copy, the snapshot is a crash, after which they may need ACCEPT-LOSS.
   shape_.strict ? run_for(Seconds(10)) : settle(drill);
   settle(main_);
   retire(drill);
+}
+
+// A drill has the group's IDs and reaches a later epoch. Then one node carries its hellos to the group's sentinels.
+void GroupWorld::link_drill() {
+  terms_.loses_nothing = true;
+  Group& drill = start_drill();
+  settle(drill);
+  const auto epoch = [this](const Group& group) {
+    return sentinel_at(group.sentinels.front()).core().summary(group.name)->config_epoch;
+  };
+  for (int tries = 0; tries < 3 && !failed() && epoch(drill) <= epoch(main_); ++tries) {
+    sentinel_at(any_of(drill.sentinels)).failover(drill.name, {});
+    settle(drill);
+  }
+  if (failed()) return;
+  shape_.keeps_addresses || chance(0.5) ? move_follower_to(drill) : give_address_to(drill);
+  retire(drill);
+}
+
+void GroupWorld::move_follower_to(Group& drill) {
+  const Endpoint target = node(*serving_node(drill)).address;
+  HoldfastNode& follower = node(add_host());
+  follower.config().strict = false;
+  follower.disk().primary = node(primary_).address;
+  follower.start();
+  run_for(Seconds(4));
+  follower.in_turn_after(Nanos(0), [this, &follower, &drill, target] {
+    note("{} is told to follow the drill", follower.name());
+    follower.group = drill.index;
+    (void)follower.role().replicaof(target.host, target.port);
+  });
+  run_for(kUntilPolled);
+  kill(follower.host);
+}
+
+void GroupWorld::give_address_to(Group& drill) {
+  Hosts candidates = drill.nodes;
+  std::erase(candidates, *serving_node(drill));
+  const size_t giver = any_of(replicas()), taker = any_of(candidates);
+  const std::string address = node(giver).address.host;
+  for (const size_t host : {giver, taker}) {
+    shut_down(host);
+    sentinel_at(host).crash();
+    set_address(host, "");
+  }
+  wait_for_dns();
+  note("host {} of the drill gets the address of host {}", taker, giver);
+  set_address(taker, address);
+  start_sentinel(taker, drill);
+  node(taker).start();
+  run_for(shape_.dns_ttl + kUntilPolled);
 }
 
 // A replica returns with the volume of an earlier group of the same name, which had reached a later epoch.
