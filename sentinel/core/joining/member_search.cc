@@ -78,7 +78,8 @@ void MemberSearch::contacted_by(const Step& step, const Endpoint& sentinel) {
   if (probe != nullptr && !probe->node->command.up()) probe->node->command.retry_at = step.now;
 }
 
-// A peer's host counts as listed, because DNS may not have its new address yet.
+// A present peer's host counts as listed, because DNS may not have its new address yet. An absent peer's address may have
+// gone to another group.
 std::set<Endpoint> MemberSearch::listed_nodes(const Step& step, const MonitoredPrimary& p, const Reports& reports) {
   std::set<Endpoint> listed;
   const auto list = [&](const std::vector<Endpoint>& nodes) { listed.insert(nodes.begin(), nodes.end()); };
@@ -95,8 +96,8 @@ std::set<Endpoint> MemberSearch::listed_nodes(const Step& step, const MonitoredP
         listed.insert(address);
     }
   }
-  for (const auto& [id, view] : p.peers) list(names_.nodes_beside(view.peer->address, step.setup));
   for (const MemberReport& report : reports) {
+    list(names_.nodes_beside(p.peers.at(report.sentinel).peer->address, step.setup));
     const auto self = std::ranges::find(report.sentinels, step.setup.run_id, &KnownSentinel::run_id);
     if (self != report.sentinels.end()) list(names_.nodes_beside(self->address, step.setup));
   }

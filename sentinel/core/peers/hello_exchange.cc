@@ -15,6 +15,13 @@ constexpr Millis kHelloRetry{50};      // one that the link did not take
 constexpr Seconds kHeardLately{60};    // what is older shows nothing any more
 constexpr size_t kMaxDuplicates = 10;  // anybody may publish hellos
 
+// A copy of a joined group has the same name and sentinel IDs, and a node that moves between the two carries their hellos.
+bool may_be_from_copied_group(const MonitoredPrimary& p, const Endpoint& primary) {
+  if (!p.joined || p.joined->listed_nodes.contains(primary)) return false;
+  const Node* node = p.node_at(primary);
+  return node == nullptr || node->is_follower;
+}
+
 }  // namespace
 
 void HelloExchange::publish(Step& step, MonitoredPrimary& p) {
@@ -108,6 +115,14 @@ std::optional<NewConfiguration> HelloExchange::hear(Step& step, std::string_view
   // In a joined group, only group-members adds a peer or changes its address.
   if (p->joined && !p->peers.contains(hello->run_id)) return std::nullopt;
   PeerView& view = p->joined ? p->peers.at(hello->run_id) : sender_of(step, *p, *hello);
+  // A hello may come from a copy of the peer, so one that is in doubt only makes this sentinel ask the peer itself.
+  const bool is_foreign = may_be_from_copied_group(*p, hello->primary);
+  const bool is_in_doubt = is_foreign || view.peer->address != sender;
+  if (is_in_doubt && config_epoch > *p->config_epoch) {
+    view.configuration_wanted = true;
+    step.touch(*p);
+  }
+  if (is_foreign) return std::nullopt;
   step.hear_epoch(Epoch{hello->current_epoch}, *p);
   view.last_hello = step.now;
   if (std::exchange(view.confirm_by, std::nullopt)) step.notify(Event::sentinel, *p, *view.peer);
@@ -116,7 +131,7 @@ std::optional<NewConfiguration> HelloExchange::hear(Step& step, std::string_view
   view.hello_config_epoch = config_epoch;
   view.hello_primary = hello->primary;
   view.primary_as_called = as_called;
-  if (!usable || config_epoch <= *p->config_epoch) return std::nullopt;
+  if (!usable || is_in_doubt || config_epoch <= *p->config_epoch) return std::nullopt;
   return NewConfiguration{.of = p, .from = view.peer, .epoch = config_epoch, .primary = hello->primary};
 }
 
@@ -126,6 +141,7 @@ std::optional<NewConfiguration> HelloExchange::hear(Step& step, std::string_view
 void HelloExchange::notice_duplicate_id(Step& step, const Hello& hello) {
   MonitoredPrimary* p = step.primaries.find(hello.primary_name);
   if (p == nullptr || own_addresses_.contains(hello.sentinel) || !is_usable(hello.sentinel, step.globals)) return;
+  if (may_be_from_copied_group(*p, step.names.known_already(hello.primary, step.globals))) return;
   if (duplicates_.size() >= kMaxDuplicates && !duplicates_.contains(hello.sentinel)) return;
   const auto duplicate = duplicates_.try_emplace(hello.sentinel, step.now).first;
   if (duplicate->second != kNever && step.now - duplicate->second < step.timings.publish_period / 2) return;

@@ -40,6 +40,17 @@ TEST_F(TwinSentinels, TheOneThatThePeersKnowContinues) {
   EXPECT_TRUE(harness.noticed("+switch-master"));
 }
 
+TEST_F(TwinSentinels, NewsFromAnotherAddressCountsOnlyIfThePeerItselfConfirmsIt) {
+  const std::string news = format_hello({{"10.0.1.9", 26379}, id('b'), 9, "mymaster", kReplica1, 9});
+  hear(kPeer1, 'b', true);
+  harness.server(kPeer1).configured = {.address = kPrimary};
+  harness.perform(harness.core.hello_published(news, harness.now));
+  EXPECT_EQ(harness.core.primary_address("mymaster"), kPrimary);
+  harness.server(kPeer1).configured = {.address = kReplica1, .epoch = 9};
+  harness.perform(harness.core.hello_published(news, harness.now));
+  EXPECT_EQ(harness.core.primary_address("mymaster"), kReplica1);
+}
+
 TEST_F(TwinSentinels, TheCopyAbstainsThroughoutAPartition) {
   run_beside_twin(0);
   const size_t hellos = harness.server(kPeer1).count(Request::Kind::publish_hello);
