@@ -71,8 +71,10 @@ std::vector<Applicant> Admission::applicants(const Step& step, const MonitoredPr
     const auto view = p.peers.find(heard.report.sentinel);
     const bool is_peer = view != p.peers.end() && view->second.peer->address == address;
     const bool replies = connections_.find(heard.link) || (is_peer && is_present(*view->second.peer, step.now));
-    if (replies && heard.report.process() != own_.process)
-      all.push_back({address, &heard.report, heard.our_address, is_peer});
+    if (!replies || heard.report.process() == own_.process) continue;
+    const std::vector<KnownSentinel>& saved = p.joined->saved_sentinels;
+    const bool was_peer = std::ranges::find(saved, KnownSentinel{address, heard.report.sentinel}) != saved.end();
+    all.push_back({address, &heard.report, heard.our_address, is_peer, was_peer});
   }
   return all;
 }

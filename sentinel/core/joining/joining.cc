@@ -184,6 +184,10 @@ std::string Joining::why_not_ready(const Step& step, const MonitoredPrimary& p, 
   std::string reason;
   if (const size_t needed = majority_of(p.voters()); sentinels < needed) {
     reason = fmt::format("{} of {} sentinels have replied, and {} are needed", sentinels, p.voters(), needed);
+    for (const auto& [address, heard] : roll_call_.heard()) {
+      if (heard.is_admitted && !heard.is_member)
+        reason += fmt::format("; {} does not admit this sentinel, so check its group-members", address_text(address));
+    }
   } else {
     const auto nodes = p.group.id ? present_nodes(p, step.now) : search_.named_nodes(step, p);
     // A node that has an ID and is not admitted yet may be the one with the data.

@@ -47,6 +47,23 @@ bool means_same_group(const AdmissionTerms& terms, const Applicant& applicant) {
          contains(other.sentinels, applicant.our_address);
 }
 
+// A group grows before its old members are reconfigured, and version 0.4.0 never needed their lists to be updated. A
+// former member or a copy does not pass for a new member, because it has a group ID before any member has admitted it.
+bool extends_our_list(const AdmissionTerms& terms, const Applicant& applicant, std::span<const Applicant> admitted) {
+  const MemberReport& report = *applicant.report;
+  const bool is_known = applicant.is_peer || applicant.was_peer;
+  if (!report.listing) return is_known && overlap(report.nodes, terms.own.nodes);
+  const Listing& other = *report.listing;
+  if (!other.seeks_vacancy || !overlap(other.sentinels, {applicant.our_address}) ||
+      !overlap(other.sentinels, {applicant.address})) {
+    return false;
+  }
+  const bool is_new = !report.group_id || std::ranges::any_of(admitted, [&](const Applicant& member) {
+    return member.is_peer && admits(*member.report, other.process);
+  });
+  return is_known || (is_new && report.group_size > terms.size);
+}
+
 }  // namespace
 
 bool admits(const MemberReport& report, const RunId& process) {
@@ -72,8 +89,12 @@ std::vector<Applicant> admit_sentinels(const AdmissionTerms& terms, std::span<co
   for (const auto& entry : ranked) {
     const Applicant& applicant = *entry.second;
     const MemberReport& report = *applicant.report;
-    const bool is_vacancy = terms.offers_vacancies && members < std::max(size, report.group_size);
-    const bool has_place = contains(listed, report.process()) || (is_vacancy && means_same_group(terms, applicant));
+    const auto may_fill_vacancy = [&] {
+      return (terms.offers_vacancies && means_same_group(terms, applicant)) ||
+             extends_our_list(terms, applicant, admitted);
+    };
+    const bool has_place =
+        contains(listed, report.process()) || (members < std::max(size, report.group_size) && may_fill_vacancy());
     const auto has_same_id = [&](const Applicant& other) { return other.report->sentinel == report.sentinel; };
     if (!has_place || report.sentinel == terms.sentinel || std::ranges::any_of(admitted, has_same_id)) continue;
     admitted.push_back(applicant);

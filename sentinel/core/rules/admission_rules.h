@@ -3,6 +3,7 @@
 // A copy of a member's volume has its IDs and remembers its peers, so neither proves anything. group-members decides:
 // - A sentinel is admitted if it is listed, by this sentinel or by a listed peer.
 // - DNS may be stale or down, so an unlisted sentinel may fill a vacancy if its own group-members means the same group.
+// - An unlisted sentinel that lists both itself and this one may keep its place, or join as a new member of a larger group.
 // - Only one process is admitted for each sentinel ID.
 #pragma once
 
@@ -18,8 +19,9 @@ namespace holdfast::sentinel {
 struct Applicant {
   Endpoint address;
   const MemberReport* report = nullptr;
-  Endpoint our_address;  // on the connection to it
-  bool is_peer = false;  // at this address
+  Endpoint our_address;   // on the connection to it
+  bool is_peer = false;   // at this address
+  bool was_peer = false;  // at this address, when this sentinel started
 };
 
 struct AdmissionTerms {

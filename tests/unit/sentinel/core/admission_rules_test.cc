@@ -79,6 +79,31 @@ TEST_F(AdmissionRules, OnlyAListedPeerVouchesForOthers) {
   EXPECT_EQ(admitted(), "2");
 }
 
+TEST_F(AdmissionRules, ANewMemberMayEnlargeTheGroupButAFormerOneMayNot) {
+  terms.offers_vacancies = false;
+  MemberReport& peer = add('2');
+  applicants.back().is_peer = true;
+  MemberReport& fourth = add('4', "1234");
+  EXPECT_EQ(admitted(), "2");
+  fourth.group_size = 4;
+  EXPECT_EQ(admitted(), "24");
+  fourth.group_id = id_of('9');
+  EXPECT_EQ(admitted(), "2");
+  peer.listing->admitted.push_back(id_of('4'));
+  EXPECT_EQ(admitted(), "24") << "it has the ID from that peer";
+}
+
+TEST_F(AdmissionRules, AnUnlistedPeerKeepsItsPlaceWhileItListsUsAndTheListedOneIsAbsent) {
+  terms.offers_vacancies = false;
+  add('2');
+  add('6', "456");
+  add('7', "127");
+  applicants[1].was_peer = applicants[2].was_peer = true;
+  EXPECT_EQ(admitted(), "27");
+  add('3');
+  EXPECT_EQ(admitted(), "23");
+}
+
 TEST_F(AdmissionRules, EachIdHasOneProcess) {
   add('2').sentinel = id_of('3');
   add('3');
