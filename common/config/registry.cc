@@ -152,7 +152,11 @@ Option& Registry::refuse(std::string name, std::string reason) {
 }
 
 Option& Registry::accept(std::string name, Flags flags, std::string help) {
-  return custom<Words>(std::move(name), accepted_.emplace_back(), any_words_codec(),
+  return accept(std::move(name), accepted_.emplace_back(), flags, std::move(help));
+}
+
+Option& Registry::accept(std::string name, Words& field, Flags flags, std::string help) {
+  return custom<Words>(std::move(name), field, any_words_codec(),
                        flags | kNoCommand | kPreserve | kHidden | kRaw | kShownIfSet, std::move(help));
 }
 

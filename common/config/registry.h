@@ -88,6 +88,7 @@ class Registry {
   // Adds a conf file directive that accepts any words and sets no option. CONFIG GET shows the words. With kNoEffect in
   // `flags`, --check-config says so.
   Option& accept(std::string name, Flags flags, std::string help);
+  Option& accept(std::string name, Words& field, Flags flags, std::string help);  // also stores the words in `field`
   // Adds an option without effect. It takes any value, also from CONFIG SET, and CONFIG GET and REWRITE reproduce it.
   Option& ignore(std::string name, Flags flags, std::string help);
 

@@ -1,7 +1,6 @@
 // The part of NodeServer that replaces damaged data files with a full sync. docs/operating/durability.md has the rules.
 #include "common/base/member_address.h"
 #include "common/base/split_args.h"
-#include "common/config/directives.h"
 #include "common/log/log.h"
 #include "common/server/connection.h"
 #include "node/io/node_server.h"
@@ -15,15 +14,12 @@ namespace {
 // The state file has this section from before the files are set aside until the sync, so that a restart changes nothing.
 constexpr std::string_view kResyncSection = "resync";
 
-std::vector<Endpoint> listed_nodes(const std::vector<config::Directive>& lines) {
+std::vector<Endpoint> listed_nodes(const std::vector<std::string>& words) {
   std::vector<Endpoint> nodes;
-  for (const config::Directive& line : lines) {
-    if (line.name != "group-members") continue;
-    for (const std::string& word : line.words) {
-      for (const std::string& entry : split_args(word).value_or(config::Words())) {
-        const auto member = parse_member_address(entry);
-        if (member && member->node.port != 0) nodes.push_back(member->node);
-      }
+  for (const std::string& word : words) {
+    for (const std::string& entry : split_args(word).value_or(std::vector<std::string>())) {
+      const auto member = parse_member_address(entry);
+      if (member && member->node.port != 0) nodes.push_back(member->node);
     }
   }
   return nodes;
@@ -61,8 +57,7 @@ void NodeServer::hold_former_primary() {
 // it looked empty, they would not wait for its data.
 bool NodeServer::group_has_data() {
   std::vector<Endpoint> listed;
-  if (replication_.role().joined())
-    listed = listed_nodes(config::read_directives(options_.others, registry_, fs_).directives);
+  if (replication_.role().joined()) listed = listed_nodes(options_.replication.group_members);
   DataSearch search(replication_.member_file().found().value_or(MemberState()), options_.replicaof, listed,
                     clock_.now());
   if (search.is_over(clock_.now())) return false;

@@ -189,8 +189,8 @@ void add_replica_rows(Registry& r, NodeOptions& o) {
             "disables this.");
   r.text("group-name", o.replication.group_name, config::kOwn,
          "Join the group of this name. The node serves nothing until that group's sentinels have given it a role.");
-  r.accept("group-members", config::kOwn,
-           "The DNS names of the group's members. Only sentinels use it, but nodes may have the same line.");
+  r.accept("group-members", o.replication.group_members, config::kOwn,
+           "The DNS names of the group's members, as in the sentinels' config files.");
   r.integer("group-size", o.group_size, 1, 64, config::kOwn | config::kImmutable,
             "The number of members in the group. /joinedz waits for a majority of this many sentinels.");
   r.boolean("strict-mode", o.replication.strict, kMutable | config::kOwn,

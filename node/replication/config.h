@@ -47,6 +47,7 @@ struct ReplicationOptions {
   Millis recovery_timeout{3000};  // primary-recovery-timeout; 0: off
   bool strict = false;            // strict-mode
   std::string group_name;         // "": the node has not joined a group by name
+  std::vector<std::string> group_members;
 };
 
 // Adds the values that derive from other options.

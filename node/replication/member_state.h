@@ -41,6 +41,7 @@ struct MemberState {
   std::string name;
   uint64_t epoch = 0;
   std::vector<Endpoint> members;     // as a sentinel last listed them
+  std::string listed_with;           // this node's group-members at that time, if it was among them
   std::optional<RunId> node;         // the cluster node ID
   History history;                   // has offsets only after a clean shutdown
   bool primary = false;              // the last role

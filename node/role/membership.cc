@@ -1,6 +1,7 @@
 #include "node/role/membership.h"
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include <algorithm>
 #include <utility>
@@ -20,6 +21,10 @@ std::string_view hold_cause(Hold hold) {
   if (hold == Hold::restore) return "this node was started with a backup, which a sync would replace";
   if (hold == Hold::behind) return "the primary is missing writes that this replica has";
   return "the server at the primary's address belongs to another group, or has lost its data";
+}
+
+std::string members_line(const ReplicationConfig& config) {
+  return fmt::to_string(fmt::join(config.group_members, " "));
 }
 
 }  // namespace
@@ -176,6 +181,17 @@ bool Membership::has_followed(const Endpoint& primary) const {
 
 // --- The group.
 
+void Membership::set_listed(bool is_listed) {
+  was_delisted_ = !is_listed && (is_listed_ || was_delisted_);
+  is_listed_ = is_listed;
+  if (is_listed) state_.listed_with = members_line(env_.config);
+  if (was_delisted_) state_.listed_with.clear();
+}
+
+bool Membership::lists_other_members() const {
+  return joined() && !state_.listed_with.empty() && state_.listed_with != members_line(env_.config);
+}
+
 Result<> Membership::check_group(const std::optional<RunId>& group) const {
   if (!group || !state_.group || group == state_.group || joined()) return {};
   return fail("WRONGGROUP This node belongs to group {}", state_.group->view());
@@ -243,7 +259,10 @@ void Membership::greeted(uint64_t connection, const Endpoint& address, Identity 
   const Instant now = env_.clock.now();
   std::erase_if(holding_, [&](const auto& each) { return now - each.second > kHoldingIsNews; });
   const bool held_before = holding_.erase(address) > 0;
-  if (identity.holding && holding_.size() < kMaxHolding) {
+  // A voter does not follow a strict-mode primary that has restarted, and the election may need it at its new address.
+  const bool awaits_election = env_.config.strict && !joined() && role_ == Identity::Role::unconfirmed &&
+                               identity.group && identity.group == state_.group;
+  if ((identity.holding || awaits_election) && holding_.size() < kMaxHolding) {
     holding_[address] = now;
     if (!held_before && !sentinels_.all().empty()) env_.host.tell_sentinels(std::string(kReplicaNotice));
   }

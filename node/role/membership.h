@@ -54,8 +54,12 @@ class Membership final : public SourceJudge {
   bool joined() const { return !env_.config.group_name.empty(); }
   // Returns whether this replica follows a joined group without being a member. Such a replica does not vote. During a
   // conversion, a member without group-name finds itself in the sentinels' list, which omits followers.
-  bool is_follower() const { return !joined() && !is_listed_ && source_.identity && source_.identity->joined; }
-  void set_listed(bool is_listed) { is_listed_ = is_listed; }
+  bool is_follower() const {
+    return (joined() ? was_delisted_ : !is_listed_) && source_.identity && source_.identity->joined;
+  }
+  void set_listed(bool is_listed);
+  // Returns whether group-members has changed since this node was last a member, as on a copy or a reused host.
+  bool lists_other_members() const;
   Result<> obey(const GroupOrder& order);
   Result<> check_group(const std::optional<RunId>& group) const;  // fails for an order that is meant for another group
   void leave_group();
@@ -117,6 +121,7 @@ class Membership final : public SourceJudge {
   bool loaded_ = false, catching_up_ = false;
   bool restoring_ = false;
   bool is_listed_ = false;
+  bool was_delisted_ = false;  // a member behind NAT never finds itself in the list, so only a removal counts
   Instant counted_until_;
   std::optional<Instant> other_name_since_;  // since when no hello has had the group's name
 

@@ -21,6 +21,7 @@ void RoleMachine::start(const std::optional<Endpoint>& primary) {
   const MemberState& before = membership_.before();
   // A cloned volume must not lead the sentinels of another site to this group.
   const bool is_in_place =
+      !membership_.lists_other_members() &&
       std::ranges::any_of(before.members, [this](const Endpoint& member) { return is_this_node(member); });
   membership_.set_listed(is_in_place);
   if (!is_in_place) membership_.forget_members();
@@ -31,12 +32,15 @@ void RoleMachine::start(const std::optional<Endpoint>& primary) {
         return member.port == kDefaultMemberPort && env_.links.listens_on(member.host);
       });
   // A clone's `replicaof` line must not replace the copied data with the original's, or add an unlisted voter.
-  const bool needs_admission = membership_.joined() && !is_in_place && !has_changed_port && env_.config.priority > 0 &&
-                               (before.group || strict_.on());
+  const bool may_be_member =
+      !before.listed_with.empty() || (env_.config.priority > 0 && (before.group || strict_.on()));
+  const bool needs_admission =
+      membership_.lists_other_members() || (membership_.joined() && may_be_member && !is_in_place && !has_changed_port);
   if (primary && !needs_admission) return (void)transition({RoleState::replica, RoleCause::startup, *primary});
   if (primary) {
     env_.notice(
-        "Ignoring replicaof, because this node has not been a member at this address. Its sentinels will give it a role.");
+        "Ignoring replicaof, because this node has not been a member at this address and with this group-members. "
+        "Its sentinels will give it a role.");
     set_primary(std::nullopt);
   }
   if (strict_.on()) return;  // loaded() decides, because the option can change during the load

@@ -42,7 +42,9 @@ bool is_voter(Step& step, const MonitoredPrimary& p, const Node& node) {
 // Returns the replica to hand over to, or null.
 const Node* successor_of(const MonitoredPrimary& p, const GroupRecord& record, const std::optional<Endpoint>& target) {
   const Node* best = nullptr;
-  const auto key = [](const Node& node) { return std::tuple(node.info.priority, ~node.info.offset, node.address); };
+  const auto key = [](const Node& node) {
+    return std::tuple(node.is_follower, node.info.priority, ~node.info.offset, node.address);
+  };
   for (const auto& [address, replica] : p.replicas) {
     const Node& node = *replica;
     if (target && address != *target) continue;
@@ -132,13 +134,13 @@ bool is_recorded(Step& step, MonitoredPrimary& p) {
 }
 
 // Returns the fenced voter with the newest data. Between equals the successor that was chosen goes first, then a node
-// whose disk works, then the present primary, whose clients need not be disconnected.
+// whose disk works, then a member, then the present primary, whose clients need not be disconnected.
 Node* newest_of(const MonitoredPrimary& p, const Succession& succession) {
   const bool must_go = succession.successor.has_value();
   const auto key = [&](const Node& node) {
     const bool is_primary = &node == p.node.get();
-    return std::tuple(node.address != succession.successor, node.refuses_writes, must_go == is_primary,
-                      node.info.priority, node.address);
+    return std::tuple(node.address != succession.successor, node.refuses_writes, node.is_follower,
+                      must_go == is_primary, node.info.priority, node.address);
   };
   Node* best = nullptr;
   DataPosition highest;

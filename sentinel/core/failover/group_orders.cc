@@ -57,6 +57,12 @@ bool has_obeyed(const MemberInfo& member, const GroupTerms& terms) {
          member.state != MemberInfo::State::unconfirmed && member.state != MemberInfo::State::holding;
 }
 
+// A member of a joined group withholds its vote if a sentinel with older DNS answers has left it out of the list.
+bool takes_itself_for_follower(const MonitoredPrimary& p, const Node& node) {
+  return p.joined && !node.is_follower && node.info.strict && !node.info.strict->votes &&
+         std::ranges::find(node.info.member->members, node.address) == node.info.member->members.end();
+}
+
 }  // namespace
 
 GroupTerms GroupOrders::terms_of(const Step& step, const MonitoredPrimary& p) {
@@ -116,7 +122,7 @@ void GroupOrders::tell(Step& step, const MonitoredPrimary& p, Node& node, const 
   RoleChange& change = FailoverWriter::role_change(node);
   if (change.group_told != terms) {
     change.group_repeats = 0;
-  } else if (has_obeyed(*node.info.member, terms)) {
+  } else if (has_obeyed(*node.info.member, terms) && !takes_itself_for_follower(p, node)) {
     change.group_repeats = 0;
     return;
   } else if (!step.due(change.group_told_at + (1 << change.group_repeats) * kRepeatGroupOrder)) {

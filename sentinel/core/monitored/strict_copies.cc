@@ -26,7 +26,7 @@ bool counts(const MonitoredPrimary& p, const Node& node, const GroupRecord& reco
 
 auto preference(const Node& node) {
   const DataPosition at = node.info.strict->position;
-  return std::tuple(~at.epoch, ~at.offset, node.refuses_writes, node.info.priority, node.address);
+  return std::tuple(~at.epoch, ~at.offset, node.refuses_writes, node.is_follower, node.info.priority, node.address);
 }
 
 std::string_view verdict_of(const MonitoredPrimary& p, const Node& node, const Node* chosen,

@@ -322,6 +322,65 @@ TEST_F(MembershipTest, AJoinedNodeWaitsForItsSentinelsEvenWithoutFiles) {
   EXPECT_EQ(role_.identity().epoch, 2U);
 }
 
+class JoinedMemberTest : public MembershipTest {
+ protected:
+  JoinedMemberTest() {
+    config_.group_name = "group";
+    config_.group_members = {"a", "b"};
+    state_.listed_with = "a b";
+  }
+  void restart() {
+    leave_state(state_);
+    start(kPeer);
+    load();
+  }
+  void list_only(const Endpoint& member) {
+    ASSERT_EQ(order(fmt::format("GROUP {} 4 {} group {}:{}", kGroup.view(), kSavedId.view(), member.host, member.port)),
+              "OK");
+  }
+
+  MemberState state_ = member(false, MemberState::End::saved);
+};
+
+TEST_F(JoinedMemberTest, IgnoresReplicaofUntilItIsListedWithItsNewGroupMembers) {
+  config_.group_members = {"a"};
+  restart();
+  EXPECT_FALSE(env_.linked_to);
+  EXPECT_EQ(saved_state().value_or(MemberState()).listed_with, "a b");
+  list_only(kThisNode);
+  EXPECT_EQ(saved_state().value_or(MemberState()).listed_with, "a");
+}
+
+TEST_F(JoinedMemberTest, ACopyWithPriorityZeroIsNoFollower) {
+  config_.priority = 0;
+  state_.members = {kPeer};
+  restart();
+  EXPECT_FALSE(env_.linked_to);
+}
+
+TEST_F(JoinedMemberTest, VotesOnlyWhileTheSentinelsListIt) {
+  config_.strict = true;
+  restart();
+  EXPECT_EQ(role_.primary(), kPeer);
+  ASSERT_TRUE(accepts(
+      {Identity{.run = id_of('9'), .group = kGroup, .name = "group", .joined = true, .history = stream_.history()}}));
+  EXPECT_TRUE(role_.strict().greeting());
+  list_only(kPeer);
+  EXPECT_FALSE(role_.strict().greeting());
+  list_only(kThisNode);
+  EXPECT_TRUE(role_.strict().greeting());
+}
+
+TEST_F(MembershipTest, ARestartedStrictPrimaryReportsTheVotersThatCallOnIt) {
+  config_.strict = true;
+  leave_state(member(true));
+  start(std::nullopt);
+  load();
+  const Identity voter{.run = id_of('9'), .role = Identity::Role::replica, .group = kGroup};
+  EXPECT_THAT(role_.greeted({kPeerConnection, {"10.0.0.9", 6379}}, text_of(voter)).text, StartsWith("MEMBER"));
+  EXPECT_THAT(role_.info(), HasSubstr("holding_replicas:10.0.0.9:6379"));
+}
+
 TEST_F(MembershipTest, APlantedFileSupersedesThePrimarysData) {
   leave_state(member(true, MemberState::End::saved));
   start(std::nullopt);
