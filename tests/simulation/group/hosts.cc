@@ -68,6 +68,7 @@ void GroupWorld::regenerate_config(size_t host) {
   const Group& group = groups_[member.group];
   member.config().strict = group.strict;
   member.config().group_name = group.joined ? group.name : "";
+  member.config().group_members = listed_members(group);
   member.disk().primary.reset();
   if (!group.joined && host != group.nodes.front()) member.disk().primary = node(group.nodes.front()).address;
 }
