@@ -46,6 +46,7 @@ GroupWorld::Shape GroupWorld::draw_shape(uint64_t seed) {
 std::vector<GroupWorld::Event> GroupWorld::possible_events() const {
   const bool joined = shape_.joined, classic = !joined && !shape_.strict;
   const bool persists = shape_.persistence != Persistence::none;
+  const bool has_aof = persists && shape_.persistence != Persistence::rdb;
   const bool copy_recovers = shape_.strict ? shape_.persistence == Persistence::aof_always : persists;
   std::vector<Event> events{
       {"crash_node", &GroupWorld::crash_node, true},
@@ -66,7 +67,8 @@ std::vector<GroupWorld::Event> GroupWorld::possible_events() const {
       {"resize", &GroupWorld::resize, joined},
       {"restore", &GroupWorld::restore_by_replacing_files, classic && persists},
       {"boot_replaced_host", &GroupWorld::boot_replaced_host, joined},
-      {"grow_from_one_member", &GroupWorld::grow_from_one_member, joined},
+      // A single node in strict mode needs an AOF.
+      {"grow_from_one_member", &GroupWorld::grow_from_one_member, joined && (!shape_.strict || has_aof)},
       {"move_replica", &GroupWorld::move_replica, !joined && persists},
       {"reuse_address", &GroupWorld::reuse_address, !joined},
       {"reuse_member", &GroupWorld::reuse_member, true},
