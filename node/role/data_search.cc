@@ -9,9 +9,13 @@ namespace holdfast::node {
 
 DataSearch::DataSearch(MemberState before, std::optional<Endpoint> source, const std::vector<Endpoint>& listed,
                        Instant now)
-    : before_(std::move(before)), source_(std::move(source)), began_(now), members_(listed.begin(), listed.end()) {
+    : before_(std::move(before)),
+      source_(std::move(source)),
+      began_(now),
+      asks_listed_members_(!listed.empty()),
+      members_(listed.begin(), listed.end()) {
   // Only the configuration says where a joined node belongs. Its remembered addresses may be another site's.
-  if (!listed.empty()) return;
+  if (asks_listed_members_) return;
   if (source_) members_.insert(*source_);
   if (!before_.group && !before_.node) return;
   members_.insert(before_.members.begin(), before_.members.end());
@@ -35,6 +39,8 @@ bool DataSearch::has_data(bool is_source, const std::optional<Identity>& identit
   // A primary that has started afresh supersedes the data without having it.
   const auto replaces = [&](const Branch& branch) { return branch.supersedes && !own.has(branch.id); };
   if (!has_keys && std::ranges::any_of(other.branches, replaces)) return false;
+  // A node that has left its group still remembers it, and the group's later epochs say nothing about its own branch.
+  if (!is_source && !asks_listed_members_ && !other.has(own.branch())) return false;
   // A failover may have discarded this node's last writes.
   const bool is_later = identity->epoch > before_.epoch || (other.has(own.branch()) && before_.primary);
   return other.descends_from(own) || (is_later && other.related_to(own));

@@ -33,6 +33,7 @@ class DataSearch {
   const MemberState before_;
   const std::optional<Endpoint> source_;
   const Instant began_;
+  const bool asks_listed_members_;
   std::set<Endpoint> members_;
   Seconds patience_ = kStartupWait;
 };

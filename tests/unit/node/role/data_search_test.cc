@@ -43,6 +43,15 @@ TEST_F(DataSearchTest, APrimaryWithLessDataCountsOnlyIfItWasElected) {
   EXPECT_FALSE(finds());
 }
 
+TEST_F(DataSearchTest, AFormerGroupDoesNotHaveWhatWasWrittenAfterTheNodeLeftIt) {
+  before.primary = true;
+  other.epoch = 5;
+  other.history.add({id_of('2'), 100});
+  EXPECT_TRUE(DataSearch(before, std::nullopt, {}, Instant()).heard(source, other, "db0:keys=1"));
+  before.history.add({id_of('3'), 80});
+  EXPECT_FALSE(DataSearch(before, std::nullopt, {}, Instant()).heard(source, other, "db0:keys=1"));
+}
+
 TEST_F(DataSearchTest, ARestoreCountsButAnEmptyStartDoesNot) {
   other.history.add({.id = id_of('2'), .from = 100, .supersedes = true});
   EXPECT_TRUE(finds());
