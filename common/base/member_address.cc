@@ -1,5 +1,7 @@
 #include "common/base/member_address.h"
 
+#include <boost/crc.hpp>
+
 #include "common/base/ip_address.h"
 #include "common/base/text.h"
 
@@ -24,6 +26,24 @@ std::optional<MemberAddress> parse_member_address(std::string_view text) {
     (i == 0 ? member.node.port : member.sentinel_port) = static_cast<uint16_t>(*port);
   }
   return member;
+}
+
+std::vector<Endpoint> parse_member_nodes(std::string_view line) {
+  std::vector<Endpoint> nodes;
+  for (const std::string_view entry : split(line, ' ')) {
+    const auto member = entry.empty() ? std::nullopt : parse_member_address(entry);
+    if (member && member->node.port != 0) nodes.push_back(member->node);
+  }
+  return nodes;
+}
+
+uint32_t member_digest(const Endpoint& node) {
+  std::string text = to_lower(node.host);
+  if (text.ends_with('.')) text.pop_back();
+  text += ':' + std::to_string(node.port);
+  boost::crc_32_type crc;
+  crc.process_bytes(text.data(), text.size());
+  return crc.checksum();
 }
 
 }  // namespace holdfast

@@ -1,9 +1,10 @@
-// The syntax of one entry of group-members. Pure.
+// The entries of group-members. Pure.
 #pragma once
 
 #include <cstdint>
 #include <optional>
 #include <string_view>
+#include <vector>
 
 #include "common/base/endpoint.h"
 
@@ -16,5 +17,10 @@ struct MemberAddress {
 
 // Parses "host[:node-port[:sentinel-port]]". An IPv6 address needs brackets if a port follows.
 std::optional<MemberAddress> parse_member_address(std::string_view text);
+// Returns the node addresses of the valid entries in a list that is separated by spaces.
+std::vector<Endpoint> parse_member_nodes(std::string_view line);
+
+// Returns a hash of an entry's node address that ignores case and a final dot. It must not change between versions.
+uint32_t member_digest(const Endpoint& node);
 
 }  // namespace holdfast

@@ -1,6 +1,7 @@
 #include "common/quorum/identity.h"
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include <algorithm>
 #include <array>
@@ -31,6 +32,16 @@ bool assign_parsed(T& field, std::optional<T> value) {
   return value.has_value();
 }
 
+std::optional<MemberEntries> parse_entries(std::string_view text) {
+  MemberEntries entries;
+  for (const std::string_view word : split(text, '/')) {
+    const auto digest = parse_uint64(word);
+    if (!digest || *digest > UINT32_MAX) return std::nullopt;
+    entries.insert(static_cast<uint32_t>(*digest));
+  }
+  return entries;
+}
+
 bool read_identity_field(Identity& identity, std::string_view field, std::string_view value) {
   for (const auto& [name, id] : kIdentityIds) {
     if (field == name) return (identity.*id = RunId::parse(value)).has_value();
@@ -41,6 +52,7 @@ bool read_identity_field(Identity& identity, std::string_view field, std::string
   if (field == "run") return assign_parsed(identity.run, RunId::parse(value));
   if (field == "epoch") return assign_parsed(identity.epoch, parse_uint64(value));
   if (field == "history") return assign_parsed(identity.history, parse_history(value));
+  if (field == "entries") return assign_parsed(identity.entries, parse_entries(value));
   if (field == "name") return assign_parsed(identity.name, unescape_word(value));
   if (field != "role") return true;
   const auto* const role = std::ranges::find(kIdentityRoles, value);
@@ -51,10 +63,15 @@ bool read_identity_field(Identity& identity, std::string_view field, std::string
 
 }  // namespace
 
+bool are_disjoint(const MemberEntries& a, const MemberEntries& b) {
+  return !a.empty() && !b.empty() && std::ranges::none_of(a, [&](uint32_t entry) { return b.contains(entry); });
+}
+
 std::string text_of(const Identity& identity) {
   std::string text = fmt::format("run={};role={};epoch={}", identity.run.view(),
                                  kIdentityRoles.at(static_cast<size_t>(identity.role)), identity.epoch);
   if (!identity.name.empty()) text += ";name=" + escape_word(identity.name);
+  if (!identity.entries.empty()) text += fmt::format(";entries={}", fmt::join(identity.entries, "/"));
   for (const auto& [name, field] : kIdentityIds) {
     if (const std::optional<RunId>& id = identity.*field) text += fmt::format(";{}={}", name, id->view());
   }

@@ -3,6 +3,7 @@
 
 #include <cstdint>
 #include <optional>
+#include <set>
 #include <string>
 #include <string_view>
 
@@ -11,7 +12,15 @@
 
 namespace holdfast {
 
+// The digests of the entries in group-members (member_address.h). A copy of a joined group has the original's name, ID and
+// history, so only these tell the two apart.
+using MemberEntries = std::set<uint32_t>;
+
+// Returns whether both are known, and have no entry in common.
+bool are_disjoint(const MemberEntries& a, const MemberEntries& b);
+
 struct Identity {
+  static constexpr size_t kMostEntries = 128;
   static constexpr size_t kLongestText = 8192;
   static constexpr size_t kLongestName = 512;
   enum class Role : uint8_t { primary, replica, unconfirmed };
@@ -21,6 +30,7 @@ struct Identity {
   std::optional<RunId> group;  // the group ID, once a sentinel has confirmed the group's primary
   std::string name;            // of the group: `group-name`, or else the name that the sentinels monitor
   bool joined = false;         // the name comes from `group-name`
+  MemberEntries entries{};     // those that are configured, and those with which the node was last a member
   uint64_t epoch = 0;          // the newest configuration epoch of the group that the node has been told
   std::optional<RunId> node;   // the cluster node ID
   History history;

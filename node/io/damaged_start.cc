@@ -1,6 +1,5 @@
 // The part of NodeServer that replaces damaged data files with a full sync. docs/operating/durability.md has the rules.
 #include "common/base/member_address.h"
-#include "common/base/split_args.h"
 #include "common/log/log.h"
 #include "common/server/connection.h"
 #include "node/io/node_server.h"
@@ -13,17 +12,6 @@ namespace {
 
 // The state file has this section from before the files are set aside until the sync, so that a restart changes nothing.
 constexpr std::string_view kResyncSection = "resync";
-
-std::vector<Endpoint> listed_nodes(const std::vector<std::string>& words) {
-  std::vector<Endpoint> nodes;
-  for (const std::string& word : words) {
-    for (const std::string& entry : split_args(word).value_or(std::vector<std::string>())) {
-      const auto member = parse_member_address(entry);
-      if (member && member->node.port != 0) nodes.push_back(member->node);
-    }
-  }
-  return nodes;
-}
 
 }  // namespace
 
@@ -57,7 +45,7 @@ void NodeServer::hold_former_primary() {
 // it looked empty, they would not wait for its data.
 bool NodeServer::group_has_data() {
   std::vector<Endpoint> listed;
-  if (replication_.role().joined()) listed = listed_nodes(options_.replication.group_members);
+  if (replication_.role().joined()) listed = parse_member_nodes(members_line(replication_.config()));
   DataSearch search(replication_.member_file().found().value_or(MemberState()), options_.replicaof, listed,
                     clock_.now());
   if (search.is_over(clock_.now())) return false;

@@ -6,6 +6,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "common/base/member_address.h"
 #include "common/hello/node_notice.h"
 
 namespace holdfast::node {
@@ -23,11 +24,11 @@ std::string_view hold_cause(Hold hold) {
   return "the server at the primary's address belongs to another group, or has lost its data";
 }
 
+}  // namespace
+
 std::string members_line(const ReplicationConfig& config) {
   return fmt::to_string(fmt::join(config.group_members, " "));
 }
-
-}  // namespace
 
 Membership::Membership(const RoleEnvironment& environment, const WatchingSentinels& sentinels)
     : env_(environment),
@@ -186,6 +187,12 @@ void Membership::set_listed(bool is_listed) {
   is_listed_ = is_listed;
   if (is_listed) state_.listed_with = members_line(env_.config);
   if (was_delisted_) state_.listed_with.clear();
+  entries_.clear();
+  if (!joined()) return;
+  // The former entries let the group recognize this node while group-members is being changed.
+  for (const Endpoint& node : parse_member_nodes(members_line(env_.config) + ' ' + state_.listed_with)) {
+    if (entries_.size() < Identity::kMostEntries) entries_.insert(member_digest(node));
+  }
 }
 
 bool Membership::lists_other_members() const {
@@ -259,10 +266,7 @@ void Membership::greeted(uint64_t connection, const Endpoint& address, Identity 
   const Instant now = env_.clock.now();
   std::erase_if(holding_, [&](const auto& each) { return now - each.second > kHoldingIsNews; });
   const bool held_before = holding_.erase(address) > 0;
-  // A voter does not follow a strict-mode primary that has restarted, and the election may need it at its new address.
-  const bool awaits_election = env_.config.strict && !joined() && role_ == Identity::Role::unconfirmed &&
-                               identity.group && identity.group == state_.group;
-  if ((identity.holding || awaits_election) && holding_.size() < kMaxHolding) {
+  if (identity.holding && holding_.size() < kMaxHolding) {
     holding_[address] = now;
     if (!held_before && !sentinels_.all().empty()) env_.host.tell_sentinels(std::string(kReplicaNotice));
   }
@@ -357,6 +361,7 @@ Identity Membership::describe() const {
           .group = state_.group,
           .name = joined() ? env_.config.group_name : state_.name,
           .joined = joined(),
+          .entries = entries_,
           .epoch = state_.epoch,
           .node = cluster_node_,
           .history = loaded_ ? env_.stream.history() : History(),

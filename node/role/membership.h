@@ -18,6 +18,9 @@
 
 namespace holdfast::node {
 
+// Returns the value of group-members.
+std::string members_line(const ReplicationConfig& config);
+
 class Membership final : public SourceJudge {
  public:
   Membership(const RoleEnvironment& environment, const WatchingSentinels& sentinels);
@@ -122,6 +125,7 @@ class Membership final : public SourceJudge {
   bool restoring_ = false;
   bool is_listed_ = false;
   bool was_delisted_ = false;  // a member behind NAT never finds itself in the list, so only a removal counts
+  MemberEntries entries_;
   Instant counted_until_;
   std::optional<Instant> other_name_since_;  // since when no hello has had the group's name
 

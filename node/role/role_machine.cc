@@ -465,6 +465,8 @@ ProtocolReply RoleMachine::greeted(const Requester& replica, std::string_view id
   if (!parsed) return ProtocolReply::error("ERR syntax error");
   // The history would be out of date by the time of the PSYNC.
   if (!loaded_ || env_.links.link().loading) return ProtocolReply::error(std::string(kLoading));
+  // A voter does not follow a strict-mode primary that has restarted, and the election may need it at its new address.
+  if (strict_.on() && unconfirmed_ && !membership_.joined() && parsed->group) parsed->holding = true;
   membership_.greeted(replica.connection, replica.address, std::move(*parsed));
   return ProtocolReply::status("MEMBER " + text_of(membership_.identity()));
 }

@@ -43,6 +43,7 @@ std::string_view name_of(Hold hold) {
 void SourceGuard::follow(Permit permit) {
   permit_ = permit;
   named_.reset();
+  linked_entries_.clear();
   source_ = empty_ = {};
 }
 
@@ -58,7 +59,11 @@ Hold SourceGuard::objection(const Self& self, const Source& source) const {
   if (!source.identity) return own.restore_claim && permit_ == Permit::none && !named_ ? Hold::restore : Hold::none;
 
   const Identity& other = *source.identity;
-  if (is_named_source(named_, own.history, other.history) || is_reelected(named_, own, other)) return Hold::none;
+  if (is_named_source(named_, own.history, other.history)) return Hold::none;
+  // A copy of the group has taken the primary's address. It may have a later epoch, and descend from this node's data.
+  const bool is_replaced = are_disjoint(linked_entries_, other.entries);
+  if (is_replaced && (own.entries.empty() || are_disjoint(own.entries, other.entries))) return Hold::unrelated;
+  if (is_reelected(named_, own, other)) return Hold::none;
   if (own.joined && other.name != own.name) return Hold::unrelated;
   // A replica that was moved to another group takes its own replicas along. Another process at its address does not.
   // A restore claim needs an order of its own, because the sentinels may have named the branch before they saw it.
@@ -129,6 +134,7 @@ SourceGuard::Verdict SourceGuard::found_empty(const Self& self, const RunId& pay
 
 void SourceGuard::linked(const Source& source, const RunId& branch, bool gave_up_data) {
   linked_process_ = source.identity ? std::optional(source.identity->run) : std::nullopt;
+  linked_entries_ = source.identity ? source.identity->entries : MemberEntries();
   permit_ = Permit::none;
   source_ = empty_ = {};
   if (gave_up_data) named_ = branch;

@@ -80,6 +80,7 @@ class SourceGuard {
   std::optional<RunId> named_;  // a branch
   std::optional<RunId> node_;
   std::optional<RunId> linked_process_;  // the last source
+  MemberEntries linked_entries_;         // its group-members, unless the node was told to follow another address since
   Holding source_;                       // against a process
   Holding empty_;                        // against a replication ID whose payload had no keys
 };

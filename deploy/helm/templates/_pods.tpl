@@ -75,3 +75,16 @@ volumeMounts:
   secret: {secretName: {{ quote . }}}
 {{- end }}
 {{- end }}
+
+{{/*
+Takes the root context and the variable for group-members. The full names tell this group from a copy in another namespace,
+even while DNS is down or stale. The final dot saves the lookups in the pod's search domains.
+*/}}
+{{- define "holdfast.member.env" -}}
+{{- $name := include "holdfast.name" (first .) -}}
+{{- $domain := printf "$(POD_NAMESPACE).svc.%s." (first .).Values.clusterDomain -}}
+- name: POD_NAMESPACE
+  valueFrom: {fieldRef: {fieldPath: metadata.namespace}}
+- name: {{ last . }}
+  value: {{ $name }}-members.{{ $domain }} {{ $name }}-discovery.{{ $domain }}:0
+{{- end }}

@@ -26,14 +26,7 @@ spec:
         - name: sentinel
           restartPolicy: Always
           command: [holdfast-sentinel, /etc/holdfast/config/sentinel.conf]
-          # The full names tell this group from a copy in another namespace even while DNS is down. The final dot saves the
-          # lookups in the pod's search domains.
-          env:
-            - name: POD_NAMESPACE
-              valueFrom: {fieldRef: {fieldPath: metadata.namespace}}
-            - name: HOLDFAST_SENTINEL_GROUP_MEMBERS
-              {{- $domain := printf "$(POD_NAMESPACE).svc.%s." .Values.clusterDomain }}
-              value: {{ include "holdfast.name" . }}-members.{{ $domain }} {{ include "holdfast.name" . }}-discovery.{{ $domain }}:0
+          env: {{- include "holdfast.member.env" (list . "HOLDFAST_SENTINEL_GROUP_MEMBERS") | nindent 12 }}
           ports:
             - {name: sentinel, containerPort: 26379}
             - {name: sentinel-http, containerPort: 9369}
@@ -46,6 +39,7 @@ spec:
       containers:
         - name: node
           command: [holdfast-node, /etc/holdfast/config/node.conf]
+          env: {{- include "holdfast.member.env" (list . "HOLDFAST_GROUP_MEMBERS") | nindent 12 }}
           ports:
             - {name: node, containerPort: 6379}
             - {name: node-http, containerPort: 9379}

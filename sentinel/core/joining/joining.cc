@@ -4,6 +4,7 @@
 
 #include <algorithm>
 
+#include "common/base/member_address.h"
 #include "common/quorum/majority.h"
 #include "sentinel/core/failover/primary_switch.h"
 #include "sentinel/core/joining/presence.h"
@@ -26,6 +27,19 @@ size_t reached_nodes(const MonitoredPrimary& p) {
       ++count;
   });
   return count;
+}
+
+// The nodes' entries may differ from the sentinel's, as while an operator changes them, so the primary's are the reference.
+void learn_entries(MonitoredPrimary& p, const JoinOptions& options) {
+  MemberEntries& entries = p.joined->entries;
+  const auto learn_from = [&](const Node& node) {
+    if (!node.info.member || node.is_follower || node.belongs_to_other_group) return;
+    entries.insert(node.info.member->identity.entries.begin(), node.info.member->identity.entries.end());
+  };
+  if (!entries.empty()) return for_each_member(p, learn_from);
+  if (p.decision.kind == Decision::Kind::keep) learn_from(*p.node);
+  if (entries.empty()) return;
+  for (const MemberName& member : options.members) entries.insert(member_digest({member.host, member.node_port}));
 }
 
 }  // namespace
@@ -65,6 +79,7 @@ void Joining::look(Step& step, MonitoredPrimary& p) {
   roll_call_.ask_peers(step, p);
   const Reports reports = roll_call_.of_peers(p, step.now);
   search_.review_nodes(step, p, reports);
+  learn_entries(p, options_);
   count_members(step, p, reports);
   search_.search(step, p, reports);
   settle_group_id(step, p);

@@ -19,7 +19,8 @@ std::optional<NamedNode> as_named_node(const MonitoredPrimary& p, const Node& no
   const Identity& identity = member.identity;
   // While a group is being converted, some of its nodes know the name only from their sentinels.
   const bool is_unconverted = identity.group && !differ(identity.group, p.group.id);
-  if (identity.name != p.name || (!identity.joined && !is_unconverted)) return std::nullopt;
+  if (identity.name != p.name || (!identity.joined && !is_unconverted) || p.lists_other_members(node.info))
+    return std::nullopt;
   const bool unconfirmed = member.state == MemberInfo::State::unconfirmed;
   // A node in strict mode restarts with the role of a primary, whatever it was before.
   const bool serves = node.info.strict ? node.info.strict->serves() : member.state == MemberInfo::State::primary;

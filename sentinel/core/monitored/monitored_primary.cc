@@ -397,8 +397,14 @@ Node* MonitoredPrimary::successor() const {
   return last;
 }
 
+bool MonitoredPrimary::lists_other_members(const NodeInfo& info) const {
+  return joined && group_id_of(info) && are_disjoint(joined->entries, info.member->identity.entries) &&
+         !follows_group(info);
+}
+
 // A node with a joined group's name and another ID is not a member until it has been told to adopt the group's ID.
 bool MonitoredPrimary::has_other_group_id(const NodeInfo& info) const {
+  if (lists_other_members(info)) return true;
   if (joined && info.role && (!info.member || info.member->identity.name != name)) {
     const bool has_other_name = info.member && !info.member->identity.name.empty();
     if (has_other_name || !follows_group(info)) return true;

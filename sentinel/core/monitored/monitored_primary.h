@@ -151,6 +151,9 @@ struct MonitoredPrimary {
 
   // Returns whether both the node and this sentinel have a group ID, and they differ.
   bool has_other_group_id(const NodeInfo& info) const;
+  // Returns whether the node's group-members shows that it belongs to another joined group, such as a copy of this one.
+  // DNS may still list the address that it has taken over.
+  bool lists_other_members(const NodeInfo& info) const;
   // Returns false if the nodes take their epoch from sentinels that monitor them under another name.
   bool names_the_nodes() const;
   // A primary that does not have this ID may be a wiped node that was taken for a new group's, so it is judged again.

@@ -1,6 +1,7 @@
 // The rules of docs/internals/identity.md, as one node follows them.
 #include "node/role/membership.h"
 
+#include "common/base/member_address.h"
 #include "tests/unit/node/role/role_fixture.h"
 
 namespace holdfast::node {
@@ -356,6 +357,27 @@ TEST_F(JoinedMemberTest, ACopyWithPriorityZeroIsNoFollower) {
   state_.members = {kPeer};
   restart();
   EXPECT_FALSE(env_.linked_to);
+}
+
+TEST_F(JoinedMemberTest, ReportsItsFormerEntriesUntilItIsListedAgain) {
+  config_.group_members = {"C. balancer:0"};
+  restart();
+  EXPECT_TRUE(role_.identity().entries.contains(member_digest({"a", 6379})));
+  list_only(kThisNode);
+  EXPECT_EQ(parse_identity(text_of(role_.identity())).value_or(Identity()).entries, MemberEntries{3898386680U})
+      << "the CRC-32 of c:6379";
+}
+
+TEST_F(JoinedMemberTest, HoldsAgainstACopyOfTheGroupAtThePrimarysAddress) {
+  restart();
+  Identity source = source_at(kSavedOffset).identity.value_or(Identity());
+  source.name = "group";
+  source.entries = {1};
+  sync_from({source});
+  source.entries = {1, 2};
+  EXPECT_TRUE(accepts({source})) << "the primary has restarted with other entries";
+  source.entries = {2};
+  EXPECT_FALSE(accepts({source}));
 }
 
 TEST_F(JoinedMemberTest, VotesOnlyWhileTheSentinelsListIt) {
