@@ -153,7 +153,7 @@ void GroupWorld::link_drill() {
     settle(drill);
   }
   if (failed()) return;
-  shape_.keeps_addresses || chance(0.5) ? move_follower_to(drill) : give_address_to(drill);
+  shape_.keeps_addresses || chance(0.3) ? move_follower_to(drill) : give_address_to(drill);
   retire(drill);
 }
 
@@ -173,21 +173,26 @@ void GroupWorld::move_follower_to(Group& drill) {
   kill(follower.host);
 }
 
+// The group's DNS name may still have the address when the drill's host takes it.
 void GroupWorld::give_address_to(Group& drill) {
-  Hosts candidates = drill.nodes;
-  std::erase(candidates, *serving_node(drill));
-  const size_t giver = any_of(replicas()), taker = any_of(candidates);
+  const size_t giver = any_of(main_.nodes), taker = chance(0.5) ? *serving_node(drill) : any_of(drill.nodes);
   const std::string address = node(giver).address.host;
+  const bool is_dns_stale = chance(0.6);
+  if (is_dns_stale) main_.dns_expires = now() + kUntilPolled;
+  terms_.loses_nothing = false;
+  write_burst();
   for (const size_t host : {giver, taker}) {
-    shut_down(host);
+    node(host).save();
+    kill(host);
     sentinel_at(host).crash();
     set_address(host, "");
   }
-  wait_for_dns();
+  is_dns_stale ? run_for(between(10, 2000)) : wait_for_dns();
   note("host {} of the drill gets the address of host {}", taker, giver);
   set_address(taker, address);
-  start_sentinel(taker, drill);
   node(taker).start();
+  run_for(between(0, 2000));
+  start_sentinel(taker, drill);
   run_for(shape_.dns_ttl + kUntilPolled);
 }
 
