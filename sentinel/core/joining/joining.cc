@@ -42,6 +42,15 @@ void learn_entries(MonitoredPrimary& p, const JoinOptions& options) {
   for (const MemberName& member : options.members) entries.insert(member_digest({member.host, member.node_port}));
 }
 
+// Returns a sentinel that is not a peer, but whose primary is one of the listed nodes.
+std::optional<Endpoint> outside_supervisor(RollCall& roll_call, const Listing& own) {
+  for (const auto& [address, heard] : roll_call.heard()) {
+    if (heard.is_member || !heard.report.primary_answers || !heard.report.primary) continue;
+    if (std::ranges::find(own.nodes, *heard.report.primary) != own.nodes.end()) return address;
+  }
+  return std::nullopt;
+}
+
 }  // namespace
 
 Joining::Joining(JoinOptions options, Connections& connections, NodeObserver& observer, Peers& peers,
@@ -80,6 +89,9 @@ void Joining::look(Step& step, MonitoredPrimary& p) {
   const Reports reports = roll_call_.of_peers(p, step.now);
   search_.review_nodes(step, p, reports);
   learn_entries(p, options_);
+  // New members that outnumber the old ones must not elect a second primary, so their search lasts until they are admitted.
+  if (heard_majority_at_ && !p.has_primary() && outside_supervisor(roll_call_, admission_.listing()))
+    heard_majority_at_ = step.now;
   count_members(step, p, reports);
   search_.search(step, p, reports);
   settle_group_id(step, p);
@@ -196,6 +208,8 @@ void Joining::find_primary(Step& step, MonitoredPrimary& p, const Reports& repor
 
 std::string Joining::why_not_ready(const Step& step, const MonitoredPrimary& p, size_t sentinels) {
   if (!p.joined->exclusion.empty()) return p.joined->exclusion;
+  if (const auto outsider = outside_supervisor(roll_call_, admission_.listing()))
+    return fmt::format("{} does not admit this sentinel, so check its group-members", address_text(*outsider));
   std::string reason;
   if (const size_t needed = majority_of(p.voters()); sentinels < needed) {
     reason = fmt::format("{} of {} sentinels have replied, and {} are needed", sentinels, p.voters(), needed);
