@@ -110,6 +110,8 @@ MUTATIONS = [
     Mutation("remembered-address-proves-membership", group("reuse_member"), "sentinel/core/observation/hearsay.cc",
              "return has_our_name && !is_supervised_by_others(step, p, member) && !has_parted_from_us(step, p, node);",
              "return true;"),
+    Mutation("retired-hosts-take-a-member", group("boot_retired_majority"), "sentinel/core/joining/member_search.cc",
+             "return others.size() >= majority_of(p.joined->size);", "return false;"),
     # An ID belongs to one running process.
     Mutation("twin-keeps-the-voter-id", group("clone_replica"), "node/strict/voter_owners.cc",
              "if (found == owners_.end()) return Verdict::owner;", "return Verdict::owner;"),

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "common/quorum/majority.h"
 #include "sentinel/core/joining/presence.h"
 #include "sentinel/core/monitored/strict_copies.h"
 #include "sentinel/core/observation/hearsay.h"
@@ -41,6 +42,15 @@ bool was_taken_out(const Step& step, const MonitoredPrimary& p, const Node& node
   const Epoch epoch{epoch_of(info)};
   const bool was_promoted = p.node_at(node.address) == &node && epoch > *p.config_epoch;
   return !was_promoted && !(node.was_primary && epoch < *p.config_epoch);
+}
+
+bool has_other_majority(const Step& step, const MonitoredPrimary& p, const MemberInfo& member) {
+  std::set<RunId> others;
+  for (const MemberInfo::Watcher& watcher : member.watchers) {
+    if (watcher.name == p.name && watcher.id != step.setup.run_id && !p.peers.contains(watcher.id))
+      others.insert(watcher.id);
+  }
+  return others.size() >= majority_of(p.joined->size);
 }
 
 bool is_attached_to_primary(const MonitoredPrimary& p, const Node& node) {
@@ -141,7 +151,12 @@ void MemberSearch::keep_unlisted_primaries(MonitoredPrimary& p) {
 void MemberSearch::review_nodes(Step& step, MonitoredPrimary& p, const Reports& reports) {
   JoinedGroup& joined = *p.joined;
   learn_addresses_of_primary(p);
-  const std::set<Endpoint> foreign = admission_.nodes_of_other_groups();
+  std::set<Endpoint> foreign = admission_.nodes_of_other_groups();
+  for (const auto& [address, replica] : p.replicas) {
+    // Hearsay adds a node without the check in found_node().
+    if (!replica->hearsay || !replica->info.member || !remembered_.contains(address)) continue;
+    if (has_other_majority(step, p, *replica->info.member)) foreign.insert(address);
+  }
   joined.listed_nodes = listed_nodes(step, p, reports);
   keep_unlisted_primaries(p);
   for (const Endpoint& address : foreign) joined.listed_nodes.erase(address);
@@ -274,6 +289,9 @@ bool MemberSearch::found_node(Step& step, MonitoredPrimary& p, Probe& probe, con
     return p.has_primary() && !may_be_member_elsewhere && p.follows_group(node.info) &&
            !p.has_other_group_id(node.info);
   }
+  // Replaced hosts that boot again must not take over a node of the group that has continued without them. Sentinels that
+  // have lost their files are exempt, because a node still reports their predecessors for a few seconds.
+  if (remembered_.contains(node.address) && has_other_majority(step, p, *node.info.member)) return false;
   return (!named->group_id || named->group_id == p.group.id) && !was_taken_out(step, p, node);
 }
 

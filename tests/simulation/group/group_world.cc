@@ -67,6 +67,7 @@ std::vector<GroupWorld::Event> GroupWorld::possible_events() const {
       {"resize", &GroupWorld::resize, joined},
       {"restore", &GroupWorld::restore_by_replacing_files, classic && persists},
       {"boot_replaced_host", &GroupWorld::boot_replaced_host, joined},
+      {"boot_retired_majority", &GroupWorld::boot_retired_majority, joined && shape_.keeps_configs},
       // A single node in strict mode needs an AOF.
       {"grow_from_one_member", &GroupWorld::grow_from_one_member, joined && (!shape_.strict || has_aof)},
       {"move_replica", &GroupWorld::move_replica, !joined && persists},

@@ -86,6 +86,7 @@ class GroupWorld final : public NodeWorld {
   };
   struct Host {
     bool has_sentinel_config = false;
+    bool is_retired = false;                // such hosts may reconfigure each other
     uint64_t saved_epoch = 0;               // the config epoch in its sentinel's file
     uint64_t seen_incarnation = 0;          // of its node
     uint64_t majority_epoch_at_start = 0;   // the latest that a majority had saved when that process started
@@ -155,8 +156,10 @@ class GroupWorld final : public NodeWorld {
   void restore_by_replacing_files();
 
   // member_changes.cc
+  void start_new_member(size_t host, const Group& group);
   void replace_member(size_t leaver);
   void boot_replaced_host();
+  void boot_retired_majority();
   void grow_from_one_member();
   void move_replica();
 

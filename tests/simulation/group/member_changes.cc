@@ -8,6 +8,12 @@
 
 namespace holdfast::simulation {
 
+void GroupWorld::start_new_member(size_t host, const Group& group) {
+  regenerate_config(host);
+  node(host).start();
+  start_sentinel(host, group);
+}
+
 void GroupWorld::replace_member(size_t leaver) {
   shut_down(leaver);
   std::erase(main_.nodes, leaver);
@@ -65,23 +71,61 @@ void GroupWorld::boot_replaced_host() {
   sentinel_at(former).crash();
 }
 
+// Two hosts of a second group are replaced, and boot again with the original list of addresses. They must leave the third
+// node alone, even while its sentinel is down.
+void GroupWorld::boot_retired_majority() {
+  terms_.loses_nothing = true;
+  Group& group = add_group("listed", shape_.strict, true);
+  group.lists_addresses = true;
+  const Hosts hosts{add_member(group), add_member(group), add_member(group)}, retired{hosts[1], hosts[2]};
+  const Group original = group;
+  for (const size_t host : hosts) start_new_member(host, group);
+  settle(group);
+  for (const size_t host : retired) {
+    if (failed()) return;
+    shut_down(host);
+    sentinel_at(host).crash();
+    hosts_[host].is_retired = true;
+    std::erase(group.nodes, host);
+    std::erase(group.sentinels, host);
+    const Hosts others = group.sentinels;
+    start_new_member(add_member(group), group);
+    for (const size_t other : others) {
+      run_for(Seconds(2));
+      sentinel_at(other).crash();
+      start_sentinel(other, group);
+    }
+    settle(group);
+  }
+  note("the retired hosts boot");
+  for (const size_t host : retired) {
+    node(host).start();
+    start_sentinel(host, original);
+  }
+  run_for(between(0, 8000));
+  sentinel_at(hosts.front()).crash();
+  run_for(between(4000, 10000));
+  start_sentinel(hosts.front(), group);
+  for (const size_t host : retired) {
+    kill(host);
+    sentinel_at(host).crash();
+  }
+  settle(group);
+  retire(group);
+}
+
 // A second group grows from one member to three. Its first sentinel learns of that last, and until then the new members
 // must not found a group of their own.
 void GroupWorld::grow_from_one_member() {
   terms_.loses_nothing = true;
   Group& group = add_group("small", shape_.strict, true);
   group.lists_addresses = chance(0.7);
-  const auto start = [&](size_t host) {
-    regenerate_config(host);
-    node(host).start();
-    start_sentinel(host, group);
-  };
   const size_t first = add_member(group);
-  start(first);
+  start_new_member(first, group);
   settle(group);
   if (failed()) return;
   node(first).write(++last_write_);
-  for (const size_t host : {add_member(group), add_member(group)}) start(host);
+  for (const size_t host : {add_member(group), add_member(group)}) start_new_member(host, group);
   const auto has_two_primaries = [&] {
     return std::ranges::count_if(group.nodes, [this](size_t host) { return node(host).takes_writes(); }) > 1;
   };
