@@ -129,6 +129,15 @@ def test_a_file_must_fit_into_maxmemory(space: Workspace, policy: str) -> None:
     assert restore(node) == "OK" and data_of(node) == BACKUP
 
 
+def test_a_full_cache_restores_a_backup_that_grows_when_it_is_loaded(space: Workspace) -> None:
+    node = space.node("node", RDB + "maxmemory 24mb\nmaxmemory-policy allkeys-lru\n")
+    with node.client() as client:
+        for key in range(2600):
+            client.execute_command("ZADD", key, *range(300))
+        client.save()
+    assert node.info("stats")["evicted_keys"] > 0 and restore(node, "dump.rdb") == "OK"
+
+
 def test_a_fault_that_only_the_load_finds_brings_the_previous_data_back(space):
     node = space.node("node", AOF)
     back_up_and_spoil(node)

@@ -39,15 +39,16 @@ std::string_view restore_failure(std::string_view text) {
   return text.substr(0, text.rfind(". Aborting now."));
 }
 
-// A backup of a full cache must still fit, although the estimate and the node's overhead vary a little.
+// The estimate and the node's overhead vary a little. A cache is always full, and must be able to restore its own backup
+// even if its collections are laid out less tightly after a load.
 Result<> check_memory(Node& node, uint64_t needed) {
-  constexpr uint64_t kTolerancePercent = 5;
+  const uint64_t tolerance_percent = node.config().eviction_policy == EvictionPolicy::noeviction ? 5 : 20;
   const uint64_t limit = node.config().max_memory_bytes;
   const MemoryLoad load = node.evictor().memory_load();
   uint64_t replaced = load.not_counted;
   for (int db = 0; db < node.keys().database_count(); ++db) replaced += node.keys().memory_bytes(db);
   const uint64_t total = needed + load.used - std::min(load.used, replaced);
-  if (limit == 0 || total <= limit || total - limit <= limit / 100 * kTolerancePercent) return {};
+  if (limit == 0 || total <= limit || total - limit <= limit / 100 * tolerance_percent) return {};
   return fail(
       "OOM The file does not fit into maxmemory, so nothing was restored. Raise maxmemory to more than {}mb on every node",
       (total >> 20) + 1);
