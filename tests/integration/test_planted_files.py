@@ -8,7 +8,7 @@ import subprocess
 import pytest
 
 from faulty_disk import Disk, fix_aof
-from harness import poll
+from harness import Workspace, poll
 from test_dataset_restore import AOF, BACKUP, MISTAKE, PLAIN, RDB, back_up_and_spoil, restore, wait_data
 from test_full_resync import wait_up
 
@@ -79,6 +79,14 @@ def test_removing_the_aof_after_a_clean_shutdown_returns_to_the_last_rdb_file(sp
     primary.stop()
     shutil.rmtree(primary.folder / "appendonlydir")
     wait_data([space.node("primary", port=primary.port), replica], BACKUP)
+
+
+def test_another_aof_name_does_not_make_the_last_rdb_file_a_restore(space: Workspace) -> None:
+    primary, _ = spoiled_pair(space, AOF)
+    primary.stop()
+    with (primary.folder / "primary.conf").open("a") as conf:
+        conf.write("appenddirname other\n")
+    assert PLANTED not in space.node("primary", port=primary.port).log()
 
 
 @pytest.mark.parametrize("change", ["edit", "tear", "fix", "redis-fix"])

@@ -60,7 +60,7 @@ void SealKeeper::loaded_rdb(const std::optional<ReplicationPosition>& position) 
   judge({.kind = LoadedFiles::Kind::rdb,
          .fingerprint = fingerprint_of(files_, rdb_path()),
          .stamp = stamp_of(files_, rdb_path()),
-         .instead_of_aof = options_.appendonly},
+         .instead_of_aof = options_.appendonly && !has_renamed_aof(state_->section(kDataFilesSection), options_)},
         position);
 }
 

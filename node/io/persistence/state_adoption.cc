@@ -104,6 +104,11 @@ Result<> free_state_name(FileSystem& fs, const NodeOptions& options, const State
 
 }  // namespace
 
+bool has_renamed_aof(std::string_view data_files, const NodeOptions& options) {
+  const std::string_view first_line = data_files.substr(0, data_files.find('\n') + 1);
+  return first_line.starts_with("aof ") && !data_files_of(options).starts_with(first_line);
+}
+
 std::string data_files_of(const NodeOptions& options) {
   std::string text;
   if (options.appendonly) {

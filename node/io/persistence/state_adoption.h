@@ -16,6 +16,8 @@ inline constexpr std::string_view kDataFilesSection = "files";
 
 // Returns the text of that section of the state file. It names the data files that a node with these options locks.
 std::string data_files_of(const NodeOptions& options);
+// Returns whether such a section names another AOF than the options. The AOF is then missing, but was not removed.
+bool has_renamed_aof(std::string_view data_files, const NodeOptions& options);
 
 // If this node's state file is named after another port, renames it and the role file. The data files must be locked
 // already, which shows that no running node uses that state file. After a failure, the node starts without its state.
