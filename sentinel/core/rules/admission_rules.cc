@@ -48,7 +48,7 @@ bool means_same_group(const AdmissionTerms& terms, const Applicant& applicant) {
 }
 
 // A group grows before its old members are reconfigured, and version 0.4.0 never needed their lists to be updated. A
-// former member or a copy does not pass for a new member, because it has a group ID before any member has admitted it.
+// former member or a copy does not pass for a new member, because it has an epoch before any member has admitted it.
 bool extends_our_list(const AdmissionTerms& terms, const Applicant& applicant, std::span<const Applicant> admitted) {
   const MemberReport& report = *applicant.report;
   const bool is_known = applicant.is_peer || applicant.was_peer;
@@ -58,9 +58,9 @@ bool extends_our_list(const AdmissionTerms& terms, const Applicant& applicant, s
       !overlap(other.sentinels, {applicant.address})) {
     return false;
   }
-  const bool is_new = !report.group_id || std::ranges::any_of(admitted, [&](const Applicant& member) {
-    return member.is_peer && admits(*member.report, other.process);
-  });
+  const bool is_new = report.config_epoch == Epoch{0} || std::ranges::any_of(admitted, [&](const Applicant& member) {
+                        return member.is_peer && admits(*member.report, other.process);
+                      });
   return is_known || (is_new && report.group_size > terms.size);
 }
 

@@ -87,10 +87,10 @@ TEST_F(AdmissionRules, ANewMemberMayEnlargeTheGroupButAFormerOneMayNot) {
   EXPECT_EQ(admitted(), "2");
   fourth.group_size = 4;
   EXPECT_EQ(admitted(), "24");
-  fourth.group_id = id_of('9');
+  fourth.config_epoch = Epoch{2};
   EXPECT_EQ(admitted(), "2");
   peer.listing->admitted.push_back(id_of('4'));
-  EXPECT_EQ(admitted(), "24") << "it has the ID from that peer";
+  EXPECT_EQ(admitted(), "24") << "it has the epoch from that peer";
 }
 
 TEST_F(AdmissionRules, AnUnlistedPeerKeepsItsPlaceWhileItListsUsAndTheListedOneIsAbsent) {
