@@ -78,7 +78,16 @@ std::string missing_voters(const MonitoredPrimary& p) {
   const GroupRecord& record = *p.strict->record;
   const size_t voters = reachable_voters(p, record), fences = fences_needed(record.voters.size());
   if (voters >= fences) return {};
-  return fmt::format("{} of the {} voters can be reached, and {} are needed", voters, record.voters.size(), fences);
+  std::string text =
+      fmt::format("{} of the {} voters can be reached, and {} are needed", voters, record.voters.size(), fences);
+  for (const auto& [address, replica] : p.replicas) {
+    const auto rival = can_be_fenced(*replica) ? p.strict->claims.rival_of(address, presence_in(p)) : std::nullopt;
+    if (!rival || p.joined || !p.replicas.contains(*rival) || !p.replicas.at(*rival)->s_down) continue;
+    add(text,
+        fmt::format("if the node at {} has moved and is not a copy, run SENTINEL FORGET {} {} {} on each sentinel",
+                    address_text(address), p.name, rival->host, rival->port));
+  }
+  return text;
 }
 
 std::string missing_keepers(const MonitoredPrimary& p) {

@@ -55,6 +55,8 @@ TEST_F(TwinVoters, AReplicaThatHasMovedVotesOnceItsFormerAddressIsForgotten) {
   lose_both_voters();
   start_copy_of(kReplica1);
   EXPECT_FALSE(promotes(kReplica2));
+  const auto quorum = core.check_quorum("mymaster");
+  EXPECT_THAT(quorum ? *quorum : quorum.error().text, testing::HasSubstr("SENTINEL FORGET mymaster 10.0.0.2 6379"));
   perform(core.forget("mymaster", kReplica1.host, "6379", now).actions);
   EXPECT_TRUE(promotes(kReplica2));
 }
