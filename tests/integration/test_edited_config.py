@@ -1,5 +1,7 @@
 """The rewrites that a handover causes keep an operator's edits."""
 
+import re
+
 import pytest
 
 from harness import Group, Server, Workspace, poll
@@ -27,16 +29,17 @@ def test_restarting_the_primary_keeps_the_edits_of_all_files(space: Workspace, s
     poll(lambda: old.info("replication")["group_id"], 20, "the group has an ID")
     for node in group.nodes:
         node.cli("CONFIG", "SET", "slowlog-max-len", 7)
-        edit(node, "maxmemory 100mb\nuser gone on >old\n", "maxmemory 200mb\n")
+        # The first election in strict mode has already rewritten the user's line.
+        edit(node, re.findall(r"maxmemory 100mb\nuser gone .*\n", config_of(node))[0], "maxmemory 200mb\n")
     for sentinel in group.sentinels:
         sentinel.cli("SENTINEL", "FLUSHCONFIG")  # so that no pending rewrite coincides with the edit
         edit(sentinel, f"milliseconds {group.name} 60000", f"milliseconds {group.name} 50000")
     old.stop()
     new = group.wait_new_primary(old)
     for node in group.nodes:
-        node.wait_log("CONFIG REWRITE executed")
+        poll(lambda n=node: "slowlog-max-len 7" in config_of(n), 20, "the handover has rewritten the file")
         text = config_of(node)
-        assert "maxmemory 200mb" in text and "user gone" not in text and "slowlog-max-len 7" in text
+        assert "maxmemory 200mb" in text and "user gone" not in text
         assert ("replicaof" in text) == (node is not new)
     for sentinel in group.sentinels:
         sentinel.stop()
