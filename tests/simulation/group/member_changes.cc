@@ -146,6 +146,8 @@ void GroupWorld::move_replica() {
   shut_down(moved.host);
   if (!terms_.loses_nothing) kill(primary_);
   run_for(between(100, 7000));
+  // A node that has stepped down by itself has no replicaof line, and would start as a server of its own.
+  if (!moved.disk().primary) moved.disk().primary = node(primary_).address;
   remove_server(moved);
   moved.address.host = fmt::format("10.0.2.{}", ++last_address_);
   add_server(moved);
