@@ -51,6 +51,13 @@ std::optional<Endpoint> outside_supervisor(RollCall& roll_call, const Listing& o
   return std::nullopt;
 }
 
+// A peer that knows another primary of the same epoch shows a handover. If its leader has died, it needs an election.
+bool has_taken_over(const NamedNode& node, const Reports& reports) {
+  return !node.unconfirmed && std::ranges::any_of(reports, [&](const MemberReport& report) {
+    return report.config_epoch == node.epoch && report.primary && report.primary != node.address;
+  });
+}
+
 }  // namespace
 
 Joining::Joining(JoinOptions options, Connections& connections, NodeObserver& observer, Peers& peers,
@@ -182,7 +189,7 @@ void Joining::find_primary(Step& step, MonitoredPrimary& p, const Reports& repor
   const NamedNode* node = has_majority_of_nodes_ ? primary_of_latest_epoch(nodes, latest) : nullptr;
   if (node != nullptr && node->address != p.node->address) {
     const bool has_moved = node->unconfirmed && !own.primary_answers;
-    if (!p.has_primary() || has_moved || node->epoch > own.config_epoch) {
+    if ((!p.has_primary() || has_moved || node->epoch > own.config_epoch) && !has_taken_over(*node, reports)) {
       return adopt_primary(step, p, node->address, node->epoch);
     }
   }
