@@ -16,11 +16,8 @@ namespace holdfast {
 // history, so only these tell the two apart.
 using MemberEntries = std::set<uint32_t>;
 
-// Returns whether both are known, and have no entry in common.
-bool are_disjoint(const MemberEntries& a, const MemberEntries& b);
-
 struct Identity {
-  static constexpr size_t kMostEntries = 128;
+  static constexpr size_t kMostEntries = 64;
   static constexpr size_t kLongestText = 8192;
   static constexpr size_t kLongestName = 512;
   enum class Role : uint8_t { primary, replica, unconfirmed };
@@ -30,9 +27,10 @@ struct Identity {
   std::optional<RunId> group;  // the group ID, once a sentinel has confirmed the group's primary
   std::string name;            // of the group: `group-name`, or else the name that the sentinels monitor
   bool joined = false;         // the name comes from `group-name`
-  MemberEntries entries{};     // those that are configured, and those with which the node was last a member
-  uint64_t epoch = 0;          // the newest configuration epoch of the group that the node has been told
-  std::optional<RunId> node;   // the cluster node ID
+  MemberEntries entries{};
+  MemberEntries former_entries{};  // those with which the node was last a member, if they have been changed since
+  uint64_t epoch = 0;              // the newest configuration epoch of the group that the node has been told
+  std::optional<RunId> node;       // the cluster node ID
   History history;
   bool cache = false;  // the node has neither an AOF nor save points
   // The node handed over at its shutdown, and was then given a backup. This is the last branch that it wrote.
@@ -43,6 +41,8 @@ struct Identity {
   bool holding = false;      // the replica keeps its data from its source
 
   bool operator==(const Identity&) const = default;
+  // Returns whether the node has entries, and neither has nor has just had any of these. Returns false if there are none.
+  bool lists_none_of(const MemberEntries& known) const;
 };
 
 // The text is one word: "<field>=<value>;...". Parsing ignores unknown fields, and returns nothing for a malformed one.

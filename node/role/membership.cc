@@ -24,6 +24,14 @@ std::string_view hold_cause(Hold hold) {
   return "the server at the primary's address belongs to another group, or has lost its data";
 }
 
+MemberEntries entries_of(std::string_view line) {
+  MemberEntries entries;
+  for (const Endpoint& node : parse_member_nodes(line)) {
+    if (entries.size() < Identity::kMostEntries) entries.insert(member_digest(node));
+  }
+  return entries;
+}
+
 }  // namespace
 
 std::string members_line(const ReplicationConfig& config) {
@@ -44,6 +52,7 @@ void Membership::start() {
   if (const auto& found = env_.member_file.found()) state_ = before_ = *found;
   // A node that is given another name has been moved to another group.
   if (joined() && state_.name != env_.config.group_name) leave_group();
+  if (joined()) entries_ = entries_of(members_line(env_.config));
   state_.end = MemberState::End::running;
   for (const auto& [address, foreign] : state_.replicas) seen_[address] = {env_.clock.now(), foreign};
 }
@@ -187,12 +196,6 @@ void Membership::set_listed(bool is_listed) {
   is_listed_ = is_listed;
   if (is_listed) state_.listed_with = members_line(env_.config);
   if (was_delisted_) state_.listed_with.clear();
-  entries_.clear();
-  if (!joined()) return;
-  // The former entries let the group recognize this node while group-members is being changed.
-  for (const Endpoint& node : parse_member_nodes(members_line(env_.config) + ' ' + state_.listed_with)) {
-    if (entries_.size() < Identity::kMostEntries) entries_.insert(member_digest(node));
-  }
 }
 
 bool Membership::lists_other_members() const {
@@ -362,6 +365,7 @@ Identity Membership::describe() const {
           .name = joined() ? env_.config.group_name : state_.name,
           .joined = joined(),
           .entries = entries_,
+          .former_entries = lists_other_members() ? entries_of(state_.listed_with) : MemberEntries(),
           .epoch = state_.epoch,
           .node = cluster_node_,
           .history = loaded_ ? env_.stream.history() : History(),

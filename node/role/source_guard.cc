@@ -61,8 +61,8 @@ Hold SourceGuard::objection(const Self& self, const Source& source) const {
   const Identity& other = *source.identity;
   if (is_named_source(named_, own.history, other.history)) return Hold::none;
   // A copy of the group has taken the primary's address. It may have a later epoch, and descend from this node's data.
-  const bool is_replaced = are_disjoint(linked_entries_, other.entries);
-  if (is_replaced && (own.entries.empty() || are_disjoint(own.entries, other.entries))) return Hold::unrelated;
+  if (other.lists_none_of(linked_entries_) && (own.entries.empty() || other.lists_none_of(own.entries)))
+    return Hold::unrelated;
   if (is_reelected(named_, own, other)) return Hold::none;
   if (own.joined && other.name != own.name) return Hold::unrelated;
   // A replica that was moved to another group takes its own replicas along. Another process at its address does not.

@@ -29,17 +29,28 @@ size_t reached_nodes(const MonitoredPrimary& p) {
   return count;
 }
 
-// The nodes' entries may differ from the sentinel's, as while an operator changes them, so the primary's are the reference.
-void learn_entries(MonitoredPrimary& p, const JoinOptions& options) {
+// The nodes' entries may differ from the sentinels', as while an operator changes them. So the reference is the nodes that
+// are certainly members: the serving primary, and those on the host of a member sentinel.
+void learn_entries(MonitoredPrimary& p, Probes& probes, const Reports& reports, const JoinOptions& options) {
   MemberEntries& entries = p.joined->entries;
+  const bool had_none = entries.empty();
   const auto learn_from = [&](const Node& node) {
-    if (!node.info.member || node.is_follower || node.belongs_to_other_group) return;
-    entries.insert(node.info.member->identity.entries.begin(), node.info.member->identity.entries.end());
+    const auto is_beside = [&](const MemberReport& report) {
+      return p.peers.at(report.sentinel).peer->address.host == node.address.host;
+    };
+    if (!node.info.member || !node.command.up() || !node.info_current) return;
+    const MemberEntries& own = node.info.member->identity.entries;
+    if (std::ranges::includes(entries, own) || !p.joined->listed_nodes.contains(node.address)) return;
+    const bool is_recognized = entries.empty() ? &node == p.node.get() && p.decision.kind == Decision::Kind::keep
+                                               : node.info.member->identity.group && !p.has_other_group_id(node.info);
+    if (is_recognized || node.command.local_ip == node.address.host || std::ranges::any_of(reports, is_beside))
+      entries.insert(own.begin(), own.end());
   };
-  if (!entries.empty()) return for_each_member(p, learn_from);
-  if (p.decision.kind == Decision::Kind::keep) learn_from(*p.node);
-  if (entries.empty()) return;
+  for_each_member(p, learn_from);
+  for (const auto& [address, probe] : probes) learn_from(*probe.node);
+  if (!had_none || entries.empty()) return;
   for (const MemberName& member : options.members) entries.insert(member_digest({member.host, member.node_port}));
+  for (auto& [address, replica] : p.replicas) replica->belongs_to_other_group |= p.lists_other_members(replica->info);
 }
 
 // Returns a sentinel that is not a peer, but whose primary is one of the listed nodes.
@@ -95,7 +106,7 @@ void Joining::look(Step& step, MonitoredPrimary& p) {
   roll_call_.ask_peers(step, p);
   const Reports reports = roll_call_.of_peers(p, step.now);
   search_.review_nodes(step, p, reports);
-  learn_entries(p, options_);
+  learn_entries(p, search_.probes(), reports, options_);
   // New members that outnumber the old ones must not elect a second primary, so their search lasts until they are admitted.
   if (heard_majority_at_ && !p.has_primary() && outside_supervisor(roll_call_, admission_.listing()))
     heard_majority_at_ = step.now;

@@ -25,7 +25,7 @@ struct JoinedGroup {
   std::set<Endpoint> listed_nodes{};         // by this sentinel and its peers
   std::vector<Endpoint> former_primaries{};  // of this process, the latest last
   std::string exclusion{};                   // why the group does not admit this sentinel, for operators
-  // The entries of group-members that this sentinel and the members have had. Empty until a primary has reported its own.
+  // The entries of group-members that this sentinel and the members have had. Empty until a node has reported its own.
   MemberEntries entries{};
   // The primary of the saved configuration. It is not used until a majority has been heard, because every address may
   // have changed since it was saved.

@@ -398,8 +398,7 @@ Node* MonitoredPrimary::successor() const {
 }
 
 bool MonitoredPrimary::lists_other_members(const NodeInfo& info) const {
-  return joined && group_id_of(info) && are_disjoint(joined->entries, info.member->identity.entries) &&
-         !follows_group(info);
+  return joined && group_id_of(info) && info.member->identity.lists_none_of(joined->entries) && !follows_group(info);
 }
 
 // A node with a joined group's name and another ID is not a member until it has been told to adopt the group's ID.

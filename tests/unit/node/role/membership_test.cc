@@ -362,7 +362,7 @@ TEST_F(JoinedMemberTest, ACopyWithPriorityZeroIsNoFollower) {
 TEST_F(JoinedMemberTest, ReportsItsFormerEntriesUntilItIsListedAgain) {
   config_.group_members = {"C. balancer:0"};
   restart();
-  EXPECT_TRUE(role_.identity().entries.contains(member_digest({"a", 6379})));
+  EXPECT_TRUE(role_.identity().former_entries.contains(member_digest({"a", 6379})));
   list_only(kThisNode);
   EXPECT_EQ(parse_identity(text_of(role_.identity())).value_or(Identity()).entries, MemberEntries{3898386680U})
       << "the CRC-32 of c:6379";
@@ -374,9 +374,10 @@ TEST_F(JoinedMemberTest, HoldsAgainstACopyOfTheGroupAtThePrimarysAddress) {
   source.name = "group";
   source.entries = {1};
   sync_from({source});
-  source.entries = {1, 2};
-  EXPECT_TRUE(accepts({source})) << "the primary has restarted with other entries";
   source.entries = {2};
+  source.former_entries = {1};
+  EXPECT_TRUE(accepts({source})) << "the primary has restarted with other entries";
+  source.former_entries.clear();
   EXPECT_FALSE(accepts({source}));
 }
 
