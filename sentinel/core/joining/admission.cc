@@ -16,13 +16,16 @@ namespace {
 constexpr size_t kMaxOutsiders = 4 * JoinOptions::kMaxSize;
 constexpr Millis kFirstLookUp{2000};     // after this, DNS counts as down
 constexpr Millis kAdmissionTakes{3000};  // a peer that has restarted has admitted us again by then
+// A group that has grown looks complete to an old member, so that member expects its former peers for this long even then.
+constexpr Seconds kFormerPeersReturn{600};
 
 }  // namespace
 
-void Admission::begin(Step& step) {
+void Admission::begin(Step& step, const MonitoredPrimary& p) {
   if (!own_.process.is_zero()) return;
   own_.process = RunId::random(step.random);
   started_at_ = step.now;
+  for (const auto& [id, view] : p.peers) former_peers_.push_back({view.peer->address, id});
 }
 
 void Admission::review(Step& step, MonitoredPrimary& p) {
@@ -72,7 +75,8 @@ std::vector<Applicant> Admission::applicants(const Step& step, const MonitoredPr
     const bool is_peer = view != p.peers.end() && view->second.peer->address == address;
     const bool replies = connections_.find(heard.link) || (is_peer && is_present(*view->second.peer, step.now));
     if (!replies || heard.report.process() == own_.process) continue;
-    const std::vector<KnownSentinel>& saved = p.joined->saved_sentinels;
+    const std::vector<KnownSentinel>& saved =
+        step.now - started_at_ < kFormerPeersReturn ? former_peers_ : p.joined->saved_sentinels;
     const bool was_peer = std::ranges::find(saved, KnownSentinel{address, heard.report.sentinel}) != saved.end();
     all.push_back({address, &heard.report, heard.our_address, is_peer, was_peer});
   }

@@ -19,8 +19,8 @@ class Admission {
   Admission(const MemberNames& names, Connections& connections, Peers& peers, RollCall& roll_call)
       : names_(names), connections_(connections), peers_(peers), roll_call_(roll_call) {}
 
-  // Draws the ID of this process, unless it has one.
-  void begin(Step& step);
+  // Draws the ID of this process and notes the saved peers, unless that has been done.
+  void begin(Step& step, const MonitoredPrimary& p);
   // Makes the next review read the addresses of group-members again.
   void names_resolved() { has_current_addresses_ = false; }
   // Adds, moves and drops peers, and notes whether the group excludes this sentinel.
@@ -50,12 +50,13 @@ class Admission {
   Listing own_;
   bool has_current_addresses_ = false;
   Instant started_at_;
-  std::map<RunId, RunId> processes_;        // the admitted process of each sentinel ID
-  std::map<RunId, Instant> refused_since_;  // peers that reply, but are not members any more
-  std::map<RunId, Outsider> outsiders_;     // the processes that were refused
-  std::set<RunId> twins_;                   // the processes with our ID that have been reported
-  std::optional<Endpoint> original_;        // the member of which this sentinel is a copy
-  std::optional<Instant> surplus_since_;    // the group has been complete without this sentinel
+  std::vector<KnownSentinel> former_peers_;  // those of the previous process
+  std::map<RunId, RunId> processes_;         // the admitted process of each sentinel ID
+  std::map<RunId, Instant> refused_since_;   // peers that reply, but are not members any more
+  std::map<RunId, Outsider> outsiders_;      // the processes that were refused
+  std::set<RunId> twins_;                    // the processes with our ID that have been reported
+  std::optional<Endpoint> original_;         // the member of which this sentinel is a copy
+  std::optional<Instant> surplus_since_;     // the group has been complete without this sentinel
 };
 
 }  // namespace holdfast::sentinel

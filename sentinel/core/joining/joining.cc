@@ -84,7 +84,7 @@ Joining::Joining(JoinOptions options, Connections& connections, NodeObserver& ob
       search_(names_, connections, admission_, roll_call_, departures_) {}
 
 void Joining::begin(Step& step, MonitoredPrimary& p) {
-  admission_.begin(step);
+  admission_.begin(step, p);
   search_.probes().stop(step);
   p.joined = JoinedGroup{.size = options_.size, .min_voters = options_.size, .saved_primary = p.node->address};
   p.group.joined = p.group.knows_members = true;

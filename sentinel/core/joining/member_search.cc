@@ -45,6 +45,7 @@ bool was_taken_out(const Step& step, const MonitoredPrimary& p, const Node& node
 }
 
 bool has_other_majority(const Step& step, const MonitoredPrimary& p, const MemberInfo& member) {
+  if (p.joined->has_all_sentinels) return false;  // the others only watch the group, as after a migration
   std::set<RunId> others;
   for (const MemberInfo::Watcher& watcher : member.watchers) {
     if (watcher.name == p.name && watcher.id != step.setup.run_id && !p.peers.contains(watcher.id))
