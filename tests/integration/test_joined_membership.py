@@ -119,6 +119,39 @@ def test_a_member_may_leave_the_default_port(space: Workspace) -> None:
         poll(lambda: group.wait_settled() is moved, 30, "it is the primary")
 
 
+@long
+def test_a_grown_group_survives_the_restart_of_a_sentinel_with_the_old_list(space: Workspace) -> None:
+    group = JoinedGroup(space, regenerate=False)
+    old = group.start()
+    group.size = 5
+    for member in group.add(2):
+        member.start()
+    group.wait_settled()
+    for member in group.members:
+        member.sentinel.stop()
+    for member in group.members[:3]:
+        member.start(["sentinel"])
+    poll(lambda: old.state()["num-other-sentinels"] == 2, 20, "the old members have met")
+    for member in group.members[3:]:
+        member.start(["sentinel"])
+    poll(lambda: all(member.state()["num-other-sentinels"] == 4 for member in group.members), 20, "all sentinels are peers")
+
+
+@long
+def test_outside_sentinels_do_not_keep_a_group_from_its_nodes(space: Workspace) -> None:
+    group = JoinedGroup(space, regenerate=False, down_after_ms=5000)
+    primary = group.start()
+    for name in ("first", "second"):
+        space.sentinel(name, f"sentinel monitor {NAME} 127.0.0.1 {primary.node.port} 9\n")
+    poll(lambda: all(str(member.replication()["group_sentinels"]).count(NAME) == 5 for member in group.members), 30,
+         "five sentinels watch each node")
+    for member in group.members:
+        member.sentinel.stop()
+    for member in group.members:
+        member.start(["sentinel"])
+    assert group.wait_primary() is primary
+
+
 def test_a_listed_twin_does_not_stand_in_for_its_original(space: Workspace) -> None:
     group = JoinedGroup(space, regenerate=False)
     primary = group.start()

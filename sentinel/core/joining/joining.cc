@@ -31,19 +31,23 @@ size_t reached_nodes(const MonitoredPrimary& p) {
 
 // The nodes' entries may differ from the sentinels', as while an operator changes them. So the reference is the nodes that
 // are certainly members: the serving primary, and those on the host of a member sentinel.
-void learn_entries(MonitoredPrimary& p, Probes& probes, const Reports& reports, const JoinOptions& options) {
+void learn_entries(MonitoredPrimary& p, Probes& probes, RollCall& roll_call, const JoinOptions& options) {
   MemberEntries& entries = p.joined->entries;
   const bool had_none = entries.empty();
   const auto learn_from = [&](const Node& node) {
-    const auto is_beside = [&](const MemberReport& report) {
-      return p.peers.at(report.sentinel).peer->address.host == node.address.host;
+    // A report from an earlier connection proves nothing, because a copy of that peer may have taken its address.
+    const auto is_beside = [&](const auto& entry) {
+      const auto view = p.peers.find(entry.second.report.sentinel);
+      return entry.first.host == node.address.host && entry.second.is_member && view != p.peers.end() &&
+             view->second.peer->link.id == entry.second.link;
     };
     if (!node.info.member || !node.command.up() || !node.info_current) return;
     const MemberEntries& own = node.info.member->identity.entries;
     if (std::ranges::includes(entries, own) || !p.joined->listed_nodes.contains(node.address)) return;
     const bool is_recognized = entries.empty() ? &node == p.node.get() && p.decision.kind == Decision::Kind::keep
                                                : node.info.member->identity.group && !p.has_other_group_id(node.info);
-    if (is_recognized || node.command.local_ip == node.address.host || std::ranges::any_of(reports, is_beside))
+    if (is_recognized || node.command.local_ip == node.address.host ||
+        std::ranges::any_of(roll_call.heard(), is_beside))
       entries.insert(own.begin(), own.end());
   };
   for_each_member(p, learn_from);
@@ -51,6 +55,9 @@ void learn_entries(MonitoredPrimary& p, Probes& probes, const Reports& reports, 
   if (!had_none || entries.empty()) return;
   for (const MemberName& member : options.members) entries.insert(member_digest({member.host, member.node_port}));
   for (auto& [address, replica] : p.replicas) replica->belongs_to_other_group |= p.lists_other_members(replica->info);
+  if (!p.lists_other_members(p.node->info)) return;
+  p.begin_tenure();  // so that the process at the primary's address is judged again
+  p.node->info_wanted = true;
 }
 
 // Returns a sentinel that is not a peer, but whose primary is one of the listed nodes.
@@ -60,13 +67,6 @@ std::optional<Endpoint> outside_supervisor(RollCall& roll_call, const Listing& o
     if (std::ranges::find(own.nodes, *heard.report.primary) != own.nodes.end()) return address;
   }
   return std::nullopt;
-}
-
-// A peer that knows another primary of the same epoch shows a handover. If its leader has died, it needs an election.
-bool has_taken_over(const NamedNode& node, const Reports& reports) {
-  return !node.unconfirmed && std::ranges::any_of(reports, [&](const MemberReport& report) {
-    return report.config_epoch == node.epoch && report.primary && report.primary != node.address;
-  });
 }
 
 }  // namespace
@@ -106,7 +106,7 @@ void Joining::look(Step& step, MonitoredPrimary& p) {
   roll_call_.ask_peers(step, p);
   const Reports reports = roll_call_.of_peers(p, step.now);
   search_.review_nodes(step, p, reports);
-  learn_entries(p, search_.probes(), reports, options_);
+  learn_entries(p, search_.probes(), roll_call_, options_);
   // New members that outnumber the old ones must not elect a second primary, so their search lasts until they are admitted.
   if (heard_majority_at_ && !p.has_primary() && outside_supervisor(roll_call_, admission_.listing()))
     heard_majority_at_ = step.now;
@@ -200,7 +200,7 @@ void Joining::find_primary(Step& step, MonitoredPrimary& p, const Reports& repor
   const NamedNode* node = has_majority_of_nodes_ ? primary_of_latest_epoch(nodes, latest) : nullptr;
   if (node != nullptr && node->address != p.node->address) {
     const bool has_moved = node->unconfirmed && !own.primary_answers;
-    if ((!p.has_primary() || has_moved || node->epoch > own.config_epoch) && !has_taken_over(*node, reports)) {
+    if (!p.has_primary() || has_moved || node->epoch > own.config_epoch) {
       return adopt_primary(step, p, node->address, node->epoch);
     }
   }

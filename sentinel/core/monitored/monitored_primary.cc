@@ -398,7 +398,9 @@ Node* MonitoredPrimary::successor() const {
 }
 
 bool MonitoredPrimary::lists_other_members(const NodeInfo& info) const {
-  return joined && group_id_of(info) && info.member->identity.lists_none_of(joined->entries) && !follows_group(info);
+  if (!joined || !group_id_of(info) || !info.member->identity.lists_none_of(joined->entries)) return false;
+  // A follower may have any entries. The replicas of another group hold if our primary has taken their primary's address.
+  return !follows_group(info) || info.member->identity.holding;
 }
 
 // A node with a joined group's name and another ID is not a member until it has been told to adopt the group's ID.

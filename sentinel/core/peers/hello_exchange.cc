@@ -17,9 +17,10 @@ constexpr size_t kMaxDuplicates = 10;  // anybody may publish hellos
 
 // A copy of a joined group has the same name and sentinel IDs, and a node that moves between the two carries their hellos.
 bool may_be_from_copied_group(const MonitoredPrimary& p, const Endpoint& primary) {
-  if (!p.joined || p.joined->listed_nodes.contains(primary)) return false;
+  if (!p.joined) return false;
   const Node* node = p.node_at(primary);
-  return node == nullptr || node->is_follower;
+  if (node != nullptr && p.lists_other_members(node->info)) return true;
+  return (node == nullptr || node->is_follower) && !p.joined->listed_nodes.contains(primary);
 }
 
 }  // namespace

@@ -50,6 +50,8 @@ void GroupWorld::check_promised(const Group& group, size_t host, std::string_vie
 
 void GroupWorld::turn_ended(HoldfastNode& node) {
   Host& host = hosts_[node.host];
+  if (node.role().failing_over() && node.role().is_replica())
+    handovers_.emplace(node.role().identity().epoch, node.role().primary());
   if (std::exchange(host.seen_incarnation, node.incarnation) != node.incarnation) {
     std::vector<uint64_t> epochs;
     for (const size_t each : main_.sentinels) epochs.push_back(hosts_[each].saved_epoch);
@@ -63,7 +65,9 @@ void GroupWorld::turn_ended(HoldfastNode& node) {
   check_promised(main_, node.host, "begins to serve", main_.strict ? node.position().epoch : UINT64_MAX);
 }
 
+// If the leader of a handover dies, the successor may continue the epoch that its predecessor has given up.
 void GroupWorld::check_only_primary(size_t host, uint64_t epoch) {
+  if (handovers_.contains({epoch, node(host).address})) return;
   const size_t first = primary_of_epoch_.try_emplace(epoch, host).first->second;
   if (main_.joined && first != host) fail("n{} and n{} have both served in epoch {}", first, host, epoch);
 }

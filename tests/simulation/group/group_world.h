@@ -174,7 +174,7 @@ class GroupWorld final : public NodeWorld {
   void copy_all_volumes();
   void link_drill();
   void move_follower_to(Group& drill);
-  void give_address_to(Group& drill);
+  void share_address_with(Group& drill);
   void plant_foreign_volume();
 
   // checks.cc
@@ -216,6 +216,7 @@ class GroupWorld final : public NodeWorld {
   uint64_t last_write_ = 0;
   std::map<uint64_t, uint64_t> epoch_of_write_;  // strict mode
   std::map<uint64_t, size_t> primary_of_epoch_;
+  std::set<std::pair<uint64_t, Endpoint>> handovers_;  // the epoch, and the node to which its primary has handed over
   std::map<std::tuple<RunId, Endpoint, uint64_t>, RunId> votes_;  // by sentinel, primary and epoch
   Outcome outcome_;
 };

@@ -153,7 +153,7 @@ void GroupWorld::link_drill() {
     settle(drill);
   }
   if (failed()) return;
-  shape_.keeps_addresses || chance(0.3) ? move_follower_to(drill) : give_address_to(drill);
+  shape_.keeps_addresses || chance(0.3) ? move_follower_to(drill) : share_address_with(drill);
   retire(drill);
 }
 
@@ -173,12 +173,14 @@ void GroupWorld::move_follower_to(Group& drill) {
   kill(follower.host);
 }
 
-// The group's DNS name may still have the address when the drill's host takes it.
-void GroupWorld::give_address_to(Group& drill) {
-  const size_t giver = any_of(main_.nodes), taker = chance(0.5) ? *serving_node(drill) : any_of(drill.nodes);
+// A host of one group takes an address that the other group's DNS name may still have. That group's sentinels may restart.
+void GroupWorld::share_address_with(Group& drill) {
+  const bool drill_takes = chance(0.6);
+  Group &from = drill_takes ? main_ : drill, &to = drill_takes ? drill : main_;
+  const size_t giver = any_of(from.nodes), taker = chance(0.5) ? *serving_node(to) : any_of(to.nodes);
   const std::string address = node(giver).address.host;
   const bool is_dns_stale = chance(0.6);
-  if (is_dns_stale) main_.dns_expires = now() + kUntilPolled;
+  if (is_dns_stale) from.dns_expires = now() + kUntilPolled;
   terms_.loses_nothing = false;
   write_burst();
   for (const size_t host : {giver, taker}) {
@@ -188,11 +190,15 @@ void GroupWorld::give_address_to(Group& drill) {
     set_address(host, "");
   }
   is_dns_stale ? run_for(between(10, 2000)) : wait_for_dns();
-  note("host {} of the drill gets the address of host {}", taker, giver);
+  note("host {} gets the address of host {}", taker, giver);
   set_address(taker, address);
   node(taker).start();
+  for (const size_t host : chance(0.3) ? from.sentinels : Hosts()) {
+    sentinel_at(host).crash();
+    if (host != giver) start_sentinel(host, from);
+  }
   run_for(between(0, 2000));
-  start_sentinel(taker, drill);
+  start_sentinel(taker, to);
   run_for(shape_.dns_ttl + kUntilPolled);
 }
 
