@@ -191,13 +191,6 @@ bool Membership::has_followed(const Endpoint& primary) const {
 
 // --- The group.
 
-void Membership::set_listed(bool is_listed) {
-  was_delisted_ = !is_listed && (is_listed_ || was_delisted_);
-  is_listed_ = is_listed;
-  if (is_listed) state_.listed_with = members_line(env_.config);
-  if (was_delisted_) state_.listed_with.clear();
-}
-
 bool Membership::lists_other_members() const {
   return joined() && !state_.listed_with.empty() && state_.listed_with != members_line(env_.config);
 }
@@ -236,6 +229,8 @@ Result<> Membership::obey(const GroupOrder& order) {
   state_.name = order.name;
   state_.epoch = order.epoch;
   state_.members = order.members;
+  is_told_to_abstain_ = order.members.empty();
+  state_.listed_with = order.members.empty() ? "" : members_line(env_.config);
   return {};
 }
 
@@ -244,7 +239,6 @@ void Membership::leave_group() {
   state_.name.clear();
   state_.epoch = 0;
   state_.members.clear();
-  is_listed_ = false;
 }
 
 // Sentinels leave the epoch and the members alone while a node has another name than theirs, because two sets of them

@@ -56,11 +56,10 @@ class Membership final : public SourceJudge {
   // --- The group.
   bool joined() const { return !env_.config.group_name.empty(); }
   // Returns whether this replica follows a joined group without being a member. Such a replica does not vote. During a
-  // conversion, a member without group-name finds itself in the sentinels' list, which omits followers.
+  // conversion, a member without group-name still gets the list of members, which a follower does not.
   bool is_follower() const {
-    return (joined() ? was_delisted_ : !is_listed_) && source_.identity && source_.identity->joined;
+    return (joined() ? is_told_to_abstain_ : state_.members.empty()) && source_.identity && source_.identity->joined;
   }
-  void set_listed(bool is_listed);
   // Returns whether group-members has changed since this node was last a member, as on a copy or a reused host.
   bool lists_other_members() const;
   Result<> obey(const GroupOrder& order);
@@ -123,8 +122,7 @@ class Membership final : public SourceJudge {
   std::optional<RunId> cluster_node_, claim_;
   bool loaded_ = false, catching_up_ = false;
   bool restoring_ = false;
-  bool is_listed_ = false;
-  bool was_delisted_ = false;  // a member behind NAT never finds itself in the list, so only a removal counts
+  bool is_told_to_abstain_ = false;
   MemberEntries entries_;
   Instant counted_until_;
   std::optional<Instant> other_name_since_;  // since when no hello has had the group's name

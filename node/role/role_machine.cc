@@ -255,10 +255,8 @@ bool RoleMachine::takes_order(std::span<const std::string_view> argv) const {
 
 Result<std::string> RoleMachine::obey(const GroupOrder& order) {
   if (recovering() && env_.links.link().loading) return fail("{}", kLoading);
-  if (auto obeyed = membership_.obey(order); !obeyed) return std::unexpected(obeyed.error());
   const bool offered_vote = strict_.greeting().has_value();
-  membership_.set_listed(
-      std::ranges::any_of(order.members, [this](const Endpoint& member) { return is_this_node(member); }));
+  if (auto obeyed = membership_.obey(order); !obeyed) return std::unexpected(obeyed.error());
   if (strict_.greeting().has_value() != offered_vote) (void)env_.links.kill_primary_link();  // to repeat the handshake
   // A sentinel cannot compare this node with replicas that have no identity, and they would not hold against it.
   if (recovering() && !recovery_.needs_pong()) (void)transition({RoleState::primary, RoleCause::recovery});

@@ -23,7 +23,6 @@ void RoleMachine::start(const std::optional<Endpoint>& primary) {
   const bool is_in_place =
       !membership_.lists_other_members() &&
       std::ranges::any_of(before.members, [this](const Endpoint& member) { return is_this_node(member); });
-  membership_.set_listed(is_in_place);
   if (!is_in_place) membership_.forget_members();
   // The sentinels search a listed host only at the default port, so a member that has left it must go to the primary.
   constexpr uint16_t kDefaultMemberPort = 6379;

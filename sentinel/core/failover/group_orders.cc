@@ -57,16 +57,17 @@ bool has_obeyed(const MemberInfo& member, const GroupTerms& terms) {
          member.state != MemberInfo::State::unconfirmed && member.state != MemberInfo::State::holding;
 }
 
-// A member of a joined group withholds its vote if a sentinel with older DNS answers has left it out of the list.
+// A member of a joined group withholds its vote if a sentinel with older DNS answers has taken it for a follower.
 bool takes_itself_for_follower(const MonitoredPrimary& p, const Node& node) {
-  return p.joined && !node.is_follower && node.info.strict && !node.info.strict->votes &&
-         std::ranges::find(node.info.member->members, node.address) == node.info.member->members.end();
+  return p.joined && !node.is_follower && node.info.member->members.empty();
 }
 
 }  // namespace
 
-GroupTerms GroupOrders::terms_of(const Step& step, const MonitoredPrimary& p) {
+GroupTerms GroupOrders::terms_for(const Step& step, const MonitoredPrimary& p, const Node& node) {
   GroupTerms terms{.id = p.group.id, .epoch = *p.config_epoch, .branch = p.tenure.branch, .name = p.name};
+  // A member behind NAT would not recognize its address in the list, so a follower is told by getting no list at all.
+  if (node.is_follower && &node != p.node.get()) return terms;
   terms.members.push_back(step.shown(p.node->address));
   for (const auto& [address, replica] : p.replicas) {
     // After the sentinels have lost their files, this list may be the only trace of an unreachable member.
@@ -102,7 +103,7 @@ void GroupOrders::give(Step& step, MonitoredPrimary& p) {
   const bool confirms = p.decision.kind == Decision::Kind::confirm;
   if (!p.group.id && !may_found_group(step, p)) return;
   if (confirms && !may_confirm(step, p)) return;
-  GroupTerms terms = terms_of(step, p);
+  GroupTerms terms = terms_for(step, p, *p.node);
   terms.id = id_for_primary(step, p);
   tell(step, p, *p.node, terms);
   if (confirms || !p.group.id) return;
@@ -111,7 +112,12 @@ void GroupOrders::give(Step& step, MonitoredPrimary& p) {
     // A node without an ID accepts any, and an operator may be moving it to another group while it has no link.
     if (!p.group.joined && !group_id_of(replica->info) && !replica->info.link_up) continue;
     // The decision has not taken a replica into account whose INFO is older than the primary's restart.
-    if (is_ours && p.follows_primary(*replica) && replica->info_at >= p.tenure.since) tell(step, p, *replica, terms);
+    if (!is_ours || !p.follows_primary(*replica) || replica->info_at < p.tenure.since) continue;
+    if (replica->is_follower) {
+      tell(step, p, *replica, terms_for(step, p, *replica));
+    } else {
+      tell(step, p, *replica, terms);
+    }
   }
 }
 

@@ -15,7 +15,7 @@ class GroupOrders {
   // Sends the order to each node that needs it.
   void give(Step& step, MonitoredPrimary& p);
   // Returns the terms of the configuration in force.
-  static GroupTerms terms_of(const Step& step, const MonitoredPrimary& p);
+  static GroupTerms terms_for(const Step& step, const MonitoredPrimary& p, const Node& node);
   // Returns the group's ID, or the one with which a primary founds the group. Empty if the primary is to draw one.
   static std::optional<RunId> id_for_primary(const Step& step, const MonitoredPrimary& p);
 

@@ -13,7 +13,7 @@ RequestId RoleOrders::send(Step& step, const MonitoredPrimary& p, Node& node, En
   // A plain SLAVEOF NO ONE drops the group ID, and a plain SLAVEOF lets a replica sync from whatever is at that address.
   std::shared_ptr<const GroupTerms> group;
   if (node.info.member && !strict) {
-    GroupTerms terms = GroupOrders::terms_of(step, p);
+    GroupTerms terms = GroupOrders::terms_for(step, p, node);
     const bool promotes = target.host.empty();
     if (promotes) {
       terms.id = GroupOrders::id_for_primary(step, p);

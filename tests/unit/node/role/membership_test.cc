@@ -1,58 +1,13 @@
 // The rules of docs/internals/identity.md, as one node follows them.
 #include "node/role/membership.h"
 
-#include "common/base/member_address.h"
-#include "tests/unit/node/role/role_fixture.h"
+#include "tests/unit/node/role/membership_fixture.h"
 
 namespace holdfast::node {
 namespace {
 
 using testing::HasSubstr;
 using testing::StartsWith;
-
-const RunId kGroup = id_of('6'), kOtherGroup = id_of('7'), kNewBranch = id_of('b');
-
-class MembershipTest : public RoleMachineTest {
- protected:
-  MembershipTest() { env_.keys = true; }
-  static MemberState member(bool primary, MemberState::End end = MemberState::End::running) {
-    MemberState state{.group = kGroup,
-                      .name = "group",
-                      .epoch = 4,
-                      .members = {kThisNode, kPeer},
-                      .history = {{{kSavedId}}, kSavedOffset, kSavedOffset},
-                      .primary = primary,
-                      .end = end,
-                      .followed = {kPeer}};
-    if (primary) state.replicas = {{kPeer}};
-    return state;
-  }
-  void restart_as_replica(const Endpoint& primary = kPeer) {
-    leave_state(member(false));
-    start(primary);
-    load();
-    env_.primary_link.state = LinkState::connect;
-  }
-  void load_planted() {
-    role_.restore({kSavedId, 10, 0});
-    role_.loaded(true, DataOrigin::planted);
-  }
-  // A primary whose branch forks from the saved one at this offset.
-  static Source source_at(int64_t fork, const std::optional<RunId>& group = kGroup) {
-    return {Identity{.run = id_of('9'), .group = group, .history = {{{kSavedId}, {kNewBranch, fork, 0}}, 500, 500}}};
-  }
-  static Source wiped() { return {Identity{.run = id_of('9'), .history = {{{kNewBranch}}}}}; }
-  bool accepts(const Source& source) { return role_.source_judge().accepts(source); }
-  std::string order_group(const RunId& group, uint64_t epoch, const RunId& branch, std::string_view name = "group") {
-    return order(fmt::format("GROUP {} {} {} {} 10.0.0.1:6379,::1:7000", group.view(), epoch, branch.view(), name));
-  }
-  void sync_from(const Source& source) {
-    ASSERT_TRUE(accepts(source));
-    stream_.forget_history();
-    stream_.adopt({kNewBranch, 500});
-    role_.source_judge().linked();
-  }
-};
 
 TEST_F(MembershipTest, APrimaryDrawsAGroupIdOnceAndRefusesOtherGroupsAndOldEpochs) {
   start_as_primary();
@@ -321,77 +276,6 @@ TEST_F(MembershipTest, AJoinedNodeWaitsForItsSentinelsEvenWithoutFiles) {
   EXPECT_TRUE(write_status().accepted());
   ASSERT_EQ(order_group(kOtherGroup, 2, stream_.id(), "shop"), "OK");
   EXPECT_EQ(role_.identity().epoch, 2U);
-}
-
-class JoinedMemberTest : public MembershipTest {
- protected:
-  JoinedMemberTest() {
-    config_.group_name = "group";
-    config_.group_members = {"a", "b"};
-    state_.listed_with = "a b";
-  }
-  void restart() {
-    leave_state(state_);
-    start(kPeer);
-    load();
-  }
-  void list_only(const Endpoint& member) {
-    ASSERT_EQ(order(fmt::format("GROUP {} 4 {} group {}:{}", kGroup.view(), kSavedId.view(), member.host, member.port)),
-              "OK");
-  }
-
-  MemberState state_ = member(false, MemberState::End::saved);
-};
-
-TEST_F(JoinedMemberTest, IgnoresReplicaofUntilItIsListedWithItsNewGroupMembers) {
-  config_.group_members = {"a"};
-  restart();
-  EXPECT_FALSE(env_.linked_to);
-  EXPECT_EQ(saved_state().value_or(MemberState()).listed_with, "a b");
-  list_only(kThisNode);
-  EXPECT_EQ(saved_state().value_or(MemberState()).listed_with, "a");
-}
-
-TEST_F(JoinedMemberTest, ACopyWithPriorityZeroIsNoFollower) {
-  config_.priority = 0;
-  state_.members = {kPeer};
-  restart();
-  EXPECT_FALSE(env_.linked_to);
-}
-
-TEST_F(JoinedMemberTest, ReportsItsFormerEntriesUntilItIsListedAgain) {
-  config_.group_members = {"C. balancer:0"};
-  restart();
-  EXPECT_TRUE(role_.identity().former_entries.contains(member_digest({"a", 6379})));
-  list_only(kThisNode);
-  EXPECT_EQ(parse_identity(text_of(role_.identity())).value_or(Identity()).entries, MemberEntries{3898386680U})
-      << "the CRC-32 of c:6379";
-}
-
-TEST_F(JoinedMemberTest, HoldsAgainstACopyOfTheGroupAtThePrimarysAddress) {
-  restart();
-  Identity source = source_at(kSavedOffset).identity.value_or(Identity());
-  source.name = "group";
-  source.entries = {1};
-  sync_from({source});
-  source.entries = {2};
-  source.former_entries = {1};
-  EXPECT_TRUE(accepts({source})) << "the primary has restarted with other entries";
-  source.former_entries.clear();
-  EXPECT_FALSE(accepts({source}));
-}
-
-TEST_F(JoinedMemberTest, VotesOnlyWhileTheSentinelsListIt) {
-  config_.strict = true;
-  restart();
-  EXPECT_EQ(role_.primary(), kPeer);
-  ASSERT_TRUE(accepts(
-      {Identity{.run = id_of('9'), .group = kGroup, .name = "group", .joined = true, .history = stream_.history()}}));
-  EXPECT_TRUE(role_.strict().greeting());
-  list_only(kPeer);
-  EXPECT_FALSE(role_.strict().greeting());
-  list_only(kThisNode);
-  EXPECT_TRUE(role_.strict().greeting());
 }
 
 TEST_F(MembershipTest, ARestartedStrictPrimaryReportsTheVotersThatCallOnIt) {

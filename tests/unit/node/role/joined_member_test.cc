@@ -1,0 +1,79 @@
+// What a node of a joined group concludes from its group-members, and from its sentinels' list.
+#include "common/base/member_address.h"
+#include "tests/unit/node/role/membership_fixture.h"
+
+namespace holdfast::node {
+namespace {
+
+class JoinedMemberTest : public MembershipTest {
+ protected:
+  JoinedMemberTest() {
+    config_.group_name = "group";
+    config_.group_members = {"a", "b"};
+    state_.listed_with = "a b";
+  }
+  void restart() {
+    leave_state(state_);
+    start(kPeer);
+    load();
+  }
+  void list(std::string_view members) {
+    ASSERT_EQ(order(fmt::format("GROUP {} 4 {} group {}", kGroup.view(), kSavedId.view(), members)), "OK");
+  }
+
+  MemberState state_ = member(false, MemberState::End::saved);
+};
+
+TEST_F(JoinedMemberTest, IgnoresReplicaofUntilItIsListedWithItsNewGroupMembers) {
+  config_.group_members = {"a"};
+  restart();
+  EXPECT_FALSE(env_.linked_to);
+  EXPECT_EQ(saved_state().value_or(MemberState()).listed_with, "a b");
+  list("10.0.0.1:6379");
+  EXPECT_EQ(saved_state().value_or(MemberState()).listed_with, "a");
+}
+
+TEST_F(JoinedMemberTest, ACopyWithPriorityZeroIsNoFollower) {
+  config_.priority = 0;
+  state_.members = {kPeer};
+  restart();
+  EXPECT_FALSE(env_.linked_to);
+}
+
+TEST_F(JoinedMemberTest, ReportsItsFormerEntriesUntilItIsListedAgain) {
+  config_.group_members = {"C. balancer:0"};
+  restart();
+  EXPECT_TRUE(role_.identity().former_entries.contains(member_digest({"a", 6379})));
+  list("10.0.0.1:6379");
+  EXPECT_EQ(parse_identity(text_of(role_.identity())).value_or(Identity()).entries, MemberEntries{3898386680U})
+      << "the CRC-32 of c:6379";
+}
+
+TEST_F(JoinedMemberTest, HoldsAgainstACopyOfTheGroupAtThePrimarysAddress) {
+  restart();
+  Identity source = source_at(kSavedOffset).identity.value_or(Identity());
+  source.name = "group";
+  source.entries = {1};
+  sync_from({source});
+  source.entries = {2};
+  source.former_entries = {1};
+  EXPECT_TRUE(accepts({source})) << "the primary has restarted with other entries";
+  source.former_entries.clear();
+  EXPECT_FALSE(accepts({source}));
+}
+
+TEST_F(JoinedMemberTest, VotesOnlyWhileTheSentinelsListIt) {
+  config_.strict = true;
+  restart();
+  EXPECT_EQ(role_.primary(), kPeer);
+  ASSERT_TRUE(accepts(
+      {Identity{.run = id_of('9'), .group = kGroup, .name = "group", .joined = true, .history = stream_.history()}}));
+  EXPECT_TRUE(role_.strict().greeting());
+  list("-");
+  EXPECT_FALSE(role_.strict().greeting());
+  list("192.0.2.1:6379");  // its address behind NAT
+  EXPECT_TRUE(role_.strict().greeting());
+}
+
+}  // namespace
+}  // namespace holdfast::node
