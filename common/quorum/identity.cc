@@ -25,8 +25,6 @@ constexpr std::array<std::pair<std::string_view, bool Identity::*>, 4> kIdentity
      {"cache", &Identity::cache},
      {"catching-up", &Identity::catching_up},
      {"holding", &Identity::holding}}};
-constexpr std::array<std::pair<std::string_view, MemberEntries Identity::*>, 2> kIdentityEntries{
-    {{"entries", &Identity::entries}, {"former-entries", &Identity::former_entries}}};
 
 template <class T>
 bool assign_parsed(T& field, std::optional<T> value) {
@@ -51,9 +49,7 @@ bool read_identity_field(Identity& identity, std::string_view field, std::string
   for (const auto& [name, flag] : kIdentityFlags) {
     if (field == name) identity.*flag = value == "1";
   }
-  for (const auto& [name, entries] : kIdentityEntries) {
-    if (field == name) return assign_parsed(identity.*entries, parse_entries(value));
-  }
+  if (field == "entries") return assign_parsed(identity.entries, parse_entries(value));
   if (field == "run") return assign_parsed(identity.run, RunId::parse(value));
   if (field == "epoch") return assign_parsed(identity.epoch, parse_uint64(value));
   if (field == "history") return assign_parsed(identity.history, parse_history(value));
@@ -68,7 +64,7 @@ bool read_identity_field(Identity& identity, std::string_view field, std::string
 }  // namespace
 
 bool Identity::lists_none_of(const MemberEntries& known) const {
-  const auto is_listed = [this](uint32_t entry) { return entries.contains(entry) || former_entries.contains(entry); };
+  const auto is_listed = [this](uint32_t entry) { return entries.contains(entry); };
   return !known.empty() && !entries.empty() && std::ranges::none_of(known, is_listed);
 }
 
@@ -76,9 +72,7 @@ std::string text_of(const Identity& identity) {
   std::string text = fmt::format("run={};role={};epoch={}", identity.run.view(),
                                  kIdentityRoles.at(static_cast<size_t>(identity.role)), identity.epoch);
   if (!identity.name.empty()) text += ";name=" + escape_word(identity.name);
-  for (const auto& [name, entries] : kIdentityEntries) {
-    if (!(identity.*entries).empty()) text += fmt::format(";{}={}", name, fmt::join(identity.*entries, "/"));
-  }
+  if (!identity.entries.empty()) text += fmt::format(";entries={}", fmt::join(identity.entries, "/"));
   for (const auto& [name, field] : kIdentityIds) {
     if (const std::optional<RunId>& id = identity.*field) text += fmt::format(";{}={}", name, id->view());
   }

@@ -28,9 +28,8 @@ struct Identity {
   std::string name;            // of the group: `group-name`, or else the name that the sentinels monitor
   bool joined = false;         // the name comes from `group-name`
   MemberEntries entries{};
-  MemberEntries former_entries{};  // those with which the node was last a member, if they have been changed since
-  uint64_t epoch = 0;              // the newest configuration epoch of the group that the node has been told
-  std::optional<RunId> node;       // the cluster node ID
+  uint64_t epoch = 0;         // the newest configuration epoch of the group that the node has been told
+  std::optional<RunId> node;  // the cluster node ID
   History history;
   bool cache = false;  // the node has neither an AOF nor save points
   // The node handed over at its shutdown, and was then given a backup. This is the last branch that it wrote.
@@ -41,7 +40,7 @@ struct Identity {
   bool holding = false;      // the replica keeps its data from its source
 
   bool operator==(const Identity&) const = default;
-  // Returns whether the node has entries, and neither has nor has just had any of these. Returns false if there are none.
+  // Returns whether the node has entries, but none of these. Returns false if `known` is empty.
   bool lists_none_of(const MemberEntries& known) const;
 };
 

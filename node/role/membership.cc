@@ -359,7 +359,6 @@ Identity Membership::describe() const {
           .name = joined() ? env_.config.group_name : state_.name,
           .joined = joined(),
           .entries = entries_,
-          .former_entries = lists_other_members() ? entries_of(state_.listed_with) : MemberEntries(),
           .epoch = state_.epoch,
           .node = cluster_node_,
           .history = loaded_ ? env_.stream.history() : History(),

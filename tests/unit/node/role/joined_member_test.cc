@@ -1,5 +1,4 @@
 // What a node of a joined group concludes from its group-members, and from its sentinels' list.
-#include "common/base/member_address.h"
 #include "tests/unit/node/role/membership_fixture.h"
 
 namespace holdfast::node {
@@ -40,11 +39,9 @@ TEST_F(JoinedMemberTest, ACopyWithPriorityZeroIsNoFollower) {
   EXPECT_FALSE(env_.linked_to);
 }
 
-TEST_F(JoinedMemberTest, ReportsItsFormerEntriesUntilItIsListedAgain) {
+TEST_F(JoinedMemberTest, ReportsOnlyItsConfiguredEntries) {
   config_.group_members = {"C. balancer:0"};
   restart();
-  EXPECT_TRUE(role_.identity().former_entries.contains(member_digest({"a", 6379})));
-  list("10.0.0.1:6379");
   EXPECT_EQ(parse_identity(text_of(role_.identity())).value_or(Identity()).entries, MemberEntries{3898386680U})
       << "the CRC-32 of c:6379";
 }
@@ -55,10 +52,9 @@ TEST_F(JoinedMemberTest, HoldsAgainstACopyOfTheGroupAtThePrimarysAddress) {
   source.name = "group";
   source.entries = {1};
   sync_from({source});
+  source.entries = {1, 2};
+  EXPECT_TRUE(accepts({source})) << "the primary has restarted with another entry";
   source.entries = {2};
-  source.former_entries = {1};
-  EXPECT_TRUE(accepts({source})) << "the primary has restarted with other entries";
-  source.former_entries.clear();
   EXPECT_FALSE(accepts({source}));
 }
 
