@@ -42,7 +42,8 @@ std::string_view restore_failure(std::string_view text) {
 // The estimate and the node's overhead vary a little. A cache is always full, and must be able to restore its own backup
 // even if its collections are laid out less tightly after a load.
 Result<> check_memory(Node& node, uint64_t needed) {
-  const uint64_t tolerance_percent = node.config().eviction_policy == EvictionPolicy::noeviction ? 5 : 20;
+  const EvictionPolicy policy = node.config().eviction_policy;
+  const uint64_t tolerance_percent = policy == EvictionPolicy::noeviction || only_volatile(policy) ? 5 : 20;
   const uint64_t limit = node.config().max_memory_bytes;
   const MemoryLoad load = node.evictor().memory_load();
   uint64_t replaced = load.not_counted;
