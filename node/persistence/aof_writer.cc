@@ -541,7 +541,7 @@ bool AofWriter::wait_for_work(std::unique_lock<std::mutex>& lock) {
     if (stopping_ && idle()) return false;
     if (threads_stay_) {
       wake_.wait(lock);
-    } else if (wake_.wait_for(lock, kLinger) == std::cv_status::timeout && idle() && !aside_) {
+    } else if (!wake_.wait_for(lock, kLinger) && idle() && !aside_) {
       return may_work_aside();  // who has just asked for that has counted on this thread
     }
   }

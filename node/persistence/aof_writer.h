@@ -57,6 +57,7 @@
 #include "common/base/result.h"
 #include "common/fs/file_system.h"
 #include "common/metrics/latency_histogram.h"
+#include "common/process/wait_queue.h"
 #include "common/resp/gathered_text.h"
 #include "common/time/clock.h"
 #include "node/formats/aof/aof_format.h"
@@ -246,7 +247,7 @@ class AofWriter final : public EffectSink {
   std::atomic<bool> failed_{false}, broken_{false};
 
   mutable std::mutex mutex_;  // guards what follows
-  std::condition_variable wake_;
+  process::WaitQueue wake_;
   std::condition_variable wrote_;  // while flush() waits for a log thread
   std::deque<Job> jobs_;
   size_t busy_ = 0;  // threads that perform a job
