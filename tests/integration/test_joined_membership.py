@@ -120,21 +120,26 @@ def test_a_member_may_leave_the_default_port(space: Workspace) -> None:
 
 
 @long
-def test_a_grown_group_survives_the_restart_of_a_sentinel_with_the_old_list(space: Workspace) -> None:
-    group = JoinedGroup(space, regenerate=False)
+@pytest.mark.parametrize("mode", ["plain", "strict"])
+def test_a_grown_group_survives_the_restart_of_a_sentinel_with_the_old_list(space: Workspace, mode: str) -> None:
+    group = JoinedGroup(space, strict=mode == "strict", regenerate=False)
     old = group.start()
     group.size = 5
     for member in group.add(2):
         member.start()
     group.wait_settled()
+    new = group.members[-1]
+    poll(lambda: ask(old, "FAILOVER", NAME, "TO", *new.node.address), 20, "the failover is accepted")
+    poll(lambda: all(member.state()["port"] == new.node.port for member in group.members), 20, "a new member is the primary")
     for member in group.members:
         member.sentinel.stop()
     for member in group.members[:3]:
         member.start(["sentinel"])
-    poll(lambda: old.state()["num-other-sentinels"] == 2, 20, "the old members have met")
+    poll(lambda: all(member.state()["port"] == new.node.port for member in group.members[:3]), 20, "the old members find the primary")
     for member in group.members[3:]:
         member.start(["sentinel"])
     poll(lambda: all(member.state()["num-other-sentinels"] == 4 for member in group.members), 20, "all sentinels are peers")
+    assert group.wait_settled() is new
 
 
 @long

@@ -69,6 +69,13 @@ std::optional<Endpoint> outside_supervisor(RollCall& roll_call, const Listing& o
   return std::nullopt;
 }
 
+bool follows_probed_node(const MonitoredPrimary& p, Probes& probes) {
+  return std::ranges::any_of(p.replicas, [&](const auto& entry) {
+    const NodeInfo& info = entry.second->info;
+    return info.link_up && probes.at(info.primary) != nullptr;
+  });
+}
+
 }  // namespace
 
 Joining::Joining(JoinOptions options, Connections& connections, NodeObserver& observer, Peers& peers,
@@ -155,7 +162,8 @@ void Joining::count_members(Step& step, MonitoredPrimary& p, const Reports& repo
   joined.primary_has_left =
       joined.has_all_nodes && std::ranges::find(nodes, p.node->address, &NamedNode::address) == nodes.end();
   const bool search_is_over = heard_majority_at_ && step.due(*heard_majority_at_ + p.settings.down_after);
-  joined.is_searching = !joined.has_all_nodes && !search_is_over;
+  joined.is_searching =
+      !search_is_over && (!joined.has_all_nodes || (!p.has_primary() && follows_probed_node(p, search_.probes())));
   joined.has_all_sentinels = reports.size() + 1 >= size_;
   if (p.settings.quorum_is_majority) p.settings.quorum = static_cast<uint32_t>(majority_of(p.voters()));
   // A primary that has never answered has the mode of the other members, so that no plain failover overrules a record.
@@ -241,6 +249,7 @@ std::string Joining::why_not_ready(const Step& step, const MonitoredPrimary& p, 
     const bool admitted = present_nodes(p, step.now).size() == nodes.size();
     reason = why_no_election(p.group.id, nodes, size_, !p.joined->is_searching);
     if (reason.empty() && !admitted) reason = "a node has just been found";
+    if (reason.empty() && p.joined->is_searching) reason = "the search for the primary is not over";
   }
   const std::string unresolved = reason.empty() ? "" : names_.unresolved();
   return unresolved.empty() ? reason : fmt::format("{}; DNS has no address for {}", reason, unresolved);

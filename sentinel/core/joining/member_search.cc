@@ -59,6 +59,15 @@ bool is_attached_to_primary(const MonitoredPrimary& p, const Node& node) {
   return !p.node->s_down && std::ranges::find(attached, node.address) != attached.end();
 }
 
+// The original of a copied group does not qualify, and neither does a group that has replaced the listed nodes.
+bool leads_listed_majority(const MonitoredPrimary& p, const NodeInfo& info) {
+  if (info.role != Role::primary || !info.member || p.has_other_group_id(info)) return false;
+  const auto attached = std::ranges::count_if(info.member->members, [&](const Endpoint& member) {
+    return p.joined->listed_nodes.contains(member) && std::ranges::find(info.replicas, member) != info.replicas.end();
+  });
+  return static_cast<size_t>(attached) >= majority_of(p.joined->size);
+}
+
 void remember_primary(JoinedGroup& joined, const Endpoint& address) {
   std::vector<Endpoint>& primaries = joined.former_primaries;
   if (std::ranges::find(primaries, address) != primaries.end()) return;
@@ -128,11 +137,17 @@ std::set<Endpoint> MemberSearch::listed_nodes(const Step& step, const MonitoredP
 }
 
 // A primary that is removed from group-members remains a member until it has been demoted, or it would go on taking writes.
+// After a restart, the sentinel recognizes it by its replicas.
 void MemberSearch::keep_unlisted_primaries(MonitoredPrimary& p) {
   std::set<Endpoint>& listed = p.joined->listed_nodes;
   const Node& primary = *p.node;
   if (primary.info.member && !primary.s_down && !primary.belongs_to_other_group) {
     unlisted_primaries_[primary.address] = primary.info.member->identity.run;
+  }
+  for (const auto& [address, probe] : probes_) {
+    const Node& node = *probe.node;
+    if (!p.has_primary() && node.command.up() && leads_listed_majority(p, node.info))
+      unlisted_primaries_[address] = node.info.member->identity.run;
   }
   std::erase_if(unlisted_primaries_, [&](const auto& entry) {
     const Probe* probe = probes_.at(entry.first);
