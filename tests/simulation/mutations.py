@@ -160,14 +160,19 @@ def with_output(command: list[str], output: pathlib.Path) -> list[str]:
 
 def build_mutant(mutation: Mutation, build: pathlib.Path, scratch: pathlib.Path) -> pathlib.Path:
     source, compiled, binary = scratch / "mutant.cc", scratch / "mutant.o", scratch / "simulator"
-    source.write_text(mutated_source(mutation))
     command, original = compile_command(build, mutation.path)
+    text = mutated_source(mutation)
+    # The other files of a unity build are compiled again too, because they may have inlined the original.
+    if not original.endswith(f"/{mutation.path}"):
+        lines = pathlib.Path(original).read_text().splitlines()
+        text = "\n".join(text if line.endswith(f'/{mutation.path}"') else line for line in lines)
+    source.write_text(text)
     command[command.index(original)] = str(source)
     run([*with_output(command, compiled), "-w", "-Og", "-g0"], build)
 
     steps = run(["ninja", "-t", "commands", "-s", f"bin/{mutation.simulator.target}"], build).split("&&")
     linker, *arguments = with_output(shlex.split(next(step for step in steps if " -o " in step)), binary)
-    # In a unity build, the library's object file defines the same functions again. The first definition wins.
+    # If the linker also takes the library's object file, the first definition wins.
     run([linker, str(compiled), "-Wl,--allow-multiple-definition", "-s", *arguments], build)
     return binary
 
