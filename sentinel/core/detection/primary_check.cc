@@ -120,7 +120,8 @@ void check_primary(Step& step, MonitoredPrimary& p, bool failed) {
   p.decision = has_strict_members(p) ? decide_in_strict_mode(p) : decide(state_of_group(p, step.now, step.timings));
   if (awaits_second_look(step, p)) p.decision = {};
   const Instant in_view_since = std::max(tenure.since, p.node->command.connect_started);
-  if (p.decision.may_discard && !has_backing(step, p, in_view_since)) p.decision = {};
+  // After a switch, the primary counts as trusted only because its process is not judged before its next INFO.
+  if (p.decision.may_discard && (!has_backing(step, p, in_view_since) || !tenure.process)) p.decision = {};
   if (p.decision.primary_yields()) announce_yield(step, p);
   if (!p.decision.is_for_primary()) return;
   tenure.branch = branch_of(p.node->info);

@@ -101,6 +101,28 @@ TEST_F(NewSentinel, WaitsForAReplicaThatOnlyAPeerKnows) {
   EXPECT_TRUE(noticed("+reboot-empty"));
 }
 
+TEST_F(NewSentinel, DoesNotConfirmAPrimaryBeforeItsFirstInfoAfterASwitch) {
+  run_node(kPrimary, "primary", kAllMembers);
+  server(kPrimary).replicas = {kReplica1, kReplica2};
+  for (const Endpoint& node : {kReplica1, kReplica2}) run_node(node, "replica");
+  start();
+  meet_peer();
+  run_for(5s);
+  kill(kPrimary);
+  identity.history = {{{id('1'), 0, 0}}, 50, 50};
+  run_node(kReplica1, "unconfirmed");
+  disconnect(kReplica1);
+  run_for(300ms);
+  server(kReplica1).silent = true;
+  server(kReplica1).received.clear();
+  server(kPeer1).configured = {.address = kReplica1, .epoch = 5};
+  perform(core.hello_published("10.0.1.1,26379," + id('b').str() + ",5,mymaster,10.0.0.2,6379,5", now));
+  run_for(300ms);
+  ASSERT_TRUE(noticed("+switch-master"));
+  wake(kReplica1);
+  EXPECT_EQ(server(kReplica1).count(Request::Kind::name_group), 0U) << "the other replica has newer data";
+}
+
 // Two of three hosts have started without files, and nothing has been heard of the third.
 struct RebuiltHosts : NewSentinel {
   RebuiltHosts() {
