@@ -205,6 +205,8 @@ def test_a_follower_is_moved_to_the_new_primary_and_never_promoted(space: Worksp
     with follower.client() as client:
         poll(lambda: client.exists(*KEYS) == len(KEYS), 30, "the follower has the new primary's writes")
         if case == "plain":
+            end = f"+failover-end master {NAME} 127.0.0.1 {new.node.port}"
+            poll(lambda: any(end in member.sentinel.log() for member in group.running()), 20, "the leader has reconfigured all replicas")
             client.execute_command("REPLICAOF", "NO", "ONE")
             new.sentinel.wait_log("does not follow the group", 30)
             assert client.info("replication")["role"] == "master"
