@@ -1,22 +1,16 @@
 """Which nodes count as members of a group, and whose data the group keeps."""
 
 import os
-from collections.abc import Iterator
 
 import pytest
 
 from harness import Group, Server, Workspace, poll
 from joined_group import NAME, JoinedGroup
 
+pytestmark = pytest.mark.ours
 KEYS = 100
 NO_FILES = 'save ""\nrepl-diskless-sync-delay 0\n'
 AOF = NO_FILES + "appendonly yes\n"
-
-
-@pytest.fixture
-def space() -> Iterator[Workspace]:
-    with Workspace() as workspace:
-        yield workspace
 
 
 def keys_of(node: Server) -> int:

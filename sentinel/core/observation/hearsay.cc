@@ -31,9 +31,14 @@ bool may_have_unseen_replicas(const Step& step, const MonitoredPrimary& p, const
   return node.info.role == Role::replica && step.now - node.role_reported_since < 2 * step.timings.info_period;
 }
 
-void ask_by_hearsay(Step& step, MonitoredPrimary& p, const Endpoint& given, const Endpoint& reporter) {
+// A list may be older than SENTINEL FORGET, so only an attempt to replicate brings a forgotten node back.
+enum class Evidence : uint8_t { list, replication };
+
+void ask_by_hearsay(Step& step, MonitoredPrimary& p, const Endpoint& given, const Endpoint& reporter,
+                    Evidence evidence = Evidence::list) {
   if (!is_usable(given, step.globals)) return;
   const Endpoint address = step.known(given, reporter);
+  if (evidence == Evidence::list && p.forgotten.contains(address)) return;
   if (p.node_at(address) != nullptr || p.is_second_address(address, step.now)) return;
   p.replicas.emplace(address, new_node(address, step.now)).first->second->hearsay = true;
 }
@@ -46,9 +51,7 @@ void learn_members_from_peers(Step& step, MonitoredPrimary& p) {
   for (auto& [id, view] : p.peers) {
     const std::vector<Endpoint> reported = std::exchange(view.replicas_to_ask, {});
     if (p.joined || !is_needed) continue;
-    for (const Endpoint& address : reported) {
-      if (!p.forgotten.contains(address)) ask_by_hearsay(step, p, address, view.peer->address);
-    }
+    for (const Endpoint& address : reported) ask_by_hearsay(step, p, address, view.peer->address);
   }
 }
 
@@ -91,6 +94,7 @@ bool judge_hearsay(Step& step, MonitoredPrimary& p, Node& node) {
   }
   if (proves_membership(step, p, node)) {
     node.hearsay = false;
+    p.forgotten.erase(node.address);
     step.notify(Event::slave, p, node);
     step.save_soon();
     return true;
@@ -115,17 +119,16 @@ bool is_supervised_by_others(const Step& step, const MonitoredPrimary& p, const 
 void learn_members(Step& step, MonitoredPrimary& p, const Node& node) {
   if (!node.info.member || node.belongs_to_other_group) return;
   const auto ask = [&](const Endpoint& given) { ask_by_hearsay(step, p, given, node.address); };
+  const auto ask_linked = [&](const Endpoint& given) {
+    ask_by_hearsay(step, p, given, node.address, Evidence::replication);
+  };
   const MemberInfo& member = *node.info.member;
   // A replica without a group ID may have been the primary before its host was rebuilt.
-  if (&node == p.node.get() || !member.identity.group) std::ranges::for_each(member.holding_replicas, ask);
-  if (may_have_unseen_replicas(step, p, node)) {
-    for (const Endpoint& replica : node.info.replicas) {
-      if (!p.forgotten.contains(replica)) ask(replica);
-    }
-  }
+  if (&node == p.node.get() || !member.identity.group) std::ranges::for_each(member.holding_replicas, ask_linked);
+  if (may_have_unseen_replicas(step, p, node)) std::ranges::for_each(node.info.replicas, ask);
   if (may_miss_voters(p, node)) {
     std::ranges::for_each(member.members, ask);
-    if (node.info.role == Role::replica) ask(node.info.primary_as_called);
+    if (node.info.role == Role::replica) ask_linked(node.info.primary_as_called);
   }
   // Later on, the list could bring back members that an operator has removed.
   if (p.group.knows_members || !p.group.id || member.identity.group != p.group.id || member.members.empty()) return;
@@ -139,6 +142,7 @@ bool proves_membership(Step& step, const MonitoredPrimary& p, const Node& node) 
   const MemberInfo& member = *node.info.member;
   const bool has_our_name = member.identity.name == p.name;
   if (replicates_with_group(step, p, node)) return p.group.id || has_our_name;
+  if (p.forgotten.contains(node.address)) return false;
   return has_our_name && !is_supervised_by_others(step, p, member) && !has_parted_from_us(step, p, node);
 }
 

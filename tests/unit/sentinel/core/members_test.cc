@@ -191,6 +191,22 @@ TEST_F(NewSentinel, DoesNotContactTheMembersOfAnotherName) {
   EXPECT_TRUE(server(kReplica1).received.empty());
 }
 
+TEST_F(NewSentinel, DoesNotLearnAForgottenReplicaFromAnOlderListOfMembers) {
+  run_node(kPrimary, "primary");
+  server(kPrimary).replicas = {kReplica1};
+  run_node(kReplica1, "replica");
+  start();
+  run_for(5s);
+  server(kPrimary).replicas.clear();
+  auto forgotten = core.forget("mymaster", kReplica1.host, "6379", now);
+  ASSERT_TRUE(forgotten.result);
+  perform(std::move(forgotten.actions));
+  server(kReplica1).received.clear();
+  for (const Endpoint& node : {kPrimary, kReplica1}) run_node(node, "primary", kAllMembers);
+  run_for(30s);
+  EXPECT_TRUE(server(kReplica1).received.empty());
+}
+
 TEST_F(NewSentinel, LeavesAGroupAloneThatHasRemovedItsNode) {
   run_node(kPrimary, "primary", kAllMembers);
   run_node(kReplica1, "primary", "group_members:10.0.0.2:6379,10.0.0.3:6379\r\n");
