@@ -8,6 +8,7 @@
 #include <charconv>
 #include <utility>
 
+#include "common/base/member_address.h"
 #include "common/base/text.h"
 
 namespace holdfast {
@@ -20,8 +21,9 @@ constexpr std::array<std::pair<std::string_view, std::optional<RunId> Identity::
      {"node", &Identity::node},
      {"claim", &Identity::restore_claim},
      {"named", &Identity::named}}};
-constexpr std::array<std::pair<std::string_view, bool Identity::*>, 4> kIdentityFlags{
+constexpr std::array<std::pair<std::string_view, bool Identity::*>, 5> kIdentityFlags{
     {{"joined", &Identity::joined},
+     {"inherits", &Identity::inherits},
      {"cache", &Identity::cache},
      {"catching-up", &Identity::catching_up},
      {"holding", &Identity::holding}}};
@@ -30,16 +32,6 @@ template <class T>
 bool assign_parsed(T& field, std::optional<T> value) {
   if (value) field = std::move(*value);
   return value.has_value();
-}
-
-std::optional<MemberEntries> parse_entries(std::string_view text) {
-  MemberEntries entries;
-  for (const std::string_view word : split(text, '/')) {
-    const auto digest = parse_uint64(word);
-    if (!digest || *digest > UINT32_MAX) return std::nullopt;
-    entries.insert(static_cast<uint32_t>(*digest));
-  }
-  return entries;
 }
 
 bool read_identity_field(Identity& identity, std::string_view field, std::string_view value) {
@@ -63,6 +55,24 @@ bool read_identity_field(Identity& identity, std::string_view field, std::string
 
 }  // namespace
 
+void add_entries(MemberEntries& entries, std::string_view line) {
+  for (const Endpoint& node : parse_member_nodes(line)) {
+    if (entries.size() < Identity::kMostEntries) entries.insert(member_digest(node));
+  }
+}
+
+std::string entries_text(const MemberEntries& entries) { return fmt::to_string(fmt::join(entries, "/")); }
+
+std::optional<MemberEntries> parse_entries(std::string_view text) {
+  MemberEntries entries;
+  for (const std::string_view word : split(text, '/')) {
+    const auto digest = parse_uint64(word);
+    if (!digest || *digest > UINT32_MAX) return std::nullopt;
+    if (entries.size() < Identity::kMostEntries) entries.insert(static_cast<uint32_t>(*digest));
+  }
+  return entries;
+}
+
 bool Identity::lists_none_of(const MemberEntries& known) const {
   const auto is_listed = [this](uint32_t entry) { return entries.contains(entry); };
   return !known.empty() && !entries.empty() && std::ranges::none_of(known, is_listed);
@@ -72,7 +82,7 @@ std::string text_of(const Identity& identity) {
   std::string text = fmt::format("run={};role={};epoch={}", identity.run.view(),
                                  kIdentityRoles.at(static_cast<size_t>(identity.role)), identity.epoch);
   if (!identity.name.empty()) text += ";name=" + escape_word(identity.name);
-  if (!identity.entries.empty()) text += fmt::format(";entries={}", fmt::join(identity.entries, "/"));
+  if (!identity.entries.empty()) text += ";entries=" + entries_text(identity.entries);
   for (const auto& [name, field] : kIdentityIds) {
     if (const std::optional<RunId>& id = identity.*field) text += fmt::format(";{}={}", name, id->view());
   }

@@ -15,6 +15,10 @@ namespace holdfast {
 // The digests of the entries in group-members (member_address.h). A copy of a joined group has the original's name, ID and
 // history, so only these tell the two apart.
 using MemberEntries = std::set<uint32_t>;
+// Adds the entries of a group-members line, up to Identity::kMostEntries in all.
+void add_entries(MemberEntries& entries, std::string_view line);
+std::string entries_text(const MemberEntries& entries);  // "<digest>/..."
+std::optional<MemberEntries> parse_entries(std::string_view text);
 
 struct Identity {
   static constexpr size_t kMostEntries = 64;
@@ -28,6 +32,7 @@ struct Identity {
   std::string name;            // of the group: `group-name`, or else the name that the sentinels monitor
   bool joined = false;         // the name comes from `group-name`
   MemberEntries entries{};
+  bool inherits = false;      // the node has no group-members, so its entries are those of its latest sentinels
   uint64_t epoch = 0;         // the newest configuration epoch of the group that the node has been told
   std::optional<RunId> node;  // the cluster node ID
   History history;

@@ -14,6 +14,7 @@
 #include "common/base/endpoint.h"
 #include "common/base/result.h"
 #include "common/quorum/history.h"
+#include "common/quorum/identity.h"
 #include "node/replication/config.h"
 
 namespace holdfast::node {
@@ -42,6 +43,7 @@ struct MemberState {
   uint64_t epoch = 0;
   std::vector<Endpoint> members;     // as a sentinel last listed them
   std::string listed_with;           // this node's group-members at that time, if it was among them
+  MemberEntries inherited_entries;   // from its sentinels, if it has no group-members
   std::optional<RunId> node;         // the cluster node ID
   History history;                   // has offsets only after a clean shutdown
   bool primary = false;              // the last role

@@ -3,7 +3,6 @@
 #include <fmt/format.h>
 
 #include "common/base/text.h"
-#include "common/quorum/identity.h"
 
 namespace holdfast::node {
 
@@ -20,7 +19,9 @@ std::optional<Endpoint> member_address(std::string_view host, std::string_view p
 
 }  // namespace
 
-bool is_group_order(std::span<const std::string_view> argv) { return argv.size() == 7 && iequals(argv[1], "group"); }
+bool is_group_order(std::span<const std::string_view> argv) {
+  return (argv.size() == 7 || argv.size() == 8) && iequals(argv[1], "group");
+}
 
 bool is_catch_up_order(std::span<const std::string_view> argv) {
   return argv.size() == 4 && iequals(argv[1], "catchup");
@@ -33,6 +34,9 @@ std::optional<GroupOrder> parse_group_order(std::span<const std::string_view> ar
   GroupOrder order{RunId::parse(argv[2]), *epoch, RunId::parse(argv[4]), std::string(argv[5])};
   if ((!order.group && argv[2] != "-") || (!order.branch && argv[4] != "-")) return std::nullopt;
   if (order.branch == RunId()) order.branch.reset();
+  const auto entries = argv.size() == 8 ? parse_entries(argv[7]) : MemberEntries();
+  if (!entries) return std::nullopt;
+  order.entries = *entries;
   if (argv[6] == "-") return order;
   for (const std::string_view member : split(argv[6], ',')) {
     const size_t colon = member.rfind(':');

@@ -11,10 +11,11 @@
 
 #include "common/base/endpoint.h"
 #include "common/base/run_id.h"
+#include "common/quorum/identity.h"
 
 namespace holdfast::node {
 
-// SLAVEOF GROUP <id> <epoch> <branch> <name> <members> confirms a primary, or names a replica's source.
+// SLAVEOF GROUP <id> <epoch> <branch> <name> <members> [<entries>] confirms a primary, or names a replica's source.
 struct GroupOrder {
   static constexpr size_t kMaxMembers = 256;
 
@@ -23,6 +24,7 @@ struct GroupOrder {
   std::optional<RunId> branch;  // "-": none
   std::string name;
   std::vector<Endpoint> members;  // "<host>:<port>,..." or "-"
+  MemberEntries entries;          // the sentinels' group-members, for a node that has none
 };
 
 // SLAVEOF CATCHUP <ip> <port> has a node copy a member that has more data, so that it can be promoted.

@@ -6,7 +6,6 @@
 #include <algorithm>
 #include <utility>
 
-#include "common/base/member_address.h"
 #include "common/hello/node_notice.h"
 
 namespace holdfast::node {
@@ -22,14 +21,6 @@ std::string_view hold_cause(Hold hold) {
   if (hold == Hold::restore) return "this node was started with a backup, which a sync would replace";
   if (hold == Hold::behind) return "the primary is missing writes that this replica has";
   return "the server at the primary's address belongs to another group, or has lost its data";
-}
-
-MemberEntries entries_of(std::string_view line) {
-  MemberEntries entries;
-  for (const Endpoint& node : parse_member_nodes(line)) {
-    if (entries.size() < Identity::kMostEntries) entries.insert(member_digest(node));
-  }
-  return entries;
 }
 
 }  // namespace
@@ -52,7 +43,13 @@ void Membership::start() {
   if (const auto& found = env_.member_file.found()) state_ = before_ = *found;
   // A node that is given another name has been moved to another group.
   if (joined() && state_.name != env_.config.group_name) leave_group();
-  if (joined()) entries_ = entries_of(members_line(env_.config));
+  if (joined()) add_entries(entries_, members_line(env_.config));
+  if (!inherits_entries()) {
+    state_.inherited_entries.clear();
+  } else if (env_.config.priority > 0) {
+    env_.warning(
+        "This node has group-name but no group-members. Add the sentinels' line, so that a copy of a node's files is not taken for the original when it first starts.");
+  }
   state_.end = MemberState::End::running;
   for (const auto& [address, foreign] : state_.replicas) seen_[address] = {env_.clock.now(), foreign};
 }
@@ -231,6 +228,7 @@ Result<> Membership::obey(const GroupOrder& order) {
   state_.members = order.members;
   is_told_to_abstain_ = order.members.empty();
   state_.listed_with = order.members.empty() ? "" : members_line(env_.config);
+  if (inherits_entries() && (is_told_to_abstain_ || !order.entries.empty())) state_.inherited_entries = order.entries;
   return {};
 }
 
@@ -238,6 +236,7 @@ void Membership::leave_group() {
   state_.group.reset();
   state_.name.clear();
   state_.epoch = 0;
+  state_.inherited_entries.clear();
   state_.members.clear();
 }
 
@@ -358,7 +357,8 @@ Identity Membership::describe() const {
           .group = state_.group,
           .name = joined() ? env_.config.group_name : state_.name,
           .joined = joined(),
-          .entries = entries_,
+          .entries = inherits_entries() ? state_.inherited_entries : entries_,
+          .inherits = inherits_entries(),
           .epoch = state_.epoch,
           .node = cluster_node_,
           .history = loaded_ ? env_.stream.history() : History(),

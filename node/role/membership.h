@@ -107,6 +107,7 @@ class Membership final : public SourceJudge {
     bool foreign = false;
   };
   SourceGuard::Self self() const { return {describe(), env_.host.has_data(), !sentinels_.all().empty()}; }
+  bool inherits_entries() const { return joined() && entries_.empty(); }
   bool report(const SourceGuard::Verdict& verdict);
   void count_serving_time();
   void announce_replicas(const std::vector<ReplicaRow>& rows);
@@ -123,7 +124,7 @@ class Membership final : public SourceJudge {
   bool loaded_ = false, catching_up_ = false;
   bool restoring_ = false;
   bool is_told_to_abstain_ = false;
-  MemberEntries entries_;
+  MemberEntries entries_;  // of group-members
   Instant counted_until_;
   std::optional<Instant> other_name_since_;  // since when no hello has had the group's name
 

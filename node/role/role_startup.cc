@@ -31,8 +31,8 @@ void RoleMachine::start(const std::optional<Endpoint>& primary) {
         return member.port == kDefaultMemberPort && env_.links.listens_on(member.host);
       });
   // A clone's `replicaof` line must not replace the copied data with the original's, or add an unlisted voter.
-  const bool may_be_member =
-      !before.listed_with.empty() || (env_.config.priority > 0 && (before.group || strict_.on()));
+  const bool may_be_member = !before.listed_with.empty() || !before.inherited_entries.empty() ||
+                             (env_.config.priority > 0 && (before.group || strict_.on()));
   const bool needs_admission =
       membership_.lists_other_members() || (membership_.joined() && may_be_member && !is_in_place && !has_changed_port);
   if (primary && !needs_admission) return (void)transition({RoleState::replica, RoleCause::startup, *primary});

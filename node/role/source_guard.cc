@@ -52,6 +52,14 @@ void SourceGuard::name(const RunId& branch) {
   if (permit_ == Permit::anyone) permit_ = Permit::none;
 }
 
+// A copy of the group may have taken the primary's address, have a later epoch, and descend from this node's data.
+// Two members that inherit their entries get the same ones, but perhaps only after their last handshake.
+bool SourceGuard::is_from_copied_group(const Identity& own, const Identity& other) const {
+  if (other.run == linked_process_) return false;
+  const MemberEntries& expected = own.inherits && other.inherits ? own.entries : linked_entries_;
+  return other.lists_none_of(expected) && (own.entries.empty() || other.lists_none_of(own.entries));
+}
+
 Hold SourceGuard::objection(const Self& self, const Source& source) const {
   const Identity& own = self.identity;
   if (node_ && source.node != node_ && (source.node || source.identity)) return Hold::unrelated;
@@ -60,9 +68,7 @@ Hold SourceGuard::objection(const Self& self, const Source& source) const {
 
   const Identity& other = *source.identity;
   if (is_named_source(named_, own.history, other.history)) return Hold::none;
-  // A copy of the group has taken the primary's address. It may have a later epoch, and descend from this node's data.
-  if (other.lists_none_of(linked_entries_) && (own.entries.empty() || other.lists_none_of(own.entries)))
-    return Hold::unrelated;
+  if (is_from_copied_group(own, other)) return Hold::unrelated;
   if (is_reelected(named_, own, other)) return Hold::none;
   if (own.joined && other.name != own.name) return Hold::unrelated;
   // A replica that was moved to another group takes its own replicas along. Another process at its address does not.

@@ -72,6 +72,7 @@ class SourceGuard {
     Instant since{};
     Verdict renew(const RunId& source, Hold reason, Nanos wait, Instant now);
   };
+  bool is_from_copied_group(const Identity& own, const Identity& other) const;
   Hold objection(const Self& self, const Source& source) const;
   Nanos wait(const Self& self, const Source& source, Hold hold) const;
 

@@ -49,8 +49,10 @@ Words group_command(const Request& request) {
     const std::string host = member.host.contains(':') ? fmt::format("[{}]", member.host) : member.host;
     members += fmt::format("{}{}:{}", members.empty() ? "" : ",", host, member.port);
   }
-  return {renamed(request, "SLAVEOF"), "GROUP",    terms.id ? terms.id->str() : "-", text_of(terms.epoch),
-          terms.branch.str(),          terms.name, members.empty() ? "-" : members};
+  Words words{renamed(request, "SLAVEOF"), "GROUP",    terms.id ? terms.id->str() : "-", text_of(terms.epoch),
+              terms.branch.str(),          terms.name, members.empty() ? "-" : members};
+  if (!terms.entries.empty()) words.push_back(entries_text(terms.entries));
+  return words;
 }
 
 std::vector<Words> catch_up_commands(const Request& request) {

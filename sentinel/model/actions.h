@@ -19,6 +19,7 @@
 #include <variant>
 #include <vector>
 
+#include "common/quorum/identity.h"
 #include "sentinel/model/event.h"
 #include "sentinel/model/failover_record.h"
 #include "sentinel/model/known_data.h"
@@ -94,6 +95,7 @@ struct GroupTerms {
   RunId branch{};  // of the primary's history
   std::string name{};
   std::vector<Endpoint> members{};
+  MemberEntries entries{};  // only for a node that inherits them, because version 0.4.0 rejects the argument
   bool operator==(const GroupTerms&) const = default;
 };
 

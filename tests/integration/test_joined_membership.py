@@ -71,6 +71,30 @@ def test_copied_volumes_form_a_separate_group(space: Workspace, strict: bool) ->
     assert production.wait_primary().replication()["connected_slaves"] == 1
 
 
+class SentinelListedGroup(JoinedGroup):
+    """Only the sentinels have group-members."""
+
+    def conf(self, role: str) -> str:
+        text = super().conf(role)
+        return re.sub(r"(?m)^group-members .*\n", "", text) if role == "node" else text
+
+
+def test_nodes_without_group_members_inherit_it_from_their_sentinels(space: Workspace) -> None:
+    production, staging = (SentinelListedGroup(space, label=label) for label in ("member", "copy"))
+    production.write(production.start(), KEYS)
+
+    def entries(member: Member) -> list[str]:
+        return re.findall(r"(?m)^inherited-entries .*", (member.volume / f"node-{member.ports['node']}.state").read_text())
+
+    for original, copy in zip(production.members, staging.members):
+        poll(lambda o=original: entries(o), 20, "the node has saved its sentinels' entries")
+        clone(original, copy)
+    staging.write(staging.start(), ["staging"])
+    poll(lambda: all(entries(copy) != entries(production.members[0]) for copy in staging.members), 20, "the copies have new entries")
+    staging.assert_has(KEYS + ["staging"])
+    production.assert_has(KEYS)
+
+
 @long
 def test_an_unlisted_clone_joins_only_once_it_is_listed(space: Workspace) -> None:
     group = JoinedGroup(space, dns=True, regenerate=False, strict=True)

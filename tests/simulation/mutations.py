@@ -112,6 +112,8 @@ MUTATIONS = [
              "return true;"),
     Mutation("retired-hosts-take-a-member", group("boot_retired_majority"), "sentinel/core/joining/member_search.cc",
              "return others.size() >= majority_of(p.joined->size);", "return false;"),
+    Mutation("nodes-inherit-no-entries", group("link_drill"), "node/role/membership.cc",
+             ".inherits = inherits_entries(),", ".inherits = false,"),
     # An ID belongs to one running process.
     Mutation("twin-keeps-the-voter-id", group("clone_replica"), "node/strict/voter_owners.cc",
              "if (found == owners_.end()) return Verdict::owner;", "return Verdict::owner;"),

@@ -62,12 +62,17 @@ bool takes_itself_for_follower(const MonitoredPrimary& p, const Node& node) {
   return p.joined && !node.is_follower && node.info.member->members.empty();
 }
 
+bool inherits_entries(const MonitoredPrimary& p, const Node& node) {
+  return p.joined && node.info_current && node.info.member && node.info.member->identity.inherits;
+}
+
 }  // namespace
 
 GroupTerms GroupOrders::terms_for(const Step& step, const MonitoredPrimary& p, const Node& node) {
   GroupTerms terms{.id = p.group.id, .epoch = *p.config_epoch, .branch = p.tenure.branch, .name = p.name};
   // A member behind NAT would not recognize its address in the list, so a follower is told by getting no list at all.
   if (node.is_follower && &node != p.node.get()) return terms;
+  if (inherits_entries(p, node)) terms.entries = p.joined->sentinel_entries;
   terms.members.push_back(step.shown(p.node->address));
   for (const auto& [address, replica] : p.replicas) {
     // After the sentinels have lost their files, this list may be the only trace of an unreachable member.
@@ -113,7 +118,7 @@ void GroupOrders::give(Step& step, MonitoredPrimary& p) {
     if (!p.group.joined && !group_id_of(replica->info) && !replica->info.link_up) continue;
     // The decision has not taken a replica into account whose INFO is older than the primary's restart.
     if (!is_ours || !p.follows_primary(*replica) || replica->info_at < p.tenure.since) continue;
-    if (replica->is_follower) {
+    if (replica->is_follower || inherits_entries(p, *replica) != inherits_entries(p, *p.node)) {
       tell(step, p, *replica, terms_for(step, p, *replica));
     } else {
       tell(step, p, *replica, terms);

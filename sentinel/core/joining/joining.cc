@@ -4,7 +4,6 @@
 
 #include <algorithm>
 
-#include "common/base/member_address.h"
 #include "common/quorum/majority.h"
 #include "sentinel/core/failover/primary_switch.h"
 #include "sentinel/core/joining/presence.h"
@@ -27,37 +26,6 @@ size_t reached_nodes(const MonitoredPrimary& p) {
       ++count;
   });
   return count;
-}
-
-// The nodes' entries may differ from the sentinels', as while an operator changes them. So the reference is the nodes that
-// are certainly members: the serving primary, and those on the host of a member sentinel.
-void learn_entries(MonitoredPrimary& p, Probes& probes, RollCall& roll_call, const JoinOptions& options) {
-  MemberEntries& entries = p.joined->entries;
-  const bool had_none = entries.empty();
-  const auto learn_from = [&](const Node& node) {
-    // A report from an earlier connection proves nothing, because a copy of that peer may have taken its address.
-    const auto is_beside = [&](const auto& entry) {
-      const auto view = p.peers.find(entry.second.report.sentinel);
-      return entry.first.host == node.address.host && entry.second.is_member && view != p.peers.end() &&
-             view->second.peer->link.id == entry.second.link;
-    };
-    if (!node.info.member || !node.command.up() || !node.info_current) return;
-    const MemberEntries& own = node.info.member->identity.entries;
-    if (std::ranges::includes(entries, own) || !p.joined->listed_nodes.contains(node.address)) return;
-    const bool is_recognized = entries.empty() ? &node == p.node.get() && p.decision.kind == Decision::Kind::keep
-                                               : node.info.member->identity.group && !p.has_other_group_id(node.info);
-    if (is_recognized || node.command.local_ip == node.address.host ||
-        std::ranges::any_of(roll_call.heard(), is_beside))
-      entries.insert(own.begin(), own.end());
-  };
-  for_each_member(p, learn_from);
-  for (const auto& [address, probe] : probes) learn_from(*probe.node);
-  if (!had_none || entries.empty()) return;
-  for (const MemberName& member : options.members) entries.insert(member_digest({member.host, member.node_port}));
-  for (auto& [address, replica] : p.replicas) replica->belongs_to_other_group |= p.lists_other_members(replica->info);
-  if (!p.lists_other_members(p.node->info)) return;
-  p.begin_tenure();  // so that the process at the primary's address is judged again
-  p.node->info_wanted = true;
 }
 
 // Returns a sentinel that is not a peer, but whose primary is one of the listed nodes.
@@ -88,12 +56,14 @@ Joining::Joining(JoinOptions options, Connections& connections, NodeObserver& ob
       roll_call_(connections),
       admission_(names_, connections, peers, roll_call_),
       departures_(connections, peers, roll_call_),
-      search_(names_, connections, admission_, roll_call_, departures_) {}
+      search_(names_, connections, admission_, roll_call_, departures_),
+      entries_(roll_call_) {}
 
 void Joining::begin(Step& step, MonitoredPrimary& p) {
   admission_.begin(step, p);
   search_.probes().stop(step);
   p.joined = JoinedGroup{.size = options_.size, .min_voters = options_.size, .saved_primary = p.node->address};
+  entries_.begin(p, options_);
   p.group.joined = p.group.knows_members = true;
   if (p.has_primary()) search_.remember(step, p.node->address);
   for (const auto& [address, replica] : p.replicas) search_.remember(step, address);
@@ -113,7 +83,7 @@ void Joining::look(Step& step, MonitoredPrimary& p) {
   roll_call_.ask_peers(step, p);
   const Reports reports = roll_call_.of_peers(p, step.now);
   search_.review_nodes(step, p, reports);
-  learn_entries(p, search_.probes(), roll_call_, options_);
+  entries_.review(p, search_.probes(), reports);
   // New members that outnumber the old ones must not elect a second primary, so their search lasts until they are admitted.
   if (heard_majority_at_ && !p.has_primary() && outside_supervisor(roll_call_, admission_.listing()))
     heard_majority_at_ = step.now;

@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "sentinel/core/joining/departures.h"
+#include "sentinel/core/joining/group_entries.h"
 #include "sentinel/core/joining/member_search.h"
 #include "sentinel/core/joining/roll_call.h"
 #include "sentinel/core/observation/node_observer.h"
@@ -68,6 +69,7 @@ class Joining {
   Admission admission_;
   Departures departures_;
   MemberSearch search_;
+  GroupEntries entries_;
   // While the group is being resized, its sentinels have different sizes. This is the largest, so that no member is
   // dropped or overlooked too early.
   size_t size_ = 0;

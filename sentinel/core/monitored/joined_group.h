@@ -27,6 +27,9 @@ struct JoinedGroup {
   std::string exclusion{};                   // why the group does not admit this sentinel, for operators
   // The entries of group-members that this sentinel and the members have had. Empty until a node has reported its own.
   MemberEntries entries{};
+  // The entries of this sentinel and its peers, which nodes without group-members inherit.
+  MemberEntries sentinel_entries{};
+  std::set<RunId> heirs{};  // the processes of members that still have the entries of former sentinels
   // The primary of the saved configuration. It is not used until a majority has been heard, because every address may
   // have changed since it was saved.
   Endpoint saved_primary = no_primary();

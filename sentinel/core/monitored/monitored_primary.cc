@@ -398,9 +398,12 @@ Node* MonitoredPrimary::successor() const {
 }
 
 bool MonitoredPrimary::lists_other_members(const NodeInfo& info) const {
-  if (!joined || !group_id_of(info) || !info.member->identity.lists_none_of(joined->entries)) return false;
+  if (!joined || !info.member || !group_id_of(info)) return false;
+  const Identity& identity = info.member->identity;
+  const MemberEntries& ours = identity.inherits ? joined->sentinel_entries : joined->entries;
+  if (!identity.lists_none_of(ours) || joined->heirs.contains(identity.run)) return false;
   // A follower may have any entries. The replicas of another group hold if our primary has taken their primary's address.
-  return !follows_group(info) || info.member->identity.holding;
+  return !follows_group(info) || identity.holding;
 }
 
 // A node with a joined group's name and another ID is not a member until it has been told to adopt the group's ID.

@@ -40,6 +40,7 @@ GroupWorld::Shape GroupWorld::draw_shape(uint64_t seed) {
   shape.keeps_addresses = chance(0.4);
   shape.keeps_configs = chance(0.5);
   shape.dns_ttl = chance(0.3) ? between(1000, 15000) : Millis(0);
+  shape.nodes_list_members = seed % 3 != 0;
   return shape;
 }
 
@@ -71,6 +72,7 @@ std::vector<GroupWorld::Event> GroupWorld::possible_events() const {
       // A single node in strict mode needs an AOF.
       {"grow_from_one_member", &GroupWorld::grow_from_one_member, joined && (!shape_.strict || has_aof)},
       {"move_replica", &GroupWorld::move_replica, !joined && persists},
+      {"replace_all_entries", &GroupWorld::replace_all_entries, joined},
       {"reuse_address", &GroupWorld::reuse_address, !joined},
       {"reuse_member", &GroupWorld::reuse_member, true},
       {"clone_replica", &GroupWorld::clone_replica, persists},

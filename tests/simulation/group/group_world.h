@@ -71,6 +71,7 @@ class GroupWorld final : public NodeWorld {
     // The platform of a joined group may give a restarted host a new address, and new config files.
     bool keeps_addresses = true, keeps_configs = true;
     Millis dns_ttl{0};
+    bool nodes_list_members = true;  // otherwise, only the sentinels have group-members
   };
   // A group as its operator has configured it.
   struct Group {
@@ -79,6 +80,7 @@ class GroupWorld final : public NodeWorld {
     bool strict = false, joined = false;
     Hosts nodes, sentinels;  // the config templates of a group that is not joined name the first node as the primary
     bool lists_addresses = false;  // group-members has IP addresses instead of a DNS name
+    size_t renames = 0;            // of that name
     std::optional<RunId> id;
     Writes promised;  // these must not be lost
     std::vector<std::string> dns_answer;
@@ -162,6 +164,7 @@ class GroupWorld final : public NodeWorld {
   void boot_retired_majority();
   void grow_from_one_member();
   void move_replica();
+  void replace_all_entries();
 
   // other_groups.cc
   void reuse_address();

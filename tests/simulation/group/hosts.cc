@@ -56,7 +56,7 @@ size_t GroupWorld::add_member(Group& group) {
 
 std::vector<std::string> GroupWorld::listed_members(const Group& group) const {
   if (!group.joined) return {};
-  if (!group.lists_addresses) return {dns_name_of(group.index)};
+  if (!group.lists_addresses) return {fmt::format("v{}.{}", group.renames, dns_name_of(group.index))};
   std::vector<std::string> addresses;
   addresses.reserve(group.nodes.size());
   for (const size_t host : group.nodes) addresses.push_back(node(host).address.host);
@@ -68,7 +68,7 @@ void GroupWorld::regenerate_config(size_t host) {
   const Group& group = groups_[member.group];
   member.config().strict = group.strict;
   member.config().group_name = group.joined ? group.name : "";
-  member.config().group_members = listed_members(group);
+  if (shape_.nodes_list_members) member.config().group_members = listed_members(group);
   member.disk().primary.reset();
   if (!group.joined && host != group.nodes.front()) member.disk().primary = node(group.nodes.front()).address;
 }
@@ -182,7 +182,8 @@ void GroupWorld::set_address(size_t host, const std::string& address) {
 void GroupWorld::wait_for_dns() { run_for(std::max(now(), dns_down_until_) - now() + shape_.dns_ttl + kUntilPolled); }
 
 void GroupWorld::look_up(SentinelProcess& process, const std::string& name) {
-  Group& group = *std::ranges::find(groups_, name, [](const Group& each) { return dns_name_of(each.index); });
+  Group& group =
+      *std::ranges::find_if(groups_, [&](const Group& each) { return name.ends_with(dns_name_of(each.index)); });
   if (now() >= group.dns_expires) {
     group.dns_expires = now() + shape_.dns_ttl;
     group.dns_answer.clear();

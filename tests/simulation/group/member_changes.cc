@@ -164,4 +164,30 @@ void GroupWorld::move_replica() {
   }
 }
 
+// group-members gets another DNS name for the same hosts. The sentinels restart in turn or together, and then the nodes in
+// turn. A replica may be down meanwhile.
+void GroupWorld::replace_all_entries() {
+  terms_.loses_nothing = true;
+  wait_for_dns();
+  ++main_.renames;
+  const bool together = chance(0.5);
+  const bool needs_all_voters = shape_.strict && together && !shape_.keeps_configs;  // to rebuild the record
+  if (!needs_all_voters && chance(0.4)) shut_down(any_of(replicas()));
+  for (const size_t host : together ? main_.sentinels : Hosts()) sentinel_at(host).crash();
+  for (const size_t host : shuffled(main_.sentinels)) {
+    sentinel_at(host).crash();
+    start_sentinel(host, main_);
+    run_for(together ? between(0, 1000) : kUntilPolled);
+  }
+  for (const size_t host : main_.nodes) start_host(host);
+  settle(main_);
+  for (const size_t host : shuffled(main_.nodes)) {
+    if (failed()) return;
+    shut_down(host);
+    regenerate_config(host);
+    start_host(host);
+    settle(main_);
+  }
+}
+
 }  // namespace holdfast::simulation

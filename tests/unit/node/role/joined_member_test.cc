@@ -52,10 +52,31 @@ TEST_F(JoinedMemberTest, HoldsAgainstACopyOfTheGroupAtThePrimarysAddress) {
   source.name = "group";
   source.entries = {1};
   sync_from({source});
+  source.run = id_of('8');
   source.entries = {1, 2};
   EXPECT_TRUE(accepts({source})) << "the primary has restarted with another entry";
   source.entries = {2};
   EXPECT_FALSE(accepts({source}));
+}
+
+TEST_F(JoinedMemberTest, InheritsItsSentinelsEntriesIfItHasNone) {
+  config_.group_members.clear();
+  state_.listed_with.clear();
+  state_.inherited_entries = {1};
+  restart();
+  EXPECT_TRUE(parse_identity(text_of(role_.identity())).value_or(Identity()).inherits);
+  list("10.0.0.1:6379");
+  EXPECT_EQ(role_.identity().entries, MemberEntries{1}) << "a sentinel of version 0.4.0 sends none";
+  list("10.0.0.1:6379 2/3");
+  EXPECT_EQ(saved_state().value_or(MemberState()).inherited_entries, (MemberEntries{2, 3}));
+
+  Identity source = source_at(kSavedOffset).identity.value_or(Identity());
+  source.name = "group";
+  source.inherits = true;
+  source.entries = {1};
+  EXPECT_FALSE(accepts({source}));
+  source.entries = {3};
+  EXPECT_TRUE(accepts({source}));
 }
 
 TEST_F(JoinedMemberTest, VotesOnlyWhileTheSentinelsListIt) {

@@ -1,0 +1,116 @@
+#include "sentinel/core/joining/group_entries.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "common/quorum/majority.h"
+#include "sentinel/core/monitored/strict_copies.h"
+
+namespace holdfast::sentinel {
+
+namespace {
+
+bool has_nothing_newer(const MonitoredPrimary& p, const MemberInfo& member) {
+  const std::optional<MemberInfo>& primary = p.node->info.member;
+  return primary && member.state != MemberInfo::State::loading && member.identity.epoch <= p.config_epoch->value &&
+         primary->identity.history.descends_from(member.identity.history);
+}
+
+// The sentinels of a copy have the same IDs as the originals, so any sentinel counts.
+bool has_role_and_sentinels(const MemberInfo& member) {
+  return member.identity.role != Identity::Role::unconfirmed && !member.watchers.empty();
+}
+
+}  // namespace
+
+void GroupEntries::begin(MonitoredPrimary& p, const JoinOptions& options) {
+  former_.clear();
+  peer_names_.clear();
+  for (const MemberName& member : options.members) add_entries(own_, address_text({member.host, member.node_port}));
+  p.joined->sentinel_entries = own_;
+}
+
+void GroupEntries::review(MonitoredPrimary& p, Probes& probes, const Reports& reports) {
+  ListedNodes nodes;
+  const auto add = [&](const Node& node) {
+    if (node.info.member && node.command.up() && node.info_current && p.joined->listed_nodes.contains(node.address))
+      nodes.push_back({&node, &*node.info.member});
+  };
+  for_each_member(p, add);
+  for (const auto& [address, probe] : probes) add(*probe.node);
+  learn_from_peers(*p.joined, reports);
+  learn_from_nodes(p, nodes);
+  recognize_heirs(p, nodes);
+}
+
+void GroupEntries::learn_from_peers(JoinedGroup& joined, const Reports& reports) {
+  for (const MemberReport& report : reports) {
+    if (!report.listing) continue;
+    for (const std::string& name : report.listing->names) {
+      if (peer_names_.size() < 2 * Identity::kMostEntries && peer_names_.insert(name).second)
+        add_entries(joined.sentinel_entries, name);
+    }
+  }
+}
+
+// A report from an earlier connection proves nothing, because a copy of that peer may have taken its address.
+bool GroupEntries::is_beside_member(const MonitoredPrimary& p, const Node& node) {
+  if (node.command.local_ip == node.address.host) return true;
+  return std::ranges::any_of(roll_call_.heard(), [&](const auto& entry) {
+    const auto view = p.peers.find(entry.second.report.sentinel);
+    return entry.first.host == node.address.host && entry.second.is_member && view != p.peers.end() &&
+           view->second.peer->link.id == entry.second.link;
+  });
+}
+
+// The nodes' entries may differ from the sentinels', as while an operator changes them. So the reference is the nodes that
+// are certainly members: the serving primary, those on the host of a member sentinel, and those that have inherited ours.
+void GroupEntries::learn_from_nodes(MonitoredPrimary& p, const ListedNodes& nodes) {
+  MemberEntries& entries = p.joined->entries;
+  const bool had_none = entries.empty();
+  for (const auto& [node, member] : nodes) {
+    const Identity& identity = member->identity;
+    if (std::ranges::includes(entries, identity.entries)) continue;
+    if (identity.inherits) {
+      if (!identity.lists_none_of(p.joined->sentinel_entries)) entries.insert(own_.begin(), own_.end());
+      continue;
+    }
+    const bool is_recognized = entries.empty() ? node == p.node.get() && p.decision.kind == Decision::Kind::keep
+                                               : identity.group && !p.has_other_group_id(node->info);
+    if (is_recognized || is_beside_member(p, *node)) entries.insert(identity.entries.begin(), identity.entries.end());
+  }
+  if (!had_none || entries.empty()) return;
+  entries.insert(own_.begin(), own_.end());
+  for (auto& [address, replica] : p.replicas) replica->belongs_to_other_group |= p.lists_other_members(replica->info);
+  if (!p.lists_other_members(p.node->info)) return;
+  p.begin_tenure();  // so that the process at the primary's address is judged again
+  p.node->info_wanted = true;
+}
+
+// Inherited entries are out of date when a copy first starts, or when all sentinels get a new list at once. In a copy, they
+// are the original's and must not be learned, so only the process is recognized, until an order has replaced them.
+void GroupEntries::recognize_heirs(MonitoredPrimary& p, const ListedNodes& nodes) {
+  JoinedGroup& joined = *p.joined;
+  const auto has_other_entries = [&](const ListedNode& listed) {
+    const Identity& identity = listed.member->identity;
+    return identity.inherits && identity.name == p.name && identity.lists_none_of(joined.sentinel_entries);
+  };
+  const bool is_new_list =
+      joined.entries.empty() &&
+      std::cmp_greater_equal(std::ranges::count_if(nodes, has_other_entries), majority_of(joined.size));
+  std::set<RunId> heirs;
+  for (const ListedNode& listed : nodes) {
+    if (!has_other_entries(listed)) continue;
+    const MemberInfo& member = *listed.member;
+    const Identity& identity = member.identity;
+    const bool is_latecomer = !former_.empty() && !identity.lists_none_of(former_) && has_nothing_newer(p, member);
+    const bool is_ours = is_new_list || is_latecomer || is_beside_member(p, *listed.node);
+    if (!joined.heirs.contains(identity.run) && (!is_ours || has_role_and_sentinels(member))) continue;
+    heirs.insert(identity.run);
+    if (former_.empty()) former_ = identity.entries;
+  }
+  joined.heirs = std::move(heirs);
+  if (joined.has_all_nodes) former_.clear();
+}
+
+}  // namespace holdfast::sentinel

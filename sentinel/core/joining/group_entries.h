@@ -1,0 +1,39 @@
+// Learns which entries of group-members identify this group's nodes. MonitoredPrimary::lists_other_members() uses the
+// result to tell them from the nodes of a copied group (docs/internals/joining.md).
+#pragma once
+
+#include <set>
+#include <string>
+#include <vector>
+
+#include "sentinel/core/joining/probes.h"
+#include "sentinel/core/joining/roll_call.h"
+
+namespace holdfast::sentinel {
+
+class GroupEntries {
+ public:
+  explicit GroupEntries(RollCall& roll_call) : roll_call_(roll_call) {}
+
+  void begin(MonitoredPrimary& p, const JoinOptions& options);
+  void review(MonitoredPrimary& p, Probes& probes, const Reports& reports);
+
+ private:
+  struct ListedNode {
+    const Node* node;
+    const MemberInfo* member;
+  };
+  using ListedNodes = std::vector<ListedNode>;
+
+  void learn_from_peers(JoinedGroup& joined, const Reports& reports);
+  void learn_from_nodes(MonitoredPrimary& p, const ListedNodes& nodes);
+  void recognize_heirs(MonitoredPrimary& p, const ListedNodes& nodes);
+  bool is_beside_member(const MonitoredPrimary& p, const Node& node);
+
+  RollCall& roll_call_;
+  MemberEntries own_;
+  MemberEntries former_;              // what the heirs have had, until the group is complete
+  std::set<std::string> peer_names_;  // the peers' entries that have been parsed
+};
+
+}  // namespace holdfast::sentinel
