@@ -190,6 +190,8 @@ def test_a_listed_twin_does_not_stand_in_for_its_original(space: Workspace) -> N
     copy.start(["sentinel"])
     for member in (original, copy):
         member.sentinel.wait_log(r"\+duplicate-myid")
+    # This event comes once the reports have expired that the copy gave before it found its original.
+    copy.sentinel.wait_log(r"\+join-wait .* has the same ID")
     original.sentinel.kill()
     primary.sentinel.wait_log(rf"\+sdown sentinel \w+ 127.0.0.1 {original.sentinel.port}")
     with pytest.raises(redis.ResponseError, match="has the same ID"):

@@ -8,6 +8,7 @@ import pytest
 from harness import Group, Workspace, poll
 from planned_load import Load
 
+pytestmark = pytest.mark.ours
 CONF = 'strict-mode yes\nsave ""\nrepl-diskless-sync-delay 0\nshutdown-timeout 0\n'
 
 
@@ -26,12 +27,6 @@ def master(sentinel, name):
         client.response_callbacks.clear()
         words = client.execute_command("SENTINEL", "MASTER", name)
     return dict(zip(words[::2], words[1::2]))
-
-
-@pytest.fixture(name="space")
-def fixture_space():
-    with Workspace() as space:
-        yield space
 
 
 def test_a_new_group_begins_and_replaces_its_primary(space):
