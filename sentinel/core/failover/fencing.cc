@@ -59,6 +59,14 @@ const Node* successor_of(const MonitoredPrimary& p, const GroupRecord& record, c
 
 bool serves(const Node& node) { return reports_voter_id(node) && !node.s_down && node.info.strict->serves(); }
 
+// Returns whether the primary's last INFO is from before its promotion. It would pass for a primary that cannot hand over.
+bool has_just_been_promoted(const MonitoredPrimary& p) {
+  const Node& node = *p.node;
+  if (!reports_voter_id(node) || node.s_down || node.info_at >= p.strict->changed_at) return false;
+  const std::optional<StrictInfo>& info = node.info.strict;
+  return info && (!info->record || Epoch{info->record->epoch} < *p.config_epoch);
+}
+
 // "FENCED <copy> <position>"
 std::optional<FencedCopy> parse_fenced(const Reply& reply) {
   const auto words = split(reply.text, ' ');
@@ -175,6 +183,7 @@ Result<> Fencing::is_possible(const MonitoredPrimary& p, const FailoverOrder& or
         p.name);
   }
   const GroupRecord& record = *known;
+  if (has_just_been_promoted(p)) return fail("NOGOODSLAVE No suitable replica to promote");
   if (serves(*p.node)) {
     if (successor_of(p, record, order.target) != nullptr) return {};
     return fail("NOGOODSLAVE No suitable replica to promote");

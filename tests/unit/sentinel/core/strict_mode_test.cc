@@ -491,6 +491,21 @@ TEST(StrictOrder, APrimaryWhoseSuccessorStaysBehindIsConfirmed) {
   EXPECT_GT(harness.primary_epoch(), 4u);
 }
 
+TEST(StrictOrder, IsRepeatedOnlyOnceTheReplicasFollowAgain) {
+  StrictHarness harness;
+  harness.begin();
+  harness.nodes[kPrimary].position.offset = 1100;
+  harness.tell();
+  auto outcome = harness.core.failover("mymaster", {.target = kReplica2}, harness.now);
+  ASSERT_TRUE(outcome.result);
+  harness.perform(std::move(outcome.actions));
+  ASSERT_TRUE(harness.run_until([&] { return harness.times_noticed("+elected-leader") == 2; }, 3s));
+  EXPECT_EQ(harness.nodes[kReplica2].state, "following") << "a fenced replica cannot catch up";
+  harness.nodes[kReplica2].position = harness.nodes[kPrimary].position;
+  harness.tell();
+  EXPECT_TRUE(harness.run_until([&] { return harness.current() == kReplica2; }, 1s));
+}
+
 TEST(StrictOrder, ARefusalToDrainThatComesBehindThePromotionChangesNothing) {
   PersistentState state = StrictHarness::strict_state();
   state.primaries[0].settings.down_after = Millis(5000);
