@@ -96,6 +96,22 @@ def test_nodes_without_group_members_inherit_it_from_their_sentinels(space: Work
 
 
 @long
+def test_a_node_that_is_taken_for_a_copy_joins_with_the_sentinels_list(space: Workspace) -> None:
+    group = JoinedGroup(space, dns=True, regenerate=False)
+    primary = group.start()
+    member = replicas_of(group, primary)[0]
+    member.sentinel.stop()
+    member.node.stop()
+    edit(member, "node", r"^group-members .*", "group-members other.test")
+    member.start(["node"])
+    primary.sentinel.wait_log(rf"\+join-wait .* {member.host}:\d+ seems to belong to a copy")
+    member.node.stop()
+    edit(member, "node", r"^group-.*\n", more=group_lines(group))
+    member.start(["node"])
+    poll(lambda: member.replication().get("master_link_status") == "up", 30, "the node follows the primary")
+
+
+@long
 def test_an_unlisted_clone_joins_only_once_it_is_listed(space: Workspace) -> None:
     group = JoinedGroup(space, dns=True, regenerate=False, strict=True)
     primary = group.start()

@@ -1,5 +1,7 @@
 #include "sentinel/core/joining/group_entries.h"
 
+#include <fmt/format.h>
+
 #include <algorithm>
 #include <utility>
 
@@ -9,6 +11,8 @@
 namespace holdfast::sentinel {
 
 namespace {
+
+constexpr Seconds kRefusalIsNews{5};
 
 bool has_nothing_newer(const MonitoredPrimary& p, const MemberInfo& member) {
   const std::optional<MemberInfo>& primary = p.node->info.member;
@@ -24,13 +28,12 @@ bool has_role_and_sentinels(const MemberInfo& member) {
 }  // namespace
 
 void GroupEntries::begin(MonitoredPrimary& p, const JoinOptions& options) {
-  former_.clear();
   peer_names_.clear();
   for (const MemberName& member : options.members) add_entries(own_, address_text({member.host, member.node_port}));
   p.joined->sentinel_entries = own_;
 }
 
-void GroupEntries::review(MonitoredPrimary& p, Probes& probes, const Reports& reports) {
+void GroupEntries::review(Step& step, MonitoredPrimary& p, Probes& probes, const Reports& reports) {
   ListedNodes nodes;
   const auto add = [&](const Node& node) {
     if (node.info.member && node.command.up() && node.info_current && p.joined->listed_nodes.contains(node.address))
@@ -41,6 +44,7 @@ void GroupEntries::review(MonitoredPrimary& p, Probes& probes, const Reports& re
   learn_from_peers(*p.joined, reports);
   learn_from_nodes(p, nodes);
   recognize_heirs(p, nodes);
+  report_strangers(step, p, nodes);
 }
 
 void GroupEntries::learn_from_peers(JoinedGroup& joined, const Reports& reports) {
@@ -98,19 +102,37 @@ void GroupEntries::recognize_heirs(MonitoredPrimary& p, const ListedNodes& nodes
   const bool is_new_list =
       joined.entries.empty() &&
       std::cmp_greater_equal(std::ranges::count_if(nodes, has_other_entries), majority_of(joined.size));
+  // A host that has given its address to a copy has taken its sentinel along.
+  const bool misses_only_nodes = joined.has_all_sentinels && !joined.has_all_nodes;
   std::set<RunId> heirs;
   for (const ListedNode& listed : nodes) {
     if (!has_other_entries(listed)) continue;
     const MemberInfo& member = *listed.member;
     const Identity& identity = member.identity;
-    const bool is_latecomer = !former_.empty() && !identity.lists_none_of(former_) && has_nothing_newer(p, member);
+    const bool is_latecomer = misses_only_nodes && has_nothing_newer(p, member);
     const bool is_ours = is_new_list || is_latecomer || is_beside_member(p, *listed.node);
     if (!joined.heirs.contains(identity.run) && (!is_ours || has_role_and_sentinels(member))) continue;
     heirs.insert(identity.run);
-    if (former_.empty()) former_ = identity.entries;
   }
   joined.heirs = std::move(heirs);
-  if (joined.has_all_nodes) former_.clear();
+}
+
+void GroupEntries::report_strangers(Step& step, const MonitoredPrimary& p, const ListedNodes& nodes) {
+  std::map<RunId, Instant> report_at;
+  for (const auto& [node, member] : nodes) {
+    if (member->identity.name != p.name || !p.lists_other_members(node->info)) continue;
+    const auto known = report_at_.try_emplace(member->identity.run, step.now + kRefusalIsNews).first;
+    if (step.due(known->second)) {
+      known->second = kNever;
+      step.notify(
+          Event::join_wait, p,
+          fmt::format(
+              " #the node {} seems to belong to a copy of this group; if it is a member, restart it with this sentinel's group-members",
+              address_text(node->address)));
+    }
+    report_at.insert(*known);
+  }
+  report_at_ = std::move(report_at);
 }
 
 }  // namespace holdfast::sentinel

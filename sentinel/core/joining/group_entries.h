@@ -2,6 +2,7 @@
 // result to tell them from the nodes of a copied group (docs/internals/joining.md).
 #pragma once
 
+#include <map>
 #include <set>
 #include <string>
 #include <vector>
@@ -16,7 +17,7 @@ class GroupEntries {
   explicit GroupEntries(RollCall& roll_call) : roll_call_(roll_call) {}
 
   void begin(MonitoredPrimary& p, const JoinOptions& options);
-  void review(MonitoredPrimary& p, Probes& probes, const Reports& reports);
+  void review(Step& step, MonitoredPrimary& p, Probes& probes, const Reports& reports);
 
  private:
   struct ListedNode {
@@ -28,12 +29,13 @@ class GroupEntries {
   void learn_from_peers(JoinedGroup& joined, const Reports& reports);
   void learn_from_nodes(MonitoredPrimary& p, const ListedNodes& nodes);
   void recognize_heirs(MonitoredPrimary& p, const ListedNodes& nodes);
+  void report_strangers(Step& step, const MonitoredPrimary& p, const ListedNodes& nodes);
   bool is_beside_member(const MonitoredPrimary& p, const Node& node);
 
   RollCall& roll_call_;
   MemberEntries own_;
-  MemberEntries former_;              // what the heirs have had, until the group is complete
-  std::set<std::string> peer_names_;  // the peers' entries that have been parsed
+  std::map<RunId, Instant> report_at_;  // for each listed process that has other entries
+  std::set<std::string> peer_names_;    // the peers' entries that have been parsed
 };
 
 }  // namespace holdfast::sentinel

@@ -83,7 +83,7 @@ void Joining::look(Step& step, MonitoredPrimary& p) {
   roll_call_.ask_peers(step, p);
   const Reports reports = roll_call_.of_peers(p, step.now);
   search_.review_nodes(step, p, reports);
-  entries_.review(p, search_.probes(), reports);
+  entries_.review(step, p, search_.probes(), reports);
   // New members that outnumber the old ones must not elect a second primary, so their search lasts until they are admitted.
   if (heard_majority_at_ && !p.has_primary() && outside_supervisor(roll_call_, admission_.listing()))
     heard_majority_at_ = step.now;
