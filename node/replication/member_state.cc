@@ -42,6 +42,7 @@ void read_state_line(MemberState& state, StateWords words) {
   if (key == "name") state.name = unescape_word(value).value_or("");
   if (key == "listed-with") state.listed_with = unescape_word(value).value_or("");
   if (key == "inherited-entries") state.inherited_entries = parse_entries(value).value_or(MemberEntries());
+  if (key == "source-entries") state.source_entries = parse_entries(value).value_or(MemberEntries());
   if (key == "epoch") state.epoch = parse_uint64(value).value_or(0);
   if (key == "node") state.node = RunId::parse(value);
   if (key == "history") state.history = parse_history(value).value_or(History());
@@ -132,6 +133,9 @@ std::string MemberFile::text() const {
   const auto add_id = [&](std::string_view key, const std::optional<RunId>& id) {
     if (id) fmt::format_to(out, "{} {}\n", key, id->view());
   };
+  const auto add_digests = [&](std::string_view key, const MemberEntries& entries) {
+    if (!entries.empty()) fmt::format_to(out, "{} {}\n", key, entries_text(entries));
+  };
   const auto add_address = [&](std::string_view key, const Endpoint& address, std::string_view more = "") {
     if (!address.host.empty()) fmt::format_to(out, "{} {} {}{}\n", key, escape_word(address.host), address.port, more);
   };
@@ -141,8 +145,8 @@ std::string MemberFile::text() const {
                  state_.primary ? "primary" : "replica", kProcessEnds.at(static_cast<size_t>(state_.end)),
                  text_of(state_.history));
   if (!state_.listed_with.empty()) fmt::format_to(out, "listed-with {}\n", escape_word(state_.listed_with));
-  if (!state_.inherited_entries.empty())
-    fmt::format_to(out, "inherited-entries {}\n", entries_text(state_.inherited_entries));
+  add_digests("inherited-entries", state_.inherited_entries);
+  add_digests("source-entries", state_.source_entries);
   add_id("node", state_.node);
   add_id("handed-over", state_.handed_over);
   add_id("claimed", state_.claimed);

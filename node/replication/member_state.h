@@ -44,6 +44,7 @@ struct MemberState {
   std::vector<Endpoint> members;     // as a sentinel last listed them
   std::string listed_with;           // this node's group-members at that time, if it was among them
   MemberEntries inherited_entries;   // from its sentinels, if it has no group-members
+  MemberEntries source_entries;      // of the node that a replica last synced with
   std::optional<RunId> node;         // the cluster node ID
   History history;                   // has offsets only after a clean shutdown
   bool primary = false;              // the last role
@@ -55,6 +56,7 @@ struct MemberState {
   int64_t stale_up_to = -1;          // a replica at this offset or below has keys that were deleted since
   bool others_persist = false;       // another member has an AOF or save points
 
+  bool was_listed() const { return !listed_with.empty() || !inherited_entries.empty(); }
   bool operator==(const MemberState&) const = default;
 };
 

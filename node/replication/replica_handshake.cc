@@ -106,6 +106,8 @@ void ReplicaHandshake::options_answered(HandshakeStep& step) {
   if (judge != nullptr && !source_.identity && judge->needs_node_id() && !std::exchange(asked_node_id_, true)) {
     add_command(step.send, {"CLUSTER", "MYID"});
     expected_.push_back(Expect::node_id);
+  } else if (judge != nullptr && settings_.greeting && !offered_vote_ && !judge->rejects_as_copy(source_)) {
+    offer_vote(*settings_.greeting, step);
   } else if (judge != nullptr && !judge->accepts(source_)) {
     step.verdict = HandshakeStep::Verdict::retry_later;
   } else {
@@ -157,9 +159,13 @@ void ReplicaHandshake::send_options(HandshakeStep& step) {
   if (settings_.judge != nullptr) {
     add_command(step.send, {"REPLCONF", "member", text_of(settings_.judge->identity())});
     expected_.push_back(Expect::member);
+  } else if (settings_.greeting) {
+    offer_vote(*settings_.greeting, step);
   }
-  if (!settings_.greeting) return;
-  const CopyGreeting& own = *settings_.greeting;
+}
+
+void ReplicaHandshake::offer_vote(const CopyGreeting& own, HandshakeStep& step) {
+  offered_vote_ = true;
   add_command(step.send, {"REPLCONF", "voter", own.copy.view(), "epoch", std::to_string(own.promised)});
   expected_.push_back(Expect::voter);
 }

@@ -71,12 +71,14 @@ class ReplicaHandshake {
   void options_answered(HandshakeStep& step);
   void send_psync(HandshakeStep& step);
   void on_pong(std::string_view line, HandshakeStep& step);
+  void offer_vote(const CopyGreeting& own, HandshakeStep& step);
   void on_voter_reply(std::string_view line, HandshakeStep& step);
   void on_psync_reply(std::string_view line, HandshakeStep& step);
 
   HandshakeSettings settings_;
   std::deque<Expect> expected_;
   Source source_;
+  bool offered_vote_ = false;
   bool asked_node_id_ = false;
 };
 

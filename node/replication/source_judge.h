@@ -36,6 +36,9 @@ class SourceJudge {
 
   virtual Identity identity() = 0;
   virtual bool needs_node_id() const = 0;  // whether to ask a source without an identity for CLUSTER MYID
+  // Returns whether accepts() will refuse the source because it belongs to a copy of the group. Such a source has the same
+  // voter IDs and other epochs, so the replica must not offer it its vote.
+  virtual bool rejects_as_copy(const Source& source) const = 0;
   // These two return false if the replica must drop the connection and try again later.
   virtual bool accepts(const Source& source) = 0;
   virtual bool accepts_full_sync(const HistoryPosition& payload) = 0;

@@ -44,9 +44,7 @@ void Membership::start() {
   // A node that is given another name has been moved to another group.
   if (joined() && state_.name != env_.config.group_name) leave_group();
   if (joined()) add_entries(entries_, members_line(env_.config));
-  if (!inherits_entries()) {
-    state_.inherited_entries.clear();
-  } else if (env_.config.priority > 0) {
+  if (inherits_entries() && env_.config.priority > 0) {
     env_.warning(
         "This node has group-name but no group-members. Add the sentinels' line, so that a copy of a node's files is not taken for the original when it first starts.");
   }
@@ -117,6 +115,7 @@ void Membership::supersede(int64_t offset) {
 void Membership::save(bool wait) {
   if (!loaded_) return;
   state_.node = cluster_node_;
+  state_.source_entries = guard_.source_entries();
   if (!claim_ || !state_.handed_over) state_.claimed.reset();
   if (role_ != Identity::Role::unconfirmed) {
     count_serving_time();
@@ -173,6 +172,10 @@ void Membership::follow(const Endpoint& primary, const Following& how) {
   role_ = Identity::Role::replica;
   catching_up_ = how.catching_up;
   guard_.follow(how.permit);
+  if (!loaded_ && how.permit == Permit::none) {  // a copy may have taken that address while this node was down
+    const bool expects_own = before_.source_entries.empty() && before_.was_listed();
+    guard_.expect_entries(expects_own ? describe().entries : before_.source_entries);
+  }
   seen_.clear();
   announced_.clear();
   state_.replicas.clear();
@@ -189,7 +192,9 @@ bool Membership::has_followed(const Endpoint& primary) const {
 // --- The group.
 
 bool Membership::lists_other_members() const {
-  return joined() && !state_.listed_with.empty() && state_.listed_with != members_line(env_.config);
+  if (!joined()) return false;
+  if (state_.listed_with.empty()) return describe().lists_none_of(state_.inherited_entries);
+  return state_.listed_with != members_line(env_.config);
 }
 
 Result<> Membership::check_group(const std::optional<RunId>& group) const {
@@ -228,7 +233,8 @@ Result<> Membership::obey(const GroupOrder& order) {
   state_.members = order.members;
   is_told_to_abstain_ = order.members.empty();
   state_.listed_with = order.members.empty() ? "" : members_line(env_.config);
-  if (inherits_entries() && (is_told_to_abstain_ || !order.entries.empty())) state_.inherited_entries = order.entries;
+  if (!order.entries.empty()) state_.inherited_entries = order.entries;
+  if (is_told_to_abstain_ || !inherits_entries()) state_.inherited_entries.clear();
   return {};
 }
 

@@ -88,6 +88,7 @@ class Membership final : public SourceJudge {
   // --- SourceJudge.
   Identity identity() override;
   bool needs_node_id() const override { return guard_.expected_node().has_value(); }
+  bool rejects_as_copy(const Source& source) const override { return guard_.rejects_as_copy(describe(), source); }
   bool accepts(const Source& source) override;
   bool accepts_full_sync(const HistoryPosition& payload) override;
   bool needs_keys() const override { return needs_keys_; }

@@ -25,14 +25,14 @@ void RoleMachine::start(const std::optional<Endpoint>& primary) {
       std::ranges::any_of(before.members, [this](const Endpoint& member) { return is_this_node(member); });
   if (!is_in_place) membership_.forget_members();
   // The sentinels search a listed host only at the default port, so a member that has left it must go to the primary.
+  // Without group-members, it could just as well be a copy on the same host.
   constexpr uint16_t kDefaultMemberPort = 6379;
-  const bool has_changed_port =
-      before.end != MemberState::End::running && std::ranges::any_of(before.members, [this](const Endpoint& member) {
-        return member.port == kDefaultMemberPort && env_.links.listens_on(member.host);
-      });
+  const bool has_changed_port = !env_.config.group_members.empty() && before.end != MemberState::End::running &&
+                                std::ranges::any_of(before.members, [this](const Endpoint& member) {
+                                  return member.port == kDefaultMemberPort && env_.links.listens_on(member.host);
+                                });
   // A clone's `replicaof` line must not replace the copied data with the original's, or add an unlisted voter.
-  const bool may_be_member = !before.listed_with.empty() || !before.inherited_entries.empty() ||
-                             (env_.config.priority > 0 && (before.group || strict_.on()));
+  const bool may_be_member = before.was_listed() || (env_.config.priority > 0 && (before.group || strict_.on()));
   const bool needs_admission =
       membership_.lists_other_members() || (membership_.joined() && may_be_member && !is_in_place && !has_changed_port);
   if (primary && !needs_admission) return (void)transition({RoleState::replica, RoleCause::startup, *primary});

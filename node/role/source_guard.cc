@@ -54,8 +54,10 @@ void SourceGuard::name(const RunId& branch) {
 
 // A copy of the group may have taken the primary's address, have a later epoch, and descend from this node's data.
 // Two members that inherit their entries get the same ones, but perhaps only after their last handshake.
-bool SourceGuard::is_from_copied_group(const Identity& own, const Identity& other) const {
-  if (other.run == linked_process_) return false;
+bool SourceGuard::rejects_as_copy(const Identity& own, const Source& source) const {
+  if (permit_ == Permit::anyone || !source.identity) return false;
+  const Identity& other = *source.identity;
+  if (other.run == linked_process_ || is_named_source(named_, own.history, other.history)) return false;
   const MemberEntries& expected = own.inherits && other.inherits ? own.entries : linked_entries_;
   return other.lists_none_of(expected) && (own.entries.empty() || other.lists_none_of(own.entries));
 }
@@ -68,7 +70,7 @@ Hold SourceGuard::objection(const Self& self, const Source& source) const {
 
   const Identity& other = *source.identity;
   if (is_named_source(named_, own.history, other.history)) return Hold::none;
-  if (is_from_copied_group(own, other)) return Hold::unrelated;
+  if (rejects_as_copy(own, source)) return Hold::unrelated;
   if (is_reelected(named_, own, other)) return Hold::none;
   if (own.joined && other.name != own.name) return Hold::unrelated;
   // A replica that was moved to another group takes its own replicas along. Another process at its address does not.
@@ -93,7 +95,7 @@ Hold SourceGuard::objection(const Self& self, const Source& source) const {
 // the first seconds of a group, only a stranger at the primary's address has an ID.
 Nanos SourceGuard::wait(const Self& self, const Source& source, Hold hold) const {
   const Identity& own = self.identity;
-  if (own.node || own.joined) return Nanos::max();
+  if (own.node || own.joined || (config_.strict && rejects_as_copy(own, source))) return Nanos::max();
   const bool is_stranger = hold == Hold::unrelated && !own.history.empty() && source.identity && source.identity->group;
   if (!own.group && !is_stranger && hold != Hold::restore) return Nanos(0);
   if (config_.strict || (config_.guard_empty_primary && hold == Hold::unrelated)) return Nanos::max();

@@ -52,6 +52,7 @@ class SourceGuard {
     bool is_new = false;   // the hold has just begun
     bool expired = false;  // the source is accepted, but only because the wait is over
   };
+  bool rejects_as_copy(const Identity& own, const Source& source) const;
   Verdict judge(const Self& self, const Source& source, Instant now);
   // A source without an identity shows its data only in a full sync. It is suspect if that has another replication ID
   // and a lower offset, and the replica holds from the moment that a suspect payload has had no keys.
@@ -60,6 +61,9 @@ class SourceGuard {
   Verdict found_empty(const Self& self, const RunId& payload, Instant now);
   bool was_empty(const RunId& payload) const { return empty_.against == payload; }
   void linked(const Source& source, const RunId& branch, bool gave_up_data);
+  // The source's entries are kept across a restart.
+  const MemberEntries& source_entries() const { return linked_entries_; }
+  void expect_entries(const MemberEntries& entries) { linked_entries_ = entries; }
 
   Hold hold() const { return source_.hold != Hold::none ? source_.hold : empty_.hold; }
   Permit permitted() const { return permit_; }
@@ -72,7 +76,6 @@ class SourceGuard {
     Instant since{};
     Verdict renew(const RunId& source, Hold reason, Nanos wait, Instant now);
   };
-  bool is_from_copied_group(const Identity& own, const Identity& other) const;
   Hold objection(const Self& self, const Source& source) const;
   Nanos wait(const Self& self, const Source& source, Hold hold) const;
 

@@ -173,7 +173,7 @@ void GroupWorld::move_follower_to(Group& drill) {
   kill(follower.host);
 }
 
-// A host of one group takes an address that the other group's DNS name may still have. That group's sentinels may restart.
+// A host of one group takes an address that the other group's DNS name may still have. That group's sentinels, or its hosts, may restart.
 void GroupWorld::share_address_with(Group& drill) {
   const bool drill_takes = chance(0.6);
   Group &from = drill_takes ? main_ : drill, &to = drill_takes ? drill : main_;
@@ -189,6 +189,13 @@ void GroupWorld::share_address_with(Group& drill) {
     sentinel_at(host).crash();
     set_address(host, "");
   }
+  Hosts rebooting = drill_takes && chance(0.25) ? from.nodes : Hosts();
+  std::erase(rebooting, giver);
+  for (const size_t host : rebooting) {
+    node(host).save();
+    kill(host);
+    sentinel_at(host).crash();
+  }
   is_dns_stale ? run_for(between(10, 2000)) : wait_for_dns();
   note("host {} gets the address of host {}", taker, giver);
   set_address(taker, address);
@@ -199,6 +206,7 @@ void GroupWorld::share_address_with(Group& drill) {
   }
   run_for(between(0, 2000));
   start_sentinel(taker, to);
+  for (const size_t host : rebooting) start_host_after(between(1000, 5000), host);
   run_for(shape_.dns_ttl + kUntilPolled);
 }
 

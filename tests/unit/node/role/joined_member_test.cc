@@ -1,4 +1,5 @@
 // What a node of a joined group concludes from its group-members, and from its sentinels' list.
+#include "node/replication/replica_handshake.h"
 #include "tests/unit/node/role/membership_fixture.h"
 
 namespace holdfast::node {
@@ -47,6 +48,7 @@ TEST_F(JoinedMemberTest, ReportsOnlyItsConfiguredEntries) {
 }
 
 TEST_F(JoinedMemberTest, HoldsAgainstACopyOfTheGroupAtThePrimarysAddress) {
+  state_.listed_with.clear();
   restart();
   Identity source = source_at(kSavedOffset).identity.value_or(Identity());
   source.name = "group";
@@ -57,6 +59,41 @@ TEST_F(JoinedMemberTest, HoldsAgainstACopyOfTheGroupAtThePrimarysAddress) {
   EXPECT_TRUE(accepts({source})) << "the primary has restarted with another entry";
   source.entries = {2};
   EXPECT_FALSE(accepts({source}));
+}
+
+TEST_F(JoinedMemberTest, HoldsAgainstACopyAfterARestart) {
+  state_.source_entries = {1};
+  restart();
+  Identity source = source_at(kSavedOffset).identity.value_or(Identity());
+  source.name = "group";
+  source.entries = {2};
+  EXPECT_FALSE(accepts({source}));
+  source.entries = {1};
+  EXPECT_TRUE(accepts({source}));
+  EXPECT_EQ(saved_state().value_or(MemberState()).source_entries, MemberEntries{1});
+}
+
+TEST_F(JoinedMemberTest, IgnoresReplicaofIfItsNewGroupMembersIsNotWhatItHadInherited) {
+  state_.listed_with.clear();
+  state_.inherited_entries = {1};
+  restart();
+  EXPECT_FALSE(env_.linked_to);
+}
+
+TEST_F(JoinedMemberTest, OffersItsVoteToNoCopy) {
+  config_.strict = true;
+  state_.source_entries = {1};
+  restart();
+  const auto is_offered_to = [this](uint32_t entry) {
+    const Identity source{.run = id_of('9'), .group = kGroup, .name = "group", .joined = true, .entries = {entry}};
+    ReplicaHandshake handshake({.greeting = role_.strict().greeting(), .judge = &role_.source_judge()});
+    std::string sent = handshake.start().send;
+    for (const std::string_view reply : {"+PONG", "+OK", "+OK", "+OK"}) sent += handshake.line(reply).send;
+    sent += handshake.line("+MEMBER " + text_of(source)).send;
+    return sent.contains("voter");
+  };
+  EXPECT_FALSE(is_offered_to(2));
+  EXPECT_TRUE(is_offered_to(1));
 }
 
 TEST_F(JoinedMemberTest, InheritsItsSentinelsEntriesIfItHasNone) {
