@@ -30,6 +30,12 @@ def fill(group: Group) -> None:
         assert client.wait(len(group.nodes) - 1, 20_000) == len(group.nodes) - 1
 
 
+def forget(group: Group, leaver: Server) -> None:
+    for sentinel in group.sentinels:
+        with sentinel.client() as client:
+            client.execute_command("SENTINEL", "FORGET", group.name, *leaver.address)
+
+
 def wait_until_all_have_the_keys(nodes: list[Server]) -> None:
     poll(lambda: any(all(node is primary or follows(node, primary) for node in nodes) for primary in nodes), 40,
          "the nodes follow one primary")
@@ -66,9 +72,7 @@ def test_a_former_member_and_its_old_group_leave_each_other_alone(space: Workspa
     fill(group)
     leaver = group.nodes.pop()
     leaver.stop()
-    for sentinel in group.sentinels:
-        with sentinel.client() as client:
-            client.execute_command("SENTINEL", "FORGET", group.name, *leaver.address)
+    forget(group, leaver)
     leaver = space.node(leaver.name, AOF, port=leaver.port)
     with leaver.client() as client:
         poll(client.flushall, 20, "the former member serves")
@@ -80,6 +84,26 @@ def test_a_former_member_and_its_old_group_leave_each_other_alone(space: Workspa
         assert client.sentinel_slaves(name) == []
     assert keys_of(leaver) == 1
     wait_until_all_have_the_keys(group.nodes)
+
+
+@pytest.mark.long
+def test_a_replica_that_missed_a_removal_does_not_bring_the_reused_node_back(space: Workspace) -> None:
+    group = Group(space, node_conf=AOF + "appendfsync always\n", strict=True, replicas=3)
+    fill(group)
+    leaver = group.nodes.pop()
+    group.nodes[2].stop()
+    leaver.stop()
+    forget(group, leaver)
+    leaver = space.node(leaver.name, AOF, port=leaver.port)
+    with leaver.client() as client:
+        poll(client.flushall, 20, "the former member serves")
+    for server in group.sentinels + group.nodes[:2]:
+        server.kill()
+    nodes = [space.node(node.name, port=node.port) for node in group.nodes]
+    for sentinel in group.sentinels:
+        space.sentinel(sentinel.name, port=sentinel.port)
+    wait_until_all_have_the_keys(nodes)
+    assert leaver.info("replication")["role"] == "master"
 
 
 def test_new_sentinels_wait_for_the_last_replica_with_the_data(space: Workspace) -> None:

@@ -142,7 +142,8 @@ bool proves_membership(Step& step, const MonitoredPrimary& p, const Node& node) 
   const MemberInfo& member = *node.info.member;
   const bool has_our_name = member.identity.name == p.name;
   if (replicates_with_group(step, p, node)) return p.group.id || has_our_name;
-  if (p.forgotten.contains(node.address)) return false;
+  const bool has_left_strict_group = p.is_strict() && !node.info.strict && node.info.role == Role::primary;
+  if (p.forgotten.contains(node.address) || has_left_strict_group) return false;
   return has_our_name && !is_supervised_by_others(step, p, member) && !has_parted_from_us(step, p, node);
 }
 
