@@ -46,6 +46,7 @@ void GroupWorld::boot_replaced_host() {
   note("the replaced host {} boots, and lists {}", former, lists_itself ? "only itself" : "the group");
   if (lists_itself) {
     assign_node(former, group);
+    node(former).config().group_members = listed_members(group);  // nothing else tells this node that it has left
     group.sentinels.push_back(former);
   }
   node(former).disk().primary = node(primary_).address;
