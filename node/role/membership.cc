@@ -172,10 +172,9 @@ void Membership::follow(const Endpoint& primary, const Following& how) {
   role_ = Identity::Role::replica;
   catching_up_ = how.catching_up;
   guard_.follow(how.permit);
-  if (!loaded_ && how.permit == Permit::none) {  // a copy may have taken that address while this node was down
-    const bool expects_own = before_.source_entries.empty() && before_.was_listed();
-    guard_.expect_entries(expects_own ? describe().entries : before_.source_entries);
-  }
+  // A copy may have taken that address while this member was down. A follower may never get the order that ends a hold.
+  if (!loaded_ && how.permit == Permit::none && before_.was_listed())
+    guard_.expect_entries(before_.source_entries.empty() ? describe().entries : before_.source_entries);
   seen_.clear();
   announced_.clear();
   state_.replicas.clear();

@@ -58,6 +58,8 @@ bool SourceGuard::rejects_as_copy(const Identity& own, const Source& source) con
   if (permit_ == Permit::anyone || !source.identity) return false;
   const Identity& other = *source.identity;
   if (other.run == linked_process_ || is_named_source(named_, own.history, other.history)) return false;
+  const bool is_follower = other.role == Identity::Role::replica && other.entries.empty();
+  if (is_follower) return !own.entries.empty() && !linked_entries_.empty();  // it does not say whose follower it is
   const MemberEntries& expected = own.inherits && other.inherits ? own.entries : linked_entries_;
   return other.lists_none_of(expected) && (own.entries.empty() || other.lists_none_of(own.entries));
 }
@@ -115,6 +117,7 @@ SourceGuard::Verdict SourceGuard::judge(const Self& self, const Source& source, 
   const Hold hold = objection(self, source);
   if (hold == Hold::none) {
     source_ = {};
+    if (source.identity && linked_entries_.empty()) linked_entries_ = source.identity->entries;  // the sync may fail
     return {};
   }
   const RunId process = source.identity ? source.identity->run : source.node.value_or(RunId());

@@ -73,6 +73,28 @@ TEST_F(JoinedMemberTest, HoldsAgainstACopyAfterARestart) {
   EXPECT_EQ(saved_state().value_or(MemberState()).source_entries, MemberEntries{1});
 }
 
+TEST_F(JoinedMemberTest, HoldsAgainstAFollowerAtThePrimarysAddress) {
+  restart();
+  Identity source = source_at(kSavedOffset).identity.value_or(Identity());
+  source.name = "group";
+  EXPECT_TRUE(accepts({source})) << "a primary of version 0.4.0 has no entries either";
+  source.role = Identity::Role::replica;
+  EXPECT_FALSE(accepts({source}));
+}
+
+TEST_F(JoinedMemberTest, AFollowerAcceptsOtherEntriesAfterARestart) {
+  state_.listed_with.clear();
+  state_.source_entries = {1};
+  restart();
+  Identity source = source_at(kSavedOffset).identity.value_or(Identity());
+  source.name = "group";
+  source.entries = {2};
+  EXPECT_TRUE(accepts({source}));
+  source.run = id_of('8');
+  source.entries = {3};
+  EXPECT_FALSE(accepts({source})) << "the first source counts even before a sync has finished";
+}
+
 TEST_F(JoinedMemberTest, IgnoresReplicaofIfItsNewGroupMembersIsNotWhatItHadInherited) {
   state_.listed_with.clear();
   state_.inherited_entries = {1};
