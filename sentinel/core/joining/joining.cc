@@ -37,6 +37,13 @@ std::optional<Endpoint> outside_supervisor(RollCall& roll_call, const Listing& o
   return std::nullopt;
 }
 
+// Behind NAT, the sentinels must settle on one of the primary's addresses, or each would keep redirecting the replicas.
+bool is_alias_of_primary(const MonitoredPrimary& p, const Probe* probe, Instant now) {
+  if (probe == nullptr) return false;
+  const auto alias = as_named_node(p, *probe->node, now), primary = as_named_node(p, *p.node, now);
+  return alias && primary && !primary->unconfirmed && alias->process == primary->process;
+}
+
 bool follows_probed_node(const MonitoredPrimary& p, Probes& probes) {
   return std::ranges::any_of(p.replicas, [&](const auto& entry) {
     const NodeInfo& info = entry.second->info;
@@ -184,6 +191,7 @@ void Joining::find_primary(Step& step, MonitoredPrimary& p, const Reports& repor
   }
   // A peer's report can be seconds old. Within an epoch, it does not overrule what the nodes themselves show.
   const auto is_outdated = [&](const MemberReport& report) {
+    if (is_alias_of_primary(p, search_.probes().at(*report.primary), step.now)) return false;
     const auto named = std::ranges::find(nodes, *report.primary, &NamedNode::address);
     return node != nullptr && node->address == p.node->address && report.config_epoch == own.config_epoch &&
            (named == nodes.end() || !named->is_primary);
