@@ -33,7 +33,7 @@ std::string_view verdict_of(const MonitoredPrimary& p, const Node& node, const N
                             const GroupRecord& record) {
   if (&node == chosen) return "chosen";
   if (const std::string_view why = why_unreachable(node); !why.empty()) return why;
-  if (!counts(p, node, record)) return "no-voter";
+  if (!counts(p, node, record)) return node.is_follower ? "follower" : "no-voter";
   if (chosen == nullptr || !chosen->info.strict) return "suitable";
   if (node.info.strict->position < chosen->info.strict->position) return "lower-offset";
   return node.info.priority == chosen->info.priority ? "higher-runid" : "lower-priority";
