@@ -49,6 +49,7 @@ void SourceGuard::follow(Permit permit) {
 
 void SourceGuard::name(const RunId& branch) {
   named_ = branch;
+  if (source_.against) named_while_holding_ = source_.against;
   if (permit_ == Permit::anyone) permit_ = Permit::none;
 }
 
@@ -57,7 +58,9 @@ void SourceGuard::name(const RunId& branch) {
 bool SourceGuard::rejects_as_copy(const Identity& own, const Source& source) const {
   if (permit_ == Permit::anyone || !source.identity) return false;
   const Identity& other = *source.identity;
-  if (other.run == linked_process_ || is_named_source(named_, own.history, other.history)) return false;
+  if (other.run == linked_process_) return false;
+  // A copy's history has the named branch too, so the order must be younger than the hold against this process.
+  if (other.run == named_while_holding_ && is_named_source(named_, own.history, other.history)) return false;
   const bool is_follower = other.role == Identity::Role::replica && other.entries.empty();
   if (is_follower) return !own.entries.empty() && !linked_entries_.empty();  // it does not say whose follower it is
   const MemberEntries& expected = own.inherits && other.inherits ? own.entries : linked_entries_;
@@ -71,8 +74,8 @@ Hold SourceGuard::objection(const Self& self, const Source& source) const {
   if (!source.identity) return own.restore_claim && permit_ == Permit::none && !named_ ? Hold::restore : Hold::none;
 
   const Identity& other = *source.identity;
-  if (is_named_source(named_, own.history, other.history)) return Hold::none;
   if (rejects_as_copy(own, source)) return Hold::unrelated;
+  if (is_named_source(named_, own.history, other.history)) return Hold::none;
   if (is_reelected(named_, own, other)) return Hold::none;
   if (own.joined && other.name != own.name) return Hold::unrelated;
   // A replica that was moved to another group takes its own replicas along. Another process at its address does not.

@@ -81,7 +81,8 @@ class SourceGuard {
 
   const ReplicationConfig& config_;
   Permit permit_ = Permit::none;
-  std::optional<RunId> named_;  // a branch
+  std::optional<RunId> named_;                // a branch
+  std::optional<RunId> named_while_holding_;  // against this process
   std::optional<RunId> node_;
   std::optional<RunId> linked_process_;  // the last source
   MemberEntries linked_entries_;         // its group-members, unless the node was told to follow another address since

@@ -102,14 +102,13 @@ void GroupEntries::recognize_heirs(MonitoredPrimary& p, const ListedNodes& nodes
   const bool is_new_list =
       joined.entries.empty() &&
       std::cmp_greater_equal(std::ranges::count_if(nodes, has_other_entries), majority_of(joined.size));
-  // A host that has given its address to a copy has taken its sentinel along.
-  const bool misses_only_nodes = joined.has_all_sentinels && !joined.has_all_nodes;
   std::set<RunId> heirs;
   for (const ListedNode& listed : nodes) {
     if (!has_other_entries(listed)) continue;
     const MemberInfo& member = *listed.member;
     const Identity& identity = member.identity;
-    const bool is_latecomer = misses_only_nodes && has_nothing_newer(p, member);
+    // A node reports its former members only if it is still at the address that it had among them.
+    const bool is_latecomer = !member.members.empty() && has_nothing_newer(p, member);
     const bool is_ours = is_new_list || is_latecomer || is_beside_member(p, *listed.node);
     if (!joined.heirs.contains(identity.run) && (!is_ours || has_role_and_sentinels(member))) continue;
     heirs.insert(identity.run);

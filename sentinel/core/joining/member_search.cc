@@ -194,7 +194,8 @@ void MemberSearch::review_nodes(Step& step, MonitoredPrimary& p, const Reports& 
       continue;
     }
     const RunId& process = member->identity.run;
-    const bool keeps_place = has_vacancy && member_processes_.contains(process) && !foreign.contains(address);
+    const bool keeps_place = has_vacancy && member_processes_.contains(process) && !foreign.contains(address) &&
+                             !replica->belongs_to_other_group;
     if (keeps_place || joined.listed_nodes.contains(address)) members.insert(process);
     replica->is_follower = !members.contains(process);
   }

@@ -403,7 +403,9 @@ bool MonitoredPrimary::lists_other_members(const NodeInfo& info) const {
   const MemberEntries& ours = identity.inherits ? joined->sentinel_entries : joined->entries;
   if (!identity.lists_none_of(ours) || joined->heirs.contains(identity.run)) return false;
   // A follower may have any entries. The replicas of another group hold if our primary has taken their primary's address.
-  return !follows_group(info) || identity.holding;
+  if (!follows_group(info) || identity.holding) return true;
+  const Node* source = node_at(info.primary);  // it may be that group's too, at an address that is still listed
+  return source != nullptr ? source->belongs_to_other_group : joined->listed_nodes.contains(info.primary);
 }
 
 // A node with a joined group's name and another ID is not a member until it has been told to adopt the group's ID.

@@ -82,6 +82,18 @@ TEST_F(JoinedMemberTest, HoldsAgainstAFollowerAtThePrimarysAddress) {
   EXPECT_FALSE(accepts({source}));
 }
 
+TEST_F(JoinedMemberTest, OnlyALaterOrderEndsAHoldAgainstOtherEntries) {
+  restart();
+  Identity source = source_at(kSavedOffset).identity.value_or(Identity());
+  source.name = "group";
+  source.entries = {2};
+  source.history.add({.id = id_of('7'), .from = kSavedOffset});
+  ASSERT_EQ(order_group(kGroup, 4, id_of('7')), "OK");
+  EXPECT_FALSE(accepts({source}));
+  ASSERT_EQ(order_group(kGroup, 4, id_of('7')), "OK");
+  EXPECT_TRUE(accepts({source}));
+}
+
 TEST_F(JoinedMemberTest, AFollowerAcceptsOtherEntriesAfterARestart) {
   state_.listed_with.clear();
   state_.source_entries = {1};
