@@ -233,7 +233,7 @@ Result<> Membership::obey(const GroupOrder& order) {
   is_told_to_abstain_ = order.members.empty();
   state_.listed_with = order.members.empty() ? "" : members_line(env_.config);
   if (!order.entries.empty()) state_.inherited_entries = order.entries;
-  if (is_told_to_abstain_ || !inherits_entries()) state_.inherited_entries.clear();
+  if (!inherits_entries()) state_.inherited_entries.clear();
   return {};
 }
 

@@ -139,6 +139,7 @@ TEST_F(JoinedMemberTest, InheritsItsSentinelsEntriesIfItHasNone) {
   list("10.0.0.1:6379");
   EXPECT_EQ(role_.identity().entries, MemberEntries{1}) << "a sentinel of version 0.4.0 sends none";
   list("10.0.0.1:6379 2/3");
+  list("-");  // a sentinel with older DNS answers takes it for a follower
   EXPECT_EQ(saved_state().value_or(MemberState()).inherited_entries, (MemberEntries{2, 3}));
 
   Identity source = source_at(kSavedOffset).identity.value_or(Identity());
