@@ -27,6 +27,15 @@ std::optional<uint32_t> parse_count(const std::string& text) {
   return static_cast<uint32_t>(*value);
 }
 
+// Sets a timeout whose default depends on other settings. Returns false if the value is invalid.
+bool set_timeout(std::optional<Millis>& timeout, const std::string& value) {
+  const bool usual = iequals(value, "default");
+  const auto period = parse_int64(value);
+  if (!usual && (!period || *period < 0 || *period > kMaxMillis)) return false;
+  timeout = usual ? std::nullopt : std::optional(Millis(*period));
+  return true;
+}
+
 // Applies one option. Returns false if the value is invalid.
 bool apply_option(Settings& settings, const std::string& option, const std::string& value) {
   if (option == "down-after-milliseconds") {
@@ -45,13 +54,9 @@ bool apply_option(Settings& settings, const std::string& option, const std::stri
     settings.reboot_down_after = Millis(*period);
     return true;
   }
-  if (option == "newest-data-timeout") {
-    const bool usual = iequals(value, "default");
-    const auto period = parse_int64(value);
-    if (!usual && (!period || *period < 0 || *period > kMaxMillis)) return false;
-    settings.newest_data_timeout = usual ? std::nullopt : std::optional(Millis(*period));
-    return true;
-  }
+  if (option == "newest-data-timeout") return set_timeout(settings.newest_data_timeout, value);
+  if (option == "busy-timeout") return set_timeout(settings.busy_timeout, value);
+  if (option == "sick-timeout") return set_timeout(settings.sick_timeout, value);
   if (option == "parallel-syncs" || option == "quorum") {
     const auto count = parse_count(value);
     if (count) (option == "quorum" ? settings.quorum : settings.parallel_syncs) = *count;
@@ -82,6 +87,8 @@ constexpr std::string_view kOptions[] = {"down-after-milliseconds",
                                          "master-reboot-down-after-period",
                                          "primary-reboot-down-after-period",  // Valkey's name of it
                                          "newest-data-timeout",
+                                         "busy-timeout",
+                                         "sick-timeout",
                                          "fast-down"};
 
 void apply_rename(Settings& settings, const std::string& from, const std::string& to) {

@@ -22,7 +22,7 @@ struct CandidateVerdict {
 };
 
 // Of a failover that this sentinel led; see FailoverRecord.
-inline constexpr std::string_view kFailoverTriggers[] = {"crash", "emptied", "forced", "coordinated"};
+inline constexpr std::string_view kFailoverTriggers[] = {"crash", "emptied", "forced", "coordinated", "sick"};
 inline constexpr std::string_view kFailoverResults[] = {
     "success", "timeout", "not_elected", "no_good_replica", "replica_timeout", "not_coordinated", "superseded"};
 
@@ -36,8 +36,9 @@ struct FailoverRecord {
   Epoch epoch;
   bool leader = true;  // this sentinel led it; else it took over the outcome, and knows no more than that
   // crash, emptied (it came back without its data), forced (an operator's order), coordinated (with the old primary's
-  // help), unknown
+  // help), sick (its writes were slow), unknown
   std::string trigger;
+  std::string reason{};  // of a sick primary: what its writes waited for
   // "": still in progress; success, timeout, not_elected, no_good_replica, replica_timeout, not_coordinated, superseded
   std::string result;
   unsigned attempts = 1;  // campaigns in a row that won no votes count as one record

@@ -1,6 +1,7 @@
 // Plain types that all parts of the sentinel share: epochs, settings, timings, and the state that survives a restart.
 #pragma once
 
+#include <algorithm>
 #include <compare>
 #include <cstdint>
 #include <map>
@@ -44,9 +45,15 @@ struct Settings {
   // newest-data-timeout: how long a replica that lacks data is not promoted while a node with newer data is away; 0: at
   // once, whatever it lacks. Nothing: 2 x failover-timeout.
   std::optional<Millis> newest_data_timeout;
+  // busy-timeout: how long a primary may run one client's command before it counts as down. 0 turns this off.
+  std::optional<Millis> busy_timeout;
+  // sick-timeout: how long a primary's writes may be slow before it hands over. 0 turns this off.
+  std::optional<Millis> sick_timeout;
   bool operator==(const Settings&) const = default;  // renames by identity
 
   Millis waits_for_data() const { return newest_data_timeout.value_or(2 * failover_timeout); }
+  Millis busy_limit() const { return busy_timeout.value_or(std::max(Millis(15000), down_after)); }
+  Millis sick_limit() const { return sick_timeout.value_or(std::max(Millis(3000), down_after)); }
 };
 
 // What an operator sets for the sentinel as a whole (sentinel.conf, SENTINEL CONFIG SET).
@@ -92,6 +99,7 @@ struct FailoverOrder {
   std::optional<Endpoint> target;  // nothing: the best replica
   bool coordinated = false;        // the primary hands over without losing a write, or nothing changes
   bool accepts_loss = false;       // strict mode: promote the target, though newer data may be somewhere
+  bool for_sickness = false;       // not an operator's: the sentinel itself replaces a sick primary
 };
 
 // What must survive a restart: passed to the driver in Actions::persist_first, written and read by sentinel/state.

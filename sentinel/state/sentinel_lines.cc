@@ -179,10 +179,11 @@ Problem read_reboot_period(PersistentPrimary& primary, const LineWords& words) {
   return std::nullopt;
 }
 
-Problem read_data_timeout(PersistentPrimary& primary, const LineWords& words) {
+template <std::optional<Millis> Settings::* field>
+Problem read_timeout(PersistentPrimary& primary, const LineWords& words) {
   const auto value = parse_number(words[2]);
   if (!value || *value < 0 || *value > kMaxMillis) return "negative time parameter.";
-  primary.settings.newest_data_timeout = Millis(*value);
+  primary.settings.*field = Millis(*value);
   return std::nullopt;
 }
 
@@ -223,7 +224,9 @@ const std::map<std::string, PrimaryRow, std::less<>>& primary_rows() {
         }}},
       {"master-reboot-down-after-period", {2, 2, read_reboot_period}},
       {"primary-reboot-down-after-period", {2, 2, read_reboot_period}},  // Valkey's name of it
-      {"newest-data-timeout", {2, 2, read_data_timeout}},
+      {"newest-data-timeout", {2, 2, read_timeout<&Settings::newest_data_timeout>}},
+      {"busy-timeout", {2, 2, read_timeout<&Settings::busy_timeout>}},
+      {"sick-timeout", {2, 2, read_timeout<&Settings::sick_timeout>}},
       {"fast-down",
        {2, 2,
         [](PersistentPrimary& p, const LineWords& w) {
@@ -351,6 +354,9 @@ void write_primary(std::vector<StateLine>& lines, const PersistentPrimary& prima
   const auto add_text = [&](const char* option, const std::string& value) {
     if (!value.empty()) add(option, {value});
   };
+  const auto add_timeout = [&](const char* option, std::optional<Millis> value) {
+    if (value) add(option, {text_of(static_cast<uint64_t>(value->count()))});
+  };
   const Settings usual;
   const Settings& settings = primary.settings;
   const std::string quorum = settings.quorum_is_majority ? kMajority : text_of(settings.quorum);
@@ -363,10 +369,10 @@ void write_primary(std::vector<StateLine>& lines, const PersistentPrimary& prima
   add_text("auth-pass", settings.auth_pass);
   add_text("auth-user", settings.auth_user);
   add_period("master-reboot-down-after-period", settings.reboot_down_after, usual.reboot_down_after);
-  // Real sentinels refuse these lines, so they are written only where they are set.
-  if (settings.newest_data_timeout) {
-    add("newest-data-timeout", {text_of(static_cast<uint64_t>(settings.newest_data_timeout->count()))});
-  }
+  // Redis and older versions refuse these lines, so they are written only where they are set.
+  add_timeout("newest-data-timeout", settings.newest_data_timeout);
+  add_timeout("busy-timeout", settings.busy_timeout);
+  add_timeout("sick-timeout", settings.sick_timeout);
   if (settings.fast_down) add("fast-down", {"yes"});
   add("config-epoch", {text_of(primary.config_epoch.value)});
   add("leader-epoch", {text_of(primary.leader_epoch.value)});

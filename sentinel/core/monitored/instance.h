@@ -13,6 +13,7 @@
 #include "sentinel/core/rules/election.h"
 #include "sentinel/core/rules/info_parser.h"
 #include "sentinel/model/host_names.h"
+#include "sentinel/model/sickness.h"
 
 namespace holdfast::sentinel {
 
@@ -61,6 +62,7 @@ struct Node {
   Instant s_down_since;
   Instant down_from;            // when it counts as down if nothing changes
   bool refuses_writes = false;  // it answers PING with -MISCONF: its disk fails
+  std::optional<Sickness> sick;
 
   NodeInfo info;
   std::optional<Instant> info_at;  // the last INFO received
