@@ -1,6 +1,7 @@
 #include "common/access/selector.h"
 
 #include <algorithm>
+#include <set>
 
 #include "common/access/absent_commands.h"
 #include "common/access/later_commands.h"
@@ -279,6 +280,21 @@ std::string Selector::channels_text() const {
   if (all_channels_) return "&*";
   std::string text;
   for (const std::string& pattern : channels_) append(text, "&" + pattern);
+  return text;
+}
+
+std::string Selector::canonical_form() const {
+  std::string text(catalog_ == nullptr ? 0 : catalog_->id_count(), '-');
+  for (size_t id = 0; id < text.size(); ++id) {
+    if (allowed_.commands.has(static_cast<int>(id))) text[id] = '+';
+  }
+  std::set<std::string> words{databases_text()};
+  for (const auto& [id, arguments] : allowed_.first_arguments) {
+    for (const std::string& argument : arguments) words.insert(fmt::format("{}|{}", id, argument));
+  }
+  const std::string patterns = keys_text() + ' ' + channels_text();
+  for (const std::string_view pattern : split(patterns, ' ')) words.emplace(pattern);
+  for (const std::string& word : words) append(text, word);
   return text;
 }
 

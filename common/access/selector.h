@@ -48,6 +48,8 @@ class Selector {
   std::string channels_text() const;                                // "&news:*"
   std::string databases_text() const { return databases_.text(); }  // "db=0,1"; "" for all
   std::string text() const;                                         // all permissions, as ACL LIST shows them
+  // Returns a text that depends on the resulting permissions, but not on the order or the spelling of the rules.
+  std::string canonical_form() const;
   // Returns the rules about commands that this server lacks and later versions have; they allow nothing.
   std::vector<std::string> later_rules() const;
   bool operator==(const Selector&) const = default;

@@ -127,6 +127,10 @@ Result<> Users::set(std::string_view name, std::span<const std::string_view> rul
   if (existing == default_ && has_file_passwords() && (changed.nopass() || !changed.passwords().empty())) {
     return fail("ERR {}", kPasswordsAreInFile);
   }
+  if (existing != default_) {
+    if (existing != nullptr) others_digest_.remove(*existing);
+    others_digest_.add(changed);
+  }
   if (existing != nullptr) {
     *existing = std::move(changed);
   } else {
@@ -140,6 +144,7 @@ bool Users::remove(std::string_view name) {
   const auto found = users_.find(name);
   if (found == users_.end() || found->second == default_) return false;
   if (changed_) changed_(name);
+  others_digest_.remove(*found->second);
   users_.erase(found);
   return true;
 }
@@ -153,6 +158,8 @@ Result<> Users::load_lines(std::span<const Words> lines) {
     if (line[0] == kDefaultUser) {
       *default_ = std::move(user);
     } else {
+      if (const auto replaced = find(line[0])) others_digest_.remove(*replaced);
+      others_digest_.add(user);
       users_[line[0]] = std::make_shared<User>(std::move(user));
     }
   }
@@ -195,6 +202,7 @@ Result<> Users::load_text(std::string_view text, const std::string& path) {
     return fail("{}WARNING: ACL errors detected, no change to the previously active ACL rules was performed", errors);
   }
   std::erase_if(users_, [&](const auto& one) { return !loaded.contains(one.first); });
+  others_digest_ = {};
   for (auto& [name, user] : loaded) {
     auto& place = users_[name];
     if (place == default_) {
@@ -202,6 +210,7 @@ Result<> Users::load_text(std::string_view text, const std::string& path) {
     } else if (place == nullptr || place->text() != user.text()) {
       place = std::make_shared<User>(std::move(user));
     }
+    if (place != default_) others_digest_.add(*place);
   }
   return {};
 }
@@ -214,6 +223,12 @@ std::set<std::string> Users::later_rules() const {
     }
   }
   return found;
+}
+
+UsersDigest Users::digest() const {
+  UsersDigest all = others_digest_;
+  all.add(*default_);
+  return all;
 }
 
 std::string Users::text() const {

@@ -13,6 +13,7 @@
 #include <vector>
 
 #include "common/access/user.h"
+#include "common/access/users_digest.h"
 
 namespace holdfast::access {
 
@@ -65,6 +66,8 @@ class Users {
   std::set<std::string> later_rules() const;
   // Returns all users in the format of an ACL file.
   std::string text() const;
+  // Takes the same time however many users there are.
+  UsersDigest digest() const;
 
  private:
   User fresh(std::string_view name) const;
@@ -75,6 +78,7 @@ class Users {
   bool all_channels_ = false;
   std::shared_ptr<User> default_;
   Table users_;
+  UsersDigest others_digest_;  // of all users but the default one
   std::vector<std::string> file_hashes_;
   std::function<void(std::string_view)> changed_;
 };

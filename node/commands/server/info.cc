@@ -76,6 +76,22 @@ void InfoWriter::human(std::string_view name, uint64_t value) {
 
 double ratio(uint64_t a, uint64_t b) { return b == 0 ? 0 : static_cast<double>(a) / static_cast<double>(b); }
 
+// Sentinels compare these between the nodes of a group. Their ACL allows neither CONFIG GET nor ACL LIST.
+void compared_settings(InfoWriter& out, Node& node) {
+  static constexpr std::array<std::string_view, 4> kOptions = {"appendfsync", "save", "databases",
+                                                               "notify-keyspace-events"};
+  for (auto& [name, value] : node.config_control().get(kOptions)) {
+    std::ranges::replace(name, '-', '_');
+    out.field("config_" + name, value);
+  }
+  const access::Users& users = node.server().users;
+  const access::UsersDigest digest = users.digest();
+  out.field("acl_users", users.table().size());
+  // The prefix keeps clients from parsing a digest as a number.
+  out.field("acl_names_digest", fmt::format("x{:016x}", digest.names));
+  out.field("acl_rules_digest", fmt::format("x{:016x}", digest.rules));
+}
+
 void server_section(InfoWriter& out, Node& node, const ProcessFacts& facts) {
   out.heading("Server");
   out.field("redis_version", reported_version());
@@ -108,6 +124,7 @@ void server_section(InfoWriter& out, Node& node, const ProcessFacts& facts) {
   if (facts.shutdown_in) out.field("shutdown_in_milliseconds", facts.shutdown_in->count());
   out.field("holdfast_version", holdfast_version());
   out.field("holdfast_commit", build_commit());
+  compared_settings(out, node);
 }
 
 void clients_section(InfoWriter& out, Node& node) {

@@ -95,6 +95,10 @@ struct Node {
   // Replica only. It has become a primary without us while ours was down: an operator's order, or clients write there.
   bool promoted_by_hand = false;
 
+  // Settings in which a replica differs from the primary: since when, and those that have lasted long enough for a warning.
+  std::map<std::string, Instant> differs_since;
+  std::vector<SettingDifference> differences;
+
   WrittenBy<RoleChange, FailoverWriter> role_change;
 
   // Returns whether the node can be made a replica now. It must not while its disk fails: redis-server exits when a write

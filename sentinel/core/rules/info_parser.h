@@ -14,6 +14,7 @@
 #include "common/quorum/group_record.h"
 #include "common/quorum/identity.h"
 #include "common/time/clock.h"
+#include "sentinel/core/rules/node_settings.h"
 
 namespace holdfast::sentinel {
 
@@ -98,6 +99,7 @@ struct NodeInfo {
   uint64_t final_strict_epoch = 0;      // an operator switched strict mode off at this primary in that epoch
   // Writes since the last save (rdb_changes_since_last_save), and when that was: they show whether data was written.
   std::optional<uint64_t> changes, last_save;
+  NodeSettings settings;
 
   bool has_whole_history() const { return member && !member->identity.history.empty(); }
   // A replica whose full sync has failed reports no offset of its stream any more, but still that of its data.

@@ -1,0 +1,87 @@
+#include "sentinel/core/rules/node_settings.h"
+
+#include <algorithm>
+#include <set>
+#include <utility>
+
+#include "common/base/text.h"
+
+namespace holdfast::sentinel {
+
+namespace {
+
+using SettingMember = std::optional<std::string> NodeSettings::*;
+
+constexpr std::pair<std::string_view, SettingMember> kSettingFields[] = {
+    {"maxmemory", &NodeSettings::maxmemory},
+    {"maxmemory_policy", &NodeSettings::maxmemory_policy},
+    {"config_appendfsync", &NodeSettings::appendfsync},
+    {"config_save", &NodeSettings::save},
+    {"config_databases", &NodeSettings::databases},
+    {"config_notify_keyspace_events", &NodeSettings::keyspace_events},
+    {"acl_users", &NodeSettings::user_count},
+    {"acl_names_digest", &NodeSettings::names_digest},
+    {"acl_rules_digest", &NodeSettings::rules_digest},
+    {"holdfast_version", &NodeSettings::version},
+};
+
+// The values end up in the server log, so they must be short and printable.
+bool is_plausible_setting(std::string_view value) {
+  constexpr size_t kLongest = 256;
+  return value.size() <= kLongest && std::ranges::all_of(value, [](char c) { return c >= ' ' && c <= '~'; });
+}
+
+// `maxmemory 75%` gives slightly different limits on machines of the same type, so 5 % are tolerated.
+bool are_similar_limits(std::string_view a, std::string_view b) {
+  const auto [low, high] = std::minmax({parse_uint64(a).value_or(0), parse_uint64(b).value_or(0)});
+  return high - low <= high / 20;
+}
+
+std::set<std::pair<std::string_view, std::string_view>> save_points_of(std::string_view value) {
+  std::set<std::pair<std::string_view, std::string_view>> points;
+  const auto words = split(value, ' ');
+  for (size_t i = 0; i + 1 < words.size(); i += 2) points.emplace(words[i], words[i + 1]);
+  return points;
+}
+
+bool are_same_save_points(std::string_view a, std::string_view b) { return save_points_of(a) == save_points_of(b); }
+
+}  // namespace
+
+void parse_setting(NodeSettings& settings, std::string_view key, std::string_view value) {
+  if (key == "aof_enabled") settings.appendonly = value == "0" ? "no" : "yes";
+  for (const auto& [field, member] : kSettingFields) {
+    if (key == field && is_plausible_setting(value)) settings.*member = value;
+  }
+}
+
+std::vector<SettingDifference> differences_between(const NodeSettings& replica, const NodeSettings& primary) {
+  using Equivalence = bool (*)(std::string_view, std::string_view);
+  std::vector<SettingDifference> found;
+  const auto differs = [&](SettingMember member) {
+    return replica.*member && primary.*member && replica.*member != primary.*member;
+  };
+  const auto compare = [&](const char* name, SettingMember member, Equivalence equivalent = nullptr) {
+    if (!differs(member)) return;
+    SettingDifference difference{name, (replica.*member).value_or(""), (primary.*member).value_or("")};
+    if (equivalent != nullptr && equivalent(difference.value, difference.primary_value)) return;
+    found.push_back(std::move(difference));
+  };
+  if (differs(&NodeSettings::names_digest)) {
+    found.push_back({"acl-users", replica.user_count.value_or(""), primary.user_count.value_or("")});
+  }
+  // Another version has other commands, and therefore another digest for the same rules.
+  if (differs(&NodeSettings::rules_digest) && replica.version == primary.version) {
+    found.push_back({"acl-rules", "", ""});
+  }
+  compare("maxmemory", &NodeSettings::maxmemory, are_similar_limits);
+  compare("maxmemory-policy", &NodeSettings::maxmemory_policy);
+  compare("appendonly", &NodeSettings::appendonly);
+  if (primary.appendonly == "yes") compare("appendfsync", &NodeSettings::appendfsync);
+  compare("save", &NodeSettings::save, are_same_save_points);
+  compare("databases", &NodeSettings::databases);
+  compare("notify-keyspace-events", &NodeSettings::keyspace_events);
+  return found;
+}
+
+}  // namespace holdfast::sentinel

@@ -1,0 +1,28 @@
+// The settings that should be the same on a primary and its successor, as INFO reports them. Pure.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "sentinel/model/setting_difference.h"
+
+namespace holdfast::sentinel {
+
+// A member is empty if the node does not report it. Redis, Valkey and Holdfast 0.4 report only the first three.
+struct NodeSettings {
+  std::optional<std::string> maxmemory, maxmemory_policy, appendonly;
+  std::optional<std::string> appendfsync, save, databases, keyspace_events;
+  std::optional<std::string> user_count, names_digest, rules_digest;
+  std::optional<std::string> version;
+};
+
+// Takes one line of INFO. Ignores other fields, and values that no node would report.
+void parse_setting(NodeSettings& settings, std::string_view key, std::string_view value);
+
+// Compares the settings that both nodes report.
+std::vector<SettingDifference> differences_between(const NodeSettings& replica, const NodeSettings& primary);
+
+}  // namespace holdfast::sentinel
