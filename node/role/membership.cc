@@ -478,8 +478,8 @@ std::string Membership::info() const {
     if (has_other_name && sentinel.name != state_.name) continue;
     if (env_.links.silence_of(connection).value_or(Nanos(0)) >= WatchingSentinels::kSilence) continue;
     has_other_name |= sentinel.name != state_.name;
-    watchers += fmt::format("{}{};{}", watchers.empty() ? "" : ",", escape_word(sentinel.id.view()),
-                            escape_word(sentinel.name));
+    watchers += fmt::format("{}{};{};{}", watchers.empty() ? "" : ",", escape_word(sentinel.id.view()),
+                            escape_word(sentinel.name), escape_word(address_list(std::vector{sentinel.address})));
   }
   text += fmt::format("group_sentinels:{}\r\n", watchers);
   if (role_ != Identity::Role::unconfirmed) return text;

@@ -93,14 +93,15 @@ void parse_strict_field(StrictInfo& info, std::string_view key, std::string_view
   }
 }
 
-// "<sentinel ID>;<name>,...", with both words escaped
+// "<sentinel ID>;<name>[;<address>],...", with all words escaped
 std::vector<MemberInfo::Watcher> parse_watchers(std::string_view value) {
   std::vector<MemberInfo::Watcher> watchers;
   for (const std::string_view watcher : split(value, ',')) {
     const auto words = split(watcher, ';');
-    if (words.size() != 2) continue;
+    if (words.size() < 2) continue;
     const auto id = parse_sentinel_id(unescape_word(words[0]).value_or(""));
-    if (id) watchers.push_back({*id, unescape_word(words[1]).value_or("")});
+    const auto address = parse_addresses(words.size() > 2 ? unescape_word(words[2]).value_or("") : "");
+    if (id) watchers.push_back({*id, unescape_word(words[1]).value_or(""), address.empty() ? Endpoint() : address[0]});
   }
   return watchers;
 }

@@ -53,6 +53,7 @@ struct MemberInfo {
   struct Watcher {
     RunId id;
     std::string name;  // under which that sentinel monitors the node
+    Endpoint address{};
   };
 
   State state = State::unknown;

@@ -173,7 +173,9 @@ class GroupWorld final : public NodeWorld {
   void remove_clone(size_t clone);
   void clone_replica();
   void start_clone_in_outage();
+  Group& copy_volumes();
   Group& start_drill();
+  void start_drill_beside_member();
   void copy_all_volumes();
   void link_drill();
   void move_follower_to(Group& drill);

@@ -193,7 +193,7 @@ TEST_F(MembershipTest, APrimaryTakesAnotherNameOnlyOnceItsOwnHasFallenSilent) {
     EXPECT_EQ(saved.members.empty(), !under_both_names);
   }
   role_.connection_closed(1);
-  EXPECT_THAT(role_.info(), HasSubstr("group_sentinels:" + id_of('4').str() + ";jobs\r\n"));
+  EXPECT_THAT(role_.info(), HasSubstr("group_sentinels:" + id_of('4').str() + ";jobs;10.0.0.6:26379\r\n"));
 }
 
 TEST_F(MembershipTest, APrimaryThatSavedEverythingResumesAtOnce) {
