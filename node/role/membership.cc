@@ -172,9 +172,11 @@ void Membership::follow(const Endpoint& primary, const Following& how) {
   role_ = Identity::Role::replica;
   catching_up_ = how.catching_up;
   guard_.follow(how.permit);
-  // A copy may have taken that address while this member was down. A follower may never get the order that ends a hold.
-  if (!loaded_ && how.permit == Permit::none && before_.was_listed())
-    guard_.expect_entries(before_.source_entries.empty() ? describe().entries : before_.source_entries);
+  // A copy may have taken that address while this node was down.
+  if (!loaded_ && how.permit == Permit::none) {
+    const bool expects_own = before_.source_entries.empty() && before_.was_listed();
+    guard_.expect_entries(expects_own ? describe().entries : before_.source_entries);
+  }
   seen_.clear();
   announced_.clear();
   state_.replicas.clear();
@@ -194,6 +196,10 @@ bool Membership::lists_other_members() const {
   if (!joined()) return false;
   if (state_.listed_with.empty()) return describe().lists_none_of(state_.inherited_entries);
   return state_.listed_with != members_line(env_.config);
+}
+
+bool Membership::is_unlisted() const {
+  return state_.members.empty() && !state_.was_listed() && !guard_.source_entries().empty();
 }
 
 Result<> Membership::check_group(const std::optional<RunId>& group) const {
@@ -389,9 +395,10 @@ bool Membership::report(const SourceGuard::Verdict& verdict) {
     const std::string limit =
         wait == Nanos::max() ? ""
                              : fmt::format(", for {} ms at most", std::chrono::duration_cast<Millis>(wait).count());
-    const std::string_view advice = cluster_node_        ? "To sync anyway, send it CLUSTER REPLICATE."
-                                    : env_.config.strict ? "In strict mode, only the sentinels can decide."
-                                                         : "To sync anyway, send it REPLICAOF.";
+    const std::string_view advice = cluster_node_ ? "To sync anyway, send it CLUSTER REPLICATE."
+                                    : env_.config.strict && !is_unlisted()
+                                        ? "In strict mode, only the sentinels can decide."
+                                        : "To sync anyway, send it REPLICAOF.";
     env_.warning("This replica keeps its data and does not sync, because {}. It waits for a failover{}. {}",
                  hold_cause(verdict.hold), limit, advice);
   }

@@ -62,6 +62,8 @@ class Membership final : public SourceJudge {
   }
   // Returns whether group-members has changed since this node was last a member, as on a copy or a reused host.
   bool lists_other_members() const;
+  // Returns whether this replica has followed a joined group without its sentinels listing it as a member.
+  bool is_unlisted() const;
   Result<> obey(const GroupOrder& order);
   Result<> check_group(const std::optional<RunId>& group) const;  // fails for an order that is meant for another group
   void leave_group();

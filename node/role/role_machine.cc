@@ -201,6 +201,8 @@ Result<std::string> RoleMachine::follow(RoleCause cause, const Endpoint& primary
         "performed.");
     return "OK Already connected to specified master";
   }
+  // No acknowledged write depends on a follower's promises, and the sentinels may have lost track of it.
+  if (strict_.has_record() && membership_.is_unlisted() && !env_.links.link().loading) strict_.forget_epochs();
   const Permit permitted = guard.permitted();
   if (auto done = transition({RoleState::replica, cause, primary}); !done) return std::unexpected(done.error());
   guard.expect_node(node);

@@ -100,7 +100,7 @@ Hold SourceGuard::objection(const Self& self, const Source& source) const {
 // the first seconds of a group, only a stranger at the primary's address has an ID.
 Nanos SourceGuard::wait(const Self& self, const Source& source, Hold hold) const {
   const Identity& own = self.identity;
-  if (own.node || own.joined || (config_.strict && rejects_as_copy(own, source))) return Nanos::max();
+  if (own.node || own.joined || rejects_as_copy(own, source)) return Nanos::max();
   const bool is_stranger = hold == Hold::unrelated && !own.history.empty() && source.identity && source.identity->group;
   if (!own.group && !is_stranger && hold != Hold::restore) return Nanos(0);
   if (config_.strict || (config_.guard_empty_primary && hold == Hold::unrelated)) return Nanos::max();

@@ -10,7 +10,7 @@ import threading
 import pytest
 import redis
 
-from harness import Workspace, poll
+from harness import Workspace, free_port, poll
 from hosts import Namespace, available
 from joined_group import NAME, JoinedGroup, Member
 
@@ -69,6 +69,37 @@ def test_copied_volumes_form_a_separate_group(space: Workspace, strict: bool) ->
     staging.assert_has(KEYS + ["staging"])
     production.assert_has(KEYS + ["production"])
     assert production.wait_primary().replication()["connected_slaves"] == 1
+
+
+@each_mode
+def test_a_restarted_follower_keeps_its_data_from_a_copy_until_it_gets_replicaof(space: Workspace, strict: bool) -> None:
+    production = JoinedGroup(space, strict=strict, down_after_ms=5000)
+    primary = production.start()
+    follower = Member(JoinedGroup(space, regenerate=False, label="follower"), 0, free_port(), free_port())
+    (follower.volume / "node.conf").write_text(
+        production.conf("node").replace(group_lines(production), f"replicaof 127.0.0.1 {primary.node.port}\n"))
+    follower.start(["node"])
+    production.write(primary, KEYS)
+    poll(lambda: follower.node.info("keyspace"), 20, "the follower has the keys")
+    follower.node.stop()
+    for member in production.members:
+        member.sentinel.stop()
+    for member in production.members:
+        member.node.stop()
+
+    # With a host name in place of the address, the same volumes have other entries, as a copy does.
+    production.regenerate = False
+    for member, role in itertools.product(production.members, ("node", "sentinel")):
+        edit(member, role, r"^group-.*\n", more=group_lines(production).replace("127.0.0.1", "localhost"))
+    with production.start().node.client() as client:
+        client.flushall()
+    production.assert_has([])
+    follower.start(["node"])
+    follower.node.wait_log("keeps its data and does not sync.* a failover. To sync anyway, send it REPLICAOF")
+    assert follower.node.info("keyspace")["db0"]["keys"] == len(KEYS)
+    with follower.node.client() as client:
+        client.execute_command("REPLICAOF", *production.wait_primary().node.address)
+    poll(lambda: follower.replication()["master_link_status"] == "up" and not follower.node.info("keyspace"), 20, "the follower syncs")
 
 
 class SentinelListedGroup(JoinedGroup):

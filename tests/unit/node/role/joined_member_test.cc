@@ -94,9 +94,23 @@ TEST_F(JoinedMemberTest, OnlyALaterOrderEndsAHoldAgainstOtherEntries) {
   EXPECT_TRUE(accepts({source}));
 }
 
-TEST_F(JoinedMemberTest, AFollowerAcceptsOtherEntriesAfterARestart) {
+TEST_F(JoinedMemberTest, ARestartedFollowerHoldsAgainstACopyUntilItGetsReplicaof) {
+  config_.group_name.clear();
   state_.listed_with.clear();
+  state_.members.clear();
   state_.source_entries = {1};
+  restart();
+  Identity source = source_at(kSavedOffset).identity.value_or(Identity());
+  source.entries = {2};
+  EXPECT_FALSE(accepts({source}));
+  env_.run_for(2 * SourceGuard::kSupervisedWait);
+  EXPECT_FALSE(accepts({source}));
+  ASSERT_TRUE(role_.replicaof(kPeer.host, kPeer.port));
+  EXPECT_TRUE(accepts({source}));
+}
+
+TEST_F(JoinedMemberTest, TheFirstSourceCountsBeforeASyncHasFinished) {
+  state_.listed_with.clear();
   restart();
   Identity source = source_at(kSavedOffset).identity.value_or(Identity());
   source.name = "group";
@@ -104,7 +118,22 @@ TEST_F(JoinedMemberTest, AFollowerAcceptsOtherEntriesAfterARestart) {
   EXPECT_TRUE(accepts({source}));
   source.run = id_of('8');
   source.entries = {3};
-  EXPECT_FALSE(accepts({source})) << "the first source counts even before a sync has finished";
+  EXPECT_FALSE(accepts({source}));
+}
+
+TEST_F(JoinedMemberTest, InStrictModeAnOperatorCanMoveOnlyAFollower) {
+  config_.strict = true;
+  restart();
+  ASSERT_EQ(order(fmt::format("{} {} 4", kPeer.host, kPeer.port)), "OK");
+  ASSERT_TRUE(accepts({Identity{.run = id_of('9'),
+                                .group = kGroup,
+                                .name = "group",
+                                .joined = true,
+                                .entries = role_.identity().entries,
+                                .history = stream_.history()}}));
+  EXPECT_FALSE(role_.replicaof("10.0.0.9", 6379));
+  list("-");
+  EXPECT_TRUE(role_.replicaof("10.0.0.9", 6379));
 }
 
 TEST_F(JoinedMemberTest, IgnoresReplicaofIfItsNewGroupMembersIsNotWhatItHadInherited) {
