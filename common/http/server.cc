@@ -163,6 +163,7 @@ class Server::Core {
     const auto [snapshot, age] = latest();
     if (!snapshot) return error_response(503, "starting");
     request.snapshot_age = age;
+    if (host_.options.explain_silence) request.silence = host_.options.explain_silence();
     return snapshot->answer(std::move(request));
   }
 

@@ -44,6 +44,7 @@ struct ServerOptions {
   std::chrono::milliseconds write_timeout{10'000};   // for the whole of a response, or of one change of a live page
   size_t max_followers = 256;                        // clients that follow live pages, besides max_connections
   std::chrono::milliseconds beat{5'000};             // they are told so often that the server lives
+  std::function<Silence()> explain_silence{};        // called on the HTTP thread
 };
 
 class Server {

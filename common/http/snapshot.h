@@ -32,12 +32,19 @@ struct Part {
   std::string html;
 };
 
+// What other threads know about a main loop that is silent.
+struct Silence {
+  bool busy = false;     // it is using CPU time for a command
+  bool excused = false;  // the sentinels know that, and still regard this node as the primary
+};
+
 struct Request {
   std::string path;                                        // percent-decoded, without the query
   std::vector<std::pair<std::string, std::string>> query;  // decoded, in order
   std::string last_event_id;                               // header of reconnecting clients of server-sent events
   std::string rest;                                        // the path after the prefix, for add_prefix
   std::chrono::milliseconds snapshot_age{0};               // time since publish: how long the main loop was silent
+  Silence silence{};
 
   // Returns the first value of a query parameter, or nothing if the query lacks it.
   std::optional<std::string_view> parameter(std::string_view name) const;

@@ -87,9 +87,11 @@ void Stream::start(Delivery delivery) {
   if (transport_->pending() > 0) read_again();  // these bytes raise no event
 }
 
-void Stream::close() {
+void Stream::close() { release().reset(); }
+
+std::unique_ptr<Transport> Stream::release() {
   notifier_->unwatch();
-  transport_.reset();
+  return std::move(transport_);
 }
 
 bool Stream::waits_writable() const { return notifier_->waits_writable(); }

@@ -72,6 +72,8 @@ class Stream {
 
   // Closes the socket. Must not be called from a readable() that is delivered `at_once`.
   void close();
+  // Ends the stream in the same way, but returns the open connection.
+  std::unique_ptr<Transport> release();
 
  private:
   class Notifier;

@@ -34,6 +34,8 @@ class ClientSocket {
   void start();
   // Makes the executor serve the socket as soon as possible. From then on, what is written is in the kernel at once.
   void leave_thread();
+  // Gives up the connection, after leave_thread() and confirm_sent(). Returns null if it has failed.
+  std::unique_ptr<net::Transport> release() { return own_ ? own_->release() : nullptr; }
 
   net::Transfer read_some(std::span<char> to) { return threaded_ ? threaded_->read_some(to) : own_->read_some(to); }
   // See ThreadedSocket.

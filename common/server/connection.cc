@@ -330,6 +330,12 @@ void Connection::close_after_reply() {
   turn_.flush_soon(*this);
 }
 
+void Connection::detach(ThreadedSocket::Receiver receiver) {
+  next_owner_ = std::make_unique<ThreadedSocket::Receiver>(std::move(receiver));
+  socket_.leave_thread();
+  close_after_reply();
+}
+
 void Connection::close_now() {
   closing = leaving = true;
   server_.client_memory.forget(*this);
@@ -519,7 +525,9 @@ void Connection::flush() {
   if (output_bytes() > 0) return check_output_limit();
   restart_output();
   if (source_ != nullptr && !close_when_sent_ && !send_source()) return;
-  if (close_when_sent_ && socket_.confirm_sent()) close_now();
+  if (!close_when_sent_ || !socket_.confirm_sent()) return;
+  close_now();
+  if (auto transport = next_owner_ ? socket_.release() : nullptr) (*next_owner_)(std::move(transport));
 }
 
 void Connection::restart_output() {

@@ -43,7 +43,8 @@ class Connection final : public Session, private net::StreamEvents {
   Connection(Server& server, Turn& turn, std::unique_ptr<net::Transport> transport, bool unix_socket, uint64_t id);
   ~Connection() override;
 
-  void start();  // begins to read
+  void start();                                    // begins to read
+  void detach(ThreadedSocket::Receiver receiver);  // see Server::detach()
 
   // Receives requests and executes them.
   void read();
@@ -161,6 +162,7 @@ class Connection final : public Session, private net::StreamEvents {
   const bool unix_;
   bool loopback_;
   std::string remote_, local_;
+  std::unique_ptr<ThreadedSocket::Receiver> next_owner_;  // of the socket, after detach()
 
   RequestInput input_;
   std::unique_ptr<Link> link_;  // null: a direct connection

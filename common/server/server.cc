@@ -28,6 +28,7 @@ constexpr std::string_view kTooManyClients = "-ERR max number of clients reached
 constexpr std::string_view kTooManyWithCluster = "-ERR max number of clients + cluster connections reached\r\n";
 constexpr int kHousekeepingSteps = 10;  // each second
 constexpr size_t kFewClients = 200;     // can all be looked at for one request
+constexpr Nanos kLongStall = Millis(500);
 constexpr Nanos kToldAgain = Seconds(60);
 
 // Tells a client why it is refused; it may be gone already.
@@ -53,6 +54,7 @@ Server::Server(boost::asio::io_context& io, const Clock& clock, RequestHandler& 
       clock_(clock),
       handler_(handler),
       now_(clock.now()),
+      turn_began_(now_),
       turn_(std::make_unique<Turn>(*this, [this](Connection& connection) { closed(connection); })),
       pauses_(io, clock, [this] { pause_eased(); }),
       housekeeping_timer_(io) {
@@ -123,6 +125,12 @@ void Server::stop_listening() {
 }
 
 void Server::adopt(std::unique_ptr<net::Transport> transport) { accepted(std::move(transport), false); }
+
+bool Server::detach(Session& session, std::function<void(std::unique_ptr<net::Transport>)> receiver) {
+  if (find(session.id) != &session || session.link != nullptr || session.type != ClientType::normal) return false;
+  connections_.at(session.id)->detach(std::move(receiver));
+  return true;
+}
 
 // Clients in their handshake have the room that connected ones leave.
 void Server::accept_encrypted(int fd, std::string_view received, net::Encryption& encryption) {
@@ -320,7 +328,12 @@ void Server::shed_output(size_t most) {
 }
 
 void Server::start_housekeeping() {
-  housekeeping_timer_.start(Nanos(Seconds(1)) / kHousekeepingSteps, [this] {
+  constexpr Nanos kPeriod = Nanos(Seconds(1)) / kHousekeepingSteps;
+  housekeeping_timer_.start(kPeriod, [this, due = now_ + kPeriod] {
+    if (refresh_now() - due > kLongStall) {
+      if (due - stall_ended_ > kLongStall) stall_began_ = due;
+      stall_ended_ = now_;
+    }
     housekeep(connections_.size() / kHousekeepingSteps + 1);
     start_housekeeping();
   });
@@ -329,7 +342,6 @@ void Server::start_housekeeping() {
 // Looks at each client about once a second: idle time, soft output limit, buffers. Works in steps, so that many clients
 // do not cause a pause.
 void Server::housekeep(size_t most) {
-  refresh_now();
   auto next = connections_.upper_bound(housekept_);
   for (size_t i = 0; i < most; ++i, ++next) {
     if (next == connections_.end()) {
@@ -345,7 +357,10 @@ void Server::housekeep(size_t most) {
     if (settings.idle_timeout.count() == 0 || connection->closing || connection->blocked) continue;
     if (connection->type == ClientType::replica || connection->type == ClientType::pubsub) continue;
     if (connection->monitor) continue;
-    if (now_ - connection->last_interaction > settings.idle_timeout) {
+    // A client that waits for a slow command, its own or another's, is not idle.
+    if (connection->in_request()) connection->last_interaction = now_;
+    const Nanos stalled = std::max(stall_ended_ - std::max(stall_began_, connection->last_interaction), Nanos(0));
+    if (now_ - connection->last_interaction - stalled > settings.idle_timeout) {
       log::verbose("Closing idle client");
       connection->close_now();
     }

@@ -78,6 +78,9 @@ class Server {
 
   // Serves a client that is connected already.
   void adopt(std::unique_ptr<net::Transport> transport);
+  // Ends a client without closing its socket. `receiver` gets the socket once the replies have been sent, unless the
+  // connection fails first. Requests after the current one are dropped. Returns false for all but direct, normal clients.
+  bool detach(Session& session, std::function<void(std::unique_ptr<net::Transport>)> receiver);
 
   // Sets io-threads, which counts the executor. Above 1, the other threads serve the clients' sockets. To be called
   // once, before clients connect.
@@ -96,6 +99,9 @@ class Server {
   // Requests an end for this turn: the hook runs, then all clients' replies are sent. (Scheduling output requests one
   // by itself.)
   void request_turn_end();
+  // For that hook: returns how long this turn has executed requests.
+  Nanos turn_time() const { return now_ - turn_began_; }
+  void begin_turn() { turn_began_ = now_; }  // for Turn
   // Serves other clients for a moment. For commands and loads that take long.
   void serve_meanwhile();
 
@@ -192,7 +198,7 @@ class Server {
   boost::asio::io_context& io_;
   const Clock& clock_;
   RequestHandler& handler_;
-  Instant now_;
+  Instant now_, turn_began_;
   ReplyGate gate_;
   std::unique_ptr<Turn> turn_;
   TcpPort tcp_, tls_;
@@ -205,6 +211,7 @@ class Server {
   std::vector<uint64_t> held_by_pause_;
   std::function<void()> unpause_hook_;
   net::Timer housekeeping_timer_;
+  Instant stall_began_, stall_ended_;            // the last time that this timer was very late
   uint64_t housekept_ = 0;                       // the last client that housekeeping saw in this round
   ClientTotals gathered_, last_totals_;          // in this round of housekeeping, and in the one before
   std::optional<Instant> http_told_, tls_told_;  // when it was last logged

@@ -104,8 +104,8 @@ void ThreadedSocket::lend(Loan loan) {
 }
 
 bool ThreadedSocket::confirm_sent() {
-  if (unconfirmed_ == 0 || after_input_ == net::IoStatus::failed) return true;
-  threads_.order(place_, Order::Kind::confirm);
+  if ((unconfirmed_ == 0 && !receiver_) || after_input_ == net::IoStatus::failed) return true;
+  if (!receiver_) threads_.order(place_, Order::Kind::confirm);  // handing the socket back confirms it too
   wait_writable();
   return false;
 }

@@ -62,6 +62,7 @@ void Turn::end() {
   // A command that this function executes may serve others meanwhile (loading), which leads here again: then `nested`
   // keeps it from starting anew what is under way.
   const bool nested = std::exchange(ending_, true);
+  if (!nested) server_.begin_turn();
   // Background work, the primary's stream and long replies advance by one step per turn, so a series of long turns would
   // slow them down. A long turn is therefore followed by one that reads no client.
   const bool reads = !std::exchange(was_long_, false);

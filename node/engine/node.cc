@@ -87,6 +87,7 @@ CommandTable::Entry* Node::look_up_order(std::span<const std::string_view> args)
 }
 
 server::Outcome Node::handle(server::Session& session, std::span<const std::string_view> args, size_t number) {
+  activity_.serve(session);
   return dispatch(session, args, number, Origin::client);
 }
 
@@ -149,7 +150,10 @@ server::Outcome Node::dispatch(server::Session& session, std::span<const std::st
   if (KnownHash& key = request.context.hashes.key; redirections_ != nullptr && key.data == nullptr) [[unlikely]] {
     if (const size_t at = first_key_position(request.spec(), args); at != 0) key = keys_.hash_ahead(0, args[at]);
   }
-  return execute(request);
+  activity_.begin(*command);
+  const server::Outcome outcome = execute(request);
+  activity_.end();
+  return outcome;
 }
 
 uint64_t Node::flags_of(const Request& request) {
@@ -208,6 +212,7 @@ void Node::reject_unknown(server::Session& session, std::span<const std::string_
 // --- The AOF and the replication stream ---
 
 void Node::execute_from_primary(server::Session& session, std::span<const std::string_view> args) {
+  activity_.serve_primary();
   dispatch(session, args, kAlone, Origin::primary);
   check_primary_reply(session.reply().buffer(), args);
   session.reply().buffer().clear();
@@ -303,6 +308,7 @@ bool Node::collect_script_garbage(Instant until) {
 // --- Clients ---
 
 void Node::closed(server::Session& session) {
+  activity_.closed(session);
   blocking_->forget(session.id);
   monitors_->remove(session);
   invalidations_->dismiss(session);
@@ -427,7 +433,9 @@ void Node::reset_stats() {
 
 void Node::end_turn() {
   // A turn may end during a long script, whose client is in the middle of a reply.
-  if (invalidations_->on() && !in_transaction()) invalidations_->end_turn();
+  if (in_transaction()) return;
+  activity_.turn_ended(server_->now());
+  if (invalidations_->on()) invalidations_->end_turn();
 }
 
 void Node::pass_on_removals() {

@@ -18,6 +18,7 @@
 #include "common/handlers/dispatcher.h"
 #include "common/session/request_handler.h"
 #include "common/time/clock.h"
+#include "node/engine/activity.h"
 #include "node/engine/call.h"
 #include "node/engine/config.h"
 #include "node/engine/effects.h"
@@ -53,6 +54,7 @@ class Monitors;
 class PersistenceControl;
 class Prefetcher;
 class ProcessControl;
+class PulseControl;
 class Redirections;
 class RunningScript;
 class Statistics;
@@ -158,6 +160,7 @@ class Node final : public server::RequestHandler, private KeyspaceObserver {
   Keyspace& keys() { return keys_; }
   const Keyspace& keys() const { return keys_; }
   Effects& effects() { return effects_; }
+  Activity& activity() { return activity_; }
   CommitGate& commit_gate() { return *commit_gate_; }
   UnsyncedKeys& unsynced() const { return *unsynced_; }  // switched on by the commit gate
   WatchTable& watches() { return *watches_; }
@@ -204,6 +207,9 @@ class Node final : public server::RequestHandler, private KeyspaceObserver {
   // Returns null if the node accepts no proxy links, as in unit tests.
   LinkControl* links() const { return links_; }
   void set_links(LinkControl& links) { links_ = &links; }
+  // Returns null if the node accepts no pulse links, as in cluster mode.
+  PulseControl* pulses() const { return pulses_; }
+  void set_pulses(PulseControl& pulses) { pulses_ = &pulses; }
   bool is_replica() const { return parts_.role.is_replica(); }
 
   // --- For handlers ---
@@ -258,6 +264,8 @@ class Node final : public server::RequestHandler, private KeyspaceObserver {
   Parts parts_;
   server::Server* server_ = nullptr;
   LinkControl* links_ = nullptr;
+  PulseControl* pulses_ = nullptr;
+  Activity activity_;
   Keyspace keys_;
   Effects effects_;
   server::Dispatcher<Call> commands_;

@@ -432,7 +432,7 @@ void NodeServer::end_turn() {
   node_.end_turn();
   links_.end_turn();
   persistence_.flush_aof();
-  replication_.end_turn();
+  replication_.end_turn(server_.turn_time());
   node_.commit_gate().end_turn(
       {persistence_.aof_offset(), static_cast<uint64_t>(replication_.role().strict().changes_end() + 1)},
       node_.in_transaction());

@@ -33,6 +33,7 @@
 #include "node/io/process/config_driver.h"
 #include "node/io/process/facts_publisher.h"
 #include "node/io/process/process_driver.h"
+#include "node/io/process/pulse_thread.h"
 #include "node/io/replication/replication_host.h"
 #include "node/io/role/role_driver.h"
 #include "node/links/proxy_links.h"
@@ -110,6 +111,7 @@ class NodeServer {
   ProxyLinks links_;
   server::Server server_;
   server::AclFile acl_file_;
+  PulseThread pulse_thread_;
   BackgroundDriver background_;
   Compactor compactor_;
   CompressionDriver compression_;

@@ -16,6 +16,7 @@
 #include <vector>
 
 #include "common/base/random.h"
+#include "common/hello/pulse.h"
 #include "common/log/notice.h"
 #include "common/quorum/identity.h"
 #include "common/resp/reply.h"
@@ -45,6 +46,10 @@ class RoleHost {
   virtual bool has_data() const = 0;  // the dataset has keys
   // Returns whether the event loop runs inside an unfinished command, such as a long script or DEBUG RELOAD.
   virtual bool in_command() const = 0;
+  // Returns whether that command is a script, so that sentinels get -BUSY and count this node as silent.
+  virtual bool replies_busy() const { return false; }
+  // Returns the last request on each sentinel's pulse link.
+  virtual std::vector<PulseRequest> pulse_requests() const { return {}; }
   // Pauses writes for a handover, independently of all other pauses. An empty `until` ends the pause.
   virtual void pause_writes(std::optional<Instant> until) = 0;
   // Disconnects the clients whose writes were executed but not acknowledged, and returns their number.

@@ -98,11 +98,19 @@ void IsolationGuard::forget_silent(Instant now) {
   std::erase_if(sentinels_, [&](const Sentinel& known) { return now - known.heard > kForget; });
 }
 
-void IsolationGuard::look(std::span<const Sign> sentinels, std::span<const Sign> replicas, Instant now) {
+void IsolationGuard::excuse(const PulseRequest& request, Instant now) {
+  const auto by = std::ranges::find(sentinels_, request.sentinel, &Sentinel::id);
+  const Instant excused(request.excused);
+  if (by == sentinels_.end() || excused > now) return;
+  by->excused = excused;
+  by->heard = std::max(by->heard, excused);
+}
+
+void IsolationGuard::look(std::span<const Sign> sentinels, std::span<const Sign> replicas, Instant now, bool serving) {
   if (!watching()) return;
   const bool stood_still = now - last_look_ > patience_ / 2;
-  const bool unanswered = now - last_answer() >= patience_;
-  last_look_ = now;
+  const bool unanswered = now - std::max(last_answer(), reached_by_majority(&Sentinel::excused)) >= patience_;
+  if (serving) last_look_ = now;
   for (Sentinel& known : sentinels_) {
     const auto sign = std::ranges::find(sentinels, known.link, &Sign::link);
     hear(known, sign != sentinels.end() ? sign->heard : known.heard, now);
@@ -127,12 +135,17 @@ std::vector<uint64_t> IsolationGuard::sentinel_links() const {
 Instant IsolationGuard::last_contact() const {
   Instant latest = contact_;
   for (const Peer& replica : replicas_) latest = std::max(latest, replica.heard);
-  std::vector<Instant> heard;
-  for (const Sentinel& known : sentinels_) heard.push_back(known.heard);
-  if (heard.empty()) return latest;
-  const auto last = heard.begin() + static_cast<std::ptrdiff_t>(majority()) - 1;
-  std::ranges::nth_element(heard, last, std::greater());
-  return std::max(latest, *last);
+  return std::max(latest, reached_by_majority(&Sentinel::heard));
+}
+
+Instant IsolationGuard::reached_by_majority(Instant Sentinel::* time) const {
+  if (sentinels_.empty()) return {};
+  std::vector<Instant> times;
+  times.reserve(sentinels_.size());
+  for (const Sentinel& known : sentinels_) times.push_back(known.*time);
+  const auto last = times.begin() + static_cast<std::ptrdiff_t>(majority()) - 1;
+  std::ranges::nth_element(times, last, std::greater());
+  return *last;
 }
 
 // Returns the latest time at which a peer can have had an answer from this process: the last look, unless all were

@@ -5,6 +5,7 @@
 // knows: the sentinels on the other side may have elected another primary by then. What counts is when the last bytes
 // of a link arrived at this machine, whether or not the process had time to read them. A process that stood still for
 // `patience` has answered nobody meanwhile, so it may have been replaced even if its links look alive.
+// The exception is a busy period, as far as a majority of the sentinels has excused it (docs/internals/busy.md).
 //
 // Writes are accepted again once this node is confirmed as the primary: by the hellos of a majority of the sentinels,
 // or by a replica that is still attached while no sentinel names another primary. Bytes sent before the cut can arrive
@@ -23,6 +24,7 @@
 #include "common/base/endpoint.h"
 #include "common/base/run_id.h"
 #include "common/hello/hello.h"
+#include "common/hello/pulse.h"
 #include "common/time/clock.h"
 
 namespace holdfast::node {
@@ -56,7 +58,10 @@ class IsolationGuard {
   // Processes a hello that a sentinel published on this node, in either role. `names_us`: its primary has our address.
   void hello(const Hello& hello, const Sign& on, bool names_us, Instant now);
   // Evaluates the latest signs of all links in sentinel_links() and of the attached replicas.
-  void look(std::span<const Sign> sentinels, std::span<const Sign> replicas, Instant now);
+  // `serving` is false while the sentinels get only -BUSY.
+  void look(std::span<const Sign> sentinels, std::span<const Sign> replicas, Instant now, bool serving = true);
+  // Notes up to when a sentinel has excused this node's silence. Call it before look().
+  void excuse(const PulseRequest& request, Instant now);
   std::vector<uint64_t> sentinel_links() const;  // the links that look() needs signs of
 
   bool watching() const { return patience_ > Nanos(0); }
@@ -83,6 +88,7 @@ class IsolationGuard {
     RunId id{};
     Endpoint address{};
     bool names_another = false;
+    Instant excused{};
   };
   // The address by which a group knows this node. It is not one of the machine's own where packets are redirected.
   struct Name {
@@ -99,6 +105,7 @@ class IsolationGuard {
   bool vouched_for(Instant now) const;
   bool silent(Instant heard, Instant now) const { return now - heard >= patience_; }
   size_t majority() const { return sentinels_.size() / 2 + 1; }
+  Instant reached_by_majority(Instant Sentinel::* time) const;
   Instant last_contact() const;
   Instant last_answer() const;
   void refuse(Cause cause, Instant now);

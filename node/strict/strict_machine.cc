@@ -535,7 +535,7 @@ void StrictMachine::wanted_by_replica(int64_t offset) {
 }
 
 // This commits nothing by itself, so it needs no poll(). The next marker is due before waiting clients time out.
-void StrictMachine::end_turn() {
+void StrictMachine::end_turn(Nanos took) {
   if (known_ && env_.stream.written() > known_->end()) {
     const Instant now = env_.clock.now();
     note_standstill(now);
@@ -549,6 +549,7 @@ void StrictMachine::end_turn() {
     const Instant now = env_.clock.now();
     if (!timed_) timed_.emplace(end_, now);
     note_standstill(now);
+    if (took >= kStandstill) list_->produced_slowly(end_, took, now);
     list_->produced(end_, now);
     arm_timer(now);
   }

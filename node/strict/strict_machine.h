@@ -42,8 +42,9 @@ class StrictMachine final : public CommitListener {
   void configure();  // the options may have changed
   // The dataset is loaded. `exact`: its replication offset is known, so this may be the same voter as before the restart.
   void begin(bool exact, DataOrigin origin);
-  void end();       // call before a clean exit, once the whole dataset is on disk
-  void end_turn();  // call at the end of each turn of the event loop
+  void end();  // call before a clean exit, once the whole dataset is on disk
+  // Call at the end of each turn of the event loop, with the time that its commands took.
+  void end_turn(Nanos took = Nanos(0));
   // A client's reply must wait for proof that this node is still the primary. This raises changes_end() accordingly.
   void confirm() { asked_ = env_.stream.offset() + 1; }
   // Call when more of the AOF is on disk, or when the AOF has been turned on or off.

@@ -40,9 +40,18 @@ void VoterList::produced(int64_t offset, Instant now) {
   if (!waits_since_) wait_for(offset, now);
 }
 
+void VoterList::produced_slowly(int64_t offset, Nanos took, Instant now) {
+  // A stream of slow writes must not hide for ever that the voters are gone.
+  if (committed_ < slow_.end && now >= slow_.at) return;
+  if (committed_ >= slow_.end) slow_since_ = slow_.at = now;
+  slow_ = {offset, std::min<Instant>(slow_.at + kSlowerVoter * took, slow_since_ + kLongestWrite)};
+  if (waits_since_) waits_since_->at = std::max(waits_since_->at, slow_.at);
+}
+
 void VoterList::wait_for(int64_t end, Instant now) {
   const Millis allowance((end - std::max(committed_, marker_end_)) / kBytesPerMilli);
   waits_since_ = Sample{end, now + std::min<Millis>(allowance, kSilence)};
+  if (committed_ < slow_.end) waits_since_->at = std::max(waits_since_->at, slow_.at);
 }
 
 void VoterList::stood_still(Nanos lost, Instant now) {
@@ -163,6 +172,7 @@ std::vector<RunId> VoterList::lost_voters(Instant now) {
     const Instant last = *found->second.heard;
     Instant limit = std::max(last, awake_since_) + kSilence;
     if (waits_since_) limit = std::min(limit, std::max(last, waits_since_->at) + kStall);
+    if (found->second.acked < slow_.end && slow_since_ - last < kLongestWrite) limit = std::max(limit, slow_.at);
     now >= limit ? lost.push_back(voter) : due(limit);
   }
   // If this primary is cut off, all are lost. The record must not be left with those that were dead before.

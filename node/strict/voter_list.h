@@ -34,6 +34,8 @@ class VoterList {
   static constexpr Seconds kSettled{1};         // a replica becomes a voter after keeping up for so long
   static constexpr Millis kChatter{1500};       // and if it was heard recently: this primary may have stalled
   static constexpr Seconds kKeeperSilence{10};  // a keeper that has not reported for this long does not count as live
+  static constexpr int kSlowerVoter = 3;        // a voter may take this many times as long for a write as the primary
+  static constexpr Seconds kLongestWrite{30};
   // Executing and syncing a large write shows no progress from outside, so it gets time as if at this speed (32 MB/s).
   static constexpr int64_t kBytesPerMilli = 32 * 1024;
 
@@ -43,6 +45,8 @@ class VoterList {
   // --- Events.
   // The stream ends here after a turn that changed data.
   void produced(int64_t offset, Instant now);
+  // Precedes produced() if the turn took long. The voters will be as busy with these writes, and silent meanwhile.
+  void produced_slowly(int64_t offset, Nanos took, Instant now);
   // This copy's log has the stream up to here on disk; nothing: there is no whole log.
   void own_log(std::optional<int64_t> synced_offset) { own_synced_ = synced_offset; }
   // Whether this copy is kept, from now on. Before it ends to be, the file that names it must be gone.
@@ -135,8 +139,10 @@ class VoterList {
   int64_t committed_ = 0;
   Sample newer_, older_;               // where the stream ended a while ago
   std::optional<Sample> waits_since_;  // the first end of the stream that is not committed, and its last progress
+  Sample slow_;                        // the end of the last slow writes, and when the voters should have executed them
   bool stalled_ = false, partitioned_ = false;
   std::optional<Instant> short_of_voters_since_;
+  Instant slow_since_{};   // slow writes have been uncommitted since then
   Instant awake_since_{};  // the end of the last long standstill
   Instant deadline_ = Instant::max();
 };

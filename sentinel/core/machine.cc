@@ -325,6 +325,7 @@ void Machine::replied_by_node(Step& step, MonitoredPrimary& p, Node& node, const
     case Request::Kind::catch_up:
       NodeObserver::want_info(step, node);
       return step.touch(p);
+    case Request::Kind::pulse:
     case Request::Kind::report_record:
     case Request::Kind::script_kill:
     case Request::Kind::close_clients:

@@ -139,6 +139,8 @@ std::vector<std::vector<std::string>> commands_of(const Request& request) {
       return {{renamed(request, "FAILOVER"), "ABORT"}};
     case Request::Kind::close_clients:
       return close_clients_commands(request);
+    case Request::Kind::pulse:
+      return {{renamed(request, "SLAVEOF"), "PULSE", request.candidate->str(), request.text}};
     case Request::Kind::name_group:
       return {group_command(request)};
     case Request::Kind::catch_up:

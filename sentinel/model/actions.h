@@ -34,7 +34,7 @@ using LinkId = uint64_t;
 // Identifies a request, and the replies to it.
 using RequestId = uint64_t;
 
-enum class LinkKind : uint8_t { command, pubsub };
+enum class LinkKind : uint8_t { command, pubsub, pulse };
 
 // How a link or an attempt to connect ended. refused: the host is up, but nothing listens there (ECONNREFUSED). denied:
 // the node rejected SUBSCRIBE (wrong password, missing permission).
@@ -123,6 +123,7 @@ struct Request {
     // Only for nodes that report an identity:
     name_group,  // SLAVEOF GROUP
     catch_up,    // SLAVEOF CATCHUP target; `demotes` sends SLAVEOF target before it
+    pulse,       // SLAVEOF PULSE candidate text: the only request on a pulse link (common/hello/pulse.h)
     // Strict mode only:
     fence,          // SLAVEOF FENCE: the node is to obey no lower epoch, and tells where it stands
     drain,          // the same with DRAIN: it is to hold new writes for a moment

@@ -14,6 +14,7 @@
 #include "node/engine/foreign_migrations.h"
 #include "node/engine/libraries.h"
 #include "node/engine/process_control.h"
+#include "node/engine/pulse_control.h"
 #include "node/formats/rdb/rdb_format.h"
 #include "node/formats/rdb/rdb_reader.h"
 
@@ -153,6 +154,12 @@ void ReplicationHostDriver::load_payload(const std::string& path, LoadTerms term
     aside ? done(load_aside(path, terms)) : check_and_load(path, terms, done);
   };
   boost::asio::post(io_.get_executor(), [this] { begin_load(); });
+}
+
+bool ReplicationHostDriver::replies_busy() const { return node_->running_script() != nullptr; }
+
+std::vector<PulseRequest> ReplicationHostDriver::pulse_requests() const {
+  return node_->pulses() == nullptr ? std::vector<PulseRequest>() : node_->pulses()->last_requests();
 }
 
 bool ReplicationHostDriver::in_command() const {

@@ -39,6 +39,8 @@ class ReplicationHostDriver final : public ReplicationHost {
   void read_open_slots(std::string_view text) override;
   bool stream_paused() const override;
   bool in_command() const override;
+  bool replies_busy() const override;
+  std::vector<PulseRequest> pulse_requests() const override;
   void command_ended() override { begin_load(); }
   int primary_stream_db() const override;
   std::optional<int64_t> synced_offset() const override { return persistence_->aof().synced_replication_offset(); }

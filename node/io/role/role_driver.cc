@@ -52,8 +52,8 @@ void RoleDriver::configure(const ReplicationConfig& config) {
   role_.configure();
 }
 
-void RoleDriver::end_turn() {
-  role_.strict().end_turn();
+void RoleDriver::end_turn(Nanos took) {
+  role_.strict().end_turn(took);
   sender_.end_turn();
   if (role_.strict().on()) link_.ask_commit();
 }

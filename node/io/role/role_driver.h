@@ -35,7 +35,7 @@ class RoleDriver final : public Replication, private RoleLinks {
   void configure(const ReplicationConfig& config);
   const ReplicationConfig& config() const { return config_; }
   void set_bound_addresses(std::vector<std::string> bind) { bind_ = std::move(bind); }
-  void end_turn();                                   // call at the end of each turn of the event loop
+  void end_turn(Nanos took = Nanos(0));              // call at the end of each turn of the event loop
   void save_ended() { sender_.settings_changed(); }  // another snapshot has ended, so full syncs can start
   void pause_ended() { link_.pause_ended(); }        // continues the primary's stream after CLIENT PAUSE
 

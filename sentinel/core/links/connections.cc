@@ -74,6 +74,7 @@ void Connections::close(Step& step, Link& link) {
 void Connections::close(Step& step, Node& node) {
   close(step, node.command);
   close(step, node.pubsub);
+  close(step, node.pulse);
 }
 
 void Connections::forget(Step& step, Link& link) {
@@ -110,7 +111,7 @@ bool Connections::ping(Step& step, Link& link, Millis period, Millis down_after,
   if (link.ping_pending_since) {
     // Behind a cut that has ended, a connection stands still for as long as the cut took: TCP tries less and less often.
     // One that has not answered at all leads to an instance that is busy, and another one would help no more.
-    Instant hung = *link.ping_pending_since + down_after / 2;
+    Instant hung = std::max(*link.ping_pending_since, link.busy_at) + down_after / 2;
     if (!link.has_answered) hung = std::max(hung, link.connect_started + step.timings.min_link_reconnect_period);
     if (step.due(hung)) {
       close(step, link);

@@ -40,6 +40,13 @@ struct RoleChange {
   int group_repeats = 0;
 };
 
+// A node does not reply because it is running commands.
+struct Busy {
+  Instant since;
+  std::string command;  // the latest one, such as "EVAL"
+  std::string client;   // "10.0.0.7:51234", or "master" for the replication stream
+};
+
 // A primary or a replica. A failover moves the object from one place to the other, with its links open.
 struct Node {
   Endpoint address;
@@ -47,6 +54,7 @@ struct Node {
   std::optional<Instant> other_process_at;  // run_id has changed then: another process answers at this address
   Link command;
   Link pubsub;
+  Link pulse;
   Refusals refusals;
 
   // SENTINEL RESET has kept it then: the primary has not named it since.
@@ -57,6 +65,9 @@ struct Node {
   bool is_follower = false;
   // It was found, and clients have not been told yet: they are when it has answered INFO, or then.
   std::optional<Instant> announce_by;
+
+  std::optional<Busy> busy;          // set between +busy and -busy, and never while the node is down
+  std::optional<Millis> busy_stamp;  // the node's clock at command.busy_at, if the current pulse link reported that
 
   bool s_down = false;
   Instant s_down_since;

@@ -154,6 +154,8 @@ void parse_field(NodeInfo& info, std::string_view key, std::string_view value, b
     info.can_hand_over |= is_since_6_2(value);
   } else if (key == "holdfast_version") {
     info.can_hand_over = true;
+  } else if (key == "pulse_links") {
+    info.has_pulse = true;
   } else if (key == "role") {
     if (value == "master") info.role = Role::primary;
     if (value == "slave") info.role = Role::replica;

@@ -89,6 +89,7 @@ struct NodeInfo {
   uint64_t primary_offset = 0;       // master_repl_offset
   Millis isolation_timeout{0};       // isolated_primary_timeout of a Holdfast node that has this guard on; 0: none
   bool can_hand_over = false;        // knows FAILOVER: Redis since 6.2, Holdfast always
+  bool has_pulse = false;            // accepts SLAVEOF PULSE
   bool loading = false;
   bool logs_writes = false;             // aof_enabled
   bool disk_fails = false;              // its last save, or write to its log, failed: as a primary it may refuse writes

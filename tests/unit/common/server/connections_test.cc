@@ -111,8 +111,8 @@ TEST_P(ServerTest, ClosesIdleClientsButNotThoseThatListen) {
   auto connection = server_.connections().begin();
   connection->second->type = ClientType::pubsub;
   (++connection)->second->monitor = true;
-  clock_.advance(Seconds(6));
   for (int i = 0; i < 100 && server_.connections().size() == 3; ++i) {
+    clock_.advance(Millis(250));  // one large step would be a stall, which is not idle time
     io_.restart();
     io_.run_for(std::chrono::milliseconds(100));
   }

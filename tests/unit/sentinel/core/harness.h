@@ -323,6 +323,7 @@ class Harness {
         break;
       case Request::Kind::name_group:
       case Request::Kind::catch_up:
+      case Request::Kind::pulse:
       case Request::Kind::ask_member:
       case Request::Kind::fence:
       case Request::Kind::drain:

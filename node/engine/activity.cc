@@ -1,0 +1,22 @@
+#include "node/engine/activity.h"
+
+#include "common/session/session_link.h"
+
+namespace holdfast::node {
+
+void Activity::closed(const server::Session& client) {
+  const std::lock_guard lock(reading_);
+  if (client_.load(std::memory_order_relaxed) == &client) serve_primary();
+}
+
+std::optional<Activity::Running> Activity::long_running(Instant now) const {
+  const command::CommandInfo* command = command_.load(std::memory_order_acquire);
+  if (command == nullptr || now - turn_ended_.load(std::memory_order_relaxed) < kLongTurn) return std::nullopt;
+  const std::lock_guard lock(reading_);
+  if (const auto* link = link_.load(std::memory_order_acquire))
+    return Running{command->id, std::string(link->origin())};
+  const server::Session* client = client_.load(std::memory_order_acquire);
+  return Running{command->id, client == nullptr ? "master" : client->remote_address()};
+}
+
+}  // namespace holdfast::node
