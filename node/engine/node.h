@@ -231,6 +231,8 @@ class Node final : public server::RequestHandler, private KeyspaceObserver {
   // of them once more.
   bool in_transaction() const { return effects_.held(); }
   void reset_stats();
+  // Replies with an error instead of executing the command, and makes an open transaction fail. `command` may be null.
+  void reject(server::Session& session, command::CommandInfo* command, std::string_view error);
 
  private:
   scripting::Interpreter* littered_interpreter();
@@ -253,9 +255,7 @@ class Node final : public server::RequestHandler, private KeyspaceObserver {
   // Returns Request::flags for a client's request: the row's, with those that a script or function declares, or with
   // those of the commands that EXEC will execute.
   uint64_t flags_of(const Request& request);
-  // Replies with an error instead of executing the command, and makes an open transaction fail. `command` may be null.
-  void reject(server::Session& session, command::CommandInfo* command, std::string_view error);
-  // Does the same for a request without a matching row.
+  // Rejects a request without a matching row.
   void reject_unknown(server::Session& session, std::span<const std::string_view> args, Origin origin);
   bool take_logged_error(std::string_view reply, std::span<const std::string_view> args);
   void publish_event(std::string_view event, int db, std::string_view key);
