@@ -113,11 +113,18 @@ void set_keepalive(int fd, int seconds) {
   (void)::setsockopt(fd, IPPROTO_TCP, TCP_KEEPCNT, &count, sizeof count);
 }
 
-void make_disposable(int fd, Millis patience) {
-  const auto milliseconds = static_cast<unsigned>(patience.count());
-  (void)::setsockopt(fd, IPPROTO_TCP, TCP_USER_TIMEOUT, &milliseconds, sizeof milliseconds);
+void make_disposable(int fd) {
   const linger reset{.l_onoff = 1, .l_linger = 0};
   (void)::setsockopt(fd, SOL_SOCKET, SO_LINGER, &reset, sizeof reset);
+}
+
+bool host_is_silent(int fd, Millis patience) {
+  tcp_info info{};
+  socklen_t size = sizeof info;
+  if (::getsockopt(fd, IPPROTO_TCP, TCP_INFO, &info, &size) != 0) return false;
+  // The reply to a single probe may still be on its way.
+  const bool owes = info.tcpi_retransmits > 0 || info.tcpi_probes > 1;
+  return owes && Millis(std::min(info.tcpi_last_ack_recv, info.tcpi_last_data_recv)) >= patience;
 }
 
 std::optional<Nanos> silence_of(int fd) {

@@ -33,9 +33,12 @@ void bind_source(int fd, const std::string& address);
 void set_no_delay(int fd, bool enabled);
 // Sends keepalive probes after `seconds` of silence: three, within as long again. 0 switches them off.
 void set_keepalive(int fd, int seconds);
-// Makes the connection fail if the peer's machine leaves data unacknowledged for this long, and makes closing it send a
-// reset. That discards unsent data and leaves no TIME_WAIT state, which would use up local ports.
-void make_disposable(int fd, Millis patience);
+// Makes closing the connection send a reset. That discards unsent data and leaves no TIME_WAIT state, which would use up
+// local ports.
+void make_disposable(int fd);
+// Returns whether the peer's host has been silent for this long although it owes an acknowledgement. Unlike
+// TCP_USER_TIMEOUT, this tolerates a process that does not read, because its host still acknowledges the window probes.
+bool host_is_silent(int fd, Millis patience);
 
 // Returns how long ago the last bytes from a TCP peer arrived at this machine, read or not. Returns nothing if this is
 // not a TCP socket, or if the peer does not acknowledge what is sent to it and so may not hear us.

@@ -74,6 +74,12 @@ void Client::close_node() {
   node_deaf_ = false;
 }
 
+// Heartbeats spare a healthy link the system call.
+bool Client::node_is_silent(Millis patience, Instant now) const {
+  return core.state() == State::linked && now - node_heard_ >= patience &&
+         net::host_is_silent(node_descriptor(), patience);
+}
+
 void Client::close_client() {
   client_.close();
   core.end(std::nullopt);
@@ -92,7 +98,10 @@ bool Client::read_client(std::span<char> buffer, Instant now) {
 bool Client::read_node(std::span<char> buffer, Instant now) {
   if (!node_.pending || !core.takes_output()) return false;
   const net::Transfer received = node_.read(buffer);
-  if (received.count > 0) core.take_output({buffer.data(), received.count}, now);
+  if (received.count > 0) {
+    node_heard_ = now;
+    core.take_output({buffer.data(), received.count}, now);
+  }
   if (received.is_over()) core.link_lost(false, now);
   return true;
 }

@@ -39,6 +39,7 @@ class Client {
   void close_client();
   bool has_client() const { return client_.stream != nullptr; }
   int node_descriptor() const { return node_.stream->fd(); }
+  bool node_is_silent(Millis patience, Instant now) const;  // the link has had no response from the primary's host
 
   // Read once, if there may be something and the core takes it. Return whether they have.
   bool read_client(std::span<char> buffer, Instant now);
@@ -85,6 +86,7 @@ class Client {
   const bool real_;
   bool local_ = true;
   bool node_deaf_ = false;  // nothing more is written to it
+  Instant node_heard_;
   std::string origin_ = "proxy";
   ByteQueue* batched_ = nullptr;  // the queue of the last output_for_batch()
   Side client_{*this}, node_{*this};

@@ -218,7 +218,7 @@ void ProxyServer::follow_state(Client& client) {
 
 void ProxyServer::note_arrival(Client& client) {
   end_attempt(client, Outcome::served);
-  if (client.core.state() == State::linked) net::make_disposable(client.node_descriptor(), kLinkPatience);
+  if (client.core.state() == State::linked) net::make_disposable(client.node_descriptor());
   if (client.core.state() == State::relayed && !std::exchange(told_of_relay_, true)) {
     log::notice(
         "The primary does not support proxy links. The proxy relays its clients, and a failover disconnects them.");
@@ -371,6 +371,11 @@ void ProxyServer::sweep() {
   }
   facts_.linked = facts_.relayed = facts_.held = 0;
   for (const auto& [id, client] : clients_) {
+    if (client->node_is_silent(kLinkPatience, now_)) {
+      client->core.link_lost(false, now_);
+      follow_state(*client);
+      serve_soon(*client);
+    }
     if (!client->is_real()) continue;
     client->core.check_hold_time(options_.hold_time, now_);
     const State state = client->core.state();
