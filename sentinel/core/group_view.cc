@@ -5,6 +5,7 @@
 #include "sentinel/core/monitored/strict_keepers.h"
 #include "sentinel/core/rules/adapter.h"
 #include "sentinel/core/rules/quorum.h"
+#include "sentinel/core/trouble_view.h"
 
 namespace holdfast::sentinel {
 
@@ -33,6 +34,7 @@ std::string why_not_writable(const MonitoredPrimary& p, Instant now) {
   if (p.decision.primary_yields()) return "it has restarted with less data than a replica has";
   if (!p.served_at) return "it has not responded yet";
   if (node.role_reported == Role::replica) return "it reports that it is a replica";
+  if (const NodeTroubles troubles = troubles_of(node, now); troubles.busy) return troubles.state_phrase();
   return node.s_down || is_silent(node, now) ? "it does not respond" : "";
 }
 
@@ -115,6 +117,7 @@ GroupView view_of(const MonitoredPrimary& p, Instant now, const Timings& timings
       return alive ? missed(channel, window, now) : std::nullopt;
     };
     const auto reaches_node = [&](const Node& node, Nanos window) {
+      if (troubles_of(node, now).busy) return std::optional<bool>();  // It relays no hellos.
       return node.pubsub.up() ? reaches(node.address, node.pubsub, window) : std::nullopt;
     };
     view.sightings.push_back({id, {}, reaches({}, peer.peer->link, rarely)});

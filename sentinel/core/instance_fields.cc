@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include "sentinel/core/peers/backing.h"
+#include "sentinel/core/trouble_view.h"
 
 namespace holdfast::sentinel {
 
@@ -96,6 +97,24 @@ void add_strict(InstanceFields& fields, const MonitoredPrimary& p) {
   if (!p.strict->missing.empty()) fields.emplace_back("strict-missing", p.strict->missing);
 }
 
+// These are not flags, because some clients avoid a node that has any flag besides its role.
+void add_troubles(InstanceFields& fields, const Node& node, Instant now) {
+  const NodeTroubles troubles = troubles_of(node, now);
+  if (troubles.busy) {
+    fields.emplace_back("busy-time", ms(troubles.busy->time));
+    fields.emplace_back("busy-command", troubles.busy->command);
+    fields.emplace_back("busy-client", troubles.busy->client);
+  }
+  if (troubles.sick) {
+    const Sickness& sickness = troubles.sick->sickness;
+    fields.emplace_back("sick-time", ms(troubles.sick->time));
+    fields.emplace_back("sick-cause", name_of(sickness.cause));
+    fields.emplace_back("sick-wait", ms(sickness.wait));
+    if (!sickness.no_handover.empty()) fields.emplace_back("sick-no-handover", sickness.no_handover);
+  }
+  if (!troubles.differences.empty()) fields.emplace_back("config-differs", setting_names(troubles.differences));
+}
+
 std::string run_id_text(const std::optional<RunId>& id) { return id ? id->str() : std::string(); }
 
 // A connection that an order has closed is back at once. Clients look at the flags in that moment, because an event has
@@ -186,6 +205,7 @@ InstanceFields fields_of_primary(const SharedState& shared, const MonitoredPrima
   if (p.joined) fields.emplace_back("group-size", number(p.joined->size));
   if (p.joined && !p.joined->missing.empty()) fields.emplace_back("join-missing", p.joined->missing);
   add_strict(fields, p);
+  add_troubles(fields, node, now);
   return fields;
 }
 
@@ -213,6 +233,7 @@ InstanceFields fields_of_replica(const SharedState& shared, const MonitoredPrima
     fields.emplace_back("lacking-bytes", bytes_text(*lack));
     fields.emplace_back("lacking-written-within", ms(lack->time));
   }
+  add_troubles(fields, node, now);
   return fields;
 }
 

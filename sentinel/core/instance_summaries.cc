@@ -3,6 +3,7 @@
 #include "sentinel/core/instance_fields.h"
 #include "sentinel/core/rules/adapter.h"
 #include "sentinel/core/rules/quorum.h"
+#include "sentinel/core/trouble_view.h"
 
 namespace holdfast::sentinel {
 
@@ -54,7 +55,8 @@ std::vector<InstanceSummary> instance_summaries_of(const SharedState& shared, co
          .flags = flags_of(p, node, now),
          .replication_offset = node.role_reported == Role::replica ? node.info.offset : node.info.primary_offset,
          .last_probe_rtt = node.command.round_trip,
-         .membership = membership_of(node)});
+         .membership = membership_of(node),
+         .troubles = troubles_of(node, now)});
   };
   add_node(*p.node);
   for (const auto& [address, replica] : p.replicas) add_node(*replica);

@@ -60,6 +60,7 @@ InstanceFacts facts_of(const InstanceSummary& instance) {
   facts.run_id = instance.run_id.is_zero() ? std::string() : instance.run_id.str();
   facts.flags = instance.flags;
   facts.membership = instance.membership;
+  facts.troubles = instance.troubles;
   return facts;
 }
 

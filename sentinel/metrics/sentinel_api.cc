@@ -37,6 +37,22 @@ Json link_of(const metrics::NodeCondition& node) {
   return {{"up", node.link_up}, {"syncing", node.syncing}, {"down_seconds", or_null(node.link_down_seconds)}};
 }
 
+void add_trouble_fields(Json& json, const NodeTroubles& troubles) {
+  if (const auto& busy = troubles.busy) {
+    json["busy"] = {{"for_ms", count_ms(busy->time)}, {"command", busy->command}, {"client", busy->client}};
+  }
+  if (const auto& sick = troubles.sick) {
+    json["sick"] = {{"for_ms", count_ms(sick->time)},
+                    {"cause", name_of(sick->sickness.cause)},
+                    {"wait_ms", sick->sickness.wait.count()},
+                    {"no_handover", sick->sickness.no_handover}};
+  }
+  for (const auto& [setting, value, primary_value] : troubles.differences) {
+    json["differences"].push_back({{"setting", setting}, {"value", value}, {"primary_value", primary_value}});
+  }
+  for (const std::string& warning : troubles.warnings()) json["warnings"].push_back(warning);
+}
+
 Json json_of(const InstanceFacts& instance) {
   Json json = {{"ip", instance.address.host}, {"port", instance.address.port},
                {"runid", instance.run_id},    {"flags", instance.flags},
@@ -47,6 +63,7 @@ Json json_of(const InstanceFacts& instance) {
     json["answers"] = instance.answers;
     json["offset"] = instance.offset;
     if (!instance.membership.empty()) json["membership"] = instance.membership;
+    add_trouble_fields(json, instance.troubles);
   }
   if (instance.lag_bytes) json["lag_bytes"] = *instance.lag_bytes;
   if (instance.kind == InstanceFacts::Kind::sentinel) {

@@ -45,6 +45,7 @@ struct InstanceFacts {
   std::optional<bool> sees_this;  // and this sentinel
   bool answers = true;            // at the moment; one that does not is soon down
   std::string_view membership;    // as in InstanceSummary
+  NodeTroubles troubles{};
 };
 
 // Whether clients can write, in words of the API.

@@ -48,12 +48,43 @@ void add_redis_primary(metrics::MetricSet& set, const MonitoredPrimaryFacts& pri
             std::chrono::duration<double>(primary.since_last_ok_ping).count(), labels);
 }
 
+// The command and the client are not labels, because each value would become a series.
+void add_trouble_metrics(metrics::MetricSet& set, const NodeTroubles& troubles, const metrics::Labels& labels) {
+  using FloatSeconds = std::chrono::duration<double>;
+  set.gauge("holdfast_instance_busy_seconds", "How long the node has been busy with a command; otherwise 0.",
+            troubles.busy ? FloatSeconds(troubles.busy->time).count() : 0, labels);
+  set.gauge("holdfast_instance_sick_seconds", "How long a sick node's writes have been slow; otherwise 0.",
+            troubles.sick ? FloatSeconds(troubles.sick->time).count() : 0, labels);
+  set.gauge("holdfast_instance_differences",
+            "Number of settings in which a failover candidate differs from its primary.",
+            static_cast<double>(troubles.differences.size()), labels);
+}
+
+// These series exist only while their trouble lasts.
+void add_trouble_causes(metrics::MetricSet& set, const std::string& group, const InstanceFacts& node) {
+  const std::string address = address_text(node.address);
+  if (const auto& sick = node.troubles.sick) {
+    const std::string cause(name_of(sick->sickness.cause));
+    set.gauge("holdfast_sick_write_wait_seconds", "How long a sick node's writes wait, by what they wait for.",
+              std::chrono::duration<double>(sick->sickness.wait).count(),
+              {{"master_name", group}, {"instance_address", address}, {"cause", cause}});
+  }
+  for (const SettingDifference& difference : node.troubles.differences) {
+    set.gauge("holdfast_config_differs", "1 for each setting in which a failover candidate differs from its primary.",
+              1, {{"master_name", group}, {"instance_address", address}, {"setting", difference.setting}});
+  }
+}
+
 void add_instances(metrics::MetricSet& set, const MonitoredPrimaryFacts& primary) {
   for (const InstanceFacts& instance : primary.instances) {
     const metrics::Labels labels = {{"master_name", primary.name},
                                     {"instance_address", address_text(instance.address)},
                                     {"kind", std::string(kind_text(instance.kind))}};
     set.gauge("holdfast_instance_up", "1 if this sentinel can reach the instance.", instance.up ? 1 : 0, labels);
+    if (instance.kind != InstanceFacts::Kind::sentinel) {
+      add_trouble_metrics(set, instance.troubles, labels);
+      add_trouble_causes(set, primary.name, instance);
+    }
     if (instance.probe_rtt) {
       set.gauge("holdfast_probe_rtt_seconds", "Round-trip time of the last successful PING.",
                 std::chrono::duration<double>(*instance.probe_rtt).count(), labels);

@@ -11,6 +11,7 @@
 
 #include "common/base/endpoint.h"
 #include "common/base/run_id.h"
+#include "sentinel/model/node_troubles.h"
 #include "sentinel/model/types.h"
 
 namespace holdfast::sentinel {
@@ -53,6 +54,7 @@ struct InstanceSummary {
   std::optional<Nanos> last_probe_rtt;
   // Why a node that answers does not serve or replicate: "unconfirmed", "holding" or "other_group". Otherwise empty.
   std::string_view membership{};
+  NodeTroubles troubles{};
 };
 
 // Whether clients can write to a primary, as far as this sentinel can tell.

@@ -69,6 +69,7 @@ Html headline_of(const FailoverRecord& record) {
   if (record.unavailable) line.add(" <span>no writes for <b>{}</b></span>", page::span_words(*record.unavailable));
   const std::string_view result = record.result.empty() ? "under way" : result_phrase(record.result);
   line.add(" <span class=\"quiet\">{}{}{}</span>", trigger_phrase(record.trigger), result.empty() ? "" : "; ", result);
+  if (!record.reason.empty()) line.add(" <span class=\"quiet\">({})</span>", record.reason);
   return line;
 }
 

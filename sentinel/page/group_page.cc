@@ -28,6 +28,9 @@ const CandidateVerdict* successor_of(const MonitoredPrimaryFacts& group) {
 // How far the failover is that this sentinel leads; else why clients cannot write, or what would happen next.
 std::string explanation(const MonitoredPrimaryFacts& group) {
   if (group.service.state == "writable") {
+    if (!group.instances.empty() && group.instances.front().troubles.sick) {
+      return "but " + group.instances.front().troubles.state_phrase();
+    }
     return group.quorum_reachable && successor_of(group) != nullptr ? "" : "but no failover is possible now";
   }
   if (group.failover && !group.failover->phases.empty() && group.service.state == "failing_over") {
@@ -54,10 +57,15 @@ Html now_section(const MonitoredPrimaryFacts& group) {
 }
 
 Html picture_section(const MonitoredPrimaryFacts& group) {
-  const Html missing = missing_lines(group);
+  Html lines = missing_lines(group);
+  for (const InstanceFacts& node : group.instances) {
+    for (const std::string& warning : node.troubles.warnings()) {
+      lines.add("<li class=\"warning\"><b>{}</b> {}</li>", page::address_text(node.address), warning);
+    }
+  }
   Html shown = html("<section><h2>The group</h2>{}", group_picture(group));
-  if (missing.empty()) return shown.add("<p class=\"quiet\">All connections are up.</p></section>");
-  return shown.add("<ul class=\"troubles\">{}</ul></section>", missing);
+  if (lines.empty()) return shown.add("<p class=\"quiet\">All connections are up.</p></section>");
+  return shown.add("<ul class=\"troubles\">{}</ul></section>", lines);
 }
 
 // Who is waited for, until when, and what it would cost not to.

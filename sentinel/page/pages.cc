@@ -25,6 +25,11 @@ Html warnings_of(const MonitoredPrimaryFacts& group) {
     return node.condition != nullptr && !(node.condition->last_save_ok && node.condition->log_ok);
   };
   if (std::ranges::any_of(group.instances, fails)) warnings.add("<li>disk errors</li>");
+  for (const InstanceFacts& node : group.instances) {
+    const std::string address = page::address_text(node.address);
+    if (!node.troubles.state().empty()) warnings.add("<li>{} is {}</li>", address, node.troubles.state());
+    if (!node.troubles.differences.empty()) warnings.add("<li>{} has other settings</li>", address);
+  }
   return warnings;
 }
 

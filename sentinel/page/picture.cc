@@ -54,12 +54,17 @@ std::string short_name(const Endpoint& address) {
   return name.size() <= kNameRoom ? name : "…" + name.substr(name.size() - kNameRoom + 1);
 }
 
-bool is_well(const InstanceFacts& instance) { return instance.up && instance.connected && instance.answers; }
+bool is_well(const InstanceFacts& instance) {
+  return instance.up && (instance.troubles.busy || (instance.connected && instance.answers));
+}
 
 std::string state_of(const InstanceFacts& instance) {
   const metrics::NodeCondition* node = instance.condition.get();
   if (!is_well(instance) && !instance.refusal.empty()) return "no access";
   if (!instance.up) return "down";
+  if (const std::string_view state = instance.troubles.state(); !state.empty()) {
+    return fmt::format("{}, {}", instance.kind == InstanceFacts::Kind::primary ? "primary" : "replica", state);
+  }
   if (!instance.answers) return "not responding";
   if (!instance.connected) return "not connected";
   if (instance.kind == InstanceFacts::Kind::sentinel) return "sentinel";
@@ -76,12 +81,13 @@ Html box_of(const Box& box, int x) {
   const bool sentinel = box.instance == nullptr || box.instance->kind == InstanceFacts::Kind::sentinel;
   const bool primary = !sentinel && box.instance->kind == InstanceFacts::Kind::primary;
   const bool well = box.instance == nullptr || is_well(*box.instance);
+  const bool slow = box.instance != nullptr && !box.instance->troubles.state().empty();
   const int top = box.y - kBoxHeight / 2, middle = x + kBoxWidth / 2;
-  Html drawn = html("<g class=\"box {}{}\">",
+  Html drawn = html("<g class=\"box {}{}{}\">",
                     primary    ? "primary"
                     : sentinel ? "watcher"
                                : "replica",
-                    well ? "" : " gone");
+                    well ? "" : " gone", slow ? " slow" : "");
   if (box.instance != nullptr) drawn.add("<title>{}</title>", page::address_text(box.instance->address));
   drawn.add("<rect x=\"{}\" y=\"{}\" width=\"{}\" height=\"{}\" rx=\"{}\"/>", x, top, kBoxWidth, kBoxHeight,
             sentinel ? kBoxHeight / 2 : 5);

@@ -74,11 +74,26 @@ std::string refusal_line(const Json& instance) {
   return refusal.empty() ? "" : fmt::format("No access to {}: {}\n", address_of(instance), refusal);
 }
 
+// Returns a line for each trouble of the group's nodes, after `prefix`.
+std::string warning_lines(const Json& group, std::string_view prefix) {
+  std::string text;
+  const auto add = [&](const Json& node) {
+    for (const Json& warning : find(node, "warnings")) {
+      text += fmt::format("{}{} {}\n", prefix, address_of(node), printable(warning.get<std::string>()));
+    }
+  };
+  add(find(group, "node"));
+  for (const Json& replica : group.at("replicas")) add(replica);
+  return text;
+}
+
 Table::Cell node_state(const Json& node) {
   const bool serves = node.at("up").get<bool>() && node.at("connected").get<bool>();
   if (!serves && !refusal_of(node).empty()) return {"no access", Tone::bad};
   if (!node.at("up").get<bool>()) return {"down", Tone::bad};
+  if (find(node, "busy").is_object()) return {"busy", Tone::warning};
   if (find(node, "answers") == false) return {"no reply", Tone::bad};
+  if (find(node, "sick").is_object()) return {"sick", Tone::warning};
   if (!node.at("connected").get<bool>()) return {"no connection", Tone::warning};
   const Json& condition = find(node, "condition");
   if (find(condition, "loading") == true)
@@ -97,6 +112,7 @@ Table::Cell disk_state(const Json& node) {
   if (!disk.is_object() || !node.at("up").get<bool>()) return {};
   if (disk.at("log_ok") == false) return {"AOF error", Tone::bad};
   if (disk.at("last_save_ok") == false) return {"save failed", Tone::bad};
+  if (find(find(node, "sick"), "cause") == "disk") return {"slow", Tone::warning};
   if (disk.at("saving") == true) return {"saving" + percent_of(find(disk, "save_progress"))};
   return {"ok"};
 }
@@ -138,7 +154,7 @@ std::string nodes_text(const Json& group, const StatusView& view) {
     add_node(table, replica, "replica");
     refusals += refusal_line(replica);
   }
-  return table.text(view.colours) + refusals;
+  return table.text(view.colours) + refusals + warning_lines(group, "");
 }
 
 // Which nodes another sentinel does not reach.
@@ -239,6 +255,7 @@ std::string failover_text(const Json& json, const StatusView& view, bool with_gr
   text += record->to ? " -> " + printable(page::address_text(*record->to)) : goes_on ? "" : " was not replaced";
   if (record->unavailable) text += fmt::format("  no writes for {}", page::span_words(*record->unavailable));
   std::vector<std::string> phrases = {printable(trigger_phrase(record->trigger))};
+  if (!record->reason.empty()) phrases.push_back(printable(record->reason));
   for (const Stretch& stretch : stretches_of(*record)) {
     phrases.push_back(fmt::format("{} {}", stretch.says, page::span_words(stretch.time)));
   }
@@ -329,7 +346,9 @@ std::string overview_text(const Json& topology, const StatusView& view) {
                {fmt::format("{} of {}", quorum.at("usable_sentinels").get<int>(), quorum.at("sentinels").get<int>()),
                 quorum.at("spare").get<int64_t>() < 0 ? Tone::bad : Tone::plain}});
   }
-  return text + "\n\n" + table.text(view.colours);
+  text += "\n\n" + table.text(view.colours);
+  for (const Json* group : groups) text += warning_lines(*group, text_of(*group, "name") + ": ");
+  return text;
 }
 
 std::string group_text(const Json& group, const Json& history, const StatusView& view) {

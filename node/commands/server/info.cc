@@ -76,14 +76,17 @@ void InfoWriter::human(std::string_view name, uint64_t value) {
 
 double ratio(uint64_t a, uint64_t b) { return b == 0 ? 0 : static_cast<double>(a) / static_cast<double>(b); }
 
+std::string option_value(Node& node, std::string_view name) {
+  const auto found = node.config_control().get({&name, 1});
+  return found.empty() ? "" : found.front().second;
+}
+
 // Sentinels compare these between the nodes of a group. Their ACL allows neither CONFIG GET nor ACL LIST.
 void compared_settings(InfoWriter& out, Node& node) {
-  static constexpr std::array<std::string_view, 4> kOptions = {"appendfsync", "save", "databases",
-                                                               "notify-keyspace-events"};
-  for (auto& [name, value] : node.config_control().get(kOptions)) {
-    std::ranges::replace(name, '-', '_');
-    out.field("config_" + name, value);
-  }
+  out.field("config_appendfsync", option_value(node, "appendfsync"));
+  out.field("config_save", option_value(node, "save"));
+  out.field("config_databases", option_value(node, "databases"));
+  out.field("config_notify_keyspace_events", option_value(node, "notify-keyspace-events"));
   const access::Users& users = node.server().users;
   const access::UsersDigest digest = users.digest();
   out.field("acl_users", users.table().size());

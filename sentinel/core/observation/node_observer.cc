@@ -9,6 +9,7 @@
 #include "sentinel/core/monitored/strict_copies.h"
 #include "sentinel/core/observation/affiliation.h"
 #include "sentinel/core/observation/hearsay.h"
+#include "sentinel/core/observation/setting_comparison.h"
 #include "sentinel/core/rules/adapter.h"
 
 namespace holdfast::sentinel {
@@ -296,6 +297,7 @@ NodeObserver::Info NodeObserver::on_info(Step& step, MonitoredPrimary& p, Node& 
   }
   learn_group(step, p, node);
   learn_members(step, p, node);
+  compare_settings(step, p);
   const bool shows_data = &node == p.node.get() && shows_newest_data(step, p);
   if (shows_data && p.data.learn(node.info, step.now)) step.keep_data(p);
   node.in_step_until = p.in_step_until(node, step.now, step.timings);

@@ -452,5 +452,39 @@ TEST_F(Access, NopassInAFileDoesNotCancelThePasswordFile) {
   }
 }
 
+TEST_F(Access, TheDigestDependsOnPermissionsButNotOnTheirOrderOrOnPasswords) {
+  const auto digest = [&](std::string_view rules) {
+    shown(rules);
+    return users_.digest().rules;
+  };
+  EXPECT_EQ(digest("+get +set ~a ~b &c &d +select|1 +select|2"), digest("+select|2 +select|1 &d &c ~b ~a +@string"));
+  EXPECT_EQ(digest("(+get ~a) (+set %R~b %W~b)"), digest("(~b +set) (~a +get)"));
+  EXPECT_EQ(digest(">one"), digest(">two >three"));
+  EXPECT_EQ(digest(">one"), digest(""));
+  std::set<uint64_t> seen;
+  for (const char* rules : {"", "off", "nopass", "+@string -get", "-get +@string", "~a", "%R~a", "&a", "db=1",
+                            "+select|1", "+client|id", "(+get ~a)", "(+get) (~a)"}) {
+    EXPECT_TRUE(seen.insert(digest(rules)).second) << rules;
+  }
+}
+
+TEST_F(Access, TheDigestDoesNotDependOnHowTheUsersCameAbout) {
+  const UsersDigest initial = users_.digest();
+  set("bob", "on +get");
+  const UsersDigest with_bob = users_.digest();
+  EXPECT_NE(with_bob.names, initial.names);
+  EXPECT_NE(set("bob", "+set +nonsense"), "OK");
+  EXPECT_EQ(users_.digest(), with_bob);
+  set("carol", "on");
+  ASSERT_TRUE(users_.load_text("user bob +get on", "users.acl"));
+  EXPECT_EQ(users_.digest(), with_bob);
+  ASSERT_TRUE(users_.load_lines(std::vector<Words>{{"bob", "on", "+get"}}));
+  EXPECT_EQ(users_.digest(), with_bob);
+  users_.remove("bob");
+  EXPECT_EQ(users_.digest(), initial);
+  set("default", "-get");
+  EXPECT_NE(users_.digest().rules, initial.rules);
+}
+
 }  // namespace
 }  // namespace holdfast::access

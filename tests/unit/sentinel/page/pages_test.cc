@@ -185,5 +185,22 @@ TEST(Live, AnUnchangedGroupChangesNoPart) {
   EXPECT_EQ(parts(), before);
 }
 
+TEST(GroupPage, TellsBusySickAndDifferingNodesFromDeadOnes) {
+  SentinelFacts facts;
+  facts.primaries = {group("shop")};
+  auto& nodes = facts.primaries[0].instances;
+  nodes[0].answers = false;
+  nodes[0].troubles.busy = NodeTroubles::Busy{4200ms, "EVAL", "10.0.0.7"};
+  nodes[1].troubles.sick = NodeTroubles::Sick{5s, {.since = {}, .wait = 900ms}};
+  nodes[1].troubles.differences = {{"save", "<i>", ""}};
+  const std::string page = ask(facts, "/").body;
+  for (const char* fact : {"primary, busy", "busy for 4 s with EVAL from 10.0.0.7", "replica, sick",
+                           "sick for 5 s: writes wait 900 ms for the disk", "&lt;i&gt;", "CONFIG SET"}) {
+    EXPECT_THAT(page, HasSubstr(fact));
+  }
+  EXPECT_THAT(page, Not(HasSubstr("cannot reach")));
+  EXPECT_THAT(ask(facts, "/?all").body, HasSubstr("10.0.0.2:6379 has other settings"));
+}
+
 }  // namespace
 }  // namespace holdfast::sentinel

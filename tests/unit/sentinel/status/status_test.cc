@@ -184,5 +184,14 @@ TEST(StatusText, TroubleComesFirstAmongManyGroups) {
   EXPECT_TRUE(all_writable({{"masters", {group("a", "writable")}}}));
 }
 
+TEST(StatusText, WarningsAppearInBothViewsAsPlainText) {
+  Json shop = group("shop", "writable");
+  shop["replicas"][0]["warnings"].push_back("differs in \x1b[2J");
+  const Json topology = {{"masters", Json::array({shop})}};
+  EXPECT_THAT(group_text(shop, {{"failovers", Json::array()}}, {}), HasSubstr("\n10.0.0.1:2 differs in \\x1b[2J\n"));
+  EXPECT_THAT(overview_text(topology, {}), HasSubstr("\nshop: 10.0.0.1:2 differs in \\x1b[2J\n"));
+  EXPECT_TRUE(all_writable(topology));
+}
+
 }  // namespace
 }  // namespace holdfast::sentinel
