@@ -20,8 +20,9 @@ retiring: 0
 # `appendfsync always` to node.config.
 strictMode: false
 
-# Milliseconds for which a primary may be silent before it is replaced.
-downAfterMilliseconds: 5000
+# Milliseconds for which a primary may be silent before it is replaced. A primary that is running a slow command does not
+# count as silent. Without strictMode, a primary that is isolated for this long also refuses writes.
+downAfterMilliseconds: 1000
 
 # The name that clients with Sentinel support ask for. The default, <name>.<namespace>, is unique in the cluster. Groups that
 # share a name must have different passwords. Do not change it after the installation.
@@ -77,7 +78,10 @@ sentinel:
   resources:
     requests: {cpu: 20m, memory: 32Mi}
     limits: {memory: 128Mi}
-  # Additional lines for sentinel.conf.
+  # Additional lines for sentinel.conf. Options of the group take its groupName:
+  #   config: |
+  #     sentinel busy-timeout shop-holdfast.default 30000
+  #     sentinel sick-timeout shop-holdfast.default 10000
   config: ""
 
 # The pods of the members.

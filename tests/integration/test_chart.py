@@ -22,7 +22,7 @@ EVERYTHING = {
     "tls": {"existingSecret": "certificate", "authClients": True},
     "persistence": {"storageClass": "fast"},
     "node": {"config": 'appendfsync always\r\nsave ""\r\n'},
-    "sentinel": {"config": "sentinel parallel-syncs mymaster 2"},
+    "sentinel": {"config": "sentinel parallel-syncs mymaster 2\nsentinel busy-timeout mymaster 0\nsentinel sick-timeout mymaster 0"},
     "members": {"requireSeparateMachines": True, "labels": {"team": "a"}, "annotations": {"a": "b"}, "priorityClassName": "high",
                 "tolerations": [{"operator": "Exists"}], "nodeSelector": {"disk": "ssd"}},
     "proxy": {"config": "maxclients 100", "imageTag": "0.9"},
@@ -77,6 +77,12 @@ def test_each_container_accepts_its_config_file(values, tmp_path):
         program, *arguments = map(moved, container["command"])
         done = subprocess.run([BIN / program, *arguments, "--check-config"], capture_output=True, text=True, check=False)
         assert done.returncode == 0, done.stdout + done.stderr
+
+
+def test_failures_are_detected_within_a_second_by_default() -> None:
+    files = render({"groupName": "g"})["ConfigMap", "shop-holdfast"]["data"]
+    assert {"sentinel down-after-milliseconds g 1000", "sentinel fast-down g yes"} <= set(files["sentinel.conf"].splitlines())
+    assert "isolated-primary-timeout 1000" in files["node.conf"].splitlines()
 
 
 def test_objects_that_are_restored_into_another_namespace_name_only_its_services(tmp_path: pathlib.Path) -> None:

@@ -149,7 +149,7 @@ class JoinedGroup:
             members = " ".join(f"127.0.0.1:{m.ports['node']}:{m.ports['sentinel']}" for m in self.members)
         text = guide_lines("group-name") + f"group-members {members}\ngroup-size {self.size}\n"
         if role == "sentinel":
-            return text + guide_lines("sentinel down-after-milliseconds").replace("5000", str(self.down_after_ms))
+            return text + guide_lines("sentinel down-after-milliseconds").replace("1000", str(self.down_after_ms))
         text += 'save ""\nrepl-diskless-sync-delay 0\n'
         if self.strict:
             text += "strict-mode yes\nappendfsync always\n"  # so that a voter still counts after a crash
