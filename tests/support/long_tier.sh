@@ -36,6 +36,7 @@ snapshots-long               1  Compares 10,000 snapshots with a model.
 time-limits-unit             1  Holds the unit tests to their time limits.
 time-limits                  8  Holds the tests with real processes to their time limits.
 failover-long                4  Times 100 failovers of each kind.
+busy-soak-long               1  Checks that 30 minutes of heavy work on a saturated machine cause no failover.
 mass-failover-long           1  Times the failover of 20 primaries.
 sentinel-scale-long          1  Times a sentinel with 1,000 primaries.
 planned-failover-long        1  Times 20 planned failovers of each kind.
@@ -147,6 +148,7 @@ run_step() {
       ;;
     time-limits) HOLDFAST_TIME_LIMITS=1 whole_suite ;;
     failover-long) HOLDFAST_FAILOVER_ROUNDS=100 timed tests/integration/test_failover_time.py ;;
+    busy-soak-long) HOLDFAST_SOAK_SECONDS=1800 processes -s tests/integration/test_busy_soak.py ;;
     mass-failover-long) HOLDFAST_MASS_PRIMARIES=20 timed tests/integration/test_mass_failover.py ;;
     sentinel-scale-long) HOLDFAST_SCALE_PRIMARIES=1000 timed tests/integration/test_sentinel_scale.py ;;
     planned-failover-long) HOLDFAST_PLANNED_ROUNDS=20 timed tests/integration/test_planned_failover.py ;;
