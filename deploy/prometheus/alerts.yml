@@ -78,6 +78,30 @@ groups:
           summary: "A failover of {{ $labels.master_name }} ended without a new primary"
           runbook_url: "file:///usr/share/doc/holdfast/operating/alerts.md#holdfastfailoversfail"
 
+      # A busy period is often shorter than the scrape interval, so one sample is enough.
+      - alert: HoldfastPrimaryBusy
+        expr: max by (master_name, instance_address) (max_over_time(holdfast_instance_busy_seconds{kind="primary"}[5m])) > 1
+        labels: {severity: warning}
+        annotations:
+          summary: "A slow command on {{ $labels.instance_address }} blocked the clients of {{ $labels.master_name }}"
+          runbook_url: "file:///usr/share/doc/holdfast/operating/alerts.md#holdfastprimarybusy"
+
+      - alert: HoldfastNodeSick
+        expr: max by (master_name, instance_address, cause) (holdfast_sick_write_wait_seconds)
+        for: 30s
+        labels: {severity: critical}
+        annotations:
+          summary: "Writes on {{ $labels.instance_address }} of {{ $labels.master_name }} are waiting for its {{ $labels.cause }}"
+          runbook_url: "file:///usr/share/doc/holdfast/operating/alerts.md#holdfastnodesick"
+
+      - alert: HoldfastConfigDiffers
+        expr: max by (master_name, instance_address, setting) (holdfast_config_differs) == 1
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "A failover of {{ $labels.master_name }} to {{ $labels.instance_address }} would change {{ $labels.setting }}"
+          runbook_url: "file:///usr/share/doc/holdfast/operating/alerts.md#holdfastconfigdiffers"
+
       - alert: HoldfastDataKept
         expr: increase(holdfast_kept_data_added_total[10m]) > 0
         labels: {severity: warning}

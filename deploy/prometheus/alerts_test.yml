@@ -198,3 +198,49 @@ tests:
       - eval_time: 11m
         alertname: HoldfastProxyDisconnects
         exp_alerts: []
+
+  - interval: 5s
+    input_series:
+      - series: 'holdfast_instance_busy_seconds{instance="s1", master_name="m", instance_address="a", kind="primary"}'
+        values: "0 4 0x200"
+      - series: 'holdfast_instance_busy_seconds{instance="s1", master_name="m", instance_address="b", kind="replica"}'
+        values: "0 4 0x200"
+      - series: 'holdfast_sick_write_wait_seconds{instance="s1", master_name="m", instance_address="a", cause="disk"}'
+        values: "2x12 stale"
+      - series: 'holdfast_sick_write_wait_seconds{instance="s1", master_name="m", instance_address="b", cause="cpu"}'
+        values: "_x5 2 2 2 stale"
+      - series: 'holdfast_config_differs{instance="s1", master_name="m", instance_address="b", setting="maxmemory"}'
+        values: "1x140 stale"
+      - series: 'holdfast_config_differs{instance="s1", master_name="m", instance_address="b", setting="save"}'
+        values: "_x100 1x40 stale"
+    alert_rule_test:
+      - eval_time: 1m
+        alertname: HoldfastPrimaryBusy
+        exp_alerts:
+          - exp_labels: {severity: warning, master_name: m, instance_address: a}
+            exp_annotations:
+              summary: "A slow command on a blocked the clients of m"
+              runbook_url: "file:///usr/share/doc/holdfast/operating/alerts.md#holdfastprimarybusy"
+      - eval_time: 6m
+        alertname: HoldfastPrimaryBusy
+        exp_alerts: []
+      - eval_time: 35s
+        alertname: HoldfastNodeSick
+        exp_alerts:
+          - exp_labels: {severity: critical, master_name: m, instance_address: a, cause: disk}
+            exp_annotations:
+              summary: "Writes on a of m are waiting for its disk"
+              runbook_url: "file:///usr/share/doc/holdfast/operating/alerts.md#holdfastnodesick"
+      - eval_time: 2m
+        alertname: HoldfastNodeSick
+        exp_alerts: []
+      - eval_time: 11m
+        alertname: HoldfastConfigDiffers
+        exp_alerts:
+          - exp_labels: {severity: warning, master_name: m, instance_address: b, setting: maxmemory}
+            exp_annotations:
+              summary: "A failover of m to b would change maxmemory"
+              runbook_url: "file:///usr/share/doc/holdfast/operating/alerts.md#holdfastconfigdiffers"
+      - eval_time: 13m
+        alertname: HoldfastConfigDiffers
+        exp_alerts: []

@@ -9,10 +9,12 @@ import pytest
 import redis
 
 from certificates import Certificates
+from faulty_disk import Disk
 from harness import ROOT, Group, Workspace, free_port, poll
 from prometheus_server import RULES, Prometheus, rules_in_a_hurry
-from proxies import start_proxy
+from proxies import PlainClient, start_proxy
 from test_newest_data import wait_seen
+from test_node_troubles import NODE, watch
 
 pytestmark = pytest.mark.ours
 
@@ -271,6 +273,31 @@ def test_a_node_that_is_kept_busy(watched):
         done.set()
         busy.join()
     watched.settle()
+
+
+def test_a_primary_that_differs_falls_sick_and_is_busy(watched: Watched) -> None:
+    with Workspace() as space:
+        disk = Disk(space)
+        primary = disk.start(NODE + "appendfsync always\nbusy-reply-threshold 600000\n")
+        replica = space.node("replica", NODE + f"replicaof 127.0.0.1 {primary.port}\n")
+        prometheus = Prometheus(space, [watched.target(watch(space, primary))], rules_in_a_hurry())
+        alerts = set()
+
+        def fire(alert: str) -> None:
+            poll(lambda: alert in prometheus.firing(), 40, f"{alert} fires", 0.2)
+            alerts.add(alert)
+
+        fire("HoldfastConfigDiffers")
+        replica.kill()  # so that the sick primary has no successor
+        with PlainClient(primary.port) as writer, PlainClient(primary.port) as spinner:
+            disk.rules("sync delay * us=600000000")
+            writer.send("SET key value")
+            fire("HoldfastNodeSick")
+            spinner.send(["EVAL", "while true do end", 0])
+            fire("HoldfastPrimaryBusy")
+            primary.kill()
+        poll(lambda: not alerts & prometheus.firing(), 40, "these alerts end with their nodes", 0.2)
+    watched.seen |= alerts
 
 
 def expressions(board):
