@@ -34,6 +34,7 @@ void write_record(const FailoverRecord& record, resp::Writer& reply) {
       {"epoch", fmt::format("{}", record.epoch.value)},
       {"role", record.leader ? "leader" : "observer"},
       {"trigger", record.trigger},
+      {"reason", record.reason},
       {"result", record.result},
       {"attempts", fmt::format("{}", record.attempts)},
       {"old-ip", record.from.host},

@@ -8,7 +8,7 @@ namespace holdfast::sentinel {
 
 // Unlike SENTINEL FAILOVER, this is not an operator's command, so a quorum that cannot be reached forbids it.
 void replace_leaving_primary(Step& step, MonitoredPrimary& p, Failovers& failovers, Connections& connections) {
-  const bool paused = p.settings.quorum > p.voters();
+  const bool paused = p.failovers_are_paused();
   const Result<> ordered = paused ? fail("Failovers are paused, because the quorum exceeds the number of sentinels")
                                   : failovers.order(step, p, {.coordinated = true});
   step.notify(Event::leaving, p, ordered ? "" : fmt::format(" #{}", ordered.error().text));

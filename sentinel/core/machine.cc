@@ -16,6 +16,7 @@
 #include "sentinel/core/own_host.h"
 #include "sentinel/core/peers/twins.h"
 #include "sentinel/core/resolved_names.h"
+#include "sentinel/core/sick_primary.h"
 
 namespace holdfast::sentinel {
 
@@ -181,6 +182,7 @@ void Machine::look_at(Step& step, MonitoredPrimary& p) {
     for (auto& [address, replica] : p.replicas) observer_.watch(step, p, *replica);
     if (!step.in_tilt) {
       detect(step, p);
+      watch_sickness(step, p, failovers_);
       if (!p.waits_for_members()) {
         failovers_.lead(step, p);
         poll_.ask(step, p);

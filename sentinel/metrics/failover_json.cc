@@ -21,6 +21,7 @@ FailoverRecord read_record(const Json& json) {
   record.epoch = Epoch{json.at("epoch").get<uint64_t>()};
   record.leader = json.at("role").get<std::string>() == "leader";
   record.trigger = json.at("trigger").get<std::string>();
+  record.reason = json.value("reason", "");  // version 0.4 wrote none
   record.result = json.at("result").get<std::string>();
   record.attempts = json.at("attempts").get<unsigned>();
   record.from = endpoint_of(json.at("from"));
@@ -61,6 +62,7 @@ Json json_of(const FailoverRecord& record) {
           {"epoch", record.epoch.value},
           {"role", record.leader ? "leader" : "observer"},
           {"trigger", record.trigger},
+          {"reason", record.reason},
           {"result", record.result},
           {"attempts", record.attempts},
           {"from", json_of(record.from)},

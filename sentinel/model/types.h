@@ -53,7 +53,8 @@ struct Settings {
 
   Millis waits_for_data() const { return newest_data_timeout.value_or(2 * failover_timeout); }
   Millis busy_limit() const { return busy_timeout.value_or(std::max(Millis(15000), down_after)); }
-  Millis sick_limit() const { return sick_timeout.value_or(std::max(Millis(3000), down_after)); }
+  Millis default_sick_limit() const { return std::max(Millis(3000), down_after); }
+  Millis sick_limit() const { return sick_timeout.value_or(default_sick_limit()); }
 };
 
 // What an operator sets for the sentinel as a whole (sentinel.conf, SENTINEL CONFIG SET).

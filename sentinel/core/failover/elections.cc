@@ -248,7 +248,8 @@ bool wins_election(Step& step, MonitoredPrimary& p) {
     abort_failover(step, p, Event::failover_abort_not_elected, Nanos(0));
     return false;
   }
-  const uint32_t quorum = failover.forced || failover.finishing ? 0 : p.settings.quorum;
+  const bool is_ordered = failover.forced && !failover.order_given.for_sickness;
+  const uint32_t quorum = is_ordered || failover.finishing ? 0 : p.settings.quorum;
   Tally tally = count_votes(step.setup.run_id, failover.epoch, p.ballots(), quorum);
   if (failover.succession) judge_records(step, p, tally);
   if (tally.won) {

@@ -81,6 +81,10 @@ void Failovers::lead(Step& step, MonitoredPrimary& p) {
   }
   if (!wins_election(step, p)) return;
   step.notify(Event::elected_leader, p);
+  if (const FailoverOrder& order = p.failover->order_given; order.for_sickness && order.target && p.node->sick) {
+    const Node* target = p.node_at(*order.target);
+    if (target != nullptr) step.notify(Event::sick_handover, p, *target, " #the primary's " + describe(*p.node->sick));
+  }
   enter(step, p, FailoverState::select_slave);
   step.notify(Event::failover_state_select_slave, p);
   if (p.failover->succession) Fencing::begin(step, p);

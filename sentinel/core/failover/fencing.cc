@@ -23,10 +23,11 @@ namespace holdfast::sentinel {
 
 namespace {
 
-constexpr Millis kFenceAgain{100};    // a node that is loading refuses
-constexpr Millis kAnswerLimit{1000};  // an answer that has not come by then was lost
-constexpr Millis kDrainLimit{1000};   // so long the primary may hold writes for its successor to catch up
-constexpr Millis kPositionLook{2};    // how often that one is asked where it stands
+constexpr Millis kFenceAgain{100};      // a node that is loading refuses
+constexpr Millis kAnswerLimit{1000};    // an answer that has not come by then was lost
+constexpr Millis kDrainLimit{1000};     // so long the primary may hold writes for its successor to catch up
+constexpr Millis kSickDrainLimit{200};  // a sick primary may never finish, and is not needed
+constexpr Millis kPositionLook{2};      // how often that one is asked where it stands
 constexpr Millis kPromotionLimit{
     3000};  // to an answer of the promoted node, or to a connection that shows what came of it
 
@@ -39,19 +40,27 @@ bool is_voter(Step& step, const MonitoredPrimary& p, const Node& node) {
                            : is_fenced_for_founding(step, p, node);
 }
 
+// Returns whether this failover should do without the voter, if enough others can be fenced.
+bool is_avoided(const MonitoredPrimary& p, const Node& node) {
+  const Succession& succession = *p.failover->succession;
+  if (succession.basis != Succession::Basis::record || node.address == succession.successor) return false;
+  if (&node != p.node.get()) return node.info.waits.disk_is_sick();
+  return p.failover->order_given.for_sickness || (p.failover->forced && node.info.waits.disk_is_sick());
+}
+
 // Returns the replica to hand over to, or null.
-const Node* successor_of(const MonitoredPrimary& p, const GroupRecord& record, const std::optional<Endpoint>& target) {
+const Node* successor_of(const MonitoredPrimary& p, const GroupRecord& record, const FailoverOrder& order) {
   const Node* best = nullptr;
   const auto key = [](const Node& node) {
-    return std::tuple(node.is_follower, node.info.priority, ~node.info.offset, node.address);
+    return std::tuple(node.is_follower, node.has_bad_disk(), node.info.priority, ~node.info.offset, node.address);
   };
   for (const auto& [address, replica] : p.replicas) {
     const Node& node = *replica;
-    if (target && address != *target) continue;
+    if (order.target && address != *order.target) continue;
     if (!reports_voter_id(node) || node.s_down || is_twin(p, node) || !record.has_voter(node.info.strict->copy))
       continue;
-    if (!p.follows_primary(node) || !node.info.link_up || node.info.strict->state != StrictInfo::State::following)
-      continue;
+    const bool may_take_over = node.info.link_up || order.for_sickness;  // a partition may be the sickness
+    if (!p.follows_primary(node) || !may_take_over || node.info.strict->state != StrictInfo::State::following) continue;
     if (best == nullptr || key(node) < key(*best)) best = &node;
   }
   return best;
@@ -125,6 +134,18 @@ size_t fenced_voters(const Succession& succession) {
   return voters.size();
 }
 
+// Returns whether enough voters are fenced without the avoided ones. Any such set includes a voter with every acknowledged
+// write, so whatever an avoided voter has beyond them was never acknowledged.
+bool healthy_voters_suffice(const MonitoredPrimary& p, const Succession& succession) {
+  std::set<RunId> healthy;
+  for (const auto& [address, fenced] : succession.copies) {
+    const Node* node = p.node_at(address);
+    if (node != nullptr && !is_avoided(p, *node) && succession.record->has_voter(fenced.copy))
+      healthy.insert(fenced.copy);
+  }
+  return healthy.size() >= fences_needed(succession.record->voters.size());
+}
+
 // Has the keepers save the record. Returns whether enough have. This sentinel's own save waits until the questions to the others
 // have left, so that all write at the same time. If they are faster, it saves at once, since its commands depend on the record.
 bool is_recorded(Step& step, MonitoredPrimary& p) {
@@ -144,17 +165,18 @@ bool is_recorded(Step& step, MonitoredPrimary& p) {
 // Returns the fenced voter with the newest data. Between equals the successor that was chosen goes first, then a node
 // whose disk works, then a member, then the present primary, whose clients need not be disconnected.
 Node* newest_of(const MonitoredPrimary& p, const Succession& succession) {
+  const bool can_avoid = healthy_voters_suffice(p, succession);
   const bool must_go = succession.successor.has_value();
   const auto key = [&](const Node& node) {
     const bool is_primary = &node == p.node.get();
-    return std::tuple(node.address != succession.successor, node.refuses_writes, node.is_follower,
+    return std::tuple(node.address != succession.successor, node.has_bad_disk(), node.is_follower,
                       must_go == is_primary, node.info.priority, node.address);
   };
   Node* best = nullptr;
   DataPosition highest;
   for (const auto& [address, copy] : succession.copies) {
     Node* node = p.node_at(address);
-    if (node == nullptr || !succession.record->has_voter(copy.copy)) continue;
+    if (node == nullptr || !succession.record->has_voter(copy.copy) || (can_avoid && is_avoided(p, *node))) continue;
     if (best != nullptr && (copy.position < highest || (copy.position == highest && key(*best) < key(*node)))) continue;
     best = node;
     highest = copy.position;
@@ -185,7 +207,7 @@ Result<> Fencing::is_possible(const MonitoredPrimary& p, const FailoverOrder& or
   const GroupRecord& record = *known;
   if (has_just_been_promoted(p)) return fail("NOGOODSLAVE No suitable replica to promote");
   if (serves(*p.node)) {
-    if (successor_of(p, record, order.target) != nullptr) return {};
+    if (successor_of(p, record, order) != nullptr) return {};
     return fail("NOGOODSLAVE No suitable replica to promote");
   }
   if (there >= needed) return {};
@@ -205,7 +227,7 @@ void Fencing::begin(Step& step, MonitoredPrimary& p) {
   if (!succession.record) return;
   const bool replaces = failover.forced || p.node->refuses_writes;
   if (!replaces || !reports_voter_id(*p.node)) return;
-  const Node* next = successor_of(p, *succession.record, failover.order_given.target);
+  const Node* next = successor_of(p, *succession.record, failover.order_given);
   if (next == nullptr) return;
   succession.successor = next->address;
   succession.drains = true;
@@ -255,7 +277,7 @@ size_t Fencing::send_fences(Step& step, MonitoredPrimary& p) {
     if (!is_voter(step, p, node)) return;
     const auto refused = succession.refused_at.find(node.address);
     if (refused != succession.refused_at.end() && !step.due(refused->second + kFenceAgain)) return;
-    if (node.responds()) ++awaited;
+    if (node.responds() && !is_avoided(p, node)) ++awaited;
     if (!is_asked(step, p, node, Request::Kind::fence)) send(step, p, node, Request::Kind::fence);
   });
   return awaited;
@@ -287,7 +309,8 @@ void Fencing::fence(Step& step, MonitoredPrimary& p) {
   const bool recorded = is_recorded(step, p);
   if (!recorded || fenced_voters(succession) < fences_needed(succession.record->voters.size())) return wait_longer();
   if (!succession.enough_at) succession.enough_at = step.now;
-  if (awaited > 0 && !step.due(*succession.enough_at + step.timings.fresh_info_wait)) return;
+  const Millis grace = healthy_voters_suffice(p, succession) ? step.timings.fresh_info_wait : kAnswerLimit;
+  if (awaited > 0 && !step.due(*succession.enough_at + grace)) return;
   Node* chosen = designated_primary(p);
   if (chosen == nullptr) chosen = newest_of(p, succession);
   if (chosen == nullptr || !succession.copies.contains(chosen->address)) return wait_longer();
@@ -301,8 +324,9 @@ void Fencing::drain(Step& step, MonitoredPrimary& p) {
   Node& successor = *failover.promoted;
   const bool caught_up =
       succession.drained && successor.info.strict && successor.info.strict->position >= *succession.drained;
-  const bool over = step.due(failover.state_since + kDrainLimit) || !p.node->command.up() || !successor.command.up() ||
-                    successor.s_down;
+  const Millis limit = is_avoided(p, *p.node) ? kSickDrainLimit : kDrainLimit;
+  const bool over =
+      step.due(failover.state_since + limit) || !p.node->command.up() || !successor.command.up() || successor.s_down;
   if (over || (caught_up && succession.settled)) {
     succession.drains = false;
     failover.promoted = nullptr;
@@ -361,7 +385,7 @@ void Fencing::promote(Step& step, MonitoredPrimary& p, Node& node) {
   if (succession.successor != node.address) step.notify(Event::selected_slave, p, node);
   // The successor is behind after all: this failover ends with the primary that there is, and the order is tried once more.
   if (failover.forced && !failover.order_given.accepts_loss && &node == p.node.get()) {
-    if (failover.repeated) {
+    if (failover.repeated || failover.order_given.for_sickness) {
       step.notify(Event::failover_abort_coordinated, p, " the replica has not caught up");
     } else {
       Candidacy& candidacy = FailoverWriter::candidacy(p);

@@ -107,6 +107,9 @@ void Promotion::select(Step& step, MonitoredPrimary& p) {
     return complete_handover(step, p);
   }
   if (failover.adopting) return abort_failover(step, p, Event::failover_abort_no_good_slave, Nanos(0));
+  if (failover.order_given.for_sickness && !p.node->sick) {
+    return abort_failover(step, p, Event::failover_abort_coordinated, Nanos(0), " the master has recovered or failed");
+  }
   const Decision choice = leaders_choice(step, p);
   Node* best = p.node_at(choice.chosen);
   if (best == nullptr) {
@@ -240,6 +243,9 @@ void Promotion::on_role(Step& step, MonitoredPrimary& p, const Node& node, Reque
   if (failover.handover.last_look == request) failover.handover.last_look = 0;
   step.touch(p);
   if (reply.type != Reply::Type::array || reply.elements.empty() || reply.elements[0].text != "master") return;
+  // After FAILOVER ABORT, the primary may acknowledge writes that the target does not get. If it has handed over after all,
+  // its INFO shows that, and the outcome is adopted.
+  if (failover.order_given.for_sickness && failover.handover.phase == Handover::Phase::ending) return;
   complete_handover(step, p);
 }
 

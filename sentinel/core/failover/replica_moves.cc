@@ -9,12 +9,17 @@ namespace {
 
 constexpr Millis kFormerPrimaryRetry{500};
 
+// A replica whose disk hangs may never finish its sync, and must not keep the others waiting.
+bool takes_sync_slot(const Node& replica) {
+  return !replica.role_change->former_primary && !replica.info.waits.disk_is_sick();
+}
+
 size_t moving_now(const MonitoredPrimary& p) {
   size_t moving = 0;
   for (const auto& [address, replica] : p.replicas) {
     const RoleChange& change = *replica->role_change;
     const bool moves = change.reconf == Reconf::sent || change.reconf == Reconf::inprog;
-    if (moves && !replica->s_down && !change.former_primary) ++moving;
+    if (moves && !replica->s_down && takes_sync_slot(*replica)) ++moving;
   }
   return moving;
 }
@@ -48,7 +53,7 @@ void ReplicaMoves::move(Step& step, MonitoredPrimary& p) {
     if (in_place && !change.former_primary && change.reconf == Reconf::none) continue;
     if (change.reconf == Reconf::sent && step.due(change.reconf_at + step.timings.replica_reconf_timeout)) {
       change.reconf = Reconf::none;
-      if (!change.former_primary) --moving;
+      if (takes_sync_slot(replica)) --moving;
       step.notify(Event::slave_reconf_sent_timeout, p, replica);
     }
     all_done = false;
@@ -57,7 +62,7 @@ void ReplicaMoves::move(Step& step, MonitoredPrimary& p) {
     orders_.follow_primary(step, p, replica);
     change.reconf = Reconf::sent;
     change.reconf_at = step.now;
-    if (!change.former_primary) ++moving;
+    if (takes_sync_slot(replica)) ++moving;
     step.notify(Event::slave_reconf_sent, p, replica);
     step.due(step.now + step.timings.replica_reconf_timeout);
   }

@@ -57,6 +57,13 @@ std::optional<Nanos> silent_for(const MonitoredPrimary& primary, Instant now) {
   return now - primary.node->command.last_ok;
 }
 
+void blame_sickness(FailoverRecord& record, const MonitoredPrimary& primary, Instant now) {
+  const auto sickness = primary.sick_watch.recent_sickness(now);
+  if (!sickness) return;
+  record.trigger = "sick";
+  record.reason = describe(*sickness);
+}
+
 }  // namespace
 
 std::vector<CandidateVerdict> judge_replicas(const MonitoredPrimary& primary, const Node* chosen, Instant now,
@@ -98,7 +105,7 @@ std::optional<FailoverRecord> FailoverRecorder::observe(Event event, const Monit
   if (state != FailoverState::none && !record.began(name_of(state))) {
     record.phases.push_back({std::string(name_of(state)), now - record.started});
   }
-  if (event == Event::failover_state_send_failover) record.trigger = "coordinated";
+  if (event == Event::failover_state_send_failover && record.reason.empty()) record.trigger = "coordinated";
   if (event == Event::failover_state_send_failover_end)
     record.trigger = "forced";  // it goes on without the primary's help
   if (event == Event::selected_slave) {
@@ -127,6 +134,7 @@ void FailoverRecorder::begin(const MonitoredPrimary& primary, Instant now) {
                         .candidates = {}};
   if (primary.node->s_down) record.phases.push_back({"sdown", primary.node->s_down_since - now});
   if (primary.o_down) record.phases.push_back({"odown", primary.o_down_since - now});
+  if (primary.failover->order_given.for_sickness) blame_sickness(record, primary, now);
   open_[primary.id] = std::move(record);
 }
 
@@ -163,6 +171,7 @@ std::optional<FailoverRecord> FailoverRecorder::switched(const MonitoredPrimary&
                         .candidates = {}};
   if (primary.node->s_down) record.phases.push_back({"sdown", primary.node->s_down_since - now});
   if (primary.o_down) record.phases.push_back({"odown", primary.o_down_since - now});
+  if (!primary.node->s_down && primary.settings.sick_limit() > Millis(0)) blame_sickness(record, primary, now);
   return record;
 }
 

@@ -117,6 +117,8 @@ struct Node {
   bool can_follow() const { return info.strict ? responds() : !s_down && !refuses_writes; }
   // Returns whether the node obeys orders. One whose disk fails counts as down, but still does.
   bool responds() const { return !s_down || (refuses_writes && command.up()); }
+  // Returns whether its disk is full, hangs or is slow.
+  bool has_bad_disk() const { return refuses_writes || info.waits.disk_is_sick(); }
   // Returns whether another process has been seen there since.
   bool is_new_since(Instant when) const { return other_process_at && *other_process_at >= when; }
   bool is_on_this_host() const { return is_loopback(address.host) || command.local_ip == address.host; }
@@ -191,6 +193,7 @@ struct PeerView {
   std::optional<RunId> group_id;          // by the same answer
   bool is_searching = false;              // it is still looking for the members
   std::vector<Endpoint> replicas_to_ask;  // it has reported them, and this sentinel has yet to look at the list
+  Millis sick_min_wait{0};                // its SickWatch::min_wait()
   Instant last_hello;
   Epoch hello_config_epoch;
   Endpoint hello_primary;

@@ -144,6 +144,7 @@ void MonitoredPrimary::exchange_primary(const Endpoint& address, Instant now) {
   tenure.branch = branch_of(node->info);
   second_addresses.clear();
   data.switched();
+  sick_watch.switched(now, settings.sick_limit());
   o_down = false;
   for (auto& [id, view] : peers) view.reports_down = false;
   const auto renew = [&](Node& moved) {
@@ -217,7 +218,7 @@ ReplicaCandidate MonitoredPrimary::candidate(const Node& replica, const Timings&
       .place = place_of(replica),
       .loading = replica.info.loading,
       .refused = replica.role_change->refused_promotion,
-      .disk_fails = replica.info.disk_fails,
+      .disk_fails = replica.info.disk_fails || replica.info.waits.disk_is_sick(),
       .promoted_by_hand = replica.promoted_by_hand,
       .lacks_data = lack.has_value(),
       .marks = lack ? reached_by(replica) : 0,

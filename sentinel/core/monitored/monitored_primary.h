@@ -18,6 +18,7 @@
 #include "sentinel/core/rules/group_history.h"
 #include "sentinel/core/rules/newest_data.h"
 #include "sentinel/core/rules/replica_selection.h"
+#include "sentinel/core/rules/sick_watch.h"
 
 namespace holdfast::sentinel {
 
@@ -56,6 +57,8 @@ struct MonitoredPrimary {
     std::optional<Instant> served_at;
   };
   std::optional<Predecessor> predecessor;
+  SickWatch sick_watch;
+  std::optional<Instant> handover_wanted_since;  // since then, sick_watch has named a successor
 
   WrittenBy<Failover, FailoverWriter> failover;
   WrittenBy<Candidacy, FailoverWriter> candidacy;
@@ -91,6 +94,8 @@ struct MonitoredPrimary {
   size_t voters() const { return std::max(peers.size() + 1, joined ? joined->min_voters : 0); }
   // Returns whether this sentinel only watches: it neither votes nor sends commands to the nodes.
   bool abstains() const { return (twin && twin->prevails) || (joined && !joined->exclusion.empty()); }
+  // Operators pause automatic failovers by setting a quorum that cannot be reached.
+  bool failovers_are_paused() const { return settings.quorum > voters(); }
   size_t usable_sentinels() const;
   size_t usable_replicas() const;
   // Returns whether this replica can be told now to follow the primary: not if that would lead it to its own host,

@@ -26,7 +26,7 @@ bool counts(const MonitoredPrimary& p, const Node& node, const GroupRecord& reco
 
 auto preference(const Node& node) {
   const DataPosition at = node.info.strict->position;
-  return std::tuple(~at.epoch, ~at.offset, node.refuses_writes, node.is_follower, node.info.priority, node.address);
+  return std::tuple(~at.epoch, ~at.offset, node.has_bad_disk(), node.is_follower, node.info.priority, node.address);
 }
 
 std::string_view verdict_of(const MonitoredPrimary& p, const Node& node, const Node* chosen,
@@ -36,6 +36,7 @@ std::string_view verdict_of(const MonitoredPrimary& p, const Node& node, const N
   if (!counts(p, node, record)) return node.is_follower ? "follower" : "no-voter";
   if (chosen == nullptr || !chosen->info.strict) return "suitable";
   if (node.info.strict->position < chosen->info.strict->position) return "lower-offset";
+  if (node.has_bad_disk() && !chosen->has_bad_disk()) return "disk-fails";
   return node.info.priority == chosen->info.priority ? "higher-runid" : "lower-priority";
 }
 

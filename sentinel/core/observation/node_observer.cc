@@ -44,6 +44,13 @@ bool is_leaving_replica_behind(const Step& step, const MonitoredPrimary& p) {
   });
 }
 
+// A slow primary is compared with its replicas, which needs fresh INFO from all of them.
+Millis longest_info_period(const Step& step, const MonitoredPrimary& p, const Node& node) {
+  const Millis usual = step.timings.info_period;
+  if (p.node->info.waits.are_slow() && !p.node->s_down && !node.s_down) return std::min(usual, SickWatch::kPollPeriod);
+  return node.info.waits.are_slow() ? std::min(usual, step.timings.info_period_in_trouble) : usual;
+}
+
 void want_info_of_replicas(Step& step, MonitoredPrimary& p) {
   for (auto& [address, replica] : p.replicas) NodeObserver::want_info(step, *replica);
 }
@@ -114,7 +121,7 @@ ConnectLink NodeObserver::target_of(Step& step, const MonitoredPrimary& p, const
 }
 
 void NodeObserver::ask_info(Step& step, MonitoredPrimary& p, Node& node) {
-  const Millis period = std::min(info_period(step, p, node), step.timings.info_period);
+  const Millis period = std::min(info_period(step, p, node), longest_info_period(step, p, node));
   if (period == kInfoOfCrash && node.has_requests(Request::Kind::info)) return;  // its answer brings us back here
   const Instant next = next_beside_ping(node.command, node.info_sent, period, p.ping_period(step.timings), step.now);
   if (!node.info_wanted && !step.due(next)) return;

@@ -81,6 +81,7 @@ std::optional<NewConfiguration> ConfigurationSurvey::answered(Step& step, const 
   view.answered_primary = *address;
   view.answered_at_work = field_of(replies[0], "flags").find("failover_in_progress") != std::string_view::npos;
   view.answered_vote = Epoch{static_cast<uint64_t>(vote.elements[2].integer)};
+  view.sick_min_wait = Millis(parse_int64(field_of(replies[0], "sick-min-wait")).value_or(0));
   const std::optional<std::string_view> newest = find_field(replies[0], "newest-data");
   view.knows_data = newest.has_value();
   const bool same_configuration = view.answered_config_epoch == *p->config_epoch && *address == p->node->address;

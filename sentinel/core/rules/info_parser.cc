@@ -250,6 +250,7 @@ NodeInfo parse_info(std::string_view text, bool encrypted) {
     if (const size_t colon = line.find(':'); colon != std::string_view::npos && line.front() != '#') {
       parse_field(info, line.substr(0, colon), line.substr(colon + 1), encrypted);
       parse_setting(info.settings, line.substr(0, colon), line.substr(colon + 1));
+      parse_write_wait(info.waits, line.substr(0, colon), line.substr(colon + 1));
       parse_member_field(member, line.substr(0, colon), line.substr(colon + 1));
     }
   }

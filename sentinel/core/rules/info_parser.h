@@ -15,6 +15,7 @@
 #include "common/quorum/identity.h"
 #include "common/time/clock.h"
 #include "sentinel/core/rules/node_settings.h"
+#include "sentinel/core/rules/write_waits.h"
 
 namespace holdfast::sentinel {
 
@@ -102,6 +103,7 @@ struct NodeInfo {
   // Writes since the last save (rdb_changes_since_last_save), and when that was: they show whether data was written.
   std::optional<uint64_t> changes, last_save;
   NodeSettings settings;
+  WriteWaits waits;
 
   bool has_whole_history() const { return member && !member->identity.history.empty(); }
   // A replica whose full sync has failed reports no offset of its stream any more, but still that of its data.

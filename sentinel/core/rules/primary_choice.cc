@@ -74,8 +74,9 @@ Decision promote_best(const GroupState& group, const SelectionLimits& limits, Ca
   if (!best) return {};
   const Member& chosen = group.replicas[*best];
   const bool counts_as_newest = cause == Cause::failure && chosen.linked_to_the_end && !chosen.candidate.lacks_data;
-  const Member* source = counts_as_newest || candidates[*best].promoted_by_hand ? nullptr : source_for(group, chosen);
-  if (source == nullptr) return promote(chosen, cause);
+  const Member* source = candidates[*best].promoted_by_hand ? nullptr : source_for(group, chosen);
+  // Passing over a replica for its slow disk must not lose the writes that only it has received.
+  if (source == nullptr || (counts_as_newest && !source->info->waits.disk_is_sick())) return promote(chosen, cause);
   const ReplicaCandidate& other = candidates[static_cast<size_t>(source - group.replicas.data())];
   const bool promotable = why_unsuitable(other, limits, group.now) == Unsuitable::none && !other.refused;
   return promotable && !other.disk_fails ? promote(*source, cause) : promote(chosen, cause, source);
