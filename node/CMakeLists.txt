@@ -81,7 +81,7 @@ holdfast_library(node/io/role ASIO DEPENDS common/base common/log common/access 
 holdfast_library(node/io/process ASIO DEPENDS common/base common/memory common/time common/fs common/log common/process
                  common/config common/hello common/tls common/http node/cluster/core node/snapshot node/replication
                  node/role node/metrics node/page node/options node/engine node/commands/server node/io/background
-                 node/io/persistence node/io/role common/quorum)
+                 node/io/persistence node/io/role common/quorum common/net)
 holdfast_library(node/io/cluster ASIO DEPENDS common/base common/time common/fs common/log common/resp common/process
                  common/config common/net common/server node/cluster/slots node/cluster/wire node/cluster/core
                  common/memory node/cluster/routing node/cluster/role node/tracking node/options node/engine node/io/role

@@ -15,6 +15,7 @@
 
 #include "common/fs/file_system.h"
 #include "common/fs/spare_room.h"
+#include "common/time/file_time.h"
 
 namespace holdfast {
 
@@ -39,6 +40,7 @@ class PosixFile final : public File {
   }
 
   Result<> append(std::string_view bytes) override {
+    const FileTimer timer;
     while (!bytes.empty()) {
       const ssize_t count = ::write(fd_, bytes.data(), bytes.size());
       if (count >= 0) {
@@ -53,6 +55,7 @@ class PosixFile final : public File {
   }
 
   Result<> write_at(uint64_t offset, std::string_view bytes) override {
+    const FileTimer timer;
     while (!bytes.empty()) {
       const ssize_t count = ::pwrite(fd_, bytes.data(), bytes.size(), static_cast<off_t>(offset));
       if (count >= 0) {
@@ -66,6 +69,7 @@ class PosixFile final : public File {
   }
 
   Result<> sync() override {
+    const FileTimer timer;
     if (::fdatasync(fd_) != 0) return fail_errno(errno, path_);
     return {};
   }
@@ -146,6 +150,7 @@ Result<> check(int result, const std::string& path) {
 }  // namespace
 
 Result<std::unique_ptr<File>> PosixFileSystem::open(const std::string& path, Mode mode) {
+  const FileTimer timer;
   int flags = O_CLOEXEC;
   switch (mode) {
     case Mode::read:
@@ -196,6 +201,7 @@ Result<> PosixFileSystem::make_directory(const std::string& path) {
 }
 
 Result<> PosixFileSystem::sync_directory(const std::string& path) {
+  const FileTimer timer;
   const int fd = ::open(path.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC);
   if (fd < 0) return fail_errno(errno, path);
   const int result = ::fsync(fd);

@@ -8,5 +8,11 @@ namespace holdfast {
 
 inline constexpr std::string_view kRecordNotice = "strict ";       // followed by the new record or state
 inline constexpr std::string_view kReplicaNotice = "new-replica";  // a replica has connected, or has begun to hold
+inline constexpr std::string_view kSlowNotice =
+    "slow-writes";  // repeated every second while a primary's writes are slow
+
+// While its disk hangs, a node replies this to a sentinel's PING, so that every kind of sentinel can replace it.
+inline constexpr std::string_view kHungDiskError =
+    "MISCONF The disk is not responding, so writes are waiting for the AOF.";
 
 }  // namespace holdfast

@@ -14,6 +14,7 @@
 #include <utility>
 
 #include "common/base/text.h"
+#include "common/log/background.h"
 #include "common/time/clock.h"
 
 namespace holdfast::log {
@@ -55,17 +56,19 @@ void write_all(int fd, std::string_view bytes) {
 
 int open_spare() { return ::open("/dev/null", O_RDONLY | O_CLOEXEC); }
 
-void append_line(State& state, std::string_view line) {
-  int fd = open_log(state.path);
-  if (fd < 0 && errno == EMFILE && state.spare >= 0) {
-    ::close(std::exchange(state.spare, -1));
-    fd = open_log(state.path);
+// `spare` is State::spare, or null.
+void append_line(const std::string& path, std::string_view line, int* spare) {
+  if (path.empty()) return write_all(STDOUT_FILENO, line);
+  int fd = open_log(path);
+  if (fd < 0 && errno == EMFILE && spare != nullptr && *spare >= 0) {
+    ::close(std::exchange(*spare, -1));
+    fd = open_log(path);
   }
   if (fd >= 0) {
     write_all(fd, line);
     ::close(fd);
   }
-  if (state.spare < 0) state.spare = open_spare();
+  if (spare != nullptr && *spare < 0) *spare = open_spare();
 }
 
 }  // namespace
@@ -122,10 +125,8 @@ void write(Level level, std::string_view message) {
   strftime(stamp, sizeof stamp, "%d %b %Y %H:%M:%S", &local);
   const std::string line = fmt::format("{}:{} {}.{:03} {} {}\n", ::getpid(), s.role.load(std::memory_order_relaxed),
                                        stamp, micros / 1000 % 1000, ".-*#"[static_cast<size_t>(level) & 3], message);
-  if (s.path.empty()) {
-    write_all(STDOUT_FILENO, line);
-  } else {
-    append_line(s, line);
+  if (!queue_line(line.size(), [path = s.path, line] { append_line(path, line, nullptr); })) {
+    append_line(s.path, line, &s.spare);
   }
   if (s.syslog.load(std::memory_order_relaxed)) {
     constexpr std::array priorities = {LOG_DEBUG, LOG_INFO, LOG_NOTICE, LOG_WARNING};

@@ -62,6 +62,7 @@ std::string_view explain_write_obstacle(std::string_view name) {
       {"partitioned", "too few voters are reachable (strict-mode)"},
       {"min_replicas", "too few replicas are in sync (min-replicas-to-write)"},
       {"disk", "its last save or AOF write failed"},
+      {"hung_disk", "its disk is not responding"},
       {"isolated", "it is isolated"},
       {"memory", "its memory is full"},
       {"cluster_down", "the cluster is down"},

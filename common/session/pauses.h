@@ -17,7 +17,7 @@ enum class Pause : uint8_t {
   writes,  // no writes
   all,
 };
-enum class PausePurpose : uint8_t { client, shutdown, failover, fence };
+enum class PausePurpose : uint8_t { client, shutdown, failover, fence, disk };
 
 class Pauses {
  public:
@@ -39,7 +39,7 @@ class Pauses {
 
   const Clock& clock_;
   const std::function<void()> eased_;
-  std::array<Each, 4> each_;  // by purpose
+  std::array<Each, 5> each_;  // by purpose
   Pause strictest_ = Pause::none;
   net::Timer timer_;
 };

@@ -2,10 +2,13 @@
 
 #include <fmt/format.h>
 
+#include <utility>
+
 #include "common/base/text.h"
 #include "common/handlers/dispatcher.h"
 #include "common/handlers/permissions.h"
 #include "common/hello/hello.h"
+#include "common/hello/node_notice.h"
 #include "node/engine/client_state.h"
 #include "node/engine/cluster_control.h"
 #include "node/engine/debug_switches.h"
@@ -40,6 +43,13 @@ bool denied_to_scripts(const command::CommandSpec& spec, const NodeConfig& confi
   return !blocks || !config.scripts_call_blocking_commands();
 }
 
+// A sentinel names its connection before the first PING, unless it may not use CLIENT.
+bool is_sentinel(const server::Session& session) {
+  const ClientState* state = ClientState::if_any(session);
+  return (state != nullptr && state->sent_hello) ||
+         (session.name.starts_with("sentinel-") && session.name.ends_with("-cmd"));
+}
+
 }  // namespace
 
 // Flattened because every write passes through here and through write_status().
@@ -56,15 +66,29 @@ bool denied_to_scripts(const command::CommandSpec& spec, const NodeConfig& confi
 }
 
 WriteStatus Admission::write_status() const {
-  return node_.role_control()
-      .write_status(node_.server().now())
-      .add(Obstacle::loading, node_.loading_in_place())
-      .add(Obstacle::read_only, node_.is_replica() && node_.config().replica_read_only)
-      .add(Obstacle::busy, !busy_.empty())
-      .add(Obstacle::cluster_down, node_.cluster() != nullptr && !node_.cluster()->table().ok())
-      .add(Obstacle::memory, node_.evictor().exhausted())
-      .add(Obstacle::disk, node_.persistence().write_refusal().has_value())
-      .add(Obstacle::paused, node_.server().paused() >= server::Pause::writes);
+  WriteStatus status = node_.role_control()
+                           .write_status(node_.server().now())
+                           .add(Obstacle::loading, node_.loading_in_place())
+                           .add(Obstacle::read_only, node_.is_replica() && node_.config().replica_read_only)
+                           .add(Obstacle::busy, !busy_.empty())
+                           .add(Obstacle::cluster_down, node_.cluster() != nullptr && !node_.cluster()->table().ok())
+                           .add(Obstacle::memory, node_.evictor().exhausted())
+                           .add(Obstacle::disk, node_.persistence().write_refusal().has_value());
+  const server::Pause pause = node_.server().paused();
+  if (pause == server::Pause::none) return status;
+  return status.add(Obstacle::paused, pause >= server::Pause::writes).add(Obstacle::hung_disk, holds_for_disk_);
+}
+
+// Further writes would fill the memory, and would be lost if this node is replaced without a handover.
+void Admission::set_write_waits(const WriteWaits& waits) {
+  waits_ = waits;
+  const bool holds = waits.disk_hangs && !node_.is_replica();
+  if (std::exchange(holds_for_disk_, holds) == holds) return;
+  if (holds) {
+    node_.server().pause(server::Pause::data, Instant::max(), server::PausePurpose::disk);
+  } else {
+    node_.server().unpause(server::PausePurpose::disk);
+  }
 }
 
 // The one list of refusals, in Redis's order. A script is judged in the same order, but for a stale replica's data,
@@ -194,6 +218,10 @@ std::optional<std::string> Admission::refusal_to_write(const Request& request, W
   if (status.has(Obstacle::disk) && (writes || (client && spec.has(command::kFailsWithDisk)))) {
     return node_.persistence().write_refusal();
   }
+  // Redis would not reply at all. Other clients still get PONG, because their pools check connections with it before a read.
+  if (waits_.disk_hangs && client && spec.has(command::kFailsWithDisk) && is_sentinel(request.session)) {
+    return std::string(kHungDiskError);
+  }
   if (!writes || node_.is_replica()) return std::nullopt;
   // A write that a script would make cannot wait.
   const bool cannot_wait = status.has(Obstacle::fenced, Obstacle::draining) && request.from == Request::From::script;
@@ -228,8 +256,8 @@ bool Admission::paused(const Request& request) const {
       // The order that ends this pause comes behind the sentinel's hellos.
       const bool hello = args.size() == 3 && iequals(args[0], "publish") && args[1] == kHelloChannel;
       const WriteStatus status = write_status();
-      if (hello || !status.has(Obstacle::fenced, Obstacle::draining) || status.has(Obstacle::too_few_voters))
-        return false;
+      const bool holds = status.has(Obstacle::fenced, Obstacle::draining, Obstacle::hung_disk);
+      if (hello || !holds || status.has(Obstacle::too_few_voters)) return false;
       break;
     }
     case server::Server::Pause::writes:

@@ -10,6 +10,7 @@
 
 #include "node/engine/request.h"
 #include "node/replication/write_status.h"
+#include "node/replication/write_waits.h"
 #include "node/scripting/script_flags.h"
 
 namespace holdfast::node {
@@ -34,6 +35,9 @@ class Admission {
 
   // Returns whether this node accepts writes now. Memory counts as of the last Evictor::make_room().
   WriteStatus write_status() const;
+  const WriteWaits& write_waits() const { return waits_; }
+  // Takes a new measurement. While the disk of a primary hangs, its writes are held. Call it after a role change too.
+  void set_write_waits(const WriteWaits& waits);
   // Returns true if neither refusal() nor a pause can hold this request of a client back. This is the usual case, and
   // takes a few comparisons.
   bool unhindered(const Request& request) const;
@@ -70,6 +74,8 @@ class Admission {
 
   Node& node_;
   std::string busy_;
+  WriteWaits waits_;
+  bool holds_for_disk_ = false;
 };
 
 }  // namespace holdfast::node

@@ -35,6 +35,7 @@ class ClientState final : public server::SessionData {
   Transaction transaction;
   uint8_t asking = 0;                          // for how many commands, with the present one, ASKING holds
   bool reads_replicas = false;                 // READONLY
+  bool sent_hello = false;                     // so it is a sentinel
   int64_t written_offset = 0;                  // the replication offset after this client's last write: WAIT's target
   AofOffset aof_offset{};                      // and that of the append-only file: WAITAOF's
   Acknowledgements::WaitToken wait_token = 0;  // while it waits for replicas

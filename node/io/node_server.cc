@@ -129,6 +129,7 @@ void NodeServer::tune_process() {
     (void)apply_oom_score(replica ? 1 : 0);
     links_.drop_all();  // first, so that their blocked commands get no error
     if (replica) node_.blocking().end_all();
+    process_.run_soon([this] { waits_.role_changed(); });
     process_.run_soon([this] { start_publishing(); });  // a load balancer must not send writes to a former primary
   });
 }
@@ -233,7 +234,9 @@ Result<> NodeServer::serve() {
   if (auto joined = join_cluster(); !joined) return joined;
   log_ready();
   start_ticking();
+  waits_.start();
   io_.run();
+  config_.finish_postponed_rewrite();
   if (cluster_ != nullptr) cluster_->close();
   if (persistence_.finished_whole()) replication_.role().shut_down(persistence_.all_on_disk());
   return {};

@@ -34,6 +34,7 @@
 #include "node/io/process/facts_publisher.h"
 #include "node/io/process/process_driver.h"
 #include "node/io/process/pulse_thread.h"
+#include "node/io/process/wait_driver.h"
 #include "node/io/replication/replication_host.h"
 #include "node/io/role/role_driver.h"
 #include "node/links/proxy_links.h"
@@ -127,6 +128,7 @@ class NodeServer {
   bool interrupted_ = false;
   bool few_clients_fit_ = false;  // beside the cluster's links
   FactsPublisher publisher_{{options_, node_, replication_, persistence_, snapshots_, tls_}};
+  WaitDriver waits_{io_, {node_, replication_, replication_host_, persistence_, config_}};
   Instant tick_due_;
   int hz_ = 10;  // in effect
 };

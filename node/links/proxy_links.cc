@@ -31,7 +31,7 @@ constexpr size_t kKeptRecord = 16 * 1024;  // a larger buffer is freed after use
 constexpr uint8_t kLacksReplicas = 1, kStreamPaused = 2;
 uint8_t obstacles_of(const WriteStatus& status) {
   return (status.has(Obstacle::min_replicas, Obstacle::too_few_voters, Obstacle::isolated) ? kLacksReplicas : 0) |
-         (status.has(Obstacle::fenced, Obstacle::draining, Obstacle::paused) ? kStreamPaused : 0);
+         (status.has(Obstacle::fenced, Obstacle::draining, Obstacle::paused, Obstacle::hung_disk) ? kStreamPaused : 0);
 }
 
 bool is_printable(std::string_view text) {
@@ -99,8 +99,9 @@ std::optional<std::string> ProxyLinks::refusal_to_open(const Call& call, bool re
   const WriteStatus status = node_.admission().write_status();
   if (node_.is_replica() || node_.loading()) return "TRYAGAIN This node is not serving as a primary";
   // A script that is still running may belong to the old link, and has no receipt yet.
-  const bool undecided = node_.in_transaction() || status.may_be_replaced() ||
-                         status.has(Obstacle::too_few_voters, Obstacle::draining, Obstacle::paused);
+  const bool undecided =
+      node_.in_transaction() || status.may_be_replaced() ||
+      status.has(Obstacle::too_few_voters, Obstacle::draining, Obstacle::paused, Obstacle::hung_disk);
   if (resume && undecided) return "TRYAGAIN This primary accepts no writes at the moment";
   return std::nullopt;
 }

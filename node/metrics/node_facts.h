@@ -17,6 +17,7 @@
 #include "common/time/wall_span.h"
 #include "node/metrics/cluster_facts.h"
 #include "node/replication/write_status.h"
+#include "node/replication/write_waits.h"
 
 namespace holdfast::node {
 
@@ -27,6 +28,7 @@ struct NodeHealth {
   bool stopping = false;  // SHUTDOWN has begun
   bool link_up = false;   // a replica's link to its primary
   WriteStatus writes;
+  WriteWaits waits{};
   std::optional<uint64_t> lag_bytes;       // a replica's distance behind its primary; nullopt if unknown
   std::optional<double> loading_progress;  // 0 to 1, while loading
   // While a full sync is received: the bytes that have come, and their total if the primary tells it.

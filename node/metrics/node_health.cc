@@ -52,6 +52,7 @@ std::string why_not(HealthCheck check, const NodeHealth& facts, const http::Requ
       return why_not_replica(facts, most_lag);
     case HealthCheck::health:
       if (facts.role == Role::replica) return "";
+      if (facts.writes.has(Obstacle::hung_disk)) return "the disk is not responding";
       return facts.writes.refused() || facts.writes.may_be_replaced() ? "writes are refused" : "";
     default:  // read_only, ready
       return out_of_step ? "the link to the primary is down" : "";

@@ -12,7 +12,7 @@ namespace {
 void add_refusals(metrics::MetricSet& set, const NodeFacts& facts) {
   const WriteStatus writes = facts.health.writes;
   const std::pair<const char*, bool> reasons[] = {
-      {"disk", writes.has(Obstacle::disk)},
+      {"disk", writes.has(Obstacle::disk, Obstacle::hung_disk)},
       {"memory", writes.has(Obstacle::memory)},
       {"replicas",
        writes.has(Obstacle::min_replicas, Obstacle::too_few_voters, Obstacle::fenced, Obstacle::partitioned)},
@@ -25,6 +25,17 @@ void add_refusals(metrics::MetricSet& set, const NodeFacts& facts) {
     set.gauge("holdfast_writes_refused", "1 if this primary is refusing writes for the given reason.",
               primary && refuses ? 1 : 0, {{"reason", reason}});
   }
+}
+
+void add_write_waits(metrics::MetricSet& set, const WriteWaits& waits) {
+  const auto seconds = [](Millis time) { return std::chrono::duration<double>(time).count(); };
+  const std::pair<const char*, Millis> causes[] = {{"disk", waits.disk}, {"voters", waits.voters}, {"cpu", waits.cpu}};
+  for (const auto& [cause, wait] : causes) {
+    set.gauge("holdfast_write_wait_seconds", "Longest wait of a write in the last two seconds, by cause.",
+              seconds(wait), {{"cause", cause}});
+  }
+  set.gauge("holdfast_writes_slow_seconds", "Time for which writes have been slow without a break.",
+            seconds(waits.slow_for));
 }
 
 void add_strict_mode(metrics::MetricSet& set, const NodeFacts& facts, const metrics::InfoText& info) {
@@ -155,6 +166,7 @@ metrics::MetricSet node_metrics(const NodeFacts& facts, bool answers) {
               static_cast<double>(to_unix_ms(facts.certificate_validity->begin)) / 1000);
   }
   add_refusals(set, facts);
+  add_write_waits(set, facts.health.waits);
   add_strict_mode(set, facts, info);
   add_kept_data(set, info);
   add_proxy_links(set, info);

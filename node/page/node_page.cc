@@ -34,6 +34,10 @@ State state_of(const NodeFacts& facts) {
     const int percent = static_cast<int>(health.loading_progress.value_or(0) * 100);
     return {"failing_over", page::Sign::moving, role, "loading its data", fmt::format("{} %", percent)};
   }
+  if (health.waits.slow() && (primary ? health.writes.accepted() : health.link_up)) {
+    return {"failing_over", page::Sign::moving, role, "SLOW",
+            fmt::format("writes wait {} ms for the {}", health.waits.longest().count(), health.waits.cause())};
+  }
   if (!primary) {
     if (health.link_up) return {"writable", page::Sign::well, role, "in sync", ""};
     return {"not_writable", page::Sign::bad, role, "DISCONNECTED", "it is not connected to its primary"};

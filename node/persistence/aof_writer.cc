@@ -11,6 +11,7 @@
 
 #include "common/base/assert.h"
 #include "common/base/text.h"
+#include "common/log/background.h"
 #include "common/log/log.h"
 #include "common/memory/usage.h"
 #include "common/process/helper_thread.h"
@@ -160,6 +161,7 @@ void AofWriter::wait_for_write() {
   lock.unlock();
   if (clock_.now() < next_complaint_) return;
   next_complaint_ = clock_.now() + kBetweenComplaints;
+  log::write_in_background(true);  // WaitDriver turns this off, but may not have noticed the blocked write yet
   log::notice("An AOF write is blocked on disk I/O. Until it completes, a crash could lose acknowledged writes.");
 }
 

@@ -104,6 +104,8 @@ class AofWriter final : public EffectSink {
   bool rotates_before_sync() const;
 
   uint64_t appended_offset() const { return appended_; }
+  uint64_t flushed_offset() const { return appended_ - buffer_.size(); }
+  uint64_t written_offset() const { return written_; }
   uint64_t durable_offset() const { return durable_.load(std::memory_order_acquire); }
   uint64_t sync_requested_offset() const { return sync_requested_; }
   bool failed() const { return failed_.load(std::memory_order_acquire); }

@@ -227,6 +227,17 @@ metrics::LatencyHistogram AppendOnlyFile::fsync_durations() const {
   return all;
 }
 
+PendingWork AppendOnlyFile::pending_writes() const {
+  if (!writer_ || failed()) return {};
+  const uint64_t done = gates_replies() ? writer_->durable_offset() : writer_->written_offset();
+  return {offset_base_ + done, offset_base_ + writer_->flushed_offset()};
+}
+
+PendingWork AppendOnlyFile::pending_syncs() const {
+  if (!writer_ || failed()) return {};
+  return {offset_base_ + writer_->durable_offset(), offset_base_ + writer_->sync_requested_offset()};
+}
+
 void AppendOnlyFile::feed(const Effect& effect) {
   if (writer_) writer_->feed(effect);
 }

@@ -34,6 +34,7 @@
 #include "node/persistence/aof_loader.h"
 #include "node/persistence/aof_writer.h"
 #include "node/persistence/save_policy.h"
+#include "node/replication/pending_work.h"
 #include "node/snapshot/snapshot.h"
 
 namespace holdfast::node {
@@ -90,6 +91,9 @@ class AppendOnlyFile final : public EffectSink {
   AofOffset durable_offset() const { return offset_of(writer_ ? writer_->durable_offset() : 0); }
   // Returns the offset up to which a sync is done or requested.
   AofOffset sync_requested_offset() const { return offset_of(writer_ ? writer_->sync_requested_offset() : 0); }
+  // Return the bytes that must be written, or under `always` synced, before replies leave; and those that are being synced.
+  PendingWork pending_writes() const;
+  PendingWork pending_syncs() const;
   // Returns whether replies must wait for durable_offset(). Once the log has failed, there is nothing to wait for.
   bool gates_replies() const { return state_ == State::on && options_.fsync == FsyncPolicy::always && !failed(); }
   bool failed() const { return failure_ || (writer_ && writer_->failed()); }

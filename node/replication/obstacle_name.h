@@ -14,6 +14,7 @@ inline std::string_view obstacle_name(WriteStatus status) {
       {Obstacle::loading, "loading"},
       {Obstacle::recovering, "unconfirmed"},
       {Obstacle::read_only, "read_only"},
+      {Obstacle::hung_disk, "hung_disk"},
       {Obstacle::fenced, "fenced"},
       {Obstacle::too_few_voters, "too_few_voters"},
       {Obstacle::partitioned, "partitioned"},

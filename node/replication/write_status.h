@@ -26,6 +26,7 @@ enum class Obstacle : uint16_t {
   draining = 1 << 11,     // strict mode: a planned failover is about to begin
   partitioned = 1 << 12,  // strict mode: too few voters have been reachable for a second
   paused = 1 << 13,       // CLIENT PAUSE, a handover or a shutdown
+  hung_disk = 1 << 14,    // see WriteWaits::disk_hangs
 };
 
 class WriteStatus {

@@ -143,6 +143,10 @@ Result<> StrictMachine::give(const EpochPromise& next) {
   return {};
 }
 
+void StrictMachine::set_disk_stalls(bool stalls) {
+  if (std::exchange(disk_stalls_, stalls) && !stalls && on()) poll();
+}
+
 void StrictMachine::forget_epochs() {
   if (list_) (void)env_.host.disconnect_waiting();
   leave_epoch();
@@ -190,7 +194,7 @@ void StrictMachine::maintain_state_file(Instant now) {
   if (!wanted && !stays && now >= forget_again_ && !state_file_.forget()) forget_again_ = now + Seconds(1);
   if (!wanted && !state_file_.kept()) synced_from_.reset();
   if ((wanted || state_file_.kept()) && !synced_from_) synced_from_ = env_.stream.offset();
-  if (wanted && !state_file_.kept() && *synced >= *synced_from_ && now >= keep_again_) {
+  if (wanted && !state_file_.kept() && *synced >= *synced_from_ && now >= keep_again_ && !disk_stalls_) {
     if (!state_file_.keep(promise_->kept(), env_.host.recorded_replication_offset())) keep_again_ = now + Seconds(1);
   }
   if (wanted && now >= note_synced_at_) {
@@ -228,7 +232,13 @@ Result<> StrictMachine::follow(uint64_t epoch, uint64_t generation) {
   EpochPromise next = *promise_;
   if (auto entered = next.enter(generation); !entered) return entered;
   if (auto followed = next.follow(epoch); !followed) return followed;
-  if (auto given = give(next); !given) return given;
+  // A primary whose disk hangs must still step down. No other node relies on this promise before the handshake with the new
+  // primary, and primary_answered() saves it then.
+  if (promises_must_wait()) {
+    promise_ = next;
+  } else if (auto given = give(next); !given) {
+    return given;
+  }
   if (gated_ && !env_.stream.is_replica()) (void)env_.host.disconnect_waiting();
   asked_ = 0;
   owners_ = {};
@@ -272,6 +282,8 @@ Result<> StrictMachine::fence(uint64_t epoch, uint64_t generation, const RunId& 
   if (auto entered = next.enter(generation); !entered) return entered;
   const auto position = next.fence(epoch, leader, env_.stream.offset());
   if (!position) return std::unexpected(position.error());
+  // Unlike on a full disk, the saved state cannot be removed. After a crash, the same voter would return without the promise.
+  if (promises_must_wait()) return fail("TRYAGAIN The promise cannot be saved, because the disk is not responding");
   if (auto given = give(next); !given) return given;
   env_.notice("Fenced in epoch {} by sentinel {}, at position {}.", epoch, leader.view(), text_of(*position));
   hold_writes(kHold);
@@ -647,6 +659,7 @@ bool StrictMachine::publish_records(Instant now) {
   const GroupRecord& published = list_->published();
   const bool is_new = published.version != last.published.version;
   if ((!is_new && list_->record().version == last.in_force.version) || now < keep_again_) return false;
+  if (promises_must_wait()) return false;
   EpochPromise next = *promise_;
   next.remember({list_->record(), published});
   if (!give(next)) {
@@ -736,6 +749,13 @@ WriteStatus StrictMachine::write_status() const {
       .add(Obstacle::too_few_voters, has_too_few_voters())
       .add(drained_until_ ? Obstacle::draining : Obstacle::fenced, frozen_)
       .add(Obstacle::partitioned, list_ && list_->partitioned());
+}
+
+// The time that voters need for a restored dataset or a slow command would be the same under any primary.
+PendingWork StrictMachine::awaited_from_voters() const {
+  if (!list_ || list_->committed() < restored_at_ || list_->voters_are_busy(env_.clock.now())) return {};
+  return {static_cast<uint64_t>(std::max(list_->acknowledged_by_voters(), list_->committed())),
+          static_cast<uint64_t>(end_)};
 }
 
 std::string_view StrictMachine::state() const {

@@ -15,6 +15,7 @@
 
 #include "common/metrics/latency_histogram.h"
 #include "node/replication/commit_listener.h"
+#include "node/replication/pending_work.h"
 #include "node/replication/role_environment.h"
 #include "node/replication/write_status.h"
 #include "node/strict/epoch_promise.h"
@@ -51,6 +52,7 @@ class StrictMachine final : public CommitListener {
   void aof_synced() {
     if (on()) poll();
   }
+  void set_disk_stalls(bool stalls);  // see WriteWaits::disk_stalls
 
   // DATASET RESTORE has begun a branch. Writes are refused until it is committed, which takes a full sync.
   void data_replaced();
@@ -110,6 +112,9 @@ class StrictMachine final : public CommitListener {
   // Returns whether this node of a joined group could be a voter, and does not know that it is one.
   bool awaits_vote() const;
   WriteStatus write_status() const;
+  PendingWork awaited_from_voters() const;
+  // Returns whether saving a promise would block the executor now. A replica's handshake saves one, and should wait.
+  bool promises_must_wait() const { return disk_stalls_ && state_file_.kept(); }
   // Returns the replication offset that the voters must have before the replies of this turn may leave.
   int64_t changes_end() const {
     if (!on()) return env_.stream.offset();
@@ -179,6 +184,7 @@ class StrictMachine final : public CommitListener {
   Instant keep_again_{}, forget_again_{};  // when to retry after a failure
   Instant note_synced_at_{};               // when to save the synced offset again
   bool syncs_ = false;                     // the host was asked to sync each write
+  bool disk_stalls_ = false;
 
   // The clients.
   Writes writes_ = Writes::taken;

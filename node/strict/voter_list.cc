@@ -48,15 +48,19 @@ void VoterList::produced_slowly(int64_t offset, Nanos took, Instant now) {
   if (waits_since_) waits_since_->at = std::max(waits_since_->at, slow_.at);
 }
 
+Millis VoterList::allowance_for(int64_t bytes) { return std::min<Millis>(Millis(bytes / kBytesPerMilli), kSilence); }
+
 void VoterList::wait_for(int64_t end, Instant now) {
-  const Millis allowance((end - std::max(committed_, marker_end_)) / kBytesPerMilli);
-  waits_since_ = Sample{end, now + std::min<Millis>(allowance, kSilence)};
+  waits_since_ = Sample{end, now + allowance_for(end - std::max(committed_, marker_end_))};
   if (committed_ < slow_.end) waits_since_->at = std::max(waits_since_->at, slow_.at);
 }
 
 void VoterList::stood_still(Nanos lost, Instant now) {
   if (waits_since_ && waits_since_->at < now) waits_since_->at = std::min(waits_since_->at + lost, now);
   if (lost >= kStall) awake_since_ = now;
+  for (auto& [id, copy] : copies_) {
+    if (copy.stuck_at) *copy.stuck_at += lost;
+  }
 }
 
 // What a copy has acknowledged before counts on: it has promised to keep that, or to be another copy.
@@ -65,13 +69,23 @@ void VoterList::attached(const RunId& id, Instant now) {
   copy.attached = true;
   copy.since = now;
   copy.heard = now;
+  copy.stuck_at.reset();
+  copy.stuck = false;
 }
 
 void VoterList::acknowledged(const RunId& copy, int64_t offset, Instant now) {
   const auto found = copies_.find(copy);
   if (found == copies_.end() || !found->second.attached) return;
-  found->second.acked = std::max(found->second.acked, offset);
-  found->second.heard = now;
+  Copy& sender = found->second;
+  // A voter whose disk hangs cannot be fenced, so it would block a failover if it stayed in the record. It is not to blame
+  // for writes that this node's disk has not synced either.
+  const int64_t expected = kept_ ? std::min(end_, own_synced_.value_or(-1)) : end_;
+  if (offset > sender.acked || offset >= expected) sender.stuck_at.reset();
+  if (offset < expected && !sender.stuck_at)
+    sender.stuck_at = now + kStuck + allowance_for(expected - std::max<int64_t>(offset, 0));
+  sender.stuck = sender.stuck_at && now >= std::max(*sender.stuck_at, slow_.at + kStuck);
+  sender.acked = std::max(sender.acked, offset);
+  sender.heard = now;
 }
 
 // Bytes beyond the awaited offset are no progress, or a voter with a stuck disk could keep the clients waiting for ever.
@@ -79,6 +93,8 @@ void VoterList::received(const RunId& copy, int64_t offset, Instant now) {
   const auto found = copies_.find(copy);
   if (found == copies_.end() || offset <= found->second.received) return;
   const int64_t before = std::exchange(found->second.received, offset);
+  // A large command may take long to arrive. Once the other voters have committed it, this one need not be waited for.
+  if (committed_ <= found->second.acked && waits_since_ && before < waits_since_->end) found->second.stuck_at.reset();
   if (waits_since_ && before < waits_since_->end && record_.has_voter(copy)) wait_for(waits_since_->end, now);
 }
 
@@ -113,19 +129,22 @@ void VoterList::count_keepers() {
   guarded_until_ = limits[majority_of(limits.size()) - 1];
 }
 
+int64_t VoterList::acknowledged_by(const std::vector<RunId>& voters) const {
+  const size_t needed = acks_needed(voters.size());
+  if (needed == 0) return INT64_MAX;
+  std::vector<int64_t> acked;
+  for (const RunId& voter : voters) {
+    const auto copy = copies_.find(voter);
+    if (voter != self_ && copy != copies_.end()) acked.push_back(copy->second.acked);
+  }
+  if (acked.size() < needed) return -1;
+  std::ranges::nth_element(acked, acked.begin() + static_cast<std::ptrdiff_t>(needed) - 1, std::greater<>());
+  return acked[needed - 1];
+}
+
 // Returns up to where these voters hold the stream; -1: not even its beginning.
 int64_t VoterList::held_by(const std::vector<RunId>& voters) const {
-  int64_t held = INT64_MAX;
-  if (const size_t needed = acks_needed(voters.size()); needed > 0) {
-    std::vector<int64_t> acked;
-    for (const RunId& voter : voters) {
-      const auto copy = copies_.find(voter);
-      if (voter != self_ && copy != copies_.end()) acked.push_back(copy->second.acked);
-    }
-    if (acked.size() < needed) return -1;
-    std::ranges::nth_element(acked, acked.begin() + static_cast<std::ptrdiff_t>(needed) - 1, std::greater<>());
-    held = acked[needed - 1];
-  }
+  const int64_t held = acknowledged_by(voters);
   if (!kept_ && voters.size() == 1) return -1;
   return kept_ || to_be_kept_ ? std::min(held, own_synced_.value_or(-1)) : held;
 }
@@ -171,9 +190,12 @@ std::vector<RunId> VoterList::lost_voters(Instant now) {
     }
     const Instant last = *found->second.heard;
     Instant limit = std::max(last, awake_since_) + kSilence;
-    if (waits_since_) limit = std::min(limit, std::max(last, waits_since_->at) + kStall);
+    // A voter has nothing to report while a write waits only for this node's disk.
+    const bool awaited =
+        waits_since_ && (!kept_ || own_synced_ >= waits_since_->end || found->second.acked < waits_since_->end);
+    if (awaited) limit = std::min(limit, std::max(last, waits_since_->at) + kStall);
     if (found->second.acked < slow_.end && slow_since_ - last < kLongestWrite) limit = std::max(limit, slow_.at);
-    now >= limit ? lost.push_back(voter) : due(limit);
+    now >= limit || found->second.stuck ? lost.push_back(voter) : due(limit);
   }
   // If this primary is cut off, all are lost. The record must not be left with those that were dead before.
   std::ranges::stable_sort(lost, {}, [&](const RunId& voter) {
@@ -186,7 +208,7 @@ std::vector<RunId> VoterList::lost_voters(Instant now) {
 bool VoterList::has_settled(const Copy& copy, Instant now) const {
   const bool heard_lately = copy.heard >= awake_since_ && now - *copy.heard < kChatter;
   const bool keeps_up = copy.attached && heard_lately && copy.acked >= std::max(marker_end_, older_.end);
-  return keeps_up && now - copy.since >= kSettled && now - older_.at >= kSettled;
+  return keeps_up && !copy.stuck && now - copy.since >= kSettled && now - older_.at >= kSettled;
 }
 
 // Returns this copy and all others that have settled, voters or not.

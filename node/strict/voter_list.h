@@ -30,7 +30,8 @@ class VoterList {
   static constexpr Millis kReconnect{100};  // a voter whose link closed has so long to be back
   static constexpr Seconds kStall{1};  // without progress for so long, what waits is given up and writes are refused
   static constexpr Seconds kSilence{
-      10};  // a silent voter is dropped after this, or after kStall if a write waits for it
+      10};                             // a silent voter is dropped after this, or after kStall if a write waits for it
+  static constexpr Seconds kStuck{2};  // a voter that is behind and repeats one offset for this long is dropped
   static constexpr Seconds kSettled{1};         // a replica becomes a voter after keeping up for so long
   static constexpr Millis kChatter{1500};       // and if it was heard recently: this primary may have stalled
   static constexpr Seconds kKeeperSilence{10};  // a keeper that has not reported for this long does not count as live
@@ -78,8 +79,11 @@ class VoterList {
   // --- State, as of the last advance().
   // What may be answered; 0 before the marker is committed. Never goes back.
   int64_t committed() const { return committed_; }
-  const GroupRecord& record() const { return record_; }  // in force
-  int64_t marker_end() const { return marker_end_; }     // data that reaches this has the epoch's marker
+  // Returns the offset that enough other voters have acknowledged, whatever this node's disk has; -1 if there is none.
+  int64_t acknowledged_by_voters() const { return acknowledged_by(record_.voters); }
+  bool voters_are_busy(Instant now) const { return committed_ < slow_.end && now < slow_.at; }  // see produced_slowly()
+  const GroupRecord& record() const { return record_; }                                         // in force
+  int64_t marker_end() const { return marker_end_; }  // data that reaches this has the epoch's marker
   // The newest record that sentinels should have; its version grows with each change.
   const GroupRecord& published() const { return next_ ? *next_ : record_; }
 
@@ -99,12 +103,16 @@ class VoterList {
     Instant since{};                 // attached or detached
     std::optional<Instant> heard{};  // nothing: never in this epoch
     int64_t acked = -1, received = -1;
+    std::optional<Instant> stuck_at{};  // it is behind, and counts as stuck unless it makes progress by then
+    bool stuck = false;
   };
   struct Sample {
     int64_t end = 0;
     Instant at{};
   };
 
+  int64_t acknowledged_by(const std::vector<RunId>& voters) const;
+  static Millis allowance_for(int64_t bytes);
   int64_t held_by(const std::vector<RunId>& voters) const;
   void wait_for(int64_t end, Instant now);
   void commit(Instant now);

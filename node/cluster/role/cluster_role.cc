@@ -82,10 +82,20 @@ bool ClusterRole::admits(const cluster::Message& message) const {
   return message.header.type != cluster::MessageType::start_manual_failover || !host_.in_command();
 }
 
+// Without a replica that could take over, silence would only take the other shards down. CLUSTER FAILOVER needs replies.
+bool ClusterRole::silent_with_hung_disk(Instant now) const {
+  const auto could_succeed = [this](const auto& entry) {
+    return entry.second.primary == myself().id && !entry.second.has(cluster::node_flag::kFailed);
+  };
+  return myself().slot_count > 0 && now >= handing_over_until_ &&
+         std::ranges::any_of(core_.table().members(), could_succeed);
+}
+
 // --- What the core decides.
 
 // A pause begins before the message that reports the final offset is sent, and ends only after the role has changed.
 void ClusterRole::before_sending(const cluster::Actions& actions) {
+  if (actions.pause) handing_over_until_ = actions.pause->on ? actions.pause->until : Instant();
   if (actions.pause && actions.pause->on) role_.pause_writes(actions.pause->until);
 }
 

@@ -43,6 +43,9 @@ class ClusterRole {
   // Adds what the RoleMachine and the replication stream know to what the host has filled in.
   void describe(cluster::Surroundings& around) const;
   bool admits(const cluster::Message& message) const;  // whether the core may see it
+  // Returns whether the node must delay its bus messages while its disk hangs. The others then replace it, as they would
+  // a Redis that is blocked on its disk. It still hears of its successor.
+  bool silent_with_hung_disk(Instant now) const;
   void before_sending(const cluster::Actions& actions);
   void apply(const cluster::Actions& actions);
   // Returns the lost slots that this node stores again before Host::discard_keys() got them. The caller empties them.
@@ -65,6 +68,7 @@ class ClusterRole {
   RoleMachine& role_;
   const ReplicationLog& stream_;
   Host& host_;
+  Instant handing_over_until_{};
   bool started_ = false;
   std::optional<cluster::RoleChange> pending_;
   std::string refusal_;      // why the node cannot take that role, as last logged

@@ -295,6 +295,7 @@ void replication_section(InfoWriter& out, Node& node) {
   out.heading("Replication");
   out.text(node.replication().info());
   out.field("write_obstacle", obstacle_name(node.admission().write_status()));
+  out.text(node.admission().write_waits().info());
 }
 
 void cpu_section(InfoWriter& out, const ProcessFacts& facts) {

@@ -2,6 +2,7 @@
 // cluster mode the bus takes them to the other nodes, replicas included.
 #include "common/hello/hello.h"
 #include "common/server/server.h"
+#include "node/engine/client_state.h"
 #include "node/engine/cluster_control.h"
 #include "node/engine/link_control.h"
 #include "node/engine/node.h"
@@ -19,6 +20,7 @@ void pass_on(Call& call, bool to_shard) {
 void publish(Call& call) {
   const int64_t receivers = call.server.pubsub.publish(call.args[1], call.args[2]);
   if (call.args[1] == kHelloChannel && call.origin == Origin::client) {
+    ClientState::of(call.session).sent_hello = true;
     call.node.replication().heard_hello(call.session, call.args[2]);
     call.node.process().heard_sentinel(call.args[2]);
   }

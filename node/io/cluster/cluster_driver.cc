@@ -149,6 +149,10 @@ void ClusterDriver::received(LinkId link, const cluster::Message& message) {
 void ClusterDriver::tick() {
   if (!joined()) return;
   bus_.tick();
+  if (!silent()) {
+    end_silence();
+    if (running_save_ == nullptr) break_links(std::exchange(lossy_, {}));
+  }
   role_->tick();
 }
 
@@ -275,7 +279,7 @@ void ClusterDriver::saved(const Result<>& result) {
   for (cluster::SendBytes& send : sends) {
     kept_back_bytes_ -= send.bytes->size();
     if (result) {
-      bus_.send(send.link, std::move(send.bytes));
+      transmit(std::move(send));
     } else {
       broken.insert(send.link);
     }
@@ -307,8 +311,25 @@ void ClusterDriver::carry_out(std::vector<cluster::Effect>& effects) {
     } else if (running_save_ != nullptr && save_binds_) {
       keep_back(behind_save_, std::move(send));
     } else {
-      bus_.send(send.link, std::move(send.bytes));
+      transmit(std::move(send));
     }
+  }
+}
+
+bool ClusterDriver::silent() const {
+  return node_->admission().write_waits().disk_hangs && role_->silent_with_hung_disk(env_.clock.now());
+}
+
+void ClusterDriver::transmit(cluster::SendBytes send) {
+  if (silent()) return keep_back(behind_hang_, std::move(send));
+  end_silence();
+  bus_.send(send.link, std::move(send.bytes));
+}
+
+void ClusterDriver::end_silence() {
+  for (cluster::SendBytes& send : std::exchange(behind_hang_, {})) {
+    kept_back_bytes_ -= send.bytes->size();
+    bus_.send(send.link, std::move(send.bytes));
   }
 }
 

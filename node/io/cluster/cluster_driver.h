@@ -105,6 +105,9 @@ class ClusterDriver final : public ClusterControl, private ClusterBus::Handler, 
   void finish_saving();
   void arm_timer();
   void look() override { act(core_->advance(around())); }
+  bool silent() const;
+  void transmit(cluster::SendBytes send);
+  void end_silence();
   void keep_back(std::vector<cluster::SendBytes>& queue, cluster::SendBytes send);
   void break_links(std::set<cluster::LinkId> links);
 
@@ -122,6 +125,7 @@ class ClusterDriver final : public ClusterControl, private ClusterBus::Handler, 
   std::optional<Error> save_error_;                               // of the last save
   std::shared_ptr<const std::string> content_;                    // to be saved once the save that runs has ended
   std::vector<cluster::SendBytes> behind_save_, behind_content_;  // what leaves after these
+  std::vector<cluster::SendBytes> behind_hang_;                   // delayed while silent()
   bool save_binds_ = false, content_binds_ = false;               // messages wait for it
   size_t kept_back_bytes_ = 0;
   std::set<cluster::LinkId> lossy_;  // links that have lost messages to that limit

@@ -4,6 +4,7 @@
 
 #include "common/fs/spare_room.h"
 #include "common/log/log.h"
+#include "node/engine/admission.h"
 #include "node/engine/foreign_migrations.h"
 #include "node/engine/libraries.h"
 #include "node/engine/link_control.h"
@@ -89,6 +90,7 @@ const std::optional<std::string>& PersistenceDriver::write_refusal() const {
 
 void PersistenceDriver::tick() {
   aof_.flush();
+  if (context_.node->admission().write_waits().disk_stalls) return;  // the rest uses files on the executor
   context_.kept_data.report_given_way();
   context_.seal.settle(aof_.file());
   restorer_.tick();

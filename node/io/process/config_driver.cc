@@ -7,6 +7,7 @@
 #include "common/config/text_file.h"
 #include "common/config/user_lines.h"
 #include "common/log/log.h"
+#include "node/engine/admission.h"
 
 namespace holdfast::node {
 
@@ -78,12 +79,28 @@ bool ConfigDriver::sensitive(std::string_view name) const {
 }
 
 Result<> ConfigDriver::rewrite(config::RewriteScope scope) {
+  // Waiting for the disk would block the executor, and with it the rest of a sentinel's transaction.
+  const WriteWaits& waits = node_->admission().write_waits();
+  if (waits.disk_stalls && node_->in_transaction()) {
+    postponed_ = scope;
+    return fail("ERR The disk is not responding, so the rewrite is postponed until it does");
+  }
+  if (waits.disk_hangs) return fail("ERR Rewriting config file: the disk is not responding");
   // An operator who asks for a rewrite wants the runtime settings saved. Sentinels ask inside a transaction.
   if (edits_ && !node_->in_transaction()) {
     const std::string text = config::read_text_file(fs_, config_file_).value_or("");
     config::EditTracker since_start(options_.others, registry_, fs_);
     edits_->supersede(config_file_, reverted_subjects(edits_->find(text), since_start.find(text)));
   }
+  return write_files(scope);
+}
+
+void ConfigDriver::finish_postponed_rewrite() {
+  if (postponed_) (void)write_files(*postponed_);  // logs its outcome
+}
+
+Result<> ConfigDriver::write_files(config::RewriteScope scope) {
+  postponed_.reset();
   config::UserLines users;  // empty if users have a file of their own
   if (options_.aclfile.empty()) {
     users = [this](std::span<const config::Directive> elsewhere) {

@@ -31,6 +31,7 @@ class ConfigDriver final : public ConfigControl {
   // With state-dir, sets `replicaof` to the role that the previous process had.
   void recall_role();
   void primary_changed(const std::optional<Endpoint>& primary);  // none: the node is a primary
+  void finish_postponed_rewrite();  // a sentinel's CONFIG REWRITE that arrived while the disk stalled
 
   std::vector<std::pair<std::string, std::string>> get(std::span<const std::string_view> globs) const override;
   Result<> set(std::span<const std::string_view> pairs, bool local_client) override;
@@ -40,6 +41,7 @@ class ConfigDriver final : public ConfigControl {
 
  private:
   Result<> rewrite(config::RewriteScope scope);
+  Result<> write_files(config::RewriteScope scope);
   Result<> save_state(const config::UserLines& users);
 
   FileSystem& fs_;
@@ -49,6 +51,7 @@ class ConfigDriver final : public ConfigControl {
   RoleFile role_file_;
   std::optional<config::EditTracker> edits_;     // empty if the config file is never rewritten
   std::map<std::string, std::string> at_start_;  // the first values of the options that CONFIG SET has named
+  std::optional<config::RewriteScope> postponed_;
   Node* node_ = nullptr;
 };
 

@@ -71,6 +71,7 @@ void FactsPublisher::add_health(NodeHealth& health) {
   node.evictor().make_room();
   health.writes =
       node.admission().write_status().add(Obstacle::loading, !health.started);  // the load may not have begun
+  health.waits = node.admission().write_waits();
   if (const auto& loading = node.loading(); loading && loading->total_bytes > 0) {
     health.loading_progress = static_cast<double>(loading->loaded_bytes) / static_cast<double>(loading->total_bytes);
   }

@@ -401,9 +401,20 @@ void PrimaryLink::perform(link_action::Takeover& action) {
 
 // --- Input.
 
+void PrimaryLink::wait_for_disk(const DiskWaits& waits) {
+  const bool waited = waits_for_disk();
+  disk_waits_ = waits;
+  if (waited && !waits_for_disk() && connection_) process(connection_);
+}
+
+bool PrimaryLink::waits_for_disk() const {
+  if (state() == LinkState::connected) return disk_waits_.stream;
+  return state() == LinkState::sync ? disk_waits_.full_sync : disk_waits_.handshake;
+}
+
 // Reads until nothing is left, as an end of stream that arrives with the last bytes raises no separate event.
 void PrimaryLink::read(const std::shared_ptr<Connection>& connection) {
-  if (machine_.loading()) return;
+  if (machine_.loading() || waits_for_disk()) return;
   resp::LongArguments& apart = connection->long_arguments;
   if (machine_.state() == LinkState::connected) connection->end -= apart.begin(parser_, connection->unread());
   const bool to_long = apart.receiving();
@@ -427,7 +438,7 @@ void PrimaryLink::read(const std::shared_ptr<Connection>& connection) {
 
 void PrimaryLink::process(const std::shared_ptr<Connection> connection) {
   if (connection->stream == nullptr || env_.host.in_command()) return;
-  while (connection == connection_ && !machine_.loading() && !connection->unread().empty()) {
+  while (connection == connection_ && !machine_.loading() && !waits_for_disk() && !connection->unread().empty()) {
     if (machine_.state() == LinkState::connected) {
       const bool all = execute_stream(connection);
       acknowledge_batch();

@@ -75,6 +75,12 @@ class PrimaryLink {
   void aof_synced();   // call when more of the append-only file is on disk
   void pause_ended();  // processes what arrived while ReplicationHost::stream_paused()
 
+  // The phases in which the link leaves its input in the socket, because processing it needs the disk.
+  struct DiskWaits {
+    bool handshake = false, full_sync = false, stream = false;
+  };
+  void wait_for_disk(const DiskWaits& waits);
+
   LinkState state() const { return machine_.state(); }
   bool loading() const { return loading_; }
   const PrimaryLinkMachine& machine() const { return machine_; }
@@ -110,6 +116,7 @@ class PrimaryLink {
   void forward(std::string_view raw, std::span<const std::string_view> argv);
   void halt();
   void resync();
+  bool waits_for_disk() const;
   bool has_strict_primary() const;
   void report_progress();
   void acknowledge_request(std::span<const std::string_view> argv);
@@ -133,6 +140,7 @@ class PrimaryLink {
   bool asked_commit_ = false;            // strict mode: by the last acknowledgement
   std::optional<RunId> greeted_as_;      // strict mode: the copy of the data that the primary takes this for
   std::optional<int64_t> sync_awaited_;  // acknowledge again once the log is on disk up to this offset
+  DiskWaits disk_waits_;
   PayloadSpool spool_;
   std::string spool_error_;
   Instant payload_begun_;

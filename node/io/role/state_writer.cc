@@ -33,7 +33,8 @@ void StateWriter::write(const std::string& path, std::string text) {
       if (auto first = files_.open(path, FileSystem::Mode::create)) (void)(*first)->append(text);
     }
   }
-  file_->write_in_background(std::move(text), [this, path](const Result<>& written) {
+  file_->write_in_background(std::move(text), [this, path, number = ++requested_](const Result<>& written) {
+    finished_ = number;
     if (failed_.exchange(!written) || written) return;
     log::warning(
         "Can't write {}: {}. After a restart, this node may not recognize its group or recover its last writes.", path,

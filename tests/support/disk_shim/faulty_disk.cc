@@ -11,7 +11,7 @@
 //   operations  a list with commas of open (for writing), read, write, sync (of a file), syncdir, truncate, rename,
 //               unlink, mkdir; or `any`
 //   action      the name of an errno: the call fails; `delay`: only waits; `kill`, `kill-after`: the process that the
-//               layer was loaded into dies by SIGKILL before or after the call
+//               layer was loaded into dies by SIGKILL before or after the call; `hang`: waits until no such rule fits
 //   pattern     of the path within the folder, as in fnmatch; * takes slashes too
 //   after=N     the first N calls that fit pass        times=N   only N calls are hit
 //   bytes=N     of a write: N bytes still fit, the last call is cut short (a full disk)

@@ -25,7 +25,7 @@ constexpr size_t kRules = 16;
 constexpr const char* kOperationNames[] = {"open",     "read",   "write",  "sync", "syncdir",
                                            "truncate", "rename", "unlink", "mkdir"};
 
-enum class Action { delay, fail, kill, kill_after };
+enum class Action { delay, hang, fail, kill, kill_after };
 
 struct Rule {
   unsigned operations;
@@ -92,6 +92,8 @@ void parse_rule(char* line, Rule& rule) {
   rule.error = error_of(action);
   if (rule.error != 0) {
     rule.action = Action::fail;
+  } else if (strcmp(action, "hang") == 0) {
+    rule.action = Action::hang;
   } else if (strcmp(action, "kill") == 0) {
     rule.action = Action::kill;
   } else if (strcmp(action, "kill-after") == 0) {
@@ -136,6 +138,17 @@ void refresh_rules() {
   shared->rule_count = count;
   shared->rules_inode = status.st_ino;
   shared->rules_changed = changed;
+}
+
+bool hangs(Operation operation, const char* path) {
+  refresh_rules();
+  const Locked locked;
+  for (size_t i = 0; i < shared->rule_count; ++i) {
+    const Rule& rule = shared->rules[i];
+    if (rule.action == Action::hang && (rule.operations & operation) != 0 && fnmatch(rule.pattern, path, 0) == 0)
+      return true;
+  }
+  return false;
 }
 
 const char* name_of(Operation operation) {
@@ -184,6 +197,11 @@ Verdict judge(Operation operation, const char* path, int64_t bytes) {
       nanosleep(&wait, nullptr);
     }
     if (rule.action == Action::delay) continue;
+    if (rule.action == Action::hang) {
+      const timespec wait{0, 50000000};
+      while (hangs(operation, path)) nanosleep(&wait, nullptr);
+      break;
+    }
     if (rule.bytes >= 0 && operation == kWrite) {
       const int64_t before = __atomic_fetch_add(&rule.written, bytes, __ATOMIC_RELAXED);
       if (before + bytes <= rule.bytes) continue;

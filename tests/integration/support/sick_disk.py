@@ -1,0 +1,75 @@
+"""Disks that hang or become slow when a test says so, for real nodes (see tests/support/disk_shim).
+
+    disks = SickDisks(space)  # before the nodes start
+    group = Group(space, node_conf="appendonly yes\\nappendfsync always\\n")
+    with disks:               # heals all disks at the end, so that the nodes can shut down
+        disks.hang(group.primary)
+"""
+
+import pathlib
+from typing import Any
+
+from harness import BIN, Server, Workspace
+
+CHANGES = "open,write,sync,syncdir,truncate,rename,unlink,mkdir"  # reads come from the page cache
+SYNCS = "sync,syncdir"
+
+
+class SickDisk:
+    """The disk that holds one directory. Start its node with `env` added to the environment."""
+
+    def __init__(self, directory: pathlib.Path) -> None:
+        self.rules_path = directory.with_name(directory.name + ".disk-rules")
+        self.env = {
+            "LD_PRELOAD": str(BIN / "libfaulty_disk.so"),
+            "FAULTY_DISK_ROOT": str(directory.resolve()),
+            "FAULTY_DISK_JOURNAL": "/dev/null",
+            "FAULTY_DISK_RULES": str(self.rules_path),
+            "ASAN_OPTIONS": "detect_leaks=1:abort_on_error=0:verify_asan_link_order=0",
+        }
+        self.heal()
+
+    def hang(self, operations: str = CHANGES) -> None:
+        self._set(f"{operations} hang *\n")
+
+    def slow(self, seconds: float, operations: str = SYNCS) -> None:
+        self._set(f"{operations} delay * us={int(seconds * 1e6)}\n")
+
+    def heal(self) -> None:
+        self._set("")
+
+    def _set(self, rules: str) -> None:
+        temporary = self.rules_path.with_suffix(".new")
+        temporary.write_text(rules)
+        temporary.replace(self.rules_path)
+
+
+class SickDisks:
+    """Gives a SickDisk to every node that the workspace starts from now on. A restart heals it."""
+
+    def __init__(self, space: Workspace) -> None:
+        self.disks: dict[pathlib.Path, SickDisk] = {}
+        start = space.node
+
+        def node(name: str, *arguments: Any, env: dict[str, str] | None = None, **options: Any) -> Server:
+            directory = space.subfolder(name)
+            self.disks[directory] = SickDisk(directory)
+            return start(name, *arguments, env=self.disks[directory].env | (env or {}), **options)
+
+        space.node = node
+
+    def __enter__(self) -> "SickDisks":
+        return self
+
+    def __exit__(self, *_: object) -> None:
+        for disk in self.disks.values():
+            disk.heal()
+
+    def hang(self, node: Server, operations: str = CHANGES) -> None:
+        self.disks[node.folder].hang(operations)
+
+    def slow(self, node: Server, seconds: float, operations: str = SYNCS) -> None:
+        self.disks[node.folder].slow(seconds, operations)
+
+    def heal(self, node: Server) -> None:
+        self.disks[node.folder].heal()
