@@ -355,7 +355,7 @@ void Machine::hello_on_link(Step& step, LinkId id, std::string_view text) {
     }
     return;
   }
-  if (text.starts_with(kRecordNotice) || text == kReplicaNotice) {
+  if (text.starts_with(kRecordNotice) || text == kReplicaNotice || text == kSlowNotice) {
     if (p != nullptr) NodeObserver::want_info(step, *owner->node), step.touch(*p);
     return;
   }

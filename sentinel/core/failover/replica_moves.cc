@@ -56,6 +56,7 @@ void ReplicaMoves::move(Step& step, MonitoredPrimary& p) {
       if (takes_sync_slot(replica)) --moving;
       step.notify(Event::slave_reconf_sent_timeout, p, replica);
     }
+    if (change.reconf == Reconf::inprog && replica.info.waits.disk_is_sick()) continue;  // it syncs when it can
     all_done = false;
     if (change.reconf != Reconf::none || !replica.command.up() || !replica.info_current) continue;
     if (!out_of_time && !change.former_primary && moving >= at_once) continue;

@@ -11,6 +11,7 @@
 #include "sentinel/core/observation/hearsay.h"
 #include "sentinel/core/observation/setting_comparison.h"
 #include "sentinel/core/rules/adapter.h"
+#include "sentinel/core/rules/failure_detector.h"
 
 namespace holdfast::sentinel {
 
@@ -231,11 +232,15 @@ void NodeObserver::note_refusal(Step& step, MonitoredPrimary& p, Node& node, boo
 void NodeObserver::on_ping(Step& step, MonitoredPrimary& p, Node& node, const PendingRequest& request,
                            const Reply& reply) {
   const bool ok = connections_.answered_ping(step, node.command, request, reply);
-  const bool serving = ok && reply.type == Reply::Type::status;
+  const bool serving = ok && (reply.type == Reply::Type::status || reports_hung_disk(reply));
   if (serving && &node == p.node.get() && !node.belongs_to_other_group)
     p.served_at = std::max(p.served_at.value_or(request.sent), request.sent);
   if (ok) note_alive(step, p, node, serving);
-  node.refuses_writes = reply.is_error() && reply.text.starts_with("MISCONF");
+  node.refuses_writes = !ok && reply.is_error() && reply.text.starts_with("MISCONF");
+  if (reports_hung_disk(reply) && !node.info.waits.are_slow()) {
+    want_info(step, node);
+    step.touch(p);
+  }
   // A node that is busy with a long script counts as down, like a dead one. Before that, its script is killed, while
   // there is time for one more PING: to fail over from a living primary loses writes.
   const Instant silent_since = node.command.silent_since.value_or(step.now);

@@ -2,10 +2,15 @@
 
 #include <algorithm>
 
+#include "common/hello/node_notice.h"
+
 namespace holdfast::sentinel {
+
+bool reports_hung_disk(const Reply& reply) { return reply.is_error() && reply.text == kHungDiskError; }
 
 bool acceptable_ping_reply(const Reply& reply) {
   if (reply.type == Reply::Type::status) return reply.text == "PONG";
+  if (reports_hung_disk(reply)) return true;
   return reply.is_error() && (reply.text.starts_with("LOADING") || reply.text.starts_with("MASTERDOWN"));
 }
 

@@ -13,6 +13,9 @@
 namespace holdfast::sentinel {
 
 bool acceptable_ping_reply(const Reply& reply);
+// A node whose disk hangs rejects PING so that Redis's sentinels replace it. Here that reply counts as +PONG, because an
+// ordinary failover could lose writes, and would repeat if all disks hang. Such a node is left to sick_watch.h.
+bool reports_hung_disk(const Reply& reply);
 
 struct DownEvidence {
   std::optional<Instant> silent_since;  // nothing: it owes no reply
