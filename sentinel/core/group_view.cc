@@ -26,6 +26,7 @@ std::string why_not_writable(const MonitoredPrimary& p, Instant now) {
   if (!p.has_primary()) return p.joined->missing.empty() ? "the group has no primary yet" : p.joined->missing;
   if (p.tenure.standing == Standing::stranger) return "a node of another group responds at its address";
   if (node.refused_since) return "nothing listens at its port";
+  if (node.busy) return troubles_of(node, now).state_phrase();
   if (node.refuses_writes) return "it refuses writes: it has disk errors";
   if (!refusal.empty() && (node.s_down || !p.served_at)) {
     return "no access: " + refusal_text(refusal);
@@ -34,7 +35,6 @@ std::string why_not_writable(const MonitoredPrimary& p, Instant now) {
   if (p.decision.primary_yields()) return "it has restarted with less data than a replica has";
   if (!p.served_at) return "it has not responded yet";
   if (node.role_reported == Role::replica) return "it reports that it is a replica";
-  if (const NodeTroubles troubles = troubles_of(node, now); troubles.busy) return troubles.state_phrase();
   return node.s_down || is_silent(node, now) ? "it does not respond" : "";
 }
 
@@ -52,7 +52,10 @@ WriteService service_of(const MonitoredPrimary& p, Instant now) {
   WriteService service{led_by_another ? failing_over : not_writable, std::move(reason), p.served_at, {}};
   const bool can_fail_over = p.usable_sentinels() >= votes_needed(p.voters(), p.settings.quorum);
   const bool will_be_down = !p.node->s_down && p.node->down_from != Instant::max();
-  if (can_fail_over && p.usable_replicas() > 0 && will_be_down) service.failover_at = p.node->down_from;
+  if (can_fail_over && p.usable_replicas() > 0 && will_be_down) {
+    const Instant busy_until = p.node->busy ? p.node->busy->since + p.settings.busy_limit() : kLongAgo;
+    service.failover_at = std::max(p.node->down_from, busy_until);
+  }
   return service;
 }
 
@@ -117,8 +120,8 @@ GroupView view_of(const MonitoredPrimary& p, Instant now, const Timings& timings
       return alive ? missed(channel, window, now) : std::nullopt;
     };
     const auto reaches_node = [&](const Node& node, Nanos window) {
-      if (troubles_of(node, now).busy) return std::optional<bool>();  // It relays no hellos.
-      return node.pubsub.up() ? reaches(node.address, node.pubsub, window) : std::nullopt;
+      // A busy node relays no hellos.
+      return node.pubsub.up() && !node.busy ? reaches(node.address, node.pubsub, window) : std::nullopt;
     };
     view.sightings.push_back({id, {}, reaches({}, peer.peer->link, rarely)});
     view.sightings.push_back({id, p.node->address, reaches_node(*p.node, often)});

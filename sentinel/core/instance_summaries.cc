@@ -16,6 +16,13 @@ std::string_view membership_of(const Node& node) {
   return node.info.member && node.info.member->state == MemberInfo::State::holding ? "holding" : "";
 }
 
+// The error replies of a busy or sick node would send the operator looking for a wrong password or permission.
+std::string access_problem_of(const Node& node) {
+  const std::string_view error = node.refusals.gravest();
+  const bool is_explained = (node.busy && error.starts_with("BUSY")) || (node.sick && error.starts_with("MISCONF"));
+  return is_explained && !node.s_down ? "" : refusal_text(error);
+}
+
 }  // namespace
 
 PrimarySummary summary_of(const SharedState& shared, const MonitoredPrimary& p) {
@@ -51,7 +58,7 @@ std::vector<InstanceSummary> instance_summaries_of(const SharedState& shared, co
          .run_id = node.run_id.value_or(RunId()),
          .up = !node.s_down,
          .connected = node.command.up() && !node.denied,
-         .refusal = refusal_text(node.refusals.gravest()),
+         .refusal = access_problem_of(node),
          .flags = flags_of(p, node, now),
          .replication_offset = node.role_reported == Role::replica ? node.info.offset : node.info.primary_offset,
          .last_probe_rtt = node.command.round_trip,

@@ -290,7 +290,7 @@ def test_a_primary_that_differs_falls_sick_and_is_busy(watched: Watched) -> None
         fire("HoldfastConfigDiffers")
         replica.kill()  # so that the sick primary has no successor
         with PlainClient(primary.port) as writer, PlainClient(primary.port) as spinner:
-            disk.rules("sync delay * us=600000000")
+            disk.rules("sync hang *")
             writer.send("SET key value")
             fire("HoldfastNodeSick")
             spinner.send(["EVAL", "while true do end", 0])

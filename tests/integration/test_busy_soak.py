@@ -35,7 +35,7 @@ OBSERVED_MS = (200, 300, 500, 750)
 ELEMENTS = 300_000
 LONGEST_REST = 15  # seconds
 
-OBSERVER = "user observer on >observer allchannels +ping +info +role +subscribe +client|setname\n"
+OBSERVER = "user observer on >observer allchannels +ping +info +role +subscribe +client|setname +slaveof|pulse\n"
 SPIN = """local function now() local time = redis.call('TIME') return time[1] + time[2] / 1e6 end
 local deadline = now() + ARGV[1]
 while now() < deadline do for i = 1, 10000 do end end

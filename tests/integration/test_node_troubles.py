@@ -85,15 +85,16 @@ def test_a_difference_is_shown_everywhere_and_fails_no_health_check(space: Works
 
 
 def test_a_busy_primary_is_shown_with_its_command_and_client(space: Workspace) -> None:
-    primary = space.node("primary", NODE + "busy-reply-threshold 600000\n")
+    primary = space.node("primary", NODE + "busy-reply-threshold 1500\n")
     sentinel = watch(space, primary)
     try:
         with PlainClient(primary.port) as client:
             client.send(["EVAL", "while true do end", 1, "private-key"])
-            wait_shown(sentinel, r"busy for \d+ s with EVAL from 127\.0\.0\.1", r"holdfast_instance_busy_seconds\{.*\} [1-9]")
+            wait_shown(sentinel, r"busy for ([3-9]|\d\d+) s with EVAL from 127\.0\.0\.1", r"holdfast_instance_busy_seconds\{.*\} [1-9]")
             shown = poll(lambda: (now := fields(sentinel)).get("busy-time") and now, 20, "SENTINEL MASTER has the fields")
             assert shown["busy-command"] == "EVAL" and "busy" not in shown["flags"]
             assert poll(lambda: api(sentinel)["node"].get("busy"), 20, "the API has the fields")["command"] == "EVAL"
+            poll(lambda: "No access" not in status(sentinel).stdout, 20, "-BUSY is not taken for a denied login")
             assert "private-key" not in json.dumps(api(sentinel)) + sentinel.log()
     finally:
         primary.kill()
@@ -104,7 +105,7 @@ def test_a_sick_primary_is_shown_with_its_cause_and_why_it_stays(space: Workspac
     disk = Disk(space)
     primary = disk.start(NODE + "appendfsync always\n")
     sentinel = watch(space, primary)
-    disk.rules("sync delay * us=600000000")
+    disk.rules("sync hang *")
     try:
         with PlainClient(primary.port) as client:
             client.send("SET key value")

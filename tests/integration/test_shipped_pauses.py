@@ -7,6 +7,7 @@ import pytest
 import hosts
 from harness import Workspace, poll, time_limit
 from shipped_group import CountingWriter, ShippedGroup
+from sick_disk import CHANGES
 from tiers import long
 
 pytestmark = pytest.mark.ours
@@ -33,7 +34,7 @@ def test_a_failed_primary_costs_a_pause_and_no_error(space: Workspace, deploymen
         elif fault == "silent":
             old.host.unplug()
         else:
-            old.disk("write,sync,syncdir delay * us=600000000")
+            old.disk(f"{CHANGES} hang *")
         with next(sentinel for sentinel in group.sentinels if sentinel.host is not old.host).client() as client:
             poll(lambda: client.sentinel_get_master_addr_by_name("g")[0] != old.host.address, 60, "a failover", 0.1)
         writer.wait_writes(200)
