@@ -49,6 +49,7 @@ void WaitDriver::measure() {
               .busy = unknown ? late : std::max(in_commands, spent_.on_cpu - before.on_cpu),
               .in_files = spent_.in_files - before.in_files},
              now);
+  if (!meter_.disk_lags()) demoted_ = false;
   log::write_in_background(meter_.disk_lags());
   log_changes();
 }
@@ -58,7 +59,10 @@ void WaitDriver::apply() {
   const WriteWaits& waits = meter_.waits();
   Node& node = parts_.node;
   StrictMachine& strict = parts_.replication.role().strict();
+  // Clients would otherwise wait at a former primary until its disk recovers. The outcome of their writes is unknown.
+  if (waits.disk_hangs && std::exchange(demoted_, false)) (void)parts_.host.disconnect_waiting();
   node.admission().set_write_waits(waits);
+  parts_.replication.state_writer().set_disk_stalls(waits.disk_stalls);
   strict.set_disk_stalls(waits.disk_stalls);
   parts_.replication.primary_link().wait_for_disk(
       {.handshake = strict.promises_must_wait(),
@@ -69,9 +73,8 @@ void WaitDriver::apply() {
     parts_.host.tell_sentinels(std::string(kSlowNotice));
 }
 
-// Clients would otherwise wait at a former primary until its disk recovers. The outcome of their writes is unknown.
 void WaitDriver::role_changed() {
-  if (parts_.node.is_replica() && meter_.waits().disk_hangs) (void)parts_.host.disconnect_waiting();
+  demoted_ = parts_.node.is_replica();
   apply();
 }
 

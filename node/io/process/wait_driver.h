@@ -43,7 +43,8 @@ class WaitDriver {
   WaitMeter meter_;
   net::Timer timer_;
   Instant due_;
-  TimeSpent spent_;  // by the executor, at the last sample
+  TimeSpent spent_;       // by the executor, at the last sample
+  bool demoted_ = false;  // and the disk has not caught up since
   bool logged_slow_ = false, logged_hang_ = false;
 };
 

@@ -446,8 +446,11 @@ void PrimaryLink::process(const std::shared_ptr<Connection> connection) {
       if (!all) break;
       continue;
     }
+    std::string_view input = connection->unread();
+    // The payload may arrive together with the last line of the handshake.
+    if (disk_waits_.full_sync && input.contains('\n')) input = input.substr(0, input.find('\n') + 1);
     size_t consumed = 0;
-    run([&](LinkActions& actions) { consumed = machine_.received(env_.clock.now(), connection->unread(), actions); });
+    run([&](LinkActions& actions) { consumed = machine_.received(env_.clock.now(), input, actions); });
     connection->begin += consumed;
     if (machine_.state() == LinkState::connected) parser_ = {};
     if (consumed == 0) break;

@@ -30,7 +30,7 @@ class RoleDriver final : public Replication, private RoleLinks {
   const ReplicaSender& sender() const { return sender_; }
   const PrimaryLink& primary_link() const { return link_; }
   PrimaryLink& primary_link() { return link_; }
-  const StateWriter& state_writer() const { return state_writer_; }
+  StateWriter& state_writer() { return state_writer_; }
   const UnappliedCommands& unapplied() const { return unapplied_; }
   std::optional<ReplicaFacts> replica_facts() const;  // empty for a primary
 

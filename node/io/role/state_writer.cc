@@ -29,7 +29,7 @@ void StateWriter::write(const std::string& path, std::string text) {
     file_.emplace(files_, path, "state-file");
     // The background write creates the file only after an fsync. A primary that crashed before that would restart
     // without knowing of its replicas, and replace their data.
-    if (!files_.exists(path)) {
+    if (!disk_stalls_ && !files_.exists(path)) {
       if (auto first = files_.open(path, FileSystem::Mode::create)) (void)(*first)->append(text);
     }
   }

@@ -20,12 +20,14 @@ class StateWriter final : public StateStore {
   Result<> finish() override { return file_ ? file_->finish() : Result<>(); }
   void remove(const std::string& path) override { (void)process::StateFile(files_, path).remove(); }
   void unreadable(const std::string& path) override;
+  void set_disk_stalls(bool stalls) { disk_stalls_ = stalls; }  // see WriteWaits::disk_stalls
   PendingWork pending() const { return {finished_, requested_}; }
 
  private:
   FileSystem& files_;
   std::atomic<bool> failed_{false};  // the last write failed; set by the background thread
-  uint64_t requested_ = 0;           // the number of the last write
+  bool disk_stalls_ = false;
+  uint64_t requested_ = 0;  // the number of the last write
   std::atomic<uint64_t> finished_{0};
   std::optional<process::StateFile> file_;
 };

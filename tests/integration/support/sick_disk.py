@@ -7,9 +7,10 @@
 """
 
 import pathlib
+from collections.abc import Callable
 from typing import Any
 
-from harness import BIN, Server, Workspace
+from harness import BIN, Server, Workspace, poll
 
 CHANGES = "open,write,sync,syncdir,truncate,rename,unlink,mkdir"  # reads come from the page cache
 SYNCS = "sync,syncdir"
@@ -31,6 +32,10 @@ class SickDisk:
 
     def hang(self, operations: str = CHANGES) -> None:
         self._set(f"{operations} hang *\n")
+
+    def hang_aof(self) -> None:
+        """Blocks only the AOF's fsyncs, which never run on the executor."""
+        self._set("sync hang *.incr.aof\nsync hang *.journal\n")
 
     def slow(self, seconds: float, operations: str = SYNCS) -> None:
         self._set(f"{operations} delay * us={int(seconds * 1e6)}\n")
@@ -67,6 +72,16 @@ class SickDisks:
 
     def hang(self, node: Server, operations: str = CHANGES) -> None:
         self.disks[node.folder].hang(operations)
+
+    def hang_at(self, node: Server, write: Callable[[], object]) -> None:
+        """Hangs the AOF for this write, and the rest of the disk once the node has noticed.
+
+        With hang(), an unrelated log line or state change may block the executor first, so that the node is simply down."""
+        self.disks[node.folder].hang_aof()
+        before = node.info()["write_wait_disk_ms"]
+        write()
+        poll(lambda: node.info()["write_wait_disk_ms"] > before + 500, 40, f"{node.name} waits for its disk", 0.05)
+        self.hang(node)
 
     def slow(self, node: Server, seconds: float, operations: str = SYNCS) -> None:
         self.disks[node.folder].slow(seconds, operations)

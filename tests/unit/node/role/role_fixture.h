@@ -62,10 +62,10 @@ struct FakeRoleEnvironment final : RoleHost, RoleLinks {
   void stop_timer(Timer timer) override { timers.erase(timer); }
   void report(const Notice& notice) override { log += notice.text + "\n"; }
 
-  // This node has no clients, no AOF and no other voters.
+  // This node has no clients and no other voters.
   size_t disown_writes() override { return 0; }
   void freeze_data(bool) override {}
-  std::optional<int64_t> durable_replication_offset() const override { return std::nullopt; }
+  std::optional<int64_t> durable_replication_offset() const override { return durable_offset; }
   int64_t recorded_replication_offset() const override { return 0; }
   void record_position() override {}
   void sync_log_soon() override {}
@@ -100,6 +100,7 @@ struct FakeRoleEnvironment final : RoleHost, RoleLinks {
   RunId saved_id;
   int stream_db = 0;
   bool keys = false, command_running = false, paused = false, replacing_dataset = false, waits_ended = false;
+  std::optional<int64_t> durable_offset;  // empty: there is no AOF
   Link primary_link;
   std::vector<ReplicaRow> rows;
   std::vector<uint64_t> closed;

@@ -50,6 +50,40 @@ TEST_F(VoterListTest, OneOfTwoReplicasIsEnough) {
   EXPECT_EQ(ack(kB, 230), 200);  // pings count in the stream, not as writes
 }
 
+TEST_F(VoterListTest, AVoterThatRepeatsAnOldOffsetIsDroppedUntilItCatchesUp) {
+  begin({kSelf, kA, kB});
+  list_->produced(200, now_);
+  const auto voters_after = [&](int seconds, int64_t offset) {
+    for (int i = 0; i < seconds; ++i) {
+      ack(kA, 200);
+      ack(kB, offset);
+      save();
+      look(Seconds(1));
+    }
+    return list_->record().voters;
+  };
+  EXPECT_EQ(voters_after(2, 100).size(), 3);
+  EXPECT_EQ(voters_after(2, 150).size(), 3) << "it has made progress";
+  EXPECT_EQ(voters_after(1, 150), (std::vector{kSelf, kA}));
+  EXPECT_EQ(voters_after(5, 150).size(), 2);
+  EXPECT_EQ(voters_after(2, 200).size(), 3);
+}
+
+TEST_F(VoterListTest, VotersAreNotBlamedForThePrimarysDisk) {
+  begin({kSelf, kA, kB}, true);
+  list_->own_log(100);
+  list_->produced(200, now_);
+  for (int i = 0; i < 5; ++i) {
+    ack(kA, 200);
+    for (int half = 0; half < 2; ++half) {
+      ack(kB, 100);
+      EXPECT_EQ(look(Millis(600)), 100);
+    }
+  }
+  EXPECT_EQ(list_->acknowledged_by_voters(), 200);
+  EXPECT_EQ(list_->published().voters.size(), 3);
+}
+
 TEST_F(VoterListTest, IsUnguardedWhileMostKeepersAreSilent) {
   begin({kSelf, kA, kB});
   const auto pass = [&](Seconds time, const std::vector<RunId>& reporting) {
