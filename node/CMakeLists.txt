@@ -79,6 +79,7 @@ holdfast_library(node/io/replication ASIO DEPENDS common/base common/memory comm
 holdfast_library(node/io/role ASIO DEPENDS common/base common/log common/access common/process common/net
                  node/replication node/role node/io/replication)
 holdfast_library(node/io/process ASIO DEPENDS common/base common/memory common/time common/fs common/log common/process
+                 common/net common/resp
                  common/config common/hello common/tls common/http node/cluster/core node/snapshot node/replication
                  node/role node/metrics node/page node/options node/engine node/commands/server node/io/background
                  node/io/persistence node/io/role common/quorum common/net)

@@ -5,6 +5,7 @@
 #include "common/base/text.h"
 #include "common/command/command_replies.h"
 #include "common/handlers/permissions.h"
+#include "common/hello/pulse.h"
 #include "common/log/log.h"
 #include "common/resp/reply.h"
 #include "common/server/http_guard.h"
@@ -81,7 +82,7 @@ void Node::attach(server::Server& server) {
 // --- The path of a request ---
 
 CommandTable::Entry* Node::look_up_order(std::span<const std::string_view> args) const {
-  if (!parts_.role.takes_order(args)) return nullptr;
+  if (!parts_.role.takes_order(args) && (pulses_ == nullptr || !parse_pulse_request(args))) return nullptr;
   CommandTable::Entry* entry = commands_.table().find(args[0]);
   return entry != nullptr && entry->spec->name == "slaveof" ? entry : nullptr;
 }

@@ -76,6 +76,7 @@ NodeServer::NodeServer(NodeOptions& options, config::Registry& registry, std::st
       publish_timer_(io_.get_executor()) {
   node_.attach(server_);
   node_.set_links(links_);
+  if (cluster_ == nullptr) node_.set_pulses(pulses_);
   node_.keys().set_reclaimer(&lazy_free_);
   if (cluster_ != nullptr) cluster_->attach(node_);
   config_.attach(node_);
@@ -284,6 +285,7 @@ Result<> NodeServer::start_http() {
     options.binds.push_back(address);
   }
   options.port = options_.http_port;
+  options.explain_silence = [this] { return pulses_.explain_silence(); };
   if (options_.http_tls) options.encryption = &tls_;
   auto started = http::Server::start(options);
   if (!started && started.error().code == EAGAIN) {  // no thread available: serve clients, try again later
@@ -465,6 +467,7 @@ void NodeServer::tick() {
   if (const double share = node_.script_garbage_share(); share > 0) background_.want(script_garbage_, share);
   check_resync();
   links_.tick();
+  pulses_.tick();
   compactor_.tick();
   compression_.tick();
   snapshots_.tick();

@@ -33,6 +33,7 @@
 #include "node/io/process/config_driver.h"
 #include "node/io/process/facts_publisher.h"
 #include "node/io/process/process_driver.h"
+#include "node/io/process/pulse_driver.h"
 #include "node/io/process/pulse_thread.h"
 #include "node/io/process/wait_driver.h"
 #include "node/io/replication/replication_host.h"
@@ -113,6 +114,7 @@ class NodeServer {
   server::Server server_;
   server::AclFile acl_file_;
   PulseThread pulse_thread_;
+  PulseDriver pulses_{node_, pulse_thread_};
   BackgroundDriver background_;
   Compactor compactor_;
   CompressionDriver compression_;

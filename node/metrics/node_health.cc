@@ -10,11 +10,18 @@ namespace {
 
 using Role = NodeHealth::Role;
 
+// A load balancer must not send writes to a busy primary that may have been replaced.
+bool sits_out(HealthCheck check, const NodeHealth& facts, const http::Request& request) {
+  const bool routes_writes =
+      facts.role == Role::primary && (check == HealthCheck::primary || check == HealthCheck::health);
+  return request.silence.excused || (request.silence.busy && !routes_writes && request.snapshot_age <= kHung);
+}
+
 // Returns why the node serves no clients at all; empty if it does.
-std::string why_unavailable(const NodeHealth& facts, const http::Request& request) {
+std::string why_unavailable(HealthCheck check, const NodeHealth& facts, const http::Request& request) {
   if (facts.stopping) return "shutting down";
   if (facts.loading()) return "loading the dataset";
-  if (request.snapshot_age > kSilent)
+  if (request.snapshot_age > kSilent && !sits_out(check, facts, request))
     return "the event loop has been stalled for " + std::to_string(request.snapshot_age.count()) + " ms";
   return "";
 }
@@ -30,7 +37,7 @@ std::string why_not_replica(const NodeHealth& facts, std::optional<uint64_t> mos
 
 std::string why_not(HealthCheck check, const NodeHealth& facts, const http::Request& request,
                     std::optional<uint64_t> most_lag) {
-  const std::string unavailable = why_unavailable(facts, request);
+  const std::string unavailable = why_unavailable(check, facts, request);
   const bool hung = request.snapshot_age > kHung && !facts.loading();
   const bool out_of_step = facts.role == Role::replica && !facts.link_up;
   switch (check) {
@@ -84,7 +91,7 @@ http::Response node_health(HealthCheck check, const NodeHealth& facts, const htt
 std::shared_ptr<http::Snapshot> node_snapshot(std::shared_ptr<const NodeFacts> facts) {
   auto snapshot = std::make_shared<http::Snapshot>();
   snapshot->add("/metrics", [facts](const http::Request& request) {
-    const bool answers = request.snapshot_age <= kSilent;
+    const bool answers = request.snapshot_age <= kSilent || request.silence.excused;
     return http::Response{200, std::string(metrics::kContentType), node_metrics(*facts, answers).text()};
   });
   constexpr std::pair<std::string_view, HealthCheck> kChecks[] = {

@@ -9,8 +9,8 @@
 //   /joinedz         it has its place in its group, so the next member may be stopped (join_check.h)
 //   /startupz        the load at start-up is over
 //
-// Facts older than kSilent mean that the main loop is busy and serves nobody: then only /livez (up to kHung) and
-// /startupz succeed.
+// Facts older than kSilent mean that the main loop has stalled: then only /livez (up to kHung) and /startupz succeed,
+// unless a slow command is the cause (docs/internals/busy.md).
 #pragma once
 
 #include <chrono>

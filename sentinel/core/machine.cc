@@ -12,6 +12,7 @@
 #include "sentinel/core/leaving_primary.h"
 #include "sentinel/core/monitored/strict_keepers.h"
 #include "sentinel/core/observation/hearsay.h"
+#include "sentinel/core/observation/pulse_watch.h"
 #include "sentinel/core/one_process.h"
 #include "sentinel/core/own_host.h"
 #include "sentinel/core/peers/twins.h"
@@ -251,12 +252,16 @@ void Machine::link_shakes_hands(LinkId id) {
 }
 
 void Machine::link_refused(LinkId id, std::string_view words) {
-  if (const auto owner = connections_.find(id)) owner->refusals().note(Refusals::Of::connection, words);
+  const auto owner = connections_.find(id);
+  if (owner && owner->link->kind != LinkKind::pulse) owner->refusals().note(Refusals::Of::connection, words);
 }
 
 void Machine::link_down(Step& step, LinkId id, LinkEnd how, std::string_view words) {
   const auto owner = connections_.find(id);
   if (!owner) return;
+  if (owner->link->kind == LinkKind::pulse) {
+    return note_pulse_link_lost(step, *step.primaries.with_id(owner->primary), *owner->node, connections_);
+  }
   if (how == LinkEnd::denied) {
     owner->refusals().note(Refusals::Of::subscribe, words);
   } else if (!words.empty()) {
@@ -328,6 +333,7 @@ void Machine::replied_by_node(Step& step, MonitoredPrimary& p, Node& node, const
       NodeObserver::want_info(step, node);
       return step.touch(p);
     case Request::Kind::pulse:
+      return note_pulse(step, p, node, connections_, first);
     case Request::Kind::report_record:
     case Request::Kind::script_kill:
     case Request::Kind::close_clients:

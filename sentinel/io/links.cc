@@ -114,10 +114,10 @@ void Links::greet(Open& open) {
   }
 }
 
-// A pubsub link needs no retry, because it is replaced when its SUBSCRIBE is denied.
+// Pubsub and pulse links need no retry, because they are replaced when their first request is denied.
 void Links::retry_logins() {
   for (auto& [id, open] : links_) {
-    if (open.wanted.kind == LinkKind::pubsub || !std::exchange(open.wrong_password, false)) continue;
+    if (open.wanted.kind != LinkKind::command || !std::exchange(open.wrong_password, false)) continue;
     open.refused = false;
     greet(open);
   }

@@ -50,6 +50,13 @@ class Mutation:
 
 
 MUTATIONS = [
+    Mutation("busy-has-no-timeout", group("lose_busy_primary"), "sentinel/core/observation/pulse_watch.cc",
+             "std::min(link.busy_at, last_excuse)", "std::min(link.busy_at, last_excuse + Seconds(60))"),
+    Mutation("busy-is-excused-past-the-timeout", group("lose_busy_primary"), "sentinel/core/observation/pulse_watch.cc",
+             "*node.busy_stamp - overdrawn", "*node.busy_stamp - 0 * overdrawn"),
+    Mutation("one-sentinel-excuses-for-all", group("lose_busy_primary"), "node/role/isolation_guard.cc",
+             "by->heard = std::max(by->heard, excused);",
+             "for (Sentinel& each : sentinels_) each.excused = each.heard = std::max(each.heard, excused);"),
     Mutation("fence-keeps-the-link", STRICT, ROLE_MACHINE,
              "return refuse(fenced);\n      env_.links.stop_link();", "return refuse(fenced);"),
     Mutation("promotion-cannot-be-refused", STRICT, ROLE_MACHINE,

@@ -21,6 +21,7 @@
 #include "node/engine/node.h"
 #include "node/engine/persistence_control.h"
 #include "node/engine/process_control.h"
+#include "node/engine/pulse_control.h"
 #include "node/engine/statistics.h"
 #include "node/engine/visible_keys.h"
 #include "node/keyspace/compression_cycle.h"
@@ -144,6 +145,7 @@ void clients_section(InfoWriter& out, Node& node) {
   out.field("tracking_clients", decltype(server::ClientTracking::counted)::count());
   out.field("pubsub_clients", totals.subscribed);
   out.field("watching_clients", node.watches().watchers());
+  if (node.pulses() != nullptr) out.field("pulse_links", node.pulses()->link_count());
   out.field("clients_in_timeout_table", timed);
   out.field("total_watched_keys", node.watches().watched_keys());
   out.field("total_blocking_keys", node.blocking().awaited_keys());

@@ -7,6 +7,7 @@
 #include "node/engine/execution_unit.h"
 #include "node/engine/node.h"
 #include "node/engine/persistence_control.h"
+#include "node/engine/pulse_control.h"
 
 #include <algorithm>
 
@@ -26,8 +27,15 @@ void send(Call& call, const ProtocolReply& reply) {
   }
 }
 
+void open_pulse_link(Call& call) {
+  if (call.in_exec) return call.reply.error("ERR PULSE is not allowed inside a transaction");
+  if (const Result<> adopted = call.node.pulses()->adopt(call.session); !adopted)
+    call.reply.error(adopted.error().text);
+}
+
 void replicaof(Call& call) {
   if (call.node.cluster() != nullptr) return call.reply.error("ERR REPLICAOF not allowed in cluster mode.");
+  if (call.node.pulses() != nullptr && parse_pulse_request(call.args)) return open_pulse_link(call);
   RoleControl& role = call.node.role_control();
   if (call.argc() > 3) {
     // What the transaction has changed so far is not in the stream, and so not in the position that is answered.

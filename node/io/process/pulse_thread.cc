@@ -4,6 +4,7 @@
 #include <signal.h>
 
 #include <boost/asio/executor_work_guard.hpp>
+#include <boost/asio/steady_timer.hpp>
 
 #include "common/memory/usage.h"
 #include "common/process/helper_thread.h"
@@ -12,6 +13,11 @@ namespace holdfast::node {
 
 Result<> PulseThread::start() {
   if (thread_.joinable()) return {};
+  try {
+    const boost::asio::steady_timer opens_descriptors(io_);  // on the thread, a failure would end the process
+  } catch (const boost::system::system_error& error) {
+    return fail("cannot create an event loop: {}", error.what());
+  }
   auto thread = process::start_thread([this] {
     const memory::ThreadAccount account;
     sigset_t all;  // the executor handles all signals

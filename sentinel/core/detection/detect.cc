@@ -4,6 +4,7 @@
 
 #include "sentinel/core/detection/primary_check.h"
 #include "sentinel/core/observation/node_observer.h"
+#include "sentinel/core/observation/pulse_watch.h"
 #include "sentinel/core/peers/poll.h"
 #include "sentinel/core/rules/failure_detector.h"
 #include "sentinel/core/rules/quorum.h"
@@ -16,7 +17,7 @@ namespace {
 constexpr int kAnswerLifetimeInAskPeriods = 5;
 
 void detect_node(Step& step, MonitoredPrimary& p, Node& node) {
-  DownEvidence evidence{.silent_since = node.command.silent_since, .down_after = p.settings.down_after};
+  DownEvidence evidence{.silent_since = unexcused_since(p, node), .down_after = p.settings.down_after};
   if (&node == p.node.get() && p.is_strict()) {  // all else is for its record
     if (p.settings.fast_down && p.replicas_lost_it()) evidence.crashed_since = node.refused_since;
   } else if (&node == p.node.get()) {

@@ -57,7 +57,8 @@ const Node* successor_of(const MonitoredPrimary& p, const GroupRecord& record, c
   for (const auto& [address, replica] : p.replicas) {
     const Node& node = *replica;
     if (order.target && address != *order.target) continue;
-    if (!reports_voter_id(node) || node.s_down || is_twin(p, node) || !record.has_voter(node.info.strict->copy))
+    if (!reports_voter_id(node) || node.s_down || node.busy || is_twin(p, node) ||
+        !record.has_voter(node.info.strict->copy))
       continue;
     const bool may_take_over = node.info.link_up || order.for_sickness;  // a partition may be the sickness
     if (!p.follows_primary(node) || !may_take_over || node.info.strict->state != StrictInfo::State::following) continue;

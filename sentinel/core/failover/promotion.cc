@@ -57,7 +57,7 @@ void give_up_on_replica(Step& step, MonitoredPrimary& p) {
 Millis wait_for_info(const Step& step, const MonitoredPrimary& p, const Node& node) {
   const bool may_reply =
       node.command.up() ? node.has_requests(Request::Kind::info) : node.was_up && !node.refused_since;
-  if (!may_reply || node.s_down || node.info_at >= p.failover->fresh_after) return Millis(0);
+  if (!may_reply || node.s_down || node.busy || node.info_at >= p.failover->fresh_after) return Millis(0);
   // A lagging replica would win against the old offset of one that has received every write since its last INFO.
   const bool may_be_best = p.tenure.failed && node.info.link_up && node.info.priority != 0 && p.may_promote(node);
   return may_be_best ? kSlowReplicaWait : step.timings.fresh_info_wait;

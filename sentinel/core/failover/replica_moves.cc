@@ -19,7 +19,7 @@ size_t moving_now(const MonitoredPrimary& p) {
   for (const auto& [address, replica] : p.replicas) {
     const RoleChange& change = *replica->role_change;
     const bool moves = change.reconf == Reconf::sent || change.reconf == Reconf::inprog;
-    if (moves && !replica->s_down && takes_sync_slot(*replica)) ++moving;
+    if (moves && !replica->s_down && !replica->busy && takes_sync_slot(*replica)) ++moving;
   }
   return moving;
 }
@@ -46,6 +46,7 @@ void ReplicaMoves::move(Step& step, MonitoredPrimary& p) {
     Node& replica = *node;
     RoleChange& change = FailoverWriter::role_change(replica);
     if (!p.can_be_followed_by(replica) || replica.belongs_to_other_group || change.reconf == Reconf::done) continue;
+    if (replica.busy && !change.former_primary) continue;  // the role fixer moves it later, like one that is down
     // A restore claim has to be decided first. The role fixer moves the node if it has lost.
     if (replica.hearsay || (has_restore_claim(replica.info) && p.decision.kind != Decision::Kind::keep)) continue;
     const bool in_place =

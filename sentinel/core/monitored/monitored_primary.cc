@@ -370,7 +370,7 @@ bool MonitoredPrimary::replicas_lost_it() const {
   if (!node->refused_since) return false;
   size_t witnesses = 0;
   for (const auto& [address, replica] : replicas) {
-    if (!replica->command.up() || replica->s_down) continue;
+    if (!replica->command.up() || replica->s_down || replica->busy) continue;
     if (!replica->info_at || *replica->info_at < *node->refused_since) return false;  // not asked yet
     if (replica->info.role != Role::replica || replica->info.primary != node->address) continue;
     if (replica->info.link_up) return false;

@@ -9,6 +9,7 @@
 #include "sentinel/core/monitored/strict_copies.h"
 #include "sentinel/core/observation/affiliation.h"
 #include "sentinel/core/observation/hearsay.h"
+#include "sentinel/core/observation/pulse_watch.h"
 #include "sentinel/core/observation/setting_comparison.h"
 #include "sentinel/core/rules/adapter.h"
 #include "sentinel/core/rules/failure_detector.h"
@@ -117,7 +118,9 @@ ConnectLink NodeObserver::target_of(Step& step, const MonitoredPrimary& p, const
           .zone = step.names.zone_of(node.address),
           .auth_user = p.settings.auth_user,
           .auth_pass = p.settings.auth_pass,
-          .client_name = step.setup.client_name(kind == LinkKind::command ? "cmd" : "pubsub"),
+          .client_name = step.setup.client_name(kind == LinkKind::command ? "cmd"
+                                                : kind == LinkKind::pulse ? "pulse"
+                                                                          : "pubsub"),
           .renames = p.settings.renames};
 }
 
@@ -168,12 +171,15 @@ Millis NodeObserver::usual_info_period(const Step& step, const MonitoredPrimary&
 
 void NodeObserver::ping(Step& step, MonitoredPrimary& p) {
   const auto drive = [&](Node& node) {
-    if (!node.command.up()) return;
     Millis period = p.ping_period(step.timings);
     // A primary with a shorter timeout of its own refuses writes if it does not hear its sentinels within that.
     if (const Millis guard = node.info.isolation_timeout; guard > Millis(0)) {
       period = std::min(period, ping_period_of(guard, step.timings));
     }
+    watch_pulse(step, p, node, connections_, period);
+    if (!node.command.up()) return;
+    // More PINGs would only fill the queue. A few still show the node that this sentinel is there.
+    if (node.busy && node.command.ping_pending_since) period = step.timings.ping_period;
     connections_.ping(step, node.command, period, p.settings.down_after, p.settings.renames);
   };
   drive(*p.node);
@@ -241,9 +247,9 @@ void NodeObserver::on_ping(Step& step, MonitoredPrimary& p, Node& node, const Pe
     want_info(step, node);
     step.touch(p);
   }
-  // A node that is busy with a long script counts as down, like a dead one. Before that, its script is killed, while
+  // A node that runs a script for too long counts as down, like a dead one. Before that, its script is killed, while
   // there is time for one more PING: to fail over from a living primary loses writes.
-  const Instant silent_since = node.command.silent_since.value_or(step.now);
+  const Instant silent_since = unexcused_since(p, node).value_or(step.now);
   const bool almost_down = step.now >= silent_since + p.settings.down_after - 2 * p.ping_period(step.timings);
   if (reply.is_error() && reply.text.starts_with("BUSY") && almost_down && !node.script_kill_sent) {
     const Request kill{.kind = Request::Kind::script_kill, .renames = p.settings.renames};

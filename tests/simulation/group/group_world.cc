@@ -60,6 +60,8 @@ std::vector<GroupWorld::Event> GroupWorld::possible_events() const {
       {"meet_stale_sentinel", &GroupWorld::meet_stale_sentinel, true},
       // With fast-down, a replica is promoted before any primary can return.
       {"crash_cache", &GroupWorld::crash_cache_beside_stale_replicas, classic && !persists && !shape_.fast_down},
+      {"sit_out_slow_command", &GroupWorld::sit_out_slow_command, true},
+      {"lose_busy_primary", &GroupWorld::lose_busy_primary, true},
       {"storm", &GroupWorld::run_storm, true},
       {"fail_over", &GroupWorld::fail_over, true},
       {"restart_in_turn", &GroupWorld::restart_in_turn, true},

@@ -149,6 +149,10 @@ class GroupWorld final : public NodeWorld {
   void one_fault();
   void fail_next_saves(SentinelProcess& process);
 
+  // busy_periods.cc
+  void sit_out_slow_command();
+  void lose_busy_primary();
+
   // operations.cc
   void fail_over();
   void restart_in_turn();

@@ -70,6 +70,7 @@ class HoldfastNode final : public Server, private node::RoleHost, private node::
   void set_strict(bool on);  // CONFIG SET strict-mode
   void save();               // SAVE, or an fsync of the AOF
   void wipe();               // deletes everything but the config file of a node that is down
+  void run_slow_command(Nanos duration);
   bool takes_writes();
   void write(uint64_t number);
   // Executes a write that changes nothing. `newest_epoch` is the newest one with a commit at this moment.
@@ -134,6 +135,9 @@ class HoldfastNode final : public Server, private node::RoleHost, private node::
     std::array<uint64_t, static_cast<size_t>(Timer::count)> timers{};  // how often each was started or stopped
     uint64_t questions = 0;                                            // the same for ask_role()
     std::map<uint64_t, Instant> sentinels_heard;                       // by connection
+
+    Instant busy_until;
+    std::vector<std::pair<ClientLink, PulseRequest>> pulse_links;  // each with its last request
 
     int64_t recorded = 0;  // the offset that the AOF was last given
     bool records = false;  // this turn gives it the current one
@@ -216,6 +220,10 @@ class HoldfastNode final : public Server, private node::RoleHost, private node::
   sentinel::Reply slaveof(const ClientLink& client, const Words& words);
   sentinel::Reply role_reply() const;
   void forget_closed_clients();
+
+  // node_pulse.cc
+  sentinel::Reply pulse(const ClientLink& client, const Words& words);
+  std::vector<PulseRequest> pulse_requests() const override;
 
   // node_shutdown.cc
   void continue_handover();

@@ -28,6 +28,7 @@ Reply reply_to(const Result<T>& done) {
 }  // namespace
 
 std::vector<Reply> HoldfastNode::serve(const ClientLink& client, const sentinel::Request& request) {
+  if (request.kind == sentinel::Request::Kind::pulse) return {pulse(client, commands_of(request).front())};
   running_->sentinels_heard[connection_of(client)] = world_.now();
   std::vector<Reply> replies, executed;
   if (request.kind == sentinel::Request::Kind::ping) {
@@ -64,6 +65,7 @@ Reply HoldfastNode::run_command(const ClientLink& client, const Words& words) {
   }
   if (command != "CLIENT") return Reply::error("ERR unknown command");
   const auto killed = std::erase_if(clients, [&](const ClientLink& other) {
+    if (other.kind == sentinel::LinkKind::pulse) return false;
     if (other != client) world_.drop_client(*this, other);
     return other != client;
   });
@@ -144,7 +146,7 @@ std::string HoldfastNode::info() const {
       "rdb_last_load_keys_loaded:{}\r\naof_enabled:{:d}\r\n{}{}db0:keys={},expires=0,avg_ttl=0\r\n",
       running_->run_id.view(), role().recovering(), running_->changes, running_->keys_loaded, config_.has_log,
       node::replication_info(running_->stream, config_, facts, replicas(), 0, role().failover_state()),
-      acts_as_redis ? "" : role().info(), count_writes(entries()));
+      acts_as_redis ? "" : "pulse_links:0\r\n" + role().info(), count_writes(entries()));
 }
 
 }  // namespace holdfast::simulation

@@ -157,6 +157,7 @@ void SentinelProcess::transmit(const sentinel::SendRequest& send) {
     if (!server->is_alive(meant)) {  // its kernel knows no such connection
       return world_.network().send(server->host, *this, client.incarnation, [this, client] { link_down(client.link); });
     }
+    if (server->serves_while_stalled(client)) return world_.serve(*server, client, request);
     server->execute(world_.events(), meant,
                     [this, server, client, request = std::move(request)] { world_.serve(*server, client, request); });
   });

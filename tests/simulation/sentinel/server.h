@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <vector>
 
 #include "common/base/endpoint.h"
@@ -23,6 +24,8 @@ struct Server : Process {
   bool is_sentinel = false;
   Endpoint address;
   std::vector<ClientLink> clients;
+  // Returns whether another thread serves this connection during the current stall.
+  std::function<bool(const ClientLink&)> serves_while_stalled = [](const ClientLink&) { return false; };
 };
 
 }  // namespace holdfast::simulation

@@ -67,6 +67,27 @@ TEST_F(IsolationGuardTest, RefusesOnceAMajorityAndAllReplicasAreSilent) {
   EXPECT_EQ(report.sentinels, 3U);
 }
 
+TEST_F(IsolationGuardTest, OnlyAMajorityCanExcuseAStandstill) {
+  sentinels(3);
+  const auto stand_still = [this](std::string_view excusing) {
+    now_ += 2 * kAllowedSilence;
+    for (const char digit : excusing) guard_.excuse({id_of(digit), pulse_stamp(now_ - kStep)}, now_);
+    guard_.excuse({id_of('3'), pulse_stamp(now_ + kStep)}, now_);  // this node never gave that stamp
+    pass(kStep, {1, 2, 3, 101});
+    return guard_.refusing();
+  };
+  EXPECT_FALSE(stand_still("12"));
+  EXPECT_TRUE(stand_still("19"));
+}
+
+TEST_F(IsolationGuardTest, RepliesOfBusyDoNotEndAStandstill) {
+  sentinels(1);
+  for (const Instant end = now_ + kAllowedSilence; now_ <= end; now_ += kStep) {
+    guard_.look(std::vector<IsolationGuard::Sign>{{1, now_}}, {}, now_, false);
+  }
+  EXPECT_TRUE(guard_.refusing());
+}
+
 TEST_F(IsolationGuardTest, OneReplicaOrAMajorityIsEnough) {
   sentinels(5);
   pass(Seconds(10), {101});

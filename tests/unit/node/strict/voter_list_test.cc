@@ -84,6 +84,32 @@ TEST_F(VoterListTest, VotersAreNotBlamedForThePrimarysDisk) {
   EXPECT_EQ(list_->published().voters.size(), 3);
 }
 
+TEST_F(VoterListTest, GivesTheVotersTimeForASlowWrite) {
+  begin({kSelf, kA, kB});
+  for (const RunId& voter : {kA, kB}) ack(voter, 100);
+  list_->produced_slowly(200, Seconds(5), now_);
+  list_->produced(200, now_);
+  list_->received(kA, 200, now_);
+  look(Seconds(12));
+  EXPECT_FALSE(list_->stalled());
+  EXPECT_EQ(ack(kA, 200), 200);
+  look(Seconds(2));
+  EXPECT_EQ(list_->published().voters.size(), 3u);
+  look(Seconds(2));
+  EXPECT_EQ(list_->published().voters.size(), 2u);
+}
+
+TEST_F(VoterListTest, SlowWritesDoNotHideLostVotersForEver) {
+  begin({kSelf, kA, kB});
+  ack(kA, 100);
+  for (int64_t offset = 200; offset < 232; ++offset) {
+    list_->produced_slowly(offset, Seconds(1), now_);
+    list_->produced(offset, now_);
+    look(Seconds(1));
+  }
+  EXPECT_TRUE(list_->stalled());
+}
+
 TEST_F(VoterListTest, IsUnguardedWhileMostKeepersAreSilent) {
   begin({kSelf, kA, kB});
   const auto pass = [&](Seconds time, const std::vector<RunId>& reporting) {

@@ -56,6 +56,7 @@ struct FakeServer {
   std::function<Reply(const Request&)> answer;
   // Of a node in strict mode: what it answers to the orders that only such nodes know, else nothing (strict_harness.h).
   std::function<std::optional<std::vector<Reply>>(const Request&)> strict_orders;
+  std::function<Reply()> pulse;  // replies even while the server is silent
   std::vector<Request> received;
   std::vector<SendRequest> unanswered;  // while it is silent
   // Of a sentinel: the configuration it has, and the epoch of its newest vote. Nothing: it knows no such primary.
@@ -274,6 +275,9 @@ class Harness {
     if (link == links.end()) return;
     FakeServer& target = server(link->second.first);
     target.received.push_back(send.request);
+    if (target.pulse && send.request.kind == Request::Kind::pulse) {
+      return perform(core.replied(send.link, send.id, std::vector{target.pulse()}, now));
+    }
     if (target.hangs_at_order && send.request.kind == Request::Kind::change_role) target.silent = true;
     if (target.silent) return target.unanswered.push_back(send);
     std::vector<Reply> replies;
