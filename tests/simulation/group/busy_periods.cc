@@ -16,7 +16,8 @@ constexpr Millis kUntilCalm{12000};  // after an earlier event, until its votes 
 void GroupWorld::sit_out_slow_command() {
   run_for(kUntilCalm);
   terms_.loses_nothing = true;
-  const uint64_t switches = outcome_.switches;
+  const auto epoch_at = [this](size_t each) { return sentinel_at(each).core().summary(main_.name)->config_epoch; };
+  const sentinel::Epoch epoch = epoch_at(main_.sentinels.front());
   const size_t host = chance(0.8) ? primary_ : any_of(replicas());
   const Millis duration = between(500, kBusyTimeout.count() - 200);
   node(host).run_slow_command(duration);
@@ -29,7 +30,9 @@ void GroupWorld::sit_out_slow_command() {
   run_for(node(host).stalled_until - now());
   if (host == primary_ && !node(host).takes_writes()) fail("n{} refuses writes after a busy period", host);
   run_for(shape_.down_after);
-  if (outcome_.switches != switches) fail("a busy period of {} ms has caused a failover", duration.count());
+  if (std::ranges::any_of(main_.sentinels, [&](size_t each) { return epoch_at(each) > epoch; })) {
+    fail("a busy period of {} ms has caused a failover", duration.count());
+  }
 }
 
 // The primary exceeds busy-timeout, or is killed or isolated while it is busy.
