@@ -34,8 +34,9 @@ struct Part {
 
 // What other threads know about a main loop that is silent.
 struct Silence {
-  bool busy = false;     // it is using CPU time for a command
-  bool excused = false;  // the sentinels know that, and still regard this node as the primary
+  bool busy = false;      // it is using CPU time for a command
+  bool excused = false;   // the sentinels know that, and still regard this node as the primary
+  bool given_up = false;  // sentinels could excuse it, but most do not
 };
 
 struct Request {

@@ -54,6 +54,9 @@ std::string why_not(HealthCheck check, const NodeHealth& facts, const http::Requ
   switch (check) {
     case HealthCheck::primary:
       if (facts.role == Role::replica) return "this is a replica";
+      if (facts.writes.has(Obstacle::busy) && request.silence.given_up) {
+        return "this primary is running a script and may have been replaced";
+      }
       return facts.writes.may_be_replaced() ? "this primary is isolated and may have been replaced" : "";
     case HealthCheck::replica:
       return why_not_replica(facts, most_lag);

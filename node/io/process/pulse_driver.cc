@@ -75,7 +75,8 @@ http::Silence PulseDriver::explain_silence() const {
     all.insert(peer.last.sentinel);
     if (peer.last.excused > Millis(0) && now - peer.heard < kExcuseLasts) excusing.insert(peer.last.sentinel);
   }
-  return {.busy = busy, .excused = excusing.size() >= majority_of(all.size())};
+  const bool excused = excusing.size() >= majority_of(all.size());
+  return {.busy = busy, .excused = excused, .given_up = !excused && !all.empty()};
 }
 
 void PulseDriver::open(uint64_t id, std::unique_ptr<net::Transport> transport) {

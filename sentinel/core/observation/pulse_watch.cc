@@ -27,8 +27,8 @@ bool may_be_excused(const Node& node) { return node.command.silent_since && !nod
 // An isolated primary acknowledges writes on the strength of this, so it must never be later than the time from which
 // this sentinel counts down-after. The node took its stamp before the reply arrived here.
 Millis excused_stamp(const Step& step, const MonitoredPrimary& p, const Node& node) {
-  const bool stays_primary = &node == p.node.get() && !step.in_tilt && p.failover->state == FailoverState::none &&
-                             !p.candidacy->others_may_fail_over(step.now);
+  const bool vote_is_open = p.candidacy->others_may_fail_over(step.now) && p.candidacy->vote.epoch > *p.config_epoch;
+  const bool stays_primary = &node == p.node.get() && !step.in_tilt && !p.failover->before_promotion() && !vote_is_open;
   const auto since = unexcused_since(p, node);
   if (!stays_primary || !since || !may_be_excused(node) || !node.busy_stamp) return Millis(0);
   if (node.command.busy_at < node.command.silent_since) return Millis(0);

@@ -8,7 +8,7 @@ namespace holdfast::simulation {
 namespace {
 
 constexpr Millis kBusyTimeout{15000};
-constexpr Millis kUntilCalm{12000};  // after an earlier event, until its votes have expired and all links are back
+constexpr Millis kUntilCalm{2500};  // after an earlier event, until all links are back and have carried a hello
 
 }  // namespace
 

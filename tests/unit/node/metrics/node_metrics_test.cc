@@ -115,6 +115,23 @@ TEST(NodeHealth, RolesDecidePrimaryAndReplica) {
   EXPECT_EQ(status(HealthCheck::health, facts), 200u);
 }
 
+TEST(NodeHealth, ABusyPrimaryIsReadyButGetsWritesOnlyWhileItIsExcused) {
+  NodeHealth facts;
+  facts.started = true;
+  const auto passes = [&](HealthCheck check, http::Silence silence, Seconds age = 2 * kSilent) {
+    http::Request request;
+    request.snapshot_age = age;
+    request.silence = silence;
+    return node_health(check, facts, request).status == 200;
+  };
+  EXPECT_FALSE(passes(HealthCheck::joined, {}));
+  EXPECT_TRUE(passes(HealthCheck::joined, {.busy = true}));
+  EXPECT_FALSE(passes(HealthCheck::primary, {.busy = true}));
+  EXPECT_TRUE(passes(HealthCheck::primary, {.excused = true}));
+  EXPECT_FALSE(passes(HealthCheck::live, {.busy = true}, 2 * kHung));
+  EXPECT_TRUE(passes(HealthCheck::live, {.excused = true}, 2 * kHung));
+}
+
 TEST(NodeHealth, LagLimitUsesConfigUnits) {
   NodeHealth facts = replica_facts().health;
   facts.lag_bytes = 10 * 1024 * 1024;
