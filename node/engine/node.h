@@ -16,9 +16,9 @@
 #include <string_view>
 
 #include "common/handlers/dispatcher.h"
+#include "common/server/activity.h"
 #include "common/session/request_handler.h"
 #include "common/time/clock.h"
-#include "node/engine/activity.h"
 #include "node/engine/call.h"
 #include "node/engine/config.h"
 #include "node/engine/effects.h"
@@ -160,7 +160,7 @@ class Node final : public server::RequestHandler, private KeyspaceObserver {
   Keyspace& keys() { return keys_; }
   const Keyspace& keys() const { return keys_; }
   Effects& effects() { return effects_; }
-  Activity& activity() { return activity_; }
+  server::Activity& activity() { return activity_; }
   CommitGate& commit_gate() { return *commit_gate_; }
   UnsyncedKeys& unsynced() const { return *unsynced_; }  // switched on by the commit gate
   WatchTable& watches() { return *watches_; }
@@ -265,7 +265,7 @@ class Node final : public server::RequestHandler, private KeyspaceObserver {
   server::Server* server_ = nullptr;
   LinkControl* links_ = nullptr;
   PulseControl* pulses_ = nullptr;
-  Activity activity_;
+  server::Activity activity_;
   Keyspace keys_;
   Effects effects_;
   server::Dispatcher<Call> commands_;

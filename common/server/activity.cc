@@ -1,10 +1,10 @@
-#include "node/engine/activity.h"
+#include "common/server/activity.h"
 
 #include "common/session/session_link.h"
 
-namespace holdfast::node {
+namespace holdfast::server {
 
-void Activity::closed(const server::Session& client) {
+void Activity::closed(const Session& client) {
   const std::lock_guard lock(reading_);
   if (client_.load(std::memory_order_relaxed) == &client) serve_primary();
 }
@@ -15,8 +15,8 @@ std::optional<Activity::Running> Activity::long_running(Instant now) const {
   const std::lock_guard lock(reading_);
   if (const auto* link = link_.load(std::memory_order_acquire))
     return Running{command->id, std::string(link->origin())};
-  const server::Session* client = client_.load(std::memory_order_acquire);
+  const Session* client = client_.load(std::memory_order_acquire);
   return Running{command->id, client == nullptr ? "master" : client->remote_address()};
 }
 
-}  // namespace holdfast::node
+}  // namespace holdfast::server

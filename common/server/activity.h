@@ -10,7 +10,7 @@
 #include "common/session/session.h"
 #include "common/time/clock.h"
 
-namespace holdfast::node {
+namespace holdfast::server {
 
 class Activity {
  public:
@@ -19,7 +19,7 @@ class Activity {
 
   // --- Executor thread only.
   // Names the source of the next commands. closed() must be called before the session is destroyed.
-  void serve(const server::Session& client) {
+  void serve(const Session& client) {
     client_.store(&client, std::memory_order_release);
     link_.store(client.link, std::memory_order_release);
   }
@@ -30,7 +30,7 @@ class Activity {
   void begin(const command::CommandInfo& command) { command_.store(&command, std::memory_order_release); }
   void end() { command_.store(nullptr, std::memory_order_relaxed); }
   void turn_ended(Instant now) { turn_ended_.store(now, std::memory_order_relaxed); }
-  void closed(const server::Session& client);
+  void closed(const Session& client);
 
   // --- Any thread.
   struct Running {
@@ -42,10 +42,10 @@ class Activity {
 
  private:
   std::atomic<const command::CommandInfo*> command_ = nullptr;
-  std::atomic<const server::Session*> client_ = nullptr;
-  std::atomic<const server::SessionLink*> link_ = nullptr;
+  std::atomic<const Session*> client_ = nullptr;
+  std::atomic<const SessionLink*> link_ = nullptr;
   std::atomic<Instant> turn_ended_{};
   mutable std::mutex reading_;  // keeps a client alive while another thread reads its address, which never changes
 };
 
-}  // namespace holdfast::node
+}  // namespace holdfast::server
