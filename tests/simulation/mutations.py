@@ -126,6 +126,17 @@ MUTATIONS = [
              "if (found == owners_.end()) return Verdict::owner;", "return Verdict::owner;"),
     Mutation("twin-is-fenced-as-the-voter", group("start_clone_in_outage"), "sentinel/core/rules/voter_claims.cc",
              "if (found == claims_.end() || found->second.owner == address) return std::nullopt;", "return std::nullopt;"),
+    # A handover from a sick primary loses nothing, and is not repeated in vain.
+    Mutation("one-healthy-voter-suffices", group("hang_successor_disk"), "sentinel/core/failover/fencing.cc",
+             "return healthy.size() >= fences_needed(succession.record->voters.size());", "return !healthy.empty();"),
+    Mutation("sick-primary-is-elected-again", group("block_replication"), "sentinel/core/failover/fencing.cc",
+             "(can_avoid && is_avoided(p, *node))", "(can_avoid && false)"),
+    Mutation("handovers-are-forgotten", group("share_slowness"), "sentinel/core/rules/sick_watch.cc",
+             "std::max(min_wait(), group.peers_min_wait);", "Millis(0);"),
+    Mutation("any-replica-is-healthier", group("share_slowness"), "sentinel/core/rules/sick_watch.cc",
+             "kHealthierBy = 4;", "kHealthierBy = 0;"),
+    Mutation("hung-replica-is-not-copied", group("hang_successor_disk"), "sentinel/core/rules/primary_choice.cc",
+             "(counts_as_newest && !source->info->waits.disk_is_sick())", "counts_as_newest"),
     # Only a majority of sentinels that have looked for the members may discard data.
     Mutation("one-new-sentinel-decides", group("cut_power"), "sentinel/core/peers/backing.cc",
              "if (!step.due(end_of_search(p))) return false;", "return true;"),

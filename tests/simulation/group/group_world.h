@@ -153,6 +153,19 @@ class GroupWorld final : public NodeWorld {
   void sit_out_slow_command();
   void lose_busy_primary();
 
+  // sickness.cc
+  void begin_sickness();
+  Millis sick_timeout() const;
+  size_t write_for(Nanos duration, const std::function<void()>& each_round = {});
+  void expect_handover(Nanos within, const std::function<void()>& each_round = {});
+  Instant hang_disk(size_t host, Nanos duration);
+  void hang_primary_disk();
+  void slow_down_primary();
+  void share_slowness();
+  void stall_briefly();
+  void block_replication();
+  void hang_successor_disk();
+
   // operations.cc
   void fail_over();
   void restart_in_turn();

@@ -29,7 +29,7 @@ void Sockets::handshake(Connection connection) {
     return;
   }
   SocketProcess& target = *processes_[server.host];
-  if (!network_.connected(client.host, server.host) || target.vanished) {
+  if (!network_.connected(client.host, server.host) || target.vanished || blocked_.contains(server.host)) {
     events_.after(kSocketRetransmit * 2, [this, connection] { handshake(connection); });
     return;
   }
@@ -80,7 +80,8 @@ void Sockets::pump(Connection connection, int to) {
   End& source = it->second.ends[1 - to];
   target.pumped = false;
   if (target.to_it.empty()) return;
-  if (!network_.reaches(source.host, target.host) || processes_[target.host]->vanished) {
+  const bool is_blocked = to == 1 && blocked_.contains(target.host);
+  if (is_blocked || !network_.reaches(source.host, target.host) || processes_[target.host]->vanished) {
     target.pumped = true;
     events_.after(kSocketRetransmit, [this, connection, to] { pump(connection, to); });
     return;

@@ -6,6 +6,7 @@
 #include <deque>
 #include <map>
 #include <memory>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -43,6 +44,8 @@ class Sockets {
   void crashed(const Process& process);
   // The network breaks one: both ends hear of it.
   void reset_any();
+  // A firewall drops what clients send to these hosts' servers. Their own connections and Network::send() still work.
+  void block_servers(std::set<size_t> hosts) { blocked_ = std::move(hosts); }
 
  private:
   struct End {
@@ -67,6 +70,7 @@ class Sockets {
   Network& network_;
   std::vector<SocketProcess*> processes_;
   std::map<Connection, Pair> pairs_;
+  std::set<size_t> blocked_;
   Connection last_ = 0;
 };
 

@@ -15,6 +15,7 @@
 
 #include "node/role/resignation.h"
 #include "node/role/role_machine.h"
+#include "node/role/wait_meter.h"
 #include "node/strict/voter_state_file.h"
 #include "sentinel/model/reply.h"
 #include "tests/simulation/node/dataset.h"
@@ -41,6 +42,7 @@ class HoldfastNode final : public Server, private node::RoleHost, private node::
     node::DataOrigin origin = node::DataOrigin::own;
     std::optional<Endpoint> primary;  // the replicaof line
     Instant busy_until{};             // no sync ends before this
+    Nanos slow_by{0};                 // every sync takes this much longer
 
     Snapshot data() const { return aof ? Snapshot{aof->entries(), aof->on_disk()} : rdb; }
     void replace_data(const Snapshot& snapshot, node::DataOrigin how);
@@ -71,6 +73,8 @@ class HoldfastNode final : public Server, private node::RoleHost, private node::
   void save();               // SAVE, or an fsync of the AOF
   void wipe();               // deletes everything but the config file of a node that is down
   void run_slow_command(Nanos duration);
+  // Runs the WaitMeter until this process ends. It is off at first, because its samples would slow down every history.
+  void measure_waits();
   bool takes_writes();
   void write(uint64_t number);
   // Executes a write that changes nothing. `newest_epoch` is the newest one with a commit at this moment.
@@ -141,6 +145,9 @@ class HoldfastNode final : public Server, private node::RoleHost, private node::
 
     int64_t recorded = 0;  // the offset that the AOF was last given
     bool records = false;  // this turn gives it the current one
+
+    std::optional<node::WaitMeter> meter;
+    node::PendingWork syncs;
 
     std::optional<node::Resignation> resignation;
     bool paused_for_handover = false, paused_for_shutdown = false;
@@ -213,6 +220,7 @@ class HoldfastNode final : public Server, private node::RoleHost, private node::
   void flush_aof();
   void aof_synced();
   void rewrite_config();
+  void sample_waits(Instant due);
 
   // node_commands.cc
   sentinel::Reply run_command(const ClientLink& client, const Words& words);

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "common/base/text.h"
+#include "common/hello/node_notice.h"
 #include "node/role/replication_info.h"
 #include "tests/simulation/node/node_world.h"
 
@@ -32,6 +33,7 @@ std::vector<Reply> HoldfastNode::serve(const ClientLink& client, const sentinel:
   running_->sentinels_heard[connection_of(client)] = world_.now();
   std::vector<Reply> replies, executed;
   if (request.kind == sentinel::Request::Kind::ping) {
+    if (running_->meter && running_->meter->waits().disk_hangs) return {Reply::error(std::string(kHungDiskError))};
     replies.push_back(role().recovering() && !role().needs_pong() ? Reply::error("LOADING") : Reply::status("PONG"));
     return replies;
   }
@@ -143,10 +145,11 @@ std::string HoldfastNode::info() const {
   }
   return fmt::format(
       "redis_version:7.0.15\r\nrun_id:{}\r\nloading:{:d}\r\nrdb_changes_since_last_save:{}\r\nrdb_last_save_time:1\r\n"
-      "rdb_last_load_keys_loaded:{}\r\naof_enabled:{:d}\r\n{}{}db0:keys={},expires=0,avg_ttl=0\r\n",
+      "rdb_last_load_keys_loaded:{}\r\naof_enabled:{:d}\r\n{}{}{}db0:keys={},expires=0,avg_ttl=0\r\n",
       running_->run_id.view(), role().recovering(), running_->changes, running_->keys_loaded, config_.has_log,
       node::replication_info(running_->stream, config_, facts, replicas(), 0, role().failover_state()),
-      acts_as_redis ? "" : "pulse_links:0\r\n" + role().info(), count_writes(entries()));
+      acts_as_redis ? "" : "pulse_links:0\r\n" + role().info(), running_->meter ? running_->meter->waits().info() : "",
+      count_writes(entries()));
 }
 
 }  // namespace holdfast::simulation

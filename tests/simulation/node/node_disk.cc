@@ -2,6 +2,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "common/hello/node_notice.h"
 #include "tests/simulation/node/node_world.h"
 
 namespace holdfast::simulation {
@@ -37,21 +38,40 @@ Aof::Place HoldfastNode::place() const {
   return stream.active() ? Aof::Place{stream.id(), stream.offset(), running_->recorded} : Aof::Place{};
 }
 
-Nanos HoldfastNode::sync_delay() { return std::max<Nanos>(world_.sync_time(), disk_.busy_until - world_.now()); }
+Nanos HoldfastNode::sync_delay() {
+  return std::max<Nanos>(world_.sync_time() + disk_.slow_by, disk_.busy_until - world_.now());
+}
 
 // Syncs overlap, and they complete even while the process is stalled.
 void HoldfastNode::flush_aof() {
   if (std::exchange(running_->records, false)) running_->recorded = stream().offset();
   const auto version = disk_.aof ? disk_.aof->append(entries(), place()) : std::nullopt;
   if (!version) return;
-  world_.events().after(sync_delay(), [this, meant = incarnation, version = *version] {
-    if (!is_alive(meant)) return;
-    disk_.aof->synced(version);
-    execute(world_.events(), meant, [this] {
-      aof_synced();
-      end_turn();
-    });
-  });
+  world_.events().after(sync_delay(),
+                        [this, meant = incarnation, version = *version, number = ++running_->syncs.requested] {
+                          if (!is_alive(meant)) return;
+                          disk_.aof->synced(version);
+                          running_->syncs.done = std::max(running_->syncs.done, number);
+                          execute(world_.events(), meant, [this] {
+                            aof_synced();
+                            end_turn();
+                          });
+                        });
+}
+
+void HoldfastNode::measure_waits() {
+  if (running_->meter) return;
+  running_->meter.emplace();
+  sample_waits(world_.now());
+}
+
+void HoldfastNode::sample_waits(Instant due) {
+  const Instant now = world_.now();
+  node::WaitMeter& meter = *running_->meter;
+  meter.add({.aof = running_->syncs, .voters = role().strict().awaited_from_voters(), .late = now - due}, now);
+  role().strict().set_disk_stalls(meter.waits().disk_stalls);
+  if (!role().is_replica() && meter.take_prompt(now)) tell_sentinels(std::string(kSlowNotice));
+  in_turn_after(node::WaitMeter::kPeriod, [this, next = now + node::WaitMeter::kPeriod] { sample_waits(next); });
 }
 
 void HoldfastNode::aof_synced() {

@@ -270,7 +270,8 @@ void StrictWorld::one_fault() {
     case 11:
       return forget_keeper(sentinel);
     case 10:
-      node.disk().busy_until = now() + between(50, 3000);
+      if (node.up) node.measure_waits();
+      node.disk().busy_until = now() + between(50, 6000);  // this may exceed sick-timeout
       return note("the disk of {} syncs nothing for {} ms", name_of(node), count_ms(node.disk().busy_until - now()));
     case 9:  // the whole site; what is on disk must suffice
       if (!std::ranges::all_of(nodes_, [](const auto& each) { return each->is_strict_member() && each->is_kept(); }))
