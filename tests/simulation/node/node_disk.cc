@@ -68,7 +68,11 @@ void HoldfastNode::measure_waits() {
 void HoldfastNode::sample_waits(Instant due) {
   const Instant now = world_.now();
   node::WaitMeter& meter = *running_->meter;
-  meter.add({.aof = running_->syncs, .voters = role().strict().awaited_from_voters(), .late = now - due}, now);
+  meter.add({.aof = running_->syncs,
+             .voters = role().strict().awaited_from_voters(),
+             .late = now - due,
+             .busy = running_->busy_until - due},
+            now);
   role().strict().set_disk_stalls(meter.waits().disk_stalls);
   if (!role().is_replica() && meter.take_prompt(now)) tell_sentinels(std::string(kSlowNotice));
   in_turn_after(node::WaitMeter::kPeriod, [this, next = now + node::WaitMeter::kPeriod] { sample_waits(next); });
