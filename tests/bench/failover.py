@@ -1,12 +1,13 @@
-"""The total time without writes when a primary is killed or falls silent, with each make's own sentinels.
+"""The total time without writes when a primary is killed, falls silent, has a hung disk or runs a slow script, with each make's own sentinels.
 
-The groups of a round start together, because that is mostly waiting. Their primaries then fail one after the other.
+The groups for two faults start together, because that is mostly waiting. Their primaries then fail one after the other.
 """
 
 import concurrent.futures
 import contextlib
 import itertools
 import random
+import select
 import time
 from collections.abc import Callable
 
@@ -14,23 +15,31 @@ import machine
 from bench import Bench
 from replicated import NAME, ReplicatedGroup
 from servers import Connection, Failure, ReplyError, Server
+from sick_disk import SYNCS
 
 DOWN_AFTER_MS = 1000
 PATIENCE = 60
 KILLED, SILENT = "Primary killed", "Primary silent"
-FAULTS = {KILLED: Server.kill, SILENT: Server.pause}
+SCRIPT_SECONDS = 3
+HUNG_DISK, SLOW_SCRIPT = "Disk hung", f"Script of {SCRIPT_SECONDS} s"
+SCRIPT = "local function now() local t = redis.call('time') return t[1] + t[2] / 1e6 end local t = now() while now() < t + ARGV[1] do end"
 # What follows the fault in the name of a work.
 PLAIN, STRICT, PROXIED = "", ", strict", ", strict, proxy"
 
 
 def failover(bench: Bench) -> None:
+    measure_faults(bench, KILLED, SILENT)
+    measure_faults(bench, HUNG_DISK, SLOW_SCRIPT)
+
+
+def measure_faults(bench: Bench, *faults: str) -> None:
     with contextlib.ExitStack() as stack:
         started = []
-        for fault, make in itertools.product(FAULTS, bench.in_turn(floor=False)):
+        for fault, make in itertools.product(faults, bench.in_turn(floor=False)):
             for mode in (PLAIN, STRICT, PROXIED) if make.is_holdfast else (PLAIN,):
                 with bench.attempt(fault + mode, make):
                     ends = stack.enter_context(contextlib.ExitStack())
-                    group = ReplicatedGroup(ends, make, 2, mode != PLAIN, machine.BOTH_CORES, machine.BOTH_CORES)
+                    group = ReplicatedGroup(ends, make, 2, mode != PLAIN, machine.BOTH_CORES, machine.BOTH_CORES, fault == HUNG_DISK)
                     started.append((fault, mode, group))
         watched = []
         for fault, mode, group in started:
@@ -56,14 +65,25 @@ def measure(bench: Bench, fault: str, mode: str, group: ReplicatedGroup, proxy: 
             connection.call("SET", "before", "the fault")
             if connection.call("WAIT", 2, PATIENCE * 1000) != 2:
                 raise Failure("the replicas did not acknowledge a write")
-        write = through_proxy(stack, proxy) if proxy else through_sentinels(stack, group)
+        write = through_proxy(stack, proxy) if proxy else through_sentinels(stack, group, fault)
+        other = stack.enter_context(Connection((proxy or group.primary).port, PATIENCE))
+        other.call("PING")
         begin = time.monotonic()
-        FAULTS[fault](group.primary)
+        if fault == KILLED:
+            group.primary.kill()
+        elif fault == SILENT:
+            group.primary.pause()
+        elif fault == HUNG_DISK:
+            group.disks[group.primary].hang(SYNCS)
+        else:
+            other.send("EVAL", SCRIPT, 0, bench.size(SCRIPT_SECONDS, SCRIPT_SECONDS, 0.05))
+        time.sleep(0.01)  # A signal takes a moment to stop all threads, and the write must not overtake the fault.
         connection = write()
         seconds = time.monotonic() - begin
         if connection.call("GET", "before") != "the fault":
             raise Failure("the new primary lacks a replicated write")
-        bench.record(fault + mode, group.make, 0, outage_ms=1000 * seconds)
+        replaced = any(sentinel.primary_port() != group.primary.port for sentinel in group.sentinels)
+        bench.record(fault + mode, group.make, 0, outage_ms=1000 * seconds, **({"failovers": replaced} if fault == SLOW_SCRIPT else {}))
 
 
 def through_proxy(stack: contextlib.ExitStack, proxy: Server) -> Callable[[], Connection]:
@@ -72,18 +92,20 @@ def through_proxy(stack: contextlib.ExitStack, proxy: Server) -> Callable[[], Co
     connection.call("SET", "probe", "before")
 
     def write() -> Connection:
-        time.sleep(0.01)  # A signal takes a moment to stop all threads, and the old primary must not answer.
         connection.call("SET", "probe", "after")
         return connection
 
     return write
 
 
-def through_sentinels(stack: contextlib.ExitStack, group: ReplicatedGroup) -> Callable[[], Connection]:
-    """Returns a function that asks the sentinels in turn until a new primary accepts a write, and returns the connection to it."""
+def through_sentinels(stack: contextlib.ExitStack, group: ReplicatedGroup, fault: str) -> Callable[[], Connection]:
+    """Returns a function that asks the sentinels in turn until a primary accepts a write, and returns the connection to it."""
     sentinels = [stack.enter_context(Connection(sentinel.port)) for sentinel in group.sentinels]
+    old = stack.enter_context(Connection(group.primary.port, PATIENCE))
 
     def write() -> Connection:
+        if fault in (HUNG_DISK, SLOW_SCRIPT):
+            old.send("SET", "probe", "after")
         deadline = time.monotonic() + PATIENCE
         for sentinel in itertools.cycle(sentinels):
             port = int(sentinel.call("SENTINEL", "GET-MASTER-ADDR-BY-NAME", NAME)[1])
@@ -93,6 +115,10 @@ def through_sentinels(stack: contextlib.ExitStack, group: ReplicatedGroup) -> Ca
                     connection.call("SET", "probe", "after")
                     stack.push(attempt.pop_all())
                     return connection
+            elif fault == SLOW_SCRIPT and select.select([old.socket], [], [], 0)[0]:
+                with contextlib.suppress(ReplyError, ConnectionError):
+                    old.read()
+                    return old
             if time.monotonic() > deadline:
                 break
             time.sleep(0.002)

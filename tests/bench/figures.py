@@ -26,6 +26,7 @@ METRICS = {
     "p50_us": Metric("median latency", "µs"),
     "p99_us": Metric("p99 latency", "µs"),
     "p999_us": Metric("p99.9 latency", "µs"),
+    "failovers": Metric("failovers", ""),
     "outage_ms": Metric("time without writes", "ms"),
     "bytes_per_key": Metric("bytes per key", ""),
     "bytes_each": Metric("bytes per connection", ""),

@@ -41,9 +41,9 @@ def throughputs(measured: Iterable[works.Work]) -> list[Panel]:
     return [of_all(work.title, "per_second") for work in measured]
 
 
-def outage(fault: str) -> Panel:
+def outage(fault: str, metric: str = "outage_ms") -> Panel:
     ours = (Bar(fault + mode, OURS, mode) for mode in (failover.PLAIN, failover.STRICT, failover.PROXIED))
-    return Panel(fault, "outage_ms", (*ours, *(Bar(fault, peer) for peer in PEERS)))
+    return Panel(fault, metric, (*ours, *(Bar(fault, peer) for peer in PEERS)))
 
 
 def metric_of(shape: str) -> str:
@@ -98,12 +98,20 @@ def ceiling(figures: Figures, names: dict[str, str]) -> str:
 
 HEADLINES = [
     Headline(
-        "Failover", "failover", [[outage(fault) for fault in failover.FAULTS]],
-        "The total time from the fault until a new primary accepts a write, including the `down-after-milliseconds` of "
+        "Failover", "failover",
+        [[outage(failover.KILLED), outage(failover.SILENT), outage(failover.HUNG_DISK)],
+         [outage(failover.SLOW_SCRIPT), outage(failover.SLOW_SCRIPT, "failovers")]],
+        "The total time from the fault until a primary accepts a write, including the `down-after-milliseconds` of "
         f"{failover.DOWN_AFTER_MS}. That timeout starts at the primary's last reply, so the total can be shorter. Each group has two "
         "replicas and three sentinels of the same product. The primary is killed with SIGKILL, or silenced with SIGSTOP so that its connections "
         "stay open. The client polls the sentinels every 2 ms, or just waits on its connection to the proxy. A client library adds its "
         "own timeouts.",
+        lambda figures, names: (
+            "All three products have that timeout and a quorum of 2. Holdfast also has its built-in `busy-timeout` of 15 s and "
+            "`sick-timeout` of 3 s, which the peers do not have, and `fast-down` is off. For the hung disk, all nodes have `appendfsync "
+            "always`, and the primary's fsync calls never return. Holdfast waits for the slow script on purpose: a failover can let "
+            "writes continue sooner, but discards whatever the script writes."
+        ),
     ),
     Headline(
         "Throughput", "string", [throughputs([works.SET, works.GET]), throughputs([works.SET_PIPELINED, works.GET_PIPELINED, works.INCR])],

@@ -2,12 +2,14 @@
 
 import contextlib
 import pathlib
+import tempfile
 from collections.abc import Collection
 from typing import Any
 
 import machine
 from bench import wait_until
 from servers import Make, Server
+from sick_disk import SickDisk
 
 NAME = "bench"
 # A Redis sentinel whose election was split tries again after twice this time. The default would make that six minutes.
@@ -38,20 +40,32 @@ class Sentinel(Server):
 
 
 class ReplicatedGroup:
-    """Its processes end with `stack`. The first node runs on `cores`, and everything else on `other_cores`."""
+    """Its processes end with `stack`. The first node runs on `cores`, and everything else on `other_cores`.
+
+    `durable` nodes have `appendfsync always`, and an entry in `disks`."""
 
     def __init__(
         self, stack: contextlib.ExitStack, make: Make, replicas: int, strict: bool = False,
-        cores: Collection[int] = (machine.SERVER_CORE,), other_cores: Collection[int] = (machine.LOAD_CORE,),
+        cores: Collection[int] = (machine.SERVER_CORE,), other_cores: Collection[int] = (machine.LOAD_CORE,), durable: bool = False,
     ) -> None:  # fmt: skip
         self.stack, self.make, self.strict, self.other_cores = stack, make, strict, other_cores
         options = NODE_OPTIONS | ({"strict_mode": "yes"} if strict else {})
-        self.primary = stack.enter_context(Server(make, cores=cores, **options))
+        self.disks: dict[Server, SickDisk] = {}
+        self.primary = self._start_node(durable, cores=cores, **options)
         self.nodes = [self.primary]
         for _ in range(replicas):
-            replica = Server(make, cores=other_cores, replicaof=f"127.0.0.1 {self.primary.port}", **options)
-            self.nodes.append(stack.enter_context(replica))
+            self.nodes.append(self._start_node(durable, cores=other_cores, replicaof=f"127.0.0.1 {self.primary.port}", **options))
         self.sentinels: list[Sentinel] = []
+
+    def _start_node(self, durable: bool, **options: Any) -> Server:
+        if not durable:
+            return self.stack.enter_context(Server(self.make, **options))
+        directory = pathlib.Path(self.stack.enter_context(tempfile.TemporaryDirectory(prefix="bench-")), "disk")
+        directory.mkdir()
+        disk = SickDisk(directory)
+        node = Server(self.make, environment=disk.env, folder=directory, appendonly="yes", appendfsync="always", **options)
+        self.disks[node] = disk
+        return self.stack.enter_context(node)
 
     def start_sentinels(self, down_after_ms: int) -> None:
         """The replicas attach first, because a Redis sentinel looks for new ones only every ten seconds."""

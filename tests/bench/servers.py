@@ -168,9 +168,12 @@ class Connection:
     def __exit__(self, *_):
         self.socket.close()
 
-    def call(self, *words):
+    def send(self, *words: object) -> None:
         encoded = [str(word).encode() for word in words]
         self.socket.sendall(b"*%d\r\n" % len(encoded) + b"".join(b"$%d\r\n%s\r\n" % (len(w), w) for w in encoded))
+
+    def call(self, *words):
+        self.send(*words)
         return self.read()
 
     def read(self):
