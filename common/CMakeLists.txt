@@ -12,7 +12,7 @@ holdfast_library(common/access DEPENDS common/base common/time common/command LI
 holdfast_library(common/process DEPENDS common/base common/memory common/time common/fs common/log)
 holdfast_library(common/config DEPENDS common/base common/fs common/log common/access LIBRARIES Boost::program_options)
 holdfast_library(common/hello DEPENDS common/base common/time)
-holdfast_library(common/link DEPENDS common/base)
+holdfast_library(common/link DEPENDS common/base common/time common/resp)
 holdfast_library(common/metrics DEPENDS common/base LIBRARIES prometheus-cpp::core)
 holdfast_library(common/net ASIO DEPENDS common/base common/time common/log common/resp LIBRARIES uring)
 holdfast_library(common/tls ASIO DEPENDS common/base common/memory common/time common/log common/process common/config

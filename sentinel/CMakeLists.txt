@@ -39,7 +39,7 @@ holdfast_library(sentinel/proxy DEPENDS common/base common/time common/config co
                  sentinel/proxy/core)
 holdfast_library(sentinel/proxy/io ASIO DEPENDS common/base common/time common/fs common/log common/access common/process
                  common/config common/net common/tls common/http common/server sentinel/start sentinel/proxy/core
-                 sentinel/proxy)
+                 common/link sentinel/proxy)
 
 if(EXISTS ${CMAKE_CURRENT_SOURCE_DIR}/main.cc)
   add_executable(holdfast-sentinel main.cc)

@@ -6,11 +6,16 @@
 
 namespace holdfast::link {
 
-void NodeEnd::welcome(std::string& output, const RunId& history, int64_t offset) {
+void NodeEnd::welcome(std::string& output, const RunId& history, int64_t offset, uint64_t tag) {
+  std::string notes;
+  put_word(notes, tag);
   const size_t begin = output.size();
   output += text_of(Welcome{id_, history});
   wrap_frame(output, begin,
-             {.flags = static_cast<uint8_t>(Frame::kWelcome | state_flags()), .window = window_, .offset = offset});
+             {.flags = static_cast<uint8_t>(Frame::kWelcome | state_flags()),
+              .window = window_,
+              .offset = offset,
+              .notes = notes});
 }
 
 // --- Input.
@@ -53,6 +58,10 @@ Result<> NodeEnd::begin_chunk(std::string_view bytes) {
 }
 
 Result<> NodeEnd::set_up(std::string_view text) {
+  if (chunk_kind_ == ChunkHead::Kind::patience) {
+    busy_patience_ = Millis(static_cast<int64_t>(Reader(text).word()));
+    return {};
+  }
   const auto setup = parse_setup(text);
   if (!setup) return fail("the setup is invalid");
   setup_ = *setup;
@@ -73,6 +82,19 @@ void NodeEnd::acknowledge(uint64_t number) {
 
 bool NodeEnd::sent_before(size_t bytes) const {
   return executed_ >= setup_.note_bytes && static_cast<uint64_t>(position()) + bytes <= setup_.sent;
+}
+
+bool NodeEnd::add_rejection(const Rejection& rejection) {
+  constexpr size_t kMaxRejections = 256;
+  if (rejections_.size() == kMaxRejections) return false;
+  rejections_.push_back(rejection);
+  return true;
+}
+
+bool NodeEnd::is_rejected(size_t bytes, bool quick) const {
+  return !replaying() && std::ranges::any_of(rejections_, [&](const Rejection& rejection) {
+    return rejection.covers(next_request(), bytes, quick);
+  });
 }
 
 void NodeEnd::answered(bool keep_input) {

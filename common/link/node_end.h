@@ -7,7 +7,9 @@
 #include <span>
 #include <string>
 #include <string_view>
+#include <vector>
 
+#include "common/link/running_notice.h"
 #include "common/link/wire.h"
 
 namespace holdfast::link {
@@ -24,12 +26,13 @@ class NodeEnd {
   NodeEnd(LinkId id, bool resumed) : id_(id), awaits_setup_(resumed) {}
   LinkId id() const { return id_; }
 
-  // Appends the welcome, which must be the first frame.
-  void welcome(std::string& output, const RunId& history, int64_t offset);
+  // Appends the welcome, which must be the first frame. `tag` identifies the link in a RunningNotice.
+  void welcome(std::string& output, const RunId& history, int64_t offset, uint64_t tag = 0);
 
   // --- Input.
   // Processes received bytes, moves the client's input among them to their front, and returns its length.
   Result<size_t> unwrap(std::span<char> bytes);
+  Millis busy_patience() const { return busy_patience_; }
   bool input_ended() const { return input_ended_; }
   // Returns whether the next request only restores state that the client had before a resume. It gets no reply.
   bool replaying() const { return awaits_setup_ || position() < static_cast<int64_t>(setup_.answered); }
@@ -37,6 +40,10 @@ class NodeEnd {
   bool sent_before(size_t bytes) const;
   // Returns how long the proxy has held the next request.
   uint64_t waited_ms() const { return position() == static_cast<int64_t>(setup_.answered) ? setup_.waited_ms : 0; }
+  uint64_t next_request() const { return static_cast<uint64_t>(position()); }  // its position, unless replaying()
+  [[nodiscard]] bool add_rejection(const Rejection& rejection);                // returns false if there are too many
+  // Returns whether the proxy has asked to reject the client's next request, of this length.
+  bool must_reject(size_t bytes, bool quick) const { return !rejections_.empty() && is_rejected(bytes, quick); }
   void executed(size_t bytes) { executed_ += bytes; }
   // Reports that all executed requests have their replies. `keep_input`: they have left state that no note describes.
   void answered(bool keep_input);
@@ -67,6 +74,7 @@ class NodeEnd {
  private:
   // The client's input begins at 0, so the notes that come before it after a resume may lie below 0.
   int64_t position() const { return static_cast<int64_t>(setup_.keep + executed_ - setup_.note_bytes); }
+  bool is_rejected(size_t bytes, bool quick) const;
   Result<> begin_chunk(std::string_view head);
   Result<> set_up(std::string_view text);
   void acknowledge(uint64_t number);
@@ -82,6 +90,8 @@ class NodeEnd {
   uint64_t received_ = 0, executed_ = 0;  // bytes of input on this link
   uint64_t window_ = kWindow, told_window_ = kWindow;
   Setup setup_;
+  Millis busy_patience_{0};
+  std::vector<Rejection> rejections_;
   bool awaits_setup_;
   bool input_ended_ = false;
   bool caught_up_ = !awaits_setup_;

@@ -75,6 +75,8 @@ struct ChunkHead {
     input,
     setup,  // the body is a Setup
     last,   // the client sends no more input
+    // The body is a word: for how many milliseconds a request may wait for a busy script. Only for a link with a tag.
+    patience,
   };
   static constexpr size_t kBytes = 12;
   static constexpr size_t kMaxBody = 64 * 1024;

@@ -20,6 +20,7 @@
 
 #include "common/base/version.h"
 #include "common/log/log.h"
+#include "common/process/crash_hook.h"
 #include "common/process/open_files.h"
 
 namespace holdfast::process {
@@ -38,6 +39,7 @@ namespace {
   void* frames[64];
   ::backtrace_symbols_fd(frames, ::backtrace(frames, 64), STDERR_FILENO);
   say("=== end of the report; please include the server log when you report this crash\n");
+  if (crash_hook != nullptr) crash_hook();
   ::signal(number, SIG_DFL);
   ::raise(number);
   ::_exit(128 + number);  // The kernel ignores that signal in PID 1.

@@ -24,6 +24,7 @@ constexpr size_t kFullFrame = 32 * 1024;
 Link::Link(Connection& connection, Opening opening)
     : connection_(connection),
       end_(opening.id, opening.resumed_from.has_value()),
+      tag_(opening.tag),
       origin_(std::move(opening.origin)),
       local_(opening.local),
       resumed_from_(opening.resumed_from),
@@ -36,7 +37,7 @@ bool Link::may_open(const Connection& connection) {
 
 void Link::open(std::unique_ptr<Link> link, const RunId& history) {
   Connection& connection = link->connection_;
-  link->end_.welcome(connection.output_, history, link->resumed_from_.value_or(link->stream_offset()));
+  link->end_.welcome(connection.output_, history, link->resumed_from_.value_or(link->stream_offset()), link->tag_);
   connection.reply() = resp::Writer(connection.output_);  // a frame must lie in the buffer as a whole
   connection.loopback_ &= link->local_;
   link->logged_out();
@@ -99,6 +100,12 @@ bool Link::execute(std::span<const std::string_view> args, size_t number) {
 
 bool Link::run(std::span<const std::string_view> args, size_t number) {
   return connection_.handle_request(args, number);
+}
+
+void Link::reply_instead(const std::function<void()>& reply) {
+  const size_t begin = connection_.output_.size();
+  reply();
+  if (connection_.reply_mode != ReplyMode::on) connection_.apply_reply_mode(connection_.reply_mode, begin);
 }
 
 void Link::record_answer() {

@@ -6,6 +6,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <span>
 #include <string>
@@ -25,6 +26,7 @@ class Link : public SessionLink {
  public:
   struct Opening {
     link::LinkId id = 0;
+    uint64_t tag = 0;  // identifies the link in notices, which anyone may read
     std::string origin;
     bool local = false;  // the client is on the proxy's host
     // Of a resumed link: the offset from which its client may have missed messages.
@@ -81,6 +83,8 @@ class Link : public SessionLink {
   virtual int64_t stream_offset() const = 0;
 
   bool run(std::span<const std::string_view> args, size_t number);
+  void reply_instead(const std::function<void()>& reply);  // of run(); it obeys CLIENT REPLY too
+  uint64_t tag() const { return tag_; }
   link::NodeEnd& end() { return end_; }
   bool replaying() const { return resumed_from_.has_value(); }
   size_t payload_bytes() const;
@@ -100,6 +104,7 @@ class Link : public SessionLink {
 
   Connection& connection_;
   link::NodeEnd end_;
+  const uint64_t tag_;
   const std::string origin_;
   const bool local_;
   std::optional<int64_t> resumed_from_;  // until the state is restored

@@ -60,7 +60,8 @@ NodeServer::NodeServer(NodeOptions& options, config::Registry& registry, std::st
             {clock_, random_, replication_.role(), replication_.acknowledgements(), replication_, persistence_,
              process_, config_, migration_, cluster_.get()}),
       links_(node_, replication_.stream(),
-             {[this] { start_stream(); }, [this] { persistence_.aof().record_position(); }}),
+             {[this] { start_stream(); }, [this] { persistence_.aof().record_position(); },
+              [this](server::Session& session) { return proxy_watchers_.add(server_, session); }}),
       server_(io_, clock_, node_),
       acl_file_(fs_, options.aclfile),
       background_(io_, clock_),
@@ -468,6 +469,8 @@ void NodeServer::tick() {
   check_resync();
   links_.tick();
   pulses_.tick();
+  // The server no longer counts the connections of PROXY WATCH, but they still take descriptors.
+  server_.settings.max_clients = options_.maxclients - std::min(proxy_watchers_.size(), options_.maxclients / 2);
   compactor_.tick();
   compression_.tick();
   snapshots_.tick();

@@ -36,6 +36,7 @@
 #include "node/io/process/pulse_driver.h"
 #include "node/io/process/pulse_thread.h"
 #include "node/io/process/wait_driver.h"
+#include "node/io/proxy_watchers.h"
 #include "node/io/replication/replication_host.h"
 #include "node/io/role/role_driver.h"
 #include "node/links/proxy_links.h"
@@ -115,6 +116,7 @@ class NodeServer {
   server::AclFile acl_file_;
   PulseThread pulse_thread_;
   PulseDriver pulses_{node_, pulse_thread_};
+  ProxyWatchers proxy_watchers_{pulse_thread_, links_.running()};
   BackgroundDriver background_;
   Compactor compactor_;
   CompressionDriver compression_;

@@ -20,6 +20,11 @@ namespace {
 constexpr std::string_view kNoteCommand = "PROXY", kWatched = "WATCHED", kInstead = "INSTEAD", kLogin = "LOGIN";
 constexpr size_t kMaxLoginWords = 5;  // with the client's own password, and the two of the proxy's masterauth-file
 constexpr std::string_view kInvalidations = "__redis__:invalidate";
+constexpr size_t kMaxQuickArguments = 1000;
+// Client libraries retry several other codes, such as TRYAGAIN, LOADING and BUSY.
+constexpr std::string_view kBlamed =
+    "ERR The primary was replaced while it was executing this command. The new primary has none of the command's changes, "
+    "and did not execute it because it may have caused the failover.";
 
 bool may_match_keyspace_events(std::string_view name, bool pattern) {
   const std::string_view fixed = pattern ? name.substr(0, name.find_first_of("*?[\\")) : name;
@@ -54,9 +59,12 @@ int64_t LinkedClient::stream_offset() const { return links_.offset(); }
 LinkedClient::Traits LinkedClient::traits_of(std::span<const std::string_view> args) const {
   using namespace command;  // flags
   const CommandInfo* command = node_.look_up(args);
-  if (command == nullptr) return {.secret = true};  // the error may repeat the password of a misspelt AUTH
+  if (command == nullptr)
+    return {.secret = true, .while_busy = true};  // the error may repeat the password of a misspelt AUTH
   const CommandSpec& spec = *command->spec;
-  Traits traits{.queued = in_transaction() && !spec.has(kNeverQueued)};
+  Traits traits{.queued = in_transaction() && !spec.has(kNeverQueued),
+                .quick = (spec.has(kFast) || spec.name == "set") && args.size() <= kMaxQuickArguments,
+                .while_busy = spec.has(kAllowBusy)};
   if (spec.has(kReadonly) && !spec.has(kRunsScript | kAdmin)) return traits.has_state = false, traits;
   const bool exec = spec.has(kRunsTransaction) && in_transaction();
   const uint64_t flags = spec.flags | (exec ? transaction()->flags() : 0);
@@ -74,15 +82,32 @@ LinkedClient::Traits LinkedClient::traits_of(std::span<const std::string_view> a
   return traits;
 }
 
+// Without a SELECT or a MULTI, the rest of a pipeline would do something else. A transaction is rejected at its EXEC. The
+// client of a SHUTDOWN expects to be disconnected.
+bool LinkedClient::may_reject(std::span<const std::string_view> args) const {
+  using namespace command;  // flags
+  const CommandInfo* command = node_.look_up(args);
+  if (command == nullptr || request_.queued) return false;
+  const CommandSpec& spec = *command->spec;
+  const bool sets_state = (spec.categories & (kConnection | kTransaction)) != 0 || spec.has(kWhileSubscribed);
+  return spec.has(kRunsTransaction) || (!sets_state && spec.name != "shutdown");
+}
+
 server::Link::Next LinkedClient::before_request(std::span<const std::string_view> args) {
   if (replaying() && args[0] == kNoteCommand) return replay_note(args);
   request_ = traits_of(args);
+  rejects_ = end().must_reject(session().request_bytes, request_.quick) && may_reject(args);
+  if (rejects_) request_ = {};
   // Making room may end the turn, which must not happen inside a transaction.
   request_.joins &= node_.config().max_memory_bytes == 0 || !node_.evictor().wanted();
   if (!request_.joins) links_.seal();
   const bool writes_now = request_.writes && !request_.queued;
   // A SHUTDOWN that is sent again would stop one primary after the other.
   if ((request_.once && end().sent_before(session().request_bytes)) || (replaying() && writes_now)) return Next::end;
+  if (node_.in_transaction() && !request_.while_busy &&
+      links_.holds_for_script(session(), std::max(hold_time_, end().busy_patience()))) {
+    return Next::wait;
+  }
   if (links_.holds(session(), request_.writes, request_.scripts, hold_time_)) return Next::wait;
   return writes_now && !may_write() ? Next::wait : Next::execute;
 }
@@ -97,7 +122,7 @@ server::Link::Next LinkedClient::replay_note(std::span<const std::string_view> a
     note(server::LinkNotes::kBlockedCommand, args);
   } else if (args.size() > 2 && args.size() <= kMaxLoginWords && args[1] == kLogin) {
     if (!log_in_with_any(args.subspan(2))) return Next::end;
-  } else {
+  } else if (const auto rejection = link::parse_rejection(args); !rejection || !end().add_rejection(*rejection)) {
     return Next::end;
   }
   return Next::skip;
@@ -124,12 +149,19 @@ bool LinkedClient::run_request(std::span<const std::string_view> args, size_t nu
     number = Node::kAlone;
   }
   const uint64_t errors = node_.statistics().counters.error_replies;
-  bool executed = false;
-  if (request_.writes && !request_.queued) {
+  RunningRequest& running = links_.running();
+  // A busy script lets other requests in, but remains the one that is running.
+  const bool shown = !replaying() && !rejects_ && !running.any();
+  if (shown) running.begin(tag(), end().next_request(), request_.quick);
+  bool executed = true;
+  if (rejects_) {
+    reply_instead([&] { node_.reject(session(), node_.look_up(args), kBlamed); });
+  } else if (request_.writes && !request_.queued) {
     enclose([&] { executed = run(args, number); });
   } else {
     executed = run(args, number);
   }
+  if (shown) running.end();
   if (!executed) return false;
   if (replaying()) {
     if (node_.statistics().counters.error_replies != errors) session().close_after_reply();
@@ -205,8 +237,7 @@ void LinkedClient::subscription_changed(std::string_view command, std::string_vi
 bool LinkedClient::pinned() const {
   if (Link::pinned() || (transaction() != nullptr && transaction()->refused())) return true;
   if (subscriptions_ == 0) return false;
-  // The messages of a script that is still running have no offset yet.
-  return (keyspace_subscriptions_ > 0 && node_.config().notify_events != 0) || node_.in_transaction() ||
+  return (keyspace_subscriptions_ > 0 && node_.config().notify_events != 0) || links_.has_unplaced_messages() ||
          session().channels.contains(std::string(kInvalidations));
 }
 

@@ -11,6 +11,7 @@
 #include "node/engine/admission.h"
 #include "node/engine/execution_unit.h"
 #include "node/engine/node.h"
+#include "node/engine/running_script.h"
 #include "node/links/linked_client.h"
 #include "node/scripting/script_cache.h"
 
@@ -26,16 +27,25 @@ constexpr Millis kMaxHoldTime = std::chrono::hours(1);
 constexpr Seconds kSilentPrimary{15};  // longer than between its pings
 constexpr size_t kMaxEnded = 100'000;
 constexpr size_t kKeptRecord = 16 * 1024;  // a larger buffer is freed after use
+constexpr std::string_view kNotFirst =
+    "ERR PROXY must be the first command of a connection, and nothing may follow it before its reply";
+constexpr std::string_view kInCluster = "NOPROTO A node in cluster mode accepts no proxy links";
 
 // What keeps requests of links waiting, as bits.
-constexpr uint8_t kLacksReplicas = 1, kStreamPaused = 2;
+constexpr uint8_t kLacksReplicas = 1, kStreamPaused = 2, kScriptRuns = 4;
 uint8_t obstacles_of(const WriteStatus& status) {
   return (status.has(Obstacle::min_replicas, Obstacle::too_few_voters, Obstacle::isolated) ? kLacksReplicas : 0) |
-         (status.has(Obstacle::fenced, Obstacle::draining, Obstacle::paused, Obstacle::hung_disk) ? kStreamPaused : 0);
+         (status.has(Obstacle::fenced, Obstacle::draining, Obstacle::paused, Obstacle::hung_disk) ? kStreamPaused : 0) |
+         (status.has(Obstacle::busy) ? kScriptRuns : 0);
 }
 
 bool is_printable(std::string_view text) {
   return std::ranges::all_of(text, [](char c) { return c >= '!' && c <= '~'; });
+}
+
+bool is_first_command(const Call& call) {
+  const auto connection = call.server.connections().find(call.session.id);
+  return connection != call.server.connections().end() && server::Link::may_open(*connection->second);
 }
 
 LinkedClient& client_of(server::Session& session) { return static_cast<LinkedClient&>(*session.link); }
@@ -79,23 +89,28 @@ void ProxyLinks::open(Call& call, bool resume) {
     ExecutionUnit::confirm_primary(node_);
     call.reply_dependence = UINT64_MAX;
   }
-  auto client =
-      std::make_unique<LinkedClient>(*this, node_, *call.server.connections().at(call.session.id),
-                                     server::Link::Opening{system_random(), std::string(origin), local,
-                                                           resume ? std::optional(resumption->offset) : std::nullopt},
-                                     std::min(Millis(*hold_time), kMaxHoldTime));
+  auto client = std::make_unique<LinkedClient>(
+      *this, node_, *call.server.connections().at(call.session.id),
+      server::Link::Opening{system_random(), system_random() | 1U, std::string(origin), local,
+                            resume ? std::optional(resumption->offset) : std::nullopt},
+      std::min(Millis(*hold_time), kMaxHoldTime));
   links_[client->id()] = client.get();
   stream_.set_needed(true);
   server::Link::open(std::move(client), stream_.id());
 }
 
+// A replica accepts it too, so that the proxy is already watching when the node is promoted.
+void ProxyLinks::watch(Call& call) {
+  if (!is_first_command(call)) return call.reply.error(kNotFirst);
+  if (node_.cluster() != nullptr) return call.reply.error(kInCluster);
+  const auto added = hooks_.add_watcher(call.session);
+  added ? call.reply.ok() : call.reply.error("ERR " + added.error().text);
+}
+
 std::optional<std::string> ProxyLinks::refusal_to_open(const Call& call, bool resume) const {
-  const auto connection = call.server.connections().find(call.session.id);
-  if (connection == call.server.connections().end() || !server::Link::may_open(*connection->second)) {
-    return "ERR PROXY must be the first command of a connection, and nothing may follow it before its reply";
-  }
+  if (!is_first_command(call)) return std::string(kNotFirst);
   if (call.args[2] != link::kVersion) return "NOPROTO This node does not know that version of the link protocol";
-  if (node_.cluster() != nullptr) return "NOPROTO A node in cluster mode accepts no proxy links";
+  if (node_.cluster() != nullptr) return std::string(kInCluster);
   const WriteStatus status = node_.admission().write_status();
   if (node_.is_replica() || node_.loading()) return "TRYAGAIN This node is not serving as a primary";
   // A script that is still running may belong to the old link, and has no receipt yet.
@@ -112,7 +127,9 @@ std::expected<Resumption, link::Refusal> ProxyLinks::judge(const link::Claim& cl
     old->second->session().drop();
   }
   if (ended_.contains(claim.link)) return std::unexpected(link::Refusal::ended);
-  return judge_resume(claim, {stream_.id(), stream_.offset()}, {stream_.id2(), stream_.second_offset() - 1}, receipts_);
+  const HistoryPosition former =
+      claim.history == stream_.id2() ? stream_.former() : shared_with(stream_.history(), claim.history);
+  return judge_resume(claim, {stream_.id(), stream_.offset()}, former, receipts_);
 }
 
 void ProxyLinks::remove(link::LinkId link) {
@@ -150,6 +167,11 @@ void ProxyLinks::begin_use(bool loading) {
   hooks_.record_position();
 }
 
+void ProxyLinks::end_turn() {
+  if (unplaced_messages_) unplaced_messages_ = node_.in_transaction();
+  if (!held_.empty()) release_held(false);
+}
+
 void ProxyLinks::tick() {
   if (!in_use_) return;
   const Instant now = node_.clock().now();
@@ -185,6 +207,16 @@ bool ProxyLinks::holds(server::Session& session, bool writes, bool scripts, Mill
   if (!waits) return false;
   held_.push_back(session.id);
   held_for_ = obstacles;
+  return true;
+}
+
+// The script ends or the sentinels replace this primary, and either way the client only sees a pause. If neither happens
+// within the hold time, BUSY tells it what is wrong.
+bool ProxyLinks::holds_for_script(server::Session& session, Millis hold_time) {
+  const RunningScript* script = node_.running_script();
+  if (script == nullptr || node_.server().now() - script->started() >= std::min(hold_time, kMaxHoldTime)) return false;
+  held_.push_back(session.id);
+  held_for_ = obstacles_of(node_.admission().write_status());
   return true;
 }
 
@@ -286,11 +318,14 @@ void ProxyLinks::apply_receipt(const Call& call, std::string_view body) {
 void ProxyLinks::published(Call& call, bool to_shard) {
   const bool from_client = call.origin == Origin::client;
   if (!in_use_ || call.args[1] == kHelloChannel || (from_client && node_.is_replica())) return;
+  unplaced_messages_ |= node_.in_transaction();
   messages_.add(stream_.offset(), to_shard, call.args[1], call.args[2], age_clock());
   // In strict mode, a link sees a message only once a successor would have it, so that it is neither lost nor repeated.
   const bool concerns_link = subscribers_ > 0 || node_.effects().enclosing();
   if (from_client && concerns_link && may_add_record()) ExecutionUnit::confirm_primary(node_);
 }
+
+bool ProxyLinks::has_unplaced_messages() const { return node_.in_transaction() && unplaced_messages_; }
 
 bool ProxyLinks::send_missed_messages(server::Session& session, int64_t offset) const {
   if (!messages_.reach_back_to(offset)) return false;

@@ -13,6 +13,7 @@
 #include "node/proxy/receipt_table.h"
 #include "node/proxy/recent_messages.h"
 #include "node/proxy/resume_verdict.h"
+#include "node/proxy/running_request.h"
 #include "node/proxy/stream_record.h"
 #include "node/replication/replication_log.h"
 
@@ -26,6 +27,7 @@ class ProxyLinks final : public LinkControl {
   struct Hooks {
     std::function<void()> start_stream;     // as for the first replica
     std::function<void()> record_position;  // makes the AOF say where in the stream it is, and that receipts follow
+    std::function<Result<>(server::Session&)> add_watcher;  // takes over the connection of a PROXY WATCH
   };
   // Must outlive the server's connections.
   ProxyLinks(Node& node, ReplicationLog& stream, Hooks hooks);
@@ -34,13 +36,12 @@ class ProxyLinks final : public LinkControl {
   // Closes all links without executing or sending anything more, so that their proxies look for the primary.
   void drop_all();
   void history_changed();  // the stream may have a new replication ID or offset
-  void end_turn() {
-    if (!held_.empty()) release_held(false);
-  }
+  void end_turn();
   void tick();
 
   // --- LinkControl.
   void open(Call& call, bool resume) override;
+  void watch(Call& call) override;
   bool apply_record(Call& call) override;
   void published(Call& call, bool to_shard) override;
   void share_script(Call& call, const scripting::Script& script) override;
@@ -57,6 +58,10 @@ class ProxyLinks final : public LinkControl {
   int64_t offset() const { return stream_.offset(); }
   // Returns whether a request must wait instead of being refused. The session is then resumed later.
   bool holds(server::Session& session, bool writes, bool scripts, Millis hold_time);
+  bool holds_for_script(server::Session& session, Millis hold_time);  // the same, instead of BUSY
+  // Returns whether a script that is still running has published messages, which have no offset yet.
+  bool has_unplaced_messages() const;
+  RunningRequest& running() { return running_; }
   void enclosed(LinkedClient& client) { unsealed_.push_back(&client); }
   // `may_continue`: the client's next write may enter the same envelope.
   void request_ended(bool may_continue);
@@ -101,6 +106,9 @@ class ProxyLinks final : public LinkControl {
   std::vector<uint64_t> held_;  // client IDs
   uint8_t held_for_ = 0;
   std::optional<Instant> refusing_since_;
+
+  RunningRequest running_;
+  bool unplaced_messages_ = false;  // a script or a transaction has published in this turn
 
   ReceiptTable receipts_;
   RecentMessages messages_;

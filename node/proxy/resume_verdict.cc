@@ -1,8 +1,19 @@
 #include "node/proxy/resume_verdict.h"
 
 #include <algorithm>
+#include <ranges>
 
 namespace holdfast::node {
+
+HistoryPosition shared_with(const History& history, const RunId& id) {
+  int64_t shared = history.offset;
+  for (const Branch& branch : std::views::reverse(history.branches)) {
+    if (branch.id == id) return {id, shared};
+    if (branch.supersedes) break;
+    shared = std::min(shared, branch.from);
+  }
+  return {};
+}
 
 std::expected<Resumption, link::Refusal> judge_resume(const link::Claim& claim, const HistoryPosition& present,
                                                       const HistoryPosition& former, const ReceiptTable& receipts) {

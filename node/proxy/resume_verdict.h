@@ -16,7 +16,11 @@ struct Resumption {
   int64_t offset = 0;       // the client has seen this primary's stream up to here
 };
 
-// `present` is the primary's replication ID and offset. `former` is the ID before that one, or zero, and the last offset
+// Returns an earlier replication ID with the last offset up to which the data continues it. The returned ID is zero if the
+// history does not have it, or if a restore has replaced its data.
+HistoryPosition shared_with(const History& history, const RunId& id);
+
+// `present` is the primary's replication ID and offset. `former` is an earlier ID, or zero, and the last offset
 // that both share. The old link must be closed.
 std::expected<Resumption, link::Refusal> judge_resume(const link::Claim& claim, const HistoryPosition& present,
                                                       const HistoryPosition& former, const ReceiptTable& receipts);

@@ -86,12 +86,21 @@ metrics::MetricSet proxy_metrics(const ProxyFacts& facts) {
   set.counter("holdfast_proxy_recorded_replies_total",
               "Number of replies to writes that came from receipts. A batch of pipelined writes counts once.",
               number(facts.recorded_replies), group);
+  set.counter(
+      "holdfast_proxy_blamed_total",
+      "Number of times the proxy has asked a new primary to reject a client's requests because they may have caused the failover.",
+      number(facts.blamed), group);
+  set.counter("holdfast_proxy_gave_up_total",
+              "Number of clients that left after waiting 250 ms or more for the reply to a non-blocking command.",
+              number(facts.gave_up), group);
   for (size_t i = 0; i < kDisconnects.size(); ++i) {
     set.counter("holdfast_proxy_disconnects_total", "Number of clients that the proxy has disconnected, by reason.",
                 number(facts.disconnects[i]), with("reason", kDisconnects[i].name));
   }
-  set.histogram("holdfast_proxy_pause_seconds", "Time from the loss of a client's link until it was resumed.",
-                facts.pauses, group);
+  set.histogram(
+      "holdfast_proxy_pause_seconds",
+      "Time until a client was resumed, from its oldest unanswered request, or from the loss of its link if it was idle or blocked.",
+      facts.pauses, group);
   return set;
 }
 

@@ -29,6 +29,7 @@ struct ProxyFacts {
   uint64_t buffer_bytes = 0;
   uint64_t connections = 0, rejected_connections = 0;
   uint64_t resumes = 0, recorded_replies = 0;
+  uint64_t blamed = 0, gave_up = 0;  // clients
   std::array<uint64_t, kDisconnects.size()> disconnects{};
   metrics::LatencyHistogram pauses;
 

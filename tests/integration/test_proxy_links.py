@@ -11,91 +11,10 @@ import subprocess
 import pytest
 from harness import REDIS, poll
 from newer_servers import newer_server
-from proxies import LinkCutter, PlainClient, ScriptedSentinel, ThreadedServer, encode, proxy_metrics, start_proxy
+from proxies import PlainClient, ScriptedSentinel, ThreadedServer, encode, start_proxy
+from proxy_site import NO_FILES, PASSWORD, Site
 
 pytestmark = pytest.mark.ours
-
-NO_FILES = 'save ""\nrepl-diskless-sync-delay 0\nprimary-recovery-timeout 0\n'
-PASSWORD = "a-password-that-must-stay-secret"
-USERS = f"user app on >{PASSWORD} ~* &* +@all\n"
-
-
-class Site:
-    """A primary behind a LinkCutter, its replicas, and a proxy."""
-
-    def __init__(self, space, request, conf="", replicas=1, proxy_conf=""):
-        self.space, self.conf = space, NO_FILES + USERS + conf
-        self.primary = space.node("primary", self.conf)
-        self.replicas = []
-        for _ in range(replicas):
-            self.add_replica()
-        self.cutter = LinkCutter(self.primary.port)
-        self.sentinel = ScriptedSentinel(self.cutter.port)
-        request.addfinalizer(self.cutter.close)
-        request.addfinalizer(self.sentinel.close)
-        self.proxy = start_proxy(space, self.sentinel, "proxy-hold-time 120000\n" + proxy_conf)
-        self._request = request
-
-    def add_replica(self, program=None):
-        conf = 'save ""\n' if program else self.conf
-        replica = self.space.node(f"replica{len(self.space.processes)}", f"{conf}replicaof 127.0.0.1 {self.primary.port}\n", argv0=program)
-        poll(lambda: replica.info("replication")["master_link_status"] == "up", 30, "the replica has synced")
-        self.replicas.append(replica)
-        return replica
-
-    def client(self, *commands):
-        """Returns a linked client that has sent these commands and read their replies."""
-        client = PlainClient(self.proxy.port)
-        self._request.addfinalizer(client.close)
-        for command in ("PING", *commands):
-            assert not isinstance(reply := client(command), PlainClient.ReplyError), reply
-        return client
-
-    def direct(self, *words):
-        with PlainClient(self.primary.port) as client:
-            return client(*words)
-
-    def wait_replicated(self):
-        offset = self.primary.info("replication")["master_repl_offset"]
-        for replica in self.replicas:
-            poll(lambda: replica.info("replication")["slave_repl_offset"] >= offset, 30, "the replica has everything")
-
-    def execute_unanswered(self, client, *commands):
-        """The primary executes the commands, but their replies never reach the proxy."""
-        self.cutter.deaf = True
-        mark = f"mark:{random.random()}"
-        client.send(*commands, f"INCR {mark}")
-        poll(lambda: f"{mark}" in str([self.keys_of(db) for db in (0, 3)]), 30, "the primary has executed them")
-
-    def keys_of(self, db):
-        with PlainClient(self.primary.port) as client:
-            client("SELECT", db)
-            return client("KEYS mark:*")
-
-    def fail_over(self, meanwhile=lambda: None):
-        self.primary.kill()
-        self.cutter.cut_all()
-        self.primary = self.replicas.pop(0)
-        assert self.direct("REPLICAOF NO ONE") == "OK"
-        meanwhile()
-        self.cutter.node_port = self.primary.port
-
-    def crash(self, meanwhile=lambda: None):
-        self.wait_replicated()
-        self.fail_over(meanwhile)
-
-    def restart(self, between=lambda: None):
-        self.cutter.cut_all()
-        between()
-        self.primary = self.space.node("primary", port=self.primary.port)
-
-    def wait_blocked(self, count=1):
-        poll(lambda: self.primary.info("clients")["blocked_clients"] == count, 30, "the client is blocked")
-
-    def expect_disconnect(self, client, reason):
-        assert client.is_closed()
-        poll(lambda: proxy_metrics(self.proxy)[f"disconnects_total:{reason}"] == 1, 30, f"a disconnect for {reason}")
-        self.proxy.wait_log(rf"1 client was disconnected, because .* \({reason}\)")
 
 
 @pytest.fixture
@@ -455,22 +374,6 @@ def test_shutdown_stops_only_one_primary(site):
     site.fail_over()
     site.expect_disconnect(client, "state")
     assert site.direct("PING") == "PONG"
-
-
-def test_a_request_that_two_primaries_die_of_is_not_sent_to_a_third(make_site):
-    site = make_site(replicas=2)
-    client = site.client()
-    site.wait_replicated()
-    for _ in range(2):
-        site.direct("CONFIG SET busy-reply-threshold 1")
-        if site.primary.name == "primary":
-            client.send(["EVAL", "while true do end", 0])
-        poll(lambda: str(site.direct("PING")).startswith("BUSY"), 30, "the script runs")
-        site.fail_over(lambda: [site.direct("CONFIG SET busy-reply-threshold 1")] + [
-            (replica.cli("REPLICAOF", "127.0.0.1", site.primary.port),
-             poll(lambda: replica.info("replication")["master_replid"] == site.primary.info("replication")["master_replid"], 30, "it follows"))
-            for replica in site.replicas])
-    site.expect_disconnect(client, "repeated")
 
 
 @pytest.mark.parametrize("kill, survives", [("TYPE normal", True), ("NAME victim", False)])

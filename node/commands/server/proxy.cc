@@ -12,6 +12,11 @@ void open(Call& call) {
   call.node.links()->open(call, resume);
 }
 
+void watch_requests(Call& call) {
+  if (call.node.links() == nullptr) return call.reply.error("NOPROTO This node accepts no proxy links");
+  call.node.links()->watch(call);
+}
+
 void ping(Call& call) {
   const bool may_be_record = call.origin != Origin::client && call.argc() == 2 && call.node.links() != nullptr;
   if (!may_be_record || !call.node.links()->apply_record(call)) server::ping_command(call);
@@ -40,6 +45,7 @@ constexpr CommandRow kOpeningRows[] = {
      server::adapted<Call, server::help_command>},
     {opening("open", 6), open<false>},
     {opening("resume", 7), open<true>},
+    {opening("watch", 2), watch_requests},
 };
 
 constexpr CommandRow kProxyRows[] = {
@@ -55,6 +61,8 @@ proxy|open version origin place=(LOCAL | REMOTE) hold-time:integer
   Opens a link for a new client; the proxy sends it
 proxy|resume version origin place=(LOCAL | REMOTE) hold-time:integer claim
   Opens a link for a client whose previous link was lost; the proxy sends it
+proxy|watch
+  Asks for a notice when a request of a link runs for long or crashes the node; the proxy sends it
 )";
 
 }  // namespace

@@ -33,7 +33,7 @@ inline constexpr std::array<DisconnectText, 10> kDisconnects = {{
     {"unknown_history", "the new primary does not continue the data of the old one"},
     {"write_lost", "the failover lost an acknowledged write of the client"},
     {"receipt_gone", "the primary cannot tell whether the requests in flight were executed"},
-    {"repeated", "two primaries failed while executing the same requests"},
+    {"repeated", "a request may have caused the failover, and the new primary could not reject it"},
     {"protocol", "the primary sent a malformed frame"},
     {"memory", "the buffers exceeded proxy-max-memory"},
 }};

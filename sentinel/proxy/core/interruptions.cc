@@ -24,6 +24,11 @@ std::string Interruption::text() const {
                        std::chrono::duration<double>(longest_pause).count(), recorded_replies,
                        recorded_replies == 1 ? "reply came" : "replies came");
   }
+  if (gave_up > 0) {
+    text +=
+        fmt::format("{} {} gave up after up to {:.2f} s; a retry may apply a write twice. ", gave_up,
+                    gave_up == 1 ? "client" : "clients", std::chrono::duration<double>(longest_futile_wait).count());
+  }
   if (total_disconnects(*this) == 0) return text + "No client was disconnected.";
   for (size_t i = 0; i < disconnects.size(); ++i) {
     if (disconnects[i] == 0) continue;
@@ -64,12 +69,18 @@ void Interruptions::client_disconnected(Disconnect reason, Instant now) {
   ++current(now).disconnects.at(static_cast<size_t>(reason));
 }
 
+void Interruptions::client_gave_up(Nanos waited, Instant now) {
+  Interruption& interruption = current(now);
+  ++interruption.gave_up;
+  interruption.longest_futile_wait = std::max(interruption.longest_futile_wait, waited);
+}
+
 std::optional<Interruption> Interruptions::take_finished(Instant now) {
   constexpr Seconds kLongest{60};  // an outage in which clients keep timing out is reported as it goes on
   if (!current_ || ((waiting_ > 0 || now - last_event_ < kQuiet) && now - current_->began < kLongest))
     return std::nullopt;
   const Interruption finished = *std::exchange(current_, std::nullopt);
-  return finished.resumed + total_disconnects(finished) > 0 ? std::optional(finished) : std::nullopt;
+  return finished.resumed + finished.gave_up + total_disconnects(finished) > 0 ? std::optional(finished) : std::nullopt;
 }
 
 }  // namespace holdfast::sentinel::proxy

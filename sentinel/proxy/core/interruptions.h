@@ -16,6 +16,8 @@ struct Interruption {
   uint64_t resumed = 0;
   Nanos longest_pause{0};
   uint64_t recorded_replies = 0;
+  uint64_t gave_up = 0;
+  Nanos longest_futile_wait{0};  // of those clients
   std::array<uint64_t, kDisconnects.size()> disconnects{};
 
   // "212 clients waited up to 1.02 s, and 37 replies came from receipts. No client was disconnected."
@@ -32,6 +34,7 @@ class Interruptions {
   void client_resumed(Nanos pause, uint64_t recorded_replies, std::optional<Instant> previous, Instant now);
   void client_gone(Instant now);
   void client_disconnected(Disconnect reason, Instant now);  // whether it has waited or not
+  void client_gave_up(Nanos waited, Instant now);            // likewise
 
   // Returns an interruption that is over, once.
   std::optional<Interruption> take_finished(Instant now);

@@ -6,6 +6,7 @@
 
 #include "common/resp/reply.h"
 #include "common/resp/writer.h"
+#include "sentinel/proxy/core/prompt_request.h"
 
 namespace holdfast::sentinel::proxy {
 
@@ -19,6 +20,7 @@ constexpr size_t kMaxAnswer = 4096;      // to the greeting
 constexpr size_t kNoteOverhead = 128;
 // A client may send its requests and leave at once. They are passed on unless it may have left because of the wait.
 constexpr Seconds kShortWait{1};
+constexpr Millis kOverdue{250};  // a client that leaves sooner did not mean to wait for its reply
 
 constexpr std::string_view kNoPrimary =
     "-MASTERDOWN The proxy could not reach a primary within proxy-hold-time. Nothing was executed.";
@@ -65,8 +67,13 @@ void ProxiedClient::take_input(std::string_view bytes, Instant now) {
   received_ += bytes.size();
 }
 
-void ProxiedClient::end_input() {
-  input_ended_ = true;
+bool ProxiedClient::awaits_prompt_reply() const {
+  return state_ != State::ended && waits_for_reply() && expects_prompt_reply(input_.view().substr(answered_ - keep_));
+}
+
+void ProxiedClient::end_input(Instant now) {
+  const Nanos waited = now - waiting_since_;
+  if (!std::exchange(input_ended_, true) && waited >= kOverdue && awaits_prompt_reply()) gave_up_after_ = waited;
   const bool resuming = claim_ && state_ != State::linked;
   if (state_ != State::relayed && (resuming || !waits_for_reply())) end(std::nullopt);
 }
@@ -79,8 +86,8 @@ void ProxiedClient::end(std::optional<Disconnect> reason) {
   note_bytes_ = 0;
 }
 
-void ProxiedClient::check_hold_time(Millis hold_time, Instant now) {
-  if ((state_ != State::held && state_ != State::greeting) || now - held_since_ < hold_time) return;
+void ProxiedClient::check_hold_time(Millis hold_time, Instant now, Instant busy_at) {
+  if ((state_ != State::held && state_ != State::greeting) || now - std::max(held_since_, busy_at) < hold_time) return;
   if (!claim_) to_client_.append(std::string(kNoPrimary) + "\r\n");
   end(Disconnect::hold_time);
 }
@@ -149,9 +156,17 @@ void ProxiedClient::link_lost(bool switched, Instant now) {
     if (pinned_) return end(Disconnect::pinned);
     // A primary that drops the client again and again must not hold it for ever.
     if (caught_up_) held_since_ = now;
+    paused_since_ = awaits_prompt_reply() ? std::min(waiting_since_, held_since_) : held_since_;
     recorded_frames_ = 0;
   }
   try_again("");
+}
+
+bool ProxiedClient::take_notice(const link::RunningNotice& notice) {
+  blame_.clear_suspicion();
+  if (notice.tag != tag_ || notice.position < answered_ || notice.position >= sent_) return false;
+  blame_.named(notice.position, answered_);
+  return true;
 }
 
 // --- Output.
@@ -202,7 +217,7 @@ bool ProxiedClient::take_frame(const Frame& frame, Instant now) {
   if (!claim_ || (frame.number == 0 ? recorded || !frame.payload.empty() : !take_progress(frame, now))) return false;
   claim_->offset = frame.offset;
   pinned_ = frame.has(Frame::kPinned);
-  if (frame.has(Frame::kCaughtUp)) suspect_ = 0;
+  if (frame.has(Frame::kCaughtUp)) blame_.clear_suspicion();
   if (recorded) {
     recorded_frames_ += frame.has(Frame::kWrote) ? 1 : 0;
     return true;
@@ -214,7 +229,10 @@ bool ProxiedClient::take_frame(const Frame& frame, Instant now) {
     raw_ = pinned_ = true;
     window_ = UINT64_MAX;
   }
-  if (frame.has(Frame::kEnd)) end(caught_up_ ? std::nullopt : std::optional(Disconnect::state));
+  if (frame.has(Frame::kEnd)) {
+    const bool cannot_reject = blamed_ && tag_ == 0;
+    end(caught_up_ ? std::nullopt : std::optional(cannot_reject ? Disconnect::repeated : Disconnect::state));
+  }
   return true;
 }
 
@@ -249,16 +267,19 @@ bool ProxiedClient::take_welcome(const Frame& frame, Instant now) {
   const std::optional<link::Claim> old = claim_;
   claim_ = {
       .link = welcome->link, .history = welcome->history, .offset = frame.offset, .written = old ? old->written : 0};
+  tag_ = link::Reader(frame.notes).word();
   state_ = State::linked;
   next_ = keep_;
   link_bytes_ = 0;
+  busy_patience_ = {};
   window_ = frame.window;
   must_acknowledge_ = false;
   caught_up_ = !old;
   if (!old) return true;
-  // The input may be what has crashed the primary, and it must not crash them all.
-  const bool repeats = old->history != welcome->history && std::exchange(suspect_, sent_) > answered_;
+  const bool repeats = old->history != welcome->history && !blame_.primary_replaced(answered_, sent_);
   if (pinned_ || repeats) return end(pinned_ ? Disconnect::pinned : Disconnect::repeated), true;
+  replayed_notes_.append(blame_.notes(answered_));
+  blamed_ = !replayed_notes_.empty();
   for (const auto& [key, command] : notes_) {
     replayed_notes_.append(passwords_ != nullptr ? passwords_->replay_of(command) : std::string_view(command));
   }
@@ -274,6 +295,15 @@ void ProxiedClient::add_chunk(ChunkHead::Kind kind, std::string_view body) {
   link::put_chunk_head(to_node_.tail(), {kind, body.size(), claim_->frames});
   to_node_.append(body);
   must_acknowledge_ = false;
+}
+
+bool ProxiedClient::set_busy_patience(Millis patience) {
+  if (state_ != State::linked || tag_ == 0 || end_sent_ || patience == busy_patience_) return false;
+  busy_patience_ = patience;
+  std::string body;
+  link::put_word(body, static_cast<uint64_t>(patience.count()));
+  add_chunk(ChunkHead::Kind::patience, body);
+  return true;
 }
 
 ByteQueue& ProxiedClient::to_node() {

@@ -1,5 +1,5 @@
 // The proxy's end of one client: keeps its input until the primary has answered, passes on whole frames, and continues
-// on a new link when the old one is lost. It parses neither requests nor replies. Pure.
+// on a new link when the old one is lost. For that, it parses neither requests nor replies. Pure.
 //
 // The driver moves bytes and acts on changes of state(). common/link/node_end.h is the other end.
 #pragma once
@@ -12,6 +12,7 @@
 
 #include "common/link/wire.h"
 #include "common/time/clock.h"
+#include "sentinel/proxy/core/blame.h"
 #include "sentinel/proxy/core/byte_queue.h"
 #include "sentinel/proxy/core/disconnect.h"
 #include "sentinel/proxy/core/known_passwords.h"
@@ -40,7 +41,10 @@ class ProxiedClient {
   State state() const { return state_; }
   bool has_been_linked() const { return claim_.has_value(); }
   bool waits_for_reply() const { return answered_ < received_; }
-  Instant held_since() const { return held_since_; }
+  // Returns when the last pause began: with the oldest unanswered request, or otherwise with the loss of the link.
+  Instant paused_since() const { return paused_since_; }
+  std::optional<Nanos> gave_up_after() const { return gave_up_after_; }  // it has left while a reply was overdue
+  bool is_blamed() const { return blamed_; }  // its link began by asking the primary to reject requests
   std::optional<Disconnect> disconnect() const { return disconnect_; }  // why it has ended, if not in the ordinary way
   uint64_t recorded_frames() const { return recorded_frames_; }         // with writes, since the link was lost
   const std::string& last_error() const { return last_error_; }         // why the last greeting failed
@@ -49,7 +53,7 @@ class ProxiedClient {
   // --- The client.
   bool takes_input() const;
   void take_input(std::string_view bytes, Instant now);
-  void end_input();  // it sends no more, but may still read
+  void end_input(Instant now);  // it sends no more, but may still read
   bool input_ended() const { return input_ended_; }
   ByteQueue& to_client() { return to_client_; }
 
@@ -60,9 +64,14 @@ class ProxiedClient {
   ByteQueue& to_node();
   // The connection has failed or could not be made. `switched`: the proxy has closed it for another primary.
   void link_lost(bool switched, Instant now);
+  // Lets requests wait for a busy script beyond the hold time. Returns whether that has added output for the primary.
+  bool set_busy_patience(Millis patience);
+  // Takes a notice that is_evidence(), about any client. Returns whether it names a request of this one.
+  bool take_notice(const link::RunningNotice& notice);
 
-  // Ends a client that has waited for too long. Call it regularly.
-  void check_hold_time(Millis hold_time, Instant now);
+  // Ends a client that has waited for too long. Call it regularly. The time until `busy_at`, when the sentinels last
+  // reported the primary as busy, does not count.
+  void check_hold_time(Millis hold_time, Instant now, Instant busy_at = {});
   void end(std::optional<Disconnect> reason);
 
  private:
@@ -71,6 +80,7 @@ class ProxiedClient {
   bool take_frame(const link::Frame& frame, Instant now);
   bool take_progress(const link::Frame& frame, Instant now);
   bool take_welcome(const link::Frame& frame, Instant now);
+  bool awaits_prompt_reply() const;
   void begin_relay();
   void try_again(std::string_view error);
   void refuse(std::string_view error);
@@ -81,15 +91,14 @@ class ProxiedClient {
   bool may_relay_ = true;
   bool accepted_ = false;  // the primary has answered the greeting, and frames follow
   bool raw_ = false;       // the frames have ended, and the rest is for the client
-  bool pinned_ = false;
+  bool pinned_ = false, blamed_ = false;
   bool input_ended_ = false, end_sent_ = false;
   bool must_acknowledge_ = false;
   bool caught_up_ = false;  // the primary has dealt with all that was sent again
 
   // Offsets in the client's input: keep_ <= answered_ <= sent_ <= received_.
   uint64_t keep_ = 0, answered_ = 0, sent_ = 0, received_ = 0;
-  uint64_t suspect_ = 0;  // the input up to here has been sent to a second primary, which has not caught up yet
-  uint64_t next_ = 0;     // to be sent on this link
+  uint64_t next_ = 0;                     // to be sent on this link
   uint64_t link_bytes_ = 0, window_ = 0;  // of input on this link
   ByteQueue input_;                       // from keep_ on
   ByteQueue replayed_notes_;              // go before it
@@ -97,11 +106,15 @@ class ProxiedClient {
   ByteQueue to_client_, to_node_;
 
   std::optional<link::Claim> claim_;  // describes the current or last link
+  uint64_t tag_ = 0;                  // of that link; 0 if its node sends no notices
+  Millis busy_patience_{0};           // as sent on that link
+  Blame blame_;
   std::map<std::string, std::string, std::less<>> notes_;
   size_t note_bytes_ = 0;
   const KnownPasswords* passwords_ = nullptr;
 
-  Instant held_since_;
+  Instant held_since_, paused_since_;
+  std::optional<Nanos> gave_up_after_;
   Instant waiting_since_;  // the first unanswered request
   uint64_t recorded_frames_ = 0;
   std::string last_error_;

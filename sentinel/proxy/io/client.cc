@@ -91,7 +91,7 @@ bool Client::read_client(std::span<char> buffer, Instant now) {
   const net::Transfer received = client_.read(buffer);
   if (received.count > 0) core.take_input({buffer.data(), received.count}, now);
   // A client that closes its socket without reading its replies resets the connection, but its requests still count.
-  if (received.is_over()) core.end_input();
+  if (received.is_over()) core.end_input(now);
   return true;
 }
 
@@ -106,11 +106,11 @@ bool Client::read_node(std::span<char> buffer, Instant now) {
   return true;
 }
 
-void Client::write() {
+void Client::write(Instant now) {
   if (has_client() && !client_.write(core.to_client())) {
     // What it has sent is still passed on.
     client_.close();
-    core.end_input();
+    core.end_input(now);
   }
   if (!has_client()) core.to_client().clear();
   if (node_.stream == nullptr) return;

@@ -33,6 +33,7 @@ class Client {
   ~Client();
 
   bool is_real() const { return real_; }
+  const std::string& origin() const { return origin_; }
   void connected(std::unique_ptr<net::Transport> transport, const ProxyOptions& options,
                  const KnownPasswords& passwords, Instant now);
   void close_node();  // and gives up connecting
@@ -44,7 +45,7 @@ class Client {
   // Read once, if there may be something and the core takes it. Return whether they have.
   bool read_client(std::span<char> buffer, Instant now);
   bool read_node(std::span<char> buffer, Instant now);
-  void write();
+  void write(Instant now);
   // For net::SendBatch. write() must follow.
   net::SendBatch::Output output_for_batch();
   void sent_in_batch(size_t count) { batched_->take(count); }

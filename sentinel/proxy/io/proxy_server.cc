@@ -64,6 +64,14 @@ ProxyServer::ProxyServer(boost::asio::io_context& io, const Clock& clock, const 
       max_clients_(clients_that_fit(options.maxclients)),
       now_(clock.now()),
       sentinels_(io, clock, options, passwords, outgoing_encryption_, [this] { primary_changed(); }),
+      watch_(io,
+             {.address = {},
+              .source_address = options.bind_source_addr,
+              .connect_timeout = kConnectTimeout,
+              .keepalive_seconds = kLinkKeepaliveSeconds,
+              .encryption = outgoing_encryption_,
+              .limits = {.max_bulk = 1024, .max_items = 64}},
+             [this](const link::RunningNotice& notice) { take_notice(notice); }),
       room_(now_),
       buffer_(kReadBuffer),
       admit_timer_(io),
@@ -181,7 +189,7 @@ void ProxyServer::serve(Client& client) {
   ProxiedClient& core = client.core;
   for (int i = 0; i < kReadsInTurn && (i == 0 || client.has_more_to_read()); ++i) {
     read(client);
-    client.write();
+    client.write(now_);
   }
   // A client that leaves during an outage has given up on its requests.
   if (core.input_ended() && core.state() == State::held && room_.down_since()) core.end(std::nullopt);
@@ -218,13 +226,15 @@ void ProxyServer::follow_state(Client& client) {
 
 void ProxyServer::note_arrival(Client& client) {
   end_attempt(client, Outcome::served);
+  client.core.set_busy_patience(sentinels_.busy_patience());
   if (client.core.state() == State::linked) net::make_disposable(client.node_descriptor());
   if (client.core.state() == State::relayed && !std::exchange(told_of_relay_, true)) {
     log::notice(
         "The primary does not support proxy links. The proxy relays its clients, and a failover disconnects them.");
   }
   if (!std::exchange(client.interrupted, false)) return;
-  const Nanos pause = now_ - client.core.held_since();
+  if (client.core.is_blamed()) ++facts_.blamed;
+  const Nanos pause = now_ - client.core.paused_since();
   ++facts_.resumes;
   facts_.recorded_replies += client.core.recorded_frames();
   facts_.pauses.observe(pause);
@@ -240,6 +250,10 @@ void ProxyServer::note_end(Client& client) {
   client.close_node();
   if (client.ticket) room_.leave(*std::exchange(client.ticket, std::nullopt));
   if (std::exchange(client.interrupted, false)) interruptions_.client_gone(now_);
+  if (const auto waited = client.core.gave_up_after()) {
+    ++facts_.gave_up;
+    interruptions_.client_gave_up(*waited, now_);
+  }
   if (const auto reason = client.core.disconnect(); reason && client.is_real()) {
     ++facts_.disconnects.at(static_cast<size_t>(*reason));
     interruptions_.client_disconnected(*reason, now_);
@@ -298,6 +312,10 @@ void ProxyServer::admit() {
 }
 
 void ProxyServer::connect(Client& client) {
+  // The watch comes first, because a primary cannot accept it while it is running a request.
+  if (!client.is_real()) watch_.forget_refusal();
+  if (!client.is_real() || room_.down_since() || client.core.has_been_linked())
+    watch_.keep_open(*sentinels_.locator().primary());
   client.ticket.reset();
   client.attempting = true;
   const auto done = [this, &client](Result<std::unique_ptr<net::Transport>> transport) {
@@ -347,6 +365,8 @@ void ProxyServer::primary_changed() {
   log::notice("{}", text);
   if (std::exchange(facts_.primary, primary)) add_event(text);
   told_of_relay_ = false;
+  watch_.close();
+  watch_.keep_open(primary);
   next_watcher_ = now_;
   for (const auto& [id, client] : clients_) {
     if (client->ticket) continue;
@@ -361,6 +381,19 @@ void ProxyServer::primary_changed() {
   admit();
 }
 
+void ProxyServer::take_notice(const link::RunningNotice& notice) {
+  if (!is_evidence(notice, sentinels_.down_after())) return;
+  const link::RunningNotice last = std::exchange(last_notice_, notice);
+  if (last.tag == notice.tag && last.position == notice.position && last.crashed == notice.crashed) return;
+  for (const auto& [id, client] : clients_) {
+    if (!client->core.take_notice(notice)) continue;
+    log::warning(
+        "The primary {} a request from {}. If it is replaced before it replies, the request gets an error.",
+        notice.crashed ? "has crashed while executing" : fmt::format("has spent {} ms on", notice.duration.count()),
+        client->origin());
+  }
+}
+
 // --- Time limits and reports.
 
 void ProxyServer::sweep() {
@@ -369,6 +402,7 @@ void ProxyServer::sweep() {
     next_watcher_ = now_ + kWatcherPause;
     add_client(nullptr);
   }
+  if (!room_.down_since()) watch_.keep_open(*sentinels_.locator().primary());
   facts_.linked = facts_.relayed = facts_.held = 0;
   for (const auto& [id, client] : clients_) {
     if (client->node_is_silent(kLinkPatience, now_)) {
@@ -377,7 +411,8 @@ void ProxyServer::sweep() {
       serve_soon(*client);
     }
     if (!client->is_real()) continue;
-    client->core.check_hold_time(options_.hold_time, now_);
+    client->core.check_hold_time(options_.hold_time, now_, sentinels_.busy_at());
+    if (client->core.set_busy_patience(sentinels_.busy_patience())) serve_soon(*client);
     const State state = client->core.state();
     const bool unread = client->known_state == State::ended && now_ - client->ended > options_.hold_time;
     if (unread) client->close_client();
@@ -391,7 +426,8 @@ void ProxyServer::sweep() {
     add_event(interruption->text());
   }
   facts_.serving = !room_.down_since();
-  facts_.given_up = room_.down_since() && now_ - *room_.down_since() > options_.hold_time;
+  facts_.given_up =
+      room_.down_since() && now_ - std::max(*room_.down_since(), sentinels_.busy_at()) > options_.hold_time;
   facts_.stopping = stop_at_.has_value();
   facts_.sentinels_up = sentinels_.locator().sentinels_up();
   if (options_.http_port != 0) http_->publish(proxy_snapshot(std::make_shared<const ProxyFacts>(facts_)));

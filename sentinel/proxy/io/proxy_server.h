@@ -14,6 +14,7 @@
 #include "common/tls/service.h"
 #include "sentinel/proxy/core/interruptions.h"
 #include "sentinel/proxy/io/client.h"
+#include "sentinel/proxy/io/primary_watch.h"
 #include "sentinel/proxy/io/proxy_passwords.h"
 #include "sentinel/proxy/io/sentinel_links.h"
 #include "sentinel/proxy/proxy_report.h"
@@ -52,6 +53,7 @@ class ProxyServer final : private Client::Owner {
   void connect(Client& client);
   void attempt_failed(Client& client, std::string_view problem);
   void primary_changed();
+  void take_notice(const link::RunningNotice& notice);
 
   void sweep();
   void add_event(std::string text);
@@ -68,6 +70,8 @@ class ProxyServer final : private Client::Owner {
   std::vector<std::unique_ptr<net::Listener>> listeners_;
   std::unique_ptr<http::Server> http_;
   SentinelLinks sentinels_;
+  PrimaryWatch watch_;
+  link::RunningNotice last_notice_;  // that was evidence
   WaitingRoom room_;
   Interruptions interruptions_;
 

@@ -15,7 +15,9 @@ using Command = net::RespLink::Command;
 using resp::Reply;
 
 constexpr Seconds kPeriod{1};
-constexpr Seconds kPatience{3};  // for a connection and for an answer
+constexpr Seconds kPatience{3};                // for a connection and for an answer
+constexpr Millis kDefaultBusyTimeout{15'000};  // sentinels report the option only if it is set
+constexpr Seconds kFailoverTime{10};
 constexpr resp::ReplyLimits kLimits{.max_bulk = 64 * 1024, .max_items = 64 * 1024};
 
 // Reads a map, or the flat array that stands for one in RESP2.
@@ -24,6 +26,11 @@ std::string_view field(const Reply& fields, std::string_view name) {
     if (fields.items[i].text == name) return fields.items[i + 1].text;
   }
   return {};
+}
+
+std::optional<Millis> duration_field(const Reply& fields, std::string_view name) {
+  const auto number = parse_int64(field(fields, name));
+  return number ? std::optional(Millis(std::clamp<int64_t>(*number, 0, INT32_MAX))) : std::nullopt;
 }
 
 std::optional<Endpoint> endpoint_of(std::string_view host, std::string_view port) {
@@ -128,7 +135,12 @@ void SentinelLinks::answered(const Endpoint& address, std::span<const Reply> rep
       report.others[*at] = field(other, "runid");
   }
   report_problem(address, "");
-  check_hold_time(Millis(parse_int64(field(group, "down-after-milliseconds")).value_or(0)));
+  down_after_ = duration_field(group, "down-after-milliseconds").value_or(Millis(0));
+  busy_timeout_ = duration_field(group, "busy-timeout").value_or(std::max(kDefaultBusyTimeout, down_after_));
+  // The report stands until the next one.
+  if (const auto busy = duration_field(group, "busy-time"); busy && *busy < busy_timeout_)
+    busy_at_ = clock_.now() + kPeriod;
+  check_hold_time();
   if (locator_.heard(address, std::move(report), clock_.now())) primary_changed_();
 }
 
@@ -147,12 +159,17 @@ void SentinelLinks::report_problem(const Endpoint& address, const std::string& p
                problem);
 }
 
-void SentinelLinks::check_hold_time(Millis down_after) {
-  if (down_after < options_.hold_time || std::exchange(told_of_hold_time_, true)) return;
+Millis SentinelLinks::busy_patience() const {
+  const Millis patience = busy_timeout_ + kFailoverTime;
+  return busy_timeout_ > Millis(0) && patience > options_.hold_time ? patience : Millis(0);
+}
+
+void SentinelLinks::check_hold_time() {
+  if (down_after_ < options_.hold_time || std::exchange(told_of_hold_time_, true)) return;
   log::warning(
       "The sentinels wait {} ms before they fail over, but the proxy holds clients for only {} ms, so a crash of the "
       "primary will disconnect them. Lower down-after-milliseconds, or raise proxy-hold-time.",
-      down_after.count(), options_.hold_time.count());
+      down_after_.count(), options_.hold_time.count());
 }
 
 }  // namespace holdfast::sentinel::proxy

@@ -24,6 +24,10 @@ class SentinelLinks final : private net::RespLink::Handler {
 
   void start() { tick(); }
   const PrimaryLocator& locator() const { return locator_; }
+  Millis down_after() const { return down_after_; }  // 0 until a sentinel has reported it
+  Instant busy_at() const { return busy_at_; }       // until when the sentinels are known to wait for a busy primary
+  // Returns how long the sentinels may take to replace a busy primary, or 0 if the hold time covers that.
+  Millis busy_patience() const;
 
  private:
   struct Sentinel {
@@ -39,7 +43,7 @@ class SentinelLinks final : private net::RespLink::Handler {
   void answered(const Endpoint& address, std::span<const resp::Reply> replies);
   void disconnect(const Endpoint& address, const std::string& problem);
   void report_problem(const Endpoint& address, const std::string& problem);
-  void check_hold_time(Millis down_after);
+  void check_hold_time();
 
   void on_link_up(net::RespLink&, const std::string&) override {}
   void on_link_down(net::RespLink& link, const Error& error) override { disconnect(link.address(), error.text); }
@@ -54,6 +58,8 @@ class SentinelLinks final : private net::RespLink::Handler {
   PrimaryLocator locator_;
   std::map<Endpoint, Sentinel> sentinels_;
   net::Timer timer_;
+  Millis down_after_{0}, busy_timeout_{0};
+  Instant busy_at_;
   bool told_of_hold_time_ = false;
 };
 

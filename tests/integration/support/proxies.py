@@ -10,7 +10,7 @@ import urllib.request
 from harness import HOLDFAST, SLOW, Server, free_port, patience
 
 
-def start_proxy(space, group, conf="", name="proxy", port=None, password=None, wait=True, **popen):
+def start_proxy(space, group, conf="", name="proxy", port=None, password=None, wait=True, program=None, **popen):
     """`group` needs a `name` and `sentinels`. `password` is the one that the returned server's clients log in with."""
     port, http_port, folder = port or free_port(), free_port(), space.subfolder(name)
     lines = f"port 0\ntls-port {port}\n{space.certificates.conf()}" if space.certificates else f"port {port}\n"
@@ -18,7 +18,7 @@ def start_proxy(space, group, conf="", name="proxy", port=None, password=None, w
     lines += "".join(f"proxy-sentinel 127.0.0.1 {sentinel.port}\n" for sentinel in group.sentinels)
     path = folder / f"{name}.conf"
     path.write_text(lines + conf)
-    proxy = Server(name, [space.binary("sentinel", HOLDFAST), path, "--proxy"], folder, port, password, **popen)
+    proxy = Server(name, [program or space.binary("sentinel", HOLDFAST), path, "--proxy"], folder, port, password, **popen)
     proxy.http_port, proxy.certificates = http_port, space.certificates
     space.processes.append(proxy)
     proxy.wait_log("Ready to accept connections")
@@ -124,6 +124,7 @@ class ScriptedSentinel(ThreadedServer):
 
     def __init__(self, primary_port):
         self.primary_port, self.epoch, self.sentinels = primary_port, 0, [self]
+        self.fields = ["down-after-milliseconds", 1000]  # of SENTINEL MASTER
         self._subscribers, self._lock = set(), threading.Lock()
         super().__init__()
 
@@ -140,7 +141,8 @@ class ScriptedSentinel(ThreadedServer):
                 with self._lock:
                     if words[0] == "SUBSCRIBE":
                         self._subscribers.add(connection)
-                    answers = {"MASTER": ["config-epoch", self.epoch], "GET-MASTER-ADDR-BY-NAME": ["127.0.0.1", self.primary_port]}
+                    answers = {"MASTER": ["config-epoch", self.epoch, *self.fields],
+                               "GET-MASTER-ADDR-BY-NAME": ["127.0.0.1", self.primary_port]}
                     connection.sendall(encode(answers.get(words[1], [])))
 
 
@@ -150,6 +152,7 @@ class LinkCutter(ThreadedServer):
     def __init__(self, node_port):
         self.node_port, self.plan, self.was_cut = node_port, None, False
         self.deaf = False  # The node's bytes are dropped.
+        self.passes_notices = True  # False: connections for PROXY WATCH are closed.
         self._open = set()
         super().__init__()
 
@@ -163,7 +166,11 @@ class LinkCutter(ThreadedServer):
         self.deaf = False
 
     def serve(self, connection):
-        (towards_node, left), self.plan = self.plan or (None, 0), None
+        towards_node, left = None, 0
+        if connection.recv(100, socket.MSG_PEEK) != encode("PROXY WATCH"):
+            (towards_node, left), self.plan = self.plan or (None, 0), None
+        elif not self.passes_notices:
+            return
         with socket.create_connection(("127.0.0.1", self.node_port)) as node, selectors.DefaultSelector() as selector:
             node.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
             selector.register(connection, selectors.EVENT_READ, node)

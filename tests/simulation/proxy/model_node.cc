@@ -65,7 +65,8 @@ void ModelNode::close_links() {
 
 void ModelNode::become_primary() {
   primary = true;
-  former = std::exchange(id, RunId::random(world_.random()));
+  id = RunId::random(world_.random());
+  history.add({.id = id, .from = offset()});
   fork = stream.size();
   append({.id = world_.fresh()});  // the epoch's marker
 }
@@ -81,6 +82,7 @@ void ModelNode::restart(size_t length) {
     append(entry);
   }
   messages_.reset(offset());
+  stuck = false;
   close_links();
 }
 
@@ -89,6 +91,8 @@ void ModelNode::follow(const ModelNode& source, bool full, bool bare) {
   const bool is_prefix = stream.size() <= source.stream.size() &&
                          (stream.empty() || stream.back().id == source.stream[stream.size() - 1].id);
   id = source.id;
+  history = source.history;
+  stuck = false;
   if (is_prefix && !full) return;
   stream = source.stream;
   snapshot_.clear();
@@ -117,8 +121,9 @@ std::expected<node::Resumption, link::Refusal> ModelNode::judge(link::Claim clai
   if (claim.in_flight && world_.makes(Mistake::always_refuse)) return std::unexpected(link::Refusal::receipt_gone);
   if (world_.makes(Mistake::no_horizon)) claim.in_flight = false;
   if (world_.makes(Mistake::loss_hidden)) claim.written = 0;
-  if (world_.makes(Mistake::any_history) && claim.history != former) claim.history = id;
-  const auto verdict = node::judge_resume(claim, {id, offset()}, {former, 2 * static_cast<int64_t>(fork)}, receipts_);
+  if (world_.makes(Mistake::any_history) && !history.has(claim.history)) claim.history = id;
+  const HistoryPosition former = node::shared_with({history.branches, offset(), offset()}, claim.history);
+  const auto verdict = node::judge_resume(claim, {id, offset()}, former, receipts_);
   const bool unrecorded =
       !verdict && verdict.error() == link::Refusal::receipt_gone && receipts_.find(claim.link) != nullptr;
   if (unrecorded && world_.makes(Mistake::large_is_absent)) return node::Resumption{{}, offset()};
@@ -144,7 +149,7 @@ void ModelNode::open(Connection& connection) {
   connection.history = id;
   if (claim) connection.resumed_from = resumption->offset;
   connection.end.emplace(world_.fresh(), claim.has_value());
-  connection.end->welcome(answer, id, connection.resumed_from.value_or(offset()));
+  connection.end->welcome(answer, id, connection.resumed_from.value_or(offset()), connection.end->id());
   const bool waits = claim && !world_.makes(Mistake::resume_skips_gate);
   connection.output.push_back({waits ? stream.size() : 0, std::move(answer), 0});
 }
@@ -194,26 +199,40 @@ void ModelNode::execute_batch(Connection& connection) {
   }
   seal(connection, envelope);
   finish_replay(connection);
-  if (!connection.node_open) return;
+  if (!connection.node_open || stuck) return;
   needs_input |= !connection.input.contains('\n');
   if (needs_input || waits) connection.end->stopped(needs_input);
   close_frame(connection, false);
 }
 
+bool ModelNode::take_rejection(Connection& connection, std::string_view line) {
+  const auto rejection = link::parse_rejection(split(line.substr(0, line.find('\r')), ' '));
+  if (!rejection || !connection.end->add_rejection(*rejection)) world_.fail("the node cannot take a rejection");
+  connection.end->executed(line.size());
+  return true;
+}
+
 // Returns false if the request has to wait.
 bool ModelNode::execute(Connection& connection, std::string_view line, Entry& envelope) {
   NodeEnd& end = *connection.end;
+  if (line.starts_with("PROXY ")) return take_rejection(connection, line);
   const char request = line[0];
+  const bool rejected = end.must_reject(line.size(), is_quick(request));
   const size_t number = parse_uint64(line.substr(1, line.find(' ') - 1)).value_or(0);
   const bool queues = connection.queued >= 0 && request != kExec;
   const bool pushes = request == kPush || request == kLargePush, pops = request == kPop || request == kBlockingPop;
-  const bool writes = !queues && (pushes || pops || request == kExec || request == kPublish);
+  const bool writes = !queues && !rejected && (pushes || pops || request == kExec || request == kPublish);
   if (!writes || request == kBlockingPop || pops) seal(connection, envelope);
   if (writes && !world_.makes(Mistake::no_window) && !end.may_write(connection.payload.size())) {
     ++world_.outcome.waits;
     return false;
   }
   if (request == kBlockingPop && length(connection.db) == 0) return false;
+  if ((request == kEndless || request == kFatal) && !rejected) {
+    stuck = true;
+    world_.took_down(connection, number, request == kEndless);
+    return false;
+  }
 
   const bool replaying = end.replaying();
   const auto note = [&](std::string_view key, const std::string& command) {
@@ -221,7 +240,10 @@ bool ModelNode::execute(Connection& connection, std::string_view line, Entry& en
   };
   Reply reply{.request = number, .own_writes = writes_of(connection.client, envelope), .queued = connection.queued};
   int change = 0;
-  if (queues) {
+  if (rejected) {
+    reply.rejected = true;
+    connection.queued = -1;
+  } else if (queues) {
     ++connection.queued;
   } else if (request == kMulti) {
     connection.queued = 0;

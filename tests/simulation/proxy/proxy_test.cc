@@ -21,12 +21,16 @@ TEST(Proxy, NoClientIsMisled) {
     sum.resumes += outcome.resumes;
     sum.recorded_frames += outcome.recorded_frames;
     sum.repeated_messages += outcome.repeated_messages;
+    sum.rejections += outcome.rejections;
     sum.waits += outcome.waits;
     sum.disconnects += outcome.disconnects;
   });
-  fmt::print("{} failovers, {} resumes, {} recorded frames, {} repeated messages, {} waits, {} disconnects\n",
-             sum.failovers, sum.resumes, sum.recorded_frames, sum.repeated_messages, sum.waits, sum.disconnects);
-  for (const uint64_t count : {sum.failovers, sum.resumes, sum.recorded_frames, sum.repeated_messages, sum.waits}) {
+  fmt::print(
+      "{} failovers, {} resumes, {} recorded frames, {} repeated messages, {} waits, {} rejections, {} disconnects\n",
+      sum.failovers, sum.resumes, sum.recorded_frames, sum.repeated_messages, sum.waits, sum.rejections,
+      sum.disconnects);
+  for (const uint64_t count :
+       {sum.failovers, sum.resumes, sum.recorded_frames, sum.repeated_messages, sum.waits, sum.rejections}) {
     EXPECT_GE(count, seeds.count / 20) << "the histories no longer exercise the protocol";
   }
 }

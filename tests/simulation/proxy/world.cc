@@ -30,6 +30,8 @@ void World::write_program(Client& client) {
   std::vector<char> kinds{kPush,   kPush,  kPush,  kPop,     kBlockingPop, kRead,
                           kSelect, kMulti, kLogin, kPublish, kLargeRead,   kSubscribe};
   if (settings.rough && chance(0.1)) kinds.push_back(kLargePush);
+  if (chance(0.2)) kinds.push_back(kEndless);
+  if (chance(0.1)) kinds.push_back(kFatal);
   const bool exceeds_window = chance(0.02);
   int db = 0;
   bool logged_in = false;
@@ -98,8 +100,10 @@ void World::follow_state(Client& client) {
   const State state = client.core.state();
   if (state == State::linked && !std::exchange(client.was_linked, true)) {
     note("client {} is linked at request {}", number_of(client), client.answered);
-    if (std::exchange(client.history, client.connection->history) != client.connection->history) {
-      client.resent = client.program.size() + 1 - static_cast<size_t>(std::ranges::count(client.unsent, '\n'));
+    const RunId previous = std::exchange(client.history, client.connection->history);
+    if (!previous.is_zero() && previous != client.history) {
+      client.resent[1] = client.resent[0];
+      client.resent[0] = client.program.size() + 1 - static_cast<size_t>(std::ranges::count(client.unsent, '\n'));
     }
     outcome.resumes += client.answered > 0 ? 1 : 0;
     outcome.recorded_frames += client.core.recorded_frames();
@@ -116,7 +120,7 @@ void World::check_disconnect(Client& client) {
   note("client {} is disconnected: {}", number_of(client), name);
   ++outcome.disconnects;
   if (without_messages.contains(number_of(client)) ||
-      (reason == Disconnect::repeated && client.answered < client.resent))
+      (reason == Disconnect::repeated && client.answered < client.resent[1]))
     return;
   if (settings.strict && reason == Disconnect::write_lost) return fail("strict mode lost a write");
   const bool refused =
@@ -145,6 +149,11 @@ void World::check(Client& client, const Reply& reply) {
   if (reply.own_writes.size() > client.writes.size())
     return fail("a request saw a write that its client was not told of");
   if (reply.own_writes != client.writes) return fail("a request did not see an answered write of its client");
+  if (reply.rejected) {
+    ++outcome.rejections;
+    const bool suspected = !is_quick(expected.request) && reply.request < client.resent[1];
+    if (!suspected && !client.named.contains(reply.request)) return fail("a bystander's request was rejected");
+  }
   if (reply.wrote) client.writes.push_back(reply.request);
   if (expected.request == kSubscribe && !client.subscribed_at) client.subscribed_at = reply.executed_at;
   if (!settings.strict) return;
@@ -187,9 +196,21 @@ void World::serve(bool proxy_open) {
   if (candidates.empty()) return;
   Connection& connection = *candidates[random().below(candidates.size())];
   ModelNode& node = *connection.node;
+  if (node.stuck) return;
   if (!connection.up.empty()) node.receive(connection);
   if (connection.end && node.primary && connection.node_open) node.execute_batch(connection);
-  while (connection.node_open && !connection.output.empty() && chance(0.7)) node.send(connection);
+  while (connection.node_open && !node.stuck && !connection.output.empty() && chance(0.7)) node.send(connection);
+}
+
+// The proxy watches only the primary that it has heard of.
+void World::took_down(const Connection& connection, size_t request, bool named) {
+  note("request {} of client {} takes down a primary", request, connection.client);
+  if (!named || connection.node != named_) return;
+  Client& guilty = clients_[static_cast<size_t>(connection.client)];
+  if (connection.node == leader_ && guilty.named.contains(request))
+    return fail("a named request took down a second primary");
+  if (connection.history == guilty.history) guilty.named.insert(request);
+  for (Client& client : clients_) client.core.take_notice({connection.end->id(), connection.end->next_request()});
 }
 
 void World::replicate() {
@@ -205,6 +226,7 @@ void World::replicate() {
 }
 
 void World::direct_write() {
+  if (leader_->stuck) return;
   const int db = chance(0.5) ? 1 : 0;
   Entry entry{.id = fresh()};
   if (leader_->length(db) == 0) entry.writes.push_back({-1, 0, db, 1});
@@ -228,11 +250,15 @@ void World::cut_link() {
   leave(client, false);
 }
 
-// Within the promise, the proxy has reached a primary before that one fails.
-bool World::may_switch() const {
-  return settings.rough || std::ranges::all_of(clients_, [&](const Client& client) {
+// Within the promise, the proxy has usually reached a primary before that one fails.
+bool World::may_switch() {
+  return settings.rough || leader_->stuck || chance(0.1) || std::ranges::all_of(clients_, [&](const Client& client) {
            return client.ended || (client.core.state() == State::linked && client.connection->history == leader_->id);
          });
+}
+
+void World::replace_stuck_primary() {
+  if (leader_->stuck) failover();
 }
 
 void World::failover() {
@@ -281,9 +307,9 @@ Outcome World::run() {
     void (World::*run)();
     double weight;
   };
-  std::vector<Step> usual{{&World::proxy_step, 40},  {&World::node_step, 30}, {&World::replicate, 20},
-                          {&World::direct_write, 2}, {&World::heartbeat, 1},  {&World::hear, 4},
-                          {&World::late_input, 4}};
+  std::vector<Step> usual{
+      {&World::proxy_step, 40}, {&World::node_step, 30}, {&World::replicate, 20}, {&World::direct_write, 2},
+      {&World::heartbeat, 1},   {&World::hear, 4},       {&World::late_input, 4}, {&World::replace_stuck_primary, 4}};
   std::vector<Step> faulty = usual;
   for (Step& step : faulty) step.weight *= std::array{0.4, 1.0, 2.0}[random().below(3)];
   for (Step step : {Step{&World::cut_link, 1},

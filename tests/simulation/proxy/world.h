@@ -11,6 +11,8 @@
 // - A subscriber that stays connected misses no message.
 // - No password enters a receipt, and a link's entry in the table stays bounded.
 // - Within the promise, no client is disconnected. Beyond it (`rough`), one may be, but is never misled.
+// - A request that a primary has named takes down no other. Any other request is rejected only after two failovers with it
+//   in flight, and never if it is quick.
 // - Once the faults end, every client finishes.
 #pragma once
 
@@ -60,7 +62,8 @@ struct Settings {
 };
 
 struct Outcome : BasicOutcome {
-  uint64_t failovers = 0, resumes = 0, recorded_frames = 0, repeated_messages = 0, waits = 0, disconnects = 0;
+  uint64_t failovers = 0, resumes = 0, recorded_frames = 0, repeated_messages = 0, waits = 0, disconnects = 0,
+           rejections = 0;
 };
 
 Outcome run_world(uint64_t seed, const Settings& settings, bool traced);
@@ -83,12 +86,18 @@ enum Request : char {
   kSubscribe = 'c',
   kMulti = 'm',
   kExec = 'x',
+  kEndless = 'e',  // its primary names it, and serves no more
+  kFatal = 'f',    // its primary dies without a notice
 };
+
+inline bool is_quick(char request) {
+  return request != kEndless && request != kFatal && request != kExec && request != kLargeRead;
+}
 
 // What a request met when it was executed. The reply on the wire is its index in World::replies.
 struct Reply {
   size_t request = 0;
-  bool wrote = false;
+  bool wrote = false, rejected = false;
   std::vector<size_t> own_writes;
   int db = 0, queued = -1;
   bool logged_in = false;
@@ -154,8 +163,9 @@ class ModelNode {
   void publish(Entry& entry, uint64_t message);
   int length(int db) const;
 
-  bool primary = false;
-  RunId id, former;
+  bool primary = false, stuck = false;
+  RunId id;
+  History history;  // without its offsets
   size_t fork = 0;
   std::vector<Entry> stream;
 
@@ -165,6 +175,7 @@ class ModelNode {
   std::expected<node::Resumption, link::Refusal> judge(link::Claim claim);
   void finish_replay(Connection& connection);
   bool execute(Connection& connection, std::string_view line, Entry& envelope);
+  bool take_rejection(Connection& connection, std::string_view line);
   void seal(Connection& connection, Entry& envelope);
   void close_frame(Connection& connection, bool always);
   void queue_frame(Connection& connection);
@@ -188,6 +199,7 @@ class World final : public Simulation {
   uint64_t fresh() { return ++count_; }
   // Takes a piece from the front of `pipe`; often all of it.
   std::string take_piece(std::string& pipe);
+  void took_down(const Connection& connection, size_t request, bool named);
 
   const Settings settings;
   Outcome outcome;
@@ -212,8 +224,10 @@ class World final : public Simulation {
     std::vector<size_t> writes;
     std::optional<uint64_t> subscribed_at;
     std::set<uint64_t> messages;
-    RunId history;      // of its last link
-    size_t resent = 0;  // so many requests had been begun when it last came to a new primary
+    RunId history;  // of its last link
+    // So many requests had been begun when it came to each of the last new primaries, the latest first.
+    std::array<size_t, 2> resent{};
+    std::set<size_t> named;  // requests
     bool was_linked = false, ended = false;
     bool done() const { return ended || answered == program.size(); }
   };
@@ -238,7 +252,8 @@ class World final : public Simulation {
 
   void cut_link();
   void leave(Client& client, bool switched);
-  bool may_switch() const;
+  bool may_switch();
+  void replace_stuck_primary();
   void failover();
   void restart_primary();
   void full_sync();

@@ -76,6 +76,18 @@ TEST_F(Receipts, OnlyThePresentAndTheFormerHistoryAreResumed) {
   EXPECT_EQ(judge_resume({}, {kNew, 0}, {}, table).error(), Refusal::unknown_history);
 }
 
+TEST(SharedHistory, ReachesBackOverSeveralFailoversButNotOverARestore) {
+  const RunId between = RunId::parse(std::string(RunId::kLength, '7')).value_or(RunId());
+  History history{{{kOld}, {between, 500}, {kNew, 800}}, 1000, 1000};
+  EXPECT_EQ(shared_with(history, between).offset, 800);
+  EXPECT_EQ(shared_with(history, kOld).offset, 500);
+  history.branches[2].from = 400;  // a replica was promoted before it had caught up
+  EXPECT_EQ(shared_with(history, kOld).offset, 400);
+  history.branches[1].supersedes = true;
+  EXPECT_EQ(shared_with(history, between).id, between);
+  EXPECT_TRUE(shared_with(history, kOld).id.is_zero());
+}
+
 TEST_F(Receipts, ASavedTableLoadsWholeOrNotAtAll) {
   table.reset(5, now);
   apply(1, 0, 1, 2, 10);

@@ -30,5 +30,14 @@ TEST(Interruptions, AClientThatIsResumedTwiceInOneInterruptionCountsOnce) {
   EXPECT_EQ(summary(), "1 client waited up to 0.10 s, and 1 reply came from receipts. No client was disconnected.");
 }
 
+TEST(Interruptions, ClientsThatGaveUpAreReportedEvenIfNoneWasResumed) {
+  Interruptions interruptions;
+  const Instant now;
+  interruptions.client_gave_up(Seconds(3), now);
+  interruptions.client_gave_up(Seconds(1), now);
+  EXPECT_EQ(interruptions.take_finished(now + Interruptions::kQuiet).value_or(Interruption()).text(),
+            "2 clients gave up after up to 3.00 s; a retry may apply a write twice. No client was disconnected.");
+}
+
 }  // namespace
 }  // namespace holdfast::sentinel::proxy

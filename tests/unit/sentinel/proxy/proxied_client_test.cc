@@ -17,14 +17,25 @@ class Proxied : public ::testing::Test {
     client.to_node().clear();
     client.take_output(text, now);
   }
-  void link(bool resumed) {
+  void link(bool resumed, char history = '0', uint64_t tag = 0) {
     std::string text = "+LINKED\r\n";
-    link::NodeEnd(1, resumed).welcome(text, RunId(), 0);
+    link::NodeEnd(1, resumed)
+        .welcome(text, RunId::parse(std::string(RunId::kLength, history)).value_or(RunId()), 0, tag);
     answer(text);
   }
   void receive(link::Frame frame, std::string payload = "") {
     link::wrap_frame(payload, 0, frame);
     client.take_output(payload, now);
+  }
+  void send(std::string_view input) {
+    client.take_input(input, now);
+    client.to_node().clear();
+  }
+  // Returns what the proxy sends on the next link.
+  std::string resume(char history, uint64_t tag = 9) {
+    client.link_lost(true, now);
+    link(true, history, tag);
+    return std::string(client.to_node().view());
   }
 
   Instant now;
@@ -102,6 +113,82 @@ TEST_F(Proxied, AFrameThatCannotBeTrueEndsTheClient) {
     EXPECT_EQ(client.disconnect(), Disconnect::protocol);
     EXPECT_TRUE(client.to_client().empty());
   }
+}
+
+TEST_F(Proxied, ANamedRequestIsRejectedOnlyByAnotherPrimary) {
+  link(false, 'a', 7);
+  send("PING\r\nKEYS *\r\n");
+  EXPECT_FALSE(client.take_notice({8, 0})) << "it names another link";
+  EXPECT_TRUE(client.take_notice({7, 6}));
+  EXPECT_FALSE(resume('a').contains("PROXY"));
+  EXPECT_TRUE(resume('b').contains("PROXY REJECT 6\r\n"));
+  EXPECT_TRUE(client.take_notice({9, 6}));
+  resume('c');
+  EXPECT_EQ(client.disconnect(), Disconnect::repeated);
+}
+
+TEST_F(Proxied, InputIsSuspectedAfterTwoUnexplainedFailoversAndGivenUpAfterThree) {
+  link(false, 'a', 7);
+  send("KEYS *\r\n");
+  EXPECT_FALSE(resume('b').contains("PROXY"));
+  client.take_notice({8, 0});
+  EXPECT_FALSE(resume('c').contains("PROXY")) << "another client's request explains that failover";
+  EXPECT_TRUE(resume('d').contains("PROXY SUSPECT 8\r\n"));
+  resume('e');
+  EXPECT_EQ(client.disconnect(), Disconnect::repeated);
+}
+
+TEST(Blame, OnlyACrashOrALongRequestIsEvidence) {
+  EXPECT_FALSE(is_evidence({.duration = Millis(480)}, Seconds(1)));
+  EXPECT_TRUE(is_evidence({.duration = Millis(520)}, Seconds(1)));
+  EXPECT_FALSE(is_evidence({.duration = Millis(520)}, Seconds(0)));
+  EXPECT_TRUE(is_evidence({.duration = Seconds(2)}, Seconds(30)));
+  EXPECT_TRUE(is_evidence({.crashed = true}, Seconds(30)));
+}
+
+TEST_F(Proxied, OnlyANodeThatSendsATagGetsTheBusyPatience) {
+  link(false);
+  EXPECT_FALSE(client.set_busy_patience(Seconds(70)));
+  std::string bytes = resume('b');
+  client.to_node().clear();
+  EXPECT_TRUE(client.set_busy_patience(Seconds(70)));
+  EXPECT_FALSE(client.set_busy_patience(Seconds(70)));
+  bytes += client.to_node().view();
+  link::NodeEnd end(1, true);
+  ASSERT_TRUE(end.unwrap(bytes));
+  EXPECT_EQ(end.busy_patience(), Seconds(70));
+}
+
+TEST_F(Proxied, ABusyPeriodDoesNotCountTowardTheHoldTime) {
+  client.check_hold_time(Seconds(3), now + Seconds(60), now + Seconds(58));
+  EXPECT_EQ(client.state(), State::held);
+  client.check_hold_time(Seconds(3), now + Seconds(61), now + Seconds(58));
+  EXPECT_EQ(client.disconnect(), Disconnect::hold_time);
+}
+
+TEST_F(Proxied, APauseBeginsWithTheOldestRequestThatExpectsAPromptReply) {
+  for (const auto& [input, prompt] : {std::pair{"INCR n\r\n", true},
+                                      {"XREAD STREAMS s 0\r\n", true},
+                                      {"blpop l 0\r\n", false},
+                                      {"XREAD BLOCK 0 STREAMS s $\r\n", false},
+                                      {"*2\r\n$3\r\nGET\r\n", false}}) {
+    client = ProxiedClient(now);
+    link(false);
+    send(input);
+    now += Seconds(5);
+    client.link_lost(true, now);
+    EXPECT_EQ(now - client.paused_since(), Seconds(prompt ? 5 : 0)) << input;
+    client.end_input(now);
+    EXPECT_EQ(client.gave_up_after().has_value(), prompt) << input;
+  }
+}
+
+TEST_F(Proxied, AClientThatSendsAndLeavesHasNotGivenUp) {
+  link(false);
+  send("INCR n\r\n");
+  client.end_input(now);
+  client.end_input(now + Seconds(5));
+  EXPECT_FALSE(client.gave_up_after());
 }
 
 TEST_F(Proxied, AFullClientStopsMessagesButNotReplies) {

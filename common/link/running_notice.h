@@ -1,0 +1,44 @@
+// How a node reports to the proxies which request keeps its executor from serving, and how a proxy then makes the next
+// primary reject that request. Pure. docs/formats/proxy-link.md has the layouts.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <span>
+#include <string>
+#include <string_view>
+
+#include "common/resp/reply.h"
+#include "common/time/clock.h"
+
+namespace holdfast::link {
+
+struct RunningNotice {
+  uint64_t tag = 0;       // of the link, from its welcome
+  uint64_t position = 0;  // at which the request begins in the client's input
+  Millis duration{0};     // it has been running for at least this long
+  bool crashed = false;   // the node has crashed while executing it
+
+  bool operator==(const RunningNotice&) const = default;
+};
+std::string text_of(const RunningNotice& notice);  // a RESP3 push
+std::optional<RunningNotice> parse_running_notice(const resp::Reply& push);
+
+// A note that the proxy adds itself. A node of 0.4.0 disconnects the client for it, and so does not execute the request.
+struct Rejection {
+  enum class Kind : uint8_t {
+    named,      // the request that begins at the position
+    suspected,  // the requests that end at or before the position, except for quick ones
+  };
+  Kind kind = Kind::named;
+  uint64_t position = 0;
+
+  // A `quick` request takes constant time, so it is unlikely to have taken down a primary.
+  bool covers(uint64_t begin, uint64_t bytes, bool quick) const {
+    return kind == Kind::named ? begin == position : !quick && begin + bytes <= position;
+  }
+};
+std::string text_of(const Rejection& rejection);  // an inline command
+std::optional<Rejection> parse_rejection(std::span<const std::string_view> args);
+
+}  // namespace holdfast::link

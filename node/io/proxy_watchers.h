@@ -1,0 +1,53 @@
+// Serves the connections of PROXY WATCH on the pulse thread, and sends them a notice while a link's request keeps the
+// executor from serving. The public functions are for the executor. A process has only one of these.
+#pragma once
+
+#include <atomic>
+#include <cstdint>
+#include <list>
+#include <memory>
+#include <string_view>
+
+#include "common/base/result.h"
+#include "common/net/stream.h"
+#include "common/net/timer.h"
+#include "common/server/server.h"
+#include "node/io/process/pulse_thread.h"
+#include "node/proxy/running_request.h"
+
+namespace holdfast::node {
+
+class ProxyWatchers {
+ public:
+  ProxyWatchers(PulseThread& thread, RunningRequest& running);
+  ~ProxyWatchers();  // stops the thread
+  ProxyWatchers(const ProxyWatchers&) = delete;
+  ProxyWatchers& operator=(const ProxyWatchers&) = delete;
+
+  // Takes the client's connection from the server, after the reply to its current request.
+  Result<> add(server::Server& server, server::Session& session);
+  uint32_t size() const { return size_; }
+
+ private:
+  struct Watcher final : net::StreamEvents {
+    Watcher(boost::asio::io_context& io, std::unique_ptr<net::Transport> transport);
+    void readable() override;
+    void writable() override {}
+    void send(std::string_view notice);
+
+    net::Stream stream;
+  };
+
+  static void report_crash();
+  void sample();
+
+  PulseThread& thread_;
+  RunningRequest& running_;
+  std::atomic<uint32_t> size_ = 0;
+  std::atomic<bool> crashed_ = false, crash_reported_ = false;
+  // Of the pulse thread.
+  std::list<Watcher> watchers_;
+  net::Timer timer_;
+};
+
+}  // namespace holdfast::node

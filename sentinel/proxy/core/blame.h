@@ -1,0 +1,40 @@
+// Decides which of a client's unanswered requests the next primary must reject, because they may have taken down an earlier
+// one. Positions are offsets in the client's input. Pure.
+//
+// A request is blamed if a primary named it and was then replaced. A primary that is killed, as for lack of memory, names
+// none. If that happens while it executes input that was already in flight at the previous failover, that input is blamed.
+#pragma once
+
+#include <cstdint>
+#include <string>
+#include <vector>
+
+#include "common/link/running_notice.h"
+#include "common/time/clock.h"
+
+namespace holdfast::sentinel::proxy {
+
+// Returns whether the request can be the cause of a failover. `down_after` is 0 if it is not known.
+bool is_evidence(const link::RunningNotice& notice, Millis down_after);
+
+class Blame {
+ public:
+  // --- Events of the current primary.
+  void named(uint64_t position, uint64_t answered);
+  // It has survived the input that was sent again, or has named a request of any client.
+  void clear_suspicion() { resent_ = 0; }
+
+  // The client continues on another primary. Returns false if it must be disconnected instead, because the last one
+  // failed although it was asked to reject the same input.
+  [[nodiscard]] bool primary_replaced(uint64_t answered, uint64_t sent);
+
+  std::string notes(uint64_t answered) const;  // for a new link; empty if no unanswered request is blamed
+
+ private:
+  std::vector<uint64_t> named_;   // by the current primary
+  std::vector<uint64_t> blamed_;  // named by earlier ones
+  uint64_t resent_ = 0;           // the input up to here was in flight when the current primary took over
+  uint64_t blamed_until_ = 0;
+};
+
+}  // namespace holdfast::sentinel::proxy

@@ -1,0 +1,11 @@
+// The only place where the proxy reads a request. It affects the reported pauses, and never what is sent. Pure.
+#pragma once
+
+#include <string_view>
+
+namespace holdfast::sentinel::proxy {
+
+// Returns whether the input begins with a complete request that is not a blocking command.
+bool expects_prompt_reply(std::string_view input);
+
+}  // namespace holdfast::sentinel::proxy
