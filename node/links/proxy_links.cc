@@ -186,7 +186,13 @@ void ProxyLinks::tick() {
   }
   if (refusing_since_ && (obstacles_of(node_.admission().write_status()) & kLacksReplicas) == 0)
     refusing_since_.reset();
+  const std::vector<uint64_t> behind_script = node_.running_script() != nullptr ? held_ : std::vector<uint64_t>();
   release_held(true);
+  // The event loop runs no resumed client until the script has ended, so these would never get their BUSY.
+  for (const uint64_t id : behind_script) {
+    const auto found = node_.server().connections().find(id);
+    if (found != node_.server().connections().end() && !found->second->in_request()) found->second->execute_rest();
+  }
 }
 
 // --- Requests that wait.

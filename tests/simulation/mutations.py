@@ -33,6 +33,7 @@ class Simulator:
 
 
 STRICT = Simulator("test_strict_simulation", "StrictSimulation.NoAcknowledgedWrite*")
+PROXY = Simulator("test_proxy_simulation", "Proxy.NoClientIsMisled")
 REPLICATION = Simulator("test_replication_simulation", "ReplicationSimulation.EveryHistory*")
 
 
@@ -57,6 +58,9 @@ MUTATIONS = [
     Mutation("one-sentinel-excuses-for-all", group("lose_busy_primary"), "node/role/isolation_guard.cc",
              "by->heard = std::max(by->heard, excused);",
              "for (Sentinel& each : sentinels_) each.excused = each.heard = std::max(each.heard, excused);"),
+    Mutation("named-request-is-resent", PROXY, "sentinel/proxy/core/blame.cc", "blamed_.push_back(position);", ""),
+    Mutation("one-failover-blames-bystanders", PROXY, "sentinel/proxy/core/blame.cc", "std::exchange(resent_, sent)", "sent"),
+    Mutation("resume-ignores-later-forks", PROXY, "node/proxy/resume_verdict.cc", "std::min(shared, branch.from)", "branch.from"),
     Mutation("fence-keeps-the-link", STRICT, ROLE_MACHINE,
              "return refuse(fenced);\n      env_.links.stop_link();", "return refuse(fenced);"),
     Mutation("promotion-cannot-be-refused", STRICT, ROLE_MACHINE,
