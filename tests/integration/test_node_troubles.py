@@ -22,7 +22,7 @@ def watch(space: Workspace, primary: Server) -> Server:
                               "sentinel auth-pass g secret\nsentinel down-after-milliseconds g 1000\nsentinel busy-timeout g 600000\n",
                               http=True)
     assert sentinel.cli("SENTINEL", "DEBUG", "info-period", 100).strip() == "OK"
-    poll(lambda: fields(sentinel)["runid"], 20, "the sentinel has read INFO")
+    poll(lambda: primary.info()["pulse_links"], 20, "the sentinel would notice a busy node")
     return sentinel
 
 
@@ -72,10 +72,10 @@ def test_each_difference_is_named_until_its_remedy_is_applied(space: Workspace) 
     sentinel.wait_log("-config-differs slave")
 
 
-@pytest.mark.parametrize("kind, names", [(HOLDFAST, "maxmemory,databases"), (REDIS, "maxmemory")])
-def test_a_difference_is_shown_everywhere_and_fails_no_health_check(space: Workspace, kind: str, names: str) -> None:
+@pytest.mark.parametrize("replica_kind, names", [(HOLDFAST, "maxmemory,databases"), (REDIS, "maxmemory")])
+def test_a_difference_is_shown_everywhere_and_fails_no_health_check(space: Workspace, replica_kind: str, names: str) -> None:
     primary = space.node("primary", NODE)
-    space.node("replica", NODE + f"replicaof 127.0.0.1 {primary.port}\ndatabases 4\nmaxmemory 1g\n", kind=kind)
+    space.node("replica", NODE + f"replicaof 127.0.0.1 {primary.port}\ndatabases 4\nmaxmemory 1g\n", kind=replica_kind)
     sentinel = watch(space, primary)
     wait_differences(sentinel, names)
     wait_shown(sentinel, "differs from the primary in maxmemory.*CONFIG SET", r'holdfast_config_differs\{.*setting="maxmemory"\} 1')
