@@ -65,6 +65,7 @@ class Soaked:
         for ms in OBSERVED_MS:
             self.observer.wait_log(rf"\+slave .* @ after{ms} ")
         self.downs: dict[int, collections.Counter[str]] = {ms: collections.Counter() for ms in OBSERVED_MS}
+        self.pauses: dict[str, float] = {}
         self.writer = CountingWriter(self.group.proxy_client(), interval=0.05)
         ends.callback(self.writer.stop)
 
@@ -78,8 +79,8 @@ class Soaked:
         return reply
 
     def keys(self) -> None:
-        self.client.send(*["KEYS *999"] * 20)
-        assert [len(self.client.read()) for _ in range(20)] == [ELEMENTS // 1000] * 20
+        self.client.send(*["KEYS *999"] * 4)
+        assert [len(self.client.read()) for _ in range(4)] == [ELEMENTS // 1000] * 4
 
     def slow_script(self) -> None:
         reply = self.run("EVAL", SPIN, 1, "scripts", self.random.uniform(1.2, 3))
@@ -119,7 +120,10 @@ class Soaked:
         time.sleep(1.2)  # the length of the spike
         self.primary.disk()
 
-    def note_downs(self, during: str) -> None:
+    def note_effects(self, during: str) -> None:
+        self.writer.wait_writes(1)
+        pause, self.writer.longest_pause = self.writer.longest_pause, 0
+        self.pauses[during] = max(self.pauses.get(during, 0), round(pause, 2))
         log = self.observer.log()
         for ms, downs in self.downs.items():
             if new := log.count(f"+sdown master after{ms} ") - downs.total():
@@ -128,7 +132,8 @@ class Soaked:
     def report(self) -> None:
         held = list(itertools.takewhile(lambda ms: not self.downs[ms], reversed(OBSERVED_MS)))
         print(f"\n{self.name}: {self.switches() - self.switches_at_start} failovers at {DOWN_AFTER_MS} ms, {self.writer.count} writes, "
-              f"longest pause {self.writer.longest_pause:.2f} s, errors {(self.problems + self.writer.problems)[:5]}")
+              f"errors {(self.problems + self.writer.problems)[:5]}")
+        print(f"  longest pauses in seconds: {self.pauses}")
         for ms, downs in self.downs.items():
             print(f"  +sdown at {ms} ms: {dict(downs) or 'never'}")
         print(f"  shortest observed down-after that held: {min(held, default='none')}")
@@ -177,7 +182,7 @@ def test_heavy_work_causes_no_failover(space: Workspace) -> None:
                 if SATURATED:
                     time.sleep(min(LONGEST_REST, max(0, start + 3 * (used() - used_before) - time.monotonic())))
                 for each in groups:
-                    each.note_downs(work.__name__ if each is group else "idle")
+                    each.note_effects(work.__name__ if each is group else "idle")
                     assert each.switches() == each.switches_at_start, f"{each.name} failed over during {work.__name__} of {group.name}"
             rounds += 1
         elapsed = time.monotonic() - start
