@@ -13,6 +13,7 @@ namespace holdfast::sentinel {
 namespace {
 
 constexpr Seconds kRefusalIsNews{5};
+constexpr Seconds kOwnSentinelsConnect{3};  // to a node that has started
 
 bool has_nothing_newer(const MonitoredPrimary& p, const MemberInfo& member) {
   const std::optional<MemberInfo>& primary = p.node->info.member;
@@ -20,15 +21,19 @@ bool has_nothing_newer(const MonitoredPrimary& p, const MemberInfo& member) {
          primary->identity.history.descends_from(member.identity.history);
 }
 
-// The sentinels of a copy have the same IDs as the originals, so any sentinel counts.
-bool has_role_and_sentinels(const MemberInfo& member) {
-  return member.identity.role != Identity::Role::unconfirmed && !member.watchers.empty();
+// The sentinels of a copy have the same IDs as the originals, so a peer is recognized by its address.
+bool has_other_sentinels(Step& step, const MonitoredPrimary& p, const MemberInfo& member) {
+  return std::ranges::any_of(member.watchers, [&](const MemberInfo::Watcher& watcher) {
+    const auto view = p.peers.find(watcher.id);
+    return view == p.peers.end() || view->second.peer->address != step.known(watcher.address);
+  });
 }
 
 }  // namespace
 
 void GroupEntries::begin(MonitoredPrimary& p, const JoinOptions& options) {
   peer_names_.clear();
+  claims_.clear();
   for (const MemberName& member : options.members) add_entries(own_, address_text({member.host, member.node_port}));
   p.joined->sentinel_entries = own_;
 }
@@ -43,7 +48,7 @@ void GroupEntries::review(Step& step, MonitoredPrimary& p, Probes& probes, const
   for (const auto& [address, probe] : probes) add(*probe.node);
   learn_from_peers(*p.joined, reports);
   learn_from_nodes(p, nodes);
-  recognize_heirs(p, nodes);
+  recognize_heirs(step, p, nodes);
   report_strangers(step, p, nodes);
 }
 
@@ -93,7 +98,8 @@ void GroupEntries::learn_from_nodes(MonitoredPrimary& p, const ListedNodes& node
 
 // Inherited entries are out of date when a copy first starts, or when all sentinels get a new list at once. In a copy, they
 // are the original's and must not be learned, so only the process is recognized, until an order has replaced them.
-void GroupEntries::recognize_heirs(MonitoredPrimary& p, const ListedNodes& nodes) {
+// Two groups that both took a node would mix their data, so the sentinels whose entries it has get time to find it first.
+void GroupEntries::recognize_heirs(Step& step, MonitoredPrimary& p, const ListedNodes& nodes) {
   JoinedGroup& joined = *p.joined;
   const auto has_other_entries = [&](const ListedNode& listed) {
     const Identity& identity = listed.member->identity;
@@ -102,18 +108,24 @@ void GroupEntries::recognize_heirs(MonitoredPrimary& p, const ListedNodes& nodes
   const bool is_new_list =
       joined.entries.empty() &&
       std::cmp_greater_equal(std::ranges::count_if(nodes, has_other_entries), majority_of(joined.size));
-  std::set<RunId> heirs;
   for (const ListedNode& listed : nodes) {
-    if (!has_other_entries(listed)) continue;
+    if (!has_other_entries(listed)) {
+      claims_.erase(listed.node->address);
+      continue;
+    }
     const MemberInfo& member = *listed.member;
-    const Identity& identity = member.identity;
+    Claim& claim = claims_[listed.node->address];
+    if (claim.process != member.identity.run) claim = {.process = member.identity.run};
+    claim.from = has_other_sentinels(step, p, member) ? kNever : std::min(claim.from, step.now + kOwnSentinelsConnect);
     // A node reports its former members only if it is still at the address that it had among them.
     const bool is_latecomer = !member.members.empty() && has_nothing_newer(p, member);
-    const bool is_ours = is_new_list || is_latecomer || is_beside_member(p, *listed.node);
-    if (!joined.heirs.contains(identity.run) && (!is_ours || has_role_and_sentinels(member))) continue;
-    heirs.insert(identity.run);
+    claim.is_made |= (is_new_list || is_latecomer || is_beside_member(p, *listed.node)) && step.due(claim.from);
   }
-  joined.heirs = std::move(heirs);
+  std::erase_if(claims_, [&](const auto& entry) { return !joined.listed_nodes.contains(entry.first); });
+  joined.heirs.clear();
+  for (const auto& [address, claim] : claims_) {
+    if (claim.is_made) joined.heirs.insert(claim.process);
+  }
 }
 
 void GroupEntries::report_strangers(Step& step, const MonitoredPrimary& p, const ListedNodes& nodes) {

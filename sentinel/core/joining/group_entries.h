@@ -25,17 +25,24 @@ class GroupEntries {
     const MemberInfo* member;
   };
   using ListedNodes = std::vector<ListedNode>;
+  // This group's claim to a listed process that has inherited other entries.
+  struct Claim {
+    RunId process;
+    Instant from = kNever;
+    bool is_made = false;
+  };
 
   void learn_from_peers(JoinedGroup& joined, const Reports& reports);
   void learn_from_nodes(MonitoredPrimary& p, const ListedNodes& nodes);
-  void recognize_heirs(MonitoredPrimary& p, const ListedNodes& nodes);
+  void recognize_heirs(Step& step, MonitoredPrimary& p, const ListedNodes& nodes);
   void report_strangers(Step& step, const MonitoredPrimary& p, const ListedNodes& nodes);
   bool is_beside_member(const MonitoredPrimary& p, const Node& node);
 
   RollCall& roll_call_;
   MemberEntries own_;
   std::map<RunId, Instant> report_at_;  // for each listed process that has other entries
-  std::set<std::string> peer_names_;    // the peers' entries that have been parsed
+  std::map<Endpoint, Claim> claims_;
+  std::set<std::string> peer_names_;  // the peers' entries that have been parsed
 };
 
 }  // namespace holdfast::sentinel

@@ -112,6 +112,8 @@ std::set<Endpoint> MemberSearch::listed_nodes(const Step& step, const MonitoredP
       const Probe* probe = probes_.at(address);
       const Node* node = probe != nullptr ? probe->node.get() : p.node_at(address);
       if (node == nullptr || !node->info.member || !node->info.member->identity.joined) continue;
+      // A copy remembers the original's nodes, and one of its hosts may have the address of its original.
+      if (node->info.member->identity.lists_none_of(p.joined->sentinel_entries)) continue;
       if (has_met_saved_peer_ || (names_.has_looked_up() && node->command.local_ip == address.host))
         listed.insert(address);
     }

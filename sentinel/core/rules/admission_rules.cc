@@ -5,6 +5,8 @@
 #include <tuple>
 #include <utility>
 
+#include "common/quorum/majority.h"
+
 namespace holdfast::sentinel {
 
 namespace {
@@ -47,11 +49,23 @@ bool means_same_group(const AdmissionTerms& terms, const Applicant& applicant) {
          contains(other.sentinels, applicant.our_address);
 }
 
+// A copy remembers the original's peers, and they list it if it has a dead member's address. Unlike the members of a group that
+// has grown, they do not list most of its own members.
+bool is_known_peer(const AdmissionTerms& terms, const Applicant& applicant) {
+  if (applicant.is_peer || !applicant.was_peer) return applicant.is_peer;
+  const MemberReport& report = *applicant.report;
+  const auto shared =
+      std::ranges::count_if(report.listing ? terms.own.sentinels : terms.own.nodes, [&](const Endpoint& member) {
+        return contains(report.listing ? report.listing->sentinels : report.nodes, member);
+      });
+  return std::cmp_greater_equal(shared, majority_of(terms.size));
+}
+
 // A group grows before its old members are reconfigured, and version 0.4.0 never needed their lists to be updated. A
 // former member or a copy does not pass for a new member, because it has an epoch before any member has admitted it.
 bool extends_our_list(const AdmissionTerms& terms, const Applicant& applicant, std::span<const Applicant> admitted) {
   const MemberReport& report = *applicant.report;
-  const bool is_known = applicant.is_peer || applicant.was_peer;
+  const bool is_known = is_known_peer(terms, applicant);
   if (!report.listing) return is_known && overlap(report.nodes, terms.own.nodes);
   const Listing& other = *report.listing;
   if (!other.seeks_vacancy || !overlap(other.sentinels, {applicant.our_address}) ||

@@ -110,7 +110,7 @@ void GroupWorld::start_clone_in_outage() {
 }
 
 // A drill restores snapshots of all volumes on other hosts, whose group-members names only each other.
-GroupWorld::Group& GroupWorld::start_drill() {
+GroupWorld::Group& GroupWorld::copy_volumes() {
   Group& drill = add_group(main_.name, shape_.strict, true);
   for (const size_t original : main_.nodes) {
     const size_t host = add_member(drill);
@@ -123,6 +123,11 @@ GroupWorld::Group& GroupWorld::start_drill() {
     hosts_[host].has_sentinel_config = true;
   }
   if (main_.nodes.back() != primary_ && chance(0.3)) node(drill.nodes.back()).config().priority = 0;
+  return drill;
+}
+
+GroupWorld::Group& GroupWorld::start_drill() {
+  Group& drill = copy_volumes();
   for (const size_t host : shuffled(drill.nodes)) {
     node(host).start();
     start_sentinel(host, drill);
@@ -131,7 +136,33 @@ GroupWorld::Group& GroupWorld::start_drill() {
   return drill;
 }
 
+// One host of a drill first starts at a dead member's address. Without group-members, its node has that member's files,
+// options and address, so it is that member, and the drill must leave it alone although it runs beside one of its sentinels.
+void GroupWorld::start_drill_beside_member() {
+  Group& drill = copy_volumes();
+  const size_t member = chance(0.5) ? primary_ : any_of(replicas()), taker = any_of(drill.nodes);
+  node(member).save();
+  kill(member);
+  sentinel_at(member).crash();
+  remove_server(sentinel_at(member));
+  remove_server(node(member));
+  set_address(taker, node(member).address.host);
+  HoldfastNode& occupant = node(shape_.nodes_list_members ? taker : member);
+  remove_server(occupant);
+  add_server(occupant);
+  for (const size_t host : shuffled(drill.nodes)) {
+    (host == taker ? occupant : node(host)).start();
+    start_sentinel(host, drill);
+    run_for(between(0, 1500));
+  }
+  run_for(2 * kUntilPolled);
+  retire(drill);
+  set_address(taker, "");
+  set_address(member, std::string(node(member).address.host));
+}
+
 void GroupWorld::copy_all_volumes() {
+  if (chance(0.5)) return start_drill_beside_member();
   terms_.loses_nothing = true;
   Group& drill = start_drill();
   // To the voters of a strict copy, the snapshot is a crash, after which they may need ACCEPT-LOSS.

@@ -104,6 +104,17 @@ TEST_F(AdmissionRules, AnUnlistedPeerKeepsItsPlaceWhileItListsUsAndTheListedOneI
   EXPECT_EQ(admitted(), "23");
 }
 
+TEST_F(AdmissionRules, ACopyAtADeadMembersAddressDoesNotAdmitTheOriginalsThatItRemembers) {
+  MemberReport& original = add('7', "178");
+  original.listing->names = {"production:6379"};
+  applicants.back().was_peer = true;
+  EXPECT_EQ(admitted(), "");
+  original.listing.reset();
+  own.nodes = {host('1'), host('2'), host('3')};
+  original.nodes = {host('1'), host('7'), host('8')};
+  EXPECT_EQ(admitted(), "") << "the original runs version 0.4.0";
+}
+
 TEST_F(AdmissionRules, EachIdHasOneProcess) {
   add('2').sentinel = id_of('3');
   add('3');
