@@ -80,7 +80,7 @@ NodeServer::NodeServer(NodeOptions& options, config::Registry& registry, std::st
   if (cluster_ == nullptr) node_.set_pulses(pulses_);
   node_.keys().set_reclaimer(&lazy_free_);
   if (cluster_ != nullptr) cluster_->attach(node_);
-  config_.attach(node_);
+  config_.attach(node_, replication_.state_writer());
   persistence_.attach(node_, snapshots_);
   persistence_.restorer().attach([this] { replication_.role().restore_saved(); },
                                  [this] { return replication_.role().strict().restore_committed(); });

@@ -119,7 +119,7 @@ void AofWriter::flush() {
                .sync = !sync_paused_,
                .counts_as_durable = sync_paused_});
       buffer_ = {};
-    } else if (buffer_.parts.empty() && idle()) {
+    } else if (!std::exchange(distrusts_disk_, false) && buffer_.parts.empty() && idle()) {
       if (auto written = write(buffer_)) {
         written_ = appended_;
       } else {

@@ -100,6 +100,8 @@ class AofWriter final : public EffectSink {
   // Call it when somebody waits for the disk: under everysec, syncs what was fed now. Turns that ask during a sync
   // share the next one.
   void sync_now();
+  // Makes a log thread do the next write, so that it cannot block the executor if the disk has hung unnoticed.
+  void distrust_disk() { distrusts_disk_ = true; }
   // Returns whether rotate() would leave the end of the current file to be synced while the next one is written.
   bool rotates_before_sync() const;
 
@@ -214,6 +216,7 @@ class AofWriter final : public EffectSink {
   FsyncPolicy policy_;
   bool timestamps_;
   bool sync_paused_ = false;
+  bool distrusts_disk_ = false;
   bool closed_ = false;
   bool in_transaction_ = false;
   int selected_db_ = -1;

@@ -78,6 +78,9 @@ class AppendOnlyFile final : public EffectSink {
   void sync_now() {
     if (writer_) writer_->sync_now();
   }
+  void distrust_disk() {  // see AofWriter
+    if (writer_) writer_->distrust_disk();
+  }
   void annotate(const ReplicationPosition& position);  // not inside a transaction
   // Notes the current position behind what was fed, if anything was (see AofWriter). Call it before flush().
   void note_place();

@@ -135,6 +135,7 @@ void AofDriver::feed(const Effect& effect) {
 
 void AofDriver::note_identity(ReplicationPosition position) {
   position.receipts = context_.keeps_receipts();
+  file_.distrust_disk();  // an idle node may be changing its role
   if (file_.state() != AppendOnlyFile::State::off) file_.annotate(position);
 }
 

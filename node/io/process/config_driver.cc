@@ -28,7 +28,8 @@ config::Subjects reverted_subjects(const config::Edits& since_rewrite, const con
 
 }  // namespace
 
-void ConfigDriver::attach(Node& node) {
+void ConfigDriver::attach(Node& node, StateWriter& state_writer) {
+  state_writer_ = &state_writer;
   node_ = &node;
   if (config_file_.empty() || !options_.state_dir.empty()) return;
   edits_.emplace(options_.others, registry_, fs_);
@@ -78,14 +79,25 @@ bool ConfigDriver::sensitive(std::string_view name) const {
   return option == nullptr || option->has(config::kSensitive);
 }
 
-Result<> ConfigDriver::rewrite(config::RewriteScope scope) {
-  // Waiting for the disk would block the executor, and with it the rest of a sentinel's transaction.
+// Waiting for the disk would block the executor, and with it the rest of a sentinel's transaction.
+Result<> ConfigDriver::check_disk(config::RewriteScope scope) {
+  constexpr Millis kPatience{250};
+  const bool uses_disk = options_.state_dir.empty() ? !config_file_.empty() : role_file_.in_use();
+  if (!uses_disk) return {};
   const WriteWaits& waits = node_->admission().write_waits();
-  if (waits.disk_stalls && node_->in_transaction()) {
-    postponed_ = scope;
-    return fail("ERR The disk is not responding, so the rewrite is postponed until it does");
+  if (!node_->in_transaction()) {
+    return waits.disk_hangs ? fail("ERR Rewriting config file: the disk is not responding") : Result<>();
   }
-  if (waits.disk_hangs) return fail("ERR Rewriting config file: the disk is not responding");
+  // An idle voter has not noticed a hang, and the group may be unable to do without it. The role change has just begun to
+  // write the state file, which tests the disk.
+  if (options_.replication.strict && !waits.disk_stalls) state_writer_->wait_for_progress(kPatience);
+  if (!waits.disk_stalls && !state_writer_->overdue()) return {};
+  postponed_ = scope;
+  return fail("ERR The disk is not responding, so the rewrite is postponed until it does");
+}
+
+Result<> ConfigDriver::rewrite(config::RewriteScope scope) {
+  if (auto usable = check_disk(scope); !usable) return usable;
   // An operator who asks for a rewrite wants the runtime settings saved. Sentinels ask inside a transaction.
   if (edits_ && !node_->in_transaction()) {
     const std::string text = config::read_text_file(fs_, config_file_).value_or("");

@@ -13,6 +13,7 @@
 #include "node/engine/node.h"
 #include "node/engine/process_control.h"
 #include "node/io/process/role_file.h"
+#include "node/io/role/state_writer.h"
 #include "node/options/node_options.h"
 
 namespace holdfast::node {
@@ -27,7 +28,7 @@ class ConfigDriver final : public ConfigControl {
         config_file_(std::move(config_file)),
         role_file_(fs, options) {}
 
-  void attach(Node& node);  // must be called before the first request
+  void attach(Node& node, StateWriter& state_writer);  // must be called before the first request
   // With state-dir, sets `replicaof` to the role that the previous process had.
   void recall_role();
   void primary_changed(const std::optional<Endpoint>& primary);  // none: the node is a primary
@@ -41,6 +42,7 @@ class ConfigDriver final : public ConfigControl {
 
  private:
   Result<> rewrite(config::RewriteScope scope);
+  Result<> check_disk(config::RewriteScope scope);
   Result<> write_files(config::RewriteScope scope);
   Result<> save_state(const config::UserLines& users);
 
@@ -53,6 +55,7 @@ class ConfigDriver final : public ConfigControl {
   std::map<std::string, std::string> at_start_;  // the first values of the options that CONFIG SET has named
   std::optional<config::RewriteScope> postponed_;
   Node* node_ = nullptr;
+  StateWriter* state_writer_ = nullptr;
 };
 
 }  // namespace holdfast::node

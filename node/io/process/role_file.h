@@ -31,6 +31,7 @@ class RoleFile {
   void remember(const std::optional<Endpoint>& primary);
   // Returns once the last role is on disk.
   Result<> sync();
+  bool in_use() const { return file_.has_value(); }
 
  private:
   FileSystem& fs_;

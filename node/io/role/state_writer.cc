@@ -24,6 +24,13 @@ void StateWriter::unreadable(const std::string& path) {
   log::warning("The state file {} is incomplete and is ignored. This node starts without knowing its group.", path);
 }
 
+void StateWriter::wait_for_progress(Nanos patience) {
+  std::unique_lock lock(mutex_);
+  if (overdue() || !pending().any()) return;
+  awaited_ = finished_ + 1;
+  progress_.wait_for(lock, patience, [this] { return !overdue(); });
+}
+
 void StateWriter::write(const std::string& path, std::string text) {
   if (!file_) {
     file_.emplace(files_, path, "state-file");
@@ -34,7 +41,11 @@ void StateWriter::write(const std::string& path, std::string text) {
     }
   }
   file_->write_in_background(std::move(text), [this, path, number = ++requested_](const Result<>& written) {
-    finished_ = number;
+    {
+      const std::lock_guard lock(mutex_);
+      finished_ = number;
+    }
+    progress_.notify_one();
     if (failed_.exchange(!written) || written) return;
     log::warning(
         "Can't write {}: {}. After a restart, this node may not recognize its group or recover its last writes.", path,

@@ -2,10 +2,13 @@
 #pragma once
 
 #include <atomic>
+#include <condition_variable>
+#include <mutex>
 #include <optional>
 #include <string>
 
 #include "common/process/state_file.h"
+#include "common/time/clock.h"
 #include "node/replication/member_state.h"
 #include "node/replication/pending_work.h"
 
@@ -22,6 +25,9 @@ class StateWriter final : public StateStore {
   void unreadable(const std::string& path) override;
   void set_disk_stalls(bool stalls) { disk_stalls_ = stalls; }  // see WriteWaits::disk_stalls
   PendingWork pending() const { return {finished_, requested_}; }
+  // Waits until one of the pending writes has ended, if there are any. After a timeout, overdue() is true until one does.
+  void wait_for_progress(Nanos patience);
+  bool overdue() const { return finished_ < awaited_; }
 
  private:
   FileSystem& files_;
@@ -29,6 +35,9 @@ class StateWriter final : public StateStore {
   bool disk_stalls_ = false;
   uint64_t requested_ = 0;  // the number of the last write
   std::atomic<uint64_t> finished_{0};
+  uint64_t awaited_ = 0;
+  std::mutex mutex_;  // held to change finished_
+  std::condition_variable progress_;
   std::optional<process::StateFile> file_;
 };
 

@@ -35,7 +35,7 @@ class SickDisk:
 
     def hang_aof(self) -> None:
         """Blocks only the AOF's fsyncs, which never run on the executor."""
-        self._set("sync hang *.incr.aof\nsync hang *.journal\n")
+        self._set("sync hang *.incr*\nsync hang *.journal\n")
 
     def slow(self, seconds: float, operations: str = SYNCS) -> None:
         self._set(f"{operations} delay * us={int(seconds * 1e6)}\n")

@@ -108,6 +108,10 @@ void StrictWorld::obeyed(HoldfastNode& node, const Words& command, const DataPos
   const auto* fence = std::get_if<node::FenceOrder>(&*order);
   if (fence != nullptr && node.role().strict().fenced() && node.role().strict().promised() == fence->epoch) {
     invariants_.fenced(node.copy(), fence->epoch, node.position());
+    const auto& saved = node.saved_voter();
+    if (saved && saved->copy.promise.copy == node.copy() && saved->copy.promise.promised < fence->epoch) {
+      fail("{} forgets its promise of {} if it crashes now", name_of(node), fence->epoch);
+    }
   }
   if (const auto* promotion = std::get_if<node::PromoteOrder>(&*order)) {
     begins(node, before, *promotion);

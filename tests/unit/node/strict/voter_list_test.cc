@@ -73,13 +73,14 @@ TEST_F(VoterListTest, VotersAreNotBlamedForThePrimarysDisk) {
   begin({kSelf, kA, kB}, true);
   list_->own_log(100);
   list_->produced(200, now_);
-  for (int i = 0; i < 5; ++i) {
-    ack(kA, 200);
-    for (int half = 0; half < 2; ++half) {
-      ack(kB, 100);
-      EXPECT_EQ(look(Millis(600)), 100);
+  const auto both_report = [&](int64_t offset, Millis period) {
+    for (int i = 0; i < 6; ++i) {
+      for (const RunId& voter : {kA, kB}) list_->acknowledged(voter, offset, now_);
+      EXPECT_EQ(look(period), 100);
     }
-  }
+  };
+  both_report(100, Millis(600));  // all disks hang
+  both_report(200, Millis(1200));
   EXPECT_EQ(list_->acknowledged_by_voters(), 200);
   EXPECT_EQ(list_->published().voters.size(), 3);
 }
