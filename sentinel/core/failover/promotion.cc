@@ -18,6 +18,7 @@ constexpr Millis kOrderRetry{1000};       // a refused promotion order is sent a
 constexpr Millis kRefusalPatience{2500};  // then another replica is tried, if there is one
 constexpr Millis kNoReplicaPause{1000};
 constexpr Millis kSlowReplicaWait{1000};
+constexpr Millis kOptionalCatchUp{2000};
 
 // Returns whether this failover is only for a primary that came back empty, and no replica has more data any longer.
 bool nothing_left_to_save(const MonitoredPrimary& p) {
@@ -120,6 +121,11 @@ void Promotion::select(Step& step, MonitoredPrimary& p) {
   }
   failover.promoted = best;
   failover.source = choice.source;
+  // Such a replica is good enough as it is. It copies only from one whose disk hangs, which may never deliver a full sync.
+  if (choice.cause == Decision::Cause::failure && p.was_linked_to_the_end(*best, step.timings) &&
+      !p.lack_of(*best, step.timings)) {
+    failover.skip_catch_up_at = step.now + kOptionalCatchUp;
+  }
   step.notify(Event::selected_slave, p, *best);
   if (failover.forced && !failover.source && PlannedHandover::is_possible(p, *best)) {
     enter(step, p, FailoverState::send_failover);
@@ -162,7 +168,8 @@ bool Promotion::has_caught_up(Step& step, MonitoredPrimary& p) {
   const Node* source = p.node_at(*failover.source);
   const bool follows = node.info.role == Role::replica && node.info.primary == *failover.source;
   const bool copies = follows && (node.info.syncing || node.info.loading);
-  if (source != nullptr && !copies && !has_newer_data(source->info, node.info)) {
+  const bool skips = !node.info.loading && step.due(failover.skip_catch_up_at);
+  if (skips || (source != nullptr && !copies && !has_newer_data(source->info, node.info))) {
     failover.source.reset();
     return true;
   }

@@ -70,6 +70,7 @@ struct Failover {
   Node* promoted = nullptr;               // from send_slaveof_noone to wait_promotion; owned by the primary's replicas
   std::optional<Endpoint> source;         // `promoted` has yet to catch up with this member
   std::optional<Instant> catch_up_sent;
+  Instant skip_catch_up_at = kNever;
   RequestId order = 0;  // the outstanding promotion order; 0: none
   Instant order_at;
 

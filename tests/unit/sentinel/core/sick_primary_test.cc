@@ -210,6 +210,37 @@ TEST_F(SickPrimary, AReplicaWithAHungDiskRanksLastAfterACrash) {
   EXPECT_EQ(primary(), kReplica1);
 }
 
+TEST_F(SickPrimary, AHungReplicaThatCannotPassOnItsLastWritesDoesNotBlockTheFailover) {
+  const auto give_data = [this](const Endpoint& address, int64_t offset) {
+    Identity own{.history = {{{id('1'), 0, 0}}, offset, offset}};
+    own.run = id(address.host.back());
+    harness.server(address).history = id('1').str();
+    waits[address].settings += fmt::format("role_state:replica\r\nidentity:{}\r\n", text_of(own));
+  };
+  waits[kReplica1] = {.disk = ScriptedWaits::kHung};
+  give_data(kReplica1, 200);
+  give_data(kReplica2, 100);
+  run(1s);
+  harness.kill(kPrimary);
+  run(4s);
+  EXPECT_TRUE(harness.noticed("+catch-up slave 10.0.0.3:6379"));
+  EXPECT_EQ(primary(), kReplica2);
+}
+
+TEST_F(SickPrimary, APeerRemembersAHandoverThatThisSentinelHasMissed) {
+  harness.server(kPeer1).strict_orders = [this](const Request& request) -> std::optional<std::vector<Reply>> {
+    if (request.kind != Request::Kind::ask_configuration) return std::nullopt;
+    std::vector<Reply> replies = harness.server(kPeer1).configuration(request);
+    for (const char* word : {"sick-min-wait", "6000"}) replies[0].elements.push_back(Reply::bulk(word));
+    return replies;
+  };
+  waits[kPrimary] = {.disk = ScriptedWaits::kHung};
+  run(5900ms);
+  EXPECT_EQ(attempts(), 0U);
+  run(1s);
+  EXPECT_EQ(primary(), kReplica1);
+}
+
 struct SickStrictPrimary : SickGroupTest<StrictHarness> {
   SickStrictPrimary() { harness.begin(); }
 };
