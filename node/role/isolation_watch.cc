@@ -61,7 +61,8 @@ void IsolationWatch::heard(uint64_t connection, const Hello& hello, bool names_u
 bool IsolationWatch::look(Instant now) {
   const bool refused = guard_.refusing();
   const auto replicas = signs_of(env_.links, env_.links.replica_connections(), now);
-  for (const PulseRequest& request : env_.host.pulse_requests()) guard_.excuse(request, now);
+  // `now` may be the start of the current command, and thus older than a valid stamp.
+  for (const PulseRequest& request : env_.host.pulse_requests()) guard_.excuse(request, env_.clock.now());
   guard_.look(signs_of(env_.links, guard_.sentinel_links(), now), replicas, now, !env_.host.replies_busy());
   after(refused, now);
   // Replicas that only speak each second would count as silent again between two signs, and could never vouch.
