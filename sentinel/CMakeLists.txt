@@ -4,7 +4,7 @@ holdfast_library(sentinel/model DEPENDS common/base common/time common/quorum co
 holdfast_library(sentinel/core/rules DEPENDS common/base common/time common/quorum common/hello sentinel/model)
 holdfast_library(sentinel/core/monitored DEPENDS common/base common/time common/quorum sentinel/model sentinel/core/rules)
 holdfast_library(sentinel/core/links DEPENDS sentinel/core/rules sentinel/core/monitored)
-holdfast_library(sentinel/core/observation DEPENDS common/hello common/quorum sentinel/core/rules sentinel/core/monitored
+holdfast_library(sentinel/core/observation DEPENDS sentinel/model common/hello common/quorum sentinel/core/rules sentinel/core/monitored
                  sentinel/core/links)
 holdfast_library(sentinel/core/peers DEPENDS common/base common/hello sentinel/core/rules sentinel/core/monitored
                  sentinel/core/links)

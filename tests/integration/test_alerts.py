@@ -293,10 +293,13 @@ def test_a_primary_that_differs_falls_sick_and_is_busy(watched: Watched) -> None
             disk.rules("sync hang *")
             writer.send("SET key value")
             fire("HoldfastNodeSick")
+            disk.rules()
+            assert writer.read() == "OK"
+            poll(lambda: not alerts & prometheus.firing(), 40, "the disk has recovered", 0.2)
             spinner.send(["EVAL", "while true do end", 0])
             fire("HoldfastPrimaryBusy")
             primary.kill()
-        poll(lambda: not alerts & prometheus.firing(), 40, "these alerts end with their nodes", 0.2)
+        poll(lambda: not alerts & prometheus.firing(), 40, "a dead node is not busy", 0.2)
     watched.seen |= alerts
 
 

@@ -31,7 +31,8 @@ def code(text):
 
 
 def sources(*directories):
-    return [path.read_text() for directory in directories for path in sorted((ROOT / directory).rglob("*.cc"))]
+    return [path.read_text() for directory in directories for path in sorted((ROOT / directory).rglob("*"))
+            if path.suffix in (".cc", ".h")]
 
 
 def reply(server, *command):
