@@ -76,7 +76,7 @@ holdfast_library(node/io/persistence ASIO DEPENDS common/base common/memory comm
 holdfast_library(node/io/replication ASIO DEPENDS common/base common/memory common/time common/fs common/log common/resp
                  common/process common/hello common/net common/session node/formats/rdb node/replication node/engine
                  node/io/persistence common/quorum)
-holdfast_library(node/io/role ASIO DEPENDS common/base common/log common/access common/process common/net
+holdfast_library(node/io/role ASIO DEPENDS common/base common/time common/log common/access common/process common/net
                  node/replication node/role node/io/replication)
 holdfast_library(node/io/process ASIO DEPENDS common/base common/memory common/time common/fs common/log common/process
                  common/net common/resp

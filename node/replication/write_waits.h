@@ -2,8 +2,6 @@
 // WriteStatus.
 #pragma once
 
-#include <fmt/format.h>
-
 #include <algorithm>
 #include <string>
 #include <string_view>
@@ -23,11 +21,7 @@ struct WriteWaits {
   bool slow() const { return slow_for > Millis(0); }
   Millis longest() const { return std::max({disk, voters, cpu}); }
   std::string_view cause() const { return disk == longest() ? "disk" : voters == longest() ? "voters" : "CPU"; }
-  std::string info() const {
-    return fmt::format(
-        "write_wait_disk_ms:{}\r\nwrite_wait_voters_ms:{}\r\nwrite_wait_cpu_ms:{}\r\nwrite_slow_for_ms:{}\r\n",
-        disk.count(), voters.count(), cpu.count(), slow_for.count());
-  }
+  std::string info() const;  // lines for INFO replication
 };
 
 }  // namespace holdfast::node
