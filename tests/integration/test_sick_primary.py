@@ -120,7 +120,7 @@ def test_shared_slowness_causes_no_handover_but_a_hung_disk_still_does(space: Wo
                 disks.slow(node, 0.6)
             wait_obstacle(group, "no replica is clearly healthier")
             assert not any("+sick-handover" in sentinel.log() for sentinel in group.sentinels)
-            disks.hang(group.primary)
+            disks.hang_at(group.primary, lambda: None)  # the counter is writing
             group.wait_new_primary(group.primary, 60)
 
 
@@ -135,7 +135,7 @@ def test_slowness_that_follows_the_role_causes_one_handover(space: Workspace, st
             disks.heal(group.primary)
             disks.slow(successor, 0.8)
             wait_obstacle(group, "the last handover did not help")
-            disks.hang(successor)
+            disks.hang_at(successor, lambda: None)  # the counter is writing
             group.wait_new_primary(successor, 60)
 
 
@@ -160,7 +160,7 @@ def test_handovers_can_be_turned_off_and_on(space: Workspace) -> None:
     with SickDisks(space) as disks:
         group = durable_group(space, strict=False, sick_timeout_ms=0)
         with counting(space, group):
-            disks.hang(group.primary)
+            disks.hang_at(group.primary, lambda: None)  # the counter is writing
             wait_obstacle(group, "sick-timeout is 0")
             for sentinel in group.sentinels:
                 with sentinel.client() as client:

@@ -20,6 +20,15 @@ Millis pause_limit(const Settings& settings) {
   return std::min(std::clamp(settings.down_after / 2, Millis(2000), Millis(5000)), settings.failover_timeout);
 }
 
+// A starved primary may have to wait for a CPU in each round trip of the handover. The other sentinels leave the leader
+// only the election timeout.
+Millis starvation_allowance(const Step& step, const MonitoredPrimary& p) {
+  constexpr int kRoundTrips = 10;
+  if (!p.node->sick || p.node->sick->cause != Sickness::Cause::cpu) return Millis(0);
+  const Millis spare = p.election_timeout(step.timings) - pause_limit(p.settings) - kTakeoverLimit;
+  return std::clamp(spare, Millis(0), kRoundTrips * p.node->sick->wait);
+}
+
 // Returns whether the link has been down for long. `since` keeps when that was first seen.
 bool is_lost(Step& step, const Node& node, std::optional<Instant>& since) {
   if (node.command.up()) {
@@ -43,7 +52,7 @@ bool PlannedHandover::is_possible(const MonitoredPrimary& p, const Node& target)
 
 void PlannedHandover::begin(Step& step, MonitoredPrimary& p) {
   Failover& failover = FailoverWriter::failover(p);
-  const Millis limit = pause_limit(p.settings);
+  const Millis limit = pause_limit(p.settings) + starvation_allowance(step, p);
   const RequestId order = connections_.send_after_save(step, p.node->command,
                                                        Request{.kind = Request::Kind::hand_over,
                                                                .target = p.node->as_called(failover.promoted->address),

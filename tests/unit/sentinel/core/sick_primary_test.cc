@@ -144,6 +144,17 @@ TEST_F(SickPrimary, StaysOnASaturatedMachineButNotIfItIsStarved) {
   EXPECT_EQ(primary(), kReplica1);
 }
 
+TEST_F(SickPrimary, AStarvedPrimaryGetsMoreTimeToHandOver) {
+  set("failover-timeout", "60000");
+  harness.server(kPrimary).on_failover = FakeServer::OnFailover::hangs;
+  waits[kPrimary] = {.cpu = 900ms};
+  run(12s);
+  harness.server(kReplica1).is_primary = true;
+  run(100ms);
+  EXPECT_EQ(harness.server(kPrimary).count(Request::Kind::keep_role), 0U);
+  EXPECT_EQ(primary(), kReplica1);
+}
+
 TEST_F(SickPrimary, ALoadThatFollowsTheRoleCostsOneHandoverAndDoesNotHideAHungDisk) {
   waits[kPrimary] = {.disk = 1s};
   run(4s);
