@@ -361,6 +361,7 @@ void Machine::hello_on_link(Step& step, LinkId id, std::string_view text) {
     }
     return;
   }
+  if (text == kSlowNotice && p != nullptr && owner->node->info.waits.are_slow()) return;  // it is being polled
   if (text.starts_with(kRecordNotice) || text == kReplicaNotice || text == kSlowNotice) {
     if (p != nullptr) NodeObserver::want_info(step, *owner->node), step.touch(*p);
     return;

@@ -127,6 +127,11 @@ ConnectLink NodeObserver::target_of(Step& step, const MonitoredPrimary& p, const
 void NodeObserver::ask_info(Step& step, MonitoredPrimary& p, Node& node) {
   const Millis period = std::min(info_period(step, p, node), longest_info_period(step, p, node));
   if (period == kInfoOfCrash && node.has_requests(Request::Kind::info)) return;  // its answer brings us back here
+  // A starved node would spend all the CPU time that it gets on the INFO requests that have piled up.
+  if (node.info.waits.are_slow() && node.info_at && !node.info_wanted) {
+    const bool is_asked = node.has_requests(Request::Kind::info);
+    if (!step.due(is_asked ? node.info_sent + WriteWaits::kWindow : *node.info_at + period)) return;
+  }
   const Instant next = next_beside_ping(node.command, node.info_sent, period, p.ping_period(step.timings), step.now);
   if (!node.info_wanted && !step.due(next)) return;
   if (Connections::takes_more(node.command)) {
@@ -180,7 +185,9 @@ void NodeObserver::ping(Step& step, MonitoredPrimary& p) {
     if (!node.command.up()) return;
     // More PINGs would only fill the queue. A few still show the node that this sentinel is there.
     if (node.busy && node.command.ping_pending_since) period = step.timings.ping_period;
-    connections_.ping(step, node.command, period, p.settings.down_after, p.settings.renames);
+    // Replacing the connection to a starved node would discard the replies that it is about to send.
+    const Millis timeout = p.settings.down_after * (node.info.waits.cpu > WriteWaits::kSlow ? 2 : 1);
+    connections_.ping(step, node.command, period, timeout, p.settings.renames);
   };
   drive(*p.node);
   for (auto& [address, replica] : p.replicas) drive(*replica);

@@ -155,6 +155,16 @@ TEST_F(SickPrimary, AStarvedPrimaryGetsMoreTimeToHandOver) {
   EXPECT_EQ(primary(), kReplica1);
 }
 
+TEST_F(SickPrimary, AStarvedPrimaryGetsOneInfoRequestAtATimeAndKeepsItsConnection) {
+  waits[kPrimary] = {.cpu = 900ms};
+  run(1s);
+  const size_t requests = harness.server(kPrimary).count(Request::Kind::info), connects = harness.connects.size();
+  harness.server(kPrimary).silent = true;
+  run(900ms);
+  EXPECT_EQ(harness.server(kPrimary).count(Request::Kind::info), requests + 1);
+  EXPECT_EQ(harness.connects.size(), connects);
+}
+
 TEST_F(SickPrimary, ALoadThatFollowsTheRoleCostsOneHandoverAndDoesNotHideAHungDisk) {
   waits[kPrimary] = {.disk = 1s};
   run(4s);
