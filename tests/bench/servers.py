@@ -204,5 +204,5 @@ class Connection:
     def _more(self):
         data = self.socket.recv(65536)
         if not data:
-            raise ConnectionError("closed by the server")
+            raise ConnectionResetError("closed by the server")
         self.input += data
