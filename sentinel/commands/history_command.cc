@@ -34,7 +34,6 @@ void write_record(const FailoverRecord& record, resp::Writer& reply) {
       {"epoch", fmt::format("{}", record.epoch.value)},
       {"role", record.leader ? "leader" : "observer"},
       {"trigger", record.trigger},
-      {"reason", record.reason},
       {"result", record.result},
       {"attempts", fmt::format("{}", record.attempts)},
       {"old-ip", record.from.host},
@@ -45,7 +44,7 @@ void write_record(const FailoverRecord& record, resp::Writer& reply) {
       {"duration-ms", milliseconds(record.duration)},
       {"unavailable-ms", record.unavailable ? milliseconds(*record.unavailable) : ""},
   };
-  reply.map(std::size(fields) + 2);
+  reply.map(std::size(fields) + (record.reason.empty() ? 2 : 3));
   for (const auto& [name, value] : fields) {
     reply.bulk(name);
     reply.bulk(value);
@@ -59,6 +58,9 @@ void write_record(const FailoverRecord& record, resp::Writer& reply) {
   reply.bulk("candidates");
   reply.array(record.candidates.size());
   for (const CandidateVerdict& candidate : record.candidates) write_candidate(candidate, reply);
+  if (record.reason.empty()) return;
+  reply.bulk("reason");
+  reply.bulk(record.reason);
 }
 
 }  // namespace

@@ -334,7 +334,8 @@ def test_roles_and_fields_are_shown_as_redis_shows_them(space):
             if make is None:
                 own = ["repl_spill_bytes", "repl_spill_last_status", "primary_recovery", "primary_recovery_bytes",
                        "role_state", "identity", "group_id", "group_epoch", "group_members", "hold_reason",
-                       "holding_replicas", "write_obstacle", "group_sentinels", "repl_unapplied_commands"]
+                       "holding_replicas", "write_obstacle", "group_sentinels", "write_wait_disk_ms",
+                       "write_wait_voters_ms", "write_wait_cpu_ms", "write_slow_for_ms", "repl_unapplied_commands"]
                 assert set(own[:-1]) <= set(fields[0]) and set(own) <= set(fields[1])
                 fields = [[name for name in found if name not in own] for found in fields]
             roles = [client.execute_command("ROLE") for client in (one, two)]

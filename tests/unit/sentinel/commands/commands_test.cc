@@ -417,7 +417,7 @@ TEST_F(CommandsTest, ShowsTheLastFailovers) {
   host_.history = {record};
   session_.set_protocol(3);
   const std::string reply = run("SENTINEL FAILOVER-HISTORY mymaster");
-  EXPECT_TRUE(reply.starts_with("*1\r\n%16\r\n$4\r\nname\r\n$8\r\nmymaster\r\n$5\r\nepoch\r\n$1\r\n7\r\n")) << reply;
+  EXPECT_TRUE(reply.starts_with("*1\r\n%15\r\n$4\r\nname\r\n$8\r\nmymaster\r\n$5\r\nepoch\r\n$1\r\n7\r\n")) << reply;
   EXPECT_NE(reply.find("$11\r\nduration-ms\r\n$6\r\n23.000\r\n"), std::string::npos) << reply;
   EXPECT_NE(reply.find("$6\r\nphases\r\n%2\r\n$5\r\nsdown\r\n$6\r\n-2.000\r\n"), std::string::npos) << reply;
   EXPECT_TRUE(reply.ends_with("$7\r\nverdict\r\n$6\r\nchosen\r\n")) << reply;
