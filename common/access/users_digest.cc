@@ -2,21 +2,16 @@
 
 #include <fmt/ranges.h>
 
-#include <charconv>
 #include <set>
 
-#include "common/access/password.h"
+#define XXH_INLINE_ALL
+#include <xxhash.h>
 
 namespace holdfast::access {
 
 namespace {
 
-uint64_t short_hash(std::string_view text) {
-  const std::string digits = hash_of(text);
-  uint64_t value = 0;
-  std::from_chars(digits.data(), digits.data() + 2 * sizeof(value), value, 16);
-  return value;
-}
+uint64_t short_hash(std::string_view text) { return XXH64(text.data(), text.size(), 0); }
 
 uint64_t hash_of_rules(const User& user) {
   std::set<std::string> selectors;
