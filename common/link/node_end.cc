@@ -62,6 +62,14 @@ Result<> NodeEnd::set_up(std::string_view text) {
     busy_patience_ = Millis(static_cast<int64_t>(Reader(text).word()));
     return {};
   }
+  if (chunk_kind_ == ChunkHead::Kind::quarantine) {
+    Reader reader(text);
+    const size_t count = text.size() / sizeof(Fingerprint) - 1;
+    if (reader.word() != count) return fail("the list of quarantined requests is invalid");
+    quarantined_.resize(count);
+    for (Fingerprint& request : quarantined_) request = reader.word();
+    return {};
+  }
   const auto setup = parse_setup(text);
   if (!setup) return fail("the setup is invalid");
   setup_ = *setup;

@@ -9,6 +9,7 @@
 #include <string_view>
 #include <vector>
 
+#include "common/link/fingerprint.h"
 #include "common/link/running_notice.h"
 #include "common/link/wire.h"
 
@@ -33,6 +34,7 @@ class NodeEnd {
   // Processes received bytes, moves the client's input among them to their front, and returns its length.
   Result<size_t> unwrap(std::span<char> bytes);
   Millis busy_patience() const { return busy_patience_; }
+  const std::vector<Fingerprint>& quarantined() const { return quarantined_; }
   bool input_ended() const { return input_ended_; }
   // Returns whether the next request only restores state that the client had before a resume. It gets no reply.
   bool replaying() const { return awaits_setup_ || position() < static_cast<int64_t>(setup_.answered); }
@@ -92,6 +94,7 @@ class NodeEnd {
   Setup setup_;
   Millis busy_patience_{0};
   std::vector<Rejection> rejections_;
+  std::vector<Fingerprint> quarantined_;
   bool awaits_setup_;
   bool input_ended_ = false;
   bool caught_up_ = !awaits_setup_;

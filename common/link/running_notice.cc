@@ -8,23 +8,25 @@ namespace holdfast::link {
 
 namespace {
 
-constexpr std::string_view kRunning = "running", kCrashed = "crashed";
+constexpr std::string_view kRunning = "running", kCrashed = "crashed", kEnded = "ended";
 constexpr std::string_view kNamed = "REJECT", kSuspected = "SUSPECT";
 
 }  // namespace
 
 std::string text_of(const RunningNotice& notice) {
-  return fmt::format(">4\r\n+{}\r\n+{}\r\n+{}\r\n+{}\r\n", notice.crashed ? kCrashed : kRunning, notice.tag,
+  const std::string_view state = notice.ended ? kEnded : kRunning;
+  return fmt::format(">4\r\n+{}\r\n+{}\r\n+{}\r\n+{}\r\n", notice.crashed ? kCrashed : state, notice.tag,
                      notice.position, notice.duration.count());
 }
 
 std::optional<RunningNotice> parse_running_notice(const resp::Reply& push) {
   const auto& items = push.items;
-  if (items.size() < 4 || (items[0].text != kRunning && items[0].text != kCrashed)) return std::nullopt;
+  if (items.size() < 4 || (items[0].text != kRunning && items[0].text != kCrashed && items[0].text != kEnded))
+    return std::nullopt;
   const auto tag = parse_uint64(items[1].text), position = parse_uint64(items[2].text);
   const auto duration = parse_int64(items[3].text);
   if (!tag || *tag == 0 || !position || !duration) return std::nullopt;
-  return RunningNotice{*tag, *position, Millis(*duration), items[0].text == kCrashed};
+  return RunningNotice{*tag, *position, Millis(*duration), items[0].text == kCrashed, items[0].text == kEnded};
 }
 
 std::string text_of(const Rejection& rejection) {

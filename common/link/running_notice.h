@@ -18,6 +18,7 @@ struct RunningNotice {
   uint64_t position = 0;  // at which the request begins in the client's input
   Millis duration{0};     // it has been running for at least this long
   bool crashed = false;   // the node has crashed while executing it
+  bool ended = false;     // it is no longer running
 
   bool operator==(const RunningNotice&) const = default;
 };

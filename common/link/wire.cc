@@ -104,6 +104,8 @@ std::optional<ChunkHead> parse_chunk_head(std::string_view bytes) {
       (head.kind == ChunkHead::Kind::input && head.body_bytes <= ChunkHead::kMaxBody) ||
       (head.kind == ChunkHead::Kind::setup && head.body_bytes > 0 && head.body_bytes <= Setup::kMaxBytes) ||
       (head.kind == ChunkHead::Kind::patience && head.body_bytes == sizeof(uint64_t)) ||
+      (head.kind == ChunkHead::Kind::quarantine && head.body_bytes > 0 && head.body_bytes % sizeof(uint64_t) == 0 &&
+       head.body_bytes <= (1 + ChunkHead::kMaxQuarantined) * sizeof(uint64_t)) ||
       (head.kind == ChunkHead::Kind::last && head.body_bytes == 0);
   return fits ? std::optional(head) : std::nullopt;
 }

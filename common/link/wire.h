@@ -77,9 +77,12 @@ struct ChunkHead {
     last,   // the client sends no more input
     // The body is a word: for how many milliseconds a request may wait for a busy script. Only for a link with a tag.
     patience,
+    // The body is a count and that many fingerprints of requests to reject, all as words. Only for a link with a tag.
+    quarantine,
   };
   static constexpr size_t kBytes = 12;
   static constexpr size_t kMaxBody = 64 * 1024;
+  static constexpr size_t kMaxQuarantined = 16;
 
   Kind kind = Kind::input;
   size_t body_bytes = 0;

@@ -19,6 +19,7 @@
 #include "node/engine/redirections.h"
 #include "node/engine/running_script.h"
 #include "node/engine/statistics.h"
+#include "node/engine/while_busy.h"
 
 namespace holdfast::node {
 namespace {
@@ -137,7 +138,7 @@ std::optional<std::string> Admission::refusal(const Request& request) {
   if (node_.loading() && !node_.loading_in_place() && (request.flags & command::kNoAsyncLoading) != 0) {
     return std::string(kLoadingError);
   }
-  if (status.has(Obstacle::busy) && !spec.has(command::kAllowBusy)) return busy_;
+  if (status.has(Obstacle::busy) && !runs_while_busy(request.command, request.session.link != nullptr)) return busy_;
   if (status.has(Obstacle::too_few_voters) && shows_uncommitted(request)) return std::string(kUncommittedValue);
   return std::nullopt;
 }

@@ -27,15 +27,15 @@ ProxyWatchers::~ProxyWatchers() {
   thread_.stop();
 }
 
-Result<> ProxyWatchers::add(server::Server& server, server::Session& session) {
-  // CLIENT KILL cannot reach these connections, so they must leave room for others.
-  if (size_ >= server.settings.max_clients) return fail("max number of clients reached");
+Result<> ProxyWatchers::add(server::Server& server, server::Session& session, uint32_t limit) {
+  if (limit == 0) return fail("max number of clients reached");
   if (auto started = thread_.start(); !started) return started;
-  const bool detached = server.detach(session, [this](std::unique_ptr<net::Transport> transport) {
+  const bool detached = server.detach(session, [this, limit](std::unique_ptr<net::Transport> transport) {
     ++size_;
-    boost::asio::post(thread_.io(), [this, transport = std::move(transport)]() mutable {
+    boost::asio::post(thread_.io(), [this, limit, transport = std::move(transport)]() mutable {
       watchers_.emplace_back(thread_.io(), std::move(transport));
       if (watchers_.size() == 1) sample();
+      for (; watchers_.size() > limit; --size_) watchers_.pop_front();
     });
   });
   if (!detached) return fail("This connection cannot be used for PROXY WATCH");

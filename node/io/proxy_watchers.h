@@ -24,8 +24,9 @@ class ProxyWatchers {
   ProxyWatchers(const ProxyWatchers&) = delete;
   ProxyWatchers& operator=(const ProxyWatchers&) = delete;
 
-  // Takes the client's connection from the server, after the reply to its current request.
-  Result<> add(server::Server& server, server::Session& session);
+  // Takes the client's connection from the server, after the reply to its current request. Beyond `limit`
+  // connections, the oldest ones are closed, so that idle strangers cannot keep a proxy out.
+  Result<> add(server::Server& server, server::Session& session, uint32_t limit);
   uint32_t size() const { return size_; }
 
  private:

@@ -10,6 +10,7 @@
 #include "node/engine/evictor.h"
 #include "node/engine/node.h"
 #include "node/engine/statistics.h"
+#include "node/engine/while_busy.h"
 #include "node/links/proxy_links.h"
 
 namespace holdfast::node {
@@ -25,6 +26,9 @@ constexpr size_t kMaxQuickArguments = 1000;
 constexpr std::string_view kBlamed =
     "ERR The primary was replaced while it was executing this command. The new primary has none of the command's changes, "
     "and did not execute it because it may have caused the failover.";
+constexpr std::string_view kQuarantined =
+    "ERR This command was not executed, because an identical one may have caused a failover. The proxy accepts it again "
+    "one minute after that failover.";
 
 bool may_match_keyspace_events(std::string_view name, bool pattern) {
   const std::string_view fixed = pattern ? name.substr(0, name.find_first_of("*?[\\")) : name;
@@ -59,12 +63,10 @@ int64_t LinkedClient::stream_offset() const { return links_.offset(); }
 LinkedClient::Traits LinkedClient::traits_of(std::span<const std::string_view> args) const {
   using namespace command;  // flags
   const CommandInfo* command = node_.look_up(args);
-  if (command == nullptr)
-    return {.secret = true, .while_busy = true};  // the error may repeat the password of a misspelt AUTH
+  if (command == nullptr) return {.secret = true};  // the error may repeat the password of a misspelt AUTH
   const CommandSpec& spec = *command->spec;
   Traits traits{.queued = in_transaction() && !spec.has(kNeverQueued),
-                .quick = (spec.has(kFast) || spec.name == "set") && args.size() <= kMaxQuickArguments,
-                .while_busy = spec.has(kAllowBusy)};
+                .quick = (spec.has(kFast) || spec.name == "set") && args.size() <= kMaxQuickArguments};
   if (spec.has(kReadonly) && !spec.has(kRunsScript | kAdmin)) return traits.has_state = false, traits;
   const bool exec = spec.has(kRunsTransaction) && in_transaction();
   const uint64_t flags = spec.flags | (exec ? transaction()->flags() : 0);
@@ -83,31 +85,40 @@ LinkedClient::Traits LinkedClient::traits_of(std::span<const std::string_view> a
 }
 
 // Without a SELECT or a MULTI, the rest of a pipeline would do something else. A transaction is rejected at its EXEC. The
-// client of a SHUTDOWN expects to be disconnected.
-bool LinkedClient::may_reject(std::span<const std::string_view> args) const {
+// client of a SHUTDOWN expects to be disconnected. So is that of a resent MIGRATE, which may have changed its target.
+bool LinkedClient::may_reject(std::span<const std::string_view> args) {
   using namespace command;  // flags
   const CommandInfo* command = node_.look_up(args);
   if (command == nullptr || request_.queued) return false;
   const CommandSpec& spec = *command->spec;
+  if (spec.name == "migrate") return !end().sent_before(session().request_bytes);
   const bool sets_state = (spec.categories & (kConnection | kTransaction)) != 0 || spec.has(kWhileSubscribed);
   return spec.has(kRunsTransaction) || (!sets_state && spec.name != "shutdown");
+}
+
+bool LinkedClient::is_quarantined(std::span<const std::string_view> args) {
+  return !request_.quick && !end().quarantined().empty() && !replaying() &&
+         std::ranges::count(end().quarantined(), fingerprinter_.of(args)) > 0;
+}
+
+bool LinkedClient::waits_for_script(std::span<const std::string_view> args) {
+  const auto* command = node_.look_up(args);
+  return command != nullptr && !runs_while_busy(*command, true) &&
+         links_.holds_for_script(session(), std::max(hold_time_, end().busy_patience()));
 }
 
 server::Link::Next LinkedClient::before_request(std::span<const std::string_view> args) {
   if (replaying() && args[0] == kNoteCommand) return replay_note(args);
   request_ = traits_of(args);
-  rejects_ = end().must_reject(session().request_bytes, request_.quick) && may_reject(args);
-  if (rejects_) request_ = {};
+  rejects_ = (end().must_reject(session().request_bytes, request_.quick) || is_quarantined(args)) && may_reject(args);
+  if (rejects_) request_ = {.quick = request_.quick};
   // Making room may end the turn, which must not happen inside a transaction.
   request_.joins &= node_.config().max_memory_bytes == 0 || !node_.evictor().wanted();
   if (!request_.joins) links_.seal();
   const bool writes_now = request_.writes && !request_.queued;
   // A SHUTDOWN that is sent again would stop one primary after the other.
   if ((request_.once && end().sent_before(session().request_bytes)) || (replaying() && writes_now)) return Next::end;
-  if (node_.in_transaction() && !request_.while_busy &&
-      links_.holds_for_script(session(), std::max(hold_time_, end().busy_patience()))) {
-    return Next::wait;
-  }
+  if (node_.in_transaction() && waits_for_script(args)) return Next::wait;
   if (links_.holds(session(), request_.writes, request_.scripts, hold_time_)) return Next::wait;
   return writes_now && !may_write() ? Next::wait : Next::execute;
 }
@@ -149,20 +160,26 @@ bool LinkedClient::run_request(std::span<const std::string_view> args, size_t nu
     number = Node::kAlone;
   }
   const uint64_t errors = node_.statistics().counters.error_replies;
+  const link::Fingerprinter before = fingerprinter_;
+  if (!end().quarantined().empty()) fingerprinter_.advance(args);
   RunningRequest& running = links_.running();
   // A busy script lets other requests in, but remains the one that is running.
   const bool shown = !replaying() && !rejects_ && !running.any();
   if (shown) running.begin(tag(), end().next_request(), request_.quick);
   bool executed = true;
   if (rejects_) {
-    reply_instead([&] { node_.reject(session(), node_.look_up(args), kBlamed); });
+    const bool blamed = end().must_reject(session().request_bytes, request_.quick);
+    reply_instead([&] { node_.reject(session(), node_.look_up(args), blamed ? kBlamed : kQuarantined); });
   } else if (request_.writes && !request_.queued) {
     enclose([&] { executed = run(args, number); });
   } else {
     executed = run(args, number);
   }
   if (shown) running.end();
-  if (!executed) return false;
+  if (!executed) {
+    fingerprinter_ = before;
+    return false;
+  }
   if (replaying()) {
     if (node_.statistics().counters.error_replies != errors) session().close_after_reply();
   } else if (!instead_.empty()) {

@@ -36,15 +36,14 @@ class LinkedClient final : public server::Link {
  private:
   // What the link needs to know about a request.
   struct Traits {
-    bool writes = false;      // it may put something into the replication stream, unless it is queued
-    bool queued = false;      // in a transaction
-    bool joins = false;       // it may share a transaction with the writes before and after it
-    bool secret = false;      // its reply must not reach other nodes or files
-    bool once = false;        // it must not be executed if it may have been before
-    bool scripts = false;     // it may share a script
-    bool has_state = true;    // it may change the state of the connection
-    bool quick = false;       // it takes constant time
-    bool while_busy = false;  // it may run while a script is busy
+    bool writes = false;    // it may put something into the replication stream, unless it is queued
+    bool queued = false;    // in a transaction
+    bool joins = false;     // it may share a transaction with the writes before and after it
+    bool secret = false;    // its reply must not reach other nodes or files
+    bool once = false;      // it must not be executed if it may have been before
+    bool scripts = false;   // it may share a script
+    bool has_state = true;  // it may change the state of the connection
+    bool quick = false;     // it takes constant time
   };
   struct Enclosure {
     bool enclosing;
@@ -63,7 +62,9 @@ class LinkedClient final : public server::Link {
 
   Traits traits_of(std::span<const std::string_view> args) const;
   const Transaction* transaction() const;
-  bool may_reject(std::span<const std::string_view> args) const;
+  bool may_reject(std::span<const std::string_view> args);
+  bool is_quarantined(std::span<const std::string_view> args);
+  bool waits_for_script(std::span<const std::string_view> args);
   Next replay_note(std::span<const std::string_view> args);
   bool log_in_with_any(std::span<const std::string_view> passwords);  // as the default user
   Enclosure begin_enclosure();
@@ -72,11 +73,12 @@ class LinkedClient final : public server::Link {
   ProxyLinks& links_;
   Node& node_;
   const Millis hold_time_;
-  Traits request_;                    // of the one that is executed
-  std::vector<std::string> instead_;  // replaces the first request after a resume
-  bool rejects_ = false;              // that request gets an error instead
-  bool secret_transaction_ = false;   // a secret command is queued
-  bool watches_ = false;              // as noted
+  Traits request_;                     // of the one that is executed
+  std::vector<std::string> instead_;   // replaces the first request after a resume
+  link::Fingerprinter fingerprinter_;  // used only while requests are quarantined
+  bool rejects_ = false;               // the current request gets an error instead
+  bool secret_transaction_ = false;    // a secret command is queued
+  bool watches_ = false;               // as noted
   bool unsealed_ = false, wrote_ = false;
   size_t subscriptions_ = 0;
   size_t keyspace_subscriptions_ = 0;  // that may match keyspace notifications

@@ -399,6 +399,7 @@ void ProxyLinks::receipts_follow(int64_t offset) {
 
 LinkControl::Facts ProxyLinks::facts() const {
   return {.links = links_.size(),
+          .watchers = hooks_.count_watchers(),
           .receipts = receipts_.size(),
           .receipt_bytes = receipts_.memory_bytes(),
           .message_bytes = messages_.memory_bytes(),

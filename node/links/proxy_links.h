@@ -28,6 +28,7 @@ class ProxyLinks final : public LinkControl {
     std::function<void()> start_stream;     // as for the first replica
     std::function<void()> record_position;  // makes the AOF say where in the stream it is, and that receipts follow
     std::function<Result<>(server::Session&)> add_watcher;  // takes over the connection of a PROXY WATCH
+    std::function<size_t()> count_watchers;
   };
   // Must outlive the server's connections.
   ProxyLinks(Node& node, ReplicationLog& stream, Hooks hooks);

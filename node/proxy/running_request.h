@@ -30,7 +30,9 @@ class RunningRequest {
  private:
   std::atomic<uint64_t> tag_ = 0, position_ = 0;
   std::atomic<bool> quick_ = false;
-  link::RunningNotice last_;  // of the other thread
+  // Of the other thread.
+  link::RunningNotice last_;
+  bool reported_ = false;
 };
 
 }  // namespace holdfast::node

@@ -1,7 +1,9 @@
 """Behind the proxy, a bad request costs at most one failover, and the other clients only see a pause."""
 
+import contextlib
 import pathlib
 import signal
+import socket
 import time
 
 import pytest
@@ -17,6 +19,7 @@ ENDLESS = ["EVAL", "redis.call('incr', 'half') while true do end", 0]
 KILLABLE = ["EVAL", "while true do end", 0]
 SOON_BUSY = "busy-reply-threshold 1\n"
 REPLACED = "The primary was replaced while it was executing this command."
+QUARANTINED = "an identical one may have caused a failover"
 NAMED = r"The primary has spent \d+ ms on a request from 127\.0\.0\.1"
 needs_previous = pytest.mark.skipif(not PREVIOUS, reason="HOLDFAST_PREVIOUS_BIN is not set")
 
@@ -63,6 +66,61 @@ def test_only_the_running_request_gets_an_error(site: Site, requests: list, repl
     assert [guilty.read()[:len(reply)] for reply in replies] == replies
     assert [guilty.read(), guilty.read(), bystander.read()] == [2, None, 1]
     wait_metric(site.proxy, "blamed_total", 1)
+
+
+@pytest.mark.parametrize("requests", [[ENDLESS], ["MULTI", "INCR n", ENDLESS, "EXEC"]], ids=["script", "transaction"])
+def test_retries_on_other_connections_are_rejected(site: Site, requests: list) -> None:
+    first, early = site.client(), site.client()
+    site.wait_replicated()
+    first.send(*requests)
+    site.proxy.wait_log(NAMED)
+    first.close()
+    early.send(*requests)
+    site.fail_over()
+    late = site.client()
+    late.send(*requests)
+    for count, retry in enumerate((early, late), 1):
+        assert QUARANTINED in [retry.read() for _ in requests][-1]
+        assert [retry("MULTI"), retry("INCR n"), retry("EXEC"), retry("EVAL", "return 1", 0)] == ["OK", "QUEUED", [count], 1]
+
+
+def test_a_slow_request_that_ended_before_the_guilty_one_is_sent_again(space: Workspace, site: Site) -> None:
+    site.sentinel.fields = ["busy-timeout", 600_000]
+    site.proxy = start_proxy(space, site.sentinel, "proxy-hold-time 120000\n", name="patient")
+    poll(lambda: site.primary.info("clients")["proxy_watchers"] == 2, 30, "both proxies are watching")
+    innocent, guilty = site.client(), site.client()
+    script = "while not redis.call('get', 'done') do end return 1"
+    innocent("SCRIPT", "LOAD", script)  # Otherwise its first call is replicated, together with the reply.
+    site.wait_replicated()
+    site.cutter.deaf = True
+    innocent.send(["EVAL", script, 0])
+    site.proxy.wait_log(NAMED)
+    assert site.direct("SCRIPT KILL") == "OK"
+    guilty.send(KILLABLE)
+    poll(lambda: site.proxy.log().count("The primary has spent") == 2, 30, "both requests are named")
+    site.fail_over(lambda: site.direct("SET done 1"))
+    assert innocent.read() == 1 and REPLACED in guilty.read()
+
+
+def test_a_migrate_that_was_running_disconnects_its_client(site: Site) -> None:
+    client = site.client("SET k v")
+    site.wait_replicated()
+    with socket.create_server(("127.0.0.1", 0)) as target:
+        client.send(f"MIGRATE 127.0.0.1 {target.getsockname()[1]} k 0 600000")
+        site.proxy.wait_log(NAMED)
+        site.fail_over()
+    site.expect_disconnect(client, "state")
+
+
+def test_watchers_take_half_of_maxclients_and_the_oldest_makes_room(space: Workspace) -> None:
+    node = space.node("node", "maxclients 20\n")
+    with contextlib.ExitStack() as stack:
+        watchers = []
+        for count in range(1, 13):
+            watchers.append(stack.enter_context(PlainClient(node.port)))
+            assert watchers[-1]("PROXY WATCH") == "OK"
+            poll(lambda: node.info("clients")["proxy_watchers"] == min(count, 10), 30, "the node counts its watchers")
+        assert watchers[0].is_closed() and watchers[1].is_closed()
 
 
 def test_a_slow_request_whose_result_the_successor_has_gets_its_reply(site: Site) -> None:
@@ -166,6 +224,19 @@ def test_clients_wait_for_a_busy_script_and_can_kill_it(site: Site) -> None:
         site.proxy.wait_log(NAMED)
         assert operator("SCRIPT KILL") == "OK"
         assert "killed" in guilty.read() and [new.read(), old.read(), old.read()] == [1, "QUEUED", [1]]
+
+
+@pytest.mark.parametrize("call, kill", [(KILLABLE, "SCRIPT KILL"), ("FCALL spin 0", "FUNCTION KILL")], ids=["script", "function"])
+def test_a_clients_handshake_does_not_keep_it_from_killing_a_script(site: Site, call: list | str, kill: str) -> None:
+    guilty = site.client()
+    assert guilty("FUNCTION", "LOAD", "#!lua name=lib\nredis.register_function('spin', function() while true do end end)") == "lib"
+    guilty.send(call)
+    wait_busy(site)
+    assert site.direct("SELECT 3").startswith("BUSY")
+    with PlainClient(site.proxy.port) as operator:
+        for command in (f"AUTH app {PASSWORD}", "HELLO 2", "CLIENT SETINFO LIB-NAME x", "CLIENT SETNAME x", "SELECT 3", "COMMAND DOCS get", kill):
+            assert not isinstance(operator(command), PlainClient.ReplyError), command
+    assert "killed" in guilty.read()
 
 
 def test_clients_get_busy_once_no_failover_is_to_be_expected(space: Workspace, site: Site) -> None:

@@ -3,6 +3,8 @@ apiVersion: v1
 kind: Service
 metadata: {{- include "holdfast.metadata" (list . "") | nindent 2 }}
 spec:
+  # Only the proxy that carried a request which caused a failover can reject its retries.
+  sessionAffinity: ClientIP
   selector: {{- include "holdfast.proxy.selector" . | nindent 4 }}
   ports:
     - {name: tcp-redis, port: 6379}

@@ -153,6 +153,7 @@ void clients_section(InfoWriter& out, Node& node) {
   if (node.links() == nullptr) return;
   const LinkControl::Facts links = node.links()->facts();
   out.field("proxy_links", links.links);
+  out.field("proxy_watchers", links.watchers);
   out.field("proxy_receipts", links.receipts);
   out.field("proxy_receipts_bytes", links.receipt_bytes);
   out.field("proxy_receipts_horizon_seconds", links.horizon_age.count());

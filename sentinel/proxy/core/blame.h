@@ -16,11 +16,16 @@ namespace holdfast::sentinel::proxy {
 
 // Returns whether the request can be the cause of a failover. `down_after` is 0 if it is not known.
 bool is_evidence(const link::RunningNotice& notice, Millis down_after);
+// Returns whether it has taken much of `tolerance`, the time for which the sentinels wait for a busy primary.
+inline bool explains_failover(const link::RunningNotice& notice, Millis tolerance) {
+  return notice.duration >= tolerance / 2;
+}
 
 class Blame {
  public:
   // --- Events of the current primary.
   void named(uint64_t position, uint64_t answered);
+  void acquit(uint64_t position) { std::erase(named_, position); }
   // It has survived the input that was sent again, or has named a request of any client.
   void clear_suspicion() { resent_ = 0; }
 

@@ -1,4 +1,4 @@
-// The only place where the proxy reads a request. It affects the reported pauses, and never what is sent. Pure.
+// Tells blocking requests from others. That affects the reported pauses, and never what is sent. Pure.
 #pragma once
 
 #include <string_view>

@@ -169,6 +169,17 @@ bool ProxiedClient::take_notice(const link::RunningNotice& notice) {
   return true;
 }
 
+void ProxiedClient::report_suspect(const link::RunningNotice& notice, Quarantine& quarantine) const {
+  const auto request = link::fingerprint_at(input_.view(), notice.position - keep_);
+  if (request && claim_) quarantine.suspect(notice, *request, claim_->history);
+}
+
+// Unless the client is still linked, the later request may be running on a successor, which proves nothing.
+void ProxiedClient::supersede(const link::RunningNotice& earlier, Millis tolerance) {
+  if (state_ == State::linked && earlier.tag == tag_ && !explains_failover(earlier, tolerance))
+    blame_.acquit(earlier.position);
+}
+
 // --- Output.
 
 // A client may send a whole pipeline before it reads, so its replies must not stop the link.
@@ -272,6 +283,7 @@ bool ProxiedClient::take_welcome(const Frame& frame, Instant now) {
   next_ = keep_;
   link_bytes_ = 0;
   busy_patience_ = {};
+  quarantined_.clear();
   window_ = frame.window;
   must_acknowledge_ = false;
   caught_up_ = !old;
@@ -303,6 +315,18 @@ bool ProxiedClient::set_busy_patience(Millis patience) {
   std::string body;
   link::put_word(body, static_cast<uint64_t>(patience.count()));
   add_chunk(ChunkHead::Kind::patience, body);
+  return true;
+}
+
+bool ProxiedClient::enforce(Quarantine& quarantine, Instant now) {
+  if (state_ != State::linked || tag_ == 0 || end_sent_) return false;
+  std::vector<link::Fingerprint> requests = quarantine.enforce(claim_->history, now);
+  if (requests == quarantined_) return false;
+  quarantined_ = std::move(requests);
+  std::string body;
+  link::put_word(body, quarantined_.size());
+  for (const link::Fingerprint request : quarantined_) link::put_word(body, request);
+  add_chunk(ChunkHead::Kind::quarantine, body);
   return true;
 }
 

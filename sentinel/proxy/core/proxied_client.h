@@ -9,6 +9,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "common/link/wire.h"
 #include "common/time/clock.h"
@@ -16,6 +17,7 @@
 #include "sentinel/proxy/core/byte_queue.h"
 #include "sentinel/proxy/core/disconnect.h"
 #include "sentinel/proxy/core/known_passwords.h"
+#include "sentinel/proxy/core/quarantine.h"
 
 namespace holdfast::sentinel::proxy {
 
@@ -68,6 +70,12 @@ class ProxiedClient {
   bool set_busy_patience(Millis patience);
   // Takes a notice that is_evidence(), about any client. Returns whether it names a request of this one.
   bool take_notice(const link::RunningNotice& notice);
+  // Adds the request to the quarantine's suspects. Requires that take_notice() has just returned true.
+  void report_suspect(const link::RunningNotice& notice, Quarantine& quarantine) const;
+  // The primary has moved on from the request of that notice, about any client, to another slow one.
+  void supersede(const link::RunningNotice& earlier, Millis tolerance);
+  // Call it regularly, and before a new link sends anything. Returns whether it has added output for the primary.
+  bool enforce(Quarantine& quarantine, Instant now);
 
   // Ends a client that has waited for too long. Call it regularly. The time until `busy_at`, when the sentinels last
   // reported the primary as busy, does not count.
@@ -105,9 +113,10 @@ class ProxiedClient {
   ByteQueue partial_;                     // of a frame, or of the answer to the greeting
   ByteQueue to_client_, to_node_;
 
-  std::optional<link::Claim> claim_;  // describes the current or last link
-  uint64_t tag_ = 0;                  // of that link; 0 if its node sends no notices
-  Millis busy_patience_{0};           // as sent on that link
+  std::optional<link::Claim> claim_;            // describes the current or last link
+  uint64_t tag_ = 0;                            // of that link; 0 if its node sends no notices
+  Millis busy_patience_{0};                     // as sent on that link
+  std::vector<link::Fingerprint> quarantined_;  // likewise
   Blame blame_;
   std::map<std::string, std::string, std::less<>> notes_;
   size_t note_bytes_ = 0;

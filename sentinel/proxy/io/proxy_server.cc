@@ -227,6 +227,7 @@ void ProxyServer::follow_state(Client& client) {
 void ProxyServer::note_arrival(Client& client) {
   end_attempt(client, Outcome::served);
   client.core.set_busy_patience(sentinels_.busy_patience());
+  client.core.enforce(quarantine_, now_);
   if (client.core.state() == State::linked) net::make_disposable(client.node_descriptor());
   if (client.core.state() == State::relayed && !std::exchange(told_of_relay_, true)) {
     log::notice(
@@ -383,10 +384,18 @@ void ProxyServer::primary_changed() {
 
 void ProxyServer::take_notice(const link::RunningNotice& notice) {
   if (!is_evidence(notice, sentinels_.down_after())) return;
-  const link::RunningNotice last = std::exchange(last_notice_, notice);
-  if (last.tag == notice.tag && last.position == notice.position && last.crashed == notice.crashed) return;
+  const bool known = last_notice_.tag == notice.tag && last_notice_.position == notice.position &&
+                     last_notice_.crashed == notice.crashed && !last_notice_.ended;
+  if (!known) name_request(notice);
+  last_notice_ = notice;
+  quarantine_.take_notice(notice, sentinels_.busy_tolerance(), clock_.now());
+}
+
+void ProxyServer::name_request(const link::RunningNotice& notice) {
   for (const auto& [id, client] : clients_) {
+    client->core.supersede(last_notice_, sentinels_.busy_tolerance());
     if (!client->core.take_notice(notice)) continue;
+    client->core.report_suspect(notice, quarantine_);
     log::warning(
         "The primary {} a request from {}. If it is replaced before it replies, the request gets an error.",
         notice.crashed ? "has crashed while executing" : fmt::format("has spent {} ms on", notice.duration.count()),
@@ -413,6 +422,7 @@ void ProxyServer::sweep() {
     if (!client->is_real()) continue;
     client->core.check_hold_time(options_.hold_time, now_, sentinels_.busy_at());
     if (client->core.set_busy_patience(sentinels_.busy_patience())) serve_soon(*client);
+    if (client->core.enforce(quarantine_, now_)) serve_soon(*client);
     const State state = client->core.state();
     const bool unread = client->known_state == State::ended && now_ - client->ended > options_.hold_time;
     if (unread) client->close_client();

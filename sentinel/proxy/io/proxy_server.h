@@ -54,6 +54,7 @@ class ProxyServer final : private Client::Owner {
   void attempt_failed(Client& client, std::string_view problem);
   void primary_changed();
   void take_notice(const link::RunningNotice& notice);
+  void name_request(const link::RunningNotice& notice);
 
   void sweep();
   void add_event(std::string text);
@@ -72,6 +73,7 @@ class ProxyServer final : private Client::Owner {
   SentinelLinks sentinels_;
   PrimaryWatch watch_;
   link::RunningNotice last_notice_;  // that was evidence
+  Quarantine quarantine_;
   WaitingRoom room_;
   Interruptions interruptions_;
 

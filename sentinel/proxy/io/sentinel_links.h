@@ -2,6 +2,7 @@
 // PrimaryLocator. Executor thread only.
 #pragma once
 
+#include <algorithm>
 #include <boost/asio/io_context.hpp>
 #include <functional>
 #include <map>
@@ -28,6 +29,7 @@ class SentinelLinks final : private net::RespLink::Handler {
   Instant busy_at() const { return busy_at_; }       // until when the sentinels are known to wait for a busy primary
   // Returns how long the sentinels may take to replace a busy primary, or 0 if the hold time covers that.
   Millis busy_patience() const;
+  Millis busy_tolerance() const { return std::max(busy_timeout_, down_after_); }  // until a busy primary is down
 
  private:
   struct Sentinel {

@@ -151,7 +151,7 @@ class LinkCutter(ThreadedServer):
 
     def __init__(self, node_port):
         self.node_port, self.plan, self.was_cut = node_port, None, False
-        self.deaf = False  # The node's bytes are dropped.
+        self.deaf = False  # The bytes that the node sends on links are dropped.
         self.passes_notices = True  # False: connections for PROXY WATCH are closed.
         self._open = set()
         super().__init__()
@@ -167,7 +167,8 @@ class LinkCutter(ThreadedServer):
 
     def serve(self, connection):
         towards_node, left = None, 0
-        if connection.recv(100, socket.MSG_PEEK) != encode("PROXY WATCH"):
+        is_link = connection.recv(100, socket.MSG_PEEK) != encode("PROXY WATCH")
+        if is_link:
             (towards_node, left), self.plan = self.plan or (None, 0), None
         elif not self.passes_notices:
             return
@@ -186,7 +187,7 @@ class LinkCutter(ThreadedServer):
                                 self.was_cut = True
                                 return key.data.sendall(data[:left])
                             left -= len(data)
-                        if key.data is node or not self.deaf:
+                        if key.data is node or not (self.deaf and is_link):
                             key.data.sendall(data)
             finally:
                 self._open.discard(connection)

@@ -16,6 +16,7 @@ TEST(RunningRequest, IsReportedFromItsSecondSampleUntilItEnds) {
   EXPECT_EQ(running.sample(false), (RunningNotice{7, 20, RunningRequest::kSamplePeriod}));
   EXPECT_EQ(running.sample(false), (RunningNotice{7, 20, 2 * RunningRequest::kSamplePeriod}));
   running.end();
+  EXPECT_EQ(running.sample(false), (RunningNotice{7, 20, 2 * RunningRequest::kSamplePeriod, false, true}));
   EXPECT_FALSE(running.sample(false));
   EXPECT_FALSE(running.sample(true));
 }

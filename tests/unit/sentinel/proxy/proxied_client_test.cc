@@ -138,6 +138,41 @@ TEST_F(Proxied, InputIsSuspectedAfterTwoUnexplainedFailoversAndGivenUpAfterThree
   EXPECT_EQ(client.disconnect(), Disconnect::repeated);
 }
 
+TEST_F(Proxied, ASupersededRequestIsBlamedOnlyIfItTookMuchOfTheTimeout) {
+  link(false, 'a', 7);
+  send("KEYS a\r\nKEYS b\r\n");
+  for (const link::RunningNotice notice : {link::RunningNotice{7, 0, Seconds(14)}, {7, 8, Seconds(1)}}) {
+    client.take_notice(notice);
+    client.supersede(notice, Seconds(15));
+  }
+  const std::string sent = resume('b');
+  EXPECT_TRUE(sent.contains("PROXY REJECT 0\r\n"));
+  EXPECT_FALSE(sent.contains("PROXY REJECT 8\r\n"));
+}
+
+TEST_F(Proxied, ANodeThatSendsATagLearnsOfAQuarantineAndOfItsEnd) {
+  Quarantine quarantine;
+  link(false, 'a', 7);
+  send("KEYS a\r\n");
+  ASSERT_TRUE(client.take_notice({7, 0}));
+  client.report_suspect({7, 0}, quarantine);
+  quarantine.take_notice({7, 0}, Seconds(15), now);
+  client = ProxiedClient(now);
+  link(false, 'b');
+  EXPECT_FALSE(client.enforce(quarantine, now));
+  resume('c');
+  link::NodeEnd end(1, true);
+  for (const size_t count : {1U, 0U}) {
+    EXPECT_TRUE(client.enforce(quarantine, now));
+    EXPECT_FALSE(client.enforce(quarantine, now));
+    std::string bytes(client.to_node().view());
+    client.to_node().clear();
+    ASSERT_TRUE(end.unwrap(bytes));
+    EXPECT_EQ(end.quarantined().size(), count);
+    now += Quarantine::kDuration;
+  }
+}
+
 TEST(Blame, OnlyACrashOrALongRequestIsEvidence) {
   EXPECT_FALSE(is_evidence({.duration = Millis(480)}, Seconds(1)));
   EXPECT_TRUE(is_evidence({.duration = Millis(520)}, Seconds(1)));
