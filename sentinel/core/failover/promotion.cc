@@ -72,6 +72,19 @@ Node* heir_of(const Step& step, const MonitoredPrimary& p) {
   return fresh && p.may_promote(*heir) && !p.would_lose_data_to(*heir, step.timings) ? heir : nullptr;
 }
 
+// A primary that may not run FAILOVER, as with the ACL that Redis documents, would keep its role with a hung disk for ever.
+// Returns whether it should be replaced like a dead one, as Redis would be. It has stopped acknowledging writes by then.
+bool must_go_without_handover(const MonitoredPrimary& p) {
+  const WriteWaits& waits = p.node->info.waits;
+  return waits.held_for_disk && waits.disk >= p.settings.sick_limit();
+}
+
+// Other errors are temporary, and may mean that the primary is already handing over to another replica.
+bool is_forbidden(const Handover& handover) {
+  return handover.refused &&
+         (handover.failure.starts_with("NOPERM") || handover.failure.starts_with("ERR unknown command"));
+}
+
 }  // namespace
 
 void Promotion::drive(Step& step, MonitoredPrimary& p) {
@@ -150,7 +163,9 @@ void Promotion::end_handover(Step& step, MonitoredPrimary& p) {
   const Handover& handover = p.failover->handover;
   const std::string text = fmt::format(" {}", handover.failure);
   const Node& target = *p.failover->promoted;
-  if (p.failover->order_given.coordinated) {
+  const bool keeps_sick_primary = p.failover->order_given.for_sickness && is_forbidden(handover);
+  if (keeps_sick_primary) p.sick_watch.note_forbidden_handover();
+  if (p.failover->order_given.coordinated && !(keeps_sick_primary && must_go_without_handover(p))) {
     return abort_failover(step, p, Event::failover_abort_coordinated, step.timings.candidate_step, text);
   }
   step.notify(Event::failover_state_send_failover_end, p, target, text);

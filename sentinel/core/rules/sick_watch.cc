@@ -105,6 +105,7 @@ void SickWatch::note_vote(Epoch epoch, Instant now) {
   if (attempts_ > 0 && now - attempted_at_ < kHandoverTakes) return;  // a split vote is being repeated
   if (now - attempted_at_ > 2 * kSicknessMemory) attempts_ = 0;
   ++attempts_;
+  was_forbidden_ = false;
   attempted_at_ = now;
 }
 
@@ -145,6 +146,8 @@ SickWatch::Verdict SickWatch::judge(const Group& group) {
     // Each attempt pauses the writes, which costs nothing if none gets through anyway.
     const int growth = is_stalled ? 1 : 1 << (2 * std::min(attempts_, 5));
     if (group.now - attempted_at_ < std::min<Nanos>(growth * kAttemptPause, kSicknessMemory)) {
+      if (was_forbidden_)
+        return {.obstacle = "the primary refuses FAILOVER, so grant +failover to the sentinels' user"};
       return {.obstacle = "a handover was attempted, and will be retried"};
     }
   }

@@ -43,6 +43,8 @@ class SickWatch {
   void observe(const NodeInfo& primary, Instant at, Millis limit);
   // Takes the epoch of this sentinel's last vote. An election while the primary is slow counts as an attempt to replace it.
   void note_vote(Epoch epoch, Instant now);
+  // The last attempt has failed because this sentinel may not run FAILOVER on the primary.
+  void note_forbidden_handover() { was_forbidden_ = true; }
   // Another node has become the primary.
   void switched(Instant now, Millis limit);
   // Call this whenever something has changed while the primary is slow, because it also tracks the replicas' health.
@@ -87,6 +89,7 @@ class SickWatch {
   Epoch voted_in_;
   int attempts_ = 0;  // that have left this primary in place
   Instant attempted_at_;
+  bool was_forbidden_ = false;
 };
 
 }  // namespace holdfast::sentinel

@@ -36,6 +36,7 @@ void parse_write_wait(WriteWaits& waits, std::string_view key, std::string_view 
       {"write_wait_cpu_ms", &WriteWaits::cpu},
       {"write_slow_for_ms", &WriteWaits::slow_for},
   };
+  if (key == "write_obstacle") waits.held_for_disk = value == "hung_disk";
   for (const auto& [name, member] : kFields) {
     const auto millis = key == name ? parse_uint64(value) : std::nullopt;
     if (!millis) continue;

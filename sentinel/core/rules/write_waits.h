@@ -15,7 +15,8 @@ struct WriteWaits {
 
   bool reported = false;  // Redis, Valkey and Holdfast 0.4 do not report them
   Millis disk{0}, voters{0}, cpu{0};
-  Millis slow_for{0};  // without a break
+  Millis slow_for{0};          // without a break
+  bool held_for_disk = false;  // a primary accepts no writes, because its disk hangs
 
   bool are_slow() const { return slow_for > Millis(0); }
   Millis on_own_host() const { return std::max(disk, cpu); }

@@ -95,6 +95,18 @@ TEST_F(SickPrimary, StaysWhileHandoversAreOffOrFailoversArePaused) {
   EXPECT_EQ(primary(), kReplica1);
 }
 
+TEST_F(SickPrimary, IsReplacedWithoutPermissionForFailoverOnlyIfItHoldsWrites) {
+  harness.server(kPrimary).on_failover = FakeServer::OnFailover::refuses;
+  waits[kPrimary] = {.disk = ScriptedWaits::kHung};  // as with a hung fsync under everysec
+  run(5s);
+  EXPECT_EQ(primary(), kPrimary);
+  const auto fields = harness.core.primary_fields("mymaster", harness.now);
+  EXPECT_TRUE(std::ranges::any_of(*fields, [](const auto& field) { return field.second.contains("grant +failover"); }));
+  waits[kPrimary].settings += "write_obstacle:hung_disk\r\n";
+  run(10s);
+  EXPECT_EQ(primary(), kReplica1);
+}
+
 TEST_F(SickPrimary, NeedsAReplicaThatIsClearlyHealthier) {
   waits = {{kPrimary, {.disk = 1s}}, {kReplica1, {.disk = 400ms}}, {kReplica2, {.cpu = 400ms}}};
   run(20s);
