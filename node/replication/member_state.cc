@@ -164,14 +164,14 @@ std::string MemberFile::text() const {
 void MemberFile::put(const MemberState& state) {
   if (state == state_) return;
   state_ = state;
-  if (exists_) store_.write(path_, text());
+  rewrite();
 }
 
 void MemberFile::put_section(std::string_view name, std::string text) {
   if (!text.empty() && !text.ends_with('\n')) text += '\n';
   if (text == section(name)) return;
   sections_[std::string(name)] = std::move(text);
-  if (exists_) store_.write(path_, this->text());
+  rewrite();
 }
 
 std::string_view MemberFile::section(std::string_view name) const {
@@ -184,6 +184,10 @@ Result<> MemberFile::erase_section(std::string_view name) {
   if (sync()) return {};
   store_.remove(path_);
   return store_.read(path_) ? fail("{} can be neither written nor removed", path_) : Result<>();
+}
+
+void MemberFile::rewrite() {
+  if (exists_) store_.write(path_, text());
 }
 
 void MemberFile::create() {

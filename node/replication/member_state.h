@@ -92,6 +92,7 @@ class MemberFile {
 
   void create();    // begins to keep the file, if it does not exist yet
   Result<> sync();  // does the same, and returns once the file is on disk
+  void rewrite();   // writes an existing file in the background, even if nothing has changed
 
  private:
   std::string path_of(std::string_view name, std::string_view extension) const;

@@ -21,6 +21,7 @@ constexpr Seconds kMarkPeriod{1};  // how often markers report the committed off
 constexpr Millis kNewsPeriod{100};
 // While anything waits, the timer runs this often. If it is late by as much, the process has stalled.
 constexpr Millis kStandstill{100};
+constexpr Millis kProbePause{1500};  // an idle voter probes its disk at every second marker
 
 constexpr std::string_view kLastEpochSection = "strict-epoch";
 constexpr std::string_view kRecordPrefix = "record:";
@@ -144,6 +145,7 @@ Result<> StrictMachine::give(const EpochPromise& next) {
 }
 
 void StrictMachine::set_disk_stalls(bool stalls) {
+  if (!stalls) stall_in_aof_ = false;
   if (std::exchange(disk_stalls_, stalls) && !stalls && on()) poll();
 }
 
@@ -205,6 +207,20 @@ void StrictMachine::maintain_state_file(Instant now) {
   list_->own_log(synced);
   list_->own_copy_kept(state_file_.kept());
   list_->own_copy_to_be_kept(wanted);
+}
+
+// A voter whose disk hangs cannot be fenced, and without writes it would stay in the record until a failover needs it.
+// The probe uses the state file, because the AOF would grow. If it stalls, a replica's AOF gets one line, which holds back
+// the acknowledgements as a write would. A primary probes too, or it would block on a shared disk when it drops that voter.
+void StrictMachine::probe_disk(Instant now) {
+  if (!env_.config.syncs_each_write || !state_file_.kept()) return;
+  if (disk_stalls_) {
+    if (!list_ && !std::exchange(stall_in_aof_, true)) env_.host.record_position();
+  } else if (now >= next_probe_) {
+    next_probe_ = now + kProbePause;
+    const int64_t recorded = env_.host.recorded_replication_offset();
+    if (std::exchange(recorded_at_probe_, recorded) == recorded) env_.member_file.rewrite();
+  }
 }
 
 int64_t StrictMachine::countable() const {
@@ -439,6 +455,7 @@ void StrictMachine::getack_received(std::string_view argument) {
   if (*epoch == 0) return release();
   note_marker(*epoch, env_.stream.offset() + 1);
   note_last_epoch();
+  probe_disk(env_.clock.now());
   if (!known_) update_clients();
   const auto committed = parse_int64(argument.substr(colon + 1));
   // A marker cannot commit data that comes after it.
@@ -684,6 +701,7 @@ void StrictMachine::mark(Instant now) {
   const int64_t committed = committed_stream();
   env_.stream.feed_marker(list_->record().epoch, committed);
   if (!frozen_) told_ = committed;  // a frozen stream drops the marker
+  probe_disk(now);
   wanted_ = INT64_MAX;
   marked_at_ = now;
   next_marker_ = now + kMarkPeriod;
@@ -783,6 +801,7 @@ std::string_view StrictMachine::state() const {
 }
 
 std::string_view StrictMachine::missing() const {
+  if (env_.stream.is_replica() && promises_must_wait()) return "disk";
   if (promise_->role() == Role::starting || promise_->role() == Role::fenced) return "sentinel";
   if (refuses_reads_) return "primary";
   switch (list_ ? list_->missing() : VoterList::Missing::nothing) {

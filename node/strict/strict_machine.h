@@ -140,6 +140,7 @@ class StrictMachine final : public CommitListener {
   void introduce_soon();
   bool admit(const CopyGreeting& greeting, const Greeter& from);
   void maintain_state_file(Instant now);
+  void probe_disk(Instant now);
   void leave_epoch();
   void role_changed();
   void doubt_data();
@@ -185,6 +186,9 @@ class StrictMachine final : public CommitListener {
   Instant note_synced_at_{};               // when to save the synced offset again
   bool syncs_ = false;                     // the host was asked to sync each write
   bool disk_stalls_ = false;
+  bool stall_in_aof_ = false;  // the AOF has been given something to sync since the disk began to stall
+  Instant next_probe_{};
+  int64_t recorded_at_probe_ = 0;
 
   // The clients.
   Writes writes_ = Writes::taken;

@@ -2,6 +2,7 @@
 
 import os
 import select
+import subprocess
 import time
 import urllib.request
 from collections.abc import Iterator
@@ -152,17 +153,76 @@ def test_clients_of_the_proxy_notice_only_a_pause(space: Workspace, disks: SickD
         wait_info(new, strict_voters=3)
 
 
-def test_a_hung_voter_does_not_block_a_failover(space: Workspace, disks: SickDisks) -> None:
-    group = Group(space, node_conf=ALWAYS, strict=True)
+def group_of_saved_voters(space: Workspace) -> Group:
+    group = Group(space, node_conf=ALWAYS, strict=True, down_after_ms=3000)
+    assert group.primary.client().incr("n") == 1
+    for node in group.nodes:
+        poll(lambda n=node: "strict:" in (n.folder / f"node-{n.port}.state").read_text(), 20, "the voter has saved its state")
+        poll(lambda n=node: n.client().get("n") == "1", 20, "the voter has the write")
+    return group
+
+
+@pytest.mark.parametrize("idle", [False, True], ids=["writing", "idle"])
+def test_a_hung_voter_does_not_block_a_failover(space: Workspace, disks: SickDisks, idle: bool) -> None:
+    group = group_of_saved_voters(space)
     old, hung, healthy = group.nodes
-    poll(lambda: "strict:" in (hung.folder / f"node-{hung.port}.state").read_text(), 20, "the voter has saved its state")
-    disks.hang_at(hung, lambda: old.client().incr("n"))
+    if idle:
+        state, versions = hung.folder / f"node-{hung.port}.state", set()
+        poll(lambda: versions.add(state.stat().st_mtime_ns) or len(versions) > 3, 40, "the idle voter probes its disk", 0.05)
+        disks.hang(hung)
+    else:
+        disks.hang_at(hung, lambda: old.client().incr("n"))
     wait_info(old, strict_voters=2)
     old.kill()
     assert group.wait_new_primary(old) is healthy
     wait_info(hung, master_port=healthy.port)
     check_rejoins(disks, hung, healthy)
-    assert int(healthy.client().get("n")) >= 2
+    assert int(healthy.client().get("n")) >= (2 if idle else 3)
+
+
+@pytest.mark.long
+@pytest.mark.parametrize("remedy", ["disk", "primary", "accept-loss"])
+@pytest.mark.parametrize("noticed", [True, False], ids=["noticed", "unnoticed"])
+def test_the_status_explains_a_failover_that_waits_for_a_disk(space: Workspace, disks: SickDisks, noticed: bool, remedy: str) -> None:
+    group = group_of_saved_voters(space)
+    old, hung, healthy = group.nodes
+    if noticed:
+        disks.hang(hung, SYNCS)
+        old.client().incr("n")
+    old.kill()
+    disks.hang(hung)
+    for sentinel in group.sentinels:
+        argv = [space.binary("sentinel"), "--status", f"127.0.0.1:{sentinel.port}"]
+        cause = f"{hung.port} is not responding" if noticed else "bring back that disk"
+        poll(lambda a=argv, c=cause: c in " ".join(subprocess.run(a, capture_output=True, text=True, check=False).stdout.split()),
+             40, "the status names the disk", 0.2)
+    serving = [healthy]
+    if remedy == "disk":
+        disks.heal(hung)
+        serving.append(hung)
+    elif remedy == "primary":
+        serving.append(space.node("primary", ALWAYS + "strict-mode yes\n", port=old.port))
+    else:
+        command = ("SENTINEL", "FAILOVER", group.name, "TO", *healthy.address, "ACCEPT-LOSS")
+        poll(lambda: group.sentinels[0].cli(*command).startswith("OK"), 40, "the sentinel accepts the command", 0.5)
+    new = poll(lambda: next((n for n in serving if n.info()["strict_state"] in ("on", "alone")), None), 60, "a primary serves", 0.1)
+    assert poll(lambda: new.client().get("n"), 20, "the data is committed") == ("2" if noticed else "1")
+    poll(lambda: new.client().incr("n"), 20, "the primary accepts writes")
+
+
+@pytest.mark.parametrize("ban", ["user default on nopass ~* &* +@all -failover", long('rename-command FAILOVER ""')],
+                         ids=["acl", "renamed"])
+def test_a_primary_that_may_not_hand_over_is_replaced(space: Workspace, disks: SickDisks, ban: str) -> None:
+    group = Group(space, node_conf=f"{ALWAYS}{ban}\n", down_after_ms=3000)
+    proxy, old = start_proxy(space, group, "proxy-hold-time 120000\n"), group.primary
+    with PlainClient(proxy.port) as client:
+        assert client("INCR n") == 1
+        began = time.monotonic()
+        disks.hang_at(old, lambda: client.send("INCR n"))
+        assert (client.read(), client("INCR n")) == (2, 3)
+        print(f"the pause took {time.monotonic() - began:.2f} s")
+        time_limit(time.monotonic() - began <= 5)
+    check_rejoins(disks, old, group.wait_new_primary(old))
 
 
 @pytest.mark.parametrize("sentinels", ["redis", long("off"), long("previous"), long("previous-strict")])

@@ -73,6 +73,25 @@ void add(std::string& text, std::string_view more) {
   text += more;
 }
 
+// Names the voters that are running but may be waiting for their disks, and the remedy. Returns "" if there are none.
+std::string voters_without_disks(const MonitoredPrimary& p, const GroupRecord& record) {
+  std::string text;
+  for (const auto& [address, replica] : p.replicas) {
+    const NodeInfo& info = replica->info;
+    if (!replica->command.up() || !info.strict || !record.has_voter(info.strict->copy)) continue;
+    if (cannot_save_promises(*replica)) {
+      add(text, fmt::format("the disk of {} is not responding", address_text(address)));
+    } else if (!replica->responds() && info.logs_writes && info.settings.appendfsync == "always") {
+      // A voter that has not noticed the hang blocks while it saves its promise.
+      add(text, fmt::format("{} is connected but silent, so its disk may hang", address_text(address)));
+    }
+  }
+  if (text.empty()) return text;
+  return fmt::format(
+      "{}; bring back that disk or the primary, or risk the last writes with SENTINEL FAILOVER {} TO ip port ACCEPT-LOSS",
+      text, p.name);
+}
+
 std::string missing_voters(const MonitoredPrimary& p) {
   if (!p.is_strict()) return {};
   const GroupRecord& record = *p.strict->record;
@@ -80,6 +99,7 @@ std::string missing_voters(const MonitoredPrimary& p) {
   if (voters >= fences) return {};
   std::string text =
       fmt::format("{} of the {} voters can be reached, and {} are needed", voters, record.voters.size(), fences);
+  add(text, voters_without_disks(p, record));
   for (const auto& [address, replica] : p.replicas) {
     const auto rival = can_be_fenced(*replica) ? p.strict->claims.rival_of(address, presence_in(p)) : std::nullopt;
     if (!rival || p.joined || !p.replicas.contains(*rival) || !p.replicas.at(*rival)->s_down) continue;
@@ -167,7 +187,13 @@ bool consider_strict_election(Step& step, MonitoredPrimary& p) {
   }
   keeper_id(step, p);
   if (candidacy.forced_until && step.due(*candidacy.forced_until)) candidacy.forced_until.reset();
-  if (at_work) return stop_waiting(p), true;
+  if (at_work) {
+    // A voter may fail only when it is fenced, and the leader then waits for it until the election times out.
+    if (std::string voters = missing_voters(p); !voters.empty() && strict.missing.empty()) {
+      note_missing(step, p, std::move(voters), kOldRecord);
+    }
+    return stop_waiting(p), true;
+  }
   Reason reason = reason_to_stand(step, p);
   const bool wants_rebuild = reason != Reason::begins && needs_rebuild(step, p);
   const std::string obstacle = wants_rebuild ? missing_to_rebuild(p) : "";

@@ -16,6 +16,7 @@ std::string_view why_unreachable(const Node& node) {
   if (!node.responds()) return "down";
   if (!node.command.up()) return "disconnected";
   if (!node.info_current) return "stale-info";
+  if (cannot_save_promises(node)) return "disk-fails";
   return node.info.loading ? "loading" : "";
 }
 
@@ -44,6 +45,10 @@ std::string_view verdict_of(const MonitoredPrimary& p, const Node& node, const N
 
 bool reports_voter_id(const Node& node) {
   return node.command.up() && node.info_current && node.info.strict && !node.belongs_to_other_group;
+}
+
+bool cannot_save_promises(const Node& node) {
+  return node.info.strict && node.info.strict->missing == "disk" && node.info.waits.disk_is_sick();
 }
 
 bool can_be_fenced(const Node& node) { return reports_voter_id(node) && why_unreachable(node).empty(); }

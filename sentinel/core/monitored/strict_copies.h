@@ -20,6 +20,8 @@ void for_each_member(const MonitoredPrimary& p, const Visit& visit) {
 // Returns whether the node belongs to the group, and has reported its voter ID on the present connection.
 bool reports_voter_id(const Node& node);
 bool can_be_fenced(const Node& node);
+// Returns whether this replica refuses to be fenced because its disk stalls, and that is more than a spike.
+bool cannot_save_promises(const Node& node);
 
 VoterClaims::PresenceOf presence_in(const MonitoredPrimary& p);
 // Returns whether the node's voter ID may belong to another node. It then counts for no record.

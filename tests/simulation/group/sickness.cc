@@ -164,8 +164,10 @@ void GroupWorld::hang_successor_disk() {
   const bool is_noticed = saves_promises || chance(0.7);
   const Nanos within = shape_.down_after + sick_timeout() + Seconds(6);
   if (is_noticed) {
+    terms_.clients_idle = saves_promises && chance(0.5);  // then only hellos show that the voter is behind
+    run_for(Seconds(1));
     hang_disk(hung, within + Seconds(10));
-    write_for(Seconds(6));
+    terms_.clients_idle ? run_for(Seconds(6)) : void(write_for(Seconds(6)));
   }
   terms_.clients_idle = true;
   run_for(kTick);

@@ -28,6 +28,21 @@ TEST_F(StalledDisk, AFenceIsRefusedUntilTheDiskResponds) {
   EXPECT_EQ(saved_promise(), 2);
 }
 
+TEST_F(StalledDisk, AnIdleVoterProbesADiskThatResponds) {
+  const auto writes_in = [&](Seconds duration) {
+    const size_t before = store_.writes;
+    env_.run_for(duration);
+    return store_.writes - before;
+  };
+  writes_in(Seconds(2));
+  EXPECT_EQ(writes_in(Seconds(10)), 0);
+  role_.strict().set_disk_stalls(false);
+  writes_in(Seconds(2));
+  EXPECT_EQ(writes_in(Seconds(10)), 5);
+  config_.syncs_each_write = false;
+  EXPECT_EQ(writes_in(Seconds(10)), 0);
+}
+
 TEST_F(StalledDisk, APrimaryStepsDownAndSavesItsPromiseInTheHandshake) {
   const RunId voter = role_.strict().copy();
   EXPECT_EQ(order_follow(kPeer, 2), "OK");
