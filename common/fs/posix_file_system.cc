@@ -15,6 +15,7 @@
 
 #include "common/fs/file_system.h"
 #include "common/fs/spare_room.h"
+#include "common/time/expected_wait.h"
 #include "common/time/file_time.h"
 
 namespace holdfast {
@@ -25,6 +26,7 @@ class PosixFile final : public File {
  public:
   PosixFile(int fd, std::string path) : fd_(fd), path_(std::move(path)) {}
   ~PosixFile() override {
+    const ExpectedWait wait(ExpectedWait::For::disk);
     if (locked_) (void)::flock(fd_, LOCK_UN);  // a thread with its own table of open files may hold a copy
     ::close(fd_);
   }
@@ -81,11 +83,13 @@ class PosixFile final : public File {
   }
 
   Result<> truncate(uint64_t size) override {
+    const ExpectedWait wait(ExpectedWait::For::disk);
     if (::ftruncate(fd_, static_cast<off_t>(size)) != 0) return fail_errno(errno, path_);
     return {};
   }
 
   void reserve(uint64_t bytes) override {
+    const ExpectedWait wait(ExpectedWait::For::disk);
     if (const auto end = size()) {
       (void)::fallocate(fd_, FALLOC_FL_KEEP_SIZE, static_cast<off_t>(*end), static_cast<off_t>(bytes));
     }
@@ -183,6 +187,7 @@ Result<std::unique_ptr<File>> PosixFileSystem::open(const std::string& path, Mod
 }
 
 Result<> PosixFileSystem::rename(const std::string& from, const std::string& to) {
+  const ExpectedWait wait(ExpectedWait::For::disk);
   struct stat status{};
   if (::lstat(to.c_str(), &status) != 0 || !S_ISLNK(status.st_mode)) {
     return check(::rename(from.c_str(), to.c_str()), to);
@@ -193,9 +198,13 @@ Result<> PosixFileSystem::rename(const std::string& from, const std::string& to)
   return sync_directory(directory_of(*real));  // the caller can sync only the link's folder
 }
 
-Result<> PosixFileSystem::remove(const std::string& path) { return check(::unlink(path.c_str()), path); }
+Result<> PosixFileSystem::remove(const std::string& path) {
+  const ExpectedWait wait(ExpectedWait::For::disk);
+  return check(::unlink(path.c_str()), path);
+}
 
 Result<> PosixFileSystem::make_directory(const std::string& path) {
+  const ExpectedWait wait(ExpectedWait::For::disk);
   if (::mkdir(path.c_str(), 0755) != 0 && errno != EEXIST) return fail_errno(errno, path);
   return {};
 }

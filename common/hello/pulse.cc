@@ -37,7 +37,8 @@ std::optional<PulseRequest> parse_pulse_request(std::span<const std::string_view
 
 std::string pulse_text(const Pulse& pulse) {
   if (!pulse.busy()) return fmt::format("PULSE {}", pulse.stamp.count());
-  return fmt::format("PULSE {} {} {}", pulse.stamp.count(), pulse.command, printable_word(pulse.client));
+  const std::string client = pulse.client.empty() ? "" : " " + printable_word(pulse.client);
+  return fmt::format("PULSE {} {} {}{}", pulse.stamp.count(), pulse.progress, pulse.command, client);
 }
 
 std::optional<Pulse> parse_pulse(std::string_view text) {
@@ -45,7 +46,9 @@ std::optional<Pulse> parse_pulse(std::string_view text) {
   const auto stamp = words.size() >= 2 && words[0] == "PULSE" ? parse_stamp(words[1]) : std::nullopt;
   if (!stamp) return std::nullopt;
   if (words.size() < 4) return Pulse{*stamp};
-  return Pulse{*stamp, printable_word(words[2]), printable_word(words[3])};
+  const auto progress = parse_uint64(words[2]);
+  if (!progress) return std::nullopt;
+  return Pulse{*stamp, printable_word(words[3]), words.size() > 4 ? printable_word(words[4]) : "", *progress};
 }
 
 }  // namespace holdfast

@@ -1,6 +1,6 @@
 // The messages by which a sentinel asks a silent node whether it is busy. See docs/internals/busy.md. Pure.
 //
-//   SLAVEOF PULSE <sentinel ID> <excused>     +PULSE <stamp> [<command> <client>]
+//   SLAVEOF PULSE <sentinel ID> <excused>     +PULSE <stamp> [<progress> <command> [<client>]]
 #pragma once
 
 #include <optional>
@@ -20,10 +20,14 @@ struct PulseRequest {
   Millis excused{0};
 };
 
+// Stands for the command while the executor waits for file operations. There is no client then.
+inline constexpr std::string_view kBusyWithDisk = "disk-I/O";
+
 struct Pulse {
   Millis stamp{0};
   std::string command{};  // empty unless the node is busy
   std::string client{};   // an address, or "master" for the replication stream
+  uint64_t progress = 0;  // changes when the node finishes requests
 
   bool busy() const { return !command.empty(); }
 };

@@ -4,6 +4,7 @@
 
 #include "common/memory/usage.h"
 #include "common/process/helper_thread.h"
+#include "common/time/file_time.h"
 
 namespace holdfast::process {
 
@@ -26,6 +27,11 @@ void JobThread::add(Job job) {
 void JobThread::drop_queued() {
   const std::lock_guard lock(mutex_);
   jobs_.clear();
+}
+
+void JobThread::finish() {
+  const FileTimer timer(ExpectedWait::For::writer);
+  if (thread_.joinable()) thread_.join();
 }
 
 void JobThread::run() {

@@ -23,9 +23,7 @@ class JobThread {
   // Discards the jobs that have not started yet.
   void drop_queued();
   // Waits until all jobs have run.
-  void finish() {
-    if (thread_.joinable()) thread_.join();
-  }
+  void finish();
 
  private:
   void run();

@@ -6,12 +6,14 @@ namespace holdfast::server {
 
 void Activity::closed(const Session& client) {
   const std::lock_guard lock(reading_);
-  if (client_.load(std::memory_order_relaxed) == &client) serve_primary();
+  if (client_.load(std::memory_order_relaxed) != &client) return;
+  end();
+  serve_primary();
 }
 
-std::optional<Activity::Running> Activity::long_running(Instant now) const {
+std::optional<Activity::Running> Activity::running() const {
   const command::CommandInfo* command = command_.load(std::memory_order_acquire);
-  if (command == nullptr || now - turn_ended_.load(std::memory_order_relaxed) < kLongTurn) return std::nullopt;
+  if (command == nullptr) return std::nullopt;
   const std::lock_guard lock(reading_);
   if (const auto* link = link_.load(std::memory_order_acquire))
     return Running{command->id, std::string(link->origin())};

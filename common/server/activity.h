@@ -1,4 +1,4 @@
-// Shows other threads which command the executor is running. A command pays four plain stores for this.
+// Shows other threads which command the executor is running. A command pays three plain stores for this.
 #pragma once
 
 #include <atomic>
@@ -27,8 +27,10 @@ class Activity {
     client_.store(nullptr, std::memory_order_relaxed);
     link_.store(nullptr, std::memory_order_relaxed);
   }
+  // The command stays visible until the end of the turn, because copying its effects and its reply may take long too.
   void begin(const command::CommandInfo& command) { command_.store(&command, std::memory_order_release); }
   void end() { command_.store(nullptr, std::memory_order_relaxed); }
+  void note_progress() { progress_.store(progress() + 1, std::memory_order_relaxed); }
   void turn_ended(Instant now) { turn_ended_.store(now, std::memory_order_relaxed); }
   void closed(const Session& client);
 
@@ -37,14 +39,17 @@ class Activity {
     int command = 0;  // CommandInfo::id
     std::string client;
   };
-  // Returns the current command, if commands have kept the event loop from turning for kLongTurn.
-  std::optional<Running> long_running(Instant now) const;
+  bool is_stalled(Instant now) const { return now - turn_ended_.load(std::memory_order_relaxed) >= kLongTurn; }
+  std::optional<Running> running() const;
+  // Changes whenever a slow request has finished.
+  uint64_t progress() const { return progress_.load(std::memory_order_relaxed); }
 
  private:
   std::atomic<const command::CommandInfo*> command_ = nullptr;
   std::atomic<const Session*> client_ = nullptr;
   std::atomic<const SessionLink*> link_ = nullptr;
   std::atomic<Instant> turn_ended_{};
+  std::atomic<uint64_t> progress_ = 0;
   mutable std::mutex reading_;  // keeps a client alive while another thread reads its address, which never changes
 };
 

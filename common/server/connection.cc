@@ -106,9 +106,11 @@ void Connection::end_of_input() {
 bool Connection::has_left_unnoticed() const { return socket_.reads_on_thread() && net::peer_has_closed(socket_.fd()); }
 
 // Returns whether a suspended client has sent enough: its input is not executed until resume(). One that waits for an
-// element is read on, as only its input tells that it has gone. So is a link, whose window bounds its input.
+// element is read on, as only its input tells that it has gone. So is a link, whose window bounds its input. A postponed
+// client is not read, because the end of its input would discard the requests that are waiting.
 bool Connection::read_far_enough() const {
-  return suspended && (held_ || !blocked) && input_.unparsed_bytes() >= kSuspendedInput && link_ == nullptr;
+  return suspended &&
+         (listed.postponed || ((held_ || !blocked) && input_.unparsed_bytes() >= kSuspendedInput && link_ == nullptr));
 }
 
 void Connection::go_on_reading(net::Transfer received) {
@@ -164,6 +166,13 @@ void Connection::finish_read(const ReadAhead& ahead) {
 void Connection::execute_rest() {
   process_input();
   if (!closing) socket_.read_again();
+}
+
+void Connection::execute_postponed() {
+  suspended = listed.postponed = false;
+  last_interaction = server_.refresh_now();
+  if (!closing) process_input();
+  if (!closing) read();
 }
 
 void Connection::process_input() {
@@ -318,7 +327,7 @@ void Connection::finish_batch() {
 }
 
 void Connection::resume() {
-  if (!suspended) return;
+  if (!suspended || listed.postponed) return;
   suspended = held_ = false;
   if (link_ != nullptr) link_->woken();
   turn_.resume_soon(*this);
@@ -572,7 +581,8 @@ bool Connection::count_sent(net::Transfer sent) {
     return true;
   }
   if (!sent.must_wait()) {
-    drop();
+    // A client may send a pipeline and leave. The requests that were read are executed, as they would be in one turn.
+    if (!listed.postponed || link_ != nullptr) drop();
     return false;
   }
   make_block_if_full();  // more output may follow, and must not cause a copy of what is there

@@ -6,15 +6,18 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <deque>
 #include <functional>
 #include <memory>
 #include <vector>
 
 #include "common/net/send_batch.h"
 #include "common/net/timer.h"
+#include "common/server/turn_budget.h"
 
 namespace holdfast::server {
 
+class Activity;
 class Connection;
 class IoThreads;
 class Server;
@@ -34,6 +37,10 @@ class Turn {
   void send_now();
   // Serves other clients for a moment, from within a command or a load that takes long.
   void serve_meanwhile();
+  bool is_spent(Nanos elapsed) const { return before_hook_ && !meanwhile_ && budget_.is_spent(elapsed); }
+  // Leaves the clients that are still to be served, and the further requests of `current`, to later turns.
+  void postpone_rest(Connection& current);
+  void report_to(Activity& activity) { activity_ = &activity; }
 
   void read_soon(Connection& connection);
   void flush_soon(Connection& connection);
@@ -57,6 +64,9 @@ class Turn {
   struct Group;
 
   void end();
+  void execute_requests(bool nested);
+  void postpone(Connection& connection);
+  void execute_postponed(bool nested);
   void resume_connections();
   void read_connections(bool nested);
   Connection* next_to_read();
@@ -77,6 +87,12 @@ class Turn {
   bool ending_ = false;
   bool was_long_ = false;     // the previous turn
   bool before_hook_ = false;  // in end(), before the hook: new work needs no other end
+
+  Activity* activity_ = nullptr;
+  TurnBudget budget_;
+  bool meanwhile_ = false;   // in serve_meanwhile()
+  bool catches_up_ = false;  // this turn serves the postponed clients instead of reading
+  std::deque<Connection*> postponed_;
 
   std::vector<Connection*> to_read_;
   size_t next_to_read_ = 0;  // those before it have been

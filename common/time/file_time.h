@@ -2,16 +2,20 @@
 #pragma once
 
 #include "common/time/clock.h"
+#include "common/time/expected_wait.h"
 
 namespace holdfast {
 
-// Adds its lifetime to thread_file_time(). It reads a cheap clock that advances every few milliseconds.
+// Adds its lifetime to thread_file_time(). Timers must not be nested.
 class FileTimer {
  public:
-  FileTimer();
+  explicit FileTimer(ExpectedWait::For what = ExpectedWait::For::disk);
   ~FileTimer();
   FileTimer(const FileTimer&) = delete;
   FileTimer& operator=(const FileTimer&) = delete;
+
+ private:
+  ExpectedWait wait_;
 };
 
 Nanos thread_file_time();  // requires that the thread has no FileTimer

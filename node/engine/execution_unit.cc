@@ -14,6 +14,14 @@ namespace holdfast::node {
 namespace {
 
 constexpr uint64_t kAllThatIsLogged = UINT64_MAX;
+constexpr Micros kSlowCommand{100};  // faster ones do not pay for the bookkeeping of long turns
+
+// An endless script makes no progress by its own commands, nor by those that it lets in.
+[[gnu::noinline]] void note_slow_command(const Call& call) {
+  if (call.node.in_transaction()) return;
+  call.node.activity().note_progress();
+  if (call.origin == Origin::client && !call.woken) call.server.end_turn_if_long(call.session);
+}
 
 void confirm_write(const Call& call) {
   if (call.origin == Origin::client && call.command.spec->has(command::kWrite))
@@ -79,7 +87,10 @@ bool ExecutionUnit::run(const Request& request, const std::string_view* woken_by
   }
   if (server.gate().holding()) note_dependence(call);
   if (call.origin == Origin::log) return true;
-  node_.statistics().executed(call, command, server.refresh_now() - start, reply_begin);
+  const Nanos took = server.refresh_now() - start;
+  if (took >= kSlowCommand) [[unlikely]]
+    note_slow_command(call);
+  node_.statistics().executed(call, command, took, reply_begin);
   if (call.woken) session.answered_late(reply_begin);
   node_.monitors().feed(call);
   return true;

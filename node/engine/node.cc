@@ -74,6 +74,7 @@ Node::~Node() = default;
 
 void Node::attach(server::Server& server) {
   server_ = &server;
+  server.report_to(activity_);
   commit_gate_->attach(server);
   invalidations_->attach(server, [this] { return parts_.process.used_memory(); });
   commands_.attach(server);
@@ -88,7 +89,6 @@ CommandTable::Entry* Node::look_up_order(std::span<const std::string_view> args)
 }
 
 server::Outcome Node::handle(server::Session& session, std::span<const std::string_view> args, size_t number) {
-  activity_.serve(session);
   return dispatch(session, args, number, Origin::client);
 }
 
@@ -105,6 +105,10 @@ void Node::prefetch(std::span<const Upcoming> requests) { prefetcher_->prefetch(
     if (redirections_ != nullptr) [[unlikely]]
       parts_.cluster->catch_up(server_->now());
     unhindered = !in_multi && admission_->unhindered(request);
+    if (unhindered || running_script() == nullptr) {  // a busy script stays visible while it lets other requests in
+      activity_.serve(session);
+      activity_.begin(request.command);
+    }
     if (!unhindered || (redirections_ != nullptr && !redirections_->serves(request))) {
       request.flags = flags_of(request);
       if (client != nullptr) client->begin_command();
@@ -118,6 +122,8 @@ void Node::prefetch(std::span<const Upcoming> requests) { prefetcher_->prefetch(
       }
     }
   } else if (request.origin == Origin::primary) {
+    activity_.serve_primary();
+    activity_.begin(request.command);
     if (lost_slots_->trimming()) [[unlikely]]
       lost_slots_->finish_trim_for(request);
     if (config_.max_memory_bytes != 0) evictor_->make_room();
@@ -151,10 +157,7 @@ server::Outcome Node::dispatch(server::Session& session, std::span<const std::st
   if (KnownHash& key = request.context.hashes.key; redirections_ != nullptr && key.data == nullptr) [[unlikely]] {
     if (const size_t at = first_key_position(request.spec(), args); at != 0) key = keys_.hash_ahead(0, args[at]);
   }
-  activity_.begin(*command);
-  const server::Outcome outcome = execute(request);
-  activity_.end();
-  return outcome;
+  return execute(request);
 }
 
 uint64_t Node::flags_of(const Request& request) {
@@ -213,7 +216,6 @@ void Node::reject_unknown(server::Session& session, std::span<const std::string_
 // --- The AOF and the replication stream ---
 
 void Node::execute_from_primary(server::Session& session, std::span<const std::string_view> args) {
-  activity_.serve_primary();
   dispatch(session, args, kAlone, Origin::primary);
   check_primary_reply(session.reply().buffer(), args);
   session.reply().buffer().clear();

@@ -84,8 +84,6 @@ const char* RunningScript::tick() {
                  count_ms(now - started_), kill_command());
   }
   node.server().serve_meanwhile();
-  node.activity().serve(call_.session);
-  node.activity().begin(call_.command);
   next_look_ = node.clock().now() + kBetweenLooks;
   if (node.server().stopped()) {
     node.effects().discard();  // half of what it does is not to outlive this process

@@ -17,6 +17,7 @@
 #include "common/process/helper_thread.h"
 #include "common/process/urgency.h"
 #include "common/resp/request_parser.h"
+#include "common/time/file_time.h"
 #include "node/formats/aof/aof_format.h"
 
 namespace holdfast::node {
@@ -344,6 +345,7 @@ Result<> AofWriter::close() {
       stopping_ = true;
     }
     wake_.notify_all();
+    const FileTimer timer(ExpectedWait::For::writer);
     for (std::thread& thread : threads_) thread.join();
     files_.clear();
     if (!failed()) drop_journal();

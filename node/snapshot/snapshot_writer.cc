@@ -9,6 +9,7 @@
 #include <cerrno>
 #include <utility>
 
+#include "common/time/file_time.h"
 #include "node/formats/rdb/byte_stream.h"
 #include "node/snapshot/snapshot_replay.h"
 
@@ -63,6 +64,7 @@ Result<> SnapshotWriter::start() {
 
 SnapshotWriter::~SnapshotWriter() {
   (void)abort();
+  const FileTimer timer(ExpectedWait::For::writer);
   thread_.join();
   if (descriptor_ >= 0) ::close(descriptor_);
 }

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "common/hello/pulse.h"
 #include "sentinel/core/failover/elections.h"
 #include "sentinel/core/monitored/strict_copies.h"
 #include "sentinel/core/peers/configuration_survey.h"
@@ -61,7 +62,7 @@ SickWatch::Group facts_for_sick_watch(const Step& step, const MonitoredPrimary& 
 std::string_view handover_obstacle(const MonitoredPrimary& p) {
   if (p.settings.sick_limit() == Millis(0)) return "sick-timeout is 0";
   if (p.failovers_are_paused()) return "failovers are paused";
-  if (p.node->busy) return "the primary is running a slow command";
+  if (p.node->busy && p.node->busy->command != kBusyWithDisk) return "the primary is running a slow command";
   if (p.usable_sentinels() < votes_needed(p.voters(), p.settings.quorum)) return "too few sentinels can be reached";
   if (p.is_strict() && reachable_voters(p, *p.strict->record) < fences_needed(p.strict->record->voters.size())) {
     return "too few voters can be reached";

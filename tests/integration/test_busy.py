@@ -3,6 +3,7 @@
 import contextlib
 import re
 import signal
+import socket
 import time
 import urllib.error
 import urllib.request
@@ -11,6 +12,7 @@ from collections.abc import Iterator
 import pytest
 
 from certificates import Certificates
+from faulty_disk import Disk
 from harness import ROOT, Group, Server, Workspace, patience, poll, time_limit
 from joined_group import JoinedGroup
 from proxies import PlainClient, start_proxy
@@ -84,16 +86,54 @@ def test_a_slow_write_is_acknowledged_and_disturbs_nothing(space: Workspace, str
     assert group.primary.info("replication").get("strict_voters", 3) == 3
 
 
-@pytest.mark.parametrize("shape", ["pipeline", long("clients"), long("transaction")])
-def test_many_medium_commands_are_one_busy_period(space: Workspace, shape: str) -> None:
+@pytest.mark.parametrize("shape", ["clients", long("pipeline")])
+def test_a_primary_that_keeps_finishing_requests_may_exceed_the_timeout(space: Workspace, shape: str) -> None:
+    group = start_group(space, "isolated-primary-timeout 2000\n", "sentinel busy-timeout myprimary 3000\n", down_after_ms=2000)
+    command = ("EVAL", SLOW_WRITE, 0, 0.5)
+    batches = [[command] * 10] if shape == "pipeline" else [[command]] * 10
+    with contextlib.ExitStack() as stack:
+        clients = [(stack.enter_context(PlainClient(group.primary.port)), batch) for batch in batches]
+        for client, batch in clients:
+            client.send(*batch)
+        assert sorted(client.read() for client, batch in clients for _ in batch) == list(range(2, 21, 2))
+    assert not any("+odown" in sentinel.log() for sentinel in group.sentinels)
+
+
+@pytest.mark.long
+def test_a_transaction_of_medium_commands_is_one_busy_period(space: Workspace) -> None:
     group = start_group(space)
     mark = len(group.primary.log())
-    command = ("EVAL", SPIN, 0, 0.05)
-    batches = {"pipeline": [[command] * 50], "clients": [[command]] * 50, "transaction": [["MULTI", *[command] * 50, "EXEC"]]}[shape]
-    with contextlib.ExitStack() as stack:
-        for client, batch in [(stack.enter_context(PlainClient(group.primary.port)), batch) for batch in batches]:
-            client.send(*batch)
+    with busy_primary(group, ("MULTI",), *[("EVAL", SPIN, 0, 0.05)] * 50, ("EXEC",)):
         assert_undisturbed(group.sentinels, group.primary, mark)
+
+
+def test_waiting_for_the_target_of_migrate_is_busy(space: Workspace) -> None:
+    group = start_group(space, replicas=1, sentinels=1, down_after_ms=2000)
+    group.primary.cli("SET", "key", "1")
+    mark = len(group.primary.log())
+    with socket.create_server(("127.0.0.1", 0)) as target, busy_primary(group, ("MIGRATE", *target.getsockname(), "key", 0, 3500)) as client:
+        assert "IOERR" in str(client.read())
+    assert_undisturbed(group.sentinels, group.primary, mark)
+
+
+def test_slow_file_operations_are_busy_and_a_hung_one_is_down(space: Workspace) -> None:
+    disk = Disk(space)
+    node = disk.start(NODE + "appendonly yes\nappendfsync always\n")
+    sentinel = space.sentinel("sentinel", f"sentinel monitor myprimary 127.0.0.1 {node.port} 1\n"
+                                          f"sentinel down-after-milliseconds myprimary 2000\n{PATIENT}")
+    wait_links(node, 1)
+    mark = len(sentinel.log())
+    with PlainClient(node.port) as client:
+        client("SET key 1")
+        disk.rules("sync,syncdir delay * us=600000")
+        client("BGREWRITEAOF")
+        poll(lambda: "aof_rewrite_in_progress:0" in str(client("INFO persistence")), 60, "the rewrite ends")
+        client("SAVE")
+        sentinel.wait_log(r"\+busy master .* #disk-I/O")
+        assert "+sdown" not in sentinel.log()[mark:]
+        disk.rules("sync,syncdir delay * us=600000000")
+        client.send("SAVE")
+        poll(lambda: "+sdown" in sentinel.log()[mark:], 20, "the node is down")
 
 
 @pytest.mark.long

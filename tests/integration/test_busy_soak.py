@@ -79,8 +79,8 @@ class Soaked:
         return reply
 
     def keys(self) -> None:
-        self.client.send(*["KEYS *999"] * 4)
-        assert [len(self.client.read()) for _ in range(4)] == [ELEMENTS // 1000] * 4
+        self.client.send(*["KEYS *999"] * 20)
+        assert [len(self.client.read()) for _ in range(20)] == [ELEMENTS // 1000] * 20
 
     def slow_script(self) -> None:
         reply = self.run("EVAL", SPIN, 1, "scripts", self.random.uniform(1.2, 3))
@@ -116,8 +116,13 @@ class Soaked:
             return client.info("stats")["sync_full"]
 
     def fsync_spike(self) -> None:
-        self.primary.disk(f"sync delay * us={self.random.randrange(300_000, 1_000_000)}")
+        self.primary.disk(f"sync,syncdir delay * us={self.random.randrange(300_000, 1_000_000)}")
         time.sleep(1.2)  # the length of the spike
+        self.primary.disk()
+
+    def save_on_slow_disk(self) -> None:
+        self.primary.disk("sync,syncdir delay * us=150000")  # too little for a handover
+        self.save()
         self.primary.disk()
 
     def note_effects(self, during: str) -> None:
@@ -147,7 +152,8 @@ class Soaked:
 
 
 WORK: list[Callable[[Soaked], None]] = [
-    Soaked.keys, Soaked.slow_script, Soaked.large_deletion, Soaked.save, Soaked.full_sync, Soaked.fsync_spike]
+    Soaked.keys, Soaked.slow_script, Soaked.large_deletion, Soaked.save, Soaked.full_sync, Soaked.fsync_spike,
+    Soaked.save_on_slow_disk]
 
 
 def cpu_seconds(processes: Iterable[Process]) -> float:

@@ -14,6 +14,7 @@
 #include "common/net/socket.h"
 #include "common/net/transport.h"
 #include "common/resp/writer.h"
+#include "common/time/expected_wait.h"
 
 namespace holdfast::node {
 
@@ -183,6 +184,7 @@ MigrationSockets::Attempt MigrationSockets::exchange(Connection& peer, const Mig
 }
 
 MigrationResult MigrationSockets::migrate(const Migration& migration) {
+  const ExpectedWait wait(ExpectedWait::For::peer);
   const std::string name = std::string(migration.host) + ":" + std::string(migration.port);
   std::unique_ptr<Connection> peer;
   if (const auto kept = peers_.find(name); kept != peers_.end()) {

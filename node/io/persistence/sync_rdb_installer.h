@@ -9,6 +9,7 @@
 #include <thread>
 
 #include "common/fs/file_system.h"
+#include "common/time/file_time.h"
 
 namespace holdfast::node {
 
@@ -26,6 +27,7 @@ class SyncRdbInstaller {
 
  private:
   void finish() {
+    const FileTimer timer(ExpectedWait::For::writer);
     if (thread_.joinable()) thread_.join();
   }
   Result<> put_in_place(const std::string& from, const std::string& to);

@@ -100,9 +100,14 @@ Pulse PulseDriver::answer(uint64_t id, const PulseRequest& request) {
 
 Pulse PulseDriver::take_pulse() const {
   const Instant now = node_.clock().now();
-  auto running = node_.activity().long_running(now);
-  if (!running || !executor_.wants_cpu()) return {pulse_stamp(now)};
-  return {pulse_stamp(now), command_names_[static_cast<size_t>(running->command)], std::move(running->client)};
+  const server::Activity& activity = node_.activity();
+  if (!activity.is_stalled(now)) return {pulse_stamp(now)};
+  const ExpectedWait::For wait = executor_waits_.current();
+  if (wait == ExpectedWait::For::disk) return {pulse_stamp(now), std::string(kBusyWithDisk), "", activity.progress()};
+  auto running = activity.running();
+  if (!running || (wait != ExpectedWait::For::peer && !executor_.wants_cpu())) return {pulse_stamp(now)};
+  return {pulse_stamp(now), command_names_[static_cast<size_t>(running->command)], std::move(running->client),
+          activity.progress()};
 }
 
 }  // namespace holdfast::node

@@ -10,6 +10,7 @@
 
 #include "common/http/snapshot.h"
 #include "common/process/watched_thread.h"
+#include "common/time/expected_wait.h"
 #include "node/engine/node.h"
 #include "node/engine/pulse_control.h"
 #include "node/io/process/pulse_link.h"
@@ -46,6 +47,7 @@ class PulseDriver final : public PulseControl {
   Node& node_;
   PulseThread& thread_;
   const process::WatchedThread executor_;
+  const ExpectedWait::Observer executor_waits_;
   std::vector<std::string> command_names_;  // by ID, and not renamed, because a new name is a secret
 
   mutable std::mutex mutex_;

@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "common/log/log.h"
+#include "common/time/file_time.h"
 
 namespace holdfast::node {
 
@@ -28,6 +29,7 @@ void StateWriter::wait_for_progress(Nanos patience) {
   std::unique_lock lock(mutex_);
   if (overdue() || !pending().any()) return;
   awaited_ = finished_ + 1;
+  const FileTimer timer(ExpectedWait::For::writer);
   progress_.wait_for(lock, patience, [this] { return !overdue(); });
 }
 

@@ -41,7 +41,9 @@ struct Link {
   // Since when it owes a good answer, on this connection or earlier ones: since it was asked first, or, if it has closed
   // the connection, since its last one. Nothing: it owes none.
   std::optional<Instant> silent_since;
-  Instant busy_at = kLongAgo;  // when the node last reported that commands keep it from replying here
+  Instant busy_at = kLongAgo;      // when the node last reported that commands keep it from replying here
+  uint64_t progress = 0;           // from that report
+  Instant progress_at = kLongAgo;  // when it last changed
   RequestId last_answered = 0;
   bool has_answered = false;                  // on this connection
   std::optional<Instant> ping_pending_since;  // the oldest PING without an answer
@@ -104,6 +106,7 @@ struct Link {
     const auto later = [&](Instant t) { return std::min(t + by, now); };
     last_ok = later(last_ok);
     busy_at = later(busy_at);
+    progress_at = later(progress_at);
     last_activity = later(last_activity);
     connect_started = later(connect_started);
     if (silent_since) silent_since = later(*silent_since);

@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <utility>
 
 #include "common/hello/pulse.h"
 #include "sentinel/core/links/pacing.h"
@@ -68,7 +69,8 @@ bool keep_pulse_link(Step& step, const MonitoredPrimary& p, Node& node, Connecti
 std::optional<Instant> unexcused_since(const MonitoredPrimary& p, const Node& node) {
   const Link& link = node.command;
   if (!link.silent_since) return std::nullopt;
-  const Instant last_excuse = *link.silent_since + (p.settings.busy_limit() - p.settings.down_after);
+  const Instant request_began = std::max(*link.silent_since, link.progress_at);
+  const Instant last_excuse = request_began + (p.settings.busy_limit() - p.settings.down_after);
   return std::max(*link.silent_since, std::min(link.busy_at, last_excuse));
 }
 
@@ -105,11 +107,14 @@ void note_pulse(Step& step, MonitoredPrimary& p, Node& node, Connections& connec
   if (!pulse->busy()) return;
   node.command.busy_at = node.pubsub.last_activity = step.now;
   node.busy_stamp = pulse->stamp;
+  if (std::exchange(node.command.progress, pulse->progress) != pulse->progress) node.command.progress_at = step.now;
   const Instant since = node.command.silent_since.value_or(step.now);
   const bool begins = !node.busy;
   if (begins && step.now - since < std::min(kAnnounceBusy, p.settings.down_after / 2)) return;
-  node.busy = Busy{since, pulse->command, pulse->client};
-  if (begins) step.notify(Event::busy, p, node, fmt::format(" #{} from {}", pulse->command, pulse->client));
+  node.busy = Busy{std::max(since, node.command.progress_at), pulse->command, pulse->client};
+  if (!begins) return;
+  const std::string_view from = pulse->client.empty() ? "" : " from ";
+  step.notify(Event::busy, p, node, fmt::format(" #{}{}{}", pulse->command, from, pulse->client));
 }
 
 void note_pulse_link_lost(Step& step, MonitoredPrimary& p, Node& node, Connections& connections) {

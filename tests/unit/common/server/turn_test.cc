@@ -1,6 +1,7 @@
 // Clients that are read together, on the executor or on I/O threads.
 #include <boost/asio/post.hpp>
 
+#include "common/server/activity.h"
 #include "tests/unit/common/server/server_fixture.h"
 
 namespace holdfast::server {
@@ -38,6 +39,24 @@ TEST_P(ServerTest, RepliesOfATurnDoNotWaitForItsLastLongCommand) {
   send(last, "NEST\r\n");
   EXPECT_EQ(settle(last), "+OK\r\n");
   EXPECT_EQ(meanwhile, "+PONG\r\n");
+}
+
+TEST_P(ServerTest, ACommandStaysVisibleUntilItsTurnHasEnded) {
+  const int client = connect();
+  Activity activity;
+  bool visible = false;
+  server_.report_to(activity);
+  server_.on_turn_end([&] { visible |= activity.running().has_value(); });
+  handler_.nest = [&] {
+    activity.begin(*handler_.table.find("ping"));
+    server_.request_turn_end();
+    server_.serve_meanwhile();
+    visible = false;
+  };
+  send(client, "NEST\r\n");
+  EXPECT_EQ(settle(client), "+OK\r\n");
+  EXPECT_TRUE(visible);
+  EXPECT_FALSE(activity.running());
 }
 
 TEST_P(ServerTest, OtherWorkGetsAnExtraStepAfterALongTurn) {

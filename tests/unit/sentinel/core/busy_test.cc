@@ -16,7 +16,9 @@ struct BusyHarness : Harness {
     script_usual(*this);
     for (const Endpoint& node : {kPrimary, kReplica1}) {
       server(node).more = "pulse_links:0\r\n";
-      server(node).pulse = [this] { return Reply::status(pulse_text({pulse_stamp(now), command, "10.0.0.7:1"})); };
+      server(node).pulse = [this] {
+        return Reply::status(pulse_text({pulse_stamp(now), command, "10.0.0.7:1", progress}));
+      };
     }
     start();
     run_for(3s);
@@ -30,6 +32,7 @@ struct BusyHarness : Harness {
   Instant excused() { return Instant(Millis(std::stoll(server(kPrimary).last(Request::Kind::pulse)->text))); }
 
   std::string command;
+  uint64_t progress = 0;
 };
 
 TEST(BusyNodes, AreAskedRarelyAndOnlyIfTheyOfferIt) {
@@ -63,6 +66,18 @@ TEST(BusyNodes, AreDownAtTheTimeoutAndExcusedNoLonger) {
   EXPECT_LE(harness.excused(), began + 14100ms);
   harness.run_for(300ms);
   EXPECT_TRUE(harness.noticed("+switch-master"));
+}
+
+TEST(BusyNodes, HaveTheWholeTimeoutForEachRequest) {
+  BusyHarness harness;
+  for (int request = 0; request < 4; ++request) {
+    ++harness.progress;
+    harness.keep_busy(13s);
+    EXPECT_GE(harness.excused(), harness.now - 100ms);
+  }
+  EXPECT_FALSE(harness.noticed("+sdown"));
+  harness.run_for(2200ms);
+  EXPECT_TRUE(harness.noticed("+sdown master"));
 }
 
 TEST(BusyNodes, AreDownOnceTheyStopWorking) {
@@ -125,9 +140,10 @@ TEST(BusyNodes, AreLeftAloneAfterARefusal) {
 }
 
 TEST(BusyNodes, CannotPutArbitraryTextIntoTheLog) {
-  EXPECT_EQ(pulse_text({5ms, "GET", "a b\r\n"}), "PULSE 5 GET a?b??");
-  EXPECT_EQ(parse_pulse("PULSE 5 G\x1b x").value_or(Pulse()).command, "G?");
-  for (const char* text : {"", "OK", "PULSE", "PULSE -1", "PULSE 9223372036854775807"}) EXPECT_FALSE(parse_pulse(text));
+  EXPECT_EQ(pulse_text({5ms, "GET", "a b\r\n"}), "PULSE 5 0 GET a?b??");
+  EXPECT_EQ(parse_pulse("PULSE 5 0 G\x1b x").value_or(Pulse()).command, "G?");
+  for (const char* text : {"", "OK", "PULSE", "PULSE -1", "PULSE 5 x GET", "PULSE 9223372036854775807"})
+    EXPECT_FALSE(parse_pulse(text));
 }
 
 }  // namespace
