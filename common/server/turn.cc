@@ -110,9 +110,11 @@ void Turn::postpone_rest(Connection& current) {
   postpone(current);
 }
 
-// A replica's acknowledgements are never postponed, because replies may be waiting for them.
+// A replica's acknowledgements are never postponed, because replies may be waiting for them. Nor is a sentinel,
+// which would learn nothing about this node until the whole queue has been served.
 void Turn::postpone(Connection& connection) {
   if (connection.suspended || connection.closing || connection.type == ClientType::replica) return;
+  if (connection.name.starts_with("sentinel-")) return;
   connection.suspended = connection.listed.postponed = true;
   postponed_.push_back(&connection);
 }

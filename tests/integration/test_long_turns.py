@@ -31,7 +31,13 @@ def test_others_are_served_between_slow_commands(space: Workspace, shape: str, t
         for client in clients:
             client.send(*[step] * each)
         poll(lambda: int(group.nodes[1].cli("GET", "n").strip() or 0) >= 4, 20, "a replica has the first writes")
-        other("SET hurry 1")
+
+        def overtakes() -> bool:
+            # A request that is read together with the slow ones keeps its place among them, so each attempt has a new client.
+            stack.enter_context(PlainClient(port)).send("SET hurry 1")
+            return group.nodes[1].cli("GET", "hurry") == "1\n"
+
+        poll(overtakes, 30, "a new request is served", 0.5)
         replies = sorted(client.read() for client in clients for _ in range(each))
     assert [number for number, _ in replies] == list(range(1, STEPS + 1))
     assert replies[-1] == [STEPS, 1]

@@ -53,6 +53,8 @@ class Mutation:
 MUTATIONS = [
     Mutation("busy-has-no-timeout", group("lose_busy_primary"), "sentinel/core/observation/pulse_watch.cc",
              "std::min(link.busy_at, last_excuse)", "std::min(link.busy_at, last_excuse + Seconds(60))"),
+    Mutation("every-pulse-is-progress", group("lose_busy_primary"), "sentinel/core/observation/pulse_watch.cc",
+             "!= pulse->progress)", ">= pulse->progress)"),
     Mutation("busy-is-excused-past-the-timeout", group("lose_busy_primary"), "sentinel/core/observation/pulse_watch.cc",
              "*node.busy_stamp - overdrawn", "*node.busy_stamp - 0 * overdrawn"),
     Mutation("one-sentinel-excuses-for-all", group("lose_busy_primary"), "node/role/isolation_guard.cc",
