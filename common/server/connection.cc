@@ -106,11 +106,9 @@ void Connection::end_of_input() {
 bool Connection::has_left_unnoticed() const { return socket_.reads_on_thread() && net::peer_has_closed(socket_.fd()); }
 
 // Returns whether a suspended client has sent enough: its input is not executed until resume(). One that waits for an
-// element is read on, as only its input tells that it has gone. So is a link, whose window bounds its input. A postponed
-// client is not read, because the end of its input would discard the requests that are waiting.
+// element is read on, as only its input tells that it has gone. So is a link, whose window bounds its input.
 bool Connection::read_far_enough() const {
-  return suspended &&
-         (listed.postponed || ((held_ || !blocked) && input_.unparsed_bytes() >= kSuspendedInput && link_ == nullptr));
+  return suspended && (held_ || !blocked) && input_.unparsed_bytes() >= kSuspendedInput && link_ == nullptr;
 }
 
 void Connection::go_on_reading(net::Transfer received) {
@@ -166,13 +164,6 @@ void Connection::finish_read(const ReadAhead& ahead) {
 void Connection::execute_rest() {
   process_input();
   if (!closing) socket_.read_again();
-}
-
-void Connection::execute_postponed() {
-  suspended = listed.postponed = false;
-  last_interaction = server_.refresh_now();
-  if (!closing) process_input();
-  if (!closing) read();
 }
 
 void Connection::process_input() {
@@ -327,7 +318,7 @@ void Connection::finish_batch() {
 }
 
 void Connection::resume() {
-  if (!suspended || listed.postponed) return;
+  if (!suspended) return;
   suspended = held_ = false;
   if (link_ != nullptr) link_->woken();
   turn_.resume_soon(*this);
@@ -581,8 +572,7 @@ bool Connection::count_sent(net::Transfer sent) {
     return true;
   }
   if (!sent.must_wait()) {
-    // A client may send a pipeline and leave. The requests that were read are executed, as they would be in one turn.
-    if (!listed.postponed || link_ != nullptr) drop();
+    drop();
     return false;
   }
   make_block_if_full();  // more output may follow, and must not cause a copy of what is there

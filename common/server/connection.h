@@ -37,7 +37,6 @@ class Connection final : public Session, private net::StreamEvents {
   struct Listed {
     bool to_read = false, to_flush = false, to_close = false, to_resume = false;
     bool at_gate = false;
-    bool postponed = false;    // suspended only because a turn had become too long
     bool unconfirmed = false;  // read empty, and not yet seen silent
   };
 
@@ -55,8 +54,6 @@ class Connection final : public Session, private net::StreamEvents {
   std::span<const std::string_view> arguments(const ParsedRequest& parsed) const { return input_.arguments(parsed); }
   // Executes the requests that waited while the client was suspended, then reads on.
   void execute_rest();
-  // Does the same for a postponed client, but reads immediately, or it could be postponed for ever.
-  void execute_postponed();
 
   // Sends as much as the gate and the socket allow.
   void flush();

@@ -82,7 +82,7 @@ bool Link::execute(std::span<const std::string_view> args, size_t number) {
   }
   if (next == Next::execute && !run_request(args, number)) return false;
   end_.executed(connection_.request_bytes);
-  awaits_answer_ = connection_.suspended && !connection_.listed.postponed;
+  awaits_answer_ = connection_.suspended;
   if (!awaits_answer_) record_answer();
   depend_on_gate();
   if (next == Next::execute) after_request();
@@ -132,7 +132,6 @@ void Link::end_batch() {
   after_batch();
   if (connection_.closing) return;
   finish_replay();
-  if (connection_.listed.postponed) return connection_.turn_.flush_soon(connection_);
   end_.stopped(!connection_.suspended);
   // As on a direct connection, requests that are still waiting when the client leaves are not executed.
   if (end_.input_ended() && !end_.waits_for_proxy()) return connection_.close_after_reply();

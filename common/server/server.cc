@@ -233,10 +233,6 @@ void Server::tell_of_tls(const Session& session) {
 void Server::on_turn_end(std::function<void()> hook) { turn_->on_end(std::move(hook)); }
 void Server::request_turn_end() { turn_->request_end(); }
 void Server::serve_meanwhile() { turn_->serve_meanwhile(); }
-void Server::end_turn_if_long(const Session& client) {
-  if (!turn_->is_spent(now_ - turn_began_)) return;
-  if (Session* found = find(client.id); found == &client) turn_->postpone_rest(static_cast<Connection&>(*found));
-}
 void Server::report_to(Activity& activity) { turn_->report_to(activity); }
 void Server::use_io_threads(unsigned threads) { turn_->use_io_threads(threads); }
 bool Server::io_threads_active() const { return turn_->io_threads() != nullptr; }
@@ -363,7 +359,7 @@ void Server::housekeep(size_t most) {
     if (connection->type == ClientType::replica || connection->type == ClientType::pubsub) continue;
     if (connection->monitor) continue;
     // A client that waits for a slow command, its own or another's, is not idle.
-    if (connection->in_request() || connection->listed.postponed) connection->last_interaction = now_;
+    if (connection->in_request()) connection->last_interaction = now_;
     const Nanos stalled = std::max(stall_ended_ - std::max(stall_began_, connection->last_interaction), Nanos(0));
     if (now_ - connection->last_interaction - stalled > settings.idle_timeout) {
       log::verbose("Closing idle client");

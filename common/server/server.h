@@ -105,9 +105,6 @@ class Server {
   void begin_turn() { turn_began_ = now_; }  // for Turn
   // Serves other clients for a moment. For commands and loads that take long.
   void serve_meanwhile();
-  // Call this when a client's slow command has finished. If the turn has spent its TurnBudget, the remaining requests are
-  // postponed, so that the replies and the replication stream can leave.
-  void end_turn_if_long(const Session& client);
   // Makes each turn clear the command that `activity` shows.
   void report_to(Activity& activity);
 

@@ -46,25 +46,13 @@ void Turn::request_end() {
 
 void Turn::serve_meanwhile() {
   const bool before_hook = std::exchange(before_hook_, false);
-  const bool meanwhile = std::exchange(meanwhile_, true);
   // Serves the other clients of this turn first.
-  const bool others = !to_flush_.empty() || !postponed_.empty() || group_->next < group_->count ||
-                      next_to_read_ < to_read_.size() || (io_threads_ != nullptr && io_threads_->has_orders());
+  const bool others = !to_flush_.empty() || group_->next < group_->count || next_to_read_ < to_read_.size() ||
+                      (io_threads_ != nullptr && io_threads_->has_orders());
   if (before_hook && others) end();
   net::poll_nested(server_.io());
   before_hook_ = before_hook;
-  meanwhile_ = meanwhile;
   server_.refresh_now();
-}
-
-// While clients are postponed, the turns alternate between them and new requests, such as a sentinel's PING.
-[[gnu::always_inline]] inline void Turn::execute_requests(bool nested) {
-  if (!nested) catches_up_ = !postponed_.empty() && !catches_up_;
-  if (!nested && !to_resume_.empty()) resume_connections();
-  const size_t delivery = io_threads_ != nullptr ? io_threads_->deliver() : 0;
-  if (nested || !catches_up_) read_connections(nested);
-  if (nested || catches_up_) execute_postponed(nested);
-  if (io_threads_ != nullptr && !server_.io().stopped()) io_threads_->release(delivery);
 }
 
 void Turn::end() {
@@ -75,14 +63,16 @@ void Turn::end() {
   // A command that this function executes may serve others meanwhile (loading), which leads here again: then `nested`
   // keeps it from starting anew what is under way.
   const bool nested = std::exchange(ending_, true);
-  if (!nested) {
-    server_.begin_turn();
-    budget_.begin(began);
-  }
+  if (!nested) server_.begin_turn();
   // Background work, the primary's stream and long replies advance by one step per turn, so a series of long turns would
   // slow them down. A long turn is therefore followed by one that reads no client.
   const bool reads = !std::exchange(was_long_, false);
-  if (reads) execute_requests(nested);
+  if (reads) {
+    if (!nested && !to_resume_.empty()) resume_connections();
+    const size_t delivery = io_threads_ != nullptr ? io_threads_->deliver() : 0;
+    read_connections(nested);
+    if (io_threads_ != nullptr && !io.stopped()) io_threads_->release(delivery);
+  }
   before_hook_ = false;
   if (io.stopped()) return;
   if (hook_) hook_();
@@ -95,38 +85,7 @@ void Turn::end() {
   ending_ = false;
   if (activity_ != nullptr) activity_->end();
   was_long_ = reads && server_.clock().now() - began > kLongTurn;
-  if (!reads || !to_resume_.empty() || catches_up_ || !postponed_.empty()) request_end();
-}
-
-// --- Long turns.
-
-void Turn::postpone_rest(Connection& current) {
-  if (!catches_up_) {
-    for (size_t i = group_->next; i < group_->count; ++i) {
-      if (group_->members[i].ahead.received.count > 0) postpone(*group_->members[i].connection);
-    }
-    for (size_t i = next_to_read_; i < to_read_.size(); ++i) postpone(*to_read_[i]);
-  }
-  postpone(current);
-}
-
-// A replica's acknowledgements are never postponed, because replies may be waiting for them. Nor is a sentinel,
-// which would learn nothing about this node until the whole queue has been served.
-void Turn::postpone(Connection& connection) {
-  if (connection.suspended || connection.closing || connection.type == ClientType::replica) return;
-  if (connection.name.starts_with("sentinel-")) return;
-  connection.suspended = connection.listed.postponed = true;
-  postponed_.push_back(&connection);
-}
-
-void Turn::execute_postponed(bool nested) {
-  const Instant began = server_.now();
-  for (size_t left = postponed_.size(); left > 0 && !postponed_.empty() && !server_.io().stopped(); --left) {
-    Connection* const connection = postponed_.front();
-    postponed_.pop_front();
-    connection->execute_postponed();
-    if (!nested && budget_.is_spent(server_.now() - began)) return;
-  }
+  if (!reads || !to_resume_.empty()) request_end();
 }
 
 // --- Reading.
@@ -345,7 +304,6 @@ void Turn::forget(Connection& connection) {
   if (listed.to_flush) std::erase(to_flush_, &connection);
   if (listed.to_read) std::erase(to_read_, &connection);
   if (listed.to_resume) std::erase(to_resume_, &connection);
-  if (listed.postponed) std::erase(postponed_, &connection);
   if (listed.at_gate) std::erase(at_gate_, &connection);
   if (listed.unconfirmed) std::erase(unconfirmed_, &connection);
 }

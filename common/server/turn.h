@@ -6,14 +6,12 @@
 
 #include <cstddef>
 #include <cstdint>
-#include <deque>
 #include <functional>
 #include <memory>
 #include <vector>
 
 #include "common/net/send_batch.h"
 #include "common/net/timer.h"
-#include "common/server/turn_budget.h"
 
 namespace holdfast::server {
 
@@ -37,9 +35,6 @@ class Turn {
   void send_now();
   // Serves other clients for a moment, from within a command or a load that takes long.
   void serve_meanwhile();
-  bool is_spent(Nanos elapsed) const { return before_hook_ && !meanwhile_ && budget_.is_spent(elapsed); }
-  // Leaves the clients that are still to be served, and the further requests of `current`, to later turns.
-  void postpone_rest(Connection& current);
   void report_to(Activity& activity) { activity_ = &activity; }
 
   void read_soon(Connection& connection);
@@ -64,9 +59,6 @@ class Turn {
   struct Group;
 
   void end();
-  void execute_requests(bool nested);
-  void postpone(Connection& connection);
-  void execute_postponed(bool nested);
   void resume_connections();
   void read_connections(bool nested);
   Connection* next_to_read();
@@ -89,10 +81,6 @@ class Turn {
   bool before_hook_ = false;  // in end(), before the hook: new work needs no other end
 
   Activity* activity_ = nullptr;
-  TurnBudget budget_;
-  bool meanwhile_ = false;   // in serve_meanwhile()
-  bool catches_up_ = false;  // this turn serves the postponed clients instead of reading
-  std::deque<Connection*> postponed_;
 
   std::vector<Connection*> to_read_;
   size_t next_to_read_ = 0;  // those before it have been

@@ -14,13 +14,11 @@ namespace holdfast::node {
 namespace {
 
 constexpr uint64_t kAllThatIsLogged = UINT64_MAX;
-constexpr Micros kSlowCommand{100};  // faster ones do not pay for the bookkeeping of long turns
+constexpr Micros kSlowCommand{100};  // faster ones do not pay for reporting progress
 
 // An endless script makes no progress by its own commands, nor by those that it lets in.
 [[gnu::noinline]] void note_slow_command(const Call& call) {
-  if (call.node.in_transaction()) return;
-  call.node.activity().note_progress();
-  if (call.origin == Origin::client && !call.woken) call.server.end_turn_if_long(call.session);
+  if (!call.node.in_transaction()) call.node.activity().note_progress();
 }
 
 void confirm_write(const Call& call) {
