@@ -69,7 +69,10 @@ def test_only_the_running_request_gets_an_error(site: Site, requests: list, repl
 
 
 @pytest.mark.parametrize("requests", [[ENDLESS], ["MULTI", "INCR n", ENDLESS, "EXEC"]], ids=["script", "transaction"])
-def test_retries_on_other_connections_are_rejected(site: Site, requests: list) -> None:
+def test_retries_on_other_connections_are_rejected(space: Workspace, site: Site, requests: list) -> None:
+    site.sentinel.fields = ["busy-timeout", 0]
+    site.proxy = start_proxy(space, site.sentinel, name="impatient")
+    poll(lambda: site.primary.info("clients")["proxy_watchers"] == 2, 30, "both proxies are watching")
     first, early = site.client(), site.client()
     site.wait_replicated()
     first.send(*requests)

@@ -1,5 +1,6 @@
 #include "sentinel/proxy/core/quarantine.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "common/link/wire.h"
@@ -19,6 +20,7 @@ void Quarantine::take_notice(const link::RunningNotice& notice, Millis tolerance
   for (Entry& entry : entries_) {
     if (entry.enforced || entry.tag != notice.tag || entry.position != notice.position) continue;
     entry.until = now + (notice.ended ? after_end : tolerance + kDuration);
+    entry.is_cause |= notice.crashed || explains_failover(notice, tolerance);
   }
   std::erase_if(entries_, [&](const Entry& entry) { return entry.until <= now; });
 }
@@ -29,7 +31,10 @@ std::vector<link::Fingerprint> Quarantine::enforce(const RunId& history, Instant
   for (Entry& entry : entries_) {
     if (entry.history == history) continue;
     if (!std::exchange(entry.enforced, true)) entry.until = now + kDuration;
-    requests.push_back(entry.request);
+    const auto has_recurred = [&](const Entry& other) {
+      return other.request == entry.request && other.history != entry.history && other.history != history;
+    };
+    if (entry.is_cause || std::ranges::any_of(entries_, has_recurred)) requests.push_back(entry.request);
   }
   return requests;
 }

@@ -30,6 +30,7 @@ class Quarantine {
     RunId history;
     Instant until;
     bool enforced = false;
+    bool is_cause = false;  // it crashed its primary, or ran for long enough to explain a failover
   };
   std::vector<Entry> entries_;  // the oldest first
 };

@@ -156,7 +156,7 @@ TEST_F(Proxied, ANodeThatSendsATagLearnsOfAQuarantineAndOfItsEnd) {
   send("KEYS a\r\n");
   ASSERT_TRUE(client.take_notice({7, 0}));
   client.report_suspect({7, 0}, quarantine);
-  quarantine.take_notice({7, 0}, Seconds(15), now);
+  quarantine.take_notice({7, 0, Seconds(14)}, Seconds(15), now);
   client = ProxiedClient(now);
   link(false, 'b');
   EXPECT_FALSE(client.enforce(quarantine, now));

@@ -24,11 +24,19 @@ class Quarantined : public ::testing::Test {
 };
 
 TEST_F(Quarantined, SuccessorsRejectARunningRequestForAMinute) {
-  run(1, Seconds(1), false);
+  run(1, Seconds(14), false);
   EXPECT_EQ(after(0, 'a'), Requests());
   EXPECT_EQ(after(30, 'b'), Requests{1});
   EXPECT_EQ(after(59, 'c'), Requests{1});
   EXPECT_EQ(after(1, 'c'), Requests());
+}
+
+TEST_F(Quarantined, AShortRequestCountsOnlyIfItWasRunningAtTwoFailovers) {
+  run(1, Seconds(1), false);
+  EXPECT_EQ(after(1, 'b'), Requests());
+  run(1, Seconds(1), false, 'b');
+  EXPECT_EQ(after(1, 'b'), Requests());
+  EXPECT_FALSE(after(1, 'c').empty());
 }
 
 TEST_F(Quarantined, ARequestThatEndedCountsOnlyIfItWasLongAndRecent) {
@@ -40,15 +48,15 @@ TEST_F(Quarantined, ARequestThatEndedCountsOnlyIfItWasLongAndRecent) {
 }
 
 TEST_F(Quarantined, ARequestIsForgottenIfNoFailoverFollows) {
-  run(1, Seconds(1), false);
+  run(1, Seconds(14), false);
   EXPECT_EQ(after(75, 'b'), Requests());
 }
 
 TEST_F(Quarantined, TheListIsBoundedAndRequestsThatEndTakeNoRoom) {
-  run(0, Seconds(1), false);
+  run(0, Seconds(14), false);
   for (uint64_t i = 1; i < 100; ++i) run(i, Seconds(1), true, 'b');
   EXPECT_EQ(after(0, 'b'), Requests{0});
-  for (uint64_t i = 1; i < 100; ++i) run(i, Seconds(1), false, 'b');
+  for (uint64_t i = 1; i < 100; ++i) run(i, Seconds(14), false, 'b');
   EXPECT_EQ(after(0, 'c').size(), link::ChunkHead::kMaxQuarantined);
 }
 
