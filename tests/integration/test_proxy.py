@@ -161,6 +161,7 @@ def test_a_primary_that_refuses_every_client_is_reported(space, single):
         proxy.wait_log("does not serve them: ERR max number of clients reached")
         with PlainClient(proxy.port) as client:
             assert client.read() == "ERR max number of clients reached"
+        only("CONFIG SET maxclients 4")  # The proxy needs two connections of its own.
     proxy.wait_ready()
 
 
