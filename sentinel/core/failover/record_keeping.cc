@@ -60,7 +60,11 @@ bool has_ended(const MonitoredPrimary& p) {
   // An older version reports no final epoch.
   const bool is_same_process = primary.run_id && primary.run_id == p.strict->process;
   if (!primary.info.strict && is_same_process && primary.info.role == Role::primary) return true;
-  const bool was_switched_off = primary.info.final_strict_epoch > 0;
+  // The primary may have handed over while the mode was off.
+  const bool was_switched_off =
+      primary.info.final_strict_epoch > 0 || std::ranges::any_of(p.replicas, [&](const auto& entry) {
+        return record.epoch <= entry.second->info.final_strict_epoch;
+      });
   // The final epoch does not survive a restart, and does not cover a failover that had begun. But no voter is left once
   // every member runs without the option, or has a new voter ID after the primary was switched off.
   bool no_voter_left = 1 + p.replicas.size() >= record.voters.size();
