@@ -15,6 +15,7 @@ namespace {
 
 constexpr Millis kQuietPulsePeriod{9000};  // keeps the link open through firewalls, and finds a broken one
 constexpr Millis kPulseReconnect{1000};
+constexpr Millis kPulseOvertaken{1000};  // a request that a partition has swallowed must not block the link for long
 constexpr Millis kPulseDenied{30000};
 constexpr Millis kAnnounceBusy{1000};  // or half of down-after, if that is shorter
 
@@ -50,7 +51,8 @@ void end_busy_period(Step& step, const MonitoredPrimary& p, Node& node) {
 bool keep_pulse_link(Step& step, const MonitoredPrimary& p, Node& node, Connections& connections) {
   Link& link = node.pulse;
   // Only the executor can accept a new link, so the old one is not given up while the executor is silent as well.
-  const bool hung = !link.pending.empty() && node.command.last_ok > link.pending.front().sent + p.settings.down_after;
+  const Millis patience = std::min(p.settings.down_after, kPulseOvertaken);
+  const bool hung = !link.pending.empty() && node.command.last_ok > link.pending.front().sent + patience;
   // After a disconnection, another kind of server may have the address.
   const bool may_open = node.command.up() && node.info_current && !node.info.loading;
   if (hung || !wants_pulse(p, node)) connections.close(step, link);
