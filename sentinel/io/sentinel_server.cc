@@ -297,9 +297,10 @@ void SentinelServer::link_up(LinkId link, const std::string& local_ip) {
 
 void SentinelServer::link_down(LinkId link, const Error& reason) {
   log::debug("link {} is down: {}", link, reason.text);
-  const LinkEnd how = reason.code == ECONNREFUSED ? LinkEnd::refused
-                      : reason.code == EACCES     ? LinkEnd::denied
-                                                  : LinkEnd::lost;
+  const LinkEnd how = reason.code == ECONNREFUSED                          ? LinkEnd::refused
+                      : reason.code == EACCES                              ? LinkEnd::denied
+                      : reason.code == ECONNRESET || reason.code == EPROTO ? LinkEnd::reset
+                                                                           : LinkEnd::lost;
   const bool says_why = reason.code == EPROTO || reason.code == EACCES;
   drive([&](Instant now) { return core_.link_down(link, now, how, says_why ? reason.text : std::string()); });
   publish_soon();

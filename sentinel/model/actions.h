@@ -37,8 +37,9 @@ using RequestId = uint64_t;
 enum class LinkKind : uint8_t { command, pubsub, pulse };
 
 // How a link or an attempt to connect ended. refused: the host is up, but nothing listens there (ECONNREFUSED). denied:
-// the node rejected SUBSCRIBE (wrong password, missing permission).
-enum class LinkEnd : uint8_t { lost, refused, denied };
+// the node rejected SUBSCRIBE (wrong password, missing permission). reset: the host is up, and has reset the connection or
+// ended its TLS handshake.
+enum class LinkEnd : uint8_t { lost, refused, denied, reset };
 
 // Starts connecting. Once connected, the driver sends AUTH [user] pass if there is a password, CLIENT SETNAME
 // client_name, and on a pubsub link SUBSCRIBE __sentinel__:hello, and reports link_up without waiting for the replies,

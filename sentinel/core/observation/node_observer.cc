@@ -229,15 +229,16 @@ bool NodeObserver::speaks_for_group(const MonitoredPrimary& p, const Node& node)
          (&node == p.node.get() || node.info_current);
 }
 
-// If a link that worked is refused now, the process is gone and not the network.
+// If a link that worked is refused now, the process is gone and not the network. The kernel closes a dying process's
+// sockets one by one, so it may accept and then reset one more connection before it refuses them.
 void NodeObserver::note_refusal(Step& step, MonitoredPrimary& p, Node& node, bool was_up, LinkEnd how) {
   if (how == LinkEnd::refused && node.was_up && !node.refused_since) {
     node.refused_since = step.now;
     if (p.settings.fast_down && &node == p.node.get()) {
       want_info_of_replicas(step, p);
     }
-  } else if (how == LinkEnd::lost) {
-    node.was_up = was_up;
+  } else if (how == LinkEnd::lost || how == LinkEnd::reset) {
+    if (how == LinkEnd::lost) node.was_up = was_up;
     node.refused_since.reset();
   }
 }

@@ -30,6 +30,14 @@ TEST_F(FastDown, RefusedAndLostByItsReplicasIsDownAtOnce) {
   ASSERT_TRUE(harness.run_until([&] { return harness.noticed("+switch-master"); }, 200ms));
 }
 
+TEST_F(FastDown, AResetBeforeTheFirstRefusalIsPartOfTheCrash) {
+  replicas_lose_it();
+  harness.server(kPrimary).resets_once = true;
+  harness.kill(kPrimary);
+  EXPECT_FALSE(harness.noticed("+sdown master"));
+  EXPECT_TRUE(down_within(30ms));
+}
+
 TEST_F(FastDown, ReplicasAreAskedUntilTheyKnow) {
   harness.kill(kPrimary);
   EXPECT_FALSE(down_within(50ms));

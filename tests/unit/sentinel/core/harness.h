@@ -20,6 +20,7 @@ inline RunId id(char digit) { return *RunId::parse(std::string(40, digit)); }
 
 struct FakeServer {
   bool refuses = false;         // connections
+  bool resets_once = false;     // the next command link, as a dying process may
   bool vanished = false;        // no connection is refused by it: nothing answers
   bool unreachable = false;     // what is sent there is lost, and nobody hears of it
   std::string handshake_error;  // why no TLS connection comes about
@@ -246,8 +247,11 @@ class Harness {
   void execute(Effect& effect) {
     if (const auto* connect = std::get_if<ConnectLink>(&effect)) {
       connects.push_back(*connect);
-      const FakeServer& target = server(connect->address);
+      FakeServer& target = server(connect->address);
       if (target.unreachable) return;
+      if (connect->kind == LinkKind::command && std::exchange(target.resets_once, false)) {
+        return perform(core.link_down(connect->link, now, LinkEnd::reset));
+      }
       if (target.no_handshake) return core.link_shakes_hands(connect->link);
       if (target.refuses || !target.handshake_error.empty()) {
         const bool refused = target.refuses && !target.vanished;
