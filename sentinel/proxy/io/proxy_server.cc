@@ -1,23 +1,17 @@
 #include "sentinel/proxy/io/proxy_server.h"
 
-#include <sys/resource.h>
-
 #include <algorithm>
 #include <boost/asio/post.hpp>
 #include <span>
 #include <utility>
 
-#include "common/config/exit_code.h"
 #include "common/log/log.h"
-#include "common/process/open_files.h"
-#include "common/process/process.h"
 #include "sentinel/start/start_up.h"
 
 namespace holdfast::sentinel::proxy {
 
 namespace {
 
-using Outcome = WaitingRoom::Outcome;
 using State = ProxiedClient::State;
 
 constexpr size_t kReadBuffer = 64 * 1024;
@@ -25,31 +19,11 @@ constexpr int kReadsInTurn = 4;  // then other clients get their turn
 constexpr size_t kGroup = 32;    // clients that are read before their output is sent together
 constexpr Millis kConfirmPause{100};
 constexpr Millis kSweepPeriod{250};
-constexpr Seconds kConnectTimeout{2};
 // A link fails after about this long without a sign of the primary's machine. A stalled process is for the sentinels.
 constexpr Seconds kLinkPatience{15};
-constexpr int kLinkKeepaliveSeconds = 7;
 constexpr Seconds kWatcherPause{1};
 constexpr Seconds kShutdownPatience{5};
-constexpr Seconds kToldAgain{60};
 constexpr size_t kKeptEvents = 20;
-constexpr uint32_t kSpareFiles = process::kOwnFiles + 2 * PrimaryLocator::kMaxLearned;
-constexpr std::string_view kTooManyClients = "-ERR max number of clients reached\r\n";
-
-// Each client takes two descriptors.
-size_t clients_that_fit(uint32_t wanted) {
-  rlimit limit{};
-  const uint64_t most = ::getrlimit(RLIMIT_NOFILE, &limit) == 0 ? std::min<uint64_t>(limit.rlim_max, UINT32_MAX) : 1024;
-  const auto clients = std::min<uint64_t>(wanted, (std::max<uint64_t>(most, kSpareFiles + 2) - kSpareFiles) / 2);
-  process::fit_open_files(static_cast<uint32_t>(2 * clients + kSpareFiles - process::kOwnFiles));
-  if (clients < wanted) {
-    log::warning(
-        "The limit of {} open files leaves room for {} clients, although maxclients is {}. Each client needs two, so raise "
-        "'ulimit -n' to {}.",
-        most, clients, wanted, 2 * uint64_t{wanted} + kSpareFiles);
-  }
-  return clients;
-}
 
 }  // namespace
 
@@ -58,23 +32,13 @@ ProxyServer::ProxyServer(boost::asio::io_context& io, const Clock& clock, const 
     : io_(io),
       clock_(clock),
       options_(options),
-      passwords_(passwords),
       tls_(tls),
       outgoing_encryption_(options.tls.replication ? &tls : nullptr),
-      max_clients_(clients_that_fit(options.maxclients)),
       now_(clock.now()),
+      listeners_(io, clock, options, tls, *this),
       sentinels_(io, clock, options, passwords, outgoing_encryption_, [this] { primary_changed(); }),
-      watch_(io,
-             {.address = {},
-              .source_address = options.bind_source_addr,
-              .connect_timeout = kConnectTimeout,
-              .keepalive_seconds = kLinkKeepaliveSeconds,
-              .encryption = outgoing_encryption_,
-              .limits = {.max_bulk = 1024, .max_items = 64}},
-             [this](const link::RunningNotice& notice) { take_notice(notice); }),
-      room_(now_),
+      primary_(Upstream::Context{io, clock, options, passwords, outgoing_encryption_, *this}),
       buffer_(kReadBuffer),
-      admit_timer_(io),
       confirm_timer_(io),
       sweep_timer_(io) {
   facts_.group = options.group;
@@ -84,7 +48,7 @@ Result<> ProxyServer::start() {
   auto http = http::Server::start(http_options(options_, &tls_));
   if (!http) return fail("Failed listening on the HTTP port {}: {}", options_.http_port, http.error().text);
   http_ = std::move(*http);
-  if (auto listening = listen(); !listening) return listening;
+  if (auto listening = listeners_.open(); !listening) return listening;
   sentinels_.start();
   sweep();
   return {};
@@ -93,57 +57,15 @@ Result<> ProxyServer::start() {
 void ProxyServer::shut_down() {
   now_ = clock_.now();
   stop_at_ = now_ + kShutdownPatience;
-  // The kernel would reset the connections in the queue instead of giving them to another process on the port.
-  for (const auto& listener : listeners_) listener->accept_all();
-  listeners_.clear();
+  listeners_.close();
   for (const auto& [id, client] : clients_) serve_soon(*client);
   sweep();
 }
 
 // --- New clients.
 
-Result<> ProxyServer::listen() {
-  for (const bool encrypted : {false, true}) {
-    const uint16_t port = encrypted ? options_.tls_port : options_.port;
-    if (port == 0 || options_.bind.empty()) continue;
-    auto opened = net::Listener::all(
-        io_, options_.bind, port, options_.tcp_backlog, [this, encrypted](int fd) { accept(fd, encrypted); },
-        options_.share_port);
-    if (!opened) return fail("Failed listening on port {} ({}), aborting.", port, encrypted ? "TLS" : "TCP");
-    std::ranges::move(*opened, std::back_inserter(listeners_));
-  }
-  if (!options_.unixsocket.empty()) {
-    auto opened = net::Listener::unix_socket(io_, options_.unixsocket, options_.unixsocketperm, options_.tcp_backlog,
-                                             [this](int fd) { accept(fd, false); });
-    if (!opened) return fail("Failed opening Unix socket: {}", opened.error().text);
-    listeners_.push_back(std::move(*opened));
-  }
-  if (listeners_.empty())
-    return std::unexpected(Error{"Configured to not listen anywhere, exiting.", config::kMistake});
-  return {};
-}
-
-void ProxyServer::accept(int fd, bool encrypted) {
-  now_ = clock_.now();
-  const size_t clients = clients_.size() - (watcher_ != 0 ? 1 : 0);
-  if (clients >= max_clients_) {
-    net::SocketTransport refused(fd);
-    if (!encrypted) (void)refused.write_some(kTooManyClients);
-    ++facts_.rejected_connections;
-    if (told_of_limit_ && now_ - *told_of_limit_ < kToldAgain) return;
-    told_of_limit_ = now_;
-    return log::warning("Refusing new clients, because {} are connected. Raise maxclients to accept more.", clients);
-  }
-  net::set_no_delay(fd, true);
-  net::set_keepalive(fd, static_cast<int>(options_.tcp_keepalive.count()));
-  if (!encrypted) return add_client(std::make_unique<net::SocketTransport>(fd));
-  tls_.accept(fd, {}, max_clients_ - clients, [this](Result<std::unique_ptr<net::Transport>> transport) {
-    now_ = clock_.now();
-    if (transport) add_client(std::move(*transport));
-  });
-}
-
 void ProxyServer::add_client(std::unique_ptr<net::Transport> transport) {
+  now_ = clock_.now();
   const uint64_t id = next_id_++;
   transport != nullptr ? void(++facts_.connections) : void(watcher_ = id);
   Client::Owner& owner = *this;
@@ -174,7 +96,7 @@ void ProxyServer::turn() {
     for (Client* client : group) serve(*client);
   }
   serving_.clear();
-  admit();
+  primary_.admit(now_);
   if (stop_at_ && clients_.empty()) io_.stop();
 }
 
@@ -192,7 +114,7 @@ void ProxyServer::serve(Client& client) {
     client.write(now_);
   }
   // A client that leaves during an outage has given up on its requests.
-  if (core.input_ended() && core.state() == State::held && room_.down_since()) core.end(std::nullopt);
+  if (core.input_ended() && core.state() == State::held && primary_.down_since()) core.end(std::nullopt);
   const bool idle = !client.is_real() || (core.state() == State::linked && !core.waits_for_reply());
   if (stop_at_ && idle) core.end(std::nullopt);
   follow_state(client);
@@ -212,20 +134,18 @@ void ProxyServer::follow_state(Client& client) {
     if (state == State::ended) note_end(client);
     if (state == State::held && client.attempting) {
       const std::string& error = client.core.last_error();
-      attempt_failed(client, error.empty() ? "it closed the connection" : error);
+      primary_.attempt_failed(client, error.empty() ? "it closed the connection" : error);
     } else if (state == State::held) {
       client.close_node();
       if (!client.is_real()) client.core = ProxiedClient(now_);
       if (client.is_real() && !std::exchange(client.interrupted, true)) interruptions_.client_waits(now_);
     }
   }
-  if (client.core.state() == State::held && !client.attempting && !client.ticket) {
-    client.ticket = room_.enter(client.id, client.core.waits_for_reply());
-  }
+  if (client.core.state() == State::held && !client.attempting && !client.ticket) primary_.enter(client);
 }
 
 void ProxyServer::note_arrival(Client& client) {
-  end_attempt(client, Outcome::served);
+  primary_.attempt_succeeded(client);
   client.core.set_busy_patience(sentinels_.busy_patience());
   client.core.enforce(quarantine_, now_);
   if (client.core.state() == State::linked) net::make_disposable(client.node_descriptor());
@@ -245,11 +165,9 @@ void ProxyServer::note_arrival(Client& client) {
 void ProxyServer::note_end(Client& client) {
   client.ended = now_;
   if (!client.is_real() && client.attempting && !client.core.last_error().empty()) {
-    attempt_failed(client, client.core.last_error());  // such as protected mode
+    primary_.attempt_failed(client, client.core.last_error());  // such as protected mode
   }
-  end_attempt(client, Outcome::abandoned);
-  client.close_node();
-  if (client.ticket) room_.leave(*std::exchange(client.ticket, std::nullopt));
+  primary_.leave(client);
   if (std::exchange(client.interrupted, false)) interruptions_.client_gone(now_);
   if (const auto waited = client.core.gave_up_after()) {
     ++facts_.gave_up;
@@ -299,63 +217,10 @@ void ProxyServer::confirm_later(Client& client) {
 
 // --- Connections to the primary.
 
-void ProxyServer::admit() {
-  if (!sentinels_.locator().primary()) return;
-  while (const auto id = room_.admit(now_)) connect(*find(*id));
-  const auto deadline = room_.deadline();
-  if (!deadline || deadline == admit_at_) return;
-  admit_at_ = deadline;
-  admit_timer_.start(*deadline - now_, [this] {
-    admit_at_.reset();
-    now_ = clock_.now();
-    admit();
-  });
-}
-
-void ProxyServer::connect(Client& client) {
-  // The watch comes first, because a primary cannot accept it while it is running a request.
-  if (!client.is_real()) watch_.forget_refusal();
-  if (!client.is_real() || room_.down_since() || client.core.has_been_linked())
-    watch_.keep_open(*sentinels_.locator().primary());
-  client.ticket.reset();
-  client.attempting = true;
-  const auto done = [this, &client](Result<std::unique_ptr<net::Transport>> transport) {
-    now_ = clock_.now();
-    client.connector.reset();
-    if (transport && client.core.state() == State::held) {
-      client.connected(std::move(*transport), options_, passwords_.of_clients(), now_);
-    }
-    if (client.core.state() == State::held) {
-      attempt_failed(client, transport ? "the event loop has no room for the socket" : transport.error().text);
-    }
-    follow_state(client);
-    serve_soon(client);
-  };
-  client.connector = net::Connector::start(io_,
-                                           {.address = *sentinels_.locator().primary(),
-                                            .source_address = options_.bind_source_addr,
-                                            .timeout = kConnectTimeout,
-                                            .keepalive_seconds = kLinkKeepaliveSeconds,
-                                            .encryption = outgoing_encryption_},
-                                           done);
-}
-
-void ProxyServer::attempt_failed(Client& client, std::string_view problem) {
-  const Endpoint& primary = *sentinels_.locator().primary();
-  if (facts_.problem.empty()) {
-    log::warning("Holding clients, because the primary {}:{} does not serve them: {}", primary.host, primary.port,
-                 problem);
-  }
-  facts_.problem = problem;
-  end_attempt(client, Outcome::failed);
-  client.close_node();
-}
-
-void ProxyServer::end_attempt(Client& client, Outcome outcome) {
-  if (!std::exchange(client.attempting, false)) return;
-  room_.attempt_ended(outcome, now_);
-  if (outcome == Outcome::served && !std::exchange(facts_.problem, {}).empty())
-    log::notice("The primary serves clients.");
+void ProxyServer::connect_ended(Client& client) {
+  now_ = clock_.now();
+  follow_state(client);
+  serve_soon(client);
 }
 
 void ProxyServer::primary_changed() {
@@ -366,20 +231,17 @@ void ProxyServer::primary_changed() {
   log::notice("{}", text);
   if (std::exchange(facts_.primary, primary)) add_event(text);
   told_of_relay_ = false;
-  watch_.close();
-  watch_.keep_open(primary);
+  primary_.set_address(primary);
   next_watcher_ = now_;
   for (const auto& [id, client] : clients_) {
     if (client->ticket) continue;
-    end_attempt(*client, Outcome::abandoned);
+    primary_.leave(*client);
     client->core.link_lost(true, now_);
-    client->close_node();
     if (client->known_state == State::greeting) client->known_state = State::held;
     follow_state(*client);
     serve_soon(*client);
   }
-  room_.primary_changed();
-  admit();
+  primary_.admit(now_);
 }
 
 void ProxyServer::take_notice(const link::RunningNotice& notice) {
@@ -411,7 +273,7 @@ void ProxyServer::sweep() {
     next_watcher_ = now_ + kWatcherPause;
     add_client(nullptr);
   }
-  if (!room_.down_since()) watch_.keep_open(*sentinels_.locator().primary());
+  primary_.keep_watching();
   facts_.linked = facts_.relayed = facts_.held = 0;
   for (const auto& [id, client] : clients_) {
     if (client->node_is_silent(kLinkPatience, now_)) {
@@ -435,9 +297,11 @@ void ProxyServer::sweep() {
     log::warning("{}", interruption->text());
     add_event(interruption->text());
   }
-  facts_.serving = !room_.down_since();
+  facts_.serving = !primary_.down_since();
   facts_.given_up =
-      room_.down_since() && now_ - std::max(*room_.down_since(), sentinels_.busy_at()) > options_.hold_time;
+      primary_.down_since() && now_ - std::max(*primary_.down_since(), sentinels_.busy_at()) > options_.hold_time;
+  facts_.problem = primary_.problem();
+  facts_.rejected_connections = listeners_.rejected_connections();
   facts_.stopping = stop_at_.has_value();
   facts_.sentinels_up = sentinels_.locator().sentinels_up();
   if (options_.http_port != 0) http_->publish(proxy_snapshot(std::make_shared<const ProxyFacts>(facts_)));

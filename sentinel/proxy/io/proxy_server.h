@@ -1,4 +1,4 @@
-// The proxy's driver: accepts clients, connects them to the primary as the WaitingRoom admits them, and publishes what
+// The proxy's driver: owns the clients, serves them in turns, acts on the changes of their state, and publishes what
 // it sees. See docs/internals/proxy.md. Executor thread only.
 #pragma once
 
@@ -8,20 +8,20 @@
 #include <vector>
 
 #include "common/http/server.h"
-#include "common/net/listener.h"
 #include "common/net/send_batch.h"
 #include "common/net/timer.h"
 #include "common/tls/service.h"
 #include "sentinel/proxy/core/interruptions.h"
 #include "sentinel/proxy/io/client.h"
-#include "sentinel/proxy/io/primary_watch.h"
+#include "sentinel/proxy/io/listeners.h"
 #include "sentinel/proxy/io/proxy_passwords.h"
 #include "sentinel/proxy/io/sentinel_links.h"
+#include "sentinel/proxy/io/upstream.h"
 #include "sentinel/proxy/proxy_report.h"
 
 namespace holdfast::sentinel::proxy {
 
-class ProxyServer final : private Client::Owner {
+class ProxyServer final : private Client::Owner, private Listeners::Owner, private Upstream::Owner {
  public:
   ProxyServer(boost::asio::io_context& io, const Clock& clock, const ProxyOptions& options,
               const ProxyPasswords& passwords, tls::Service& tls);
@@ -31,17 +31,15 @@ class ProxyServer final : private Client::Owner {
   void shut_down();
 
  private:
-  Result<> listen();
-  void accept(int fd, bool encrypted);
-  void add_client(std::unique_ptr<net::Transport> transport);
-  Client* find(uint64_t id);
+  size_t client_count() const override { return clients_.size() - (watcher_ != 0 ? 1 : 0); }
+  void add_client(std::unique_ptr<net::Transport> transport) override;
+  Client* find(uint64_t id) override;
 
   void serve_soon(Client& client) override;
   void turn();
   void read(Client& client);
   void serve(Client& client);
   void follow_state(Client& client);
-  void end_attempt(Client& client, WaitingRoom::Outcome outcome);
   void note_arrival(Client& client);
   void note_end(Client& client);
   void remove(Client& client);
@@ -49,11 +47,9 @@ class ProxyServer final : private Client::Owner {
   void limit_memory();
   void confirm_later(Client& client);
 
-  void admit();
-  void connect(Client& client);
-  void attempt_failed(Client& client, std::string_view problem);
+  void connect_ended(Client& client) override;
   void primary_changed();
-  void take_notice(const link::RunningNotice& notice);
+  void take_notice(const link::RunningNotice& notice) override;
   void name_request(const link::RunningNotice& notice);
 
   void sweep();
@@ -62,19 +58,16 @@ class ProxyServer final : private Client::Owner {
   boost::asio::io_context& io_;
   const Clock& clock_;
   const ProxyOptions& options_;
-  const ProxyPasswords& passwords_;
   tls::Service& tls_;
   net::Encryption* const outgoing_encryption_;
-  const size_t max_clients_;
   Instant now_;  // of the current event
 
-  std::vector<std::unique_ptr<net::Listener>> listeners_;
+  Listeners listeners_;
   std::unique_ptr<http::Server> http_;
   SentinelLinks sentinels_;
-  PrimaryWatch watch_;
+  Upstream primary_;
   link::RunningNotice last_notice_;  // that was evidence
   Quarantine quarantine_;
-  WaitingRoom room_;
   Interruptions interruptions_;
 
   std::unordered_map<uint64_t, std::unique_ptr<Client>> clients_;
@@ -88,10 +81,8 @@ class ProxyServer final : private Client::Owner {
   std::vector<uint64_t> unconfirmed_;
   std::vector<char> buffer_;  // for every read
 
-  net::Timer admit_timer_, confirm_timer_, sweep_timer_;
-  std::optional<Instant> admit_at_;
+  net::Timer confirm_timer_, sweep_timer_;
   std::optional<Instant> stop_at_;
-  std::optional<Instant> told_of_limit_;
   bool told_of_relay_ = false;
   ProxyFacts facts_;
 };

@@ -1,0 +1,94 @@
+#include "sentinel/proxy/io/listeners.h"
+
+#include <sys/resource.h>
+
+#include <algorithm>
+#include <utility>
+
+#include "common/config/exit_code.h"
+#include "common/log/log.h"
+#include "common/net/socket.h"
+#include "common/process/open_files.h"
+#include "common/process/process.h"
+#include "sentinel/proxy/core/primary_locator.h"
+
+namespace holdfast::sentinel::proxy {
+
+namespace {
+
+constexpr Seconds kToldAgain{60};
+constexpr uint32_t kSpareFiles = process::kOwnFiles + 2 * PrimaryLocator::kMaxLearned;
+constexpr std::string_view kTooManyClients = "-ERR max number of clients reached\r\n";
+
+// Each client takes two descriptors.
+size_t clients_that_fit(uint32_t wanted) {
+  rlimit limit{};
+  const uint64_t most = ::getrlimit(RLIMIT_NOFILE, &limit) == 0 ? std::min<uint64_t>(limit.rlim_max, UINT32_MAX) : 1024;
+  const auto clients = std::min<uint64_t>(wanted, (std::max<uint64_t>(most, kSpareFiles + 2) - kSpareFiles) / 2);
+  process::fit_open_files(static_cast<uint32_t>(2 * clients + kSpareFiles - process::kOwnFiles));
+  if (clients < wanted) {
+    log::warning(
+        "The limit of {} open files leaves room for {} clients, although maxclients is {}. Each client needs two, so raise "
+        "'ulimit -n' to {}.",
+        most, clients, wanted, 2 * uint64_t{wanted} + kSpareFiles);
+  }
+  return clients;
+}
+
+}  // namespace
+
+Listeners::Listeners(boost::asio::io_context& io, const Clock& clock, const ProxyOptions& options, tls::Service& tls,
+                     Owner& owner)
+    : io_(io),
+      clock_(clock),
+      options_(options),
+      tls_(tls),
+      owner_(owner),
+      max_clients_(clients_that_fit(options.maxclients)) {}
+
+Result<> Listeners::open() {
+  for (const bool encrypted : {false, true}) {
+    const uint16_t port = encrypted ? options_.tls_port : options_.port;
+    if (port == 0 || options_.bind.empty()) continue;
+    auto opened = net::Listener::all(
+        io_, options_.bind, port, options_.tcp_backlog, [this, encrypted](int fd) { accept(fd, encrypted); },
+        options_.share_port);
+    if (!opened) return fail("Failed listening on port {} ({}), aborting.", port, encrypted ? "TLS" : "TCP");
+    std::ranges::move(*opened, std::back_inserter(listeners_));
+  }
+  if (!options_.unixsocket.empty()) {
+    auto opened = net::Listener::unix_socket(io_, options_.unixsocket, options_.unixsocketperm, options_.tcp_backlog,
+                                             [this](int fd) { accept(fd, false); });
+    if (!opened) return fail("Failed opening Unix socket: {}", opened.error().text);
+    listeners_.push_back(std::move(*opened));
+  }
+  if (listeners_.empty())
+    return std::unexpected(Error{"Configured to not listen anywhere, exiting.", config::kMistake});
+  return {};
+}
+
+void Listeners::close() {
+  // The kernel would reset the connections in the queue instead of giving them to another process on the port.
+  for (const auto& listener : listeners_) listener->accept_all();
+  listeners_.clear();
+}
+
+void Listeners::accept(int fd, bool encrypted) {
+  const size_t clients = owner_.client_count();
+  if (clients >= max_clients_) {
+    net::SocketTransport refused(fd);
+    if (!encrypted) (void)refused.write_some(kTooManyClients);
+    ++rejected_connections_;
+    if (told_of_limit_ && clock_.now() - *told_of_limit_ < kToldAgain) return;
+    told_of_limit_ = clock_.now();
+    return log::warning("Refusing new clients, because {} are connected. Raise maxclients to accept more.", clients);
+  }
+  net::set_no_delay(fd, true);
+  net::set_keepalive(fd, static_cast<int>(options_.tcp_keepalive.count()));
+  if (!encrypted) return owner_.add_client(std::make_unique<net::SocketTransport>(fd));
+  tls_.accept(fd, {}, max_clients_ - clients, [this](Result<std::unique_ptr<net::Transport>> transport) {
+    if (transport) owner_.add_client(std::move(*transport));
+  });
+}
+
+}  // namespace holdfast::sentinel::proxy

@@ -1,0 +1,49 @@
+// The proxy's listening sockets. They accept clients up to maxclients, and complete their TLS handshakes. Executor thread
+// only.
+#pragma once
+
+#include <boost/asio/io_context.hpp>
+#include <memory>
+#include <optional>
+#include <vector>
+
+#include "common/net/listener.h"
+#include "common/net/stream.h"
+#include "common/tls/service.h"
+#include "sentinel/proxy/proxy_options.h"
+
+namespace holdfast::sentinel::proxy {
+
+class Listeners {
+ public:
+  class Owner {
+   public:
+    virtual size_t client_count() const = 0;
+    virtual void add_client(std::unique_ptr<net::Transport> transport) = 0;
+
+   protected:
+    ~Owner() = default;
+  };
+
+  Listeners(boost::asio::io_context& io, const Clock& clock, const ProxyOptions& options, tls::Service& tls,
+            Owner& owner);
+
+  Result<> open();
+  void close();  // after accepting the connections that are already queued
+  uint64_t rejected_connections() const { return rejected_connections_; }
+
+ private:
+  void accept(int fd, bool encrypted);
+
+  boost::asio::io_context& io_;
+  const Clock& clock_;
+  const ProxyOptions& options_;
+  tls::Service& tls_;
+  Owner& owner_;
+  const size_t max_clients_;
+  std::vector<std::unique_ptr<net::Listener>> listeners_;
+  std::optional<Instant> told_of_limit_;
+  uint64_t rejected_connections_ = 0;
+};
+
+}  // namespace holdfast::sentinel::proxy

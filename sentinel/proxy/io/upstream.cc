@@ -1,0 +1,105 @@
+#include "sentinel/proxy/io/upstream.h"
+
+#include <utility>
+
+#include "common/log/log.h"
+
+namespace holdfast::sentinel::proxy {
+
+namespace {
+
+using Outcome = WaitingRoom::Outcome;
+using State = ProxiedClient::State;
+
+constexpr Seconds kConnectTimeout{2};
+constexpr int kLinkKeepaliveSeconds = 7;
+
+}  // namespace
+
+Upstream::Upstream(const Context& context)
+    : context_(context),
+      watch_(context.io,
+             {.address = {},
+              .source_address = context.options.bind_source_addr,
+              .connect_timeout = kConnectTimeout,
+              .keepalive_seconds = kLinkKeepaliveSeconds,
+              .encryption = context.encryption,
+              .limits = {.max_bulk = 1024, .max_items = 64}},
+             [this](const link::RunningNotice& notice) { context_.owner.take_notice(notice); }),
+      room_(context.clock.now()),
+      admit_timer_(context.io) {}
+
+void Upstream::set_address(const Endpoint& address) {
+  address_ = address;
+  watch_.close();
+  watch_.keep_open(address);
+  room_.primary_changed();
+}
+
+void Upstream::keep_watching() {
+  if (!room_.down_since()) watch_.keep_open(*address_);
+}
+
+void Upstream::leave(Client& client) {
+  end_attempt(client, Outcome::abandoned);
+  client.close_node();
+  if (client.ticket) room_.leave(*std::exchange(client.ticket, std::nullopt));
+}
+
+void Upstream::admit(Instant now) {
+  if (!address_) return;
+  while (const auto id = room_.admit(now)) connect(*context_.owner.find(*id));
+  const auto deadline = room_.deadline();
+  if (!deadline || deadline == admit_at_) return;
+  admit_at_ = deadline;
+  admit_timer_.start(*deadline - now, [this] {
+    admit_at_.reset();
+    admit(context_.clock.now());
+  });
+}
+
+void Upstream::connect(Client& client) {
+  // The watch comes first, because a node cannot accept it while it is running a request.
+  if (!client.is_real()) watch_.forget_refusal();
+  if (!client.is_real() || room_.down_since() || client.core.has_been_linked()) watch_.keep_open(*address_);
+  client.ticket.reset();
+  client.attempting = true;
+  const auto done = [this, &client](Result<std::unique_ptr<net::Transport>> transport) {
+    client.connector.reset();
+    if (transport && client.core.state() == State::held) {
+      client.connected(std::move(*transport), context_.options, context_.passwords.of_clients(), context_.clock.now());
+    }
+    if (client.core.state() == State::held) {
+      attempt_failed(client, transport ? "the event loop has no room for the socket" : transport.error().text);
+    }
+    context_.owner.connect_ended(client);
+  };
+  client.connector = net::Connector::start(context_.io,
+                                           {.address = *address_,
+                                            .source_address = context_.options.bind_source_addr,
+                                            .timeout = kConnectTimeout,
+                                            .keepalive_seconds = kLinkKeepaliveSeconds,
+                                            .encryption = context_.encryption},
+                                           done);
+}
+
+void Upstream::attempt_succeeded(Client& client) {
+  if (client.attempting && !std::exchange(problem_, {}).empty()) log::notice("The primary serves clients.");
+  end_attempt(client, Outcome::served);
+}
+
+void Upstream::attempt_failed(Client& client, std::string_view problem) {
+  if (problem_.empty()) {
+    log::warning("Holding clients, because the primary {}:{} does not serve them: {}", address_->host, address_->port,
+                 problem);
+  }
+  problem_ = problem;
+  end_attempt(client, Outcome::failed);
+  client.close_node();
+}
+
+void Upstream::end_attempt(Client& client, Outcome outcome) {
+  if (std::exchange(client.attempting, false)) room_.attempt_ended(outcome, context_.clock.now());
+}
+
+}  // namespace holdfast::sentinel::proxy

@@ -1,0 +1,66 @@
+// The proxy's connections to one node: connects clients as its WaitingRoom admits them, and keeps the connection for
+// PROXY WATCH. Executor thread only.
+#pragma once
+
+#include <boost/asio/io_context.hpp>
+#include <optional>
+#include <string>
+#include <string_view>
+
+#include "common/net/timer.h"
+#include "sentinel/proxy/core/waiting_room.h"
+#include "sentinel/proxy/io/client.h"
+#include "sentinel/proxy/io/primary_watch.h"
+#include "sentinel/proxy/io/proxy_passwords.h"
+
+namespace holdfast::sentinel::proxy {
+
+class Upstream {
+ public:
+  class Owner {
+   public:
+    virtual Client* find(uint64_t id) = 0;
+    virtual void connect_ended(Client& client) = 0;  // with or without a connection
+    virtual void take_notice(const link::RunningNotice& notice) = 0;
+
+   protected:
+    ~Owner() = default;
+  };
+  // What the connections to all nodes have in common.
+  struct Context {
+    boost::asio::io_context& io;
+    const Clock& clock;
+    const ProxyOptions& options;
+    const ProxyPasswords& passwords;
+    net::Encryption* encryption;
+    Owner& owner;
+  };
+
+  explicit Upstream(const Context& context);
+
+  void set_address(const Endpoint& address);  // clients wait until there is one
+  void keep_watching();                       // call it regularly
+
+  void enter(Client& client) { client.ticket = room_.enter(client.id, client.core.waits_for_reply()); }
+  void leave(Client& client);  // ends its wait or its attempt, and closes its connection to the node
+  void admit(Instant now);
+  void attempt_succeeded(Client& client);
+  void attempt_failed(Client& client, std::string_view problem);
+
+  const std::optional<Instant>& down_since() const { return room_.down_since(); }
+  const std::string& problem() const { return problem_; }  // empty while the node serves
+
+ private:
+  void connect(Client& client);
+  void end_attempt(Client& client, WaitingRoom::Outcome outcome);
+
+  const Context context_;
+  std::optional<Endpoint> address_;
+  PrimaryWatch watch_;
+  WaitingRoom room_;
+  net::Timer admit_timer_;
+  std::optional<Instant> admit_at_;
+  std::string problem_;
+};
+
+}  // namespace holdfast::sentinel::proxy
