@@ -34,6 +34,12 @@ void Effects::keep(const Effect& effect, Reach reach, bool behind) {
 
 void Effects::push(const Effect& effect, Reach reach) { keep(effect, common_reach(reach, most_reach_), false); }
 
+void Effects::push_remark(const Effect& effect) {
+  if (!wanted()) return;
+  keep(effect, Reach::replicas, false);
+  pending_.back().remark = true;
+}
+
 void Effects::push_last(const Effect& effect, Reach reach) {
   if (!enabled_) return;
   if (pending_.empty() && !held()) {
@@ -60,22 +66,26 @@ void Effects::flush_pending(Wrap wrap) {
   const auto behind = std::ranges::stable_partition(pending, [](const Pending& effect) { return !effect.behind; });
   const std::span together(pending.begin(), behind.begin());
   const bool enclosed = wrap == Wrap::transaction && enclosing_;
-  const bool wrapped = wrap == Wrap::transaction && together.size() > 1;
   // A sink that gets none of the effects must not get an empty transaction either.
   Reach reach = Reach::none;
   for (const Pending& effect : enclosed ? pending : together) reach = joined_reach(reach, effect.reach);
   // MULTI belongs to the first command's database: SELECT comes before it, as in Redis.
   const auto first = std::ranges::find_if(together, [](const Pending& effect) { return effect.db >= 0; });
   const int db = first == together.end() ? Effect::kNoDb : first->db;
-  if (enclosed) {
-    open_envelope(db, reach);
+  if (enclosed) open_envelope(db, reach);
+  if (enclosed && !envelope_silent_) {
     feed_all(together);
     std::ranges::move(behind, std::back_inserter(behind_envelope_));
     return;
   }
-  if (wrapped) feed({db, kMulti}, reach);
+  const auto remarks = static_cast<size_t>(std::ranges::count_if(together, &Pending::remark));
+  if (wrap == Wrap::none || together.size() - remarks < 2) {
+    const bool in_multi = envelope_open() && !envelope_silent_;
+    reach = remarks > 0 && !in_multi ? Reach::replicas : Reach::none;
+  }
+  feed({db, kMulti}, reach);
   feed_all(together);
-  if (wrapped) feed({Effect::kNoDb, kExec}, reach);
+  feed({Effect::kNoDb, kExec}, reach);
   feed_all(std::span(behind.begin(), behind.end()));
 }
 
@@ -85,7 +95,7 @@ void Effects::open_envelope(int db, Reach reach) {
   const bool changes = common_reach(reach, Reach::log) != Reach::none;
   const Reach wanted = changes ? Reach::all : Reach::replicas;
   if (envelope_ != Reach::all && envelope_ != wanted) {
-    feed({db, kMulti}, envelope_ == Reach::none ? wanted : Reach::log);
+    if (!envelope_silent_) feed({db, kMulti}, envelope_ == Reach::none ? wanted : Reach::log);
     envelope_ = wanted;
   }
   ++enclosed_.effects;
@@ -93,7 +103,8 @@ void Effects::open_envelope(int db, Reach reach) {
 }
 
 void Effects::close_envelope() {
-  feed({Effect::kNoDb, kExec}, std::exchange(envelope_, Reach::none));
+  add_to_envelope({Effect::kNoDb, kExec});
+  envelope_ = Reach::none;
   if (!behind_envelope_.empty()) feed_all(std::exchange(behind_envelope_, {}));
 }
 

@@ -45,6 +45,9 @@ class Effects {
   // Adds an optional effect that earlier versions reject. It follows the unit's transaction, because inside it they
   // would drop the whole transaction.
   void push_behind(const Effect& effect) { keep(effect, most_reach_, true); }
+  // Adds a record that describes the unit's effects to the replicas. They get both in one transaction, even if the unit
+  // needs none otherwise. The AOF is not affected.
+  void push_remark(const Effect& effect);
   // Adds what is probably the unit's only effect. Feeds it immediately, without a copy, if nothing is pending or held.
   void push_last(const Effect& effect, Reach reach = Reach::all);
 
@@ -74,7 +77,9 @@ class Effects {
   bool envelope_open() const { return envelope_ != Reach::none; }
   bool envelope_is_logged() const { return envelope_ == Reach::all; }
   bool envelope_must_close() const { return !behind_envelope_.empty(); }
-  void add_to_envelope(const Effect& effect) { feed(effect, envelope_); }
+  void add_to_envelope(const Effect& effect) { feed(effect, envelope_silent_ ? Reach::none : envelope_); }
+  // A silent envelope only counts effects, and the sinks get them as if there were none. The envelope must be closed.
+  void set_envelope_silent(bool silent) { envelope_silent_ = silent; }
   void close_envelope();
 
   enum class Wrap : uint8_t { transaction, none };
@@ -94,6 +99,7 @@ class Effects {
     OwnedCommand command;
     bool behind = false;
     bool expiry = false;
+    bool remark = false;
   };
   void keep(const Effect& effect, Reach reach, bool behind);
   void flush_pending(Wrap wrap);
@@ -103,7 +109,7 @@ class Effects {
   bool enabled_ = true;
   Reach most_reach_ = Reach::all;
   int holds_ = 0;
-  bool enclosing_ = false;
+  bool enclosing_ = false, envelope_silent_ = false;
   Reach envelope_ = Reach::none;  // the sinks that have got its MULTI
   Enclosed enclosed_;
   std::vector<Pending> behind_envelope_;

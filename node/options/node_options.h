@@ -50,6 +50,7 @@ struct NodeOptions : config::ServerOptions {
   std::string redis_version{kRedisVersion};  // that clients are told
   int databases = 16;
   MaxMemory maxmemory;
+  bool proxy_receipts = true;
   uint64_t proxy_receipts_memory = 32ULL << 20;
   bool value_compression = false;
 

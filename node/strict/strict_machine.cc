@@ -287,6 +287,7 @@ void StrictMachine::leave_epoch() {
 Result<> StrictMachine::drain(uint64_t epoch) {
   if (epoch < promised()) return fail("STALEEPOCH {} This node has promised to reject lower epochs", promised());
   if (!list_) return fail("ERR This node is not the primary of an epoch");
+  env_.host.before_drain();
   drained_until_ = env_.clock.now() + kDrain;
   hold_writes(kDrain);
   poll();
