@@ -8,6 +8,7 @@
 
 #include <algorithm>
 #include <atomic>
+#include <boost/asio/executor_work_guard.hpp>
 #include <boost/asio/io_context.hpp>
 #include <boost/asio/ip/tcp.hpp>
 #include <boost/asio/ip/v6_only.hpp>
@@ -23,6 +24,7 @@
 #include "common/log/log.h"
 #include "common/memory/usage.h"
 #include "common/net/encryption.h"
+#include "common/net/inherited_sockets.h"
 #include "common/net/socket.h"
 #include "common/process/helper_thread.h"
 #include "common/time/clock.h"
@@ -67,26 +69,39 @@ class Server::Core {
     if (error) return fail("Could not create HTTP listening socket {}:{}: not an IP address", address, port);
     const tcp::endpoint endpoint(ip, port);
     auto acceptor = std::make_unique<tcp::acceptor>(io_);
-    acceptor->open(endpoint.protocol(), error);
-    if (!error) close_on_exec(acceptor->native_handle());
-    if (!error) acceptor->set_option(tcp::acceptor::reuse_address(true), error);
-    if (!error && ip.is_v6()) acceptor->set_option(asio::ip::v6_only(true), error);
-    if (!error) acceptor->bind(endpoint, error);
-    if (!error) acceptor->listen(128, error);
+    net::InheritedSockets* inherited = host_.options.inherited;
+    auto passed = inherited != nullptr ? inherited->take(endpoint.data(), endpoint.size()) : net::OwnedDescriptor();
+    if (passed.is_open()) {
+      acceptor->assign(endpoint.protocol(), passed.release(), error);
+    } else {
+      acceptor->open(endpoint.protocol(), error);
+      if (!error) close_on_exec(acceptor->native_handle());
+      if (!error) acceptor->set_option(tcp::acceptor::reuse_address(true), error);
+      if (!error && ip.is_v6()) acceptor->set_option(asio::ip::v6_only(true), error);
+      if (!error) acceptor->bind(endpoint, error);
+      if (!error) acceptor->listen(128, error);
+    }
     if (error) return fail("Could not create HTTP listening socket {}:{}: {}", address, port, error.message());
     const Endpoint bound{address, acceptor->local_endpoint().port()};
     acceptors_.push_back(std::move(acceptor));
     return bound;
   }
 
+  std::vector<int> listening_sockets() const {
+    std::vector<int> sockets;
+    for (const auto& acceptor : acceptors_) sockets.push_back(acceptor->native_handle());
+    return sockets;
+  }
+
   Result<> run() {
-    for (auto& acceptor : acceptors_) accept(*acceptor);
+    if (host_.options.inherited == nullptr) begin_accepting();
     auto thread = process::start_thread([this] {
       const memory::ThreadAccount account;
       sigset_t all;  // the main thread handles all signals
       sigfillset(&all);
       pthread_sigmask(SIG_BLOCK, &all, nullptr);
       process::name_thread("http");
+      const auto until_stopped = asio::make_work_guard(io_);
       io_.run();
     });
     if (!thread) return std::unexpected(std::move(thread.error()));
@@ -101,6 +116,7 @@ class Server::Core {
       snapshot_.swap(snapshot);
       published_at_ = now;
     }
+    if (snapshot == nullptr && host_.options.inherited != nullptr) asio::post(io_, [this] { begin_accepting(); });
     if (followed_ && !updating_.exchange(true)) asio::post(io_, [this] { update_followers(); });
     // A large one takes long to free, for which the caller has no time.
     asio::post(io_, [old = std::move(snapshot)] {});
@@ -117,6 +133,10 @@ class Server::Core {
   }
 
  private:
+  void begin_accepting() {
+    for (auto& acceptor : acceptors_) accept(*acceptor);
+  }
+
   void accept(tcp::acceptor& acceptor) {
     acceptor.async_accept([this, &acceptor](boost::system::error_code error, tcp::socket socket) {
       if (!acceptor.is_open()) return;
@@ -267,6 +287,8 @@ Result<std::unique_ptr<Server>> Server::start(ServerOptions options) {
 void Server::publish(std::shared_ptr<const Snapshot> snapshot) {
   if (core_) core_->publish(std::move(snapshot));
 }
+
+std::vector<int> Server::listening_sockets() const { return core_ ? core_->listening_sockets() : std::vector<int>(); }
 
 void Server::stop() {
   if (!core_) return;

@@ -28,7 +28,8 @@
 
 namespace holdfast::net {
 class Encryption;
-}
+class InheritedSockets;
+}  // namespace holdfast::net
 
 namespace holdfast::http {
 
@@ -45,6 +46,8 @@ struct ServerOptions {
   size_t max_followers = 256;                        // clients that follow live pages, besides max_connections
   std::chrono::milliseconds beat{5'000};             // they are told so often that the server lives
   std::function<Silence()> explain_silence{};        // called on the HTTP thread
+  // Sockets of a process that is still serving them. If set, this server accepts nothing until its first publish.
+  net::InheritedSockets* inherited = nullptr;
 };
 
 class Server {
@@ -58,6 +61,7 @@ class Server {
 
   // Returns the addresses that the server listens on, in the order of the binds; empty if it is off.
   const std::vector<Endpoint>& endpoints() const { return endpoints_; }
+  std::vector<int> listening_sockets() const;
 
   // Closes listeners and connections and joins the thread; may be called twice.
   void stop();

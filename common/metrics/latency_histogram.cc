@@ -4,6 +4,14 @@
 
 namespace holdfast::metrics {
 
+LatencyHistogram LatencyHistogram::from(const Buckets& buckets, uint64_t sum_nanos) {
+  LatencyHistogram histogram;
+  histogram.buckets_ = buckets;
+  histogram.sum_nanos_ = sum_nanos;
+  for (const uint64_t count : buckets) histogram.count_ += count;
+  return histogram;
+}
+
 void LatencyHistogram::observe(std::chrono::nanoseconds duration) {
   const int64_t nanos = std::max<int64_t>(duration.count(), 0);
   const int64_t micros_up = nanos / 1000 + (nanos % 1000 != 0);

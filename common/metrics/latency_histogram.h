@@ -16,19 +16,24 @@ class LatencyHistogram {
       100,     250,     500,     1'000,   2'500,   5'000,     10'000,     25'000,     50'000,
       100'000, 250'000, 500'000, 1000000, 2500000, 5'000'000, 10'000'000, 30'000'000, 60'000'000};
 
+  using Buckets = std::array<uint64_t, kBoundsMicros.size() + 1>;
+
+  static LatencyHistogram from(const Buckets& buckets, uint64_t sum_nanos);
+
   // A negative duration counts as zero.
   void observe(std::chrono::nanoseconds duration);
 
   void add(const LatencyHistogram& other);
 
   uint64_t count() const { return count_; }
+  uint64_t sum_nanos() const { return sum_nanos_; }
   double sum_seconds() const { return static_cast<double>(sum_nanos_) / 1e9; }
   // Returns the number of durations in bucket i alone. The last bucket (kBoundsMicros.size()) holds all above the
   // bounds.
   uint64_t bucket(size_t i) const { return buckets_[i]; }
 
  private:
-  std::array<uint64_t, kBoundsMicros.size() + 1> buckets_{};
+  Buckets buckets_{};
   uint64_t count_ = 0;
   uint64_t sum_nanos_ = 0;
 };

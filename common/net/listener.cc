@@ -13,6 +13,7 @@
 #include <utility>
 
 #include "common/log/log.h"
+#include "common/net/inherited_sockets.h"
 
 namespace holdfast::net {
 
@@ -66,6 +67,11 @@ Result<BindAddress> parse_address(const std::string& address, uint16_t port) {
   return resolve(address, port);
 }
 
+uint64_t inode_at(const std::string& path) {  // 0 if there is no such file
+  struct stat status{};
+  return ::stat(path.c_str(), &status) == 0 ? status.st_ino : 0;
+}
+
 std::unexpected<Error> close_and_fail(int fd, const std::string& what) {
   const int code = errno;
   ::close(fd);
@@ -75,17 +81,21 @@ std::unexpected<Error> close_and_fail(int fd, const std::string& what) {
 }  // namespace
 
 Result<std::unique_ptr<Listener>> Listener::tcp(boost::asio::io_context& io, const std::string& address, uint16_t port,
-                                                int backlog, OnAccept on_accept, bool shared) {
+                                                int backlog, OnAccept on_accept, bool shared,
+                                                InheritedSockets* inherited) {
   const auto where = parse_address(address, port);
   if (!where) return std::unexpected(where.error());
-  const int fd = ::socket(where->storage.ss_family, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
+  OwnedDescriptor passed = inherited != nullptr ? inherited->take(&where->storage, where->size) : OwnedDescriptor();
+  const bool bound = passed.is_open();
+  const int fd =
+      bound ? passed.release() : ::socket(where->storage.ss_family, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
   const std::string what = fmt::format("{}:{}", address, port);
   if (fd < 0) return fail_errno(errno, what);
   const int on = 1;
   (void)::setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &on, sizeof on);
   if (shared) (void)::setsockopt(fd, SOL_SOCKET, SO_REUSEPORT, &on, sizeof on);
   if (where->storage.ss_family == AF_INET6) (void)::setsockopt(fd, IPPROTO_IPV6, IPV6_V6ONLY, &on, sizeof on);
-  if (::bind(fd, reinterpret_cast<const sockaddr*>(&where->storage), where->size) != 0) {
+  if (!bound && ::bind(fd, reinterpret_cast<const sockaddr*>(&where->storage), where->size) != 0) {
     return close_and_fail(fd, "bind: " + what);
   }
   if (::listen(fd, backlog) != 0) return close_and_fail(fd, "listen: " + what);
@@ -94,12 +104,13 @@ Result<std::unique_ptr<Listener>> Listener::tcp(boost::asio::io_context& io, con
 
 Result<std::vector<std::unique_ptr<Listener>>> Listener::all(boost::asio::io_context& io,
                                                              const std::vector<std::string>& addresses, uint16_t port,
-                                                             int backlog, const OnAccept& on_accept, bool shared) {
+                                                             int backlog, const OnAccept& on_accept, bool shared,
+                                                             InheritedSockets* inherited) {
   std::vector<std::unique_ptr<Listener>> opened;
   for (const std::string& written : addresses) {
     const bool optional = !written.empty() && written.front() == '-';
     const std::string address = optional ? written.substr(1) : written;
-    auto listener = tcp(io, address, port, backlog, on_accept, shared);
+    auto listener = tcp(io, address, port, backlog, on_accept, shared, inherited);
     if (listener) {
       opened.push_back(std::move(*listener));
       continue;
@@ -116,29 +127,38 @@ Result<std::vector<std::unique_ptr<Listener>>> Listener::all(boost::asio::io_con
 }
 
 Result<std::unique_ptr<Listener>> Listener::unix_socket(boost::asio::io_context& io, const std::string& path,
-                                                        unsigned permissions, int backlog, OnAccept on_accept) {
+                                                        unsigned permissions, int backlog, OnAccept on_accept,
+                                                        InheritedSockets* inherited) {
   sockaddr_un address{};
   if (path.size() >= sizeof address.sun_path) return fail("unix socket path too long: {}", path);
   address.sun_family = AF_UNIX;
   std::memcpy(address.sun_path, path.data(), path.size());
-  (void)::unlink(path.c_str());
-  const int fd = ::socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
+  OwnedDescriptor passed = inherited != nullptr ? inherited->take(&address, sizeof address) : OwnedDescriptor();
+  const bool bound = passed.is_open() && inode_at(path) != 0;
+  if (!bound) (void)::unlink(path.c_str());
+  const int fd = bound ? passed.release() : ::socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
   if (fd < 0) return fail_errno(errno, path);
-  if (::bind(fd, reinterpret_cast<const sockaddr*>(&address), sizeof address) != 0) {
+  if (!bound && ::bind(fd, reinterpret_cast<const sockaddr*>(&address), sizeof address) != 0) {
     return close_and_fail(fd, "bind: " + path);
   }
   if (permissions != 0) (void)::chmod(path.c_str(), permissions);
   if (::listen(fd, backlog) != 0) return close_and_fail(fd, "listen: " + path);
-  return std::unique_ptr<Listener>(new Listener(io, fd, path, std::move(on_accept)));
+  std::unique_ptr<Listener> listener(new Listener(io, fd, path, std::move(on_accept)));
+  listener->set_removes_file(!bound);
+  return listener;
 }
 
 Listener::Listener(boost::asio::io_context& io, int fd, std::string path, OnAccept on_accept)
-    : descriptor_(io.get_executor(), fd), retry_(io), path_(std::move(path)), on_accept_(std::move(on_accept)) {
+    : descriptor_(io.get_executor(), fd),
+      retry_(io),
+      path_(std::move(path)),
+      inode_(inode_at(path_)),
+      on_accept_(std::move(on_accept)) {
   wait();
 }
 
 Listener::~Listener() {
-  if (!path_.empty()) (void)::unlink(path_.c_str());
+  if (removes_file_ && inode_ != 0 && inode_at(path_) == inode_) (void)::unlink(path_.c_str());
 }
 
 uint16_t Listener::port() const {

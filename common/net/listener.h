@@ -17,6 +17,8 @@
 
 namespace holdfast::net {
 
+class InheritedSockets;
+
 class Listener {
  public:
   using OnAccept = std::function<void(int fd)>;
@@ -25,21 +27,25 @@ class Listener {
   // the machine lacks the address, Error::code is EADDRNOTAVAIL or EAFNOSUPPORT: an address written with '-' may be
   // missing. `shared`: other processes of this user may listen on the same port, and get some of the connections.
   static Result<std::unique_ptr<Listener>> tcp(boost::asio::io_context& io, const std::string& address, uint16_t port,
-                                               int backlog, OnAccept on_accept, bool shared = false);
+                                               int backlog, OnAccept on_accept, bool shared = false,
+                                               InheritedSockets* inherited = nullptr);
   // Listens on all of these addresses at one port. One that the machine lacks is left out if it is written with '-', or is
   // "::*". Fails if nothing is left, or with the first error, which is logged.
   static Result<std::vector<std::unique_ptr<Listener>>> all(boost::asio::io_context& io,
                                                             const std::vector<std::string>& addresses, uint16_t port,
-                                                            int backlog, const OnAccept& on_accept,
-                                                            bool shared = false);
+                                                            int backlog, const OnAccept& on_accept, bool shared = false,
+                                                            InheritedSockets* inherited = nullptr);
   // Replaces an existing socket file. `permissions` 0 keeps those that the umask gives. The destructor removes the
-  // file.
+  // file, unless the socket is inherited or another process has replaced the file.
   static Result<std::unique_ptr<Listener>> unix_socket(boost::asio::io_context& io, const std::string& path,
-                                                       unsigned permissions, int backlog, OnAccept on_accept);
+                                                       unsigned permissions, int backlog, OnAccept on_accept,
+                                                       InheritedSockets* inherited = nullptr);
   ~Listener();
 
   void accept_all();      // accepts the connections that are waiting now, as before the listener is closed
   uint16_t port() const;  // the port that it is bound to
+  int fd() { return descriptor_.native_handle(); }
+  void set_removes_file(bool removes) { removes_file_ = removes; }  // for a socket that passes between processes
 
  private:
   Listener(boost::asio::io_context& io, int fd, std::string path, OnAccept on_accept);
@@ -50,6 +56,8 @@ class Listener {
   Timer retry_;
   int failing_ = 0;  // errno of the last accept that failed, until one succeeds
   const std::string path_;
+  const uint64_t inode_;  // of that file
+  bool removes_file_ = true;
   const OnAccept on_accept_;
 };
 

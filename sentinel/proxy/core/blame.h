@@ -14,6 +14,8 @@
 
 namespace holdfast::sentinel::proxy {
 
+class Fields;
+
 // Returns whether the request can be the cause of a failover. `down_after` is 0 if it is not known.
 bool is_evidence(const link::RunningNotice& notice, Millis down_after);
 // Returns whether it has taken much of `tolerance`, the time for which the sentinels wait for a busy primary.
@@ -34,6 +36,8 @@ class Blame {
   [[nodiscard]] bool primary_replaced(uint64_t answered, uint64_t sent);
 
   std::string notes(uint64_t answered) const;  // for a new link; empty if no unanswered request is blamed
+
+  void describe(Fields& field);  // see saved_state.cc
 
  private:
   std::vector<uint64_t> named_;   // by the current primary

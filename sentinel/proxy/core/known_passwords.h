@@ -13,6 +13,8 @@
 
 namespace holdfast::sentinel::proxy {
 
+class Fields;
+
 class KnownPasswords {
  public:
   // Takes the passwords that the file has now.
@@ -20,6 +22,8 @@ class KnownPasswords {
   // Returns the command to replay for a note. That is the note's own, unless it logs in with a password that the file has
   // or once had.
   std::string_view replay_of(std::string_view note) const;
+
+  void describe(Fields& field);  // see saved_state.cc; use() must follow a restore
 
  private:
   struct Known {

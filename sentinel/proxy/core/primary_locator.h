@@ -15,6 +15,8 @@
 
 namespace holdfast::sentinel::proxy {
 
+class Fields;
+
 class PrimaryLocator {
  public:
   static constexpr size_t kMaxLearned = 32;
@@ -40,12 +42,16 @@ class PrimaryLocator {
   std::vector<Endpoint> sentinels() const;  // to be asked
   size_t sentinels_up() const { return reports().size(); }
 
+  void describe(Fields& field);  // see saved_state.cc
+
  private:
   struct Sentinel {
     bool configured = false;
     std::string listed_id;  // of a learned one: another process may get its address
     Instant listed;
     std::optional<Report> report;
+
+    void describe(Fields& field);
   };
   std::map<std::string, const Report*> reports() const;  // by ID, because a sentinel may have several addresses
   void learn(const Report& report, Instant now);

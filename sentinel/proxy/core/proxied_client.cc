@@ -61,8 +61,8 @@ bool ProxiedClient::takes_input() const {
 
 void ProxiedClient::take_input(std::string_view bytes, Instant now) {
   if (state_ == State::ended) return;
-  if (state_ == State::relayed) return to_node_.append(bytes);
   if (!waits_for_reply()) waiting_since_ = now;
+  if (state_ == State::relayed) return to_node_.append(bytes);
   input_.append(bytes);
   received_ += bytes.size();
 }
@@ -282,6 +282,7 @@ bool ProxiedClient::take_welcome(const Frame& frame, Instant now) {
   state_ = State::linked;
   next_ = keep_;
   link_bytes_ = 0;
+  end_sent_ = false;
   busy_patience_ = {};
   quarantined_.clear();
   window_ = frame.window;
@@ -336,8 +337,9 @@ ByteQueue& ProxiedClient::to_node() {
     const bool notes = !replayed_notes_.empty();
     const std::string_view unsent = notes ? replayed_notes_.view() : input_.view().substr(next_ - keep_);
     const std::string_view body = unsent.substr(0, std::min<uint64_t>(ChunkHead::kMaxBody, window_ - link_bytes_));
-    if (body.empty()) {
-      if (unsent.empty() && input_ended_ && !std::exchange(end_sent_, true)) add_chunk(ChunkHead::Kind::last, {});
+    if (body.empty() || end_sent_) {
+      const bool ends = (unsent.empty() && input_ended_) || (withdrawn_ && caught_up_);
+      if (ends && !std::exchange(end_sent_, true)) add_chunk(ChunkHead::Kind::last, {});
       if (must_acknowledge_) add_chunk(ChunkHead::Kind::input, {});
       break;
     }

@@ -21,6 +21,8 @@
 
 namespace holdfast::sentinel::proxy {
 
+class Fields;
+
 class ProxiedClient {
  public:
   enum class State : uint8_t {
@@ -82,13 +84,24 @@ class ProxiedClient {
   void check_hold_time(Millis hold_time, Instant now, Instant busy_at = {});
   void end(std::optional<Disconnect> reason);
 
+  // --- Draining, and passing the client to another process.
+  bool awaits_prompt_reply() const;  // its first unanswered request is complete, and is not a blocking command
+  bool has_input_in_flight() const { return sent_ > answered_; }
+  bool survives_link_loss() const { return state_ != State::relayed && !pinned_; }
+  Instant active_at() const { return waiting_since_; }
+  std::string_view kept_input() const { return input_.view(); }  // begins with a request, outside a transaction
+  // Asks the node to drop the requests that it cannot execute now, and to end the client after the other replies. Unlike
+  // end_input(), it still resumes a lost link, because a blocking command may just have taken an element.
+  void withdraw() { withdrawn_ = true; }
+  bool sends_no_more() const { return input_ended_ || withdrawn_; }
+  void describe(Fields& field);  // see saved_state.cc
+
  private:
   void take_answer(std::string_view line);
   void take_frames(std::string_view& bytes, Instant now);
   bool take_frame(const link::Frame& frame, Instant now);
   bool take_progress(const link::Frame& frame, Instant now);
   bool take_welcome(const link::Frame& frame, Instant now);
-  bool awaits_prompt_reply() const;
   void begin_relay();
   void try_again(std::string_view error);
   void refuse(std::string_view error);
@@ -100,7 +113,7 @@ class ProxiedClient {
   bool accepted_ = false;  // the primary has answered the greeting, and frames follow
   bool raw_ = false;       // the frames have ended, and the rest is for the client
   bool pinned_ = false, blamed_ = false;
-  bool input_ended_ = false, end_sent_ = false;
+  bool input_ended_ = false, withdrawn_ = false, end_sent_ = false;
   bool must_acknowledge_ = false;
   bool caught_up_ = false;  // the primary has dealt with all that was sent again
 

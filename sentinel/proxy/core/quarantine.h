@@ -12,6 +12,8 @@
 
 namespace holdfast::sentinel::proxy {
 
+class Fields;
+
 class Quarantine {
  public:
   static constexpr Seconds kDuration{60};
@@ -23,6 +25,8 @@ class Quarantine {
   // Returns what the primary with this replication ID must reject. The time starts with the first call for a successor.
   std::vector<link::Fingerprint> enforce(const RunId& history, Instant now);
 
+  void describe(Fields& field);  // see saved_state.cc
+
  private:
   struct Entry {
     uint64_t tag = 0, position = 0;
@@ -31,6 +35,8 @@ class Quarantine {
     Instant until;
     bool enforced = false;
     bool is_cause = false;  // it crashed its primary, or ran for long enough to explain a failover
+
+    void describe(Fields& field);
   };
   std::vector<Entry> entries_;  // the oldest first
 };

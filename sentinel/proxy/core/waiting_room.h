@@ -12,6 +12,8 @@
 
 namespace holdfast::sentinel::proxy {
 
+class Fields;
+
 class WaitingRoom {
  public:
   static constexpr size_t kMaxAttempts = 256;  // at once, which a node's accept queue can take
@@ -40,6 +42,8 @@ class WaitingRoom {
   std::optional<Instant> deadline() const;
   // Returns since when no attempt has succeeded; nothing while the primary serves.
   const std::optional<Instant>& down_since() const { return down_since_; }
+
+  void describe(Fields& field);  // see saved_state.cc
 
  private:
   std::map<Ticket, ClientId> waiting_;

@@ -1,5 +1,8 @@
 #include "sentinel/proxy/io/client.h"
 
+#include <linux/sockios.h>
+#include <sys/ioctl.h>
+
 #include <utility>
 
 #include "common/net/socket.h"
@@ -86,10 +89,16 @@ void Client::close_client() {
   core.to_client().clear();
 }
 
+bool Client::reads_input() const {
+  return client_.pending && !input_paused && (core.takes_input() || discards_input());
+}
+
 bool Client::read_client(std::span<char> buffer, Instant now) {
-  if (!client_.pending || !core.takes_input()) return false;
+  if (!reads_input()) return false;
   const net::Transfer received = client_.read(buffer);
-  if (received.count > 0) core.take_input({buffer.data(), received.count}, now);
+  if (received.count > 0) {
+    discards_input() ? drain_->input_discarded(now) : core.take_input({buffer.data(), received.count}, now);
+  }
   // A client that closes its socket without reading its replies resets the connection, but its requests still count.
   if (received.is_over()) core.end_input(now);
   return true;
@@ -118,7 +127,7 @@ void Client::write(Instant now) {
     // The last replies may still be in the socket, and the read finds the failure behind them.
     if (!node_.write(core.to_node())) node_deaf_ = node_.pending = true;
   }
-  if (core.state() == State::relayed && core.input_ended() && core.to_node().empty() && !node_deaf_) {
+  if (core.state() == State::relayed && core.sends_no_more() && core.to_node().empty() && !node_deaf_) {
     const net::IoStatus status = node_.stream->shutdown();
     node_deaf_ = !net::Transfer{.status = status}.must_wait();
     if (!node_deaf_) node_.stream->wait_writable(status);
@@ -134,12 +143,28 @@ net::SendBatch::Output Client::output_for_batch() {
   return {stream->fd(), batched_->view()};
 }
 
-bool Client::has_more_to_read() const {
-  return (client_.pending && core.takes_input()) || (node_.pending && core.takes_output());
-}
+bool Client::has_more_to_read() const { return reads_input() || (node_.pending && core.takes_output()); }
 
 void Client::confirm() {
   for (Side* side : {&client_, &node_}) side->pending |= std::exchange(side->unconfirmed, false);
+}
+
+// --- Draining.
+
+void Client::drain(Instant began, Instant now) {
+  if (!real_) return core.end(std::nullopt);
+  if (drain_ == nullptr) drain_ = std::make_unique<Drain>(began);
+  drain_->advance(core, client_.pending, now);
+  write(now);
+}
+
+bool Client::finish(Instant now) {
+  const bool sent = core.to_client().empty();
+  if (drain_ == nullptr || !has_client() || (sent && core.input_ended())) return sent;
+  if (sent && !output_ended_) output_ended_ = !net::Transfer{.status = client_.stream->shutdown()}.must_wait();
+  int unacknowledged = 0;
+  (void)::ioctl(client_.stream->fd(), SIOCOUTQ, &unacknowledged);
+  return drain_->may_close(core.to_client().size() + static_cast<size_t>(unacknowledged), now);
 }
 
 }  // namespace holdfast::sentinel::proxy

@@ -11,6 +11,7 @@
 #include "common/net/connector.h"
 #include "common/net/send_batch.h"
 #include "common/net/stream.h"
+#include "sentinel/proxy/core/drain.h"
 #include "sentinel/proxy/core/proxied_client.h"
 #include "sentinel/proxy/core/waiting_room.h"
 #include "sentinel/proxy/proxy_options.h"
@@ -54,6 +55,9 @@ class Client {
   bool needs_confirmation() const { return client_.unconfirmed || node_.unconfirmed; }
   void confirm();
 
+  void drain(Instant began, Instant now);  // call it after serving the client while the proxy is stopping
+  bool finish(Instant now);                // for an ended client; returns whether its socket may be closed now
+
   const uint64_t id;
   ProxiedClient core;
 
@@ -63,6 +67,7 @@ class Client {
   std::shared_ptr<net::Connector> connector;
   bool attempting = false, interrupted = false;
   bool scheduled = false, to_confirm = false;
+  bool input_paused = false;
   size_t counted_bytes = 0;
   std::optional<Instant> resumed;  // the last time
   Instant ended;
@@ -82,11 +87,16 @@ class Client {
     bool pending = false, unconfirmed = false;
   };
 
+  bool discards_input() const { return drain_ != nullptr && drain_->discards_input(); }
+  bool reads_input() const;
+
   boost::asio::io_context& io_;
   Owner& owner_;
   const bool real_;
   bool local_ = true;
-  bool node_deaf_ = false;  // nothing more is written to it
+  bool node_deaf_ = false;     // nothing more is written to it
+  bool output_ended_ = false;  // the client has been sent the end of the stream
+  std::unique_ptr<Drain> drain_;
   Instant node_heard_;
   std::string origin_ = "proxy";
   ByteQueue* batched_ = nullptr;  // the queue of the last output_for_batch()

@@ -46,19 +46,20 @@ Listeners::Listeners(boost::asio::io_context& io, const Clock& clock, const Prox
       owner_(owner),
       max_clients_(clients_that_fit(options.maxclients)) {}
 
-Result<> Listeners::open() {
+Result<> Listeners::open(net::InheritedSockets* inherited) {
   for (const bool encrypted : {false, true}) {
     const uint16_t port = encrypted ? options_.tls_port : options_.port;
     if (port == 0 || options_.bind.empty()) continue;
     auto opened = net::Listener::all(
         io_, options_.bind, port, options_.tcp_backlog, [this, encrypted](int fd) { accept(fd, encrypted); },
-        options_.share_port);
+        options_.share_port, inherited);
     if (!opened) return fail("Failed listening on port {} ({}), aborting.", port, encrypted ? "TLS" : "TCP");
     std::ranges::move(*opened, std::back_inserter(listeners_));
   }
   if (!options_.unixsocket.empty()) {
-    auto opened = net::Listener::unix_socket(io_, options_.unixsocket, options_.unixsocketperm, options_.tcp_backlog,
-                                             [this](int fd) { accept(fd, false); });
+    auto opened = net::Listener::unix_socket(
+        io_, options_.unixsocket, options_.unixsocketperm, options_.tcp_backlog, [this](int fd) { accept(fd, false); },
+        inherited);
     if (!opened) return fail("Failed opening Unix socket: {}", opened.error().text);
     listeners_.push_back(std::move(*opened));
   }
@@ -71,6 +72,22 @@ void Listeners::close() {
   // The kernel would reset the connections in the queue instead of giving them to another process on the port.
   for (const auto& listener : listeners_) listener->accept_all();
   listeners_.clear();
+}
+
+std::vector<int> Listeners::sockets() const {
+  std::vector<int> all;
+  for (const auto& listener : listeners_) all.push_back(listener->fd());
+  return all;
+}
+
+void Listeners::abandon() {
+  for (const auto& listener : listeners_) listener->set_removes_file(false);
+  listeners_.clear();
+}
+
+void Listeners::adopt(uint64_t rejected_connections) {
+  for (const auto& listener : listeners_) listener->set_removes_file(true);
+  rejected_connections_ = rejected_connections;
 }
 
 void Listeners::accept(int fd, bool encrypted) {
@@ -86,7 +103,9 @@ void Listeners::accept(int fd, bool encrypted) {
   net::set_no_delay(fd, true);
   net::set_keepalive(fd, static_cast<int>(options_.tcp_keepalive.count()));
   if (!encrypted) return owner_.add_client(std::make_unique<net::SocketTransport>(fd));
+  ++handshakes_;
   tls_.accept(fd, {}, max_clients_ - clients, [this](Result<std::unique_ptr<net::Transport>> transport) {
+    --handshakes_;
     if (transport) owner_.add_client(std::move(*transport));
   });
 }

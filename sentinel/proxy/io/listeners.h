@@ -28,9 +28,15 @@ class Listeners {
   Listeners(boost::asio::io_context& io, const Clock& clock, const ProxyOptions& options, tls::Service& tls,
             Owner& owner);
 
-  Result<> open();
+  Result<> open(net::InheritedSockets* inherited = nullptr);
   void close();  // after accepting the connections that are already queued
   uint64_t rejected_connections() const { return rejected_connections_; }
+  bool has_handshakes() const { return handshakes_ > 0; }
+
+  // --- A takeover.
+  std::vector<int> sockets() const;
+  void abandon();  // closes the sockets, and leaves their queues and files to the new process
+  void adopt(uint64_t rejected_connections);  // the old process has abandoned them
 
  private:
   void accept(int fd, bool encrypted);
@@ -44,6 +50,7 @@ class Listeners {
   std::vector<std::unique_ptr<net::Listener>> listeners_;
   std::optional<Instant> told_of_limit_;
   uint64_t rejected_connections_ = 0;
+  size_t handshakes_ = 0;
 };
 
 }  // namespace holdfast::sentinel::proxy

@@ -22,7 +22,6 @@ constexpr Millis kSweepPeriod{250};
 // A link fails after about this long without a sign of the primary's machine. A stalled process is for the sentinels.
 constexpr Seconds kLinkPatience{15};
 constexpr Seconds kWatcherPause{1};
-constexpr Seconds kShutdownPatience{5};
 constexpr size_t kKeptEvents = 20;
 
 }  // namespace
@@ -55,11 +54,21 @@ Result<> ProxyServer::start() {
 }
 
 void ProxyServer::shut_down() {
-  now_ = clock_.now();
-  stop_at_ = now_ + kShutdownPatience;
+  if (draining_since_) return;
+  draining_since_ = clock_.now();
   listeners_.close();
-  for (const auto& [id, client] : clients_) serve_soon(*client);
   sweep();
+}
+
+void ProxyServer::stop_if_drained() {
+  const Nanos elapsed = now_ - *draining_since_;
+  if (clients_.empty() && (!listeners_.has_handshakes() || elapsed >= Drain::kGrace)) return io_.stop();
+  if (elapsed < Drain::kLimit + options_.hold_time) return;
+  log::warning(
+      "Replies are still outstanding after proxy-hold-time. Disconnecting the remaining clients ({}); a retry may apply a "
+      "write twice.",
+      client_count());
+  io_.stop();
 }
 
 // --- New clients.
@@ -97,7 +106,7 @@ void ProxyServer::turn() {
   }
   serving_.clear();
   primary_.admit(now_);
-  if (stop_at_ && clients_.empty()) io_.stop();
+  if (draining_since_) stop_if_drained();
 }
 
 void ProxyServer::read(Client& client) {
@@ -115,11 +124,10 @@ void ProxyServer::serve(Client& client) {
   }
   // A client that leaves during an outage has given up on its requests.
   if (core.input_ended() && core.state() == State::held && primary_.down_since()) core.end(std::nullopt);
-  const bool idle = !client.is_real() || (core.state() == State::linked && !core.waits_for_reply());
-  if (stop_at_ && idle) core.end(std::nullopt);
+  if (draining_since_) client.drain(*draining_since_, now_);
   follow_state(client);
   count_memory(client);
-  if (core.state() == State::ended && core.to_client().empty()) return remove(client);
+  if (core.state() == State::ended && client.finish(now_)) return remove(client);
   client.scheduled = false;
   if (client.has_more_to_read()) serve_soon(client);
   if (client.needs_confirmation()) confirm_later(client);
@@ -181,6 +189,7 @@ void ProxyServer::note_end(Client& client) {
 
 void ProxyServer::remove(Client& client) {
   if (client.id == watcher_) watcher_ = 0;
+  facts_.buffer_bytes -= client.counted_bytes;
   clients_.erase(client.id);
 }
 
@@ -269,13 +278,14 @@ void ProxyServer::name_request(const link::RunningNotice& notice) {
 
 void ProxyServer::sweep() {
   now_ = clock_.now();
-  if (watcher_ == 0 && !stop_at_ && now_ >= next_watcher_) {
+  if (watcher_ == 0 && !draining_since_ && now_ >= next_watcher_) {
     next_watcher_ = now_ + kWatcherPause;
     add_client(nullptr);
   }
   primary_.keep_watching();
   facts_.linked = facts_.relayed = facts_.held = 0;
   for (const auto& [id, client] : clients_) {
+    if (draining_since_) serve_soon(*client);
     if (client->node_is_silent(kLinkPatience, now_)) {
       client->core.link_lost(false, now_);
       follow_state(*client);
@@ -302,10 +312,10 @@ void ProxyServer::sweep() {
       primary_.down_since() && now_ - std::max(*primary_.down_since(), sentinels_.busy_at()) > options_.hold_time;
   facts_.problem = primary_.problem();
   facts_.rejected_connections = listeners_.rejected_connections();
-  facts_.stopping = stop_at_.has_value();
+  facts_.stopping = draining_since_.has_value();
   facts_.sentinels_up = sentinels_.locator().sentinels_up();
   if (options_.http_port != 0) http_->publish(proxy_snapshot(std::make_shared<const ProxyFacts>(facts_)));
-  if (stop_at_ && (clients_.empty() || now_ >= *stop_at_)) return io_.stop();
+  if (draining_since_) stop_if_drained();
   sweep_timer_.start(kSweepPeriod, [this] { sweep(); });
 }
 

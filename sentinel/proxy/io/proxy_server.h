@@ -27,7 +27,7 @@ class ProxyServer final : private Client::Owner, private Listeners::Owner, priva
               const ProxyPasswords& passwords, tls::Service& tls);
 
   Result<> start();
-  // Stops listening, closes each client once it has nothing in flight, and then stops the event loop.
+  // Stops listening, drains each client, and then stops the event loop.
   void shut_down();
 
  private:
@@ -52,6 +52,7 @@ class ProxyServer final : private Client::Owner, private Listeners::Owner, priva
   void take_notice(const link::RunningNotice& notice) override;
   void name_request(const link::RunningNotice& notice);
 
+  void stop_if_drained();
   void sweep();
   void add_event(std::string text);
 
@@ -82,7 +83,7 @@ class ProxyServer final : private Client::Owner, private Listeners::Owner, priva
   std::vector<char> buffer_;  // for every read
 
   net::Timer confirm_timer_, sweep_timer_;
-  std::optional<Instant> stop_at_;
+  std::optional<Instant> draining_since_;
   bool told_of_relay_ = false;
   ProxyFacts facts_;
 };

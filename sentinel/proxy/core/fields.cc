@@ -1,0 +1,30 @@
+#include "sentinel/proxy/core/fields.h"
+
+namespace holdfast::sentinel::proxy {
+
+Fields::Fields(std::string_view text) : restoring_(true) {
+  for (link::Reader reader(text); reader.ok() && !reader.finished();) {
+    const std::string_view name = reader.string();
+    found_.emplace_back(name, reader.string());
+    require("(truncated)", reader.ok());
+  }
+}
+
+Result<> Fields::result() const {
+  if (!invalid_.empty()) return fail("the field {} is invalid", invalid_);
+  return {};
+}
+
+void Fields::require(std::string_view name, bool valid) {
+  if (restoring_ && !valid && invalid_.empty()) invalid_ = name;
+}
+
+std::optional<std::string_view> Fields::find(std::string_view name) {
+  for (size_t tried = 0; tried < found_.size(); ++tried) {
+    const auto& [candidate, value] = found_[next_++ % found_.size()];
+    if (candidate == name) return value;
+  }
+  return std::nullopt;
+}
+
+}  // namespace holdfast::sentinel::proxy

@@ -1,0 +1,164 @@
+// Saves and restores objects as named fields, so that another version of the proxy can read them. Pure.
+//
+// A type lists its fields once, for both directions, in `void describe(Fields&)` or in an overload of the free function
+// describe(). Restoring ignores unknown fields, and leaves a member unchanged if its field is missing.
+// docs/formats/proxy-takeover.md has the encoding.
+#pragma once
+
+#include <algorithm>
+#include <charconv>
+#include <optional>
+#include <ranges>
+#include <string>
+#include <string_view>
+#include <type_traits>
+#include <utility>
+#include <vector>
+
+#include "common/base/result.h"
+#include "common/base/run_id.h"
+#include "common/link/encoding.h"
+#include "sentinel/proxy/core/byte_queue.h"
+
+namespace holdfast::sentinel::proxy {
+
+class Fields {
+ public:
+  Fields() = default;                      // saves
+  explicit Fields(std::string_view text);  // restores from `text`, which must outlive this object
+
+  bool restoring() const { return restoring_; }
+  std::string take_text() { return std::move(text_); }
+  Result<> result() const;  // names the first invalid field
+
+  template <class T>
+  void operator()(std::string_view name, T& value) {
+    if (restoring_) {
+      if (const auto text = find(name)) require(name, decode(*text, value));
+      return;
+    }
+    link::put_string(text_, name);
+    link::put_string(text_, encode(value));
+  }
+  // Makes result() fail unless the restored field is valid.
+  void require(std::string_view name, bool valid);
+
+ private:
+  template <class T>
+  static constexpr bool kIsOptional = requires(T value) { value.has_value(); };
+
+  template <class T>
+  static std::string encode(T& value);
+  template <class T>
+  static bool decode(std::string_view text, T& value);
+  template <class T>
+  static bool decode_list(link::Reader items, T& list);
+  template <class T>
+  void visit(T& object);
+  std::optional<std::string_view> find(std::string_view name);
+
+  bool restoring_ = false;
+  std::string text_;
+  std::vector<std::pair<std::string_view, std::string_view>> found_;
+  size_t next_ = 0;  // in found_; fields are usually restored in the order in which they were saved
+  std::string invalid_;
+};
+
+template <class T>
+void Fields::visit(T& object) {
+  if constexpr (requires { object.describe(*this); }) {
+    object.describe(*this);
+  } else {
+    describe(*this, object);
+  }
+}
+
+template <class T>
+std::string Fields::encode(T& value) {
+  if constexpr (std::is_integral_v<T>) {
+    return std::to_string(value);
+  } else if constexpr (std::is_enum_v<T>) {
+    return std::to_string(std::to_underlying(value));
+  } else if constexpr (requires { value.time_since_epoch(); }) {
+    return std::to_string(value.time_since_epoch().count());
+  } else if constexpr (requires { typename T::period; }) {
+    return std::to_string(value.count());
+  } else if constexpr (std::is_same_v<T, std::string>) {
+    return value;
+  } else if constexpr (std::is_same_v<T, ByteQueue> || std::is_same_v<T, RunId>) {
+    return std::string(value.view());
+  } else if constexpr (kIsOptional<T> || std::ranges::range<T>) {
+    std::string items;
+    const auto add = [&](auto&& item) { link::put_string(items, encode(item)); };
+    if constexpr (kIsOptional<T>) {
+      if (value) add(*value);
+    } else if constexpr (requires { typename T::mapped_type; }) {
+      for (auto& [key, mapped] : value) add(typename T::key_type(key)), add(mapped);
+    } else {
+      std::ranges::for_each(value, add);
+    }
+    return items;
+  } else {
+    Fields fields;
+    fields.visit(value);
+    return fields.take_text();
+  }
+}
+
+template <class T>
+bool Fields::decode(std::string_view text, T& value) {
+  [[maybe_unused]] const auto convert = [&](auto plain) {
+    const bool valid = decode(text, plain);
+    value = static_cast<T>(plain);
+    return valid;
+  };
+  if constexpr (std::is_same_v<T, bool>) {
+    value = text == "1";
+    return value || text == "0";
+  } else if constexpr (std::is_integral_v<T>) {
+    const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), value);
+    return error == std::errc() && end == text.data() + text.size();
+  } else if constexpr (std::is_enum_v<T>) {
+    return convert(std::underlying_type_t<T>());
+  } else if constexpr (requires { value.time_since_epoch(); }) {
+    return convert(typename T::duration());
+  } else if constexpr (requires { typename T::period; }) {
+    return convert(typename T::rep());
+  } else if constexpr (std::is_same_v<T, std::string> || std::is_same_v<T, ByteQueue>) {
+    value.clear();
+    value.append(text);
+    return true;
+  } else if constexpr (std::is_same_v<T, RunId>) {
+    const auto id = RunId::parse(text);
+    value = id.value_or(RunId());
+    return id.has_value();
+  } else if constexpr (kIsOptional<T> || std::ranges::range<T>) {
+    return decode_list(link::Reader(text), value);
+  } else {
+    Fields fields(text);
+    fields.visit(value);
+    return fields.invalid_.empty();
+  }
+}
+
+template <class T>
+bool Fields::decode_list(link::Reader items, T& list) {
+  const auto take = [&](auto& item) { return decode(items.string(), item) && items.ok(); };
+  list = T();
+  while (!items.finished()) {
+    if constexpr (kIsOptional<T>) {
+      list = typename T::value_type{};
+      return take(*list) && items.finished();
+    } else if constexpr (requires { typename T::mapped_type; }) {
+      typename T::key_type key{};
+      if (!take(key) || !take(list[key])) return false;
+    } else {
+      typename T::value_type item{};
+      if (!take(item)) return false;
+      list.insert(list.end(), std::move(item));
+    }
+  }
+  return true;
+}
+
+}  // namespace holdfast::sentinel::proxy
