@@ -48,6 +48,7 @@ enum Flag : uint32_t {
   kRunsFunction = 1u << 29,   // internal: its first argument names a function, which declares flags
   kFailsWithDisk = 1u << 25,  // internal: refused like writes when the disk fails, so that health checks notice
   kWhileRecovering = 1u << 30,  // internal: not while loading, but while a crashed primary waits for its replicas
+  kRepeatable = 1u << 31,       // internal: a harmless admin command, which the proxy may send again after a failover
 };
 
 enum Category : uint32_t {  // ACL categories that do not follow from the flags

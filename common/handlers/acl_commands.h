@@ -29,21 +29,22 @@ constexpr command::CommandSpec acl(std::string_view name, int arity, uint32_t fl
 
 inline constexpr uint32_t kAclAny = command::kNoScript | command::kLoading | command::kStale;
 inline constexpr uint32_t kAclAdmin = kAclAny | command::kAdmin;
+inline constexpr uint32_t kAclQuery = kAclAdmin | command::kRepeatable;
 
 template <class C>
 inline constexpr std::array<command::CommandRow<C>, 13> acl_subcommands = {{
     {acl("cat", -2, kAclAny), adapted<C, acl_cat_command>},
     {command::with_secrets(acl("deluser", -3, kAclAdmin), {.first = 2}), adapted<C, acl_deluser_command>},
-    {command::with_secrets(acl("dryrun", -4, kAclAdmin, "7.0.0"), {.first = 4}), adapted<C, acl_dryrun_command>},
+    {command::with_secrets(acl("dryrun", -4, kAclQuery, "7.0.0"), {.first = 4}), adapted<C, acl_dryrun_command>},
     {acl("genpass", -2, kAclAny), adapted<C, acl_genpass_command>},
-    {command::with_secrets(acl("getuser", 3, kAclAdmin), {.first = 2}), adapted<C, acl_getuser_command>},
+    {command::with_secrets(acl("getuser", 3, kAclQuery), {.first = 2}), adapted<C, acl_getuser_command>},
     {acl("help", 2, command::kLoading | command::kStale), adapted<C, help_command>},
-    {acl("list", 2, kAclAdmin), adapted<C, acl_list_command>},
+    {acl("list", 2, kAclQuery), adapted<C, acl_list_command>},
     {acl("load", 2, kAclAdmin), adapted<C, acl_load_command>},
-    {acl("log", -2, kAclAdmin), adapted<C, acl_log_command>},
+    {acl("log", -2, kAclQuery), adapted<C, acl_log_command>},
     {acl("save", 2, kAclAdmin), adapted<C, acl_save_command>},
     {command::with_secrets(acl("setuser", -3, kAclAdmin), {.first = 2}), adapted<C, acl_setuser_command>},
-    {acl("users", 2, kAclAdmin), adapted<C, acl_users_command>},
+    {acl("users", 2, kAclQuery), adapted<C, acl_users_command>},
     {acl("whoami", 2, kAclAny), adapted<C, acl_whoami_command>},
 }};
 

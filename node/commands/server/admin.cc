@@ -114,7 +114,7 @@ constexpr CommandRow kAdminRows[] = {
      lastsave},
     {{.name = "monitor",
       .arity = 1,
-      .flags = kAdmin | kNoScript | kLoading | kStale,
+      .flags = kAdmin | kRepeatable | kNoScript | kLoading | kStale,
       .group = "server",
       .since = "1.0.0"},
      monitor},

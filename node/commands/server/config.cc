@@ -36,7 +36,11 @@ void config_resetstat(Call& call) {
 using namespace command;  // flags
 
 constexpr CommandRow kConfigSubcommands[] = {
-    {{.name = "get", .arity = -3, .flags = kAdmin | kNoScript | kLoading | kStale, .group = "server", .since = "2.0.0"},
+    {{.name = "get",
+      .arity = -3,
+      .flags = kAdmin | kRepeatable | kNoScript | kLoading | kStale,
+      .group = "server",
+      .since = "2.0.0"},
      config_get},
     {{.name = "help", .arity = 2, .flags = kLoading | kStale, .group = "server", .since = "5.0.0"},
      server::adapted<Call, server::help_command>},

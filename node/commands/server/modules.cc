@@ -21,7 +21,7 @@ constexpr CommandSpec row(std::string_view name, int arity, uint32_t flags, std:
 
 constexpr CommandRow kModuleSubcommands[] = {
     {row("help", 2, kLoading | kStale, "5.0.0"), server::adapted<Call, server::help_command>},
-    {row("list", 2, kAdmin | kNoScript, "4.0.0", "nondeterministic_output_order"), module_list},
+    {row("list", 2, kAdmin | kRepeatable | kNoScript, "4.0.0", "nondeterministic_output_order"), module_list},
     {row("load", -3, kAdmin | kNoScript | kNoAsyncLoading, "4.0.0"), module_refused},
     {row("loadex", -3, kAdmin | kNoScript | kNoAsyncLoading, "7.0.0"), module_refused},
     {row("unload", 3, kAdmin | kNoScript | kNoAsyncLoading, "4.0.0"), module_refused},

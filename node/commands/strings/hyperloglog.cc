@@ -224,7 +224,7 @@ constexpr CommandRow kHyperloglogRows[] = {
      pfmerge},
     {{.name = "pfselftest",
       .arity = 1,
-      .flags = kAdmin,
+      .flags = kAdmin | kRepeatable,
       .categories = kHyperLogLog,
       .group = "hyperloglog",
       .since = "2.8.9"},
