@@ -52,7 +52,9 @@ std::vector<const Session*> clients(Server& server) {
 
 }  // namespace
 
-void client_id_command(CommandContext& context) { context.reply.integer(static_cast<int64_t>(context.session.id)); }
+void client_id_command(CommandContext& context) {
+  context.reply.integer(static_cast<int64_t>(context.session.client_id));
+}
 
 namespace {
 
@@ -76,7 +78,7 @@ void client_list_command(CommandContext& context) {
   if (const auto ids = listed_ids(context)) {  // in the order that was asked for
     const Session* primary = context.server.handler().primary_link();
     for (const uint64_t id : *ids) {
-      const Session* session = primary != nullptr && primary->id == id ? primary : context.server.find(id);
+      const Session* session = primary != nullptr && primary->id == id ? primary : context.server.find_by_client_id(id);
       if (session != nullptr) add(*session);
     }
     return context.reply.verbatim(text);
@@ -102,7 +104,7 @@ void client_info_command(CommandContext& context) {
 void client_kill_command(CommandContext& context) {
   ClientFilter filter;
   if (context.args.size() == 3) {  // the old form: CLIENT KILL host:port
-    filter.add("ADDR", [&](const Session& session) { return session.remote_address() == context.args[2]; });
+    filter.add("ADDR", address_test(context.server, std::string(context.args[2])));
     if (kill_matching(context, filter, false) == 0) return context.reply.error("ERR No such client");
     return context.reply.ok();
   }
@@ -185,7 +187,7 @@ void client_unblock_command(CommandContext& context) {
   }
   const auto id = parse_int64(args[2]);
   if (!id) return context.reply.error("ERR value is not an integer or out of range");
-  Session* session = *id < 0 ? nullptr : context.server.find(static_cast<uint64_t>(*id));
+  Session* session = *id < 0 ? nullptr : context.server.find_by_client_id(static_cast<uint64_t>(*id));
   const bool unblocked = session != nullptr && context.server.handler().unblock(*session, with_error);
   context.reply.integer(unblocked ? 1 : 0);
 }

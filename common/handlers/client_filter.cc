@@ -4,7 +4,10 @@
 #include <vector>
 
 #include "common/base/text.h"
+#include "common/server/client_address.h"
 #include "common/server/client_line.h"
+#include "common/server/connection.h"
+#include "common/session/session_link.h"
 
 namespace holdfast::server {
 
@@ -35,7 +38,7 @@ Test read_ids(CommandContext& context, size_t& at) {
     ids.push_back(static_cast<uint64_t>(*id));
   }
   --at;
-  return [ids](const Session& session) { return std::ranges::find(ids, session.id) != ids.end(); };
+  return [ids](const Session& session) { return std::ranges::find(ids, session.client_id) != ids.end(); };
 }
 
 std::optional<Seconds> read_seconds(CommandContext& context, std::string_view word, std::string_view text) {
@@ -86,7 +89,7 @@ Test read_test(CommandContext& context, std::string_view word, size_t& at) {
     if (!db) return refuse(context, "ERR DB is not an integer or out of range");
     return [db](const Session& session) { return session.db == *db; };
   }
-  if (iequals(word, "ADDR")) return [value](const Session& session) { return session.remote_address() == value; };
+  if (iequals(word, "ADDR")) return address_test(context.server, value);
   if (iequals(word, "LADDR")) return [value](const Session& session) { return session.local_address() == value; };
   if (iequals(word, "NAME")) return [value](const Session& session) { return session.name == value; };
   if (iequals(word, "LIB-NAME")) return [value](const Session& session) { return session.library_name == value; };
@@ -99,14 +102,23 @@ Test read_test(CommandContext& context, std::string_view word, size_t& at) {
   }
   if (iequals(word, "IP")) {
     return [value](const Session& session) {
-      const std::string address = session.remote_address();
-      return address.substr(0, address.rfind(':')) == value;
+      const auto has_ip = [&](const std::string& address) { return address.substr(0, address.rfind(':')) == value; };
+      return has_ip(session.remote_address()) || has_ip(client_address(session));
     };
   }
   return refuse(context, "ERR syntax error");
 }
 
 }  // namespace
+
+Test address_test(const Server& server, const std::string& address) {
+  const auto is_peer = [address](const Session& session) { return session.remote_address() == address; };
+  if (std::ranges::any_of(server.connections(), [&](const auto& entry) { return is_peer(*entry.second); }))
+    return is_peer;
+  return [address](const Session& session) {
+    return client_address(session) == address || (session.link != nullptr && session.link->origin() == address);
+  };
+}
 
 bool ClientFilter::read(CommandContext& context, size_t first) {
   const auto& args = context.args;

@@ -12,6 +12,9 @@
 
 namespace holdfast::server {
 
+// Returns the test for ADDR. It looks for a client of the proxy by its own address, unless a connection has that address.
+std::function<bool(const Session&)> address_test(const Server& server, const std::string& address);
+
 class ClientFilter {
  public:
   // Reads the filters from argument `first` on. Returns false after replying an error.

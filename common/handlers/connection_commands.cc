@@ -89,7 +89,7 @@ void hello_command(CommandContext& context) {
   reply.bulk("proto");
   reply.integer(context.session.protocol());
   reply.bulk("id");
-  reply.integer(static_cast<int64_t>(context.session.id));
+  reply.integer(static_cast<int64_t>(context.session.client_id));
   reply.bulk("mode");
   reply.bulk(context.server.handler().mode());
   if (!role.empty()) {

@@ -37,7 +37,7 @@ std::optional<Options> read_options(CommandContext& context) {
       if (options.redirect) return failed("ERR A client can only redirect to a single other client");
       const auto id = parse_int64(args[++i]);
       if (!id) return failed("ERR value is not an integer or out of range");
-      if (*id <= 0 || context.server.find(static_cast<uint64_t>(*id)) == nullptr) {
+      if (*id <= 0 || context.server.find_by_client_id(static_cast<uint64_t>(*id)) == nullptr) {
         return failed("ERR The client ID you want redirect to does not exist");
       }
       options.redirect = static_cast<uint64_t>(*id);

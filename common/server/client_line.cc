@@ -35,7 +35,7 @@ std::string client_line(Server& server, const Session& session) {
       "id={} addr={} laddr={} fd={} name={} age={} idle={} flags={} db={} sub={} psub={} ssub={} multi={} qbuf={} "
       "qbuf-free={} argv-mem=0 multi-mem={} rbs={} rbp={} obl={} oll={} omem={} tot-mem={} events={} cmd={} user={} "
       "redir={} resp={} lib-name={} lib-ver={} watch={} tot-net-in={} tot-net-out={} tot-cmds={} capa={}{}",
-      session.id, session.remote_address(), session.local_address(), session.file_descriptor(), session.name,
+      session.client_id, session.remote_address(), session.local_address(), session.file_descriptor(), session.name,
       seconds(session.created), seconds(session.last_interaction), client_flags(server, session), session.db,
       session.channels.size(), session.patterns.size(), session.shard_channels.size(),
       server.handler().queued_commands(session), query, query_free,

@@ -1,5 +1,7 @@
 #include "common/server/client_socket.h"
 
+#include <poll.h>
+
 #include <utility>
 
 namespace holdfast::server {
@@ -26,6 +28,12 @@ void ClientSocket::leave_thread() {
 }
 
 void ClientSocket::read_again() { threaded_ ? events_.readable() : own_->read_again(); }
+
+// Input moves from the kernel to the thread, so checking them in that order cannot miss it.
+bool ClientSocket::has_unread_input() const {
+  pollfd socket{.fd = fd(), .events = POLLIN, .revents = 0};
+  return ::poll(&socket, 1, 0) > 0 || (threaded_ && (threaded_->has_input() || threaded_->has_undelivered_input()));
+}
 
 void ClientSocket::wait_readable(net::IoStatus wanted, size_t request_bytes) {
   if (!own_) return threaded_->wait_readable(request_bytes);

@@ -42,6 +42,8 @@ class ClientSocket {
   const ParsedInput* parsed_input() const { return threaded_ ? threaded_->parsed_input() : nullptr; }
   net::Transfer skip_input() { return threaded_->skip_input(); }
   void read_again();
+  // Returns whether input or its end has reached this host, but not read_some(). It can err on the side of true.
+  bool has_unread_input() const;
   // A socket that reads on a thread also needs this call after `drained`, and the size of an unfinished request.
   void wait_readable(net::IoStatus wanted, size_t request_bytes);
 

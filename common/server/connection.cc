@@ -103,7 +103,11 @@ void Connection::end_of_input() {
   close_after_reply();
 }
 
-bool Connection::has_left_unnoticed() const { return socket_.reads_on_thread() && net::peer_has_closed(socket_.fd()); }
+// The proxy keeps a link open and reports the client's end in a chunk, so any unread input may be that report.
+bool Connection::may_have_left() const {
+  if (link_ != nullptr) return link_->input_ended() || socket_.has_unread_input();
+  return socket_.reads_on_thread() && net::peer_has_closed(socket_.fd());
+}
 
 // Returns whether a suspended client has sent enough: its input is not executed until resume(). One that waits for an
 // element is read on, as only its input tells that it has gone. So is a link, whose window bounds its input.
@@ -241,7 +245,7 @@ void Connection::start_tls() {
 
 void Connection::refuse_input() {
   ++server_.stats.protocol_errors;
-  log::verbose("Protocol error ({}) from client: id={} addr={}", input_.error(), id, remote_);
+  log::verbose("Protocol error ({}) from client: id={} addr={}", input_.error(), client_id, remote_);
   reply().error("ERR " + input_.error());
   close_after_reply();
 }
@@ -307,7 +311,8 @@ void Connection::finish_batch() {
     link_->end_batch();
   if (const size_t needed = input_.needed_bytes(); needed > server_.settings.max_query_bytes) {
     ++server_.stats.query_limit_disconnections;
-    log::warning("Closing client that reached max query buffer length: id={} addr={} qbuf={}", id, remote_, needed);
+    log::warning("Closing client that reached max query buffer length: id={} addr={} qbuf={}", client_id, remote_,
+                 needed);
     return close_now();
   }
   if (output_bytes() > 0 || source_ != nullptr || close_when_sent_) {
@@ -611,8 +616,8 @@ void Connection::check_output_limit() {
   if (!over) return;
   ++server_.stats.output_limit_disconnections;
   log::warning(
-      "Client id={} addr={} name={} omem={} scheduled to be closed ASAP for overcoming of output buffer limits.", id,
-      remote_, name, pending);
+      "Client id={} addr={} name={} omem={} scheduled to be closed ASAP for overcoming of output buffer limits.",
+      client_id, remote_, name, pending);
   close_now();
 }
 

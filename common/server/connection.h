@@ -80,7 +80,7 @@ class Connection final : public Session, private net::StreamEvents {
   void close_after_reply() override;
   void close_now() override;
   void drop() override;
-  bool has_left_unnoticed() const override;
+  bool may_have_left() const override;
   void resume() override;
   void set_output_source(OutputSource* source) override;
   bool reply_too_long() override;

@@ -1,8 +1,9 @@
-// What the executor and an I/O thread send to each other. They share no other memory that changes.
+// What the executor and an I/O thread send to each other. Besides InputCount, they share nothing that changes.
 //
 // A client's socket is known by its slot, a number that the executor uses again only after the event `closed`.
 #pragma once
 
+#include <atomic>
 #include <cstddef>
 #include <cstdint>
 #include <memory>
@@ -21,7 +22,7 @@ inline constexpr size_t kSendWindow = size_t{64} * 1024;
 
 struct Order {
   enum class Kind : uint8_t {
-    adopt,         // takes the batch's next transport
+    adopt,         // takes the batch's next socket
     read,          // allows one read of `size` bytes, so input waits in its socket while the executor is behind
     send,          // sends the batch's next `size` bytes
     lend,          // sends what the socket takes of the batch's next loan
@@ -36,18 +37,29 @@ struct Order {
 };
 
 // From the executor to a thread.
+// Counts a socket's `input` events, including that of a read in progress. Only its thread writes it, and the executor rarely
+// reads it, so it has its own cache line.
+struct alignas(64) InputCount {
+  std::atomic<uint32_t> value{0};
+};
+
+struct AdoptedSocket {
+  std::unique_ptr<net::Transport> transport;
+  std::shared_ptr<InputCount> inputs;
+};
+
 struct OrderBatch {
   void clear() {
     orders.clear();
     bytes.clear();
     loans.clear();
-    transports.clear();
+    sockets.clear();
   }
 
   std::vector<Order> orders;
   std::string bytes;
   std::vector<Loan> loans;
-  std::vector<std::unique_ptr<net::Transport>> transports;
+  std::vector<AdoptedSocket> sockets;
   OrderBatch* next = nullptr;
 };
 

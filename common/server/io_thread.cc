@@ -41,6 +41,7 @@ std::span<iovec> after(std::span<iovec> pieces, size_t count) {
 struct IoThread::Client {
   uint32_t slot = 0;
   std::unique_ptr<net::Transport> transport;
+  std::shared_ptr<InputCount> inputs;
 
   // With TLS, a read may wait for room and a write for input.
   uint32_t read_awaits = EPOLLIN, write_awaits = EPOLLOUT;
@@ -127,10 +128,10 @@ void IoThread::carry_out_orders() {
 }
 
 void IoThread::carry_out(OrderBatch& orders) {
-  size_t next_byte = 0, next_loan = 0, next_transport = 0;
+  size_t next_byte = 0, next_loan = 0, next_socket = 0;
   for (const Order& order : orders.orders) {
     if (order.kind == Order::Kind::adopt) {
-      adopt(order.slot, std::move(orders.transports[next_transport++]));
+      adopt(order.slot, std::move(orders.sockets[next_socket++]));
     } else if (order.kind == Order::Kind::close) {
       release(order.slot);
       batch().events.push_back({.kind = IoEvent::Kind::closed, .slot = order.slot});
@@ -154,11 +155,12 @@ void IoThread::carry_out(OrderBatch& orders) {
   }
 }
 
-void IoThread::adopt(uint32_t slot, std::unique_ptr<net::Transport> transport) {
+void IoThread::adopt(uint32_t slot, AdoptedSocket socket) {
   if (slot >= clients_.size()) clients_.resize(size_t{slot} + 1);
   Client& client = *(clients_[slot] = std::make_unique<Client>());
   client.slot = slot;
-  client.transport = std::move(transport);
+  client.transport = std::move(socket.transport);
+  client.inputs = std::move(socket.inputs);
   if (!watch(epoll_, EPOLL_CTL_ADD, client.transport->fd(), kInputEvents, slot)) report_failure(client);
 }
 
@@ -195,6 +197,8 @@ void IoThread::read_clients() {
 // TLS returns a long input in parts. If the connection ends after some of them, the next call reports that.
 void IoThread::read(Client& client) {
   make_room(client.may_read);
+  std::atomic<uint32_t>& inputs = client.inputs->value;
+  ++inputs;
   size_t count = 0;
   net::Transfer last;
   while (last.status == net::IoStatus::done && count < client.may_read) {
@@ -203,7 +207,7 @@ void IoThread::read(Client& client) {
   }
   client.readable = last.status == net::IoStatus::drained ? client.hung_up : !last.must_wait();
   client.read_awaits = await(client, last.status);
-  if (count == 0 && last.must_wait()) return;
+  if (count == 0 && last.must_wait()) return void(--inputs);
   client.may_read = 0;
   if (count == 0 && last.status == net::IoStatus::failed) return report_failure(client);
   if (count == 0) return void(report(client, IoEvent::Kind::ended));

@@ -41,7 +41,7 @@ class IoThread {
   void notice(Client& client, uint32_t epoll_events);
   void carry_out_orders();
   void carry_out(OrderBatch& batch);
-  void adopt(uint32_t slot, std::unique_ptr<net::Transport> transport);
+  void adopt(uint32_t slot, AdoptedSocket socket);
   std::unique_ptr<net::Transport> release(uint32_t slot);
   uint32_t await(const Client& client, net::IoStatus status) const;
 

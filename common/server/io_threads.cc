@@ -83,7 +83,7 @@ OrderBatch& IoThreads::orders_for(Place place) {
   return *lane.orders;
 }
 
-IoThreads::Place IoThreads::adopt(ThreadedSocket& socket, std::unique_ptr<net::Transport> transport) {
+IoThreads::Place IoThreads::adopt(ThreadedSocket& socket, AdoptedSocket adopted) {
   if (free_slots_.empty()) {
     free_slots_.push_back(static_cast<uint32_t>(sockets_.size()));
     sockets_.push_back(nullptr);
@@ -93,7 +93,7 @@ IoThreads::Place IoThreads::adopt(ThreadedSocket& socket, std::unique_ptr<net::T
   free_slots_.pop_back();
   sockets_[place.slot] = &socket;
   ++lane->sockets;
-  orders_for(place).transports.push_back(std::move(transport));
+  orders_for(place).sockets.push_back(std::move(adopted));
   order(place, Order::Kind::adopt);
   return place;
 }

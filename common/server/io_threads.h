@@ -42,7 +42,7 @@ class IoThreads final : private net::StreamEvents {
   struct Place {
     uint32_t thread, slot;
   };
-  Place adopt(ThreadedSocket& socket, std::unique_ptr<net::Transport> transport);
+  Place adopt(ThreadedSocket& socket, AdoptedSocket adopted);
   void order(Place place, Order::Kind kind, size_t size = 0);
   void send(Place place, std::string_view bytes);
   void lend(Place place, Loan loan);

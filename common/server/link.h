@@ -43,6 +43,7 @@ class Link : public SessionLink {
   // Replaces the received chunks with the input that they carry.
   void unwrap(net::Transfer& received, std::span<char> bytes);
   void input_read();
+  bool input_ended() const { return end_.input_ended(); }
   // Executes a request. Returns false if it must be handed over again later.
   bool execute(std::span<const std::string_view> args, size_t number);
   void end_batch();

@@ -180,12 +180,31 @@ void Server::closed(Connection& connection) {
   pubsub.forget(connection);
   client_memory.forget(connection);
   connections_.erase(connection.id);
+  ids_by_client_id_.erase(connection.client_id);
   delete &connection;
 }
 
 Session* Server::find(uint64_t id) {
   const auto found = connections_.find(id);
   return found == connections_.end() || found->second->closing ? nullptr : found->second;
+}
+
+Session* Server::find_by_client_id(uint64_t client_id) {
+  const auto found = ids_by_client_id_.find(client_id);
+  Session* session = find(found == ids_by_client_id_.end() ? client_id : found->second);
+  return session != nullptr && session->client_id == client_id ? session : nullptr;
+}
+
+bool Server::set_client_id(Session& session, uint64_t client_id) {
+  if (const auto taken = ids_by_client_id_.find(client_id); taken != ids_by_client_id_.end()) {
+    Session& owner = *connections_.at(taken->second);
+    if (!owner.closing) return false;
+    owner.client_id = owner.id;
+  }
+  ids_by_client_id_.erase(session.client_id);
+  ids_by_client_id_[client_id] = session.id;
+  session.client_id = client_id;
+  return true;
 }
 
 ClientTotals Server::client_totals() const {

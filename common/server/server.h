@@ -91,6 +91,9 @@ class Server {
   // Clients by id, in the order they came.
   const std::map<uint64_t, Connection*>& connections() const { return connections_; }
   Session* find(uint64_t id);
+  Session* find_by_client_id(uint64_t client_id);
+  // Returns false if another client has this ID. It must be beyond those that next_client_id() can reach.
+  bool set_client_id(Session& session, uint64_t client_id);
   // Returns what the clients take: now, or where they are many, as it was within the last two seconds.
   ClientTotals client_totals() const;
   uint64_t next_client_id() { return next_id_++; }
@@ -207,6 +210,7 @@ class Server {
   TcpPort tcp_, tls_;
   std::unique_ptr<net::Listener> unix_listener_;
   std::map<uint64_t, Connection*> connections_;
+  std::map<uint64_t, uint64_t> ids_by_client_id_;  // where the two differ
   uint64_t next_id_ = 1;
   const AclFile* acl_file_ = nullptr;
   std::function<bool()> acknowledge_hook_;

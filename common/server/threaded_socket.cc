@@ -19,7 +19,7 @@ ThreadedSocket::ThreadedSocket(IoThreads& threads, std::unique_ptr<net::Transpor
     : threads_(threads),
       events_(events),
       transport_bytes_(transport->memory_bytes()),
-      place_(threads.adopt(*this, std::move(transport))) {}
+      place_(threads.adopt(*this, {std::move(transport), inputs_})) {}
 
 ThreadedSocket::~ThreadedSocket() { threads_.close(place_); }
 
@@ -28,6 +28,7 @@ void ThreadedSocket::notice(const IoEvent& event, EventBatch& batch) {
   switch (event.kind) {
     case IoEvent::Kind::input:
       input_ = batch.input_of(event);
+      ++delivered_inputs_;
       sends_much_ = event.size >= kUsualRead;
       reading_ = buffers_freed_ = false;
       return events_.readable();

@@ -56,6 +56,7 @@ class ThreadedSocket {
   using Receiver = std::function<void(std::unique_ptr<net::Transport>)>;
   void hand_back(Receiver receiver);
   bool has_input() const { return !input_.bytes.empty(); }
+  bool has_undelivered_input() const { return inputs_->value != delivered_inputs_; }
   void set_failed() { after_input_ = net::IoStatus::failed; }
 
   // --- For IoThreads.
@@ -73,6 +74,8 @@ class ThreadedSocket {
   IoThreads& threads_;
   net::StreamEvents& events_;
   size_t transport_bytes_;
+  const std::shared_ptr<InputCount> inputs_ = std::make_shared<InputCount>();
+  uint32_t delivered_inputs_ = 0;
   const IoThreads::Place place_;
 
   ParsedInput input_;  // unread

@@ -53,7 +53,7 @@ enum class ReplyMode : uint8_t { on, off, skip_next, skipping };
 
 class Session {
  public:
-  explicit Session(uint64_t id) : id(id), reply_(output_) {}
+  explicit Session(uint64_t id) : id(id), client_id(id), reply_(output_) {}
   virtual ~Session() = default;
   Session(const Session&) = delete;
   Session& operator=(const Session&) = delete;
@@ -73,8 +73,8 @@ class Session {
   virtual void close_now() { closing = leaving = true; }
   // Does the same because of this server's state, not because of the client. A proxy may continue it on another link.
   virtual void drop() { close_now(); }
-  // Returns whether the client has disconnected, and the current request has overtaken that news on another I/O thread.
-  virtual bool has_left_unnoticed() const { return false; }
+  // Returns whether the current request may have overtaken the news that this client has disconnected.
+  virtual bool may_have_left() const { return false; }
   // To be called by a command whose answer comes later: the client executes no further request until answer().
   void answer_later() {
     blocked = true;
@@ -135,6 +135,7 @@ class Session {
   bool subscribed() const { return !channels.empty() || !patterns.empty() || !shard_channels.empty(); }
 
   const uint64_t id;
+  uint64_t client_id;  // The ID that commands show and accept. It differs from `id` only for a client of the proxy.
   std::string name;
   std::string library_name, library_version;  // as CLIENT SETINFO tells
   std::shared_ptr<const access::User> user;   // sets its permissions; null (not a client of a server): may do anything

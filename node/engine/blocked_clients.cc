@@ -52,18 +52,26 @@ bool BlockedClients::remove(uint64_t client) {
     if (queue.empty()) keys_.erase(found_key);
   }
   deadlines_.erase({waiter.deadline, client});
-  if (waiter.again) again_.erase({*waiter.again, client});
+  unschedule(client, found->second);
   if (waiter.claim_idle) --claimers_;
   waiters_.erase(found);
   if (keys_.empty()) watch_keys(false);
   return true;
 }
 
+void BlockedClients::unschedule(uint64_t client, Waiter& waiter) {
+  if (!waiter.again) return;
+  again_.erase({*waiter.again, client});
+  waiter.again.reset();
+  if (waiter.claim_idle) --scheduled_claimers_;
+}
+
 void BlockedClients::run_again_at(uint64_t client, Instant due) {
   const auto found = waiters_.find(client);
   if (found == waiters_.end()) return;
   Waiter& waiter = found->second;
-  if (waiter.again) again_.erase({*waiter.again, client});
+  unschedule(client, waiter);
+  if (waiter.claim_idle) ++scheduled_claimers_;
   waiter.again = due;
   again_.emplace(due, client);
 }
@@ -72,8 +80,7 @@ std::vector<uint64_t> BlockedClients::take_due(Instant now) {
   std::vector<uint64_t> clients;
   while (!again_.empty() && again_.begin()->first <= now) {
     const uint64_t client = again_.begin()->second;
-    again_.erase(again_.begin());
-    waiters_.find(client)->second.again.reset();
+    unschedule(client, waiters_.at(client));
     clients.push_back(client);
   }
   return clients;
@@ -122,7 +129,7 @@ std::optional<uint64_t> BlockedClients::next_taker(const Key& key, ValueType typ
 
 std::vector<uint64_t> BlockedClients::idle_claimers(const Key& key, std::string_view group) const {
   std::vector<uint64_t> idle;
-  if (again_.size() == claimers_) return idle;  // a touch costs the same however many wait
+  if (scheduled_claimers_ == claimers_) return idle;  // a touch costs the same however many wait
   for (uint64_t ticket = 0; const auto client = next_taker(key, ValueType::stream, group, ticket);) {
     const Waiter& waiter = *find(*client);
     if (waiter.claim_idle && !waiter.again) idle.push_back(*client);

@@ -118,11 +118,13 @@ class BlockedClients final : public KeyspaceObserver {
     bool has_groups() const;
   };
 
+  void unschedule(uint64_t client, Waiter& waiter);
+
   std::map<uint64_t, Waiter> waiters_;  // by client
   std::map<Key, Queue, NameLess> keys_;
   std::set<std::pair<Instant, uint64_t>> deadlines_;
-  std::set<std::pair<Instant, uint64_t>> again_;  // only clients that claim
-  size_t claimers_ = 0;
+  std::set<std::pair<Instant, uint64_t>> again_;
+  size_t claimers_ = 0, scheduled_claimers_ = 0;  // The latter are in again_.
   size_t group_keys_ = 0;
   std::deque<Key> ready_;
   uint64_t next_ticket_ = 1;

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "node/collections/stream_object.h"
+#include "node/engine/admission.h"
 #include "node/engine/execution_unit.h"
 #include "node/engine/link_control.h"
 #include "node/engine/node.h"
@@ -18,6 +19,7 @@ namespace {
 constexpr Millis kLongestTimeout{int64_t{100} * 365 * 24 * 3600 * 1000};
 // How often a command that is due looks whether the pause of writes has ended.
 constexpr Millis kPauseCheck{100};
+constexpr Millis kDepartureCheck{1};
 
 }  // namespace
 
@@ -120,8 +122,9 @@ void Blocking::try_again(uint64_t client, std::string_view key) {
   std::vector<std::string_view> args;
   waiter->command.views(args);
   CommandTable::Entry* command = node_.look_up(args);
-  if (command == nullptr) return end_wait(*session, "ERR command not available");    // renamed since
-  if (command->spec->has(command::kWrite) && session->has_left_unnoticed()) return;  // The element would be lost.
+  if (command == nullptr) return end_wait(*session, "ERR command not available");  // renamed since
+  // An element for a client that has left would be lost, so the next client gets it, or this one once that is ruled out.
+  if (command->spec->has(command::kWrite) && session->may_have_left()) return run_again_in(client, kDepartureCheck);
   node_.server().refresh_now();
   const Request request(*session, args, *command, Origin::client);
   const auto attempt = [&] {
@@ -176,7 +179,7 @@ void Blocking::end_overdue() {
 void Blocking::run_due() {
   const std::vector<uint64_t> due = clients_.take_due(node_.server().now());
   if (due.empty()) return;
-  if (node_.server().paused() != server::Server::Pause::none) {
+  if (node_.server().paused() != server::Server::Pause::none || node_.admission().write_status().held()) {
     for (const uint64_t id : due) run_again_in(id, kPauseCheck);
     return;
   }
@@ -192,6 +195,7 @@ void Blocking::run_due() {
   }
   node_.effects().flush();
   serving_ = false;
+  serve();  // BLMOVE may have pushed an element.
 }
 
 void Blocking::end_redirected() {

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "common/base/text.h"
+#include "common/server/client_address.h"
 #include "common/session/broadcast.h"
 #include "node/engine/node.h"
 #include "node/engine/process_control.h"
@@ -15,7 +16,7 @@ namespace {
 
 // "10.0.0.1:5000", "unix:/run/redis.sock" or "lua".
 std::string source(const server::Session& session) {
-  const std::string address = session.remote_address();
+  const std::string address = server::client_address(session);
   return session.from_unix_socket() ? "unix:" + address.substr(0, address.rfind(':')) : address;
 }
 

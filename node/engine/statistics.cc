@@ -1,5 +1,6 @@
 #include "node/engine/statistics.h"
 
+#include "common/server/client_address.h"
 #include "node/engine/node.h"
 #include "node/engine/process_control.h"
 
@@ -39,7 +40,7 @@ void Statistics::executed(const Call& call, command::CommandInfo& command, Nanos
   if (config.slowlog_slower_than_us >= 0 && micros.count() >= config.slowlog_slower_than_us &&
       !command.spec->has(command::kSkipSlowlog)) {
     slowlog.add(call.args_without_secrets(), node_.process().unix_micros() / 1'000'000, micros.count(),
-                call.session.remote_address(), call.session.name, config.slowlog_max_length);
+                server::client_address(call.session), call.session.name, config.slowlog_max_length);
   }
   const size_t reply_bytes = call.reply.buffer().size() - reply_begin;
   if (call.session.request_bytes >= config.large_request_bytes || reply_bytes >= config.large_reply_bytes) [[unlikely]]
@@ -54,7 +55,7 @@ void Statistics::note_large(const Call& call, size_t reply_bytes) {
   const NodeConfig& config = node_.config();
   const auto add = [&](CommandLog& log, size_t bytes, size_t most) {
     log.add(call.args_without_secrets(), node_.process().unix_micros() / 1'000'000, static_cast<int64_t>(bytes),
-            call.session.remote_address(), call.session.name, most);
+            server::client_address(call.session), call.session.name, most);
   };
   // The commands of a transaction or a script are no requests of their own.
   if (!call.in_exec && call.session.request_bytes >= config.large_request_bytes) {

@@ -67,7 +67,7 @@ Broadcasts::Clients Broadcasts::heirs_left_out(const Prefix& prefix) {
   for (const server::Session* client : prefix.clients) reached.insert(client->tracking->redirect);
   Clients heirs;
   std::ranges::copy_if(prefix.heirs, std::back_inserter(heirs),
-                       [&](const server::Session* heir) { return !reached.contains(heir->id); });
+                       [&](const server::Session* heir) { return !reached.contains(heir->client_id); });
   return heirs;
 }
 

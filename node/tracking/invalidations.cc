@@ -97,7 +97,7 @@ void Invalidations::hand_over(server::Session& client) {
   const ClientTracking* tracking = client.tracking.get();
   const TrackedKeys::Client number = std::exchange(client.tracking_number, server::Session::kUntracked);
   server::Session* listener =
-      tracking == nullptr || tracking->redirect == 0 ? nullptr : server_->find(tracking->redirect);
+      tracking == nullptr || tracking->redirect == 0 ? nullptr : server_->find_by_client_id(tracking->redirect);
   TrackedKeys::Client takes_over = TrackedKeys::kNobody;
   if (listener != nullptr && (keys_.keys_of(number) > 0 || !tracking->prefixes.empty())) {
     Heir& heir = heirs_[listener->id];
@@ -321,7 +321,7 @@ Invalidations::Clients Invalidations::receivers(const Clients& clients, const Cl
 server::Session* Invalidations::receiver(server::Session& client) const {
   ClientTracking& tracking = *client.tracking;
   if (tracking.redirect == 0) return client.protocol() == 3 ? &client : nullptr;
-  server::Session* other = server_->find(tracking.redirect);
+  server::Session* other = server_->find_by_client_id(tracking.redirect);
   if (other != nullptr && !other->leaving) return can_hear(*other) ? other : nullptr;
   tracking.redirect_broken = true;
   if (client.protocol() == 3) send_own(client, "tracking-redir-broken", tracking.redirect);
