@@ -38,7 +38,7 @@ holdfast_library(node/cluster/role DEPENDS node/cluster/core node/cluster/routin
 holdfast_library(node/cluster DEPENDS node/cluster/slots node/cluster/wire node/cluster/core node/cluster/routing
                  node/cluster/role)
 # proxy/ is pure: what a node remembers for the clients of proxies. links/, further down, serves them.
-holdfast_library(node/proxy DEPENDS common/time common/quorum common/link)
+holdfast_library(node/proxy DEPENDS common/memory common/time common/quorum common/link)
 holdfast_library(node/transactions DEPENDS common/memory common/time node/keyspace)
 holdfast_library(node/tracking DEPENDS common/base common/time common/command common/session common/server
                  node/cluster/slots node/keyspace)

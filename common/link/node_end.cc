@@ -62,6 +62,10 @@ Result<> NodeEnd::set_up(std::string_view text) {
     busy_patience_ = Millis(static_cast<int64_t>(Reader(text).word()));
     return {};
   }
+  if (chunk_kind_ == ChunkHead::Kind::deliveries) {
+    deliveries_ += text;
+    return {};
+  }
   if (chunk_kind_ == ChunkHead::Kind::quarantine) {
     Reader reader(text);
     const size_t count = text.size() / sizeof(Fingerprint) - 1;
@@ -149,7 +153,9 @@ Receipt NodeEnd::close_frame_with_receipt(std::string& output, size_t begin, int
 }
 
 void NodeEnd::close(std::string& output, size_t begin, int64_t offset, uint8_t flags, bool receipt) {
-  const bool numbered = receipt || output.size() > begin || has_progress();
+  const size_t omitted = std::exchange(omitted_bytes_, 0);
+  secret_ |= omitted > 0;
+  const bool numbered = receipt || output.size() + omitted > begin || has_progress();
   // An early acknowledgement spares a long pipeline the wait.
   const bool asks = std::exchange(asks_, false) || (receipt && unacknowledged_.size() > kMaxUnacknowledged / 2);
   told_flags_ = state_flags() | (flags & Frame::kRaw);
@@ -161,7 +167,7 @@ void NodeEnd::close(std::string& output, size_t begin, int64_t offset, uint8_t f
   frame.answered = told_answered_ = answered_;
   frame.keep = keep_;
   frame.notes = notes_;
-  wrap_frame(output, begin, frame);
+  wrap_frame(output, begin, frame, omitted);
   notes_.clear();
   const size_t bytes = output.size() - begin;
   const bool fits = receipt ? bytes <= kMaxRecordedWrites

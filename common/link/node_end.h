@@ -7,6 +7,7 @@
 #include <span>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "common/link/fingerprint.h"
@@ -35,6 +36,8 @@ class NodeEnd {
   Result<size_t> unwrap(std::span<char> bytes);
   Millis busy_patience() const { return busy_patience_; }
   const std::vector<Fingerprint>& quarantined() const { return quarantined_; }
+  bool has_deliveries() const { return !deliveries_.empty(); }
+  std::string take_deliveries() { return std::exchange(deliveries_, {}); }
   bool input_ended() const { return input_ended_; }
   // Returns whether the next request only restores state that the client had before a resume. It gets no reply.
   bool replaying() const { return awaits_setup_ || position() < static_cast<int64_t>(setup_.answered); }
@@ -64,6 +67,11 @@ class NodeEnd {
   // Returns whether the proxy needs a frame even if there is no payload.
   bool has_news() const;
 
+  // Returns whether closing a frame needs the bytes of its payload. If not, the caller may omit them from `output`.
+  bool needs_payload(size_t bytes, bool receipt) const {
+    return !secret_ && bytes <= (receipt ? kMaxRecordedWrites : kMaxRecordedReads);
+  }
+  void omit_payload(size_t bytes) { omitted_bytes_ = bytes; }
   // Turns the end of `output`, from `begin` on, into a frame. `flags` may have kEnd or kRaw.
   void close_frame(std::string& output, size_t begin, int64_t offset, uint8_t flags = 0);
   // Does the same for a frame whose requests have put something into the replication stream, and returns their receipt,
@@ -95,12 +103,14 @@ class NodeEnd {
   Millis busy_patience_{0};
   std::vector<Rejection> rejections_;
   std::vector<Fingerprint> quarantined_;
+  std::string deliveries_;
   bool awaits_setup_;
   bool input_ended_ = false;
   bool caught_up_ = !awaits_setup_;
 
   uint64_t answered_ = 0, told_answered_ = 0, keep_ = 0;
   std::string notes_;
+  size_t omitted_bytes_ = 0;
   bool secret_ = false, pinned_ = false, asks_ = false;
   uint8_t told_flags_ = state_flags();
 

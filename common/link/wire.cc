@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <array>
 
+#include "common/link/delivery.h"
+
 namespace holdfast::link {
 
 namespace {
@@ -14,7 +16,7 @@ uint64_t unsigned_of(int64_t offset) { return static_cast<uint64_t>(offset); }
 
 }  // namespace
 
-void wrap_frame(std::string& output, size_t begin, const Frame& frame) {
+void wrap_frame(std::string& output, size_t begin, const Frame& frame, size_t absent_bytes) {
   // The length comes first, but is known last: the fields leave room for it.
   char head[8 * kMaxNumberBytes];
   char* const fields = head + kMaxNumberBytes;
@@ -25,16 +27,26 @@ void wrap_frame(std::string& output, size_t begin, const Frame& frame) {
   }
   if (!frame.notes.empty()) output.insert(begin, frame.notes);
   char length[kMaxNumberBytes];
-  char* const length_end = put_number(length, static_cast<size_t>(end - fields) + output.size() - begin);
+  char* const length_end = put_number(length, static_cast<size_t>(end - fields) + output.size() - begin + absent_bytes);
   const char* const start = std::copy_backward(length, length_end, fields);
   output.insert(begin, start, static_cast<size_t>(end - start));
 }
 
 Result<std::optional<Frame>> take_frame(std::string_view& input) {
+  std::string_view rest = input;
+  uint64_t missing_bytes = 0;
+  auto frame = take_frame_start(rest, missing_bytes);
+  if (missing_bytes > 0) return std::nullopt;
+  input = rest;
+  return frame;
+}
+
+Result<std::optional<Frame>> take_frame_start(std::string_view& input, uint64_t& missing_bytes) {
   Reader outer(input);
   const uint64_t length = outer.number();
   if (!outer.ok() && input.size() >= Reader::kLongestNumber) return fail("a frame has an invalid length");
-  Reader body(outer.bytes(length));
+  missing_bytes = length - std::min<uint64_t>(length, outer.rest().size());
+  Reader body(outer.bytes(length - missing_bytes));
   if (!outer.ok()) return std::nullopt;
   Frame frame;
   frame.flags = static_cast<uint8_t>(body.number());
@@ -46,6 +58,7 @@ Result<std::optional<Frame>> take_frame(std::string_view& input) {
   frame.offset = body.offset();
   frame.notes = body.string();
   frame.payload = body.rest();
+  if (!body.ok() && missing_bytes > 0) return std::nullopt;
   if (!body.ok() || kept > frame.answered) return fail("a frame has an invalid head");
   input = outer.rest();
   return frame;
@@ -106,6 +119,8 @@ std::optional<ChunkHead> parse_chunk_head(std::string_view bytes) {
       (head.kind == ChunkHead::Kind::patience && head.body_bytes == sizeof(uint64_t)) ||
       (head.kind == ChunkHead::Kind::quarantine && head.body_bytes > 0 && head.body_bytes % sizeof(uint64_t) == 0 &&
        head.body_bytes <= (1 + ChunkHead::kMaxQuarantined) * sizeof(uint64_t)) ||
+      (head.kind == ChunkHead::Kind::deliveries && head.body_bytes > 0 && head.body_bytes % Delivery::kBytes == 0 &&
+       head.body_bytes <= Delivery::kMaxInChunk * Delivery::kBytes) ||
       (head.kind == ChunkHead::Kind::last && head.body_bytes == 0);
   return fits ? std::optional(head) : std::nullopt;
 }

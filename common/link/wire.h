@@ -45,9 +45,12 @@ struct Frame {
 };
 
 // Inserts the frame's head and notes at `begin`, so that the rest of `output` becomes its payload. Ignores `payload`.
-void wrap_frame(std::string& output, size_t begin, const Frame& frame);
+// The caller sends `absent_bytes` more of the payload from elsewhere.
+void wrap_frame(std::string& output, size_t begin, const Frame& frame, size_t absent_bytes = 0);
 // Takes the next frame from the front of `input`. Returns nothing if it is incomplete, and fails if it is malformed.
 Result<std::optional<Frame>> take_frame(std::string_view& input);
+// The same for a frame whose payload may be incomplete. Sets `missing_bytes` to the length of the payload's rest.
+Result<std::optional<Frame>> take_frame_start(std::string_view& input, uint64_t& missing_bytes);
 
 // A part of the connection's state, and the command that restores it. An empty command deletes the note.
 struct Note {
@@ -79,6 +82,8 @@ struct ChunkHead {
     patience,
     // The body is a count and that many fingerprints of requests to reject, all as words. Only for a link with a tag.
     quarantine,
+    // The body is a list of deliveries (delivery.h) on any of the proxy's links. Only for a link with a tag.
+    deliveries = 6,
   };
   static constexpr size_t kBytes = 12;
   static constexpr size_t kMaxBody = 64 * 1024;

@@ -270,9 +270,9 @@ bool Connection::handle_request(std::span<const std::string_view> args, size_t n
     write_unanswered &= output_bytes() > 0;
   }
   add_late_messages();
+  place_long_parts();
   if (framed) [[unlikely]]
     return true;  // the output passes the gate and the limits a frame at a time
-  place_long_parts();
   pass_gate();
   if (output_bytes() > kUncheckedOutput) check_output();
   return true;
@@ -402,7 +402,7 @@ void Connection::add_late_messages() {
 
 void Connection::take_message(const std::shared_ptr<SharedMessage>& message) {
   if (closing) return;
-  if (being_written() || link_ != nullptr) return Session::take_message(message);
+  if (being_written()) return Session::take_message(message);
   messages_ += message->text().size();
   place_long_parts();  // they belong before it
   replies_.add(message);
@@ -491,7 +491,7 @@ void Connection::send_ahead() {
 }
 
 void Connection::make_block_if_full() {
-  if (replies_.worth_block() && !being_written() && (link_ == nullptr || replies_.checked())) replies_.make_block();
+  if (replies_.worth_block() && !being_written()) replies_.make_block();
 }
 
 // Returns false if nothing may be sent now.

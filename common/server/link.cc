@@ -38,7 +38,7 @@ bool Link::may_open(const Connection& connection) {
 void Link::open(std::unique_ptr<Link> link, const RunId& history) {
   Connection& connection = link->connection_;
   link->end_.welcome(connection.output_, history, link->resumed_from_.value_or(link->stream_offset()), link->tag_);
-  connection.reply() = resp::Writer(connection.output_);  // a frame must lie in the buffer as a whole
+  connection.replies_.set_framed();
   connection.loopback_ &= link->local_;
   link->logged_out();
   connection.link = link.get();
@@ -87,7 +87,7 @@ bool Link::execute(std::span<const std::string_view> args, size_t number) {
   depend_on_gate();
   if (next == Next::execute) after_request();
   if (replaying()) {
-    connection_.output_.resize(payload_begin());
+    drop_payload();
     if (!connection_.closing) finish_replay();
   }
   if (payload_bytes() >= kFullFrame) {
@@ -123,7 +123,7 @@ void Link::woken() {
 // Messages that came while the subscriptions were being restored are dropped, because restored() sends them in order.
 void Link::finish_replay() {
   if (!replaying() || end_.replaying()) return;
-  connection_.output_.resize(payload_begin());
+  drop_payload();
   restored(*std::exchange(resumed_from_, std::nullopt));
   connection_.messages_unmarked_ = true;
 }
@@ -140,8 +140,30 @@ void Link::end_batch() {
 
 // --- Frames.
 
-size_t Link::payload_bytes() const { return connection_.replies_.unchecked_bytes(); }
-size_t Link::payload_begin() const { return connection_.output_.size() - payload_bytes(); }
+size_t Link::payload_bytes() const {
+  size_t bytes = connection_.replies_.unchecked_bytes();
+  for (const resp::LongPart& part : connection_.long_parts_) bytes += part.bytes.size();
+  return bytes;
+}
+
+void Link::drop_payload() {
+  connection_.long_parts_.clear();
+  connection_.replies_.drop_unchecked();
+}
+
+// Calls close(output, begin), which inserts the frame's head. Large values and messages stay in their shared blocks.
+template <class Close>
+void Link::frame_payload(bool receipt, Close close) {
+  if (!connection_.long_parts_.empty()) connection_.place_long_parts();
+  ReplyOutput& replies = connection_.replies_;
+  const size_t bytes = replies.unchecked_bytes();
+  if (!replies.has_unchecked_blocks()) return close(connection_.output_, connection_.output_.size() - bytes);
+  std::string frame = end_.needs_payload(bytes, receipt) ? replies.copy_unchecked() : std::string();
+  const size_t copied = frame.size();
+  end_.omit_payload(bytes - copied);
+  close(frame, 0);
+  replies.prepend_to_unchecked(frame.substr(0, frame.size() - copied));
+}
 
 bool Link::may_write() {
   if (end_.may_write(payload_bytes())) return true;
@@ -162,22 +184,26 @@ void Link::depend_on_gate() {
 
 void Link::close_frame() {
   if (raw_) return connection_.pass_gate();
-  if (replaying()) connection_.output_.resize(payload_begin());
+  if (replaying()) drop_payload();
   const bool ends = connection_.close_when_sent_ && !end_told_;
   end_.set_pinned(pinned());
   if (payload_bytes() == 0 && !ends && !heartbeat_due_ && !end_.has_news()) return;
   end_told_ |= ends;
   raw_ = connection_.type == ClientType::replica;
   const uint8_t flags = (ends ? link::Frame::kEnd : 0) | (raw_ ? link::Frame::kRaw : 0);
-  end_.close_frame(connection_.output_, payload_begin(), resumed_from_.value_or(stream_offset()), flags);
+  frame_payload(false, [&](std::string& output, size_t begin) {
+    end_.close_frame(output, begin, resumed_from_.value_or(stream_offset()), flags);
+  });
   pass_gate();
 }
 
 link::Receipt Link::close_frame_with_receipt(bool wrote, bool logged) {
   if (connection_.leaving) end_.keep_secret();  // its output may have been cut
   end_.set_pinned(pinned());
-  const link::Receipt receipt =
-      end_.close_frame_with_receipt(connection_.output_, payload_begin(), stream_offset(), wrote, logged);
+  link::Receipt receipt;
+  frame_payload(true, [&](std::string& output, size_t begin) {
+    receipt = end_.close_frame_with_receipt(output, begin, stream_offset(), wrote, logged);
+  });
   connection_.messages_unmarked_ = true;
   pass_gate();
   return receipt;

@@ -101,7 +101,9 @@ class Link : public SessionLink {
   void record_answer();
   void depend_on_gate();
   void pass_gate();
-  size_t payload_begin() const;
+  void drop_payload();
+  template <class Close>
+  void frame_payload(bool receipt, Close close);
 
   Connection& connection_;
   link::NodeEnd end_;

@@ -17,8 +17,11 @@ void OutputBlocks::release(const Block& block) {
   }
 }
 
-void OutputBlocks::add(std::string text) {
-  const Block& block = blocks_.emplace_back(std::make_shared<const std::string>(std::move(text)), nullptr);
+void OutputBlocks::add(std::string text) { insert_before_last(0, std::move(text)); }
+
+void OutputBlocks::insert_before_last(size_t bytes, std::string text) {
+  const Block& block =
+      *blocks_.insert(start_of_last(bytes), Block{std::make_shared<const std::string>(std::move(text)), nullptr});
   memory_ += block.memory_bytes();
   all_.waiting += block.own->capacity();
 }
@@ -26,6 +29,24 @@ void OutputBlocks::add(std::string text) {
 void OutputBlocks::add(std::shared_ptr<SharedMessage> message) {
   message->hold();
   memory_ += blocks_.emplace_back(nullptr, std::move(message)).memory_bytes();
+}
+
+std::deque<OutputBlocks::Block>::const_iterator OutputBlocks::start_of_last(size_t bytes) const {
+  auto block = blocks_.end();
+  while (bytes > 0) bytes -= (--block)->text().size();
+  return block;
+}
+
+void OutputBlocks::copy_last(size_t bytes, std::string& to) const {
+  for (auto block = start_of_last(bytes); block != blocks_.end(); ++block) to += block->text();
+}
+
+void OutputBlocks::drop_last(size_t bytes) {
+  for (; bytes > 0; blocks_.pop_back()) {
+    bytes -= blocks_.back().text().size();
+    memory_ -= blocks_.back().memory_bytes();
+    release(blocks_.back());
+  }
 }
 
 size_t OutputBlocks::gather(size_t begin, size_t end, std::span<iovec> pieces) const {

@@ -30,6 +30,11 @@ class OutputBlocks {
   void add(std::string text);
   void add(std::shared_ptr<SharedMessage> message);
 
+  // These work on the last `bytes` bytes, which must be whole blocks.
+  void insert_before_last(size_t bytes, std::string text);
+  void copy_last(size_t bytes, std::string& to) const;
+  void drop_last(size_t bytes);
+
   // Fills `pieces` with the blocks' bytes from `begin` up to `end`, as far as they fit, and returns how many pieces are
   // used. `begin` must not be before the first block.
   size_t gather(size_t begin, size_t end, std::span<iovec> pieces) const;
@@ -52,6 +57,7 @@ class OutputBlocks {
   };
 
   void release(const Block& block);
+  std::deque<Block>::const_iterator start_of_last(size_t bytes) const;
 
   std::deque<Block> blocks_;
   size_t begin_;       // of the first block

@@ -31,6 +31,11 @@ std::string buffer_of(size_t bytes) {
 void ReplyOutput::make_block() {
   if (blocks_ == nullptr) blocks_ = std::make_unique<OutputBlocks>(begin_, all_);
   if (buffer_.empty()) return;
+  if (framed_ && checked_ > begin_ && !checked()) {
+    blocks_->add(buffer_.substr(0, checked_ - begin_));
+    buffer_.erase(0, checked_ - begin_);
+    begin_ = checked_;
+  }
   begin_ += buffer_.size();
   note_peak();
   if (buffer_.size() < buffer_.capacity() / 4 * 3 && buffer_.size() <= kReplyBurst) {
@@ -58,6 +63,28 @@ void ReplyOutput::add_parts(resp::LongParts& parts, OutputMemory& memory) {
   }
   buffer_.assign(text, from);
   parts.clear();
+}
+
+std::string ReplyOutput::copy_unchecked() const {
+  std::string text;
+  text.reserve(unchecked_bytes() + kReplyBufferMin);  // leaves room for the frame's head
+  blocks_->copy_last(begin_ - checked_, text);
+  text += buffer_;
+  return text;
+}
+
+void ReplyOutput::prepend_to_unchecked(std::string text) {
+  const size_t bytes = text.size();
+  blocks_->insert_before_last(begin_ - checked_, std::move(text));
+  begin_ += bytes;
+}
+
+void ReplyOutput::drop_unchecked() {
+  if (has_unchecked_blocks()) {
+    blocks_->drop_last(begin_ - checked_);
+    begin_ = checked_;
+  }
+  buffer_.resize(checked_ - begin_);
 }
 
 void ReplyOutput::hold(uint64_t offset) {

@@ -53,6 +53,14 @@ class ReplyOutput {
   // Returns the place up to which output may be sent once the gate has released this offset.
   size_t sendable_end(uint64_t released);
 
+  // For a proxy link, whose unchecked output still needs the head of its frame. After set_framed(), no block has both
+  // checked and unchecked output.
+  void set_framed() { framed_ = true; }
+  bool has_unchecked_blocks() const { return checked_ < begin_; }
+  std::string copy_unchecked() const;           // requires has_unchecked_blocks()
+  void prepend_to_unchecked(std::string text);  // likewise
+  void drop_unchecked();
+
   // Sends unsent output before `end`, in one write. An I/O thread borrows the blocks instead, so the write has to wait,
   // and count_sent() follows when they are returned.
   net::Transfer send(ClientSocket& socket, size_t end);
@@ -91,6 +99,7 @@ class ReplyOutput {
   size_t peak_ = 0;                          // since peak_reset_
   Instant peak_reset_;
   size_t capacity_ = 0;  // of the buffer when tend() looked last
+  bool framed_ = false;
 };
 
 }  // namespace holdfast::server

@@ -5,6 +5,7 @@
 #include "common/base/random.h"
 #include "common/log/log.h"
 #include "node/engine/cluster_control.h"
+#include "node/engine/link_control.h"
 #include "node/engine/node.h"
 #include "node/engine/persistence_control.h"
 #include "node/engine/process_control.h"
@@ -30,10 +31,12 @@ MemoryLoad Evictor::memory_load() const {
   const uint64_t left_behind = memory::left_behind_bytes();
   const uint64_t to_be_written = left_behind - std::min<uint64_t>(left_behind, waiting.in_texts);
   const uint64_t on_the_bus = node_.cluster() == nullptr ? 0 : node_.cluster()->unsent_bytes();
-  const uint64_t not_counted = node_.persistence().buffered_bytes() + replication.beyond_backlog() +
-                               std::min(backlog_debt_, replication.backlog()) + node_.script_memory() + output +
-                               to_be_written + node_.invalidations().unsent_bytes() + node_.compression().sample_bytes +
-                               on_the_bus + (reclaimer == nullptr ? 0 : reclaimer->pending_bytes());
+  const LinkControl::Memory links = node_.links() == nullptr ? LinkControl::Memory{} : node_.links()->memory();
+  const uint64_t backlog = std::max(links.backlog, std::min(backlog_debt_, replication.backlog()));
+  const uint64_t not_counted = node_.persistence().buffered_bytes() + replication.beyond_backlog() + backlog +
+                               links.own + node_.script_memory() + output + to_be_written +
+                               node_.invalidations().unsent_bytes() + node_.compression().sample_bytes + on_the_bus +
+                               (reclaimer == nullptr ? 0 : reclaimer->pending_bytes());
   return {node_.process().used_memory(), not_counted};
 }
 

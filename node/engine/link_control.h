@@ -3,6 +3,7 @@
 
 #include <cstdint>
 #include <functional>
+#include <memory>
 #include <optional>
 #include <span>
 #include <string>
@@ -42,11 +43,18 @@ class LinkControl {
   // --- Files.
   // Returns whether this node or its primary has ever had a link. Until then, files say nothing of links.
   virtual bool in_use() const = 0;
-  virtual std::string snapshot() const = 0;  // a record; empty unless in_use()
+  virtual std::shared_ptr<const std::string> snapshot() const = 0;  // a record; null unless in_use()
   // Replaces what this node knows with a snapshot's record. An empty one says that data without receipts was loaded.
   virtual void load(std::string_view record) = 0;
   // Reports that the AOF has the receipts of all writes from this offset on.
   virtual void receipts_follow(int64_t offset) = 0;
+
+  // What the node would not need if its clients were connected directly. It does not count toward maxmemory.
+  struct Memory {
+    uint64_t own = 0;
+    uint64_t backlog = 0;  // of a node that has never taken part in replication
+  };
+  virtual Memory memory() const = 0;
 
   struct Facts {
     size_t links = 0, watchers = 0;

@@ -203,7 +203,10 @@ void LinkedClient::after_request() {
   links_.request_ended(request_.joins && payload_bytes() < link::NodeEnd::kMaxRecordedReads / 2);
 }
 
-void LinkedClient::after_batch() { links_.seal(); }
+void LinkedClient::after_batch() {
+  links_.seal();
+  if (end().has_deliveries()) links_.take_deliveries(end().take_deliveries());
+}
 
 Millis LinkedClient::blocks(Millis timeout, std::span<const std::string> run_as) {
   if (!run_as.empty()) {

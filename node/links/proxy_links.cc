@@ -13,6 +13,7 @@
 #include "node/engine/node.h"
 #include "node/engine/running_script.h"
 #include "node/links/linked_client.h"
+#include "node/replication/replication.h"
 #include "node/scripting/script_cache.h"
 
 namespace holdfast::node {
@@ -173,11 +174,13 @@ void ProxyLinks::end_turn() {
 }
 
 void ProxyLinks::tick() {
+  has_replicated_ = has_replicated_ || node_.is_replica() || node_.replication().memory().attached;
   if (!in_use_) return;
   const Instant now = node_.clock().now();
   if (std::exchange(seen_offset_, offset()) != offset() || !node_.is_replica()) moved_at_ = now;
   if (now - moved_at_ > kSilentPrimary) stalled_ += now - std::max(ticked_at_, moved_at_ + kSilentPrimary);
   ticked_at_ = now;
+  replicate_deliveries();
   receipts_.expire(age_clock());
   messages_.expire(age_clock());
   for (; !ended_order_.empty() && now - ended_order_.front().first > ReceiptTable::kLifetime;
@@ -268,6 +271,20 @@ void ProxyLinks::write_receipts() {
   if (record_.capacity() > kKeptRecord) std::string().swap(record_);
 }
 
+void ProxyLinks::take_deliveries(std::string_view deliveries) {
+  link::for_each_delivery(deliveries, [this](const link::Delivery& delivery) {
+    if (receipts_.release(delivery)) link::put_delivery(deliveries_, delivery);
+  });
+}
+
+void ProxyLinks::replicate_deliveries() {
+  if (deliveries_.empty() || node_.effects().envelope_open()) return;
+  if (node_.is_replica() ||
+      (may_add_record() && stream_.feed_ping(StreamRecord::begin(Kind::deliveries) + deliveries_))) {
+    std::string().swap(deliveries_);
+  }
+}
+
 // Records must not move a stream that waits for a successor, nor make replies wait for a disk or voters that have failed.
 bool ProxyLinks::may_add_record() const {
   const WriteStatus status = node_.admission().write_status();
@@ -290,6 +307,9 @@ bool ProxyLinks::apply_record(Call& call) {
     case Kind::message_receipt:
       apply_receipt(call, record->body);
       break;
+    case Kind::deliveries:
+      link::for_each_delivery(record->body, [this](const link::Delivery& delivery) { receipts_.release(delivery); });
+      break;
     case Kind::evaluated_script:
     case Kind::loaded_script:
       add_script(record->body, record->kind == Kind::loaded_script);
@@ -303,7 +323,8 @@ bool ProxyLinks::apply_record(Call& call) {
     case Kind::in_use:
       break;
   }
-  if (record->kind != Kind::in_use && record->kind != Kind::message_receipt) call.force_propagation();
+  if (record->kind != Kind::in_use && record->kind != Kind::deliveries && record->kind != Kind::message_receipt)
+    call.force_propagation();
   call.reply.ok();
   return true;
 }
@@ -367,18 +388,23 @@ void ProxyLinks::add_script(std::string_view text, bool loaded) {
 // --- Files.
 
 // The body is the receipt table, followed by a record for each script, all as strings.
-std::string ProxyLinks::snapshot() const {
-  if (!in_use_) return {};
-  std::string record = StreamRecord::begin(Kind::snapshot), table;
-  receipts_.save(table);
-  link::put_string(record, table);
-  if (node_.scripts_if_any() == nullptr) return record;
-  node_.scripts_if_any()->for_each([&](const scripting::Script& script) {
-    if (script.shared == scripting::Script::Shared::no) return;
-    link::put_string(record,
-                     StreamRecord::begin(script.loaded ? Kind::loaded_script : Kind::evaluated_script) + script.text);
-  });
-  return record;
+std::shared_ptr<const std::string> ProxyLinks::snapshot() const {
+  if (!in_use_) return nullptr;
+  std::string scripts;
+  if (node_.scripts_if_any() != nullptr) {
+    node_.scripts_if_any()->for_each([&](const scripting::Script& script) {
+      if (script.shared == scripting::Script::Shared::no) return;
+      link::put_string(scripts,
+                       StreamRecord::begin(script.loaded ? Kind::loaded_script : Kind::evaluated_script) + script.text);
+    });
+  }
+  const size_t table_bytes = receipts_.saved_bytes();
+  std::string record = StreamRecord::begin(Kind::snapshot);
+  link::put_number(record, table_bytes);
+  record.reserve(record.size() + table_bytes + scripts.size());
+  receipts_.save(record);
+  record += scripts;
+  return snapshot_copies_.share(std::move(record));
 }
 
 void ProxyLinks::load(std::string_view text) {
@@ -395,6 +421,25 @@ void ProxyLinks::load(std::string_view text) {
 void ProxyLinks::receipts_follow(int64_t offset) {
   begin_use(true);
   receipts_.limit_to(offset, age_clock());
+}
+
+// --- Memory.
+
+// Bookkeeping comes on top of maxmemory, so it must stay in proportion on a small node.
+void ProxyLinks::limit_memory(uint64_t receipt_bytes, uint64_t max_memory) {
+  constexpr uint64_t kSmallestShare = 2 * 1024 * 1024;
+  const uint64_t share = max_memory == 0 ? UINT64_MAX : std::max(max_memory / 10, kSmallestShare);
+  receipts_.limit_memory(std::min(receipt_bytes, share));
+  messages_.limit_memory(share);
+}
+
+LinkControl::Memory ProxyLinks::memory() const {
+  if (!in_use_) return {};
+  // These estimates include the containers' nodes and a link's small buffers.
+  constexpr size_t kLinkBytes = sizeof(LinkedClient) + 384, kEndedBytes = 48;
+  return {.own = receipts_.memory_bytes() + messages_.memory_bytes() + snapshot_copies_.memory_bytes() +
+                 deliveries_.capacity() + links_.size() * kLinkBytes + ended_.size() * kEndedBytes,
+          .backlog = has_replicated_ ? 0 : node_.replication().memory().backlog()};
 }
 
 LinkControl::Facts ProxyLinks::facts() const {

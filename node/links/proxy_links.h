@@ -14,6 +14,7 @@
 #include "node/proxy/recent_messages.h"
 #include "node/proxy/resume_verdict.h"
 #include "node/proxy/running_request.h"
+#include "node/proxy/snapshot_copies.h"
 #include "node/proxy/stream_record.h"
 #include "node/replication/replication_log.h"
 
@@ -33,7 +34,7 @@ class ProxyLinks final : public LinkControl {
   // Must outlive the server's connections.
   ProxyLinks(Node& node, ReplicationLog& stream, Hooks hooks);
 
-  void limit_memory(uint64_t bytes) { receipts_.limit_memory(bytes); }
+  void limit_memory(uint64_t receipt_bytes, uint64_t max_memory);
   // Closes all links without executing or sending anything more, so that their proxies look for the primary.
   void drop_all();
   void history_changed();  // the stream may have a new replication ID or offset
@@ -50,9 +51,10 @@ class ProxyLinks final : public LinkControl {
   Millis blocks(server::Session& session, Millis timeout, std::span<const std::string> run_as) override;
   void wake(server::Session& session, const std::function<void()>& attempt) override;
   bool in_use() const override { return in_use_; }
-  std::string snapshot() const override;
+  std::shared_ptr<const std::string> snapshot() const override;
   void load(std::string_view record) override;
   void receipts_follow(int64_t offset) override;
+  Memory memory() const override;
   Facts facts() const override;
 
   // --- For LinkedClient.
@@ -73,6 +75,7 @@ class ProxyLinks final : public LinkControl {
   // Returns false if some of the messages are gone.
   bool send_missed_messages(server::Session& session, int64_t offset) const;
   void count_subscriber(bool added) { added ? ++subscribers_ : --subscribers_; }
+  void take_deliveries(std::string_view deliveries);
   void remove(link::LinkId link);
   void remember_ended(link::LinkId link);
 
@@ -84,6 +87,7 @@ class ProxyLinks final : public LinkControl {
   bool may_add_record() const;
   void add_record(std::string_view record, bool logged);
   void write_receipts();
+  void replicate_deliveries();
   void apply_receipt(const Call& call, std::string_view body);
   void add_script(std::string_view text, bool loaded);
   void release_held(bool all);
@@ -112,6 +116,9 @@ class ProxyLinks final : public LinkControl {
   bool unplaced_messages_ = false;  // a script or a transaction has published in this turn
 
   ReceiptTable receipts_;
+  std::string deliveries_;  // that have released a receipt here, and not yet on the replicas
+  SnapshotCopies snapshot_copies_;
+  bool has_replicated_ = false;  // this node has been a replica, or has had one
   RecentMessages messages_;
   // Receipts and messages do not age while a replica hears nothing from its primary, however long the outage lasts.
   int64_t seen_offset_ = 0;

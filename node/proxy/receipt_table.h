@@ -8,6 +8,7 @@
 #include <string_view>
 #include <unordered_map>
 
+#include "common/link/delivery.h"
 #include "common/link/wire.h"
 #include "common/time/clock.h"
 
@@ -24,9 +25,13 @@ class ReceiptTable {
     int64_t offset = 0;  // of that frame
     std::string frames;  // consecutive frames that end with that one, or none
     Instant updated;
+    bool stripped = false;  // its frames were dropped for lack of memory
   };
 
   void apply(const link::Receipt& receipt, Instant now);
+  // Deletes the link's entry if the proxy has its last frame, and returns whether it did. The horizon stays, because the
+  // proxy never resends input that those frames have answered.
+  bool release(const link::Delivery& delivery);
   const Entry* find(link::LinkId link) const;
   // No receipt is missing for a frame with a higher offset than this.
   int64_t horizon() const { return horizon_; }
@@ -42,17 +47,24 @@ class ReceiptTable {
   void limit_to(int64_t offset, Instant now);
 
   void save(std::string& to) const;
+  size_t saved_bytes() const;  // that save() appends
   // Replaces the table with one from save(). If that is malformed, returns false and leaves the horizon unknown.
   bool load(std::string_view text, Instant now);
 
-  size_t size() const { return entries_.size(); }
+  size_t size() const { return by_link_.size(); }
   uint64_t memory_bytes() const { return bytes_; }
 
  private:
-  void evict_oldest();
+  using Entries = std::list<Entry>;
 
-  std::list<Entry> entries_;  // the least recently updated first
-  std::unordered_map<link::LinkId, std::list<Entry>::iterator> by_link_;
+  Entries& list_of(const Entry& entry) { return entry.stripped ? stripped_ : entries_; }
+  Entries::iterator oldest() { return (stripped_.empty() ? entries_ : stripped_).begin(); }
+  void erase(Entries::iterator entry);
+  void evict_oldest();
+  void make_room();
+
+  Entries stripped_, entries_;  // together, in this order: the least recently updated first
+  std::unordered_map<link::LinkId, Entries::iterator> by_link_;
   int64_t horizon_ = 0;
   int64_t newest_offset_ = 0;
   Instant horizon_time_;

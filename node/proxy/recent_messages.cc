@@ -2,20 +2,26 @@
 
 #include <algorithm>
 
+#include "common/memory/allocation.h"
+
 namespace holdfast::node {
 
 namespace {
 
+size_t heap_bytes(std::string_view text) {
+  return text.size() <= std::string().capacity() ? 0 : allocation_size(text.size() + 1);
+}
+
 size_t bytes_of(std::string_view channel, std::string_view text) {
-  return sizeof(RecentMessages::Message) + channel.size() + text.size();
+  return sizeof(RecentMessages::Message) + heap_bytes(channel) + heap_bytes(text);
 }
 
 }  // namespace
 
 void RecentMessages::add(int64_t offset, bool to_shard, std::string_view channel, std::string_view text, Instant now) {
   const size_t bytes = bytes_of(channel, text);
-  if (bytes > kMaxBytes) return reset(std::max(complete_from_, offset + 1));
-  while (bytes_ + bytes > kMaxBytes) drop_oldest();
+  if (bytes > max_bytes_) return reset(std::max(complete_from_, offset + 1));
+  while (bytes_ + bytes > max_bytes_) drop_oldest();
   messages_.push_back({offset, now, to_shard, std::string(channel), std::string(text)});
   bytes_ += bytes;
 }
@@ -33,6 +39,11 @@ void RecentMessages::drop_oldest() {
 
 void RecentMessages::expire(Instant now) {
   while (!messages_.empty() && now - messages_.front().published > kLifetime) drop_oldest();
+}
+
+void RecentMessages::limit_memory(size_t bytes) {
+  max_bytes_ = std::min(bytes, kMaxBytes);
+  while (bytes_ > max_bytes_) drop_oldest();
 }
 
 void RecentMessages::reset(int64_t offset) {

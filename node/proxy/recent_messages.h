@@ -32,6 +32,7 @@ class RecentMessages {
   std::ranges::subrange<std::deque<Message>::const_iterator> since(int64_t offset) const;
 
   void expire(Instant now);
+  void limit_memory(size_t bytes);  // kMaxBytes still applies
   // Forgets all messages. Those from this offset on, which may be kUnknown, will be added.
   void reset(int64_t offset);
   // Reports the offset of the data. Forgets all messages if they speak of later offsets.
@@ -44,7 +45,7 @@ class RecentMessages {
 
   std::deque<Message> messages_;
   int64_t complete_from_ = kUnknown;
-  size_t bytes_ = 0;
+  size_t bytes_ = 0, max_bytes_ = kMaxBytes;
 };
 
 }  // namespace holdfast::node

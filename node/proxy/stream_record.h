@@ -13,6 +13,7 @@ struct StreamRecord {
     in_use = 'U',            // the primary has links, so its replicas should keep messages
     receipt = 'W',           // of writes
     message_receipt = 'M',   // of messages only, which the AOF does not get
+    deliveries = 'A',        // receipts that the proxy no longer needs, which the AOF does not get
     evaluated_script = 'E',  // the text of a script that a link has run
     loaded_script = 'L',     // the same for one from SCRIPT LOAD
     scripts_flushed = 'F',

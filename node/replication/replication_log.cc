@@ -55,6 +55,12 @@ void ReplicationLog::feed_ping() {
   if (listening() && !quiet_) append("*1\r\n$4\r\nPING\r\n");
 }
 
+bool ReplicationLog::feed_ping(std::string_view argument) {
+  if (!listening() || quiet_) return false;
+  feed_question({"PING", argument});
+  return true;
+}
+
 void ReplicationLog::feed_getack(bool synced) { feed_question({"REPLCONF", "GETACK", synced ? kGetackSynced : "*"}); }
 
 void ReplicationLog::feed_marker(uint64_t epoch, int64_t committed) {

@@ -59,6 +59,8 @@ class ReplicationLog final : public EffectSink {
   void feed(const Effect& effect) override;
   bool listening() const override { return active_ && !replica_ && !still_; }
   void feed_ping();
+  // Sends a ping with an argument, which nothing waits for. Returns false if the offset must not move now.
+  bool feed_ping(std::string_view argument);
   // Asks all replicas for their offsets. `synced` also asks them to get what they have onto their disks and to report
   // when it is there; the request's last word says so, and Redis ignores that word.
   void feed_getack(bool synced);

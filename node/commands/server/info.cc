@@ -214,6 +214,7 @@ void memory_section(InfoWriter& out, Node& node, const ProcessFacts& facts) {
   out.field("mem_clients_normal", report.normal_clients);
   out.field("mem_cluster_links", report.cluster_links);
   out.field("mem_aof_buffer", report.log_buffer);
+  out.field("mem_proxy_bookkeeping", report.proxy_bookkeeping);
   out.field("mem_allocator", facts.allocator);
   out.field("active_defrag_running", node.compaction().running_percent);
   const Reclaimer* reclaimer = node.keys().reclaimer();

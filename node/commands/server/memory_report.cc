@@ -7,6 +7,7 @@
 #include "node/engine/cluster_control.h"
 #include "node/engine/evictor.h"
 #include "node/engine/libraries.h"
+#include "node/engine/link_control.h"
 #include "node/engine/node.h"
 #include "node/engine/persistence_control.h"
 #include "node/engine/statistics.h"
@@ -47,6 +48,11 @@ MemoryReport memory_report(Node& node, const ProcessFacts& facts) {
   const Keyspace& keys = node.keys();
   report.overhead = report.startup + report.backlog + report.normal_clients + report.replica_clients +
                     report.cluster_links + report.log_buffer + report.scripts + report.libraries;
+  if (node.links() != nullptr) {
+    const LinkControl::Memory links = node.links()->memory();
+    report.proxy_bookkeeping = links.own + links.backlog;
+    report.overhead += links.own;
+  }
   for (int db = 0; db < keys.database_count(); ++db) {
     if (keys.key_count(db) == 0) continue;
     report.keys += keys.key_count(db);

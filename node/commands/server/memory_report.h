@@ -28,7 +28,8 @@ struct MemoryReport {
   uint64_t log_buffer = 0;
   uint64_t scripts = 0, libraries = 0;  // texts and tables, without the interpreters
   uint64_t not_counted = 0;             // by maxmemory
-  std::vector<Database> databases;      // those that have keys
+  uint64_t proxy_bookkeeping = 0;
+  std::vector<Database> databases;  // those that have keys
   uint64_t keys = 0;
   uint64_t overhead = 0, dataset = 0;
 

@@ -31,7 +31,13 @@ void put_command_trailer(CommandOutput& out, const RdbHeader& header) {
   for (const std::vector<std::string>& record : header.slot_records) {
     out.put(std::vector<std::string_view>(record.begin(), record.end()));
   }
-  if (!header.link_record.empty()) out.put(std::array<std::string_view, 2>{"PING", header.link_record});
+  if (header.link_record != nullptr) {
+    out.begin(2);
+    out.word("PING");
+    out.put_raw("$" + std::to_string(header.link_record->size()) + "\r\n");
+    out.put_raw(*header.link_record);
+    out.put_raw("\r\n");
+  }
   if (header.replication) out.put_raw(aof::format_replication(*header.replication));
 }
 

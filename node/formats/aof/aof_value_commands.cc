@@ -23,8 +23,10 @@ void CommandOutput::select(int db) {
 }
 
 void CommandOutput::put_raw(std::string_view bytes) {
-  block_ += bytes;
-  end();
+  for (size_t at = 0; at < bytes.size(); at += kBlockBytes) {
+    block_ += bytes.substr(at, kBlockBytes);
+    end();
+  }
 }
 
 Result<> CommandOutput::flush() {

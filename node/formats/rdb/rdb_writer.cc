@@ -36,7 +36,13 @@ void RdbWriter::begin(const RdbHeader& header) {
     }
   }
   if (!header.open_slots.empty()) aux(rdb::kAuxOpenSlots, header.open_slots);
-  if (!header.link_record.empty()) aux(rdb::kAuxLinkRecord, header.link_record);
+  if (header.link_record != nullptr) {
+    // Compression would need a second buffer of the record's size.
+    out_.put_byte(rdb::kAux);
+    out_.put_string(rdb::kAuxLinkRecord);
+    out_.put_length(header.link_record->size());
+    out_.put_bytes(*header.link_record);
+  }
   aux(rdb::kAuxAofBase, header.aof_base ? "1" : "0");
   for (const std::vector<std::string>& record : header.slot_records) {
     aux(rdb::kAuxSlotRecord, fmt::format("{}", fmt::join(record, ",")));

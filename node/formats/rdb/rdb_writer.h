@@ -8,6 +8,7 @@
 
 #include <cstdint>
 #include <functional>
+#include <memory>
 #include <optional>
 #include <string>
 #include <vector>
@@ -47,8 +48,9 @@ struct RdbHeader {
   std::string open_slots{};            // of a cluster node, in a full sync
   std::vector<std::string> libraries;  // source code of function libraries
   SlotRecords slot_records = {};       // no argument may contain a comma
-  std::string link_record = {};        // what the node knows of proxy links (node/proxy/stream_record.h)
-  UseRules uses;                       // what background saves tell of each key; save_rdb() asks its caller
+  // What the node knows of proxy links (node/proxy/stream_record.h), or null.
+  std::shared_ptr<const std::string> link_record = {};
+  UseRules uses;  // what background saves tell of each key; save_rdb() asks its caller
 };
 
 // Returns the lowest version that has the types which this data set needs in this dialect.
