@@ -85,11 +85,7 @@ Result<> NodeEnd::set_up(std::string_view text) {
 
 void NodeEnd::acknowledge(uint64_t number) {
   acknowledged_ = number;
-  const size_t left = number == closed_ ? 0 : frames_after(unacknowledged_, number).size();
-  const size_t dropped = unacknowledged_.size() - left;
-  unacknowledged_.erase(0, dropped);
-  replicated_bytes_ -= std::min(replicated_bytes_, dropped);
-  logged_bytes_ -= std::min(logged_bytes_, dropped);
+  kept_.acknowledge(number, number == closed_);
 }
 
 bool NodeEnd::sent_before(size_t bytes) const {
@@ -126,8 +122,8 @@ void NodeEnd::stopped(bool needs_input) {
 bool NodeEnd::may_write(size_t payload_bytes) {
   // New messages may keep the frames from ever being all acknowledged, so a write waits only once.
   if (awaited_) return wait_is_over() ? (awaited_.reset(), true) : false;
-  const bool recordable = !secret_ && unrecordable_ <= acknowledged_ && payload_bytes <= kMaxRecordedReads;
-  if (recordable && unacknowledged_.size() + payload_bytes + notes_.size() <= kMaxUnacknowledged) return true;
+  if (payload_bytes > 0 || closed_ > acknowledged_) kept_.expect_writes();
+  if (kept_.last_dropped() <= acknowledged_ && needs_payload(payload_bytes, false)) return true;
   awaited_ = closed_ + (payload_bytes > 0 || has_progress() ? 1 : 0);
   if (wait_is_over()) return awaited_.reset(), true;
   asks_ = true;
@@ -146,18 +142,17 @@ void NodeEnd::close_frame(std::string& output, size_t begin, int64_t offset, uin
 
 Receipt NodeEnd::close_frame_with_receipt(std::string& output, size_t begin, int64_t offset, bool wrote, bool logged) {
   close(output, begin, offset, wrote ? Frame::kWrote : 0, true);
-  const size_t recorded = logged ? logged_bytes_ : replicated_bytes_;
-  replicated_bytes_ = unacknowledged_.size();
-  if (logged) logged_bytes_ = replicated_bytes_;
-  return {id_, acknowledged_, closed_, offset, std::string_view(unacknowledged_).substr(recorded)};
+  return {id_, acknowledged_, closed_, offset, kept_.unrecorded(logged)};
 }
 
 void NodeEnd::close(std::string& output, size_t begin, int64_t offset, uint8_t flags, bool receipt) {
   const size_t omitted = std::exchange(omitted_bytes_, 0);
+  const size_t payload_bytes = output.size() - begin;
   secret_ |= omitted > 0;
   const bool numbered = receipt || output.size() + omitted > begin || has_progress();
   // An early acknowledgement spares a long pipeline the wait.
-  const bool asks = std::exchange(asks_, false) || (receipt && unacknowledged_.size() > kMaxUnacknowledged / 2);
+  const bool asks =
+      std::exchange(asks_, false) || (receipt && kept_.unacknowledged_bytes() > KeptFrames::kNarrowWindow / 2);
   told_flags_ = state_flags() | (flags & Frame::kRaw);
   Frame frame{.flags = static_cast<uint8_t>(flags | told_flags_ | (asks ? Frame::kAcknowledge : 0)),
               .window = told_window_ = window_,
@@ -168,21 +163,23 @@ void NodeEnd::close(std::string& output, size_t begin, int64_t offset, uint8_t f
   frame.keep = keep_;
   frame.notes = notes_;
   wrap_frame(output, begin, frame, omitted);
-  notes_.clear();
-  const size_t bytes = output.size() - begin;
-  const bool fits = receipt ? bytes <= kMaxRecordedWrites
-                            : bytes <= kMaxRecordedReads && unacknowledged_.size() <= kMaxUnacknowledged;
-  if (!std::exchange(secret_, false) && fits) {
-    unacknowledged_.append(output, begin);
-    return;
+  if (needs_payload(payload_bytes, receipt)) {
+    kept_.keep(std::string_view(output).substr(begin), payload_bytes);
+  } else {
+    kept_.drop(closed_);
   }
-  unrecordable_ = closed_;
-  unacknowledged_.clear();
-  replicated_bytes_ = logged_bytes_ = 0;
+  notes_.clear();
+  secret_ = false;
 }
 
 void NodeEnd::free_memory() {
-  unacknowledged_.shrink_to_fit();
+  // A blocked or waiting write does not check the frames again, so they must stay until the proxy acknowledges them.
+  if (awaited_ || position() > static_cast<int64_t>(answered_)) {
+    asks_ |= kept_.uses_budget();
+    return;
+  }
+  if (kept_.uses_budget()) kept_.drop(closed_);
+  kept_.rest();
   notes_.shrink_to_fit();
 }
 

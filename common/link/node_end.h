@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "common/link/fingerprint.h"
+#include "common/link/kept_frames.h"
 #include "common/link/running_notice.h"
 #include "common/link/wire.h"
 
@@ -20,12 +21,9 @@ class NodeEnd {
  public:
   // The proxy may send this much input ahead. The node always reads it, so that it sees acknowledgements behind it.
   static constexpr uint64_t kWindow = 1024 * 1024;
-  // A write waits while more than this is unacknowledged, which bounds a link's entry in the receipt table.
-  static constexpr size_t kMaxUnacknowledged = 64 * 1024;
-  // Larger frames are not recorded. After reads of that size, waiting a round trip costs less than replicating them.
-  static constexpr size_t kMaxRecordedReads = 8 * 1024, kMaxRecordedWrites = 1024 * 1024;
 
-  NodeEnd(LinkId id, bool resumed) : id_(id), awaits_setup_(resumed) {}
+  NodeEnd(LinkId id, bool resumed, std::shared_ptr<FrameBudget> budget = std::make_shared<FrameBudget>())
+      : id_(id), awaits_setup_(resumed), kept_(std::move(budget)) {}
   LinkId id() const { return id_; }
 
   // Appends the welcome, which must be the first frame. `tag` identifies the link in a RunningNotice.
@@ -59,6 +57,8 @@ class NodeEnd {
   void note(const Note& note) { put_note(notes_, note); }
   void keep_secret() { secret_ = true; }  // it is never recorded
   void set_pinned(bool pinned) { pinned_ = pinned; }
+  void add_read(Read read) { kept_.add_read(std::move(read)); }
+  const KeptFrames& kept() const { return kept_; }
   // Returns whether a write may run now. If not, it may once the proxy has acknowledged the frames so far and the open
   // one, which the caller must close.
   bool may_write(size_t payload_bytes);
@@ -69,16 +69,18 @@ class NodeEnd {
 
   // Returns whether closing a frame needs the bytes of its payload. If not, the caller may omit them from `output`.
   bool needs_payload(size_t bytes, bool receipt) const {
-    return !secret_ && bytes <= (receipt ? kMaxRecordedWrites : kMaxRecordedReads);
+    bytes += notes_.size();
+    return !secret_ && (receipt ? bytes < KeptFrames::kMaxFrame : kept_.has_room(bytes));
   }
   void omit_payload(size_t bytes) { omitted_bytes_ = bytes; }
   // Turns the end of `output`, from `begin` on, into a frame. `flags` may have kEnd or kRaw.
   void close_frame(std::string& output, size_t begin, int64_t offset, uint8_t flags = 0);
   // Does the same for a frame whose requests have put something into the replication stream, and returns their receipt,
-  // which is valid until the next call of any function. `wrote`: they changed data. `logged`: the AOF gets the receipt.
+  // which is valid until receipt_written(). `wrote`: they changed data. `logged`: the AOF gets the receipt.
   Receipt close_frame_with_receipt(std::string& output, size_t begin, int64_t offset, bool wrote, bool logged);
+  void receipt_written(bool logged) { kept_.recorded(closed_, logged); }
 
-  size_t memory_bytes() const { return unacknowledged_.capacity() + notes_.capacity(); }
+  size_t memory_bytes() const { return kept_.memory_bytes() + notes_.capacity(); }
   void free_memory();  // for an idle link
 
  private:
@@ -115,11 +117,8 @@ class NodeEnd {
   uint8_t told_flags_ = state_flags();
 
   uint64_t closed_ = 0, acknowledged_ = 0;  // numbers of frames
-  uint64_t unrecordable_ = 0;               // the last frame that no receipt can carry
   std::optional<uint64_t> awaited_;         // a write waits for the acknowledgement of this frame
-  std::string unacknowledged_;              // the frames after both acknowledged_ and unrecordable_
-  // How many bytes of these are in a receipt already. The AOF does not get the receipts of messages.
-  size_t replicated_bytes_ = 0, logged_bytes_ = 0;
+  KeptFrames kept_;
 };
 
 }  // namespace holdfast::link

@@ -178,15 +178,17 @@ std::optional<Receipt> parse_receipt(std::string_view text) {
   receipt.offset = reader.offset();
   receipt.frames = reader.rest();
   if (!reader.ok() || unacknowledged > receipt.last) return std::nullopt;
+  return are_frames_up_to(receipt.frames, receipt.last) ? std::optional(receipt) : std::nullopt;
+}
+
+bool are_frames_up_to(std::string_view text, uint64_t last) {
   uint64_t number = 0;
-  for (std::string_view rest = receipt.frames; !rest.empty();) {
-    const auto frame = take_frame(rest);
-    if (!frame || !*frame || (*frame)->number == 0 || (number != 0 && (*frame)->number != number + 1)) {
-      return std::nullopt;
-    }
+  while (!text.empty()) {
+    const auto frame = take_frame(text);
+    if (!frame || !*frame || (*frame)->number == 0 || (number != 0 && (*frame)->number != number + 1)) return false;
     number = (*frame)->number;
   }
-  return number == 0 || number == receipt.last ? std::optional(receipt) : std::nullopt;
+  return number == 0 || number == last;
 }
 
 uint64_t first_number(std::string_view frames, uint64_t otherwise) {

@@ -134,6 +134,8 @@ void put_receipt(std::string& to, const Receipt& receipt);
 // Checks the frames too.
 std::optional<Receipt> parse_receipt(std::string_view text);
 
+// Returns whether the text is empty, or consists of consecutive, well-formed frames that end with this number.
+bool are_frames_up_to(std::string_view text, uint64_t last);
 // Returns the number of the first of these frames, or `otherwise` if there is none. They must be well-formed.
 uint64_t first_number(std::string_view frames, uint64_t otherwise);
 // Returns the rest of consecutive, well-formed frames after the one with this number.

@@ -21,9 +21,9 @@ constexpr size_t kFullFrame = 32 * 1024;
 
 }  // namespace
 
-Link::Link(Connection& connection, Opening opening)
+Link::Link(Connection& connection, Opening opening, std::shared_ptr<link::FrameBudget> budget)
     : connection_(connection),
-      end_(opening.id, opening.resumed_from.has_value()),
+      end_(opening.id, opening.resumed_from.has_value(), std::move(budget)),
       tag_(opening.tag),
       origin_(std::move(opening.origin)),
       local_(opening.local),

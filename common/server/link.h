@@ -32,7 +32,7 @@ class Link : public SessionLink {
     // Of a resumed link: the offset from which its client may have missed messages.
     std::optional<int64_t> resumed_from;
   };
-  Link(Connection& connection, Opening opening);
+  Link(Connection& connection, Opening opening, std::shared_ptr<link::FrameBudget> budget);
 
   // Returns whether the running request is the client's first, and nothing follows it.
   static bool may_open(const Connection& connection);

@@ -32,6 +32,9 @@ class LinkControl {
   // Passes a script that a link uses on to the replicas, so that its client can go on calling it after a failover.
   virtual void share_script(Call& call, const scripting::Script& script) = 0;
   virtual void scripts_flushed(Call& call) = 0;
+  // Calls `run`, which executes this command of a transaction. The session must have a link.
+  virtual void run_queued(server::Session& session, std::span<const std::string_view> args,
+                          const std::function<void()>& run) = 0;
 
   // --- Commands that wait. The session must have a link.
   // Returns what is left of a timeout, in which 0 means never, after the time for which the proxy has held the request.

@@ -63,7 +63,7 @@ NodeServer::NodeServer(NodeOptions& options, config::Registry& registry, std::st
           node_, replication_.stream(),
           {[this] { start_stream(); }, [this] { persistence_.aof().record_position(); },
            [this](server::Session& session) { return proxy_watchers_.add(server_, session, options_.maxclients / 2); },
-           [this] { return proxy_watchers_.size(); }}),
+           [this] { return proxy_watchers_.size(); }, [this] { return replication_.sender().any_needs_replies(); }}),
       server_(io_, clock_, node_),
       acl_file_(fs_, options.aclfile),
       background_(io_, clock_),

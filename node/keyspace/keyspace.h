@@ -96,6 +96,17 @@ class Keyspace final : public DataSource, public DataLoader {
   bool is_expired(const Entry& entry) const;
   // Returns the entry even if it is expired. Changes nothing.
   const Entry* find_raw(int db, std::string_view key) const;
+  // Runs `look_up`, which must change nothing. It finds expired keys too, and neither statistics nor observers notice it.
+  template <class LookUp>
+  void read_unobserved(LookUp&& look_up) {
+    const KeyspaceStats stats = stats_;
+    const ExpiryMode mode = std::exchange(mode_, ExpiryMode::ignore);
+    const uint32_t watching = std::exchange(watching_, 0);
+    look_up();
+    stats_ = stats;
+    mode_ = mode;
+    watching_ = watching;
+  }
 
   // --- Changes ---
   enum class Expiry : uint8_t { clear, keep };

@@ -12,6 +12,7 @@
 #include "node/engine/statistics.h"
 #include "node/engine/while_busy.h"
 #include "node/links/proxy_links.h"
+#include "node/links/read_reproducer.h"
 
 namespace holdfast::node {
 
@@ -42,7 +43,7 @@ bool may_match_keyspace_events(std::string_view name, bool pattern) {
 
 LinkedClient::LinkedClient(ProxyLinks& links, Node& node, server::Connection& connection, Opening opening,
                            Millis hold_time)
-    : Link(connection, std::move(opening)), links_(links), node_(node), hold_time_(hold_time) {}
+    : Link(connection, std::move(opening), links.frame_budget()), links_(links), node_(node), hold_time_(hold_time) {}
 
 LinkedClient::~LinkedClient() {
   if (subscriptions_ > 0) links_.count_subscriber(false);
@@ -120,7 +121,10 @@ server::Link::Next LinkedClient::before_request(std::span<const std::string_view
   if ((request_.once && end().sent_before(session().request_bytes)) || (replaying() && writes_now)) return Next::end;
   if (node_.in_transaction() && waits_for_script(args)) return Next::wait;
   if (links_.holds(session(), request_.writes, request_.scripts, hold_time_)) return Next::wait;
-  return writes_now && !may_write() ? Next::wait : Next::execute;
+  if (!writes_now) return Next::execute;
+  if (!may_write()) return Next::wait;
+  if (!end().kept().reads().empty()) record_reads_before(args);
+  return Next::execute;
 }
 
 server::Link::Next LinkedClient::replay_note(std::span<const std::string_view> args) {
@@ -166,6 +170,7 @@ bool LinkedClient::run_request(std::span<const std::string_view> args, size_t nu
   // A busy script lets other requests in, but remains the one that is running.
   const bool shown = !replaying() && !rejects_ && !running.any();
   if (shown) running.begin(tag(), end().next_request(), request_.quick);
+  const size_t reply_begin = payload_bytes();
   bool executed = true;
   if (rejects_) {
     const bool blamed = end().must_reject(session().request_bytes, request_.quick);
@@ -180,6 +185,7 @@ bool LinkedClient::run_request(std::span<const std::string_view> args, size_t nu
     fingerprinter_ = before;
     return false;
   }
+  if (payload_bytes() >= reply_begin + link::Read::kMinBytes) note_read(args, reply_begin, false);
   if (replaying()) {
     if (node_.statistics().counters.error_replies != errors) session().close_after_reply();
   } else if (!instead_.empty()) {
@@ -200,7 +206,7 @@ void LinkedClient::after_request() {
       note(server::LinkNotes::kWatch, watches ? std::span(kWords) : std::span<const std::string_view>());
     }
   }
-  links_.request_ended(request_.joins && payload_bytes() < link::NodeEnd::kMaxRecordedReads / 2);
+  links_.request_ended(request_.joins && payload_bytes() < link::KeptFrames::kMaxLiteral / 2);
 }
 
 void LinkedClient::after_batch() {
@@ -241,6 +247,39 @@ void LinkedClient::end_enclosure(const Enclosure& before) {
 link::Receipt LinkedClient::seal(bool logged) {
   unsealed_ = false;
   return close_frame_with_receipt(std::exchange(wrote_, false), logged);
+}
+
+// --- Reads that receipts carry in place of their replies.
+
+void LinkedClient::run_queued(std::span<const std::string_view> args, const std::function<void()>& command) {
+  const size_t begin = payload_bytes();
+  command();
+  if (payload_bytes() >= begin + link::Read::kMinBytes) note_read(args, begin, true);
+}
+
+void LinkedClient::note_read(std::span<const std::string_view> args, size_t begin, bool in_exec) {
+  if (!request_.writes && !end().kept().wants_reads()) return;
+  if (replaying() || session().reply_mode != server::ReplyMode::on || !links_.may_abridge()) return;
+  end().add_read({begin, payload_bytes() - begin, reproducing_request(node_, session(), args, in_exec)});
+}
+
+// After a write such as the HSET that follows an HGETALL, no node could reproduce the reply. The reads therefore get a
+// receipt of their own first.
+void LinkedClient::record_reads_before(std::span<const std::string_view> write) {
+  if (!may_change_reply(node_, write, end().kept().reads()) || !links_.may_record_reads()) return;
+  node_.effects().open_envelope(Effect::kNoDb, Effects::Reach::all);
+  if (!std::exchange(unsealed_, true)) links_.enclosed(*this);
+  links_.seal();
+}
+
+std::string LinkedClient::abridge(const link::Receipt& receipt, bool logged) {
+  std::string record;
+  if (end().kept().reads().empty()) return record;
+  record = StreamRecord::begin(StreamRecord::Kind::abridged_frames);
+  ReadReproducer reproducer(node_);
+  if (!link::put_abridged(record, receipt, logged, end().kept().unrecorded_reads(logged), std::ref(reproducer)))
+    record.clear();
+  return record;
 }
 
 // --- State.

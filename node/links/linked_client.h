@@ -31,6 +31,10 @@ class LinkedClient final : public server::Link {
   }
   // Closes the frame of the enclosed requests, and returns their receipt.
   link::Receipt seal(bool logged);
+  // Returns the record with that receipt's abridged frames, or an empty text if no reply can be left out.
+  std::string abridge(const link::Receipt& receipt, bool logged);
+  void receipt_written(bool logged) { end().receipt_written(logged); }
+  void run_queued(std::span<const std::string_view> args, const std::function<void()>& command);
   void subscription_changed(std::string_view command, std::string_view name, bool subscribed) override;
 
  private:
@@ -66,7 +70,9 @@ class LinkedClient final : public server::Link {
   bool is_quarantined(std::span<const std::string_view> args);
   bool waits_for_script(std::span<const std::string_view> args);
   Next replay_note(std::span<const std::string_view> args);
-  bool log_in_with_any(std::span<const std::string_view> passwords);  // as the default user
+  bool log_in_with_any(std::span<const std::string_view> passwords);                   // as the default user
+  void note_read(std::span<const std::string_view> args, size_t begin, bool in_exec);  // its reply ends the payload
+  void record_reads_before(std::span<const std::string_view> write);
   Enclosure begin_enclosure();
   void end_enclosure(const Enclosure& before);
 

@@ -13,6 +13,7 @@
 #include "node/engine/node.h"
 #include "node/engine/running_script.h"
 #include "node/links/linked_client.h"
+#include "node/links/read_reproducer.h"
 #include "node/replication/replication.h"
 #include "node/scripting/script_cache.h"
 
@@ -28,6 +29,8 @@ constexpr Millis kMaxHoldTime = std::chrono::hours(1);
 constexpr Seconds kSilentPrimary{15};  // longer than between its pings
 constexpr size_t kMaxEnded = 100'000;
 constexpr size_t kKeptRecord = 16 * 1024;  // a larger buffer is freed after use
+// Reproducing all reads of an AOF would take as long as they once took, and only the last receipts can still be needed.
+constexpr uint64_t kReproducedAofTail = 4 * 1024 * 1024;
 constexpr std::string_view kNotFirst =
     "ERR PROXY must be the first command of a connection, and nothing may follow it before its reply";
 constexpr std::string_view kInCluster = "NOPROTO A node in cluster mode accepts no proxy links";
@@ -96,6 +99,7 @@ void ProxyLinks::open(Call& call, bool resume) {
                             resume ? std::optional(resumption->offset) : std::nullopt},
       std::min(Millis(*hold_time), kMaxHoldTime));
   links_[client->id()] = client.get();
+  update_table_room();
   stream_.set_needed(true);
   server::Link::open(std::move(client), stream_.id());
 }
@@ -182,6 +186,7 @@ void ProxyLinks::tick() {
   ticked_at_ = now;
   replicate_deliveries();
   receipts_.expire(age_clock());
+  update_table_room();
   messages_.expire(age_clock());
   for (; !ended_order_.empty() && now - ended_order_.front().first > ReceiptTable::kLifetime;
        ended_order_.pop_front()) {
@@ -258,14 +263,22 @@ void ProxyLinks::write_receipts() {
   Effects& effects = node_.effects();
   const bool logged = effects.envelope_is_logged();
   for (LinkedClient* client : unsealed_) {
-    const link::Receipt receipt = client->seal(logged);
+    link::Receipt receipt = client->seal(logged);
     receipts_.apply(receipt, age_clock());
+    // Version 0.4.0 ignores the first record, and learns from the second that it must not repeat the writes.
+    if (const std::string abridged = client->abridge(receipt, logged); !abridged.empty()) {
+      const std::string_view words[] = {"PING", abridged};
+      effects.add_to_envelope({Effect::kNoDb, words});
+      receipt.frames = {};
+    }
     record_.assign(StreamRecord::kTag).push_back(static_cast<char>(logged ? Kind::receipt : Kind::message_receipt));
     link::put_receipt(record_, receipt);
     const std::string_view ping[] = {"PING", record_};
     effects.add_to_envelope({Effect::kNoDb, ping});
+    client->receipt_written(logged);
   }
   effects.close_envelope();
+  update_table_room();
   unsealed_.clear();
   enclosed_requests_ = 0;
   if (record_.capacity() > kKeptRecord) std::string().swap(record_);
@@ -285,6 +298,21 @@ void ProxyLinks::replicate_deliveries() {
   }
 }
 
+// Long pipelines may fill only a part of the table, so that they do not evict the receipts of other links.
+void ProxyLinks::update_table_room() {
+  const uint64_t share = receipts_.memory_limit() / 4;
+  frame_budget_->table_room = share - std::min(share, receipts_.memory_bytes());
+}
+
+void ProxyLinks::run_queued(server::Session& session, std::span<const std::string_view> args,
+                            const std::function<void()>& run) {
+  client_of(session).run_queued(args, run);
+}
+
+bool ProxyLinks::may_record_reads() const {
+  return !node_.in_transaction() && node_.admission().write_status().accepted();
+}
+
 // Records must not move a stream that waits for a successor, nor make replies wait for a disk or voters that have failed.
 bool ProxyLinks::may_add_record() const {
   const WriteStatus status = node_.admission().write_status();
@@ -302,6 +330,8 @@ bool ProxyLinks::apply_record(Call& call) {
   if (!record) return false;
   begin_use(call.origin == Origin::log);
   call.monitored = true;  // a link's ID is secret
+  bool logged =
+      record->kind != Kind::in_use && record->kind != Kind::deliveries && record->kind != Kind::message_receipt;
   switch (record->kind) {
     case Kind::receipt:
     case Kind::message_receipt:
@@ -309,6 +339,9 @@ bool ProxyLinks::apply_record(Call& call) {
       break;
     case Kind::deliveries:
       link::for_each_delivery(record->body, [this](const link::Delivery& delivery) { receipts_.release(delivery); });
+      break;
+    case Kind::abridged_frames:
+      logged = apply_abridged(call, record->body);
       break;
     case Kind::evaluated_script:
     case Kind::loaded_script:
@@ -323,15 +356,26 @@ bool ProxyLinks::apply_record(Call& call) {
     case Kind::in_use:
       break;
   }
-  if (record->kind != Kind::in_use && record->kind != Kind::deliveries && record->kind != Kind::message_receipt)
-    call.force_propagation();
+  if (logged) call.force_propagation();
   call.reply.ok();
   return true;
 }
 
+bool ProxyLinks::apply_abridged(const Call& call, std::string_view body) {
+  const auto abridged = link::parse_abridged(body);
+  if (!abridged) return false;
+  const auto& loading = node_.loading();
+  if (call.origin != Origin::log || !loading || loading->loaded_bytes + kReproducedAofTail >= loading->total_bytes) {
+    ReadReproducer reproducer(node_);
+    assembler_.restore(*abridged, std::ref(reproducer));
+  }
+  return abridged->logged;
+}
+
 void ProxyLinks::apply_receipt(const Call& call, std::string_view body) {
   const Instant now = age_clock();
-  if (const auto receipt = link::parse_receipt(body)) return receipts_.apply(*receipt, now);
+  std::string frames;
+  if (const auto receipt = assembler_.assemble(body, frames)) return receipts_.apply(*receipt, now);
   receipts_.reset(call.origin == Origin::log ? ReceiptTable::kUnknown : stream_.offset() + 1, now);
   if (std::exchange(told_of_damage_, true)) return;
   log::warning(
@@ -430,6 +474,7 @@ void ProxyLinks::limit_memory(uint64_t receipt_bytes, uint64_t max_memory) {
   constexpr uint64_t kSmallestShare = 2 * 1024 * 1024;
   const uint64_t share = max_memory == 0 ? UINT64_MAX : std::max(max_memory / 10, kSmallestShare);
   receipts_.limit_memory(std::min(receipt_bytes, share));
+  frame_budget_->limit = std::min<uint64_t>(link::FrameBudget::kMaxBytes, share);
   messages_.limit_memory(share);
 }
 
@@ -437,8 +482,9 @@ LinkControl::Memory ProxyLinks::memory() const {
   if (!in_use_) return {};
   // These estimates include the containers' nodes and a link's small buffers.
   constexpr size_t kLinkBytes = sizeof(LinkedClient) + 384, kEndedBytes = 48;
-  return {.own = receipts_.memory_bytes() + messages_.memory_bytes() + snapshot_copies_.memory_bytes() +
-                 deliveries_.capacity() + links_.size() * kLinkBytes + ended_.size() * kEndedBytes,
+  return {.own = receipts_.memory_bytes() + frame_budget_->used + messages_.memory_bytes() +
+                 snapshot_copies_.memory_bytes() + deliveries_.capacity() + links_.size() * kLinkBytes +
+                 ended_.size() * kEndedBytes,
           .backlog = has_replicated_ ? 0 : node_.replication().memory().backlog()};
 }
 

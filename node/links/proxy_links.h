@@ -9,6 +9,7 @@
 #include <unordered_set>
 #include <vector>
 
+#include "common/link/kept_frames.h"
 #include "node/engine/link_control.h"
 #include "node/proxy/receipt_table.h"
 #include "node/proxy/recent_messages.h"
@@ -30,6 +31,7 @@ class ProxyLinks final : public LinkControl {
     std::function<void()> record_position;  // makes the AOF say where in the stream it is, and that receipts follow
     std::function<Result<>(server::Session&)> add_watcher;  // takes over the connection of a PROXY WATCH
     std::function<size_t()> count_watchers;
+    std::function<bool()> replica_needs_replies;  // see ReplicaTable::any_needs_replies()
   };
   // Must outlive the server's connections.
   ProxyLinks(Node& node, ReplicationLog& stream, Hooks hooks);
@@ -48,6 +50,8 @@ class ProxyLinks final : public LinkControl {
   void published(Call& call, bool to_shard) override;
   void share_script(Call& call, const scripting::Script& script) override;
   void scripts_flushed(Call& call) override;
+  void run_queued(server::Session& session, std::span<const std::string_view> args,
+                  const std::function<void()>& run) override;
   Millis blocks(server::Session& session, Millis timeout, std::span<const std::string> run_as) override;
   void wake(server::Session& session, const std::function<void()>& attempt) override;
   bool in_use() const override { return in_use_; }
@@ -65,6 +69,9 @@ class ProxyLinks final : public LinkControl {
   // Returns whether a script that is still running has published messages, which have no offset yet.
   bool has_unplaced_messages() const;
   RunningRequest& running() { return running_; }
+  const std::shared_ptr<link::FrameBudget>& frame_budget() const { return frame_budget_; }
+  bool may_abridge() const { return !hooks_.replica_needs_replies(); }
+  bool may_record_reads() const;  // in a receipt without writes
   void enclosed(LinkedClient& client) { unsealed_.push_back(&client); }
   // `may_continue`: the client's next write may enter the same envelope.
   void request_ended(bool may_continue);
@@ -88,6 +95,8 @@ class ProxyLinks final : public LinkControl {
   void add_record(std::string_view record, bool logged);
   void write_receipts();
   void replicate_deliveries();
+  void update_table_room();
+  bool apply_abridged(const Call& call, std::string_view body);  // returns whether the AOF needs the record
   void apply_receipt(const Call& call, std::string_view body);
   void add_script(std::string_view text, bool loaded);
   void release_held(bool all);
@@ -107,6 +116,8 @@ class ProxyLinks final : public LinkControl {
   std::vector<LinkedClient*> unsealed_;
   size_t enclosed_requests_ = 0;
   std::string record_;  // reused for each receipt
+  const std::shared_ptr<link::FrameBudget> frame_budget_ = std::make_shared<link::FrameBudget>();
+  link::ReceiptAssembler assembler_;
 
   std::vector<uint64_t> held_;  // client IDs
   uint8_t held_for_ = 0;

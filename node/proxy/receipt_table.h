@@ -52,6 +52,7 @@ class ReceiptTable {
   bool load(std::string_view text, Instant now);
 
   size_t size() const { return by_link_.size(); }
+  uint64_t memory_limit() const { return max_bytes_; }
   uint64_t memory_bytes() const { return bytes_; }
 
  private:

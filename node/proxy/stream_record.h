@@ -14,6 +14,7 @@ struct StreamRecord {
     receipt = 'W',           // of writes
     message_receipt = 'M',   // of messages only, which the AOF does not get
     deliveries = 'A',        // receipts that the proxy no longer needs, which the AOF does not get
+    abridged_frames = 'R',   // of the receipt that follows
     evaluated_script = 'E',  // the text of a script that a link has run
     loaded_script = 'L',     // the same for one from SCRIPT LOAD
     scripts_flushed = 'F',

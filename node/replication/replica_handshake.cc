@@ -142,7 +142,7 @@ void ReplicaHandshake::send_options(HandshakeStep& step) {
   if (settings_.judge != nullptr && settings_.judge->needs_node_id()) {  // in cluster mode
     add_command(step.send, {"REPLCONF", "capa", "eof", "capa", "psync2", "capa", kOpenSlotsWord});
   } else {
-    add_command(step.send, {"REPLCONF", "capa", "eof", "capa", "psync2"});
+    add_command(step.send, {"REPLCONF", "capa", "eof", "capa", "psync2", "capa", kProxyReadsWord});
   }
   expected_.push_back(Expect::capa);
   // A primary applies the options in order, up to the first that it does not know. Valkey stops at plain-port, and sends

@@ -51,6 +51,11 @@ size_t ReplicaTable::in_phase(ReplicaPhase phase) const {
       std::ranges::count_if(replicas_, [phase](const auto& item) { return item.second.phase == phase; }));
 }
 
+bool ReplicaTable::any_needs_replies() const {
+  return std::ranges::any_of(replicas_,
+                             [](const auto& item) { return item.second.holdfast && !item.second.proxy_reads; });
+}
+
 OpenSlotReaders ReplicaTable::open_slot_readers() const {
   OpenSlotReaders readers;
   bool others = false;

@@ -34,6 +34,8 @@ struct AttachedReplica {
   bool eof = false;                // understands a streamed payload
   bool psync2 = false;             // understands +CONTINUE with an id
   bool valkey = false;             // has announced a version of Valkey
+  bool holdfast = false;           // has sent an option that only Holdfast sends
+  bool proxy_reads = false;        // reproduces the reads in the receipts of proxy links
   bool open_slots = false;         // a Holdfast node in cluster mode, which reads its primary's open slots
   bool setslot = false;            // a Valkey node in cluster mode, which needs them as CLUSTER SETSLOT
   bool without_keys = false;       // wants only the parts of a payload that it named (rdb-filter-only)
@@ -70,6 +72,8 @@ class ReplicaTable {
 
   size_t attached() const;
   size_t in_phase(ReplicaPhase phase) const;
+  // Returns whether a replica may keep the receipts of proxy links, but cannot reproduce reads, like version 0.4.0.
+  bool any_needs_replies() const;
   OpenSlotReaders open_slot_readers() const;
   // Counts the online replicas heard within `max_lag`.
   size_t good(Instant now, Seconds max_lag) const;

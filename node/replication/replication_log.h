@@ -34,6 +34,8 @@ inline constexpr std::string_view kGetackSynced = "FACK";  // the last word of a
 
 // Cluster mode: the capability of a replica that reads open slots, and the option of REPLCONF GETACK that carries them.
 inline constexpr std::string_view kOpenSlotsWord = "open-slots";
+// The capability of a replica that reproduces the reads in the receipts of proxy links.
+inline constexpr std::string_view kProxyReadsWord = "proxy-reads";
 
 class ReplicationLog final : public EffectSink {
  public:

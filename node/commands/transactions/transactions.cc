@@ -3,6 +3,7 @@
 #include "node/engine/admission.h"
 #include "node/engine/client_state.h"
 #include "node/engine/execution_unit.h"
+#include "node/engine/link_control.h"
 #include "node/engine/node.h"
 #include "node/transactions/watch_table.h"
 
@@ -36,7 +37,11 @@ void run_queued(Call& exec, std::vector<OwnedCommand>& commands) {
       }
     }
     const size_t reply_begin = exec.reply.buffer().size();
-    unit.run(request);
+    if (exec.session.link == nullptr) {
+      unit.run(request);
+    } else {
+      exec.node.links()->run_queued(exec.session, args, [&] { unit.run(request); });
+    }
     if (exec.origin == Origin::primary) {
       exec.node.check_primary_reply(std::string_view(exec.reply.buffer()).substr(reply_begin), args);
     }

@@ -87,7 +87,9 @@ ProtocolReply ReplicaSender::replconf(server::Session& session, std::span<const 
     } else if (iequals(option, "plain-port")) {
       const auto port = parse_int64(value);
       if (!port) return not_an_integer();
-      table_.enter(session.id, host_of(session.remote_address())).plain_port = static_cast<uint16_t>(*port);
+      AttachedReplica& replica = table_.enter(session.id, host_of(session.remote_address()));
+      replica.plain_port = static_cast<uint16_t>(*port);
+      replica.holdfast = true;
     } else if (iequals(option, "ip-address")) {
       if (value.size() > kLongestAddress) {
         return error(
@@ -100,6 +102,7 @@ ProtocolReply ReplicaSender::replconf(server::Session& session, std::span<const 
       if (iequals(value, "eof")) replica.eof = true;
       if (iequals(value, "psync2")) replica.psync2 = true;
       if (iequals(value, kOpenSlotsWord)) replica.open_slots = true;
+      if (iequals(value, kProxyReadsWord)) replica.proxy_reads = true;
     } else if (iequals(option, "set-cluster-node-id")) {  // Valkey sends it in cluster mode
       table_.enter(session.id, host_of(session.remote_address())).setslot = true;
     } else if (iequals(option, "version")) {

@@ -81,6 +81,7 @@ class ReplicaSender final : public Acknowledgements, private FullSyncReplicas {
   void end_waits();  // call when this node becomes a replica
 
   size_t attached() const { return table_.attached(); }
+  bool any_needs_replies() const { return table_.any_needs_replies(); }
   OpenSlotReaders open_slot_readers() const { return table_.open_slot_readers(); }
   uint64_t open_slot_arrivals() const { return open_slot_arrivals_; }  // how often such a reader has come online
   size_t good() const { return good_; }

@@ -9,6 +9,7 @@ namespace holdfast::simulation::proxy {
 
 namespace {
 
+using link::KeptFrames;
 using link::NodeEnd;
 
 constexpr std::string_view kPassword = "secret";
@@ -16,6 +17,8 @@ constexpr std::string_view kPassword = "secret";
 }  // namespace
 
 ModelNode::ModelNode(World& world) : world_(world) {
+  if (world.wide_windows) budget_->table_room = KeptFrames::kWideWindow;
+  if (world.settings.rough && world.random().below(4) == 0) budget_->limit = 30'000;
   messages_.reset(0);
   receipts_.save(snapshot_);
 }
@@ -40,6 +43,13 @@ std::vector<size_t> ModelNode::writes_of(int client, const Entry& envelope) cons
   return requests;
 }
 
+// Every write to database 0 changes it, and none to database 1.
+std::string ModelNode::large_value(const Entry& envelope) const {
+  auto version = std::ranges::count(envelope.writes, 0, &Entry::Write::db);
+  for (const Entry& entry : stream) version += std::ranges::count(entry.writes, 0, &Entry::Write::db);
+  return std::string(20'000, '.') + std::to_string(version);
+}
+
 void ModelNode::append(const Entry& entry) {
   for (const Entry::Write& write : entry.writes) {
     if (write.client >= 0 && std::ranges::count(writes_of(write.client, {}), write.request) > 0) {
@@ -51,10 +61,17 @@ void ModelNode::append(const Entry& entry) {
   stream.push_back(entry);
   if (entry.receipt.empty()) return;
   if (entry.receipt.contains(kPassword)) world_.fail("a password is in a receipt");
-  const auto receipt = link::parse_receipt(entry.receipt);
+  if (const auto abridged = link::parse_abridged(entry.abridged)) {
+    std::string value = large_value({});
+    if (world_.settings.rough && world_.random().below(4) == 0) value[0] = '!';  // this node's data has diverged
+    assembler_.restore(*abridged, [&](std::string_view) { return std::string_view(value); });
+  }
+  std::string frames;
+  const auto receipt = assembler_.assemble(entry.receipt, frames);
   if (!receipt) return world_.fail("a receipt is malformed");
   receipts_.apply(*receipt, world_.now());
-  if (receipts_.find(receipt->link)->frames.size() > 2 * NodeEnd::kMaxUnacknowledged) {
+  const size_t window = world_.wide_windows ? KeptFrames::kWideWindow : KeptFrames::kNarrowWindow;
+  if (receipts_.find(receipt->link)->frames.size() > 2 * window) {
     world_.fail("the table grows without bound");
   }
 }
@@ -78,7 +95,7 @@ void ModelNode::restart(size_t length) {
   stream.resize(snapshot_length_);
   if (!receipts_.load(snapshot_, world_.now())) world_.fail("a saved table is malformed");
   for (Entry entry : log) {
-    if (entry.writes.empty() && !entry.messages.empty()) entry.receipt.clear();
+    if (!entry.logged) entry.receipt.clear();
     append(entry);
   }
   messages_.reset(offset());
@@ -138,17 +155,22 @@ void ModelNode::open(Connection& connection) {
   if (!primary) return void(connection.down += "-TRYAGAIN\r\n");
   const auto resumption = claim ? judge(*claim) : node::Resumption{};
   if (!resumption) return void(connection.down += fmt::format("-{}\r\n", link::error_of(resumption.error())));
-  for (std::string_view frames = resumption->frames; !frames.empty() && world_.makes(Mistake::writes_only);) {
+  const bool reads_again = world_.makes(Mistake::writes_only) || world_.makes(Mistake::read_at_resume);
+  for (std::string_view frames = resumption->frames; !frames.empty() && reads_again;) {
     for (const std::string_view line : split(link::take_frame(frames).value()->payload, '\n')) {
       if (!line.starts_with('R')) continue;
       Reply& reply = world_.replies[*parse_uint64(line.substr(1, line.find(' ') - 1))];
-      if (!reply.wrote) reply.own_writes = writes_of(connection.client, {});
+      if (world_.makes(Mistake::read_at_resume)) {
+        if (!reply.value.empty()) reply.direct_writes = writes_of(-1, {}).size();
+      } else if (!reply.wrote) {
+        reply.own_writes = writes_of(connection.client, {});
+      }
     }
   }
   std::string answer = fmt::format("+{}\r\n{}", link::kLinked, resumption->frames);
   connection.history = id;
   if (claim) connection.resumed_from = resumption->offset;
-  connection.end.emplace(world_.fresh(), claim.has_value());
+  connection.end.emplace(world_.fresh(), claim.has_value(), budget_);
   connection.end->welcome(answer, id, connection.resumed_from.value_or(offset()), connection.end->id());
   const bool waits = claim && !world_.makes(Mistake::resume_skips_gate);
   connection.output.push_back({waits ? stream.size() : 0, std::move(answer), 0});
@@ -227,6 +249,7 @@ bool ModelNode::execute(Connection& connection, std::string_view line, Entry& en
     ++world_.outcome.waits;
     return false;
   }
+  if (writes && !end.kept().reads().empty() && world_.random().below(2) == 0) seal(connection, envelope, true);
   if (request == kBlockingPop && length(connection.db) == 0) return false;
   if ((request == kEndless || request == kFatal) && !rejected) {
     stuck = true;
@@ -275,8 +298,14 @@ bool ModelNode::execute(Connection& connection, std::string_view line, Entry& en
   reply.length = connection.needs = stream.size();
   reply.last_entry = stream.back().id;
   reply.executed_at = world_.fresh();
-  const size_t padding = request == kLargePush ? NodeEnd::kMaxRecordedWrites : request == kLargeRead ? 20'000 : 0;
-  connection.payload += fmt::format("R{} {}\n", world_.replies.size(), std::string(padding, '.'));
+  reply.direct_writes = writes_of(-1, {}).size();
+  connection.payload += fmt::format("R{} ", world_.replies.size());
+  if (request == kLargePush) connection.payload.append(KeptFrames::kMaxFrame, '.');
+  if (request == kLargeRead) {
+    reply.value = large_value(envelope);
+    end.add_read({connection.payload.size(), reply.value.size(), number % 4 == 0 ? "" : "read"});
+  }
+  connection.payload.append(reply.value).push_back('\n');
   world_.replies.push_back(std::move(reply));
   return true;
 }
@@ -311,17 +340,33 @@ std::string ModelNode::distorted(link::Receipt receipt, const Connection& connec
   return text;
 }
 
-void ModelNode::seal(Connection& connection, Entry& envelope) {
-  if (envelope.writes.empty() && envelope.messages.empty()) return;
-  const bool wrote = !envelope.writes.empty();
-  std::string receipt = distorted(
-      connection.end->close_frame_with_receipt(connection.payload, 0, offset() + 1, wrote, wrote), connection);
+void ModelNode::seal(Connection& connection, Entry& envelope, bool for_reads) {
+  if (envelope.writes.empty() && envelope.messages.empty() && !for_reads) return;
+  NodeEnd& end = *connection.end;
+  const bool wrote = !envelope.writes.empty(), logged = wrote || for_reads;
+  link::Receipt closed = end.close_frame_with_receipt(connection.payload, 0, offset() + 1, wrote, logged);
+  std::string abridged, value;
+  const auto reproduce = [&](std::string_view) { return std::string_view(value = large_value(envelope)); };
+  if (!world_.makes(Mistake::receipt_apart) &&
+      link::put_abridged(abridged, closed, logged, end.kept().unrecorded_reads(logged), reproduce)) {
+    envelope.abridged = std::move(abridged);
+    closed.frames = {};
+    ++world_.outcome.abridged;
+  }
+  std::string receipt = distorted(closed, connection);
+  end.receipt_written(logged);
+  envelope.logged = logged;
   envelope.id = world_.fresh();
   if (!world_.makes(Mistake::receipt_apart)) envelope.receipt = std::exchange(receipt, {});
   append(std::exchange(envelope, {}));
   connection.needs = stream.size();
   if (!receipt.empty()) append({.id = world_.fresh(), .receipt = receipt});
   queue_frame(connection);
+}
+
+void ModelNode::heartbeat(Connection& connection) {
+  connection.end->free_memory();
+  close_frame(connection, true);
 }
 
 void ModelNode::close_frame(Connection& connection, bool always) {

@@ -22,6 +22,7 @@ TEST(Proxy, NoClientIsMisled) {
     sum.recorded_frames += outcome.recorded_frames;
     sum.repeated_messages += outcome.repeated_messages;
     sum.rejections += outcome.rejections;
+    sum.abridged += outcome.abridged;
     sum.waits += outcome.waits;
     sum.disconnects += outcome.disconnects;
   });
@@ -29,8 +30,8 @@ TEST(Proxy, NoClientIsMisled) {
       "{} failovers, {} resumes, {} recorded frames, {} repeated messages, {} waits, {} rejections, {} disconnects\n",
       sum.failovers, sum.resumes, sum.recorded_frames, sum.repeated_messages, sum.waits, sum.rejections,
       sum.disconnects);
-  for (const uint64_t count :
-       {sum.failovers, sum.resumes, sum.recorded_frames, sum.repeated_messages, sum.waits, sum.rejections}) {
+  for (const uint64_t count : {sum.failovers, sum.resumes, sum.recorded_frames, sum.repeated_messages, sum.waits,
+                               sum.rejections, sum.abridged}) {
     EXPECT_GE(count, seeds.count / 20) << "the histories no longer exercise the protocol";
   }
 }
@@ -61,6 +62,7 @@ INSTANTIATE_TEST_SUITE_P(
     ::testing::Values(Plant{"NoReceipts", Mistake::no_receipts, kRepeated},
                       Plant{"ReceiptApart", Mistake::receipt_apart, kRepeated},
                       Plant{"WritesOnly", Mistake::writes_only, {"was not told of"}},
+                      Plant{"ReadAtResume", Mistake::read_at_resume, {"newer data than the next"}},
                       Plant{"NotesLeftOut", Mistake::notes_left_out, {"wrong login, database", "missed a message"}},
                       Plant{"TrimWhenSent", Mistake::trim_when_sent, {"without need"}},
                       Plant{"NoWindow", Mistake::no_window, {"without need", "without bound"}},

@@ -135,6 +135,7 @@ void World::read_replies(Client& client) {
     if (line.empty()) continue;
     const auto number = parse_uint64(line.substr(1, line.find(' ') - 1));
     if (!number) return fail("a client got an error: {}", line.substr(0, 100));
+    if (line[0] == 'R' && !line.ends_with(replies[*number].value)) return fail("a reproduced reply differs");
     line[0] == 'M' ? check_message(client, *number) : check(client, replies[*number]);
   }
   output.clear();
@@ -157,6 +158,9 @@ void World::check(Client& client, const Reply& reply) {
   if (reply.wrote) client.writes.push_back(reply.request);
   if (expected.request == kSubscribe && !client.subscribed_at) client.subscribed_at = reply.executed_at;
   if (!settings.strict) return;
+  if (std::exchange(client.direct_writes, reply.direct_writes) > reply.direct_writes) {
+    return fail("a request saw newer data than the next one");
+  }
   const auto has_write = [&](const Entry& entry) {
     return std::ranges::any_of(entry.writes, [&](const Entry::Write& write) {
       return write.client == number_of(client) && write.request == reply.request;

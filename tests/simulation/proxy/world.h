@@ -8,6 +8,7 @@
 // - No write is applied twice, and each reply arrives once and in order.
 // - A request runs with its client's login, database and transaction, and sees exactly the client's answered writes.
 // - In strict mode, no reply or message arrives before it is committed, and no message arrives twice.
+// - A reproduced reply has the bytes of the original. In strict mode, no request sees newer data than a later one.
 // - A subscriber that stays connected misses no message.
 // - No password enters a receipt, and a link's entry in the table stays bounded.
 // - Within the promise, no client is disconnected. Beyond it (`rough`), one may be, but is never misled.
@@ -38,6 +39,7 @@ enum class Mistake : uint8_t {
   no_receipts,         // unanswered requests are simply sent again
   receipt_apart,       // the receipt follows its write, outside the transaction
   writes_only,         // the reads before a write are executed again
+  read_at_resume,      // the same, but only for data that the client itself does not change
   notes_left_out,      // a receipt lacks the notes of its frames
   trim_when_sent,      // frames are dropped when they are sent instead of when they are acknowledged
   no_window,           // writes never wait for an acknowledgement
@@ -63,7 +65,7 @@ struct Settings {
 
 struct Outcome : BasicOutcome {
   uint64_t failovers = 0, resumes = 0, recorded_frames = 0, repeated_messages = 0, waits = 0, disconnects = 0,
-           rejections = 0;
+           rejections = 0, abridged = 0;
 };
 
 Outcome run_world(uint64_t seed, const Settings& settings, bool traced);
@@ -104,6 +106,8 @@ struct Reply {
   size_t length = 0;  // of the stream that it depends on
   uint64_t last_entry = 0;
   uint64_t executed_at = 0;
+  size_t direct_writes = 0;
+  std::string value = {};  // of a large read
 };
 
 // One transaction of the replication stream. Entry i spans the offsets from 2i to 2i + 2.
@@ -116,7 +120,8 @@ struct Entry {
   uint64_t id = 0;
   std::vector<Write> writes = {};
   std::vector<uint64_t> messages = {};
-  std::string receipt = {};
+  std::string abridged = {}, receipt = {};
+  bool logged = true;  // the AOF has the receipt
 };
 
 class ModelNode;
@@ -159,7 +164,7 @@ class ModelNode {
   void receive(Connection& connection);
   void execute_batch(Connection& connection);
   void send(Connection& connection);
-  void heartbeat(Connection& connection) { close_frame(connection, true); }
+  void heartbeat(Connection& connection);
   void publish(Entry& entry, uint64_t message);
   int length(int db) const;
 
@@ -176,7 +181,8 @@ class ModelNode {
   void finish_replay(Connection& connection);
   bool execute(Connection& connection, std::string_view line, Entry& envelope);
   bool take_rejection(Connection& connection, std::string_view line);
-  void seal(Connection& connection, Entry& envelope);
+  void seal(Connection& connection, Entry& envelope, bool for_reads = false);
+  std::string large_value(const Entry& envelope) const;
   void close_frame(Connection& connection, bool always);
   void queue_frame(Connection& connection);
   std::string distorted(link::Receipt receipt, const Connection& connection) const;
@@ -184,6 +190,8 @@ class ModelNode {
   void close_links();
 
   World& world_;
+  std::shared_ptr<link::FrameBudget> budget_ = std::make_shared<link::FrameBudget>();
+  link::ReceiptAssembler assembler_;
   node::ReceiptTable receipts_;
   node::RecentMessages messages_;
   size_t snapshot_length_ = 0;
@@ -202,6 +210,7 @@ class World final : public Simulation {
   void took_down(const Connection& connection, size_t request, bool named);
 
   const Settings settings;
+  const bool wide_windows = chance(0.5);
   Outcome outcome;
   std::vector<Reply> replies;
   std::deque<Connection> connections;
@@ -220,7 +229,7 @@ class World final : public Simulation {
     Connection* connection = nullptr;
     std::string unsent, received;
     std::vector<Expected> program;
-    size_t answered = 0;
+    size_t answered = 0, direct_writes = 0;
     std::vector<size_t> writes;
     std::optional<uint64_t> subscribed_at;
     std::set<uint64_t> messages;

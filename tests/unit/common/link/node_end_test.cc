@@ -27,10 +27,18 @@ std::string answer_read(NodeEnd& end, std::string reply) {
   return reply;
 }
 
-Receipt answer_write(NodeEnd& end, bool logged = true, std::string reply = ":1\r\n") {
+struct Recorded {
+  uint64_t last;
+  std::string frames;
+};
+
+Recorded answer_write(NodeEnd& end, bool logged = true, std::string reply = ":1\r\n") {
   end.executed(1);
   end.answered(false);
-  return end.close_frame_with_receipt(reply, 0, 7, logged, logged);
+  const Receipt receipt = end.close_frame_with_receipt(reply, 0, 7, logged, logged);
+  Recorded recorded{receipt.last, std::string(receipt.frames)};
+  end.receipt_written(logged);
+  return recorded;
 }
 
 TEST(NodeEnd, InputMayArriveInPiecesOfAnySize) {
@@ -99,7 +107,7 @@ TEST(NodeEnd, AWriteWaitsUntilASecretIsAcknowledged) {
 
 TEST(NodeEnd, AFlowOfLongMessagesDoesNotStarveAWrite) {
   NodeEnd end(1, false);
-  const std::string message(2 * NodeEnd::kMaxRecordedReads, 'm');
+  const std::string message(2 * KeptFrames::kMaxLiteral, 'm');
   answer_read(end, message);
   EXPECT_FALSE(end.may_write(0));
   answer_read(end, message);
@@ -109,7 +117,7 @@ TEST(NodeEnd, AFlowOfLongMessagesDoesNotStarveAWrite) {
 
 TEST(NodeEnd, AReplyThatIsTooLongIsRecordedAsMissing) {
   NodeEnd end(1, false);
-  const Receipt receipt = answer_write(end, true, std::string(NodeEnd::kMaxRecordedWrites, 'x'));
+  const Recorded receipt = answer_write(end, true, std::string(KeptFrames::kMaxFrame, 'x'));
   EXPECT_EQ(receipt.last, 1);
   EXPECT_EQ(receipt.frames, "");
 }
