@@ -81,6 +81,7 @@ class Link : public SessionLink {
   virtual void restored(int64_t offset) = 0;
   virtual bool in_transaction() const = 0;
   virtual bool pinned() const;
+  virtual bool awaits_other_clients() const = 0;  // That is why before_request() has returned `wait`.
   virtual int64_t stream_offset() const = 0;
 
   bool run(std::span<const std::string_view> args, size_t number);

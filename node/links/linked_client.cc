@@ -6,6 +6,7 @@
 #include "common/access/users.h"
 #include "common/base/text.h"
 #include "common/handlers/permissions.h"
+#include "common/link/client_id.h"
 #include "node/engine/client_state.h"
 #include "node/engine/evictor.h"
 #include "node/engine/node.h"
@@ -46,6 +47,7 @@ LinkedClient::LinkedClient(ProxyLinks& links, Node& node, server::Connection& co
     : Link(connection, std::move(opening), links.frame_budget()), links_(links), node_(node), hold_time_(hold_time) {}
 
 LinkedClient::~LinkedClient() {
+  if (subscriptions_ > 0 && !replaying()) links_.subscriber_lost();
   if (subscriptions_ > 0) links_.count_subscriber(false);
   links_.remove(id());
 }
@@ -73,7 +75,7 @@ LinkedClient::Traits LinkedClient::traits_of(std::span<const std::string_view> a
   const uint64_t flags = spec.flags | (exec ? transaction()->flags() : 0);
   const bool migrates = spec.name == "migrate";
   traits.writes = (flags & (kWrite | kMayReplicate)) != 0 && !spec.has(kAdmin);
-  traits.once = spec.has(kAdmin) || migrates;
+  traits.once = exec ? once_transaction_ : (spec.has(kAdmin) && !spec.has(kRepeatable)) || migrates;
   traits.secret = exec
                       ? secret_transaction_
                       : spec.has(kAdmin) || (spec.secrets.first != 0 && !migrates) || command->name.starts_with("acl|");
@@ -85,6 +87,18 @@ LinkedClient::Traits LinkedClient::traits_of(std::span<const std::string_view> a
   return traits;
 }
 
+ReturningClients::Sees LinkedClient::what_it_sees(std::span<const std::string_view> args) const {
+  using namespace command;  // flags
+  using Sees = ReturningClients::Sees;
+  const CommandInfo* command = node_.look_up(args);
+  if (command == nullptr || request_.queued || replaying() || input_ended()) return Sees::nothing;
+  if (command->name == "client|unblock" || command->name == "client|kill") return Sees::any_client;
+  const CommandSpec& spec = *command->spec;
+  const uint64_t flags = spec.flags | (spec.has(kRunsTransaction) && in_transaction() ? transaction()->flags() : 0);
+  if ((flags & kPubsub) != 0 && !spec.has(kWhileSubscribed)) return Sees::subscribers;
+  return (flags & (kRunsScript | kRunsFunction | kAdmin)) != 0 ? Sees::maybe_subscribers : Sees::nothing;
+}
+
 // Without a SELECT or a MULTI, the rest of a pipeline would do something else. A transaction is rejected at its EXEC. The
 // client of a SHUTDOWN expects to be disconnected. So is that of a resent MIGRATE, which may have changed its target.
 bool LinkedClient::may_reject(std::span<const std::string_view> args) {
@@ -92,7 +106,8 @@ bool LinkedClient::may_reject(std::span<const std::string_view> args) {
   const CommandInfo* command = node_.look_up(args);
   if (command == nullptr || request_.queued) return false;
   const CommandSpec& spec = *command->spec;
-  if (spec.name == "migrate") return !end().sent_before(session().request_bytes);
+  if (spec.name == "migrate" || (spec.has(kRunsTransaction) && request_.once))
+    return !end().sent_before(session().request_bytes);
   const bool sets_state = (spec.categories & (kConnection | kTransaction)) != 0 || spec.has(kWhileSubscribed);
   return spec.has(kRunsTransaction) || (!sets_state && spec.name != "shutdown");
 }
@@ -118,7 +133,10 @@ server::Link::Next LinkedClient::before_request(std::span<const std::string_view
   if (!request_.joins) links_.seal();
   const bool writes_now = request_.writes && !request_.queued;
   // A SHUTDOWN that is sent again would stop one primary after the other.
-  if ((request_.once && end().sent_before(session().request_bytes)) || (replaying() && writes_now)) return Next::end;
+  if ((request_.once && !request_.queued && end().sent_before(session().request_bytes)) || (replaying() && writes_now))
+    return Next::end;
+  delayed_ = links_.awaits_clients() && links_.holds_for_clients(session(), what_it_sees(args));
+  if (delayed_) return Next::wait;
   if (node_.in_transaction() && waits_for_script(args)) return Next::wait;
   if (links_.holds(session(), request_.writes, request_.scripts, hold_time_)) return Next::wait;
   if (!writes_now) return Next::execute;
@@ -132,6 +150,8 @@ server::Link::Next LinkedClient::replay_note(std::span<const std::string_view> a
     ClientState::of(session()).transaction.make_stale();
     watches_ = true;
     note(server::LinkNotes::kWatch, args);
+  } else if (args.size() == 3 && args[1] == link::kClientIdNote) {
+    former_client_id_ = parse_uint64(args[2]).value_or(0);
   } else if (args.size() > 2 && args[1] == kInstead) {
     instead_.assign(args.begin() + 2, args.end());
     note(server::LinkNotes::kBlockedCommand, args);
@@ -197,7 +217,9 @@ bool LinkedClient::run_request(std::span<const std::string_view> args, size_t nu
 
 void LinkedClient::after_request() {
   if (request_.secret && !replaying()) end().keep_secret();
-  secret_transaction_ = in_transaction() && (secret_transaction_ || request_.secret);
+  const bool queues = in_transaction();
+  secret_transaction_ = queues && (secret_transaction_ || request_.secret);
+  once_transaction_ = queues && (once_transaction_ || request_.once);
   if (request_.has_state) {
     note_state();
     const bool watches = transaction() != nullptr && (transaction()->watched_keys() > 0 || transaction()->stale());
@@ -284,6 +306,13 @@ std::string LinkedClient::abridge(const link::Receipt& receipt, bool logged) {
 
 // --- State.
 
+// Opening a link needs no login, so a stranger could otherwise take an ID and receive the invalidations redirected to it.
+void LinkedClient::logged_in(std::string_view user, std::string_view password) {
+  Link::logged_in(user, password);
+  if (link::is_client_id(former_client_id_))
+    node_.server().set_client_id(session(), std::exchange(former_client_id_, 0));
+}
+
 void LinkedClient::subscription_changed(std::string_view command, std::string_view name, bool subscribed) {
   Link::subscription_changed(command, name, subscribed);
   const auto count = [&](size_t& number) { subscribed ? ++number : --number; };
@@ -302,6 +331,7 @@ bool LinkedClient::pinned() const {
 
 void LinkedClient::restored(int64_t offset) {
   server::Session& client = session();
+  if (client.authenticated) links_.client_returned(client.subscribed());
   node_.note_write(client);  // WAIT counts the replicas that have everything so far
   if (client.tracking != nullptr && client.protocol() == 3) {
     client.reply().push(2);

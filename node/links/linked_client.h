@@ -9,6 +9,7 @@
 
 #include "common/server/link.h"
 #include "node/engine/effects.h"
+#include "node/proxy/returning_clients.h"
 
 namespace holdfast::node {
 
@@ -35,6 +36,7 @@ class LinkedClient final : public server::Link {
   std::string abridge(const link::Receipt& receipt, bool logged);
   void receipt_written(bool logged) { end().receipt_written(logged); }
   void run_queued(std::span<const std::string_view> args, const std::function<void()>& command);
+  void logged_in(std::string_view user, std::string_view password) override;
   void subscription_changed(std::string_view command, std::string_view name, bool subscribed) override;
 
  private:
@@ -62,10 +64,12 @@ class LinkedClient final : public server::Link {
   void restored(int64_t offset) override;
   bool in_transaction() const override;
   bool pinned() const override;
+  bool awaits_other_clients() const override { return delayed_; }
   int64_t stream_offset() const override;
 
   Traits traits_of(std::span<const std::string_view> args) const;
   const Transaction* transaction() const;
+  ReturningClients::Sees what_it_sees(std::span<const std::string_view> args) const;
   bool may_reject(std::span<const std::string_view> args);
   bool is_quarantined(std::span<const std::string_view> args);
   bool waits_for_script(std::span<const std::string_view> args);
@@ -84,6 +88,9 @@ class LinkedClient final : public server::Link {
   link::Fingerprinter fingerprinter_;  // used only while requests are quarantined
   bool rejects_ = false;               // the current request gets an error instead
   bool secret_transaction_ = false;    // a secret command is queued
+  bool once_transaction_ = false;      // a command that must not be repeated is queued
+  bool delayed_ = false;               // the current request waits for other clients to be resumed
+  uint64_t former_client_id_ = 0;      // to be restored at the login
   bool watches_ = false;               // as noted
   bool unsealed_ = false, wrote_ = false;
   size_t subscriptions_ = 0;

@@ -6,6 +6,7 @@
 #include "common/base/random.h"
 #include "common/base/text.h"
 #include "common/hello/hello.h"
+#include "common/link/client_id.h"
 #include "common/log/log.h"
 #include "common/server/connection.h"
 #include "node/engine/admission.h"
@@ -82,6 +83,7 @@ void ProxyLinks::open(Call& call, bool resume) {
   history_changed();
   if (!announced_ && may_add_record()) {
     announced_ = true;
+    announced_subscribers_.reset();
     add_record(StreamRecord::begin(Kind::in_use), false);
   }
   const auto resumption = claim ? judge(*claim) : Resumption{};
@@ -95,13 +97,20 @@ void ProxyLinks::open(Call& call, bool resume) {
   }
   auto client = std::make_unique<LinkedClient>(
       *this, node_, *call.server.connections().at(call.session.id),
-      server::Link::Opening{system_random(), system_random() | 1U, std::string(origin), local,
+      server::Link::Opening{system_random(), assign_client_id(call.session), std::string(origin), local,
                             resume ? std::optional(resumption->offset) : std::nullopt},
       std::min(Millis(*hold_time), kMaxHoldTime));
   links_[client->id()] = client.get();
   update_table_room();
   stream_.set_needed(true);
   server::Link::open(std::move(client), stream_.id());
+}
+
+uint64_t ProxyLinks::assign_client_id(server::Session& session) {
+  if (last_client_id_ == 0) last_client_id_ = link::first_client_id(system_random());
+  while (!node_.server().set_client_id(session, ++last_client_id_)) {
+  }
+  return last_client_id_;
 }
 
 // A replica accepts it too, so that the proxy is already watching when the node is promoted.
@@ -116,14 +125,24 @@ std::optional<std::string> ProxyLinks::refusal_to_open(const Call& call, bool re
   if (!is_first_command(call)) return std::string(kNotFirst);
   if (call.args[2] != link::kVersion) return "NOPROTO This node does not know that version of the link protocol";
   if (node_.cluster() != nullptr) return std::string(kInCluster);
-  const WriteStatus status = node_.admission().write_status();
   if (node_.is_replica() || node_.loading()) return "TRYAGAIN This node is not serving as a primary";
-  // A script that is still running may belong to the old link, and has no receipt yet.
-  const bool undecided =
-      node_.in_transaction() || status.may_be_replaced() ||
-      status.has(Obstacle::too_few_voters, Obstacle::draining, Obstacle::paused, Obstacle::hung_disk);
-  if (resume && undecided) return "TRYAGAIN This primary accepts no writes at the moment";
+  // A primary that is replaced before it has settled may be the only node to know its replication ID. No successor could
+  // resume a link that was opened under it.
+  const bool accepts = resume ? may_resume() : settled_history_ == stream_.id() || is_settled();
+  if (!accepts) return "TRYAGAIN This primary accepts no writes at the moment";
   return std::nullopt;
+}
+
+// Returns whether this node is a primary that has no reason to doubt its role.
+bool ProxyLinks::is_settled() const {
+  const WriteStatus status = node_.admission().write_status();
+  return !node_.is_replica() && !node_.loading() && !status.may_be_replaced() && !status.has(Obstacle::too_few_voters);
+}
+
+// A script that is still running may belong to the old link, and has no receipt yet.
+bool ProxyLinks::may_resume() const {
+  return is_settled() && !node_.in_transaction() &&
+         !node_.admission().write_status().has(Obstacle::draining, Obstacle::paused, Obstacle::hung_disk);
 }
 
 std::expected<Resumption, link::Refusal> ProxyLinks::judge(const link::Claim& claim) {
@@ -167,6 +186,7 @@ void ProxyLinks::history_changed() {
 }
 
 void ProxyLinks::begin_use(bool loading) {
+  if (loading) returning_.expect(std::nullopt);
   if (std::exchange(in_use_, true) || loading) return;
   messages_.reset(stream_.offset());
   hooks_.record_position();
@@ -175,15 +195,23 @@ void ProxyLinks::begin_use(bool loading) {
 void ProxyLinks::end_turn() {
   if (unplaced_messages_) unplaced_messages_ = node_.in_transaction();
   if (!held_.empty()) release_held(false);
+  if (announced_) announce_subscribers();
 }
 
 void ProxyLinks::tick() {
+  if (settled_history_ != stream_.id() && is_settled()) settled_history_ = stream_.id();
   has_replicated_ = has_replicated_ || node_.is_replica() || node_.replication().memory().attached;
   if (!in_use_) return;
   const Instant now = node_.clock().now();
   if (std::exchange(seen_offset_, offset()) != offset() || !node_.is_replica()) moved_at_ = now;
   if (now - moved_at_ > kSilentPrimary) stalled_ += now - std::max(ticked_at_, moved_at_ + kSilentPrimary);
+  if (!links_.empty() && may_resume()) returning_.pass(now - ticked_at_);
   ticked_at_ = now;
+  const size_t replicas = node_.acknowledgements().acked(0);
+  if (std::exchange(online_replicas_, replicas) < replicas) {
+    announced_subscribers_.reset();
+    node_.server().request_turn_end();
+  }
   replicate_deliveries();
   receipts_.expire(age_clock());
   update_table_room();
@@ -232,6 +260,24 @@ bool ProxyLinks::holds_for_script(server::Session& session, Millis hold_time) {
   held_.push_back(session.id);
   held_for_ = obstacles_of(node_.admission().write_status());
   return true;
+}
+
+bool ProxyLinks::holds_for_clients(server::Session& session, ReturningClients::Sees sees) {
+  if (!returning_.delays(sees) || !may_resume()) return false;
+  held_.push_back(session.id);
+  held_for_ = obstacles_of(node_.admission().write_status());
+  return true;
+}
+
+void ProxyLinks::client_returned(bool subscriber) {
+  if (returning_.resumed(subscriber)) release_held(true);
+}
+
+// Tells the replicas how many subscribers to wait for after a failover.
+void ProxyLinks::announce_subscribers() {
+  const uint64_t count = subscribers_ + returning_.awaited_subscribers();
+  if (announced_subscribers_ == count || node_.effects().envelope_open() || !may_add_record()) return;
+  if (stream_.feed_ping(StreamRecord::begin(Kind::in_use) + std::to_string(count))) announced_subscribers_ = count;
 }
 
 void ProxyLinks::release_held(bool all) {
@@ -354,6 +400,7 @@ bool ProxyLinks::apply_record(Call& call) {
       if (call.origin == Origin::log) load(call.args[1]);
       break;
     case Kind::in_use:
+      returning_.expect(parse_uint64(record->body));
       break;
   }
   if (logged) call.force_propagation();

@@ -14,6 +14,7 @@
 #include "node/proxy/receipt_table.h"
 #include "node/proxy/recent_messages.h"
 #include "node/proxy/resume_verdict.h"
+#include "node/proxy/returning_clients.h"
 #include "node/proxy/running_request.h"
 #include "node/proxy/snapshot_copies.h"
 #include "node/proxy/stream_record.h"
@@ -66,6 +67,10 @@ class ProxyLinks final : public LinkControl {
   // Returns whether a request must wait instead of being refused. The session is then resumed later.
   bool holds(server::Session& session, bool writes, bool scripts, Millis hold_time);
   bool holds_for_script(server::Session& session, Millis hold_time);  // the same, instead of BUSY
+  bool awaits_clients() const { return returning_.waiting(); }
+  bool holds_for_clients(server::Session& session, ReturningClients::Sees sees);
+  void client_returned(bool subscriber);
+  void subscriber_lost() { returning_.subscriber_lost(); }
   // Returns whether a script that is still running has published messages, which have no offset yet.
   bool has_unplaced_messages() const;
   RunningRequest& running() { return running_; }
@@ -90,6 +95,10 @@ class ProxyLinks final : public LinkControl {
   Instant age_clock() const;
   std::optional<std::string> refusal_to_open(const Call& call, bool resume) const;
   std::expected<Resumption, link::Refusal> judge(const link::Claim& claim);
+  bool is_settled() const;
+  bool may_resume() const;
+  uint64_t assign_client_id(server::Session& session);
+  void announce_subscribers();
   void begin_use(bool loading);
   bool may_add_record() const;
   void add_record(std::string_view record, bool logged);
@@ -107,6 +116,12 @@ class ProxyLinks final : public LinkControl {
   bool in_use_ = false;
   RunId history_;           // the replication ID under which the links were opened
   bool announced_ = false;  // the replicas have been told of links under this ID
+  RunId settled_history_;   // the last replication ID under which is_settled() was true
+  uint64_t last_client_id_ = 0;
+
+  ReturningClients returning_;
+  std::optional<uint64_t> announced_subscribers_;  // empty if a replica may not know the count
+  size_t online_replicas_ = 0;
 
   std::unordered_map<link::LinkId, LinkedClient*> links_;
   size_t subscribers_ = 0;

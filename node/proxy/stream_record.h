@@ -10,8 +10,8 @@ namespace holdfast::node {
 
 struct StreamRecord {
   enum class Kind : char {
-    in_use = 'U',            // the primary has links, so its replicas should keep messages
-    receipt = 'W',           // of writes
+    in_use = 'U',   // the primary has links, so its replicas should keep messages; it may count their subscribers
+    receipt = 'W',  // of writes
     message_receipt = 'M',   // of messages only, which the AOF does not get
     deliveries = 'A',        // receipts that the proxy no longer needs, which the AOF does not get
     abridged_frames = 'R',   // of the receipt that follows

@@ -4,6 +4,7 @@
 #include <utility>
 #include <vector>
 
+#include "common/link/client_id.h"
 #include "common/resp/reply.h"
 #include "common/resp/writer.h"
 #include "sentinel/proxy/core/prompt_request.h"
@@ -279,6 +280,7 @@ bool ProxiedClient::take_welcome(const Frame& frame, Instant now) {
   claim_ = {
       .link = welcome->link, .history = welcome->history, .offset = frame.offset, .written = old ? old->written : 0};
   tag_ = link::Reader(frame.notes).word();
+  if (!link::is_client_id(client_id_)) client_id_ = tag_;
   state_ = State::linked;
   next_ = keep_;
   link_bytes_ = 0;
@@ -293,6 +295,7 @@ bool ProxiedClient::take_welcome(const Frame& frame, Instant now) {
   if (pinned_ || repeats) return end(pinned_ ? Disconnect::pinned : Disconnect::repeated), true;
   replayed_notes_.append(blame_.notes(answered_));
   blamed_ = !replayed_notes_.empty();
+  if (link::is_client_id(tag_) && tag_ != client_id_) replayed_notes_.append(link::client_id_note(client_id_));
   for (const auto& [key, command] : notes_) {
     replayed_notes_.append(passwords_ != nullptr ? passwords_->replay_of(command) : std::string_view(command));
   }

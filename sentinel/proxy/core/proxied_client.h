@@ -130,6 +130,7 @@ class ProxiedClient {
   uint64_t tag_ = 0;                            // of that link; 0 if its node sends no notices
   Millis busy_patience_{0};                     // as sent on that link
   std::vector<link::Fingerprint> quarantined_;  // likewise
+  uint64_t client_id_ = 0;
   Blame blame_;
   std::map<std::string, std::string, std::less<>> notes_;
   size_t note_bytes_ = 0;

@@ -37,6 +37,7 @@ void ProxiedClient::describe(Fields& field) {
 
   field("claim", claim_);
   field("tag", tag_);
+  field("client_id", client_id_);
   field("busy_patience_ms", busy_patience_);
   field("quarantined", quarantined_);
   field("blame", blame_);

@@ -1,0 +1,38 @@
+#include "node/proxy/returning_clients.h"
+
+#include <algorithm>
+
+namespace holdfast::node {
+
+void ReturningClients::expect(std::optional<uint64_t> subscribers) {
+  *this = {};
+  waiting_ = true;
+  count_unknown_ = !subscribers;
+  missing_ = subscribers.value_or(0);
+}
+
+void ReturningClients::subscriber_lost() {
+  ++missing_;
+  if (!waiting_) quiet_ = {};
+}
+
+bool ReturningClients::resumed(bool subscriber) {
+  waiting_ = true;
+  quiet_ = {};
+  return subscriber && missing_ > 0 && --missing_ == 0;
+}
+
+void ReturningClients::pass(Nanos time) {
+  // No client can return while the node stalls, so a single stall must not end the wait.
+  time = std::min<Nanos>(time, kQuiet / 2);
+  quiet_ += time;
+  if (waiting_) waited_ += time;
+  if (waiting_ ? quiet_ >= kQuiet || waited_ >= kLongest : quiet_ >= kLongest) *this = {};
+}
+
+bool ReturningClients::delays(Sees sees) const {
+  if (!waiting_ || sees == Sees::nothing) return false;
+  return missing_ > 0 || sees == Sees::any_client || (sees == Sees::subscribers && count_unknown_);
+}
+
+}  // namespace holdfast::node
