@@ -33,7 +33,9 @@ Connector::Connector(boost::asio::io_context& io, Options options, Encryption::D
 
 void Connector::begin() {
   if (options_.timeout.count() > 0) {
-    timer_.start(options_.timeout, [this] { finish(std::unexpected(Error{"Connection timed out", ETIMEDOUT})); });
+    timer_.start(options_.timeout, [this] {
+      finish(std::unexpected(Error{resolving_ ? "the DNS lookup timed out" : "Connection timed out", ETIMEDOUT}));
+    });
   }
   boost::system::error_code error;
   const auto numeric = boost::asio::ip::make_address(options_.address.host, error);
@@ -48,8 +50,10 @@ void Connector::begin() {
 }
 
 void Connector::resolve() {
-  resolver_.look_up(options_.address.host, [self = shared_from_this()](const Resolver::Addresses& addresses) {
-    if (!addresses) return self->finish(fail("Failed to resolve hostname: {}", addresses.error().text));
+  resolving_ = true;
+  resolver_.locate(options_.address.host, [self = shared_from_this()](const Resolver::Addresses& addresses) {
+    self->resolving_ = false;
+    if (!addresses) return self->finish(fail("the DNS lookup failed: {}", addresses.error().text));
     for (const auto& address : *addresses) self->candidates_.emplace_back(address, self->options_.address.port);
     std::ranges::reverse(self->candidates_);
     self->try_next();

@@ -51,6 +51,7 @@ class Connector final : public std::enable_shared_from_this<Connector> {
   Socket socket_;
   std::optional<Encryption::HandshakeId> handshake_;
   Resolver resolver_;
+  bool resolving_ = false;
   Timer timer_, address_timer_;
   std::vector<Tcp::endpoint> candidates_;  // addresses still to try, the next one last
   Error last_error_{"no address to connect to"};

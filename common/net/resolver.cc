@@ -4,6 +4,7 @@
 #include <netdb.h>
 #include <sys/socket.h>
 
+#include <algorithm>
 #include <boost/asio/executor_work_guard.hpp>
 #include <boost/asio/ip/tcp.hpp>
 #include <boost/asio/post.hpp>
@@ -12,8 +13,12 @@
 #include <deque>
 #include <map>
 #include <mutex>
+#include <optional>
 #include <system_error>
 #include <thread>
+
+#include "common/log/log.h"
+#include "common/net/timer.h"
 
 namespace holdfast::net {
 
@@ -110,6 +115,96 @@ class Lookups final : public boost::asio::io_context::service {
   const std::shared_ptr<Mailbox> mailbox_ = std::make_shared<Mailbox>();
 };
 
+// The last results of one event loop, for Resolver::locate().
+class KnownNames final : public boost::asio::io_context::service {
+ public:
+  static inline boost::asio::io_context::id id;
+
+  explicit KnownNames(boost::asio::io_context& io) : boost::asio::io_context::service(io) {}
+
+  void locate(const std::string& name, const Resolver::Query& query, Lookups::Request request) {
+    Name& known = refresh(name, query, Resolver::kFresh);
+    if (known.addresses.empty()) return lookups().add(name, query, std::move(request));
+    known.waiting.push_back(std::move(request));
+    if (known.lookup == nullptr || known.failing) serve(known);
+  }
+
+  struct Name {
+    explicit Name(boost::asio::io_context& io) : patience(io) {}
+
+    std::vector<boost::asio::ip::address> addresses;
+    std::shared_ptr<bool> lookup;  // null unless one is in progress
+    std::vector<Lookups::Request> waiting;
+    Timer patience;
+    Instant used;
+    std::optional<Instant> checked, warned;
+    bool failing = false;  // Requests do not wait for the next lookup.
+  };
+
+  Name& refresh(const std::string& name, const Resolver::Query& query, Nanos max_age) {
+    const Instant now = clock_.now();
+    if (!names_.contains(name)) make_room();
+    Name& known = names_.try_emplace(name, get_io_context()).first->second;
+    known.used = now;
+    if (known.lookup != nullptr || (known.checked && now - *known.checked < max_age)) return known;
+    known.lookup = std::make_shared<bool>();
+    lookups().add(name, query, {known.lookup, [this, name](const Resolver::Addresses& found) { finish(name, found); }});
+    if (!known.addresses.empty()) {
+      known.patience.start(Resolver::kPatience, [this, name] { fall_back(name, "the name server is slow or silent"); });
+    }
+    return known;
+  }
+
+ private:
+  static constexpr size_t kMaxNames = 1024;
+  static constexpr Seconds kWarningPause{60};
+
+  Lookups& lookups() { return boost::asio::use_service<Lookups>(get_io_context()); }
+
+  void make_room() {
+    if (names_.size() < kMaxNames) return;
+    const auto oldest = std::ranges::min_element(names_, {}, [](const auto& entry) { return entry.second.used; });
+    serve(oldest->second);
+    names_.erase(oldest);
+  }
+
+  void finish(const std::string& name, const Resolver::Addresses& found) {
+    Name& known = names_.at(name);
+    known.lookup.reset();
+    known.patience.stop();
+    if (!found && known.addresses.empty()) return;
+    known.checked = clock_.now();
+    if (!found) return fall_back(name, found.error().text);
+    known.addresses = *found;
+    known.failing = false;
+    serve(known);
+  }
+
+  void fall_back(const std::string& name, std::string_view problem) {
+    Name& known = names_.at(name);
+    known.failing = true;
+    serve(known);
+    if (known.warned && clock_.now() - *known.warned < kWarningPause) return;
+    known.warned = clock_.now();
+    log::warning("The DNS lookup of {} has failed: {}. New connections use its last address, {}, until DNS recovers.",
+                 name, problem, known.addresses.front().to_string());
+  }
+
+  void serve(Name& known) {
+    boost::asio::post(get_io_context().get_executor(),
+                      [requests = std::exchange(known.waiting, {}), addresses = Resolver::Addresses(known.addresses)] {
+                        for (const Lookups::Request& request : requests) {
+                          if (!request.wanted.expired()) request.done(addresses);
+                        }
+                      });
+  }
+
+  void shutdown() override { names_.clear(); }
+
+  SystemClock clock_;
+  std::map<std::string, Name> names_;
+};
+
 }  // namespace
 
 Resolver::Addresses Resolver::ask_system(const std::string& name) {
@@ -134,6 +229,17 @@ Resolver::Addresses Resolver::ask_system(const std::string& name) {
 void Resolver::look_up(const std::string& name, Done done) {
   if (wanted_ == nullptr) wanted_ = std::make_shared<bool>();
   boost::asio::use_service<Lookups>(io_).add(name, query_, {wanted_, std::move(done)});
+}
+
+void Resolver::locate(const std::string& name, Done done) {
+  if (wanted_ == nullptr) wanted_ = std::make_shared<bool>();
+  boost::asio::use_service<KnownNames>(io_).locate(name, query_, {wanted_, std::move(done)});
+}
+
+void Resolver::prefetch(const std::string& host) {
+  boost::system::error_code not_numeric;
+  (void)boost::asio::ip::make_address(host, not_numeric);
+  if (not_numeric) boost::asio::use_service<KnownNames>(io_).refresh(host, query_, kPrefetchPeriod);
 }
 
 }  // namespace holdfast::net

@@ -15,12 +15,17 @@
 #include <vector>
 
 #include "common/base/result.h"
+#include "common/time/clock.h"
 
 namespace holdfast::net {
 
 class Resolver {
  public:
   static constexpr size_t kMaxThreads = 16;  // for each event loop; further names wait for their turn
+
+  static constexpr Seconds kFresh{1};
+  static constexpr Millis kPatience{250};
+  static constexpr Seconds kPrefetchPeriod{10};
 
   using Addresses = Result<std::vector<boost::asio::ip::address>>;  // at least one, the preferred first
   using Done = std::function<void(const Addresses& addresses)>;
@@ -34,6 +39,11 @@ class Resolver {
 
   // Calls `done` once from the event loop, unless this resolver is cancelled or destroyed first.
   void look_up(const std::string& name, Done done);
+  // Does the same for a connection that must not depend on DNS. It reuses the event loop's last result for kFresh, and after
+  // that whenever the lookup fails or takes longer than kPatience. Only a name that has never resolved can fail.
+  void locate(const std::string& name, Done done);
+  // Prepares locate() for a host that may be needed during a DNS outage. Call it regularly; it ignores IP addresses.
+  void prefetch(const std::string& host);
   void cancel() { wanted_.reset(); }
 
  private:
