@@ -51,10 +51,15 @@ Result<std::string> as_chunks(std::string_view input, size_t piece, bool resumed
 void as_receipts(std::string_view input) {
   const Instant now;
   node::ReceiptTable table, copy;
+  link::ReceiptAssembler assembler;
   if (!table.load(input, now)) table.reset(0, now);
   link::Claim claim = link::parse_claim(input).value_or(link::Claim());
   for (link::Reader reader(input); reader.ok() && !reader.rest().empty();) {
-    const auto receipt = link::parse_receipt(reader.string());
+    const std::string_view text = reader.string();
+    std::string frames;
+    const auto receipt = assembler.assemble(text, frames);
+    if (const auto abridged = link::parse_abridged(text))
+      assembler.restore(*abridged, [](std::string_view request) { return request; });
     if (!receipt) continue;
     table.apply(*receipt, now);
     claim.link = receipt->link;
