@@ -68,7 +68,7 @@ void add_proxy_rows(config::Registry& registry, ProxyOptions& options) {
   registry.integer("proxy-hold-time", options.hold_time, 1000, 3'600'000, kFlags,
                    "Milliseconds for which a client waits for a primary before it is disconnected.");
   registry.memory("proxy-max-memory", options.max_memory, 1 << 20, INT64_MAX, kFlags,
-                  "Limit for the buffers of all clients. Above it, the client with the largest is disconnected.");
+                  "Limit for the buffers of all clients. Near it, large requests and replies wait for their turn.");
   registry.boolean("proxy-share-port", options.share_port, kFlags,
                    "Let several proxies listen on the same port, for more cores or an upgrade.");
   // Registry::refuse() would show the line, which may hold a password.

@@ -35,7 +35,7 @@ inline constexpr std::array<DisconnectText, 10> kDisconnects = {{
     {"receipt_gone", "the primary cannot tell whether the requests in flight were executed"},
     {"repeated", "a request may have caused the failover, and the new primary could not reject it"},
     {"protocol", "the primary sent a malformed frame"},
-    {"memory", "the buffers exceeded proxy-max-memory"},
+    {"memory", "the buffers exceeded proxy-max-memory, and the client was not reading or was being streamed"},
 }};
 
 inline const DisconnectText& text_of(Disconnect reason) { return kDisconnects.at(static_cast<size_t>(reason)); }

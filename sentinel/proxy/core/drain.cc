@@ -34,7 +34,7 @@ void Drain::advance(ProxiedClient& client, bool more_input, Instant now) {
   const bool due = now - began_ >= kGrace || (!client.waits_for_reply() && now - active_at_ >= kIdle);
   // Some libraries retry a whole pipeline, so the input should end where the client has paused.
   stopped_ = stopped_ || over || client.state() == State::ended ||
-             (due && !more_input && ends_between_transactions(client.kept_input()));
+             (due && !more_input && !client.is_streaming() && ends_between_transactions(client.kept_input()));
   if (!stopped_) return;
   if (!client.waits_for_reply() || (over && client.state() != State::linked && !client.has_input_in_flight())) {
     client.end(std::nullopt);

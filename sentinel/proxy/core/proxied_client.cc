@@ -6,6 +6,7 @@
 
 #include "common/link/client_id.h"
 #include "common/resp/reply.h"
+#include "common/resp/request_parser.h"
 #include "common/resp/writer.h"
 #include "sentinel/proxy/core/prompt_request.h"
 
@@ -50,7 +51,8 @@ std::optional<Disconnect> reason_for(link::Refusal refusal) {
 }  // namespace
 
 size_t ProxiedClient::buffered_bytes() const {
-  return input_.size() + replayed_notes_.size() + partial_.size() + to_client_.size() + to_node_.size() + note_bytes_;
+  return input_.memory_bytes() + replayed_notes_.size() + partial_.size() + to_client_.memory_bytes() +
+         to_node_.size() + note_bytes_ + (arriving_ ? arriving_->memory_bytes() : 0);
 }
 
 // --- The client.
@@ -69,7 +71,7 @@ void ProxiedClient::take_input(std::string_view bytes, Instant now) {
 }
 
 bool ProxiedClient::awaits_prompt_reply() const {
-  return state_ != State::ended && waits_for_reply() && expects_prompt_reply(input_.view().substr(answered_ - keep_));
+  return state_ != State::ended && waits_for_reply() && expects_prompt_reply(input_from(answered_));
 }
 
 void ProxiedClient::end_input(Instant now) {
@@ -83,6 +85,7 @@ void ProxiedClient::end(std::optional<Disconnect> reason) {
   if (std::exchange(state_, State::ended) == State::ended) return;
   disconnect_ = reason;
   for (ByteQueue* queue : {&input_, &replayed_notes_, &partial_, &to_node_}) queue->clear();
+  arriving_.reset();
   notes_.clear();
   note_bytes_ = 0;
 }
@@ -91,6 +94,30 @@ void ProxiedClient::check_hold_time(Millis hold_time, Instant now, Instant busy_
   if ((state_ != State::held && state_ != State::greeting) || now - std::max(held_since_, busy_at) < hold_time) return;
   if (!claim_) to_client_.append(std::string(kNoPrimary) + "\r\n");
   end(Disconnect::hold_time);
+}
+
+std::string_view ProxiedClient::input_from(uint64_t position) const {
+  return position < input_begin() ? std::string_view() : input_.view().substr(position - input_begin());
+}
+
+void ProxiedClient::drop_input_before(uint64_t position) {
+  if (position > input_begin()) input_.take(position - input_begin());
+}
+
+// If the node has a complete request, its reply will free memory without this risk.
+bool ProxiedClient::stream_input() {
+  if (state_ != State::linked || next_ < received_ ||
+      resp::RequestParser().parse(input_from(answered_), {}) == resp::RequestParser::Status::request) {
+    return false;
+  }
+  streams_input_ = true;
+  input_.clear();
+  return true;
+}
+
+bool ProxiedClient::is_streaming() const {
+  return state_ == State::linked &&
+         (input_begin() > keep_ || (arriving_ && arriving_->mode() == ArrivingFrame::Mode::streamed));
 }
 
 // --- The greeting.
@@ -105,7 +132,9 @@ void ProxiedClient::greet(const Greeting& greeting, Instant now) {
     claim_->in_flight = sent_ > answered_;
     words.emplace_back(claim = link::text_of(*claim_));
   }
-  resp::Writer(to_node_.tail()).command(words);
+  std::string command;
+  resp::Writer(command).command(words);
+  to_node_.append(command);
   may_relay_ = greeting.may_relay;
   passwords_ = greeting.passwords;
   last_error_ = {};
@@ -147,6 +176,7 @@ void ProxiedClient::try_again(std::string_view error) {
   state_ = State::held;
   accepted_ = false;
   for (ByteQueue* queue : {&replayed_notes_, &partial_, &to_node_}) queue->clear();
+  arriving_.reset();
   if (input_ended_) end(std::nullopt);
 }
 
@@ -155,6 +185,7 @@ void ProxiedClient::link_lost(bool switched, Instant now) {
   if (state_ == State::relayed) return end(switched ? std::optional(Disconnect::relayed) : std::nullopt);
   if (state_ == State::linked) {
     if (pinned_) return end(Disconnect::pinned);
+    if (is_streaming()) return end(Disconnect::memory);
     // A primary that drops the client again and again must not hold it for ever.
     if (caught_up_) held_since_ = now;
     paused_since_ = awaits_prompt_reply() ? std::min(waiting_since_, held_since_) : held_since_;
@@ -171,7 +202,7 @@ bool ProxiedClient::take_notice(const link::RunningNotice& notice) {
 }
 
 void ProxiedClient::report_suspect(const link::RunningNotice& notice, Quarantine& quarantine) const {
-  const auto request = link::fingerprint_at(input_.view(), notice.position - keep_);
+  const auto request = link::fingerprint_at(kept_input(), notice.position - keep_);
   if (request && claim_) quarantine.suspect(notice, *request, claim_->history);
 }
 
@@ -216,10 +247,25 @@ void ProxiedClient::take_output(std::string_view bytes, Instant now) {
 
 void ProxiedClient::take_frames(std::string_view& bytes, Instant now) {
   while (!bytes.empty() && state_ != State::ended && !raw_) {
-    const auto frame = link::take_frame(bytes);
+    if (arriving_) {
+      arriving_->take(bytes, to_client_);
+      if (arriving_->missing_bytes() == 0) finish_arriving_frame(now);
+      continue;
+    }
+    uint64_t missing = 0;
+    const auto frame = state_ == State::linked ? link::take_frame_start(bytes, missing) : link::take_frame(bytes);
     if (frame && !*frame) return;
-    if (!frame || !take_frame(**frame, now)) return end(Disconnect::protocol);
+    if (!frame || !(missing > 0 ? is_next(**frame) : take_frame(**frame, now))) return end(Disconnect::protocol);
+    if (missing > 0) arriving_.emplace(**frame, missing);
   }
+}
+
+void ProxiedClient::finish_arriving_frame(Instant now) {
+  const std::string head = arriving_->head();
+  arriving_.reset();
+  std::string_view bytes = head;
+  const auto frame = link::take_frame(bytes);
+  if (!frame || !*frame || !take_frame(**frame, now)) end(Disconnect::protocol);
 }
 
 // Returns false if the frame is not one that the primary can have sent now.
@@ -248,12 +294,14 @@ bool ProxiedClient::take_frame(const Frame& frame, Instant now) {
   return true;
 }
 
-bool ProxiedClient::take_progress(const Frame& frame, Instant now) {
+bool ProxiedClient::is_next(const Frame& frame) const {
   const uint64_t passed_on = state_ == State::linked ? std::max(next_, answered_) : sent_;
-  if (frame.number != claim_->frames + 1 || frame.answered < answered_ || frame.answered > passed_on ||
-      frame.keep < keep_ || (state_ == State::linked && frame.keep > next_)) {
-    return false;
-  }
+  return frame.number == claim_->frames + 1 && frame.answered >= answered_ && frame.answered <= passed_on &&
+         frame.keep >= keep_ && (state_ != State::linked || frame.keep <= next_);
+}
+
+bool ProxiedClient::take_progress(const Frame& frame, Instant now) {
+  if (!is_next(frame)) return false;
   for (std::string_view notes = frame.notes; !notes.empty();) {
     const auto note = link::take_note(notes);
     if (!note) return false;
@@ -268,7 +316,8 @@ bool ProxiedClient::take_progress(const Frame& frame, Instant now) {
   claim_->frames = frame.number;
   if (frame.has(Frame::kWrote)) claim_->written = frame.offset;
   if (std::exchange(answered_, frame.answered) < frame.answered) waiting_since_ = now;
-  input_.take(frame.keep - std::exchange(keep_, frame.keep));
+  if (std::exchange(keep_, frame.keep) < frame.keep) streams_input_ = false;
+  drop_input_before(keep_);
   to_client_.append(frame.payload);
   return true;
 }
@@ -291,6 +340,8 @@ bool ProxiedClient::take_welcome(const Frame& frame, Instant now) {
   must_acknowledge_ = false;
   caught_up_ = !old;
   if (!old) return true;
+  if (old->frames > 0) former_delivery_ = {old->link, old->frames};
+  reported_frames_ = 0;
   const bool repeats = old->history != welcome->history && !blame_.primary_replaced(answered_, sent_);
   if (pinned_ || repeats) return end(pinned_ ? Disconnect::pinned : Disconnect::repeated), true;
   replayed_notes_.append(blame_.notes(answered_));
@@ -308,7 +359,9 @@ bool ProxiedClient::take_welcome(const Frame& frame, Instant now) {
 // --- Chunks.
 
 void ProxiedClient::add_chunk(ChunkHead::Kind kind, std::string_view body) {
-  link::put_chunk_head(to_node_.tail(), {kind, body.size(), claim_->frames});
+  std::string head;
+  link::put_chunk_head(head, {kind, body.size(), claim_->frames});
+  to_node_.append(head);
   to_node_.append(body);
   must_acknowledge_ = false;
 }
@@ -334,11 +387,28 @@ bool ProxiedClient::enforce(Quarantine& quarantine, Instant now) {
   return true;
 }
 
+void ProxiedClient::collect_deliveries(std::string& deliveries) {
+  if (former_delivery_.frames > 0) link::put_delivery(deliveries, std::exchange(former_delivery_, {}));
+  if (!claim_ || claim_->frames == reported_frames_) return;
+  reported_frames_ = claim_->frames;
+  link::put_delivery(deliveries, {claim_->link, claim_->frames});
+}
+
+// A report that is dropped only leaves its receipts to expire.
+bool ProxiedClient::report_deliveries(std::string_view deliveries) {
+  constexpr size_t kFullChunk = link::Delivery::kMaxInChunk * link::Delivery::kBytes;
+  if (state_ != State::linked || tag_ == 0 || end_sent_ || to_node_.size() >= kBacklog) return false;
+  for (size_t at = 0; at < deliveries.size(); at += kFullChunk) {
+    add_chunk(ChunkHead::Kind::deliveries, deliveries.substr(at, kFullChunk));
+  }
+  return !deliveries.empty();
+}
+
 ByteQueue& ProxiedClient::to_node() {
   if (state_ != State::linked) return to_node_;
   while (to_node_.size() < ChunkHead::kMaxBody) {
     const bool notes = !replayed_notes_.empty();
-    const std::string_view unsent = notes ? replayed_notes_.view() : input_.view().substr(next_ - keep_);
+    const std::string_view unsent = notes ? replayed_notes_.view() : input_from(next_);
     const std::string_view body = unsent.substr(0, std::min<uint64_t>(ChunkHead::kMaxBody, window_ - link_bytes_));
     if (body.empty() || end_sent_) {
       const bool ends = (unsent.empty() && input_ended_) || (withdrawn_ && caught_up_);
@@ -350,7 +420,8 @@ ByteQueue& ProxiedClient::to_node() {
     link_bytes_ += body.size();
     notes ? replayed_notes_.take(body.size()) : void(next_ += body.size());
     sent_ = std::max(sent_, next_);
-    if (raw_) input_.take(next_ - std::exchange(keep_, answered_ = next_));
+    if (raw_) keep_ = answered_ = next_;
+    if (raw_ || streams_input_) drop_input_before(next_);
   }
   return to_node_;
 }

@@ -11,8 +11,10 @@
 #include <string_view>
 #include <vector>
 
+#include "common/link/delivery.h"
 #include "common/link/wire.h"
 #include "common/time/clock.h"
+#include "sentinel/proxy/core/arriving_frame.h"
 #include "sentinel/proxy/core/blame.h"
 #include "sentinel/proxy/core/byte_queue.h"
 #include "sentinel/proxy/core/disconnect.h"
@@ -84,12 +86,26 @@ class ProxiedClient {
   void check_hold_time(Millis hold_time, Instant now, Instant busy_at = {});
   void end(std::optional<Disconnect> reason);
 
+  // --- Deliveries, which let the nodes delete receipts.
+  void collect_deliveries(std::string& deliveries);  // appends those that are new since the last call
+  // Sends the deliveries of any clients on this link. Returns whether that has added output for the primary.
+  bool report_deliveries(std::string_view deliveries);
+
+  // --- For the MemoryBudget.
+  std::optional<ArrivingFrame>& arriving_frame() { return arriving_; }
+  size_t input_bytes() const { return state_ == State::relayed ? to_node_.size() : input_.size(); }
+  uint64_t kept_from() const { return keep_; }
+  // Stops keeping the current request or transaction. Returns false instead unless the node is waiting for more of it.
+  bool stream_input();
+  bool is_streaming() const;  // a request or a reply; until its end, the client cannot be resumed
+
   // --- Draining, and passing the client to another process.
   bool awaits_prompt_reply() const;  // its first unanswered request is complete, and is not a blocking command
   bool has_input_in_flight() const { return sent_ > answered_; }
-  bool survives_link_loss() const { return state_ != State::relayed && !pinned_; }
+  bool survives_link_loss() const { return state_ != State::relayed && !pinned_ && !is_streaming(); }
   Instant active_at() const { return waiting_since_; }
-  std::string_view kept_input() const { return input_.view(); }  // begins with a request, outside a transaction
+  // Begins with a request, outside a transaction. It is empty if that request is streamed.
+  std::string_view kept_input() const { return input_from(keep_); }
   // Asks the node to drop the requests that it cannot execute now, and to end the client after the other replies. Unlike
   // end_input(), it still resumes a lost link, because a blocking command may just have taken an element.
   void withdraw() { withdrawn_ = true; }
@@ -102,6 +118,11 @@ class ProxiedClient {
   bool take_frame(const link::Frame& frame, Instant now);
   bool take_progress(const link::Frame& frame, Instant now);
   bool take_welcome(const link::Frame& frame, Instant now);
+  bool is_next(const link::Frame& frame) const;
+  void finish_arriving_frame(Instant now);
+  uint64_t input_begin() const { return received_ - input_.size(); }
+  std::string_view input_from(uint64_t position) const;
+  void drop_input_before(uint64_t position);
   void begin_relay();
   void try_again(std::string_view error);
   void refuse(std::string_view error);
@@ -121,10 +142,15 @@ class ProxiedClient {
   uint64_t keep_ = 0, answered_ = 0, sent_ = 0, received_ = 0;
   uint64_t next_ = 0;                     // to be sent on this link
   uint64_t link_bytes_ = 0, window_ = 0;  // of input on this link
-  ByteQueue input_;                       // from keep_ on
+  ByteQueue input_;                       // from keep_ on, unless it is streamed
   ByteQueue replayed_notes_;              // go before it
-  ByteQueue partial_;                     // of a frame, or of the answer to the greeting
+  ByteQueue partial_;                     // of a frame's head, or of the answer to the greeting
   ByteQueue to_client_, to_node_;
+  std::optional<ArrivingFrame> arriving_;
+  bool streams_input_ = false;
+
+  uint64_t reported_frames_ = 0;    // of the current link
+  link::Delivery former_delivery_;  // of the link before it, until that is reported
 
   std::optional<link::Claim> claim_;            // describes the current or last link
   uint64_t tag_ = 0;                            // of that link; 0 if its node sends no notices

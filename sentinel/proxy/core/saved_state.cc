@@ -34,6 +34,8 @@ void ProxiedClient::describe(Fields& field) {
   field("partial", partial_);
   field("to_client", to_client_);
   field("to_node", to_node_);
+  field("arriving", arriving_);
+  field("streams_input", streams_input_);
 
   field("claim", claim_);
   field("tag", tag_);
@@ -54,8 +56,18 @@ void ProxiedClient::describe(Fields& field) {
   field.require("state", state_ < State::ended);
   if (state_ == State::relayed) return field.require("answered", answered_ == received_);
   field.require("input",
-                keep_ <= answered_ && answered_ <= sent_ && sent_ <= received_ && input_.size() == received_ - keep_);
+                keep_ <= answered_ && answered_ <= sent_ && sent_ <= received_ && input_.size() <= received_ - keep_);
+  field.require("input", input_begin() <= (state_ == State::linked ? next_ : keep_));
+  field.require("arriving", !arriving_ || state_ == State::linked);
   if (state_ == State::linked) field.require("next", claim_ && keep_ <= next_ && next_ <= received_);
+}
+
+void ArrivingFrame::describe(Fields& field) {
+  field("head", head_);
+  field("payload", payload_);
+  field("missing_bytes", missing_bytes_);
+  field("mode", mode_);
+  field.require("mode", mode_ <= Mode::streamed);
 }
 
 void describe(Fields& field, link::Claim& claim) {

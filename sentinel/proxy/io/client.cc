@@ -18,7 +18,10 @@ void Client::Side::readable() {
   client.owner_.serve_soon(client);
 }
 
-void Client::Side::writable() { client.owner_.serve_soon(client); }
+void Client::Side::writable() {
+  if (this == &client.client_) client.memory.client_has_read();
+  client.owner_.serve_soon(client);
+}
 
 void Client::Side::open(boost::asio::io_context& io, std::unique_ptr<net::Transport> transport) {
   stream = std::make_unique<net::Stream>(io, std::move(transport), *this);
@@ -52,7 +55,7 @@ bool Client::Side::write(ByteQueue& queue) {
 
 Client::Client(boost::asio::io_context& io, Owner& owner, uint64_t id, std::unique_ptr<net::Transport> transport,
                Instant now)
-    : id(id), core(now), io_(io), owner_(owner), real_(transport != nullptr) {
+    : id(id), core(now), memory(owner.memory_budget(), id, core), io_(io), owner_(owner), real_(transport != nullptr) {
   if (!real_) return;
   local_ = net::peer_is_loopback(transport->fd());
   // The path of a unix socket may have any characters, and says nothing about the client.
@@ -89,28 +92,34 @@ void Client::close_client() {
   core.to_client().clear();
 }
 
-bool Client::reads_input() const {
-  return client_.pending && !input_paused && (core.takes_input() || discards_input());
+size_t Client::input_to_read() {
+  if (!client_.pending || input_paused) return 0;
+  if (discards_input()) return MemoryBudget::kMaxRead;
+  return core.takes_input() ? memory.admit_input() : 0;
 }
 
 bool Client::read_client(std::span<char> buffer, Instant now) {
-  if (!reads_input()) return false;
-  const net::Transfer received = client_.read(buffer);
+  const size_t bytes = input_to_read();
+  if (bytes == 0) return false;
+  const net::Transfer received = client_.read(buffer.first(bytes));
   if (received.count > 0) {
     discards_input() ? drain_->input_discarded(now) : core.take_input({buffer.data(), received.count}, now);
   }
+  if (received.count >= MemoryBudget::kMinShare) memory.count();
   // A client that closes its socket without reading its replies resets the connection, but its requests still count.
   if (received.is_over()) core.end_input(now);
   return true;
 }
 
 bool Client::read_node(std::span<char> buffer, Instant now) {
-  if (!node_.pending || !core.takes_output()) return false;
-  const net::Transfer received = node_.read(buffer);
+  const size_t bytes = output_to_read();
+  if (bytes == 0) return false;
+  const net::Transfer received = node_.read(buffer.first(bytes));
   if (received.count > 0) {
     node_heard_ = now;
     core.take_output({buffer.data(), received.count}, now);
   }
+  if (received.count >= MemoryBudget::kMinShare) memory.count();
   if (received.is_over()) core.link_lost(false, now);
   return true;
 }
@@ -143,7 +152,7 @@ net::SendBatch::Output Client::output_for_batch() {
   return {stream->fd(), batched_->view()};
 }
 
-bool Client::has_more_to_read() const { return reads_input() || (node_.pending && core.takes_output()); }
+bool Client::has_more_to_read() { return input_to_read() > 0 || output_to_read() > 0; }
 
 void Client::confirm() {
   for (Side* side : {&client_, &node_}) side->pending |= std::exchange(side->unconfirmed, false);

@@ -12,6 +12,7 @@
 #include "common/net/send_batch.h"
 #include "common/net/stream.h"
 #include "sentinel/proxy/core/drain.h"
+#include "sentinel/proxy/core/memory_budget.h"
 #include "sentinel/proxy/core/proxied_client.h"
 #include "sentinel/proxy/core/waiting_room.h"
 #include "sentinel/proxy/proxy_options.h"
@@ -23,6 +24,7 @@ class Client {
   class Owner {
    public:
     virtual void serve_soon(Client& client) = 0;
+    virtual MemoryBudget& memory_budget() = 0;
 
    protected:
     ~Owner() = default;
@@ -50,7 +52,7 @@ class Client {
   // For net::SendBatch. write() must follow.
   net::SendBatch::Output output_for_batch();
   void sent_in_batch(size_t count) { batched_->take(count); }
-  bool has_more_to_read() const;
+  bool has_more_to_read();
   // An end of the stream that arrives with the last bytes raises no event, so each socket needs one more read in the end.
   bool needs_confirmation() const { return client_.unconfirmed || node_.unconfirmed; }
   void confirm();
@@ -60,6 +62,7 @@ class Client {
 
   const uint64_t id;
   ProxiedClient core;
+  MemoryBudget::Account memory;
 
   // For the owner.
   ProxiedClient::State known_state = ProxiedClient::State::held;
@@ -68,7 +71,6 @@ class Client {
   bool attempting = false, interrupted = false;
   bool scheduled = false, to_confirm = false;
   bool input_paused = false;
-  size_t counted_bytes = 0;
   std::optional<Instant> resumed;  // the last time
   Instant ended;
 
@@ -88,7 +90,9 @@ class Client {
   };
 
   bool discards_input() const { return drain_ != nullptr && drain_->discards_input(); }
-  bool reads_input() const;
+  // Return how many bytes to read now from the client and from the node.
+  size_t input_to_read();
+  size_t output_to_read() { return node_.pending && core.takes_output() ? memory.admit_output() : 0; }
 
   boost::asio::io_context& io_;
   Owner& owner_;

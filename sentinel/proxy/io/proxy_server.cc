@@ -1,5 +1,7 @@
 #include "sentinel/proxy/io/proxy_server.h"
 
+#include <malloc.h>
+
 #include <algorithm>
 #include <boost/asio/post.hpp>
 #include <span>
@@ -14,11 +16,11 @@ namespace {
 
 using State = ProxiedClient::State;
 
-constexpr size_t kReadBuffer = 64 * 1024;
 constexpr int kReadsInTurn = 4;  // then other clients get their turn
 constexpr size_t kGroup = 32;    // clients that are read before their output is sent together
 constexpr Millis kConfirmPause{100};
-constexpr Millis kSweepPeriod{250};
+constexpr Millis kSweepPeriod = MemoryBudget::kTick;
+constexpr size_t kDeliveryBatch = 32 * link::Delivery::kBytes;  // of departed clients; it does not wait for the sweep
 // A link fails after about this long without a sign of the primary's machine. A stalled process is for the sentinels.
 constexpr Seconds kLinkPatience{15};
 constexpr Seconds kWatcherPause{1};
@@ -37,7 +39,7 @@ ProxyServer::ProxyServer(boost::asio::io_context& io, const Clock& clock, const 
       listeners_(io, clock, options, tls, *this),
       sentinels_(io, clock, options, passwords, outgoing_encryption_, [this] { primary_changed(); }),
       primary_(Upstream::Context{io, clock, options, passwords, outgoing_encryption_, *this}),
-      buffer_(kReadBuffer),
+      buffer_(MemoryBudget::kMaxRead),
       confirm_timer_(io),
       sweep_timer_(io) {
   facts_.group = options.group;
@@ -105,6 +107,8 @@ void ProxyServer::turn() {
     for (Client* client : group) serve(*client);
   }
   serving_.clear();
+  if (const auto id = budget_.take_wakeup()) serve_soon(*find(*id));
+  if (deliveries_.size() >= kDeliveryBatch) report_deliveries();
   primary_.admit(now_);
   if (draining_since_) stop_if_drained();
 }
@@ -126,12 +130,11 @@ void ProxyServer::serve(Client& client) {
   if (core.input_ended() && core.state() == State::held && primary_.down_since()) core.end(std::nullopt);
   if (draining_since_) client.drain(*draining_since_, now_);
   follow_state(client);
-  count_memory(client);
+  client.memory.count();
   if (core.state() == State::ended && client.finish(now_)) return remove(client);
   client.scheduled = false;
   if (client.has_more_to_read()) serve_soon(client);
   if (client.needs_confirmation()) confirm_later(client);
-  if (facts_.buffer_bytes > options_.max_memory) limit_memory();
 }
 
 // Does what the client's state calls for.
@@ -189,24 +192,34 @@ void ProxyServer::note_end(Client& client) {
 
 void ProxyServer::remove(Client& client) {
   if (client.id == watcher_) watcher_ = 0;
-  facts_.buffer_bytes -= client.counted_bytes;
+  client.core.collect_deliveries(deliveries_);
   clients_.erase(client.id);
 }
 
-void ProxyServer::count_memory(Client& client) {
-  const size_t bytes = client.core.buffered_bytes();
-  facts_.buffer_bytes += bytes - std::exchange(client.counted_bytes, bytes);
+void ProxyServer::report_deliveries() {
+  Client* watcher = find(watcher_);
+  if (watcher != nullptr && watcher->core.report_deliveries(deliveries_)) serve_soon(*watcher);
+  deliveries_.clear();
 }
 
 void ProxyServer::limit_memory() {
-  while (facts_.buffer_bytes > options_.max_memory) {
-    Client& largest =
-        *std::ranges::max_element(clients_, {}, [](const auto& entry) { return entry.second->counted_bytes; })->second;
-    largest.core.end(Disconnect::memory);
-    largest.close_client();
-    count_memory(largest);
-    serve_soon(largest);
+  Client* watcher = find(watcher_);
+  const bool responds = !primary_.down_since() && (watcher == nullptr || !watcher->core.waits_for_reply());
+  budget_.tick(responds);
+  if (responds && budget_.has_queue() && watcher != nullptr) {
+    watcher->core.take_input("\r\n", now_);  // an empty request, which the node acknowledges without a login
+    serve_soon(*watcher);
   }
+  while (const auto id = budget_.victim()) {
+    Client& victim = *find(*id);
+    victim.core.end(Disconnect::memory);
+    victim.close_client();
+    victim.memory.count();
+    serve_soon(victim);
+  }
+  // The C library keeps freed memory in the middle of its heap unless it is asked to return it.
+  const uint64_t before = std::exchange(facts_.buffer_bytes, budget_.used());
+  if (before > options_.max_memory / 8 && budget_.used() <= options_.max_memory / 8) (void)::malloc_trim(0);
 }
 
 void ProxyServer::confirm_later(Client& client) {
@@ -292,6 +305,8 @@ void ProxyServer::sweep() {
       serve_soon(*client);
     }
     if (!client->is_real()) continue;
+    if (client->memory.was_refused()) serve_soon(*client);
+    client->core.collect_deliveries(deliveries_);
     client->core.check_hold_time(options_.hold_time, now_, sentinels_.busy_at());
     if (client->core.set_busy_patience(sentinels_.busy_patience())) serve_soon(*client);
     if (client->core.enforce(quarantine_, now_)) serve_soon(*client);
@@ -303,6 +318,8 @@ void ProxyServer::sweep() {
       ++(state == State::linked ? facts_.linked : state == State::relayed ? facts_.relayed : facts_.held);
     }
   }
+  report_deliveries();
+  limit_memory();
   if (const auto interruption = interruptions_.take_finished(now_)) {
     log::warning("{}", interruption->text());
     add_event(interruption->text());

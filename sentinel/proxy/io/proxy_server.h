@@ -43,7 +43,8 @@ class ProxyServer final : private Client::Owner, private Listeners::Owner, priva
   void note_arrival(Client& client);
   void note_end(Client& client);
   void remove(Client& client);
-  void count_memory(Client& client);
+  MemoryBudget& memory_budget() override { return budget_; }
+  void report_deliveries();
   void limit_memory();
   void confirm_later(Client& client);
 
@@ -71,6 +72,8 @@ class ProxyServer final : private Client::Owner, private Listeners::Owner, priva
   Quarantine quarantine_;
   Interruptions interruptions_;
 
+  MemoryBudget budget_{options_.max_memory};
+  std::string deliveries_;  // not reported yet
   std::unordered_map<uint64_t, std::unique_ptr<Client>> clients_;
   uint64_t next_id_ = 1;
   // A link without a client. It shows whether the primary serves, and prepares the replicas before the first client.
