@@ -222,8 +222,21 @@ void Link::pass_gate() {
 void Link::tend(Nanos idle) {
   if (idle > kIdleLink) end_.free_memory();
   if (connection_.server_.now() - last_frame_ < kHeartbeat || connection_.output_bytes() > 0) return;
+  send_heartbeat();
+}
+
+// A closing connection drops messages, so its offset must not pass them.
+void Link::send_heartbeat() {
+  if (connection_.closing) return;
   heartbeat_due_ = true;
   connection_.turn_.flush_soon(connection_);
+}
+
+void Link::retire() {
+  if (connection_.closing) return;
+  heartbeat_due_ = lost_ = end_told_ = true;
+  if (!connection_.being_written()) close_frame();
+  connection_.close_after_reply();
 }
 
 // --- Notes. The proxy has those that it replays.

@@ -60,6 +60,10 @@ class Link : public SessionLink {
   void logged_out() override;
   void subscription_changed(std::string_view command, std::string_view name, bool subscribed) override;
 
+  void send_heartbeat();  // The proxy gets a frame with the current offset in this turn.
+  // Closes the link after its output and a last heartbeat. The client may resume. Nothing more may be published.
+  void retire();
+
   link::LinkId id() const { return end_.id(); }
   Session& session() const;
   // Returns whether the connection was closed to get rid of its client, before the proxy could be told so.

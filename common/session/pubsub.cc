@@ -192,14 +192,17 @@ int64_t PubSub::publish_shard(std::string_view channel, std::string_view message
   return deliver(shards_, "smessage", channel, message);
 }
 
-void PubSub::repeat(Session& session, bool to_shard, std::string_view channel, std::string_view message) {
+std::string PubSub::repeat(Session& session, bool to_shard, std::string_view channel, std::string_view message) {
+  std::string text;
+  resp::Writer to(text, session.protocol());
   if (names(session, to_shard ? Kind::shard : Kind::channel).contains(std::string(channel))) {
-    write_message(session.reply(), to_shard ? "smessage" : "message", channel, message);
+    write_message(to, to_shard ? "smessage" : "message", channel, message);
   }
-  if (to_shard) return;
+  if (to_shard) return text;
   for (const auto& [pattern, number] : session.patterns) {
-    if (glob_match(pattern, channel)) write_matched(session.reply(), pattern, channel, message);
+    if (glob_match(pattern, channel)) write_matched(to, pattern, channel, message);
   }
+  return text;
 }
 
 std::vector<std::string_view> PubSub::channels(Kind kind, std::optional<std::string_view> pattern) const {

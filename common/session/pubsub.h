@@ -34,8 +34,8 @@ class PubSub {
   // Return how many clients received the message.
   int64_t publish(std::string_view channel, std::string_view message);
   int64_t publish_shard(std::string_view channel, std::string_view message);
-  // Appends an earlier message to one session's output, once for each of its subscriptions that matches.
-  static void repeat(Session& session, bool to_shard, std::string_view channel, std::string_view message);
+  // Returns an earlier message as the session would have received it, once for each subscription that matches.
+  static std::string repeat(Session& session, bool to_shard, std::string_view channel, std::string_view message);
 
   // Returns the channels that have subscribers; with a `pattern`, only those that match.
   std::vector<std::string_view> channels(Kind kind, std::optional<std::string_view> pattern) const;

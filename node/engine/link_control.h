@@ -29,6 +29,9 @@ class LinkControl {
   // Applies a PING from the primary or the AOF. Returns false if its argument is no record (node/proxy/stream_record.h).
   virtual bool apply_record(Call& call) = 0;
   virtual void published(Call& call, bool to_shard) = 0;
+  // Reports a keyspace notification. `received`: it has reached a subscriber.
+  virtual void notified(std::string_view channel, std::string_view text, bool received) = 0;
+  virtual void options_set(Call& call) = 0;  // after a successful CONFIG SET
   // Passes a script that a link uses on to the replicas, so that its client can go on calling it after a failover.
   virtual void share_script(Call& call, const scripting::Script& script) = 0;
   virtual void scripts_flushed(Call& call) = 0;
@@ -42,6 +45,14 @@ class LinkControl {
   virtual Millis blocks(server::Session& session, Millis timeout, std::span<const std::string> run_as) = 0;
   // Runs `attempt`, which may give the session its answer.
   virtual void wake(server::Session& session, const std::function<void()>& attempt) = 0;
+
+  // --- Failovers and restarts.
+  virtual void replica_synced() = 0;
+  // These pass on what clients need to resume on a successor, or here after a restart. Writes must pause right after them.
+  virtual void prepare_handover() = 0;
+  virtual void prepare_shutdown() = 0;
+  // Closes the links of a primary's subscribers once they have all their messages. Returns whether any is still open.
+  virtual bool retire_subscribers() = 0;
 
   // --- Files.
   // Returns whether this node or its primary has ever had a link. Until then, files say nothing of links.

@@ -19,6 +19,7 @@
 #include "node/engine/execution_unit.h"
 #include "node/engine/foreign_migrations.h"
 #include "node/engine/libraries.h"
+#include "node/engine/link_control.h"
 #include "node/engine/local_expiries.h"
 #include "node/engine/lost_slots.h"
 #include "node/engine/monitors.h"
@@ -481,9 +482,13 @@ void Node::publish_event(std::string_view event, int db, std::string_view key) {
   if (server_ == nullptr) return;
   if (foreign_migrations_->importing() && foreign_migrations_->hides(cluster::slot_of(key))) return;
   const uint32_t wanted = config_.notify_events;
-  server::PubSub& pubsub = server_->pubsub;
-  if ((wanted & kNotifyKeyspace) != 0) pubsub.publish(fmt::format("__keyspace@{}__:{}", db, key), event);
-  if ((wanted & kNotifyKeyevent) != 0) pubsub.publish(fmt::format("__keyevent@{}__:{}", db, event), key);
+  const auto publish = [&](const std::string& channel, std::string_view text) {
+    const bool received = server_->pubsub.publish(channel, text) > 0;
+    // Replicating a miss would turn a read into a write, even while writes are paused.
+    if (links_ != nullptr && event != "keymiss") links_->notified(channel, text, received);
+  };
+  if ((wanted & kNotifyKeyspace) != 0) publish(fmt::format("__keyspace@{}__:{}", db, key), event);
+  if ((wanted & kNotifyKeyevent) != 0) publish(fmt::format("__keyevent@{}__:{}", db, event), key);
 }
 
 }  // namespace holdfast::node

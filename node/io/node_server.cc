@@ -343,6 +343,7 @@ void NodeServer::configure_parts() {
   server_.denials.set_limit(static_cast<size_t>(options_.acllog_max_len));
   server::apply_options(options_, server_.settings);
   server_.limit_client_memory(client_memory_limit(options_));
+  links_.set_receipts(options_.proxy_receipts);
   links_.limit_memory(options_.proxy_receipts_memory, options_.maxmemory.bytes);
   lazy_free_.limit_memory(options_.maxmemory.bytes);
   NodeConfig engine = node_config(options_);

@@ -21,6 +21,7 @@ namespace {
 
 // Notes of state that no ordinary command restores. Only a replay accepts them.
 constexpr std::string_view kNoteCommand = "PROXY", kWatched = "WATCHED", kInstead = "INSTEAD", kLogin = "LOGIN";
+constexpr std::string_view kEvents = "EVENTS", kEventsKey = "events";
 constexpr size_t kMaxLoginWords = 5;  // with the client's own password, and the two of the proxy's masterauth-file
 constexpr std::string_view kInvalidations = "__redis__:invalidate";
 constexpr size_t kMaxQuickArguments = 1000;
@@ -32,14 +33,6 @@ constexpr std::string_view kQuarantined =
     "ERR This command was not executed, because an identical one may have caused a failover. The proxy accepts it again "
     "one minute after that failover.";
 
-bool may_match_keyspace_events(std::string_view name, bool pattern) {
-  const std::string_view fixed = pattern ? name.substr(0, name.find_first_of("*?[\\")) : name;
-  return std::ranges::any_of(std::initializer_list<std::string_view>{"__keyspace@", "__keyevent@"},
-                             [&](std::string_view prefix) {
-                               return fixed.starts_with(prefix) || (fixed != name && prefix.starts_with(fixed));
-                             });
-}
-
 }  // namespace
 
 LinkedClient::LinkedClient(ProxyLinks& links, Node& node, server::Connection& connection, Opening opening,
@@ -48,7 +41,8 @@ LinkedClient::LinkedClient(ProxyLinks& links, Node& node, server::Connection& co
 
 LinkedClient::~LinkedClient() {
   if (subscriptions_ > 0 && !replaying()) links_.subscriber_lost();
-  if (subscriptions_ > 0) links_.count_subscriber(false);
+  links_.subscribers().remove(*this);
+  if (keyspace_subscriptions_ > 0) links_.events().remove_listener(true);
   links_.remove(id());
 }
 
@@ -157,6 +151,10 @@ server::Link::Next LinkedClient::replay_note(std::span<const std::string_view> a
     note(server::LinkNotes::kBlockedCommand, args);
   } else if (args.size() > 2 && args.size() <= kMaxLoginWords && args[1] == kLogin) {
     if (!log_in_with_any(args.subspan(2))) return Next::end;
+  } else if (args.size() == 3 && args[1] == kEvents) {
+    const auto classes = parse_uint64(args[2]);
+    if (!classes || (*classes & node_.config().notify_events) != *classes) return Next::end;
+    event_classes_ = static_cast<uint32_t>(*classes);
   } else if (const auto rejection = link::parse_rejection(args); !rejection || !end().add_rejection(*rejection)) {
     return Next::end;
   }
@@ -315,30 +313,41 @@ void LinkedClient::logged_in(std::string_view user, std::string_view password) {
 
 void LinkedClient::subscription_changed(std::string_view command, std::string_view name, bool subscribed) {
   Link::subscription_changed(command, name, subscribed);
-  const auto count = [&](size_t& number) { subscribed ? ++number : --number; };
-  if (command != "ssubscribe" && may_match_keyspace_events(name, command == "psubscribe"))
-    count(keyspace_subscriptions_);
-  count(subscriptions_);
-  if (subscriptions_ == (subscribed ? 1 : 0)) links_.count_subscriber(subscribed);
+  const auto is_first_or_last = [&](size_t& count) { return subscribed ? ++count == 1 : --count == 0; };
+  if (is_first_or_last(subscriptions_))
+    subscribed ? links_.subscribers().add(*this) : links_.subscribers().remove(*this);
+  const bool listens = command != "ssubscribe" && KeyspaceEvents::may_match(name, command == "psubscribe");
+  if (!listens || !is_first_or_last(keyspace_subscriptions_)) return;
+  subscribed ? links_.events().add_listener() : links_.events().remove_listener(session().closing);
+  note_event_classes();
+}
+
+void LinkedClient::note_event_classes() {
+  const uint32_t classes = keyspace_subscriptions_ > 0 ? node_.config().notify_events : 0;
+  if (replaying() || std::exchange(event_classes_, classes) == classes) return;
+  const std::string number = std::to_string(classes);
+  const std::string_view words[] = {kNoteCommand, kEvents, number};
+  note(kEventsKey, classes != 0 ? std::span(words) : std::span<const std::string_view>());
 }
 
 bool LinkedClient::pinned() const {
   if (Link::pinned() || (transaction() != nullptr && transaction()->refused())) return true;
   if (subscriptions_ == 0) return false;
-  return (keyspace_subscriptions_ > 0 && node_.config().notify_events != 0) || links_.has_unplaced_messages() ||
+  return (event_classes_ != 0 && node_.is_replica()) || links_.subscribers().has_unplaced_messages() ||
          session().channels.contains(std::string(kInvalidations));
 }
 
 void LinkedClient::restored(int64_t offset) {
   server::Session& client = session();
   if (client.authenticated) links_.client_returned(client.subscribed());
+  note_event_classes();
   node_.note_write(client);  // WAIT counts the replicas that have everything so far
   if (client.tracking != nullptr && client.protocol() == 3) {
     client.reply().push(2);
     client.reply().bulk("invalidate");
     client.reply().null();
   }
-  if (client.subscribed() && !links_.send_missed_messages(client, offset)) client.close_after_reply();
+  if (client.subscribed() && !links_.subscribers().send_missed_messages(client, offset)) client.close_after_reply();
 }
 
 }  // namespace holdfast::node

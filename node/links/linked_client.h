@@ -38,6 +38,8 @@ class LinkedClient final : public server::Link {
   void run_queued(std::span<const std::string_view> args, const std::function<void()>& command);
   void logged_in(std::string_view user, std::string_view password) override;
   void subscription_changed(std::string_view command, std::string_view name, bool subscribed) override;
+  // Notes which keyspace notifications the client may receive, so that a successor without them disconnects it.
+  void note_event_classes();
 
  private:
   // What the link needs to know about a request.
@@ -93,6 +95,7 @@ class LinkedClient final : public server::Link {
   uint64_t former_client_id_ = 0;      // to be restored at the login
   bool watches_ = false;               // as noted
   bool unsealed_ = false, wrote_ = false;
+  uint32_t event_classes_ = 0;  // as noted
   size_t subscriptions_ = 0;
   size_t keyspace_subscriptions_ = 0;  // that may match keyspace notifications
 };

@@ -103,7 +103,7 @@ void ProxyLinks::open(Call& call, bool resume) {
   links_[client->id()] = client.get();
   update_table_room();
   stream_.set_needed(true);
-  server::Link::open(std::move(client), stream_.id());
+  server::Link::open(std::move(client), mode_.welcomed_history());
 }
 
 uint64_t ProxyLinks::assign_client_id(server::Session& session) {
@@ -151,9 +151,11 @@ std::expected<Resumption, link::Refusal> ProxyLinks::judge(const link::Claim& cl
     old->second->session().drop();
   }
   if (ended_.contains(claim.link)) return std::unexpected(link::Refusal::ended);
+  const auto real = mode_.resolve(claim);
+  if (!real) return std::unexpected(real.error());
   const HistoryPosition former =
-      claim.history == stream_.id2() ? stream_.former() : shared_with(stream_.history(), claim.history);
-  return judge_resume(claim, {stream_.id(), stream_.offset()}, former, receipts_);
+      real->history == stream_.id2() ? stream_.former() : shared_with(stream_.history(), real->history);
+  return judge_resume(*real, {stream_.id(), stream_.offset()}, former, receipts_);
 }
 
 void ProxyLinks::remove(link::LinkId link) {
@@ -179,21 +181,29 @@ void ProxyLinks::drop_all() {
 void ProxyLinks::history_changed() {
   if (std::exchange(history_, stream_.id()) != stream_.id()) {
     announced_ = false;
+    events_.primary_changed();
     drop_all();
   }
   receipts_.limit_to(stream_.offset(), age_clock());
-  if (in_use_) messages_.limit_to(stream_.offset());
+  mode_.history_changed();
+  if (in_use_) subscribers_.history_changed();
 }
 
 void ProxyLinks::begin_use(bool loading) {
   if (loading) returning_.expect(std::nullopt);
   if (std::exchange(in_use_, true) || loading) return;
-  messages_.reset(stream_.offset());
+  subscribers_.messages().reset(stream_.offset());
   hooks_.record_position();
 }
 
 void ProxyLinks::end_turn() {
-  if (unplaced_messages_) unplaced_messages_ = node_.in_transaction();
+  if (!in_use_) return;
+  // FAILOVER begins with a pause, and so does an operator who changes the roles manually.
+  const bool paused = node_.server().paused() >= server::Pause::writes;
+  if (paused) mode_.hand_over(false);
+  if (!std::exchange(paused_, paused) && paused) subscribers_.send_heartbeats();
+  subscribers_.end_turn();
+  events_.end_turn();
   if (!held_.empty()) release_held(false);
   if (announced_) announce_subscribers();
 }
@@ -215,7 +225,8 @@ void ProxyLinks::tick() {
   replicate_deliveries();
   receipts_.expire(age_clock());
   update_table_room();
-  messages_.expire(age_clock());
+  mode_.tick();
+  subscribers_.tick();
   for (; !ended_order_.empty() && now - ended_order_.front().first > ReceiptTable::kLifetime;
        ended_order_.pop_front()) {
     ended_.erase(ended_order_.front().second);
@@ -229,6 +240,32 @@ void ProxyLinks::tick() {
     const auto found = node_.server().connections().find(id);
     if (found != node_.server().connections().end() && !found->second->in_request()) found->second->execute_rest();
   }
+}
+
+// --- Failovers and restarts.
+
+// The replica may have restarted, so that it has neither the earlier messages nor the option.
+void ProxyLinks::replica_synced() {
+  subscribers_.send_heartbeats();
+  events_.replica_synced();
+}
+
+void ProxyLinks::prepare_handover() {
+  if (!in_use_) return;
+  mode_.hand_over(false);
+  subscribers_.send_heartbeats();
+}
+
+void ProxyLinks::prepare_shutdown() {
+  if (!in_use_) return;
+  mode_.hand_over(true);
+  subscribers_.begin_quiet_period();
+}
+
+bool ProxyLinks::retire_subscribers() {
+  if (node_.is_replica()) return false;
+  for (LinkedClient* client : subscribers_.clients()) client->retire();
+  return !subscribers_.clients().empty();
 }
 
 // --- Requests that wait.
@@ -311,6 +348,10 @@ void ProxyLinks::write_receipts() {
   for (LinkedClient* client : unsealed_) {
     link::Receipt receipt = client->seal(logged);
     receipts_.apply(receipt, age_clock());
+    if (mode_.defers()) {
+      client->receipt_written(logged);
+      continue;
+    }
     // Version 0.4.0 ignores the first record, and learns from the second that it must not repeat the writes.
     if (const std::string abridged = client->abridge(receipt, logged); !abridged.empty()) {
       const std::string_view words[] = {"PING", abridged};
@@ -338,7 +379,7 @@ void ProxyLinks::take_deliveries(std::string_view deliveries) {
 
 void ProxyLinks::replicate_deliveries() {
   if (deliveries_.empty() || node_.effects().envelope_open()) return;
-  if (node_.is_replica() ||
+  if (node_.is_replica() || mode_.defers() ||
       (may_add_record() && stream_.feed_ping(StreamRecord::begin(Kind::deliveries) + deliveries_))) {
     std::string().swap(deliveries_);
   }
@@ -371,6 +412,14 @@ void ProxyLinks::add_record(std::string_view record, bool logged) {
   node_.effects().push({Effect::kNoDb, ping}, logged ? Effects::Reach::all : Effects::Reach::replicas);
 }
 
+void ProxyLinks::send_record(std::string_view record, bool logged) {
+  const bool enclosing = node_.effects().set_enclosing(false);
+  add_record(record, logged);
+  node_.effects().flush();
+  node_.effects().set_enclosing(enclosing);
+  node_.server().request_turn_end();
+}
+
 bool ProxyLinks::apply_record(Call& call) {
   const auto record = StreamRecord::parse(call.args[1]);
   if (!record) return false;
@@ -395,6 +444,20 @@ bool ProxyLinks::apply_record(Call& call) {
       break;
     case Kind::scripts_flushed:
       if (node_.running_script() == nullptr) node_.forget_scripts(Keyspace::Free::lazily);
+      break;
+    case Kind::handover:
+      mode_.apply(record->body, age_clock());
+      break;
+    case Kind::quiet:
+      subscribers_.apply_quiet_record(record->body);
+      break;
+    case Kind::notification:
+      if (call.origin == Origin::primary) events_.apply_notification(record->body);
+      logged = false;
+      break;
+    case Kind::event_classes:
+      if (call.origin == Origin::primary) events_.apply_option(record->body);
+      logged = false;
       break;
     case Kind::snapshot:
       if (call.origin == Origin::log) load(call.args[1]);
@@ -436,21 +499,14 @@ void ProxyLinks::apply_receipt(const Call& call, std::string_view body) {
 void ProxyLinks::published(Call& call, bool to_shard) {
   const bool from_client = call.origin == Origin::client;
   if (!in_use_ || call.args[1] == kHelloChannel || (from_client && node_.is_replica())) return;
-  unplaced_messages_ |= node_.in_transaction();
-  messages_.add(stream_.offset(), to_shard, call.args[1], call.args[2], age_clock());
+  subscribers_.keep(to_shard, call.args[1], call.args[2]);
   // In strict mode, a link sees a message only once a successor would have it, so that it is neither lost nor repeated.
-  const bool concerns_link = subscribers_ > 0 || node_.effects().enclosing();
+  const bool concerns_link = !subscribers_.clients().empty() || node_.effects().enclosing();
   if (from_client && concerns_link && may_add_record()) ExecutionUnit::confirm_primary(node_);
 }
 
-bool ProxyLinks::has_unplaced_messages() const { return node_.in_transaction() && unplaced_messages_; }
-
-bool ProxyLinks::send_missed_messages(server::Session& session, int64_t offset) const {
-  if (!messages_.reach_back_to(offset)) return false;
-  for (const RecentMessages::Message& message : messages_.since(offset)) {
-    server::PubSub::repeat(session, message.to_shard, message.channel, message.text);
-  }
-  return true;
+void ProxyLinks::options_set(Call& call) {
+  for (size_t i = 2; i < call.argc(); i += 2) events_.option_set(call.args[i], call.session.link != nullptr);
 }
 
 // --- Scripts.
@@ -478,34 +534,44 @@ void ProxyLinks::add_script(std::string_view text, bool loaded) {
 
 // --- Files.
 
-// The body is the receipt table, followed by a record for each script, all as strings.
+// The body is the receipt table, followed by a record for each script, all as strings. Version 0.4.0 stops at the
+// empty string that precedes the other records.
 std::shared_ptr<const std::string> ProxyLinks::snapshot() const {
   if (!in_use_) return nullptr;
-  std::string scripts;
+  std::string records;
   if (node_.scripts_if_any() != nullptr) {
     node_.scripts_if_any()->for_each([&](const scripting::Script& script) {
       if (script.shared == scripting::Script::Shared::no) return;
-      link::put_string(scripts,
+      link::put_string(records,
                        StreamRecord::begin(script.loaded ? Kind::loaded_script : Kind::evaluated_script) + script.text);
     });
   }
+  for (const std::string& other : {std::string(), mode_.snapshot(), subscribers_.quiet_record()})
+    link::put_string(records, other);
   const size_t table_bytes = receipts_.saved_bytes();
   std::string record = StreamRecord::begin(Kind::snapshot);
   link::put_number(record, table_bytes);
-  record.reserve(record.size() + table_bytes + scripts.size());
+  record.reserve(record.size() + table_bytes + records.size());
   receipts_.save(record);
-  record += scripts;
+  record += records;
   return snapshot_copies_.share(std::move(record));
 }
 
 void ProxyLinks::load(std::string_view text) {
-  messages_.reset(RecentMessages::kUnknown);
+  subscribers_.data_replaced();
+  mode_.apply({}, age_clock());
   const auto record = StreamRecord::parse(text);
   link::Reader reader(record ? record->body : std::string_view());
   if (!receipts_.load(reader.string(), age_clock())) return;
+  // DEBUG LOADAOF keeps the replication ID, but the AOF does not have the deferred receipts.
+  if (mode_.defers() && stream_.listening()) receipts_.reset(stream_.offset(), age_clock());
   begin_use(true);
   while (const auto script = StreamRecord::parse(reader.string())) {
     add_script(script->body, script->kind == Kind::loaded_script);
+  }
+  while (const auto other = StreamRecord::parse(reader.string())) {
+    if (other->kind == Kind::handover) mode_.apply(other->body, age_clock());
+    if (other->kind == Kind::quiet) subscribers_.apply_quiet_record(other->body);
   }
 }
 
@@ -522,14 +588,14 @@ void ProxyLinks::limit_memory(uint64_t receipt_bytes, uint64_t max_memory) {
   const uint64_t share = max_memory == 0 ? UINT64_MAX : std::max(max_memory / 10, kSmallestShare);
   receipts_.limit_memory(std::min(receipt_bytes, share));
   frame_budget_->limit = std::min<uint64_t>(link::FrameBudget::kMaxBytes, share);
-  messages_.limit_memory(share);
+  subscribers_.messages().limit_memory(share);
 }
 
 LinkControl::Memory ProxyLinks::memory() const {
   if (!in_use_) return {};
   // These estimates include the containers' nodes and a link's small buffers.
   constexpr size_t kLinkBytes = sizeof(LinkedClient) + 384, kEndedBytes = 48;
-  return {.own = receipts_.memory_bytes() + frame_budget_->used + messages_.memory_bytes() +
+  return {.own = receipts_.memory_bytes() + frame_budget_->used + subscribers_.messages().memory_bytes() +
                  snapshot_copies_.memory_bytes() + deliveries_.capacity() + links_.size() * kLinkBytes +
                  ended_.size() * kEndedBytes,
           .backlog = has_replicated_ ? 0 : node_.replication().memory().backlog()};
@@ -540,7 +606,7 @@ LinkControl::Facts ProxyLinks::facts() const {
           .watchers = hooks_.count_watchers(),
           .receipts = receipts_.size(),
           .receipt_bytes = receipts_.memory_bytes(),
-          .message_bytes = messages_.memory_bytes(),
+          .message_bytes = subscribers_.messages().memory_bytes(),
           .horizon_age = std::chrono::duration_cast<Seconds>(age_clock() - receipts_.horizon_time())};
 }
 

@@ -11,8 +11,10 @@
 
 #include "common/link/kept_frames.h"
 #include "node/engine/link_control.h"
+#include "node/links/keyspace_events.h"
+#include "node/links/receipt_mode.h"
+#include "node/links/subscribers.h"
 #include "node/proxy/receipt_table.h"
-#include "node/proxy/recent_messages.h"
 #include "node/proxy/resume_verdict.h"
 #include "node/proxy/returning_clients.h"
 #include "node/proxy/running_request.h"
@@ -37,6 +39,7 @@ class ProxyLinks final : public LinkControl {
   // Must outlive the server's connections.
   ProxyLinks(Node& node, ReplicationLog& stream, Hooks hooks);
 
+  void set_receipts(bool on) { mode_.configure(on); }
   void limit_memory(uint64_t receipt_bytes, uint64_t max_memory);
   // Closes all links without executing or sending anything more, so that their proxies look for the primary.
   void drop_all();
@@ -49,12 +52,20 @@ class ProxyLinks final : public LinkControl {
   void watch(Call& call) override;
   bool apply_record(Call& call) override;
   void published(Call& call, bool to_shard) override;
+  void notified(std::string_view channel, std::string_view text, bool received) override {
+    events_.notified(channel, text, received);
+  }
+  void options_set(Call& call) override;
   void share_script(Call& call, const scripting::Script& script) override;
   void scripts_flushed(Call& call) override;
   void run_queued(server::Session& session, std::span<const std::string_view> args,
                   const std::function<void()>& run) override;
   Millis blocks(server::Session& session, Millis timeout, std::span<const std::string> run_as) override;
   void wake(server::Session& session, const std::function<void()>& attempt) override;
+  void replica_synced() override;
+  void prepare_handover() override;
+  void prepare_shutdown() override;
+  bool retire_subscribers() override;
   bool in_use() const override { return in_use_; }
   std::shared_ptr<const std::string> snapshot() const override;
   void load(std::string_view record) override;
@@ -71,8 +82,6 @@ class ProxyLinks final : public LinkControl {
   bool holds_for_clients(server::Session& session, ReturningClients::Sees sees);
   void client_returned(bool subscriber);
   void subscriber_lost() { returning_.subscriber_lost(); }
-  // Returns whether a script that is still running has published messages, which have no offset yet.
-  bool has_unplaced_messages() const;
   RunningRequest& running() { return running_; }
   const std::shared_ptr<link::FrameBudget>& frame_budget() const { return frame_budget_; }
   bool may_abridge() const { return !hooks_.replica_needs_replies(); }
@@ -84,15 +93,18 @@ class ProxyLinks final : public LinkControl {
   void seal() {
     if (!unsealed_.empty()) write_receipts();
   }
-  // Returns false if some of the messages are gone.
-  bool send_missed_messages(server::Session& session, int64_t offset) const;
-  void count_subscriber(bool added) { added ? ++subscribers_ : --subscribers_; }
+  Subscribers& subscribers() { return subscribers_; }
+  KeyspaceEvents& events() { return events_; }
   void take_deliveries(std::string_view deliveries);
   void remove(link::LinkId link);
   void remember_ended(link::LinkId link);
 
- private:
+  // --- For the other parts.
   Instant age_clock() const;
+  bool may_add_record() const;
+  void send_record(std::string_view record, bool logged);  // It need not be called from a command.
+
+ private:
   std::optional<std::string> refusal_to_open(const Call& call, bool resume) const;
   std::expected<Resumption, link::Refusal> judge(const link::Claim& claim);
   bool is_settled() const;
@@ -100,7 +112,6 @@ class ProxyLinks final : public LinkControl {
   uint64_t assign_client_id(server::Session& session);
   void announce_subscribers();
   void begin_use(bool loading);
-  bool may_add_record() const;
   void add_record(std::string_view record, bool logged);
   void write_receipts();
   void replicate_deliveries();
@@ -124,7 +135,6 @@ class ProxyLinks final : public LinkControl {
   size_t online_replicas_ = 0;
 
   std::unordered_map<link::LinkId, LinkedClient*> links_;
-  size_t subscribers_ = 0;
   std::unordered_set<link::LinkId> ended_;  // links whose clients this node has disconnected
   std::deque<std::pair<Instant, link::LinkId>> ended_order_;
 
@@ -139,13 +149,15 @@ class ProxyLinks final : public LinkControl {
   std::optional<Instant> refusing_since_;
 
   RunningRequest running_;
-  bool unplaced_messages_ = false;  // a script or a transaction has published in this turn
+  bool paused_ = false;  // writes, at the end of the last turn
 
   ReceiptTable receipts_;
   std::string deliveries_;  // that have released a receipt here, and not yet on the replicas
   SnapshotCopies snapshot_copies_;
   bool has_replicated_ = false;  // this node has been a replica, or has had one
-  RecentMessages messages_;
+  ReceiptMode mode_{*this, node_, stream_, receipts_};
+  Subscribers subscribers_{*this, node_, stream_};
+  KeyspaceEvents events_{*this, node_, stream_};
   // Receipts and messages do not age while a replica hears nothing from its primary, however long the outage lasts.
   int64_t seen_offset_ = 0;
   Instant moved_at_, ticked_at_;

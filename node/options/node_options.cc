@@ -175,6 +175,8 @@ void add_replica_rows(Registry& r, NodeOptions& o) {
   r.boolean("replica-announced", o.replication.announced, kMutable, "Let sentinels report this replica to clients.");
   r.boolean("replica-guard-empty-primary", o.replication.guard_empty_primary, kMutable | config::kOwn,
             "Refuse a full sync, without a time limit, from a primary that is empty or belongs to another group.");
+  r.boolean("proxy-receipts", o.proxy_receipts, kMutable | kOwn,
+            "Replicate the replies to a proxy's writes. With no, a crash disconnects clients with requests in flight.");
   r.memory("proxy-receipts-memory", o.proxy_receipts_memory, 0, kMemoryMax, kMutable | kOwn,
            "Memory for the replies that clients of the proxy may still need after a failover.");
   r.boolean("replica-stop-on-unapplied", o.replication.stop_on_unapplied, kMutable | config::kOwn,

@@ -20,6 +20,7 @@ size_t bytes_of(std::string_view channel, std::string_view text) {
 
 void RecentMessages::add(int64_t offset, bool to_shard, std::string_view channel, std::string_view text, Instant now) {
   const size_t bytes = bytes_of(channel, text);
+  added_bytes_ += bytes;
   if (bytes > max_bytes_) return reset(std::max(complete_from_, offset + 1));
   while (bytes_ + bytes > max_bytes_) drop_oldest();
   messages_.push_back({offset, now, to_shard, std::string(channel), std::string(text)});
@@ -28,6 +29,10 @@ void RecentMessages::add(int64_t offset, bool to_shard, std::string_view channel
 
 std::ranges::subrange<std::deque<RecentMessages::Message>::const_iterator> RecentMessages::since(int64_t offset) const {
   return {std::ranges::lower_bound(messages_, offset, {}, &Message::offset), messages_.end()};
+}
+
+int64_t RecentMessages::quiet_since() const {
+  return messages_.empty() ? complete_from_ : std::max(complete_from_, messages_.back().offset + 1);
 }
 
 void RecentMessages::drop_oldest() {

@@ -38,6 +38,9 @@ class RecentMessages {
   // Reports the offset of the data. Forgets all messages if they speak of later offsets.
   void limit_to(int64_t offset);
 
+  int64_t quiet_since() const;                           // There has been no message from this offset on.
+  uint64_t added_bytes() const { return added_bytes_; }  // since the start
+  size_t max_bytes() const { return max_bytes_; }
   size_t memory_bytes() const { return bytes_; }
 
  private:
@@ -45,6 +48,7 @@ class RecentMessages {
 
   std::deque<Message> messages_;
   int64_t complete_from_ = kUnknown;
+  uint64_t added_bytes_ = 0;
   size_t bytes_ = 0, max_bytes_ = kMaxBytes;
 };
 

@@ -18,7 +18,11 @@ struct StreamRecord {
     evaluated_script = 'E',  // the text of a script that a link has run
     loaded_script = 'L',     // the same for one from SCRIPT LOAD
     scripts_flushed = 'F',
-    snapshot = 'S',  // the receipt table and the scripts, in a snapshot
+    handover = 'K',       // see DeferredReceipts
+    quiet = 'Q',          // see QuietPeriod
+    notification = 'N',   // a keyspace notification, which the AOF does not get
+    event_classes = 'C',  // the value of notify-keyspace-events, which the AOF does not get
+    snapshot = 'S',       // the receipt table and the scripts, in a snapshot
   };
   static constexpr std::string_view kTag{"\0HF", 3};
 

@@ -2,6 +2,7 @@
 #include "common/command/command_replies.h"
 #include "common/handlers/connection_commands.h"
 #include "node/commands/support/arguments.h"
+#include "node/engine/link_control.h"
 #include "node/engine/node.h"
 #include "node/engine/process_control.h"
 
@@ -20,6 +21,7 @@ void config_get(Call& call) {
 void config_set(Call& call) {
   if (call.argc() % 2 != 0) return call.reply.error(kSyntaxError);
   const Result<> set = call.node.config_control().set(call.args.subspan(2), call.session.is_local());
+  if (set && call.node.links() != nullptr) call.node.links()->options_set(call);
   set ? call.reply.ok() : call.reply.error(set.error().text);
 }
 

@@ -17,6 +17,7 @@
 #include "node/engine/blocking.h"
 #include "node/engine/cluster_control.h"
 #include "node/engine/debug_switches.h"
+#include "node/engine/link_control.h"
 #include "node/io/background/process_facts.h"
 #include "node/io/persistence/persistence_driver.h"
 #include "node/role/role_machine.h"
@@ -28,6 +29,7 @@ namespace {
 
 constexpr Seconds kShutdownRetry{5};
 constexpr Millis kHandoverLook{5};
+constexpr Seconds kSubscriberPatience{1};
 constexpr std::string_view kShutdownFailed = "ERR Errors trying to SHUTDOWN. Check logs.";
 
 // Handles SIGINT during the final save, which blocks the event loop: removes the temporary file and exits at once.
@@ -155,7 +157,7 @@ void ProcessDriver::shutdown(const ShutdownRequest& request, std::function<void(
   }
   log::warning("User requested shutdown...");
   node_->role_control().set_leaving(true);
-  if (!begin_handover()) wait_for_replicas();
+  if (!begin_handover()) prepare_links();
 }
 
 bool ProcessDriver::refuses(const ShutdownRequest& request) const {
@@ -197,7 +199,9 @@ void ProcessDriver::heard_sentinel(std::string_view message) {
 void ProcessDriver::look_again_at_handover() {
   handover_timer_.expires_after(kHandoverLook);
   handover_timer_.async_wait([this](boost::system::error_code error) {
-    if (!error && stage_ == Stage::handing_over) go_on_handing_over();
+    if (error) return;
+    if (stage_ == Stage::handing_over) return go_on_handing_over();
+    if (stage_ == Stage::waiting_for_subscribers) wait_for_subscribers();
   });
 }
 
@@ -207,7 +211,7 @@ void ProcessDriver::go_on_handing_over() {
     if (cluster->leaving()) return look_again_at_handover();
     log::notice("Handover before shutdown: {}.",
                 role.is_replica() ? "a replica has taken over" : "no replica took over");
-    return wait_for_replicas();
+    return prepare_links();
   }
   const Resignation::Step step = resignation_->poll(
       clock_.now(), {.replica = role.is_replica(),
@@ -232,9 +236,25 @@ void ProcessDriver::go_on_handing_over() {
     }
     case Resignation::Act::end:
       log::notice("Handover before shutdown: {}.", step.reason);
-      return wait_for_replicas();
+      return prepare_links();
   }
   look_again_at_handover();
+}
+
+void ProcessDriver::prepare_links() {
+  LinkControl* links = node_->links();
+  if (links == nullptr) return wait_for_replicas();
+  links->prepare_shutdown();
+  if (request_.now || node_->running_script() != nullptr || !links->retire_subscribers()) return wait_for_replicas();
+  stage_ = Stage::waiting_for_subscribers;
+  patience_ends_ = clock_.now() + kSubscriberPatience;
+  node_->server().pause(server::Server::Pause::writes, Instant::max(), server::Server::PausePurpose::shutdown);
+  look_again_at_handover();
+}
+
+void ProcessDriver::wait_for_subscribers() {
+  node_->links()->retire_subscribers() && clock_.now() < patience_ends_ ? look_again_at_handover()
+                                                                        : wait_for_replicas();
 }
 
 void ProcessDriver::wait_for_replicas() {

@@ -64,13 +64,15 @@ class ProcessDriver final : public ProcessControl {
   bool begin_handover();
   void go_on_handing_over();
   void look_again_at_handover();
+  void prepare_links();
+  void wait_for_subscribers();
   void wait_for_replicas();
   bool replicas_have_all() const;
   void log_replicas() const;
   void save_and_leave();
   void call_off(std::string_view error);
 
-  enum class Stage : uint8_t { none, handing_over, waiting_for_replicas, leaving };
+  enum class Stage : uint8_t { none, handing_over, waiting_for_subscribers, waiting_for_replicas, leaving };
 
   boost::asio::io_context& io_;
   const Clock& clock_;
@@ -93,7 +95,7 @@ class ProcessDriver final : public ProcessControl {
   std::optional<Signalled> signalled_;
   bool aborted_ = false;     // by SHUTDOWN ABORT, while that calls it off
   int64_t last_offset_ = 0;  // of the stream when the shutdown began; only pings and GETACKs follow
-  Instant patience_ends_;    // when to stop waiting for lagging replicas
+  Instant patience_ends_;    // when to stop waiting for subscribers or lagging replicas
   std::vector<std::function<void(std::string_view)>> failed_;  // callbacks of all shutdown requests
   Acknowledgements::WaitToken replica_wait_ = 0;
   std::optional<Resignation> resignation_;  // while handing over

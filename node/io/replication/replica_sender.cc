@@ -365,6 +365,7 @@ void ReplicaSender::go_online(uint64_t id) {
   refresh_good();
   refresh_voters();
   env_.replicas_known();
+  env_.host.replica_synced();
   if (replica->copy) env_.commits.attached(*replica->copy);
 }
 

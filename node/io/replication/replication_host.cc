@@ -13,6 +13,7 @@
 #include "node/engine/commit_gate.h"
 #include "node/engine/foreign_migrations.h"
 #include "node/engine/libraries.h"
+#include "node/engine/link_control.h"
 #include "node/engine/process_control.h"
 #include "node/engine/pulse_control.h"
 #include "node/formats/rdb/rdb_format.h"
@@ -299,6 +300,14 @@ void ReplicationHostDriver::pause_writes(std::optional<Instant> until) {
   } else {
     node_->server().unpause(Server::PausePurpose::failover);
   }
+}
+
+void ReplicationHostDriver::replica_synced() {
+  if (LinkControl* links = node_->links()) links->replica_synced();
+}
+
+void ReplicationHostDriver::before_drain() {
+  if (LinkControl* links = node_->links()) links->prepare_handover();
 }
 
 void ReplicationHostDriver::freeze_data(bool on) {

@@ -65,6 +65,8 @@ class ReplicationHostDriver final : public ReplicationHost {
   void cancel_save() override;
   size_t disown_writes() override { return node_->server().disown_writes(); }
   void pause_writes(std::optional<Instant> until) override;
+  void replica_synced() override;
+  void before_drain() override;
   void freeze_data(bool on) override;
   void wait_for_copies(bool on) override;
   void copies_have(int64_t offset) override;
