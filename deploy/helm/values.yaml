@@ -100,6 +100,9 @@ members:
 # The pods behind the clients' Service. Restarting one disconnects its clients.
 proxy:
   replicas: 2
+  # For a cache, false keeps the replies to writes out of the replication stream and the AOF. A crash then disconnects the
+  # clients that have requests in flight. This is an option of the nodes, so a change restarts the members.
+  receipts: true
   # Set this to keep the proxies running while image.tag changes.
   imageTag: ""
   resources:

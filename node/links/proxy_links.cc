@@ -312,7 +312,7 @@ void ProxyLinks::client_returned(bool subscriber) {
 
 // Tells the replicas how many subscribers to wait for after a failover.
 void ProxyLinks::announce_subscribers() {
-  const uint64_t count = subscribers_ + returning_.awaited_subscribers();
+  const uint64_t count = subscribers_.clients().size() + returning_.awaited_subscribers();
   if (announced_subscribers_ == count || node_.effects().envelope_open() || !may_add_record()) return;
   if (stream_.feed_ping(StreamRecord::begin(Kind::in_use) + std::to_string(count))) announced_subscribers_ = count;
 }
@@ -397,7 +397,7 @@ void ProxyLinks::run_queued(server::Session& session, std::span<const std::strin
 }
 
 bool ProxyLinks::may_record_reads() const {
-  return !node_.in_transaction() && node_.admission().write_status().accepted();
+  return !mode_.defers() && !node_.in_transaction() && node_.admission().write_status().accepted();
 }
 
 // Records must not move a stream that waits for a successor, nor make replies wait for a disk or voters that have failed.
@@ -559,7 +559,7 @@ std::shared_ptr<const std::string> ProxyLinks::snapshot() const {
 
 void ProxyLinks::load(std::string_view text) {
   subscribers_.data_replaced();
-  mode_.apply({}, age_clock());
+  mode_.data_replaced();
   const auto record = StreamRecord::parse(text);
   link::Reader reader(record ? record->body : std::string_view());
   if (!receipts_.load(reader.string(), age_clock())) return;

@@ -27,6 +27,7 @@ class ReceiptMode {
 
   std::string snapshot() const;  // a record
   void apply(std::string_view body, Instant now);
+  void data_replaced() { deferred_ = {}; }
 
  private:
   void set_envelope();

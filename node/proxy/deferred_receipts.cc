@@ -41,6 +41,7 @@ void DeferredReceipts::save(std::string& record) const {
 }
 
 void DeferredReceipts::apply(std::string_view body, ReceiptTable& table, Instant now) {
+  if (body.empty() && !handed_over_.empty()) return handed_over_.pop_back();
   handed_over_.clear();
   link::Reader reader(body);
   for (uint64_t left = reader.number(); left > 0; --left) {

@@ -33,7 +33,7 @@ class DeferredReceipts {
   void hand_over(const RunId& id, const ReceiptTable& table, std::string& record);
   // Appends a body without the table, for a snapshot that already has it.
   void save(std::string& record) const;
-  // Applies a record. An empty body withdraws all handovers, and must precede the next write without a receipt.
+  // Applies a record. An empty body withdraws the last handover, and must precede the next write without a receipt.
   void apply(std::string_view body, ReceiptTable& table, Instant now);
 
  private:

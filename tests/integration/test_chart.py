@@ -25,7 +25,7 @@ EVERYTHING = {
     "sentinel": {"config": "sentinel parallel-syncs mymaster 2\nsentinel busy-timeout mymaster 0\nsentinel sick-timeout mymaster 0"},
     "members": {"requireSeparateMachines": True, "labels": {"team": "a"}, "annotations": {"a": "b"}, "priorityClassName": "high",
                 "tolerations": [{"operator": "Exists"}], "nodeSelector": {"disk": "ssd"}},
-    "proxy": {"config": "maxclients 100", "imageTag": "0.9"},
+    "proxy": {"config": "maxclients 100", "imageTag": "0.9", "receipts": False},
     "networkPolicy": {"enabled": True, "monitoring": [{"namespaceSelector": {}}]},
     "monitoring": {"podMonitor": True, "alerts": True, "dashboard": True, "labels": {"release": "prometheus"}},
 }
@@ -53,6 +53,11 @@ def pod_templates(objects):
 def test_helm_lint_finds_nothing(values):
     done = helm("lint", "--strict", values=values)
     assert done.returncode == 0 and "WARNING" not in done.stdout, done.stdout + done.stderr
+
+
+@each_shape
+def test_receipts_are_off_only_on_request(values):
+    assert ("\nproxy-receipts no\n" in render(values)["ConfigMap", "shop-holdfast"]["data"]["node.conf"]) == (values is EVERYTHING)
 
 
 @each_shape

@@ -236,10 +236,8 @@ def test_a_caching_client_is_told_to_drop_everything(site):
     assert client.read() == ["invalidate", ["k"]]
 
 
-@pytest.mark.parametrize("commands", [["MONITOR"], ["CONFIG SET notify-keyspace-events KA", "PSUBSCRIBE __key*"]],
-                         ids=["monitor", "keyspace"])
-def test_state_with_a_gap_disconnects(site, commands):
-    client = site.client(*commands)
+def test_state_with_a_gap_disconnects(site):
+    client = site.client("MONITOR")
     site.crash()
     client.file.read()
     site.expect_disconnect(client, "pinned")

@@ -45,6 +45,9 @@ isolated-primary-timeout {{ int .Values.downAfterMilliseconds }}
 {{- if dig "resources" "limits" "memory" "" .Values.node }}
 maxmemory 75%
 {{- end }}
+{{- if not (dig "receipts" true .Values.proxy) }}
+proxy-receipts no
+{{- end }}
 {{ .Values.node.config }}
 {{- end }}
 

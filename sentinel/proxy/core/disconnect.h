@@ -28,7 +28,7 @@ struct DisconnectText {
 inline constexpr std::array<DisconnectText, 10> kDisconnects = {{
     {"hold_time", "no primary served within proxy-hold-time"},
     {"relayed", "the old or the new primary does not support proxy links"},
-    {"pinned", "the connection had state that cannot be restored, such as MONITOR or keyspace notifications"},
+    {"pinned", "the connection had state that cannot be restored, such as MONITOR"},
     {"state", "the primary could not restore the connection, or an admin command was in flight"},
     {"unknown_history", "the new primary does not continue the data of the old one"},
     {"write_lost", "the failover lost an acknowledged write of the client"},

@@ -59,6 +59,8 @@ void ModelNode::append(const Entry& entry) {
   for (const uint64_t message : entry.messages)
     messages_.add(offset(), false, "", std::to_string(message), world_.now());
   stream.push_back(entry);
+  if (entry.handover) deferred_.apply(*entry.handover, receipts_, world_.now());
+  if (entry.quiet) quiet_.load(*entry.quiet);
   if (entry.receipt.empty()) return;
   if (entry.receipt.contains(kPassword)) world_.fail("a password is in a receipt");
   if (const auto abridged = link::parse_abridged(entry.abridged)) {
@@ -94,11 +96,12 @@ void ModelNode::restart(size_t length) {
                                stream.begin() + static_cast<ptrdiff_t>(std::max(length, snapshot_length_)));
   stream.resize(snapshot_length_);
   if (!receipts_.load(snapshot_, world_.now())) world_.fail("a saved table is malformed");
+  load_other_records();
   for (Entry entry : log) {
     if (!entry.logged) entry.receipt.clear();
     append(entry);
   }
-  messages_.reset(offset());
+  messages_.reset(quiet_.since({id, offset()}, {}));
   stuck = false;
   close_links();
 }
@@ -114,9 +117,13 @@ void ModelNode::follow(const ModelNode& source, bool full, bool bare) {
   stream = source.stream;
   snapshot_.clear();
   if (!bare) source.receipts_.save(snapshot_);
+  snapshot_handovers_.clear();
+  if (!bare) source.deferred_.save(snapshot_handovers_);
+  snapshot_quiet_ = bare ? "" : source.quiet_.text();
+  load_other_records();
   receipts_.load(snapshot_, world_.now());
   receipts_.limit_to(bare && world_.makes(Mistake::bare_snapshot) ? 0 : offset(), world_.now());
-  messages_.reset(offset());
+  messages_.reset(quiet_.since({id, offset()}, {}));
   snapshot_length_ = stream.size();
   snapshot_.clear();
   receipts_.save(snapshot_);
@@ -128,6 +135,33 @@ void ModelNode::evict() {
   receipts_.limit_memory(UINT64_MAX);
 }
 
+void ModelNode::load_other_records() {
+  deferred_ = {};
+  deferred_.apply(snapshot_handovers_, receipts_, world_.now());
+  quiet_.load(snapshot_quiet_);
+}
+
+bool ModelNode::defers() const { return world_.settings.deferred && !deferred_.handed_over(id); }
+
+void ModelNode::hand_over() {
+  if (!defers() || world_.makes(Mistake::no_handover)) return;
+  std::string record;
+  deferred_.hand_over(id, receipts_, record);
+  append({.id = world_.fresh(), .handover = record});
+}
+
+void ModelNode::withdraw_handover() {
+  if (!deferred_.handed_over(id)) return;
+  if (world_.makes(Mistake::no_withdrawal)) return deferred_.apply({}, receipts_, world_.now());
+  append({.id = world_.fresh(), .handover = ""});
+}
+
+void ModelNode::begin_quiet_period() {
+  if (quiet_.lasts_in(id)) return;
+  quiet_.begin({id, messages_.quiet_since()});
+  append({.id = world_.fresh(), .quiet = quiet_.text()});
+}
+
 // --- Opening.
 
 std::expected<node::Resumption, link::Refusal> ModelNode::judge(link::Claim claim) {
@@ -135,6 +169,9 @@ std::expected<node::Resumption, link::Refusal> ModelNode::judge(link::Claim clai
     const bool succeeded = old.node == this && old.end && old.end->id() == claim.link;
     if (succeeded && !world_.makes(Mistake::old_link_lives)) old.node_open = false;
   }
+  const auto real = deferred_.resolve(claim, id, [this](const RunId& former) { return history.has(former); });
+  if (!real) return std::unexpected(real.error());
+  claim = *real;
   if (claim.in_flight && world_.makes(Mistake::always_refuse)) return std::unexpected(link::Refusal::receipt_gone);
   if (world_.makes(Mistake::no_horizon)) claim.in_flight = false;
   if (world_.makes(Mistake::loss_hidden)) claim.written = 0;
@@ -171,7 +208,9 @@ void ModelNode::open(Connection& connection) {
   connection.history = id;
   if (claim) connection.resumed_from = resumption->offset;
   connection.end.emplace(world_.fresh(), claim.has_value(), budget_);
-  connection.end->welcome(answer, id, connection.resumed_from.value_or(offset()), connection.end->id());
+  const bool aliased = world_.settings.deferred && !world_.makes(Mistake::no_alias);
+  connection.end->welcome(answer, aliased ? node::DeferredReceipts::alias_of(id) : id,
+                          connection.resumed_from.value_or(offset()), connection.end->id());
   const bool waits = claim && !world_.makes(Mistake::resume_skips_gate);
   connection.output.push_back({waits ? stream.size() : 0, std::move(answer), 0});
 }
@@ -312,6 +351,7 @@ bool ModelNode::execute(Connection& connection, std::string_view line, Entry& en
 
 void ModelNode::publish(Entry& entry, uint64_t message) {
   entry.messages.push_back(message);
+  if (quiet_.lasts_in(id) && !world_.makes(Mistake::always_quiet)) entry.quiet.emplace();
   for (Connection& connection : world_.connections) {
     if (connection.node != this || !connection.node_open || !connection.subscribed) continue;
     connection.payload += fmt::format("M{} \n", message);
@@ -347,13 +387,15 @@ void ModelNode::seal(Connection& connection, Entry& envelope, bool for_reads) {
   link::Receipt closed = end.close_frame_with_receipt(connection.payload, 0, offset() + 1, wrote, logged);
   std::string abridged, value;
   const auto reproduce = [&](std::string_view) { return std::string_view(value = large_value(envelope)); };
-  if (!world_.makes(Mistake::receipt_apart) &&
-      link::put_abridged(abridged, closed, logged, end.kept().unrecorded_reads(logged), reproduce)) {
+  if (defers()) {
+    receipts_.apply(closed, world_.now());
+  } else if (!world_.makes(Mistake::receipt_apart) &&
+             link::put_abridged(abridged, closed, logged, end.kept().unrecorded_reads(logged), reproduce)) {
     envelope.abridged = std::move(abridged);
     closed.frames = {};
     ++world_.outcome.abridged;
   }
-  std::string receipt = distorted(closed, connection);
+  std::string receipt = defers() ? std::string() : distorted(closed, connection);
   end.receipt_written(logged);
   envelope.logged = logged;
   envelope.id = world_.fresh();

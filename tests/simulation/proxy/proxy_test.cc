@@ -8,7 +8,7 @@ namespace holdfast::simulation::proxy {
 namespace {
 
 Settings settings_of(uint64_t seed, Mistake mistake = Mistake::none) {
-  return {.strict = seed % 2 == 0, .rough = seed % 4 >= 2, .mistake = mistake};
+  return {.strict = seed % 2 == 0, .rough = seed % 4 >= 2, .deferred = seed % 3 == 0, .mistake = mistake};
 }
 
 Outcome run_seed(uint64_t seed, bool traced) { return run_world(seed, settings_of(seed), traced); }
@@ -59,24 +59,26 @@ const std::vector<std::string_view> kLost = {"did not see an answered write", "m
 
 INSTANTIATE_TEST_SUITE_P(
     Proxy, Planted,
-    ::testing::Values(Plant{"NoReceipts", Mistake::no_receipts, kRepeated},
-                      Plant{"ReceiptApart", Mistake::receipt_apart, kRepeated},
-                      Plant{"WritesOnly", Mistake::writes_only, {"was not told of"}},
-                      Plant{"ReadAtResume", Mistake::read_at_resume, {"newer data than the next"}},
-                      Plant{"NotesLeftOut", Mistake::notes_left_out, {"wrong login, database", "missed a message"}},
-                      Plant{"TrimWhenSent", Mistake::trim_when_sent, {"without need"}},
-                      Plant{"NoWindow", Mistake::no_window, {"without need", "without bound"}},
-                      Plant{"OldLinkLives", Mistake::old_link_lives, kRepeated},
-                      Plant{"LinksOutliveRole", Mistake::links_outlive_role, {}},
-                      Plant{"NoHorizon", Mistake::no_horizon, kRepeated},
-                      Plant{"BareSnapshot", Mistake::bare_snapshot, kRepeated},
-                      Plant{"LargeIsAbsent", Mistake::large_is_absent, kRepeated},
-                      Plant{"AnyHistory", Mistake::any_history, {}}, Plant{"LossHidden", Mistake::loss_hidden, kLost},
-                      Plant{"ResumeSkipsGate", Mistake::resume_skips_gate, {"before it was committed"}},
-                      Plant{"MultiForgotten", Mistake::multi_forgotten, {"wrong login, database or transaction"}},
-                      Plant{"AlwaysRefuse", Mistake::always_refuse, {"without need"}},
-                      Plant{"LoginRecorded", Mistake::login_recorded, {"a password"}},
-                      Plant{"MessagesSkipped", Mistake::messages_skipped, {"missed a message"}}),
+    ::testing::Values(
+        Plant{"NoReceipts", Mistake::no_receipts, kRepeated}, Plant{"ReceiptApart", Mistake::receipt_apart, kRepeated},
+        Plant{"WritesOnly", Mistake::writes_only, {"was not told of"}},
+        Plant{"ReadAtResume", Mistake::read_at_resume, {"newer data than the next"}},
+        Plant{"NotesLeftOut", Mistake::notes_left_out, {"wrong login, database", "missed a message"}},
+        Plant{"TrimWhenSent", Mistake::trim_when_sent, {"without need"}},
+        Plant{"NoWindow", Mistake::no_window, {"without need", "without bound"}},
+        Plant{"OldLinkLives", Mistake::old_link_lives, kRepeated},
+        Plant{"LinksOutliveRole", Mistake::links_outlive_role, {}}, Plant{"NoHorizon", Mistake::no_horizon, kRepeated},
+        Plant{"BareSnapshot", Mistake::bare_snapshot, kRepeated},
+        Plant{"LargeIsAbsent", Mistake::large_is_absent, kRepeated}, Plant{"AnyHistory", Mistake::any_history, {}},
+        Plant{"LossHidden", Mistake::loss_hidden, kLost},
+        Plant{"ResumeSkipsGate", Mistake::resume_skips_gate, {"before it was committed"}},
+        Plant{"MultiForgotten", Mistake::multi_forgotten, {"wrong login, database or transaction"}},
+        Plant{"AlwaysRefuse", Mistake::always_refuse, {"without need"}},
+        Plant{"LoginRecorded", Mistake::login_recorded, {"a password"}}, Plant{"NoAlias", Mistake::no_alias, kRepeated},
+        Plant{"NoHandover", Mistake::no_handover, {"without need"}},
+        Plant{"NoWithdrawal", Mistake::no_withdrawal, kRepeated},
+        Plant{"AlwaysQuiet", Mistake::always_quiet, {"missed a message"}},
+        Plant{"MessagesSkipped", Mistake::messages_skipped, {"missed a message"}}),
     [](const auto& info) { return std::string(info.param.name); });
 
 }  // namespace

@@ -123,6 +123,8 @@ void World::check_disconnect(Client& client) {
       (reason == Disconnect::repeated && client.answered < client.resent[1]))
     return;
   if (settings.strict && reason == Disconnect::write_lost) return fail("strict mode lost a write");
+  const bool unprotected = settings.deferred && crashed_.contains(client.history) && client.core.waits_for_reply();
+  if (unprotected && reason == Disconnect::receipt_gone) return;
   const bool refused =
       reason == Disconnect::unknown_history || reason == Disconnect::write_lost || reason == Disconnect::receipt_gone;
   if (!settings.rough || !refused) fail("a client was disconnected without need: {}", name);
@@ -271,7 +273,9 @@ void World::failover() {
   const bool has_committed = successor.stream.size() >= committed_.size() &&
                              (committed_.empty() || successor.stream[committed_.size() - 1].id == committed_.back().id);
   if (settings.strict && !has_committed) return;
-  const bool planned = !settings.strict && !settings.rough;
+  const bool hands_over = settings.deferred && !old.stuck && successor.id == old.id && chance(0.7);
+  hands_over ? old.hand_over() : void(crashed_.insert(old.id));
+  const bool planned = hands_over || (!settings.strict && !settings.rough);
   while (planned && successor.stream.size() < old.stream.size()) successor.append(old.stream[successor.stream.size()]);
   successor.become_primary();
   leader_ = &successor;
@@ -289,9 +293,17 @@ void World::restart_primary() {
   if (settings.strict || !may_switch()) return;
   const size_t lost = settings.rough ? std::min<size_t>(random().below(3), leader_->stream.size()) : 0;
   note("the primary restarts without its last {} transactions", lost);
+  const bool clean = lost == 0 && !leader_->stuck && chance(0.5);
+  clean ? leader_->hand_over() : void(crashed_.insert(leader_->id));
   leader_->restart(leader_->stream.size() - lost);
   leader_->become_primary();
   ++outcome.failovers;
+}
+
+// A handover may be prepared without a failover, and is then withdrawn.
+void World::add_record() {
+  constexpr std::array kRecords{&ModelNode::hand_over, &ModelNode::withdraw_handover, &ModelNode::begin_quiet_period};
+  if (!leader_->stuck) (leader_->*kRecords.at(random().below(kRecords.size())))();
 }
 
 void World::full_sync() {
@@ -320,6 +332,7 @@ Outcome World::run() {
                     {&World::failover, 3},
                     {&World::restart_primary, 0.4},
                     {&World::full_sync, 0.5},
+                    {&World::add_record, 4},
                     {&World::evict, 2}}) {
     step.weight *= std::array{0.0, 0.3, 1.0, 2.0}[random().below(4)];
     faulty.push_back(step);

@@ -14,6 +14,7 @@
 // - Within the promise, no client is disconnected. Beyond it (`rough`), one may be, but is never misled.
 // - A request that a primary has named takes down no other. Any other request is rejected only after two failovers with it
 //   in flight, and never if it is quick.
+// - With deferred receipts, a crash may also disconnect a client with a request in flight, but a planned failover may not.
 // - Once the faults end, every client finishes.
 #pragma once
 
@@ -26,6 +27,8 @@
 #include <vector>
 
 #include "common/link/node_end.h"
+#include "node/proxy/deferred_receipts.h"
+#include "node/proxy/quiet_period.h"
 #include "node/proxy/recent_messages.h"
 #include "node/proxy/resume_verdict.h"
 #include "sentinel/proxy/core/proxied_client.h"
@@ -55,11 +58,16 @@ enum class Mistake : uint8_t {
   always_refuse,       // every client with a request in flight is disconnected
   login_recorded,      // a frame with a password is recorded
   messages_skipped,    // a resumed subscriber does not get what it has missed
+  no_alias,            // a link with deferred receipts is welcomed with the real replication ID
+  no_handover,         // a planned failover does not hand the table over
+  no_withdrawal,       // the replicas do not learn that receipts are deferred again
+  always_quiet,        // a message does not end the quiet period
 };
 
 struct Settings {
   bool strict = false;
   bool rough = false;
+  bool deferred = false;  // proxy-receipts no
   Mistake mistake = Mistake::none;
 };
 
@@ -121,7 +129,8 @@ struct Entry {
   std::vector<Write> writes = {};
   std::vector<uint64_t> messages = {};
   std::string abridged = {}, receipt = {};
-  bool logged = true;  // the AOF has the receipt
+  bool logged = true;                                    // the AOF has the receipt
+  std::optional<std::string> handover = {}, quiet = {};  // the bodies of these records
 };
 
 class ModelNode;
@@ -160,6 +169,9 @@ class ModelNode {
   void restart(size_t length);
   void follow(const ModelNode& source, bool full, bool bare);
   void evict();
+  void hand_over();
+  void withdraw_handover();
+  void begin_quiet_period();
 
   void receive(Connection& connection);
   void execute_batch(Connection& connection);
@@ -188,6 +200,8 @@ class ModelNode {
   std::string distorted(link::Receipt receipt, const Connection& connection) const;
   std::vector<size_t> writes_of(int client, const Entry& envelope) const;
   void close_links();
+  bool defers() const;
+  void load_other_records();
 
   World& world_;
   std::shared_ptr<link::FrameBudget> budget_ = std::make_shared<link::FrameBudget>();
@@ -195,7 +209,9 @@ class ModelNode {
   node::ReceiptTable receipts_;
   node::RecentMessages messages_;
   size_t snapshot_length_ = 0;
-  std::string snapshot_;
+  std::string snapshot_, snapshot_handovers_, snapshot_quiet_;
+  node::DeferredReceipts deferred_;
+  node::QuietPeriod quiet_;
 };
 
 class World final : public Simulation {
@@ -265,6 +281,7 @@ class World final : public Simulation {
   void replace_stuck_primary();
   void failover();
   void restart_primary();
+  void add_record();
   void full_sync();
   void evict();
 
@@ -276,6 +293,7 @@ class World final : public Simulation {
   ModelNode *leader_, *named_;  // the newest primary, and the one that the proxy has heard of
   std::vector<Client> clients_;
   std::vector<Entry> committed_;
+  std::set<RunId> crashed_;  // replication IDs that ended without a handover
   bool healed_ = false;
 };
 
