@@ -37,9 +37,11 @@ holdfast_library(sentinel/start DEPENDS common/base common/fs common/log common/
 holdfast_library(sentinel/proxy/core DEPENDS common/base common/time common/resp common/link)
 holdfast_library(sentinel/proxy DEPENDS common/base common/time common/config common/metrics common/http common/page
                  sentinel/proxy/core)
+# takeover/ starts a new process, and has the channels between the processes.
+holdfast_library(sentinel/proxy/takeover DEPENDS common/base common/time common/link common/net sentinel/proxy/core)
 holdfast_library(sentinel/proxy/io ASIO DEPENDS common/base common/time common/fs common/log common/access common/process
                  common/config common/net common/tls common/http common/server sentinel/start sentinel/proxy/core
-                 common/link sentinel/proxy)
+                 common/link sentinel/proxy sentinel/proxy/takeover)
 
 if(EXISTS ${CMAKE_CURRENT_SOURCE_DIR}/main.cc)
   add_executable(holdfast-sentinel main.cc)

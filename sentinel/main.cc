@@ -389,13 +389,15 @@ int start(const config::CommandLine& line) {
   if (auto writable = check_writable(configuration.options, line.config_file); !writable)
     return refuse(writable.error().text);
   if (!prepare_process(configuration.options, configuration.sources, configuration.registry, fs)) return 1;
-  return run(configuration, line);
+  return set_up_supervision(configuration.options, configuration.registry) ? run(configuration, line) : 1;
 }
 
 int main_with(std::span<const std::string> arguments) {
   if (arguments.size() > 1 && arguments[1] == "--status") return run_status(arguments.subspan(2));
   std::vector<std::string> words(arguments.begin(), arguments.end());
   const bool as_proxy = std::erase(words, "--proxy") > 0;
+  if (as_proxy && words.size() > 1 && words[1] == "--reload") return proxy::run_reload(std::span(words).subspan(2));
+  if (as_proxy && proxy::takes_over(arguments)) words.pop_back();
   const auto line = config::parse_command_line(words, current_directory());
   if (!line) {
     print(stderr, line.error().text + "\n");
@@ -414,7 +416,7 @@ int main_with(std::span<const std::string> arguments) {
     case config::Mode::check_system:
     case config::Mode::check_config:
     case config::Mode::print_config:
-      return as_proxy ? proxy::start(*line) : start(*line);
+      return as_proxy ? proxy::start(*line, arguments) : start(*line);
     case config::Mode::check_rdb:
     case config::Mode::check_aof:
       break;

@@ -16,6 +16,8 @@
 
 namespace holdfast::sentinel::proxy {
 
+class Fields;
+
 struct ProxyFacts {
   std::string group;
   std::optional<Endpoint> primary;
@@ -36,8 +38,12 @@ struct ProxyFacts {
   struct Event {
     int64_t unix_ms = 0;
     std::string text;
+
+    void describe(Fields& field);
   };
   std::deque<Event> events;  // the newest first
+
+  void describe(Fields& field);  // see saved_facts.cc
 };
 
 metrics::MetricSet proxy_metrics(const ProxyFacts& facts);

@@ -27,10 +27,6 @@ Result<> change_directory(config::ServerOptions& options) {
   return {};
 }
 
-bool runs_in_background(const config::ServerOptions& options) {
-  return options.daemonize && process::supervisor() == "no";
-}
-
 }  // namespace
 
 void print(std::FILE* to, std::string_view text) { std::fwrite(text.data(), 1, text.size(), to); }
@@ -74,6 +70,14 @@ bool prepare_process(config::ServerOptions& options, const config::Sources& sour
     return false;
   }
   if (auto opened = config::set_up_log(options); !opened) return print(stderr, opened.error().text), false;
+  return true;
+}
+
+bool runs_in_background(const config::ServerOptions& options) {
+  return options.daemonize && process::supervisor() == "no";
+}
+
+bool set_up_supervision(const config::ServerOptions& options, const config::Registry& registry) {
   process::find_supervisor(registry.find("supervised")->get());
   if (!runs_in_background(options)) return true;
   if (auto detached = process::daemonize(); !detached) return refuse(detached.error().text), false;

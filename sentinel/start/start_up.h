@@ -23,10 +23,12 @@ std::string current_directory();
 // For --check-config: changes into `dir`, and returns what a start would refuse of the directory, TLS, log and ports.
 config::LoadReport check_start(config::ServerOptions& options, const config::Sources& sources,
                                const config::Registry& registry, FileSystem& fs);
-// Changes into `dir`, checks the TLS files, opens the log, and goes to the background if the options say so. Returns false
-// after reporting why the process cannot start.
+// Changes into `dir`, checks the TLS files and opens the log. Returns false after reporting why the process cannot start.
 bool prepare_process(config::ServerOptions& options, const config::Sources& sources, const config::Registry& registry,
                      FileSystem& fs);
+// Finds the supervisor, and goes to the background if there is none and the options say so. Fails like prepare_process().
+bool set_up_supervision(const config::ServerOptions& options, const config::Registry& registry);
+bool runs_in_background(const config::ServerOptions& options);
 
 http::ServerOptions http_options(const config::ServerOptions& options, net::Encryption* encryption);
 

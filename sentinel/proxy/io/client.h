@@ -7,6 +7,8 @@
 #include <optional>
 #include <span>
 #include <string>
+#include <string_view>
+#include <vector>
 
 #include "common/net/connector.h"
 #include "common/net/send_batch.h"
@@ -59,6 +61,14 @@ class Client {
 
   void drain(Instant began, Instant now);  // call it after serving the client while the proxy is stopping
   bool finish(Instant now);                // for an ended client; returns whether its socket may be closed now
+
+  // --- A takeover; see server_takeover.cc.
+  // Returns the client's socket, followed by that of its link unless the new process must open another. Returns none if
+  // the client must stay in this process.
+  std::vector<int> passable_sockets() const;
+  bool has_only_encrypted_link() const;
+  void describe(Fields& field);
+  Result<> restore(std::string_view text, std::unique_ptr<net::Transport> link, Instant now);  // `link` may be null
 
   const uint64_t id;
   ProxiedClient core;

@@ -25,6 +25,8 @@ class ProxyPasswords {
   access::Login login_to_sentinels() const;
   const KnownPasswords& of_clients() const { return of_clients_; }
 
+  void describe(Fields& field);  // see server_takeover.cc
+
  private:
   const ProxyOptions& options_;
   config::PasswordFile sentinel_file_, masterauth_file_;

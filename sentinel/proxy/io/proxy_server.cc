@@ -29,10 +29,11 @@ constexpr size_t kKeptEvents = 20;
 }  // namespace
 
 ProxyServer::ProxyServer(boost::asio::io_context& io, const Clock& clock, const ProxyOptions& options,
-                         const ProxyPasswords& passwords, tls::Service& tls)
+                         ProxyPasswords& passwords, tls::Service& tls)
     : io_(io),
       clock_(clock),
       options_(options),
+      passwords_(passwords),
       tls_(tls),
       outgoing_encryption_(options.tls.replication ? &tls : nullptr),
       now_(clock.now()),
@@ -45,14 +46,19 @@ ProxyServer::ProxyServer(boost::asio::io_context& io, const Clock& clock, const 
   facts_.group = options.group;
 }
 
-Result<> ProxyServer::start() {
-  auto http = http::Server::start(http_options(options_, &tls_));
+Result<> ProxyServer::listen(net::InheritedSockets* inherited) {
+  http::ServerOptions settings = http_options(options_, &tls_);
+  settings.inherited = inherited;
+  auto http = http::Server::start(std::move(settings));
   if (!http) return fail("Failed listening on the HTTP port {}: {}", options_.http_port, http.error().text);
   http_ = std::move(*http);
-  if (auto listening = listeners_.open(); !listening) return listening;
+  return listeners_.open(inherited);
+}
+
+void ProxyServer::start() {
+  listeners_.adopt(facts_.rejected_connections);
   sentinels_.start();
   sweep();
-  return {};
 }
 
 void ProxyServer::shut_down() {

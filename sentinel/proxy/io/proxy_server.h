@@ -21,16 +21,32 @@
 
 namespace holdfast::sentinel::proxy {
 
+class Channel;
+
 class ProxyServer final : private Client::Owner, private Listeners::Owner, private Upstream::Owner {
  public:
-  ProxyServer(boost::asio::io_context& io, const Clock& clock, const ProxyOptions& options,
-              const ProxyPasswords& passwords, tls::Service& tls);
+  ProxyServer(boost::asio::io_context& io, const Clock& clock, const ProxyOptions& options, ProxyPasswords& passwords,
+              tls::Service& tls);
 
-  Result<> start();
+  Result<> listen(net::InheritedSockets* inherited);  // which may be null
+  void start();
   // Stops listening, drains each client, and then stops the event loop.
   void shut_down();
 
+  // --- A takeover, in the order of its steps; see server_takeover.cc.
+  std::vector<int> listening_sockets() const;
+  // An encrypted link must be resumed, which some requests in flight prevent. This pauses the input of such links until
+  // resume_input(), and returns whether their replies have arrived.
+  bool settle_encrypted_links();
+  void resume_input();
+  Result<size_t> send_state(Channel& channel);  // returns the number of clients sent
+  Result<> receive_state(Channel& channel);     // between listen() and start()
+  size_t retire();  // closes what send_state() has sent, and shuts down; returns the number of clients left
+
  private:
+  void describe(Fields& field);
+  Result<> receive_client(Channel& channel);
+
   size_t client_count() const override { return clients_.size() - (watcher_ != 0 ? 1 : 0); }
   void add_client(std::unique_ptr<net::Transport> transport) override;
   Client* find(uint64_t id) override;
@@ -60,6 +76,7 @@ class ProxyServer final : private Client::Owner, private Listeners::Owner, priva
   boost::asio::io_context& io_;
   const Clock& clock_;
   const ProxyOptions& options_;
+  ProxyPasswords& passwords_;
   tls::Service& tls_;
   net::Encryption* const outgoing_encryption_;
   Instant now_;  // of the current event

@@ -31,6 +31,8 @@ class SentinelLinks final : private net::RespLink::Handler {
   Millis busy_patience() const;
   Millis busy_tolerance() const { return std::max(busy_timeout_, down_after_); }  // until a busy primary is down
 
+  void describe(Fields& field);  // see server_takeover.cc
+
  private:
   struct Sentinel {
     std::shared_ptr<net::RespLink> link;  // null: not connected

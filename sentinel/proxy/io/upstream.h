@@ -50,6 +50,8 @@ class Upstream {
   const std::optional<Instant>& down_since() const { return room_.down_since(); }
   const std::string& problem() const { return problem_; }  // empty while the node serves
 
+  void describe(Fields& field);  // see server_takeover.cc
+
  private:
   void connect(Client& client);
   void end_attempt(Client& client, WaitingRoom::Outcome outcome);
