@@ -59,6 +59,7 @@ void ModelNode::append(const Entry& entry) {
   for (const uint64_t message : entry.messages)
     messages_.add(offset(), false, "", std::to_string(message), world_.now());
   stream.push_back(entry);
+  link::for_each_delivery(entry.deliveries, [this](const link::Delivery& delivery) { receipts_.release(delivery); });
   if (entry.handover) deferred_.apply(*entry.handover, receipts_, world_.now());
   if (entry.quiet) quiet_.load(*entry.quiet);
   if (entry.receipt.empty()) return;
@@ -99,6 +100,7 @@ void ModelNode::restart(size_t length) {
   load_other_records();
   for (Entry entry : log) {
     if (!entry.logged) entry.receipt.clear();
+    entry.deliveries.clear();
     append(entry);
   }
   messages_.reset(quiet_.since({id, offset()}, {}));
@@ -160,6 +162,17 @@ void ModelNode::begin_quiet_period() {
   if (quiet_.lasts_in(id)) return;
   quiet_.begin({id, messages_.quiet_since()});
   append({.id = world_.fresh(), .quiet = quiet_.text()});
+}
+
+void ModelNode::take_deliveries(std::string_view deliveries) {
+  Entry entry{.id = world_.fresh()};
+  link::for_each_delivery(deliveries, [&](link::Delivery delivery) {
+    if (world_.makes(Mistake::released_early)) delivery.frames = UINT64_MAX;
+    if (receipts_.release(delivery)) link::put_delivery(entry.deliveries, delivery);
+    const auto* kept = receipts_.find(delivery.link);
+    if (kept != nullptr && kept->last <= delivery.frames) world_.fail("a delivered receipt was kept");
+  });
+  if (!entry.deliveries.empty()) append(entry);
 }
 
 // --- Opening.

@@ -68,6 +68,7 @@ INSTANTIATE_TEST_SUITE_P(
         Plant{"NoWindow", Mistake::no_window, {"without need", "without bound"}},
         Plant{"OldLinkLives", Mistake::old_link_lives, kRepeated},
         Plant{"LinksOutliveRole", Mistake::links_outlive_role, {}}, Plant{"NoHorizon", Mistake::no_horizon, kRepeated},
+        Plant{"ReleasedEarly", Mistake::released_early, kRepeated},
         Plant{"BareSnapshot", Mistake::bare_snapshot, kRepeated},
         Plant{"LargeIsAbsent", Mistake::large_is_absent, kRepeated}, Plant{"AnyHistory", Mistake::any_history, {}},
         Plant{"LossHidden", Mistake::loss_hidden, kLost},

@@ -91,6 +91,7 @@ void World::proxy_step() {
 }
 
 void World::leave(Client& client, bool switched) {
+  client.lost_while_streaming = client.core.is_streaming();
   client.core.link_lost(switched, now());
   follow_state(client);
 }
@@ -119,6 +120,7 @@ void World::check_disconnect(Client& client) {
   const std::string_view name = reason ? text_of(*reason).name : "closed";
   note("client {} is disconnected: {}", number_of(client), name);
   ++outcome.disconnects;
+  if (reason == Disconnect::memory && client.lost_while_streaming) return;
   if (without_messages.contains(number_of(client)) ||
       (reason == Disconnect::repeated && client.answered < client.resent[1]))
     return;
@@ -132,6 +134,7 @@ void World::check_disconnect(Client& client) {
 
 void World::read_replies(Client& client) {
   sentinel::proxy::ByteQueue& output = client.core.to_client();
+  if ((client.core.is_streaming() || client.lost_while_streaming) && !output.view().ends_with('\n')) return;
   if (!output.empty() && !output.view().ends_with('\n')) return fail("a client got half a reply");
   for (const std::string_view line : split(output.view(), '\n')) {
     if (line.empty()) continue;
@@ -247,7 +250,19 @@ void World::heartbeat() {
   }
 }
 
+// A report may arrive after later writes of its links, or at another primary.
+void World::report_deliveries() {
+  any_client().core.collect_deliveries(deliveries_);
+  if (chance(0.5) && named_->primary && !named_->stuck) named_->take_deliveries(std::exchange(deliveries_, {}));
+}
+
 // --- Faults.
+
+void World::run_out_of_memory() {
+  if (!settings.rough) return;
+  ProxiedClient& core = any_client().core;
+  core.arriving_frame() ? core.arriving_frame()->stream() : void(core.stream_input());
+}
 
 void World::cut_link() {
   Client& client = any_client();
@@ -324,8 +339,9 @@ Outcome World::run() {
     double weight;
   };
   std::vector<Step> usual{
-      {&World::proxy_step, 40}, {&World::node_step, 30}, {&World::replicate, 20}, {&World::direct_write, 2},
-      {&World::heartbeat, 1},   {&World::hear, 4},       {&World::late_input, 4}, {&World::replace_stuck_primary, 4}};
+      {&World::proxy_step, 40},  {&World::node_step, 30},        {&World::replicate, 20},
+      {&World::direct_write, 2}, {&World::heartbeat, 1},         {&World::hear, 4},
+      {&World::late_input, 4},   {&World::report_deliveries, 4}, {&World::replace_stuck_primary, 4}};
   std::vector<Step> faulty = usual;
   for (Step& step : faulty) step.weight *= std::array{0.4, 1.0, 2.0}[random().below(3)];
   for (Step step : {Step{&World::cut_link, 1},
@@ -333,6 +349,7 @@ Outcome World::run() {
                     {&World::restart_primary, 0.4},
                     {&World::full_sync, 0.5},
                     {&World::add_record, 4},
+                    {&World::run_out_of_memory, 1},
                     {&World::evict, 2}}) {
     step.weight *= std::array{0.0, 0.3, 1.0, 2.0}[random().below(4)];
     faulty.push_back(step);

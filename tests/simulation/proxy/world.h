@@ -11,6 +11,7 @@
 // - A reproduced reply has the bytes of the original. In strict mode, no request sees newer data than a later one.
 // - A subscriber that stays connected misses no message.
 // - No password enters a receipt, and a link's entry in the table stays bounded.
+// - The primary deletes a receipt once the proxy has reported its frames as delivered.
 // - Within the promise, no client is disconnected. Beyond it (`rough`), one may be, but is never misled.
 // - A request that a primary has named takes down no other. Any other request is rejected only after two failovers with it
 //   in flight, and never if it is quick.
@@ -57,6 +58,7 @@ enum class Mistake : uint8_t {
   multi_forgotten,     // an open transaction is not queued again
   always_refuse,       // every client with a request in flight is disconnected
   login_recorded,      // a frame with a password is recorded
+  released_early,      // a delivery also deletes the receipts of later frames
   messages_skipped,    // a resumed subscriber does not get what it has missed
   no_alias,            // a link with deferred receipts is welcomed with the real replication ID
   no_handover,         // a planned failover does not hand the table over
@@ -129,6 +131,7 @@ struct Entry {
   std::vector<Write> writes = {};
   std::vector<uint64_t> messages = {};
   std::string abridged = {}, receipt = {};
+  std::string deliveries = {};
   bool logged = true;                                    // the AOF has the receipt
   std::optional<std::string> handover = {}, quiet = {};  // the bodies of these records
 };
@@ -173,6 +176,7 @@ class ModelNode {
   void withdraw_handover();
   void begin_quiet_period();
 
+  void take_deliveries(std::string_view deliveries);
   void receive(Connection& connection);
   void execute_batch(Connection& connection);
   void send(Connection& connection);
@@ -253,6 +257,7 @@ class World final : public Simulation {
     // So many requests had been begun when it came to each of the last new primaries, the latest first.
     std::array<size_t, 2> resent{};
     std::set<size_t> named;  // requests
+    bool lost_while_streaming = false;
     bool was_linked = false, ended = false;
     bool done() const { return ended || answered == program.size(); }
   };
@@ -273,9 +278,11 @@ class World final : public Simulation {
   void replicate();
   void direct_write();
   void heartbeat();
+  void report_deliveries();
   void hear() { named_ = leader_; }
 
   void cut_link();
+  void run_out_of_memory();
   void leave(Client& client, bool switched);
   bool may_switch();
   void replace_stuck_primary();
@@ -294,6 +301,7 @@ class World final : public Simulation {
   std::vector<Client> clients_;
   std::vector<Entry> committed_;
   std::set<RunId> crashed_;  // replication IDs that ended without a handover
+  std::string deliveries_;   // on their way to the primary
   bool healed_ = false;
 };
 

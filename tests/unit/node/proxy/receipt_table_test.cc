@@ -69,6 +69,27 @@ TEST_F(Receipts, AnEvictionRaisesTheHorizon) {
   EXPECT_EQ(table.memory_bytes(), 0);
 }
 
+TEST_F(Receipts, ADeliveryOfTheLastFrameDeletesTheEntryAndKeepsTheHorizon) {
+  apply(1, 0, 1, 2, 100);
+  EXPECT_FALSE(table.release({1, 1}));
+  EXPECT_TRUE(table.release({1, 2}));
+  EXPECT_EQ(table.memory_bytes(), 0);
+  EXPECT_EQ(table.horizon(), 0);
+}
+
+TEST_F(Receipts, AFullTableDropsOldFramesBeforeItRaisesTheHorizon) {
+  apply(1, 0, 1, 200, 100);
+  apply(2, 0, 1, 200, 200);
+  table.limit_memory(table.memory_bytes() - 1);
+  std::string saved;
+  table.save(saved);
+  EXPECT_EQ(saved.size(), table.saved_bytes());
+  ASSERT_TRUE(table.load(saved, now));
+  EXPECT_EQ(table.horizon(), 0);
+  EXPECT_EQ(judge({.link = 1, .history = kOld, .frames = 199}), std::unexpected(Refusal::receipt_gone));
+  EXPECT_EQ(judge({.link = 2, .history = kOld, .frames = 199}), frames(200, 200));
+}
+
 TEST_F(Receipts, OnlyThePresentAndTheFormerHistoryAreResumed) {
   EXPECT_EQ(judge({.history = kOld, .offset = 700, .written = 500}), "");
   EXPECT_EQ(judge({.history = kOld, .offset = 700, .written = 501}), std::unexpected(Refusal::write_lost));
