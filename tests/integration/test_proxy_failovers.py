@@ -12,7 +12,7 @@ import pytest
 
 from failing_group import FailingGroup
 from harness import poll
-from no_retry_clients import DATABASE, Clients
+from no_retry_clients import Clients, strings_of
 from proxies import proxy_metrics, start_proxy
 
 pytestmark = pytest.mark.ours
@@ -28,11 +28,6 @@ def mixed(kinds, count):
     while len(chosen) < count:
         chosen += choose.sample(kinds, len(kinds))
     return chosen[:count]
-
-
-def strings_of(node):
-    with node.client(db=DATABASE) as client:
-        return {key: client.get(key) for key in client.keys()}
 
 
 @pytest.mark.parametrize("strict", [True, False], ids=["strict", "plain"])
@@ -53,7 +48,7 @@ def test_clients_notice_only_a_pause(space, strict):
                   f"{clients.steps()} steps so far", flush=True)
         expected = clients.finish()
     for node in group.nodes:
-        poll(lambda: strings_of(node) == expected, 20, f"{node.name} has exactly {expected}")
+        poll(lambda: strings_of(node) == expected, 20, f"{node.name} has exactly what the clients wrote")
     poll(lambda: proxy_metrics(proxy)["resumes_total"] >= len(failovers) * len(Clients.KINDS), 20, "each failover resumed each client")
     metrics = proxy_metrics(proxy)
     print(f"{metrics['resumes_total']:.0f} resumes, {metrics['recorded_replies_total']:.0f} replies from receipts")

@@ -65,13 +65,13 @@ class FailingGroup(Group):
         assert self.primary.stop() == 0
         self._follow()
 
-    def recover(self):
-        """Restarts a node that has ended from its own config file, as a service manager does."""
+    def recover(self, program=None):
+        """Restarts a node that has ended from its own config file, as a service manager does. `program` selects another version."""
         for index, node in enumerate(self.nodes):
             if not node.running():
                 assert not node.complaints()
                 self.space.processes.remove(node)
-                self.nodes[index] = self.space.node(node.name, port=node.port, wait=False)
+                self.nodes[index] = self.space.node(node.name, port=node.port, argv0=program, wait=False)
         self.wait_whole()
 
     def wait_whole(self):

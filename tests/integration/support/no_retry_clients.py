@@ -27,6 +27,16 @@ def array(*items):
     return ("*", list(items))
 
 
+def transaction(*pipeline):
+    """Wraps pairs of a command and its expected reply in MULTI and EXEC."""
+    return [(["MULTI"], OK), *((words, QUEUED) for words, _ in pipeline), (["EXEC"], array(*(reply for _, reply in pipeline)))]
+
+
+def strings_of(node):
+    with node.client(db=DATABASE) as client:
+        return {key: client.get(key) for key in client.keys()}
+
+
 class Client(threading.Thread):
     """Calls step(n) for n = 1, 2, ... with a pause in between, unless `hurry` is set."""
 
@@ -55,7 +65,7 @@ class Client(threading.Thread):
         self.connection.send_all([words for words, _ in pipeline])
         for words, expected in pipeline:
             reply = self.connection.read()
-            assert reply == expected, f"{words} was answered with {reply} instead of {expected}"
+            assert reply == expected, f"{words!s:.200} was answered with {reply!s:.200} instead of {expected!s:.200}"
 
     def work(self):
         while not self.ending:
@@ -102,13 +112,54 @@ class Pipeline(Client):
         return {"pipelined": self.steps * self.REPEATS}
 
 
+class LargeReads(Client):
+    """Pipelines large reads before writes. Some writes leave the value alone, and others replace it."""
+
+    @staticmethod
+    def page(n):
+        return f"{n:010}" * 1000
+
+    def prepare(self):
+        self.expect(["SET", "page", self.page(0)], OK)
+
+    def step(self, n):
+        old = bulk(self.page(n - 1))
+        read, replace = (["GET", "page"], old), (["SET", "page", self.page(n)], OK)
+        extend, count = (["EXPIRE", "page", 86400], integer(1)), (["INCR", "views"], integer(n))
+        variants = [
+            [[read, extend, read, count], [replace]],
+            [[read, count, read, replace]],
+            [[(["GETEX", "page", "EX", 86400], old), count], [read, replace]],
+            [transaction(read, extend, count), transaction(read, replace)],
+            [[*transaction(read, count), replace]],
+        ]
+        for pipeline in variants[n % len(variants)]:
+            self.expect_all(pipeline)
+
+    def strings(self):
+        return {"page": self.page(self.steps), "views": self.steps}
+
+
+class Identified(Client):
+    """Uses RESP3 and has asked for its ID, which adds to the state that the proxy restores."""
+
+    def prepare(self):
+        assert self.connection.call("HELLO", 3)[0] == "%"
+
+    def step(self, n):
+        reply = self.connection.call("CLIENT", "ID")
+        assert reply[0] == ":", f"CLIENT ID was answered with {reply}"
+        self.expect_all([(["INCR", "identified"], integer(n)), (["GET", "missing"], ("_", b""))])
+
+    def strings(self):
+        return {"identified": self.steps}
+
+
 class Transaction(Client):
     """Sends its transactions alternately as a pipeline and command by command, so that a failover can meet an open MULTI."""
 
     def step(self, n):
-        commands = [
-            (["MULTI"], OK), (["INCR", "credit"], QUEUED), (["DECR", "debit"], QUEUED), (["EXEC"], array(integer(n), integer(-n))),
-        ]  # fmt: skip
+        commands = transaction((["INCR", "credit"], integer(n)), (["DECR", "debit"], integer(-n)))
         for pipeline in [commands] if n % 2 else [[command] for command in commands]:
             self.expect_all(pipeline)
 
@@ -183,7 +234,7 @@ class Subscriber(Receiver):
 class Clients:
     """One client of each kind. Use it as a context manager."""
 
-    KINDS = (Counter, Pipeline, Transaction, Script, Producer, Consumer, Publisher, Subscriber)
+    KINDS = (Counter, Pipeline, LargeReads, Identified, Transaction, Script, Producer, Consumer, Publisher, Subscriber)
 
     def __init__(self, port):
         self.hurry = threading.Event()
