@@ -1,4 +1,4 @@
-"""Clients and job libraries with a plain redis:// URL of the proxy notice nothing when a primary in strict mode is killed.
+"""Clients and job libraries with a plain redis:// URL of the proxy notice nothing when a primary in strict mode is replaced.
 
 Unlike with Sentinel (test_jobs_*.py), no error is reported, no job is lost and none runs twice.
 """
@@ -6,6 +6,7 @@ Unlike with Sentinel (test_jobs_*.py), no error is reported, no job is lost and 
 import pathlib
 import sys
 
+import django
 import pytest
 
 import jobs
@@ -17,6 +18,7 @@ from test_jobs_bullmq import TICKS
 
 pytestmark = pytest.mark.ours
 HERE = pathlib.Path(__file__).resolve().parent
+PLANNED_AND_CRASHES = [FailingGroup.hand_over, FailingGroup.kill, FailingGroup.kill_before_replies]
 
 
 class Site:
@@ -51,13 +53,8 @@ def check_each_ran_once(producer, worker):
     assert [job for job, times in runs.items() if len(times) > 1] == [], "repeated"
 
 
-def test_counters_miss_no_number(site):
-    commands = {
-        "redis-cli": ["redis-cli", "-u", site.url, "-r", -1, "-i", 0.005, "INCR", "redis-cli"],
-        "redis-py": [sys.executable, HERE / "url_counter.py", site.url],
-        "ioredis": [*node_script("ioredis", "url_counter.js"), "ioredis", site.url],
-        "node-redis": [*node_script("redis", "url_counter.js"), "node-redis", site.url],
-    }
+def count_through(site, commands, failovers):
+    """Runs programs that must print 1, 2, ... and nothing else, before and after each failover."""
     counters = [site.space.run(name, argv) for name, argv in commands.items()]
 
     def counted(counter):
@@ -70,10 +67,38 @@ def test_counters_miss_no_number(site):
         before = {counter: counted(counter) for counter in counters}
         poll(lambda: all(counted(counter) >= count + 20 for counter, count in before.items()), 60, "all clients count", 0.05)
 
-    wait_progress()
-    site.group.kill_before_replies()
-    wait_progress()
+    for fail_over in failovers:
+        site.group.recover()
+        wait_progress()
+        fail_over(site.group)
+        wait_progress()
     site.check_unnoticed()
+
+
+def test_counters_miss_no_number(site):
+    commands = {
+        "redis-cli": ["redis-cli", "-u", site.url, "-r", -1, "-i", 0.005, "INCR", "redis-cli"],
+        "redis-py": [sys.executable, HERE / "url_counter.py", site.url],
+        "ioredis": [*node_script("ioredis", "url_counter.js"), "ioredis", site.url],
+        "node-redis": [*node_script("redis", "url_counter.js"), "node-redis", site.url],
+    }
+    count_through(site, commands, [FailingGroup.kill_before_replies])
+
+
+def test_php_sessions_and_djangos_cache(site):
+    commands = {
+        "php": ["php", "-d", "session.save_handler=redis", "-d", f"session.save_path=tcp://127.0.0.1:{site.proxy.port}",
+                HERE / "session_counter.php"],
+        "django-redis": [sys.executable, HERE / "django_counter.py", "django_redis.cache.RedisCache", site.url],
+    }
+    if django.VERSION >= (4, 0):  # Earlier versions have no Redis backend of their own.
+        commands["django"] = [sys.executable, HERE / "django_counter.py", "django.core.cache.backends.redis.RedisCache", site.url]
+    count_through(site, commands, PLANNED_AND_CRASHES)
+    assert int(site.proxy.cli("TTL", "PHPREDIS_SESSION:visitor")) > 0
+
+
+def test_socket_io(site):
+    count_through(site, {"socket.io": [*node_script("socket.io", "socket_io_counter.js"), site.url, site.url]}, PLANNED_AND_CRASHES)
 
 
 def test_bullmq(site):
