@@ -1,6 +1,8 @@
 #include "common/server/request_input.h"
 
 #include <algorithm>
+#include <array>
+#include <bit>
 #include <cstring>
 
 #include "common/server/client_socket.h"
@@ -11,7 +13,7 @@ namespace holdfast::server {
 
 namespace {
 
-constexpr size_t kMinBuffer = 16 * 1024;
+constexpr size_t kMinBuffer = 16 * 1024, kMinLinkBuffer = 256;
 constexpr size_t kAnnouncedAtOnce = 2 * 1024 * 1024;  // of a long argument, once it has begun to come
 constexpr Nanos kIdle = Seconds(2);                   // an empty buffer is freed after so long (as in Redis)
 
@@ -28,6 +30,17 @@ net::Transfer RequestInput::receive(ClientSocket& socket, Link* link) {
   if (long_.receiving()) [[unlikely]] {
     const net::Transfer received = read(long_.room());
     if (received.count > 0) long_.received(received.count, parser_);
+    return received;
+  }
+  // A direct connection needs no buffer while it can borrow from an I/O thread, so a link gets only what it needs.
+  if (link != nullptr && capacity_ < kMinBuffer && begin_ == end_) [[unlikely]] {
+    std::array<char, kMinBuffer> chunks;
+    const net::Transfer received = read(chunks);
+    if (received.count > capacity_) use_buffer(std::bit_ceil(std::max(received.count, kMinLinkBuffer)));
+    std::copy_n(chunks.data(), received.count, buffer_.get());
+    begin_ = 0;
+    end_ = received.count;
+    free_of_http_ = false;
     return received;
   }
   make_room();
