@@ -125,7 +125,8 @@ void Link::finish_replay() {
   if (!replaying() || end_.replaying()) return;
   drop_payload();
   restored(*std::exchange(resumed_from_, std::nullopt));
-  connection_.messages_unmarked_ = true;
+  // A replica without a primary may never learn that its last writes are committed, but can serve the other keys.
+  connection_.messages_unmarked_ = !read_only() || connection_.subscribed();
 }
 
 void Link::end_batch() {

@@ -16,6 +16,7 @@
 #include "node/engine/execution_unit.h"
 #include "node/engine/node.h"
 #include "node/engine/persistence_control.h"
+#include "node/engine/read_only_links.h"
 #include "node/engine/redirections.h"
 #include "node/engine/running_script.h"
 #include "node/engine/statistics.h"
@@ -59,7 +60,8 @@ bool is_sentinel(const server::Session& session) {
   const uint64_t flags = request.flags;
   if (!session.authenticated || server::restricted(session) || node_.loading() ||
       node_.server().paused() != server::Server::Pause::none || node_.is_replica() || node_.in_transaction() ||
-      (flags & command::kProtected) != 0 || (session.protocol() == 2 && session.subscribed())) {
+      (flags & command::kProtected) != 0 || (session.protocol() == 2 && session.subscribed()) ||
+      has_read_only_link(session)) {
     return false;
   }
   if (node_.config().max_memory_bytes != 0 && node_.evictor().wanted()) return false;
@@ -114,6 +116,7 @@ std::optional<std::string> Admission::refusal(const Request& request) {
     if (stale) return std::string(calls ? "ERR Can not execute the command on a stale replica" : kMasterDown);
   }
   if (auto refused = refusal_by_user(request, in_multi)) return refused;
+  if (has_read_only_link(request.session) && is_denied_to_readers(request)) return std::string(kReadOnly);
   if (request.from == From::queue) return std::nullopt;
   if (client) {
     const Redirections* cluster = node_.redirections();
@@ -143,7 +146,6 @@ std::optional<std::string> Admission::refusal(const Request& request) {
   return std::nullopt;
 }
 
-// Returns whether the reply would have to wait for copies of the data that are not there.
 bool Admission::shows_uncommitted(const Request& request) const {
   const server::ReplyGate& gate = node_.server().gate();
   if (!gate.holding()) return false;
@@ -194,7 +196,8 @@ std::optional<std::string> Admission::refusal_by_user(const Request& request, bo
 }
 
 std::optional<std::string> Admission::redirection(const Request& request) const {
-  if (!request.session.takes_redirects || !node_.is_replica()) return std::nullopt;
+  if (!request.session.takes_redirects || !node_.is_replica() || has_read_only_link(request.session))
+    return std::nullopt;
   const ClientState* state = ClientState::if_any(request.session);
   const bool may_read = state != nullptr && state->reads_replicas;
   const bool reads = request.command.spec->has(command::kReadonly) && !may_read;

@@ -45,6 +45,8 @@ class Admission {
   std::optional<std::string> refusal(const Request& request);
   // Returns whether a pause holds this request back. It must then be tried again when the pause has ended.
   bool paused(const Request& request) const;
+  // Returns whether the reply would have to wait for the voters.
+  bool shows_uncommitted(const Request& request) const;
 
   // Returns why a script may not call this command, or nullopt if it may. `command` is the result of Node::look_up(),
   // which may be null; `caller` is the client that the script runs for. Counts a refusal.
@@ -64,7 +66,6 @@ class Admission {
   std::optional<std::string> refusal_by_row(const Request& request, bool in_multi) const;
   std::optional<std::string> refusal_by_user(const Request& request, bool in_multi) const;
   std::optional<std::string> refusal_to_write(const Request& request, WriteStatus status) const;
-  bool shows_uncommitted(const Request& request) const;
   // Returns the word that sends a client to this replica's primary (CLIENT CAPA redirect), or nullopt.
   std::optional<std::string> redirection(const Request& request) const;
   // Returns whether a load of the data set refuses this command of a client.

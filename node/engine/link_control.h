@@ -26,6 +26,8 @@ class LinkControl {
   // --- Commands.
   virtual void open(Call& call, bool resume) = 0;  // PROXY OPEN and PROXY RESUME
   virtual void watch(Call& call) = 0;              // PROXY WATCH
+  virtual void open_read_only(Call& call) = 0;     // PROXY READ
+  virtual void report_status(Call& call) = 0;      // PROXY STATUS
   // Applies a PING from the primary or the AOF. Returns false if its argument is no record (node/proxy/stream_record.h).
   virtual bool apply_record(Call& call) = 0;
   virtual void published(Call& call, bool to_shard) = 0;

@@ -32,6 +32,8 @@ constexpr std::string_view kBlamed =
 constexpr std::string_view kQuarantined =
     "ERR This command was not executed, because an identical one may have caused a failover. The proxy accepts it again "
     "one minute after that failover.";
+constexpr std::string_view kHarmfulRead =
+    "ERR This command was not executed, because it or an identical one may have stalled or crashed another node.";
 
 }  // namespace
 
@@ -40,10 +42,15 @@ LinkedClient::LinkedClient(ProxyLinks& links, Node& node, server::Connection& co
     : Link(connection, std::move(opening), links.frame_budget()), links_(links), node_(node), hold_time_(hold_time) {}
 
 LinkedClient::~LinkedClient() {
-  if (subscriptions_ > 0 && !replaying()) links_.subscriber_lost();
+  if (subscriptions_ > 0 && !replaying() && !read_only()) links_.subscriber_lost();
   links_.subscribers().remove(*this);
-  if (keyspace_subscriptions_ > 0) links_.events().remove_listener(true);
+  if (keyspace_subscriptions_ > 0 && !read_only()) links_.events().remove_listener(true);
   links_.remove(id());
+}
+
+void LinkedClient::make_read_only(std::unique_ptr<ReadOnlyLink> reading) {
+  read_only_ = true;
+  reading_ = std::move(reading);
 }
 
 const Transaction* LinkedClient::transaction() const {
@@ -122,6 +129,7 @@ server::Link::Next LinkedClient::before_request(std::span<const std::string_view
   request_ = traits_of(args);
   rejects_ = (end().must_reject(session().request_bytes, request_.quick) || is_quarantined(args)) && may_reject(args);
   if (rejects_) request_ = {.quick = request_.quick};
+  if (read_only()) return before_read_only_request(args);
   // Making room may end the turn, which must not happen inside a transaction.
   request_.joins &= node_.config().max_memory_bytes == 0 || !node_.evictor().wanted();
   if (!request_.joins) links_.seal();
@@ -137,6 +145,16 @@ server::Link::Next LinkedClient::before_request(std::span<const std::string_view
   if (!may_write()) return Next::wait;
   if (!end().kept().reads().empty()) record_reads_before(args);
   return Next::execute;
+}
+
+// Admission refuses its writes, so it needs no receipts, and its frames are not kept for one.
+server::Link::Next LinkedClient::before_read_only_request(std::span<const std::string_view> args) {
+  request_ = {.queued = request_.queued, .secret = true, .has_state = request_.has_state, .quick = request_.quick};
+  links_.seal();
+  if (node_.in_transaction() && waits_for_script(args)) return Next::wait;
+  if (!reading_->must_wait(session(), args, hold_time_)) return Next::execute;
+  links_.hold(session());
+  return Next::wait;
 }
 
 server::Link::Next LinkedClient::replay_note(std::span<const std::string_view> args) {
@@ -192,7 +210,8 @@ bool LinkedClient::run_request(std::span<const std::string_view> args, size_t nu
   bool executed = true;
   if (rejects_) {
     const bool blamed = end().must_reject(session().request_bytes, request_.quick);
-    reply_instead([&] { node_.reject(session(), node_.look_up(args), blamed ? kBlamed : kQuarantined); });
+    const std::string_view error = read_only() ? kHarmfulRead : blamed ? kBlamed : kQuarantined;
+    reply_instead([&] { node_.reject(session(), node_.look_up(args), error); });
   } else if (request_.writes && !request_.queued) {
     enclose([&] { executed = run(args, number); });
   } else {
@@ -318,7 +337,7 @@ void LinkedClient::subscription_changed(std::string_view command, std::string_vi
     subscribed ? links_.subscribers().add(*this) : links_.subscribers().remove(*this);
   const bool listens = command != "ssubscribe" && KeyspaceEvents::may_match(name, command == "psubscribe");
   if (!listens || !is_first_or_last(keyspace_subscriptions_)) return;
-  subscribed ? links_.events().add_listener() : links_.events().remove_listener(session().closing);
+  if (!read_only()) subscribed ? links_.events().add_listener() : links_.events().remove_listener(session().closing);
   note_event_classes();
 }
 
@@ -333,13 +352,13 @@ void LinkedClient::note_event_classes() {
 bool LinkedClient::pinned() const {
   if (Link::pinned() || (transaction() != nullptr && transaction()->refused())) return true;
   if (subscriptions_ == 0) return false;
-  return (event_classes_ != 0 && node_.is_replica()) || links_.subscribers().has_unplaced_messages() ||
+  return (event_classes_ != 0 && read_only()) || links_.subscribers().has_unplaced_messages() ||
          session().channels.contains(std::string(kInvalidations));
 }
 
 void LinkedClient::restored(int64_t offset) {
   server::Session& client = session();
-  if (client.authenticated) links_.client_returned(client.subscribed());
+  if (client.authenticated && !read_only()) links_.client_returned(client.subscribed());
   note_event_classes();
   node_.note_write(client);  // WAIT counts the replicas that have everything so far
   if (client.tracking != nullptr && client.protocol() == 3) {
@@ -347,7 +366,9 @@ void LinkedClient::restored(int64_t offset) {
     client.reply().bulk("invalidate");
     client.reply().null();
   }
-  if (client.subscribed() && !links_.subscribers().send_missed_messages(client, offset)) client.close_after_reply();
+  if (!client.subscribed()) return;
+  const bool unknown_history = read_only() && !reading_->seen();
+  if (unknown_history || !links_.subscribers().send_missed_messages(client, offset)) client.close_after_reply();
 }
 
 }  // namespace holdfast::node

@@ -9,6 +9,7 @@
 
 #include "common/server/link.h"
 #include "node/engine/effects.h"
+#include "node/links/read_service.h"
 #include "node/proxy/returning_clients.h"
 
 namespace holdfast::node {
@@ -22,6 +23,7 @@ class LinkedClient final : public server::Link {
   LinkedClient(ProxyLinks& links, Node& node, server::Connection& connection, Opening opening, Millis hold_time);
   ~LinkedClient() override;
 
+  void make_read_only(std::unique_ptr<ReadOnlyLink> reading);  // before the link is opened
   Millis blocks(Millis timeout, std::span<const std::string> run_as);
   // Runs `work` so that its effects enter the envelope and get a receipt of this link.
   template <class Work>
@@ -75,6 +77,7 @@ class LinkedClient final : public server::Link {
   bool may_reject(std::span<const std::string_view> args);
   bool is_quarantined(std::span<const std::string_view> args);
   bool waits_for_script(std::span<const std::string_view> args);
+  Next before_read_only_request(std::span<const std::string_view> args);
   Next replay_note(std::span<const std::string_view> args);
   bool log_in_with_any(std::span<const std::string_view> passwords);                   // as the default user
   void note_read(std::span<const std::string_view> args, size_t begin, bool in_exec);  // its reply ends the payload
@@ -85,15 +88,16 @@ class LinkedClient final : public server::Link {
   ProxyLinks& links_;
   Node& node_;
   const Millis hold_time_;
-  Traits request_;                     // of the one that is executed
-  std::vector<std::string> instead_;   // replaces the first request after a resume
-  link::Fingerprinter fingerprinter_;  // used only while requests are quarantined
-  bool rejects_ = false;               // the current request gets an error instead
-  bool secret_transaction_ = false;    // a secret command is queued
-  bool once_transaction_ = false;      // a command that must not be repeated is queued
-  bool delayed_ = false;               // the current request waits for other clients to be resumed
-  uint64_t former_client_id_ = 0;      // to be restored at the login
-  bool watches_ = false;               // as noted
+  std::unique_ptr<ReadOnlyLink> reading_;  // null unless read_only()
+  Traits request_;                         // of the one that is executed
+  std::vector<std::string> instead_;       // replaces the first request after a resume
+  link::Fingerprinter fingerprinter_;      // used only while requests are quarantined
+  bool rejects_ = false;                   // the current request gets an error instead
+  bool secret_transaction_ = false;        // a secret command is queued
+  bool once_transaction_ = false;          // a command that must not be repeated is queued
+  bool delayed_ = false;                   // the current request waits for other clients to be resumed
+  uint64_t former_client_id_ = 0;          // to be restored at the login
+  bool watches_ = false;                   // as noted
   bool unsealed_ = false, wrote_ = false;
   uint32_t event_classes_ = 0;  // as noted
   size_t subscriptions_ = 0;

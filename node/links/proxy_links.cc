@@ -66,17 +66,36 @@ Instant ProxyLinks::age_clock() const { return node_.server().now() - stalled_; 
 
 // --- Opening and closing.
 
-// PROXY OPEN|RESUME version origin LOCAL|REMOTE hold-time-ms [claim]
-void ProxyLinks::open(Call& call, bool resume) {
-  if (const auto refused = refusal_to_open(call, resume)) return call.reply.error(*refused);
+struct ProxyLinks::Greeting {
+  std::string_view origin;
+  bool local;
+  Millis hold_time;
+  std::optional<link::Claim> claim;
+};
+
+// PROXY OPEN|RESUME|READ version origin LOCAL|REMOTE hold-time-ms [claim]
+std::optional<ProxyLinks::Greeting> ProxyLinks::read_greeting(Call& call) const {
+  const auto refuse = [&](std::string_view error) { return call.reply.error(error), std::nullopt; };
+  if (!is_first_command(call)) return refuse(kNotFirst);
+  if (call.args[2] != link::kVersion)
+    return refuse("NOPROTO This node does not know that version of the link protocol");
+  if (node_.cluster() != nullptr) return refuse(kInCluster);
   const std::string_view origin = call.args[3];
   const bool local = iequals(call.args[4], "local");
   const auto hold_time = parse_int64(call.args[5]);
-  const auto claim = resume ? link::parse_claim(call.args[6]) : std::nullopt;
-  if (origin.size() > kMaxOrigin || !is_printable(origin) || !hold_time || *hold_time < 0 || (resume && !claim)) {
-    return call.reply.error("ERR syntax error");
+  const auto claim = call.argc() == 7 ? link::parse_claim(call.args[6]) : std::nullopt;
+  if (origin.size() > kMaxOrigin || !is_printable(origin) || !hold_time || *hold_time < 0 ||
+      (call.argc() > 6 && !claim)) {
+    return refuse("ERR syntax error");
   }
-  if (!local && call.server.protects()) return call.reply.raw(server::Server::kProtectedModeReply);
+  return Greeting{origin, local, std::min(Millis(*hold_time), kMaxHoldTime), claim};
+}
+
+void ProxyLinks::open(Call& call, bool resume) {
+  const auto greeting = read_greeting(call);
+  if (!greeting) return;
+  if (const auto refused = refusal_to_open(resume)) return call.reply.error(*refused);
+  if (!greeting->local && call.server.protects()) return call.reply.raw(server::Server::kProtectedModeReply);
 
   begin_use(false);
   if (!stream_.active()) hooks_.start_stream();
@@ -86,7 +105,7 @@ void ProxyLinks::open(Call& call, bool resume) {
     announced_subscribers_.reset();
     add_record(StreamRecord::begin(Kind::in_use), false);
   }
-  const auto resumption = claim ? judge(*claim) : Resumption{};
+  const auto resumption = resume ? judge(*greeting->claim) : Resumption{};
   if (!resumption) return call.reply.error(link::error_of(resumption.error()));
   call.reply.simple(link::kLinked);
   call.reply.raw(resumption->frames);
@@ -95,15 +114,45 @@ void ProxyLinks::open(Call& call, bool resume) {
     ExecutionUnit::confirm_primary(node_);
     call.reply_dependence = UINT64_MAX;
   }
-  auto client = std::make_unique<LinkedClient>(
-      *this, node_, *call.server.connections().at(call.session.id),
-      server::Link::Opening{system_random(), assign_client_id(call.session), std::string(origin), local,
-                            resume ? std::optional(resumption->offset) : std::nullopt},
-      std::min(Millis(*hold_time), kMaxHoldTime));
+  server::Link::open(add_link(call, *greeting, resume ? std::optional(resumption->offset) : std::nullopt),
+                     mode_.welcomed_history());
+}
+
+// Reads are safe to repeat, so a resume needs no proof of what was executed.
+void ProxyLinks::open_read_only(Call& call) {
+  const auto greeting = read_greeting(call);
+  if (!greeting) return;
+  const auto& claim = greeting->claim;
+  if (!serves_reads(node_, stream_)) return call.reply.error("TRYAGAIN This node has no data that it may serve");
+  if (!greeting->local && call.server.protects()) return call.reply.raw(server::Server::kProtectedModeReply);
+  if (claim && !release(claim->link)) return call.reply.error(link::error_of(link::Refusal::ended));
+
+  begin_use(false);
+  if (!stream_.active() && !node_.is_replica()) hooks_.start_stream();
+  history_changed();
+  call.reply.simple(link::kLinked);
+  auto reading = std::make_unique<ReadOnlyLink>(node_, stream_, claim);
+  auto client = add_link(call, *greeting, claim ? std::optional(reading->seen().value_or(offset())) : std::nullopt);
+  client->make_read_only(std::move(reading));
+  server::Link::open(std::move(client), stream_.id());
+}
+
+void ProxyLinks::report_status(Call& call) {
+  if (node_.cluster() != nullptr) return call.reply.error(kInCluster);
+  call.reply.raw(link::text_of(status_for_proxies(node_, stream_, hooks_.is_announced())));
+}
+
+std::unique_ptr<LinkedClient> ProxyLinks::add_link(Call& call, const Greeting& greeting,
+                                                   std::optional<int64_t> resumed_from) {
+  auto client =
+      std::make_unique<LinkedClient>(*this, node_, *call.server.connections().at(call.session.id),
+                                     server::Link::Opening{system_random(), assign_client_id(call.session),
+                                                           std::string(greeting.origin), greeting.local, resumed_from},
+                                     greeting.hold_time);
   links_[client->id()] = client.get();
   update_table_room();
   stream_.set_needed(true);
-  server::Link::open(std::move(client), mode_.welcomed_history());
+  return client;
 }
 
 uint64_t ProxyLinks::assign_client_id(server::Session& session) {
@@ -121,10 +170,7 @@ void ProxyLinks::watch(Call& call) {
   added ? call.reply.ok() : call.reply.error("ERR " + added.error().text);
 }
 
-std::optional<std::string> ProxyLinks::refusal_to_open(const Call& call, bool resume) const {
-  if (!is_first_command(call)) return std::string(kNotFirst);
-  if (call.args[2] != link::kVersion) return "NOPROTO This node does not know that version of the link protocol";
-  if (node_.cluster() != nullptr) return std::string(kInCluster);
+std::optional<std::string> ProxyLinks::refusal_to_open(bool resume) const {
   if (node_.is_replica() || node_.loading()) return "TRYAGAIN This node is not serving as a primary";
   // A primary that is replaced before it has settled may be the only node to know its replication ID. No successor could
   // resume a link that was opened under it.
@@ -145,12 +191,16 @@ bool ProxyLinks::may_resume() const {
          !node_.admission().write_status().has(Obstacle::draining, Obstacle::paused, Obstacle::hung_disk);
 }
 
-std::expected<Resumption, link::Refusal> ProxyLinks::judge(const link::Claim& claim) {
-  if (const auto old = links_.find(claim.link); old != links_.end()) {
-    if (old->second->must_not_resume()) return std::unexpected(link::Refusal::ended);
+bool ProxyLinks::release(link::LinkId link) {
+  if (const auto old = links_.find(link); old != links_.end()) {
+    if (old->second->must_not_resume()) return false;
     old->second->session().drop();
   }
-  if (ended_.contains(claim.link)) return std::unexpected(link::Refusal::ended);
+  return !ended_.contains(link);
+}
+
+std::expected<Resumption, link::Refusal> ProxyLinks::judge(const link::Claim& claim) {
+  if (!release(claim.link)) return std::unexpected(link::Refusal::ended);
   const auto real = mode_.resolve(claim);
   if (!real) return std::unexpected(real.error());
   const HistoryPosition former =
@@ -270,6 +320,11 @@ bool ProxyLinks::retire_subscribers() {
 
 // --- Requests that wait.
 
+void ProxyLinks::hold(server::Session& session) {
+  held_.push_back(session.id);
+  held_for_ = obstacles_of(node_.admission().write_status());
+}
+
 // A new primary lacks replicas for a moment. If that lasts longer than the hold time, requests fail at once, as they do on
 // a direct connection.
 bool ProxyLinks::holds(server::Session& session, bool writes, bool scripts, Millis hold_time) {
@@ -294,15 +349,13 @@ bool ProxyLinks::holds(server::Session& session, bool writes, bool scripts, Mill
 bool ProxyLinks::holds_for_script(server::Session& session, Millis hold_time) {
   const RunningScript* script = node_.running_script();
   if (script == nullptr || node_.server().now() - script->started() >= std::min(hold_time, kMaxHoldTime)) return false;
-  held_.push_back(session.id);
-  held_for_ = obstacles_of(node_.admission().write_status());
+  hold(session);
   return true;
 }
 
 bool ProxyLinks::holds_for_clients(server::Session& session, ReturningClients::Sees sees) {
   if (!returning_.delays(sees) || !may_resume()) return false;
-  held_.push_back(session.id);
-  held_for_ = obstacles_of(node_.admission().write_status());
+  hold(session);
   return true;
 }
 
@@ -312,7 +365,7 @@ void ProxyLinks::client_returned(bool subscriber) {
 
 // Tells the replicas how many subscribers to wait for after a failover.
 void ProxyLinks::announce_subscribers() {
-  const uint64_t count = subscribers_.clients().size() + returning_.awaited_subscribers();
+  const uint64_t count = subscribers_.following_primary() + returning_.awaited_subscribers();
   if (announced_subscribers_ == count || node_.effects().envelope_open() || !may_add_record()) return;
   if (stream_.feed_ping(StreamRecord::begin(Kind::in_use) + std::to_string(count))) announced_subscribers_ = count;
 }
@@ -330,6 +383,7 @@ Millis ProxyLinks::blocks(server::Session& session, Millis timeout, std::span<co
 
 // If an envelope is open, the link that is being served closes it.
 void ProxyLinks::wake(server::Session& session, const std::function<void()>& attempt) {
+  if (session.link->read_only()) return attempt();
   const bool outermost = !node_.effects().envelope_open();
   client_of(session).enclose(attempt);
   if (outermost) seal();
@@ -514,7 +568,8 @@ void ProxyLinks::options_set(Call& call) {
 void ProxyLinks::share_script(Call& call, const scripting::Script& script) {
   using Shared = scripting::Script::Shared;
   const Shared wanted = script.loaded ? Shared::as_loaded : Shared::as_evaluated;
-  if (script.shared == wanted || call.origin != Origin::client || !may_add_record()) return;
+  if (script.shared == wanted || call.origin != Origin::client || call.session.link->read_only() || !may_add_record())
+    return;
   script.shared = wanted;
   add_record(StreamRecord::begin(script.loaded ? Kind::loaded_script : Kind::evaluated_script) + script.text, true);
 }

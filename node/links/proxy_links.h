@@ -35,6 +35,7 @@ class ProxyLinks final : public LinkControl {
     std::function<Result<>(server::Session&)> add_watcher;  // takes over the connection of a PROXY WATCH
     std::function<size_t()> count_watchers;
     std::function<bool()> replica_needs_replies;  // see ReplicaTable::any_needs_replies()
+    std::function<bool()> is_announced;           // replica-announced
   };
   // Must outlive the server's connections.
   ProxyLinks(Node& node, ReplicationLog& stream, Hooks hooks);
@@ -50,6 +51,8 @@ class ProxyLinks final : public LinkControl {
   // --- LinkControl.
   void open(Call& call, bool resume) override;
   void watch(Call& call) override;
+  void open_read_only(Call& call) override;
+  void report_status(Call& call) override;
   bool apply_record(Call& call) override;
   void published(Call& call, bool to_shard) override;
   void notified(std::string_view channel, std::string_view text, bool received) override {
@@ -77,6 +80,7 @@ class ProxyLinks final : public LinkControl {
   int64_t offset() const { return stream_.offset(); }
   // Returns whether a request must wait instead of being refused. The session is then resumed later.
   bool holds(server::Session& session, bool writes, bool scripts, Millis hold_time);
+  void hold(server::Session& session);                                // until the next tick at the latest
   bool holds_for_script(server::Session& session, Millis hold_time);  // the same, instead of BUSY
   bool awaits_clients() const { return returning_.waiting(); }
   bool holds_for_clients(server::Session& session, ReturningClients::Sees sees);
@@ -105,7 +109,11 @@ class ProxyLinks final : public LinkControl {
   void send_record(std::string_view record, bool logged);  // It need not be called from a command.
 
  private:
-  std::optional<std::string> refusal_to_open(const Call& call, bool resume) const;
+  struct Greeting;
+  std::optional<Greeting> read_greeting(Call& call) const;  // replies with the error if there is none
+  std::optional<std::string> refusal_to_open(bool resume) const;
+  std::unique_ptr<LinkedClient> add_link(Call& call, const Greeting& greeting, std::optional<int64_t> resumed_from);
+  bool release(link::LinkId link);  // closes it if it is open; returns false if its client was disconnected on purpose
   std::expected<Resumption, link::Refusal> judge(const link::Claim& claim);
   bool is_settled() const;
   bool may_resume() const;

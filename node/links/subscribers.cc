@@ -13,6 +13,14 @@ constexpr Seconds kQuietAfter{1};
 
 }  // namespace
 
+void Subscribers::add(LinkedClient& client) {
+  if (clients_.insert(&client).second && client.read_only()) ++read_only_;
+}
+
+void Subscribers::remove(LinkedClient& client) {
+  if (clients_.erase(&client) > 0 && client.read_only()) --read_only_;
+}
+
 void Subscribers::keep(bool to_shard, std::string_view channel, std::string_view text) {
   unplaced_messages_ |= node_.in_transaction();
   last_message_ = node_.server().now();

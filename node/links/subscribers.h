@@ -24,8 +24,9 @@ class Subscribers {
   Subscribers(ProxyLinks& links, Node& node, const ReplicationLog& stream)
       : links_(links), node_(node), stream_(stream) {}
 
-  void add(LinkedClient& client) { clients_.insert(&client); }
-  void remove(LinkedClient& client) { clients_.erase(&client); }
+  void add(LinkedClient& client);
+  void remove(LinkedClient& client);
+  size_t following_primary() const { return clients_.size() - read_only_; }  // the others may resume on any node
   const std::unordered_set<LinkedClient*>& clients() const { return clients_; }
   RecentMessages& messages() { return messages_; }
   const RecentMessages& messages() const { return messages_; }
@@ -54,6 +55,7 @@ class Subscribers {
   Node& node_;
   const ReplicationLog& stream_;
   std::unordered_set<LinkedClient*> clients_;
+  size_t read_only_ = 0;  // of those
   RecentMessages messages_;
   std::unordered_map<size_t, std::weak_ptr<server::SharedMessage>> resent_;  // large missed messages, by their hash
   HeartbeatPacer pacer_;

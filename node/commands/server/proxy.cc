@@ -12,9 +12,10 @@ void open(Call& call) {
   call.node.links()->open(call, resume);
 }
 
-void watch_requests(Call& call) {
+template <void (LinkControl::*handler)(Call&)>
+void pass_to_links(Call& call) {
   if (call.node.links() == nullptr) return call.reply.error("NOPROTO This node accepts no proxy links");
-  call.node.links()->watch(call);
+  (call.node.links()->*handler)(call);
 }
 
 void ping(Call& call) {
@@ -44,8 +45,10 @@ constexpr CommandRow kOpeningRows[] = {
       .since = "7.4.0"},
      server::adapted<Call, server::help_command>},
     {opening("open", 6), open<false>},
+    {opening("read", -6), pass_to_links<&LinkControl::open_read_only>},
     {opening("resume", 7), open<true>},
-    {opening("watch", 2), watch_requests},
+    {opening("status", 2), pass_to_links<&LinkControl::report_status>},
+    {opening("watch", 2), pass_to_links<&LinkControl::watch>},
 };
 
 constexpr CommandRow kProxyRows[] = {
@@ -59,8 +62,12 @@ proxy|help
   Lists the subcommands
 proxy|open version origin place=(LOCAL | REMOTE) hold-time:integer
   Opens a link for a new client; the proxy sends it
+proxy|read version origin place=(LOCAL | REMOTE) hold-time:integer [claim]
+  Opens or resumes a read-only link, on a primary or a replica; the proxy sends it
 proxy|resume version origin place=(LOCAL | REMOTE) hold-time:integer claim
   Opens a link for a client whose previous link was lost; the proxy sends it
+proxy|status
+  Reports whether the node can serve read-only links; the proxy sends it
 proxy|watch
   Asks for a notice when a request of a link runs for long or crashes the node; the proxy sends it
 )";

@@ -5,6 +5,7 @@
 
 #include "node/commands/support/arguments.h"
 #include "node/engine/node.h"
+#include "node/engine/read_only_links.h"
 
 namespace holdfast::node {
 namespace {
@@ -123,7 +124,7 @@ void pfcount(Call& call) {
   if (!count) return call.reply.error(kCorrupt);
   // The sketch caches its count, and this change is propagated although the command only reads. A replica leaves it to
   // its primary, so that both hold the same bytes.
-  if (call.origin != Origin::client || !call.node.is_replica()) {
+  if (call.origin != Origin::client || (!call.node.is_replica() && !has_read_only_link(call.session))) {
     call.keys.change_bytes(call.db(), *entry, [&](MutableText& bytes) { hll::cache_count(bytes.data(), *count); });
   }
   call.reply.integer(static_cast<int64_t>(*count));

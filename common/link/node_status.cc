@@ -1,0 +1,39 @@
+#include "common/link/node_status.h"
+
+#include <algorithm>
+#include <array>
+#include <string_view>
+
+#include "common/base/text.h"
+#include "common/resp/writer.h"
+
+namespace holdfast::link {
+
+namespace {
+
+constexpr std::array<std::string_view, 6> kNodeStates = {"primary", "replica",     "detached",
+                                                         "busy",    "unavailable", "unannounced"};
+
+}  // namespace
+
+std::string text_of(const NodeStatus& status) {
+  const std::string offset = std::to_string(status.offset);
+  const std::string_view fields[] = {kNodeStates.at(static_cast<size_t>(status.state)), status.id.view(),
+                                     status.former_id.view(), offset, status.zone};
+  std::string text;
+  resp::Writer(text).command(fields);
+  return text;
+}
+
+// Later versions may add fields.
+std::optional<NodeStatus> parse_node_status(const resp::Reply& reply) {
+  if (reply.items.size() < 5) return std::nullopt;
+  const auto state = std::ranges::find(kNodeStates, std::string_view(reply.items[0].text));
+  const auto id = RunId::parse(reply.items[1].text), former_id = RunId::parse(reply.items[2].text);
+  const auto offset = parse_int64(reply.items[3].text);
+  if (state == kNodeStates.end() || !id || !former_id || !offset) return std::nullopt;
+  return NodeStatus{static_cast<NodeStatus::State>(state - kNodeStates.begin()), *id, *former_id, *offset,
+                    reply.items[4].text};
+}
+
+}  // namespace holdfast::link
