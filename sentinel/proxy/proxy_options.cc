@@ -49,6 +49,20 @@ config::Codec<std::vector<Endpoint>> sentinels_codec() {
 
 }  // namespace
 
+std::array<ProxyOptions::ClientPort, 4> ProxyOptions::client_ports() const {
+  return {{{"port", port, false, false},
+           {"tls-port", tls_port, true, false},
+           {"proxy-read-port", read_port, false, true},
+           {"proxy-read-tls-port", read_tls_port, true, true}}};
+}
+
+config::ServerOptions ProxyOptions::as_server() const {
+  config::ServerOptions server = static_cast<const config::ServerOptions&>(*this);
+  if (port == 0) server.port = read_port;
+  if (tls_port == 0) server.tls_port = read_tls_port;
+  return server;
+}
+
 void add_proxy_rows(config::Registry& registry, ProxyOptions& options) {
   constexpr config::Flags kFlags = config::kOwn | config::kImmutable;
   config::add_server_rows(registry, options);
@@ -71,6 +85,14 @@ void add_proxy_rows(config::Registry& registry, ProxyOptions& options) {
                   "Limit for the buffers of all clients. Near it, large requests and replies wait for their turn.");
   registry.boolean("proxy-share-port", options.share_port, kFlags,
                    "Let several proxies listen on the same port, for more cores or an upgrade.");
+  registry.integer("proxy-read-port", options.read_port, 0, 65535, kFlags,
+                   "TCP port for read-only clients, which replicas serve; 0 disables it.");
+  registry.integer("proxy-read-tls-port", options.read_tls_port, 0, 65535, kFlags,
+                   "TCP port for read-only TLS clients, which replicas serve; 0 disables it.");
+  registry.integer("proxy-read-max-lag", options.read_max_lag, 1000, 3'600'000, kFlags,
+                   "Milliseconds by which a replica may be behind the primary and still serve the read port.");
+  registry.text("availability-zone", options.availability_zone, kFlags,
+                "Zone of this proxy. The read port prefers replicas with the same availability-zone.");
   // Registry::refuse() would show the line, which may hold a password.
   const auto refuse = [&](const char* name, const std::string& reason) {
     const auto parse = [reason](std::string&, const config::Words&, size_t) -> Result<> { return fail("{}", reason); };
@@ -96,6 +118,14 @@ config::LoadReport load_proxy(const config::Sources& sources, config::Registry& 
   require(!options.sentinels.empty(), {{}, "at least one proxy-sentinel line is required"});
   require(options.sentinel_user.empty() || !options.sentinel_pass.empty() || !options.sentinel_pass_file.empty(),
           {{"sentinel-user"}, "sentinel-user requires sentinel-pass or sentinel-pass-file"});
+  // With proxy-share-port, the kernel would accept the duplicate, and give some readers to the port that takes writes.
+  const auto ports = options.client_ports();
+  for (const ProxyOptions::ClientPort& port : ports) {
+    if (!port.read_only || port.number == 0) continue;
+    require(std::ranges::count(ports, port.number, &ProxyOptions::ClientPort::number) == 1 &&
+                port.number != options.http_port,
+            {{port.option}, fmt::format("{} must differ from the proxy's other ports", port.option)});
+  }
   return report;
 }
 

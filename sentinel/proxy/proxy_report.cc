@@ -22,7 +22,8 @@ std::string_view why_not_ready(const ProxyFacts& facts, const http::Request& req
   if (facts.stopping) return "the proxy is shutting down";
   // A rolling update must not replace working proxies by ones with a wrong password or group name.
   if (!facts.primary) return "no sentinel has named a primary yet";
-  return facts.given_up ? "no primary has served within proxy-hold-time" : "";
+  // If no proxy has a primary, taking them all out of the load balancer would only stop the reads too.
+  return facts.given_up && !facts.reads.outlast_primary() ? "no primary has served within proxy-hold-time" : "";
 }
 
 page::Html state_section(const ProxyFacts& facts) {
@@ -44,7 +45,7 @@ page::Page proxy_page(const ProxyFacts& facts) {
   for (const ProxyFacts::Event& event : facts.events) {
     events.add("<li>{} {}</li>", page::moment(event.unix_ms), event.text);
   }
-  return {
+  page::Page page{
       .title = fmt::format("Proxy for {}", facts.group),
       .live = "live",
       .sections = {
@@ -54,6 +55,8 @@ page::Page proxy_page(const ProxyFacts& facts) {
                            facts.linked, facts.relayed, facts.held, page::size_words(facts.buffer_bytes))},
           {"interruptions", html("<section><h2>Failovers and interruptions</h2>{}</section>",
                                  events.empty() ? html("<p>There has been none.</p>") : html("<ul>{}</ul>", events))}}};
+  if (facts.reads.enabled) page.sections.insert(page.sections.end() - 1, {"reads", read_section(facts.reads)});
+  return page;
 }
 
 }  // namespace
@@ -101,6 +104,7 @@ metrics::MetricSet proxy_metrics(const ProxyFacts& facts) {
       "holdfast_proxy_pause_seconds",
       "Time until a client was resumed, from its oldest unanswered request, or from the loss of its link if it was idle or blocked.",
       facts.pauses, group);
+  add_read_metrics(set, facts.reads, facts.group);
   return set;
 }
 

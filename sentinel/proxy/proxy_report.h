@@ -13,6 +13,7 @@
 #include "common/metrics/metric_set.h"
 #include "common/time/clock.h"
 #include "sentinel/proxy/core/disconnect.h"
+#include "sentinel/proxy/read_report.h"
 
 namespace holdfast::sentinel::proxy {
 
@@ -34,6 +35,7 @@ struct ProxyFacts {
   uint64_t blamed = 0, gave_up = 0;  // clients
   std::array<uint64_t, kDisconnects.size()> disconnects{};
   metrics::LatencyHistogram pauses;
+  ReadFacts reads;
 
   struct Event {
     int64_t unix_ms = 0;

@@ -26,6 +26,8 @@ constexpr Millis kOverdue{250};  // a client that leaves sooner did not mean to 
 
 constexpr std::string_view kNoPrimary =
     "-MASTERDOWN The proxy could not reach a primary within proxy-hold-time. Nothing was executed.";
+constexpr std::string_view kNoReadNode =
+    "-MASTERDOWN The proxy could not reach a node for reads within proxy-hold-time.";
 constexpr std::string_view kProtected =
     "-DENIED The proxy is running in protected mode, and the primary would take this remote client for a local one. "
     "Set a password on the primary, and then set 'protected-mode no' in the proxy's config file.";
@@ -92,7 +94,7 @@ void ProxiedClient::end(std::optional<Disconnect> reason) {
 
 void ProxiedClient::check_hold_time(Millis hold_time, Instant now, Instant busy_at) {
   if ((state_ != State::held && state_ != State::greeting) || now - std::max(held_since_, busy_at) < hold_time) return;
-  if (!claim_) to_client_.append(std::string(kNoPrimary) + "\r\n");
+  if (!claim_) to_client_.append(std::string(read_only_ ? kNoReadNode : kNoPrimary) + "\r\n");
   end(Disconnect::hold_time);
 }
 
@@ -125,8 +127,9 @@ bool ProxiedClient::is_streaming() const {
 void ProxiedClient::greet(const Greeting& greeting, Instant now) {
   if (input_ended_ && now - held_since_ > kShortWait) return end(std::nullopt);
   const std::string hold_time = std::to_string(greeting.hold_time.count());
-  std::vector<std::string_view> words{"PROXY",         claim_ ? "RESUME" : "OPEN",          link::kVersion,
-                                      greeting.origin, greeting.local ? "LOCAL" : "REMOTE", hold_time};
+  const std::string_view subcommand = read_only_ ? "READ" : claim_ ? "RESUME" : "OPEN";
+  std::vector<std::string_view> words{
+      "PROXY", subcommand, link::kVersion, greeting.origin, greeting.local ? "LOCAL" : "REMOTE", hold_time};
   std::string claim;
   if (claim_) {
     claim_->in_flight = sent_ > answered_;
@@ -148,9 +151,10 @@ void ProxiedClient::take_answer(std::string_view line) {
     try_again("its reply is not that of a node");
   } else if (const auto refusal = link::parse_refusal(line.substr(1))) {
     end(reason_for(*refusal));
-  } else if (starts_with_any(line, {"-ERR unknown command", "-NOPROTO", "-NOAUTH", "-NOPERM"})) {
+  } else if (!read_only_ && starts_with_any(line, {"-ERR unknown command", "-NOPROTO", "-NOAUTH", "-NOPERM"})) {
     begin_relay();
-  } else if (claim_ || starts_with_any(line, {"-TRYAGAIN", "-LOADING", "-BUSY"})) {
+  } else if (claim_ || (read_only_ && !line.starts_with("-DENIED")) ||
+             starts_with_any(line, {"-TRYAGAIN", "-LOADING", "-BUSY"})) {
     try_again(resp::without_arguments(line.substr(1)));
   } else {
     refuse(line);  // such as protected mode or maxclients
@@ -194,15 +198,33 @@ void ProxiedClient::link_lost(bool switched, Instant now) {
   try_again("");
 }
 
+void ProxiedClient::node_failed() {
+  if (!blame_.primary_replaced(answered_, sent_)) end(Disconnect::repeated);
+}
+
+// Another node may no longer have the messages since a subscriber's last frame.
+bool ProxiedClient::is_movable() const {
+  const bool subscribed = std::ranges::any_of(notes_, [](const auto& note) { return note.first.starts_with('s'); });
+  return state_ == State::linked && caught_up_ && survives_link_loss() && !sends_no_more() && !subscribed;
+}
+
+bool ProxiedClient::is_named_by(const link::RunningNotice& notice) const {
+  return state_ != State::ended && notice.tag == tag_ && notice.position >= answered_ && notice.position < sent_;
+}
+
+std::optional<link::Fingerprint> ProxiedClient::fingerprint_of(const link::RunningNotice& notice) const {
+  return is_named_by(notice) ? link::fingerprint_at(kept_input(), notice.position - keep_) : std::nullopt;
+}
+
 bool ProxiedClient::take_notice(const link::RunningNotice& notice) {
   blame_.clear_suspicion();
-  if (notice.tag != tag_ || notice.position < answered_ || notice.position >= sent_) return false;
+  if (!is_named_by(notice)) return false;
   blame_.named(notice.position, answered_);
   return true;
 }
 
 void ProxiedClient::report_suspect(const link::RunningNotice& notice, Quarantine& quarantine) const {
-  const auto request = link::fingerprint_at(kept_input(), notice.position - keep_);
+  const auto request = fingerprint_of(notice);
   if (request && claim_) quarantine.suspect(notice, *request, claim_->history);
 }
 
@@ -342,7 +364,7 @@ bool ProxiedClient::take_welcome(const Frame& frame, Instant now) {
   if (!old) return true;
   if (old->frames > 0) former_delivery_ = {old->link, old->frames};
   reported_frames_ = 0;
-  const bool repeats = old->history != welcome->history && !blame_.primary_replaced(answered_, sent_);
+  const bool repeats = !read_only_ && old->history != welcome->history && !blame_.primary_replaced(answered_, sent_);
   if (pinned_ || repeats) return end(pinned_ ? Disconnect::pinned : Disconnect::repeated), true;
   replayed_notes_.append(blame_.notes(answered_));
   blamed_ = !replayed_notes_.empty();
@@ -376,9 +398,12 @@ bool ProxiedClient::set_busy_patience(Millis patience) {
 }
 
 bool ProxiedClient::enforce(Quarantine& quarantine, Instant now) {
-  if (state_ != State::linked || tag_ == 0 || end_sent_) return false;
-  std::vector<link::Fingerprint> requests = quarantine.enforce(claim_->history, now);
-  if (requests == quarantined_) return false;
+  if (state_ != State::linked || tag_ == 0 || end_sent_ || read_only_) return false;
+  return enforce(quarantine.enforce(claim_->history, now));
+}
+
+bool ProxiedClient::enforce(std::vector<link::Fingerprint> requests) {
+  if (state_ != State::linked || end_sent_ || requests == quarantined_) return false;
   quarantined_ = std::move(requests);
   std::string body;
   link::put_word(body, quarantined_.size());
@@ -388,6 +413,7 @@ bool ProxiedClient::enforce(Quarantine& quarantine, Instant now) {
 }
 
 void ProxiedClient::collect_deliveries(std::string& deliveries) {
+  if (read_only_) return;  // it has no receipts
   if (former_delivery_.frames > 0) link::put_delivery(deliveries, std::exchange(former_delivery_, {}));
   if (!claim_ || claim_->frames == reported_frames_) return;
   reported_frames_ = claim_->frames;

@@ -85,6 +85,7 @@ class ProxiedClient {
   // reported the primary as busy, does not count.
   void check_hold_time(Millis hold_time, Instant now, Instant busy_at = {});
   void end(std::optional<Disconnect> reason);
+  void refuse(std::string_view error);  // ends a new client with this line of RESP
 
   // --- Deliveries, which let the nodes delete receipts.
   void collect_deliveries(std::string& deliveries);  // appends those that are new since the last call
@@ -98,6 +99,16 @@ class ProxiedClient {
   // Stops keeping the current request or transaction. Returns false instead unless the node is waiting for more of it.
   bool stream_input();
   bool is_streaming() const;  // a request or a reply; until its end, the client cannot be resumed
+
+  // --- A client of the read port. Any node may serve it, and none may relay it.
+  void make_read_only() { read_only_ = true; }  // before the first greeting
+  bool read_only() const { return read_only_; }
+  uint64_t tag() const { return tag_; }
+  bool is_movable() const;                                    // a change of node is unlikely to disconnect it
+  void node_failed();                                         // that is why its link was lost
+  bool is_named_by(const link::RunningNotice& notice) const;  // and that request is unanswered
+  std::optional<link::Fingerprint> fingerprint_of(const link::RunningNotice& notice) const;
+  bool enforce(std::vector<link::Fingerprint> requests);
 
   // --- Draining, and passing the client to another process.
   bool awaits_prompt_reply() const;  // its first unanswered request is complete, and is not a blocking command
@@ -125,11 +136,11 @@ class ProxiedClient {
   void drop_input_before(uint64_t position);
   void begin_relay();
   void try_again(std::string_view error);
-  void refuse(std::string_view error);
   void add_chunk(link::ChunkHead::Kind kind, std::string_view body);
 
   State state_ = State::held;
   std::optional<Disconnect> disconnect_;
+  bool read_only_ = false;
   bool may_relay_ = true;
   bool accepted_ = false;  // the primary has answered the greeting, and frames follow
   bool raw_ = false;       // the frames have ended, and the rest is for the client

@@ -4,6 +4,8 @@
 
 #include "sentinel/proxy/core/primary_locator.h"
 #include "sentinel/proxy/core/proxied_client.h"
+#include "sentinel/proxy/core/replica_chooser.h"
+#include "sentinel/proxy/core/slow_reads.h"
 #include "sentinel/proxy/core/waiting_room.h"
 
 namespace holdfast::sentinel::proxy {
@@ -12,6 +14,7 @@ namespace holdfast::sentinel::proxy {
 
 void ProxiedClient::describe(Fields& field) {
   field("state", state_);
+  field("read_only", read_only_);
   field("may_relay", may_relay_);
   field("accepted", accepted_);
   field("raw", raw_);
@@ -140,5 +143,58 @@ void PrimaryLocator::Sentinel::describe(Fields& field) {
 
 // The held clients enter the room again.
 void WaitingRoom::describe(Fields& field) { field("down_since", down_since_); }
+
+// --- The read port.
+
+void describe(Fields& field, link::NodeStatus& status) {
+  field("state", status.state);
+  field("id", status.id);
+  field("former_id", status.former_id);
+  field("offset", status.offset);
+  field("zone", status.zone);
+}
+
+void PrimaryProgress::describe(Fields& field) {
+  field("id", id_);
+  field("former_id", former_id_);
+  field("offsets", offsets_);
+}
+
+void ReplicaChooser::describe(Fields& field) {
+  field("seed", seed_);
+  field("progress", progress_);
+  field("nodes", nodes_);
+  field("primary", primary_);
+  field("first_listed", first_listed_);
+  field("last_listed", last_listed_);
+}
+
+// The clients are added again.
+void ReplicaChooser::Node::describe(Fields& field) {
+  field("standing", standing);
+  field("since", since);
+  field("status", status);
+  field("unsupported", unsupported);
+  field("behind", behind);
+  field("listed", listed);
+  field("answered", answered);
+  field("silent_since", silent_since);
+  field("busy_at", busy_at);
+  field("refused_at", refused_at);
+  field("lot", lot);
+  field.require("standing", standing <= Standing::unsupported);
+}
+
+void SlowReads::describe(Fields& field) {
+  field("entries", entries_);
+  field.require("entries", entries_.size() <= link::ChunkHead::kMaxQuarantined);
+}
+
+void SlowReads::Entry::describe(Fields& field) {
+  field("notice", notice);
+  field("request", request);
+  field("noticed", noticed);
+  field("harmful", harmful);
+}
 
 }  // namespace holdfast::sentinel::proxy

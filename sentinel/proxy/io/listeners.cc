@@ -11,13 +11,15 @@
 #include "common/process/open_files.h"
 #include "common/process/process.h"
 #include "sentinel/proxy/core/primary_locator.h"
+#include "sentinel/proxy/core/replica_chooser.h"
 
 namespace holdfast::sentinel::proxy {
 
 namespace {
 
 constexpr Seconds kToldAgain{60};
-constexpr uint32_t kSpareFiles = process::kOwnFiles + 2 * PrimaryLocator::kMaxLearned;
+constexpr uint32_t kSpareFiles =
+    process::kOwnFiles + 2 * PrimaryLocator::kMaxLearned + 2 * ReplicaChooser::kMaxReplicas;
 constexpr std::string_view kTooManyClients = "-ERR max number of clients reached\r\n";
 
 // Each client takes two descriptors.
@@ -47,19 +49,19 @@ Listeners::Listeners(boost::asio::io_context& io, const Clock& clock, const Prox
       max_clients_(clients_that_fit(options.maxclients)) {}
 
 Result<> Listeners::open(net::InheritedSockets* inherited) {
-  for (const bool encrypted : {false, true}) {
-    const uint16_t port = encrypted ? options_.tls_port : options_.port;
-    if (port == 0 || options_.bind.empty()) continue;
+  for (const ProxyOptions::ClientPort& port : options_.client_ports()) {
+    if (port.number == 0 || options_.bind.empty()) continue;
     auto opened = net::Listener::all(
-        io_, options_.bind, port, options_.tcp_backlog, [this, encrypted](int fd) { accept(fd, encrypted); },
-        options_.share_port, inherited);
-    if (!opened) return fail("Failed listening on port {} ({}), aborting.", port, encrypted ? "TLS" : "TCP");
+        io_, options_.bind, port.number, options_.tcp_backlog,
+        [this, port](int fd) { accept(fd, port.encrypted, port.read_only); }, options_.share_port, inherited);
+    if (!opened)
+      return fail("Failed listening on port {} ({}), aborting.", port.number, port.encrypted ? "TLS" : "TCP");
     std::ranges::move(*opened, std::back_inserter(listeners_));
   }
   if (!options_.unixsocket.empty()) {
     auto opened = net::Listener::unix_socket(
-        io_, options_.unixsocket, options_.unixsocketperm, options_.tcp_backlog, [this](int fd) { accept(fd, false); },
-        inherited);
+        io_, options_.unixsocket, options_.unixsocketperm, options_.tcp_backlog,
+        [this](int fd) { accept(fd, false, false); }, inherited);
     if (!opened) return fail("Failed opening Unix socket: {}", opened.error().text);
     listeners_.push_back(std::move(*opened));
   }
@@ -90,7 +92,7 @@ void Listeners::adopt(uint64_t rejected_connections) {
   rejected_connections_ = rejected_connections;
 }
 
-void Listeners::accept(int fd, bool encrypted) {
+void Listeners::accept(int fd, bool encrypted, bool read_only) {
   const size_t clients = owner_.client_count();
   if (clients >= max_clients_) {
     net::SocketTransport refused(fd);
@@ -102,11 +104,11 @@ void Listeners::accept(int fd, bool encrypted) {
   }
   net::set_no_delay(fd, true);
   net::set_keepalive(fd, static_cast<int>(options_.tcp_keepalive.count()));
-  if (!encrypted) return owner_.add_client(std::make_unique<net::SocketTransport>(fd));
+  if (!encrypted) return owner_.add_client(std::make_unique<net::SocketTransport>(fd), read_only);
   ++handshakes_;
-  tls_.accept(fd, {}, max_clients_ - clients, [this](Result<std::unique_ptr<net::Transport>> transport) {
+  tls_.accept(fd, {}, max_clients_ - clients, [this, read_only](Result<std::unique_ptr<net::Transport>> transport) {
     --handshakes_;
-    if (transport) owner_.add_client(std::move(*transport));
+    if (transport) owner_.add_client(std::move(*transport), read_only);
   });
 }
 

@@ -19,7 +19,7 @@ class Listeners {
   class Owner {
    public:
     virtual size_t client_count() const = 0;
-    virtual void add_client(std::unique_ptr<net::Transport> transport) = 0;
+    virtual void add_client(std::unique_ptr<net::Transport> transport, bool read_only) = 0;
 
    protected:
     ~Owner() = default;
@@ -39,7 +39,7 @@ class Listeners {
   void adopt(uint64_t rejected_connections);  // the old process has abandoned them
 
  private:
-  void accept(int fd, bool encrypted);
+  void accept(int fd, bool encrypted, bool read_only);
 
   boost::asio::io_context& io_;
   const Clock& clock_;

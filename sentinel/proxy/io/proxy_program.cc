@@ -71,7 +71,7 @@ int run(const Invocation& invocation, const ProxyOptions& options, FileSystem& f
   // Never destroyed: that would wait for a resolver that hangs in a name server.
   static auto& io = *new boost::asio::io_context(net::kOneThread);
   auto encryption = std::make_unique<tls::Service>(io);
-  if (options.uses_tls()) {
+  if (options.as_server().uses_tls()) {
     if (auto used = encryption->use(options.tls); !used) return invocation.give_up({used.error().text});
   }
   ProxyPasswords passwords(fs, options);
@@ -159,7 +159,8 @@ int start(const config::CommandLine& line, std::span<const std::string> argument
   if (!sources) return invocation.give_up({sources.error().text, config::kMistake});
   config::LoadReport report = load_proxy(*sources, registry, options, fs);
   if (line.mode == config::Mode::check_config || predecessor != nullptr) {
-    config::LoadReport found = check_start(options, *sources, registry, fs);
+    config::ServerOptions as_server = options.as_server();
+    config::LoadReport found = check_start(as_server, *sources, registry, fs);
     for (const config::LateMistake& mistake : ProxyPasswords(fs, options).load()) {
       found.errors.push_back(config::error_of(mistake, *sources, registry, fs));
     }

@@ -38,8 +38,11 @@ ProxyServer::ProxyServer(boost::asio::io_context& io, const Clock& clock, const 
       outgoing_encryption_(options.tls.replication ? &tls : nullptr),
       now_(clock.now()),
       listeners_(io, clock, options, tls, *this),
-      sentinels_(io, clock, options, passwords, outgoing_encryption_, [this] { primary_changed(); }),
+      sentinels_(
+          io, clock, options, passwords, outgoing_encryption_, [this] { primary_changed(); },
+          [this](const std::vector<Endpoint>& replicas) { reads_.listed(replicas); }),
       primary_(Upstream::Context{io, clock, options, passwords, outgoing_encryption_, *this}),
+      reads_(Upstream::Context{io, clock, options, passwords, outgoing_encryption_, *this}, sentinels_, *this),
       buffer_(MemoryBudget::kMaxRead),
       confirm_timer_(io),
       sweep_timer_(io) {
@@ -81,12 +84,14 @@ void ProxyServer::stop_if_drained() {
 
 // --- New clients.
 
-void ProxyServer::add_client(std::unique_ptr<net::Transport> transport) {
+void ProxyServer::add_client(std::unique_ptr<net::Transport> transport, bool read_only) {
   now_ = clock_.now();
   const uint64_t id = next_id_++;
   transport != nullptr ? void(++facts_.connections) : void(watcher_ = id);
   Client::Owner& owner = *this;
-  serve_soon(*(clients_[id] = std::make_unique<Client>(io_, owner, id, std::move(transport), now_)));
+  Client& client = *(clients_[id] = std::make_unique<Client>(io_, owner, id, std::move(transport), now_));
+  if (read_only) client.core.make_read_only();
+  serve_soon(client);
 }
 
 Client* ProxyServer::find(uint64_t id) {
@@ -113,6 +118,7 @@ void ProxyServer::turn() {
     for (Client* client : group) serve(*client);
   }
   serving_.clear();
+  reads_.admit(now_);
   if (const auto id = budget_.take_wakeup()) serve_soon(*find(*id));
   if (deliveries_.size() >= kDeliveryBatch) report_deliveries();
   primary_.admit(now_);
@@ -133,7 +139,7 @@ void ProxyServer::serve(Client& client) {
     client.write(now_);
   }
   // A client that leaves during an outage has given up on its requests.
-  if (core.input_ended() && core.state() == State::held && primary_.down_since()) core.end(std::nullopt);
+  if (core.input_ended() && core.state() == State::held && route_of(client).is_down()) core.end(std::nullopt);
   if (draining_since_) client.drain(*draining_since_, now_);
   follow_state(client);
   client.memory.count();
@@ -151,18 +157,18 @@ void ProxyServer::follow_state(Client& client) {
     if (state == State::ended) note_end(client);
     if (state == State::held && client.attempting) {
       const std::string& error = client.core.last_error();
-      primary_.attempt_failed(client, error.empty() ? "it closed the connection" : error);
+      route_of(client).attempt_failed(client, error.empty() ? "it closed the connection" : error);
     } else if (state == State::held) {
       client.close_node();
       if (!client.is_real()) client.core = ProxiedClient(now_);
       if (client.is_real() && !std::exchange(client.interrupted, true)) interruptions_.client_waits(now_);
     }
   }
-  if (client.core.state() == State::held && !client.attempting && !client.ticket) primary_.enter(client);
+  if (client.core.state() == State::held && !client.attempting && !client.ticket) route_of(client).enter(client);
 }
 
 void ProxyServer::note_arrival(Client& client) {
-  primary_.attempt_succeeded(client);
+  route_of(client).attempt_succeeded(client);
   client.core.set_busy_patience(sentinels_.busy_patience());
   client.core.enforce(quarantine_, now_);
   if (client.core.state() == State::linked) net::make_disposable(client.node_descriptor());
@@ -184,7 +190,7 @@ void ProxyServer::note_end(Client& client) {
   if (!client.is_real() && client.attempting && !client.core.last_error().empty()) {
     primary_.attempt_failed(client, client.core.last_error());  // such as protected mode
   }
-  primary_.leave(client);
+  route_of(client).leave(client);
   if (std::exchange(client.interrupted, false)) interruptions_.client_gone(now_);
   if (const auto waited = client.core.gave_up_after()) {
     ++facts_.gave_up;
@@ -262,7 +268,7 @@ void ProxyServer::primary_changed() {
   primary_.set_address(primary);
   next_watcher_ = now_;
   for (const auto& [id, client] : clients_) {
-    if (client->ticket) continue;
+    if (client->ticket || client->core.read_only()) continue;
     primary_.leave(*client);
     client->core.link_lost(true, now_);
     if (client->known_state == State::greeting) client->known_state = State::held;
@@ -283,6 +289,7 @@ void ProxyServer::take_notice(const link::RunningNotice& notice) {
 
 void ProxyServer::name_request(const link::RunningNotice& notice) {
   for (const auto& [id, client] : clients_) {
+    if (client->core.read_only()) continue;
     client->core.supersede(last_notice_, sentinels_.busy_tolerance());
     if (!client->core.take_notice(notice)) continue;
     client->core.report_suspect(notice, quarantine_);
@@ -299,9 +306,10 @@ void ProxyServer::sweep() {
   now_ = clock_.now();
   if (watcher_ == 0 && !draining_since_ && now_ >= next_watcher_) {
     next_watcher_ = now_ + kWatcherPause;
-    add_client(nullptr);
+    add_client(nullptr, false);
   }
   primary_.keep_watching();
+  reads_.sweep(now_);
   facts_.linked = facts_.relayed = facts_.held = 0;
   for (const auto& [id, client] : clients_) {
     if (draining_since_) serve_soon(*client);
@@ -333,6 +341,7 @@ void ProxyServer::sweep() {
   facts_.serving = !primary_.down_since();
   facts_.given_up =
       primary_.down_since() && now_ - std::max(*primary_.down_since(), sentinels_.busy_at()) > options_.hold_time;
+  facts_.reads = reads_.facts();
   facts_.problem = primary_.problem();
   facts_.rejected_connections = listeners_.rejected_connections();
   facts_.stopping = draining_since_.has_value();

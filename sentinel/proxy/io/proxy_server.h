@@ -15,6 +15,7 @@
 #include "sentinel/proxy/io/client.h"
 #include "sentinel/proxy/io/listeners.h"
 #include "sentinel/proxy/io/proxy_passwords.h"
+#include "sentinel/proxy/io/read_router.h"
 #include "sentinel/proxy/io/sentinel_links.h"
 #include "sentinel/proxy/io/upstream.h"
 #include "sentinel/proxy/proxy_report.h"
@@ -48,8 +49,9 @@ class ProxyServer final : private Client::Owner, private Listeners::Owner, priva
   Result<> receive_client(Channel& channel);
 
   size_t client_count() const override { return clients_.size() - (watcher_ != 0 ? 1 : 0); }
-  void add_client(std::unique_ptr<net::Transport> transport) override;
+  void add_client(std::unique_ptr<net::Transport> transport, bool read_only) override;
   Client* find(uint64_t id) override;
+  Route& route_of(const Client& client) { return client.core.read_only() ? static_cast<Route&>(reads_) : primary_; }
 
   void serve_soon(Client& client) override;
   void turn();
@@ -85,6 +87,7 @@ class ProxyServer final : private Client::Owner, private Listeners::Owner, priva
   std::unique_ptr<http::Server> http_;
   SentinelLinks sentinels_;
   Upstream primary_;
+  ReadRouter reads_;
   link::RunningNotice last_notice_;  // that was evidence
   Quarantine quarantine_;
   Interruptions interruptions_;

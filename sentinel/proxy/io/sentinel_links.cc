@@ -43,13 +43,14 @@ std::optional<Endpoint> endpoint_of(std::string_view host, std::string_view port
 
 SentinelLinks::SentinelLinks(boost::asio::io_context& io, const Clock& clock, const ProxyOptions& options,
                              const ProxyPasswords& passwords, net::Encryption* encryption,
-                             std::function<void()> primary_changed)
+                             std::function<void()> primary_changed, ReplicasListed replicas_listed)
     : io_(io),
       clock_(clock),
       options_(options),
       passwords_(passwords),
       encryption_(encryption),
       primary_changed_(std::move(primary_changed)),
+      replicas_listed_(std::move(replicas_listed)),
       locator_(options.sentinels),
       timer_(io) {}
 
@@ -114,7 +115,8 @@ void SentinelLinks::ask(const Endpoint& address) {
   const Command questions[] = {{"SENTINEL", "MASTER", options_.group},
                                {"SENTINEL", "GET-MASTER-ADDR-BY-NAME", options_.group},
                                {"SENTINEL", "SENTINELS", options_.group},
-                               {"SENTINEL", "MYID"}};
+                               {"SENTINEL", "MYID"},
+                               {"SENTINEL", "REPLICAS", options_.group}};
   sentinel.link->send(questions, [this, address](std::span<const Reply> replies) { answered(address, replies); });
 }
 
@@ -142,6 +144,21 @@ void SentinelLinks::answered(const Endpoint& address, std::span<const Reply> rep
     busy_at_ = clock_.now() + kPeriod;
   check_hold_time();
   if (locator_.heard(address, std::move(report), clock_.now())) primary_changed_();
+  list_replicas(replies[4]);
+}
+
+void SentinelLinks::list_replicas(const Reply& replicas) {
+  if (replicas.is_error() && options_.has_read_port() && !std::exchange(told_of_replicas_, true)) {
+    log::warning(
+        "A sentinel does not list the replicas, so the read port may use only the primary. Allow SENTINEL REPLICAS for sentinel-user: {}",
+        resp::without_arguments(replicas.text));
+  }
+  std::vector<Endpoint> addresses;
+  for (const Reply& replica : replicas.items) {
+    const auto address = endpoint_of(field(replica, "ip"), field(replica, "port"));
+    if (address && !field(replica, "flags").contains("s_down")) addresses.push_back(*address);
+  }
+  replicas_listed_(addresses);
 }
 
 void SentinelLinks::disconnect(const Endpoint& address, const std::string& problem) {

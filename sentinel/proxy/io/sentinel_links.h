@@ -19,8 +19,11 @@ namespace holdfast::sentinel::proxy {
 
 class SentinelLinks final : private net::RespLink::Handler {
  public:
+  // Takes the replicas that one sentinel lists and does not consider down.
+  using ReplicasListed = std::function<void(const std::vector<Endpoint>&)>;
   SentinelLinks(boost::asio::io_context& io, const Clock& clock, const ProxyOptions& options,
-                const ProxyPasswords& passwords, net::Encryption* encryption, std::function<void()> primary_changed);
+                const ProxyPasswords& passwords, net::Encryption* encryption, std::function<void()> primary_changed,
+                ReplicasListed replicas_listed);
   ~SentinelLinks() override;
 
   void start() { tick(); }
@@ -47,6 +50,7 @@ class SentinelLinks final : private net::RespLink::Handler {
   void answered(const Endpoint& address, std::span<const resp::Reply> replies);
   void disconnect(const Endpoint& address, const std::string& problem);
   void report_problem(const Endpoint& address, const std::string& problem);
+  void list_replicas(const resp::Reply& replicas);
   void check_hold_time();
 
   void on_link_up(net::RespLink&, const std::string&) override {}
@@ -59,12 +63,13 @@ class SentinelLinks final : private net::RespLink::Handler {
   const ProxyPasswords& passwords_;
   net::Encryption* const encryption_;
   const std::function<void()> primary_changed_;
+  const ReplicasListed replicas_listed_;
   PrimaryLocator locator_;
   std::map<Endpoint, Sentinel> sentinels_;
   net::Timer timer_;
   Millis down_after_{0}, busy_timeout_{0};
   Instant busy_at_;
-  bool told_of_hold_time_ = false;
+  bool told_of_hold_time_ = false, told_of_replicas_ = false;
 };
 
 }  // namespace holdfast::sentinel::proxy

@@ -14,6 +14,7 @@ namespace holdfast::sentinel::proxy {
 void ProxyServer::describe(Fields& field) {
   field("sentinels", sentinels_);
   field("primary", primary_);
+  field("reads", reads_);
   field("last_notice", last_notice_);
   field("quarantine", quarantine_);
   field("passwords", passwords_);
@@ -30,6 +31,26 @@ void SentinelLinks::describe(Fields& field) {
 void Upstream::describe(Fields& field) {
   field("room", room_);
   field("problem", problem_);
+}
+
+void ReadRouter::describe(Fields& field) {
+  field("chooser", chooser_);
+  field("slow_reads", slow_reads_);
+  field("quarantined", quarantined_);
+  field("moves", moves_);
+  field.require("quarantined", quarantined_.size() <= link::ChunkHead::kMaxQuarantined);
+  add_targets();
+}
+
+void ReadRouter::describe_client(Fields& field, const Client& client) {
+  Reader& reader = readers_[client.id];
+  field("read_node", reader.node);
+  field("read_placed_at", reader.placed_at);
+  field("read_linked", reader.linked);
+  field("read_lost_at", reader.lost_at);
+  const bool has_node = reader.node && targets_.contains(*reader.node);
+  field.require("read_node", has_node || (!reader.node && !reader.linked && !reader.lost_at));
+  if (field.restoring() && has_node) chooser_.add_client(*reader.node);
 }
 
 void ProxyPasswords::describe(Fields& field) {
@@ -98,6 +119,7 @@ Result<size_t> ProxyServer::send_state(Channel& channel) {
   for (size_t i = 0; sent && i < count; ++i) {
     Fields fields;
     passed[i]->describe(fields);
+    if (passed[i]->core.read_only()) reads_.describe_client(fields, *passed[i]);
     sent = channel.send("client", fields.take_text(), passed[i]->passable_sockets());
   }
   if (!sent) return std::unexpected(sent.error());
@@ -114,7 +136,7 @@ size_t ProxyServer::retire() {
   for (auto next = clients_.begin(); next != clients_.end();) {
     Client& client = *(next++)->second;
     if (!is_passed(&client)) continue;
-    primary_.leave(client);
+    route_of(client).leave(client);
     if (client.interrupted) interruptions_.client_gone(now_);
     remove(client);
   }
@@ -172,6 +194,11 @@ Result<> ProxyServer::receive_client(Channel& channel) {
   Client::Owner& owner = *this;
   Client& client = *(clients_[id] = std::make_unique<Client>(io_, owner, id, transport(0), now_));
   if (auto restored = client.restore(message->body, transport(1), now_); !restored) return restored;
+  if (client.core.read_only()) {
+    Fields fields(message->body);
+    reads_.describe_client(fields, client);
+    if (auto valid = fields.result(); !valid) return valid;
+  }
   if (client.interrupted) interruptions_.client_waits(now_);
   serve_soon(client);
   return {};

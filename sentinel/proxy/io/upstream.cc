@@ -84,12 +84,16 @@ void Upstream::connect(Client& client) {
 }
 
 void Upstream::attempt_succeeded(Client& client) {
-  if (client.attempting && !std::exchange(problem_, {}).empty()) log::notice("The primary serves clients.");
+  if (client.attempting && !std::exchange(problem_, {}).empty() && !context_.for_reads)
+    log::notice("The primary serves clients.");
   end_attempt(client, Outcome::served);
 }
 
 void Upstream::attempt_failed(Client& client, std::string_view problem) {
-  if (problem_.empty()) {
+  if (problem_.empty() && context_.for_reads) {
+    log::warning("The node {}:{} does not accept clients of the read port: {}", address_->host, address_->port,
+                 problem);
+  } else if (problem_.empty()) {
     log::warning("Holding clients, because the primary {}:{} does not serve them: {}", address_->host, address_->port,
                  problem);
   }

@@ -12,10 +12,11 @@
 #include "sentinel/proxy/io/client.h"
 #include "sentinel/proxy/io/primary_watch.h"
 #include "sentinel/proxy/io/proxy_passwords.h"
+#include "sentinel/proxy/io/route.h"
 
 namespace holdfast::sentinel::proxy {
 
-class Upstream {
+class Upstream final : public Route {
  public:
   class Owner {
    public:
@@ -34,6 +35,7 @@ class Upstream {
     const ProxyPasswords& passwords;
     net::Encryption* encryption;
     Owner& owner;
+    bool for_reads = false;
   };
 
   explicit Upstream(const Context& context);
@@ -41,11 +43,12 @@ class Upstream {
   void set_address(const Endpoint& address);  // clients wait until there is one
   void keep_watching();                       // call it regularly
 
-  void enter(Client& client) { client.ticket = room_.enter(client.id, client.core.waits_for_reply()); }
-  void leave(Client& client);  // ends its wait or its attempt, and closes its connection to the node
+  void enter(Client& client) override { client.ticket = room_.enter(client.id, client.core.waits_for_reply()); }
+  void leave(Client& client) override;
   void admit(Instant now);
-  void attempt_succeeded(Client& client);
-  void attempt_failed(Client& client, std::string_view problem);
+  void attempt_succeeded(Client& client) override;
+  void attempt_failed(Client& client, std::string_view problem) override;
+  bool is_down() const override { return down_since().has_value(); }
 
   const std::optional<Instant>& down_since() const { return room_.down_since(); }
   const std::string& problem() const { return problem_; }  // empty while the node serves
