@@ -34,7 +34,8 @@ Connector::Connector(boost::asio::io_context& io, Options options, Encryption::D
 void Connector::begin() {
   if (options_.timeout.count() > 0) {
     timer_.start(options_.timeout, [this] {
-      finish(std::unexpected(Error{resolving_ ? "the DNS lookup timed out" : "Connection timed out", ETIMEDOUT}));
+      finish(std::unexpected(
+          Error{resolving_ ? fmt::format("{} timed out", kDnsError) : "Connection timed out", ETIMEDOUT}));
     });
   }
   boost::system::error_code error;
@@ -53,7 +54,7 @@ void Connector::resolve() {
   resolving_ = true;
   resolver_.locate(options_.address.host, [self = shared_from_this()](const Resolver::Addresses& addresses) {
     self->resolving_ = false;
-    if (!addresses) return self->finish(fail("the DNS lookup failed: {}", addresses.error().text));
+    if (!addresses) return self->finish(fail("{} failed: {}", kDnsError, addresses.error().text));
     for (const auto& address : *addresses) self->candidates_.emplace_back(address, self->options_.address.port);
     std::ranges::reverse(self->candidates_);
     self->try_next();

@@ -8,6 +8,7 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "common/base/endpoint.h"
@@ -20,6 +21,8 @@ namespace holdfast::net {
 
 class Connector final : public std::enable_shared_from_this<Connector> {
  public:
+  static constexpr std::string_view kDnsError = "the DNS lookup";  // Errors that DNS has caused begin with this.
+
   struct Options {
     Endpoint address;
     std::string source_address;               // numeric address of this end; "" = the system's choice

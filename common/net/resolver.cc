@@ -155,6 +155,24 @@ class KnownNames final : public boost::asio::io_context::service {
     return known;
   }
 
+  Resolver::Remembered remembered() const {
+    Resolver::Remembered all;
+    for (const auto& [name, known] : names_) {
+      for (const auto& address : known.addresses) all[name].push_back(address.to_string());
+    }
+    return all;
+  }
+
+  void remember(const std::string& name, const std::vector<std::string>& addresses) {
+    const auto [entry, is_new] = names_.try_emplace(name, get_io_context());
+    if (!is_new) return;
+    for (const std::string& text : addresses) {
+      boost::system::error_code invalid;
+      const auto address = boost::asio::ip::make_address(text, invalid);
+      if (!invalid) entry->second.addresses.push_back(address);
+    }
+  }
+
  private:
   static constexpr size_t kMaxNames = 1024;
   static constexpr Seconds kWarningPause{60};
@@ -240,6 +258,12 @@ void Resolver::prefetch(const std::string& host) {
   boost::system::error_code not_numeric;
   (void)boost::asio::ip::make_address(host, not_numeric);
   if (not_numeric) boost::asio::use_service<KnownNames>(io_).refresh(host, query_, kPrefetchPeriod);
+}
+
+Resolver::Remembered Resolver::remembered() const { return boost::asio::use_service<KnownNames>(io_).remembered(); }
+
+void Resolver::remember(const Remembered& names) {
+  for (const auto& [name, addresses] : names) boost::asio::use_service<KnownNames>(io_).remember(name, addresses);
 }
 
 }  // namespace holdfast::net

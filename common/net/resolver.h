@@ -9,6 +9,7 @@
 #include <boost/asio/ip/address.hpp>
 #include <cstddef>
 #include <functional>
+#include <map>
 #include <memory>
 #include <string>
 #include <utility>
@@ -44,6 +45,10 @@ class Resolver {
   void locate(const std::string& name, Done done);
   // Prepares locate() for a host that may be needed during a DNS outage. Call it regularly; it ignores IP addresses.
   void prefetch(const std::string& host);
+  // These pass the results that locate() falls back on to another process.
+  using Remembered = std::map<std::string, std::vector<std::string>>;
+  Remembered remembered() const;
+  void remember(const Remembered& names);
   void cancel() { wanted_.reset(); }
 
  private:

@@ -267,11 +267,6 @@ void ProxyLinks::tick() {
   if (now - moved_at_ > kSilentPrimary) stalled_ += now - std::max(ticked_at_, moved_at_ + kSilentPrimary);
   if (!links_.empty() && may_resume()) returning_.pass(now - ticked_at_);
   ticked_at_ = now;
-  const size_t replicas = node_.acknowledgements().acked(0);
-  if (std::exchange(online_replicas_, replicas) < replicas) {
-    announced_subscribers_.reset();
-    node_.server().request_turn_end();
-  }
   replicate_deliveries();
   receipts_.expire(age_clock());
   update_table_room();
@@ -298,6 +293,8 @@ void ProxyLinks::tick() {
 void ProxyLinks::replica_synced() {
   subscribers_.send_heartbeats();
   events_.replica_synced();
+  announced_subscribers_.reset();
+  node_.server().request_turn_end();
 }
 
 void ProxyLinks::prepare_handover() {

@@ -140,7 +140,6 @@ class ProxyLinks final : public LinkControl {
 
   ReturningClients returning_;
   std::optional<uint64_t> announced_subscribers_;  // empty if a replica may not know the count
-  size_t online_replicas_ = 0;
 
   std::unordered_map<link::LinkId, LinkedClient*> links_;
   std::unordered_set<link::LinkId> ended_;  // links whose clients this node has disconnected

@@ -33,7 +33,7 @@ page::Html state_section(const ProxyFacts& facts) {
                                                   : "holds its clients";
   std::string where = facts.primary ? fmt::format("The primary is {}.", page::address_text(*facts.primary))
                                     : "No sentinel has named a primary yet.";
-  if (!facts.serving && !facts.problem.empty()) where += fmt::format(" It does not serve: {}.", facts.problem);
+  if (!facts.serving && !facts.problem.empty()) where += fmt::format(" The proxy cannot use it: {}.", facts.problem);
   return html(
       "<section class=\"now {}\"><h1 aria-live=\"polite\" aria-atomic=\"true\"><span>Proxy for {}</span> "
       "<strong>{}</strong></h1><p class=\"where\">{} {} can be reached.</p></section>",
@@ -102,7 +102,7 @@ metrics::MetricSet proxy_metrics(const ProxyFacts& facts) {
   }
   set.histogram(
       "holdfast_proxy_pause_seconds",
-      "Time until a client was resumed, from its oldest unanswered request, or from the loss of its link if it was idle or blocked.",
+      "Time until a client was resumed, from its oldest unanswered request, or from the loss of its link if it was idle or blocked. A new client counts if its first request waited 250 ms or more for a primary.",
       facts.pauses, group);
   add_read_metrics(set, facts.reads, facts.group);
   return set;

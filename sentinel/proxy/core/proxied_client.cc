@@ -76,9 +76,13 @@ bool ProxiedClient::awaits_prompt_reply() const {
   return state_ != State::ended && waits_for_reply() && expects_prompt_reply(input_from(answered_));
 }
 
-void ProxiedClient::end_input(Instant now) {
+std::optional<Nanos> ProxiedClient::overdue_for(Instant now) const {
   const Nanos waited = now - waiting_since_;
-  if (!std::exchange(input_ended_, true) && waited >= kOverdue && awaits_prompt_reply()) gave_up_after_ = waited;
+  return waited >= kOverdue && awaits_prompt_reply() ? std::optional(waited) : std::nullopt;
+}
+
+void ProxiedClient::end_input(Instant now) {
+  if (!std::exchange(input_ended_, true)) gave_up_after_ = overdue_for(now);
   const bool resuming = claim_ && state_ != State::linked;
   if (state_ != State::relayed && (resuming || !waits_for_reply())) end(std::nullopt);
 }

@@ -49,6 +49,7 @@ class ProxiedClient {
   bool waits_for_reply() const { return answered_ < received_; }
   // Returns when the last pause began: with the oldest unanswered request, or otherwise with the loss of the link.
   Instant paused_since() const { return paused_since_; }
+  std::optional<Nanos> overdue_for(Instant now) const;  // how long it has waited, if its reply is overdue
   std::optional<Nanos> gave_up_after() const { return gave_up_after_; }  // it has left while a reply was overdue
   bool is_blamed() const { return blamed_; }  // its link began by asking the primary to reject requests
   std::optional<Disconnect> disconnect() const { return disconnect_; }  // why it has ended, if not in the ordinary way

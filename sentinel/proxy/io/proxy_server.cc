@@ -176,7 +176,14 @@ void ProxyServer::note_arrival(Client& client) {
     log::notice(
         "The primary does not support proxy links. The proxy relays its clients, and a failover disconnects them.");
   }
-  if (!std::exchange(client.interrupted, false)) return;
+  if (!std::exchange(client.interrupted, false)) {
+    // An application that connects for each request has no links to resume, but notices the same pause.
+    const auto waited = client.core.overdue_for(now_);
+    if (!waited) return;
+    facts_.pauses.observe(*waited);
+    interruptions_.client_waits(now_);
+    return interruptions_.client_resumed(*waited, 0, std::exchange(client.resumed, now_), now_);
+  }
   if (client.core.is_blamed()) ++facts_.blamed;
   const Nanos pause = now_ - client.core.paused_since();
   ++facts_.resumes;

@@ -6,6 +6,7 @@
 #include "common/access/login.h"
 #include "common/base/text.h"
 #include "common/log/log.h"
+#include "common/net/resolver.h"
 
 namespace holdfast::sentinel::proxy {
 
@@ -156,6 +157,7 @@ void SentinelLinks::list_replicas(const Reply& replicas) {
   std::vector<Endpoint> addresses;
   for (const Reply& replica : replicas.items) {
     const auto address = endpoint_of(field(replica, "ip"), field(replica, "port"));
+    if (address) net::Resolver(io_).prefetch(address->host);
     if (address && !field(replica, "flags").contains("s_down")) addresses.push_back(*address);
   }
   replicas_listed_(addresses);

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "common/net/resolver.h"
 #include "sentinel/proxy/core/saved_state.h"
 #include "sentinel/proxy/io/proxy_server.h"
 #include "sentinel/proxy/takeover/channel.h"
@@ -22,6 +23,10 @@ void ProxyServer::describe(Fields& field) {
 }
 
 void SentinelLinks::describe(Fields& field) {
+  net::Resolver resolver(io_);
+  net::Resolver::Remembered names = resolver.remembered();
+  field("names", names);
+  resolver.remember(names);
   field("locator", locator_);
   field("down_after_ms", down_after_);
   field("busy_timeout_ms", busy_timeout_);

@@ -90,7 +90,10 @@ void Upstream::attempt_succeeded(Client& client) {
 }
 
 void Upstream::attempt_failed(Client& client, std::string_view problem) {
-  if (problem_.empty() && context_.for_reads) {
+  if (problem.starts_with(net::Connector::kDnsError)) {
+    if (!problem_.starts_with(net::Connector::kDnsError))
+      log::warning("Cannot connect clients to {}, because {}", address_->host, problem);
+  } else if (problem_.empty() && context_.for_reads) {
     log::warning("The node {}:{} does not accept clients of the read port: {}", address_->host, address_->port,
                  problem);
   } else if (problem_.empty()) {
