@@ -116,6 +116,7 @@ struct Claim {
   int64_t offset = 0;      // of the last frame
   int64_t written = 0;     // the offset of the last frame that wrote
   bool in_flight = false;  // input was sent and not answered
+  bool operator==(const Claim&) const = default;
 };
 std::string text_of(const Claim& claim);
 std::optional<Claim> parse_claim(std::string_view text);

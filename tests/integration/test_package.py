@@ -163,7 +163,7 @@ def test_a_mistake_in_a_conf_file_is_a_failure_that_systemd_lists(machine, role)
     assert machine.run(f"systemctl show -P NRestarts {unit}; systemctl reset-failed") == "0\n"
 
 
-def test_a_proxy_runs_by_its_unit_and_is_restarted_by_an_upgrade(machine):
+def test_a_proxy_runs_by_its_unit_and_is_replaced_by_an_upgrade(machine):
     node = instance(machine, "behind", "port 7106")
     instance(machine, "finder", "port 7107", "sentinel monitor mymaster 127.0.0.1 7106 1")
     units = f"{node} holdfast-sentinel@finder holdfast-proxy@6379"

@@ -18,6 +18,7 @@ def test_a_client_of_the_installed_proxy_survives_a_crash():
         follow(PAGE, [machine], values={"10.0.0.1 10.0.0.2 10.0.0.3": "127.0.0.1", "26379": str(group.sentinels[0].port)})
         client = Bare(6379)
         assert client.call("INCR", "counter") == (":", b"1")
+        follow("docs/operating/proxy-upgrades.md", [machine])
         group.primary.kill()
         assert client.call("INCR", "counter") == (":", b"2")
         client.close()

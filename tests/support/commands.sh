@@ -4,7 +4,7 @@
 readonly PYTHON=/usr/bin/python3 PREVIOUS_RELEASE=517ba414
 # These are all tests with real processes, except those of the packages and the image, which have steps of their own.
 # shellcheck disable=SC2034
-readonly SUITE=(tests/integration tests/interop --ignore=tests/integration/test_{package,package_smoke,upgrading,image}.py)
+readonly SUITE=(tests/integration tests/interop --ignore=tests/integration/test_{package,package_proxy,package_smoke,upgrading,image}.py)
 
 # build <preset> <target>...
 build() { cmake --preset "$1" && cmake --build --preset "$1" -j "$JOBS" --target "${@:2}"; }

@@ -47,6 +47,7 @@ kubernetes                   7  Tests the Helm chart on a throwaway cluster.
 sentinel-restarts-long       1  Kills sentinels at every step of a failover.
 mixed-quorum-long            1  Fails over 30 times with sentinels of Holdfast and Redis.
 proxy-failovers-long         2  Fails over about 500 times behind the proxy.
+proxy-upgrades-long          1  Upgrades the proxy 100 times under busy clients.
 crash-long                   1  Crashes a node 1,000 times.
 integration-asan-long        8  Runs every case with real processes under AddressSanitizer.
 differential-long            3  Compares 200,000 commands per test with Redis.
@@ -97,7 +98,7 @@ run_step() {
       ;;
     integration-long) whole_suite "${by_file[@]}" ;;
     integration-long-threads) HOLDFAST_IO_THREADS=3 whole_suite "${by_file[@]}" ;;
-    integration-long-packages) processes -n 2 --dist loadfile tests/integration/test_{package,upgrading}.py ;;
+    integration-long-packages) processes -n 2 --dist loadfile tests/integration/test_{package,package_proxy,upgrading}.py ;;
     asan-long)
       build asan simulators
       HOLDFAST_SIM_SEEDS=200 gtest asan --skip '*/Planted.*' simulators
@@ -169,6 +170,7 @@ run_step() {
       # The number of failovers also seeds their order, so each part uses another number.
       HOLDFAST_PROXY_FAILOVERS=$((499 + part)) pytest release tests/integration/test_proxy_failovers.py
       ;;
+    proxy-upgrades-long) HOLDFAST_PROXY_UPGRADES=100 processes tests/integration/test_proxy_takeover.py -k busy_clients ;;
     crash-long) HOLDFAST_CRASH_ROUNDS=1000 processes tests/integration/test_crash.py ;;
     integration-asan-long)
       build_previous

@@ -17,6 +17,8 @@ spec:
         {{- with .Values.proxy.annotations }}{{ toYaml . | nindent 8 }}{{ end }}
     spec:
       {{- include "holdfast.pod" (list . .Values.proxy (include "holdfast.proxy.selector" .)) | nindent 6 }}
+      # This covers the preStop hook and the drain, which may have to wait for a failover.
+      terminationGracePeriodSeconds: 45
       containers:
         - name: proxy
           command: [holdfast-sentinel, /etc/holdfast/config/proxy.conf, --proxy]

@@ -44,6 +44,7 @@ class ArrivingFrame {
   const std::string& head() const { return head_; }  // the same frame without a payload
 
   void describe(Fields& field);  // see saved_state.cc
+  bool operator==(const ArrivingFrame&) const = default;
 
  private:
   std::string head_;

@@ -38,6 +38,7 @@ class Blame {
   std::string notes(uint64_t answered) const;  // for a new link; empty if no unanswered request is blamed
 
   void describe(Fields& field);  // see saved_state.cc
+  bool operator==(const Blame&) const = default;
 
  private:
   std::vector<uint64_t> named_;   // by the current primary

@@ -23,6 +23,7 @@ class ByteQueue {
   }
 
   std::string_view view() const { return {data_ + begin_, size()}; }
+  bool operator==(const ByteQueue& other) const { return view() == other.view(); }
   size_t size() const { return end_ - begin_; }
   bool empty() const { return end_ == 0; }
   size_t memory_bytes() const { return empty() || mapped_ ? end_ : capacity_; }

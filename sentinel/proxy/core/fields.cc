@@ -4,8 +4,8 @@ namespace holdfast::sentinel::proxy {
 
 Fields::Fields(std::string_view text) : restoring_(true) {
   for (link::Reader reader(text); reader.ok() && !reader.finished();) {
-    const std::string_view name = reader.string();
-    found_.emplace_back(name, reader.string());
+    const std::string_view name = take_item(reader);
+    found_.emplace_back(name, take_item(reader));
     require("(truncated)", reader.ok());
   }
 }
@@ -17,6 +17,17 @@ Result<> Fields::result() const {
 
 void Fields::require(std::string_view name, bool valid) {
   if (restoring_ && !valid && invalid_.empty()) invalid_ = name;
+}
+
+size_t Fields::begin_item() {
+  link::put_word(text_, 0);
+  return text_.size();
+}
+
+void Fields::end_item(size_t begin) {
+  std::string length;
+  link::put_word(length, text_.size() - begin);
+  length.copy(&text_[begin - length.size()], length.size());
 }
 
 std::optional<std::string_view> Fields::find(std::string_view name) {

@@ -5,7 +5,6 @@
 // docs/formats/proxy-takeover.md has the encoding.
 #pragma once
 
-#include <algorithm>
 #include <charconv>
 #include <optional>
 #include <ranges>
@@ -37,8 +36,8 @@ class Fields {
       if (const auto text = find(name)) require(name, decode(*text, value));
       return;
     }
-    link::put_string(text_, name);
-    link::put_string(text_, encode(value));
+    add_item(name);
+    add_item(value);
   }
   // Makes result() fail unless the restored field is valid.
   void require(std::string_view name, bool valid);
@@ -48,7 +47,10 @@ class Fields {
   static constexpr bool kIsOptional = requires(T value) { value.has_value(); };
 
   template <class T>
-  static std::string encode(T& value);
+  void add_item(T& value);
+  size_t begin_item();
+  void end_item(size_t begin);
+  static std::string_view take_item(link::Reader& list) { return list.bytes(list.word()); }
   template <class T>
   static bool decode(std::string_view text, T& value);
   template <class T>
@@ -73,36 +75,36 @@ void Fields::visit(T& object) {
   }
 }
 
+// Nested items are written in place, because a client's buffers can be large.
 template <class T>
-std::string Fields::encode(T& value) {
+void Fields::add_item(T& value) {
+  const size_t begin = begin_item();
   if constexpr (std::is_integral_v<T>) {
-    return std::to_string(value);
+    text_ += std::to_string(value);
   } else if constexpr (std::is_enum_v<T>) {
-    return std::to_string(std::to_underlying(value));
+    text_ += std::to_string(std::to_underlying(value));
   } else if constexpr (requires { value.time_since_epoch(); }) {
-    return std::to_string(value.time_since_epoch().count());
+    text_ += std::to_string(value.time_since_epoch().count());
   } else if constexpr (requires { typename T::period; }) {
-    return std::to_string(value.count());
-  } else if constexpr (std::is_same_v<T, std::string>) {
-    return value;
+    text_ += std::to_string(value.count());
+  } else if constexpr (std::is_convertible_v<T, std::string_view>) {
+    text_ += value;
   } else if constexpr (std::is_same_v<T, ByteQueue> || std::is_same_v<T, RunId>) {
-    return std::string(value.view());
-  } else if constexpr (kIsOptional<T> || std::ranges::range<T>) {
-    std::string items;
-    const auto add = [&](auto&& item) { link::put_string(items, encode(item)); };
-    if constexpr (kIsOptional<T>) {
-      if (value) add(*value);
-    } else if constexpr (requires { typename T::mapped_type; }) {
-      for (auto& [key, mapped] : value) add(typename T::key_type(key)), add(mapped);
-    } else {
-      std::ranges::for_each(value, add);
+    text_ += value.view();
+  } else if constexpr (kIsOptional<T>) {
+    if (value) add_item(*value);
+  } else if constexpr (requires { typename T::mapped_type; }) {
+    for (auto& entry : value) {
+      auto key = entry.first;
+      add_item(key);
+      add_item(entry.second);
     }
-    return items;
+  } else if constexpr (std::ranges::range<T>) {
+    for (auto& item : value) add_item(item);
   } else {
-    Fields fields;
-    fields.visit(value);
-    return fields.take_text();
+    visit(value);
   }
+  end_item(begin);
 }
 
 template <class T>
@@ -143,7 +145,7 @@ bool Fields::decode(std::string_view text, T& value) {
 
 template <class T>
 bool Fields::decode_list(link::Reader items, T& list) {
-  const auto take = [&](auto& item) { return decode(items.string(), item) && items.ok(); };
+  const auto take = [&](auto& item) { return decode(take_item(items), item) && items.ok(); };
   list = T();
   while (!items.finished()) {
     if constexpr (kIsOptional<T>) {

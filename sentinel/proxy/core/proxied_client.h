@@ -123,6 +123,7 @@ class ProxiedClient {
   void withdraw() { withdrawn_ = true; }
   bool sends_no_more() const { return input_ended_ || withdrawn_; }
   void describe(Fields& field);  // see saved_state.cc
+  bool operator==(const ProxiedClient&) const = default;
 
  private:
   void take_answer(std::string_view line);

@@ -40,6 +40,9 @@ void ProxiedClient::describe(Fields& field) {
   field("arriving", arriving_);
   field("streams_input", streams_input_);
 
+  field("reported_frames", reported_frames_);
+  field("former_link", former_delivery_.link);
+  field("former_frames", former_delivery_.frames);
   field("claim", claim_);
   field("tag", tag_);
   field("client_id", client_id_);

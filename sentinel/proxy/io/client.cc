@@ -161,7 +161,7 @@ void Client::confirm() {
 // --- Draining.
 
 void Client::drain(Instant began, Instant now) {
-  if (!real_) return core.end(std::nullopt);
+  if (!real_) return;
   if (drain_ == nullptr) drain_ = std::make_unique<Drain>(began);
   drain_->advance(core, client_.pending, now);
   write(now);

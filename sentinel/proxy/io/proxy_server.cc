@@ -73,7 +73,7 @@ void ProxyServer::shut_down() {
 
 void ProxyServer::stop_if_drained() {
   const Nanos elapsed = now_ - *draining_since_;
-  if (clients_.empty() && (!listeners_.has_handshakes() || elapsed >= Drain::kGrace)) return io_.stop();
+  if (client_count() == 0 && (!listeners_.has_handshakes() || elapsed >= Drain::kGrace)) return io_.stop();
   if (elapsed < Drain::kLimit + options_.hold_time) return;
   log::warning(
       "Replies are still outstanding after proxy-hold-time. Disconnecting the remaining clients ({}); a retry may apply a "

@@ -261,6 +261,7 @@ void ModelNode::finish_replay(Connection& connection) {
 }
 
 void ModelNode::execute_batch(Connection& connection) {
+  if (connection.closing) return;
   Entry envelope;
   bool needs_input = false, waits = false;
   for (uint64_t left = 1 + world_.random().below(6); left > 0 && !needs_input && !waits; --left) {
@@ -276,7 +277,8 @@ void ModelNode::execute_batch(Connection& connection) {
   if (!connection.node_open || stuck) return;
   needs_input |= !connection.input.contains('\n');
   if (needs_input || waits) connection.end->stopped(needs_input);
-  close_frame(connection, false);
+  connection.closing = (needs_input || waits) && connection.end->input_ended() && !connection.end->waits_for_proxy();
+  close_frame(connection, connection.closing);
 }
 
 bool ModelNode::take_rejection(Connection& connection, std::string_view line) {
@@ -427,7 +429,8 @@ void ModelNode::heartbeat(Connection& connection) {
 void ModelNode::close_frame(Connection& connection, bool always) {
   if (connection.resumed_from) connection.payload.clear();
   if (connection.payload.empty() && !connection.end->has_news() && !always) return;
-  connection.end->close_frame(connection.payload, 0, connection.resumed_from.value_or(offset()));
+  connection.end->close_frame(connection.payload, 0, connection.resumed_from.value_or(offset()),
+                              connection.closing ? link::Frame::kEnd : 0);
   queue_frame(connection);
 }
 

@@ -67,7 +67,7 @@ void World::proxy_step() {
   ProxiedClient& core = client.core;
   Connection* connection = client.connection;
   if (client.ended) return;
-  if (!client.unsent.empty() && core.takes_input() && chance(0.3)) {
+  if (!client.unsent.empty() && !client.drain && core.takes_input() && chance(0.3)) {
     const size_t count =
         std::min<size_t>(client.unsent.size(), client.unsent.size() > 1000 ? 300'000 : 1 + random().below(30));
     core.take_input(std::string_view(client.unsent).substr(0, count), now());
@@ -86,6 +86,7 @@ void World::proxy_step() {
     connection->up += core.to_node().view();
     core.to_node().take(core.to_node().size());
   }
+  if (client.drain) client.drain->advance(core, false, now());
   core.check_hold_time(kHoldTime, now());
   follow_state(client);
 }
@@ -119,6 +120,7 @@ void World::check_disconnect(Client& client) {
   const auto reason = client.core.disconnect();
   const std::string_view name = reason ? text_of(*reason).name : "closed";
   note("client {} is disconnected: {}", number_of(client), name);
+  if (client.drain && !reason) return;
   ++outcome.disconnects;
   if (reason == Disconnect::memory && client.lost_while_streaming) return;
   if (without_messages.contains(number_of(client)) ||
@@ -346,6 +348,8 @@ Outcome World::run() {
   for (Step& step : faulty) step.weight *= std::array{0.4, 1.0, 2.0}[random().below(3)];
   for (Step step : {Step{&World::cut_link, 1},
                     {&World::failover, 3},
+                    {&World::take_over, 2},
+                    {&World::begin_drain, 0.05},
                     {&World::restart_primary, 0.4},
                     {&World::full_sync, 0.5},
                     {&World::add_record, 4},
@@ -372,6 +376,7 @@ Outcome World::run() {
   for (int i = 0; i < kHealedSteps && !failed() && !(done() && informed()); ++i) take_step(usual);
   if (!done()) fail("a client waits for ever");
   if (!informed()) fail("a subscriber missed a message");
+  for (const Client& client : clients_) check_drained(client);
   return finish(outcome);
 }
 

@@ -16,6 +16,7 @@
 // - A request that a primary has named takes down no other. Any other request is rejected only after two failovers with it
 //   in flight, and never if it is quick.
 // - With deferred receipts, a crash may also disconnect a client with a request in flight, but a planned failover may not.
+// - A client that a new process takes over is unchanged. One that is drained gets the reply to each applied write.
 // - Once the faults end, every client finishes.
 #pragma once
 
@@ -32,6 +33,7 @@
 #include "node/proxy/quiet_period.h"
 #include "node/proxy/recent_messages.h"
 #include "node/proxy/resume_verdict.h"
+#include "sentinel/proxy/core/drain.h"
 #include "sentinel/proxy/core/proxied_client.h"
 #include "tests/simulation/kit/simulation.h"
 
@@ -160,7 +162,7 @@ struct Connection {
   size_t needs = 0;
   uint64_t sent_frames = 0;
   int db = 0, queued = -1;
-  bool logged_in = false, subscribed = false;
+  bool logged_in = false, subscribed = false, closing = false;
 };
 
 class ModelNode {
@@ -246,6 +248,7 @@ class World final : public Simulation {
       bool logged_in;
     };
     ProxiedClient core;
+    std::optional<sentinel::proxy::Drain> drain;
     Connection* connection = nullptr;
     std::string unsent, received;
     std::vector<Expected> program;
@@ -280,6 +283,10 @@ class World final : public Simulation {
   void heartbeat();
   void report_deliveries();
   void hear() { named_ = leader_; }
+
+  void take_over();
+  void begin_drain();
+  void check_drained(const Client& client);
 
   void cut_link();
   void run_out_of_memory();
