@@ -39,9 +39,10 @@ void KeyspaceEvents::primary_changed() {
 
 // The subscriptions of an absent listener are unknown, so every notification is kept until it can no longer resume.
 void KeyspaceEvents::notified(std::string_view channel, std::string_view text, bool received) {
-  const bool awaited = absent_since_ && links_.subscribers().messages().reach_back_to(*absent_since_);
+  const bool awaited =
+      absent_since_ && links_.subscribers().messages().reach_back_with_notifications_to(*absent_since_);
   if (!(awaited || (received && listeners_ > 0)) || !stream_.listening() || node_.loading()) return;
-  links_.subscribers().keep(false, channel, text);
+  links_.subscribers().keep(RecentMessages::Kind::notification, channel, text);
   std::string record = StreamRecord::begin(StreamRecord::Kind::notification);
   link::put_string(record, channel);
   record += text;
@@ -52,7 +53,7 @@ void KeyspaceEvents::notified(std::string_view channel, std::string_view text, b
 void KeyspaceEvents::apply_notification(std::string_view body) {
   link::Reader reader(body);
   const std::string_view channel = reader.string();
-  if (reader.ok()) links_.subscribers().keep(false, channel, reader.rest());
+  if (reader.ok()) links_.subscribers().keep(RecentMessages::Kind::notification, channel, reader.rest());
 }
 
 // --- The option.

@@ -368,7 +368,8 @@ void LinkedClient::restored(int64_t offset) {
   }
   if (!client.subscribed()) return;
   const bool unknown_history = read_only() && !reading_->seen();
-  if (unknown_history || !links_.subscribers().send_missed_messages(client, offset)) client.close_after_reply();
+  if (unknown_history || !links_.subscribers().send_missed_messages(client, offset, keyspace_subscriptions_ > 0))
+    client.close_after_reply();
 }
 
 }  // namespace holdfast::node

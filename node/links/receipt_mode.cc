@@ -14,9 +14,7 @@ void ReceiptMode::configure(bool receipts) {
 
 void ReceiptMode::set_envelope() { node_.effects().set_envelope_silent(defers()); }
 
-RunId ReceiptMode::welcomed_history() const {
-  return off_ && !node_.is_replica() ? DeferredReceipts::alias_of(stream_.id()) : stream_.id();
-}
+RunId ReceiptMode::welcomed_history() const { return off_ ? DeferredReceipts::alias_of(stream_.id()) : stream_.id(); }
 
 std::expected<link::Claim, link::Refusal> ReceiptMode::resolve(const link::Claim& claim) const {
   return deferred_.resolve(claim, stream_.id(),

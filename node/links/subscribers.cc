@@ -21,10 +21,10 @@ void Subscribers::remove(LinkedClient& client) {
   if (clients_.erase(&client) > 0 && client.read_only()) --read_only_;
 }
 
-void Subscribers::keep(bool to_shard, std::string_view channel, std::string_view text) {
+void Subscribers::keep(RecentMessages::Kind kind, std::string_view channel, std::string_view text) {
   unplaced_messages_ |= node_.in_transaction();
   last_message_ = node_.server().now();
-  messages_.add(stream_.offset(), to_shard, channel, text, links_.age_clock());
+  messages_.add(stream_.offset(), kind, channel, text, links_.age_clock());
   if (!quiet_.lasts_in(stream_.id()) || node_.is_replica()) return;
   quiet_.end();
   const std::string record = quiet_record();
@@ -34,10 +34,11 @@ void Subscribers::keep(bool to_shard, std::string_view channel, std::string_view
 
 bool Subscribers::has_unplaced_messages() const { return node_.in_transaction() && unplaced_messages_; }
 
-bool Subscribers::send_missed_messages(server::Session& session, int64_t offset) {
-  if (!messages_.reach_back_to(offset)) return false;
+bool Subscribers::send_missed_messages(server::Session& session, int64_t offset, bool listener) {
+  if (!(listener ? messages_.reach_back_with_notifications_to(offset) : messages_.reach_back_to(offset))) return false;
   for (const RecentMessages::Message& message : messages_.since(offset)) {
-    std::string text = server::PubSub::repeat(session, message.to_shard, message.channel, message.text);
+    const bool to_shard = message.kind == RecentMessages::Kind::shard_message;
+    std::string text = server::PubSub::repeat(session, to_shard, message.channel, message.text);
     text.size() < server::kMinShared ? session.reply().raw(text) : session.take_message(share(std::move(text)));
   }
   return true;

@@ -32,11 +32,11 @@ class Subscribers {
   const RecentMessages& messages() const { return messages_; }
 
   // Keeps a message that is about to enter the replication stream.
-  void keep(bool to_shard, std::string_view channel, std::string_view text);
+  void keep(RecentMessages::Kind kind, std::string_view channel, std::string_view text);
   // Returns whether a script that is still running has published messages, which have no offset yet.
   bool has_unplaced_messages() const;
-  // Returns false if some of the messages are gone.
-  bool send_missed_messages(server::Session& session, int64_t offset);
+  // Returns false if some of the messages are gone. `listener`: that includes keyspace notifications.
+  bool send_missed_messages(server::Session& session, int64_t offset, bool listener);
 
   void send_heartbeats();
   void begin_quiet_period();

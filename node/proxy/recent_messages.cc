@@ -18,12 +18,12 @@ size_t bytes_of(std::string_view channel, std::string_view text) {
 
 }  // namespace
 
-void RecentMessages::add(int64_t offset, bool to_shard, std::string_view channel, std::string_view text, Instant now) {
+void RecentMessages::add(int64_t offset, Kind kind, std::string_view channel, std::string_view text, Instant now) {
   const size_t bytes = bytes_of(channel, text);
   added_bytes_ += bytes;
-  if (bytes > max_bytes_) return reset(std::max(complete_from_, offset + 1));
+  if (bytes > max_bytes_) return note_dropped(offset, kind);
   while (bytes_ + bytes > max_bytes_) drop_oldest();
-  messages_.push_back({offset, now, to_shard, std::string(channel), std::string(text)});
+  messages_.push_back({offset, now, kind, std::string(channel), std::string(text)});
   bytes_ += bytes;
 }
 
@@ -32,12 +32,17 @@ std::ranges::subrange<std::deque<RecentMessages::Message>::const_iterator> Recen
 }
 
 int64_t RecentMessages::quiet_since() const {
-  return messages_.empty() ? complete_from_ : std::max(complete_from_, messages_.back().offset + 1);
+  return messages_.empty() ? all_from_ : std::max(all_from_, messages_.back().offset + 1);
+}
+
+void RecentMessages::note_dropped(int64_t offset, Kind kind) {
+  all_from_ = std::max(all_from_, offset + 1);
+  if (kind != Kind::notification) complete_from_ = std::max(complete_from_, offset + 1);
 }
 
 void RecentMessages::drop_oldest() {
   const Message& message = messages_.front();
-  complete_from_ = std::max(complete_from_, message.offset + 1);
+  note_dropped(message.offset, message.kind);
   bytes_ -= bytes_of(message.channel, message.text);
   messages_.pop_front();
 }
@@ -54,11 +59,11 @@ void RecentMessages::limit_memory(size_t bytes) {
 void RecentMessages::reset(int64_t offset) {
   messages_.clear();
   bytes_ = 0;
-  complete_from_ = offset;
+  complete_from_ = all_from_ = offset;
 }
 
 void RecentMessages::limit_to(int64_t offset) {
-  if (complete_from_ > offset || (!messages_.empty() && messages_.back().offset > offset)) reset(offset);
+  if (all_from_ > offset || (!messages_.empty() && messages_.back().offset > offset)) reset(offset);
 }
 
 }  // namespace holdfast::node

@@ -18,17 +18,19 @@ class RecentMessages {
   static constexpr size_t kMaxBytes = 8 * 1024 * 1024;
   static constexpr int64_t kUnknown = INT64_MAX;
 
+  enum class Kind : uint8_t { message, shard_message, notification };
   struct Message {
     int64_t offset = 0;  // before the message entered the stream, or before its transaction did
     Instant published;
-    bool to_shard = false;
+    Kind kind = Kind::message;
     std::string channel, text;
   };
 
   // Offsets must not decrease.
-  void add(int64_t offset, bool to_shard, std::string_view channel, std::string_view text, Instant now);
-  // Returns whether all messages from this offset on are here.
+  void add(int64_t offset, Kind kind, std::string_view channel, std::string_view text, Instant now);
+  // Returns whether all messages from this offset on are here, apart from keyspace notifications.
   bool reach_back_to(int64_t offset) const { return complete_from_ <= offset; }
+  bool reach_back_with_notifications_to(int64_t offset) const { return all_from_ <= offset; }
   std::ranges::subrange<std::deque<Message>::const_iterator> since(int64_t offset) const;
 
   void expire(Instant now);
@@ -45,9 +47,10 @@ class RecentMessages {
 
  private:
   void drop_oldest();
+  void note_dropped(int64_t offset, Kind kind);
 
   std::deque<Message> messages_;
-  int64_t complete_from_ = kUnknown;
+  int64_t complete_from_ = kUnknown, all_from_ = kUnknown;  // without and with notifications
   uint64_t added_bytes_ = 0;
   size_t bytes_ = 0, max_bytes_ = kMaxBytes;
 };

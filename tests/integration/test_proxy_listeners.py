@@ -27,7 +27,7 @@ def stop_abruptly(site, restart=False):
     site.wait_replicated()
     site.primary.kill()
     site.proxy.wait_log("Holding clients")
-    poll(lambda: not site.cutter._open, 30, "the links have ended")
+    poll(lambda: site.cutter.is_idle(), 30, "the links have ended")
     site.restart() if restart else site.fail_over()
 
 
@@ -122,6 +122,14 @@ def test_a_listener_survives_the_restart_of_a_single_node(space, request):
     expire(site, "before")
     clean_restart(site, lambda: expire(site, "during"))
     assert [listener.read()[2] for _ in range(2)] == ["before", "during"]
+
+
+def test_too_many_missed_notifications_disconnect_only_listeners(space, request):
+    site = Site(space, request, "notify-keyspace-events EA\n")
+    listener, subscriber = site.client("SUBSCRIBE __keyevent@0__:set"), site.client("SUBSCRIBE quiet")
+    site.crash(lambda: [site.direct("SET", "k" * 1_000_000, "v") for _ in range(10)])
+    site.expect_disconnect(listener, "state")
+    expect_no_gap(site, subscriber)
 
 
 def test_the_option_survives_a_rolling_restart(space, request):

@@ -159,6 +159,9 @@ class LinkCutter(ThreadedServer):
     def cut_next(self, towards_node, after_bytes):
         self.plan, self.was_cut = (towards_node, after_bytes), False
 
+    def is_idle(self):
+        return not self._open
+
     def cut_all(self):
         for connection in list(self._open):
             with contextlib.suppress(OSError):

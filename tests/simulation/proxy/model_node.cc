@@ -57,7 +57,7 @@ void ModelNode::append(const Entry& entry) {
     }
   }
   for (const uint64_t message : entry.messages)
-    messages_.add(offset(), false, "", std::to_string(message), world_.now());
+    messages_.add(offset(), node::RecentMessages::Kind::message, "", std::to_string(message), world_.now());
   stream.push_back(entry);
   link::for_each_delivery(entry.deliveries, [this](const link::Delivery& delivery) { receipts_.release(delivery); });
   if (entry.handover) deferred_.apply(*entry.handover, receipts_, world_.now());

@@ -50,7 +50,9 @@ TEST(HeartbeatPacer, FollowsTheBytesButPausesForManySubscribers) {
   messages.limit_memory(40'000);
   HeartbeatPacer pacer;
   const Instant now;
-  const auto publish = [&](size_t bytes) { messages.add(0, false, "busy", std::string(bytes, 'x'), now); };
+  const auto publish = [&](size_t bytes) {
+    messages.add(0, RecentMessages::Kind::message, "busy", std::string(bytes, 'x'), now);
+  };
   publish(6000);
   EXPECT_FALSE(pacer.is_due(messages, now));
   publish(6000);

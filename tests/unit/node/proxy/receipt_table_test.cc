@@ -139,14 +139,15 @@ TEST(RecentMessages, ReachBackOnlyAsFarAsNoneIsMissing) {
   const Instant start;
   EXPECT_FALSE(messages.reach_back_to(10));
   messages.limit_to(10);
-  messages.add(10, false, "a", "1", start);
-  messages.add(20, false, "a", "2", start + Seconds(1));
+  messages.add(10, RecentMessages::Kind::message, "a", "1", start);
+  messages.add(20, RecentMessages::Kind::message, "a", "2", start + Seconds(1));
   EXPECT_TRUE(messages.reach_back_to(10));
   EXPECT_EQ(messages.since(11).front().text, "2");
   messages.expire(start + RecentMessages::kLifetime + Millis(1));
   EXPECT_FALSE(messages.reach_back_to(10));
   EXPECT_TRUE(messages.reach_back_to(11));
-  for (int64_t offset = 30; offset < 50; ++offset) messages.add(offset, false, "a", std::string(1 << 20, 'x'), start);
+  for (int64_t offset = 30; offset < 50; ++offset)
+    messages.add(offset, RecentMessages::Kind::message, "a", std::string(1 << 20, 'x'), start);
   EXPECT_LE(messages.memory_bytes(), RecentMessages::kMaxBytes);
   EXPECT_FALSE(messages.reach_back_to(40));
 }
