@@ -42,7 +42,6 @@ LinkedClient::LinkedClient(ProxyLinks& links, Node& node, server::Connection& co
     : Link(connection, std::move(opening), links.frame_budget()), links_(links), node_(node), hold_time_(hold_time) {}
 
 LinkedClient::~LinkedClient() {
-  if (subscriptions_ > 0 && !replaying() && !read_only()) links_.subscriber_lost();
   links_.subscribers().remove(*this);
   if (keyspace_subscriptions_ > 0 && !read_only()) links_.events().remove_listener(true);
   links_.remove(id());
@@ -335,6 +334,7 @@ void LinkedClient::subscription_changed(std::string_view command, std::string_vi
   const auto is_first_or_last = [&](size_t& count) { return subscribed ? ++count == 1 : --count == 0; };
   if (is_first_or_last(subscriptions_))
     subscribed ? links_.subscribers().add(*this) : links_.subscribers().remove(*this);
+  if (subscriptions_ == 0 && session().closing && !replaying() && !read_only()) links_.subscriber_lost();
   const bool listens = command != "ssubscribe" && KeyspaceEvents::may_match(name, command == "psubscribe");
   if (!listens || !is_first_or_last(keyspace_subscriptions_)) return;
   if (!read_only()) subscribed ? links_.events().add_listener() : links_.events().remove_listener(session().closing);

@@ -125,6 +125,7 @@ class ScriptedSentinel(ThreadedServer):
     def __init__(self, primary_port):
         self.primary_port, self.epoch, self.sentinels = primary_port, 0, [self]
         self.fields = ["down-after-milliseconds", 1000]  # of SENTINEL MASTER
+        self.primary_host, self.replicas = "127.0.0.1", []  # Each replica is a host and a port.
         self._subscribers, self._lock = set(), threading.Lock()
         super().__init__()
 
@@ -142,8 +143,9 @@ class ScriptedSentinel(ThreadedServer):
                     if words[0] == "SUBSCRIBE":
                         self._subscribers.add(connection)
                     answers = {"MASTER": ["config-epoch", self.epoch, *self.fields],
-                               "GET-MASTER-ADDR-BY-NAME": ["127.0.0.1", self.primary_port]}
-                    connection.sendall(encode(answers.get(words[1], [])))
+                               "GET-MASTER-ADDR-BY-NAME": [self.primary_host, self.primary_port]}
+                    replicas = b"*%d\r\n" % len(self.replicas) + encode(*(["ip", host, "port", port] for host, port in self.replicas))
+                    connection.sendall(replicas if words[1] == "REPLICAS" else encode(answers.get(words[1], [])))
 
 
 class LinkCutter(ThreadedServer):
