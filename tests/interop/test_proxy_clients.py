@@ -10,6 +10,7 @@ import django
 import pytest
 
 import jobs
+import tiers
 from failing_group import FailingGroup
 from harness import poll
 from proxies import proxy_metrics, start_proxy
@@ -97,8 +98,12 @@ def test_php_sessions_and_djangos_cache(site):
     assert int(site.proxy.cli("TTL", "PHPREDIS_SESSION:visitor")) > 0
 
 
-def test_socket_io(site):
-    count_through(site, {"socket.io": [*node_script("socket.io", "socket_io_counter.js"), site.url, site.url]}, PLANNED_AND_CRASHES)
+@pytest.mark.parametrize("proxies", [tiers.long(1), 2])
+def test_socket_io(site, proxies):
+    """With a proxy for each server, one server can count subscribers before the other proxy has found the new primary."""
+    second = start_proxy(site.space, site.group, "proxy-hold-time 120000\n", name="second") if proxies == 2 else site.proxy
+    argv = [*node_script("socket.io", "socket_io_counter.js"), site.url, f"redis://127.0.0.1:{second.port}"]
+    count_through(site, {"socket.io": argv}, PLANNED_AND_CRASHES)
 
 
 def test_bullmq(site):
