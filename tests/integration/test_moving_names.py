@@ -8,6 +8,8 @@ import subprocess
 import pytest
 
 from harness import Server, free_port, patience, poll
+from proxies import PlainClient, ScriptedSentinel
+from proxy_reloads import reload
 
 pytestmark = pytest.mark.ours
 NODE = 'save ""\nrepl-diskless-sync-delay 0\n'
@@ -97,3 +99,29 @@ def test_the_proxy_passes_over_a_vanished_address_of_its_sentinels_name(space, n
     with vanished_host(("127.0.0.2", sentinel.port)):
         proxy = names.start("sentinel", f"proxy-group shop\nproxy-sentinel sentinels.test {sentinel.port}\n", "--proxy")
         assert proxy.cli("SET", "key", "value").strip() == "OK"
+
+
+def test_the_proxy_serves_new_clients_without_dns(space, names, request):
+    primary, replica = (space.node(name, NODE + "bind 127.0.0.1 127.0.0.2\n") for name in ("primary", "replica"))
+    sentinel = ScriptedSentinel(primary.port)
+    request.addfinalizer(sentinel.close)
+    sentinel.primary_host, sentinel.replicas = "primary.test", [("replica.test", replica.port)]
+    names.set("primary.test replica.test sentinel.test", "127.0.0.1")
+    proxy = names.start("sentinel", f"proxy-group {sentinel.name}\nproxy-sentinel sentinel.test {sentinel.port}\n", "--proxy")
+
+    def reaches(host, node):
+        with PlainClient(proxy.port) as client:
+            return f"laddr={host}:{node.port}" in client("CLIENT INFO")
+
+    names.set("primary.test", "127.0.0.2")
+    poll(lambda: reaches("127.0.0.2", primary), 20, "the proxy follows the name")
+    names.set("primary.test")
+    poll(lambda: reaches("127.0.0.2", primary) and "The DNS lookup of primary.test has failed" in proxy.log(), 20, "DNS is blamed")
+    reload(proxy.pid)
+    assert reaches("127.0.0.2", primary)
+    sentinel.primary_host = "replica.test"
+    sentinel.switch(replica.port)
+    poll(lambda: reaches("127.0.0.1", replica), 20, "the proxy follows the failover")
+    sentinel.primary_host = "unknown.test"
+    sentinel.switch(replica.port)
+    proxy.wait_log("Cannot connect clients to unknown.test, because the DNS lookup timed out")
