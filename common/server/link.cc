@@ -88,6 +88,7 @@ bool Link::execute(std::span<const std::string_view> args, size_t number) {
   if (next == Next::execute) after_request();
   if (replaying()) {
     drop_payload();
+    dependence_ = 0;
     if (!connection_.closing) finish_replay();
   }
   if (payload_bytes() >= kFullFrame) {

@@ -103,8 +103,9 @@ def test_clients_are_spread_fall_back_to_the_primary_and_return(make_site):
     while site.replicas:
         site.replicas.pop().kill()
     assert set(map(port_of, clients)) == {site.primary.port}
-    site.add_replica()
-    site.add_replica()
+    for count in (1, 2):  # The second one appears before the clients move to the first.
+        site.add_replica()
+        wait_states(site.proxy, in_sync=count)
     poll(are_spread, 60, "the clients are spread again")
     poll(lambda: proxy_metrics(site.proxy)["read_moves_total"] >= 6, 20, "the moves are counted")
 

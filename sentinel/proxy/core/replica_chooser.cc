@@ -111,7 +111,8 @@ std::pair<Standing, bool> ReplicaChooser::rank_of(const Node& node) const {
 
 std::optional<Endpoint> ReplicaChooser::choose(Instant now) const {
   const auto order = [&](const Node& node) {
-    return std::tuple(rank_of(node), node.clients, node.last_turn, node.lot);
+    const bool late = node.silent_since && now - *node.silent_since >= kLate;
+    return std::tuple(rank_of(node), late, node.clients, node.last_turn, node.lot);
   };
   const std::pair<const Endpoint, Node>* best = nullptr;
   for (const auto& entry : nodes_) {

@@ -44,6 +44,7 @@ class ReplicaChooser {
   static constexpr Seconds kForgetAfter{30};  // a node that the responding sentinels no longer list
   static constexpr Seconds kFirstReplies{1};  // the first clients wait this long for the status of all nodes
   static constexpr Seconds kSettled{2};       // only a standing that has lasted this long rebalances clients
+  static constexpr Seconds kLate{2};          // after this silence, new clients avoid a node that is not down yet
   static constexpr Millis kAfterRefusal{500};
   static constexpr Seconds kRebalanceAfterRefusal{30};
 

@@ -18,21 +18,22 @@ namespace holdfast::sentinel::proxy {
 namespace {
 
 constexpr Seconds kToldAgain{60};
-constexpr uint32_t kSpareFiles =
-    process::kOwnFiles + 2 * PrimaryLocator::kMaxLearned + 2 * ReplicaChooser::kMaxReplicas;
 constexpr std::string_view kTooManyClients = "-ERR max number of clients reached\r\n";
 
 // Each client takes two descriptors.
-size_t clients_that_fit(uint32_t wanted) {
+size_t clients_that_fit(const ProxyOptions& options) {
+  const uint32_t wanted = options.maxclients;
+  const uint64_t spare = process::kOwnFiles + 2 * PrimaryLocator::kMaxLearned +
+                         (options.has_read_port() ? 2 * ReplicaChooser::kMaxReplicas : 0);
   rlimit limit{};
   const uint64_t most = ::getrlimit(RLIMIT_NOFILE, &limit) == 0 ? std::min<uint64_t>(limit.rlim_max, UINT32_MAX) : 1024;
-  const auto clients = std::min<uint64_t>(wanted, (std::max<uint64_t>(most, kSpareFiles + 2) - kSpareFiles) / 2);
-  process::fit_open_files(static_cast<uint32_t>(2 * clients + kSpareFiles - process::kOwnFiles));
+  const auto clients = std::min<uint64_t>(wanted, (std::max<uint64_t>(most, spare + 2) - spare) / 2);
+  process::fit_open_files(static_cast<uint32_t>(2 * clients + spare - process::kOwnFiles));
   if (clients < wanted) {
     log::warning(
         "The limit of {} open files leaves room for {} clients, although maxclients is {}. Each client needs two, so raise "
         "'ulimit -n' to {}.",
-        most, clients, wanted, 2 * uint64_t{wanted} + kSpareFiles);
+        most, clients, wanted, 2 * uint64_t{wanted} + spare);
   }
   return clients;
 }
@@ -41,12 +42,7 @@ size_t clients_that_fit(uint32_t wanted) {
 
 Listeners::Listeners(boost::asio::io_context& io, const Clock& clock, const ProxyOptions& options, tls::Service& tls,
                      Owner& owner)
-    : io_(io),
-      clock_(clock),
-      options_(options),
-      tls_(tls),
-      owner_(owner),
-      max_clients_(clients_that_fit(options.maxclients)) {}
+    : io_(io), clock_(clock), options_(options), tls_(tls), owner_(owner), max_clients_(clients_that_fit(options)) {}
 
 Result<> Listeners::open(net::InheritedSockets* inherited) {
   for (const ProxyOptions::ClientPort& port : options_.client_ports()) {

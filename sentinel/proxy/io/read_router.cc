@@ -193,7 +193,7 @@ void ReadRouter::move_clients(Instant now) {
       if (!better) continue;
       reader.linked = false;
       detach(client, reader, now);
-      assign(reader, better, now);
+      assign(reader, better, now - ReplicaChooser::kSettled);  // newer nodes have not been considered yet
       ++moves_;
     }
   }

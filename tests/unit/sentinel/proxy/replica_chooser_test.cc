@@ -169,6 +169,13 @@ TEST_F(Chooser, ClientsLeaveASilentNodeOnlyForABetterOne) {
   EXPECT_FALSE(chooser.must_leave(at(1), true, now));
 }
 
+TEST_F(Chooser, NewClientsAvoidASilentReplicaBeforeItIsDown) {
+  pass();
+  chooser.asked(at(1), now);
+  now += ReplicaChooser::kLate;
+  EXPECT_EQ(place(2), "22");
+}
+
 TEST_F(Chooser, SlowReadsDoNotSpillOverToThePrimary) {
   pass();
   silent = {1, 2};
