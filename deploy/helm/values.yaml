@@ -117,6 +117,13 @@ proxy:
   affinity: {}
   priorityClassName: ""
 
+replicaReads:
+  # A Service, <name>-read, whose clients the replicas serve. It accepts no writes.
+  enabled: true
+  # Prefer the proxies and replicas in the client's zone. The pods need the label topology.kubernetes.io/zone, which
+  # Kubernetes copies from their machines if its feature gate PodTopologyLabelsAdmission is on.
+  preferSameZone: false
+
 # For all pods. On OpenShift, which assigns the IDs, set fsGroup to null.
 podSecurityContext:
   runAsNonRoot: true

@@ -26,10 +26,11 @@ EVERYTHING = {
     "members": {"requireSeparateMachines": True, "labels": {"team": "a"}, "annotations": {"a": "b"}, "priorityClassName": "high",
                 "tolerations": [{"operator": "Exists"}], "nodeSelector": {"disk": "ssd"}},
     "proxy": {"config": "maxclients 100", "imageTag": "0.9", "receipts": False},
+    "replicaReads": {"preferSameZone": True},
     "networkPolicy": {"enabled": True, "monitoring": [{"namespaceSelector": {}}]},
     "monitoring": {"podMonitor": True, "alerts": True, "dashboard": True, "labels": {"release": "prometheus"}},
 }
-LEAST = {"auth": {"enabled": False}, "persistence": {"enabled": False}, "node": {"resources": None}}
+LEAST = {"auth": {"enabled": False}, "persistence": {"enabled": False}, "node": {"resources": None}, "replicaReads": {"enabled": False}}
 each_shape = pytest.mark.parametrize("values", [{}, EVERYTHING, LEAST], ids=["defaults", "everything", "least"])
 
 
@@ -84,6 +85,29 @@ def test_each_container_accepts_its_config_file(values, tmp_path):
         assert done.returncode == 0, done.stdout + done.stderr
 
 
+@pytest.mark.parametrize("secret, option", [("", "proxy-read-port"), ("certificate", "proxy-read-tls-port")])
+def test_the_read_service_leads_to_the_read_port_and_the_programs_get_their_zone(secret: str, option: str) -> None:
+    objects = render({"tls": {"existingSecret": secret}, "replicaReads": {"preferSameZone": True}})
+    node, proxy = (pod["spec"]["containers"][0] for pod in pod_templates(objects))
+
+    def options(container: dict, *arguments: str) -> set[str]:
+        environment = {each["name"]: each.get("value", "east") for each in container["env"] if "MEMBERS" not in each["name"]}
+        text = subprocess.check_output([BIN / container["command"][0], "--print-config", *arguments], env=environment, text=True)
+        return set(text.replace('"', "").splitlines())
+
+    target = objects["Service", "shop-holdfast-read"]["spec"]["ports"][0]["targetPort"]
+    port = next(each["containerPort"] for each in proxy["ports"] if each["name"] == target)
+    assert {f"{option} {port}", "availability-zone east"} <= options(proxy, "--proxy", "--proxy-group g", "--proxy-sentinel localhost 1")
+    assert "availability-zone east" in options(node)
+
+
+# `helm upgrade --reuse-values` leaves out the values that the installed chart did not have.
+@pytest.mark.parametrize("reads", [{"enabled": False}, None])
+def test_the_read_service_can_be_left_out(reads: dict | None) -> None:
+    text = json.dumps(list(render({"replicaReads": reads, "networkPolicy": {"enabled": True}}).values()))
+    assert "shop-holdfast-read" not in text and not re.search(r"\b6380\b", text)
+
+
 def test_failures_are_detected_within_a_second_by_default() -> None:
     files = render({"groupName": "g"})["ConfigMap", "shop-holdfast"]["data"]
     assert {"sentinel down-after-milliseconds g 1000", "sentinel fast-down g yes"} <= set(files["sentinel.conf"].splitlines())
@@ -117,6 +141,8 @@ def test_objects_that_are_restored_into_another_namespace_name_only_its_services
     ({"auth": {"password": "line\n"}}, "auth.password"),
     ({"auth": {"password": "a", "existingSecret": "own"}}, "auth.password"),
     ({"auth": {"secondPassword": "a", "enabled": False}}, "auth.secondPassword"),
+    ({"replicaReads": {"enabled": False, "preferSameZone": True}}, "replicaReads.preferSameZone"),
+    ({"proxy": {"config": "proxy-read-port 7000"}}, "proxy.config must not set proxy-read-port"),
     ({"tls": {"authClients": True}}, "tls.existingSecret"),
     ({"node": {"config": "hz 20\n ReplicaOf old 6379"}}, "node.config must not set ReplicaOf"),
     ({"sentinel": {"config": "sentinel monitor a b 6379 2"}}, "sentinel.config"),

@@ -88,3 +88,11 @@ even while DNS is down or stale. The final dot saves the lookups in the pod's se
 - name: {{ last . }}
   value: {{ $name }}-members.{{ $domain }} {{ $name }}-discovery.{{ $domain }}:0
 {{- end }}
+
+{{/* Takes the root context and the variable for availability-zone. */}}
+{{- define "holdfast.zone.env" -}}
+{{- if ((first .).Values.replicaReads).preferSameZone -}}
+- name: {{ last . }}
+  valueFrom: {fieldRef: {fieldPath: "metadata.labels['topology.kubernetes.io/zone']"}}
+{{- end }}
+{{- end }}

@@ -44,7 +44,11 @@
 {{- fail "tls.authClients has no effect without a certificate. Set tls.existingSecret." }}
 {{- end }}
 
-{{- $owned := "replicaof|slaveof|sentinel[ \\t]+monitor|cluster-enabled|group-(name|members|size)|dir|state-dir|daemonize|port|tls-port|http-port|http-tls|requirepass|masterauth|strict-mode" }}
+{{- if and (.Values.replicaReads).preferSameZone (not (.Values.replicaReads).enabled) }}
+{{- fail "replicaReads.preferSameZone has no effect without replicaReads.enabled. Remove one of them." }}
+{{- end }}
+
+{{- $owned := "replicaof|slaveof|sentinel[ \\t]+monitor|cluster-enabled|group-(name|members|size)|dir|state-dir|daemonize|port|tls-port|proxy-read-(tls-)?port|http-port|http-tls|requirepass|masterauth|strict-mode" }}
 {{- range $key := list "node" "sentinel" "proxy" }}
 {{- with regexFind (printf "(?im)^[ \\t]*(%s)[ \\t]" $owned) ((get $.Values $key).config | default "") }}
 {{- fail (printf "%s.config must not set %s, because the chart manages that. Remove the line, and see values.yaml for the chart's own values." $key (trim .)) }}

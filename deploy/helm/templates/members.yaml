@@ -40,6 +40,7 @@ spec:
         - name: node
           command: [holdfast-node, /etc/holdfast/config/node.conf]
           env: {{- include "holdfast.member.env" (list . "HOLDFAST_GROUP_MEMBERS") | nindent 12 }}
+            {{- include "holdfast.zone.env" (list . "HOLDFAST_AVAILABILITY_ZONE") | nindent 12 }}
           ports:
             - {name: node, containerPort: 6379}
             - {name: node-http, containerPort: 9379}

@@ -7,7 +7,7 @@ spec:
     matchLabels: {{- include "holdfast.selector" . | nindent 6 }}
   policyTypes: [Ingress]
   ingress:
-    - ports: [{port: 6379}, {port: 26379}]
+    - ports: [{port: 6379}, {port: 26379}{{ if (.Values.replicaReads).enabled }}, {port: 6380}{{ end }}]
       from:
         - podSelector:
             matchLabels: {{- include "holdfast.selector" . | nindent 14 }}

@@ -22,8 +22,17 @@ spec:
       containers:
         - name: proxy
           command: [holdfast-sentinel, /etc/holdfast/config/proxy.conf, --proxy]
+          {{- if (.Values.replicaReads).enabled }}
+          # A proxy that imageTag holds at 0.4.0 ignores these variables, but would refuse such lines in its config file.
+          env:
+            - {name: HOLDFAST_PROXY_READ_{{ if .Values.tls.existingSecret }}TLS_{{ end }}PORT, value: "6380"}
+            {{- include "holdfast.zone.env" (list . "HOLDFAST_PROXY_AVAILABILITY_ZONE") | nindent 12 }}
+          {{- end }}
           ports:
             - {name: proxy, containerPort: 6379}
+            {{- if (.Values.replicaReads).enabled }}
+            - {name: proxy-read, containerPort: 6380}
+            {{- end }}
             - {name: proxy-http, containerPort: 9359}
           readinessProbe:
             httpGet: {path: /readyz, port: 9359}

@@ -8,6 +8,21 @@ spec:
   selector: {{- include "holdfast.proxy.selector" . | nindent 4 }}
   ports:
     - {name: tcp-redis, port: 6379}
+{{- if (.Values.replicaReads).enabled }}
+---
+# The address for clients that read from replicas.
+apiVersion: v1
+kind: Service
+metadata: {{- include "holdfast.metadata" (list . "-read") | nindent 2 }}
+spec:
+  sessionAffinity: ClientIP
+  {{- if (.Values.replicaReads).preferSameZone }}
+  trafficDistribution: PreferClose
+  {{- end }}
+  selector: {{- include "holdfast.proxy.selector" . | nindent 4 }}
+  ports:
+    - {name: tcp-redis, port: 6379, targetPort: proxy-read}
+{{- end }}
 ---
 # The address for proxies, and for clients with Sentinel support.
 apiVersion: v1
