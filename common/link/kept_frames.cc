@@ -8,6 +8,7 @@ namespace holdfast::link {
 namespace {
 
 constexpr size_t kMaxFrameHead = 8 * kMaxNumberBytes;
+constexpr size_t kSpareBytes = 256;   // after a large frame, so that the next write's frame does not double the buffer
 constexpr size_t kLoggedStep = 4096;  // smaller receipts are counted together
 
 size_t saving_of(const Read& read) { return read.bytes - read.request.size(); }
@@ -16,10 +17,7 @@ size_t memory_of(const Read& read) { return 2 * sizeof read + read.request.size(
 }  // namespace
 
 void KeptFrames::add_read(Read read) {
-  if (trial_reads_ > 0) --trial_reads_;
-  if (read.request.empty() || read.request.size() + Read::kMinBytes / 2 > read.bytes ||
-      read.at + read.bytes > kMaxFrame)
-    return;
+  if (read.request.size() + Read::kMinBytes / 2 > read.bytes || read.at + read.bytes > kMaxFrame) return;
   saved_ += saving_of(read);
   open_saved_ += saving_of(read);
   read_memory_ += memory_of(read);
@@ -34,12 +32,15 @@ bool KeptFrames::has_room(size_t bytes) const {
   if (credit_ == 0 || bytes >= kMaxFrame) return false;
   if (bytes > open_saved_ + kMaxLiteral || kept > saved_ + kNarrowWindow) return false;
   const size_t needed = kept + kMaxFrameHead, capacity = frames_.capacity();
-  const size_t grown = needed <= capacity ? capacity : std::max(needed, 2 * capacity);
+  const size_t grown = needed <= capacity ? capacity : std::max(needed + kSpareBytes, 2 * capacity);
   return budget_->used - charged_ + grown + read_memory_ <= budget_->limit;
 }
 
 void KeptFrames::keep(std::string_view frame, size_t payload_bytes) {
+  const size_t needed = frames_.size() + frame.size();
+  if (needed > kSmallBuffer && needed > frames_.capacity()) frames_.reserve(needed + kSpareBytes);
   frames_ += frame;
+  if (trial_frames_ > 0) --trial_frames_;
   credit_ -= std::min(credit_, frame.size());
   for (; closed_reads_ < reads_.size(); ++closed_reads_) reads_[closed_reads_].at += frames_.size() - payload_bytes;
   open_saved_ = 0;
@@ -48,6 +49,7 @@ void KeptFrames::keep(std::string_view frame, size_t payload_bytes) {
 
 void KeptFrames::drop(uint64_t number) {
   last_dropped_ = number;
+  if (trial_frames_ > 0) --trial_frames_;
   logged_.clear();  // after this gap, the next receipt replaces the entry in the table
   logged_bytes_ = 0;
   closed_reads_ = reads_.size();
@@ -85,7 +87,7 @@ void KeptFrames::acknowledge(uint64_t number, bool all) {
 
 void KeptFrames::rest() {
   credit_ = 0;
-  trial_reads_ = kTrialReads;
+  trial_frames_ = kTrialFrames;
   frames_.shrink_to_fit();
   logged_.shrink_to_fit();
 }

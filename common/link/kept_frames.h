@@ -42,9 +42,8 @@ class KeptFrames {
 
   // --- The open frame. `bytes` is the size of its payload and notes.
   void expect_writes() { credit_ = kWideWindow; }  // a write has come ahead of an acknowledgement
-  bool wants_reads() const { return credit_ > 0 || trial_reads_ > 0; }
-  // Reports a large reply, with its position in the payload. The request is empty if it cannot be reproduced.
-  void add_read(Read read);
+  bool wants_reads() const { return credit_ > 0 || trial_frames_ > 0; }
+  void add_read(Read read);  // its position refers to the payload
   // Returns whether the frame is to be kept if it closes without a receipt.
   bool has_room(size_t bytes) const;
   // Each of these closes the frame.
@@ -67,8 +66,8 @@ class KeptFrames {
   void rest();  // the link is idle
 
  private:
-  // A short connection may send only one pipeline, so a link notes its first reads before it expects writes.
-  static constexpr uint32_t kTrialReads = 32;
+  // A short connection may send only one pipeline, so a link notes the reads in its first frames in any case.
+  static constexpr uint32_t kTrialFrames = 32;
   struct Logged {
     uint64_t last;  // frame
     size_t bytes;
@@ -81,7 +80,7 @@ class KeptFrames {
   const std::shared_ptr<FrameBudget> budget_;
   size_t charged_ = 0;
   size_t credit_ = 0;  // how many more bytes are worth keeping without another write
-  uint32_t trial_reads_ = kTrialReads;
+  uint32_t trial_frames_ = kTrialFrames;
   uint64_t last_dropped_ = 0;
 
   std::string frames_;

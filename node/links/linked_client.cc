@@ -205,7 +205,8 @@ bool LinkedClient::run_request(std::span<const std::string_view> args, size_t nu
   // A busy script lets other requests in, but remains the one that is running.
   const bool shown = !replaying() && !rejects_ && !running.any();
   if (shown) running.begin(tag(), end().next_request(), request_.quick);
-  const size_t reply_begin = payload_bytes();
+  const bool notes_read = request_.writes || end().kept().wants_reads();
+  const size_t reply_begin = notes_read ? payload_bytes() : 0;
   bool executed = true;
   if (rejects_) {
     const bool blamed = end().must_reject(session().request_bytes, request_.quick);
@@ -221,7 +222,7 @@ bool LinkedClient::run_request(std::span<const std::string_view> args, size_t nu
     fingerprinter_ = before;
     return false;
   }
-  if (payload_bytes() >= reply_begin + link::Read::kMinBytes) note_read(args, reply_begin, false);
+  if (notes_read && payload_bytes() >= reply_begin + link::Read::kMinBytes) note_read(args, reply_begin, false);
   if (replaying()) {
     if (node_.statistics().counters.error_replies != errors) session().close_after_reply();
   } else if (!instead_.empty()) {
@@ -296,9 +297,9 @@ void LinkedClient::run_queued(std::span<const std::string_view> args, const std:
 }
 
 void LinkedClient::note_read(std::span<const std::string_view> args, size_t begin, bool in_exec) {
-  if (!request_.writes && !end().kept().wants_reads()) return;
   if (replaying() || session().reply_mode != server::ReplyMode::on || !links_.may_abridge()) return;
-  end().add_read({begin, payload_bytes() - begin, reproducing_request(node_, session(), args, in_exec)});
+  std::string request = reproducing_request(node_, session(), args, in_exec);
+  if (!request.empty()) end().add_read({begin, payload_bytes() - begin, std::move(request)});
 }
 
 // After a write such as the HSET that follows an HGETALL, no node could reproduce the reply. The reads therefore get a

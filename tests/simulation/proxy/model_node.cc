@@ -357,7 +357,7 @@ bool ModelNode::execute(Connection& connection, std::string_view line, Entry& en
   if (request == kLargePush) connection.payload.append(KeptFrames::kMaxFrame, '.');
   if (request == kLargeRead) {
     reply.value = large_value(envelope);
-    end.add_read({connection.payload.size(), reply.value.size(), number % 4 == 0 ? "" : "read"});
+    if (number % 4 != 0) end.add_read({connection.payload.size(), reply.value.size(), "read"});
   }
   connection.payload.append(reply.value).push_back('\n');
   world_.replies.push_back(std::move(reply));
