@@ -64,7 +64,7 @@ def test_no_job_goes_to_a_cancelled_worker(space: Workspace, request: pytest.Fix
     site = Site(space, request, conf, replicas=0)
     workers = [site.client() for _ in range(20)]
     for worker in workers:
-        worker.send(*["BLPOP jobs 0"] * 10_000)
+        worker.socket.sendall(encode("BLPOP jobs 0") * 10_000)
     site.wait_blocked(len(workers))
     site.proxy.signal(signal.SIGTERM)
     pushed = 0

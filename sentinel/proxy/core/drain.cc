@@ -29,7 +29,7 @@ bool ends_between_transactions(std::string_view input) {
 void Drain::advance(ProxiedClient& client, bool more_input, Instant now) {
   using State = ProxiedClient::State;
   if (client.state() == State::relayed) return advance_relayed(client, more_input, now);
-  active_at_ = std::max(active_at_, client.active_at());
+  active_at_ = client.active_at();
   const bool over = now - began_ >= kLimit;
   const bool due = now - began_ >= kGrace || (!client.waits_for_reply() && now - active_at_ >= kIdle);
   // Some libraries retry a whole pipeline, so the input should end where the client has paused.
@@ -54,7 +54,9 @@ void Drain::advance_relayed(ProxiedClient& client, bool more_input, Instant now)
 
 bool Drain::may_close(size_t undelivered, Instant now) {
   if (std::exchange(undelivered_, undelivered) != undelivered) delivered_at_ = now;
-  return (undelivered == 0 && now - active_at_ >= kIdle) || now - delivered_at_ >= kStalled;
+  const bool stalled = now - delivered_at_ >= kStalled;
+  if (undelivered > 0) return stalled && now - active_at_ >= kUnread;
+  return stalled || now - std::max(active_at_, discarded_at_) >= kIdle;
 }
 
 }  // namespace holdfast::sentinel::proxy

@@ -19,7 +19,8 @@ class Drain {
   static constexpr Seconds kGrace{2};  // active clients are served for this long, so that short-lived ones can leave
   // After this time, forwarding stops even within a request or a transaction, and blocking commands are cancelled.
   static constexpr Seconds kLimit{4};
-  static constexpr Seconds kStalled{5};  // the proxy waits this long for a client that does not read
+  // The proxy gives up on a client that has read nothing for kStalled, once its last reply is kUnread old.
+  static constexpr Seconds kStalled{5}, kUnread{20};
 
   explicit Drain(Instant began) : began_(began) {}
 
@@ -29,7 +30,7 @@ class Drain {
   // Input must still be read after forwarding has stopped. A client may not read its replies until it has sent a whole
   // pipeline, and closing a socket with unread input resets the connection.
   bool discards_input() const { return stopped_; }
-  void input_discarded(Instant now) { active_at_ = now; }
+  void input_discarded(Instant now) { discarded_at_ = now; }
 
   // Returns whether to close the socket of an ended client, whose host has yet to receive `undelivered` bytes. Input that
   // arrives after the close causes a reset, at which libraries drop the replies that they have not read.
@@ -39,7 +40,7 @@ class Drain {
   void advance_relayed(ProxiedClient& client, bool more_input, Instant now);
 
   Instant began_;
-  Instant active_at_;
+  Instant active_at_, discarded_at_;
   bool stopped_ = false;
   std::optional<size_t> undelivered_;
   Instant delivered_at_;  // when undelivered_ last changed

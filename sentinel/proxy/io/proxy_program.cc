@@ -1,5 +1,6 @@
 #include "sentinel/proxy/io/proxy_program.h"
 
+#include <malloc.h>
 #include <unistd.h>
 
 #include <memory>
@@ -101,6 +102,7 @@ int run(const Invocation& invocation, const ProxyOptions& options, FileSystem& f
     if (!anchor) return;
     server.reset();
     encryption.reset();
+    (void)::malloc_trim(0);
     server::show_title(options, "[proxy anchor]", invocation.line.config_file);
     as_requested = anchor->wait(*signals);
   });
@@ -161,6 +163,7 @@ int start(const config::CommandLine& line, std::span<const std::string> argument
   if (line.mode == config::Mode::check_config || predecessor != nullptr) {
     config::ServerOptions as_server = options.as_server();
     config::LoadReport found = check_start(as_server, *sources, registry, fs);
+    options.dir = as_server.dir;  // which is absolute now that the process has changed into it
     for (const config::LateMistake& mistake : ProxyPasswords(fs, options).load()) {
       found.errors.push_back(config::error_of(mistake, *sources, registry, fs));
     }

@@ -83,8 +83,10 @@ TEST_F(Draining, RequestsThatNoNodeHasSeenDoNotWaitForAPrimary) {
 }
 
 TEST_F(Draining, TheSocketStaysOpenWhileTheClientReadsOrWrites) {
+  pass(Drain::kIdle);
   EXPECT_FALSE(drain.may_close(200, now));
-  EXPECT_FALSE(drain.may_close(100, now += Drain::kStalled));
+  EXPECT_FALSE(drain.may_close(200, now += Drain::kStalled));
+  EXPECT_FALSE(drain.may_close(100, now += Drain::kUnread));
   EXPECT_TRUE(drain.may_close(100, now += Drain::kStalled));
   drain.input_discarded(now);
   EXPECT_FALSE(drain.may_close(0, now));
