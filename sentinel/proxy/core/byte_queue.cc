@@ -36,7 +36,7 @@ void ByteQueue::reallocate(size_t capacity) {
   } else {
     next.data_ = new char[next.capacity_];
   }
-  std::ranges::copy(view(), next.data_);
+  view().copy(next.data_, size());
   next.end_ = size();
   swap(next);
 }

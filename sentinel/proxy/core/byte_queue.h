@@ -31,7 +31,7 @@ class ByteQueue {
   void reserve(size_t more_bytes);
   void append(std::string_view bytes) {
     if (bytes.size() > capacity_ - end_) reserve(std::max(bytes.size(), size()));
-    std::ranges::copy(bytes, data_ + end_);
+    bytes.copy(data_ + end_, bytes.size());
     end_ += bytes.size();
   }
   void move_from(ByteQueue& other);  // appends all of its bytes, without ever holding them twice
