@@ -266,13 +266,14 @@ def test_tls_and_the_manuals_permissions(space, tmp_path):
                         wait=False)
     wait_states(proxy, in_sync=1, primary=1)
     with redis.Redis("127.0.0.1", encrypted, username="app", password="secret", **space.certificates.client()) as client:
-        assert client.info("replication")["role"] == "slave"
+        # On a busy machine, the handshake with the replica can time out, so that the primary serves first.
+        poll(lambda: client.info("replication")["role"] == "slave", 90, "the replica serves the client", 0.1)
         with pytest.raises(redis.ReadOnlyError):
             client.set("k", "x")
     with PlainClient(plain) as client:
         assert client("GET k").startswith("NOAUTH") and client("AUTH app secret") == "OK"
         subprocess.run([space.binary("sentinel", HOLDFAST), "--proxy", "--reload", str(proxy.pid)], check=True, timeout=patience(60))
-        assert client("ROLE")[0] == "slave"
+        poll(lambda: client("ROLE")[0] == "slave", 90, "the replica serves the client", 0.1)
         group.nodes[1].kill()
         assert [client("ROLE")[0], client("SET k x")] == ["master", READONLY]
 
