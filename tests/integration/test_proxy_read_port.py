@@ -124,7 +124,7 @@ def test_the_guides_proxy_prefers_its_zone_and_needs_no_sentinel_to_leave_it(mak
         site.wait_served(client, site.replicas[0])
 
 
-@pytest.mark.parametrize("fault", ["behind", long("disconnected"), "refuses stale data", long("stalled"), long("loading")])
+@pytest.mark.parametrize("fault", ["behind", long("disconnected"), long("refuses stale data"), long("stalled"), long("loading")])
 def test_clients_leave_a_replica_that_falls_out_of_sync(make_site, ends, fault):
     site = make_site(replicas=0, proxy_conf="proxy-read-max-lag 1000\n" * (fault == "behind"), down_after_ms=1000)
     line = ends.enter_context(contextlib.closing(LinkCutter(site.primary.port)))
@@ -147,6 +147,7 @@ def test_clients_leave_a_replica_that_falls_out_of_sync(make_site, ends, fault):
     site.wait_served(client, site.primary)
 
 
+@pytest.mark.long
 def test_a_full_replica_is_passed_over(make_site):
     site = make_site()
     site.replicas[0].cli("CONFIG", "SET", "maxclients", "1")
@@ -191,6 +192,7 @@ def test_a_dying_replica_is_only_a_pause(make_site):
     assert subscriber.read()[2] == "missed" and subscriber("PING") == ["pong", ""] and listener.is_closed()
 
 
+@pytest.mark.long
 def test_a_scan_starts_over_on_the_next_node(make_site):
     site = make_site()
     with PlainClient(site.primary.port) as writer:
@@ -213,7 +215,7 @@ def test_a_client_that_its_node_kills_does_not_resume_elsewhere(make_site):
     assert node.cli("CLIENT", "KILL", "ID", str(client("CLIENT ID"))) == "1\n" and client.is_closed()
 
 
-@pytest.mark.parametrize("outcome", ["gives up", "killed", long("crashed"), long("waits")])
+@pytest.mark.parametrize("outcome", ["gives up", long("killed"), long("crashed"), long("waits")])
 def test_a_slow_read_takes_down_only_one_node(make_site, ends, outcome):
     site = make_site(conf="busy-reply-threshold 100\n", down_after_ms=1000)
     for node in (site.primary, *site.replicas):
@@ -239,7 +241,7 @@ def test_a_slow_read_takes_down_only_one_node(make_site, ends, outcome):
 # --- The process
 
 
-@pytest.mark.parametrize("keeps_port", [True, False])
+@pytest.mark.parametrize("keeps_port", [True, long(False)])
 def test_a_new_process_takes_over_the_readers(make_site, space, keeps_port):
     site = make_site(replicas=1)
     client = site.client()
