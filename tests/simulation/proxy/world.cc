@@ -294,6 +294,7 @@ void World::failover() {
   hands_over ? old.hand_over() : void(crashed_.insert(old.id));
   const bool planned = hands_over || (!settings.strict && !settings.rough);
   while (planned && successor.stream.size() < old.stream.size()) successor.append(old.stream[successor.stream.size()]);
+  if (hands_over) committed_ = successor.stream;  // a draining primary commits what its target has
   successor.become_primary();
   leader_ = &successor;
   ++outcome.failovers;
