@@ -24,10 +24,10 @@ void KeptFrames::add_read(Read read) {
   reads_.push_back(std::move(read));
 }
 
-bool KeptFrames::has_room(size_t bytes) const {
+bool KeptFrames::has_room(size_t bytes, bool write_waits) const {
   const size_t kept = frames_.size() + bytes;
   const size_t window = kept < budget_->table_room ? kWideWindow : kNarrowWindow;
-  if (logged_bytes_ + kept > window) return false;
+  if ((write_waits ? 0 : logged_bytes_) + kept > window) return false;
   if (kept <= kAlwaysKept) return true;
   if (credit_ == 0 || bytes >= kMaxFrame) return false;
   if (bytes > open_saved_ + kMaxLiteral || kept > saved_ + kNarrowWindow) return false;

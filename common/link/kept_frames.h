@@ -45,7 +45,8 @@ class KeptFrames {
   bool wants_reads() const { return credit_ > 0 || trial_frames_ > 0; }
   void add_read(Read read);  // its position refers to the payload
   // Returns whether the frame is to be kept if it closes without a receipt.
-  bool has_room(size_t bytes) const;
+  // While a write waits, recorded frames do not count, because they are acknowledged before it runs.
+  bool has_room(size_t bytes, bool write_waits) const;
   // Each of these closes the frame.
   void keep(std::string_view frame, size_t payload_bytes);
   void drop(uint64_t number);  // with all frames before it

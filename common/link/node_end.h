@@ -70,7 +70,7 @@ class NodeEnd {
   // Returns whether closing a frame needs the bytes of its payload. If not, the caller may omit them from `output`.
   bool needs_payload(size_t bytes, bool receipt) const {
     bytes += notes_.size();
-    return !secret_ && (receipt ? bytes < KeptFrames::kMaxFrame : kept_.has_room(bytes));
+    return !secret_ && (receipt ? bytes < KeptFrames::kMaxFrame : kept_.has_room(bytes, waits_for_proxy()));
   }
   void omit_payload(size_t bytes) { omitted_bytes_ = bytes; }
   // Turns the end of `output`, from `begin` on, into a frame. `flags` may have kEnd or kRaw.

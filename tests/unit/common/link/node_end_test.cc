@@ -115,6 +115,16 @@ TEST(NodeEnd, AFlowOfLongMessagesDoesNotStarveAWrite) {
   EXPECT_TRUE(end.may_write(0));
 }
 
+TEST(NodeEnd, AMessageThatArrivesWhileAWriteWaitsForTheWindowIsRecorded) {
+  NodeEnd end(1, false);
+  answer_write(end, true, std::string(KeptFrames::kNarrowWindow, 'x'));
+  EXPECT_FALSE(end.may_write(0));
+  answer_read(end, "message");
+  ASSERT_TRUE(receive(end, chunk("", 1)));
+  EXPECT_TRUE(end.may_write(0));
+  EXPECT_EQ(first_number(answer_write(end).frames, 0), 2);
+}
+
 TEST(NodeEnd, AReplyThatIsTooLongIsRecordedAsMissing) {
   NodeEnd end(1, false);
   const Recorded receipt = answer_write(end, true, std::string(KeptFrames::kMaxFrame, 'x'));
