@@ -155,3 +155,15 @@ def test_a_failover_disconnects_a_client_only_in_the_middle_of_a_streamed_reply(
     assert len(reading.file.read()) < 500 * MB
     site.expect_disconnect(reading, "memory")
     assert finished("STRLEN k") == MB
+
+
+def test_a_request_that_waits_for_memory_survives_a_stalled_primary(make_site):
+    site = make_site(replicas=1, proxy_conf="proxy-max-memory 4mb\n", cutter=True)
+    clients = [site.client() for _ in range(16)]
+    site.wait_replicated()
+    site.primary.pause()
+    with ThreadPoolExecutor(len(clients)) as pool:
+        lengths = pool.map(lambda client: client("APPEND", "k", "x" * MB), clients)
+        poll(lambda: proxy_metrics(site.proxy)["buffer_bytes"] > 3 * MB, 20, "the proxy is short of memory")
+        site.fail_over()
+        assert sorted(lengths) == [MB * (number + 1) for number in range(len(clients))]
