@@ -39,7 +39,10 @@ constexpr std::string_view kHarmfulRead =
 
 LinkedClient::LinkedClient(ProxyLinks& links, Node& node, server::Connection& connection, Opening opening,
                            Millis hold_time)
-    : Link(connection, std::move(opening), links.frame_budget()), links_(links), node_(node), hold_time_(hold_time) {}
+    : Link(connection, std::move(opening), links.receipts().frame_budget()),
+      links_(links),
+      node_(node),
+      hold_time_(hold_time) {}
 
 LinkedClient::~LinkedClient() {
   links_.subscribers().remove(*this);
@@ -120,7 +123,7 @@ bool LinkedClient::is_quarantined(std::span<const std::string_view> args) {
 bool LinkedClient::waits_for_script(std::span<const std::string_view> args) {
   const auto* command = node_.look_up(args);
   return command != nullptr && !runs_while_busy(*command, true) &&
-         links_.holds_for_script(session(), std::max(hold_time_, end().busy_patience()));
+         links_.held().holds_for_script(session(), std::max(hold_time_, end().busy_patience()));
 }
 
 server::Link::Next LinkedClient::before_request(std::span<const std::string_view> args) {
@@ -131,7 +134,7 @@ server::Link::Next LinkedClient::before_request(std::span<const std::string_view
   if (read_only()) return before_read_only_request(args);
   // Making room may end the turn, which must not happen inside a transaction.
   request_.joins &= node_.config().max_memory_bytes == 0 || !node_.evictor().wanted();
-  if (!request_.joins) links_.seal();
+  if (!request_.joins) links_.receipts().seal();
   const bool writes_now = request_.writes && !request_.queued;
   // A SHUTDOWN that is sent again would stop one primary after the other.
   if ((request_.once && !request_.queued && end().sent_before(session().request_bytes)) || (replaying() && writes_now))
@@ -139,7 +142,7 @@ server::Link::Next LinkedClient::before_request(std::span<const std::string_view
   delayed_ = links_.awaits_clients() && links_.holds_for_clients(session(), what_it_sees(args));
   if (delayed_) return Next::wait;
   if (node_.in_transaction() && waits_for_script(args)) return Next::wait;
-  if (links_.holds(session(), request_.writes, request_.scripts, hold_time_)) return Next::wait;
+  if (links_.held().holds(session(), request_.writes, request_.scripts, hold_time_)) return Next::wait;
   if (!writes_now) return Next::execute;
   if (!may_write()) return Next::wait;
   if (!end().kept().reads().empty()) record_reads_before(args);
@@ -149,10 +152,10 @@ server::Link::Next LinkedClient::before_request(std::span<const std::string_view
 // Admission refuses its writes, so it needs no receipts, and its frames are not kept for one.
 server::Link::Next LinkedClient::before_read_only_request(std::span<const std::string_view> args) {
   request_ = {.queued = request_.queued, .secret = true, .has_state = request_.has_state, .quick = request_.quick};
-  links_.seal();
+  links_.receipts().seal();
   if (node_.in_transaction() && waits_for_script(args)) return Next::wait;
   if (!reading_->must_wait(session(), args, hold_time_)) return Next::execute;
-  links_.hold(session());
+  links_.held().hold(session());
   return Next::wait;
 }
 
@@ -245,12 +248,12 @@ void LinkedClient::after_request() {
       note(server::LinkNotes::kWatch, watches ? std::span(kWords) : std::span<const std::string_view>());
     }
   }
-  links_.request_ended(request_.joins && payload_bytes() < link::KeptFrames::kMaxLiteral / 2);
+  links_.receipts().request_ended(request_.joins && payload_bytes() < link::KeptFrames::kMaxLiteral / 2);
 }
 
 void LinkedClient::after_batch() {
-  links_.seal();
-  if (end().has_deliveries()) links_.take_deliveries(end().take_deliveries());
+  links_.receipts().seal();
+  if (end().has_deliveries()) links_.receipts().take_deliveries(end().take_deliveries());
 }
 
 Millis LinkedClient::blocks(Millis timeout, std::span<const std::string> run_as) {
@@ -280,7 +283,7 @@ void LinkedClient::end_enclosure(const Enclosure& before) {
   const Effects::Enclosed count = effects.enclosed();
   if (count.effects == before.count.effects) return;
   wrote_ |= count.changes != before.count.changes;
-  if (!std::exchange(unsealed_, true)) links_.enclosed(*this);
+  if (!std::exchange(unsealed_, true)) links_.receipts().enclosed(*this);
 }
 
 link::Receipt LinkedClient::seal(bool logged) {
@@ -305,10 +308,10 @@ void LinkedClient::note_read(std::span<const std::string_view> args, size_t begi
 // After a write such as the HSET that follows an HGETALL, no node could reproduce the reply. The reads therefore get a
 // receipt of their own first.
 void LinkedClient::record_reads_before(std::span<const std::string_view> write) {
-  if (!may_change_reply(node_, write, end().kept().reads()) || !links_.may_record_reads()) return;
+  if (!may_change_reply(node_, write, end().kept().reads()) || !links_.receipts().may_record_reads()) return;
   node_.effects().open_envelope(Effect::kNoDb, Effects::Reach::all);
-  if (!std::exchange(unsealed_, true)) links_.enclosed(*this);
-  links_.seal();
+  if (!std::exchange(unsealed_, true)) links_.receipts().enclosed(*this);
+  links_.receipts().seal();
 }
 
 std::string LinkedClient::abridge(const link::Receipt& receipt, bool logged) {

@@ -12,9 +12,7 @@
 #include "node/engine/admission.h"
 #include "node/engine/execution_unit.h"
 #include "node/engine/node.h"
-#include "node/engine/running_script.h"
 #include "node/links/linked_client.h"
-#include "node/links/read_reproducer.h"
 #include "node/replication/replication.h"
 #include "node/scripting/script_cache.h"
 
@@ -24,25 +22,12 @@ namespace {
 
 using Kind = StreamRecord::Kind;
 
-constexpr size_t kMaxEnclosedRequests = 32;
 constexpr size_t kMaxOrigin = 128;
-constexpr Millis kMaxHoldTime = std::chrono::hours(1);
 constexpr Seconds kSilentPrimary{15};  // longer than between its pings
 constexpr size_t kMaxEnded = 100'000;
-constexpr size_t kKeptRecord = 16 * 1024;  // a larger buffer is freed after use
-// Reproducing all reads of an AOF would take as long as they once took, and only the last receipts can still be needed.
-constexpr uint64_t kReproducedAofTail = 4 * 1024 * 1024;
 constexpr std::string_view kNotFirst =
     "ERR PROXY must be the first command of a connection, and nothing may follow it before its reply";
 constexpr std::string_view kInCluster = "NOPROTO A node in cluster mode accepts no proxy links";
-
-// What keeps requests of links waiting, as bits.
-constexpr uint8_t kLacksReplicas = 1, kStreamPaused = 2, kScriptRuns = 4;
-uint8_t obstacles_of(const WriteStatus& status) {
-  return (status.has(Obstacle::min_replicas, Obstacle::too_few_voters, Obstacle::isolated) ? kLacksReplicas : 0) |
-         (status.has(Obstacle::fenced, Obstacle::draining, Obstacle::paused, Obstacle::hung_disk) ? kStreamPaused : 0) |
-         (status.has(Obstacle::busy) ? kScriptRuns : 0);
-}
 
 bool is_printable(std::string_view text) {
   return std::ranges::all_of(text, [](char c) { return c >= '!' && c <= '~'; });
@@ -88,7 +73,7 @@ std::optional<ProxyLinks::Greeting> ProxyLinks::read_greeting(Call& call) const 
       (call.argc() > 6 && !claim)) {
     return refuse("ERR syntax error");
   }
-  return Greeting{origin, local, std::min(Millis(*hold_time), kMaxHoldTime), claim};
+  return Greeting{origin, local, std::min(Millis(*hold_time), HeldRequests::kMaxHoldTime), claim};
 }
 
 void ProxyLinks::open(Call& call, bool resume) {
@@ -150,7 +135,7 @@ std::unique_ptr<LinkedClient> ProxyLinks::add_link(Call& call, const Greeting& g
                                                            std::string(greeting.origin), greeting.local, resumed_from},
                                      greeting.hold_time);
   links_[client->id()] = client.get();
-  update_table_room();
+  flow_.update_table_room();
   stream_.set_needed(true);
   return client;
 }
@@ -254,7 +239,7 @@ void ProxyLinks::end_turn() {
   if (!std::exchange(paused_, paused) && paused) subscribers_.send_heartbeats();
   subscribers_.end_turn();
   events_.end_turn();
-  if (!held_.empty()) release_held(false);
+  held_.end_turn();
   if (announced_) announce_subscribers();
 }
 
@@ -267,24 +252,16 @@ void ProxyLinks::tick() {
   if (now - moved_at_ > kSilentPrimary) stalled_ += now - std::max(ticked_at_, moved_at_ + kSilentPrimary);
   if (!links_.empty() && may_resume()) returning_.pass(now - ticked_at_);
   ticked_at_ = now;
-  replicate_deliveries();
+  flow_.replicate_deliveries();
   receipts_.expire(age_clock());
-  update_table_room();
+  flow_.update_table_room();
   mode_.tick();
   subscribers_.tick();
   for (; !ended_order_.empty() && now - ended_order_.front().first > ReceiptTable::kLifetime;
        ended_order_.pop_front()) {
     ended_.erase(ended_order_.front().second);
   }
-  if (refusing_since_ && (obstacles_of(node_.admission().write_status()) & kLacksReplicas) == 0)
-    refusing_since_.reset();
-  const std::vector<uint64_t> behind_script = node_.running_script() != nullptr ? held_ : std::vector<uint64_t>();
-  release_held(true);
-  // The event loop runs no resumed client until the script has ended, so these would never get their BUSY.
-  for (const uint64_t id : behind_script) {
-    const auto found = node_.server().connections().find(id);
-    if (found != node_.server().connections().end() && !found->second->in_request()) found->second->execute_rest();
-  }
+  held_.tick();
 }
 
 // --- Failovers and restarts.
@@ -317,47 +294,14 @@ bool ProxyLinks::retire_subscribers() {
 
 // --- Requests that wait.
 
-void ProxyLinks::hold(server::Session& session) {
-  held_.push_back(session.id);
-  held_for_ = obstacles_of(node_.admission().write_status());
-}
-
-// A new primary lacks replicas for a moment. If that lasts longer than the hold time, requests fail at once, as they do on
-// a direct connection.
-bool ProxyLinks::holds(server::Session& session, bool writes, bool scripts, Millis hold_time) {
-  if (!writes && !scripts && !node_.server().gate().holding()) return false;
-  const WriteStatus status = node_.admission().write_status();
-  const uint8_t obstacles = obstacles_of(status);
-  if (obstacles == 0) return false;
-  const Instant now = node_.server().now();
-  bool waits = scripts && (obstacles & kStreamPaused) != 0;
-  if ((obstacles & kLacksReplicas) != 0) {
-    if (!refusing_since_) refusing_since_ = now;
-    waits = (writes || status.has(Obstacle::too_few_voters)) && now - *refusing_since_ < hold_time;
-  }
-  if (!waits) return false;
-  held_.push_back(session.id);
-  held_for_ = obstacles;
-  return true;
-}
-
-// The script ends or the sentinels replace this primary, and either way the client only sees a pause. If neither happens
-// within the hold time, BUSY tells it what is wrong.
-bool ProxyLinks::holds_for_script(server::Session& session, Millis hold_time) {
-  const RunningScript* script = node_.running_script();
-  if (script == nullptr || node_.server().now() - script->started() >= std::min(hold_time, kMaxHoldTime)) return false;
-  hold(session);
-  return true;
-}
-
 bool ProxyLinks::holds_for_clients(server::Session& session, ReturningClients::Sees sees) {
   if (!returning_.delays(sees) || !may_resume()) return false;
-  hold(session);
+  held_.hold(session);
   return true;
 }
 
 void ProxyLinks::client_returned(bool subscriber) {
-  if (returning_.resumed(subscriber)) release_held(true);
+  if (returning_.resumed(subscriber)) held_.release_all();
 }
 
 // Tells the replicas how many subscribers to wait for after a failover.
@@ -365,13 +309,6 @@ void ProxyLinks::announce_subscribers() {
   const uint64_t count = subscribers_.following_primary() + returning_.awaited_subscribers();
   if (announced_subscribers_ == count || node_.effects().envelope_open() || !may_add_record()) return;
   if (stream_.feed_ping(StreamRecord::begin(Kind::in_use) + std::to_string(count))) announced_subscribers_ = count;
-}
-
-void ProxyLinks::release_held(bool all) {
-  if (!all && obstacles_of(node_.admission().write_status()) == held_for_) return;
-  for (const uint64_t id : std::exchange(held_, {})) {
-    if (server::Session* session = node_.server().find(id)) session->resume();
-  }
 }
 
 Millis ProxyLinks::blocks(server::Session& session, Millis timeout, std::span<const std::string> run_as) {
@@ -383,63 +320,7 @@ void ProxyLinks::wake(server::Session& session, const std::function<void()>& att
   if (session.link->read_only()) return attempt();
   const bool outermost = !node_.effects().envelope_open();
   client_of(session).enclose(attempt);
-  if (outermost) seal();
-}
-
-// --- Receipts.
-
-void ProxyLinks::request_ended(bool may_continue) {
-  if (unsealed_.empty()) return;
-  if (!may_continue || ++enclosed_requests_ == kMaxEnclosedRequests || node_.effects().envelope_must_close()) seal();
-}
-
-void ProxyLinks::write_receipts() {
-  Effects& effects = node_.effects();
-  const bool logged = effects.envelope_is_logged();
-  for (LinkedClient* client : unsealed_) {
-    link::Receipt receipt = client->seal(logged);
-    receipts_.apply(receipt, age_clock());
-    if (mode_.defers()) {
-      client->receipt_written(logged);
-      continue;
-    }
-    // Version 0.4.0 ignores the first record, and learns from the second that it must not repeat the writes.
-    if (const std::string abridged = client->abridge(receipt, logged); !abridged.empty()) {
-      const std::string_view words[] = {"PING", abridged};
-      effects.add_to_envelope({Effect::kNoDb, words});
-      receipt.frames = {};
-    }
-    record_.assign(StreamRecord::kTag).push_back(static_cast<char>(logged ? Kind::receipt : Kind::message_receipt));
-    link::put_receipt(record_, receipt);
-    const std::string_view ping[] = {"PING", record_};
-    effects.add_to_envelope({Effect::kNoDb, ping});
-    client->receipt_written(logged);
-  }
-  effects.close_envelope();
-  update_table_room();
-  unsealed_.clear();
-  enclosed_requests_ = 0;
-  if (record_.capacity() > kKeptRecord) std::string().swap(record_);
-}
-
-void ProxyLinks::take_deliveries(std::string_view deliveries) {
-  link::for_each_delivery(deliveries, [this](const link::Delivery& delivery) {
-    if (receipts_.release(delivery)) link::put_delivery(deliveries_, delivery);
-  });
-}
-
-void ProxyLinks::replicate_deliveries() {
-  if (deliveries_.empty() || node_.effects().envelope_open()) return;
-  if (node_.is_replica() || mode_.defers() ||
-      (may_add_record() && stream_.feed_ping(StreamRecord::begin(Kind::deliveries) + deliveries_))) {
-    std::string().swap(deliveries_);
-  }
-}
-
-// Long pipelines may fill only a part of the table, so that they do not evict the receipts of other links.
-void ProxyLinks::update_table_room() {
-  const uint64_t share = receipts_.memory_limit() / 4;
-  frame_budget_->table_room = share - std::min(share, receipts_.memory_bytes());
+  if (outermost) flow_.seal();
 }
 
 void ProxyLinks::run_queued(server::Session& session, std::span<const std::string_view> args,
@@ -447,15 +328,12 @@ void ProxyLinks::run_queued(server::Session& session, std::span<const std::strin
   client_of(session).run_queued(args, run);
 }
 
-bool ProxyLinks::may_record_reads() const {
-  return !mode_.defers() && !node_.in_transaction() && node_.admission().write_status().accepted();
-}
+// --- Records.
 
 // Records must not move a stream that waits for a successor, nor make replies wait for a disk or voters that have failed.
 bool ProxyLinks::may_add_record() const {
   const WriteStatus status = node_.admission().write_status();
-  return !node_.is_replica() && (obstacles_of(status) & kStreamPaused) == 0 &&
-         !status.has(Obstacle::disk, Obstacle::too_few_voters);
+  return !node_.is_replica() && !pauses_stream(status) && !status.has(Obstacle::disk, Obstacle::too_few_voters);
 }
 
 void ProxyLinks::add_record(std::string_view record, bool logged) {
@@ -481,13 +359,13 @@ bool ProxyLinks::apply_record(Call& call) {
   switch (record->kind) {
     case Kind::receipt:
     case Kind::message_receipt:
-      apply_receipt(call, record->body);
+      flow_.apply_receipt(call, record->body);
       break;
     case Kind::deliveries:
       link::for_each_delivery(record->body, [this](const link::Delivery& delivery) { receipts_.release(delivery); });
       break;
     case Kind::abridged_frames:
-      logged = apply_abridged(call, record->body);
+      logged = flow_.apply_abridged(call, record->body);
       break;
     case Kind::evaluated_script:
     case Kind::loaded_script:
@@ -520,29 +398,6 @@ bool ProxyLinks::apply_record(Call& call) {
   if (logged) call.force_propagation();
   call.reply.ok();
   return true;
-}
-
-bool ProxyLinks::apply_abridged(const Call& call, std::string_view body) {
-  const auto abridged = link::parse_abridged(body);
-  if (!abridged) return false;
-  const auto& loading = node_.loading();
-  if (call.origin != Origin::log || !loading || loading->loaded_bytes + kReproducedAofTail >= loading->total_bytes) {
-    ReadReproducer reproducer(node_);
-    assembler_.restore(*abridged, std::ref(reproducer));
-  }
-  return abridged->logged;
-}
-
-void ProxyLinks::apply_receipt(const Call& call, std::string_view body) {
-  const Instant now = age_clock();
-  std::string frames;
-  if (const auto receipt = assembler_.assemble(body, frames)) return receipts_.apply(*receipt, now);
-  receipts_.reset(call.origin == Origin::log ? ReceiptTable::kUnknown : stream_.offset() + 1, now);
-  if (std::exchange(told_of_damage_, true)) return;
-  log::warning(
-      "A receipt from the {} is malformed. The data is not affected, but proxy clients with earlier requests in flight "
-      "cannot continue on this node.",
-      call.origin == Origin::log ? "AOF" : "primary");
 }
 
 // --- Messages.
@@ -640,7 +495,7 @@ void ProxyLinks::limit_memory(uint64_t receipt_bytes, uint64_t max_memory) {
   constexpr uint64_t kSmallestShare = 2 * 1024 * 1024;
   const uint64_t share = max_memory == 0 ? UINT64_MAX : std::max(max_memory / 10, kSmallestShare);
   receipts_.limit_memory(std::min(receipt_bytes, share));
-  frame_budget_->limit = std::min<uint64_t>(link::FrameBudget::kMaxBytes, share);
+  flow_.frame_budget()->limit = std::min<uint64_t>(link::FrameBudget::kMaxBytes, share);
   subscribers_.messages().limit_memory(share);
 }
 
@@ -648,9 +503,8 @@ LinkControl::Memory ProxyLinks::memory() const {
   if (!in_use_) return {};
   // These estimates include the containers' nodes and a link's small buffers.
   constexpr size_t kLinkBytes = sizeof(LinkedClient) + 384, kEndedBytes = 48;
-  return {.own = receipts_.memory_bytes() + frame_budget_->used + subscribers_.messages().memory_bytes() +
-                 snapshot_copies_.memory_bytes() + deliveries_.capacity() + links_.size() * kLinkBytes +
-                 ended_.size() * kEndedBytes,
+  return {.own = receipts_.memory_bytes() + flow_.memory_bytes() + subscribers_.messages().memory_bytes() +
+                 snapshot_copies_.memory_bytes() + links_.size() * kLinkBytes + ended_.size() * kEndedBytes,
           .backlog = has_replicated_ ? 0 : node_.replication().memory().backlog()};
 }
 

@@ -1,5 +1,5 @@
-// All that a node does for proxies: it opens and resumes their links, writes receipts, and keeps the receipts, messages
-// and scripts that a client needs to continue here after a failover. See docs/internals/proxy.md. Executor thread only.
+// Opens and resumes the links of proxies, and coordinates the parts that keep what their clients need to continue here
+// after a failover: receipts, messages and scripts. See docs/internals/proxy.md. Executor thread only.
 #pragma once
 
 #include <deque>
@@ -9,9 +9,10 @@
 #include <unordered_set>
 #include <vector>
 
-#include "common/link/kept_frames.h"
 #include "node/engine/link_control.h"
+#include "node/links/held_requests.h"
 #include "node/links/keyspace_events.h"
+#include "node/links/receipt_flow.h"
 #include "node/links/receipt_mode.h"
 #include "node/links/subscribers.h"
 #include "node/proxy/receipt_table.h"
@@ -78,28 +79,16 @@ class ProxyLinks final : public LinkControl {
 
   // --- For LinkedClient.
   int64_t offset() const { return stream_.offset(); }
-  // Returns whether a request must wait instead of being refused. The session is then resumed later.
-  bool holds(server::Session& session, bool writes, bool scripts, Millis hold_time);
-  void hold(server::Session& session);                                // until the next tick at the latest
-  bool holds_for_script(server::Session& session, Millis hold_time);  // the same, instead of BUSY
+  HeldRequests& held() { return held_; }
   bool awaits_clients() const { return returning_.waiting(); }
   bool holds_for_clients(server::Session& session, ReturningClients::Sees sees);
   void client_returned(bool subscriber);
   void subscriber_lost() { returning_.subscriber_lost(); }
   RunningRequest& running() { return running_; }
-  const std::shared_ptr<link::FrameBudget>& frame_budget() const { return frame_budget_; }
   bool may_abridge() const { return !hooks_.replica_needs_replies(); }
-  bool may_record_reads() const;  // in a receipt without writes
-  void enclosed(LinkedClient& client) { unsealed_.push_back(&client); }
-  // `may_continue`: the client's next write may enter the same envelope.
-  void request_ended(bool may_continue);
-  // Ends the envelope with a receipt for each link that has effects in it. None of them may be in a request.
-  void seal() {
-    if (!unsealed_.empty()) write_receipts();
-  }
+  ReceiptFlow& receipts() { return flow_; }
   Subscribers& subscribers() { return subscribers_; }
   KeyspaceEvents& events() { return events_; }
-  void take_deliveries(std::string_view deliveries);
   void remove(link::LinkId link);
   void remember_ended(link::LinkId link);
 
@@ -121,13 +110,7 @@ class ProxyLinks final : public LinkControl {
   void announce_subscribers();
   void begin_use(bool loading);
   void add_record(std::string_view record, bool logged);
-  void write_receipts();
-  void replicate_deliveries();
-  void update_table_room();
-  bool apply_abridged(const Call& call, std::string_view body);  // returns whether the AOF needs the record
-  void apply_receipt(const Call& call, std::string_view body);
   void add_script(std::string_view text, bool loaded);
-  void release_held(bool all);
 
   Node& node_;
   ReplicationLog& stream_;
@@ -145,31 +128,21 @@ class ProxyLinks final : public LinkControl {
   std::unordered_set<link::LinkId> ended_;  // links whose clients this node has disconnected
   std::deque<std::pair<Instant, link::LinkId>> ended_order_;
 
-  std::vector<LinkedClient*> unsealed_;
-  size_t enclosed_requests_ = 0;
-  std::string record_;  // reused for each receipt
-  const std::shared_ptr<link::FrameBudget> frame_budget_ = std::make_shared<link::FrameBudget>();
-  link::ReceiptAssembler assembler_;
-
-  std::vector<uint64_t> held_;  // client IDs
-  uint8_t held_for_ = 0;
-  std::optional<Instant> refusing_since_;
-
+  HeldRequests held_{node_};
   RunningRequest running_;
   bool paused_ = false;  // writes, at the end of the last turn
 
   ReceiptTable receipts_;
-  std::string deliveries_;  // that have released a receipt here, and not yet on the replicas
   SnapshotCopies snapshot_copies_;
   bool has_replicated_ = false;  // this node has been a replica, or has had one
   ReceiptMode mode_{*this, node_, stream_, receipts_};
+  ReceiptFlow flow_{*this, node_, stream_, receipts_, mode_};
   Subscribers subscribers_{*this, node_, stream_};
   KeyspaceEvents events_{*this, node_, stream_};
   // Receipts and messages do not age while a replica hears nothing from its primary, however long the outage lasts.
   int64_t seen_offset_ = 0;
   Instant moved_at_, ticked_at_;
   Nanos stalled_{0};
-  bool told_of_damage_ = false;
 };
 
 }  // namespace holdfast::node
