@@ -93,7 +93,7 @@ def test_a_backup_that_is_interrupted_leaves_nothing(tmp_path):
 def test_systemd_accepts_the_units(tmp_path, name):
     text = (DEPLOY / f"systemd/holdfast-{name}@.service").read_text()
     unit = tmp_path / f"holdfast-{name}@1.service"
-    unit.write_text(re.sub(r"ExecStart=holdfast-\w+", f"ExecStart={shutil.which('true')}", text))
+    unit.write_text(re.sub(r"(ExecStart|ExecReload)=holdfast-\w+", rf"\1={shutil.which('true')}", text))
     # verify exits with 0 on a misspelt key: any word of it is a failure.
     code, said = run("systemd-analyze", "verify", "--man=no", unit)
     if "Failed to" in said and "bus" in said.lower():

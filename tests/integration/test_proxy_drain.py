@@ -4,7 +4,7 @@ import signal
 import socket
 
 import pytest
-from harness import REDIS, Server, Workspace, patience, poll
+from harness import REDIS, Server, Workspace, patience
 from proxies import PlainClient, ScriptedSentinel, encode, start_proxy
 from proxy_reloads import Multiplexer
 from proxy_site import Site
