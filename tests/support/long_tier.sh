@@ -98,7 +98,10 @@ run_step() {
       ;;
     integration-long) whole_suite "${by_file[@]}" ;;
     integration-long-threads) HOLDFAST_IO_THREADS=3 whole_suite "${by_file[@]}" ;;
-    integration-long-packages) processes -n 2 --dist loadfile tests/integration/test_{package,package_proxy,upgrading}.py ;;
+    integration-long-packages)
+      build_previous
+      processes -n 2 --dist loadfile tests/integration/test_{package,package_proxy,upgrading}.py
+      ;;
     asan-long)
       build asan simulators
       HOLDFAST_SIM_SEEDS=200 gtest asan --skip '*/Planted.*' simulators
