@@ -99,7 +99,8 @@ void MemoryBudget::tick(bool primary_responds) {
     has_refused_ |= std::exchange(account->refused_, false);
     account->stalled_ticks_ = account->client_.to_client().empty() ? 0 : account->stalled_ticks_ + 1;
     if (!account->place_) continue;
-    account->place_->ticks = primary_responds ? account->place_->ticks + 1 : 0;
+    const bool counts = primary_responds || account->client_.read_only();
+    account->place_->ticks = counts ? account->place_->ticks + 1 : 0;
     // A client that pauses in the middle of a request must not block the queue.
     if (!std::exchange(account->place_->asked, false)) account->leave_queue();
   }

@@ -76,7 +76,7 @@ class MemoryBudget {
   // Returns the client to serve next, if memory has been freed for it or its turn has come.
   std::optional<uint64_t> take_wakeup();
   // Call it every kTick, and serve the clients that were refused before it. A streamed client does not survive a failover,
-  // so the time in the queue counts only while the primary responds.
+  // so the time in the queue counts only while the primary responds, except for readers, which must not wait for a primary.
   void tick(bool primary_responds);
   // Returns a client to disconnect. Call it after tick(), until it returns nothing.
   std::optional<uint64_t> victim() const;

@@ -89,6 +89,15 @@ TEST_F(Budget, WhatExceedsTheLimitIsStreamed) {
   EXPECT_TRUE(download.client.survives_link_loss() && upload.client.survives_link_loss());
 }
 
+TEST_F(Budget, AReaderDoesNotWaitForThePrimary) {
+  add(2 * kLimit, 5);
+  settle();
+  Exchange& reader = add(5, 4 << 20);
+  reader.client.make_read_only();
+  wait(MemoryBudget::kQueueTicks, false);
+  EXPECT_EQ(reader.unread, 0);
+}
+
 TEST_F(Budget, AClientThatDoesNotReadIsDisconnectedOnlyWhenOthersHaveToWait) {
   add(5, kLimit - (1 << 20)).reads = false;
   wait(MemoryBudget::kStalledTicks);
