@@ -247,6 +247,7 @@ def test_a_new_process_takes_over_the_readers(make_site, space, keeps_port):
     client = site.client()
     assert site.node_of(client) is site.replicas[0]
     site.sentinel.responds = False
+    poll(lambda: proxy_metrics(site.proxy)["sentinels_up"] == 0, 20, "no sentinel responds")
     if not keeps_port:
         with (space.subfolder("proxy") / "proxy.conf").open("a") as conf:
             conf.write("proxy-read-port 0\n")

@@ -87,8 +87,8 @@ def test_held_clients_and_counters_survive_a_reload_during_a_failover(space: Wor
 
     def reload_without_sentinels() -> None:
         poll(lambda: proxy_metrics(site.proxy)["clients:held"] == 1, 30, "the client is held")
-        config = pathlib.Path(site.proxy.argv[1])
-        config.write_text(config.read_text().replace(str(site.sentinel.port), str(free_port())))
+        site.sentinel.responds = False
+        poll(lambda: proxy_metrics(site.proxy)["sentinels_up"] == 0, 30, "no sentinel responds")
         reload(site.proxy.pid)
 
     site.crash(reload_without_sentinels)
@@ -148,6 +148,17 @@ def test_a_bad_configuration_changes_nothing(space: Workspace, request: pytest.F
         done = try_reload(site.proxy.pid)
         assert done.returncode == 1 and error in done.stderr
         assert client("PING") == "PONG" and redis_cli(0, "-s", space.folder / "socket", "PING") == "PONG\n"
+
+
+@pytest.mark.parametrize("mistake", cases(["password", "address"], fast=["password"]))
+def test_a_reload_fails_if_it_would_lose_the_sentinels(space: Workspace, mistake: str) -> None:
+    group = Group(space, replicas=0, sentinels=1, down_after_ms=30_000, extra="user proxy on >right &* +@all\n")
+    proxy = start_proxy(space, group, "sentinel-user proxy\nsentinel-pass right\n")
+    config = pathlib.Path(proxy.argv[1])
+    right = "right" if mistake == "password" else str(group.sentinels[0].port)
+    config.write_text(config.read_text().replace(right, str(free_port())))
+    assert "cannot ask any sentinel" in try_reload(proxy.pid).stderr
+    assert "Cannot ask the sentinel at" in proxy.log() and proxy.cli("PING") == "PONG\n"
 
 
 PREPARED = "os.write(3, struct.pack('<QQ', 8, 0) + b'prepared')\n"

@@ -129,14 +129,20 @@ void KnownPasswords::describe(Fields& field) {
   if (field.restoring()) use(passwords);
 }
 
-// The configured sentinels come from the new config file, and all sentinels report again.
+// All sentinels report again. If the config file names other ones now, they may belong to another group of the same name,
+// which the learned ones would outvote for as long as they run.
 void PrimaryLocator::describe(Fields& field) {
   field("primary", primary_);
   field("epoch", epoch_);
-  auto learned = sentinels_;
-  std::erase_if(learned, [](const auto& entry) { return entry.second.configured; });
+  std::vector<Endpoint> configured;
+  std::map<Endpoint, Sentinel> learned;
+  for (const auto& [address, sentinel] : sentinels_) {
+    sentinel.configured ? configured.push_back(address) : void(learned.emplace(address, sentinel));
+  }
+  std::vector<Endpoint> configured_before = configured;
+  field("configured", configured_before);
   field("learned", learned);
-  sentinels_.merge(learned);
+  if (configured_before == configured) sentinels_.merge(learned);
 }
 
 void PrimaryLocator::Sentinel::describe(Fields& field) {

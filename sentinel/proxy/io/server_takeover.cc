@@ -94,6 +94,12 @@ std::vector<int> ProxyServer::listening_sockets() const {
   return sockets;
 }
 
+std::string ProxyServer::sentinels_to_offer() {
+  Fields fields;
+  if (sentinels_.locator().sentinels_up() > 0) sentinels_.describe(fields);
+  return fields.take_text();
+}
+
 bool ProxyServer::settle_encrypted_links() {
   bool settled = true;
   for (const auto& [id, client] : clients_) {
@@ -150,7 +156,25 @@ size_t ProxyServer::retire() {
   return client_count();
 }
 
-// --- The new process. It must not use the sockets until its event loop runs, because the old one may still continue.
+// --- The new process. It must not use the sockets before the commit, because the old one may still continue.
+
+// With a wrong address or password, this process would serve the inherited primary, and then miss the next failover.
+Result<> ProxyServer::check_sentinels(std::string_view offered) {
+  constexpr Seconds kPatience{6};
+  if (offered.empty()) return {};
+  SentinelLinks trial(
+      io_, clock_, options_, passwords_, outgoing_encryption_, [] {}, [](const std::vector<Endpoint>&) {});
+  Fields fields(offered);
+  trial.describe(fields);
+  trial.start();
+  const Instant deadline = clock_.now() + kPatience;
+  while (trial.locator().sentinels_up() == 0) {
+    if (clock_.now() >= deadline)
+      return fail("the new process cannot ask any sentinel. The proxy's log has the reason.");
+    io_.run_one();  // The trial's timer fires every second.
+  }
+  return {};
+}
 
 Result<> Client::restore(std::string_view text, std::unique_ptr<net::Transport> link, Instant now) {
   Fields fields(text);

@@ -21,11 +21,13 @@ struct Offer {
   uint64_t version = kVersion;
   std::string group;
   Supervision supervision = Supervision::anchor;
+  std::string sentinels = {};  // the fields of the SentinelLinks, or nothing if no sentinel responds
 
   void describe(Fields& field) {
     field("version", version);
     field("group", group);
     field("supervision", supervision);
+    field("sentinels", sentinels);
     field.require("supervision", supervision <= Supervision::pid_file);
   }
 };

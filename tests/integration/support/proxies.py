@@ -126,6 +126,7 @@ class ScriptedSentinel(ThreadedServer):
         self.primary_port, self.epoch, self.sentinels = primary_port, 0, [self]
         self.fields = ["down-after-milliseconds", 1000]  # of SENTINEL MASTER
         self.primary_host, self.replicas = "127.0.0.1", []  # Each replica is a host and a port.
+        self.responds = True
         self._subscribers, self._lock = set(), threading.Lock()
         super().__init__()
 
@@ -138,7 +139,7 @@ class ScriptedSentinel(ThreadedServer):
 
     def serve(self, connection):
         with PlainClient(connected=connection) as peer:
-            while words := peer.read():
+            while (words := peer.read()) and self.responds:
                 with self._lock:
                     if words[0] == "SUBSCRIBE":
                         self._subscribers.add(connection)

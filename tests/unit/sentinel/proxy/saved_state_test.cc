@@ -67,12 +67,14 @@ TEST(SavedState, FormerPasswordsAreRemembered) {
   EXPECT_TRUE(replay.contains("three") && !replay.contains("two"));
 }
 
-TEST(SavedState, LearnedSentinelsJoinThoseOfTheNewConfiguration) {
+TEST(SavedState, LearnedSentinelsAreKeptUnlessTheConfiguredOnesChange) {
   const Endpoint removed{"a", 1}, learned{"b", 1}, added{"c", 1}, primary{"p", 1};
-  PrimaryLocator old({removed}), restored({added});
+  PrimaryLocator old({removed}), unchanged({removed}), restored({added});
   old.heard(removed, {.id = "a", .epoch = 7, .primary = primary, .others = {{learned, "b"}}}, Instant());
   pass_on(old, restored);
-  EXPECT_EQ(restored.sentinels(), (std::vector{learned, added}));
+  pass_on(old, unchanged);
+  EXPECT_EQ(unchanged.sentinels(), (std::vector{removed, learned}));
+  EXPECT_EQ(restored.sentinels(), std::vector{added});
   EXPECT_EQ(restored.primary(), primary);
   EXPECT_EQ(restored.epoch(), 7U);
 }
