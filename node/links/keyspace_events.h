@@ -7,6 +7,7 @@
 #include <string>
 #include <string_view>
 
+#include "node/engine/call.h"
 #include "node/replication/replication_log.h"
 
 namespace holdfast::node {
@@ -28,10 +29,12 @@ class KeyspaceEvents {
   void notified(std::string_view channel, std::string_view text, bool received);
   void apply_notification(std::string_view body);
 
-  // Reports a CONFIG SET of this option. Only a value that comes through a link is replicated.
-  void option_set(std::string_view name, bool through_link);
+  static bool is_option(std::string_view name);
+  // Reports a CONFIG SET of the option. Only a value that comes through a link is replicated.
+  void option_set(Call& call);
+  // The replica adds the primary's classes to its own, so that a rolling restart can enable more in the config files.
   void replica_synced() { must_send_option_ = shares_option_; }
-  void apply_option(std::string_view value);
+  void apply_option(std::string_view body);
   void end_turn();
 
  private:

@@ -35,6 +35,16 @@ constexpr std::string_view kQuarantined =
 constexpr std::string_view kHarmfulRead =
     "ERR This command was not executed, because it or an identical one may have stalled or crashed another node.";
 
+bool sets_replicated_option(const command::CommandInfo& command, std::span<const std::string_view> args) {
+  return command.name == "config|set" && args.size() == 4 && KeyspaceEvents::is_option(args[2]);
+}
+
+// Returns whether a successor may execute this admin command, although its predecessor may have done so too.
+bool is_repeatable(const command::CommandInfo& command, std::span<const std::string_view> args) {
+  if (command.name == "acl|log" && iequals(args.back(), "reset")) return false;
+  return command.spec->has(command::kRepeatable) || sets_replicated_option(command, args);
+}
+
 }  // namespace
 
 LinkedClient::LinkedClient(ProxyLinks& links, Node& node, server::Connection& connection, Opening opening,
@@ -78,11 +88,12 @@ LinkedClient::Traits LinkedClient::traits_of(std::span<const std::string_view> a
   const uint64_t flags = spec.flags | (exec ? transaction()->flags() : 0);
   const bool migrates = spec.name == "migrate";
   traits.writes = (flags & (kWrite | kMayReplicate)) != 0 && !spec.has(kAdmin);
-  traits.once = exec ? once_transaction_ : (spec.has(kAdmin) && !spec.has(kRepeatable)) || migrates;
+  traits.once = exec ? once_transaction_ : (spec.has(kAdmin) && !is_repeatable(*command, args)) || migrates;
   traits.secret = exec
                       ? secret_transaction_
                       : spec.has(kAdmin) || (spec.secrets.first != 0 && !migrates) || command->name.starts_with("acl|");
-  traits.scripts = (spec.categories & kScripting) != 0 && !spec.has(kAllowBusy);
+  traits.scripts = spec.has(kAdmin) ? sets_replicated_option(*command, args)
+                                    : (spec.categories & kScripting) != 0 && !spec.has(kAllowBusy);
   // A replica drops a whole transaction if it does not know one of its commands.
   const bool simple = traits.writes && (spec.keys.first != 0 || spec.has(kPubsub)) && !traits.scripts && !migrates;
   traits.joins = simple && !traits.queued && spec.since < "7.2";

@@ -51,7 +51,7 @@ class LinkedClient final : public server::Link {
     bool joins = false;     // it may share a transaction with the writes before and after it
     bool secret = false;    // its reply must not reach other nodes or files
     bool once = false;      // it must not be executed if it may have been before
-    bool scripts = false;   // it may share a script
+    bool scripts = false;   // it may share a script, or an option, with the replicas
     bool has_state = true;  // it may change the state of the connection
     bool quick = false;     // it takes constant time
   };

@@ -10,6 +10,7 @@
 #include "common/log/log.h"
 #include "common/server/connection.h"
 #include "node/engine/admission.h"
+#include "node/engine/debug_switches.h"
 #include "node/engine/execution_unit.h"
 #include "node/engine/node.h"
 #include "node/links/linked_client.h"
@@ -250,7 +251,7 @@ void ProxyLinks::tick() {
   const Instant now = node_.clock().now();
   if (std::exchange(seen_offset_, offset()) != offset() || !node_.is_replica()) moved_at_ = now;
   if (now - moved_at_ > kSilentPrimary) stalled_ += now - std::max(ticked_at_, moved_at_ + kSilentPrimary);
-  if (!links_.empty() && may_resume()) returning_.pass(now - ticked_at_);
+  if (!links_.empty() && may_resume() && !node_.debug().cron_paused) returning_.pass(now - ticked_at_);
   ticked_at_ = now;
   flow_.replicate_deliveries();
   receipts_.expire(age_clock());
@@ -413,7 +414,9 @@ void ProxyLinks::published(Call& call, bool to_shard) {
 }
 
 void ProxyLinks::options_set(Call& call) {
-  for (size_t i = 2; i < call.argc(); i += 2) events_.option_set(call.args[i], call.session.link != nullptr);
+  for (size_t i = 2; i < call.argc(); i += 2) {
+    if (KeyspaceEvents::is_option(call.args[i])) events_.option_set(call);
+  }
 }
 
 // --- Scripts.

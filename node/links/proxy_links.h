@@ -95,6 +95,7 @@ class ProxyLinks final : public LinkControl {
   // --- For the other parts.
   Instant age_clock() const;
   bool may_add_record() const;
+  void add_record(std::string_view record, bool logged);   // to the effects of the current command
   void send_record(std::string_view record, bool logged);  // It need not be called from a command.
 
  private:
@@ -109,7 +110,6 @@ class ProxyLinks final : public LinkControl {
   uint64_t assign_client_id(server::Session& session);
   void announce_subscribers();
   void begin_use(bool loading);
-  void add_record(std::string_view record, bool logged);
   void add_script(std::string_view text, bool loaded);
 
   Node& node_;

@@ -112,14 +112,15 @@ def test_the_wait_of_a_new_client_is_reported_as_a_pause(site):
 
 # --- Subscribers.
 
-SLOW_TICKS = "hz 1\ndynamic-hz no\n"  # A node waits at least two ticks for a subscriber, which suffices on a busy machine.
+DEBUG = "enable-debug-command yes\n"
+WAIT_WITHOUT_LIMIT, END_WAIT = "DEBUG PAUSE-CRON 1", "DEBUG PAUSE-CRON 0"  # for clients that have not returned
 COUNTS = [(["PUBSUB NUMSUB news"], ["news", 3]), (["PUBSUB NUMPAT"], 1), (["PUBLISH news x"], 4), (["SPUBLISH news x"], 1),
           (["MULTI", "PUBLISH news x", "EXEC"], [4]), ([["EVAL", "return redis.call('publish', 'news', 'x')", 0]], 4)]
 
 
 @pytest.mark.parametrize("event", ["failover", "restart", "broken links"])
 def test_requests_count_the_subscribers_of_a_slower_proxy(space, request, event):
-    site = Site(space, request, SLOW_TICKS + "appendonly yes\n", replicas=int(event == "failover"))
+    site = Site(space, request, DEBUG + "appendonly yes\n", replicas=int(event == "failover"))
     counts = COUNTS[:-1] if event == "restart" else COUNTS
     clients, bystander = [site.client() for _ in counts], site.client()
     slower = site.proxy = start_proxy(space, site.sentinel, name="slower")
@@ -128,8 +129,9 @@ def test_requests_count_the_subscribers_of_a_slower_proxy(space, request, event)
     site.direct("INCR n")
     site.wait_replicated()
     slower.pause()
+    site.cutter.node_port = free_port()
     if event == "broken links":
-        site.cutter.node_port = free_port()
+        site.direct(WAIT_WITHOUT_LIMIT)
         site.cutter.cut_all()
         poll(lambda: "origin=" not in site.direct("CLIENT LIST"), 30, "the links are closed")
     else:
@@ -137,14 +139,19 @@ def test_requests_count_the_subscribers_of_a_slower_proxy(space, request, event)
     for client, (commands, _) in zip(clients, counts):
         client.send(*commands)
     if event == "failover":
-        site.fail_over()
+        site.fail_over(lambda: site.direct(WAIT_WITHOUT_LIMIT))
     elif event == "restart":
         site.restart()
+        site.direct(WAIT_WITHOUT_LIMIT)
     site.cutter.node_port = site.primary.port
     assert bystander("INCR n") == 2
     slower.resume()
+    if event == "restart":  # The node does not know how many subscribers there were.
+        poll(lambda: site.direct("CLIENT LIST TYPE pubsub").count("origin=") == 5, 30, "the subscribers are back")
+        site.direct(END_WAIT)
     for client, (commands, count) in zip(clients, counts):
         assert [client.read() for _ in commands][-1] == count
+    site.direct(END_WAIT)
 
 
 def test_a_subscriber_that_never_returns_delays_a_request_only_briefly(site):
@@ -155,10 +162,11 @@ def test_a_subscriber_that_never_returns_delays_a_request_only_briefly(site):
 
 # --- Admin commands.
 
-def test_only_an_admin_command_that_may_have_changed_something_disconnects(site):
+@pytest.mark.parametrize("change", ["SLOWLOG RESET", "ACL LOG RESET", "CONFIG SET notify-keyspace-events Ex timeout 0"])
+def test_only_an_admin_command_that_may_have_changed_something_disconnects(site, change):
     queries = ["CLIENT LIST", "CLIENT NO-EVICT ON", "CONFIG GET port", "SLOWLOG GET", "SLOWLOG LEN", "LATENCY LATEST", "ACL LIST",
                "ACL LOG", "MODULE LIST"]
-    plain, transaction, changer = site.client(), site.client("MULTI", *queries), site.client("MULTI", "SLOWLOG RESET")
+    plain, transaction, changer = site.client(), site.client("MULTI", *queries), site.client("MULTI", change)
     undecided = site.client("MULTI", "CONFIG SET timeout 0")
     site.wait_replicated()
     site.cutter.deaf = True
@@ -177,7 +185,7 @@ def test_only_an_admin_command_that_may_have_changed_something_disconnects(site)
 # --- Identity.
 
 def test_a_client_keeps_its_id(space, request):
-    site = Site(space, request, SLOW_TICKS, replicas=2)
+    site = Site(space, request, DEBUG, replicas=2)
     admin, worker, victim, gone = site.client(), site.client(f"AUTH app {PASSWORD}"), site.client(), site.client()
     ids = [client("CLIENT ID") for client in (admin, worker, victim, gone)]
     assert ids == sorted(set(ids)) and ids[-1] < 2**53
@@ -185,9 +193,12 @@ def test_a_client_keeps_its_id(space, request):
     for _ in range(2):
         worker.send("BLPOP jobs 0")
         site.wait_blocked()
-        site.crash()
+        site.crash(lambda: site.direct(WAIT_WITHOUT_LIMIT))
         assert admin("CLIENT ID") == ids[0]
-        assert admin("CLIENT", "UNBLOCK", ids[1]) == 1 and worker.read() is None
+        admin.send(f"CLIENT UNBLOCK {ids[1]}")
+        poll(lambda: "cmd=blpop" in site.direct("CLIENT LIST") and victim("PING"), 30, "the other clients are back")
+        site.direct(END_WAIT)
+        assert admin.read() == 1 and worker.read() is None
         site.repoint_replicas()
     assert ids[1] in worker("HELLO 2")
     assert f"origin={address_of(victim)}" in admin("CLIENT", "LIST", "ID", ids[2])

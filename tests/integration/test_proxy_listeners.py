@@ -1,5 +1,7 @@
 """Idle subscribers and listeners for keyspace notifications stay connected to the proxy, and miss nothing."""
 
+import re
+
 import pytest
 from deployments import PREVIOUS
 from failing_group import FailingGroup
@@ -142,6 +144,36 @@ def test_the_option_survives_a_rolling_restart(space, request):
         restart_replica(site)
         failover_command(site, lambda: expire(site, key))
         assert listener.read() == ["message", EXPIRED, key]
+
+
+def test_a_replica_keeps_the_classes_that_were_added_to_its_config_file(space, request):
+    site = Site(space, request, AOF)
+    client = site.client(ENABLE)
+
+    def classes():
+        site.wait_replicated()
+        return set(site.replicas[0].cli("CONFIG", "GET", "notify-keyspace-events").split()[1])
+
+    assert classes() == set("Egx")
+    for line, expected in [("Kh", "KhEgx"), ("KEA", "KEA")]:
+        with next(site.replicas[0].folder.glob("*.conf")).open("a") as file:
+            file.write(f"notify-keyspace-events {line}\n")
+        restart_replica(site)
+        assert classes() == set(expected)
+    assert client("CONFIG SET notify-keyspace-events Ex") == "OK"
+    assert classes() == set("Ex")
+
+
+def test_an_application_may_set_the_option_during_a_failover(space, request):
+    site = Site(space, request)
+    client = site.client()
+    site.direct("CLIENT PAUSE 600000 WRITE")
+    site.cutter.deaf = True
+    client.send(ENABLE)
+    poll(lambda: re.search(r"qbuf=[1-9].*origin=", site.direct("CLIENT LIST")), 30, "the request waits")
+    site.crash()
+    assert client.read() == "OK"
+    assert set(site.direct("CONFIG GET notify-keyspace-events")[1]) == set("Egx")
 
 
 def test_a_successor_without_the_option_disconnects_the_listener(space, request):
