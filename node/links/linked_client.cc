@@ -252,6 +252,7 @@ void LinkedClient::after_request() {
   secret_transaction_ = queues && (secret_transaction_ || request_.secret);
   once_transaction_ = queues && (once_transaction_ || request_.once);
   if (request_.has_state) {
+    has_quit_ = session().closing && !session().leaving;
     note_state();
     const bool watches = transaction() != nullptr && (transaction()->watched_keys() > 0 || transaction()->stale());
     static constexpr std::string_view kWords[] = {kNoteCommand, kWatched};
@@ -349,10 +350,11 @@ void LinkedClient::subscription_changed(std::string_view command, std::string_vi
   const auto is_first_or_last = [&](size_t& count) { return subscribed ? ++count == 1 : --count == 0; };
   if (is_first_or_last(subscriptions_))
     subscribed ? links_.subscribers().add(*this) : links_.subscribers().remove(*this);
-  if (subscriptions_ == 0 && session().closing && !replaying() && !read_only()) links_.subscriber_lost();
+  const bool may_return = session().closing && !input_ended() && !has_quit_ && !must_not_resume();
+  if (subscriptions_ == 0 && may_return && !replaying() && !read_only()) links_.subscriber_lost(id());
   const bool listens = command != "ssubscribe" && KeyspaceEvents::may_match(name, command == "psubscribe");
   if (!listens || !is_first_or_last(keyspace_subscriptions_)) return;
-  if (!read_only()) subscribed ? links_.events().add_listener() : links_.events().remove_listener(session().closing);
+  if (!read_only()) subscribed ? links_.events().add_listener() : links_.events().remove_listener(may_return);
   note_event_classes();
 }
 
@@ -373,7 +375,7 @@ bool LinkedClient::pinned() const {
 
 void LinkedClient::restored(int64_t offset) {
   server::Session& client = session();
-  if (client.authenticated && !read_only()) links_.client_returned(client.subscribed());
+  if (client.authenticated && !read_only()) links_.client_returned(client.subscribed(), former_link_);
   note_event_classes();
   node_.note_write(client);  // WAIT counts the replicas that have everything so far
   if (client.tracking != nullptr && client.protocol() == 3) {

@@ -24,6 +24,7 @@ class LinkedClient final : public server::Link {
   ~LinkedClient() override;
 
   void make_read_only(std::unique_ptr<ReadOnlyLink> reading);  // before the link is opened
+  void set_former_link(link::LinkId link) { former_link_ = link; }
   Millis blocks(Millis timeout, std::span<const std::string> run_as);
   // Runs `work` so that its effects enter the envelope and get a receipt of this link.
   template <class Work>
@@ -97,6 +98,8 @@ class LinkedClient final : public server::Link {
   bool once_transaction_ = false;          // a command that must not be repeated is queued
   bool delayed_ = false;                   // the current request waits for other clients to be resumed
   uint64_t former_client_id_ = 0;          // to be restored at the login
+  link::LinkId former_link_ = 0;           // that this one has resumed
+  bool has_quit_ = false;                  // a request has closed the connection
   bool watches_ = false;                   // as noted
   bool unsealed_ = false, wrote_ = false;
   uint32_t event_classes_ = 0;  // as noted

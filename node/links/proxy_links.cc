@@ -135,6 +135,7 @@ std::unique_ptr<LinkedClient> ProxyLinks::add_link(Call& call, const Greeting& g
                                      server::Link::Opening{system_random(), assign_client_id(call.session),
                                                            std::string(greeting.origin), greeting.local, resumed_from},
                                      greeting.hold_time);
+  if (greeting.claim) client->set_former_link(greeting.claim->link);
   links_[client->id()] = client.get();
   flow_.update_table_room();
   stream_.set_needed(true);
@@ -301,8 +302,8 @@ bool ProxyLinks::holds_for_clients(server::Session& session, ReturningClients::S
   return true;
 }
 
-void ProxyLinks::client_returned(bool subscriber) {
-  if (returning_.resumed(subscriber)) held_.release_all();
+void ProxyLinks::client_returned(bool subscriber, link::LinkId former_link) {
+  if (returning_.resumed(subscriber, former_link)) held_.release_all();
 }
 
 // Tells the replicas how many subscribers to wait for after a failover.

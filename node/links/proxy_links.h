@@ -82,8 +82,8 @@ class ProxyLinks final : public LinkControl {
   HeldRequests& held() { return held_; }
   bool awaits_clients() const { return returning_.waiting(); }
   bool holds_for_clients(server::Session& session, ReturningClients::Sees sees);
-  void client_returned(bool subscriber);
-  void subscriber_lost() { returning_.subscriber_lost(); }
+  void client_returned(bool subscriber, link::LinkId former_link);
+  void subscriber_lost(link::LinkId link) { returning_.subscriber_lost(link); }
   RunningRequest& running() { return running_; }
   bool may_abridge() const { return !hooks_.replica_needs_replies(); }
   ReceiptFlow& receipts() { return flow_; }

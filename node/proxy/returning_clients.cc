@@ -11,15 +11,16 @@ void ReturningClients::expect(std::optional<uint64_t> subscribers) {
   missing_ = subscribers.value_or(0);
 }
 
-void ReturningClients::subscriber_lost() {
+void ReturningClients::subscriber_lost(uint64_t link) {
+  if (lost_links_.size() < kMaxLostLinks) lost_links_.insert(link);
   ++missing_;
   if (!waiting_) quiet_ = {};
 }
 
-bool ReturningClients::resumed(bool subscriber) {
+bool ReturningClients::resumed(bool subscriber, uint64_t former_link) {
   waiting_ = true;
   quiet_ = {};
-  return subscriber && missing_ > 0 && --missing_ == 0;
+  return (lost_links_.erase(former_link) > 0 || subscriber) && missing_ > 0 && --missing_ == 0;
 }
 
 void ReturningClients::pass(Nanos time) {

@@ -6,6 +6,7 @@
 
 #include <cstdint>
 #include <optional>
+#include <unordered_set>
 
 #include "common/time/clock.h"
 
@@ -21,10 +22,11 @@ class ReturningClients {
 
   // Reports how many subscribers the links of the previous primary had, if that is known.
   void expect(std::optional<uint64_t> subscribers);
-  // A subscriber's link has closed. The client has probably left, so no request waits for it unless links are resumed.
-  void subscriber_lost();
-  // Returns whether this client was the last missing subscriber.
-  bool resumed(bool subscriber);
+  // A subscriber's link has broken. Its proxy may be gone, so no request waits for it unless links are resumed.
+  void subscriber_lost(uint64_t link);
+  // Returns whether this client was the last missing subscriber. It can return without subscriptions if the reply to its
+  // SUBSCRIBE was lost.
+  bool resumed(bool subscriber, uint64_t former_link = 0);
   // Reports time during which the proxies could resume their clients.
   void pass(Nanos time);
 
@@ -33,9 +35,12 @@ class ReturningClients {
   uint64_t awaited_subscribers() const { return waiting_ ? missing_ : 0; }
 
  private:
+  static constexpr size_t kMaxLostLinks = 10'000;
+
   bool waiting_ = false;
   bool count_unknown_ = false;
   uint64_t missing_ = 0;  // subscribers
+  std::unordered_set<uint64_t> lost_links_;
   Nanos quiet_{0}, waited_{0};
 };
 

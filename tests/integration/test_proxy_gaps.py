@@ -160,6 +160,24 @@ def test_a_subscriber_that_never_returns_delays_a_request_only_briefly(site):
     poll(lambda: publisher("PUBLISH news x") == 0, 30, "the subscriber is gone")
 
 
+def test_nothing_waits_or_is_kept_for_subscribers_that_have_left(space, request):
+    site = Site(space, request, DEBUG + "notify-keyspace-events EA\n", replicas=0)
+    publisher, unanswered = site.client(), site.client()
+    site.direct(WAIT_WITHOUT_LIMIT)
+    for leave in (PlainClient.close, lambda client: client("QUIT"), lambda client: site.direct("CLIENT KILL " + address_of(client))):
+        leave(site.client("SUBSCRIBE __keyevent@0__:set"))
+    poll(lambda: site.direct("PUBSUB CHANNELS") == [], 30, "the subscribers have left")
+    site.direct("SET key value")
+    assert site.primary.info("clients")["proxy_messages_bytes"] == 0
+    site.cutter.deaf = True
+    unanswered.send("SUBSCRIBE news")
+    poll(lambda: site.direct("PUBSUB CHANNELS"), 30, "only the node knows of this subscription")
+    site.cutter.cut_all()
+    assert unanswered.read() == ["subscribe", "news", 1]
+    assert publisher("PUBLISH news x") == 1
+    site.direct(END_WAIT)
+
+
 # --- Admin commands.
 
 @pytest.mark.parametrize("change", ["SLOWLOG RESET", "ACL LOG RESET", "CONFIG SET notify-keyspace-events Ex timeout 0"])

@@ -36,6 +36,10 @@ bool starts_with_any(std::string_view text, std::initializer_list<std::string_vi
   return std::ranges::any_of(prefixes, [&](std::string_view prefix) { return text.starts_with(prefix); });
 }
 
+bool has_subscription(const auto& notes) {
+  return std::ranges::any_of(notes, [](const auto& note) { return note.first.starts_with('s'); });
+}
+
 std::optional<Disconnect> reason_for(link::Refusal refusal) {
   switch (refusal) {
     case link::Refusal::unknown_history:
@@ -84,7 +88,9 @@ std::optional<Nanos> ProxiedClient::overdue_for(Instant now) const {
 void ProxiedClient::end_input(Instant now) {
   if (!std::exchange(input_ended_, true)) gave_up_after_ = overdue_for(now);
   const bool resuming = claim_ && state_ != State::linked;
-  if (state_ != State::relayed && (resuming || !waits_for_reply())) end(std::nullopt);
+  // If a subscriber's link just closed, the node would expect the client to return.
+  const bool tells_node = waits_for_reply() || (!read_only_ && has_subscription(notes_));
+  if (state_ != State::relayed && (resuming || !tells_node)) end(std::nullopt);
 }
 
 void ProxiedClient::end(std::optional<Disconnect> reason) {
@@ -208,8 +214,7 @@ void ProxiedClient::node_failed() {
 
 // Another node may no longer have the messages since a subscriber's last frame.
 bool ProxiedClient::is_movable() const {
-  const bool subscribed = std::ranges::any_of(notes_, [](const auto& note) { return note.first.starts_with('s'); });
-  return state_ == State::linked && caught_up_ && survives_link_loss() && !sends_no_more() && !subscribed;
+  return state_ == State::linked && caught_up_ && survives_link_loss() && !sends_no_more() && !has_subscription(notes_);
 }
 
 bool ProxiedClient::is_named_by(const link::RunningNotice& notice) const {

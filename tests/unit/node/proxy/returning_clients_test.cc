@@ -49,10 +49,11 @@ TEST(ReturningClients, ResumesCannotExtendTheWaitForEver) {
 
 TEST(ReturningClients, ALostSubscriberIsAwaitedOnlyIfLinksAreResumed) {
   ReturningClients clients;
-  clients.subscriber_lost();
+  clients.subscriber_lost(7);
   EXPECT_FALSE(clients.delays(Sees::subscribers));
   clients.resumed(false);
   EXPECT_TRUE(clients.delays(Sees::subscribers));
+  EXPECT_TRUE(clients.resumed(false, 7)) << "its proxy has not learned of the subscription";
 }
 
 }  // namespace
