@@ -156,10 +156,10 @@ def test_two_clients_watch_the_same_keys(peers):
 @pytest.mark.parametrize("no_loop", [False, True])
 def test_invalidations_are_the_same(peers, no_loop):
     """Clients that track what they read or hear all changes, some by way of another; two of them only listen."""
-    past, heard = [], 0
+    past, heard, own_ids = [], 0, {}
 
     def connect(number):
-        return TrackingPair(peers[0].port, peers[1].port, f"client {number}", past)
+        return TrackingPair(peers[0].port, peers[1].port, f"client {number}", past, own_ids)
 
     clients = [connect(number) for number in range(6)]
     clients[4].call("SUBSCRIBE", CHANNEL)

@@ -18,11 +18,16 @@ class Hearing(Bare):
     def __init__(self, port):
         super().__init__(port)
         self.heard = []
+        self.own_ids = {}  # by the client IDs that the test uses, where those differ
+
+    def send_all(self, commands):
+        super().send_all([[self.own_ids.get(word, word) if before == "REDIRECT" else word for before, word in zip([None, *words], words)]
+                          for words in commands])
 
     def read(self):
         while (item := super().read())[0] in "*>" and len(item) > 1 and item[1] and item[1][0] in [("$", signal) for signal in SIGNALS]:
             self.heard.append(item)
-        return item
+        return next(((":", b"%d" % used) for used, own in self.own_ids.items() if item == (":", b"%d" % own)), item)
 
     def take(self):
         """What was heard, a line for each key: those of a command may come in any order, in one message or several, and again.
@@ -114,21 +119,24 @@ def comparable_tracking(words, reply):
 
 
 class TrackingPair(Pair):
-    """One client at each server, with the same id at both."""
+    """One client at each server, with the same ID at both. Redis cannot reach the ID of a proxy's client, so that is translated."""
 
     connect = Hearing
 
-    def __init__(self, ours_port, theirs_port, name, past):
+    def __init__(self, ours_port, theirs_port, name, past, own_ids):
         super().__init__(ours_port, theirs_port, 2, comparable_tracking, excused)
         self.name, self.past = name, past
         while (ids := [int(side.call("CLIENT", "ID")[1]) for side in (self.ours, self.theirs)])[0] != ids[1]:
+            if ids[0] >= 2**52:
+                own_ids[ids[1]] = ids[0]
+                break
             if ids[0] < ids[1]:
                 self.ours.close()
                 self.ours = Hearing(ours_port)
             else:
                 self.theirs.close()
                 self.theirs = Hearing(theirs_port)
-        self.id = ids[0]
+        self.id, self.ours.own_ids = ids[1], own_ids
         self._opted = self.leaving = False
         self.inherits = False  # it goes on hearing for others that have gone, here only
         self._heard = 0
