@@ -603,7 +603,9 @@ void Connection::check_output_limit() {
   const OutputLimit& limit = server_.output_limit(type);
   const size_t pending = output_bytes();
   bool over = limit.hard_bytes > 0 && pending >= limit.hard_bytes;
-  over |= pending >= kStrangersOutput && socket_.is_full() && !server_.admits(*this);
+  // A resumed link gets its recorded frames before it can log in, and no further replies until its replay has ended.
+  over |= pending >= kStrangersOutput && socket_.is_full() && !server_.admits(*this) &&
+          (link_ == nullptr || !link_->replaying());
   if (limit.soft_bytes > 0 && pending >= limit.soft_bytes) {
     if (!over_soft_limit_) {
       over_soft_limit_ = true;

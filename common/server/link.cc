@@ -56,6 +56,7 @@ void Link::unwrap(net::Transfer& received, std::span<char> bytes) {
   const auto count = end_.unwrap(bytes.first(received.count));
   received.count = count.value_or(0);
   if (!count) problem_ = count.error().text;
+  if (connection_.held_) input_held();
 }
 
 // A chunk may have had no input, but an acknowledgement, a setup or the end.

@@ -44,6 +44,7 @@ class Link : public SessionLink {
   void unwrap(net::Transfer& received, std::span<char> bytes);
   void input_read();
   bool input_ended() const { return end_.input_ended(); }
+  bool replaying() const { return resumed_from_.has_value(); }
   // Executes a request. Returns false if it must be handed over again later.
   bool execute(std::span<const std::string_view> args, size_t number);
   void end_batch();
@@ -81,6 +82,7 @@ class Link : public SessionLink {
   virtual bool run_request(std::span<const std::string_view> args, size_t number) = 0;
   virtual void after_request() = 0;  // follows a request that was executed, once its place in the input is recorded
   virtual void after_batch() = 0;
+  virtual void input_held() = 0;  // more input is being buffered behind a request that waits
   // The client's state is restored after a resume, and it has seen the replication stream up to this offset.
   virtual void restored(int64_t offset) = 0;
   virtual bool in_transaction() const = 0;
@@ -92,7 +94,6 @@ class Link : public SessionLink {
   void reply_instead(const std::function<void()>& reply);  // of run(); it obeys CLIENT REPLY too
   uint64_t tag() const { return tag_; }
   link::NodeEnd& end() { return end_; }
-  bool replaying() const { return resumed_from_.has_value(); }
   size_t payload_bytes() const;
   // Returns whether a write may run now. If not, the link asks for an acknowledgement, and resumes when that comes.
   bool may_write();

@@ -15,6 +15,7 @@ namespace {
 
 constexpr size_t kMinBuffer = 16 * 1024, kMinLinkBuffer = 256;
 constexpr size_t kAnnouncedAtOnce = 2 * 1024 * 1024;  // of a long argument, once it has begun to come
+constexpr size_t kMaxParsedAhead = 1024;              // A parsed request can take more memory than its text.
 constexpr Nanos kIdle = Seconds(2);                   // an empty buffer is freed after so long (as in Redis)
 
 }  // namespace
@@ -127,6 +128,10 @@ RequestInput::Batch RequestInput::parse(std::span<ParsedRequest> parsed, resp::R
       parsed[batch.count++] = request;
     } else {
       later_.push_back(request);
+      if (later_.size() == kMaxParsedAhead && !parser_.was_inline()) {
+        unparsed = request.end;
+        break;
+      }
     }
     // An inline request's words are kept only until the next one is parsed.
     if (parser_.was_inline() || !authenticated) {

@@ -57,6 +57,7 @@ LinkedClient::LinkedClient(ProxyLinks& links, Node& node, server::Connection& co
 LinkedClient::~LinkedClient() {
   links_.subscribers().remove(*this);
   if (keyspace_subscriptions_ > 0 && !read_only()) links_.events().remove_listener(true);
+  links_.held_input().forget(session());
   links_.remove(id());
 }
 
@@ -267,6 +268,8 @@ void LinkedClient::after_batch() {
   links_.receipts().seal();
   if (end().has_deliveries()) links_.receipts().take_deliveries(end().take_deliveries());
 }
+
+void LinkedClient::input_held() { links_.held_input().count(session()); }
 
 Millis LinkedClient::blocks(Millis timeout, std::span<const std::string> run_as) {
   if (!run_as.empty()) {

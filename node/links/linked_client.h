@@ -66,6 +66,7 @@ class LinkedClient final : public server::Link {
   bool run_request(std::span<const std::string_view> args, size_t number) override;
   void after_request() override;
   void after_batch() override;
+  void input_held() override;
   void restored(int64_t offset) override;
   bool in_transaction() const override;
   bool pinned() const override;

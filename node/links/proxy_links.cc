@@ -263,6 +263,7 @@ void ProxyLinks::tick() {
        ended_order_.pop_front()) {
     ended_.erase(ended_order_.front().second);
   }
+  held_input_.tick();
   held_.tick();
 }
 
@@ -494,11 +495,11 @@ void ProxyLinks::receipts_follow(int64_t offset) {
 
 // --- Memory.
 
-// Bookkeeping comes on top of maxmemory, so it must stay in proportion on a small node.
+// Bookkeeping comes on top of maxmemory, so the parts without an option must stay in proportion on a small node.
 void ProxyLinks::limit_memory(uint64_t receipt_bytes, uint64_t max_memory) {
   constexpr uint64_t kSmallestShare = 2 * 1024 * 1024;
   const uint64_t share = max_memory == 0 ? UINT64_MAX : std::max(max_memory / 10, kSmallestShare);
-  receipts_.limit_memory(std::min(receipt_bytes, share));
+  receipts_.limit_memory(receipt_bytes);
   flow_.frame_budget()->limit = std::min<uint64_t>(link::FrameBudget::kMaxBytes, share);
   subscribers_.messages().limit_memory(share);
 }
@@ -508,7 +509,8 @@ LinkControl::Memory ProxyLinks::memory() const {
   // These estimates include the containers' nodes and a link's small buffers.
   constexpr size_t kLinkBytes = sizeof(LinkedClient) + 384, kEndedBytes = 48;
   return {.own = receipts_.memory_bytes() + flow_.memory_bytes() + subscribers_.messages().memory_bytes() +
-                 snapshot_copies_.memory_bytes() + links_.size() * kLinkBytes + ended_.size() * kEndedBytes,
+                 snapshot_copies_.memory_bytes() + held_input_.memory_bytes() + links_.size() * kLinkBytes +
+                 ended_.size() * kEndedBytes,
           .backlog = has_replicated_ ? 0 : node_.replication().memory().backlog()};
 }
 

@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "node/engine/link_control.h"
+#include "node/links/held_input.h"
 #include "node/links/held_requests.h"
 #include "node/links/keyspace_events.h"
 #include "node/links/receipt_flow.h"
@@ -80,6 +81,7 @@ class ProxyLinks final : public LinkControl {
   // --- For LinkedClient.
   int64_t offset() const { return stream_.offset(); }
   HeldRequests& held() { return held_; }
+  HeldInput& held_input() { return held_input_; }
   bool awaits_clients() const { return returning_.waiting(); }
   bool holds_for_clients(server::Session& session, ReturningClients::Sees sees);
   void client_returned(bool subscriber, link::LinkId former_link);
@@ -129,6 +131,7 @@ class ProxyLinks final : public LinkControl {
   std::deque<std::pair<Instant, link::LinkId>> ended_order_;
 
   HeldRequests held_{node_};
+  HeldInput held_input_;
   RunningRequest running_;
   bool paused_ = false;  // writes, at the end of the last turn
 

@@ -72,7 +72,7 @@ def test_receipts_of_departed_and_idle_clients_are_freed_on_all_nodes(make_site)
 
 @pytest.mark.parametrize("command, conf", [("BGSAVE", ""), ("BGREWRITEAOF", "aof-use-rdb-preamble no\n")], ids=["rdb", "aof"])
 def test_full_bookkeeping_and_its_snapshot_evict_nothing(make_site, command, conf):
-    site = make_site(CACHE + "repl-backlog-size 4mb\n" + conf, cutter=True)
+    site = make_site(CACHE + "repl-backlog-size 4mb\nproxy-receipts-memory 4mb\n" + conf, cutter=True)
     fill(site)
     clients = [site.client() for _ in range(40)]
     leave_room(site, 3 * MB)
@@ -85,9 +85,38 @@ def test_full_bookkeeping_and_its_snapshot_evict_nothing(make_site, command, con
     poll(lambda: not re.search("(bgsave|rewrite)_in_progress:1", site.direct("INFO persistence")), 60, "the snapshot has ended", 0.001)
     info = site.primary.info()
     assert info["evicted_keys"] == 0 and info["proxy_receipts"] == len(clients)
-    assert 3 * MB < info["proxy_receipts_bytes"] <= info["maxmemory"] / 10
+    assert 3 * MB < info["proxy_receipts_bytes"] <= 4 * MB
     assert 3 * MB < info["proxy_messages_bytes"] <= info["maxmemory"] / 10
     assert 6 * MB < info["mem_proxy_bookkeeping"] <= info["mem_not_counted_for_evict"]
+
+
+def test_a_small_maxmemory_does_not_limit_the_receipts(make_site):
+    site, value = make_site("maxmemory 20mb\n", replicas=1, cutter=True), "v" * 800_000
+    clients = [site.client(["SET", number, value]) for number in range(6)]
+    site.cutter.deaf = True
+    for number, client in enumerate(clients):
+        client.send(f"GETDEL {number}")
+    poll(lambda: site.direct("DBSIZE") == 0, 20, "the primary has executed them")
+    site.crash()
+    assert all(client.read() == value for client in clients)
+
+
+def test_pipelines_that_wait_for_the_proxy_evict_nothing(make_site):
+    site = make_site(CACHE + "io-threads 2\nrepl-backlog-size 1mb\n", cutter=True)
+    fill(site)
+    clients, count = [site.client() for _ in range(8)], 30_000
+    leave_room(site, 4 * MB)
+    pipeline = encode("GET 0", *["SET k v"] * count)
+    expected = site.primary.info("stats")["total_net_input_bytes"] + len(clients) * len(pipeline)
+    site.cutter.deaf = True
+    for client in clients:
+        client.socket.sendall(pipeline)
+    poll(lambda: site.primary.info("stats")["total_net_input_bytes"] >= expected, 20, "the primary has read them")
+    assert site.direct("DBSIZE") == 300
+    site.cutter.cut_all()
+    assert all(client.read() and client.file.read(5 * count) == b"+OK\r\n" * count for client in clients)
+    poll(lambda: site.primary.info("memory")["mem_proxy_bookkeeping"] < 2 * MB, 30, "the buffers have shrunk")
+    assert site.primary.info("stats")["evicted_keys"] == 0
 
 
 def test_links_on_io_threads_cost_little_more_than_direct_connections(make_site, request):

@@ -126,6 +126,17 @@ def test_transactions_keep_their_snapshots_while_a_strict_primary_crashes(space,
     assert sorted(lengths) == list(range(1, len(lengths) + 1))
 
 
+def test_large_recorded_replies_pass_a_slow_network_before_the_login_is_restored(make_site):
+    site, value = make_site(), "v" * 900_000
+    client = site.client(f"AUTH app {PASSWORD}", ["SET", "text", value])
+    run(client, PIPELINED_WRITE)
+    site.execute_unanswered(client, "GET text")
+    site.cutter.narrow = True
+    site.crash(lambda: site.direct("ACL SETUSER default off"))
+    assert [client.read() == value, client.read()] == [True, 1]
+    assert "client_output_buffer_limit_disconnections:0" in client("INFO stats")
+
+
 def test_a_reply_that_another_client_has_outdated_is_recorded(make_site):
     site = make_site()
     client = site.client(DATA[0])

@@ -156,6 +156,7 @@ class LinkCutter(ThreadedServer):
         self.node_port, self.plan, self.was_cut = node_port, None, False
         self.deaf = False  # The bytes that the node sends on links are dropped.
         self.passes_notices = True  # False: connections for PROXY WATCH are closed.
+        self.narrow = False  # True: the node's socket fills up early, as on a slow network.
         self._open = set()
         super().__init__()
 
@@ -178,7 +179,11 @@ class LinkCutter(ThreadedServer):
             (towards_node, left), self.plan = self.plan or (None, 0), None
         elif not self.passes_notices:
             return
-        with socket.create_connection(("127.0.0.1", self.node_port)) as node, selectors.DefaultSelector() as selector:
+        with socket.socket() as node, selectors.DefaultSelector() as selector:
+            if self.narrow:
+                node.setsockopt(socket.IPPROTO_TCP, socket.TCP_MAXSEG, 536)
+                node.setsockopt(socket.SOL_SOCKET, socket.SO_RCVBUF, 4096)
+            node.connect(("127.0.0.1", self.node_port))
             node.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
             selector.register(connection, selectors.EVENT_READ, node)
             selector.register(node, selectors.EVENT_READ, connection)
