@@ -1,6 +1,7 @@
 #include "common/link/reproduced_reads.h"
 
 #include <algorithm>
+#include <array>
 #include <bit>
 #include <cstring>
 #include <utility>
@@ -19,6 +20,18 @@ uint64_t scrambled(uint64_t value) {
 uint64_t hash_of_line(std::string_view line) {
   static_assert(std::endian::native == std::endian::little);
   uint64_t hash = line.size(), word = 0;
+  // The processor works on independent lanes in parallel.
+  if (std::array<uint64_t, 4> lanes{}; line.size() >= 2 * sizeof lanes) {
+    while (line.size() >= sizeof lanes) {
+#pragma GCC unroll 4
+      for (uint64_t& lane : lanes) {
+        std::memcpy(&word, line.data(), sizeof word);
+        lane = scrambled(lane ^ word);
+        line.remove_prefix(sizeof word);
+      }
+    }
+    for (const uint64_t lane : lanes) hash = scrambled(hash ^ lane);
+  }
   for (; line.size() >= sizeof word; line.remove_prefix(sizeof word)) {
     std::memcpy(&word, line.data(), sizeof word);
     hash = scrambled(hash ^ word);

@@ -121,7 +121,7 @@ void Connection::go_on_reading(net::Transfer received) {
   if (closing) return;
   if (received.status == net::IoStatus::done || std::exchange(event_missed_, false)) return socket_.read_again();
   if (received.must_wait() || socket_.reads_on_thread()) {
-    return socket_.wait_readable(received.status, input_.bytes() == 0 ? 0 : input_.needed_bytes());
+    return socket_.wait_readable(received.status, input_.bytes() == 0 || held_ ? 0 : input_.needed_bytes());
   }
   if (!listed.unconfirmed) turn_.confirm_later(*this);
 }

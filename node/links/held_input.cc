@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "common/link/node_end.h"
+#include "common/memory/allocation.h"
 
 namespace holdfast::node {
 
@@ -16,7 +17,7 @@ constexpr size_t kWindowBuffer = 2 * link::NodeEnd::kWindow;
 }  // namespace
 
 void HeldInput::count(const server::Session& session) {
-  const size_t bytes = std::min(session.input_bytes() + session.input_free_bytes(), kWindowBuffer);
+  const size_t bytes = std::min(allocation_size(session.input_bytes() + session.input_free_bytes()), kWindowBuffer);
   if (bytes <= kOrdinaryBuffer) return forget(session);
   total_ = total_ + bytes - std::exchange(counted_[&session], bytes);
 }

@@ -106,7 +106,7 @@ def test_pipelines_that_wait_for_the_proxy_evict_nothing(make_site):
     fill(site)
     clients, count = [site.client() for _ in range(8)], 30_000
     leave_room(site, 4 * MB)
-    pipeline = encode("GET 0", *["SET k v"] * count)
+    pipeline = encode("GET 0") + encode("SET k v") * count
     expected = site.primary.info("stats")["total_net_input_bytes"] + len(clients) * len(pipeline)
     site.cutter.deaf = True
     for client in clients:
