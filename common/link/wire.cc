@@ -44,7 +44,8 @@ Result<std::optional<Frame>> take_frame(std::string_view& input) {
 Result<std::optional<Frame>> take_frame_start(std::string_view& input, uint64_t& missing_bytes) {
   Reader outer(input);
   const uint64_t length = outer.number();
-  if (!outer.ok() && input.size() >= Reader::kLongestNumber) return fail("a frame has an invalid length");
+  if (outer.ok() ? length > INT64_MAX : input.size() >= Reader::kLongestNumber)
+    return fail("a frame has an invalid length");
   missing_bytes = length - std::min<uint64_t>(length, outer.rest().size());
   Reader body(outer.bytes(length - missing_bytes));
   if (!outer.ok()) return std::nullopt;

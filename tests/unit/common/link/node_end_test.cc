@@ -132,5 +132,14 @@ TEST(NodeEnd, AReplyThatIsTooLongIsRecordedAsMissing) {
   EXPECT_EQ(receipt.frames, "");
 }
 
+TEST(FrameStart, RejectsALengthThatWouldOverflowAMemoryCount) {
+  std::string text;
+  put_number(text, UINT64_MAX);
+  text.append(32, '\0');
+  std::string_view input = text;
+  uint64_t missing_bytes = 0;
+  EXPECT_FALSE(take_frame_start(input, missing_bytes).has_value());
+}
+
 }  // namespace
 }  // namespace holdfast::link
