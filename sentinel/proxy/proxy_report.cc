@@ -23,7 +23,8 @@ std::string_view why_not_ready(const ProxyFacts& facts, const http::Request& req
   // A rolling update must not replace working proxies by ones with a wrong password or group name.
   if (!facts.primary) return "no sentinel has named a primary yet";
   // If no proxy has a primary, taking them all out of the load balancer would only stop the reads too.
-  return facts.given_up && !facts.reads.outlast_primary() ? "no primary has served within proxy-hold-time" : "";
+  if (facts.outage_confirmed && facts.reads.outlast_primary()) return "";
+  return facts.given_up ? "no primary has served within proxy-hold-time" : "";
 }
 
 page::Html state_section(const ProxyFacts& facts) {

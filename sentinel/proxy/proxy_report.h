@@ -22,8 +22,9 @@ class Fields;
 struct ProxyFacts {
   std::string group;
   std::optional<Endpoint> primary;
-  bool serving = false;   // the primary accepts links
-  bool given_up = false;  // it has not for longer than the hold time
+  bool serving = false;           // the primary accepts links
+  bool given_up = false;          // it has not for longer than the hold time
+  bool outage_confirmed = false;  // most sentinels have no primary either
   bool stopping = false;
   std::string problem;  // with the primary
   size_t sentinels_up = 0;

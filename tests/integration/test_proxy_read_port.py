@@ -6,6 +6,7 @@ import functools
 import re
 import signal
 import subprocess
+import urllib.error
 import urllib.request
 
 import pytest
@@ -48,6 +49,14 @@ def make_site(space, ends):
 def page(proxy, path):
     with urllib.request.urlopen(f"http://127.0.0.1:{proxy.http_port}{path}", timeout=patience(20)) as response:
         return response.read().decode()
+
+
+def is_ready(proxy):
+    try:
+        return "ok" in page(proxy, "/readyz")
+    except urllib.error.HTTPError as error:
+        error.close()
+        return False
 
 
 # --- Writes
@@ -161,7 +170,12 @@ def test_reads_continue_while_the_primary_is_down(make_site):
     site.primary.kill()
     poll(lambda: "has no primary" in page(site.proxy, "/"), 20, "the hold time is over")
     wait_states(site.proxy, detached=1)
-    assert client("GET k") == site.client()("GET k") == "v" and "ok" in page(site.proxy, "/readyz")
+    assert client("GET k") == site.client()("GET k") == "v"
+    assert not is_ready(site.proxy), "the sentinel still reaches the primary, so other proxies may too"
+    site.sentinel.fields += ["flags", "s_down,master"]
+    poll(lambda: is_ready(site.proxy), 20, "the sentinel confirms the outage")
+    site.sentinel.responds = False
+    poll(lambda: not is_ready(site.proxy), 20, "the proxy is cut off with its replica")
     site.replicas[0].kill()
     site.space.node("empty", f"{NODE_CONF}replicaof 127.0.0.1 {site.primary.port}\n", port=site.replicas[0].port)
     assert site.client()("GET k").startswith("MASTERDOWN") and client.is_closed()

@@ -51,13 +51,22 @@ std::map<std::string, const PrimaryLocator::Report*> PrimaryLocator::reports() c
   return by_id;
 }
 
+size_t PrimaryLocator::group_size() const {
+  const auto all = reports();
+  size_t size = all.size();
+  for (const auto& [id, report] : all) size = std::max(size, report->others.size() + 1);
+  return size;
+}
+
+bool PrimaryLocator::confirms_outage() const {
+  const auto lacks_primary = [](const auto& entry) { return !entry.second->primary || entry.second->primary_down; };
+  return std::cmp_greater(std::ranges::count_if(reports(), lacks_primary), group_size() / 2);
+}
+
 bool PrimaryLocator::decide(Instant now) {
   uint64_t highest = 0;
-  size_t group_size = 0;
   std::map<Endpoint, size_t> votes;  // in the highest epoch
-  const auto all = reports();
-  for (const auto& [id, report] : all) {
-    group_size = std::max({group_size, all.size(), report->others.size() + 1});
+  for (const auto& [id, report] : reports()) {
     if (!report->primary || report->epoch < highest) continue;
     if (std::exchange(highest, report->epoch) < report->epoch) votes.clear();
     ++votes[*report->primary];
@@ -68,7 +77,7 @@ bool PrimaryLocator::decide(Instant now) {
   if (highest < epoch_) {
     if (!outdated_since_) outdated_since_ = now;
     const bool waited = now - *outdated_since_ >= kPatience;
-    if (best->second <= group_size / 2 || (best->second < group_size && !waited)) return false;
+    if (best->second <= group_size() / 2 || (best->second < group_size() && !waited)) return false;
   }
   outdated_since_.reset();
   epoch_ = highest;

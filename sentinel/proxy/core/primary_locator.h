@@ -29,6 +29,7 @@ class PrimaryLocator {
     uint64_t epoch = 0;
     std::optional<Endpoint> primary;              // empty: the group has none yet
     std::map<Endpoint, std::string> others = {};  // the other sentinels that it knows, with their IDs
+    bool primary_down = false;
   };
 
   explicit PrimaryLocator(const std::vector<Endpoint>& configured);
@@ -41,6 +42,8 @@ class PrimaryLocator {
   uint64_t epoch() const { return epoch_; }
   std::vector<Endpoint> sentinels() const;  // to be asked
   size_t sentinels_up() const { return reports().size(); }
+  // Returns whether a majority of the sentinels responds and has no working primary, which rules out a cut-off proxy.
+  bool confirms_outage() const;
 
   void describe(Fields& field);  // see saved_state.cc
 
@@ -54,6 +57,7 @@ class PrimaryLocator {
     void describe(Fields& field);
   };
   std::map<std::string, const Report*> reports() const;  // by ID, because a sentinel may have several addresses
+  size_t group_size() const;
   void learn(const Report& report, Instant now);
   bool decide(Instant now);
 

@@ -348,6 +348,7 @@ void ProxyServer::sweep() {
   facts_.serving = !primary_.down_since();
   facts_.given_up =
       primary_.down_since() && now_ - std::max(*primary_.down_since(), sentinels_.busy_at()) > options_.hold_time;
+  facts_.outage_confirmed = sentinels_.locator().confirms_outage();
   facts_.reads = reads_.facts();
   facts_.problem = primary_.problem();
   facts_.rejected_connections = listeners_.rejected_connections();

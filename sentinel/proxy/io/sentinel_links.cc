@@ -132,6 +132,7 @@ void SentinelLinks::answered(const Endpoint& address, std::span<const Reply> rep
   }
   PrimaryLocator::Report report{.id = id.is_error() ? fmt::format("{}:{}", address.host, address.port) : id.text,
                                 .epoch = parse_uint64(field(group, "config-epoch")).value_or(0)};
+  report.primary_down = field(group, "flags").contains("s_down");
   if (primary.items.size() == 2) report.primary = endpoint_of(primary.items[0].text, primary.items[1].text);
   for (const Reply& other : others.items) {
     if (const auto at = endpoint_of(field(other, "ip"), field(other, "port")))

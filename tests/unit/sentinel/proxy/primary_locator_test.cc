@@ -77,5 +77,22 @@ TEST_F(Locator, LearnsABoundedNumberOfSentinels) {
   EXPECT_EQ(locator.sentinels().size(), kSentinels.size() + PrimaryLocator::kMaxLearned);
 }
 
+TEST_F(Locator, OnlyAMajorityConfirmsAnOutage) {
+  const auto hear_down = [&](size_t sentinel) {
+    PrimaryLocator::Report report = report_of(sentinel, 1, kA);
+    report.primary_down = true;
+    locator.heard(kSentinels[sentinel], report, now);
+  };
+  EXPECT_FALSE(locator.confirms_outage());
+  hear_down(0);
+  EXPECT_FALSE(locator.confirms_outage());
+  hear(1, 1, kA);
+  EXPECT_FALSE(locator.confirms_outage());
+  hear_down(2);
+  EXPECT_TRUE(locator.confirms_outage());
+  locator.lost(kSentinels[2]);
+  EXPECT_FALSE(locator.confirms_outage());
+}
+
 }  // namespace
 }  // namespace holdfast::sentinel::proxy
