@@ -161,6 +161,14 @@ def test_a_reload_fails_if_it_would_lose_the_sentinels(space: Workspace, mistake
     assert "Cannot ask the sentinel at" in proxy.log() and proxy.cli("PING") == "PONG\n"
 
 
+def test_a_reload_fails_if_it_would_lose_the_primary(site: Site) -> None:
+    serve = site.cutter.serve
+    site.cutter.serve = lambda connection: connection.getpeername()[0] == "127.0.0.1" and serve(connection)  # a firewall
+    append_config(site.proxy, "bind-source-addr 127.0.0.2\n")
+    assert "cannot connect to the primary" in try_reload(site.proxy.pid).stderr
+    assert site.proxy.cli("PING") == "PONG\n"
+
+
 PREPARED = "os.write(3, struct.pack('<QQ', 8, 0) + b'prepared')\n"
 BAD_PROGRAMS = {
     "exits": ("", "has exited"),

@@ -87,7 +87,7 @@ Result<> Lifecycle::launch(Request request) {
 
   std::vector<int> sockets = server_.listening_sockets();
   if (anchored) sockets.push_back(becomes_anchor ? lifeline->second.get() : settings_.lifeline);
-  settings_.offer.sentinels = server_.sentinels_to_offer();
+  server_.add_connectivity(settings_.offer);
   Fields offer;
   settings_.offer.describe(offer);
   Channel channel(std::move(ends->first), kTimeToRespond);

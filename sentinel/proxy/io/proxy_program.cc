@@ -51,7 +51,7 @@ Supervision supervision_of(const Invocation& invocation, const ProxyOptions& opt
 // Once this has succeeded, the old process no longer uses the sockets.
 Result<> take_over(Predecessor& predecessor, ProxyServer& server) {
   Channel& channel = predecessor.channel;
-  auto done = server.check_sentinels(predecessor.offer.sentinels);
+  auto done = server.check_connectivity(predecessor.offer);
   if (done) done = server.listen(&predecessor.listeners);
   if (done) done = channel.send("prepared");
   if (done) done = server.receive_state(channel);

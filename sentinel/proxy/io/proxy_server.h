@@ -23,6 +23,7 @@
 namespace holdfast::sentinel::proxy {
 
 class Channel;
+struct Offer;
 
 class ProxyServer final : private Client::Owner, private Listeners::Owner, private Upstream::Owner {
  public:
@@ -36,9 +37,10 @@ class ProxyServer final : private Client::Owner, private Listeners::Owner, priva
 
   // --- A takeover, in the order of its steps; see server_takeover.cc.
   std::vector<int> listening_sockets() const;
-  std::string sentinels_to_offer();
-  // Fails if the old process reaches a sentinel and this one does not. It runs the event loop, so call it before listen().
-  Result<> check_sentinels(std::string_view offered);
+  void add_connectivity(Offer& offer);
+  // Fails if the old process reaches a sentinel or the primary, and this one does not. It runs the event loop, so call
+  // it before listen().
+  Result<> check_connectivity(const Offer& offer);
   // An encrypted link must be resumed, which some requests in flight prevent. This pauses the input of such links until
   // resume_input(), and returns whether their replies have arrived.
   bool settle_encrypted_links();

@@ -6,7 +6,9 @@
 #include "common/net/resolver.h"
 #include "sentinel/proxy/core/saved_state.h"
 #include "sentinel/proxy/io/proxy_server.h"
+#include "sentinel/proxy/io/trial_connection.h"
 #include "sentinel/proxy/takeover/channel.h"
+#include "sentinel/proxy/takeover/offer.h"
 
 namespace holdfast::sentinel::proxy {
 
@@ -94,10 +96,11 @@ std::vector<int> ProxyServer::listening_sockets() const {
   return sockets;
 }
 
-std::string ProxyServer::sentinels_to_offer() {
+void ProxyServer::add_connectivity(Offer& offer) {
   Fields fields;
   if (sentinels_.locator().sentinels_up() > 0) sentinels_.describe(fields);
-  return fields.take_text();
+  offer.sentinels = fields.take_text();
+  offer.primary_serves = !primary_.down_since();
 }
 
 bool ProxyServer::settle_encrypted_links() {
@@ -158,13 +161,13 @@ size_t ProxyServer::retire() {
 
 // --- The new process. It must not use the sockets before the commit, because the old one may still continue.
 
-// With a wrong address or password, this process would serve the inherited primary, and then miss the next failover.
-Result<> ProxyServer::check_sentinels(std::string_view offered) {
+// The inherited links would hide a wrong address, password or certificate until the next client or failover.
+Result<> ProxyServer::check_connectivity(const Offer& offer) {
   constexpr Seconds kPatience{6};
-  if (offered.empty()) return {};
+  if (offer.sentinels.empty()) return {};
   SentinelLinks trial(
       io_, clock_, options_, passwords_, outgoing_encryption_, [] {}, [](const std::vector<Endpoint>&) {});
-  Fields fields(offered);
+  Fields fields(offer.sentinels);
   trial.describe(fields);
   trial.start();
   const Instant deadline = clock_.now() + kPatience;
@@ -173,6 +176,13 @@ Result<> ProxyServer::check_sentinels(std::string_view offered) {
       return fail("the new process cannot ask any sentinel. The proxy's log has the reason.");
     io_.run_one();  // The trial's timer fires every second.
   }
+  const std::optional<Endpoint> primary = trial.locator().primary();
+  if (!offer.primary_serves || !primary) return {};
+  const auto tried = try_connection(io_, {.address = *primary,
+                                          .source_address = options_.bind_source_addr,
+                                          .encryption = outgoing_encryption_,
+                                          .limits = {.max_bulk = 64 * 1024, .max_items = 64}});
+  if (!tried) return fail("the new process cannot connect to the primary: {}", tried.error().text);
   return {};
 }
 

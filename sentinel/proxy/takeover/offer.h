@@ -22,12 +22,14 @@ struct Offer {
   std::string group;
   Supervision supervision = Supervision::anchor;
   std::string sentinels = {};  // the fields of the SentinelLinks, or nothing if no sentinel responds
+  bool primary_serves = false;
 
   void describe(Fields& field) {
     field("version", version);
     field("group", group);
     field("supervision", supervision);
     field("sentinels", sentinels);
+    field("primary_serves", primary_serves);
     field.require("supervision", supervision <= Supervision::pid_file);
   }
 };
