@@ -237,7 +237,8 @@ LATER = {"hexpire", "hpexpire", "hexpireat", "hpexpireat", "httl", "hpttl", "hex
          "increx", "xdelex", "xackdel", "xnack", "xcfgset", "xidmprecord", "script|show",
          "client|capa", "commandlog", "commandlog|get", "commandlog|help", "commandlog|len", "commandlog|reset",
          "trimslots", "cluster|flushslot", "cluster|myshardid", "cluster|syncslots",
-         "dataset", "dataset|help", "dataset|restore", "proxy", "proxy|help", "proxy|open", "proxy|resume", "proxy|watch"}
+         "dataset", "dataset|help", "dataset|restore", "proxy", "proxy|help", "proxy|open", "proxy|resume", "proxy|watch",
+         "proxy|read", "proxy|status"}
 # Later versions gave them options.
 LATER_ARITY = {"zrank", "zrevrank"}
 

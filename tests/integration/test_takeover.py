@@ -29,7 +29,8 @@ def test_a_primary_whose_disk_fails_is_replaced(space, node_kind):
     shutil.rmtree(dump)
     redis_cli(old.port, "BGSAVE")
     poll(lambda: old.info("replication").get("master_link_status") == "up", 20, "the old primary follows, once it is well")
-    assert redis_cli(old.port, "GET", "key").strip() == "value"
+    # Each sentinel that reconfigures the node also disconnects its clients.
+    poll(lambda: redis_cli(old.port, "GET", "key").strip() == "value", 20, "the old primary has the new key")
 
 
 @pytest.mark.parametrize("kinds", [(HOLDFAST,) * 3, (HOLDFAST, REDIS, REDIS), (REDIS, HOLDFAST, HOLDFAST)])
