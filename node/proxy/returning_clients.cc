@@ -20,7 +20,9 @@ void ReturningClients::subscriber_lost(uint64_t link) {
 bool ReturningClients::resumed(bool subscriber, uint64_t former_link) {
   waiting_ = true;
   quiet_ = {};
-  return (lost_links_.erase(former_link) > 0 || subscriber) && missing_ > 0 && --missing_ == 0;
+  const bool awaited = lost_links_.erase(former_link) > 0 || subscriber;
+  if (!awaited || missing_ == 0) return false;
+  return --missing_ == 0;
 }
 
 void ReturningClients::pass(Nanos time) {

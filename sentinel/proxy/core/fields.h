@@ -109,9 +109,9 @@ void Fields::add_item(T& value) {
 
 template <class T>
 bool Fields::decode(std::string_view text, T& value) {
-  [[maybe_unused]] const auto convert = [&](auto plain) {
+  [[maybe_unused]] const auto convert = [&](auto& target, auto plain) {
     const bool valid = decode(text, plain);
-    value = static_cast<T>(plain);
+    target = static_cast<T>(plain);
     return valid;
   };
   if constexpr (std::is_same_v<T, bool>) {
@@ -121,11 +121,11 @@ bool Fields::decode(std::string_view text, T& value) {
     const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), value);
     return error == std::errc() && end == text.data() + text.size();
   } else if constexpr (std::is_enum_v<T>) {
-    return convert(std::underlying_type_t<T>());
+    return convert(value, std::underlying_type_t<T>());
   } else if constexpr (requires { value.time_since_epoch(); }) {
-    return convert(typename T::duration());
+    return convert(value, typename T::duration());
   } else if constexpr (requires { typename T::period; }) {
-    return convert(typename T::rep());
+    return convert(value, typename T::rep());
   } else if constexpr (std::is_same_v<T, std::string> || std::is_same_v<T, ByteQueue>) {
     value.clear();
     value.append(text);
