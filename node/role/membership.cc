@@ -278,6 +278,10 @@ void Membership::greeted(uint64_t connection, const Endpoint& address, Identity 
     if (!held_before && !sentinels_.all().empty()) env_.host.tell_sentinels(std::string(kReplicaNotice));
   }
   if (!identity.group || identity.group == state_.group) note_persistence_of(identity);
+  // A partition can leave an earlier connection of this replica half open, and what it reported there may be outdated.
+  for (auto& [earlier, peer] : peers_) {
+    if (earlier < connection && peer.address == address) peer.identity.cache = identity.cache;
+  }
   peers_[connection] = {address, std::move(identity)};
 }
 
