@@ -36,7 +36,6 @@ struct Order {
   uint32_t size = 0;
 };
 
-// From the executor to a thread.
 // Counts a socket's `input` events, including that of a read in progress. Only its thread writes it, and the executor rarely
 // reads it, so it has its own cache line.
 struct alignas(64) InputCount {
@@ -48,6 +47,7 @@ struct AdoptedSocket {
   std::shared_ptr<InputCount> inputs;
 };
 
+// From the executor to a thread.
 struct OrderBatch {
   void clear() {
     orders.clear();

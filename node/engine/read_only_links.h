@@ -17,8 +17,7 @@ inline bool is_denied_to_readers(const Request& request) {
   const CommandSpec& spec = request.spec();
   const bool writes = (request.flags & kWrite) != 0 || (spec.has(kPubsub) && spec.has(kMayReplicate));
   if (writes) return !request.read_only;  // a read-only script gets its usual error
-  return (spec.has(kAdmin) && !spec.has(kRepeatable) && spec.name != "monitor") ||
-         request.command.name == "script|flush";
+  return (spec.has(kAdmin) && !spec.has(kRepeatable)) || request.command.name == "script|flush";
 }
 
 }  // namespace holdfast::node

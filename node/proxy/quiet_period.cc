@@ -22,7 +22,8 @@ void QuietPeriod::load(std::string_view text) {
   link::Reader reader(text);
   const auto id = RunId::parse(reader.bytes(RunId::kLength));
   const int64_t offset = reader.offset();
-  id&& reader.finished() ? begin({*id, offset}) : end();
+  if (!id || !reader.finished()) return end();
+  begin({*id, offset});
 }
 
 }  // namespace holdfast::node

@@ -54,10 +54,10 @@ class RoleHost {
   virtual void pause_writes(std::optional<Instant> until) = 0;
   // Disconnects the clients whose writes were executed but not acknowledged, and returns their number.
   virtual size_t disown_writes() = 0;
-  virtual void replica_synced() {}  // a replica has finished a full or partial sync
+  virtual void replica_synced() = 0;  // a replica has finished a full or partial sync
 
   // --- Strict mode.
-  virtual void before_drain() {}  // the last moment at which something can enter the stream before a planned failover
+  virtual void before_drain() = 0;  // the last moment at which something can enter the stream before a planned failover
   // Stops expiry and eviction, and makes writes wait while the WriteStatus says so. Each call re-examines them.
   virtual void freeze_data(bool on) = 0;
   // Returns the replication offset up to which the AOF is on disk; empty unless an AOF holds the whole dataset.

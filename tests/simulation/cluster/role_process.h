@@ -71,6 +71,8 @@ class RoleProcess final : public Clock, private node::RoleHost, private node::Ro
 
   // A cluster has neither sentinels nor strict mode.
   size_t disown_writes() override { return 0; }
+  void replica_synced() override {}
+  void before_drain() override {}
   void freeze_data(bool) override {}
   std::optional<int64_t> durable_replication_offset() const override { return std::nullopt; }
   int64_t recorded_replication_offset() const override { return member_.data.offset(); }

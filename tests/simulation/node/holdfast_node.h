@@ -179,6 +179,8 @@ class HoldfastNode final : public Server, private node::RoleHost, private node::
   void begin_primary_stream(int) override {}
   int primary_stream_db() const override { return 0; }
   bool in_command() const override { return false; }
+  void replica_synced() override {}
+  void before_drain() override {}
   void freeze_data(bool) override {}
   void sync_log_soon() override {}
   void sync_each_write(bool) override {}

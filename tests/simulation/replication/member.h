@@ -160,6 +160,8 @@ class Member final : public WireEnd, private node::RoleHost, private node::RoleL
   // This simulator has no scripts, WAIT, sentinels or strict mode, which the following serve.
   bool in_command() const override { return false; }
   size_t disown_writes() override { return 0; }
+  void replica_synced() override {}
+  void before_drain() override {}
   void freeze_data(bool) override {}
   std::optional<int64_t> durable_replication_offset() const override { return std::nullopt; }
   int64_t recorded_replication_offset() const override { return 0; }

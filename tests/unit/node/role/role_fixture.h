@@ -64,6 +64,8 @@ struct FakeRoleEnvironment final : RoleHost, RoleLinks {
 
   // This node has no clients and no other voters.
   size_t disown_writes() override { return 0; }
+  void replica_synced() override {}
+  void before_drain() override {}
   void freeze_data(bool) override {}
   std::optional<int64_t> durable_replication_offset() const override { return durable_offset; }
   int64_t recorded_replication_offset() const override { return 0; }

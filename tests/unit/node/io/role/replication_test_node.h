@@ -183,6 +183,8 @@ class ReplicationTestNode final : public server::RequestHandler, public node::Re
     return {};
   }
   void pause_writes(std::optional<Instant> until) override { writes_paused = until.has_value(); }
+  void replica_synced() override {}
+  void before_drain() override {}
   void freeze_data(bool on) override { frozen = on; }
   void tell_sentinels(const std::string& message) override { told.push_back(message); }
   void wait_for_copies(bool on) override { replies_wait = on; }
