@@ -9,7 +9,7 @@ import pytest
 from harness import free_port, poll
 from joined_group import NAME, JoinedGroup
 from proxies import PlainClient, start_proxy
-from read_site import port_of, wait_states
+from read_site import ReadSite, port_of, wait_states
 
 pytestmark = pytest.mark.ours
 
@@ -58,6 +58,8 @@ def test_readers_notice_only_pauses(site, rounds):
                 primary = site.group.wait_settled()
                 member = next(each for each in site.group.members if (each is primary) == (i % 2 == 0))
                 member.node.kill() if i % 4 < 2 else member.node.stop()
+                # A primary that returns before the failover may be ahead of its replicas, which then need a full sync.
+                poll(lambda gone=member: all(each.named() != gone.node.address for each in site.group.members), 60, "it is not the primary")
                 member.start(["node"])
                 site.group.wait_settled()
                 poll(use_only_replicas, 60, "the clients are spread over the replicas", 0.1)
@@ -68,6 +70,20 @@ def test_readers_notice_only_pauses(site, rounds):
         while (received := int(subscriber.read()[2])) < number:
             pass  # A replica that takes more than a second to catch up repeats messages.
         assert received == number
+
+
+def test_a_full_sync_that_skips_a_message_disconnects_only_subscribers(space):
+    with contextlib.ExitStack() as ends:
+        site = ReadSite(space, ends, replicas=1)
+        replica, reader, subscriber = site.replicas[0], site.client(), site.client()
+        assert site.node_of(reader) is replica and site.node_of(subscriber) is replica and subscriber("SUBSCRIBE news")
+        site.proxy.pause()
+        replica.pause()
+        site.primary.cli(stdin="CLIENT KILL TYPE replica\nPUBLISH news skipped\nSET k new\nDEBUG CHANGE-REPL-ID\n")
+        replica.resume()
+        poll(lambda: "new" in replica.cli("GET", "k"), 30, "the replica has loaded the new data")
+        site.proxy.resume()
+        assert site.primary.info()["sync_full"] == 2 and reader("GET k") == "new" and subscriber.is_closed()
 
 
 @pytest.mark.long
