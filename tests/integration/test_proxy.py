@@ -1,5 +1,6 @@
 """holdfast-sentinel --proxy as a process: its options, real sentinels and peers, limits, TLS and HTTP port."""
 
+import contextlib
 import signal
 import socket
 import subprocess
@@ -10,7 +11,7 @@ import urllib.request
 import pytest
 from certificates import Certificates
 from harness import HOLDFAST, REDIS, SLOW, Group, free_port, poll
-from proxies import PlainClient, ScriptedSentinel, encode, proxy_metrics, start_proxy
+from proxies import PlainClient, ScriptedSentinel, ThreadedServer, encode, proxy_metrics, start_proxy
 
 pytestmark = pytest.mark.ours
 
@@ -139,6 +140,22 @@ def test_the_last_primary_stays_while_no_sentinel_answers(space):
     poll(lambda: proxy_metrics(proxy)["sentinels_up"] == 0, 20, "the proxy has noticed")
     assert proxy.cli("INCR", "n") == "1\n"
     assert "Cannot ask the sentinel" in proxy.log()
+
+
+def test_alternating_problems_of_a_sentinel_are_logged_once(space):
+    class Failing(ThreadedServer):
+        attempts = 0
+
+        def serve(self, connection):
+            self.attempts += 1
+            with PlainClient(connected=connection) as peer:
+                while peer.read():
+                    connection.sendall(b"-ERR problem %d\r\n" % (self.attempts % 2))
+
+    with contextlib.closing(Failing()) as sentinel:
+        proxy = start_proxy(space, types.SimpleNamespace(name="shop", sentinels=[sentinel]), wait=False)
+        poll(lambda: sentinel.attempts > 3, 60, "the first problem has returned")
+        assert [proxy.log().count(f"ERR problem {i}") for i in range(2)] == [1, 1]
 
 
 def test_limits_harm_no_other_client(space, single):

@@ -19,6 +19,7 @@ constexpr Seconds kPeriod{1};
 constexpr Seconds kPatience{3};                // for a connection and for an answer
 constexpr Millis kDefaultBusyTimeout{15'000};  // sentinels report the option only if it is set
 constexpr Seconds kFailoverTime{10};
+constexpr size_t kMaxLoggedProblems = 16;
 constexpr resp::ReplyLimits kLimits{.max_bulk = 64 * 1024, .max_items = 64 * 1024};
 
 // Reads a map, or the flat array that stands for one in RESP2.
@@ -138,7 +139,8 @@ void SentinelLinks::answered(const Endpoint& address, std::span<const Reply> rep
     if (const auto at = endpoint_of(field(other, "ip"), field(other, "port")))
       report.others[*at] = field(other, "runid");
   }
-  report_problem(address, "");
+  if (!std::exchange(sentinel.problems, {}).empty())
+    log::notice("The sentinel at {}:{} responds again.", address.host, address.port);
   down_after_ = duration_field(group, "down-after-milliseconds").value_or(Millis(0));
   busy_timeout_ = duration_field(group, "busy-timeout").value_or(std::max(kDefaultBusyTimeout, down_after_));
   // The report stands until the next one.
@@ -172,9 +174,10 @@ void SentinelLinks::disconnect(const Endpoint& address, const std::string& probl
   if (const auto link = std::exchange(sentinel.link, nullptr)) link->close();
 }
 
+// Attempts to reach a lost host alternate between several errors, which would fill the server log.
 void SentinelLinks::report_problem(const Endpoint& address, const std::string& problem) {
-  if (std::exchange(sentinels_[address].problem, problem) == problem) return;
-  if (problem.empty()) return log::notice("The sentinel at {}:{} responds again.", address.host, address.port);
+  std::set<std::string>& logged = sentinels_[address].problems;
+  if (logged.size() >= kMaxLoggedProblems || !logged.insert(problem).second) return;
   log::warning("Cannot ask the sentinel at {}:{} for the primary of {}: {}", address.host, address.port, options_.group,
                problem);
 }

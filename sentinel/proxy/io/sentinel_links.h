@@ -7,6 +7,7 @@
 #include <functional>
 #include <map>
 #include <memory>
+#include <set>
 #include <string>
 
 #include "common/net/resp_link.h"
@@ -41,7 +42,7 @@ class SentinelLinks final : private net::RespLink::Handler {
     std::shared_ptr<net::RespLink> link;  // null: not connected
     std::optional<Instant> asked;         // it has not answered since
     bool ask_again = false;
-    std::string problem;  // the last one that was logged
+    std::set<std::string> problems;  // that have been logged since its last answer
   };
 
   void tick();
