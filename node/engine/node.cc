@@ -266,7 +266,7 @@ bool Node::take_logged_error(std::string_view reply, std::span<const std::string
 
 scripting::ScriptCache& Node::scripts() {
   if (scripts_ == nullptr) {
-    scripts_ = std::make_unique<scripting::ScriptCache>(parts_.random);
+    scripts_ = std::make_unique<scripting::ScriptCache>(parts_.random, statistics_->counters.evicted_scripts);
     scripts_->interpreter().limit_memory(config_.script_memory_limit);
   }
   return *scripts_;

@@ -39,6 +39,7 @@ class RateMeter {
 struct NodeStats : server::CommandCounters {
   uint64_t unexpected_error_replies = 0;
   uint64_t expired_fields = 0;  // of hashes
+  uint64_t evicted_scripts = 0;
   Nanos expire_cycle_time{0};
   uint64_t peak_allocated_bytes = 0;
   void note_used_memory(uint64_t bytes) { peak_allocated_bytes = std::max(peak_allocated_bytes, bytes); }

@@ -59,7 +59,10 @@ Result<ScriptCache::Scripts::iterator> ScriptCache::add(std::string_view text, b
   const auto compiled = interpreter_.compile(text.substr(header->length));
   if (!compiled) return fail("ERR Error compiling script (new function): {}", compiled.error().text);
 
-  if (!loaded && evaluated_.size() >= kMaxEvaluated) forget(std::prev(evaluated_.end()));
+  if (!loaded && evaluated_.size() >= kMaxEvaluated) {
+    forget(std::prev(evaluated_.end()));
+    ++evictions_;
+  }
   Scripts& list = loaded ? loaded_ : evaluated_;
   const auto script = list.emplace(list.begin());
   script->compiled = *compiled;

@@ -34,7 +34,9 @@ class ScriptCache {
  public:
   static constexpr size_t kMaxEvaluated = 500;
 
-  explicit ScriptCache(RandomSource& random) : interpreter_(random, Interpreter::Runs::scripts) {}
+  // The caller owns the count of evicted scripts, because SCRIPT FLUSH replaces the cache.
+  ScriptCache(RandomSource& random, uint64_t& evictions)
+      : interpreter_(random, Interpreter::Runs::scripts), evictions_(evictions) {}
   ScriptCache(const ScriptCache&) = delete;
   ScriptCache& operator=(const ScriptCache&) = delete;
 
@@ -73,6 +75,7 @@ class ScriptCache {
   void forget(Scripts::iterator script);
 
   Interpreter interpreter_;
+  uint64_t& evictions_;
   Scripts evaluated_;  // most recently used first
   Scripts loaded_;
   std::unordered_map<std::string_view, Scripts::iterator> by_text_;  // views into the scripts

@@ -12,7 +12,7 @@ import pytest
 import redis
 
 from differential import Bare
-from harness import HOLDFAST, REDIS, poll
+from harness import HOLDFAST, REDIS, Workspace, poll
 from script_generator import ScriptGenerator
 from script_uses import PAGES, USES
 
@@ -256,3 +256,15 @@ def test_a_long_script_sees_that_its_replica_has_gone(space):
         wait_busy(client)
         replica.kill()
         assert waiting.read() == ("$", b"gone")
+
+
+def test_evicted_scripts_are_counted_until_the_statistics_are_reset(space: Workspace) -> None:
+    with space.node("node", CONF).client() as client:
+        for number in range(503):
+            client.eval(f"return {number}", 0)
+        client.script_load("return 'loaded'")
+        assert client.info("stats")["evicted_scripts"] == 3
+        client.script_flush()
+        assert client.info("stats")["evicted_scripts"] == 3
+        client.config_resetstat()
+        assert client.info("stats")["evicted_scripts"] == 0

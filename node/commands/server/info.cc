@@ -259,7 +259,7 @@ void stats_section(InfoWriter& out, Node& node) {
   out.field("expire_cycle_cpu_milliseconds", count_ms(stats.expire_cycle_time));
   out.field("evicted_keys", keys.evicted_keys);
   out.field("evicted_clients", net.evicted_clients);
-  out.field("evicted_scripts", 0);  // the cache forgets none by itself
+  out.field("evicted_scripts", stats.evicted_scripts);
   out.field("total_eviction_exceeded_time", count_ms(node.evictor().total_excess_time()));
   out.field("current_eviction_exceeded_time", count_ms(node.evictor().current_excess_time()));
   out.field("keyspace_hits", keys.hits);

@@ -66,7 +66,8 @@ class ScriptTest : public ::testing::Test {
   }
 
   SeededRandom random{1};
-  ScriptCache scripts{random};
+  uint64_t evictions = 0;
+  ScriptCache scripts{random, evictions};
   Interpreter& interpreter = scripts.interpreter();
   FakeCommands commands;
   int client_protocol = 2;
