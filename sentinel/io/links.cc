@@ -137,6 +137,12 @@ void Links::send(const SendRequest& request) {
       open.owner->replied(open, id, replies);
     });
   }
+  if (request.request.kind == Request::Kind::ask_member) {
+    return link.send(commands_of(request.request), [&open, id = request.id](std::span<const resp::Reply> replies) {
+      open.owner->report_member_refusal(open.wanted.address, replies[0]);
+      open.owner->replied(open, id, replies);
+    });
+  }
   const auto done = [&open, id = request.id](std::span<const resp::Reply> replies) {
     open.owner->replied(open, id, replies);
   };
@@ -144,6 +150,22 @@ void Links::send(const SendRequest& request) {
     return link.send_encoded(kPing, 1, done);
   }
   link.send(commands_of(request.request), done);
+}
+
+// Without this warning, a sentinel whose ACL omits the command would look like one that has not started.
+void Links::report_member_refusal(const Endpoint& address, const resp::Reply& reply) {
+  constexpr size_t kMaxRemembered = 256;
+  if (!reply.is_error()) {
+    member_refusals_.erase(address);
+    return;
+  }
+  if (!reply.text.starts_with("NOPERM") || member_refusals_.contains(address)) return;
+  if (member_refusals_.size() >= kMaxRemembered) member_refusals_.clear();
+  member_refusals_.insert(address);
+  log::warning(
+      "The sentinel at {}:{} refuses SENTINEL MEMBER with NOPERM, so this sentinel cannot form a group with it. "
+      "In its ACL, add +sentinel|member to the user that the sentinels log in with.",
+      address.host, address.port);
 }
 
 void Links::replied(const Open& open, RequestId id, std::span<const resp::Reply> replies) {

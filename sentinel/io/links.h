@@ -86,6 +86,7 @@ class Links final : private net::RespLink::Handler {
   void greet(Open& open);
   void greeted(Open& open, const resp::Reply& reply, bool of_login, bool last);
   void send(const SendRequest& request);
+  void report_member_refusal(const Endpoint& address, const resp::Reply& reply);
   void replied(const Open& open, RequestId id, std::span<const resp::Reply> replies);
   void on_link_up(net::RespLink& link, const std::string& local_address) override;
   void on_link_down(net::RespLink& link, const Error& error) override;
@@ -101,6 +102,7 @@ class Links final : private net::RespLink::Handler {
   std::unordered_map<LinkId, Open> links_;
   std::map<Endpoint, CachedInfo> cache_;
   std::map<Endpoint, std::string> refusals_;  // of what goes first on a connection; told once
+  std::set<Endpoint> member_refusals_;        // sentinels whose refusal of SENTINEL MEMBER has been logged
 };
 
 }  // namespace holdfast::sentinel

@@ -10,7 +10,7 @@ import threading
 import pytest
 import redis
 
-from harness import Workspace, free_port, poll
+from harness import ROOT, Workspace, free_port, poll
 from hosts import Namespace, available
 from joined_group import NAME, JoinedGroup, Member
 
@@ -363,3 +363,24 @@ def test_a_classic_group_is_converted_without_losing_a_write(space: Workspace, s
     assert primary.replication()["group_id"] == group_id
     with primary.node.client() as client:
         assert acknowledged and acknowledged <= client.smembers("written")
+
+
+def test_a_refusal_of_sentinel_member_is_logged_and_the_documented_permission_ends_it(space: Workspace) -> None:
+    page = (ROOT / "docs/operating/sentinel.md").read_text().replace("\\", "")
+    classic, joined = re.findall(r"`(&__sentinel__:hello .*?)`. A joined group also needs `(.*?)`", page)[0]
+    group = JoinedGroup(space, regenerate=False)
+    login = f"user peer on >secret {classic}\nsentinel sentinel-user peer\nsentinel sentinel-pass secret\n"
+    for member in group.members:
+        (member.volume / "sentinel.conf").write_text(group.conf("sentinel") + login)
+        member.start()
+    first, second, _ = group.members
+    warning = f"{second.host}:{second.sentinel.port} refuses SENTINEL MEMBER with NOPERM"
+    poll(lambda: warning in first.sentinel.log(), 30, "the sentinel logs the refusal")
+    poll(lambda: "+join-wait" in first.sentinel.log(), 30, "the sentinel keeps waiting")
+    assert first.named() is None
+
+    for member in group.members:
+        with member.sentinel.client() as client:
+            client.execute_command("ACL", "SETUSER", "peer", joined)
+    group.wait_settled()
+    assert first.sentinel.log().count(warning) == 1
