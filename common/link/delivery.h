@@ -10,6 +10,8 @@
 namespace holdfast::link {
 
 struct Delivery {
+  // A node may stop reading a link that has this much unanswered input. Deliveries then acknowledge that link's frames.
+  static constexpr uint64_t kLongInput = 8 * 1024;
   static constexpr size_t kBytes = 2 * sizeof(uint64_t);
   static constexpr size_t kMaxInChunk = 256;
 

@@ -4,7 +4,15 @@
 #include <cstring>
 #include <utility>
 
+#include "common/link/delivery.h"
+
 namespace holdfast::link {
+
+namespace {
+
+constexpr uint8_t kMaxSecondsWithoutDelivery = 2;
+
+}  // namespace
 
 void NodeEnd::welcome(std::string& output, const RunId& history, int64_t offset, uint64_t tag) {
   std::string notes;
@@ -115,6 +123,21 @@ void NodeEnd::stopped(bool needs_input) {
   window_ = std::max(window_, (needs_input ? received_ : executed_) + kWindow);
   const bool has_all = received_ >= setup_.note_bytes + setup_.sent - setup_.keep;
   caught_up_ |= !replaying() && (has_all || !needs_input);
+}
+
+// A proxy that runs 0.4.0, or has lost its own link, acknowledges only after its input.
+bool NodeEnd::may_pause_input() const {
+  return received_ - executed_ >= Delivery::kLongInput &&
+         (!awaited_ || seconds_without_delivery_ < kMaxSecondsWithoutDelivery);
+}
+
+void NodeEnd::take_delivery(uint64_t frames) {
+  seconds_without_delivery_ = 0;
+  if (awaited_ && frames > acknowledged_ && frames <= closed_) acknowledge(frames);
+}
+
+void NodeEnd::each_second() {
+  if (awaited_ && seconds_without_delivery_ < kMaxSecondsWithoutDelivery) ++seconds_without_delivery_;
 }
 
 // --- Frames.

@@ -19,8 +19,7 @@ namespace holdfast::link {
 
 class NodeEnd {
  public:
-  // The proxy may send this much input ahead. The node always reads it, so that it sees acknowledgements behind it.
-  static constexpr uint64_t kWindow = 1024 * 1024;
+  static constexpr uint64_t kWindow = 1024 * 1024;  // The proxy may send this much input ahead.
 
   NodeEnd(LinkId id, bool resumed, std::shared_ptr<FrameBudget> budget = std::make_shared<FrameBudget>())
       : id_(id), awaits_setup_(resumed), kept_(std::move(budget)) {}
@@ -52,6 +51,12 @@ class NodeEnd {
   void answered(bool keep_input);
   // Reports that nothing more can be executed now. `needs_input`: more input would change that.
   void stopped(bool needs_input);
+
+  // --- Acknowledgements that overtake the input.
+  // Returns whether the rest of the input may stay in the socket while a request waits.
+  bool may_pause_input() const;
+  void take_delivery(uint64_t frames);  // for this link, from the proxy's own link
+  void each_second();
 
   // --- The open frame, whose payload is in the caller's buffer.
   void note(const Note& note) { put_note(notes_, note); }
@@ -118,6 +123,7 @@ class NodeEnd {
 
   uint64_t closed_ = 0, acknowledged_ = 0;  // numbers of frames
   std::optional<uint64_t> awaited_;         // a write waits for the acknowledgement of this frame
+  uint8_t seconds_without_delivery_ = 0;    // counted while a write waits
   KeptFrames kept_;
 };
 

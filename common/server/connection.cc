@@ -85,7 +85,7 @@ void Connection::read_on(net::Transfer received, int reads) {
   for (; reads < kReadsInTurn && bytes < kInputInTurn && received.status == net::IoStatus::done && !closing &&
          (reads == 0 || output_bytes() == 0);
        ++reads) {
-    if (read_far_enough()) return;
+    if (read_far_enough()) return report_read();
     received = receive();
     bytes += received.count;
     count_input(received.count);
@@ -110,18 +110,24 @@ bool Connection::may_have_left() const {
 }
 
 // Returns whether a suspended client has sent enough: its input is not executed until resume(). One that waits for an
-// element is read on, as only its input tells that it has gone. So is a link, whose window bounds its input.
-bool Connection::read_far_enough() const {
-  return suspended && (held_ || !blocked) && input_.unparsed_bytes() >= kSuspendedInput && link_ == nullptr;
+// element is read on, as only its input tells that it has gone. A link's window bounds its input in any case.
+[[gnu::always_inline]] inline bool Connection::read_far_enough() const {
+  if (link_ != nullptr) [[unlikely]]
+    return input_waits() && link_->pauses_input();
+  return suspended && (held_ || !blocked) && input_.unparsed_bytes() >= kSuspendedInput;
+}
+
+[[gnu::always_inline]] inline void Connection::report_read() {
+  if (link_ != nullptr && !closing) [[unlikely]]
+    link_->input_read();
 }
 
 void Connection::go_on_reading(net::Transfer received) {
-  if (link_ != nullptr && !closing) [[unlikely]]
-    link_->input_read();
+  report_read();
   if (closing) return;
   if (received.status == net::IoStatus::done || std::exchange(event_missed_, false)) return socket_.read_again();
   if (received.must_wait() || socket_.reads_on_thread()) {
-    return socket_.wait_readable(received.status, input_.bytes() == 0 || held_ ? 0 : input_.needed_bytes());
+    return socket_.wait_readable(received.status, input_.bytes() == 0 || input_waits() ? 0 : input_.needed_bytes());
   }
   if (!listed.unconfirmed) turn_.confirm_later(*this);
 }
@@ -149,7 +155,7 @@ void Connection::read_ahead(ReadAhead& ahead) {
 
 void Connection::finish_read(const ReadAhead& ahead) {
   const size_t bytes = ahead.received.count;
-  if (closing || (bytes == 0 && read_far_enough())) return;
+  if (closing || (bytes == 0 && read_far_enough())) return report_read();
   count_input(bytes);
   if (ahead.received.is_over()) return end_of_input();
   if (bytes > 0 && !closing) {

@@ -114,6 +114,8 @@ class Connection final : public Session, private net::StreamEvents {
   void writable() override;
   net::Transfer receive();
   void read_on(net::Transfer received, int reads);
+  bool input_waits() const { return held_ || listed.to_resume; }  // for something other than more input
+  void report_read();                                             // to the link, if there is one
   void go_on_reading(net::Transfer received);
   void count_input(size_t bytes);
   void end_of_input();

@@ -56,7 +56,7 @@ void Link::unwrap(net::Transfer& received, std::span<char> bytes) {
   const auto count = end_.unwrap(bytes.first(received.count));
   received.count = count.value_or(0);
   if (!count) problem_ = count.error().text;
-  if (connection_.held_) input_held();
+  if (connection_.input_waits()) input_held();
 }
 
 // A chunk may have had no input, but an acknowledgement, a setup or the end.
@@ -68,6 +68,11 @@ void Link::input_read() {
   }
   if (end_.wait_is_over() && connection_.held_) return connection_.resume();
   if (!connection_.listed.to_resume) connection_.finish_batch();
+}
+
+void Link::take_delivery(uint64_t frames) {
+  end_.take_delivery(frames);
+  if (end_.wait_is_over() && connection_.held_) connection_.resume();
 }
 
 bool Link::execute(std::span<const std::string_view> args, size_t number) {
@@ -223,6 +228,8 @@ void Link::pass_gate() {
 }
 
 void Link::tend(Nanos idle) {
+  end_.each_second();
+  if (connection_.held_ && !connection_.closing) connection_.socket_.read_again();  // Its input may have been paused.
   if (idle > kIdleLink) end_.free_memory();
   if (connection_.server_.now() - last_frame_ < kHeartbeat || connection_.output_bytes() > 0) return;
   send_heartbeat();

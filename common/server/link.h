@@ -43,6 +43,7 @@ class Link : public SessionLink {
   // Replaces the received chunks with the input that they carry.
   void unwrap(net::Transfer& received, std::span<char> bytes);
   void input_read();
+  bool pauses_input() const { return end_.may_pause_input() && held_input_is_full(); }  // while a request waits
   bool input_ended() const { return end_.input_ended(); }
   bool replaying() const { return resumed_from_.has_value(); }
   // Executes a request. Returns false if it must be handed over again later.
@@ -61,6 +62,7 @@ class Link : public SessionLink {
   void logged_out() override;
   void subscription_changed(std::string_view command, std::string_view name, bool subscribed) override;
 
+  void take_delivery(uint64_t frames);
   void send_heartbeat();  // The proxy gets a frame with the current offset in this turn.
   // Closes the link after its output and a last heartbeat. The client may resume. Nothing more may be published.
   void retire();
@@ -83,6 +85,7 @@ class Link : public SessionLink {
   virtual void after_request() = 0;  // follows a request that was executed, once its place in the input is recorded
   virtual void after_batch() = 0;
   virtual void input_held() = 0;  // more input is being buffered behind a request that waits
+  virtual bool held_input_is_full() const = 0;
   // The client's state is restored after a resume, and it has seen the replication stream up to this offset.
   virtual void restored(int64_t offset) = 0;
   virtual bool in_transaction() const = 0;

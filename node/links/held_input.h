@@ -1,6 +1,6 @@
-// Counts the input buffers that have grown behind waiting requests, so that they do not evict keys. A direct client's
-// pipeline would stay in its socket, but a link is always read, because acknowledgements follow its input. Executor thread
-// only.
+// Counts and limits the input buffers that have grown behind waiting requests, so that they do not evict keys. A direct
+// client's pipeline would stay in its socket, but a link is read further, because acknowledgements follow its input.
+// Executor thread only.
 #pragma once
 
 #include <cstddef>
@@ -17,9 +17,15 @@ class HeldInput {
   void tick();                                  // notices the buffers that have shrunk
   size_t memory_bytes() const { return total_; }
 
+  void limit_memory(size_t bytes) { limit_ = bytes; }
+  // The limit applies once a proxy has sent deliveries. With only 0.4.0's proxies, it would just delay their clients.
+  void enforce_limit() { enforced_ = true; }
+  bool is_full() const { return enforced_ && total_ >= limit_; }
+
  private:
   std::unordered_map<const server::Session*, size_t> counted_;
-  size_t total_ = 0;
+  size_t total_ = 0, limit_ = 0;
+  bool enforced_ = false;
 };
 
 }  // namespace holdfast::node

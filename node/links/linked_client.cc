@@ -266,10 +266,12 @@ void LinkedClient::after_request() {
 
 void LinkedClient::after_batch() {
   links_.receipts().seal();
-  if (end().has_deliveries()) links_.receipts().take_deliveries(end().take_deliveries());
+  if (end().has_deliveries()) links_.take_deliveries(end().take_deliveries());
 }
 
 void LinkedClient::input_held() { links_.held_input().count(session()); }
+
+bool LinkedClient::held_input_is_full() const { return links_.held_input().is_full(); }
 
 Millis LinkedClient::blocks(Millis timeout, std::span<const std::string> run_as) {
   if (!run_as.empty()) {

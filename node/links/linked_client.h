@@ -67,6 +67,7 @@ class LinkedClient final : public server::Link {
   void after_request() override;
   void after_batch() override;
   void input_held() override;
+  bool held_input_is_full() const override;
   void restored(int64_t offset) override;
   bool in_transaction() const override;
   bool pinned() const override;

@@ -297,6 +297,15 @@ bool ProxyLinks::retire_subscribers() {
 
 // --- Requests that wait.
 
+void ProxyLinks::take_deliveries(std::string_view deliveries) {
+  held_input_.enforce_limit();
+  link::for_each_delivery(deliveries, [this](const link::Delivery& delivery) {
+    flow_.take_delivery(delivery);
+    if (const auto found = links_.find(delivery.link); found != links_.end())
+      found->second->take_delivery(delivery.frames);
+  });
+}
+
 bool ProxyLinks::holds_for_clients(server::Session& session, ReturningClients::Sees sees) {
   if (!returning_.delays(sees) || !may_resume()) return false;
   held_.hold(session);
@@ -501,6 +510,7 @@ void ProxyLinks::limit_memory(uint64_t receipt_bytes, uint64_t max_memory) {
   const uint64_t share = max_memory == 0 ? UINT64_MAX : std::max(max_memory / 10, kSmallestShare);
   receipts_.limit_memory(receipt_bytes);
   flow_.frame_budget()->limit = std::min<uint64_t>(link::FrameBudget::kMaxBytes, share);
+  held_input_.limit_memory(flow_.frame_budget()->limit);
   subscribers_.messages().limit_memory(share);
 }
 

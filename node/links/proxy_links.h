@@ -82,6 +82,7 @@ class ProxyLinks final : public LinkControl {
   int64_t offset() const { return stream_.offset(); }
   HeldRequests& held() { return held_; }
   HeldInput& held_input() { return held_input_; }
+  void take_deliveries(std::string_view deliveries);
   bool awaits_clients() const { return returning_.waiting(); }
   bool holds_for_clients(server::Session& session, ReturningClients::Sees sees);
   void client_returned(bool subscriber, link::LinkId former_link);

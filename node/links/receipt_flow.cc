@@ -57,10 +57,8 @@ void ReceiptFlow::write_receipts() {
   if (record_.capacity() > kKeptRecord) std::string().swap(record_);
 }
 
-void ReceiptFlow::take_deliveries(std::string_view deliveries) {
-  link::for_each_delivery(deliveries, [this](const link::Delivery& delivery) {
-    if (receipts_.release(delivery)) link::put_delivery(deliveries_, delivery);
-  });
+void ReceiptFlow::take_delivery(const link::Delivery& delivery) {
+  if (receipts_.release(delivery)) link::put_delivery(deliveries_, delivery);
 }
 
 void ReceiptFlow::replicate_deliveries() {

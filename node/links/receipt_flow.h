@@ -31,7 +31,7 @@ class ReceiptFlow {
   void seal() {
     if (!unsealed_.empty()) write_receipts();
   }
-  void take_deliveries(std::string_view deliveries);
+  void take_delivery(const link::Delivery& delivery);
   void replicate_deliveries();
 
   // --- From the primary or the AOF.

@@ -3,6 +3,7 @@
 import os
 import pathlib
 import re
+from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor
 
 import pytest
@@ -117,6 +118,23 @@ def test_pipelines_that_wait_for_the_proxy_evict_nothing(make_site):
     assert all(client.read() and client.file.read(5 * count) == b"+OK\r\n" * count for client in clients)
     poll(lambda: site.primary.info("memory")["mem_proxy_bookkeeping"] < 2 * MB, 30, "the buffers have shrunk")
     assert site.primary.info("stats")["evicted_keys"] == 0
+
+
+@pytest.mark.parametrize("threads", [1, 2])
+def test_many_waiting_pipelines_stay_in_their_sockets(make_site: Callable[..., Site], threads: int) -> None:
+    site = make_site(CACHE + f"io-threads {threads}\nrepl-backlog-size 1mb\n")
+    clients, rounds = [site.client("INCR n") for _ in range(100)], 20
+    poll(lambda: site.primary.info("clients")["proxy_receipts"] == 0, 20, "the proxy has sent deliveries")
+    # No receipt may contain the reply of an ACL command, so the write after it waits for the proxy.
+    pipeline = encode("ACL WHOAMI", *[["SET", "k", "v" * 1000]] * 50) * rounds
+    replies = (b"$7\r\ndefault\r\n" + b"+OK\r\n" * 50) * rounds
+    site.direct("CLIENT PAUSE 600000 WRITE")
+    in_parallel(lambda client: client.socket.sendall(pipeline), clients)
+    site.wait_blocked(len(clients))
+    site.direct("CLIENT UNPAUSE")
+    for client in clients:
+        assert client.file.read(len(replies)).split(b"\r\n") == replies.split(b"\r\n")
+    expect_peak_below(site.primary, 60 * MB)
 
 
 def test_links_on_io_threads_cost_little_more_than_direct_connections(make_site, request):

@@ -424,7 +424,7 @@ bool ProxiedClient::enforce(std::vector<link::Fingerprint> requests) {
 void ProxiedClient::collect_deliveries(std::string& deliveries) {
   if (read_only_) return;  // it has no receipts
   if (former_delivery_.frames > 0) link::put_delivery(deliveries, std::exchange(former_delivery_, {}));
-  if (!claim_ || claim_->frames == reported_frames_) return;
+  if (!claim_ || (claim_->frames == reported_frames_ && !has_long_input())) return;
   reported_frames_ = claim_->frames;
   link::put_delivery(deliveries, {claim_->link, claim_->frames});
 }

@@ -89,7 +89,12 @@ class ProxiedClient {
   void refuse(std::string_view error);  // ends a new client with this line of RESP
 
   // --- Deliveries, which let the nodes delete receipts.
-  void collect_deliveries(std::string& deliveries);  // appends those that are new since the last call
+  // Appends those that are new since the last call. After long input it repeats the last one, which the node may depend on.
+  void collect_deliveries(std::string& deliveries);
+  // Returns whether the node has asked for an acknowledgement that it may not read on this link. Ask before to_node().
+  bool has_urgent_delivery() const {
+    return must_acknowledge_ && has_long_input() && claim_->frames != reported_frames_;
+  }
   // Sends the deliveries of any clients on this link. Returns whether that has added output for the primary.
   bool report_deliveries(std::string_view deliveries);
 
@@ -133,6 +138,7 @@ class ProxiedClient {
   bool take_welcome(const link::Frame& frame, Instant now);
   bool is_next(const link::Frame& frame) const;
   void finish_arriving_frame(Instant now);
+  bool has_long_input() const { return state_ == State::linked && sent_ - answered_ >= link::Delivery::kLongInput; }
   uint64_t input_begin() const { return received_ - input_.size(); }
   std::string_view input_from(uint64_t position) const;
   void drop_input_before(uint64_t position);

@@ -120,7 +120,7 @@ void ProxyServer::turn() {
   serving_.clear();
   reads_.admit(now_);
   if (const auto id = budget_.take_wakeup()) serve_soon(*find(*id));
-  if (deliveries_.size() >= kDeliveryBatch) report_deliveries();
+  if (std::exchange(deliveries_are_urgent_, false) || deliveries_.size() >= kDeliveryBatch) report_deliveries();
   primary_.admit(now_);
   if (draining_since_) stop_if_drained();
 }
@@ -129,6 +129,10 @@ void ProxyServer::read(Client& client) {
   client.read_client(buffer_, now_);
   follow_state(client);
   client.read_node(buffer_, now_);
+  if (client.core.has_urgent_delivery()) [[unlikely]] {
+    client.core.collect_deliveries(deliveries_);
+    deliveries_are_urgent_ = true;
+  }
   follow_state(client);
 }
 

@@ -98,7 +98,8 @@ class ProxyServer final : private Client::Owner, private Listeners::Owner, priva
   Interruptions interruptions_;
 
   MemoryBudget budget_{options_.max_memory};
-  std::string deliveries_;  // not reported yet
+  bool deliveries_are_urgent_ = false;  // only within a turn
+  std::string deliveries_;              // not reported yet
   std::unordered_map<uint64_t, std::unique_ptr<Client>> clients_;
   uint64_t next_id_ = 1;
   // A link without a client. It shows whether the primary serves, and prepares the replicas before the first client.

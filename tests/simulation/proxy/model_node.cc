@@ -167,6 +167,10 @@ void ModelNode::begin_quiet_period() {
 void ModelNode::take_deliveries(std::string_view deliveries) {
   Entry entry{.id = world_.fresh()};
   link::for_each_delivery(deliveries, [&](link::Delivery delivery) {
+    for (Connection& connection : world_.connections) {
+      if (connection.node == this && connection.node_open && connection.end && connection.end->id() == delivery.link)
+        connection.end->take_delivery(delivery.frames);
+    }
     if (world_.makes(Mistake::released_early)) delivery.frames = UINT64_MAX;
     if (receipts_.release(delivery)) link::put_delivery(entry.deliveries, delivery);
     const auto* kept = receipts_.find(delivery.link);

@@ -2,6 +2,8 @@
 
 #include <gtest/gtest.h>
 
+#include "common/link/delivery.h"
+
 namespace holdfast::link {
 namespace {
 
@@ -65,6 +67,28 @@ TEST(NodeEnd, RejectsWhatNoProxySends) {
   EXPECT_EQ(problem(false, chunk(text_of(link::Setup{}), 0, ChunkHead::Kind::setup)), "a chunk is out of order");
   EXPECT_EQ(problem(true, chunk("a")), "a chunk is out of order");
   EXPECT_EQ(problem(true, chunk(text_of(link::Setup{.keep = 1}), 0, ChunkHead::Kind::setup)), "the setup is invalid");
+}
+
+TEST(NodeEnd, LongInputStaysUnreadOnlyWhileDeliveriesCanEndTheWait) {
+  NodeEnd end(1, false);
+  ASSERT_TRUE(receive(end, chunk(std::string(Delivery::kLongInput, 'x'))));
+  end.keep_secret();
+  answer_read(end, "+OK\r\n");
+  ASSERT_FALSE(end.may_write(0));
+  EXPECT_FALSE(end.may_pause_input()) << "the proxy may not count this input as long";
+  ASSERT_TRUE(receive(end, chunk("x")));
+  end.each_second();
+  EXPECT_TRUE(end.may_pause_input());
+  end.each_second();
+  EXPECT_FALSE(end.may_pause_input());
+
+  end.take_delivery(0);
+  end.take_delivery(2);  // There is no such frame.
+  EXPECT_TRUE(end.may_pause_input());
+  EXPECT_FALSE(end.wait_is_over());
+  end.take_delivery(1);
+  EXPECT_TRUE(end.may_write(0));
+  EXPECT_TRUE(receive(end, chunk("x", 0))) << "the delivery has overtaken this chunk";
 }
 
 TEST(NodeEnd, ReplaysNotesAndKeptInputBeforeTheUnansweredRequests) {
