@@ -35,9 +35,10 @@ def test_a_group_before_during_and_after_a_failover(space):
     code, text = status(space, port)
     assert code == 0 and "\x1b" not in text
     assert re.match(rf"myprimary: writable for .*, at 127.0.0.1:{group.primary.port}\n", text)
-    for node in group.nodes[1:]:  # a hello is part of the stream, too: it may be on its way just now
-        row = rf"^127.0.0.1:{node.port} +replica +up +0 B "
-        poll(lambda: re.search(row, status(space, port)[1], re.M), 10, f"{node.name} has everything")
+    for node in group.nodes[1:]:
+        # Hellos, acknowledgements and INFO are all periodic, so every INFO may show the last hellos as unacknowledged.
+        row = rf"^127.0.0.1:{node.port} +replica +up +\d{{1,3}} B "
+        poll(lambda: re.search(row, status(space, port)[1], re.M), 10, f"{node.name} is less than 1 KB behind")
     assert "3 of 3 sentinels are up; a failover needs 2: 1 can be lost." in text
     assert " would take over." in text and "No failovers so far." in text
 
