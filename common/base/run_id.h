@@ -23,7 +23,9 @@ class RunId {
   std::string_view view() const { return {digits_.data(), digits_.size()}; }
   std::string str() const { return std::string(view()); }
   bool is_zero() const { return *this == RunId(); }
-  auto operator<=>(const RunId&) const = default;
+  bool operator==(const RunId&) const = default;
+  // The default would compare one byte at a time.
+  std::strong_ordering operator<=>(const RunId& other) const { return view() <=> other.view(); }
 
  private:
   std::array<char, kLength> digits_;

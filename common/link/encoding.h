@@ -4,6 +4,7 @@
 // word is eight bytes, little-endian. A string is its length as a number, followed by its bytes.
 #pragma once
 
+#include <boost/endian/conversion.hpp>
 #include <cstdint>
 #include <cstring>
 #include <string>
@@ -26,7 +27,8 @@ inline void put_number(std::string& to, uint64_t number) {
 
 inline void put_word(std::string& to, uint64_t word) {
   char bytes[sizeof word];
-  for (size_t i = 0; i < sizeof word; ++i) bytes[i] = static_cast<char>(word >> (8 * i));
+  boost::endian::native_to_little_inplace(word);
+  std::memcpy(bytes, &word, sizeof word);
   to.append(bytes, sizeof bytes);
 }
 
@@ -57,8 +59,8 @@ class Reader {
   uint64_t word() {
     uint64_t word = 0;
     const std::string_view text = bytes(sizeof word);
-    for (size_t i = 0; i < text.size(); ++i) word |= uint64_t{static_cast<uint8_t>(text[i])} << (8 * i);
-    return word;
+    if (ok_) std::memcpy(&word, text.data(), sizeof word);
+    return boost::endian::little_to_native(word);
   }
   std::string_view bytes(uint64_t count) {
     ok_ &= count <= rest_.size();

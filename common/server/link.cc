@@ -23,6 +23,7 @@ constexpr size_t kFullFrame = 32 * 1024;
 
 Link::Link(Connection& connection, Opening opening, std::shared_ptr<link::FrameBudget> budget)
     : connection_(connection),
+      session_(connection),
       end_(opening.id, opening.resumed_from.has_value(), std::move(budget)),
       tag_(opening.tag),
       origin_(std::move(opening.origin)),
@@ -44,8 +45,6 @@ void Link::open(std::unique_ptr<Link> link, const RunId& history) {
   connection.link = link.get();
   connection.link_ = std::move(link);
 }
-
-Session& Link::session() const { return connection_; }
 
 bool Link::must_not_resume() const { return connection_.closing && !lost_ && !end_told_; }
 
@@ -76,8 +75,8 @@ void Link::take_delivery(uint64_t frames) {
 }
 
 bool Link::execute(std::span<const std::string_view> args, size_t number) {
-  finish_replay();
-  const Next next = args.empty() ? Next::skip : before_request(args);
+  if (replaying()) finish_replay();
+  const Next next = args.empty() ? Next::skip : before_request(args, number);
   if (next == Next::wait) {
     connection_.hold_request();
     return false;

@@ -68,7 +68,7 @@ class Link : public SessionLink {
   void retire();
 
   link::LinkId id() const { return end_.id(); }
-  Session& session() const;
+  Session& session() const { return session_; }
   // Returns whether the connection was closed to get rid of its client, before the proxy could be told so.
   bool must_not_resume() const;
 
@@ -79,7 +79,7 @@ class Link : public SessionLink {
     wait,  // it is handed over again after Session::resume()
     end,   // the client is disconnected
   };
-  virtual Next before_request(std::span<const std::string_view> args) = 0;
+  virtual Next before_request(std::span<const std::string_view> args, size_t number) = 0;
   // Executes the request with run(), or another one in its place.
   virtual bool run_request(std::span<const std::string_view> args, size_t number) = 0;
   virtual void after_request() = 0;  // follows a request that was executed, once its place in the input is recorded
@@ -115,6 +115,7 @@ class Link : public SessionLink {
   void frame_payload(bool receipt, Close close);
 
   Connection& connection_;
+  Session& session_;  // the same object, for inline functions
   link::NodeEnd end_;
   const uint64_t tag_;
   const std::string origin_;

@@ -145,6 +145,12 @@ void Node::prefetch(std::span<const Upcoming> requests) { prefetcher_->prefetch(
   return server::Outcome::done;
 }
 
+CommandTable::Entry* Node::look_up(const server::Session& session, std::span<const std::string_view> args,
+                                   size_t number) const {
+  CommandTable::Entry* known = prefetcher_->find(session, number).command;
+  return known != nullptr ? known : look_up(args);
+}
+
 server::Outcome Node::dispatch(server::Session& session, std::span<const std::string_view> args, size_t number,
                                Origin origin) {
   const Prefetcher::Known& known = prefetcher_->find(session, number);

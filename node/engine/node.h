@@ -136,6 +136,10 @@ class Node final : public server::RequestHandler, private KeyspaceObserver {
     return entry != nullptr ? entry : look_up_order(args);
   }
 
+  // Does the same, but reuses the result of prefetch(); `number` is as for handle().
+  CommandTable::Entry* look_up(const server::Session& session, std::span<const std::string_view> args,
+                               size_t number) const;
+
   // --- What happens without a request ---
   // Samples rates and begins a new cycle of the active expiry. To be called every 1000/hz ms.
   void tick();

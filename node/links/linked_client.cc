@@ -77,9 +77,9 @@ int64_t LinkedClient::stream_offset() const { return links_.offset(); }
 
 // --- Requests.
 
-LinkedClient::Traits LinkedClient::traits_of(std::span<const std::string_view> args) const {
-  using namespace command;  // flags
-  const CommandInfo* command = node_.look_up(args);
+LinkedClient::Traits LinkedClient::traits_of(const command::CommandInfo* command,
+                                             std::span<const std::string_view> args) const {
+  using namespace command;                          // flags
   if (command == nullptr) return {.secret = true};  // the error may repeat the password of a misspelt AUTH
   const CommandSpec& spec = *command->spec;
   Traits traits{.queued = in_transaction() && !spec.has(kNeverQueued),
@@ -127,7 +127,7 @@ bool LinkedClient::may_reject(std::span<const std::string_view> args) {
   return spec.has(kRunsTransaction) || (!sets_state && spec.name != "shutdown");
 }
 
-bool LinkedClient::is_quarantined(std::span<const std::string_view> args) {
+inline bool LinkedClient::is_quarantined(std::span<const std::string_view> args) {
   return !request_.quick && !end().quarantined().empty() && !replaying() &&
          std::ranges::count(end().quarantined(), fingerprinter_.of(args)) > 0;
 }
@@ -138,14 +138,14 @@ bool LinkedClient::waits_for_script(std::span<const std::string_view> args) {
          links_.held().holds_for_script(session(), std::max(hold_time_, end().busy_patience()));
 }
 
-server::Link::Next LinkedClient::before_request(std::span<const std::string_view> args) {
+server::Link::Next LinkedClient::before_request(std::span<const std::string_view> args, size_t number) {
   if (replaying() && args[0] == kNoteCommand) return replay_note(args);
-  request_ = traits_of(args);
+  request_ = traits_of(node_.look_up(session(), args, number), args);
   rejects_ = (end().must_reject(session().request_bytes, request_.quick) || is_quarantined(args)) && may_reject(args);
   if (rejects_) request_ = {.quick = request_.quick};
   if (read_only()) return before_read_only_request(args);
   // Making room may end the turn, which must not happen inside a transaction.
-  request_.joins &= node_.config().max_memory_bytes == 0 || !node_.evictor().wanted();
+  if (request_.joins && node_.config().max_memory_bytes != 0) request_.joins = !node_.evictor().wanted();
   if (!request_.joins) links_.receipts().seal();
   const bool writes_now = request_.writes && !request_.queued;
   // A SHUTDOWN that is sent again would stop one primary after the other.
@@ -207,6 +207,31 @@ bool LinkedClient::log_in_with_any(std::span<const std::string_view> passwords) 
 }
 
 bool LinkedClient::run_request(std::span<const std::string_view> args, size_t number) {
+  const bool ordinary = instead_.empty() && !replaying() && !rejects_ && end().quarantined().empty();
+  return ordinary ? run_ordinary(args, number) : run_after_failover(args, number);
+}
+
+bool LinkedClient::run_ordinary(std::span<const std::string_view> args, size_t number) {
+  RunningRequest& running = links_.running();
+  // A busy script lets other requests in, but remains the one that is running.
+  const bool shown = !replaying() && !running.any();
+  if (shown) running.begin(tag(), end().next_request(), request_.quick);
+  const bool notes_read = request_.writes || end().kept().wants_reads();
+  const size_t reply_begin = notes_read ? payload_bytes() : 0;
+  bool executed = true;
+  if (request_.writes && !request_.queued) {
+    enclose([&] { executed = run(args, number); });
+  } else {
+    executed = run(args, number);
+  }
+  if (shown) running.end();
+  if (executed && notes_read && payload_bytes() >= reply_begin + link::Read::kMinBytes)
+    note_read(args, reply_begin, false);
+  return executed;
+}
+
+// The request may be replayed, replaced or rejected.
+[[gnu::noinline]] bool LinkedClient::run_after_failover(std::span<const std::string_view> args, size_t number) {
   std::vector<std::string_view> words;
   if (!instead_.empty() && !replaying() && iequals(instead_[0], args[0])) {
     words.assign(instead_.begin(), instead_.end());
@@ -216,28 +241,14 @@ bool LinkedClient::run_request(std::span<const std::string_view> args, size_t nu
   const uint64_t errors = node_.statistics().counters.error_replies;
   const link::Fingerprinter before = fingerprinter_;
   if (!end().quarantined().empty()) fingerprinter_.advance(args);
-  RunningRequest& running = links_.running();
-  // A busy script lets other requests in, but remains the one that is running.
-  const bool shown = !replaying() && !rejects_ && !running.any();
-  if (shown) running.begin(tag(), end().next_request(), request_.quick);
-  const bool notes_read = request_.writes || end().kept().wants_reads();
-  const size_t reply_begin = notes_read ? payload_bytes() : 0;
-  bool executed = true;
   if (rejects_) {
     const bool blamed = end().must_reject(session().request_bytes, request_.quick);
     const std::string_view error = read_only() ? kHarmfulRead : blamed ? kBlamed : kQuarantined;
     reply_instead([&] { node_.reject(session(), node_.look_up(args), error); });
-  } else if (request_.writes && !request_.queued) {
-    enclose([&] { executed = run(args, number); });
-  } else {
-    executed = run(args, number);
-  }
-  if (shown) running.end();
-  if (!executed) {
+  } else if (!run_ordinary(args, number)) {
     fingerprinter_ = before;
     return false;
   }
-  if (notes_read && payload_bytes() >= reply_begin + link::Read::kMinBytes) note_read(args, reply_begin, false);
   if (replaying()) {
     if (node_.statistics().counters.error_replies != errors) session().close_after_reply();
   } else if (!instead_.empty()) {

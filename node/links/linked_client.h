@@ -7,6 +7,7 @@
 #include <string_view>
 #include <vector>
 
+#include "common/command/command_table.h"
 #include "common/server/link.h"
 #include "node/engine/effects.h"
 #include "node/links/read_service.h"
@@ -62,7 +63,7 @@ class LinkedClient final : public server::Link {
     int64_t changes;
   };
 
-  Next before_request(std::span<const std::string_view> args) override;
+  Next before_request(std::span<const std::string_view> args, size_t number) override;
   bool run_request(std::span<const std::string_view> args, size_t number) override;
   void after_request() override;
   void after_batch() override;
@@ -74,13 +75,15 @@ class LinkedClient final : public server::Link {
   bool awaits_other_clients() const override { return delayed_; }
   int64_t stream_offset() const override;
 
-  Traits traits_of(std::span<const std::string_view> args) const;
+  Traits traits_of(const command::CommandInfo* command, std::span<const std::string_view> args) const;
   const Transaction* transaction() const;
   ReturningClients::Sees what_it_sees(std::span<const std::string_view> args) const;
   bool may_reject(std::span<const std::string_view> args);
   bool is_quarantined(std::span<const std::string_view> args);
   bool waits_for_script(std::span<const std::string_view> args);
   Next before_read_only_request(std::span<const std::string_view> args);
+  bool run_ordinary(std::span<const std::string_view> args, size_t number);
+  bool run_after_failover(std::span<const std::string_view> args, size_t number);
   Next replay_note(std::span<const std::string_view> args);
   bool log_in_with_any(std::span<const std::string_view> passwords);                   // as the default user
   void note_read(std::span<const std::string_view> args, size_t begin, bool in_exec);  // its reply ends the payload

@@ -440,7 +440,12 @@ bool ProxiedClient::report_deliveries(std::string_view deliveries) {
 }
 
 ByteQueue& ProxiedClient::to_node() {
-  if (state_ != State::linked) return to_node_;
+  const bool has_news = next_ < received_ || must_acknowledge_ || sends_no_more() || !replayed_notes_.empty();
+  if (state_ == State::linked && has_news) add_input_chunks();
+  return to_node_;
+}
+
+void ProxiedClient::add_input_chunks() {
   while (to_node_.size() < ChunkHead::kMaxBody) {
     const bool notes = !replayed_notes_.empty();
     const std::string_view unsent = notes ? replayed_notes_.view() : input_from(next_);
@@ -458,7 +463,6 @@ ByteQueue& ProxiedClient::to_node() {
     if (raw_) keep_ = answered_ = next_;
     if (raw_ || streams_input_) drop_input_before(next_);
   }
-  return to_node_;
 }
 
 }  // namespace holdfast::sentinel::proxy

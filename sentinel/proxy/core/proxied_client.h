@@ -144,6 +144,7 @@ class ProxiedClient {
   void drop_input_before(uint64_t position);
   void begin_relay();
   void try_again(std::string_view error);
+  void add_input_chunks();
   void add_chunk(link::ChunkHead::Kind kind, std::string_view body);
 
   State state_ = State::held;

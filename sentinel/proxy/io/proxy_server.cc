@@ -155,20 +155,22 @@ void ProxyServer::serve(Client& client) {
 
 // Does what the client's state calls for.
 void ProxyServer::follow_state(Client& client) {
-  const State state = client.core.state(), before = std::exchange(client.known_state, state);
-  if (state != before) {
-    if (state == State::linked || state == State::relayed) note_arrival(client);
-    if (state == State::ended) note_end(client);
-    if (state == State::held && client.attempting) {
-      const std::string& error = client.core.last_error();
-      route_of(client).attempt_failed(client, error.empty() ? "it closed the connection" : error);
-    } else if (state == State::held) {
-      client.close_node();
-      if (!client.is_real()) client.core = ProxiedClient(now_);
-      if (client.is_real() && !std::exchange(client.interrupted, true)) interruptions_.client_waits(now_);
-    }
-  }
+  if (client.core.state() != client.known_state) state_changed(client);
   if (client.core.state() == State::held && !client.attempting && !client.ticket) route_of(client).enter(client);
+}
+
+void ProxyServer::state_changed(Client& client) {
+  const State state = client.known_state = client.core.state();
+  if (state == State::linked || state == State::relayed) note_arrival(client);
+  if (state == State::ended) note_end(client);
+  if (state == State::held && client.attempting) {
+    const std::string& error = client.core.last_error();
+    route_of(client).attempt_failed(client, error.empty() ? "it closed the connection" : error);
+  } else if (state == State::held) {
+    client.close_node();
+    if (!client.is_real()) client.core = ProxiedClient(now_);
+    if (client.is_real() && !std::exchange(client.interrupted, true)) interruptions_.client_waits(now_);
+  }
 }
 
 void ProxyServer::note_arrival(Client& client) {

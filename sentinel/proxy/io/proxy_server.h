@@ -63,6 +63,7 @@ class ProxyServer final : private Client::Owner, private Listeners::Owner, priva
   void read(Client& client);
   void serve(Client& client);
   void follow_state(Client& client);
+  void state_changed(Client& client);
   void note_arrival(Client& client);
   void note_end(Client& client);
   void remove(Client& client);
