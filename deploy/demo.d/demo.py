@@ -49,7 +49,7 @@ def show(folder: pathlib.Path, binaries: pathlib.Path, groups: list[Group], inte
         group.start()
     primaries = " and ".join(f"a {group.product.name} primary" for group in groups)
     print(f"Killing {primaries} while clients write. This takes about 20 s.")
-    print("Holdfast runs in strict mode, and its clients use the proxy's address and never retry.")
+    print("Holdfast's members are joined by name and run in strict mode. Its clients use the proxy and never retry.")
     if peer:
         print(f"The clients of {peer.name} ask the sentinels, and retry after an error.")
     else:

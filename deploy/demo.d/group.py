@@ -38,7 +38,7 @@ class Outcome:
 
 
 class Group:
-    """A group of Holdfast runs in strict mode, its clients use a proxy, and its first sentinel serves a live page at
+    """Holdfast runs as recommended: joined by name, in strict mode and behind a proxy. Its first sentinel serves a live page at
     `page_port`. The clients of a group of Redis ask the sentinels."""
 
     def __init__(self, folder: pathlib.Path, product: Product) -> None:
@@ -55,37 +55,49 @@ class Group:
     def start(self) -> None:
         self.folder.mkdir()
         ports = free_ports(8)
-        self.page_port = ports[6]
-        storage = 'save ""\nappendonly yes\nrepl-diskless-sync-delay 0\n' + ("strict-mode yes\n" if self._is_holdfast else "")
-        self._add_node("node1", ports[0], storage)
-        for i in (1, 2):
-            self._add_node(f"node{i + 1}", ports[i], f"{storage}replicaof 127.0.0.1 {ports[0]}\n")
-        for replica in self.nodes[1:]:
-            wait(lambda: self._in_sync(replica), 30, f"{replica.name} is in sync")
-        conf = (
-            f"sentinel monitor {NAME} 127.0.0.1 {ports[0]} 2\n"
-            f"sentinel down-after-milliseconds {NAME} {DOWN_AFTER_MS}\n"
-            f"sentinel failover-timeout {NAME} 20000\n"
-        )
-        program, flags = self.product.sentinel, self.product.sentinel_flags
-        for i in range(3):
-            page = f"http-port {self.page_port}\n" if self._is_holdfast and i == 0 else ""
-            with uninterrupted():
-                self.sentinels.append(Server(f"sentinel{i + 1}", program, self.folder, ports[3 + i], conf + page, *flags))
-        for sentinel in self.sentinels:
-            wait(sentinel.answers, 15, f"{sentinel.name} responds")
         if self._is_holdfast:
+            self.page_port = ports[6]
+            self._start_joined(ports[:3], ports[3:6])
             conf = f"proxy-group {NAME}\n" + "".join(f"proxy-sentinel 127.0.0.1 {s.port}\n" for s in self.sentinels)
             with uninterrupted():
-                self.proxy = Server("proxy", program, self.folder, ports[7], conf, "--proxy")
+                self.proxy = Server("proxy", self.product.sentinel, self.folder, ports[7], conf, "--proxy")
+        else:
+            self._start_classic(ports[:3], ports[3:6])
+
+    def _start_joined(self, node_ports: list[int], sentinel_ports: list[int]) -> None:
+        members = " ".join(f"127.0.0.1:{node}:{sentinel}" for node, sentinel in zip(node_ports, sentinel_ports))
+        group = f"group-name {NAME}\ngroup-members {members}\ngroup-size 3\n"
+        for port in node_ports:
+            self._add_node(port, group + "strict-mode yes\n")
+        self._add_sentinels(sentinel_ports, group)
+
+    def _start_classic(self, node_ports: list[int], sentinel_ports: list[int]) -> None:
+        primary = f"127.0.0.1 {node_ports[0]}"
+        for port in node_ports:
+            self._add_node(port, f"replicaof {primary}\n" if self.nodes else "")
+        for replica in self.nodes[1:]:
+            wait(lambda: self._in_sync(replica), 30, f"{replica.name} is in sync")
+        self._add_sentinels(sentinel_ports, f"sentinel monitor {NAME} {primary} 2\n")
 
     def servers(self) -> list[Server]:
         return self.nodes + self.sentinels + ([self.proxy] if self.proxy else [])
 
-    def _add_node(self, name: str, port: int, conf: str) -> None:
+    def _add_node(self, port: int, conf: str) -> None:
+        name = f"node{len(self.nodes) + 1}"
+        conf += 'save ""\nappendonly yes\nrepl-diskless-sync-delay 0\n'
         with uninterrupted():
             self.nodes.append(Server(name, self.product.node, self.folder, port, conf))
         wait(self.nodes[-1].answers, 15, f"{name} responds")
+
+    def _add_sentinels(self, ports: list[int], conf: str) -> None:
+        conf += f"sentinel down-after-milliseconds {NAME} {DOWN_AFTER_MS}\nsentinel failover-timeout {NAME} 20000\n"
+        program, flags = self.product.sentinel, self.product.sentinel_flags
+        for number, port in enumerate(ports, 1):
+            page = f"http-port {self.page_port}\n" if self.page_port and number == 1 else ""
+            with uninterrupted():
+                self.sentinels.append(Server(f"sentinel{number}", program, self.folder, port, conf + page, *flags))
+        for sentinel in self.sentinels:
+            wait(sentinel.answers, 15, f"{sentinel.name} responds")
 
     @staticmethod
     def _in_sync(replica: Server) -> bool:
@@ -99,7 +111,8 @@ class Group:
                 state = client.sentinel_master(NAME)
                 replicas = client.sentinel_slaves(NAME)
                 return (
-                    state["num-other-sentinels"] == 2
+                    state["port"] != 0  # A joined group has no primary at first.
+                    and state["num-other-sentinels"] == 2
                     and len(replicas) == 2
                     and all(r["master-link-status"] == "ok" and not r["is_disconnected"] for r in replicas)
                 )

@@ -106,7 +106,7 @@ class Server:
         if self.process.poll() is not None:
             raise DemoError(f"{self.name} ended with {self.process.returncode}:\n{self.log.read_text()[-2000:]}")
         with self.client() as client:
-            return bool(client.ping())
+            return bool(client.info("server"))  # A joined node may refuse PING until the group has a primary.
 
     def replication(self) -> dict[str, Any]:
         with self.client() as client:

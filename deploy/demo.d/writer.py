@@ -78,8 +78,8 @@ class Writer:
 class PlainWriter(Writer):
     """Knows one address and never retries. It has a single connection, because a pool would hide a disconnect."""
 
-    def __init__(self, name: str, port: int) -> None:
-        client = connect("127.0.0.1", port, socket_timeout=20, single_connection_client=True)
+    def __init__(self, name: str, port: int, password: str | None = None, timeout: float = 20) -> None:
+        client = connect("127.0.0.1", port, password=password, socket_timeout=timeout, single_connection_client=True)
         super().__init__(name, client, retries=False)
 
 
