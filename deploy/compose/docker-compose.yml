@@ -1,9 +1,12 @@
 # A group to look at: a primary, two replicas, three sentinels, a proxy in front of them, Prometheus with our alerts,
 # and Grafana with our dashboard.
 #
-#   docker compose -f deploy/compose/docker-compose.yml up --build
+#   cd deploy/compose
+#   docker compose -f docker-compose.yml -f strict.yml up --build
 #   redis-cli -p 6379 set foo bar        through the proxy, which always leads to the primary
-#   docker compose -f deploy/compose/docker-compose.yml kill node1
+#   docker compose kill node1
+#
+# strict.yml adds strict mode, which we recommend unless the data is a cache. Without it, replication is asynchronous.
 #
 # http://127.0.0.1:3000 is the dashboard, http://127.0.0.1:9090/alerts the alerts, http://127.0.0.1:9500 the live page of a
 # sentinel, and http://127.0.0.1:9359 that of the proxy. There is no password: every port is open to this machine only.

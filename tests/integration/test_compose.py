@@ -21,10 +21,9 @@ NAMES = [*NODES, *SENTINELS, "proxy"]
 pytestmark = [pytest.mark.ours, pytest.mark.skipif(bool(available()), reason=available() or "")]
 
 
-def services():
-    done = subprocess.run(
-        ["docker-compose", "-f", COMPOSE / "docker-compose.yml", "config"], capture_output=True, text=True, check=False
-    )
+def services(*overrides: str) -> dict:
+    files = [f"--file={COMPOSE / name}" for name in ("docker-compose.yml", *overrides)]
+    done = subprocess.run(["docker-compose", *files, "config"], capture_output=True, text=True, check=False)
     assert done.returncode == 0 and not done.stderr, done.stderr
     return yaml.safe_load(done.stdout)["services"]
 
@@ -147,6 +146,28 @@ def test_down_and_up_keeps_the_data_with_new_addresses_and_applies_edited_settin
     project.wait_replicated("key", "value")
     assert poll(lambda: project.ask("proxy", "INCRBY", "counter", 1), 20, "the proxy has found the primary")
     assert [project.ask(name, "INFO")["maxmemory"] for name in NODES] == [100 << 20] * 3
+
+
+@pytest.mark.ci
+@pytest.mark.parametrize("existing", [pytest.param(False, id="new", marks=pytest.mark.long), pytest.param(True, id="existing")])
+def test_the_second_file_adds_strict_mode_which_survives_a_crash_of_the_machine(project: Project, existing: bool) -> None:
+    if existing:
+        project.up(*NAMES)
+        primary = project.primary()
+        assert project.ask(primary, "CONFIG GET", "strict-mode") == {"strict-mode": "no"}
+        project.ask(primary, "SET", "old", "value")
+        project.wait_replicated("old", "value")
+        project.down()
+    project.described = services("strict.yml")
+    project.up(*NAMES)
+    poll(lambda: project.ask("proxy", "INFO").get("strict_voters") == 3, 60, "all nodes are voters", 0.1)
+    poll(lambda: project.ask("proxy", "SET", "new", "value"), 20, "a write is acknowledged")
+    for process in project.processes.values():
+        process.kill()
+    project.up(*NAMES)
+    project.primary()
+    for key in ("old", "new") if existing else ("new",):
+        project.wait_replicated(key, "value")
 
 
 def test_the_volumes_of_the_file_with_fixed_addresses_keep_their_newest_data(project):
