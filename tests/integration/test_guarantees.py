@@ -30,7 +30,7 @@ def test_every_guarantee_is_backed_by_a_test():
 
 
 def test_a_guarantee_without_a_test_is_noticed():
-    assert list(gaps("| Flood | Nothing | n/a | Nothing | `test_a_flood`, `reset_sentinels` |")) == [
+    assert list(gaps("| Flood | Nothing | n/a | Nothing <!--test_a_flood, reset_sentinels--> |")) == [
         "Flood: test_a_flood does not exist", "Flood: no test covers cluster mode"
     ]
 

@@ -14,10 +14,11 @@ EVENT_TEST = "test_an_event_violates_no_invariant"
 
 
 def rows(page: str) -> Iterator[tuple[str, list[str], list[str]]]:
-    """Yields each row's subject, its promise for each mode, and the names that it cites."""
+    """Yields each row's subject, its promise for each mode, and the names that its comment cites."""
     for line in re.findall(r"^\| (?!Event \|)(.*) \|$", page, re.M):
-        subject, *promises, names = line.split(" | ")
-        yield subject, promises, re.findall(r"`(\w+)`", names)
+        cells, _, comment = line.partition(" <!--")
+        subject, *promises = cells.split(" | ")
+        yield subject, promises, re.findall(r"\w+", comment)
 
 
 def cited() -> set[str]:
