@@ -20,6 +20,7 @@ install(CODE "set(etc /etc)
 # Samples. The instances' own files are copies, made by postinst: dpkg would ask about each that an instance has rewritten.
 install(FILES configs/node.conf configs/replica.conf configs/sentinel.conf configs/proxy.conf
         DESTINATION ${CMAKE_INSTALL_DATADIR}/holdfast)
+install(DIRECTORY configs/recommended DESTINATION ${CMAKE_INSTALL_DATADIR}/holdfast)
 install(DIRECTORY deploy/systemd/ DESTINATION lib/systemd/system)
 install(PROGRAMS deploy/backup/holdfast-backup TYPE BIN)
 install(FILES ${package}/holdfast/lintian-overrides DESTINATION ${overrides} RENAME holdfast)

@@ -61,15 +61,20 @@ def proxy_cost(command: str, shape: str) -> Panel:
     return Panel(f"{command}, {shape}", metric_of(shape), (Bar(direct, OURS), Bar(proxied, OURS, ", proxy")))
 
 
-def synchronous_share(figures: Figures, make: str) -> Spread:
-    """Pipelined throughput in strict mode or with WAIT, relative to asynchronous replication."""
-    waiting, plain = (costs.title("SET", costs.PIPELINED, way) for way in (costs.SYNCHRONOUS, costs.ASYNCHRONOUS))
+def synchronous_share(figures: Figures, make: str, shape: str = costs.PIPELINED) -> Spread:
+    """Throughput in strict mode or with WAIT, relative to asynchronous replication."""
+    waiting, plain = (costs.title("SET", shape, way) for way in (costs.SYNCHRONOUS, costs.ASYNCHRONOUS))
     return figures.ratio(waiting, make, make, "per_second", against_work=plain)
 
 
 def strict_conclusion(figures: Figures, _: dict[str, str]) -> str:
-    share = synchronous_share(figures, OURS)
-    return f"With pipelining, strict mode reaches {share.median:.0%} of the default mode's throughput." if share else ""
+    alone, pipelined = (synchronous_share(figures, OURS, shape) for shape in (costs.ALONE, costs.PIPELINED))
+    if not alone or not pipelined:
+        return ""
+    return (
+        f"Strict mode reaches {alone.median:.0%} of the default mode's throughput with one client, and {pipelined.median:.0%} with "
+        "50 pipelining clients."
+    )
 
 
 def proxy_conclusion(figures: Figures, _: dict[str, str]) -> str:

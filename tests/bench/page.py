@@ -15,7 +15,7 @@ import replicated
 import threads
 import works
 from figures import METRICS, number
-from headlines import HEADLINES, MAKES, Headline, synchronous_share
+from headlines import HEADLINES, MAKES, Headline, strict_conclusion, synchronous_share
 from results import NAMES, Results, figures_of, names_of, require_one_run
 from servers import FLOOR, OURS, PEERS, Failure
 from tables import cell, table
@@ -120,7 +120,8 @@ def further(results: Results, names: dict[str, str]) -> Iterator[str]:
     rows.append(["Strict mode or WAIT, pipeline 32: relative throughput", *shares])
     yield "## Further results\n" + paragraph(
         "Each cell gives the median and the range of the rounds. The floor is a minimal server that stores nothing and makes one `recv` "
-        "and one `send` per client and turn. The RDB file is the one from [Snapshots](#snapshots)."
+        "and one `send` per client and turn. It is not a lower bound: Holdfast can batch its sends with io_uring, and the rounds vary. "
+        "The RDB file is the one from [Snapshots](#snapshots)."
     )
     yield table(["", *(names[make] for make in makes)], rows)
 
@@ -159,9 +160,8 @@ def readme_part(results: Results, names: dict[str, str]) -> str:
         [label, *(figures_of(results, group).spread(work, make, metric).brief(METRICS[metric].unit) for make in MAKES)]
         for label, group, work, metric in README_ROWS
     ]
-    share = synchronous_share(figures_of(results, "strict"), OURS)
-    strict = f" With pipelining, strict mode reaches {share.median:.0%} of the default mode's throughput." if share else ""
-    text = paragraph(provenance(results) + strict)
+    strict = strict_conclusion(figures_of(results, "strict"), names)
+    text = paragraph(f"{provenance(results)} {strict}".rstrip())
     return f"\n{table(['Measurement', *(names[make] for make in MAKES)], rows)}\n\n{text}\n"
 
 

@@ -2,6 +2,7 @@
 
 import pytest
 
+import recommended
 from client_load import PASSWORD, Load
 from guides import blocks, follow, outside
 from machine_network import Machines
@@ -61,9 +62,30 @@ def test_hosts_are_stopped_and_replaced():
             return "until redis-cli -p 26379 sentinel ckquorum mymaster | grep '^OK 4'; do sleep 0.1; done"
 
         old, others = first[2], [first[0], first[1], new]
+        classic = set(STEPS) - {*PASSWORD_STEPS, step("group-members")}
         follow(PAGE, first, {step("quorum 2"): paused, step("disable --now"): joins}, PASSWORD,
-               {"the old host": [old], "the other hosts": others}, only=[n for n in STEPS if n not in PASSWORD_STEPS], values={"10.0.0.3": old.address})
+               {"the old host": [old], "the other hosts": others}, only=classic, values={"10.0.0.3": old.address})
         load.check()
+
+
+@pytest.mark.ci
+def test_members_of_a_joined_group_are_stopped_and_replaced() -> None:
+    with Machines("db1", "db2", "db3", "db4", "app") as (*members, new, application):
+        recommended.start(members, application)
+        primary = recommended.wait_complete(members)
+        with recommended.undisturbed_client(application):
+            ask(primary, STEPS[step("systemctl stop")])
+            ask(primary, STEPS[step("ckquorum")])
+
+            old = recommended.wait_complete(members)
+            remaining = [member for member in members if member is not old]
+            members = [*remaining, new]
+            old.run(STEPS[step("disable --now")])
+            recommended.run_step(new, recommended.START_MEMBER, members)
+            for member in remaining:
+                member.run(STEPS[step("group-members")].replace("10.0.0.1 10.0.0.2 10.0.0.4", " ".join(m.name for m in members)))
+                ask(member, STEPS[step("ckquorum")])
+            recommended.wait_complete(members).run(recommended.KILL_NODE)
 
 
 def test_the_password_is_changed():

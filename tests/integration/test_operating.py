@@ -5,9 +5,11 @@ import re
 
 import pytest
 
+import recommended
 from certificates import Certificates
 from client_load import PASSWORD
 from guides import blocks, follow, outside, section
+from harness import poll
 from machine_network import Machines, start_holdfast
 from machines import available
 
@@ -39,7 +41,7 @@ def test_backups_bring_the_data_back():
         # The log tells seconds apart, no less: the mistake has to come in a later one than the data.
         mistake = "written=$(date +%s); until [ $(date +%s) -gt $written ]; do sleep 0.1; done; redis-cli flushall"
         page = "docs/operating/backups.md"
-        steps = outside(page, "Kept data") - section(page, "Restoring by replacing files")
+        steps = outside(page, "Kept data") - section(page, "Restoring by replacing files") - section(page, "Volume snapshots")
         follow(page, [machine], {4: mistake, 7: some_keys}, PASSWORD, only=steps)
         assert machine.run(login + "redis-cli mget cart:1 cart:2 other") == "apples\npears\n3\n"
 
@@ -55,6 +57,45 @@ def test_replacing_the_primarys_files_restores_the_group():
         follow(page, machines, places={"the old primary": [primary]}, only=section(page, "Restoring by replacing files"))
         for machine in machines:
             machine.run("until redis-cli get cart | grep apples; do sleep 0.1; done")
+
+
+@pytest.mark.ci
+def test_a_volume_snapshot_restores_the_recommended_group() -> None:
+    page = "docs/operating/backups.md"
+    with Machines("db1", "db2", "db3") as members:
+        for member in members:
+            recommended.run_step(member, recommended.START_MEMBER, members)
+            # The commands connect directly, so a failover on a slow machine would interrupt them.
+            with recommended.client_on(member, 26379) as sentinel:
+                sentinel.sentinel_set("mymaster", "down-after-milliseconds", 10000)
+        primary = recommended.wait_complete(members)
+        login = f"export REDISCLI_AUTH='{PASSWORD}'; "
+        primary.run(login + """
+            redis-cli -e set cart apples
+            until grep -rq apples /var/lib/holdfast/6379/appendonlydir; do sleep 0.1; done
+            mkdir /mnt/snapshot
+            systemctl kill -s STOP holdfast-node@6379
+            cp -a /var/lib/holdfast/6379 /mnt/snapshot
+            systemctl kill -s CONT holdfast-node@6379
+            redis-cli -e set cart mistake""")
+        follow(page, [primary], password=PASSWORD, only=section(page, "Volume snapshots"))
+        follow(page, [primary], password=PASSWORD, only=[block.number for block in blocks(page) if "dataset restore" in block.text])
+        for member in members:
+            poll(lambda: member.run(login + "redis-cli get cart", check=False) == "apples\n", 60, "the node has the snapshot's data", 0.2)
+
+
+@pytest.mark.ci
+def test_the_recommended_sample_becomes_a_cache() -> None:
+    uncomment = "sed -i '/^# strict-mode no/,$ s/^# //' 6379.conf\n"
+    with Machines("db1", "db2", "db3") as members:
+        for member in members:
+            recommended.run_step(member, recommended.START_MEMBER.replace("systemctl", uncomment + "systemctl"), members)
+        another_port = "sed -i 's/^port .*/port 7000/' proxy-6379.conf\n"
+        recommended.run_step(members[0], recommended.START_PROXY.replace("systemctl", another_port + "systemctl"), members)
+        with recommended.client_on(members[0], 7000) as client:
+            poll(lambda: client.set("page", "cached"), 60, "the group accepts a write")
+            expected = {"strict-mode": "no", "appendonly": "no", "save": "", "maxmemory-policy": "allkeys-lru"}
+            assert {name: client.config_get(name)[name] for name in expected} == expected
 
 
 def test_a_node_with_tls_only_is_backed_up():

@@ -3,10 +3,15 @@
 test_package.py, in the long tier, covers the rest of the package.
 """
 
+import shutil
+
 import pytest
 
+import recommended
 from harness import poll
-from packages import machine_with_packages, needs_release_build, start_group
+from machine_network import Machines
+from machines import Machine, available
+from packages import INSTALL, machine_with_packages, make_packages, needs_release_build, start_group
 
 pytestmark = [pytest.mark.ours, needs_release_build]
 
@@ -33,3 +38,32 @@ def test_an_installed_group_fails_over():
         wait_for("info replication", "master_link_status:up")
         wait_for("get tea", "black")
         assert machine.run("systemctl list-units --no-legend --failed 'holdfast-*'") == ""
+
+
+def install_package(machine: Machine) -> None:
+    (package,) = make_packages().glob("holdfast_*.deb")
+    folder = machine.root / "root/build/release/packages"
+    folder.mkdir(parents=True)
+    shutil.copy(package, folder)
+    machine.run(INSTALL)
+
+
+@pytest.mark.skipif(available() is not None, reason=str(available()))
+def test_the_install_guide_ends_with_a_crash_that_a_plain_client_does_not_notice() -> None:
+    with Machines("db1", "db2", "db3", "app", install=install_package) as machines:
+        *members, application = machines
+        recommended.start(members, application)
+        poll(lambda: "3 of 3 sentinels are up" in recommended.run_step(application, recommended.SHOW_STATUS, members, check=False),
+             60, "the status shows the group", 0.2)
+        for member in members:
+            for port in (6379, 26379):
+                assert "NOAUTH" in application.run(f"redis-cli -h {member.name} -p {port} ping")
+        assert "NOAUTH" in application.run("redis-cli ping")
+
+        with recommended.undisturbed_client(application):
+            primary = recommended.wait_complete(members)
+            primary.run(recommended.KILL_NODE)
+            poll(lambda: primary.run("systemctl show -P NRestarts holdfast-node@6379") == "1\n", 60, "systemd restarts the node", 0.2)
+            recommended.wait_complete(members)
+        for machine in machines:
+            assert machine.run("systemctl list-units --no-legend --failed 'holdfast-*'") == ""
