@@ -106,13 +106,13 @@ def test_pipelines_that_wait_for_the_proxy_evict_nothing(make_site):
     site = make_site(CACHE + "io-threads 2\nrepl-backlog-size 1mb\n", cutter=True)
     fill(site)
     clients, count = [site.client() for _ in range(8)], 30_000
-    leave_room(site, 4 * MB)
+    leave_room(site, 5 * MB // 2)
     pipeline = encode("GET 0") + encode("SET k v") * count
-    expected = site.primary.info("stats")["total_net_input_bytes"] + len(clients) * len(pipeline)
+    expected = site.primary.info("memory")["mem_proxy_bookkeeping"] + 3 * MB
     site.cutter.deaf = True
     for client in clients:
         client.socket.sendall(pipeline)
-    poll(lambda: site.primary.info("stats")["total_net_input_bytes"] >= expected, 20, "the primary has read them")
+    poll(lambda: site.primary.info("memory")["mem_proxy_bookkeeping"] >= expected, 20, "the input takes more than the room that is left")
     assert site.direct("DBSIZE") == 300
     site.cutter.cut_all()
     assert all(client.read() and client.file.read(5 * count) == b"+OK\r\n" * count for client in clients)

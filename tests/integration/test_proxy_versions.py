@@ -10,7 +10,7 @@ import pytest
 import tiers
 from deployments import PREVIOUS
 from failing_group import FailingGroup
-from harness import BIN, poll
+from harness import BIN, Workspace, poll
 from no_retry_clients import Clients, strings_of
 from proxies import proxy_metrics, start_proxy
 from proxy_site import PASSWORD, Site
@@ -190,3 +190,19 @@ def test_files_written_behind_a_proxy_load_in_the_other_version(space, request, 
     disconnected = read_replies(site, clients)
     # An AOF has large reads in place of their replies. 0.4.0 cannot repeat them, so it has to disconnect their clients.
     assert not disconnected or (reader, file) == ("old", "aof")
+
+
+def test_long_pipelines_of_an_old_proxy_finish_although_it_sends_no_deliveries(space: Workspace, request: pytest.FixtureRequest) -> None:
+    site = Site(space, request, "maxmemory 20mb\n", replicas=0)
+    site.client("INCR n")
+    poll(lambda: site.primary.info("clients")["proxy_receipts"] == 0, 20, "the new proxy has sent deliveries")
+    site.proxy = start_proxy(space, site.sentinel, HOLD, name="old-proxy", program=program("old", "sentinel"))
+    clients, writes = [site.client() for _ in range(10)], [f"SET page {PAGE}"] * 40
+    site.direct("CLIENT PAUSE 600000 WRITE")
+    for client in clients:
+        client.send("SET k v", "ACL WHOAMI", *writes)  # The write after an ACL command waits for the proxy.
+    site.wait_blocked(len(clients))
+    site.direct("CLIENT UNPAUSE")
+    replies = ["OK", "default"] + ["OK"] * len(writes)
+    for client in clients:
+        assert [client.read() for _ in replies] == replies
