@@ -7,7 +7,7 @@ import pytest
 from certificates import Certificates
 from control_plane import api
 from harness import Failure, poll
-from release import NODE, Release
+from release import NODE, Refused, Release
 from witnesses import Witnesses
 
 
@@ -35,6 +35,21 @@ def test_tls_with_client_certificates(namespace, tmp_path):
         for address in (release.service(), release.address(0)):
             with pytest.raises(OSError):
                 release.connect(address, NODE)
+
+
+def test_the_read_service_keeps_a_client_whose_replica_is_deleted(namespace):
+    release = Release(namespace, {"replicaReads": {"enabled": True}})
+    release.apply()
+    release.wait_whole()
+    with release.node(release.primary()) as primary:
+        primary("SET", "key", "value")
+    with poll(lambda: release.connect(release.service("-read"), NODE, timeout=30), 60, "the Service has endpoints") as reader:
+        poll(lambda: reader.info()["role"] == "slave" and reader("GET", "key") == "value", 60, "a replica serves the client")
+        with pytest.raises(Refused, match="READONLY"):
+            reader("SET", "key", "other")
+        connection = reader("CLIENT", "INFO")
+        release.delete(next(member for member in range(release.size) if f"laddr={release.address(member)}:" in connection))
+        assert reader("GET", "key") == "value"
 
 
 def test_an_upgrade_that_would_split_the_group_is_refused(namespace):
