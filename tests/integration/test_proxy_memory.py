@@ -192,6 +192,17 @@ def test_large_requests_and_replies_pass_a_small_proxy(make_site, clients, size)
     poll(lambda: proxy_metrics(site.proxy)["buffer_bytes"] < MB, 20, "the buffers are empty")
 
 
+@pytest.mark.parametrize("size", [1000, 200_000])
+def test_a_client_that_sends_before_it_reads_may_use_nearly_the_whole_limit(make_site: Callable[..., Site], size: int) -> None:
+    client, value = make_site(proxy_conf="proxy-max-memory 128mb\n").client(), "v" * size
+    count, reply = 120 * MB // size, f"${size}\r\n{value}\r\n".encode()
+    assert client("SET", "k", value) == "OK"
+    # The requests after the GETs are too large for the sockets' buffers.
+    client.socket.sendall(encode("GET k") * count + encode(["EXISTS", "k" * 50_000]) * 1000)
+    assert all(client.file.read(len(reply)) == reply for _ in range(count))
+    assert client.file.read(4000) == b":0\r\n" * 1000
+
+
 def test_a_failover_disconnects_a_client_only_in_the_middle_of_a_streamed_reply(make_site):
     site = make_site(replicas=1, proxy_conf="proxy-max-memory 4mb\n", cutter=True)
     finished, reading = site.client(["SET", "k", "x" * MB]), site.client()

@@ -30,12 +30,18 @@ size_t MemoryBudget::Account::ration_output() {
   std::optional<ArrivingFrame>& frame = client_.arriving_frame();
   if (!frame || frame->mode() != Mode::reserved) {
     const bool reads_ahead = !client_.to_client().empty() && client_.state() != ProxiedClient::State::greeting;
-    if (budget_.is_tight() && reads_ahead) return refuse();
-    if (frame && frame->mode() == Mode::undecided && !decide(*frame)) return refuse();
+    if (budget_.is_tight() && reads_ahead && !may_read_ahead()) return refuse();
+    if (frame && frame->mode() == Mode::undecided && !decide(*frame)) return refuse(frame->missing_bytes());
   }
   if (!budget_.is_tight()) return kMaxRead;
   const uint64_t reserved = frame && frame->mode() == Mode::reserved ? frame->missing_bytes() : 0;
   return std::clamp<uint64_t>(reserved, budget_.share(), kMaxRead);
+}
+
+// A client that sends a whole pipeline before it reads would never finish, because its link takes more input only as its
+// replies arrive.
+bool MemoryBudget::Account::may_read_ahead() const {
+  return stalled_ticks_ >= kUnreadTicks && client_.waits_for_reply() && budget_.fits(kMaxRead);
 }
 
 // Returns false if the frame has to wait.
@@ -57,7 +63,7 @@ bool MemoryBudget::Account::queue_for(uint64_t bytes) {
   if (!place_) place_ = Place{budget_.queue_.insert(budget_.queue_.end(), this), client_.kept_from()};
   place_->asked = true;
   if (budget_.queue_.front() != this) return false;
-  const bool fits = budget_.used_ + bytes <= budget_.limit_;
+  const bool fits = budget_.fits(bytes);
   budget_.wake_below_ = fits ? budget_.tight_from_ : budget_.used_;
   return fits;
 }
@@ -77,8 +83,9 @@ void MemoryBudget::Account::leave_queue() {
   place_.reset();
 }
 
-size_t MemoryBudget::Account::refuse() {
+size_t MemoryBudget::Account::refuse(uint64_t wanted_bytes) {
   refused_ = true;
+  starved_ |= !budget_.fits(wanted_bytes);
   return 0;
 }
 
@@ -94,9 +101,10 @@ std::optional<uint64_t> MemoryBudget::take_wakeup() {
 }
 
 void MemoryBudget::tick(bool primary_responds) {
-  has_refused_ = false;
+  has_starved_ = false;
   for (Account* account : accounts_) {
-    has_refused_ |= std::exchange(account->refused_, false);
+    account->refused_ = false;
+    has_starved_ |= std::exchange(account->starved_, false);
     account->stalled_ticks_ = account->client_.to_client().empty() ? 0 : account->stalled_ticks_ + 1;
     if (!account->place_) continue;
     const bool counts = primary_responds || account->client_.read_only();
@@ -113,7 +121,7 @@ std::optional<uint64_t> MemoryBudget::victim() const {
       used_ > limit_ + std::max<uint64_t>(limit_ / 2, 64 * kMaxRead) + accounts_.size() * 4 * kMinShare;
   const Account* largest = nullptr;
   for (const Account* account : accounts_) {
-    const bool obstructs = has_refused_ && account->stalled_ticks_ >= kStalledTicks && account->bytes_ > 4 * share();
+    const bool obstructs = has_starved_ && account->stalled_ticks_ >= kStalledTicks && account->bytes_ > 4 * share();
     if ((overrun || obstructs) && (largest == nullptr || account->bytes_ > largest->bytes_)) largest = account;
   }
   return largest == nullptr ? std::nullopt : std::optional(largest->id_);

@@ -2,7 +2,8 @@
 //
 // Above three quarters of the limit, memory is tight. Each client may then still buffer a small share, so small requests
 // keep flowing. Larger requests and frames wait in a queue, whose first client may use the last quarter. No client waits
-// for long, because a request or frame that gets no memory is streamed instead.
+// for long, because a request or frame that gets no memory is streamed instead. Replies that a client leaves unread
+// may use the last quarter too.
 #pragma once
 
 #include <cstddef>
@@ -18,7 +19,8 @@ class MemoryBudget {
  public:
   static constexpr size_t kMaxRead = 64 * 1024, kMinShare = 4 * 1024;
   static constexpr Millis kTick{250};
-  static constexpr uint64_t kQueueTicks = Seconds(1) / kTick;     // after which a waiting client is streamed
+  static constexpr uint64_t kQueueTicks = Seconds(1) / kTick;  // after which a waiting client is streamed
+  static constexpr uint64_t kUnreadTicks = 2;  // after which a client may be sending the rest of a pipeline
   static constexpr uint64_t kStalledTicks = Seconds(10) / kTick;  // after which a client counts as not reading
 
   // One client's use of the budget. The budget and the client must outlive it.
@@ -53,11 +55,12 @@ class MemoryBudget {
 
     size_t ration_input();
     size_t ration_output();
+    bool may_read_ahead() const;
     bool decide(ArrivingFrame& frame);
     bool queue_for(uint64_t bytes);
     bool needs_place() const;
     void leave_queue();
-    size_t refuse();
+    size_t refuse(uint64_t wanted_bytes = kMaxRead);
 
     MemoryBudget& budget_;
     const uint64_t id_;
@@ -67,6 +70,7 @@ class MemoryBudget {
     std::optional<Place> place_;
     uint64_t stalled_ticks_ = 0;
     bool refused_ = false;
+    bool starved_ = false;  // it was refused because the limit is reached, and not only to wait for its turn
   };
 
   explicit MemoryBudget(uint64_t limit) : limit_(limit), tight_from_(limit / 4 * 3) {}
@@ -83,13 +87,14 @@ class MemoryBudget {
 
  private:
   bool is_tight() const { return used_ > tight_from_; }
+  bool fits(uint64_t bytes) const { return used_ + bytes <= limit_; }
   size_t share() const;
 
   const uint64_t limit_, tight_from_;
   uint64_t used_ = 0;
   std::list<Account*> accounts_, queue_;
   uint64_t wake_below_ = 0;   // the first in the queue may succeed once less than this is used
-  bool has_refused_ = false;  // between the last two ticks
+  bool has_starved_ = false;  // any client, between the last two ticks
 };
 
 }  // namespace holdfast::sentinel::proxy

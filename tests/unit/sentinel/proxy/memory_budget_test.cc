@@ -26,6 +26,17 @@ class Budget : public ::testing::Test {
       link::wrap_frame(frame, 0, {.number = 1, .answered = request.size(), .keep = request.size()});
       reply.append(frame);
     }
+    // Replaces the reply by many small frames, as for a pipeline, and never reads them.
+    void leave_unread(size_t bytes) {
+      constexpr size_t kFrame = 32 << 10;
+      reads = false;
+      reply.clear();
+      for (uint64_t number = 1; number <= bytes / kFrame; ++number) {
+        std::string frame(kFrame, 'r');
+        link::wrap_frame(frame, 0, {.number = number});
+        reply.append(frame);
+      }
+    }
     // Returns whether any bytes have moved.
     bool serve() {
       const bool sends = !request.empty();
@@ -111,6 +122,24 @@ TEST_F(Budget, AClientThatDoesNotReadIsDisconnectedOnlyWhenOthersHaveToWait) {
   wait(MemoryBudget::kQueueTicks - 1);
   EXPECT_FALSE(budget.victim());
   EXPECT_EQ(large.unread, 0);
+}
+
+TEST_F(Budget, UnreadPipelinesMayUseTheWholeLimit) {
+  add(5, 0).leave_unread(kLimit / 5 * 4);
+  wait(MemoryBudget::kStalledTicks);
+  add(5, 0).leave_unread(kLimit / 6);
+  for (uint64_t tick = 0; tick < MemoryBudget::kUnreadTicks; ++tick) {
+    wait(1);
+    EXPECT_FALSE(budget.victim());
+  }
+  for (const Exchange& exchange : exchanges) EXPECT_TRUE(exchange.reply.empty() && !exchange.was_streamed);
+}
+
+TEST_F(Budget, AnUnreadPipelineAboveTheLimitIsDisconnected) {
+  add(5, 0).leave_unread(2 * kLimit);
+  wait(MemoryBudget::kStalledTicks);
+  EXPECT_LE(budget.used(), kLimit + MemoryBudget::kMaxRead);
+  EXPECT_EQ(budget.victim(), 0U);
 }
 
 }  // namespace
