@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "common/net/socket.h"
+#include "sentinel/proxy/core/link_silence.h"
 
 namespace holdfast::sentinel::proxy {
 
@@ -71,19 +72,34 @@ void Client::connected(std::unique_ptr<net::Transport> transport, const ProxyOpt
                        const KnownPasswords& passwords, Instant now) {
   const bool may_relay = local_ || !options.protected_mode || !net::peer_is_loopback(transport->fd());
   node_.open(io_, std::move(transport));
+  node_heard_ = now;
   if (node_.stream != nullptr) core.greet({origin_, local_, may_relay, options.hold_time, &passwords}, now);
 }
 
 void Client::close_node() {
   if (connector != nullptr) std::exchange(connector, nullptr)->cancel();
   node_.close();
-  node_deaf_ = false;
+  node_deaf_ = probing_ = false;
 }
 
-// Heartbeats spare a healthy link the system call.
-bool Client::node_is_silent(Millis patience, Instant now) const {
-  return core.state() == State::linked && now - node_heard_ >= patience &&
-         net::host_is_silent(node_descriptor(), patience);
+// While the node is down, all other clients wait for a single greeting, so that must not wait for TCP.
+bool Client::node_is_silent(Instant now) {
+  if (node_.stream == nullptr) return false;
+  const bool linked = core.state() == State::linked, probes = core.state() == State::greeting || (linked && !real_);
+  if (std::exchange(probing_, probes) != probes)
+    net::set_keepalive(node_descriptor(),
+                       probes ? LinkSilence::kProbeKeepaliveSeconds : LinkSilence::kKeepaliveSeconds);
+  const Millis patience = probes ? LinkSilence::kProbePatience : LinkSilence::kPatience;
+  // Heartbeats spare a healthy link the system call.
+  return (linked || probes) && now - node_heard_ >= patience && net::host_is_silent(node_descriptor(), patience);
+}
+
+bool Client::is_stalled_by_partition(Instant now) const {
+  if (core.state() != State::linked || node_.pending || !core.survives_link_loss() || core.input_ended()) return false;
+  const LinkSilence silence{.unheard = now - node_heard_,
+                            .unanswered = core.overdue_for(now).value_or(Nanos(0)),
+                            .retransmits = net::host_is_silent(node_descriptor(), Millis(0))};
+  return silence.outlasts_partition();
 }
 
 void Client::close_client() {

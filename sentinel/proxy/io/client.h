@@ -45,7 +45,8 @@ class Client {
   void close_client();
   bool has_client() const { return client_.stream != nullptr; }
   int node_descriptor() const { return node_.stream->fd(); }
-  bool node_is_silent(Millis patience, Instant now) const;  // the link has had no response from the primary's host
+  bool node_is_silent(Instant now);                 // its host does not respond; call it regularly
+  bool is_stalled_by_partition(Instant now) const;  // which has just ended
 
   // Read once, if there may be something and the core takes it. Return whether they have.
   bool read_client(std::span<char> buffer, Instant now);
@@ -109,6 +110,7 @@ class Client {
   const bool real_;
   bool local_ = true;
   bool node_deaf_ = false;     // nothing more is written to it
+  bool probing_ = false;       // the connection to the node has the short keepalive
   bool output_ended_ = false;  // the client has been sent the end of the stream
   std::unique_ptr<Drain> drain_;
   Instant node_heard_;

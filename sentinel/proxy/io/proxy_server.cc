@@ -21,8 +21,6 @@ constexpr size_t kGroup = 32;    // clients that are read before their output is
 constexpr Millis kConfirmPause{100};
 constexpr Millis kSweepPeriod = MemoryBudget::kTick;
 constexpr size_t kDeliveryBatch = 32 * link::Delivery::kBytes;  // of departed clients; it does not wait for the sweep
-// A link fails after about this long without a sign of the primary's machine. A stalled process is for the sentinels.
-constexpr Seconds kLinkPatience{15};
 constexpr Seconds kWatcherPause{1};
 constexpr size_t kKeptEvents = 20;
 
@@ -277,7 +275,7 @@ void ProxyServer::primary_changed() {
                                        primary.port, sentinels_.locator().epoch());
   log::notice("{}", text);
   if (std::exchange(facts_.primary, primary)) add_event(text);
-  told_of_relay_ = false;
+  told_of_relay_ = partitioned_ = false;
   primary_.set_address(primary);
   next_watcher_ = now_;
   for (const auto& [id, client] : clients_) {
@@ -289,6 +287,23 @@ void ProxyServer::primary_changed() {
     serve_soon(*client);
   }
   primary_.admit(now_);
+}
+
+void ProxyServer::replace_silent_links() {
+  const Client* watcher = find(watcher_);
+  const bool healed =
+      watcher != nullptr && watcher->core.state() == State::linked && std::exchange(partitioned_, false);
+  for (const auto& [id, client] : clients_) {
+    const bool stalled = healed && !client->core.read_only() && client->is_stalled_by_partition(now_);
+    if (!stalled && !client->node_is_silent(now_)) continue;
+    partitioned_ |= id == watcher_;
+    net::make_disposable(client->node_descriptor());
+    if (client->attempting) route_of(*client).attempt_failed(*client, "its host does not respond");
+    if (client->known_state == State::greeting) client->known_state = State::held;
+    client->core.link_lost(false, now_);
+    follow_state(*client);
+    serve_soon(*client);
+  }
 }
 
 void ProxyServer::take_notice(const link::RunningNotice& notice) {
@@ -323,14 +338,10 @@ void ProxyServer::sweep() {
   }
   primary_.keep_watching();
   reads_.sweep(now_);
+  replace_silent_links();
   facts_.linked = facts_.relayed = facts_.held = 0;
   for (const auto& [id, client] : clients_) {
     if (draining_since_) serve_soon(*client);
-    if (client->node_is_silent(kLinkPatience, now_)) {
-      client->core.link_lost(false, now_);
-      follow_state(*client);
-      serve_soon(*client);
-    }
     if (!client->is_real()) continue;
     if (client->memory.was_refused()) serve_soon(*client);
     client->core.collect_deliveries(deliveries_);

@@ -74,6 +74,7 @@ class ProxyServer final : private Client::Owner, private Listeners::Owner, priva
 
   void connect_ended(Client& client) override;
   void primary_changed();
+  void replace_silent_links();
   void take_notice(const link::RunningNotice& notice) override;
   void name_request(const link::RunningNotice& notice);
 
@@ -106,6 +107,7 @@ class ProxyServer final : private Client::Owner, private Listeners::Owner, priva
   // A link without a client. It shows whether the primary serves, and prepares the replicas before the first client.
   uint64_t watcher_ = 0;
   Instant next_watcher_;
+  bool partitioned_ = false;  // the primary's host fell silent, and the watcher has had no link since
   std::vector<Client*> scheduled_, serving_;
   net::SendBatch send_batch_;
   bool turn_posted_ = false;

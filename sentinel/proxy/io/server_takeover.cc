@@ -17,6 +17,7 @@ namespace holdfast::sentinel::proxy {
 void ProxyServer::describe(Fields& field) {
   field("sentinels", sentinels_);
   field("primary", primary_);
+  field("partitioned", partitioned_);
   field("reads", reads_);
   field("last_notice", last_notice_);
   field("quarantine", quarantine_);
@@ -70,6 +71,7 @@ void Client::describe(Fields& field) {
   field("origin", origin_);
   field("local", local_);
   field("node_deaf", node_deaf_);
+  field("probing", probing_);
   field("node_heard", node_heard_);
   field("interrupted", interrupted);
   field("resumed", resumed);
@@ -100,7 +102,7 @@ void ProxyServer::add_connectivity(Offer& offer) {
   Fields fields;
   if (sentinels_.locator().sentinels_up() > 0) sentinels_.describe(fields);
   offer.sentinels = fields.take_text();
-  offer.primary_serves = !primary_.down_since();
+  offer.primary_serves = !primary_.down_since() && !partitioned_;
 }
 
 bool ProxyServer::settle_encrypted_links() {

@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "common/log/log.h"
+#include "sentinel/proxy/core/link_silence.h"
 
 namespace holdfast::sentinel::proxy {
 
@@ -12,7 +13,6 @@ using Outcome = WaitingRoom::Outcome;
 using State = ProxiedClient::State;
 
 constexpr Seconds kConnectTimeout{2};
-constexpr int kLinkKeepaliveSeconds = 7;
 
 }  // namespace
 
@@ -22,7 +22,7 @@ Upstream::Upstream(const Context& context)
              {.address = {},
               .source_address = context.options.bind_source_addr,
               .connect_timeout = kConnectTimeout,
-              .keepalive_seconds = kLinkKeepaliveSeconds,
+              .keepalive_seconds = LinkSilence::kKeepaliveSeconds,
               .encryption = context.encryption,
               .limits = {.max_bulk = 1024, .max_items = 64}},
              [this](const link::RunningNotice& notice) { context_.owner.take_notice(notice); }),
@@ -78,7 +78,7 @@ void Upstream::connect(Client& client) {
                                            {.address = *address_,
                                             .source_address = context_.options.bind_source_addr,
                                             .timeout = kConnectTimeout,
-                                            .keepalive_seconds = kLinkKeepaliveSeconds,
+                                            .keepalive_seconds = LinkSilence::kKeepaliveSeconds,
                                             .encryption = context_.encryption},
                                            done);
 }
