@@ -8,8 +8,12 @@ WaitingRoom::Ticket WaitingRoom::enter(ClientId client, bool urgent) {
   return waiting_.emplace(Ticket(!urgent, ++tickets_), client).first->first;
 }
 
+void WaitingRoom::make_urgent(Ticket& ticket) {
+  if (ticket.first) ticket = enter(waiting_.extract(ticket).mapped(), true);
+}
+
 std::optional<WaitingRoom::ClientId> WaitingRoom::admit(Instant now) {
-  const bool may = down_since_ ? attempts_ == 0 && now >= next_attempt_ : attempts_ < kMaxAttempts;
+  const bool may = down_since_ ? attempts_ == 0 && now >= next_attempt_ : attempts_ < allowed_attempts_;
   if (waiting_.empty() || !may) return std::nullopt;
   auto next = waiting_.begin();
   // A primary may accept new clients before it resumes old ones, so the probes go to everybody in turn.
@@ -19,12 +23,25 @@ std::optional<WaitingRoom::ClientId> WaitingRoom::admit(Instant now) {
   return waiting_.extract(next).mapped();
 }
 
+void WaitingRoom::connected(Nanos duration) {
+  fastest_ = std::min(fastest_, duration);
+  const bool quick = duration - fastest_ < kQuickHandshake;
+  allowed_attempts_ = std::clamp(quick ? allowed_attempts_ + 1 : allowed_attempts_ - 1, min_attempts_, kMaxAttempts);
+}
+
 void WaitingRoom::attempt_ended(Outcome outcome, Instant now) {
   --attempts_;
   if (outcome == Outcome::served) down_since_.reset();
   if (outcome != Outcome::failed) return;
   if (!down_since_) down_since_ = now;
   next_attempt_ = now + kRetryPause;
+  allowed_attempts_ = min_attempts_;
+}
+
+void WaitingRoom::primary_changed() {
+  next_attempt_ = {};
+  allowed_attempts_ = min_attempts_;
+  fastest_ = kDistantHandshake;
 }
 
 std::optional<Instant> WaitingRoom::deadline() const {

@@ -140,6 +140,7 @@ void ProxyServer::serve(Client& client) {
     read(client);
     client.write(now_);
   }
+  if (client.ticket && core.waits_for_reply() && !core.read_only()) primary_.make_urgent(client);
   // A client that leaves during an outage has given up on its requests.
   if (core.input_ended() && core.state() == State::held && route_of(client).is_down()) core.end(std::nullopt);
   if (draining_since_) client.drain(*draining_since_, now_);

@@ -26,7 +26,7 @@ Upstream::Upstream(const Context& context)
               .encryption = context.encryption,
               .limits = {.max_bulk = 1024, .max_items = 64}},
              [this](const link::RunningNotice& notice) { context_.owner.take_notice(notice); }),
-      room_(context.clock.now()),
+      room_(context.clock.now(), context.encryption != nullptr),
       admit_timer_(context.io) {}
 
 void Upstream::set_address(const Endpoint& address) {
@@ -64,8 +64,9 @@ void Upstream::connect(Client& client) {
   if (!client.is_real() || room_.down_since() || client.core.has_been_linked()) watch_.keep_open(*address_);
   client.ticket.reset();
   client.attempting = true;
-  const auto done = [this, &client](Result<std::unique_ptr<net::Transport>> transport) {
+  const auto done = [this, &client, began = context_.clock.now()](Result<std::unique_ptr<net::Transport>> transport) {
     client.connector.reset();
+    if (transport) room_.connected(context_.clock.now() - began);
     if (transport && client.core.state() == State::held) {
       client.connected(std::move(*transport), context_.options, context_.passwords.of_clients(), context_.clock.now());
     }

@@ -44,6 +44,7 @@ class Upstream final : public Route {
   void keep_watching();                       // call it regularly
 
   void enter(Client& client) override { client.ticket = room_.enter(client.id, client.core.waits_for_reply()); }
+  void make_urgent(Client& client) { room_.make_urgent(*client.ticket); }
   void leave(Client& client) override;
   void admit(Instant now);
   void attempt_succeeded(Client& client) override;

@@ -39,5 +39,39 @@ TEST(WaitingRoom, ClientsThatWaitForAReplyGoFirstAndNotAllAtOnce) {
   EXPECT_TRUE(room.admit(now));
 }
 
+TEST(WaitingRoom, AClientThatSendsARequestOvertakesIdleOnes) {
+  WaitingRoom room({});
+  room.enter(1, false);
+  room.enter(2, false);
+  WaitingRoom::Ticket ticket = room.enter(3, false);
+  ASSERT_EQ(room.admit({}), 1);
+  room.attempt_ended(Outcome::served, {});
+  room.make_urgent(ticket);
+  EXPECT_EQ(room.admit({}), 3);
+  EXPECT_EQ(room.admit({}), 2);
+  EXPECT_EQ(room.admit({}), std::nullopt);
+}
+
+// Connects 1,000 clients in rounds of handshakes that share one CPU. Returns the size of the largest round.
+int most_handshakes(Nanos cpu_time, Nanos latency) {
+  WaitingRoom room({}, true);
+  for (uint64_t client = 0; client < 1000; ++client) room.enter(client, false);
+  for (int most = 0;;) {
+    int round = 0;
+    while (room.admit({})) ++round;
+    if (round == 0) return most;
+    most = std::max(most, round);
+    for (int i = 0; i < round; ++i) {
+      room.connected(latency + round * cpu_time);
+      room.attempt_ended(Outcome::served, {});
+    }
+  }
+}
+
+TEST(WaitingRoom, HandshakesAreLimitedByTheCpuButNotByTheDistance) {
+  EXPECT_LT(most_handshakes(Millis(20), Millis(1)) * Millis(20), Seconds(1));
+  EXPECT_EQ(most_handshakes(Micros(500), Millis(400)), WaitingRoom::kMaxAttempts);
+}
+
 }  // namespace
 }  // namespace holdfast::sentinel::proxy
