@@ -5,10 +5,22 @@
 #include "common/server/server.h"
 #include "node/engine/admission.h"
 #include "node/engine/client_state.h"
+#include "node/engine/commit_gate.h"
 #include "node/engine/node.h"
 #include "node/proxy/resume_verdict.h"
 
 namespace holdfast::node {
+
+namespace {
+
+// Under `appendfsync always`, messages and reads of new data wait for the disk, although the replica's offset keeps up.
+bool replies_wait_for_disk(Node& node) {
+  constexpr Millis kTooSlow{500};
+  const WriteWaits& waits = node.admission().write_waits();
+  return waits.slow() && waits.disk >= kTooSlow && node.commit_gate().waits_for(CommitGate::Requirement::aof);
+}
+
+}  // namespace
 
 // A replica without a position has restarted and not synced yet, so its data may be empty or of any age.
 bool serves_reads(Node& node, const ReplicationLog& stream) {
@@ -26,6 +38,7 @@ link::NodeStatus status_for_proxies(Node& node, const ReplicationLog& stream, bo
     if (!serves_reads(node, stream)) return State::unavailable;
     if (!node.is_replica()) return status.may_be_replaced() ? State::detached : State::primary;
     if (!announced) return State::unannounced;
+    if (replies_wait_for_disk(node)) return State::detached;
     return node.role_control().link_up() && !status.has(Obstacle::too_few_voters) ? State::replica : State::detached;
   };
   return {state(), stream.id(), stream.id2(), stream.offset(), node.config().availability_zone};

@@ -214,7 +214,7 @@ void ProxiedClient::node_failed() {
 
 // Another node may no longer have the messages since a subscriber's last frame.
 bool ProxiedClient::is_movable() const {
-  return state_ == State::linked && caught_up_ && survives_link_loss() && !sends_no_more() && !has_subscription(notes_);
+  return state_ == State::linked && caught_up_ && can_change_node() && !has_subscription(notes_);
 }
 
 bool ProxiedClient::is_named_by(const link::RunningNotice& notice) const {

@@ -110,6 +110,7 @@ class ProxiedClient {
   void make_read_only() { read_only_ = true; }  // before the first greeting
   bool read_only() const { return read_only_; }
   uint64_t tag() const { return tag_; }
+  bool can_change_node() const { return state_ != State::ended && survives_link_loss() && !sends_no_more(); }
   bool is_movable() const;                                    // a change of node is unlikely to disconnect it
   void node_failed();                                         // that is why its link was lost
   bool is_named_by(const link::RunningNotice& notice) const;  // and that request is unanswered

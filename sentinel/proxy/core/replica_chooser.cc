@@ -16,6 +16,10 @@ bool is_within(const std::optional<Instant>& event, Nanos period, Instant now) {
   return event && now - *event < period;
 }
 
+bool is_late(const ReplicaChooser::Node& node, Instant now) {
+  return node.silent_since && now - *node.silent_since >= ReplicaChooser::kLate;
+}
+
 }  // namespace
 
 // --- Events.
@@ -111,8 +115,7 @@ std::pair<Standing, bool> ReplicaChooser::rank_of(const Node& node) const {
 
 std::optional<Endpoint> ReplicaChooser::choose(Instant now) const {
   const auto order = [&](const Node& node) {
-    const bool late = node.silent_since && now - *node.silent_since >= kLate;
-    return std::tuple(rank_of(node), late, node.clients, node.last_turn, node.lot);
+    return std::tuple(rank_of(node), is_late(node, now), node.clients, node.last_turn, node.lot);
   };
   const std::pair<const Endpoint, Node>* best = nullptr;
   for (const auto& entry : nodes_) {
@@ -145,7 +148,7 @@ std::optional<Endpoint> ReplicaChooser::rebalance(const Endpoint& address, Insta
   auto best = std::tuple(rank_of(current), current.clients, current.lot);
   std::optional<Endpoint> target;
   for (const auto& [other, node] : nodes_) {
-    const bool ready = node.standing != Standing::busy && now - node.since >= kSettled &&
+    const bool ready = node.standing != Standing::busy && !is_late(node, now) && now - node.since >= kSettled &&
                        !is_within(node.refused_at, kRebalanceAfterRefusal, now);
     const auto order = std::tuple(rank_of(node), node.clients + 1, node.lot);
     if (!ready || order >= best || (rank_of(node) == rank_of(current) && node.since <= placed_at)) continue;

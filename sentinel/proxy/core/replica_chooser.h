@@ -25,7 +25,7 @@ enum class Standing : uint8_t {
   in_sync,
   busy,  // a replica in a slow read. Its clients wait, so that slow reads do not spill over to the primary.
   primary,
-  detached,  // it has recent data, but does not follow the primary
+  detached,  // it has recent data, but does not follow the primary, or waits for its disk
   // These do not.
   down,
   behind,
@@ -87,6 +87,7 @@ class ReplicaChooser {
   bool must_leave(const Endpoint& address, bool pinned, Instant now) const;
   // Returns the node to which a client that came at `placed_at` should move when that is convenient.
   std::optional<Endpoint> rebalance(const Endpoint& address, Instant placed_at, Instant now) const;
+  bool is_detached(const Endpoint& address) const { return nodes_.at(address).standing == Standing::detached; }
   bool refuses_clients(const Endpoint& address, Instant now) const;
   bool is_unsupported() const;  // by the whole group
 

@@ -175,6 +175,7 @@ void ReadRouter::refused(Client& client) {
 
 // --- Moving clients.
 
+// A detached node delivers no messages, and may not reply to reads, so all of its clients move at the same time.
 void ReadRouter::move_clients(Instant now) {
   const uint64_t limit = moves_ + kMovesInSweep;
   for (auto& [id, reader] : readers_) {
@@ -188,7 +189,8 @@ void ReadRouter::move_clients(Instant now) {
     if (stuck || chooser_.must_leave(*reader.node, !client.core.survives_link_loss(), now)) {
       detach(client, reader, now);
       if (!reader.linked) assign(reader, std::nullopt, now);
-    } else if (moves_ < limit && client.core.is_movable()) {
+    } else if (chooser_.is_detached(*reader.node) ? client.core.can_change_node()
+                                                  : moves_ < limit && client.core.is_movable()) {
       const auto better = chooser_.rebalance(*reader.node, reader.placed_at, now);
       if (!better) continue;
       reader.linked = false;

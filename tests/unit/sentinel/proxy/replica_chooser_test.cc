@@ -176,6 +176,18 @@ TEST_F(Chooser, NewClientsAvoidASilentReplicaBeforeItIsDown) {
   EXPECT_EQ(place(2), "22");
 }
 
+TEST_F(Chooser, NoClientIsMovedToASilentNodeThatIsNotDownYet) {
+  pass();
+  place(2);
+  nodes[1].state = nodes[2].state = Reported::detached;
+  pass();
+  chooser.asked(at(0), now);
+  now += ReplicaChooser::kLate;
+  EXPECT_EQ(rebalance(1, now), 0);
+  pass();
+  EXPECT_EQ(rebalance(1, now), 1);
+}
+
 TEST_F(Chooser, SlowReadsDoNotSpillOverToThePrimary) {
   pass();
   silent = {1, 2};
