@@ -219,7 +219,9 @@ std::optional<std::string> Admission::refusal_to_write(const Request& request, W
   }
   // Comes before the check of the disk: client libraries look for the new primary only after READONLY.
   if (writes && status.has(Obstacle::read_only)) return std::string(kReadOnly);
-  if (status.has(Obstacle::disk) && (writes || (client && spec.has(command::kFailsWithDisk)))) {
+  // PING warns that writes would fail, which does not concern the read port. Its pools would discard working connections.
+  if (status.has(Obstacle::disk) &&
+      (writes || (client && spec.has(command::kFailsWithDisk) && !has_read_only_link(request.session)))) {
     return node_.persistence().write_refusal();
   }
   // Redis would not reply at all. Other clients still get PONG, because their pools check connections with it before a read.

@@ -5,6 +5,7 @@ import contextlib
 import pytest
 
 from harness import Workspace, poll
+from proxies import PlainClient
 from read_site import ReadSite
 from sick_disk import SickDisks
 
@@ -36,3 +37,15 @@ def test_readers_and_subscribers_leave_a_replica_whose_disk_hangs(space: Workspa
             assert subscriber.read() == ["message", "news", message]
         disks.heal(replica)
         site.wait_served(reader, replica)
+
+
+def test_ping_succeeds_on_a_replica_whose_disk_is_full(space: Workspace) -> None:
+    with SickDisks(space) as disks, contextlib.ExitStack() as ends:
+        site = durable_site(space, ends)
+        replica, reader = site.replicas[0], site.client()
+        site.wait_served(reader, replica)
+        disks.fill(replica)
+        site.primary.cli("SET", "k", "new")
+        direct = ends.enter_context(PlainClient(replica.port))
+        poll(lambda: direct("PING").startswith("MISCONF"), 30, "the replica has noticed")
+        assert [reader("PING"), reader("GET k")] == ["PONG", "new"]

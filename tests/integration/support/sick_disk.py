@@ -40,6 +40,9 @@ class SickDisk:
     def slow(self, seconds: float, operations: str = SYNCS) -> None:
         self._set(f"{operations} delay * us={int(seconds * 1e6)}\n")
 
+    def fill(self) -> None:
+        self._set("write ENOSPC *\n")
+
     def heal(self) -> None:
         self._set("")
 
@@ -85,6 +88,9 @@ class SickDisks:
 
     def slow(self, node: Server, seconds: float, operations: str = SYNCS) -> None:
         self.disks[node.folder].slow(seconds, operations)
+
+    def fill(self, node: Server) -> None:
+        self.disks[node.folder].fill()
 
     def heal(self, node: Server) -> None:
         self.disks[node.folder].heal()
