@@ -117,9 +117,11 @@ void ReplicaHandshake::options_answered(HandshakeStep& step) {
 
 void ReplicaHandshake::on_pong(std::string_view line, HandshakeStep& step) {
   // A primary that requires a password, or forbids its default user to PING, is alive all the same. One that is
-  // unconfirmed replies -LOADING, but still wants to hear what its replicas have.
-  if (line.front() != '+' && !starts(line, "-LOADING") && !starts(line, "-NOAUTH") && !starts(line, "-NOPERM") &&
-      !starts(line, "-ERR operation not permitted")) {
+  // unconfirmed replies -LOADING, but still wants to hear what its replicas have. A strict-mode primary with a full
+  // disk may be the only voter with the newest data, and cannot hand over until another has copied it.
+  const bool needs_voters = settings_.greeting && starts(line, "-MISCONF");
+  if (line.front() != '+' && !needs_voters && !starts(line, "-LOADING") && !starts(line, "-NOAUTH") &&
+      !starts(line, "-NOPERM") && !starts(line, "-ERR operation not permitted")) {
     fail_with(step, fmt::format("Error reply to PING from master: '{}'", line));
     return;
   }

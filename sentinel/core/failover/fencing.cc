@@ -395,7 +395,7 @@ void Fencing::promote(Step& step, MonitoredPrimary& p, Node& node) {
     }
   }
   // A voter whose disk fails may be the only one with the newest data. It hands over as soon as another has caught up.
-  if (node.refuses_writes && !failover.forced) {
+  if (node.refuses_writes && !failover.forced && has_writable_voter(p, *succession.record)) {
     Candidacy& candidacy = FailoverWriter::candidacy(p);
     candidacy.forced_until = step.now + p.election_timeout(step.timings);
     candidacy.forced_order = {};

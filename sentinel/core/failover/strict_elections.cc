@@ -47,8 +47,21 @@ Epoch highest_promise(const MonitoredPrimary& p) {
   return highest;
 }
 
+bool serves_latest_epoch(const MonitoredPrimary& p) {
+  const NodeInfo& info = p.node->info;
+  return info.strict && info.strict->serves() && info.role == Role::primary &&
+         Epoch{info.strict->record->epoch} >= *p.config_epoch && highest_promise(p) <= *p.config_epoch;
+}
+
+// A successor with a full disk would count as down too, and the endless elections would stop the reads that still work.
+bool all_disks_fail(const MonitoredPrimary& p) {
+  const Node& node = *p.node;
+  return p.is_strict() && node.refuses_writes && can_be_fenced(node) && !has_writable_voter(p, *p.strict->record) &&
+         (!is_recent(p, node) || serves_latest_epoch(p));
+}
+
 Reason reason_to_stand(Step& step, const MonitoredPrimary& p) {
-  if (p.o_down) return Reason::down;
+  if (p.o_down) return all_disks_fail(p) ? Reason::none : Reason::down;
   if (begins_strict_mode(p)) return Reason::begins;
   const Node& node = *p.node;
   if (!p.is_strict() || node.s_down || !is_recent(p, node)) return Reason::none;
@@ -59,9 +72,7 @@ Reason reason_to_stand(Step& step, const MonitoredPrimary& p) {
   }
   // It has restarted with its data, and nobody has begun a later epoch.
   if (info->state == StrictInfo::State::fenced && highest_promise(p) <= *p.config_epoch) return Reason::not_serving;
-  const bool serves =
-      info->serves() && node.info.role == Role::primary && Epoch{info->record->epoch} >= *p.config_epoch;
-  if (!serves || highest_promise(p) > *p.config_epoch) return Reason::unfinished;
+  if (!serves_latest_epoch(p)) return Reason::unfinished;
   // The published record has its keepers, but the primary waits in vain for those of the record before it.
   const bool is_stuck = info->last_records && has_lost_its_keepers(step, p, info->last_records->in_force) &&
                         !has_lost_its_keepers(step, p, *p.strict->record);

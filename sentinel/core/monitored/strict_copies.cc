@@ -53,6 +53,13 @@ bool cannot_save_promises(const Node& node) {
 
 bool can_be_fenced(const Node& node) { return reports_voter_id(node) && why_unreachable(node).empty(); }
 
+bool has_writable_voter(const MonitoredPrimary& p, const GroupRecord& record) {
+  bool found = false;
+  for_each_member(
+      p, [&](const Node& node) { found |= can_be_fenced(node) && counts(p, node, record) && !node.refuses_writes; });
+  return found;
+}
+
 VoterClaims::PresenceOf presence_in(const MonitoredPrimary& p) {
   return [&p](const Endpoint& address) {
     using Presence = VoterClaims::Presence;

@@ -20,6 +20,8 @@ void for_each_member(const MonitoredPrimary& p, const Visit& visit) {
 // Returns whether the node belongs to the group, and has reported its voter ID on the present connection.
 bool reports_voter_id(const Node& node);
 bool can_be_fenced(const Node& node);
+// Returns whether a reachable voter's disk accepts writes.
+bool has_writable_voter(const MonitoredPrimary& p, const GroupRecord& record);
 // Returns whether this replica refuses to be fenced because its disk stalls, and that is more than a spike.
 bool cannot_save_promises(const Node& node);
 

@@ -1,0 +1,43 @@
+"""A strict-mode group whose disks are all full keeps serving reads, and recovers when space is freed."""
+
+import contextlib
+
+import pytest
+
+import hosts
+from fault_group import Member
+from harness import Workspace, poll
+from shipped_group import ShippedGroup
+from tiers import long
+
+pytestmark = pytest.mark.ours
+
+
+def report_of(sentinel: Member) -> dict:
+    with sentinel.client(30) as client:
+        return client.sentinel_master("g")
+
+
+@pytest.mark.parametrize("crashes", [False, long(True)], ids=["running", "crashed"])
+def test_full_disks_cause_no_series_of_elections(space: Workspace, crashes: bool) -> None:
+    if reason := hosts.available():
+        pytest.skip(reason)
+    with contextlib.ExitStack() as ends:
+        group = ShippedGroup(space, ends, recommended=True)
+        client, sentinel = ends.enter_context(group.proxy_client()), group.sentinels[0]
+        assert client("SET k v") == "OK"
+        primary = poll(group.primary, 60, "all agree on a primary")
+        replicas = [node for node in group.nodes if node is not primary]
+        first_epoch = report_of(sentinel)["config-epoch"]
+        for node in group.nodes:
+            node.disk("write ENOSPC *")
+            ends.callback(node.process.kill)
+        poll(lambda: str(client("INCR n")).startswith("MISCONF"), 60, "the primary refuses writes")
+        if crashes:
+            primary.process.kill()
+        poll(lambda: report_of(sentinel).get("o-down-time", 0) > 3000, 60, "the primary has counted as down for 3 s")
+        assert client("GET k") == "v"
+        assert report_of(sentinel)["config-epoch"] - first_epoch <= 5  # A saturated machine can cause a few.
+        for node in replicas:
+            node.disk()
+        poll(lambda: client("SET k new") == "OK", 60, "the group accepts writes")
