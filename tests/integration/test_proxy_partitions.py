@@ -22,6 +22,7 @@ def test_a_link_that_has_backed_off_is_replaced_when_the_partition_ends(space: W
             space.node("primary", 'save ""\nprotected-mode no\n', port=6379)
         sentinel.primary_host = far.address
         proxy = start_proxy(space, sentinel, "proxy-hold-time 120000\n")
+        poll(lambda: proxy_metrics(proxy)["primary_up"], 60, "the proxy reports its primary")
         with PlainClient(proxy.port) as client:
             link = re.search(r" addr=\S+:(\d+) ", client("CLIENT INFO"))
             near.lose([far])

@@ -2,7 +2,7 @@
 //
 // TCP doubles the time between its retransmissions, so a connection can stall for as long after a partition as during it.
 // A new connection works immediately, but a resume fails a WATCH and repeats the login. So clients keep their links through
-// a partition, and only those that are far behind at its end get new ones.
+// a partition, and only those that are still stalled after it get new ones.
 #pragma once
 
 #include "common/time/clock.h"
@@ -17,7 +17,7 @@ struct LinkSilence {
   static constexpr int kKeepaliveSeconds = 7, kProbeKeepaliveSeconds = 2;
 
   static constexpr Seconds kHeartbeat{5};  // of an idle link
-  static constexpr Seconds kBackedOff{6};  // by then, the next retransmission is as far away
+  static constexpr Seconds kBackedOff{7};  // TCP retransmits after about 6.5 s, and then after 13 s and 26 s
 
   Nanos unheard{}, unanswered{};  // since the last frame, and since a request that expects a prompt reply
   bool retransmits = false;       // at the proxy's end

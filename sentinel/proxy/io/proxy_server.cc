@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "common/log/log.h"
+#include "sentinel/proxy/core/link_silence.h"
 #include "sentinel/start/start_up.h"
 
 namespace holdfast::sentinel::proxy {
@@ -292,8 +293,9 @@ void ProxyServer::primary_changed() {
 
 void ProxyServer::replace_silent_links() {
   const Client* watcher = find(watcher_);
-  const bool healed =
-      watcher != nullptr && watcher->core.state() == State::linked && std::exchange(partitioned_, false);
+  const bool reachable = watcher != nullptr && watcher->core.state() == State::linked;
+  if (reachable && std::exchange(partitioned_, false)) healing_until_ = now_ + LinkSilence::kPatience;
+  const bool healed = reachable && now_ < healing_until_;
   for (const auto& [id, client] : clients_) {
     const bool stalled = healed && !client->core.read_only() && client->is_stalled_by_partition(now_);
     if (!stalled && !client->node_is_silent(now_)) continue;

@@ -108,6 +108,7 @@ class ProxyServer final : private Client::Owner, private Listeners::Owner, priva
   uint64_t watcher_ = 0;
   Instant next_watcher_;
   bool partitioned_ = false;  // the primary's host fell silent, and the watcher has had no link since
+  Instant healing_until_;     // until then, a link that stalls is blamed on the last partition
   std::vector<Client*> scheduled_, serving_;
   net::SendBatch send_batch_;
   bool turn_posted_ = false;

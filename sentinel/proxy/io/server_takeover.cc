@@ -18,6 +18,7 @@ void ProxyServer::describe(Fields& field) {
   field("sentinels", sentinels_);
   field("primary", primary_);
   field("partitioned", partitioned_);
+  field("healing_until", healing_until_);
   field("reads", reads_);
   field("last_notice", last_notice_);
   field("quarantine", quarantine_);
