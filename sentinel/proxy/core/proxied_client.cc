@@ -36,10 +36,6 @@ bool starts_with_any(std::string_view text, std::initializer_list<std::string_vi
   return std::ranges::any_of(prefixes, [&](std::string_view prefix) { return text.starts_with(prefix); });
 }
 
-bool has_subscription(const auto& notes) {
-  return std::ranges::any_of(notes, [](const auto& note) { return note.first.starts_with('s'); });
-}
-
 std::optional<Disconnect> reason_for(link::Refusal refusal) {
   switch (refusal) {
     case link::Refusal::unknown_history:
@@ -59,6 +55,10 @@ std::optional<Disconnect> reason_for(link::Refusal refusal) {
 size_t ProxiedClient::buffered_bytes() const {
   return input_.memory_bytes() + replayed_notes_.size() + partial_.size() + to_client_.memory_bytes() +
          to_node_.size() + note_bytes_ + (arriving_ ? arriving_->memory_bytes() : 0);
+}
+
+bool ProxiedClient::is_subscriber() const {
+  return std::ranges::any_of(notes_, [](const auto& note) { return note.first.starts_with('s'); });
 }
 
 // --- The client.
@@ -89,7 +89,7 @@ void ProxiedClient::end_input(Instant now) {
   if (!std::exchange(input_ended_, true)) gave_up_after_ = overdue_for(now);
   const bool resuming = claim_ && state_ != State::linked;
   // If a subscriber's link just closed, the node would expect the client to return.
-  const bool tells_node = waits_for_reply() || (!read_only_ && has_subscription(notes_));
+  const bool tells_node = waits_for_reply() || (!read_only_ && is_subscriber());
   if (state_ != State::relayed && (resuming || !tells_node)) end(std::nullopt);
 }
 
@@ -214,7 +214,7 @@ void ProxiedClient::node_failed() {
 
 // Another node may no longer have the messages since a subscriber's last frame.
 bool ProxiedClient::is_movable() const {
-  return state_ == State::linked && caught_up_ && can_change_node() && !has_subscription(notes_);
+  return state_ == State::linked && caught_up_ && can_change_node() && !is_subscriber();
 }
 
 bool ProxiedClient::is_named_by(const link::RunningNotice& notice) const {

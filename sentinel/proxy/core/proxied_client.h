@@ -46,6 +46,7 @@ class ProxiedClient {
 
   State state() const { return state_; }
   bool has_been_linked() const { return claim_.has_value(); }
+  bool is_subscriber() const;
   bool waits_for_reply() const { return answered_ < received_; }
   // Returns when the last pause began: with the oldest unanswered request, or otherwise with the loss of the link.
   Instant paused_since() const { return paused_since_; }

@@ -4,12 +4,13 @@
 
 namespace holdfast::sentinel::proxy {
 
-WaitingRoom::Ticket WaitingRoom::enter(ClientId client, bool urgent) {
-  return waiting_.emplace(Ticket(!urgent, ++tickets_), client).first->first;
+WaitingRoom::Ticket WaitingRoom::enter(ClientId client, bool urgent, bool subscriber) {
+  const Priority priority = urgent ? Priority::urgent : subscriber ? Priority::subscriber : Priority::idle;
+  return waiting_.emplace(Ticket(priority, ++tickets_), client).first->first;
 }
 
 void WaitingRoom::make_urgent(Ticket& ticket) {
-  if (ticket.first) ticket = enter(waiting_.extract(ticket).mapped(), true);
+  if (ticket.first != Priority::urgent) ticket = enter(waiting_.extract(ticket).mapped(), true);
 }
 
 std::optional<WaitingRoom::ClientId> WaitingRoom::admit(Instant now) {
@@ -17,8 +18,10 @@ std::optional<WaitingRoom::ClientId> WaitingRoom::admit(Instant now) {
   if (waiting_.empty() || !may) return std::nullopt;
   auto next = waiting_.begin();
   // A primary may accept new clients before it resumes old ones, so the probes go to everybody in turn.
-  const auto patient = waiting_.lower_bound(Ticket(true, 0));
-  if (down_since_ && patient != waiting_.end() && patient->first.second < next->first.second) next = patient;
+  for (const Priority priority : {Priority::subscriber, Priority::idle}) {
+    const auto patient = waiting_.lower_bound(Ticket(priority, 0));
+    if (down_since_ && patient != waiting_.end() && patient->first.second < next->first.second) next = patient;
+  }
   ++attempts_;
   return waiting_.extract(next).mapped();
 }

@@ -25,13 +25,14 @@ class WaitingRoom {
   static constexpr Millis kRetryPause{20};
 
   using ClientId = uint64_t;
-  using Ticket = std::pair<bool, uint64_t>;
+  enum class Priority : uint8_t { urgent, subscriber, idle };
+  using Ticket = std::pair<Priority, uint64_t>;
 
   explicit WaitingRoom(Instant now, bool encrypted = false)
       : min_attempts_(encrypted ? kMinHandshakes : kMaxAttempts), down_since_(now) {}
 
-  // `urgent` clients, which wait for a reply, go first.
-  Ticket enter(ClientId client, bool urgent);
+  // `urgent` clients, which wait for a reply, go first. Subscribers follow, because publishers wait for them.
+  Ticket enter(ClientId client, bool urgent, bool subscriber = false);
   void make_urgent(Ticket& ticket);
   void leave(const Ticket& ticket) { waiting_.erase(ticket); }
 

@@ -43,7 +43,9 @@ class Upstream final : public Route {
   void set_address(const Endpoint& address);  // clients wait until there is one
   void keep_watching();                       // call it regularly
 
-  void enter(Client& client) override { client.ticket = room_.enter(client.id, client.core.waits_for_reply()); }
+  void enter(Client& client) override {
+    client.ticket = room_.enter(client.id, client.core.waits_for_reply(), client.core.is_subscriber());
+  }
   void make_urgent(Client& client) { room_.make_urgent(*client.ticket); }
   void leave(Client& client) override;
   void admit(Instant now);

@@ -39,15 +39,17 @@ TEST(WaitingRoom, ClientsThatWaitForAReplyGoFirstAndNotAllAtOnce) {
   EXPECT_TRUE(room.admit(now));
 }
 
-TEST(WaitingRoom, AClientThatSendsARequestOvertakesIdleOnes) {
+TEST(WaitingRoom, RequestsAndSubscribersOvertakeIdleClients) {
   WaitingRoom room({});
   room.enter(1, false);
   room.enter(2, false);
+  room.enter(4, false, true);
   WaitingRoom::Ticket ticket = room.enter(3, false);
   ASSERT_EQ(room.admit({}), 1);
   room.attempt_ended(Outcome::served, {});
   room.make_urgent(ticket);
   EXPECT_EQ(room.admit({}), 3);
+  EXPECT_EQ(room.admit({}), 4);
   EXPECT_EQ(room.admit({}), 2);
   EXPECT_EQ(room.admit({}), std::nullopt);
 }
