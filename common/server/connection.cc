@@ -331,6 +331,7 @@ void Connection::finish_batch() {
 void Connection::resume() {
   if (!suspended) return;
   suspended = held_ = false;
+  last_interaction = server_.now();  // The wait does not count toward `timeout`.
   if (link_ != nullptr) link_->woken();
   turn_.resume_soon(*this);
 }
@@ -370,6 +371,8 @@ void Connection::free_buffers(bool input_too) {
 void Connection::tend() {
   if (input_ended_ && stands_still()) drop();
   check_output_limit();
+  // A client whose reply waits for the disk or the voters is not idle, unless it has stopped reading.
+  if (waits_at_gate() && !socket_.waits_writable()) last_interaction = server_.now();
   const Nanos idle = server_.now() - last_interaction;
   input_.tend(idle);
   if (link_ != nullptr) link_->tend(idle);
