@@ -36,7 +36,7 @@ constexpr Phrase kVerdicts[] = {
     {"lower-priority", "is eligible, but another replica is preferred (replica-priority)"},
     {"lower-offset", "is eligible, but is further behind"},
     {"higher-runid", "is equally eligible"},
-    {"no-voter", "is not a voter yet: it must stay in sync for a second first"},
+    {"no-voter", "is not a voter yet: the primary must record that it has been in sync for a second"},
 };
 
 constexpr Phrase kInstanceEvents[] = {
@@ -176,6 +176,11 @@ std::string strict_phrase(const StrictView& strict) {
   }
   if (!strict.missing.empty()) text += fmt::format(" Missing: {}.", strict.missing);
   return text;
+}
+
+RefusalPhrase refusal_phrase(std::string_view refusal) {
+  if (refusal.starts_with("MISCONF")) return {"disk error", "Disk error at"};
+  return {"no access", "No access to"};
 }
 
 std::string lack_phrase(const AwaitedFacts& awaited) {

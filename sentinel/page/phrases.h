@@ -19,6 +19,11 @@ EventPhrase event_phrase(std::string_view name);
 // What a failover is doing in this phase: "asking the others for their votes".
 std::string_view phase_phrase(std::string_view phase);
 std::string_view membership_phrase(std::string_view word);
+// Describes an instance that replies with this error: its state, and the words before its address.
+struct RefusalPhrase {
+  std::string_view state, heading;
+};
+RefusalPhrase refusal_phrase(std::string_view refusal);
 // How a failover ended, if not well; "" for success.
 std::string_view result_phrase(std::string_view result);
 std::string_view trigger_phrase(std::string_view trigger);

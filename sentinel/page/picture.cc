@@ -60,7 +60,7 @@ bool is_well(const InstanceFacts& instance) {
 
 std::string state_of(const InstanceFacts& instance) {
   const metrics::NodeCondition* node = instance.condition.get();
-  if (!is_well(instance) && !instance.refusal.empty()) return "no access";
+  if (!is_well(instance) && !instance.refusal.empty()) return std::string(refusal_phrase(instance.refusal).state);
   if (!instance.up) return "down";
   if (const std::string_view state = instance.troubles.state(); !state.empty()) {
     return fmt::format("{}, {}", instance.kind == InstanceFacts::Kind::primary ? "primary" : "replica", state);
@@ -163,7 +163,8 @@ Html missing_lines(const MonitoredPrimaryFacts& group) {
   };
   for (const InstanceFacts& instance : group.instances) {
     if (instance.refusal.empty()) continue;
-    list.add("<li>No access to {}: {}.</li>", page::address_text(instance.address), instance.refusal);
+    list.add("<li>{} {}: {}.</li>", refusal_phrase(instance.refusal).heading, page::address_text(instance.address),
+             instance.refusal);
   }
   for (const Box& node : layout.nodes) {
     const auto sees = [&](const Box& sentinel) { return reaches(sentinel.instance, *node.instance); };

@@ -71,7 +71,8 @@ std::string refusal_of(const Json& instance) {
 
 std::string refusal_line(const Json& instance) {
   const std::string refusal = refusal_of(instance);
-  return refusal.empty() ? "" : fmt::format("No access to {}: {}\n", address_of(instance), refusal);
+  return refusal.empty() ? ""
+                         : fmt::format("{} {}: {}\n", refusal_phrase(refusal).heading, address_of(instance), refusal);
 }
 
 // Returns a line for each trouble of the group's nodes, after `prefix`.
@@ -89,7 +90,7 @@ std::string warning_lines(const Json& group, std::string_view prefix) {
 
 Table::Cell node_state(const Json& node) {
   const bool serves = node.at("up").get<bool>() && node.at("connected").get<bool>();
-  if (!serves && !refusal_of(node).empty()) return {"no access", Tone::bad};
+  if (!serves && !refusal_of(node).empty()) return {std::string(refusal_phrase(refusal_of(node)).state), Tone::bad};
   if (!node.at("up").get<bool>()) return {"down", Tone::bad};
   if (find(node, "busy").is_object()) return {"busy", Tone::warning};
   if (find(node, "answers") == false) return {"no reply", Tone::bad};

@@ -25,7 +25,7 @@ void Refusals::note_answer(Request::Kind kind, const Reply& reply) {
   const std::string_view words = granted ? std::string_view() : reply.text;
   switch (kind) {
     case Request::Kind::ping:
-      if (granted) note(Of::connection, "");
+      if (granted || words.starts_with("MISCONF")) note(Of::connection, "");
       return note(Of::ping, words);
     case Request::Kind::info:
       return note(Of::info, words);
