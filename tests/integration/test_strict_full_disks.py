@@ -1,6 +1,8 @@
 """A strict-mode group whose disks are all full keeps serving reads, and recovers when space is freed."""
 
 import contextlib
+import shutil
+import subprocess
 
 import pytest
 
@@ -41,3 +43,33 @@ def test_full_disks_cause_no_series_of_elections(space: Workspace, crashes: bool
         for node in replicas:
             node.disk()
         poll(lambda: client("SET k new") == "OK", 60, "the group accepts writes")
+
+
+def test_a_replica_with_a_new_volume_takes_over(space: Workspace) -> None:
+    if reason := hosts.available():
+        pytest.skip(reason)
+    with contextlib.ExitStack() as ends:
+        group = ShippedGroup(space, ends, recommended=True)
+        client, sentinel = ends.enter_context(group.proxy_client()), group.sentinels[0]
+        assert client("SET k v") == "OK"
+        for node in group.nodes:
+            node.disk("write ENOSPC *")
+            ends.callback(lambda node=node: node.process.kill())
+        poll(lambda: str(client("INCR n")).startswith("MISCONF"), 60, "the primary refuses writes")
+        poll(lambda: report_of(sentinel).get("o-down-time", 0) > 3000, 60, "the primary has counted as down for 3 s")
+
+        def status() -> str:
+            with sentinel.host:
+                command = [space.binary("sentinel"), "--status", "127.0.0.1:26379"]
+                return subprocess.run(command, capture_output=True, text=True, timeout=60, check=False).stdout
+
+        primary = poll(group.primary, 60, "all agree on a primary")
+        replica = next(node for node in group.nodes if node is not primary)
+        replica.process.kill()
+        shutil.rmtree(replica.folder / "appendonlydir")
+        (replica.folder / "node-6379.state").unlink(missing_ok=True)
+        replica.disk()
+        replica.start(wait=False)
+        poll(lambda: client("SET other v") == "OK", 60, "the group accepts writes", 0.1)
+        assert client("GET k") == "v"
+        poll(lambda: status().count(" disk error ") == 2, 60, "the status names the full disks", 0.2)

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "sentinel/core/failover/failover_writer.h"
+#include "sentinel/core/monitored/strict_copies.h"
 #include "sentinel/core/observation/node_observer.h"
 #include "sentinel/core/peers/configuration_survey.h"
 
@@ -20,6 +21,12 @@ bool is_urgent(const MonitoredPrimary& p, const Node& node) {
   return node.role_reported == Role::primary || (p.joined && !node.info.link_up);
 }
 
+// Such a primary counts as down, but stays until a node with a working disk has followed it and become a voter.
+bool serves_with_full_disk(const MonitoredPrimary& p) {
+  const Node& node = *p.node;
+  return p.is_strict() && node.refuses_writes && can_be_fenced(node) && node.info.strict->serves();
+}
+
 }  // namespace
 
 // Waits for a while, because a newer configuration that has not reached us yet may be the cause. A node that reports to be
@@ -29,13 +36,14 @@ bool is_urgent(const MonitoredPrimary& p, const Node& node) {
 void RoleFixer::fix(Step& step, MonitoredPrimary& p) {
   if (p.failover->state != FailoverState::none) return;
   if (!p.is_strict() && p.decision.kind != Decision::Kind::keep) return;
-  if (!p.looks_sane(step.now, step.timings)) return;
+  const bool is_sane = p.looks_sane(step.now, step.timings);
+  if (!is_sane && !serves_with_full_disk(p)) return;
   for (auto& [address, node] : p.replicas) {
     Node& replica = *node;
     RoleChange& change = FailoverWriter::role_change(replica);
     std::optional<Instant>& misplaced_since = change.misplaced_since;
     if (!misplaced_since || !replica.command.up() || !replica.info_current || !p.can_be_followed_by(replica)) continue;
-    if (replica.hearsay) continue;
+    if (replica.hearsay || (!is_sane && !replica.info.strict)) continue;
     const bool as_primary = replica.role_reported == Role::primary;
     const Instant since = *misplaced_since;
     if (p.is_strict() && replica.info.strict) {  // the order has its epoch, so it cannot undo a newer one
