@@ -57,7 +57,7 @@ holdfast_library(node/engine DEPENDS common/base common/time common/log common/r
                  node/transactions node/tracking node/options)
 holdfast_library(node/links DEPENDS common/base common/log common/access common/hello common/server common/handlers
                  common/time common/link common/memory common/session node/scripting node/replication node/proxy
-                 node/engine)
+                 node/engine common/command)
 holdfast_library(node/commands/support DEPENDS common/base node/types node/collections node/engine)
 set(command_families strings keys lists hashes sets sorted_sets streams transactions scripting server cluster)
 list(TRANSFORM command_families PREPEND node/commands/)
