@@ -162,6 +162,8 @@ def test_the_second_file_adds_strict_mode_which_survives_a_crash_of_the_machine(
     project.up(*NAMES)
     poll(lambda: project.ask("proxy", "INFO").get("strict_voters") == 3, 60, "all nodes are voters", 0.1)
     poll(lambda: project.ask("proxy", "SET", "new", "value"), 20, "a write is acknowledged")
+    files = [project.space.subfolder(name) / "node-6379.state" for name in NODES]
+    poll(lambda: all("strict:" in file.read_text() for file in files), 60, "all voters have saved their state")
     for process in project.processes.values():
         process.kill()
     project.up(*NAMES)
