@@ -11,7 +11,7 @@ import redis
 
 import faulty_disk
 import harness
-from harness import poll
+from harness import poll, rewrites_done
 
 PLAIN = 'save ""\nappendonly yes\n'
 LOG = "appendonlydir/appendonly.aof.*.incr.aof"
@@ -73,7 +73,7 @@ def test_is_switched_on_and_off_while_clients_write(space):
     client.set("before", "1")
     client.config_set("appendonly", "yes")
     client.set("during", "2")
-    poll(lambda: node.info()["aof_rewrite_in_progress"] == 0, 20, "the first base")
+    poll(lambda: rewrites_done(node), 20, "the first base")
     client.set("after", "3")
     assert node.info()["aof_enabled"] == 1
     poll(lambda: b"after" in increment(node).read_bytes(), 10, "the write in the log")
@@ -133,7 +133,7 @@ def test_rewrites_itself_when_it_has_grown_by_the_percentage(space):
     client.config_set("auto-aof-rewrite-min-size", "32kb")
     poll(lambda: node.info()["aof_rewrites"] == 1, 20, "the rewrite")
     assert re.search(r"Starting automatic rewriting of AOF on \d+% growth", node.log())
-    poll(lambda: node.info()["aof_rewrite_in_progress"] == 0, 20, "its end")
+    poll(lambda: rewrites_done(node), 20, "its end")
     assert node.info()["aof_current_size"] < 32 * 1024
     client.config_resetstat()
     assert node.info()["aof_rewrites"] == 0
@@ -148,7 +148,7 @@ def test_moves_to_another_dir_with_the_next_rewrite(space, policy):
     client.config_set("dir", str(other))
     client.set("between", "2")
     client.bgrewriteaof()
-    poll(lambda: node.info()["aof_rewrites"] == 1 and not node.info()["aof_rewrite_in_progress"], 20, "the rewrite")
+    poll(lambda: node.info()["aof_rewrites"] == 1 and rewrites_done(node), 20, "the rewrite")
     assert node.info()["aof_last_bgrewrite_status"] == "ok"
     client.set("after", "3")
     kill_with_all_written(node, b"after", policy)
@@ -187,7 +187,7 @@ def test_options_may_change_while_the_data_is_loaded(space, log):
     node.client().mset({f"key:{i}": i for i in range(3000)})
     if log:
         node.client().bgrewriteaof()
-        poll(lambda: node.info()["aof_rewrites"] == 1 and not node.info()["aof_rewrite_in_progress"], 20, "the rewrite")
+        poll(lambda: node.info()["aof_rewrites"] == 1 and rewrites_done(node), 20, "the rewrite")
     assert node.stop() == 0
     slow = "key-load-delay 1000\nloading-process-events-interval-bytes 1024\n"
     node = space.node("node", PLAIN + slow, wait=False)
@@ -238,7 +238,7 @@ def test_a_base_that_no_manifest_names_is_not_taken_for_newer_than_the_dump(spac
     node = space.node("node", PLAIN)
     node.client().set("a", "old")
     node.client().bgrewriteaof()
-    poll(lambda: node.info()["aof_rewrite_in_progress"] == 0, 20, "the rewrite")
+    poll(lambda: rewrites_done(node), 20, "the rewrite")
     assert node.stop() == 0
     log = node.folder / "appendonlydir"
     (log / "appendonly.aof.2.base.rdb").rename(log / "appendonly.aof.1.base.rdb")
@@ -266,7 +266,7 @@ def test_a_dump_may_be_saved_during_a_rewrite(space):
         client.hset("hash", "field:2", "changed")
         client.delete("key:1")
         logged = client.execute_command("DEBUG", "DIGEST")
-        poll(lambda: node.info()["aof_rewrite_in_progress"] == 0, 60, "the rewrite")
+        poll(lambda: rewrites_done(node), 60, "the rewrite")
     assert node.stop() == 0
     shutil.copy(node.folder / "dump.rdb", space.subfolder("other"))
     for name, conf, digest in (("other", 'save ""\n', saved), ("node", PLAIN, logged)):
@@ -280,7 +280,7 @@ def test_base_is_an_rdb_or_commands(space, preamble, suffix):
     client = node.client()
     client.set("key", "value")
     client.bgrewriteaof()
-    poll(lambda: node.info()["aof_rewrites"] == 1 and not node.info()["aof_rewrite_in_progress"], 20, "the rewrite")
+    poll(lambda: node.info()["aof_rewrites"] == 1 and rewrites_done(node), 20, "the rewrite")
     poll(lambda: f"appendonly.aof.2.base.{suffix}" in files(node), 10, "the base")
     base = (log_folder(node) / f"appendonly.aof.2.base.{suffix}").read_bytes()
     assert base.startswith(b"REDIS" if suffix == "rdb" else b"*")
@@ -430,7 +430,7 @@ def test_a_node_that_is_told_to_end_while_it_loads_ends_well(space, log, replica
     node = space.node("node", f'save ""\nappendonly {log}\nenable-debug-command yes\n')
     node.client().execute_command("DEBUG", "POPULATE", 10000)
     node.client().bgrewriteaof() if log == "yes" else node.client().save()
-    poll(lambda: node.info("persistence")["aof_rewrite_in_progress"] == 0, 10, "the rewrite")
+    poll(lambda: rewrites_done(node), 10, "the rewrite")
     node.stop()
     more = ["--key-load-delay", 1000, "--loading-process-events-interval-bytes", 1024]
     if replica:
@@ -480,7 +480,7 @@ def test_waitaof_counts_this_nodes_and_its_replicas_files(space):
     primary = space.node("primary", PLAIN + "repl-diskless-sync-delay 0\n")
     replica = space.node("replica", f"{PLAIN}replicaof 127.0.0.1 {primary.port}\n")
     poll(lambda: replica.info()["master_link_status"] == "up", 20, "the replica to be in sync")
-    poll(lambda: not replica.info()["aof_rewrite_in_progress"] and replica.info()["aof_rewrites"] > 0, 20, "its base")
+    poll(lambda: rewrites_done(replica) and replica.info()["aof_rewrites"] > 0, 20, "its base")
     client = primary.client(timeout=30)
     assert client.execute_command("WAITAOF", 0, 0, 0)[0] == 1
     for i in range(3):

@@ -5,7 +5,7 @@ import random
 
 import pytest
 
-from harness import REDIS, poll
+from harness import REDIS, poll, rewrites_done
 
 pytestmark = pytest.mark.ours
 
@@ -63,7 +63,7 @@ def test_data_that_fits_only_compressed_is_whole_after_a_restart(space, files):
     wait_compressed(node)
     if "preamble" in files:
         node.cli("BGREWRITEAOF")
-        poll(lambda: node.info()["aof_rewrite_in_progress"] == 0, 30, "the log is rewritten")
+        poll(lambda: rewrites_done(node), 30, "the log is rewritten")
     digest, info = node.cli("DEBUG", "DIGEST"), node.info()
     node.stop()
     node = space.node("node", "", "--maxmemory", info["used_memory"] + info["compressed_saved_bytes"] // 2)

@@ -8,7 +8,7 @@ import time
 
 import pytest
 
-from harness import SLOW, poll
+from harness import SLOW, poll, rewrites_done
 
 pytestmark = pytest.mark.ours
 
@@ -80,7 +80,7 @@ def test_a_log_is_accepted_by_both_checkers_and_mended(space, kind):
     with node.client() as client:
         fill(client)
         client.bgrewriteaof()
-        poll(lambda: client.info("persistence")["aof_rewrite_in_progress"] == 0, 20, "the rewrite has ended")
+        poll(lambda: rewrites_done(client), 20, "the rewrite has ended")
         client.set("last", 1)
         client.set("cut", 1)
         digest = client.execute_command("DEBUG", "DIGEST")

@@ -7,7 +7,7 @@ import pytest
 import redis
 
 from differential import Bare
-from harness import REDIS, poll
+from harness import REDIS, poll, rewrites_done
 
 pytestmark = pytest.mark.ours
 
@@ -42,7 +42,7 @@ def test_a_log_with_functions_goes_there_and_back(space, preamble):
     with server.client() as client:
         load(client, "first")
         client.bgrewriteaof()
-        poll(lambda: client.info("persistence")["aof_rewrite_in_progress"] == 0, 10, "the rewrite")
+        poll(lambda: rewrites_done(client), 10, "the rewrite")
         load(client, "second")
         load(client, "third")
         load(client, "second", "REPLACE")

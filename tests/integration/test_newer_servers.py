@@ -5,7 +5,7 @@ import re
 import pytest
 
 from differential import Bare
-from harness import HOLDFAST, poll
+from harness import HOLDFAST, poll, rewrites_done
 from newer_servers import newer_server
 from transcripts import FOLDER, answer, commands, text
 
@@ -90,7 +90,7 @@ def test_what_producers_have_added_stays_known_after_a_restart(space, conf):
     ids = [add(client, "a")]
     if conf:
         client.call("BGREWRITEAOF")
-        poll(lambda: node.info("persistence")["aof_rewrite_in_progress"] == 0, 20, "the rewrite")
+        poll(lambda: rewrites_done(node), 20, "the rewrite")
     ids.append(add(client, "b"))
     client.close()
     node.stop()

@@ -9,7 +9,7 @@ import socket
 import subprocess
 
 import pytest
-from harness import REDIS, poll
+from harness import REDIS, poll, rewrites_done
 from newer_servers import newer_server
 from proxies import PlainClient, ScriptedSentinel, ThreadedServer, encode, start_proxy
 from proxy_site import NO_FILES, PASSWORD, Site
@@ -286,7 +286,7 @@ def test_a_single_node_with_an_aof_restarts_unnoticed(make_site, conf, rewrite):
     site.execute_unanswered(client, "INCR n", "PUBLISH news x", "INCR n")
     if rewrite:
         site.direct("BGREWRITEAOF")
-        poll(lambda: site.primary.info("persistence")["aof_rewrite_in_progress"] == 0, 30, "the rewrite has ended")
+        poll(lambda: rewrites_done(site.primary), 30, "the rewrite has ended")
     site.primary.kill()
     site.restart()
     assert [client.read() for _ in range(4)] == [1, 0, 2, 1]

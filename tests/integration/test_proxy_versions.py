@@ -10,7 +10,7 @@ import pytest
 import tiers
 from deployments import PREVIOUS
 from failing_group import FailingGroup
-from harness import BIN, Workspace, poll
+from harness import BIN, Workspace, poll, rewrites_done
 from no_retry_clients import Clients, strings_of
 from proxies import proxy_metrics, start_proxy
 from proxy_site import PASSWORD, Site
@@ -179,7 +179,7 @@ def test_files_written_behind_a_proxy_load_in_the_other_version(space, request, 
     site.proxy.pause()
     if file == "rewritten_aof":
         assert "started" in site.direct("BGREWRITEAOF")
-        poll(lambda: not site.primary.info("persistence")["aof_rewrite_in_progress"], 30, "the AOF is rewritten")
+        poll(lambda: rewrites_done(site.primary), 30, "the AOF is rewritten")
     expected = dataset_of(site.primary)
     site.primary.cli("SHUTDOWN", "SAVE" if file == "rdb" else "NOSAVE")
     assert site.primary.wait_exit() == 0

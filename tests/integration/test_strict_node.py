@@ -4,7 +4,7 @@ import time
 
 import pytest
 import redis
-from harness import Workspace, free_port, poll, time_limit
+from harness import Workspace, free_port, poll, rewrites_done, time_limit
 from strict_orders import KEEPERS, LEADER, ask, fence, order, record
 
 CONF = 'strict-mode yes\nsave ""\nrepl-diskless-sync-delay 0\nshutdown-timeout 0\n'
@@ -197,7 +197,7 @@ def test_a_replica_that_restarts_shows_nothing_until_its_primary_is_there(space)
     ask(primary, "SET", "key", "1")
     replica = reader_of(space, primary, conf="appendonly yes\n")
     ask(replica, "SAVE")
-    poll(lambda: replica.info("persistence")["aof_rewrite_in_progress"] == 0, 20, "the log has the data")
+    poll(lambda: rewrites_done(replica), 20, "the log has the data")
     assert replica.stop() == 0
     primary.pause()
     again = space.node(replica.name, port=replica.port)

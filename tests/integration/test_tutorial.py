@@ -10,7 +10,7 @@ import time
 
 import pytest
 
-from harness import REDIS, Workspace, free_port, poll, redis_cli, time_limit
+from harness import REDIS, Workspace, free_port, poll, redis_cli, rewrites_done, time_limit
 
 PASSWORD = "123456"
 
@@ -210,7 +210,7 @@ def test_append_only_can_be_switched_on_and_kept(space):
         assert node.cli("SET", f"before{i}", f"v{i}").strip() == "OK"
     for line in ("CONFIG SET appendonly yes", "CONFIG SET appendfsync always", "CONFIG REWRITE"):
         assert node.cli(*line.split()).strip() == "OK"
-    poll(lambda: node.info("persistence")["aof_rewrite_in_progress"] == 0, 10, "the first append-only base is written")
+    poll(lambda: rewrites_done(node), 10, "the first append-only base is written")
     for i in range(20):
         assert node.cli("SET", f"after{i}", f"v{i}").strip() == "OK"
     text = (node.folder / "node.conf").read_text()

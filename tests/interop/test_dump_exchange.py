@@ -16,7 +16,7 @@ import pytest
 import redis
 
 import tiers
-from harness import HOLDFAST, REDIS, poll
+from harness import HOLDFAST, REDIS, poll, rewrites_done
 
 PLAIN = 'save ""\nenable-debug-command yes\n'
 LOGGED = PLAIN + "appendonly yes\nauto-aof-rewrite-percentage 0\n"
@@ -161,8 +161,7 @@ def test_the_append_only_folder_of_one_loads_in_the_other(space, writer, reader,
     with bare(source) as client:
         fill(client, 2)
         client.bgrewriteaof()
-        poll(lambda: client.info("persistence")["aof_rewrite_in_progress"] == 0
-             and client.info("persistence")["aof_rewrite_scheduled"] == 0, 60, "the rewrite")
+        poll(lambda: rewrites_done(client), 60, "the rewrite")
         client.rpush("list:7", "behind the base")
         client.sadd("set:7", "behind the base")
         client.zadd("zset:7", {"behind the base": 1.5})
@@ -334,9 +333,9 @@ def test_fields_with_an_expiry_survive_in_ours(space):
             client.restore("copy", 0, client.dump(key))
             assert times("copy") == times(key)
             client.delete("copy")
-        poll(lambda: client.info("persistence")["aof_rewrite_in_progress"] == 0, 30, "the rewrite behind the reload")
+        poll(lambda: rewrites_done(client), 30, "the rewrite behind the reload")
         client.bgrewriteaof()
-        poll(lambda: client.info("persistence")["aof_rewrite_in_progress"] == 0, 30, "the rewrite")
+        poll(lambda: rewrites_done(client), 30, "the rewrite")
         client.execute_command("DEBUG", "LOADAOF")
         assert (digest(client), times("small"), times("large")) == expected
         follower = space.node("follower", PLAIN + f"replicaof 127.0.0.1 {node.port}\n", kind=HOLDFAST)

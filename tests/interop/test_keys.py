@@ -5,7 +5,7 @@ import time
 import pytest
 import redis
 
-from harness import HOLDFAST, REDIS, poll, time_limit
+from harness import HOLDFAST, REDIS, poll, rewrites_done, time_limit
 
 PLAIN = 'save ""\nenable-debug-command yes\n'
 PAIRS = [(HOLDFAST, REDIS), (REDIS, HOLDFAST), (HOLDFAST, HOLDFAST)]
@@ -204,7 +204,7 @@ def test_a_log_written_while_logging_is_off_can_be_loaded(space):
     with bare(node) as client:
         client.mset({"a": 1, "b": 2})
         client.execute_command("BGREWRITEAOF")
-        poll(lambda: client.info("persistence")["aof_rewrite_in_progress"] == 0, 20, "the rewrite is done")
+        poll(lambda: rewrites_done(client), 20, "the rewrite is done")
         client.set("a", "changed")
         client.set("c", 3)
         assert client.execute_command("DEBUG", "LOADAOF") == b"OK"

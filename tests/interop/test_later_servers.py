@@ -14,7 +14,7 @@ import pytest
 import redis
 
 from border_values import MISREAD_LENGTHS, PACKED, contents, drain, expect_same, fill, fill_expiring
-from harness import HOLDFAST, REDIS, poll
+from harness import HOLDFAST, REDIS, poll, rewrites_done
 from newer_servers import newer_server
 from peers import EVERY, RELEASES
 
@@ -127,8 +127,7 @@ def test_the_append_only_folder_of_one_loads_in_the_other(space, peer, back):  #
     filled(source, peer, 3, large=False, without=misread(peer) if back else ())
     with source.client() as client:
         client.bgrewriteaof()
-        poll(lambda: client.info("persistence")["aof_rewrite_in_progress"] == 0
-             and client.info("persistence")["aof_rewrite_scheduled"] == 0, 60, "the rewrite")
+        poll(lambda: rewrites_done(client), 60, "the rewrite")
         client.rpush("list:integers", "behind the base")
         client.hset("hash:one:64:x", "behind", "the base")
     expected = everything(source)

@@ -7,7 +7,7 @@ import random
 
 import pytest
 
-from harness import REDIS, Group, failover_timeout, poll
+from harness import REDIS, Group, failover_timeout, poll, rewrites_done
 
 PLAIN = "save \"\"\n"
 
@@ -116,7 +116,7 @@ def test_files_of_either_load_in_the_other(space, writer, reader, file):
             client.save()
         else:
             client.execute_command("BGREWRITEAOF")
-            poll(lambda: first.info("persistence")["aof_rewrite_in_progress"] == 0, 20, "the rewrite is done")
+            poll(lambda: rewrites_done(first), 20, "the rewrite is done")
             for i in range(100):
                 client.set(f"key:{i}", "rewritten")
                 expected[f"key:{i}"] = "rewritten"

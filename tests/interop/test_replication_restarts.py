@@ -10,7 +10,7 @@ import pytest
 import redis
 
 from differential import Bare
-from harness import REDIS, SLOW, poll
+from harness import REDIS, SLOW, poll, rewrites_done
 
 CONF = "save 3600 1\nrepl-diskless-sync-delay 0\nrepl-ping-replica-period 3600\nenable-debug-command yes\n"
 LOGGED = "appendonly yes\nauto-aof-rewrite-percentage 0\n"
@@ -80,7 +80,7 @@ def test_a_replica_continues_from_its_log(space, primary_kind, how):
     primary, replica = pair_of(space, primary_kind, None, CONF + LOGGED.replace("yes", "no"))
     with replica.client() as client:
         client.config_set("appendonly", "yes")
-    poll(lambda: replica.info("persistence")["aof_rewrite_in_progress"] == 0 and replica.info("persistence")["aof_rewrites"] > 0,
+    poll(lambda: rewrites_done(replica) and replica.info("persistence")["aof_rewrites"] > 0,
          20, "the log has its base")
     write(primary, "logged")
     wait_equal(replica, primary)

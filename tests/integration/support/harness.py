@@ -81,6 +81,12 @@ def poll(condition, seconds, what, interval=0.02):
         time.sleep(interval)
 
 
+def rewrites_done(node: "Server | redis.Redis") -> bool:
+    """Returns whether no AOF rewrite is running or scheduled. A scheduled one would begin during the test's next step."""
+    info = node.info("persistence")
+    return not info["aof_rewrite_in_progress"] and not info["aof_rewrite_scheduled"]
+
+
 _given_ports = set()
 
 
