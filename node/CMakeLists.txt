@@ -69,7 +69,7 @@ foreach(family ${command_families})
 endforeach()
 holdfast_library(node/commands DEPENDS common/server common/handlers node/engine ${command_families})
 holdfast_library(node/io/background ASIO DEPENDS common/memory common/time common/log common/process common/net
-                 node/types node/keyspace node/background node/engine)
+                 node/types node/keyspace node/eviction node/background node/engine)
 holdfast_library(node/io/persistence ASIO DEPENDS common/base common/memory common/time common/fs common/log common/resp
                  common/process common/net node/cluster/slots node/keyspace node/formats/rdb node/formats/aof
                  node/snapshot node/persistence node/transactions node/background node/options node/engine
@@ -83,7 +83,7 @@ holdfast_library(node/io/process ASIO DEPENDS common/base common/memory common/t
                  common/net common/resp
                  common/config common/hello common/tls common/http node/cluster/core node/snapshot node/replication
                  node/role node/metrics node/page node/options node/engine node/commands/server node/io/background
-                 node/io/persistence node/io/role common/quorum common/net)
+                 node/io/persistence node/io/replication node/io/role node/scripting/lua common/quorum)
 holdfast_library(node/io/cluster ASIO DEPENDS common/base common/time common/fs common/log common/resp common/process
                  common/config common/net common/server node/cluster/slots node/cluster/wire node/cluster/core
                  common/memory node/cluster/routing node/cluster/role node/tracking node/options node/engine node/io/role

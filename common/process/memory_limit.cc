@@ -24,9 +24,11 @@ std::optional<uint64_t> number_in(FileSystem& fs, const std::string& path, std::
   return std::nullopt;
 }
 
-// The first file is that of v2. In v1, memory.stat also covers the groups above, which a container cannot see.
+// In v2, the kernel throttles a group above memory.high almost to a halt, so that is a limit too.
+// In v1, memory.stat also covers the groups above, which a container cannot see.
 std::optional<uint64_t> limit_of_group(FileSystem& fs, const std::string& group) {
-  if (const auto limit = number_in(fs, group + "/memory.max")) return limit;
+  const auto max = number_in(fs, group + "/memory.max"), high = number_in(fs, group + "/memory.high");
+  if (max || high) return std::min(max.value_or(UINT64_MAX), high.value_or(UINT64_MAX));
   if (const auto limit = number_in(fs, group + "/memory.stat", "hierarchical_memory_limit ")) return limit;
   return number_in(fs, group + "/memory.limit_in_bytes");
 }

@@ -30,6 +30,8 @@ constexpr std::string_view kMasterDown =
     "MASTERDOWN Link with MASTER is down and replica-serve-stale-data is set to 'no'.";
 constexpr std::string_view kReadOnly = "READONLY You can't write against a read only replica.";
 constexpr std::string_view kOutOfMemory = "OOM command not allowed when used memory > 'maxmemory'.";
+constexpr std::string_view kNoHeadroom =
+    "OOM command not allowed when used memory is close to the memory limit of the container or machine.";
 constexpr std::string_view kNoReplicas = "NOREPLICAS Not enough good replicas to write.";
 constexpr std::string_view kTooFewVoters =
     "NOREPLICAS Too few voters could confirm this write, so nothing was changed (strict-mode).";
@@ -43,6 +45,10 @@ bool denied_to_scripts(const command::CommandSpec& spec, const NodeConfig& confi
   // The flags are those of Redis 7.0, where WAIT is not marked as blocking.
   const bool blocks = spec.has(command::kBlocking) || spec.name == "wait" || spec.name == "waitaof";
   return !blocks || !config.scripts_call_blocking_commands();
+}
+
+std::string memory_error(const Evictor& evictor) {
+  return std::string(evictor.outcome() == Evictor::Outcome::no_headroom ? kNoHeadroom : kOutOfMemory);
 }
 
 // A sentinel names its connection before the first PING, unless it may not use CLIENT.
@@ -128,13 +134,13 @@ std::optional<std::string> Admission::refusal(const Request& request) {
   const bool concerned = client || takes_memory || (request.flags & command::kWrite) != 0;
   const WriteStatus status = concerned ? write_status() : WriteStatus();
   const bool out_of_memory = takes_memory && status.has(Obstacle::memory);
-  if (client && out_of_memory) return std::string(kOutOfMemory);
+  if (client && out_of_memory) return memory_error(node_.evictor());
   if (client && status.has(Obstacle::recovering) && !spec.has(command::kLoading)) {
     const bool pings_in_vain = spec.name == "ping" && !node_.role_control().needs_pong();
     if (!spec.has(command::kWhileRecovering) || pings_in_vain) return std::string(kRecoveringError);
   }
   if (auto refused = refusal_to_write(request, status)) return refused;
-  if (!client) return out_of_memory ? std::optional(std::string(kOutOfMemory)) : std::nullopt;
+  if (!client) return out_of_memory ? std::optional(memory_error(node_.evictor())) : std::nullopt;
   if (auto refused = server::refusal_while_subscribed(request.session, request.command)) return refused;
   if (stale) return std::string(kMasterDown);
   if (status.has(Obstacle::loading) && needs_data(request)) return std::string(kLoadingError);

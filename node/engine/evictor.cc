@@ -45,8 +45,18 @@ bool Evictor::holds_back() const {
          (node_.is_replica() && node_.config().replica_ignore_max_memory);
 }
 
+bool Evictor::may_evict() const {
+  return node_.config().eviction_policy != EvictionPolicy::noeviction &&
+         !(node_.is_replica() && node_.config().replica_ignore_max_memory);
+}
+
+uint64_t Evictor::limit() const {
+  return guard_ == nullptr ? node_.config().max_memory_bytes : guard_->budget().eviction_limit();
+}
+
 bool Evictor::wanted() const {
-  return excess_time_.running() || node_.process().used_memory() > node_.config().max_memory_bytes;
+  if (guard_ != nullptr && (guard_->measurement_due() || pressure() >= MemoryPressure::high)) return true;
+  return excess_time_.running() || node_.process().used_memory() > limit();
 }
 
 Evictor::Outcome Evictor::make_room() {
@@ -56,7 +66,19 @@ Evictor::Outcome Evictor::make_room() {
 
 // `tolerated`: bytes above the limit that the caller need not wait for.
 Evictor::Outcome Evictor::make_room_now(uint64_t tolerated) {
-  const uint64_t limit = node_.config().max_memory_bytes;
+  if (guard_ == nullptr) return fit_dataset(tolerated);
+  if (guard_->measurement_due()) guard_->measure();
+  const Outcome outcome = fit_dataset(tolerated);
+  if (guard_->budget().refuses_writes() && !holds_back()) return Outcome::no_headroom;
+  // A lowered limit asks for evictions. It is no reason to refuse writes if no key may be evicted.
+  const uint64_t max_memory = node_.config().max_memory_bytes;
+  if (outcome == Outcome::nothing_left && limit() < max_memory && excess(memory_load(), max_memory) == 0)
+    return Outcome::fits;
+  return outcome;
+}
+
+Evictor::Outcome Evictor::fit_dataset(uint64_t tolerated) {
+  const uint64_t limit = this->limit();
   uint64_t over = 0;
   if (limit != 0 && node_.process().used_memory() > limit && !holds_back()) over = excess(memory_load(), limit);
   if (over > 0 && shed_output(limit)) over = excess(memory_load(), limit);

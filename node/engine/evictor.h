@@ -8,6 +8,7 @@
 
 #include <cstdint>
 
+#include "node/engine/memory_guard.h"
 #include "node/eviction/chooser.h"
 #include "node/eviction/limit.h"
 
@@ -23,16 +24,27 @@ class Evictor {
     fits,          // within the limit, or no limit applies now (none set, a replica, a pause, a load)
     running,       // still over it; the rest follows in the background
     nothing_left,  // over it, and no key may be evicted: refuse commands that need memory
+    no_headroom,   // the memory budget refuses those commands, whatever the dataset's size
   };
+
+  void set_guard(MemoryGuard* guard) { guard_ = guard; }
+  MemoryGuard* guard() const { return guard_; }  // may be null
+  MemoryPressure pressure() const { return guard_ == nullptr ? MemoryPressure::none : guard_->budget().pressure(); }
+  // Returns maxmemory, or less if the memory budget needs the room.
+  uint64_t limit() const;
+  bool may_evict() const;  // according to the policy and the role
+
   // Returns whether make_room() may have something to do. Cheap enough for every command: looks at a few counters.
   bool wanted() const;
   // Evicts keys while the data set is over the limit. Evicts nothing in the middle of a transaction or a script, and
   // then returns the result from before it.
   Outcome make_room();
-  bool exhausted() const { return outcome_ == Outcome::nothing_left; }  // as of the last make_room()
+  Outcome outcome() const { return outcome_; }  // of the last make_room()
+  bool exhausted() const { return outcome_ >= Outcome::nothing_left; }
   // To be called after maxmemory has changed. Begins to evict in the background, not at once, since CONFIG SET may be a
   // command of a transaction.
   void limit_changed();
+  void start_in_background();
 
   Nanos current_excess_time() const;
   Nanos total_excess_time() const;
@@ -42,14 +54,15 @@ class Evictor {
 
  private:
   Outcome make_room_now(uint64_t tolerated);
+  Outcome fit_dataset(uint64_t tolerated);
   bool shed_output(uint64_t limit);
   bool holds_back() const;
-  void start_in_background();
   Outcome evict_until_it_fits(uint64_t over, uint64_t tolerated);
   void note_backlog(uint64_t before, uint64_t freed);
   uint64_t evict(const EvictionChooser::Victim& victim);
 
   Node& node_;
+  MemoryGuard* guard_ = nullptr;
   EvictionChooser chooser_;
   ExcessTimer excess_time_;
   Outcome outcome_ = Outcome::fits;

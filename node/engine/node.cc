@@ -95,6 +95,12 @@ server::Outcome Node::handle(server::Session& session, std::span<const std::stri
 
 void Node::prefetch(std::span<const Upcoming> requests) { prefetcher_->prefetch(requests); }
 
+// PUBLISH does not count, because a sentinel's PING must not wait behind its hello.
+static bool may_write(uint64_t flags) {
+  const bool script = (flags & (command::kRunsScript | command::kRunsFunction)) != 0;
+  return (flags & command::kWrite) != 0 || (script && (flags & command::kMayReplicate) != 0);
+}
+
 // Inlined into dispatch(), its only caller, to save every request a stack frame.
 [[gnu::always_inline]] inline server::Outcome Node::execute(Request& request) {
   server::Session& session = request.session;
@@ -121,6 +127,8 @@ void Node::prefetch(std::span<const Upcoming> requests) { prefetcher_->prefetch(
         server_->hold_until_unpaused(session);
         return server::Outcome::retry_later;
       }
+      if (evictor_->pressure() >= MemoryPressure::high && evictor_->guard()->holds(session, may_write(request.flags)))
+        return server::Outcome::retry_later;
     }
   } else if (request.origin == Origin::primary) {
     activity_.serve_primary();

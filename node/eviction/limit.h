@@ -15,13 +15,14 @@ struct MemoryLoad {
   // evictions make all of it grow, so counting it could evict everything. Also output that clients will have taken in a
   // moment.
   uint64_t not_counted = 0;
+
+  constexpr uint64_t counted() const { return used - std::min(used, not_counted); }
 };
 
 // Returns the number of bytes over the limit. `limit` 0 means no limit.
 constexpr uint64_t excess(const MemoryLoad& load, uint64_t limit) {
   if (limit == 0 || load.used <= limit) return 0;
-  const uint64_t counted = load.used > load.not_counted ? load.used - load.not_counted : 0;
-  return counted > limit ? counted - limit : 0;
+  return load.counted() > limit ? load.counted() - limit : 0;
 }
 
 // Returns how much of the output that waits for clients does not count. It is the room that a machine should have beside

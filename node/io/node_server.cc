@@ -68,7 +68,8 @@ NodeServer::NodeServer(NodeOptions& options, config::Registry& registry, std::st
       server_(io_, clock_, node_),
       acl_file_(fs_, options.aclfile),
       background_(io_, clock_),
-      compactor_(background_, clock_, node_, [this] { return !snapshots_.running(); }),
+      compactor_(background_, clock_, node_,
+                 [this](bool urgent) { return urgent ? !snapshots_.refers_to_values() : !snapshots_.running(); }),
       compression_(background_, clock_, node_),
       expiry_(background_.add([this](Instant until) { return node_.active_expiry().slice(until); })),
       tracked_keys_(background_.add([this](Instant until) { return node_.invalidations().tidy(clock_, until); })),
@@ -350,6 +351,7 @@ void NodeServer::configure_parts() {
   NodeConfig engine = node_config(options_);
   if (awaits_resync_) engine.serve_stale_data = false;
   node_.configure(engine);
+  memory_.configure();
   set_double_format(node_.config().double_format());
   node_.set_hz(hz_);
   purge_.set_running(options_.jemalloc_bg_thread);
@@ -475,6 +477,7 @@ void NodeServer::tick() {
   pulses_.tick();
   // The server no longer counts the connections of PROXY WATCH, but they still take descriptors.
   server_.settings.max_clients = options_.maxclients - std::min(proxy_watchers_.size(), options_.maxclients / 2);
+  memory_.tick();
   compactor_.tick();
   compression_.tick();
   snapshots_.tick();

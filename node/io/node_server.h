@@ -32,6 +32,7 @@
 #include "node/io/persistence/snapshot_runner.h"
 #include "node/io/process/config_driver.h"
 #include "node/io/process/facts_publisher.h"
+#include "node/io/process/memory_driver.h"
 #include "node/io/process/process_driver.h"
 #include "node/io/process/pulse_driver.h"
 #include "node/io/process/pulse_thread.h"
@@ -133,6 +134,7 @@ class NodeServer {
   bool few_clients_fit_ = false;  // beside the cluster's links
   FactsPublisher publisher_{{options_, node_, replication_, persistence_, snapshots_, tls_}};
   WaitDriver waits_{io_, {node_, replication_, replication_host_, persistence_, config_}};
+  MemoryDriver memory_{io_, {node_, compactor_, snapshots_, replication_.primary_link()}};
   Instant tick_due_;
   int hz_ = 10;  // in effect
 };

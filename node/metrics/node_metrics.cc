@@ -101,6 +101,15 @@ void add_kept_data(metrics::MetricSet& set, const metrics::InfoText& info) {
   set.counter("holdfast_kept_data_added_total", "Number of times the node has kept data since it started.", *added);
 }
 
+void add_memory_pressure(metrics::MetricSet& set, const metrics::InfoText& info) {
+  const auto now = info.text("memory_pressure");
+  if (now.empty()) return;
+  for (const char* level : {"moderate", "high", "critical"}) {
+    set.gauge("holdfast_memory_pressure", "1 for how close resident memory is to the container's or machine's limit.",
+              now == level ? 1 : 0, {{"level", level}});
+  }
+}
+
 void add_proxy_links(metrics::MetricSet& set, const metrics::InfoText& info) {
   const auto add = [&](std::string_view name, std::string_view help, std::string_view field) {
     if (const auto value = info.number(field)) set.gauge(name, help, *value);
@@ -169,6 +178,7 @@ metrics::MetricSet node_metrics(const NodeFacts& facts, bool answers) {
   add_write_waits(set, facts.health.waits);
   add_strict_mode(set, facts, info);
   add_kept_data(set, info);
+  add_memory_pressure(set, info);
   add_proxy_links(set, info);
   if (facts.cluster) add_cluster(set, *facts.cluster);
   set.gauge("holdfast_loading_progress_ratio", "Fraction of the dataset that is loaded; 1 when not loading.",

@@ -159,6 +159,11 @@ void CutSnapshotSaver::look_at_writer() {
     if (!starvation_->due(now) || !starvation_->look(now, writer_->cpu_time(), slept_, writer_->runnable())) return;
     log::verbose("The snapshot thread is getting too little CPU time, so it continues at normal priority");
   }
+  hurry();
+}
+
+void CutSnapshotSaver::hurry() {
+  if (!writer_ || !starvation_) return;
   writer_->hurry();
   starvation_.reset();
 }

@@ -52,6 +52,8 @@ class CutSnapshotSaver final : public SnapshotSaver {
   uint64_t preserved_bytes() const { return cut_ ? cut_->preserved_bytes() : preserved_bytes_; }
   // Returns whether so much waits for the writer that it should get more time.
   bool pressed() const { return held_bytes() > kPressingBytes; }
+  bool refers_to_values() const { return cut_ && cut_->refers_to_values(); }
+  void hurry();  // Lets the writer continue at normal priority.
   // Returns how long step() has slept for the writer so far.
   Nanos slept() const { return slept_; }
 

@@ -48,6 +48,8 @@ class SnapshotCut {
 
   // Returns the memory that holds what changed before it was written.
   size_t held_bytes() const;
+  // Returns whether the cut points into values of the dataset. Otherwise, compaction may move any block.
+  bool refers_to_values() const { return !large_.empty(); }
   // Returns the size of all keys and elements that writes have handed over so far.
   uint64_t preserved_bytes() const { return preserved_bytes_; }
 

@@ -14,20 +14,12 @@ import redis
 
 from harness import BIN, Server, free_port, poll
 from hosts import available
+from memory_limit import limited
 
 pytestmark = [pytest.mark.ours, pytest.mark.skipif(bool(available()), reason=available() or "")]
 MB = 1 << 20
 WARNING = "has a memory limit (cgroup)"
 NEW_PID_NAMESPACE = ["unshare", "--pid", "--fork", "--kill-child", "--mount-proc"]
-
-
-def limited(space, megabytes):
-    """Sets the limit, in the files of cgroup v1 and v2. Returns a prefix that runs a command under it."""
-    groups = space.subfolder("cgroup")
-    (groups / "memory").mkdir(exist_ok=True)
-    for name in ("memory.max", "memory/memory.limit_in_bytes"):
-        (groups / name).write_text(f"{megabytes * MB}\n")
-    return ["unshare", "--mount", "sh", "-c", 'mount --bind "$0" /sys/fs/cgroup && exec "$@"', groups]
 
 
 def start(space, prefix, role, conf):

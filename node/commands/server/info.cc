@@ -206,6 +206,8 @@ void memory_section(InfoWriter& out, Node& node, const ProcessFacts& facts) {
   out.field("script_memory_limit", config.script_memory_limit);
   out.bytes("maxmemory", config.max_memory_bytes);
   out.field("maxmemory_policy", policy_name(config.eviction_policy));
+  out.field("maxmemory_effective", node.evictor().limit());
+  out.field("memory_pressure", pressure_name(node.evictor().pressure()));
   allocator_fields(out, report);
   out.field("mem_not_counted_for_evict", report.not_counted);
   out.field("mem_replication_backlog", report.backlog);

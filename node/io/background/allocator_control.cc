@@ -79,7 +79,7 @@ void JemallocMover::find_sparse(std::span<const void* const> blocks, std::span<s
     const size_t count = std::min(kBatch, blocks.size() - first);
     query(blocks.subspan(first, count), std::span(uses).first(count));
     for (size_t i = 0; i < count; ++i) {
-      const bool sparse = uses[i].blocks > 1 && uses[i].free_blocks * 8 >= uses[i].blocks;
+      const bool sparse = uses[i].blocks > 1 && uses[i].free_blocks * free_part_ >= uses[i].blocks;
       slab_bytes[first + i] = sparse ? uses[i].bytes : 0;
     }
   }

@@ -20,9 +20,14 @@ bool can_compact();
 // with full slabs.
 class JemallocMover final : public BlockMover {
  public:
+  void set_thorough(bool thorough) { free_part_ = thorough ? 16 : 8; }  // If set, a sixteenth is enough.
+
   void find_sparse(std::span<const void* const> blocks, std::span<size_t> slab_bytes) override;
   void* better_place(const void* block, size_t slab_bytes, size_t bytes, size_t alignment, BlockKind kind) override;
   void release(void* block, BlockKind kind) override;
+
+ private:
+  size_t free_part_ = 8;
 };
 
 }  // namespace holdfast::node

@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "common/log/log.h"
+#include "node/background/urgent_compaction.h"
 #include "node/engine/statistics.h"
 #include "node/io/background/process_facts.h"
 
@@ -17,7 +18,8 @@ MemoryUse measure() {
 
 }  // namespace
 
-Compactor::Compactor(BackgroundDriver& background, const Clock& clock, Node& node, std::function<bool()> may_run)
+Compactor::Compactor(BackgroundDriver& background, const Clock& clock, Node& node,
+                     std::function<bool(bool urgent)> may_run)
     : background_(background),
       clock_(clock),
       node_(node),
@@ -27,22 +29,41 @@ Compactor::Compactor(BackgroundDriver& background, const Clock& clock, Node& nod
 }
 
 void Compactor::configure(const CompactionConfig& config) {
-  configured_ = config_ = config;
-  config_.enabled = config.enabled && can_compact();
+  configured_ = config;
+  update_config();
   if (policy_.running()) end_run();
   policy_.stop();
   measure_due_ = clock_.now();
+}
+
+void Compactor::update_config() {
+  config_ = urgent() ? urgent_compaction(configured_, headroom_, pressure_ >= MemoryPressure::high) : configured_;
+  config_.enabled &= can_compact();
+  mover_.set_thorough(urgent());
+}
+
+// Slabs become free only late in a walk, so a walk keeps its urgency until it ends.
+void Compactor::set_pressure(MemoryPressure pressure, uint64_t headroom) {
+  if (pressure == pressure_ || (pressure < pressure_ && policy_.running() && !walked_)) return;
+  const bool rose = pressure > std::exchange(pressure_, pressure);
+  headroom_ = headroom;
+  walked_ = false;
+  update_config();
+  if (!rose) return;
+  measure_due_ = clock_.now();
+  tick();
 }
 
 void Compactor::tick() {
   const Instant now = clock_.now();
   if (policy_.running()) node_.compaction().current_time = now - run_began_;
   if (now < measure_due_) return;
-  measure_due_ = now + kPeriod;
+  measure_due_ = urgent() ? now : now + kPeriod;
   const bool was_running = policy_.running();
-  if (config_.enabled) policy_.measured(measure(), config_);
+  if (config_.enabled || was_running) policy_.measured(measure(), config_);
   // Update this only now, so that INFO also shows a run that has ended since the last measurement.
   node_.compaction().running_percent = policy_.effort();
+  if (was_running && !policy_.running()) end_run();
   if (!policy_.running()) return;
   if (!was_running) run_began_ = now;
   // Free blocks in the thread's cache can each keep an otherwise empty slab.
@@ -67,7 +88,7 @@ void Compactor::end_run() {
 
 bool Compactor::slice(Instant until) {
   if (!policy_.running()) return false;
-  if (node_.loading() || !may_run_()) return false;  // the next tick tries again
+  if (node_.loading() || !may_run_(urgent())) return false;  // the next tick tries again
   const Instant begin = clock_.now();
   Instant now = begin;
   bool walked = false;
@@ -77,6 +98,7 @@ bool Compactor::slice(Instant until) {
   }
   node_.statistics().note_latency("active-defrag-cycle", now - begin);
   if (walked) {
+    walked_ = true;
     policy_.walked(measure(), config_);
     policy_.running() ? go_on() : end_run();
   }

@@ -23,6 +23,23 @@ double seconds(const timeval& time) {
   return static_cast<double>(time.tv_sec) + static_cast<double>(time.tv_usec) / 1e6;
 }
 
+struct ResidentSet {
+  uint64_t all = 0, of_files = 0;
+};
+
+std::optional<ResidentSet> read_resident_set() {
+  std::FILE* file = std::fopen("/proc/self/statm", "re");
+  if (file == nullptr) return std::nullopt;
+  unsigned long long total = 0, resident = 0, shared = 0;
+  const int fields = std::fscanf(file, "%llu %llu %llu", &total, &resident, &shared);
+  std::fclose(file);
+  const auto page = static_cast<uint64_t>(::sysconf(_SC_PAGESIZE));
+  if (fields != 3 || shared > resident) return std::nullopt;
+  return ResidentSet{resident * page, shared * page};
+}
+
+uint64_t system_memory = 0;
+
 }  // namespace
 
 MemoryFacts allocator_facts() {
@@ -84,19 +101,16 @@ std::string allocator_statistics() {
   return text;
 }
 
-uint64_t resident_set_bytes() {
-  std::FILE* file = std::fopen("/proc/self/statm", "re");
-  if (file == nullptr) return 0;
-  unsigned long long total = 0, resident = 0;
-  const int fields = std::fscanf(file, "%llu %llu", &total, &resident);
-  std::fclose(file);
-  return fields == 2 ? resident * static_cast<uint64_t>(::sysconf(_SC_PAGESIZE)) : 0;
+uint64_t resident_set_bytes() { return read_resident_set().value_or(ResidentSet{}).all; }
+
+uint64_t anonymous_resident_bytes() {
+  const auto resident = read_resident_set();
+  return resident ? resident->all - resident->of_files : allocator_facts().resident_bytes;
 }
 
-uint64_t system_memory_bytes() {
-  static const uint64_t bytes = process::memory_limit_bytes();  // read once, because INFO is frequent
-  return bytes;
-}
+uint64_t system_memory_bytes() { return system_memory != 0 ? system_memory : reread_system_memory(); }
+
+uint64_t reread_system_memory() { return system_memory = process::memory_limit_bytes(); }
 
 std::string system_name() {
   utsname name{};

@@ -17,7 +17,11 @@ struct MemoryFacts {
 MemoryFacts allocator_facts();
 std::string allocator_name();  // "jemalloc-5.3.0", "libc"
 uint64_t resident_set_bytes();
-uint64_t system_memory_bytes();
+// Returns the resident memory without mapped files, whose pages the kernel can drop.
+uint64_t anonymous_resident_bytes();
+uint64_t
+system_memory_bytes();  // the limit of the container or machine when it was last read, because INFO is frequent
+uint64_t reread_system_memory();
 std::string system_name();           // "Linux 6.1.0-18-amd64 x86_64"
 std::string executable_path();       // of this process
 std::string allocator_statistics();  // jemalloc's report, for people to read

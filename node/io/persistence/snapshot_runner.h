@@ -51,6 +51,8 @@ class SnapshotRunner final : public SnapshotSaver {
   void abandon() override { saver_.abandon(); }
   void poll() override;
 
+  void hurry() { saver_.hurry(); }
+  bool refers_to_values() const { return saver_.refers_to_values(); }
   void cancel() { saver_.cancel(); }
   // Ends the running snapshot, if any, and calls its on_finished; for a full resync it is called later, as one of the
   // replicas may be the client that is being served.

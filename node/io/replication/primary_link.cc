@@ -407,6 +407,11 @@ void PrimaryLink::wait_for_disk(const DiskWaits& waits) {
   if (waited && !waits_for_disk() && connection_) process(connection_);
 }
 
+void PrimaryLink::wait_for_memory(bool waits) {
+  if (std::exchange(waits_for_memory_, waits) && !waits && connection_ && state() == LinkState::connected)
+    process(connection_);
+}
+
 bool PrimaryLink::waits_for_disk() const {
   if (state() == LinkState::connected) return disk_waits_.stream;
   return state() == LinkState::sync ? disk_waits_.full_sync : disk_waits_.handshake;
@@ -414,7 +419,7 @@ bool PrimaryLink::waits_for_disk() const {
 
 // Reads until nothing is left, as an end of stream that arrives with the last bytes raises no separate event.
 void PrimaryLink::read(const std::shared_ptr<Connection>& connection) {
-  if (machine_.loading() || waits_for_disk()) return;
+  if (machine_.loading() || waits_for_disk() || (waits_for_memory_ && state() == LinkState::connected)) return;
   resp::LongArguments& apart = connection->long_arguments;
   if (machine_.state() == LinkState::connected) connection->end -= apart.begin(parser_, connection->unread());
   const bool to_long = apart.receiving();

@@ -71,9 +71,10 @@ class PrimaryLink {
   // (replica-stop-on-unapplied).
   bool halted() const { return machine_.halted(); }
 
-  void ask_commit();   // strict mode: call when somebody may have begun to wait for a marker
-  void aof_synced();   // call when more of the append-only file is on disk
-  void pause_ended();  // processes what arrived while ReplicationHost::stream_paused()
+  void ask_commit();                 // strict mode: call when somebody may have begun to wait for a marker
+  void aof_synced();                 // call when more of the append-only file is on disk
+  void wait_for_memory(bool waits);  // Meanwhile, the stream is not read.
+  void pause_ended();                // processes what arrived while ReplicationHost::stream_paused()
 
   // The phases in which the link leaves its input in the socket, because processing it needs the disk.
   struct DiskWaits {
@@ -140,6 +141,7 @@ class PrimaryLink {
   bool asked_commit_ = false;            // strict mode: by the last acknowledgement
   std::optional<RunId> greeted_as_;      // strict mode: the copy of the data that the primary takes this for
   std::optional<int64_t> sync_awaited_;  // acknowledge again once the log is on disk up to this offset
+  bool waits_for_memory_ = false;
   DiskWaits disk_waits_;
   PayloadSpool spool_;
   std::string spool_error_;

@@ -19,6 +19,7 @@ constexpr size_t kMaxNameBytes = 100;  // a chunk's name may be its whole source
 
 // The interpreter that runs on this thread. A signal handler reads it.
 thread_local State* volatile running = nullptr;
+thread_local State::GrowthCheck growth_check;
 
 }  // namespace
 
@@ -64,6 +65,33 @@ void State::free_garbage() {
   }
   most_memory_ = most;
   kept_bytes_ = memory_bytes_;
+}
+
+void State::on_growth(GrowthCheck check) { growth_check = std::move(check); }
+
+// LuaJIT lets its heap double between collections, and does not collect when an allocation fails, so a script could fail
+// because of garbage alone. The allocator must not collect, but it can make the next step due and unlimited.
+[[gnu::noinline]] bool State::may_grow(size_t heap, size_t block) {
+  if (!growth_check || depth_ == 0 || most_memory_ == SIZE_MAX) return true;
+  const Room room = growth_check(heap, block);
+  lowest_bytes_ = std::min(lowest_bytes_, memory_bytes_);
+  if (room == Room::none || (room == Room::scarce && heap > lowest_bytes_ * 9 / 8 + 2 * kLitter)) {
+    lua_gc(state_, LUA_GCSETSTEPMUL, 0);
+    lua_gc(state_, LUA_GCRESTART, 0);
+    lowest_bytes_ = heap;
+    collects_early_ = true;
+  }
+  return room != Room::none;
+}
+
+// What the script kept alive through the early collections is garbage now.
+void State::end_early_collections() {
+  const size_t most = std::exchange(most_memory_, SIZE_MAX);  // as in free_garbage()
+  collect_garbage();
+  lua_gc(state_, LUA_GCSETSTEPMUL, LUAI_GCMUL);
+  most_memory_ = most;
+  lowest_bytes_ = memory_bytes_;
+  collects_early_ = false;
 }
 
 void State::expect_garbage() {
@@ -118,7 +146,11 @@ void* State::allocate(void* owner, void* block, size_t old_size, size_t new_size
     self.memory_bytes_ -= old_size;
     return nullptr;
   }
-  if (new_size > old_size && self.memory_bytes_ + (new_size - old_size) > self.most_memory_) return nullptr;
+  if (new_size > old_size) {
+    const size_t heap = self.memory_bytes_ + (new_size - old_size);
+    if (heap > self.most_memory_) return nullptr;
+    if (heap / kLitter != self.memory_bytes_ / kLitter && !self.may_grow(heap, new_size)) return nullptr;
+  }
   void* result = std::realloc(block, new_size);
   if (result == nullptr) return nullptr;
   self.memory_bytes_ += new_size - old_size;
@@ -219,6 +251,7 @@ bool State::protect(void (*run)(void* body, Stack stack), void* body) {
   if (outer_ != nullptr) outer_->await_tick();
   ending_ = nullptr;
   if (tick_due_ != 0) end_tick();
+  if (collects_early_) end_early_collections();
   free_garbage();
   settled_bytes_ = std::min(settled_bytes_, memory_bytes_);
   // A collection that is about to end would miss this script's garbage, and then take it for memory that is in use.

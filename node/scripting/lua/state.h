@@ -8,6 +8,7 @@
 #include <chrono>
 #include <csignal>
 #include <cstddef>
+#include <cstdint>
 #include <functional>
 #include <string>
 #include <string_view>
@@ -33,6 +34,11 @@ class State {
   // Makes allocations beyond this limit fail with "not enough memory". C++ functions that build text outside of this
   // memory must apply the same limit, because a small table can refer to the same value thousands of times.
   void limit_memory(size_t bytes);
+  // Whenever an interpreter of this thread grows by a megabyte, it asks whether the process has room for `block` more bytes.
+  // If room is scarce, it collects its garbage early. If there is none, the allocation fails.
+  enum class Room : uint8_t { plenty, scarce, none };
+  using GrowthCheck = std::function<Room(size_t heap, size_t block)>;
+  static void on_growth(GrowthCheck check);
   size_t most_memory() const { return most_memory_; }
   void collect_garbage() { lua_gc(state_, LUA_GCCOLLECT, 0); }
   // Returns whether a collection in small steps is under way, or would be worth it. Scripts alone collect their garbage
@@ -102,6 +108,8 @@ class State {
   void tick(Stack stack);
   void await_tick();
   void end_tick();
+  bool may_grow(size_t heap, size_t block);
+  void end_early_collections();
   void free_garbage();
   void begin_sweeps();
   void drop_marker();
@@ -121,6 +129,8 @@ class State {
   int sweeps_left_ = 0;       // of the present one
   size_t sweep_bytes_ = 0;    // when its present sweep began
   size_t run_bytes_ = 0;      // allocated since the outermost protect() began, including what has been freed again
+  size_t lowest_bytes_ = 0;   // at a growth check, since the last early collection
+  bool collects_early_ = false;
   bool marker_there_ = false;
   lua_State* state_;
   int run_body_, note_place_, marker_;  // keep()

@@ -49,6 +49,17 @@ TEST_F(MemoryLimitTest, AContainerOnV2SeesItsGroupAsTheRoot) {
   EXPECT_EQ(available_memory(fs), 56 * kMegabyte);
 }
 
+TEST_F(MemoryLimitTest, TheLowerOfMemoryHighAndMemoryMaxApplies) {
+  fs.put("/proc/self/cgroup", "0::/\n");
+  fs.put("/sys/fs/cgroup/memory.max", "max\n");
+  put("memory.high", 200);
+  EXPECT_EQ(limit(), "200 of the group");
+  put("memory.max", 300);
+  EXPECT_EQ(limit(), "200 of the group");
+  put("memory.max", 100);
+  EXPECT_EQ(limit(), "100 of the group");
+}
+
 TEST_F(MemoryLimitTest, AServiceIsBoundByTheLowestLimitAboveIt) {
   fs.put("/proc/self/cgroup", "0::/a.slice/b:c.slice/node.service\n");
   fs.put("/sys/fs/cgroup/a.slice/b:c.slice/node.service/memory.max", "max\n");

@@ -1,0 +1,29 @@
+// The memory budget as requests use it. Implemented in node/io. Executor thread only.
+#pragma once
+
+#include <cstdint>
+
+#include "common/session/session.h"
+#include "node/eviction/memory_budget.h"
+
+namespace holdfast::node {
+
+class MemoryGuard {
+ public:
+  virtual ~MemoryGuard() = default;
+
+  const MemoryBudget& budget() const { return budget_; }
+  // Returns whether the executor has used up the budget's allowance. This is cheap enough for every request.
+  bool measurement_due() const { return *allocated_ > measure_after_; }
+  // Updates the budget. It neither changes the dataset nor touches a client.
+  virtual void measure() = 0;
+  // Returns whether the client's request must wait for memory. The session is then resumed later.
+  virtual bool holds(server::Session& session, bool writes) = 0;
+
+ protected:
+  MemoryBudget budget_;
+  uint64_t measure_after_ = UINT64_MAX;
+  const uint64_t* allocated_ = &measure_after_;  // all bytes that the executor has ever allocated
+};
+
+}  // namespace holdfast::node

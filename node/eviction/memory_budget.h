@@ -1,0 +1,76 @@
+// Decides how the node keeps its resident memory below the limit of its container or machine. Pure.
+//
+// maxmemory counts neither fragmentation nor most buffers, but the kernel does, and kills the process. The budget compares
+// the kernel's figure with thresholds in the headroom, which is the part of the limit above maxmemory, up to a quarter.
+// See docs/internals/memory-limits.md.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string_view>
+
+#include "common/time/clock.h"
+
+namespace holdfast::node {
+
+// The percentages apply if maxmemory is at most 75% of the limit.
+enum class MemoryPressure : uint8_t {
+  none,
+  moderate,  // From 84%, the node returns free pages and compacts.
+  high,      // From 88%, it also slows down the clients that make it grow.
+  critical,  // From 93%, it holds writes, and then refuses them.
+};
+std::string_view pressure_name(MemoryPressure pressure);
+
+class MemoryBudget {
+ public:
+  static constexpr Millis kMaxDelay{250};  // for one measurement's growth
+  static constexpr Seconds kPatience{2};   // before a last resort: refusing writes, or evicting below maxmemory
+
+  struct Sample {
+    uint64_t resident = 0;
+    uint64_t output = 0;      // waits for clients to read it
+    bool recovering = false;  // background work is under way that will free memory
+  };
+
+  // The budget is off unless maxmemory is set and below the limit.
+  void configure(uint64_t limit, uint64_t max_memory);
+  bool enabled() const { return headroom_ != 0; }
+  uint64_t limit() const { return limit_; }
+  uint64_t headroom() const { return headroom_; }
+
+  void measured(const Sample& sample, Instant now);
+  // Lowers or raises eviction_limit() after a measurement. `counted` is the memory that counts toward maxmemory.
+  void adjust_eviction(uint64_t counted, bool may_evict, Instant now);
+
+  MemoryPressure pressure_at(uint64_t resident) const;
+  MemoryPressure pressure() const { return pressure_; }
+  uint64_t resident() const { return sample_.resident; }
+  // Returns how many bytes the node may allocate before it must measure again.
+  uint64_t allowance() const;
+
+  bool delays_writes() const { return delays_writes_; }
+  bool refuses_writes() const { return refuses_writes_; }
+  // Returns whether a client must read its replies before its next request runs.
+  bool delays_reader(uint64_t unread_bytes) const;
+  // Returns the total output above which clients that do not read are disconnected, if there is more than that now.
+  std::optional<uint64_t> output_limit() const;
+  uint64_t eviction_limit() const { return eviction_limit_; }
+  // Returns whether an interpreter may grow to `heap` bytes, which would bring the process to `resident`.
+  bool fits_script(uint64_t heap, uint64_t resident) const;
+
+ private:
+  uint64_t threshold(MemoryPressure pressure) const;
+  uint64_t step() const;
+  Nanos delay_for(const Sample& sample) const;
+
+  uint64_t limit_ = 0, max_memory_ = 0, headroom_ = 0, eviction_limit_ = 0;
+  Sample sample_;
+  MemoryPressure pressure_ = MemoryPressure::none;
+  bool delays_writes_ = false, refuses_writes_ = false;
+  Instant delay_end_{};
+  std::optional<Instant> critical_since_;
+  std::optional<Instant> stuck_since_;  // Pressure is high, and only eviction can relieve it.
+};
+
+}  // namespace holdfast::node

@@ -1,0 +1,158 @@
+#include "node/io/process/memory_driver.h"
+
+#include <array>
+#include <string_view>
+#include <utility>
+
+#include "common/log/log.h"
+#include "common/memory/jemalloc.h"
+#include "node/engine/evictor.h"
+#include "node/engine/node.h"
+#include "node/engine/persistence_control.h"
+#include "node/io/background/compactor.h"
+#include "node/io/background/process_facts.h"
+#include "node/io/persistence/snapshot_runner.h"
+#include "node/io/replication/primary_link.h"
+#include "node/scripting/lua/state.h"
+
+namespace holdfast::node {
+namespace {
+
+constexpr Millis kCheckPeriod{2};   // while requests wait
+constexpr Seconds kLimitPeriod{5};  // A container can be resized while it runs.
+constexpr Seconds kLogPeriod{60};
+
+}  // namespace
+
+MemoryDriver::MemoryDriver(boost::asio::io_context& io, const Parts& parts) : parts_(parts), timer_(io) {
+  if (!memory::has_jemalloc()) return;
+  allocated_ = memory::read_control<const uint64_t*>("thread.allocatedp");
+  parts_.node.evictor().set_guard(this);
+  lua::State::on_growth([this](size_t heap, size_t block) {
+    using enum lua::State::Room;
+    // A function library from the primary or from a file must load in any case.
+    if (!budget_.enabled() || parts_.node.running_script() == nullptr) return plenty;
+    const uint64_t resident = resident_after_purge(block) + block;
+    if (!budget_.fits_script(heap, resident)) return none;
+    return budget_.pressure_at(resident) == MemoryPressure::none ? plenty : scarce;
+  });
+}
+
+MemoryDriver::~MemoryDriver() {
+  lua::State::on_growth(nullptr);
+  parts_.node.evictor().set_guard(nullptr);
+}
+
+void MemoryDriver::configure() {
+  if (!memory::has_jemalloc()) return;
+  const uint64_t max_memory = parts_.node.config().max_memory_bytes;
+  budget_.configure(max_memory == 0 ? 0 : reread_system_memory(), max_memory);
+  read_limit_at_ = parts_.node.clock().now() + kLimitPeriod;
+  measure_after_ = budget_.enabled() ? 0 : UINT64_MAX;
+  parts_.compactor.set_pressure(budget_.pressure(), budget_.headroom());
+}
+
+// The allocator keeps free pages for ten seconds, and they must not be the reason for any harsher measure.
+uint64_t MemoryDriver::resident_after_purge(uint64_t planned) {
+  const uint64_t resident = anonymous_resident_bytes();
+  const MemoryPressure pressure = budget_.pressure_at(resident + planned);
+  if (pressure == MemoryPressure::none) return resident;
+  if (pressure == MemoryPressure::moderate && resident < purged_to_ + budget_.headroom() / 32) return resident;
+  release_free_memory();
+  return purged_to_ = anonymous_resident_bytes();
+}
+
+void MemoryDriver::measure() {
+  if (!budget_.enabled()) return;
+  Node& node = parts_.node;
+  const uint64_t resident = resident_after_purge(0);
+  const MemoryPressure pressure = budget_.pressure_at(resident);
+  parts_.compactor.set_pressure(pressure, budget_.headroom());
+  if (pressure >= MemoryPressure::high) parts_.snapshots.hurry();
+  const uint64_t draining = node.persistence().buffered_bytes() + node.keys().reclaimer()->pending_bytes();
+  const bool recovering = parts_.compactor.running() || parts_.snapshots.running() ||
+                          draining > budget_.headroom() / 16 || node.script_garbage_share() > 0;
+  budget_.measured(
+      {.resident = resident, .output = node.server().output_memory.all_waiting(), .recovering = recovering},
+      node.clock().now());
+  measure_after_ = *allocated_ + budget_.allowance();
+  if (budget_.delays_writes()) {
+    delayed_ = true;
+    parts_.primary_link.wait_for_memory(true);
+  }
+  if (budget_.delays_writes() || budget_.output_limit()) check_soon();
+}
+
+bool MemoryDriver::must_wait(const server::Session& session, bool writes) const {
+  return session.type != server::ClientType::replica &&
+         ((writes && budget_.delays_writes()) || (!session.no_evict && budget_.delays_reader(session.output_bytes())));
+}
+
+bool MemoryDriver::holds(server::Session& session, bool writes) {
+  if (!must_wait(session, writes)) return false;
+  session.blocked = delayed_ = true;
+  held_.push_back({session.id, writes});
+  check_soon();
+  return true;
+}
+
+void MemoryDriver::check_soon() {
+  if (std::exchange(timer_set_, true)) return;
+  timer_.start(kCheckPeriod, [this] {
+    timer_set_ = false;
+    if (parts_.node.in_transaction()) return check_soon();
+    measure();
+    release();
+  });
+}
+
+void MemoryDriver::release() {
+  server::Server& server = parts_.node.server();
+  server.refresh_now();
+  if (const auto most = budget_.output_limit()) server.shed_output(*most);
+  for (const Held& held : std::exchange(held_, {})) {
+    server::Session* session = server.find(held.client_id);
+    if (session == nullptr || holds(*session, held.writes)) continue;
+    session->blocked = false;
+    session->resume();
+  }
+  if (!budget_.delays_writes()) parts_.primary_link.wait_for_memory(false);
+}
+
+void MemoryDriver::tick() {
+  Node& node = parts_.node;
+  const Instant now = node.clock().now();
+  if (now >= read_limit_at_) configure();
+  if (!budget_.enabled() || node.in_transaction()) return;
+  purged_to_ = 0;
+  measure();
+  const MemoryLoad load = node.evictor().memory_load();
+  const uint64_t before = budget_.eviction_limit();
+  budget_.adjust_eviction(load.counted(), node.evictor().may_evict(), now);
+  if (budget_.eviction_limit() < before) node.evictor().start_in_background();
+  log_measures(now);
+}
+
+// Logs the harshest measure once a minute, and immediately if it is harsher than the last.
+void MemoryDriver::log_measures(Instant now) {
+  constexpr std::array<std::string_view, 4> kMeasures = {"", "delays requests that need more memory",
+                                                         "evicts keys below maxmemory", "refuses writes"};
+  Node& node = parts_.node;
+  size_t measure = std::exchange(delayed_, false) ? 1 : 0;
+  if (budget_.eviction_limit() < node.config().max_memory_bytes) measure = 2;
+  if (budget_.refuses_writes() && !node.is_replica()) measure = 3;
+  if (measure == 0 || (now < quiet_until_ && measure <= logged_measure_)) return;
+  logged_measure_ = measure;
+  quiet_until_ = now + kLogPeriod;
+  const MemoryFacts facts = allocator_facts();
+  log::warning(
+      "Resident memory is {} MB of the {} MB that this process may use, so the node {}. Fragmentation takes {} MB, "
+      "snapshot and AOF buffers {} MB, replication {} MB, unread replies {} MB and scripts {} MB. If this recurs, raise "
+      "the memory limit or lower maxmemory.",
+      budget_.resident() >> 20, budget_.limit() >> 20, kMeasures[measure],
+      MemoryUse{facts.allocated_bytes, facts.active_bytes}.waste() >> 20, node.persistence().buffered_bytes() >> 20,
+      node.replication().memory().beyond_backlog() >> 20, node.server().output_memory.all_waiting() >> 20,
+      node.script_memory() >> 20);
+}
+
+}  // namespace holdfast::node

@@ -1,0 +1,194 @@
+"""A node with `maxmemory 75%` stays inside its container, whatever else needs memory.
+
+HOLDFAST_CONTAINER_MB sets the container's limit. With -s, each case prints its peak.
+"""
+
+import contextlib
+import os
+import socket
+from collections.abc import Iterator
+
+import pytest
+import redis
+
+import tiers
+from harness import Server, Workspace, free_port, patience, poll, rewrites_done, time_limit
+from hosts import available
+from memory_limit import limited, peak_resident
+
+pytestmark = [pytest.mark.ours, pytest.mark.skipif(bool(available()), reason=available() or "")]
+LIMIT_MB = int(os.environ.get("HOLDFAST_CONTAINER_MB", 1024 if tiers.LONG else 256))
+LIMIT = LIMIT_MB << 20
+CACHE = "maxmemory-policy allkeys-lru\n"
+NO_HEADROOM = "close to the memory limit"
+ALLOCATE = "local t = {} for i = 1, tonumber(ARGV[1]) / 1000 do t[i] = string.rep('x', 970) .. i end return #t"
+
+
+class Containers:
+    def __init__(self, space: Workspace) -> None:
+        self.space = space
+        self.nodes: list[Server] = []
+
+    def start(self, conf: str) -> Server:
+        name, port = f"node{len(self.nodes)}", free_port()
+        path = self.space.subfolder(name) / "node.conf"
+        path.write_text(f'port {port}\nbind 127.0.0.1\nsave ""\nenable-debug-command yes\nrepl-diskless-sync-delay 0\nmaxmemory 75%\n{conf}')
+        node = Server(name, [*limited(self.space, LIMIT_MB), self.space.binary("node"), path], path.parent, port)
+        self.space.processes.append(node)
+        self.nodes.append(node)
+        return node.wait_ready()
+
+    def full(self, conf: str = CACHE, size: int = 960) -> Server:
+        """Starts a node, and fills nearly all of its maxmemory with values of this size."""
+        node = self.start(conf)
+        with node.client(timeout=120) as client:
+            client.set("value", "x" * 10_000)
+            while client.info("memory")["used_memory"] < LIMIT * 0.735:
+                client.execute_command("DEBUG", "POPULATE", LIMIT // 100 // (size + 60), client.dbsize(), size)
+        return node
+
+
+@pytest.fixture
+def containers(space: Workspace, request: pytest.FixtureRequest) -> Iterator[Containers]:
+    started = Containers(space)
+    yield started
+    for node in started.nodes:
+        peak = peak_resident(node) / LIMIT
+        print(f"{request.node.name}: {node.name} peaked at {peak:.1%} of {LIMIT_MB} MB")
+        assert peak < 1
+
+
+def write(node: Server, share: float, size: int = 10_000) -> list[Exception]:
+    """Writes this share of the limit to new keys as fast as it can. Returns the errors."""
+    errors, value = [], os.urandom(size)
+    with node.client(timeout=120) as client:
+        for batch in range(int(LIMIT * share) // size // 100):
+            pipeline = client.pipeline(transaction=False)
+            for number in range(100):
+                pipeline.set(f"{size}:{batch}:{number}", value)
+            errors += [reply for reply in pipeline.execute(raise_on_error=False) if reply is not True]
+    return errors
+
+
+def write_unrefused(node: Server, share: float, size: int = 10_000) -> None:
+    """A write is refused only after it has waited for memory, which can happen on an overloaded machine."""
+    errors = write(node, share, size)
+    assert all(NO_HEADROOM in str(error) for error in errors)
+    time_limit(not errors, f"{len(errors)} writes were refused")
+
+
+def digest(node: Server) -> str:
+    with node.client(timeout=120) as client:
+        return client.execute_command("DEBUG", "DIGEST")
+
+
+def wait_in_sync(primary: Server, replica: Server) -> None:
+    def in_sync() -> bool:
+        ours, theirs = primary.info("replication"), replica.info("replication")
+        return theirs["master_link_status"] == "up" and all(ours[name] == theirs[name] for name in ("master_replid", "master_repl_offset"))
+
+    poll(in_sync, 120, "the replica is in sync")
+
+
+@pytest.mark.parametrize(("conf", "size"), [("", 960), tiers.long("", 100), tiers.long("activedefrag no\nio-threads 3\n", 960)])
+def test_a_full_cache_gets_larger_values(containers: Containers, conf: str, size: int) -> None:
+    node = containers.full("maxmemory-policy allkeys-random\n" + conf, size)
+    write_unrefused(node, 0.7)
+    assert node.info("memory")["used_memory"] > LIMIT * 0.65
+
+
+@pytest.mark.long
+def test_a_primary_and_its_replica_rewrite_their_aofs_while_values_change_size(containers: Containers) -> None:
+    primary = containers.full(CACHE + "appendonly yes\n")
+    replica = containers.start(f"{CACHE}appendonly yes\nreplicaof 127.0.0.1 {primary.port}\n")
+    wait_in_sync(primary, replica)
+    for size in (10_000, 3000, 50_000):
+        write_unrefused(primary, 0.7, size)
+    with primary.client() as client:
+        client.config_set("maxmemory-policy", "noeviction")
+    wait_in_sync(primary, replica)
+    assert digest(primary) == digest(replica)
+    poll(lambda: rewrites_done(primary), 120, "the rewrite ends")
+    assert primary.info()["aof_rewrites"] > 0 and primary.info()["sync_full"] == 1
+
+
+@pytest.mark.long
+def test_a_full_replica_gets_another_dataset(containers: Containers) -> None:
+    primary, replica = containers.full(size=3000), containers.full(size=200)
+    with replica.client() as client:
+        client.execute_command("REPLICAOF", *primary.address)
+    wait_in_sync(primary, replica)
+    assert replica.info("keyspace") == primary.info("keyspace")
+
+
+def test_a_slow_snapshot_stays_exact_while_the_cache_is_replaced(containers: Containers) -> None:
+    node = containers.full("maxmemory-policy allkeys-random\nrdb-key-save-delay -10\n")
+    with node.client() as client:
+        client.hset("hash", mapping={number: "x" * 100 for number in range(2000)})
+        client.rpush("list", *range(20_000))
+        before = digest(node)
+        client.bgsave()
+    write_unrefused(node, 0.6)
+    poll(lambda: not node.info("persistence")["rdb_bgsave_in_progress"], 300, "the snapshot ends")
+    assert digest(containers.start(f"dir {node.folder}\n")) == before
+
+
+def test_writes_are_refused_with_the_reason_while_a_stalled_snapshot_holds_the_memory(containers: Containers) -> None:
+    node = containers.full(CACHE + "rdb-key-save-delay 100000\n")
+    with node.client(timeout=120) as client:
+        client.bgsave()
+        poll(lambda: any(NO_HEADROOM in str(error) for error in write(node, 0.3)), 60, "writes are refused")
+        node.wait_log(r"so the node refuses writes\. .* snapshot and AOF buffers \d\d+ MB")
+        assert client.randomkey()
+        client.flushall()  # This also ends the snapshot.
+        poll(lambda: client.info("memory")["memory_pressure"] == "none", 30, "the memory is free")
+        assert client.set("key", "value")
+
+
+def test_clients_that_read_late_wait_and_get_every_reply(containers: Containers) -> None:
+    node = containers.full()
+    count, reply = LIMIT // 4 // 10_000, b"$10000\r\n" + b"x" * 10_000 + b"\r\n"
+    with contextlib.ExitStack() as stack:
+        readers = [stack.enter_context(socket.create_connection(node.address, patience(60))) for _ in range(2)]
+        for reader in readers:
+            reader.sendall(b"GET value\r\n" * count)
+        node.wait_log(r"so the node delays requests")
+        files = [stack.enter_context(reader.makefile("rb")) for reader in readers]
+        assert all(file.read(len(reply)) == reply for _ in range(count) for file in files)
+    assert node.info("stats")["evicted_keys"] == 0
+
+
+@pytest.mark.long
+def test_a_client_that_never_reads_is_disconnected_while_others_write(containers: Containers) -> None:
+    node = containers.full()
+    with socket.create_connection(node.address) as reader:
+        reader.sendall(b"GET value\r\n" * (LIMIT // 2 // 10_000))
+        write_unrefused(node, 0.1, 960)
+        node.wait_log("Closing a client that does not read its replies", 60)
+    poll(lambda: node.info("memory")["memory_pressure"] == "none", 30, "the memory is free")
+
+
+def test_a_script_fails_only_if_what_it_keeps_does_not_fit(containers: Containers) -> None:
+    with containers.full().client(timeout=120) as client:
+        with pytest.raises(redis.ResponseError, match="not enough memory"):
+            client.eval(ALLOCATE, 0, LIMIT // 2)
+        pipeline = client.pipeline(transaction=False)
+        for _ in range(6):
+            pipeline.eval(ALLOCATE, 0, LIMIT // 8)
+        assert pipeline.execute() == [LIMIT // 8 // 1000] * 6
+        litter = ALLOCATE.replace("return", "for i = 1, 5 * #t do local s = t[1] .. i end return")
+        assert client.eval(litter, 0, LIMIT // 8) == LIMIT // 8 // 1000
+
+
+def test_a_cache_shrinks_for_lasting_overhead_and_grows_again(containers: Containers) -> None:
+    node = containers.full()
+    library = ("#!lua name=hoard\nlocal t = {} redis.register_function('hoard', function(keys, ARGV) "
+               + ALLOCATE.removeprefix("local t = {} ") + " end)")
+    with node.client(timeout=120) as client:
+        client.execute_command("FUNCTION", "LOAD", library)
+        client.execute_command("FCALL", "hoard", 0, int(LIMIT * 0.145))
+        node.wait_log("so the node evicts keys below maxmemory", 60)
+        poll(lambda: client.info("memory")["memory_pressure"] in ("none", "moderate"), 60, "eviction has made room")
+        assert LIMIT * 0.5 < client.info("memory")["maxmemory_effective"] < LIMIT * 0.75
+        client.execute_command("FUNCTION", "FLUSH")
+        poll(lambda: client.info("memory")["maxmemory_effective"] == LIMIT * 3 // 4, 60, "maxmemory applies again")

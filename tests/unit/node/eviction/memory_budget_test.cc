@@ -1,0 +1,105 @@
+#include "node/eviction/memory_budget.h"
+
+#include <gtest/gtest.h>
+
+namespace holdfast::node {
+namespace {
+
+constexpr uint64_t kMb = 1 << 20;
+
+class MemoryBudgetTest : public testing::Test {
+ protected:
+  MemoryBudgetTest() { budget.configure(1000 * kMb, 750 * kMb); }
+
+  void measure(uint64_t resident, bool recovering = true, uint64_t output = 0) {
+    budget.measured({.resident = resident * kMb, .output = output * kMb, .recovering = recovering}, now);
+  }
+  int delay_ms_at(uint64_t resident) {
+    int waited = 0;
+    for (measure(resident); budget.delays_writes(); measure(resident), ++waited) now += Millis(1);
+    return waited;
+  }
+  // Returns the eviction limit in megabytes after a full cache has been in this state for kPatience.
+  uint64_t limit_after(uint64_t resident, bool recovering, uint64_t output = 0, bool may_evict = true) {
+    const uint64_t counted = budget.eviction_limit();
+    for (int i = 0; i < 2; ++i) {
+      now += MemoryBudget::kPatience;
+      measure(resident, recovering, output);
+      budget.adjust_eviction(counted, may_evict, now);
+    }
+    return budget.eviction_limit() / kMb;
+  }
+
+  MemoryBudget budget;
+  Instant now{};
+};
+
+TEST_F(MemoryBudgetTest, IsOffUnlessMaxmemoryIsBelowTheLimit) {
+  for (const uint64_t max_memory : {0, 1000, 2000}) {
+    budget.configure(1000 * kMb, max_memory * kMb);
+    EXPECT_EQ(budget.pressure_at(5000 * kMb), MemoryPressure::none);
+    EXPECT_TRUE(budget.fits_script(5000 * kMb, 5000 * kMb));
+    EXPECT_EQ(budget.eviction_limit(), max_memory * kMb);
+  }
+}
+
+TEST_F(MemoryBudgetTest, ThresholdsLieAboveMaxmemory) {
+  budget.configure(1000 * kMb, 100 * kMb);
+  EXPECT_EQ(budget.pressure_at(839 * kMb), MemoryPressure::none);
+  EXPECT_EQ(budget.pressure_at(840 * kMb), MemoryPressure::moderate);
+  EXPECT_EQ(budget.pressure_at(880 * kMb), MemoryPressure::high);
+  EXPECT_EQ(budget.pressure_at(930 * kMb), MemoryPressure::critical);
+  budget.configure(1000 * kMb, 950 * kMb);
+  EXPECT_EQ(budget.pressure_at(960 * kMb), MemoryPressure::none);
+  EXPECT_EQ(budget.pressure_at(990 * kMb), MemoryPressure::critical);
+}
+
+TEST_F(MemoryBudgetTest, OnlyGrowthDelaysWritesAndOnlyWhileWaitingHelps) {
+  EXPECT_EQ(delay_ms_at(879), 0);
+  EXPECT_EQ(delay_ms_at(890), 50);
+  EXPECT_EQ(delay_ms_at(890), 0);
+  EXPECT_EQ(delay_ms_at(920), 200);
+  measure(925, false);
+  EXPECT_FALSE(budget.delays_writes());
+}
+
+TEST_F(MemoryBudgetTest, WritesWaitBeforeTheyAreRefused) {
+  EXPECT_EQ(delay_ms_at(935), 2000);
+  EXPECT_TRUE(budget.refuses_writes());
+  EXPECT_EQ(delay_ms_at(925), 0);
+  EXPECT_FALSE(budget.refuses_writes());
+}
+
+TEST_F(MemoryBudgetTest, EvictsOnlyForLastingOverhead) {
+  EXPECT_EQ(limit_after(900, true), 750U);
+  EXPECT_EQ(limit_after(900, false, 100), 750U);
+  EXPECT_EQ(limit_after(900, false, 0, false), 750U);
+  EXPECT_EQ(limit_after(900, false), 690U);
+  EXPECT_EQ(limit_after(850, false), 690U);
+  EXPECT_EQ(limit_after(820, false), 710U);
+  EXPECT_EQ(limit_after(700, false), 750U);
+}
+
+TEST_F(MemoryBudgetTest, NeverEvictsMoreThanHalfOfTheCache) {
+  for (int i = 0; i < 20; ++i) limit_after(920, false);
+  EXPECT_EQ(budget.eviction_limit(), 375 * kMb);
+}
+
+TEST_F(MemoryBudgetTest, ReadersWaitOnlyIfOutputIsPartOfTheProblem) {
+  measure(870, false, 100);
+  EXPECT_FALSE(budget.delays_reader(100 * kMb));
+  measure(900, false, 5);
+  EXPECT_FALSE(budget.delays_reader(5 * kMb));
+  measure(900, false, 100);
+  EXPECT_TRUE(budget.delays_reader(kMb));
+  EXPECT_FALSE(budget.delays_reader(1000));
+}
+
+TEST_F(MemoryBudgetTest, SmallScriptsAlwaysFit) {
+  EXPECT_TRUE(budget.fits_script(100 * kMb, 935 * kMb));
+  EXPECT_FALSE(budget.fits_script(100 * kMb, 945 * kMb));
+  EXPECT_TRUE(budget.fits_script(4 * kMb, 990 * kMb));
+}
+
+}  // namespace
+}  // namespace holdfast::node
