@@ -13,6 +13,7 @@
 #include <cstdlib>
 #include <optional>
 
+#include "common/base/optional_calls.h"
 #include "common/fs/file_system.h"
 #include "common/fs/spare_room.h"
 #include "common/time/expected_wait.h"
@@ -134,10 +135,20 @@ std::optional<std::string> named_after(const std::string& path, struct stat& sta
   return other;
 }
 
+// Gives a file the owner and group of `model`, as far as that is allowed. Returns whether it has the group.
+bool take_owner(int fd, const struct stat& model) {
+  if (may_call(OptionalCall::fchown) &&
+      (::fchown(fd, model.st_uid, model.st_gid) == 0 || ::fchown(fd, static_cast<uid_t>(-1), model.st_gid) == 0)) {
+    return true;
+  }
+  struct stat status{};
+  return ::fstat(fd, &status) == 0 && status.st_gid == model.st_gid;
+}
+
 // Gives a new file the owner, group and permissions of `model`. Requires that other users cannot open the file yet.
 void take_rights(int fd, const std::string& path, const struct stat& model) {
   mode_t rights = model.st_mode & 0777;
-  if (::fchown(fd, model.st_uid, model.st_gid) != 0 && ::fchown(fd, static_cast<uid_t>(-1), model.st_gid) != 0) {
+  if (!take_owner(fd, model)) {
     rights = (rights & 0707) | ((rights & 0007) << 3);  // another group: gets the permissions of all others at most
   }
   (void)::fchmod(fd, rights);

@@ -2,6 +2,7 @@
 
 #include <fcntl.h>
 #include <pthread.h>
+#include <sys/stat.h>
 #include <syslog.h>
 #include <time.h>
 #include <unistd.h>
@@ -15,6 +16,7 @@
 
 #include "common/base/text.h"
 #include "common/log/background.h"
+#include "common/log/crash_file.h"
 #include "common/time/clock.h"
 
 namespace holdfast::log {
@@ -96,6 +98,21 @@ Result<> set_file(std::string path) {
   const std::lock_guard lock(state().mutex);
   state().path = std::move(path);
   return writable;
+}
+
+// The crashed thread may own the mutex, so this does not lock it. The path changes only at startup.
+int open_for_crash_report() {
+  const std::string& path = state().path;
+  if (path.empty()) return -1;
+  struct stat file{}, errors{};
+  if (::stat(path.c_str(), &file) == 0 && ::fstat(STDERR_FILENO, &errors) == 0 && file.st_dev == errors.st_dev &&
+      file.st_ino == errors.st_ino) {
+    return -1;
+  }
+  const int fd = open_log(path);
+  if (fd >= 0 || errno != EMFILE) return fd;
+  ::close(STDIN_FILENO);
+  return open_log(path);
 }
 
 void set_syslog(bool enabled, const std::string& identity, int facility) {

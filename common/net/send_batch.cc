@@ -6,6 +6,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "common/base/optional_calls.h"
+
 namespace holdfast::net {
 
 SendBatch::SendBatch() = default;
@@ -13,7 +15,7 @@ SendBatch::SendBatch() = default;
 SendBatch::~SendBatch() { close_ring(); }
 
 bool SendBatch::available() {
-  if (!std::exchange(tried_, true)) {
+  if (!std::exchange(tried_, true) && may_call(OptionalCall::io_uring_setup)) {
     ring_ = std::make_unique<io_uring>();
     // Kernels that know this flag (5.18) also complete a send with MSG_DONTWAIT within the call that submits it.
     if (::io_uring_queue_init(kCapacity, ring_.get(), IORING_SETUP_SUBMIT_ALL) != 0) ring_.reset();

@@ -13,6 +13,7 @@
 #include <string>
 #include <system_error>
 
+#include "common/base/optional_calls.h"
 #include "common/fs/file_system.h"
 #include "common/process/control_groups.h"
 
@@ -72,6 +73,7 @@ bool leave_open_files(int kept) {
   ::sigfillset(&signals);
   for (const int fault : {SIGSEGV, SIGBUS, SIGFPE, SIGILL, SIGTRAP, SIGABRT}) ::sigdelset(&signals, fault);
   (void)::pthread_sigmask(SIG_BLOCK, &signals, nullptr);
+  if (!may_call(OptionalCall::close_range)) return false;
   // Closes the rest only in a table of the thread's own.
   if (::close_range(static_cast<unsigned>(std::max(kept + 1, kFirst)), ~0U, CLOSE_RANGE_UNSHARE) != 0) return false;
   if (kept > kFirst) (void)::close_range(kFirst, static_cast<unsigned>(kept - 1), 0);
@@ -81,8 +83,8 @@ bool leave_open_files(int kept) {
 void step_back() {
   constexpr int kNice = 10;
   const sched_param none{};
-  (void)::sched_setscheduler(0, SCHED_BATCH, &none);
-  (void)::setpriority(PRIO_PROCESS, static_cast<id_t>(::gettid()), kNice);
+  if (may_call(OptionalCall::sched_setscheduler)) (void)::sched_setscheduler(0, SCHED_BATCH, &none);
+  if (may_call(OptionalCall::setpriority)) (void)::setpriority(PRIO_PROCESS, static_cast<id_t>(::gettid()), kNice);
 }
 
 }  // namespace holdfast::process

@@ -7,6 +7,7 @@
 #include <system_error>
 #include <utility>
 
+#include "common/base/optional_calls.h"
 #include "common/memory/usage.h"
 #include "common/process/helper_thread.h"
 
@@ -30,6 +31,7 @@ void IdlePriorityThread::join() {
 
 void IdlePriorityThread::hurry() {
   leaving_ = true;
+  if (!may_call(OptionalCall::sched_setscheduler)) return;
   const sched_param none{};
   if (const int thread = idle_thread_; thread != 0) (void)::sched_setscheduler(thread, SCHED_OTHER, &none);
 }
@@ -55,7 +57,7 @@ void IdlePriorityThread::run_idle(const std::function<void()>& part) {
       work([&] {
         if (leaving_) return;
         const sched_param none{};
-        (void)::sched_setscheduler(0, SCHED_IDLE, &none);
+        if (may_call(OptionalCall::sched_setscheduler)) (void)::sched_setscheduler(0, SCHED_IDLE, &none);
         part();
       });
     }).join();

@@ -2,6 +2,7 @@
 
 #include <execinfo.h>
 #include <fcntl.h>
+#include <fmt/ranges.h>
 #include <signal.h>
 #include <sys/resource.h>
 #include <sys/socket.h>
@@ -13,12 +14,18 @@
 #include <cerrno>
 #include <chrono>
 #include <cstddef>
+#include <cstdio>
 #include <cstdlib>
 #include <cstring>
+#include <exception>
 #include <optional>
+#include <span>
 #include <vector>
 
+#include "common/base/crash_cause.h"
+#include "common/base/optional_calls.h"
 #include "common/base/version.h"
+#include "common/log/crash_file.h"
 #include "common/log/log.h"
 #include "common/process/crash_hook.h"
 #include "common/process/open_files.h"
@@ -27,19 +34,48 @@ namespace holdfast::process {
 
 namespace {
 
-// Handles a crash with fixed texts and backtrace_symbols_fd, which are async-signal-safe as far as a crash allows. Not
-// used with the sanitizers, which have their own handlers.
-[[maybe_unused]] void crashed(int number) {
-  const auto say = [](std::string_view text) { (void)!::write(STDERR_FILENO, text.data(), text.size()); };
+// Uses only fixed texts and backtrace_symbols_fd, which are async-signal-safe as far as a crash allows.
+void write_crash_report(int fd, int number, std::span<void* const> frames) {
+  const auto say = [fd](std::string_view text) { (void)!::write(fd, text.data(), text.size()); };
   say("\n=== HOLDFAST CRASH REPORT: build ");
   say(build_commit());
   say(", signal ");
   const char digits[3] = {static_cast<char>('0' + number / 10), static_cast<char>('0' + number % 10), '\n'};
   say({digits, sizeof digits});
-  void* frames[64];
-  ::backtrace_symbols_fd(frames, ::backtrace(frames, 64), STDERR_FILENO);
+  if (crash_cause != nullptr) {
+    say(crash_cause);
+    say("\n");
+  }
+  ::backtrace_symbols_fd(frames.data(), static_cast<int>(frames.size()), fd);
   say("=== end of the report; please include the server log when you report this crash\n");
+}
+
+// The default handler of std::terminate describes the exception only on standard error.
+[[maybe_unused, noreturn]] void abort_with_exception() {
+  char text[512] = "std::terminate was called";
+  try {
+    if (const auto uncaught = std::current_exception()) std::rethrow_exception(uncaught);
+  } catch (const std::exception& error) {
+    std::snprintf(text, sizeof text, "uncaught exception: %s", error.what());
+  } catch (...) {
+    std::snprintf(text, sizeof text, "uncaught exception of an unknown type");
+  }
+  crash_cause = text;
+  std::abort();
+}
+
+// Not used with the sanitizers, which have their own handlers.
+[[maybe_unused]] void crashed(int number) {
+  constexpr unsigned kSecondsForLogFile = 5;
+  void* buffer[64];
+  const std::span<void* const> frames(buffer, static_cast<size_t>(::backtrace(buffer, 64)));
+  write_crash_report(STDERR_FILENO, number, frames);
   if (crash_hook != nullptr) crash_hook();
+  // A hung disk must not keep a crashed process alive, so the log file comes last and has a deadline.
+  ::signal(SIGALRM, [](int received) { ::_exit(128 + received); });
+  ::alarm(kSecondsForLogFile);
+  if (const int file = log::open_for_crash_report(); file >= 0) write_crash_report(file, number, frames);
+  ::alarm(0);
   ::signal(number, SIG_DFL);
   ::raise(number);
   ::_exit(128 + number);  // The kernel ignores that signal in PID 1.
@@ -167,6 +203,11 @@ void ask_for_time() {
 }
 
 void set_up_signals() {
+  // A filter's SIGSYS cannot be caught, so it must be avoided.
+  if (const auto avoided = probe_optional_calls(); !avoided.empty()) {
+    log::notice("Because of its system call filter, this process runs without these optional calls: {}.",
+                fmt::join(avoided, ", "));
+  }
   ::signal(SIGPIPE, SIG_IGN);
   ::signal(SIGHUP, SIG_IGN);
   // PID 1 of a container inherits every orphan, which would remain a zombie. While SIGCHLD is ignored, the kernel reaps
@@ -181,6 +222,7 @@ void set_up_signals() {
 #if !defined(__SANITIZE_ADDRESS__) && !defined(__SANITIZE_THREAD__)
   void* warm_up[1];
   (void)::backtrace(warm_up, 1);  // loads its library now rather than in the handler
+  std::set_terminate(abort_with_exception);
   struct sigaction action{};
   action.sa_handler = crashed;
   action.sa_flags = static_cast<int>(SA_RESETHAND | SA_NODEFER);

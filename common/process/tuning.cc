@@ -8,6 +8,7 @@
 #include <algorithm>
 #include <cerrno>
 
+#include "common/base/optional_calls.h"
 #include "common/base/text.h"
 
 namespace holdfast::process {
@@ -87,6 +88,7 @@ Result<> use_cpus(std::string_view list) {
   if (list.empty()) return {};
   const auto cpus = parse_cpu_list(list);
   if (!cpus) return std::unexpected(cpus.error());
+  if (!may_call(OptionalCall::sched_setaffinity)) return fail_errno(EPERM, "sched_setaffinity");
   if (::sched_setaffinity(0, sizeof *cpus, &*cpus) != 0) return fail_errno(errno, "sched_setaffinity");
   return {};
 }
