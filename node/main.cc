@@ -14,6 +14,7 @@
 #include "common/config/listening.h"
 #include "common/config/loader.h"
 #include "common/config/option_list.h"
+#include "common/config/password_warnings.h"
 #include "common/config/read_sources.h"
 #include "common/config/state_directory.h"
 #include "common/log/log.h"
@@ -70,6 +71,7 @@ Result<> change_directory(node::NodeOptions& options) {
 
 void add_doubts(config::LoadReport& report, const node::NodeOptions& options, const config::Sources& sources,
                 const config::Registry& registry, FileSystem& fs) {
+  config::add_password_warnings(report, options, registry, fs);
   for (const config::LateMistake& doubt : node::doubts_in_cluster(options, fs)) {
     report.warnings.push_back(config::error_of(doubt, sources, registry, fs));
   }

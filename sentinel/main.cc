@@ -10,6 +10,7 @@
 #include <climits>
 #include <csignal>
 #include <cstdio>
+#include <cstdlib>
 #include <cstring>
 #include <memory>
 #include <optional>
@@ -25,6 +26,7 @@
 #include "common/config/loader.h"
 #include "common/config/mistakes.h"
 #include "common/config/option_list.h"
+#include "common/config/password_warnings.h"
 #include "common/config/read_sources.h"
 #include "common/config/state_directory.h"
 #include "common/fs/file_system.h"
@@ -328,6 +330,20 @@ Result<> check_writable(const SentinelOptions& options, const std::string& confi
   return fail("Sentinel config file {} is not writable: {}. Exiting...", config_file, std::strerror(errno));
 }
 
+void warn_of_passwords(Configuration& configuration, FileSystem& fs) {
+  const SentinelOptions& options = configuration.options;
+  config::add_password_warnings(configuration.report, options, configuration.registry, fs);
+  if (!options.requirepass.empty() || !options.requirepass_file.empty()) return;
+  for (const char* name : {"REQUIREPASS", "REQUIREPASS_FILE"}) {
+    const char* value = std::getenv(fmt::format("HOLDFAST_{}", name).c_str());
+    if (value == nullptr || *value == '\0') continue;
+    configuration.report.warnings.push_back(
+        {.reason = fmt::format(
+             "HOLDFAST_{0} applies only to nodes, and does not protect this sentinel. Set HOLDFAST_SENTINEL_{0}.",
+             name)});
+  }
+}
+
 // --check-config, with what a start would refuse before it opens a port. The exit code.
 int check_config(Configuration& configuration, const std::string& config_file, FileSystem& fs) {
   config::LoadReport& report = configuration.report;
@@ -340,6 +356,7 @@ int check_config(Configuration& configuration, const std::string& config_file, F
       add({{}, writable.error().text});
   }
   found.add(check_start(configuration.options, configuration.sources, configuration.registry, fs));
+  warn_of_passwords(configuration, fs);
   if (const std::string directory = config::state_directory(configuration.options); !directory.empty() && report.ok()) {
     StateDirStore store(fs, directory, [&](const std::string& text) { found.warnings.push_back({.reason = text}); });
     if (const auto state = store.open(configuration.state); !state) add({{"state-dir"}, state.error().text});
@@ -389,6 +406,7 @@ int start(const config::CommandLine& line) {
   if (auto writable = check_writable(configuration.options, line.config_file); !writable)
     return refuse(writable.error().text);
   if (!prepare_process(configuration.options, configuration.sources, configuration.registry, fs)) return 1;
+  warn_of_passwords(configuration, fs);
   return set_up_supervision(configuration.options, configuration.registry) ? run(configuration, line) : 1;
 }
 

@@ -1,6 +1,8 @@
 #include "common/base/member_address.h"
 
+#include <algorithm>
 #include <boost/crc.hpp>
+#include <cctype>
 
 #include "common/base/ip_address.h"
 #include "common/base/text.h"
@@ -35,6 +37,25 @@ std::vector<Endpoint> parse_member_nodes(std::string_view line) {
     if (member && member->node.port != 0) nodes.push_back(member->node);
   }
   return nodes;
+}
+
+bool looks_like_host(std::string_view text) {
+  // parse_ip() would read the port 7001 as 0.0.27.89.
+  if (const auto number = parse_uint64(text); text.empty() || (number && *number <= UINT16_MAX)) return false;
+  const auto in_names = [](unsigned char c) { return std::isalnum(c) != 0 || c == '-' || c == '.' || c == '_'; };
+  return parse_ip(text) || std::ranges::all_of(text, in_names);
+}
+
+std::string member_list_warning(std::span<const std::string> arguments) {
+  for (const std::string& argument : arguments) {
+    for (const std::string_view entry : split(argument, ' ')) {
+      const auto member = parse_member_address(entry);
+      if (entry.empty() || (member && looks_like_host(member->node.host))) continue;
+      return "'" + std::string(entry) +
+             "' is not a host, so no member will be found there. Write each member as host or host:port, with spaces between the members";
+    }
+  }
+  return "";
 }
 
 uint32_t member_digest(const Endpoint& node) {

@@ -3,6 +3,8 @@
 
 #include <cstdint>
 #include <optional>
+#include <span>
+#include <string>
 #include <string_view>
 #include <vector>
 
@@ -19,6 +21,11 @@ struct MemberAddress {
 std::optional<MemberAddress> parse_member_address(std::string_view text);
 // Returns the node addresses of the valid entries in a list that is separated by spaces.
 std::vector<Endpoint> parse_member_nodes(std::string_view line);
+
+// Returns whether this is one host name or IP address, and not a port or a list.
+bool looks_like_host(std::string_view text);
+// Returns a warning if the arguments of group-members are written in another notation, or else "".
+std::string member_list_warning(std::span<const std::string> arguments);
 
 // Returns a hash of an entry's node address that ignores case and a final dot. It must not change between versions.
 uint32_t member_digest(const Endpoint& node);

@@ -193,6 +193,23 @@ void warn_of_ignored_lines(Loading& loading) {
   }
 }
 
+// Only the last group-members line counts. A line that comes from another source, or that repeats a member, is meant to
+// replace the list. Any other was probably meant to extend it.
+void warn_of_split_member_lists(Loading& loading) {
+  const Directive* previous = nullptr;
+  for (size_t i = 0; i < loading.directives.size(); ++i) {
+    const Directive& line = loading.directives[i];
+    if (line.name != "group-members" || line.overruled) continue;
+    if (previous != nullptr && previous->origin == line.origin && previous->file == line.file &&
+        std::ranges::find_first_of(line.words, previous->words) == line.words.end()) {
+      loading.warnings.emplace_back(
+          i, error_at(loading.registry, *previous,
+                      "ignored, because only the last group-members line counts. List all members on one line"));
+    }
+    previous = &line;
+  }
+}
+
 std::vector<ConfigError> in_order(Placed& placed) {
   std::ranges::stable_sort(placed, {}, [](const auto& one) { return one.first; });
   std::vector<ConfigError> out;
@@ -232,6 +249,7 @@ LoadReport load(const Sources& sources, Registry& registry, FileSystem& fs) {
   po::store(to_parsed_options(rows, loading), values);
   po::notify(values);
   warn_of_ignored_lines(loading);
+  warn_of_split_member_lists(loading);
   for (const std::string& warning : sources.warnings) loading.warnings.emplace_back(0, ConfigError{.reason = warning});
   return {in_order(loading.errors), in_order(loading.warnings)};
 }

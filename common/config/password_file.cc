@@ -72,6 +72,18 @@ Result<access::Passwords> read_passwords(FileSystem& fs, const std::string& path
   return passwords;
 }
 
+std::optional<std::string> comment_warning(std::string_view option, std::string_view path,
+                                           const access::Passwords& passwords) {
+  const auto looks_like_comment = [&](std::string_view line) {
+    // A generated password may begin with any character, but has no spaces.
+    const bool begins = line.starts_with('#') || line.starts_with(';') || line.starts_with("//");
+    return (begins && (passwords.size() > 1 || line.contains(' '))) || line.contains(" #") || line.contains("\t#");
+  };
+  if (std::ranges::none_of(passwords, looks_like_comment)) return std::nullopt;
+  return fmt::format("{} {} seems to contain a comment, but each whole line counts as a password. Remove the comment.",
+                     option, path);
+}
+
 PasswordFile::PasswordFile(FileSystem& fs, std::string option, std::string path)
     : fs_(fs), option_(std::move(option)), path_(std::move(path)) {}
 
@@ -109,6 +121,8 @@ bool PasswordFile::reread() {
   if (changed || !before.empty()) {
     log::notice("Reloaded {}-file {}, which has {}.", option_, path_,
                 passwords_.size() == 1 ? "one password" : "two passwords");
+    if (const auto warning = comment_warning(option_ + "-file", path_, passwords_))
+      log::warning("WARNING: {}", *warning);
   }
   return changed;
 }

@@ -2,6 +2,7 @@
 // sentinel-pass-file. Each line is a password, without the blanks around it. No message shows any of the content.
 #pragma once
 
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -15,6 +16,10 @@ namespace holdfast::config {
 
 // Returns the passwords in a file. The error names the file and the cause.
 Result<access::Passwords> read_passwords(FileSystem& fs, const std::string& path);
+
+// Returns a warning if one of a file's passwords was probably meant as a comment.
+std::optional<std::string> comment_warning(std::string_view option, std::string_view path,
+                                           const access::Passwords& passwords);
 
 class PasswordFile {
  public:

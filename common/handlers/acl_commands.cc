@@ -201,8 +201,13 @@ void acl_save_command(CommandContext& context) {
 void acl_load_command(CommandContext& context) {
   if (!has_file(context)) return;
   Server& server = context.server;
+  const bool was_open = server.users.open_to_all();
   if (auto done = server.acl_file()->load(server.users); !done) {
     return context.reply.error(fmt::format("ERR {}", done.error().text));
+  }
+  if (!was_open && server.users.open_to_all()) {
+    log::warning(
+        "WARNING: after ACL LOAD, clients can connect WITHOUT A PASSWORD. The aclfile overrides requirepass, so set the default user's password there.");
   }
   context.reply.ok();
   drop_clients_of_removed(server, context.session);

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <limits>
 
+#include "common/base/member_address.h"
 #include "common/base/text.h"
 #include "common/process/memory_limit.h"
 #include "node/options/node_codecs.h"
@@ -192,7 +193,8 @@ void add_replica_rows(Registry& r, NodeOptions& o) {
   r.text("group-name", o.replication.group_name, config::kOwn,
          "Join the group of this name. The node serves nothing until that group's sentinels have given it a role.");
   r.accept("group-members", o.replication.group_members, config::kOwn,
-           "The DNS names of the group's members, as in the sentinels' config files.");
+           "The DNS names of the group's members, as in the sentinels' config files.")
+      .caveat(member_list_warning);
   r.integer("group-size", o.group_size, 1, 64, config::kOwn | config::kImmutable,
             "The number of members in the group. /joinedz waits for a majority of this many sentinels.");
   r.boolean("strict-mode", o.replication.strict, kMutable | config::kOwn,

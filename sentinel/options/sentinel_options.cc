@@ -7,6 +7,7 @@
 #include <optional>
 #include <utility>
 
+#include "common/base/member_address.h"
 #include "common/base/text.h"
 #include "sentinel/options/node_directives.h"
 
@@ -48,9 +49,11 @@ void add_joining_rows(config::Registry& registry, SentinelOptions& options) {
   constexpr config::Flags kFlags = config::kOwn | config::kImmutable;
   registry.text("group-name", options.group_name, kFlags,
                 "Join the group of this name instead of monitoring a given primary.", check_group_name);
-  registry.custom<std::vector<std::string>>(
-      "group-members", options.group_members, members_codec(), kFlags | config::kMultiArgument,
-      "Where the group's members are: DNS names or addresses, each as host[:node-port[:sentinel-port]].");
+  registry
+      .custom<std::vector<std::string>>(
+          "group-members", options.group_members, members_codec(), kFlags | config::kMultiArgument,
+          "Where the group's members are: DNS names or addresses, each as host[:node-port[:sentinel-port]].")
+      .caveat(member_list_warning);
   registry.integer("group-size", options.group_size, 1, JoinOptions::kMaxSize, kFlags,
                    "Number of nodes in the group, and also of its sentinels.");
 }

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "common/base/member_address.h"
 #include "common/base/text.h"
 
 namespace holdfast::sentinel::proxy {
@@ -47,6 +48,15 @@ config::Codec<std::vector<Endpoint>> sentinels_codec() {
           .lines = lines};
 }
 
+std::string sentinel_host_warning(const config::Words& words) {
+  const std::string_view first = trim(words[0]);
+  const std::string_view host = words.size() == 1 ? first.substr(0, first.find(' ')) : first;
+  if (looks_like_host(host)) return "";
+  return fmt::format(
+      "'{}' is not a host, so no sentinel will be found there. Write one line for each sentinel, such as: proxy-sentinel 10.0.0.1 26379",
+      host);
+}
+
 }  // namespace
 
 std::array<ProxyOptions::ClientPort, 4> ProxyOptions::client_ports() const {
@@ -68,9 +78,11 @@ void add_proxy_rows(config::Registry& registry, ProxyOptions& options) {
   config::add_server_rows(registry, options);
   registry.retain(applies);
   registry.text("proxy-group", options.group, kFlags, "Name under which the sentinels monitor the primary.");
-  registry.custom<std::vector<Endpoint>>("proxy-sentinel", options.sentinels, sentinels_codec(),
-                                         kFlags | config::kMultiArgument,
-                                         "Host and port of a sentinel. Repeat the line for each sentinel.");
+  registry
+      .custom<std::vector<Endpoint>>("proxy-sentinel", options.sentinels, sentinels_codec(),
+                                     kFlags | config::kMultiArgument,
+                                     "Host and port of a sentinel. Repeat the line for each sentinel.")
+      .caveat(sentinel_host_warning);
   registry.text("sentinel-user", options.sentinel_user, kFlags, "User with which the proxy logs in to the sentinels.");
   registry.text("sentinel-pass", options.sentinel_pass, kFlags | config::kSensitive,
                 "Password with which the proxy logs in to the sentinels.");

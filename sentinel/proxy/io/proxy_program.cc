@@ -10,6 +10,7 @@
 #include "common/base/version.h"
 #include "common/config/exit_code.h"
 #include "common/config/option_list.h"
+#include "common/config/password_warnings.h"
 #include "common/config/read_sources.h"
 #include "common/log/log.h"
 #include "common/net/socket.h"
@@ -171,6 +172,7 @@ int start(const config::CommandLine& line, std::span<const std::string> argument
     config::add_later(report, std::move(found), *sources, registry, fs);
   }
   if (line.mode == config::Mode::check_config) {
+    config::add_password_warnings(report, options, registry, fs);
     print(stdout, config::check_report(report, line.config_file));
     return report.ok() ? 0 : 1;
   }
@@ -188,6 +190,7 @@ int start(const config::CommandLine& line, std::span<const std::string> argument
         fs, {.directory = options.dir, .tcp_backlog = options.tcp_backlog, .max_clients = 2 * options.maxclients});
   }
   if (!prepare_process(options, *sources, registry, fs)) return 1;
+  config::add_password_warnings(report, options, registry, fs);
   if (predecessor == nullptr) return set_up_supervision(options, registry) ? run(invocation, options, fs, report) : 1;
 
   if (const auto offered = predecessor->receive_offer(options.group); !offered)
