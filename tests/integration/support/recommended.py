@@ -30,6 +30,13 @@ def start(members: list[Machine], application: Machine) -> None:
     run_step(application, START_PROXY, members)
 
 
+def listening_ports(machine: Machine) -> set[int]:
+    """Returns the TCP ports on which the user holdfast listens, on any address."""
+    listening, user = "0A", machine.run("id -u holdfast").strip()
+    sockets = (line.split() for line in machine.run("cat /proc/net/tcp*").splitlines())
+    return {int(fields[1].split(":")[1], 16) for fields in sockets if (fields[3], fields[7]) == (listening, user)}
+
+
 @contextlib.contextmanager
 def client_on(machine: Machine, port: int = 6379) -> Iterator[redis.Redis]:
     with machine, redis.Redis("127.0.0.1", port, password=PASSWORD, socket_timeout=60 * SLOW, decode_responses=True) as client:
