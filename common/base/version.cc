@@ -30,7 +30,7 @@ int version_number(std::string_view version) {
 }
 void report_version(const std::string& version) {
   static std::set<std::string> all;  // threads may still read a former one
-  reported = &*all.insert(version).first;
+  reported = version.empty() ? nullptr : &*all.insert(version).first;
 }
 
 }  // namespace holdfast

@@ -49,6 +49,13 @@ std::unexpected<Error> set_failed(std::string_view name, std::string_view reason
   return fail("ERR CONFIG SET failed (possibly related to argument '{}') - {}", name, reason);
 }
 
+// Returns a text that changes whenever the option does. CONFIG GET alone shows the same for `io-threads auto` as for a number.
+std::string exact_value_of(const Option& option) {
+  std::string text = option.get();
+  for (const Option::Line& line : option.lines()) text += '\n' + write_line(line.words);
+  return text;
+}
+
 // Keeps the words of the last line as they are.
 Codec<Words> any_words_codec() {
   return {.parse = [](Words& value, const Words& words, size_t) -> Result<> {
@@ -303,7 +310,7 @@ Result<std::vector<Registry::Change>> Registry::store_all(std::span<const std::p
     } else if (const std::string caveat = option->caveat_of({value}); !caveat.empty() && option->has(kSafeguard)) {
       refused = set_failed(name, caveat);
     }
-    changes.push_back({name, option, {}, option->get()});
+    changes.push_back({name, option, {}, exact_value_of(*option)});
   }
   if (refused) return *refused;
   for (size_t i = 0; i < changes.size(); ++i) {
@@ -320,7 +327,7 @@ Result<std::vector<Registry::Change>> Registry::store_all(std::span<const std::p
 Result<> Registry::apply_all(const std::vector<Change>& changes) {
   std::vector<size_t> called;
   for (const Change& change : changes) {
-    if (change.option->get() == change.before && !change.option->has(kNamesFile)) continue;
+    if (exact_value_of(*change.option) == change.before && !change.option->has(kNamesFile)) continue;
     const auto appliers = appliers_of_.find(change.option);
     if (appliers == appliers_of_.end()) continue;
     for (const size_t index : appliers->second) {

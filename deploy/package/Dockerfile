@@ -12,8 +12,9 @@ RUN groupadd --system --gid 102 holdfast && \
     useradd --system --uid 101 --gid 102 --home-dir /var/lib/holdfast --shell /usr/sbin/nologin holdfast && \
     apt-get update && apt-get install -y --no-install-recommends /packages/*.deb redis-tools && rm -rf /packages /var/lib/apt/lists/*
 # Any user may run the programs. node.conf listens on all of the container's addresses, and /var/lib/holdfast leads
-# to /data, so that a volume can be mounted at either path.
-RUN sed -i -e 's/^bind .*/bind * -::*/' -e 's/^http-bind .*/http-bind 0.0.0.0/' /etc/holdfast/node.conf && \
+# to /data, so that a volume can be mounted at either path. A new image must not change how an existing volume's
+# data is treated, so redis-version stays unset.
+RUN sed -i -e 's/^bind .*/bind * -::*/' -e 's/^http-bind .*/http-bind 0.0.0.0/' -e '/^redis-version /d' /etc/holdfast/node.conf && \
     chmod -R a+rX /etc/holdfast && \
     mv /var/lib/holdfast /data && chmod 777 /data && ln -s ../../data /var/lib/holdfast
 COPY deploy/package/entrypoint /usr/local/bin/holdfast-entrypoint

@@ -38,6 +38,20 @@ Result<> check_redis_version(const std::string& version) {
   return {};
 }
 
+// CONFIG GET shows the reported version even if the option is unset. A config file must keep the two cases apart.
+config::Codec<std::string> redis_version_codec() {
+  return {.parse = [](std::string& value, const config::Words& words, size_t) -> Result<> {
+            auto valid = words[0].empty() ? Result<>() : check_redis_version(words[0]);
+            if (valid) value = words[0];
+            return valid;
+          },
+          .get = [](const std::string& value) { return value.empty() ? std::string(kRedisVersion) : value; },
+          .lines =
+              [](const std::string& value) {
+                return std::vector<config::Option::Line>{{.words = {value}, .append = !value.empty()}};
+              }};
+}
+
 // Valkey 9.2 names an algorithm; ours is LZF whatever it is.
 bool is_other_algorithm(std::string_view name) { return iequals(name, "lz4") || iequals(name, "zstd"); }
 
@@ -272,8 +286,9 @@ void add_memory_rows(Registry& r, NodeOptions& o) {
       .alias("lua-time-limit");
   r.memory("script-memory-limit", o.engine.script_memory_limit, 1 << 20, kMemoryMax, kMutable | kOwn,
            "Memory limit for Lua scripts. A script that exceeds it fails.");
-  r.text("redis-version", o.redis_version, kMutable | kOwn,
-         "Redis version reported to clients, some of which enable features based on it.", check_redis_version);
+  r.custom<std::string>(
+      "redis-version", o.redis_version, redis_version_codec(), kMutable | kOwn,
+      "Redis version that the node reports and behaves like. If unset, it reports 7.4.0 but behaves like 7.0.");
   r.boolean("value-compression", o.value_compression, kMutable | kOwn,
             "Compress string values that are not written often. This saves memory, but makes reading them slower.");
   r.boolean("activerehashing", o.activerehashing, kMutable, "Use idle time to resize hash tables.");

@@ -47,7 +47,7 @@ struct NodeOptions : config::ServerOptions {
   KeptDataOptions kept_data;
   ClusterOptions cluster;
 
-  std::string redis_version{kRedisVersion};  // that clients are told
+  std::string redis_version;  // empty: the node reports kRedisVersion, but behaves like Redis 7.0
   int databases = 16;
   MaxMemory maxmemory;
   bool proxy_receipts = true;

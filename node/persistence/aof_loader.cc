@@ -159,7 +159,7 @@ Result<uint64_t> Loader::load_preamble(File& file, const AofFile& entry) {
         fail("Error reading the RDB preamble of the AOF file {}, AOF loading aborted: {}", name_, loaded.error().text),
         loaded.error());
   }
-  log_rdb_load(*loaded);
+  log_rdb_load(*loaded, options);
   if (options_.on_libraries) options_.on_libraries(loaded->libraries);
   if (options_.on_slot_records) options_.on_slot_records(loaded->slot_records);
   if (options_.on_link_record) options_.on_link_record(loaded->link_record);

@@ -17,6 +17,7 @@
 #include "node/formats/rdb/rdb_foreign.h"
 #include "node/formats/rdb/rdb_format.h"
 #include "node/formats/rdb/rdb_value.h"
+#include "node/formats/rdb/version_advice.h"
 
 namespace holdfast::node {
 
@@ -488,7 +489,10 @@ Result<RdbLoad> load_rdb(ByteSource& source, DataLoader& loader, const RdbLoadOp
   return std::move(*loaded);
 }
 
-void log_rdb_load(const RdbLoad& loaded) {
+void log_rdb_load(const RdbLoad& loaded, const RdbLoadOptions& options) {
+  if (options.answers_as) {
+    if (const auto advice = version_advice(loaded, *options.answers_as)) log::warning("{}", *advice);
+  }
   for (const std::string& warning : loaded.warnings) log::warning("{}", warning);
   log::notice("Done loading RDB, keys loaded: {}, keys expired: {}.", loaded.keys_loaded, loaded.keys_expired);
 }

@@ -48,6 +48,7 @@ struct RdbLoadOptions {
   // The size of the source, if known. It limits how far the number of keys that the file states is believed.
   uint64_t source_bytes = 0;
   uint64_t progress_interval_bytes = 2 * 1024 * 1024;
+  std::optional<int> answers_as = {};  // for version_advice()
 };
 
 struct RdbLoad {
@@ -71,7 +72,7 @@ Result<RdbLoad> load_rdb_file(FileSystem& fs, const std::string& path, DataLoade
                               const RdbLoadOptions& options);
 
 // Writes to the log how a load went, in the words that tools look for.
-void log_rdb_load(const RdbLoad& loaded);
+void log_rdb_load(const RdbLoad& loaded, const RdbLoadOptions& options);
 
 // Returns whether a file with these first bytes, at least kRdbMarkBytes, is or begins with an RDB.
 inline constexpr size_t kRdbMarkBytes = 6;

@@ -71,7 +71,8 @@ RdbLoadOptions DatasetLoader::load_options() {
           .limits = node_->config().encodings,
           .decode_aside = has_processors_to_spare(),
           .used_memory = &used_memory_,
-          .progress_interval_bytes = std::min(options_.loading_process_events_interval_bytes, kLookBytes)};
+          .progress_interval_bytes = std::min(options_.loading_process_events_interval_bytes, kLookBytes),
+          .answers_as = node_->config().answers_as};
 }
 
 void DatasetLoader::loading_ended() {
@@ -150,7 +151,7 @@ Result<RdbLoad> DatasetLoader::load_into(Keyspace& keys, const std::string& path
   if (loaded && in_place && !filter) node_->foreign_migrations().load(loaded->slot_records);
   loading_ended();
   if (loaded) {
-    log_rdb_load(*loaded);
+    log_rdb_load(*loaded, load);
     if (LinkControl* links = node_->links()) links->load(loaded->link_record);
     if (filtering.skipped > 0) log::warning("Skipped {} keys that belong to other shards", filtering.skipped);
     if (in_place) {

@@ -26,6 +26,9 @@ config::Subjects reverted_subjects(const config::Edits& since_rewrite, const con
   return reverted;
 }
 
+// CONFIG GET alone does not distinguish an explicit `redis-version 7.4.0` from the default.
+std::string comparable_value(const config::Option& option) { return option.is_default() ? "" : '=' + option.get(); }
+
 }  // namespace
 
 void ConfigDriver::attach(Node& node, StateWriter& state_writer) {
@@ -61,7 +64,8 @@ Result<> ConfigDriver::set(std::span<const std::string_view> pairs, bool local_c
   std::vector<std::pair<std::string, std::string>> values;
   for (size_t i = 0; i + 1 < pairs.size(); i += 2) values.emplace_back(pairs[i], pairs[i + 1]);
   for (const auto& [name, value] : values) {
-    if (const config::Option* option = registry_.find(name)) at_start_.try_emplace(option->name(), option->get());
+    if (const config::Option* option = registry_.find(name))
+      at_start_.try_emplace(option->name(), comparable_value(*option));
   }
   const bool protected_allowed = config::allowed(options_.enable_protected_configs, local_client);
   if (auto done = registry_.set(values, protected_allowed, node_->loading().has_value()); !done) return done;
@@ -140,7 +144,7 @@ Result<> ConfigDriver::save_state(const config::UserLines& users) {
   if (auto saved = role_file_.sync(); !saved) return fail("ERR Saving the role in state-dir: {}", saved.error().text);
   std::vector<std::string> changed;
   for (const auto& [name, value] : at_start_) {
-    if (registry_.find(name)->get() != value) changed.push_back(name);
+    if (comparable_value(*registry_.find(name)) != value) changed.push_back(name);
   }
   std::vector<config::Directive> declared;
   for (const config::Words& words : options_.users.lines()) declared.push_back({.name = "user", .words = words});

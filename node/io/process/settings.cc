@@ -7,8 +7,8 @@ namespace holdfast::node {
 
 namespace {
 
-// Clients are told a later version by default, for the features that it stands for. What has changed since is only answered
-// where an operator names a version.
+// An upgrade must not change the values that scripts store. Without redis-version, the node therefore behaves like this
+// version, although it reports a later one so that clients enable newer features.
 constexpr std::string_view kAnswersUnlessSet = "7.0.15";
 
 }  // namespace
@@ -28,8 +28,7 @@ NodeConfig node_config(const NodeOptions& options) {
   config.routing = options.cluster.routing;
   config.preferred_endpoint = options.cluster.preferred_endpoint;
   config.cluster_uses_tls = options.tls.cluster;
-  config.answers_as =
-      version_number(options.redis_version == kRedisVersion ? kAnswersUnlessSet : options.redis_version);
+  config.answers_as = version_number(options.redis_version.empty() ? kAnswersUnlessSet : options.redis_version);
   config.slowlog_slower_than_us = options.slowlog_log_slower_than.count();
   config.slowlog_max_length = static_cast<size_t>(options.slowlog_max_len);
   config.large_request_bytes = static_cast<uint64_t>(options.large_request_bytes);  // -1, off, is more than any
