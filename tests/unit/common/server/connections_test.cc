@@ -105,6 +105,20 @@ TEST_P(ServerTest, KillsByFilterAndAnswersTheKiller) {
   EXPECT_EQ(server_.connections().size(), 1u);
 }
 
+TEST_P(ServerTest, AStallIsNotIdleTime) {
+  server_.settings.idle_timeout = Seconds(5);
+  const int waiting = connect(), idle = connect();
+  server_.connections().rbegin()->second->last_interaction -= Seconds(6);
+  clock_.advance(Seconds(10));
+  // Clients are checked in order, so the first one has been checked once the second is closed.
+  for (int i = 0; i < 600 && server_.connections().size() == 2; ++i) {
+    io_.restart();
+    io_.run_for(std::chrono::milliseconds(100));
+  }
+  EXPECT_TRUE(closed_by_server(idle));
+  EXPECT_FALSE(closed_by_server(waiting));
+}
+
 TEST_P(ServerTest, ClosesIdleClientsButNotThoseThatListen) {
   server_.settings.idle_timeout = Seconds(5);
   const int subscriber = connect(), monitor = connect(), idle = connect();
