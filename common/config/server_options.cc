@@ -97,7 +97,7 @@ void add_process_rows(Registry& r, ServerOptions& o) {
       "OOM scores of a primary and a replica, from -2000 to 2000. The third is unused, because nothing forks.");
   r.boolean("disable-thp", o.disable_thp, kImmutable, "Turn transparent huge pages off for this process.");
   r.custom<IoThreadCount>(
-      "io-threads", o.io_threads, io_threads_codec(), kImmutable,
+      "io-threads", o.io_threads, io_threads_codec(), kMutable,
       "Threads that serve clients' sockets, counting the main thread; auto follows the usable CPUs.");
   r.boolean("io-threads-do-reads", o.io_threads_do_reads, kImmutable,
             "Has no effect, as in Redis 8: I/O threads always read and parse.");

@@ -36,6 +36,8 @@ access::Denial refused(Server& server, const Session& session, int db, int id, s
   const access::Verdict verdict = user->check(command, args, db);
   constexpr std::string_view kReasons[] = {"", "command", "database", "key", "channel"};
   if (verdict.denial == access::Denial::none) return verdict.denial;
+  // Libraries send this on every connection and ignore the error. Redis does not know the command, so it logs no denial.
+  if (command.name == "client|maint_notifications") return verdict.denial;
   server.denials.add({.reason = kReasons[static_cast<size_t>(verdict.denial)],
                       .context = context,
                       .object = verdict.at == 0 ? command.name : std::string(args[verdict.at]),

@@ -30,6 +30,7 @@ class ClientSocket {
   bool encrypted() const { return encrypted_; }
   bool reads_on_thread() const { return threaded_ != nullptr; }
   bool writes_on_thread() const { return !own_; }
+  size_t thread_number() const { return own_ ? 0 : threaded_->thread() + 1; }  // 0: the executor
   bool is_plain() const { return own_ && own_->is_plain(); }
   void start();
   // Makes the executor serve the socket as soon as possible. From then on, what is written is in the kernel at once.

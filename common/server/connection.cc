@@ -138,6 +138,7 @@ void Connection::count_input(size_t bytes) {
   server_.stats.input_bytes += bytes;
   received_bytes += bytes;
   ++server_.stats.reads;
+  ++server_.stats.by_thread[socket_.thread_number()].reads;
   server_.stats.threaded_reads += socket_.reads_on_thread() ? 1 : 0;
   server_.count_memory(*this);  // a client that is evicted for this input does not execute it
 }
@@ -582,6 +583,7 @@ bool Connection::count_sent(net::Transfer sent) {
     server_.stats.output_bytes += sent.count;
     sent_bytes += sent.count;
     ++server_.stats.writes;
+    ++server_.stats.by_thread[socket_.thread_number()].writes;
     server_.stats.threaded_writes += socket_.writes_on_thread() ? 1 : 0;
     return true;
   }

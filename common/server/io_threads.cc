@@ -18,10 +18,13 @@ constexpr size_t kOutputOfABatch = size_t{64} * 1024;
 
 }  // namespace
 
-IoThreads::IoThreads(boost::asio::io_context& io, unsigned count, std::function<void()> wake)
+IoThreads::IoThreads(boost::asio::io_context& io, std::function<void()> wake)
     : wake_(std::move(wake)),
       signals_(io, std::make_unique<net::SocketTransport>(::eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK)), *this) {
   signals_.start(net::Stream::Delivery::at_once);
+}
+
+void IoThreads::use(unsigned count) {
   while (lanes_.size() < count) {
     auto thread = signals_.fd() < 0 ? fail("cannot create an eventfd") : IoThread::start(signals_.fd());
     if (!thread) {
@@ -30,6 +33,13 @@ IoThreads::IoThreads(boost::asio::io_context& io, unsigned count, std::function<
     }
     lanes_.push_back({.thread = std::move(*thread)});
   }
+  in_use_ = std::min<size_t>(count, lanes_.size());
+}
+
+std::vector<size_t> IoThreads::sockets_by_thread() const {
+  std::vector<size_t> counts(lanes_.size());
+  std::ranges::transform(lanes_, counts.begin(), &Lane::sockets);
+  return counts;
 }
 
 IoThreads::~IoThreads() { post(); }
@@ -88,7 +98,8 @@ IoThreads::Place IoThreads::adopt(ThreadedSocket& socket, AdoptedSocket adopted)
     free_slots_.push_back(static_cast<uint32_t>(sockets_.size()));
     sockets_.push_back(nullptr);
   }
-  const auto lane = std::ranges::min_element(lanes_, {}, &Lane::sockets);
+  const auto lane =
+      std::ranges::min_element(lanes_.begin(), lanes_.begin() + static_cast<ptrdiff_t>(in_use_), {}, &Lane::sockets);
   const Place place{.thread = static_cast<uint32_t>(lane - lanes_.begin()), .slot = free_slots_.back()};
   free_slots_.pop_back();
   sockets_[place.slot] = &socket;

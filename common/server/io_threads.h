@@ -21,14 +21,18 @@ class ThreadedSocket;
 
 class IoThreads final : private net::StreamEvents {
  public:
-  // Starts this many threads, or logs why there are fewer. `wake` asks for a call of deliver() and then of post().
-  IoThreads(boost::asio::io_context& io, unsigned count, std::function<void()> wake);
+  // `wake` asks for a call of deliver() and then of post().
+  IoThreads(boost::asio::io_context& io, std::function<void()> wake);
   // Waits until the threads have carried out all orders.
   ~IoThreads();
   IoThreads(const IoThreads&) = delete;
   IoThreads& operator=(const IoThreads&) = delete;
 
-  size_t count() const { return lanes_.size(); }
+  // Sets how many threads take new sockets, and starts the missing ones or logs why it cannot. Surplus threads keep the
+  // sockets that they have, and sleep once those are closed.
+  void use(unsigned count);
+  size_t count() const { return in_use_; }
+  std::vector<size_t> sockets_by_thread() const;
 
   // Passes the threads' events to the sockets, whose input then lies in the threads' batches. The result is for
   // release(), which gives those batches back. Such pairs of calls may be nested.
@@ -63,6 +67,7 @@ class IoThreads final : private net::StreamEvents {
   const std::function<void()> wake_;
   net::Stream signals_;  // the eventfd that the threads signal
   std::vector<Lane> lanes_;
+  size_t in_use_ = 0;                     // the first lanes, which take new sockets
   std::vector<ThreadedSocket*> sockets_;  // by slot; null: closed
   std::vector<uint32_t> free_slots_;
   std::vector<std::unique_ptr<EventBatch>> delivered_;

@@ -255,6 +255,7 @@ void Server::serve_meanwhile() { turn_->serve_meanwhile(); }
 void Server::report_to(Activity& activity) { turn_->report_to(activity); }
 void Server::use_io_threads(unsigned threads) { turn_->use_io_threads(threads); }
 bool Server::io_threads_active() const { return turn_->io_threads() != nullptr; }
+std::vector<size_t> Server::io_thread_clients() const { return turn_->io_thread_clients(); }
 void Server::release_gate(uint64_t offset) { turn_->release_gate(offset); }
 size_t Server::disconnect_waiting() { return turn_->disconnect_waiting(); }
 void Server::mark_output() { turn_->mark_output(); }

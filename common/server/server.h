@@ -83,10 +83,11 @@ class Server {
   // connection fails first. Requests after the current one are dropped. Returns false for all but direct, normal clients.
   bool detach(Session& session, std::function<void(std::unique_ptr<net::Transport>)> receiver);
 
-  // Sets io-threads, which counts the executor. Above 1, the other threads serve the clients' sockets. To be called
-  // once, before clients connect.
+  // Sets io-threads, which counts the executor. Above 1, the other threads serve the clients' sockets. Clients that
+  // are already connected stay on their threads.
   void use_io_threads(unsigned threads);
   bool io_threads_active() const;
+  std::vector<size_t> io_thread_clients() const;  // for each thread but the executor
 
   // Clients by id, in the order they came.
   const std::map<uint64_t, Connection*>& connections() const { return connections_; }

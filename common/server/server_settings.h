@@ -1,6 +1,7 @@
 // What the owner of a server sets, and what the server counts.
 #pragma once
 
+#include <array>
 #include <cstdint>
 
 #include "common/time/clock.h"
@@ -43,6 +44,10 @@ struct ServerStats {
   uint64_t evicted_clients = 0;
   uint64_t protocol_errors = 0;
   uint64_t reply_buffer_shrinks = 0, reply_buffer_expands = 0;
+  struct OfThread {
+    uint64_t reads = 0, writes = 0;
+  };
+  std::array<OfThread, 128> by_thread{};  // The executor is the first, and io-threads is at most 128.
 };
 
 }  // namespace holdfast::server

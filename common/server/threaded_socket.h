@@ -48,6 +48,7 @@ class ThreadedSocket {
   // Returns whether the thread has sent everything, or never will. If not, writable() is called when it has.
   bool confirm_sent();
 
+  size_t thread() const { return place_.thread; }
   void free_buffers();
   size_t memory_bytes() const;
 

@@ -208,7 +208,7 @@ void Turn::flush_soon(Connection& connection) {
 
 void Turn::flush_connections() {
   flushing_.swap(to_flush_);
-  if (io_threads_ == nullptr) send_batch_.send(flushing_);
+  if (io_threads() == nullptr) send_batch_.send(flushing_);
   for (Connection* connection : flushing_) {
     connection->listed.to_flush = false;
     if (connection->listed.to_close) continue;
@@ -226,11 +226,21 @@ void Turn::send_now() {
 }
 
 void Turn::use_io_threads(unsigned threads) {
-  if (threads <= 1) return;
-  io_threads_ = std::make_unique<IoThreads>(server_.io(), threads - 1, [this] {
-    if (!posts_orders_) request_end();
-  });
-  if (io_threads_->count() == 0) io_threads_.reset();
+  if (io_threads_ == nullptr) {
+    if (threads <= 1) return;
+    io_threads_ = std::make_unique<IoThreads>(server_.io(), [this] {
+      if (!posts_orders_) request_end();
+    });
+  }
+  io_threads_->use(threads - 1);
+}
+
+IoThreads* Turn::io_threads() const {
+  return io_threads_ != nullptr && io_threads_->count() > 0 ? io_threads_.get() : nullptr;
+}
+
+std::vector<size_t> Turn::io_thread_clients() const {
+  return io_threads_ != nullptr ? io_threads_->sockets_by_thread() : std::vector<size_t>();
 }
 
 void Turn::post_orders() {
@@ -246,7 +256,7 @@ void Turn::wait_at_gate(Connection& connection) {
 void Turn::release_gate(uint64_t offset) {
   if (!server_.gate().release(offset)) return;
   posts_orders_ = true;
-  if (io_threads_ == nullptr) send_batch_.send(at_gate_);
+  if (io_threads() == nullptr) send_batch_.send(at_gate_);
   std::erase_if(at_gate_, [](Connection* connection) {
     connection->flush();
     connection->listed.at_gate = connection->waits_at_gate();

@@ -52,8 +52,9 @@ class Turn {
   void mark_output();
   bool any_at_gate() const { return !at_gate_.empty(); }
 
-  void use_io_threads(unsigned threads);                       // see Server
-  IoThreads* io_threads() const { return io_threads_.get(); }  // null: the executor serves all sockets
+  void use_io_threads(unsigned threads);          // see Server
+  std::vector<size_t> io_thread_clients() const;  // see Server
+  IoThreads* io_threads() const;                  // null: the executor serves new sockets itself
 
  private:
   struct Group;

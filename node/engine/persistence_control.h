@@ -23,6 +23,7 @@ class PersistenceControl {
   // Returns the status to reply: "Background saving started" or, with `schedule` while the AOF is rewritten, "Background
   // saving scheduled".
   virtual Result<std::string> background_save(bool schedule) = 0;
+  virtual Result<std::string> cancel_save() = 0;  // BGSAVE CANCEL
   virtual Result<std::string> rewrite_aof() = 0;  // "Background append only file rewriting started" or "... scheduled"
   virtual WallTime last_save() const = 0;
   // To be called after FLUSHALL has emptied the data set. Stops a running save, which is pointless now, and if there

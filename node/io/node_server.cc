@@ -14,6 +14,7 @@
 #include "common/config/exit_code.h"
 #include "common/handlers/renamed_commands.h"
 #include "common/log/log.h"
+#include "common/process/cpu_limit.h"
 #include "common/process/process.h"
 #include "common/server/client_settings.h"
 #include "common/server/process_title.h"
@@ -371,6 +372,22 @@ void NodeServer::show_title() const {
   server::show_title(options_, cluster_ != nullptr ? "[cluster]" : "", config_file_);
 }
 
+namespace {
+
+Result<> change_io_threads(NodeOptions& options, server::Server& server, FileSystem& fs) {
+  config::IoThreadCount& threads = options.io_threads;
+  if (threads.automatic) threads.choose(process::usable_cpus(fs, process::allowed_cpus(options.server_cpulist)));
+  // The threads' descriptors count as clients here, because fit_open_files() exits if its other files do not fit.
+  const uint32_t needed = options.maxclients + threads.open_files();
+  if (process::fit_open_files(needed, 0) < needed) {
+    return fail("The limit of open files is too low for this many threads. Lower maxclients first");
+  }
+  server.use_io_threads(threads.count);
+  return {};
+}
+
+}  // namespace
+
 // Registers the actions that CONFIG SET must perform for some options. Most others are simply read where they are used.
 void NodeServer::register_changes() {
   // Register `dir` first, because others use its value, which this makes an absolute path.
@@ -432,6 +449,7 @@ void NodeServer::register_changes() {
     show_title();
     return {};
   });
+  registry_.on_change({"io-threads"}, [this] { return change_io_threads(options_, server_, fs_); });
   registry_.on_change({"maxclients"}, [this]() -> Result<> {
     const uint32_t fits = process::fit_open_files(options_.maxclients, options_.io_threads.open_files());
     if (fits >= options_.maxclients) return {};

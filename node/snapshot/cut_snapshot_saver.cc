@@ -170,9 +170,9 @@ void CutSnapshotSaver::hurry() {
 
 void CutSnapshotSaver::cancel() {
   if (!writer_) return;
-  cancelled_ = true;
   drop_records();
-  (void)writer_->abort();
+  // An RDB file that is already replacing the old one must be reported as saved, or it would look like a foreign file.
+  if (writer_->abort() || purpose_ != SnapshotPurpose::rdb_file) cancelled_ = true;
 }
 
 void CutSnapshotSaver::abandon() {

@@ -264,7 +264,7 @@ def test_command_rows_are_the_same(peers):
 # Of COMMAND DOCS: what is told in words, and the history, which ours has not.
 IN_WORDS = {"summary", "complexity", "history", "replaced_by"}
 # Later versions have changed an argument that 7.0 has.
-CHANGED_ARGUMENTS = {"client|kill", "geosearch", "geosearchstore"}
+CHANGED_ARGUMENTS = {"bgsave", "client|kill", "geosearch", "geosearchstore"}
 
 
 def without_later(value):

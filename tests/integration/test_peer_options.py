@@ -19,7 +19,6 @@ PEERS = ["redis=8.8.0", "valkey=9.1.0"]
 PLACES = {"port", "dir", "bind"}
 # What CONFIG SET may refuse although a peer accepts it, and the cause that it must name.
 REFUSED = {
-    ("io-threads", "1"): "immutable",
     ("import-mode", "yes"): "keys still expire",
     ("tls-auth-clients-user", "CN"): "default user's permissions",
     ("tls-auth-clients-user", "URI"): "default user's permissions",

@@ -28,6 +28,9 @@ void save(Call& call) {
 }
 
 void bgsave(Call& call) {
+  if (call.argc() == 2 && iequals(call.args[1], "CANCEL")) {
+    return reply_status(call, call.node.persistence().cancel_save());
+  }
   const bool schedule = call.argc() == 2 && iequals(call.args[1], "SCHEDULE");
   if (call.argc() > 1 && !schedule) return call.reply.error(kSyntaxError);
   reply_status(call, call.node.persistence().background_save(schedule));
@@ -142,7 +145,7 @@ constexpr CommandRow kAdminRows[] = {
 constexpr std::string_view kAdminReference = R"(
 bgrewriteaof
   Rewrites the AOF in the background
-bgsave [SCHEDULE@3.2.2]
+bgsave [operation=(SCHEDULE@3.2.2 | CANCEL@8.1.0)]
   Saves an RDB file in the background
 lastsave
   Returns the Unix time of the last save that succeeded

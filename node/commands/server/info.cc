@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <array>
 #include <cmath>
+#include <numeric>
 
 #include "common/base/text.h"
 #include "common/base/version.h"
@@ -334,6 +335,18 @@ void commandstats_section(InfoWriter& out, Node& node) {
   });
 }
 
+void threads_section(InfoWriter& out, const server::Server& server) {
+  out.heading("Threads");
+  std::vector<size_t> clients = server.io_thread_clients();
+  const size_t all = server.connections().size();
+  clients.insert(clients.begin(), all - std::min(all, std::reduce(clients.begin(), clients.end())));
+  for (size_t i = 0; i < clients.size(); ++i) {
+    const auto& stats = server.stats.by_thread[i];
+    out.field(fmt::format("io_thread_{}", i),
+              fmt::format("clients={},reads={},writes={}", clients[i], stats.reads, stats.writes));
+  }
+}
+
 void errorstats_section(InfoWriter& out, Node& node) {
   out.heading("Errorstats");
   for (const auto& [code, count] : node.statistics().counters.errors) {
@@ -399,6 +412,7 @@ std::string info_text(Node& node, std::span<const std::string_view> sections) {
   if (wanted.has("clients")) clients_section(out, node);
   if (wanted.has("memory")) memory_section(out, node, facts);
   if (wanted.has("persistence")) persistence_section(out, node);
+  if (wanted.has("threads")) threads_section(out, node.server());
   if (wanted.has("stats")) stats_section(out, node);
   if (wanted.has("replication")) replication_section(out, node);
   if (wanted.has("cpu")) cpu_section(out, facts);

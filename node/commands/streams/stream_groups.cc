@@ -23,6 +23,7 @@ void reply_no_such_group(Call& call) {
 struct GroupOptions {
   bool make_stream = false;
   int64_t entries_read = StreamGroup::kUnknown;
+  size_t entries_read_at = 0;  // the index of that argument
 };
 
 std::optional<GroupOptions> read_options(Call& call, bool creates) {
@@ -38,6 +39,7 @@ std::optional<GroupOptions> read_options(Call& call, bool creates) {
         return std::nullopt;
       }
       options.entries_read = *entries;
+      options.entries_read_at = i;
     } else {
       reply_misused(call);
       return std::nullopt;
@@ -68,6 +70,21 @@ GroupPlace required_stream(Call& call, bool group_needed) {
   return found;
 }
 
+// Returns the count to store for ENTRIESREAD, which later versions limit to the entries that were ever added. The command
+// is propagated with the result, so that a replica or a restart with another redis-version stores the same.
+int64_t limited_entries_read(Call& call, const GroupOptions& options, const StreamObject* stream) {
+  constexpr int kLimitsEntriesRead = 0x080800;
+  const uint64_t added = stream == nullptr ? 0 : stream->entries_added();
+  if (call.node.config().answers_as < kLimitsEntriesRead || call.origin != Origin::client ||
+      std::cmp_less_equal(options.entries_read, added)) {
+    return options.entries_read;
+  }
+  std::vector<std::string> argv(call.args.begin(), call.args.end());
+  argv[options.entries_read_at] = std::to_string(added);
+  call.rewrite(argv);
+  return static_cast<int64_t>(added);
+}
+
 void xgroup_create(Call& call) {
   const auto options = read_options(call, true);
   if (!options) return;
@@ -80,8 +97,9 @@ void xgroup_create(Call& call) {
   const auto id = read_group_id(call, stream);
   if (!id) return;
   if (found.group != nullptr) return call.reply.error("BUSYGROUP Consumer Group name already exists");
+  const int64_t entries_read = limited_entries_read(call, *options, stream);
   const auto create = [&](StreamObject& changed) -> size_t {
-    changed.create_group(name, *id, options->entries_read);
+    changed.create_group(name, *id, entries_read);
     return 1;
   };
   if (stream != nullptr) {
@@ -103,10 +121,11 @@ void xgroup_setid(Call& call) {
   const auto id =
       edge ? std::optional(text == "-" ? kFirstStreamId : kLastStreamId) : read_group_id(call, found.stream);
   if (!id) return;
+  const int64_t entries_read = limited_entries_read(call, *options, found.stream);
   edit_groups(call, found.place, [&](StreamObject& stream) {
     const auto group = stream.edit_group(call.args[3]);
     group->last_id = *id;
-    group->entries_read = options->entries_read;
+    group->entries_read = entries_read;
     return 1;
   });
   call.reply.ok();

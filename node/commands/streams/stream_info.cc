@@ -38,6 +38,14 @@ std::optional<uint64_t> entries_read(const StreamGroup& group) {
   return static_cast<uint64_t>(group.entries_read);
 }
 
+// Later versions disregard ENTRIESREAD for a group that is still before the first entry.
+std::optional<uint64_t> reported_lag(const Call& call, const StreamObject& stream, const StreamGroup& group) {
+  constexpr int kPrefersPositionToCount = 0x080800;
+  const bool all_unread = group.last_id < stream.first_id() && stream.max_deleted_id() < stream.first_id();
+  if (all_unread && call.node.config().answers_as >= kPrefersPositionToCount) return uint64_t{stream.size()};
+  return stream.lag(group);
+}
+
 void reply_header(Call& call, const StreamObject& stream) {
   field(call, "length", uint64_t{stream.size()});
   field(call, "radix-tree-keys", uint64_t{stream.nodes().size()});
@@ -104,7 +112,7 @@ void reply_group(Call& call, const StreamObject& stream, std::string_view name, 
   call.reply.bulk(name);
   field(call, "last-delivered-id", group.last_id);
   field(call, "entries-read", entries_read(group));
-  field(call, "lag", stream.lag(group));
+  field(call, "lag", reported_lag(call, stream, group));
   field(call, "pel-count", uint64_t{group.pending().size()});
   if (with_released) field(call, "nacked-count", uint64_t{group.released_count()});
   call.reply.bulk("pending");
@@ -174,7 +182,7 @@ void xinfo_groups(Call& call) {
     field(call, "pending", uint64_t{group->pending().size()});
     field(call, "last-delivered-id", group->last_id);
     field(call, "entries-read", entries_read(*group));
-    field(call, "lag", stream->lag(*group));
+    field(call, "lag", reported_lag(call, *stream, *group));
   }
 }
 

@@ -64,6 +64,7 @@ class PersistenceDriver final : public PersistenceControl {
   // --- PersistenceControl ---
   Result<> save() override { return rdb_.save(); }
   Result<std::string> background_save(bool schedule) override { return rdb_.background_save(schedule); }
+  Result<std::string> cancel_save() override { return rdb_.cancel_save(); }
   Result<std::string> rewrite_aof() override { return aof_.background_rewrite(); }
   WallTime last_save() const override { return rdb_.stats().last_save; }
   void flushed_all() override { rdb_.flushed_all(); }

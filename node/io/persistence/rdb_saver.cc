@@ -179,6 +179,16 @@ Result<std::string> RdbSaver::background_save(bool schedule) {
   return "Background saving started";
 }
 
+Result<std::string> RdbSaver::cancel_save() {
+  if (context_.snapshots->running() == SnapshotPurpose::rdb_file) {
+    log::notice("Cancelling the background save at a client's request");
+    context_.snapshots->cancel();
+    return "Background saving cancelled";
+  }
+  if (std::exchange(save_scheduled_, false)) return "Scheduled background saving cancelled";
+  return fail("ERR Background saving is currently not in progress or scheduled");
+}
+
 bool RdbSaver::start_scheduled_save() {
   if (!std::exchange(save_scheduled_, false)) return false;
   (void)start_background_save();

@@ -33,6 +33,7 @@ class RdbSaver {
   // These implement the PersistenceControl functions of the same names.
   Result<> save();
   Result<std::string> background_save(bool schedule);
+  Result<std::string> cancel_save();
   void flushed_all();
   // These start a background save if one is due. No snapshot may be running.
   bool start_scheduled_save();  // returns whether one was scheduled

@@ -118,6 +118,7 @@ class FakePersistence final : public PersistenceControl {
   Result<std::string> background_save(bool schedule) override {
     return schedule ? "Background saving scheduled" : "Background saving started";
   }
+  Result<std::string> cancel_save() override { return "Background saving cancelled"; }
   Result<std::string> rewrite_aof() override {
     return fail("ERR Background append only file rewriting already in progress");
   }

@@ -151,7 +151,7 @@ TEST(MaxMemoryOption, APercentageIsShownInBytesAndWrittenAsAPercentage) {
 }
 
 TEST_F(NodeOptionsTest, ImmutableOptionsCannotBeSet) {
-  for (const char* name : {"replicaof", "databases", "appendfilename", "appenddirname", "rdbchecksum", "io-threads",
+  for (const char* name : {"replicaof", "databases", "appendfilename", "appenddirname", "rdbchecksum",
                            "cluster-enabled", "unixsocket", "logfile", "aclfile"}) {
     const auto done = set(name, "1");
     ASSERT_FALSE(done) << name;
