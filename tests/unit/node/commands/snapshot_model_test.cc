@@ -13,6 +13,7 @@
 #include "node/snapshot/snapshot_cut.h"
 #include "node/snapshot/snapshot_replay.h"
 #include "tests/unit/node/commands/node_fixture.h"
+#include "tests/unit/node/keyspace/test_movers.h"
 
 namespace holdfast::node {
 namespace {
@@ -244,6 +245,8 @@ class SnapshotModel : public NodeTest {
     const uint64_t patience = random_.below(30);  // commands between two slices
     for (bool all = false; !all;) {
       for (uint64_t i = random_.below(patience + 1); i > 0; --i) change(workload);
+      for (uint64_t i = cut.refers_to_values() ? 0 : compaction_dice_.below(4); i > 0; --i)
+        node.keys().compact(mover_, compacted_);
       all = cut.step(time_, time_.now() + Micros(random_.below(30)), 1 + random_.below(3));
       while (cut.out().full_chunks() > 0 || (all && !cut.out().empty())) {
         Chunk chunk = cut.out().take();
@@ -257,6 +260,9 @@ class SnapshotModel : public NodeTest {
   }
 
   FreeNow reclaimer_;
+  SeededRandom compaction_dice_{1};
+  testing::DiceMover mover_{compaction_dice_, 50};
+  CompactionCount compacted_;
   StepClock time_;
   ManualClock compression_time_;
   CompressionCycle compression_{node.keys(), node.compression(), [] { return false; }};
