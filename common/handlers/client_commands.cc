@@ -15,9 +15,19 @@ namespace holdfast::server {
 
 namespace {
 
+// After a promotion, a sentinel's new TLS handshake would queue behind those of all clients. If that took longer than
+// down-after-milliseconds, it would replace the new primary too. So sentinels do not close each other's TLS connections.
+bool spares(const Session& caller, const Session& victim) {
+  const auto is_sentinel = [](const Session& session) {
+    return session.name.starts_with("sentinel-") &&
+           (session.name.ends_with("-cmd") || session.name.ends_with("-pubsub"));
+  };
+  return victim.encrypted() && is_sentinel(caller) && is_sentinel(victim);
+}
+
 int64_t kill_matching(CommandContext& context, const ClientFilter& filter, bool skip_me) {
   const auto wanted = [&](const Session& session) {
-    return !(skip_me && &session == &context.session) && filter.matches(session);
+    return !(skip_me && &session == &context.session) && filter.matches(session) && !spares(context.session, session);
   };
   int64_t killed = 0;
   for (const auto& [id, connection] : context.server.connections()) {

@@ -248,7 +248,8 @@ void ProxyLinks::tick() {
   const Instant now = node_.clock().now();
   if (std::exchange(seen_offset_, offset()) != offset() || !node_.is_replica()) moved_at_ = now;
   if (now - moved_at_ > kSilentPrimary) stalled_ += now - std::max(ticked_at_, moved_at_ + kSilentPrimary);
-  if (!links_.empty() && may_resume() && !node_.debug().cron_paused) returning_.pass(now - ticked_at_);
+  if (!links_.empty() && may_resume() && !node_.debug().cron_paused)
+    returning_.pass(now - ticked_at_, links_.begin()->second->session().encrypted());
   ticked_at_ = now;
   flow_.replicate_deliveries();
   receipts_.expire(age_clock());

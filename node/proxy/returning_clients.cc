@@ -25,12 +25,13 @@ bool ReturningClients::resumed(bool subscriber, uint64_t former_link) {
   return --missing_ == 0;
 }
 
-void ReturningClients::pass(Nanos time) {
+void ReturningClients::pass(Nanos time, bool tls) {
   // No client can return while the node stalls, so a single stall must not end the wait.
   time = std::min<Nanos>(time, kQuiet / 2);
   quiet_ += time;
   if (waiting_) waited_ += time;
-  if (waiting_ ? quiet_ >= kQuiet || waited_ >= kLongest : quiet_ >= kLongest) *this = {};
+  const Millis patience = tls && missing_ > 0 ? kQuietWithTls : kQuiet;
+  if (waiting_ ? quiet_ >= patience || waited_ >= kLongest : quiet_ >= kLongest) *this = {};
 }
 
 bool ReturningClients::delays(Sees sees) const {

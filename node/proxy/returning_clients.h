@@ -15,6 +15,7 @@ namespace holdfast::node {
 class ReturningClients {
  public:
   static constexpr Millis kQuiet{500};
+  static constexpr Seconds kQuietWithTls{2};  // while subscribers are missing, whose handshakes may be queued
   static constexpr Seconds kLongest{5};
 
   // What a request observes of other clients.
@@ -28,7 +29,7 @@ class ReturningClients {
   // SUBSCRIBE was lost.
   bool resumed(bool subscriber, uint64_t former_link = 0);
   // Reports time during which the proxies could resume their clients.
-  void pass(Nanos time);
+  void pass(Nanos time, bool tls = false);
 
   bool waiting() const { return waiting_; }
   bool delays(Sees sees) const;

@@ -320,6 +320,20 @@ def test_a_failover_with_everything_on_tls(space, files, sentinels, capsys):
 
 
 @pytest.mark.ours
+def test_sentinels_need_no_new_handshake_after_a_promotion(space, files):
+    space.certificates = files
+    node = space.node("node")
+    with node.client() as leader, node.client() as follower, node.client() as application:
+        leader.client_setname("sentinel-01234567-cmd")
+        follower.client_setname("sentinel-89abcdef-cmd")
+        application.client_setname("application")
+        leader.client_kill_filter(_type="normal")
+        assert {client["name"] for client in leader.client_list()} == {"sentinel-01234567-cmd", "sentinel-89abcdef-cmd"}
+        with node.client() as operator:
+            assert operator.client_kill_filter(_type="normal") == 2
+
+
+@pytest.mark.ours
 def test_plain_sentinels_lead_nodes_that_replicate_over_tls(space, files):
     """The nodes have both ports. Sentinels know the plain ones, which they also name in their orders to replicas."""
     secure = [free_port() for _ in range(3)]

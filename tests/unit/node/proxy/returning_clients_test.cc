@@ -35,6 +35,16 @@ TEST(ReturningClients, AnUnknownCountDelaysPubSubUntilItIsQuiet) {
   EXPECT_FALSE(clients.waiting());
 }
 
+TEST(ReturningClients, MissingSubscribersGetTimeForTheirHandshakes) {
+  ReturningClients clients;
+  clients.expect(1);
+  for (Millis time{0}; time < ReturningClients::kQuietWithTls; time += Millis(100)) {
+    EXPECT_TRUE(clients.delays(Sees::subscribers));
+    clients.pass(Millis(100), true);
+  }
+  EXPECT_FALSE(clients.waiting());
+}
+
 TEST(ReturningClients, ResumesCannotExtendTheWaitForEver) {
   ReturningClients clients;
   clients.expect(1);
