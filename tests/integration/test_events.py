@@ -1,7 +1,8 @@
 """Operational events on real processes, in plain, strict and cluster mode. support/ledger.py lists the invariants.
 
 Each event has a case with a fixed setup and seed. The fast tier runs a few cases. CI adds those of the events that guarantees.md
-cites, and a share of the others (see support/tiers.py). The following variables run series of events on one deployment instead.
+cites, and a share of the others (see support/tiers.py). Each event also has a case on the deployments of support/whole_group.py.
+The following variables run series of events on one deployment instead.
 
 HOLDFAST_EVENT_SECONDS  Draws events at random for this long in total, divided among the setups.
 HOLDFAST_EVENT_SEED     The seed of that draw.
@@ -23,6 +24,7 @@ from event_run import run_events
 from hosts import available
 from ledger import Ledger, Violation
 from operational_events import EVENTS
+from whole_group import WHOLE
 
 SECONDS = float(os.environ.get("HOLDFAST_EVENT_SECONDS", "0"))
 SEED = int(os.environ.get("HOLDFAST_EVENT_SEED", "1"))
@@ -34,8 +36,19 @@ FAST = ["restart_the_primary-1-plain-aof", "lose_a_directory-5-plain-aof", "trun
         "restore_online-1-strict-aof", "compose_down_and_up-1-strict-aof", "lose_a_directory-5-plain-joined-aof",
         "restart_the_primary-1-cluster-aof", "lose_a_directory-5-cluster-aof"]
 DRAWN_IN_CI = 8
+WHOLE_IN_CI = ["replace_a_primary_that_crashed-1-whole-strict", "restart_the_primary-1-whole-strict",
+               "replace_a_primary_that_crashed-1-whole-cache", "fail_over_on_command-1-whole-cache"]
 
 pytestmark = [pytest.mark.ours, pytest.mark.skipif(available() is not None, reason=str(available()))]
+
+
+def setup_named(name: str) -> Setup:
+    return WHOLE.get(name) or Setup.named(name)
+
+
+def whole_cases() -> list:
+    names = [f"{name}-1-{setup}" for name, event in EVENTS.items() for setup in WHOLE.values() if event.applies_to(setup)]
+    return tiers.cases(names, ci=WHOLE_IN_CI)
 
 
 def fixed_cases():
@@ -62,7 +75,7 @@ def chosen_events(setup):
             if EVENTS[name].applies_to(setup):
                 yield name, int(seed or SEED)
     else:
-        end = time.monotonic() + SECONDS / len(SETUPS)
+        end = time.monotonic() + SECONDS / (len(SETUPS) + len(WHOLE))
         while True:
             for name in rng.sample(names, len(names)):
                 if time.monotonic() > end:
@@ -72,7 +85,7 @@ def chosen_events(setup):
 
 if SECONDS or NAMED:
 
-    @pytest.mark.parametrize("setup", map(Setup.named, SETUPS), ids=str)
+    @pytest.mark.parametrize("setup", map(setup_named, [*SETUPS, *WHOLE]), ids=str)
     def test_no_event_of_a_series_violates_an_invariant(setup):
         events, violations = chosen_events(setup), []
         while len(violations) < 20 and (violation := run_events(setup, events)):
@@ -81,10 +94,10 @@ if SECONDS or NAMED:
 
 else:
 
-    @pytest.mark.parametrize("case", fixed_cases())
+    @pytest.mark.parametrize("case", fixed_cases() + whole_cases())
     def test_an_event_violates_no_invariant(case):
         name, seed, setup = case.split("-", 2)
-        violation = run_events(Setup.named(setup), [(name, int(seed))])
+        violation = run_events(setup_named(setup), [(name, int(seed))])
         assert not violation, violation
 
 

@@ -10,6 +10,7 @@ import functools
 import os
 import pathlib
 import shutil
+from collections.abc import Iterator
 
 import redis
 
@@ -22,6 +23,7 @@ PREVIOUS = os.environ.get("HOLDFAST_PREVIOUS_BIN") and pathlib.Path(os.environ["
 STANDALONE = 'protected-mode no\nsave ""\nrepl-diskless-sync-delay 0\n'
 PORTS = {"node": 6379, "sentinel": 26379}
 SPARE_HOSTS = 3
+FILLER = "filler:"  # Keys with this prefix only take up memory, and may be evicted.
 PATIENT_MS = int(10_000 * SLOW)
 NODE = "protected-mode no\nrepl-diskless-sync-delay 0\nrdbcompression no\n"
 PERSISTENCE = {
@@ -56,6 +58,7 @@ class Setup:
     mode: str  # plain, strict or cluster
     persistence: str  # a key of PERSISTENCE
     joined: bool = False  # whether the members find each other by `group-name`
+    proxied = False
 
     def __str__(self):
         return f"{self.mode}-{'joined-' if self.joined else ''}{self.persistence}"
@@ -68,10 +71,13 @@ class Setup:
     def conf(self):
         return NODE + PERSISTENCE[self.persistence] + ("strict-mode yes\n" if self.mode == "strict" else "")
 
+    @property
+    def kind(self) -> type:
+        return ShardedCluster if self.mode == "cluster" else JoinedGroup if self.joined else SentinelGroup
+
     def deploy(self, space, ends, programs=BIN, start=True):
         """`programs` is a directory with Holdfast's programs, or REDIS. `ends` is an ExitStack that removes the hosts."""
-        kind = ShardedCluster if self.mode == "cluster" else JoinedGroup if self.joined else SentinelGroup
-        deployment = kind(space, ends, self, programs)
+        deployment = self.kind(space, ends, self, programs)
         if start:
             deployment.create()
         return deployment
@@ -136,13 +142,18 @@ class Instance(Member):
         self.note("SIGKILL")
         self.process.kill()
 
+    @contextlib.contextmanager
+    def connection(self, timeout: float) -> Iterator[Bare]:
+        with self.host, contextlib.closing(Bare(PORTS[self.role], timeout, self.address)) as connection:
+            yield connection
+
     def pipeline(self, commands, timeout=10):
-        with self.host, contextlib.closing(Bare(PORTS[self.role], timeout * SLOW, self.address)) as connection:
-            connection.send_all(commands)
-            try:
+        try:
+            with self.connection(timeout * SLOW) as connection:
+                connection.send_all(commands)
                 return [decoded(connection.read()) for _ in commands]
-            except EOFError as error:
-                raise ConnectionResetError(error) from None
+        except EOFError as error:
+            raise ConnectionResetError(error) from None
 
     def call(self, *words):
         return self.pipeline([words])[0]
@@ -165,9 +176,9 @@ class Instance(Member):
         poll(lambda: all(self.info("persistence")[name] == "0" for name in busy), 60, f"{self} has rewritten its AOF")
 
     def dataset(self):
-        """Returns all keys, which are lists, with their elements."""
+        """Returns all keys except the fillers. They are lists, and come with their elements."""
         first = [("READONLY",)] if "cluster-enabled yes" in self.template else []
-        keys = self.call("KEYS", "*")
+        keys = [key for key in self.call("KEYS", "*") if not key.startswith(FILLER)]
         values = self.pipeline(first + [("LRANGE", key, 0, -1) for key in keys])[len(first):]
         return dict(zip(keys, map(tuple, values)))
 
@@ -193,12 +204,14 @@ class Instance(Member):
 class Deployment(FaultGroup):
     """`shards` lists the nodes of each shard, and `tags` has a hash tag for each."""
 
+    OTHER_HOSTS = 0
+
     def __init__(self, space, ends, setup, programs, members):
         self.space, self.setup, self.programs = space, setup, programs
         self.strict, self.cluster = setup.mode == "strict", setup.mode == "cluster"
         self.logged, self.synced = setup.persistence in ("aof", "always"), setup.persistence == "always"
-        self.hosts = ends.enter_context(Network(members + SPARE_HOSTS))
-        self.nodes, self.sentinels, self.shards = [], [], []
+        self.hosts = ends.enter_context(Network(members + SPARE_HOSTS + self.OTHER_HOSTS))
+        self.nodes, self.sentinels, self.shards, self.proxies = [], [], [], []
         self.guests = []  # Processes that do not belong to the deployment, or only for a while.
         ends.callback(self.kill_all)
 
@@ -211,8 +224,18 @@ class Deployment(FaultGroup):
         sentinels = self.sentinels or [None] * 3
         return [Machine(f"machine{i + 1}", node, sentinel) for i, (node, sentinel) in enumerate(zip(self.shards[0], sentinels))]
 
+    def instance(self, *arguments: object) -> Instance:
+        return Instance(self.space, *arguments)
+
+    def fill(self) -> None:
+        """Fills the memory of a deployment that evicts keys."""
+
+    def complaints(self) -> list[str]:
+        """Returns what has gone wrong since the last call, apart from the data."""
+        return []
+
     def kill_all(self):
-        for member in self.members + self.guests:
+        for member in self.members + self.guests + self.proxies:
             if member.process:
                 member.process.kill()
 
@@ -223,7 +246,7 @@ class Deployment(FaultGroup):
     @contextlib.contextmanager
     def guest(self, role, name, template, programs=None, host=None):
         """Yields another instance, not yet started, and removes it with its files afterwards."""
-        guest = Instance(self.space, role, f"-{name}", host or self.spare_host(), programs or self.programs, template)
+        guest = self.instance(role, f"-{name}", host or self.spare_host(), programs or self.programs, template)
         guest.remove("*")
         guest.regenerate()
         self.guests.append(guest)
@@ -244,9 +267,6 @@ class Deployment(FaultGroup):
     def primary(self):
         return self.primary_of(self.shards[0])
 
-    def wait_primary(self):
-        return poll(self.primary, 60, "all agree on a primary", 0.05)
-
     def primaries(self):
         return [poll(lambda shard=shard: self.primary_of(shard), 60, "all agree on a primary", 0.05) for shard in self.shards]
 
@@ -262,7 +282,7 @@ class Deployment(FaultGroup):
         if all(node in without for node in self.nodes):
             return
         for shard, primary in zip(self.shards, self.primaries()):
-            offset = int(primary.info()["master_repl_offset"])
+            offset = int(poll(primary.info, 60, f"{primary} replies")["master_repl_offset"])
             for node in shard:
                 if node is not primary and node not in without:
                     poll(lambda: int(node.info()["master_repl_offset"]) >= offset, 60, f"{node} catches up with {primary}")
@@ -289,8 +309,8 @@ class SentinelGroup(Deployment):
         first = self.hosts[0].address
         for i in range(3):
             template = self.node_conf(first if i else None)
-            self.nodes.append(Instance(space, "node", i + 1, self.hosts[i], programs, template))
-            self.sentinels.append(Instance(space, "sentinel", i + 1, self.hosts[3 + i], programs, self.sentinel_conf(first)))
+            self.nodes.append(self.instance("node", i + 1, self.hosts[i], programs, template))
+            self.sentinels.append(self.instance("sentinel", i + 1, self.hosts[3 + i], programs, self.sentinel_conf(first)))
         self.shards = [list(self.nodes)]
 
     def node_conf(self, primary):
@@ -389,6 +409,7 @@ class JoinedGroup(SentinelGroup):
     """All members have the same config. One name resolves to their addresses, through a hosts file that only they see."""
 
     JOIN = "group-name g\ngroup-members members.test\ngroup-size 3\n"
+    EXEC = "exec"
 
     def __init__(self, space, ends, setup, programs):
         super().__init__(space, ends, setup, programs)
@@ -404,14 +425,18 @@ class JoinedGroup(SentinelGroup):
     def sentinel_conf(self, primary):
         return f"port 26379\n{self.JOIN}{self.timeouts()}"
 
+    def names(self, members: list[Instance]) -> str:
+        return "".join(f"{member.address} members.test\n" for member in members)
+
     def publish(self, members):
-        self.hosts_file.write_text("".join(f"{member.address} members.test\n" for member in members))  # The file is mounted.
+        self.hosts_file.write_text(self.names(members))  # The file is mounted.
 
     def launcher(self, program):
         if self.dns_is_current:
             self.publish(self.members)
         path = self.space.folder / f"{pathlib.Path(program).name}-with-hosts"
-        path.write_text(f"#!/bin/sh\nexec unshare -m sh -c 'mount --bind {self.hosts_file} /etc/hosts && exec {program} \"$@\"' sh \"$@\"\n")
+        script = f'mount --bind {self.hosts_file} /etc/hosts && {self.EXEC} {program} "$@"'
+        path.write_text(f"#!/bin/sh\nexec unshare -m sh -c '{script}' sh \"$@\"\n")
         path.chmod(0o755)
         return str(path)
 
@@ -424,7 +449,7 @@ class ShardedCluster(Deployment):
 
     def __init__(self, space, ends, setup, programs):
         super().__init__(space, ends, setup, programs, 7)
-        self.nodes = [Instance(space, "node", i + 1, self.hosts[i], programs, self.replica_conf()) for i in range(7)]
+        self.nodes = [self.instance("node", i + 1, self.hosts[i], programs, self.replica_conf()) for i in range(7)]
         self.shards = [self.nodes[:3], self.nodes[3:5], self.nodes[5:]]
 
     def replica_conf(self):

@@ -8,9 +8,15 @@ import struct
 class Bare:
     """One connection; replies come as nested tuples that keep every RESP type apart."""
 
-    def __init__(self, port, timeout=20, host="127.0.0.1"):
+    def __init__(self, port, timeout=20, host="127.0.0.1", tls=None):
         self._socket = socket.create_connection((host, port), timeout=timeout)
+        if tls:
+            self._socket.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
+            self._socket = tls.wrap_socket(self._socket)
         self._file = self._socket.makefile("rb")
+
+    def set_timeout(self, seconds: float) -> None:
+        self._socket.settimeout(seconds)
 
     def fileno(self):
         return self._socket.fileno()

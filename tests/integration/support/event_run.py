@@ -16,6 +16,7 @@ LOGS = ROOT / "build/logs/events"
 
 def happen(deployment, ledger, name, seed):
     event = EVENTS[name]
+    began, acknowledged, lost, disturbed = time.monotonic(), ledger.acknowledged, ledger.lost, ledger.disturbed
     random.seed(seed)  # The faults of faults.py use the global generator.
     for member in deployment.members:
         member.note(f"event {name}:{seed}")
@@ -26,8 +27,10 @@ def happen(deployment, ledger, name, seed):
     space = deployment.space
     complaints = [text for process in space.processes if not process.running() for text in process.complaints()]
     space.processes[:] = [process for process in space.processes if process.running()]
-    if complaints:
+    if complaints := complaints + deployment.complaints():
         raise Violation("\n".join(complaints))
+    print(f"{deployment.setup} {f'{name}:{seed}':62} {time.monotonic() - began:5.1f} s, {ledger.acknowledged - acknowledged:5} writes,"
+          f" {ledger.lost - lost:4} lost and {ledger.disturbed - disturbed} disturbed as allowed", flush=True)
 
 
 def run_events(setup, events):
@@ -42,10 +45,7 @@ def run_events(setup, events):
         try:
             for name, seed in events:
                 past.append(f"{name}:{seed}")
-                began, acknowledged, lost = time.monotonic(), ledger.acknowledged, ledger.lost
                 happen(deployment, ledger, name, seed)
-                print(f"{setup} {past[-1]:62} {time.monotonic() - began:5.1f} s, {ledger.acknowledged - acknowledged:5} writes,"
-                      f" {ledger.lost - lost:4} lost as allowed", flush=True)
         except (AssertionError, OSError, redis.exceptions.RedisError) as error:
             report = explain(deployment, past, error)
             print(report, flush=True)

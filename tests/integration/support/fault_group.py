@@ -125,6 +125,9 @@ class FaultGroup:
         node = next((node for node in self.nodes if {node.host.address} == named), None)
         return node if node and node.info()["role"] == "master" else None
 
+    def wait_primary(self):
+        return poll(self.primary, 60, "all agree on a primary", 0.05)
+
     def connect(self):
         """A connection to the primary, once all agree on one."""
         host = poll(self.primary, 60, "all agree on a primary").host

@@ -59,7 +59,7 @@ def wait_adapted(group, clients, alive):
 
 @fault()
 def kill_the_primary(group, clients):
-    primary = group.primary()
+    primary = group.wait_primary()
     primary.process.kill()
     yield
     primary.start()
@@ -67,7 +67,7 @@ def kill_the_primary(group, clients):
 
 @fault()
 def kill_the_primary_and_start_it_at_once(group, clients):
-    primary = group.primary()
+    primary = group.wait_primary()
     primary.process.kill()
     primary.start()
     yield
@@ -75,7 +75,7 @@ def kill_the_primary_and_start_it_at_once(group, clients):
 
 @fault()
 def kill_the_machine_of_the_primary(group, clients):
-    members = group.machine_of(group.primary()).members
+    members = group.machine_of(group.wait_primary()).members
     for member in members:
         member.process.kill()
     yield
@@ -94,7 +94,7 @@ def kill_a_replica(group, clients):
 @fault()
 def kill_a_sentinel_and_the_primary_behind_it(group, clients):
     """The sentinels that are left need each other to elect one."""
-    primary, sentinel = group.primary(), random.choice(group.sentinels)
+    primary, sentinel = group.wait_primary(), random.choice(group.sentinels)
     sentinel.process.kill()
     primary.process.kill()
     yield
@@ -105,7 +105,7 @@ def kill_a_sentinel_and_the_primary_behind_it(group, clients):
 @fault(served=lambda group: group.logged and len(group.nodes) > 2)
 def kill_two_primaries_in_a_row(group, clients):
     """Of two nodes the second served alone. The first is back before it, with data that is old."""
-    first = group.primary()
+    first = group.wait_primary()
     first.process.kill()
     alive = [node for node in group.nodes if node is not first]
     wait_adapted(group, clients, alive)
@@ -119,7 +119,7 @@ def kill_two_primaries_in_a_row(group, clients):
 
 @fault(served=lambda group: group.logged and len(group.nodes) > 2)
 def kill_a_replica_and_the_primary_behind_it(group, clients):
-    replica, primary = group.replicas()[0], group.primary()
+    replica, primary = group.replicas()[0], group.wait_primary()
     replica.process.kill()
     wait_adapted(group, clients, [node for node in group.nodes if node is not replica])
     primary.process.kill()
@@ -143,20 +143,20 @@ def pause(members, seconds):
 @fault()
 def pause_the_primary_briefly(group, clients):
     for _ in range(3):
-        pause([group.primary()], PERIOD / 2)
+        pause([group.wait_primary()], PERIOD / 2)
         time.sleep(PERIOD / 4)
     yield
 
 
 @fault()
 def pause_the_primary(group, clients):
-    pause([group.primary()], PERIOD * 4)
+    pause([group.wait_primary()], PERIOD * 4)
     yield
 
 
 @fault()
 def pause_the_machine_of_the_primary(group, clients):
-    pause(group.machine_of(group.primary()).members, PERIOD * 4)
+    pause(group.machine_of(group.wait_primary()).members, PERIOD * 4)
     yield
 
 
@@ -183,7 +183,7 @@ def pause_the_sentinels(group, clients):
 
 @fault()
 def cut_off_the_primary(group, clients):
-    primary = group.primary()
+    primary = group.wait_primary()
     group.connect_only([primary], others_of(group, primary))
     yield
     group.heal()
@@ -191,7 +191,7 @@ def cut_off_the_primary(group, clients):
 
 @fault()
 def cut_off_the_primary_with_a_minority_of_the_sentinels(group, clients):
-    members = group.machine_of(group.primary()).members
+    members = group.machine_of(group.wait_primary()).members
     group.connect_only(members, others_of(group, *members))
     yield
     group.heal()
@@ -199,7 +199,7 @@ def cut_off_the_primary_with_a_minority_of_the_sentinels(group, clients):
 
 @fault()
 def cut_off_the_primary_with_a_replica(group, clients):
-    together = [*group.machine_of(group.primary()).members, group.replicas()[0]]
+    together = [*group.machine_of(group.wait_primary()).members, group.replicas()[0]]
     group.connect_only(together, others_of(group, *together))
     yield
     group.heal()
@@ -207,7 +207,7 @@ def cut_off_the_primary_with_a_replica(group, clients):
 
 @fault(served=with_a_log)
 def cut_the_links_of_the_replicas(group, clients):
-    primary = group.primary()
+    primary = group.wait_primary()
     group.connect_only([primary, *group.sentinels], others_of(group, primary))
     yield
     group.heal()
@@ -216,7 +216,7 @@ def cut_the_links_of_the_replicas(group, clients):
 @fault()
 def cut_off_the_primary_one_way(group, clients):
     """It hears the others, and they hear nothing."""
-    members = group.machine_of(group.primary()).members
+    members = group.machine_of(group.wait_primary()).members
     for member in members:
         member.host.lose(other.host for other in others_of(group, *members))
     yield
@@ -226,7 +226,7 @@ def cut_off_the_primary_one_way(group, clients):
 @fault()
 def cut_off_the_primary_the_other_way(group, clients):
     """The others hear it, and it hears nothing."""
-    members = group.machine_of(group.primary()).members
+    members = group.machine_of(group.wait_primary()).members
     for other in others_of(group, *members):
         other.host.lose(member.host for member in members)
     yield
@@ -241,7 +241,7 @@ def bridged(group, bridge):
 @fault()
 def join_halves_by_a_machine(group, clients):
     """The primary's machine and another do not see each other; the third sees both."""
-    machine = group.machine_of(group.primary())
+    machine = group.machine_of(group.wait_primary())
     bridged(group, random.choice([other for other in group.machines if other is not machine]))
     yield
     group.heal()
@@ -249,14 +249,14 @@ def join_halves_by_a_machine(group, clients):
 
 @fault()
 def join_halves_by_the_machine_of_the_primary(group, clients):
-    bridged(group, group.machine_of(group.primary()))
+    bridged(group, group.machine_of(group.wait_primary()))
     yield
     group.heal()
 
 
 @fault()
 def cut_off_the_primary_again_and_again(group, clients):
-    members = group.machine_of(group.primary()).members
+    members = group.machine_of(group.wait_primary()).members
     for _ in range(8):
         group.connect_only(members, others_of(group, *members))
         time.sleep(random.uniform(0.1, 1.5) * PERIOD)
@@ -315,7 +315,7 @@ def start_all(group):
 
 @fault()
 def slow_syncs_at_the_primary(group, clients):
-    primary = group.primary()
+    primary = group.wait_primary()
     primary.disk("sync delay * us=1000000")
     yield
     primary.disk()
@@ -331,7 +331,7 @@ def slow_syncs_at_a_replica(group, clients):
 
 @fault(served=lambda group: not group.logged)
 def full_disk_at_the_primary(group, clients):
-    primary = group.primary()
+    primary = group.wait_primary()
     primary.disk("write ENOSPC *")
     yield
     primary.disk()
@@ -346,7 +346,7 @@ def full_disk_at_a_replica(group, clients):
 
 
 def clock(group, seconds, primary):
-    machine = group.machine_of(group.primary() if primary else group.replicas()[0])
+    machine = group.machine_of(group.wait_primary() if primary else group.replicas()[0])
     for member in machine.members:
         member.clock(seconds)
     yield

@@ -7,9 +7,11 @@ a list and every element is written once, so a dataset shows exactly which write
 - a node that discarded acknowledged writes has them in its kept data, if it uses persistence;
 - no key is there that was deleted, replaced by a restore, or written to another group;
 - no node has acknowledged a write while it was unconfirmed;
-- all nodes of a shard follow one primary and have the same data.
+- all nodes of a shard follow one primary and have the same data;
+- no client of a proxy got an error that the event did not announce, and none was disconnected unless writes were at risk.
 """
 
+import contextlib
 import dataclasses
 import itertools
 import math
@@ -17,10 +19,12 @@ import re
 import socket
 import struct
 import time
+from collections.abc import Iterator
 
 import history
+from deployments import Deployment, Refused, decoded
 from differential import Bare
-from harness import poll
+from harness import SLOW, poll
 from recording_clients import RecordingClient
 
 PAUSE = 0.04  # between two writes of one client, so that a run of an hour needs little CPU
@@ -39,6 +43,7 @@ class Writer(RecordingClient):
         self.key, self.deployment, self.nearest = key, deployment, nearest
         self.acknowledged_by = {}  # For each element, the process at the address that replied.
         self.unconfirmed = []  # The writes that an unconfirmed node acknowledged.
+        self.disturbances = []  # The times and errors that a proxy should have spared this client.
         self._redirected = host.address
         self._fresh = True
         super().__init__(name, host, [], (nearest + 1) / 2, key.rpartition("}")[2])
@@ -74,6 +79,41 @@ class Writer(RecordingClient):
         self._stop.wait(PAUSE)
 
 
+class ProxiedWriter(Writer):
+    """Appends to one list through a proxy. It waits for each reply, and notes each error and disconnection in `disturbances`."""
+
+    def __init__(self, deployment: Deployment, number: int, key: str) -> None:
+        super().__init__(f"client{number}", deployment.proxies[number].host, deployment, number, key)
+
+    def _connect(self) -> None:
+        self._at = self.deployment.proxies[self.nearest].process.name
+        with self._noting_disturbances():
+            self._connection = self.deployment.connect_to_proxy("application" if self.nearest else "default", 200 * SLOW)
+
+    def _exchange(self) -> None:
+        one = history.Operation(self.key, self.name, 0.0, self._value())
+        words = ("RPUSH", self.key, one.written)
+        fillers = [self.deployment.filler()] if self.deployment.evicts and self._random.random() < 0.1 else []
+        self.acknowledged_by[one.written] = None  # The proxy does not reveal the node.
+        with self._noting_disturbances():
+            self._send([words, *fillers], [one])
+            reply = self._connection.read()
+            self._take(one, words, reply)
+            decoded(reply)
+            for _ in fillers:
+                decoded(self._connection.read())
+        self._stop.wait(PAUSE)
+
+    @contextlib.contextmanager
+    def _noting_disturbances(self) -> Iterator[None]:
+        try:
+            yield
+        except (OSError, EOFError, Refused) as error:
+            self.disturbances.append((time.strftime("%X"), error))
+            self._stop.wait(5 * PAUSE)
+            raise OSError(error) from error
+
+
 @dataclasses.dataclass
 class Backup:
     files: list  # An RDB file for each shard.
@@ -87,22 +127,25 @@ class Ledger:
         self.deployment = deployment
         self.dataset = {}
         self.writers = []
-        self.acknowledged = self.lost = 0
+        self.acknowledged = self.lost = self.disturbed = 0
         self._rounds = itertools.count()
         self._reset()
 
     def _reset(self):
+        self._refusals = set()
         self._alternatives = []  # Other datasets that a shard may have in place of self.dataset.
         self._risk_since = self._risk_until = math.inf
 
     def begin(self):
         deployment, number = self.deployment, next(self._rounds)
+        deployment.fill()
         self._turn_over(number)
         self.writers = []
         for shard, tag in zip(deployment.shards, deployment.tags):
             for i, node in enumerate(shard[:3] if shard is deployment.shards[0] else shard[:1]):
                 key = f"{history.LIST}{tag}round{number}"
-                self.writers.append(Writer(f"client{len(self.writers)}", node.host, deployment, i, key))
+                self.writers.append(ProxiedWriter(deployment, i, key) if deployment.proxies
+                                    else Writer(f"client{len(self.writers)}", node.host, deployment, i, key))
         self.wait_served()
 
     def _turn_over(self, number):
@@ -136,6 +179,10 @@ class Ledger:
         """Writes that are sent from now on must survive."""
         self._risk_until = min(self._risk_until, time.monotonic())
 
+    def may_refuse(self, *codes: str) -> None:
+        """In this round, these errors may reach the clients of a proxy."""
+        self._refusals.update(codes)
+
     def may_become(self, dataset):
         """Each shard may end with its part of this dataset instead, but not with a mixture. A cache may become {}."""
         self._alternatives.append(dataset)
@@ -145,6 +192,12 @@ class Ledger:
         """Between two rounds, an operator replaces all data."""
         assert not self.writers
         self.dataset = dict(dataset)
+
+    def start_over(self) -> None:
+        """After a violation, accepts the data that the deployment has."""
+        self.stop()
+        self.becomes(self.deployment.dataset())
+        self._reset()
 
     def backup(self):
         """Returns a backup of this moment. Clients have written more by the time that it returns."""
@@ -217,6 +270,15 @@ class Ledger:
             yield f"A running node discarded {len(not_kept)} acknowledged writes without keeping them, such as {not_kept[0]}"
         for writer in writers:
             yield from (f"An unconfirmed node acknowledged {one}" for one in writer.unconfirmed)
+            self.disturbed += len(writer.disturbances)
+            unexpected = [f"{when} {error!r}" for when, error in writer.disturbances if not self._is_expected(error)]
+            if unexpected:
+                yield f"{writer.name} was disturbed {len(unexpected)} times behind its proxy: {unexpected[:3]}"
+
+    def _is_expected(self, error: Exception) -> bool:
+        if isinstance(error, Refused):
+            return str(error).partition(" ")[0] in self._refusals
+        return not isinstance(error, TimeoutError) and self._risk_since < math.inf
 
     def _is_accounted_for(self, value, acknowledged_by):
         """Returns whether a lost write went down with its process, or can be recovered from kept data."""

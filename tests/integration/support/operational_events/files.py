@@ -10,7 +10,8 @@ from harness import SLOW, poll
 from .registry import (accept_loss_if_needed, any_node, cache, classic, cluster, event, from_faults, group, linger, not_strict, persistent,
                        replace_in_cluster, shuffled, start_in_any_order, take_down, with_aof)
 
-from_faults(["slow_syncs_at_the_primary", "full_disk_at_the_primary"], with_aof)
+from_faults(["slow_syncs_at_the_primary"], with_aof)
+from_faults(["full_disk_at_the_primary"], with_aof, refusals=["MISCONF"])
 from_faults(["slow_syncs_at_a_replica", "full_disk_at_a_replica"], with_aof, harmless=True)
 
 
@@ -177,6 +178,7 @@ def plant_a_backup_at_a_replica(deployment, ledger, rng):
 @event(group, with_aof)
 def kill_the_primary_while_a_replica_has_a_full_disk(deployment, ledger, rng):
     primary, replica = deployment.wait_primary(), rng.choice(deployment.replicas())
+    ledger.may_refuse("MISCONF")  # That replica takes over for a moment if it alone has the last write.
     replica.disk(rng.choice(["write ENOSPC *", "open,write,rename,unlink,truncate EROFS *"]))
     linger(rng)
     ledger.at_risk(lagging=[replica])

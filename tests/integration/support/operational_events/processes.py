@@ -1,14 +1,16 @@
 """Processes stop, crash, pause and load slowly."""
 
+import random
 import time
 
+from deployments import FILLER, Deployment, Instance
 from faults import PERIOD
 from faulty_disk import power_cut
 from harness import poll
-from ledger import BALLAST
+from ledger import BALLAST, Ledger
 
 from .registry import (accept_loss_if_needed, any_node, cache, cluster, event, from_faults, group, isolated, linger, not_strict,
-                       persistent, shuffled, start_in_any_order, stop_in_any_order, with_aof)
+                       persistent, proxied, shuffled, start_in_any_order, stop_in_any_order, with_aof)
 
 SLOWLY = int(3 * PERIOD * 1e6 / BALLAST)  # microseconds for each key, so that a save or a load outlasts the failure detection
 
@@ -27,6 +29,17 @@ def replace_a_primary_that_crashed(deployment, ledger, rng):
     primary.kill()
     deployment.wait_successor(primary)
     primary.start()
+
+
+@event(proxied)
+def kill_the_third_machine(deployment: Deployment, ledger: Ledger, rng: random.Random) -> None:
+    """The other processes keep running, so a soak can see whether each crash of a peer leaves something behind in them."""
+    members = deployment.machines[2].members
+    ledger.at_risk()
+    for member in members:
+        member.kill()
+    linger(rng)
+    start_in_any_order(rng, members)
 
 
 @event(planned=True)
@@ -168,12 +181,16 @@ def kill_a_node_that_loads_slowly(deployment, ledger, rng):
     node.insist("CONFIG", "REWRITE")
 
 
+def slow_save_delay(node: Instance) -> int:
+    return SLOWLY * BALLAST // (BALLAST + len(node.insist("KEYS", f"{FILLER}*")))
+
+
 @event()
 def crash_during_a_full_sync(deployment, ledger, rng):
     primary, replica = deployment.wait_primary(), rng.choice(deployment.replicas())
     replica.stop()
     replica.remove("dump.rdb", "appendonlydir")
-    primary.insist("CONFIG", "SET", "rdb-key-save-delay", SLOWLY)
+    primary.insist("CONFIG", "SET", "rdb-key-save-delay", slow_save_delay(primary))
     ledger.at_risk(lagging=[replica])
     replica.start()
     poll(lambda: replica.info().get("master_sync_in_progress") == "1" or replica.follows(primary), 60, "the sync begins")

@@ -5,6 +5,7 @@ import dataclasses
 import time
 from collections.abc import Callable
 
+from deployments import Setup
 from faults import FAULTS, PERIOD, others_of
 from harness import poll
 
@@ -50,6 +51,10 @@ def not_joined(setup):
     return not setup.joined
 
 
+def proxied(setup: Setup) -> bool:
+    return setup.proxied
+
+
 def classic(setup):
     return setup.mode != "strict" and not setup.joined
 
@@ -74,11 +79,12 @@ def with_aof(setup):
     return setup.persistence in ("aof", "always")
 
 
-def from_faults(names, *conditions, harmless=False):
+def from_faults(names, *conditions, harmless=False, refusals=()):
     """Adds faults of faults.py as events. A `harmless` one must lose nothing, even without strict mode."""
     for name in names:
 
         def act(deployment, ledger, rng, fault=FAULTS[name.replace("_", " ")]):
+            ledger.may_refuse(*refusals)
             if not harmless:
                 ledger.at_risk()
             with fault.act(deployment, ledger.writers[:3]):
