@@ -291,6 +291,10 @@ class Deployment(FaultGroup):
         parts = [poll(lambda node=node: [node.dataset()], 30, f"{node} serves reads")[0] for node in self.primaries()]
         return {key: value for part in parts for key, value in part.items()}
 
+    def without_fast_down(self) -> contextlib.AbstractContextManager:
+        """Gives a crashed primary the time to restart before it is replaced."""
+        return contextlib.nullcontext()
+
     @contextlib.contextmanager
     def patient(self):
         """Lengthens the failure detection, so that a busy machine cannot turn planned work into an unplanned failover."""

@@ -162,6 +162,14 @@ class WholeGroup(JoinedGroup):
         """Connects to the proxy of the calling thread's host."""
         return self.access.connect("127.0.0.1", PROXY_PORT + 1, timeout, user)
 
+    @contextlib.contextmanager
+    def without_fast_down(self) -> Iterator[None]:
+        for sentinel in self.sentinels:
+            sentinel.insist("SENTINEL", "SET", "g", "fast-down", "no")
+        yield
+        for sentinel in self.sentinels:
+            sentinel.insist("SENTINEL", "SET", "g", "fast-down", "yes")
+
     def filler(self) -> tuple:
         """Returns a write that a full cache has to make room for."""
         return "SET", f"{FILLER}{next(self._fillers)}", FILLER_VALUE, "EX", 86_400

@@ -207,7 +207,7 @@ def crash_during_a_full_sync(deployment, ledger, rng):
 def crash_a_cache_whose_replicas_are_stale(deployment, ledger, rng):
     """The primary restarts immediately. It may be empty, but the keys that its replicas missed the deletion of must not return."""
     ledger.settle()
-    with deployment.patient():
+    with deployment.patient(), deployment.without_fast_down():
         primary, tag = deployment.wait_primary(), deployment.tags[0]
         with isolated(deployment, *deployment.replicas()):
             primary.call("CLIENT", "KILL", "TYPE", "replica")
