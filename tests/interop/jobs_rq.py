@@ -2,7 +2,7 @@
 
 `python3 jobs_rq.py add <count>` sends that many jobs, some of which fail at first, some of which depend on the one before;
 `... work` runs them; `... look` waits until nothing is left to do. HOLDFAST_GROUP has the primary's name and the sentinels'
-ports. One JSON line for each event (see jobs.py).
+ports. One JSON line for each event (see jobs.py). With HOLDFAST_URL, it connects to that address instead.
 """
 
 import gc
@@ -16,7 +16,8 @@ import rq
 import rq.cli.helpers
 import rq.registry
 
-NAME, *PORTS = os.environ["HOLDFAST_GROUP"].split()
+URL = os.environ.get("HOLDFAST_URL")
+NAME, *PORTS = [None] if URL else os.environ["HOLDFAST_GROUP"].split()
 SENTINEL = {"INSTANCES": [("127.0.0.1", int(port)) for port in PORTS], "MASTER_NAME": NAME}  # as `rq --config` reads it
 RETRIES = 2  # One for the failure that a job plans, and one for an attempt that the failover interrupts.
 
@@ -87,5 +88,5 @@ def look(queue):
 
 
 if __name__ == "__main__":
-    connection = rq.cli.helpers.get_redis_from_config({"SENTINEL": SENTINEL})
+    connection = rq.cli.helpers.get_redis_from_config({"REDIS_URL": URL} if URL else {"SENTINEL": SENTINEL})
     {"add": add, "work": work, "look": look}[sys.argv[1]](rq.Queue(connection=connection), *map(int, sys.argv[2:]))

@@ -1,51 +1,40 @@
 """Clients and job libraries with a plain redis:// URL of the proxy notice nothing when a primary in strict mode is replaced.
 
-Unlike with Sentinel (test_jobs_*.py), no error is reported, no job is lost and none runs twice.
+Unlike with Sentinel (test_jobs_*.py), no error is reported, no job is lost and none runs twice. The same holds for a cache, as long
+as its failovers lose no write.
 """
 
+import contextlib
 import pathlib
 import sys
+from collections.abc import Iterable, Iterator
 
 import django
 import pytest
 
+import hosts
 import jobs
 import tiers
-from failing_group import FailingGroup
-from harness import poll
-from proxies import proxy_metrics, start_proxy
+from client_sites import LoopbackSite, Site, WholeSite, url_of
+from harness import Workspace, poll
 from test_clients import node_script
 from test_jobs_bullmq import TICKS
+from whole_group import WHOLE
 
 pytestmark = pytest.mark.ours
 HERE = pathlib.Path(__file__).resolve().parent
-PLANNED_AND_CRASHES = [FailingGroup.hand_over, FailingGroup.kill, FailingGroup.kill_before_replies]
 
 
-class Site:
-    """A group in strict mode behind a proxy, and the programs that use it."""
-
-    def __init__(self, space):
-        self.space, self.group = space, FailingGroup(space, strict=True)
-        self.proxy = start_proxy(space, self.group, "proxy-hold-time 120000\n")
-        self.url = f"redis://127.0.0.1:{self.proxy.port}"
-        self.programs = []
-
-    def program(self, name, *argv):
-        environment = {"HOLDFAST_URL": self.url, "HOLDFAST_STRICT": "yes", "PYTHONPATH": str(HERE)}
-        self.programs.append(jobs.Program(self.space, name, argv, env=environment))
-        return self.programs[-1]
-
-    def check_unnoticed(self):
-        assert [error for program in self.programs for error in program.found("error")] == []
-        poll(lambda: proxy_metrics(self.proxy)["resumes_total"] > 0, 20, "the proxy reports the failover")
-        metrics = proxy_metrics(self.proxy)
-        assert not any(count for name, count in metrics.items() if name.startswith("disconnects_total")), metrics
+def sites(ci: Iterable[str] = ()) -> pytest.MarkDecorator:
+    return pytest.mark.parametrize("site", tiers.cases(["loopback", *WHOLE], fast=["loopback"], ci=ci), indirect=True)
 
 
 @pytest.fixture
-def site(space):
-    return Site(space)
+def site(space: Workspace, request: pytest.FixtureRequest) -> Iterator[Site]:
+    if request.param in WHOLE and (reason := hosts.available()):
+        pytest.skip(reason)
+    with contextlib.ExitStack() as ends:
+        yield WholeSite(space, ends, WHOLE[request.param]) if request.param in WHOLE else LoopbackSite(space)
 
 
 def check_each_ran_once(producer, worker):
@@ -69,43 +58,48 @@ def count_through(site, commands, failovers):
         poll(lambda: all(counted(counter) >= count + 20 for counter, count in before.items()), 60, "all clients count", 0.05)
 
     for fail_over in failovers:
-        site.group.recover()
+        site.recover()
         wait_progress()
-        fail_over(site.group)
+        fail_over()
         wait_progress()
     site.check_unnoticed()
 
 
+@sites(ci=WHOLE)
 def test_counters_miss_no_number(site):
     commands = {
-        "redis-cli": ["redis-cli", "-u", site.url, "-r", -1, "-i", 0.005, "INCR", "redis-cli"],
+        "redis-cli": ["redis-cli", "--no-auth-warning", "-u", site.url, "-r", -1, "-i", 0.005, "INCR", "redis-cli"],
         "redis-py": [sys.executable, HERE / "url_counter.py", site.url],
         "ioredis": [*node_script("ioredis", "url_counter.js"), "ioredis", site.url],
         "node-redis": [*node_script("redis", "url_counter.js"), "node-redis", site.url],
     }
-    count_through(site, commands, [FailingGroup.kill_before_replies])
+    count_through(site, commands, [site.crash])
 
 
+@sites()
 def test_php_sessions_and_djangos_cache(site):
+    login = f"?auth={site.proxy.password}" if site.proxy.password else ""
     commands = {
-        "php": ["php", "-d", "session.save_handler=redis", "-d", f"session.save_path=tcp://127.0.0.1:{site.proxy.port}",
+        "php": ["php", "-d", "session.save_handler=redis", "-d", f'session.save_path="tcp://127.0.0.1:{site.proxy.port}{login}"',
                 HERE / "session_counter.php"],
         "django-redis": [sys.executable, HERE / "django_counter.py", "django_redis.cache.RedisCache", site.url],
     }
     if django.VERSION >= (4, 0):  # Earlier versions have no Redis backend of their own.
         commands["django"] = [sys.executable, HERE / "django_counter.py", "django.core.cache.backends.redis.RedisCache", site.url]
-    count_through(site, commands, PLANNED_AND_CRASHES)
+    count_through(site, commands, site.failovers)
     assert int(site.proxy.cli("TTL", "PHPREDIS_SESSION:visitor")) > 0
 
 
 @pytest.mark.parametrize("proxies", [tiers.long(1), 2])
+@sites()
 def test_socket_io(site, proxies):
     """With a proxy for each server, one server can count subscribers before the other proxy has found the new primary."""
-    second = start_proxy(site.space, site.group, "proxy-hold-time 120000\n", name="second") if proxies == 2 else site.proxy
-    argv = [*node_script("socket.io", "socket_io_counter.js"), site.url, f"redis://127.0.0.1:{second.port}"]
-    count_through(site, {"socket.io": argv}, PLANNED_AND_CRASHES)
+    second = site.start_second_proxy() if proxies == 2 else site.proxy
+    argv = [*node_script("socket.io", "socket_io_counter.js"), site.url, url_of(second)]
+    count_through(site, {"socket.io": argv}, site.failovers)
 
 
+@sites(ci=["whole-strict"])
 def test_bullmq(site):
     count = 500
 
@@ -114,7 +108,7 @@ def test_bullmq(site):
 
     worker, producer = program("work"), program("add")
     jobs.wait_for([worker], "done", count // 5)
-    site.group.kill_before_replies()
+    site.crash()
     producer.finish()
     (seen,) = program("look").finish().found("look")
     check_each_ran_once(producer, worker)
@@ -124,6 +118,7 @@ def test_bullmq(site):
     assert worker.process.stop(20) == 0
 
 
+@sites()
 def test_celery(site):
     count = 60
 
@@ -134,7 +129,7 @@ def test_celery(site):
     worker.process.wait_log("jobs@test ready", 60)
     producer = program("add", "jobs_celery", "add", count)
     jobs.wait_for([worker], "runs", count // 5)
-    site.group.kill_before_replies()
+    site.crash()
     producer.finish()
     poll(lambda: producer.added.keys() <= worker.update().runs.keys(), 60, "every job runs", 0.05)
     look = program("look", "jobs_celery", "look", count).finish()
@@ -145,13 +140,29 @@ def test_celery(site):
     assert worker.process.stop() == 0
 
 
+@pytest.mark.long
+@sites()
+def test_rq(site: Site) -> None:
+    count = 40
+    worker = site.program("work", sys.executable, "-m", "jobs_rq", "work")
+    producer = site.program("add", sys.executable, "-m", "jobs_rq", "add", count)
+    jobs.wait_for([worker], "runs", count // 8)
+    site.crash()
+    producer.finish()
+    poll(lambda: site.proxy.cli("ZCARD", "rq:finished:default").strip() == str(count), 90, "every job finishes", 0.1)
+    check_each_ran_once(producer, worker)
+    site.check_unnoticed()
+    assert worker.process.stop() == 0
+
+
+@sites()
 def test_sidekiq(site):
     count, script = 200, HERE / "jobs_sidekiq.rb"
     worker = site.program("work", "sidekiq", "-r", script, "-c", 5)
     poll(lambda: site.proxy.cli("SCARD", "processes").strip() == "1", 60, "the worker has started", 0.1)
     producer = site.program("add", "ruby", script, "add", count)
     jobs.wait_for([worker], "runs", count // 5)
-    site.group.kill_before_replies()
+    site.crash()
     producer.finish()
     poll(lambda: producer.added.keys() <= worker.update().runs.keys(), 90, "every job runs", 0.05)
     assert worker.process.stop() == 0
