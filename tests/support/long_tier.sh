@@ -56,6 +56,8 @@ crowd-long                   1  Runs 100 crowds of clients that disturb each oth
 states-long                  1  Sends every request in every state of a server.
 faults-long                  4  Checks a strict group's history under 15 minutes of faults.
 events-long                  3  Draws operational events for 20 minutes.
+whole-long                   3  Runs every event, job queue and client on the deployments with all features.
+whole-soak-long              2  Checks one of those deployments for leaks, under 35 minutes of events.
 jobs-long                    2  Runs 100,000 jobs through the job queues.
 $(for corpus in tests/fuzz/corpus/*/; do echo "fuzz-$(basename "$corpus") 2 Fuzzes this target for 30 minutes."; done)"
 
@@ -192,6 +194,8 @@ run_step() {
       build_previous
       HOLDFAST_EVENT_SECONDS=3600 processes tests/integration/test_events.py
       ;;
+    whole-long) processes tests/integration/test_events.py tests/interop/test_proxy_clients.py -k whole- ;;
+    whole-soak-long) HOLDFAST_WHOLE_SECONDS=${HOLDFAST_WHOLE_SECONDS:-2100} processes -s tests/integration/test_whole_soak.py ;;
     jobs-long) HOLDFAST_JOBS=100000 processes tests/interop/test_jobs_*.py ;;
     fuzz-*) tests/fuzz/run -b "${name#fuzz-}" $(((${HOLDFAST_FUZZ_SECONDS:-3600} + parts - 1) / parts)) ;;
     *)
