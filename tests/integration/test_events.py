@@ -36,7 +36,8 @@ FAST = ["restart_the_primary-1-plain-aof", "lose_a_directory-5-plain-aof", "trun
         "restore_online-1-strict-aof", "compose_down_and_up-1-strict-aof", "lose_a_directory-5-plain-joined-aof",
         "restart_the_primary-1-cluster-aof", "lose_a_directory-5-cluster-aof"]
 DRAWN_IN_CI = 8
-WHOLE_IN_CI = ["replace_a_primary_that_crashed-1-whole-strict", "fail_over_on_command-1-whole-cache"]
+# These events are planned, so a busy machine adds no failover to them. test_proxy_clients.py has the crashes.
+WHOLE_IN_CI = ["restart_the_primary-1-whole-strict", "fail_over_on_command-1-whole-cache"]
 
 pytestmark = [pytest.mark.ours, pytest.mark.skipif(available() is not None, reason=str(available()))]
 
