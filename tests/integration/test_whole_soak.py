@@ -6,6 +6,7 @@ third machine. The other two machines keep their processes throughout that phase
 
 HOLDFAST_WHOLE_SECONDS  The duration for each deployment. Without it the test is skipped. Every event runs, even if that takes longer.
 HOLDFAST_EVENT_SEED     The seed for the order of the events and their choices.
+HOLDFAST_DOWN_AFTER     down-after-milliseconds (1000). The faults last longer in proportion.
 """
 
 import contextlib
@@ -142,8 +143,9 @@ def test_all_events_cause_no_violation_and_no_growth(space: Workspace, setup: Se
         survivors = soak.survivors()
         second = soak.run(list(filter(SECOND_PHASE_EVENTS.match, names)), start + SECONDS)
         ledger, leaks = soak.ledger, []
-        print(f"{setup}: {time.monotonic() - start:.0f} s, {len(soak.past)} events of {len(names)} kinds, {len(soak.violations)} violations,"
-              f" {ledger.acknowledged} acknowledged writes, {ledger.lost} lost as allowed, {ledger.disturbed} errors and disconnections")
+        print(f"{setup}, down after {DOWN_AFTER_MS} ms: {time.monotonic() - start:.0f} s, {len(soak.past)} events of {len(names)} kinds,"
+              f" {len(soak.violations)} violations, {ledger.acknowledged} acknowledged writes, {ledger.lost} lost as allowed,"
+              f" {ledger.disturbed} errors and disconnections")
         for title, samples in (("all kinds", first), ("the kinds that restart only the third machine", second)):
             print(f"{len(samples)} events of {title}:")
             leaks += growth(samples)

@@ -11,7 +11,7 @@ from harness import BIN, SLOW, poll
 from hosts import Network
 from recording_clients import RecordingClient, RecordingReader
 
-DOWN_AFTER_MS = 1000
+DOWN_AFTER_MS = int(os.environ.get("HOLDFAST_DOWN_AFTER", "1000"))
 LAYERS = [BIN / "libfaulty_disk.so", BIN / "libfaulty_clock.so"]
 NODE = "protected-mode no\nrepl-diskless-sync-delay 0\nshutdown-timeout 0\n"
 
