@@ -231,6 +231,7 @@ SentinelServer::Options server_options(const Configuration& configuration, const
   const uint16_t shown_port = options.port != 0 ? options.port : options.tls_port;
   result.facts = {RunId::random(random), shown_port,  executable_path(),
                   config_file,           clock.now(), std::string(process::supervisor())};
+  result.facts.announce_domain = options.announce_domain;
   result.seed = system_random();
   return result;
 }

@@ -26,7 +26,7 @@ struct CachedInfo {
   Instant received;
 };
 
-// Constant facts of the process that INFO shows.
+// Constant facts of the process that replies show.
 struct ProcessFacts {
   RunId run_id;  // of this run of the process; not the sentinel's id
   uint16_t port = 0;
@@ -34,6 +34,7 @@ struct ProcessFacts {
   std::string config_file;
   Instant started;
   std::string supervised = "no";  // or "systemd", "upstart"
+  std::string announce_domain{};
 };
 
 class Host {

@@ -2,23 +2,30 @@
 
 #include "common/command/command_replies.h"
 #include "sentinel/commands/handlers.h"
+#include "sentinel/model/announced_domain.h"
 
 namespace holdfast::sentinel {
 
 namespace {
 
-void write_fields(const InstanceFields& fields, resp::Writer& reply) {
+std::string host_for_client(const std::string& host, const Context& context) {
+  return needs_addresses(context.session.name) ? host : name_in_domain(host, context.host.facts().announce_domain);
+}
+
+void write_fields(const InstanceFields& fields, Context& context) {
+  resp::Writer& reply = context.reply;
   reply.map(fields.size());
   for (const auto& [name, value] : fields) {
     reply.bulk(name);
-    reply.bulk(value);
+    reply.bulk(name == "ip" || name == "master-host" ? host_for_client(value, context) : value);
   }
 }
 
-void write_instances(const Result<std::vector<InstanceFields>>& instances, resp::Writer& reply) {
+void write_instances(const Result<std::vector<InstanceFields>>& instances, Context& context) {
+  resp::Writer& reply = context.reply;
   if (!instances) return reply.error(instances.error().text);
   reply.array(instances->size());
-  for (const InstanceFields& fields : *instances) write_fields(fields, reply);
+  for (const InstanceFields& fields : *instances) write_fields(fields, context);
 }
 
 }  // namespace
@@ -28,29 +35,29 @@ void masters_command(Context& context) {
   context.reply.array(names.size());
   for (const std::string& name : names) {
     const auto fields = context.host.core().primary_fields(name, context.server.now());
-    write_fields(fields.value_or(InstanceFields()), context.reply);
+    write_fields(fields.value_or(InstanceFields()), context);
   }
 }
 
 void master_command(Context& context) {
   const auto fields = context.host.core().primary_fields(context.args[2], context.server.now());
   if (!fields) return context.reply.error(fields.error().text);
-  write_fields(*fields, context.reply);
+  write_fields(*fields, context);
 }
 
 void replicas_command(Context& context) {
-  write_instances(context.host.core().replica_fields(context.args[2], context.server.now()), context.reply);
+  write_instances(context.host.core().replica_fields(context.args[2], context.server.now()), context);
 }
 
 void sentinels_command(Context& context) {
-  write_instances(context.host.core().sentinel_fields(context.args[2], context.server.now()), context.reply);
+  write_instances(context.host.core().sentinel_fields(context.args[2], context.server.now()), context);
 }
 
 void get_master_addr_command(Context& context) {
   const auto address = context.host.core().primary_address(context.args[2]);
   if (!address) return context.reply.null_array();
   context.reply.array(2);
-  context.reply.bulk(address->host);
+  context.reply.bulk(host_for_client(address->host, context));
   context.reply.bulk_integer(address->port);
 }
 

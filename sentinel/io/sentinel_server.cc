@@ -15,6 +15,7 @@
 #include "sentinel/metrics/failover_json.h"
 #include "sentinel/metrics/sentinel_api.h"
 #include "sentinel/metrics/sentinel_health.h"
+#include "sentinel/model/announced_domain.h"
 #include "sentinel/page/pages.h"
 
 namespace holdfast::sentinel {
@@ -253,7 +254,7 @@ void SentinelServer::announce(const Notice& notice) {
       log::warning("{}", notice.log_line());
       break;
   }
-  server_.pubsub.publish(info.name, notice.payload);
+  server_.pubsub.publish(info.name, with_names_in_domain(notice.payload, options_.facts.announce_domain));
   if (info.level == EventLevel::warning && !notice.notification_script.empty()) {
     scripts_.run(ScriptQueue::Kind::notification, {notice.notification_script, std::string(info.name), notice.payload});
   }

@@ -9,6 +9,7 @@
 
 #include "common/base/member_address.h"
 #include "common/base/text.h"
+#include "sentinel/model/host_names.h"
 #include "sentinel/options/node_directives.h"
 
 namespace holdfast::sentinel {
@@ -45,6 +46,13 @@ Result<> check_group_name(const std::string& name) {
   return name.contains(',') ? fail("a group's name must not contain a comma") : Result<>();
 }
 
+Result<> check_domain(const std::string& domain) {
+  if (domain.empty()) return {};
+  const bool is_name = !is_ip_address(domain) && is_usable({domain, 0}, {.resolve_hostnames = true});
+  if (is_name && !domain.starts_with('.') && !domain.contains("..")) return {};
+  return fail("the domain must be a DNS name, such as default.pod.cluster.local");
+}
+
 void add_joining_rows(config::Registry& registry, SentinelOptions& options) {
   constexpr config::Flags kFlags = config::kOwn | config::kImmutable;
   registry.text("group-name", options.group_name, kFlags,
@@ -74,6 +82,10 @@ void add_sentinel_rows(config::Registry& registry, SentinelOptions& options) {
   add_joining_rows(registry, options);
   registry.text("masterauth-file", options.masterauth_file, config::kOwn | config::kImmutable,
                 "File with one or two passwords for the nodes of every group that has no auth-pass. Both are tried.");
+  registry.text(
+      "announce-domain", options.announce_domain, config::kOwn | config::kImmutable,
+      "Give clients the name 10-0-0-5.DOMAIN for the IPv4 address 10.0.0.5, so that they can verify a wildcard certificate.",
+      check_domain);
   for (const std::string_view name : kNodeDirectives) {
     registry.accept(std::string(name), flags_of(name), "Applies to data nodes only.");
   }

@@ -31,6 +31,7 @@ struct SentinelOptions : config::ServerOptions {
     port = kDefaultPort;
     protected_mode = false;
   }
+  std::string announce_domain;
   std::string group_name;
   std::vector<std::string> group_members;
   size_t group_size = 3;

@@ -7,6 +7,7 @@
 #include "common/base/text.h"
 #include "common/log/log.h"
 #include "common/net/resolver.h"
+#include "sentinel/model/announced_domain.h"
 
 namespace holdfast::sentinel::proxy {
 
@@ -95,7 +96,7 @@ void SentinelLinks::connect(const Endpoint& address, Sentinel& sentinel) {
     }
   });
   // RESP3 lets one connection carry both the questions and the announcements.
-  const Command hello{"HELLO", "3"};
+  const Command hello{"HELLO", "3", "SETNAME", std::string(kProxyClientName)};
   sentinel.link->send({&hello, 1}, [this, address](std::span<const Reply> replies) {
     if (replies[0].is_error()) return;
     const Command subscriptions[] = {{"SUBSCRIBE", "+switch-master"}, {"SUBSCRIBE", "+promoted-slave"}};
