@@ -1,5 +1,11 @@
 # For a guide, see docs/operating/kubernetes.md.
 
+# A parent chart's values for all its dependencies. This chart reads these three:
+#   imageRegistry: the registry, unless image.repository names one
+#   imagePullSecrets: Secrets in addition to image.pullSecrets
+#   storageClass: the default of persistence.storageClass at the installation
+global: {}
+
 image:
   # Build the image from deploy/package/Dockerfile, and push it to a registry that your cluster can reach.
   repository: holdfast
@@ -9,7 +15,8 @@ image:
   # Names of Secrets with credentials for the registry.
   pullSecrets: []
 
-# Number of members. Each is a pod with a node and a sentinel.
+# Number of members. Each is a pod with a node and a sentinel. For development, 1 runs a single pod without proxies or
+# failover, and all Services lead to it. It can grow to three later.
 replicas: 3
 
 # Additional pods that keep running while the members learn a smaller size. To shrink a group from five to three, upgrade
@@ -28,8 +35,33 @@ downAfterMilliseconds: 1000
 # share a name must have different passwords. Do not change it after the installation.
 groupName: ""
 
-# The name of the clients' Service, and the prefix of all other names. The default is <release>-holdfast.
+# The name of the clients' Service, and the prefix of all other names. The default is <release>-holdfast, in which
+# nameOverride or the chart's alias replaces "holdfast". Changing the name starts a new, empty group.
 fullnameOverride: ""
+nameOverride: ""
+
+# Labels for the chart's objects and pods, and annotations for its objects.
+commonLabels: {}
+commonAnnotations: {}
+
+# The clients' Service. It also takes nodePort, externalTrafficPolicy, loadBalancerClass and loadBalancerSourceRanges.
+service:
+  # ClusterIP (the default), NodePort or LoadBalancer.
+  type: ""
+  annotations: {}
+  labels: {}
+
+# The account of all pods. Holdfast itself does not use the Kubernetes API.
+serviceAccount:
+  create: false
+  # With create, the default is the name of the clients' Service.
+  name: ""
+  annotations: {}
+  # Mount the account's token, for containers that you add.
+  automount: false
+
+# More objects for the release, as maps or strings. They are rendered as templates.
+extraObjects: []
 
 clusterDomain: cluster.local
 
@@ -38,13 +70,18 @@ auth:
   # The pods get it at different times, so add it as secondPassword first.
   enabled: true
   # If this is empty, the chart generates a password and keeps it across upgrades. Tools that only render the chart, such as
-  # Argo CD, would generate another one each time, so give them a password or an existingSecret.
+  # Argo CD, cannot keep it, so the chart requires a password or an existingSecret from them.
   password: ""
   # Another password that is accepted, while you move clients from one to the other.
   secondPassword: ""
-  # A Secret of your own, in place of the two values above. Its key holds one password, or two on separate lines.
+  # A Secret of your own, in place of the two values above. Its key holds one password, or two on separate lines. If
+  # applications share the Secret, give the servers a key of their own, because applications would read both lines.
   existingSecret: ""
   existingSecretKey: password
+  # A Secret with an ACL file for the nodes, with lines such as `user app on >password ~app:* +@all -@admin`. Leave out the
+  # default user, as which the servers log in to each other. A node reads the file at startup and on ACL LOAD.
+  usersSecret: ""
+  usersSecretKey: users.acl
 
 tls:
   # A Secret with tls.crt, tls.key and ca.crt, as cert-manager writes it. With it, all ports except HTTP accept only TLS.
@@ -53,14 +90,35 @@ tls:
   existingSecret: ""
   # Require a certificate from clients.
   authClients: false
+  # Give clients with Sentinel support host names, which they can verify, in place of the pods' addresses. The certificate
+  # must cover *.<namespace>.pod.<clusterDomain>, and CoreDNS needs its usual `pods insecure` or `pods verified`.
+  announceHostnames: false
 
-# Kubernetes does not allow these values to change after the installation.
+# Kubernetes does not allow these values to change after the installation. The guide shows how to enlarge the volumes.
 persistence:
   # Without volumes, the data survives as long as one pod keeps running.
   enabled: true
+  # Allow three times the node's memory limit, for the AOF, its rewrite and RDB files.
   size: 8Gi
   # The default is the cluster's default class.
   storageClass: ""
+
+backup:
+  # When to save an RDB file of the primary, in cron's format, such as "@hourly". The volume keeps the 24 most recent files,
+  # and the first of each day for 30 days.
+  schedule: ""
+  # A PersistentVolumeClaim for this release's backups alone. You create it, so that it outlives the release.
+  existingClaim: ""
+  timeoutSeconds: 3600
+  # Run a pod, <name>-backups, from which you can copy the files. Turn it off afterwards, because it can keep the volume from
+  # backups on other machines.
+  reader: false
+  resources:
+    requests: {cpu: 100m, memory: 64Mi}
+  annotations: {}
+  labels: {}
+  nodeSelector: {}
+  tolerations: []
 
 node:
   # With a memory limit, maxmemory is 75% of it.
@@ -73,6 +131,7 @@ node:
   #     appendonly no
   #     save ""
   config: ""
+  extraVolumeMounts: []
 
 sentinel:
   resources:
@@ -83,6 +142,7 @@ sentinel:
   #     sentinel busy-timeout shop-holdfast.default 30000
   #     sentinel sick-timeout shop-holdfast.default 10000
   config: ""
+  extraVolumeMounts: []
 
 # The pods of the members.
 members:
@@ -96,6 +156,10 @@ members:
   tolerations: []
   affinity: {}
   priorityClassName: ""
+  extraVolumes: []
+  extraContainers: []
+  # These run before the sentinel and the node, whose volume is named data.
+  extraInitContainers: []
 
 # The pods behind the clients' Service. Restarting one disconnects its clients.
 proxy:
@@ -110,12 +174,15 @@ proxy:
     limits: {memory: 512Mi}
   # Additional lines for proxy.conf. Keep proxy-max-memory, which the chart sets to 256mb, below the memory limit.
   config: ""
+  extraVolumeMounts: []
   annotations: {}
   labels: {}
   nodeSelector: {}
   tolerations: []
   affinity: {}
   priorityClassName: ""
+  extraVolumes: []
+  extraContainers: []
 
 replicaReads:
   # A Service, <name>-read, whose clients the replicas serve. It accepts no writes.
@@ -123,6 +190,8 @@ replicaReads:
   # Prefer the proxies and replicas in the client's zone. The pods need the label topology.kubernetes.io/zone, which
   # Kubernetes copies from their machines if its feature gate PodTopologyLabelsAdmission is on.
   preferSameZone: false
+  # The same values as in service.
+  service: {}
 
 # For all pods. On OpenShift, which assigns the IDs, set fsGroup to null.
 podSecurityContext:

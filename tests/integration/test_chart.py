@@ -4,6 +4,7 @@ import base64
 import json
 import pathlib
 import re
+import shutil
 import subprocess
 
 import pytest
@@ -15,7 +16,10 @@ from harness import BIN, ROOT
 
 pytestmark = pytest.mark.ours
 CHART = ROOT / "deploy/helm"
+PASSWORD = {"auth": {"password": "secret"}}
+BACKUP = {"backup": {"schedule": "@hourly", "existingClaim": "backups", "reader": True}}
 EVERYTHING = {
+    **BACKUP, "serviceAccount": {"create": True},
     "replicas": 5, "retiring": 2, "strictMode": True, "downAfterMilliseconds": 1_000_000, "groupName": "mymaster",
     "image": {"tag": "1.0", "pullSecrets": ["registry"]},
     "auth": {"existingSecret": "own", "existingSecretKey": "redis-password"},
@@ -34,16 +38,22 @@ LEAST = {"auth": {"enabled": False}, "persistence": {"enabled": False}, "node": 
 each_shape = pytest.mark.parametrize("values", [{}, EVERYTHING, LEAST], ids=["defaults", "everything", "least"])
 
 
-def helm(*arguments, values):
-    return subprocess.run([kubernetes_programs(HELM) / "helm", *arguments, CHART, "--kube-version", "1.30.0", "--values", "-"],
+def helm(*arguments, values, chart=CHART):
+    """Adds the password that rendering requires, unless the values say anything about `auth`."""
+    values = {**PASSWORD, **values}
+    version = [] if arguments[0] == "install" else ["--kube-version", "1.30.0"]
+    return subprocess.run([kubernetes_programs(HELM) / "helm", *arguments, chart, *version, "--values", "-"],
                           input=json.dumps(values), capture_output=True, text=True, check=False)
 
 
-def render(values):
+def render(values, chart=CHART, release="shop"):
     """Returns the objects by kind and name."""
-    done = helm("template", "shop", values=values)
+    done = helm("template", release, values=values, chart=chart)
     assert done.returncode == 0 and not done.stderr, done.stderr
-    return {(each["kind"], each["metadata"]["name"]): each for each in yaml.safe_load_all(done.stdout) if each}
+    documents = [each for each in yaml.safe_load_all(done.stdout) if each]
+    objects = {(each["kind"], each["metadata"]["name"]): each for each in documents}
+    assert len(objects) == len(documents), "two objects have the same name"
+    return objects
 
 
 def pod_templates(objects):
@@ -130,6 +140,13 @@ def test_objects_that_are_restored_into_another_namespace_name_only_its_services
 @pytest.mark.parametrize("values, named", [
     ({"replica": 3}, "replica"),
     ({"replicas": 2}, "replicas"),
+    ({"replicas": 1, "strictMode": True}, "strictMode"),
+    ({"service": {"type": "Public"}}, "service.type"),
+    ({"backup": {"schedule": "@daily"}}, "backup.existingClaim"),
+    ({**BACKUP, "fullnameOverride": "a" * 46}, "backup.schedule"),
+    ({"tls": {"announceHostnames": True}}, "tls.announceHostnames"),
+    ({"auth": {"enabled": False, "usersSecret": "users"}}, "auth.usersSecret"),
+    ({"auth": {"password": "a", "usersSecret": "users"}, "node": {"config": "user app on"}}, "auth.usersSecret"),
     ({"retiring": 3}, "retiring"),
     ({"strictMode": "yes"}, "strictMode"),
     ({"downAfterMilliseconds": 5}, "downAfterMilliseconds"),
@@ -156,6 +173,8 @@ def test_a_bad_value_is_refused_by_name(values, named):
     ({"node": {"config": "hz 20"}}, [True, False]),
     ({"downAfterMilliseconds": 3000}, [True, False]),
     ({"replicas": 5}, [True, False]),
+    ({**BACKUP, "service": {"type": "NodePort"}, "commonAnnotations": {"a": "b"}}, [False, False]),
+    ({"auth": {"password": "a", "usersSecret": "users"}}, [True, False]),
     ({"retiring": 2}, [False, False]),
     ({"auth": {"password": "another"}}, [False, False]),
     ({"proxy": {"config": "maxclients 100"}}, [False, True]),
@@ -168,6 +187,116 @@ def test_a_change_restarts_only_the_members_or_proxies_that_it_affects(change, r
 def test_applications_get_one_password_and_servers_both():
     secret = render({"auth": {"password": 'a "b" #c', "secondPassword": "d"}})["Secret", "shop-holdfast"]["data"]
     assert {key: base64.b64decode(value) for key, value in secret.items()} == {"password": b'a "b" #c', "passwords": b'a "b" #c\nd'}
+
+
+def test_rendering_again_never_changes_the_password() -> None:
+    done = helm("template", "shop", values={"auth": {}})
+    assert done.returncode != 0 and "Set auth.password or auth.existingSecret" in done.stderr
+    for values in (PASSWORD, EVERYTHING):
+        assert render(values) == render(values)
+
+
+@pytest.fixture
+def parent(tmp_path: pathlib.Path) -> pathlib.Path:
+    shutil.copytree(CHART, tmp_path / "charts/holdfast")
+    dependencies = [{"name": "holdfast", "version": "*", "alias": alias} for alias in ("cache", "queue")]
+    (tmp_path / "Chart.yaml").write_text(json.dumps({"apiVersion": "v2", "name": "app", "version": "1.0.0", "dependencies": dependencies}))
+    return tmp_path
+
+
+@pytest.mark.parametrize("release, cache", [("shop", "cache"), ("shop", "holdfast"), ("cache-and-queue", "cache")])
+def test_two_aliases_are_two_groups(parent: pathlib.Path, release: str, cache: str) -> None:
+    values = {"cache": {**PASSWORD, "nameOverride": cache}, "queue": {**PASSWORD, "nameOverride": "queue", "strictMode": True}}
+    objects = render(values, parent, release)
+    for name, strict in ((f"{release}-{cache}", False), (f"{release}-queue", True)):
+        lines = objects["ConfigMap", name]["data"]["node.conf"].splitlines()
+        assert f"group-name {name}.default" in lines and ("strict-mode yes" in lines) == strict
+        assert objects["Service", name]["spec"]["selector"]["app.kubernetes.io/instance"] == name
+
+
+def test_rendering_does_not_rename_an_alias_that_may_be_installed(parent: pathlib.Path) -> None:
+    done = helm("template", "shop", chart=parent, values={"cache": PASSWORD, "queue": {**PASSWORD, "fullnameOverride": "jobs"}})
+    assert done.returncode != 0 and "cache.nameOverride=holdfast" in done.stderr
+
+
+def all_pods(objects: dict) -> list[dict]:
+    job = objects["CronJob", "shop-holdfast-backup"]["spec"]["jobTemplate"]
+    return [*pod_templates(objects), job["spec"]["template"], objects["Pod", "shop-holdfast-backups"]]
+
+
+@pytest.mark.parametrize("repository, storage, image", [("team/db", "", "mirror.test/team/db:1"), ("own:5000/db", "own", "own:5000/db:1")])
+def test_global_values_apply_unless_the_chart_has_its_own(repository: str, storage: str, image: str) -> None:
+    objects = render({**BACKUP, "global": {"imageRegistry": "mirror.test", "imagePullSecrets": ["a", {"name": "b"}], "storageClass": "fast"},
+                      "image": {"repository": repository, "tag": "1", "pullSecrets": ["c", "a"]}, "persistence": {"storageClass": storage}})
+    for spec in (pod["spec"] for pod in all_pods(objects)):
+        assert {container["image"] for container in spec["containers"] + spec.get("initContainers", [])} == {image}
+        assert spec["imagePullSecrets"] == [{"name": name} for name in "cab"]
+    (claim,) = objects["StatefulSet", "shop-holdfast"]["spec"]["volumeClaimTemplates"]
+    assert claim["spec"]["storageClassName"] == (storage or "fast")
+
+
+def test_common_labels_reach_everything_except_what_cannot_change() -> None:
+    plain = render(EVERYTHING)
+    objects = render({**EVERYTHING, "commonLabels": {"cost": "1", "app.kubernetes.io/name": "app"}, "commonAnnotations": {"owner": "me"}})
+    for each in [*objects.values(), *all_pods(objects)]:
+        assert {"cost": "1", "app.kubernetes.io/name": "holdfast"}.items() <= each["metadata"]["labels"].items()
+    for key, each in objects.items():
+        assert each["metadata"]["annotations"] == {"owner": "me"}
+        for field in ("selector", "volumeClaimTemplates"):
+            assert each.get("spec", {}).get(field) == plain[key].get("spec", {}).get(field)
+
+
+@pytest.mark.parametrize("account, name", [({}, None), ({"create": True}, "shop-holdfast"), ({"name": "own", "automount": True}, "own"),
+                                           ({"create": True, "name": "own"}, "own")])
+def test_all_pods_use_the_service_account(account: dict, name: str | None) -> None:
+    objects = render({**BACKUP, "serviceAccount": account})
+    used = {(pod["spec"].get("serviceAccountName"), pod["spec"]["automountServiceAccountToken"]) for pod in all_pods(objects)}
+    assert used == {(name, "automount" in account)}
+    assert (("ServiceAccount", name) in objects) == ("create" in account)
+
+
+def test_each_service_for_clients_has_its_own_type() -> None:
+    balancer = {"type": "LoadBalancer", "loadBalancerSourceRanges": ["10.0.0.0/8"], "externalTrafficPolicy": "Local"}
+    objects = render({"service": {**balancer, "annotations": {"internal": "true"}},
+                      "replicaReads": {"service": {"type": "NodePort", "nodePort": 30001}}})
+    writes, reads = (objects["Service", name] for name in ("shop-holdfast", "shop-holdfast-read"))
+    assert balancer.items() <= writes["spec"].items() and writes["metadata"]["annotations"] == {"internal": "true"}
+    assert (reads["spec"]["type"], reads["spec"]["ports"][0]["nodePort"]) == ("NodePort", 30001)
+    assert "type" not in objects["Service", "shop-holdfast-sentinels"]["spec"]
+
+
+def test_extra_volumes_containers_and_objects() -> None:
+    volume, mount, container = {"name": "more", "emptyDir": {}}, {"name": "more", "mountPath": "/more"}, {"name": "agent", "image": "agent"}
+    extras, mounts = {"extraVolumes": [volume], "extraContainers": [container]}, {"extraVolumeMounts": [mount]}
+    objects = render({
+        "members": {**extras, "extraInitContainers": [{"name": "first"}]}, "proxy": {**extras, **mounts}, "node": mounts, "sentinel": mounts,
+        "extraObjects": [{"kind": "Secret", "metadata": {"name": "{{ .Release.Name }}-a"}}, "kind: Secret\nmetadata: {name: b}"],
+    })
+    member, proxy = (pod["spec"] for pod in pod_templates(objects))
+    for spec in (member, proxy):
+        assert volume in spec["volumes"] and mount in spec["containers"][0]["volumeMounts"] and spec["containers"][1] == container
+    assert member["initContainers"][0] == {"name": "first"} and mount in member["initContainers"][1]["volumeMounts"]
+    assert {("Secret", "shop-a"), ("Secret", "b")} <= set(objects)
+
+
+def test_all_services_lead_to_a_single_pod() -> None:
+    objects = render({"replicas": 1})
+    assert ("Deployment", "shop-holdfast-proxy") not in objects
+    members = objects["StatefulSet", "shop-holdfast"]["spec"]
+    assert members["replicas"] == 1
+    assert [each["spec"]["selector"] for (kind, _), each in objects.items() if kind == "Service"] == [members["selector"]["matchLabels"]] * 5
+
+
+def test_values_that_an_older_release_does_not_have_may_be_missing() -> None:
+    newer = ("nameOverride", "commonLabels", "commonAnnotations", "service", "serviceAccount", "extraObjects", "backup")
+    assert render(dict.fromkeys(newer)) == render({})
+
+
+@pytest.mark.parametrize("size, warns", [("8Gi", True), ("0.1Ti", False)])
+def test_the_notes_warn_of_a_volume_that_the_dataset_can_fill(size: str, warns: bool) -> None:
+    values = {"node": {"resources": {"limits": {"memory": "32Gi"}}}, "persistence": {"size": size}}
+    done = helm("install", "--dry-run=client", "shop", values=values)
+    assert done.returncode == 0 and ("can fill its volume" in done.stdout) == warns, done.stderr
 
 
 def test_the_alerts_and_the_dashboard_are_current():

@@ -1,8 +1,10 @@
 """Runs the commands of docs/operating/kubernetes.md as typed, in one shell, with checks in between."""
 
 import json
+import pathlib
 import re
 import subprocess
+from collections.abc import Callable
 
 import pytest
 import yaml
@@ -10,6 +12,7 @@ import yaml
 from control_plane import KUBECONFIG, REDIS_IMAGE, api
 from guides import blocks, section
 from harness import ROOT
+from namespace import Namespace
 
 PAGE = "docs/operating/kubernetes.md"
 RESTRICTED = {"runAsNonRoot": True, "allowPrivilegeEscalation": False, "capabilities": {"drop": ["ALL"]},
@@ -26,6 +29,16 @@ def example(language):
 
 def expect(command, output):
     return f'test "$({command})" = "{output}"'
+
+
+def eventually(condition: str) -> str:
+    return f"for _ in {{1..180}}; do {condition} && break; sleep 1; done; {condition}"
+
+
+def install_with(values: str) -> str:
+    """Also defines the guide's functions."""
+    functions = re.findall(r"^\w+\(\).*", commands("Connect")[0] + commands("Upgrade")[0], re.M)
+    return "\n".join([f"{commands('Install')[0].strip()} --set {values}", *functions])
 
 
 @pytest.fixture
@@ -62,6 +75,47 @@ def test_the_life_of_a_release(shell):
         shrink, "kubectl wait --for=delete pod/shop-holdfast-{3,4} --timeout=90s", expect(replicas, 2),
         add_password, expect("password=$new cli ping", "PONG"), expect("password=$first cli ping", "PONG"), remove_password,
         backup, "cli set greeting changed", restore, expect("cli get greeting", "hello"),
+    )
+
+
+def test_rotating_the_password_in_a_shared_secret(shell: Callable[..., None], namespace: Namespace) -> None:
+    namespace.add_secret("shared", {"password": "first"})
+    add, remove = commands("Rotate the password in your own Secret")
+    an_application_logs_in = expect("password=$(kubectl get secret shared -o 'jsonpath={.data.password}' | base64 -d) cli ping", "PONG")
+    shell(
+        install_with("auth.existingSecret=shared"), "password=first new=second",
+        *(f"{line}\n{an_application_logs_in}" for line in add.splitlines()), expect("cli ping", "PONG"),
+        remove, "kubectl annotate pods --all refresh=now", eventually("[[ $(cli ping 2>&1) = *WRONGPASS* ]]"), an_application_logs_in,
+    )
+
+
+@pytest.mark.parametrize("tls", [False, True], ids=["tcp", "tls"])
+def test_restoring_a_scheduled_backup(shell: Callable[..., None], namespace: Namespace, tmp_path: pathlib.Path, tls: bool) -> None:
+    namespace.add_certificate(tmp_path)
+    namespace.provide_volume("backups")
+    api(f"{namespace.path}/persistentvolumeclaims", "POST", {
+        "metadata": {"name": "backups"}, "spec": {"accessModes": ["ReadWriteOnce"], "resources": {"requests": {"storage": "1Gi"}}}})
+    schedule, fetch = commands("Schedule backups")
+    values = "tls.existingSecret=tls,tls.authClients=true,tls.announceHostnames=true" if tls else "auth.secondPassword=second"
+    shell(
+        install_with(f"auth.password=first,strictMode=true,{values}"), "password=first", *(commands("TLS") if tls else []),
+        eventually("cli set greeting hello"), schedule,
+        "kubectl create job now --from=cronjob/shop-holdfast-backup", "kubectl wait --for=condition=Complete job/now --timeout=120s",
+        fetch, "cli set greeting changed", commands("Back up and restore")[1], expect("cli get greeting", "hello"),
+    )
+
+
+def test_enlarging_the_volumes(shell: Callable[..., None], namespace: Namespace) -> None:
+    """Kubernetes accepts the larger claims, but the bed has no driver that would act on them."""
+    api("/apis/storage.k8s.io/v1/storageclasses", "POST",
+        {"metadata": {"name": namespace.name}, "provisioner": "kubernetes.io/no-provisioner", "allowVolumeExpansion": True})
+    pods = "kubectl get pods -o 'jsonpath={.items[*].metadata.uid}'"
+    shell(
+        install_with(f"global.storageClass={namespace.name},persistence.size=8192Mi"), *commands("Connect"), f"pods=$({pods})",
+        "upgrade", "[[ $(upgrade --set persistence.size=16Gi 2>&1) = *cascade=orphan* ]]",
+        *commands("Enlarge the volumes"),
+        expect("kubectl get statefulset,pvc -o 'jsonpath={..requests.storage}'", "16Gi 16Gi 16Gi 16Gi"),
+        expect(pods, "$pods"), expect("cli get greeting", "hello"),
     )
 
 

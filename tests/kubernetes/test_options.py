@@ -1,13 +1,17 @@
 """The chart's optional parts, on a real cluster."""
 
+import os
+import pathlib
+import signal
 import ssl
 
 import pytest
+import redis
 
-from certificates import Certificates
-from control_plane import api
+from control_plane import api, process_id
 from harness import Failure, poll
-from release import NODE, Refused, Release
+from namespace import Namespace
+from release import CHART, NODE, SENTINEL, Refused, Release
 from witnesses import Witnesses
 
 
@@ -22,11 +26,9 @@ def survives_a_handover(release):
 
 
 def test_tls_with_client_certificates(namespace, tmp_path):
-    certificates = Certificates(tmp_path)
-    authority, certificate, key = certificates.client_files("server")
-    namespace.add_secret("tls", {"ca.crt": authority.read_text(), "tls.crt": certificate.read_text(), "tls.key": key.read_text()})
+    certificates = namespace.add_certificate(tmp_path)
     release = Release(namespace, {"tls": {"existingSecret": "tls", "authClients": True}})
-    anonymous, release.tls = (ssl.create_default_context(cafile=authority) for _ in range(2))
+    anonymous, release.tls = (ssl.create_default_context(cafile=certificates.authority) for _ in range(2))
     anonymous.check_hostname = release.tls.check_hostname = False
     release.tls.load_cert_chain(*certificates.client_files()[1:])
     release.apply()
@@ -35,6 +37,65 @@ def test_tls_with_client_certificates(namespace, tmp_path):
         for address in (release.service(), release.address(0)):
             with pytest.raises(OSError):
                 release.connect(address, NODE)
+
+
+@pytest.mark.alone
+def test_sentinel_clients_verify_the_primary_and_a_failover_needs_no_dns(namespace: Namespace, tmp_path: pathlib.Path) -> None:
+    authority = str(namespace.add_certificate(tmp_path).authority)
+    release = Release(namespace, {"strictMode": True, "tls": {"existingSecret": "tls", "announceHostnames": True}})
+    release.tls = ssl.create_default_context(cafile=authority)
+    release.tls.check_hostname = False
+    release.helm(CHART, release.values, "--wait")
+    options = {"ssl": True, "ssl_ca_certs": authority, "password": release.password, "socket_timeout": 5}
+    sentinels = redis.Sentinel([(release.service("-sentinels"), SENTINEL)], sentinel_kwargs={**options, "ssl_check_hostname": False})
+    client = sentinels.master_for(release.group, **options, ssl_check_hostname=True)
+    poll(lambda: client.set("count", 1), 60, "the client accepts the primary's certificate", 0.2)
+    with poll(lambda: release.connect(release.service(), NODE, timeout=60), 60, "the Service has endpoints") as proxied:
+        os.kill(process_id("coredns"), signal.SIGSTOP)
+        try:
+            release.delete(release.primary())
+            assert proxied("INCR", "count") == 2
+        finally:
+            os.kill(process_id("coredns"), signal.SIGCONT)
+    poll(lambda: client.get("count") == b"2", 60, "the client accepts the new primary's certificate", 0.2)
+
+
+def test_users_from_a_secret(namespace: Namespace) -> None:
+    namespace.add_secret("users", {"users.acl": "user app on >private ~app:* +@all -@admin\n"})
+    release = Release(namespace, {"auth": {"usersSecret": "users"}})
+    release.apply()
+    release.wait_whole()
+    with poll(lambda: release.connect(release.service(), NODE, timeout=60), 60, "the Service has endpoints") as client:
+        client("AUTH", "app", "private")
+        assert client("INCR", "app:count") == 1
+        release.delete(release.primary())
+        assert client("INCR", "app:count") == 2
+        with pytest.raises(Refused, match="NOPERM"):
+            client("GET", "other")
+    with pytest.raises(Refused, match="WRONGPASS"):
+        release.connect(release.service(), NODE, password="private")
+
+
+def test_one_pod_keeps_its_data_and_can_grow(namespace: Namespace) -> None:
+    release = Release(namespace, {"replicas": 1})
+
+    def add(element: str) -> list[str]:
+        with release.connect(release.service(), NODE) as client:
+            client("SADD", "events", element)
+            return sorted(client("SMEMBERS", "events"))
+
+    release.apply()
+    release.wait_whole()
+    poll(lambda: add("installed"), 60, "the Service leads to the node", 0.2)
+    assert list(namespace.pods) == ["holdfast-0"]
+    release.delete(0)
+    assert poll(lambda: add("restarted"), 60, "the node is back", 0.2) == ["installed", "restarted"]
+    release.apply(replicas=3)
+    release.wait_rolled_out(150)
+    release.wait_whole()
+    assert poll(lambda: add("scaled"), 60, "the Service leads to the proxies", 0.2) == ["installed", "restarted", "scaled"]
+    with pytest.raises(Failure, match="cannot shrink to one pod"):
+        release.apply(replicas=1)
 
 
 def test_the_read_service_keeps_a_client_whose_replica_is_deleted(namespace):
@@ -64,8 +125,11 @@ def test_an_upgrade_that_would_split_the_group_is_refused(namespace):
 
 def test_the_cluster_accepts_the_optional_objects(namespace):
     release = Release(namespace, {"networkPolicy": {"enabled": True, "monitoring": [{"namespaceSelector": {}}]},
-                                  "monitoring": {"dashboard": True}})
+                                  "monitoring": {"dashboard": True}, "service": {"type": "NodePort"}, "serviceAccount": {"create": True},
+                                  "commonLabels": {"team": "a"}})
     release.apply()
+    assert api(f"{namespace.path}/services/holdfast")["spec"]["ports"][0]["nodePort"]
+    poll(lambda: [pod["spec"]["serviceAccountName"] for pod in namespace.pods.values()] == ["holdfast"] * 5, 60, "all pods are admitted")
     assert len(api(f"/apis/networking.k8s.io/v1/namespaces/{namespace.name}/networkpolicies/holdfast")["spec"]["ingress"]) == 2
     assert "holdfast.json" in api(f"{namespace.path}/configmaps/holdfast-dashboard")["data"]
 

@@ -1,5 +1,13 @@
+{{/* `helm upgrade --reuse-values` leaves out the values that the installed chart did not have, so any newer one can be missing. */}}
+
+{{- define "holdfast.unaliasedName" -}}
+{{- ternary .Release.Name (printf "%s-holdfast" .Release.Name) (contains "holdfast" .Release.Name) -}}
+{{- end }}
+
+{{/* An alias is appended even if the release's name contains it, because two aliases could otherwise get the same name. */}}
 {{- define "holdfast.name" -}}
-{{- $usual := ternary .Release.Name (printf "%s-holdfast" .Release.Name) (contains "holdfast" .Release.Name) -}}
+{{- $chart := .Values.nameOverride | default .Chart.Name | lower | replace "_" "-" -}}
+{{- $usual := ternary (include "holdfast.unaliasedName" .) (printf "%s-%s" .Release.Name $chart) (eq $chart "holdfast") -}}
 {{- .Values.fullnameOverride | default $usual -}}
 {{- end }}
 
@@ -31,16 +39,85 @@ app.kubernetes.io/component: member
 app.kubernetes.io/component: proxy
 {{- end }}
 
-{{/* An object's metadata. Takes the root context, the suffix of the name, and any number of maps with more labels. */}}
+{{/* Not empty if one pod runs alone, without proxies. */}}
+{{- define "holdfast.single" -}}
+{{- if eq (int .Values.replicas) 1 }}yes{{ end -}}
+{{- end }}
+
+{{/* Not empty if lookup works, which it does not in `helm template`. Helm itself needs the permission to list Secrets. */}}
+{{- define "holdfast.seesCluster" -}}
+{{- if lookup "v1" "Secret" .Release.Namespace "" }}yes{{ end -}}
+{{- end }}
+
+{{/* Converts a quantity such as 8Gi. */}}
+{{- define "holdfast.bytes" -}}
+{{- $units := dict "" 1 "m" 0.001 "k" 1e3 "M" 1e6 "G" 1e9 "T" 1e12 "Ki" 1024 "Mi" 1048576 "Gi" 1073741824 "Ti" 1099511627776 -}}
+{{- mulf (regexFind "^[0-9.]+" .) (get $units (regexFind "[A-Za-z]*$" .)) | int64 -}}
+{{- end }}
+
+{{/* The spec of the installed StatefulSet's volumes, if there is one. */}}
+{{- define "holdfast.installedClaim" -}}
+{{- range lookup "apps/v1" "StatefulSet" .Release.Namespace (include "holdfast.name" .) | dig "spec" "volumeClaimTemplates" list }}
+{{- toYaml .spec }}
+{{- end }}
+{{- end }}
+
+{{/* Kubernetes refuses to change the class, so global.storageClass applies only to a new StatefulSet. */}}
+{{- define "holdfast.storageClass" -}}
+{{- $inherited := (.Values.global).storageClass -}}
+{{- with include "holdfast.installedClaim" . }}{{ $inherited = (fromYaml .).storageClassName }}{{ end -}}
+{{- .Values.persistence.storageClass | default $inherited | default "" -}}
+{{- end }}
+
+{{- define "holdfast.serviceAccount" -}}
+{{- if (.Values.serviceAccount).name }}{{ .Values.serviceAccount.name }}
+{{- else if (.Values.serviceAccount).create }}{{ include "holdfast.name" . }}
+{{- end }}
+{{- end }}
+
+{{/* Merges a list of maps, of which any may be missing. Earlier maps take precedence. */}}
+{{- define "holdfast.merged" -}}
+{{- $all := dict -}}
+{{- range reverse . }}{{ range $key, $value := . }}{{ $_ := set $all $key $value }}{{ end }}{{ end -}}
+{{- with $all }}{{ toYaml . }}{{ end -}}
+{{- end }}
+
+{{/* An object's metadata. Takes the root context, the suffix of the name, and optionally a map with name, labels or annotations. */}}
 {{- define "holdfast.metadata" -}}
 {{- $ := first . -}}
-name: {{ include "holdfast.name" $ }}{{ index . 1 }}
+{{- $own := rest (rest .) | first | default dict -}}
+{{- $release := dict "app.kubernetes.io/version" $.Chart.AppVersion "app.kubernetes.io/managed-by" $.Release.Service -}}
+name: {{ $own.name | default (print (include "holdfast.name" $) (index . 1)) | quote }}
 namespace: {{ $.Release.Namespace | quote }}
 labels:
-  {{- include "holdfast.selector" $ | nindent 2 }}
-  app.kubernetes.io/version: {{ $.Chart.AppVersion | quote }}
-  app.kubernetes.io/managed-by: {{ $.Release.Service }}
-  {{- range rest (rest .) }}
-  {{- with . }}{{ toYaml . | nindent 2 }}{{ end }}
+  {{- include "holdfast.merged" (list $own.labels (include "holdfast.selector" $ | fromYaml) $release $.Values.commonLabels) | nindent 2 }}
+{{- with include "holdfast.merged" (list $own.annotations $.Values.commonAnnotations) }}
+annotations: {{- nindent 2 . }}
+{{- end }}
+{{- end }}
+
+{{/* A Service for clients. Takes the root context, the suffix of the name, the Service's values and the proxies' port. */}}
+{{- define "holdfast.clientService" -}}
+{{- $ := first . -}}
+{{- $values := index . 2 | default dict -}}
+{{- $single := not (empty (include "holdfast.single" $)) -}}
+apiVersion: v1
+kind: Service
+metadata: {{- include "holdfast.metadata" (list $ (index . 1) $values) | nindent 2 }}
+spec:
+  {{- range $key := list "type" "externalTrafficPolicy" "loadBalancerClass" "loadBalancerSourceRanges" }}
+  {{- with get $values $key }}
+  {{ $key }}: {{ toJson . }}
   {{- end }}
+  {{- end }}
+  # Only the proxy that carried a request which caused a failover can reject its retries.
+  sessionAffinity: ClientIP
+  selector: {{- include (ternary "holdfast.member.selector" "holdfast.proxy.selector" $single) $ | nindent 4 }}
+  ports:
+    - name: tcp-redis
+      port: 6379
+      targetPort: {{ ternary 6379 (last .) $single }}
+      {{- with $values.nodePort }}
+      nodePort: {{ int . }}
+      {{- end }}
 {{- end }}

@@ -1,13 +1,19 @@
-{{/* What the pods of members and proxies share. Takes the root context, the pods' values and their selector. */}}
+{{/* What all pods share. Takes the root context and the pods' values. */}}
 {{- define "holdfast.pod" -}}
 {{- $ := first . -}}
 {{- $values := index . 1 -}}
-{{- $selector := last . -}}
-automountServiceAccountToken: false
+automountServiceAccountToken: {{ ($.Values.serviceAccount).automount | default false }}
+{{- with include "holdfast.serviceAccount" $ }}
+serviceAccountName: {{ quote . }}
+{{- end }}
 {{- /* A Service named holdfast would add variables such as HOLDFAST_PORT, which the programs read as options. */}}
 enableServiceLinks: false
 securityContext: {{- toYaml $.Values.podSecurityContext | nindent 2 }}
-{{- with $.Values.image.pullSecrets }}
+{{- $pullSecrets := $.Values.image.pullSecrets | default list }}
+{{- range ($.Values.global).imagePullSecrets }}
+{{- if kindIs "map" . }}{{ $pullSecrets = append $pullSecrets .name }}{{ else }}{{ $pullSecrets = append $pullSecrets . }}{{ end }}
+{{- end }}
+{{- with uniq $pullSecrets }}
 imagePullSecrets:
   {{- range . }}
   - name: {{ quote . }}
@@ -18,6 +24,17 @@ imagePullSecrets:
 {{ $key }}: {{- toYaml . | nindent 2 }}
 {{- end }}
 {{- end }}
+{{- end }}
+
+{{/* Takes the root context, the pods' values and their selector, which no other label may override. */}}
+{{- define "holdfast.pod.labels" -}}
+{{- include "holdfast.merged" (list (fromYaml (last .)) (index . 1).labels (first .).Values.commonLabels) -}}
+{{- end }}
+
+{{/* Takes the pods' values and their selector. */}}
+{{- define "holdfast.spread" -}}
+{{- $values := first . -}}
+{{- $selector := last . -}}
 topologySpreadConstraints:
   {{- range $key := list "kubernetes.io/hostname" "topology.kubernetes.io/zone" }}
   - topologyKey: {{ $key }}
@@ -34,11 +51,15 @@ topologySpreadConstraints:
   {{- end }}
 {{- end }}
 
-{{/* What all containers share. Takes the root context, the container's values and its HTTP port. */}}
+{{/* What all containers share. Takes the root context, the container's values and its HTTP port, or 0. */}}
 {{- define "holdfast.container" -}}
 {{- $ := first . -}}
 {{- $values := index . 1 -}}
-image: "{{ $.Values.image.repository }}:{{ $values.imageTag | default $.Values.image.tag | default $.Chart.AppVersion }}"
+{{- $repository := $.Values.image.repository -}}
+{{- if and ($.Values.global).imageRegistry (not (regexMatch "^(localhost|[^/]*[.:][^/]*)/" $repository)) -}}
+{{- $repository = printf "%s/%s" (trimSuffix "/" $.Values.global.imageRegistry) $repository -}}
+{{- end -}}
+image: "{{ $repository }}:{{ $values.imageTag | default $.Values.image.tag | default $.Chart.AppVersion }}"
 imagePullPolicy: {{ $.Values.image.pullPolicy }}
 resources: {{- toYaml $values.resources | nindent 2 }}
 securityContext:
@@ -46,9 +67,11 @@ securityContext:
   readOnlyRootFilesystem: true
   capabilities: {drop: [ALL]}
 terminationMessagePolicy: FallbackToLogsOnError
+{{- with last . }}
 livenessProbe:
-  httpGet: {path: /livez, port: {{ last . }}}
+  httpGet: {path: /livez, port: {{ . }}}
   timeoutSeconds: 5
+{{- end }}
 volumeMounts:
   - {name: config, mountPath: /etc/holdfast/config, readOnly: true}
   {{- if $.Values.auth.enabled }}
@@ -57,6 +80,7 @@ volumeMounts:
   {{- if $.Values.tls.existingSecret }}
   - {name: tls, mountPath: /etc/holdfast/tls, readOnly: true}
   {{- end }}
+  {{- with $values.extraVolumeMounts }}{{ toYaml . | nindent 2 }}{{ end }}
 {{- end }}
 
 {{- define "holdfast.volumes" -}}

@@ -7,6 +7,23 @@
 {{- fail (printf "The name %s must start with a letter, and have no dot and at most 52 characters. Choose another release name, or set fullnameOverride." $name) }}
 {{- end }}
 
+{{- /* The chart of 0.4.0 ignored aliases. Under its new name, such a release would start again on empty volumes. */}}
+{{- $former := include "holdfast.unaliasedName" . }}
+{{- if not (or (eq $name $former) .Values.nameOverride .Values.fullnameOverride (lookup "apps/v1" "StatefulSet" .Release.Namespace $name)) }}
+{{- $remedy := printf "Set %s.nameOverride=holdfast to keep that name and its data, or %s.nameOverride=%s for a group named %s." .Chart.Name .Chart.Name .Chart.Name $name }}
+{{- if or (lookup "apps/v1" "StatefulSet" .Release.Namespace $former) (lookup "v1" "PersistentVolumeClaim" .Release.Namespace (printf "data-%s-0" $former)) }}
+{{- fail (printf "The alias %s would start an empty group in place of the installed %s. %s" .Chart.Name $former $remedy) }}
+{{- else if not (include "holdfast.seesCluster" .) }}
+{{- fail (printf "Without access to the cluster, the chart cannot check whether an earlier version installed the alias %s as %s. %s" .Chart.Name $former $remedy) }}
+{{- end }}
+{{- end }}
+
+{{- if eq $replicas 2 }}
+{{- fail "Two members have no majority once either fails. Set replicas to 3 or more, or to 1 for development." }}
+{{- else if and (eq $replicas 1) .Values.strictMode }}
+{{- fail "strictMode needs a replica to acknowledge each write. Turn it off, or set replicas to 3 or more." }}
+{{- end }}
+
 {{- if ge $retiring $replicas }}
 {{- fail "retiring must be less than replicas, because the members that remain must be a majority. Shrink the group in several steps." }}
 {{- end }}
@@ -15,8 +32,18 @@
 {{- with lookup "apps/v1" "StatefulSet" .Release.Namespace $name }}
 {{- $pods := int .spec.replicas }}
 {{- $size := int (dig "spec" "template" "metadata" "annotations" "holdfast/group-size" 0 .) }}
-{{- if and (lt (add $replicas $retiring) $pods) (ne $size $replicas) }}
+{{- if and (eq $replicas 1) (gt $size 1) }}
+{{- fail "A group cannot shrink to one pod, which would have no majority. Install another release, and restore a backup there." }}
+{{- else if and (lt (add $replicas $retiring) $pods) (ne $size $replicas) }}
 {{- fail (printf "Lowering replicas in one step could leave the group without a majority. Upgrade with replicas=%d and retiring=%d, wait for the rollout, and then set retiring=0." $replicas (sub $pods $replicas)) }}
+{{- end }}
+{{- end }}
+
+{{- /* Kubernetes would refuse the StatefulSet only after Helm has changed the other objects. */}}
+{{- with include "holdfast.installedClaim" . }}
+{{- $installed := (fromYaml .).resources.requests.storage }}
+{{- if ne (include "holdfast.bytes" $installed) (include "holdfast.bytes" $.Values.persistence.size) }}
+{{- fail (printf "Kubernetes cannot change persistence.size from %s in place. Enlarge each PersistentVolumeClaim, run `kubectl delete statefulset %s --cascade=orphan`, and upgrade again." $installed $name) }}
 {{- end }}
 {{- end }}
 
@@ -40,8 +67,24 @@
 {{- end }}
 {{- end }}
 
-{{- if and .Values.tls.authClients (not .Values.tls.existingSecret) }}
-{{- fail "tls.authClients has no effect without a certificate. Set tls.existingSecret." }}
+{{- if and .Values.auth.usersSecret (not .Values.auth.enabled) }}
+{{- fail "auth.usersSecret restricts no client while the default user has no password. Set auth.enabled." }}
+{{- else if and .Values.auth.usersSecret (regexMatch "(?im)^[ \\t]*(user|aclfile)[ \\t]" (.Values.node.config | default "")) }}
+{{- fail "A node cannot take users from both auth.usersSecret and node.config. Move them all to the Secret." }}
+{{- end }}
+
+{{- range $key := list "authClients" "announceHostnames" }}
+{{- if and (get $.Values.tls $key) (not $.Values.tls.existingSecret) }}
+{{- fail (printf "tls.%s has no effect without a certificate. Set tls.existingSecret." $key) }}
+{{- end }}
+{{- end }}
+
+{{- with .Values.backup }}
+{{- if and (or .schedule .reader) (not .existingClaim) }}
+{{- fail "Backups need a volume. Create a PersistentVolumeClaim, and name it in backup.existingClaim." }}
+{{- else if and .schedule (gt (len $name) 45) }}
+{{- fail (printf "backup.schedule needs a name of at most 45 characters, because Kubernetes would refuse the CronJob %s-backup." $name) }}
+{{- end }}
 {{- end }}
 
 {{- if and (.Values.replicaReads).preferSameZone (not (.Values.replicaReads).enabled) }}

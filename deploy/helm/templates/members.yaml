@@ -11,22 +11,26 @@ spec:
   template:
     metadata:
       labels:
-        {{- include "holdfast.member.selector" . | nindent 8 }}
-        {{- with .Values.members.labels }}{{ toYaml . | nindent 8 }}{{ end }}
+        {{- include "holdfast.pod.labels" (list . .Values.members (include "holdfast.member.selector" .)) | nindent 8 }}
       annotations:
         holdfast/config-checksum: {{ print (include "holdfast.node.conf" .) (include "holdfast.sentinel.conf" .) | sha256sum | quote }}
         holdfast/group-size: {{ int .Values.replicas | quote }}
         kubectl.kubernetes.io/default-container: node
         {{- with .Values.members.annotations }}{{ toYaml . | nindent 8 }}{{ end }}
     spec:
-      {{- include "holdfast.pod" (list . .Values.members (include "holdfast.member.selector" .)) | nindent 6 }}
+      {{- include "holdfast.pod" (list . .Values.members) | nindent 6 }}
+      {{- include "holdfast.spread" (list .Values.members (include "holdfast.member.selector" .)) | nindent 6 }}
       terminationGracePeriodSeconds: {{ int .Values.members.terminationGracePeriodSeconds }}
       initContainers:
+        {{- with .Values.members.extraInitContainers }}{{ toYaml . | nindent 8 }}{{ end }}
         # As a sidecar, the sentinel stops after the node, so it can vote in the node's handover.
         - name: sentinel
           restartPolicy: Always
           command: [holdfast-sentinel, /etc/holdfast/config/sentinel.conf]
           env: {{- include "holdfast.member.env" (list . "HOLDFAST_SENTINEL_GROUP_MEMBERS") | nindent 12 }}
+            {{- if .Values.tls.announceHostnames }}
+            - {name: HOLDFAST_SENTINEL_ANNOUNCE_DOMAIN, value: "$(POD_NAMESPACE).pod.{{ .Values.clusterDomain }}"}
+            {{- end }}
           ports:
             - {name: sentinel, containerPort: 26379}
             - {name: sentinel-http, containerPort: 9369}
@@ -41,6 +45,10 @@ spec:
           command: [holdfast-node, /etc/holdfast/config/node.conf]
           env: {{- include "holdfast.member.env" (list . "HOLDFAST_GROUP_MEMBERS") | nindent 12 }}
             {{- include "holdfast.zone.env" (list . "HOLDFAST_AVAILABILITY_ZONE") | nindent 12 }}
+            {{- if .Values.auth.usersSecret }}
+            # A line in node.conf would also reach the old pods of a rollout, which do not have the file.
+            - {name: HOLDFAST_ACLFILE, value: /etc/holdfast/users/users.acl}
+            {{- end }}
           ports:
             - {name: node, containerPort: 6379}
             - {name: node-http, containerPort: 9379}
@@ -52,8 +60,19 @@ spec:
             timeoutSeconds: 2
           {{- include "holdfast.container" (list . .Values.node 9379) | nindent 10 }}
             - {name: data, mountPath: /data}
+            {{- if .Values.auth.usersSecret }}
+            - {name: users, mountPath: /etc/holdfast/users, readOnly: true}
+            {{- end }}
+        {{- with .Values.members.extraContainers }}{{ toYaml . | nindent 8 }}{{ end }}
       volumes:
         {{- include "holdfast.volumes" . | nindent 8 }}
+        {{- with .Values.members.extraVolumes }}{{ toYaml . | nindent 8 }}{{ end }}
+        {{- with .Values.auth.usersSecret }}
+        - name: users
+          secret:
+            secretName: {{ quote . }}
+            items: [{key: {{ $.Values.auth.usersSecretKey | default "users.acl" | quote }}, path: users.acl}]
+        {{- end }}
         {{- if not .Values.persistence.enabled }}
         - {name: data, emptyDir: {}}
         {{- end }}
@@ -64,7 +83,7 @@ spec:
       metadata: {name: data}
       spec:
         accessModes: [ReadWriteOnce]
-        {{- with .Values.persistence.storageClass }}
+        {{- with include "holdfast.storageClass" . }}
         storageClassName: {{ quote . }}
         {{- end }}
         resources:

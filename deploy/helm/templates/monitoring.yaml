@@ -3,7 +3,7 @@
 ---
 apiVersion: monitoring.coreos.com/v1
 kind: PodMonitor
-metadata: {{- include "holdfast.metadata" (list . "" .Values.monitoring.labels) | nindent 2 }}
+metadata: {{- include "holdfast.metadata" (list . "" .Values.monitoring) | nindent 2 }}
 spec:
   selector:
     matchLabels: {{- include "holdfast.selector" . | nindent 6 }}
@@ -18,13 +18,13 @@ spec:
 ---
 apiVersion: monitoring.coreos.com/v1
 kind: PrometheusRule
-metadata: {{- include "holdfast.metadata" (list . "" .Values.monitoring.labels) | nindent 2 }}
+metadata: {{- include "holdfast.metadata" (list . "" .Values.monitoring) | nindent 2 }}
 spec: {{- .Files.Get "files/alerts.yml" | nindent 2 }}
 {{- end }}
 {{- if .Values.monitoring.dashboard }}
 ---
 apiVersion: v1
 kind: ConfigMap
-metadata: {{- include "holdfast.metadata" (list . "-dashboard" (merge (dict) (.Values.monitoring.labels | default dict) (dict "grafana_dashboard" "1"))) | nindent 2 }}
+metadata: {{- include "holdfast.metadata" (list . "-dashboard" (dict "labels" (merge (dict) (.Values.monitoring.labels | default dict) (dict "grafana_dashboard" "1")))) | nindent 2 }}
 data: {{- (.Files.Glob "files/holdfast.json").AsConfig | nindent 2 }}
 {{- end }}

@@ -1,3 +1,4 @@
+{{- if not (include "holdfast.single" .) }}
 apiVersion: apps/v1
 kind: Deployment
 metadata: {{- include "holdfast.metadata" (list . "-proxy") | nindent 2 }}
@@ -10,13 +11,13 @@ spec:
   template:
     metadata:
       labels:
-        {{- include "holdfast.proxy.selector" . | nindent 8 }}
-        {{- with .Values.proxy.labels }}{{ toYaml . | nindent 8 }}{{ end }}
+        {{- include "holdfast.pod.labels" (list . .Values.proxy (include "holdfast.proxy.selector" .)) | nindent 8 }}
       annotations:
         holdfast/config-checksum: {{ include "holdfast.proxy.conf" . | sha256sum | quote }}
         {{- with .Values.proxy.annotations }}{{ toYaml . | nindent 8 }}{{ end }}
     spec:
-      {{- include "holdfast.pod" (list . .Values.proxy (include "holdfast.proxy.selector" .)) | nindent 6 }}
+      {{- include "holdfast.pod" (list . .Values.proxy) | nindent 6 }}
+      {{- include "holdfast.spread" (list .Values.proxy (include "holdfast.proxy.selector" .)) | nindent 6 }}
       # This covers the preStop hook and the drain, which may have to wait for a failover.
       terminationGracePeriodSeconds: 45
       containers:
@@ -43,8 +44,10 @@ spec:
             preStop:
               sleep: {seconds: 5}
           {{- include "holdfast.container" (list . .Values.proxy 9359) | nindent 10 }}
+        {{- with .Values.proxy.extraContainers }}{{ toYaml . | nindent 8 }}{{ end }}
       volumes:
         {{- include "holdfast.volumes" . | nindent 8 }}
+        {{- with .Values.proxy.extraVolumes }}{{ toYaml . | nindent 8 }}{{ end }}
 ---
 apiVersion: policy/v1
 kind: PodDisruptionBudget
@@ -54,3 +57,4 @@ spec:
   unhealthyPodEvictionPolicy: AlwaysAllow
   selector:
     matchLabels: {{- include "holdfast.proxy.selector" . | nindent 6 }}
+{{- end }}

@@ -1,27 +1,12 @@
 # The address for clients.
-apiVersion: v1
-kind: Service
-metadata: {{- include "holdfast.metadata" (list . "") | nindent 2 }}
-spec:
-  # Only the proxy that carried a request which caused a failover can reject its retries.
-  sessionAffinity: ClientIP
-  selector: {{- include "holdfast.proxy.selector" . | nindent 4 }}
-  ports:
-    - {name: tcp-redis, port: 6379}
+{{ include "holdfast.clientService" (list . "" .Values.service 6379) }}
 {{- if (.Values.replicaReads).enabled }}
 ---
 # The address for clients that read from replicas.
-apiVersion: v1
-kind: Service
-metadata: {{- include "holdfast.metadata" (list . "-read") | nindent 2 }}
-spec:
-  sessionAffinity: ClientIP
-  {{- if (.Values.replicaReads).preferSameZone }}
+{{ include "holdfast.clientService" (list . "-read" .Values.replicaReads.service "proxy-read") }}
+  {{- if .Values.replicaReads.preferSameZone }}
   trafficDistribution: PreferClose
   {{- end }}
-  selector: {{- include "holdfast.proxy.selector" . | nindent 4 }}
-  ports:
-    - {name: tcp-redis, port: 6379, targetPort: proxy-read}
 {{- end }}
 ---
 # The address for proxies, and for clients with Sentinel support.

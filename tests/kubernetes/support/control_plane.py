@@ -24,6 +24,10 @@ API = f"https://{MACHINE}:6443"
 # Both domains have the same names. The second is behind a cache of 30 s, as in most clusters.
 DIRECT_DOMAIN, CACHED_DOMAIN = "cluster.local", "cached.local"
 REPOSITORY, REDIS_IMAGE, PAUSE_IMAGE = "registry.example.com/holdfast", "localhost/redis:bed", "localhost/pause:bed"
+PREVIOUS_TAG = "previous"
+SERVERS = ("holdfast-node", "holdfast-sentinel")
+# The guide's commands and the backups use these.
+TOOLS = ("redis-cli", "date", "find", "grep", "ls", "mktemp", "mv", "rm", "sed", "sh", "sleep", "sort", "sync", "tail", "tar", "test", "xargs")
 ADDRESSES = pathlib.Path("/var/lib/cni/networks/bed")  # a file for each address that a pod has
 # On a real cluster, the control plane and Helm have other machines. Here they must not take the processor from the pods.
 YIELDING = ("nice", "-n", "10")
@@ -125,9 +129,13 @@ def _start_runtime():
         with tarfile.open(saved) as archive:
             tag = json.load(archive.extractfile("manifest.json"))[0]["RepoTags"][0]
         _ctr("images", "tag", "--force", tag if "/" in tag else f"docker.io/library/{tag}", name)
-    else:  # The guide's commands use the others.
-        programs = [BIN / "holdfast-node", BIN / "holdfast-sentinel", "/usr/bin/redis-cli", "/usr/bin/tar", "/usr/bin/test", "/usr/bin/rm"]
+    else:
+        programs = [*(BIN / server for server in SERVERS), ROOT / "deploy/backup/holdfast-backup", *(f"/usr/bin/{tool}" for tool in TOOLS)]
         _ctr("images", "import", "-", stdin=image_of(name, programs))
+    if previous := os.environ.get("HOLDFAST_PREVIOUS_BIN"):
+        _ctr("images", "import", "-", stdin=image_of(f"{REPOSITORY}:{PREVIOUS_TAG}", [f"{previous}/{server}" for server in SERVERS]))
+    else:
+        _ctr("images", "tag", name, f"{REPOSITORY}:{PREVIOUS_TAG}")
 
 
 def _start_kubelet():
@@ -147,7 +155,7 @@ def _start_name_server():
     def zone(name, *lines):
         return "\n".join([f"{name} {{", f"bind {MACHINE}", *lines, "}\n"])
 
-    records = ("kubernetes {", f"kubeconfig {KUBECONFIG} bed", "ttl 30", "}")
+    records = ("kubernetes {", f"kubeconfig {KUBECONFIG} bed", "pods insecure", "ttl 30", "}")
     zones = zone(DIRECT_DOMAIN, *records) + zone(CACHED_DOMAIN, "cache 30", *records) + zone(".", "template ANY ANY {", "rcode NXDOMAIN", "}")
     _spawn("coredns", conf=_write("Corefile", zones))
 

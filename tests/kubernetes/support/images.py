@@ -21,10 +21,13 @@ def _archive(files):
 
 
 def image_of(name, programs, entry_point=()):
-    """Returns what `docker save` would write for an image with these programs in /usr/bin, and with no shell."""
+    """Returns what `docker save` would write for an image with these programs in /usr/bin."""
     files = {"/etc/nsswitch.conf": b"hosts: files dns\n"}
     for program in map(pathlib.Path, programs):
-        files[f"/usr/bin/{program.name}"] = program.read_bytes()
+        content = files[f"/usr/bin/{program.name}"] = program.read_bytes()
+        if content.startswith(b"#!/bin/sh\n"):
+            program = pathlib.Path("/bin/sh")
+            files[str(program)] = program.read_bytes()
         for library in re.findall(r"(/\S+) \(0x", subprocess.check_output(["ldd", program], text=True)):
             files[library] = pathlib.Path(library).read_bytes()
     layer = _archive(files)

@@ -7,7 +7,8 @@ import os
 import pathlib
 import threading
 
-from control_plane import api, open_api
+from certificates import Certificates
+from control_plane import DIRECT_DOMAIN, api, open_api
 from harness import poll
 from isolation import HOST_NAME
 
@@ -24,16 +25,28 @@ class Namespace:
             threading.Thread(target=work, daemon=True).start()
 
     def provide_volumes(self, stateful_set, count=5):
-        """The volumes are `local`, because Kubernetes does not apply fsGroup to a hostPath."""
-        here = {"matchExpressions": [{"key": "kubernetes.io/hostname", "operator": "In", "values": [HOST_NAME]}]}
         for ordinal in range(count):
-            name = f"{self.name}-{stateful_set}-{ordinal}"
-            os.makedirs(f"/var/lib/volumes/{name}/lost+found", 0o700)  # as on a new ext4 volume
-            api("/api/v1/persistentvolumes", "POST", {"metadata": {"name": name}, "spec": {
-                "claimRef": {"namespace": self.name, "name": f"data-{stateful_set}-{ordinal}"},
-                "local": {"path": f"/var/lib/volumes/{name}"}, "nodeAffinity": {"required": {"nodeSelectorTerms": [here]}},
-                "capacity": {"storage": "8Gi"}, "accessModes": ["ReadWriteOnce"]}})
-            self._volumes.append(name)
+            self.provide_volume(f"data-{stateful_set}-{ordinal}")
+
+    def provide_volume(self, claim: str) -> None:
+        """The volume is `local`, because Kubernetes does not apply fsGroup to a hostPath."""
+        here = {"matchExpressions": [{"key": "kubernetes.io/hostname", "operator": "In", "values": [HOST_NAME]}]}
+        name = f"{self.name}-{claim}"
+        os.makedirs(f"/var/lib/volumes/{name}/lost+found", 0o700)  # as on a new ext4 volume
+        api("/api/v1/persistentvolumes", "POST", {"metadata": {"name": name}, "spec": {
+            "claimRef": {"namespace": self.name, "name": claim},
+            "local": {"path": f"/var/lib/volumes/{name}"}, "nodeAffinity": {"required": {"nodeSelectorTerms": [here]}},
+            "capacity": {"storage": "8Gi"}, "accessModes": ["ReadWriteOnce"]}})
+        self._volumes.append(name)
+
+    def add_certificate(self, directory: pathlib.Path) -> Certificates:
+        """Adds the Secret `tls`, whose certificate covers the names of the pods."""
+        certificates = Certificates(directory)
+        authority, certificate, key = certificates.client_files("server")
+        certificates.openssl("req", "-x509", "-key", key, "-subj", "/CN=server", "-CA", authority, "-CAkey", authority.with_suffix(".key"),
+                             "-addext", f"subjectAltName=DNS:*.{self.name}.pod.{DIRECT_DOMAIN}", "-out", certificate)
+        self.add_secret("tls", {"ca.crt": authority.read_text(), "tls.crt": certificate.read_text(), "tls.key": key.read_text()})
+        return certificates
 
     def add_secret(self, name, texts):
         api(f"{self.path}/secrets", "POST", {"metadata": {"name": name}, "stringData": texts})

@@ -79,11 +79,14 @@ class Release:
         """Installs or upgrades the release, without waiting for the pods."""
         self.say(f"helm {changes}")
         values = _merged(self.values, changes)
-        command = [*YIELDING, "helm", "upgrade", "--install", NAME, CHART, "--namespace", self.namespace.name, "--values", "-"]
+        self.helm(CHART, values)
+        self.values = values
+
+    def helm(self, chart: pathlib.Path, values: dict, *options: str) -> None:
+        command = [*YIELDING, "helm", "upgrade", "--install", NAME, chart, "--namespace", self.namespace.name, "--values", "-", *options]
         done = subprocess.run(command, input=json.dumps(values), capture_output=True, text=True, check=False)
         if done.returncode != 0:
             raise Failure(done.stderr)
-        self.values = values
 
     def restart_members(self):
         self.apply(members={"annotations": {"restarted": str(time.time())}})
