@@ -5,6 +5,8 @@
 #   imagePullSecrets: Secrets in addition to image.pullSecrets
 #   storageClass: the default of persistence.storageClass at the installation
 global: {}
+# Disregard them, as the chart of 0.4.0 did.
+ignoreGlobal: false
 
 image:
   # Build the image from deploy/package/Dockerfile, and push it to a registry that your cluster can reach.

@@ -235,6 +235,11 @@ def test_global_values_apply_unless_the_chart_has_its_own(repository: str, stora
     assert claim["spec"]["storageClassName"] == (storage or "fast")
 
 
+def test_an_existing_release_can_keep_ignoring_global_values() -> None:
+    inherited = {"imageRegistry": "mirror.test", "imagePullSecrets": ["a"], "storageClass": "fast"}
+    assert render({"global": inherited, "ignoreGlobal": True}) == render({})
+
+
 def test_common_labels_reach_everything_except_what_cannot_change() -> None:
     plain = render(EVERYTHING)
     objects = render({**EVERYTHING, "commonLabels": {"cost": "1", "app.kubernetes.io/name": "app"}, "commonAnnotations": {"owner": "me"}})

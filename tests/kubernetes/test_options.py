@@ -120,6 +120,8 @@ def test_an_upgrade_that_would_split_the_group_is_refused(namespace):
                           "tls.existingSecret": {"tls": {"existingSecret": "tls"}}}.items():
         with pytest.raises(Failure, match=f"change of {named}"):
             release.apply(**change)
+    with pytest.raises(Failure, match="own Secret"):
+        release.apply(auth={"existingSecret": "holdfast", "password": ""})
     release.apply(groupName=release.group)
 
 

@@ -164,6 +164,7 @@ run_step() {
     kubernetes)
       obstacle=$(HOLDFAST_CI='' tests/kubernetes/bed --check) || skip "$obstacle"
       build release programs
+      build_previous
       HOLDFAST_BIN=$PWD/build/release/bin HOLDFAST_TIME_LIMITS=1 tests/kubernetes/bed \
         "$PYTHON" -m pytest -n 2 --junitxml "$REPORT" tests/kubernetes "--part=$part/$parts"
       ;;

@@ -24,7 +24,7 @@ volumes:
 {{/* It asks the sentinels for the primary, because a release may have no proxies. */}}
 {{- define "holdfast.backup.script" -}}
 {{- if .Values.auth.enabled -}}
-export REDISCLI_AUTH="$(sed -E 's/^\s+|\s+$//g; /^$/d; q' /etc/holdfast/auth/passwords)"
+export REDISCLI_AUTH="$(LC_ALL=C sed -E 's/^\xef\xbb\xbf//; s/^\s+//; s/\r.*//; s/\s+$//; /^$/d; q' /etc/holdfast/auth/passwords)"
 {{ end -}}
 {{- if .Values.tls.existingSecret -}}
 set -- --tls --cacert /etc/holdfast/tls/ca.crt --cert /etc/holdfast/tls/tls.crt --key /etc/holdfast/tls/tls.key

@@ -49,6 +49,10 @@ app.kubernetes.io/component: proxy
 {{- if lookup "v1" "Secret" .Release.Namespace "" }}yes{{ end -}}
 {{- end }}
 
+{{- define "holdfast.global" -}}
+{{- if not .Values.ignoreGlobal }}{{ toYaml (.Values.global | default dict) }}{{ end -}}
+{{- end }}
+
 {{/* Converts a quantity such as 8Gi. */}}
 {{- define "holdfast.bytes" -}}
 {{- $units := dict "" 1 "m" 0.001 "k" 1e3 "M" 1e6 "G" 1e9 "T" 1e12 "Ki" 1024 "Mi" 1048576 "Gi" 1073741824 "Ti" 1099511627776 -}}
@@ -64,7 +68,7 @@ app.kubernetes.io/component: proxy
 
 {{/* Kubernetes refuses to change the class, so global.storageClass applies only to a new StatefulSet. */}}
 {{- define "holdfast.storageClass" -}}
-{{- $inherited := (.Values.global).storageClass -}}
+{{- $inherited := (include "holdfast.global" . | fromYaml).storageClass -}}
 {{- with include "holdfast.installedClaim" . }}{{ $inherited = (fromYaml .).storageClassName }}{{ end -}}
 {{- .Values.persistence.storageClass | default $inherited | default "" -}}
 {{- end }}

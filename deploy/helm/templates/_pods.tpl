@@ -10,7 +10,7 @@ serviceAccountName: {{ quote . }}
 enableServiceLinks: false
 securityContext: {{- toYaml $.Values.podSecurityContext | nindent 2 }}
 {{- $pullSecrets := $.Values.image.pullSecrets | default list }}
-{{- range ($.Values.global).imagePullSecrets }}
+{{- range (include "holdfast.global" $ | fromYaml).imagePullSecrets }}
 {{- if kindIs "map" . }}{{ $pullSecrets = append $pullSecrets .name }}{{ else }}{{ $pullSecrets = append $pullSecrets . }}{{ end }}
 {{- end }}
 {{- with uniq $pullSecrets }}
@@ -56,7 +56,7 @@ topologySpreadConstraints:
 {{- $ := first . -}}
 {{- $values := index . 1 -}}
 {{- $repository := $.Values.image.repository -}}
-{{- if and ($.Values.global).imageRegistry (not (regexMatch "^(localhost|[^/]*[.:][^/]*)/" $repository)) -}}
+{{- if and (include "holdfast.global" $ | fromYaml).imageRegistry (not (regexMatch "^(localhost|[^/]*[.:][^/]*)/" $repository)) -}}
 {{- $repository = printf "%s/%s" (trimSuffix "/" $.Values.global.imageRegistry) $repository -}}
 {{- end -}}
 image: "{{ $repository }}:{{ $values.imageTag | default $.Values.image.tag | default $.Chart.AppVersion }}"

@@ -67,6 +67,13 @@
 {{- end }}
 {{- end }}
 
+{{- if eq (.Values.auth.existingSecret | default "") $name }}
+{{- $secret := lookup "v1" "Secret" .Release.Namespace $name }}
+{{- if and (eq (dig "metadata" "labels" "app.kubernetes.io/name" "" $secret) "holdfast") (eq (dig "metadata" "annotations" "meta.helm.sh/release-name" "" $secret) .Release.Name) (not (dig "metadata" "annotations" "helm.sh/resource-policy" "" $secret)) }}
+{{- fail "auth.existingSecret names the chart's own Secret, which this upgrade would delete. Copy it to a Secret with another name." }}
+{{- end }}
+{{- end }}
+
 {{- if and .Values.auth.usersSecret (not .Values.auth.enabled) }}
 {{- fail "auth.usersSecret restricts no client while the default user has no password. Set auth.enabled." }}
 {{- else if and .Values.auth.usersSecret (regexMatch "(?im)^[ \\t]*(user|aclfile)[ \\t]" (.Values.node.config | default "")) }}

@@ -1,7 +1,7 @@
 {{- if and .Values.auth.enabled (not .Values.auth.existingSecret) }}
 {{- $installed := lookup "v1" "Secret" .Release.Namespace (include "holdfast.name" .) | dig "data" "password" "" | b64dec }}
 {{- if not (or .Values.auth.password $installed (include "holdfast.seesCluster" .)) }}
-{{- fail "Without access to the cluster, as in `helm template` and Argo CD, each rendering would generate another password and lock out running applications. Set auth.password or auth.existingSecret, with the current password if the release exists. For a preview, use --dry-run=server." }}
+{{- fail "Without access to the cluster, as in `helm template` and Argo CD, each rendering would generate another password and lock out running applications. Set auth.password or auth.existingSecret. If the release exists, copy its password there, and do not name the chart's own Secret, which would be deleted. For a preview, use --dry-run=server." }}
 {{- end }}
 {{- $password := .Values.auth.password | default $installed | default (randAlphaNum 32) }}
 apiVersion: v1
