@@ -83,7 +83,7 @@ holdfast_library(node/io/process ASIO DEPENDS common/base common/memory common/t
                  common/net common/resp
                  common/config common/hello common/tls common/http node/cluster/core node/snapshot node/replication
                  node/role node/metrics node/page node/options node/engine node/commands/server node/io/background
-                 node/io/persistence node/io/replication node/io/role node/scripting/lua common/quorum)
+                 node/io/persistence node/io/replication node/io/role node/scripting/lua common/quorum common/server)
 holdfast_library(node/io/cluster ASIO DEPENDS common/base common/time common/fs common/log common/resp common/process
                  common/config common/net common/server node/cluster/slots node/cluster/wire node/cluster/core
                  common/memory node/cluster/routing node/cluster/role node/tracking node/options node/engine node/io/role

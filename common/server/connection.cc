@@ -111,10 +111,11 @@ bool Connection::may_have_left() const {
 
 // Returns whether a suspended client has sent enough: its input is not executed until resume(). One that waits for an
 // element is read on, as only its input tells that it has gone. A link's window bounds its input in any case.
+// A client with many unread replies may send more, because it may read them only after its whole pipeline.
 [[gnu::always_inline]] inline bool Connection::read_far_enough() const {
   if (link_ != nullptr) [[unlikely]]
     return input_waits() && link_->pauses_input();
-  return suspended && (held_ || !blocked) && input_.unparsed_bytes() >= kSuspendedInput;
+  return suspended && (held_ || !blocked) && input_.unparsed_bytes() >= std::max(kSuspendedInput, output_bytes());
 }
 
 [[gnu::always_inline]] inline void Connection::report_read() {

@@ -95,8 +95,10 @@ server::Outcome Node::handle(server::Session& session, std::span<const std::stri
 
 void Node::prefetch(std::span<const Upcoming> requests) { prefetcher_->prefetch(requests); }
 
-// PUBLISH does not count, because a sentinel's PING must not wait behind its hello.
-static bool may_write(uint64_t flags) {
+// While replies fill the memory, a read that may have a large one waits too. PUBLISH never does, because a sentinel's PING
+// must not wait behind its hello.
+static bool waits_like_write(uint64_t flags, const MemoryBudget& budget) {
+  if ((flags & (command::kReadonly | command::kFast)) == command::kReadonly && budget.output_limit()) return true;
   const bool script = (flags & (command::kRunsScript | command::kRunsFunction)) != 0;
   return (flags & command::kWrite) != 0 || (script && (flags & command::kMayReplicate) != 0);
 }
@@ -127,7 +129,8 @@ static bool may_write(uint64_t flags) {
         server_->hold_until_unpaused(session);
         return server::Outcome::retry_later;
       }
-      if (evictor_->pressure() >= MemoryPressure::high && evictor_->guard()->holds(session, may_write(request.flags)))
+      if (evictor_->pressure() >= MemoryPressure::high &&
+          evictor_->guard()->holds(session, waits_like_write(request.flags, evictor_->guard()->budget())))
         return server::Outcome::retry_later;
     }
   } else if (request.origin == Origin::primary) {

@@ -9,6 +9,7 @@ namespace {
 
 constexpr uint64_t kKilobyte = 1024, kMegabyte = 1024 * kKilobyte;
 constexpr uint64_t kSmallOutput = 64 * kKilobyte;
+constexpr Seconds kReaderPatience{10};
 
 uint64_t above(uint64_t value, uint64_t base) { return value - std::min(value, base); }
 
@@ -39,7 +40,7 @@ void MemoryBudget::configure(uint64_t limit, uint64_t max_memory) {
 
 uint64_t MemoryBudget::threshold(MemoryPressure pressure) const {
   constexpr std::array<uint64_t, 4> kPercentOfHeadroomLeft = {100, 64, 48, 28};
-  return limit_ - headroom_ / 100 * kPercentOfHeadroomLeft[std::to_underlying(pressure)];
+  return leaving(kPercentOfHeadroomLeft[std::to_underlying(pressure)]);
 }
 
 MemoryPressure MemoryBudget::pressure_at(uint64_t resident) const {
@@ -81,9 +82,11 @@ void MemoryBudget::measured(const Sample& sample, Instant now) {
 void MemoryBudget::adjust_eviction(uint64_t counted, bool may_evict, Instant now) {
   const uint64_t lasting = above(sample_.resident, sample_.output), goal = threshold(MemoryPressure::moderate);
   const bool stuck = may_evict && !sample_.recovering && pressure_at(lasting) >= MemoryPressure::high;
-  if (persists(stuck, stuck_since_, now)) {
+  // A cache must try eviction before it refuses writes.
+  const bool overdue = stuck && critical_since_ && stuck_since_ < critical_since_;
+  if (persists(stuck, stuck_since_, now) || overdue) {
     eviction_limit_ = std::clamp(above(counted, lasting - goal), max_memory_ / 2, eviction_limit_);
-    stuck_since_.reset();
+    stuck_since_ = now;
   } else if (!may_evict) {
     eviction_limit_ = max_memory_;
   } else if (lasting < goal) {
@@ -92,18 +95,29 @@ void MemoryBudget::adjust_eviction(uint64_t counted, bool may_evict, Instant now
 }
 
 std::optional<uint64_t> MemoryBudget::output_limit() const {
-  const uint64_t most = headroom_ / 16;
-  return pressure_ >= MemoryPressure::high && sample_.output > most ? std::optional(most) : std::nullopt;
+  const bool sheds = pressure_ == MemoryPressure::critical && is_significant(sample_.output);
+  return sheds ? std::optional(headroom_ / 16) : std::nullopt;
 }
 
-bool MemoryBudget::delays_reader(uint64_t unread_bytes) const {
-  return unread_bytes > kSmallOutput && output_limit().has_value();
+// Many clients send a whole pipeline before they read, so the node keeps receiving from a delayed one. That saves memory
+// only while its requests are smaller than its replies.
+bool MemoryBudget::delays_reader(uint64_t unread_bytes, uint64_t input_bytes) const {
+  return pressure_ >= MemoryPressure::high && is_significant(sample_.output) && unread_bytes > kSmallOutput &&
+         (input_bytes < std::max(unread_bytes, kMegabyte) || is_desperate());
 }
 
-// A script that fails keeps its earlier writes, so it may use more than other requests, and a small one never fails.
-bool MemoryBudget::fits_script(uint64_t heap, uint64_t resident) const {
-  return !enabled() || heap <= std::max(headroom_ / 32, 4 * kMegabyte) ||
-         resident <= threshold(MemoryPressure::critical) + headroom_ / 25;
+// At 96%, holding and refusing writes has not stopped the growth.
+bool MemoryBudget::is_desperate() const { return enabled() && sample_.resident >= leaving(16); }
+
+bool MemoryBudget::drops_reader(Nanos idle, uint64_t input_bytes) const {
+  return idle > kReaderPatience || (is_desperate() && input_bytes >= kMegabyte);
+}
+
+bool MemoryBudget::cancels_snapshot(uint64_t held_bytes) const { return is_desperate() && is_significant(held_bytes); }
+
+// A script that fails keeps its earlier writes. One that has written therefore gets 99% instead of 94%.
+bool MemoryBudget::fits_script(uint64_t bytes, bool has_written, uint64_t resident) const {
+  return !enabled() || bytes <= 4 * kMegabyte || resident <= leaving(has_written ? 4 : 24);
 }
 
 }  // namespace holdfast::node

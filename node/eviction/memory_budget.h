@@ -51,16 +51,24 @@ class MemoryBudget {
 
   bool delays_writes() const { return delays_writes_; }
   bool refuses_writes() const { return refuses_writes_; }
+  // A replica cannot refuse its primary's writes, so it waits for as long as that helps.
+  bool delays_stream() const { return delays_writes_ || (refuses_writes_ && sample_.recovering); }
   // Returns whether a client must read its replies before its next request runs.
-  bool delays_reader(uint64_t unread_bytes) const;
-  // Returns the total output above which clients that do not read are disconnected, if there is more than that now.
+  bool delays_reader(uint64_t unread_bytes, uint64_t input_bytes) const;
+  // Returns whether a delayed reader must be disconnected.
+  bool drops_reader(Nanos idle, uint64_t input_bytes) const;
+  // Returns the total output above which clients that do not keep up are disconnected, if there is more than that now.
   std::optional<uint64_t> output_limit() const;
+  bool cancels_snapshot(uint64_t held_bytes) const;
   uint64_t eviction_limit() const { return eviction_limit_; }
-  // Returns whether an interpreter may grow to `heap` bytes, which would bring the process to `resident`.
-  bool fits_script(uint64_t heap, uint64_t resident) const;
+  // Returns whether a script may take `bytes` in all, which would bring the process to `resident`.
+  bool fits_script(uint64_t bytes, bool has_written, uint64_t resident) const;
 
  private:
   uint64_t threshold(MemoryPressure pressure) const;
+  uint64_t leaving(uint64_t percent_of_headroom) const { return limit_ - headroom_ / 100 * percent_of_headroom; }
+  bool is_significant(uint64_t bytes) const { return bytes > headroom_ / 16; }
+  bool is_desperate() const;
   uint64_t step() const;
   Nanos delay_for(const Sample& sample) const;
 

@@ -3,6 +3,7 @@
 HOLDFAST_CONTAINER_MB sets the container's limit. With -s, each case prints its peak.
 """
 
+import concurrent.futures
 import contextlib
 import os
 import socket
@@ -94,7 +95,7 @@ def wait_in_sync(primary: Server, replica: Server) -> None:
 def test_a_full_cache_gets_larger_values(containers: Containers, conf: str, size: int) -> None:
     node = containers.full("maxmemory-policy allkeys-random\n" + conf, size)
     write_unrefused(node, 0.7)
-    assert node.info("memory")["used_memory"] > LIMIT * 0.65
+    time_limit(node.info("memory")["used_memory"] > LIMIT * 0.65, "compaction did not keep up, so the cache has shrunk")
 
 
 @pytest.mark.long
@@ -121,6 +122,15 @@ def test_a_full_replica_gets_another_dataset(containers: Containers) -> None:
     assert replica.info("keyspace") == primary.info("keyspace")
 
 
+@pytest.mark.long
+def test_a_cache_evicts_for_waste_that_compaction_cannot_remove(containers: Containers) -> None:
+    """The allocator adds a page to each block of 16 KB or more."""
+    node = containers.start(CACHE)
+    write_unrefused(node, 0.8, 16_300)
+    node.wait_log("so the node evicts keys below maxmemory")
+
+
+@pytest.mark.long
 def test_a_slow_snapshot_stays_exact_while_the_cache_is_replaced(containers: Containers) -> None:
     node = containers.full("maxmemory-policy allkeys-random\nrdb-key-save-delay -10\n")
     with node.client() as client:
@@ -168,6 +178,55 @@ def test_a_client_that_never_reads_is_disconnected_while_others_write(containers
     poll(lambda: node.info("memory")["memory_pressure"] == "none", 30, "the memory is free")
 
 
+@pytest.mark.long
+def test_many_clients_with_one_large_reply_each_take_turns(containers: Containers) -> None:
+    node, count = containers.full(), LIMIT // 100 // 10_000
+    with node.client(timeout=120) as client, concurrent.futures.ThreadPoolExecutor(100) as pool:
+        client.rpush("list", *["x" * 10_000] * count)
+        client.client_pause(1000)  # All requests then run in the same turn.
+        lengths = pool.map(lambda _: len(client.lrange("list", 0, -1)), range(100))
+        assert list(lengths) == [count] * 100
+
+
+def test_a_pipeline_that_is_sent_before_any_reply_is_read_completes(containers: Containers) -> None:
+    key, count = "k" * 200, LIMIT // 3 // 4000
+    with containers.full().client(timeout=120) as client:
+        client.set(key, "x" * 4000)
+        pipeline = client.pipeline(transaction=False)
+        for _ in range(count):
+            pipeline.get(key)
+        for _ in range(LIMIT // 80 // 10_000):
+            pipeline.exists("y" * 10_000)
+        assert sum(map(bool, pipeline.execute())) == count
+
+
+@pytest.mark.long
+def test_a_replica_falls_behind_while_its_stalled_snapshot_holds_the_memory(containers: Containers) -> None:
+    primary = containers.full()
+    replica = containers.start(f"{CACHE}replicaof 127.0.0.1 {primary.port}\n")
+    wait_in_sync(primary, replica)
+    with replica.client() as client:
+        client.config_set("rdb-key-save-delay", 100_000)
+        client.bgsave()
+        write_unrefused(primary, 0.4, 960)
+        poll(lambda: client.info("replication")["master_last_io_seconds_ago"] > 4, 120, "the replica waits")
+        assert client.info("memory")["memory_pressure"] == "critical"
+        client.execute_command("BGSAVE CANCEL")
+    wait_in_sync(primary, replica)
+
+
+@pytest.mark.long
+def test_a_stalled_snapshot_is_cancelled_if_writes_that_are_never_refused_fill_it(containers: Containers) -> None:
+    node = containers.full(CACHE + "rdb-key-save-delay 100000\n", 10_000)
+    with node.client(timeout=120) as client:
+        pipeline = client.pipeline(transaction=False)
+        for key in client.keys():
+            pipeline.expire(key, 10_000)
+        client.bgsave()
+        pipeline.execute()
+    node.wait_log("Cancelling the snapshot")
+
+
 def test_a_script_fails_only_if_what_it_keeps_does_not_fit(containers: Containers) -> None:
     with containers.full().client(timeout=120) as client:
         with pytest.raises(redis.ResponseError, match="not enough memory"):
@@ -180,6 +239,7 @@ def test_a_script_fails_only_if_what_it_keeps_does_not_fit(containers: Container
         assert client.eval(litter, 0, LIMIT // 8) == LIMIT // 8 // 1000
 
 
+@pytest.mark.long
 def test_a_cache_shrinks_for_lasting_overhead_and_grows_again(containers: Containers) -> None:
     node = containers.full()
     library = ("#!lua name=hoard\nlocal t = {} redis.register_function('hoard', function(keys, ARGV) "

@@ -6,9 +6,11 @@
 
 #include "common/log/log.h"
 #include "common/memory/jemalloc.h"
+#include "common/server/client_line.h"
 #include "node/engine/evictor.h"
 #include "node/engine/node.h"
 #include "node/engine/persistence_control.h"
+#include "node/engine/running_script.h"
 #include "node/io/background/compactor.h"
 #include "node/io/background/process_facts.h"
 #include "node/io/persistence/snapshot_runner.h"
@@ -28,12 +30,12 @@ MemoryDriver::MemoryDriver(boost::asio::io_context& io, const Parts& parts) : pa
   if (!memory::has_jemalloc()) return;
   allocated_ = memory::read_control<const uint64_t*>("thread.allocatedp");
   parts_.node.evictor().set_guard(this);
-  lua::State::on_growth([this](size_t heap, size_t block) {
+  lua::State::on_growth([this](size_t bytes, size_t block) {
     using enum lua::State::Room;
     // A function library from the primary or from a file must load in any case.
     if (!budget_.enabled() || parts_.node.running_script() == nullptr) return plenty;
     const uint64_t resident = resident_after_purge(block) + block;
-    if (!budget_.fits_script(heap, resident)) return none;
+    if (!budget_.fits_script(bytes, parts_.node.running_script()->has_written(), resident)) return none;
     return budget_.pressure_at(resident) == MemoryPressure::none ? plenty : scarce;
   });
 }
@@ -70,22 +72,26 @@ void MemoryDriver::measure() {
   parts_.compactor.set_pressure(pressure, budget_.headroom());
   if (pressure >= MemoryPressure::high) parts_.snapshots.hurry();
   const uint64_t draining = node.persistence().buffered_bytes() + node.keys().reclaimer()->pending_bytes();
-  const bool recovering = parts_.compactor.running() || parts_.snapshots.running() ||
-                          draining > budget_.headroom() / 16 || node.script_garbage_share() > 0;
+  // Compaction may be unable to remove the waste, so a cache stops relying on it when that has become critical.
+  const bool compacting =
+      parts_.compactor.running() && (pressure < MemoryPressure::critical || !node.evictor().may_evict());
+  const bool recovering =
+      compacting || parts_.snapshots.running() || draining > budget_.headroom() / 16 || node.script_garbage_share() > 0;
   budget_.measured(
       {.resident = resident, .output = node.server().output_memory.all_waiting(), .recovering = recovering},
       node.clock().now());
   measure_after_ = *allocated_ + budget_.allowance();
-  if (budget_.delays_writes()) {
+  if (budget_.delays_stream()) {
     delayed_ = true;
     parts_.primary_link.wait_for_memory(true);
   }
-  if (budget_.delays_writes() || budget_.output_limit()) check_soon();
+  if (budget_.delays_stream() || budget_.output_limit()) check_soon();
 }
 
 bool MemoryDriver::must_wait(const server::Session& session, bool writes) const {
   return session.type != server::ClientType::replica &&
-         ((writes && budget_.delays_writes()) || (!session.no_evict && budget_.delays_reader(session.output_bytes())));
+         ((writes && (budget_.delays_writes() || budget_.output_limit())) ||
+          (!session.no_evict && budget_.delays_reader(session.output_bytes(), session.input_bytes())));
 }
 
 bool MemoryDriver::holds(server::Session& session, bool writes) {
@@ -112,11 +118,26 @@ void MemoryDriver::release() {
   if (const auto most = budget_.output_limit()) server.shed_output(*most);
   for (const Held& held : std::exchange(held_, {})) {
     server::Session* session = server.find(held.client_id);
-    if (session == nullptr || holds(*session, held.writes)) continue;
+    if (session == nullptr || session->closing) continue;
+    if (must_wait(*session, false) &&
+        budget_.drops_reader(server.now() - session->last_interaction, session->input_bytes())) {
+      ++server.stats.output_limit_disconnections;
+      log::warning("Closing a client that does not read its replies, because the node is close to its memory limit: {}",
+                   server::client_line(server, *session));
+      session->close_now();
+      continue;
+    }
+    if (holds(*session, held.writes)) continue;
     session->blocked = false;
     session->resume();
   }
-  if (!budget_.delays_writes()) parts_.primary_link.wait_for_memory(false);
+  if (parts_.snapshots.running() != SnapshotPurpose::kept && budget_.cancels_snapshot(parts_.snapshots.held_bytes())) {
+    log::warning(
+        "Cancelling the snapshot, because the {} MB of old values that it holds would exceed the memory limit.",
+        parts_.snapshots.held_bytes() >> 20);
+    parts_.snapshots.end_now();
+  }
+  if (!budget_.delays_stream()) parts_.primary_link.wait_for_memory(false);
 }
 
 void MemoryDriver::tick() {

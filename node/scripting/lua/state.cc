@@ -73,7 +73,7 @@ void State::on_growth(GrowthCheck check) { growth_check = std::move(check); }
 // because of garbage alone. The allocator must not collect, but it can make the next step due and unlimited.
 [[gnu::noinline]] bool State::may_grow(size_t heap, size_t block) {
   if (!growth_check || depth_ == 0 || most_memory_ == SIZE_MAX) return true;
-  const Room room = growth_check(heap, block);
+  const Room room = growth_check(std::min(heap, run_bytes_ + block), block);  // the running script's part of the heap
   lowest_bytes_ = std::min(lowest_bytes_, memory_bytes_);
   if (room == Room::none || (room == Room::scarce && heap > lowest_bytes_ * 9 / 8 + 2 * kLitter)) {
     lua_gc(state_, LUA_GCSETSTEPMUL, 0);

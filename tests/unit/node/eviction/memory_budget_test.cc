@@ -38,7 +38,7 @@ TEST_F(MemoryBudgetTest, IsOffUnlessMaxmemoryIsBelowTheLimit) {
   for (const uint64_t max_memory : {0, 1000, 2000}) {
     budget.configure(1000 * kMb, max_memory * kMb);
     EXPECT_EQ(budget.pressure_at(5000 * kMb), MemoryPressure::none);
-    EXPECT_TRUE(budget.fits_script(5000 * kMb, 5000 * kMb));
+    EXPECT_TRUE(budget.fits_script(5000 * kMb, false, 5000 * kMb));
     EXPECT_EQ(budget.eviction_limit(), max_memory * kMb);
   }
 }
@@ -66,6 +66,9 @@ TEST_F(MemoryBudgetTest, OnlyGrowthDelaysWritesAndOnlyWhileWaitingHelps) {
 TEST_F(MemoryBudgetTest, WritesWaitBeforeTheyAreRefused) {
   EXPECT_EQ(delay_ms_at(935), 2000);
   EXPECT_TRUE(budget.refuses_writes());
+  EXPECT_TRUE(budget.delays_stream());
+  measure(935, false);
+  EXPECT_FALSE(budget.delays_stream());
   EXPECT_EQ(delay_ms_at(925), 0);
   EXPECT_FALSE(budget.refuses_writes());
 }
@@ -80,6 +83,14 @@ TEST_F(MemoryBudgetTest, EvictsOnlyForLastingOverhead) {
   EXPECT_EQ(limit_after(700, false), 750U);
 }
 
+TEST_F(MemoryBudgetTest, ACacheEvictsOnceBeforeItRefusesWrites) {
+  for (int tick = 0; tick < 10; ++tick, now += Millis(100)) {
+    measure(940, false);
+    budget.adjust_eviction(budget.eviction_limit(), true, now);
+    EXPECT_EQ(budget.eviction_limit(), 650 * kMb);
+  }
+}
+
 TEST_F(MemoryBudgetTest, NeverEvictsMoreThanHalfOfTheCache) {
   for (int i = 0; i < 20; ++i) limit_after(920, false);
   EXPECT_EQ(budget.eviction_limit(), 375 * kMb);
@@ -87,18 +98,34 @@ TEST_F(MemoryBudgetTest, NeverEvictsMoreThanHalfOfTheCache) {
 
 TEST_F(MemoryBudgetTest, ReadersWaitOnlyIfOutputIsPartOfTheProblem) {
   measure(870, false, 100);
-  EXPECT_FALSE(budget.delays_reader(100 * kMb));
+  EXPECT_FALSE(budget.delays_reader(100 * kMb, 0));
   measure(900, false, 5);
-  EXPECT_FALSE(budget.delays_reader(5 * kMb));
+  EXPECT_FALSE(budget.delays_reader(5 * kMb, 0));
   measure(900, false, 100);
-  EXPECT_TRUE(budget.delays_reader(kMb));
-  EXPECT_FALSE(budget.delays_reader(1000));
+  EXPECT_TRUE(budget.delays_reader(kMb, 0));
+  EXPECT_FALSE(budget.delays_reader(1000, 0));
+}
+
+TEST_F(MemoryBudgetTest, ClientsAndSnapshotsAreGivenUpLast) {
+  measure(920, true, 100);
+  EXPECT_FALSE(budget.output_limit());
+  EXPECT_FALSE(budget.delays_reader(2 * kMb, 2 * kMb));
+  EXPECT_TRUE(budget.drops_reader(Seconds(11), 0));
+  measure(950, true, 100);
+  EXPECT_TRUE(budget.output_limit());
+  EXPECT_FALSE(budget.drops_reader(Seconds(1), 50 * kMb));
+  EXPECT_FALSE(budget.cancels_snapshot(100 * kMb));
+  measure(965, true, 100);
+  EXPECT_TRUE(budget.drops_reader(Seconds(1), 50 * kMb));
+  EXPECT_TRUE(budget.cancels_snapshot(100 * kMb));
+  EXPECT_FALSE(budget.cancels_snapshot(kMb));
 }
 
 TEST_F(MemoryBudgetTest, SmallScriptsAlwaysFit) {
-  EXPECT_TRUE(budget.fits_script(100 * kMb, 935 * kMb));
-  EXPECT_FALSE(budget.fits_script(100 * kMb, 945 * kMb));
-  EXPECT_TRUE(budget.fits_script(4 * kMb, 990 * kMb));
+  EXPECT_TRUE(budget.fits_script(100 * kMb, false, 935 * kMb));
+  EXPECT_FALSE(budget.fits_script(100 * kMb, false, 945 * kMb));
+  EXPECT_TRUE(budget.fits_script(4 * kMb, false, 999 * kMb));
+  EXPECT_TRUE(budget.fits_script(100 * kMb, true, 985 * kMb));
 }
 
 }  // namespace
