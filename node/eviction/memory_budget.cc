@@ -113,7 +113,10 @@ bool MemoryBudget::drops_reader(Nanos idle, uint64_t input_bytes) const {
   return idle > kReaderPatience || (is_desperate() && input_bytes >= kMegabyte);
 }
 
-bool MemoryBudget::cancels_snapshot(uint64_t held_bytes) const { return is_desperate() && is_significant(held_bytes); }
+// A replica that waited for the rest of its snapshot could stop a strict-mode group.
+bool MemoryBudget::cancels_snapshot(uint64_t held_bytes, bool replica) const {
+  return is_significant(held_bytes) && (is_desperate() || (replica && refuses_writes_));
+}
 
 // A script that fails keeps its earlier writes. One that has written therefore gets 99% instead of 94%.
 bool MemoryBudget::fits_script(uint64_t bytes, bool has_written, uint64_t resident) const {

@@ -59,7 +59,7 @@ class MemoryBudget {
   bool drops_reader(Nanos idle, uint64_t input_bytes) const;
   // Returns the total output above which clients that do not keep up are disconnected, if there is more than that now.
   std::optional<uint64_t> output_limit() const;
-  bool cancels_snapshot(uint64_t held_bytes) const;
+  bool cancels_snapshot(uint64_t held_bytes, bool replica) const;
   uint64_t eviction_limit() const { return eviction_limit_; }
   // Returns whether a script may take `bytes` in all, which would bring the process to `resident`.
   bool fits_script(uint64_t bytes, bool has_written, uint64_t resident) const;

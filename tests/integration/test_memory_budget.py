@@ -188,6 +188,16 @@ def test_many_clients_with_one_large_reply_each_take_turns(containers: Container
         assert list(lengths) == [count] * 100
 
 
+@pytest.mark.long
+def test_one_large_unread_reply_does_not_stop_writes(containers: Containers) -> None:
+    node = containers.full()
+    with node.client(timeout=120) as client, socket.create_connection(node.address) as reader:
+        client.set("v", "x" * (LIMIT // 20_000))
+        reader.sendall(b"MGET" + b" v" * 4200 + b"\r\n")
+        node.wait_log("does not read its replies in time")
+        poll(lambda: client.set("key", "value"), 10, "a write succeeds")
+
+
 def test_a_pipeline_that_is_sent_before_any_reply_is_read_completes(containers: Containers) -> None:
     key, count = "k" * 200, LIMIT // 3 // 4000
     with containers.full().client(timeout=120) as client:
@@ -201,7 +211,7 @@ def test_a_pipeline_that_is_sent_before_any_reply_is_read_completes(containers: 
 
 
 @pytest.mark.long
-def test_a_replica_falls_behind_while_its_stalled_snapshot_holds_the_memory(containers: Containers) -> None:
+def test_a_replica_cancels_a_stalled_snapshot_that_holds_the_memory(containers: Containers) -> None:
     primary = containers.full()
     replica = containers.start(f"{CACHE}replicaof 127.0.0.1 {primary.port}\n")
     wait_in_sync(primary, replica)
@@ -209,9 +219,7 @@ def test_a_replica_falls_behind_while_its_stalled_snapshot_holds_the_memory(cont
         client.config_set("rdb-key-save-delay", 100_000)
         client.bgsave()
         write_unrefused(primary, 0.4, 960)
-        poll(lambda: client.info("replication")["master_last_io_seconds_ago"] > 4, 120, "the replica waits")
-        assert client.info("memory")["memory_pressure"] == "critical"
-        client.execute_command("BGSAVE CANCEL")
+    replica.wait_log("Cancelling the snapshot", 120)
     wait_in_sync(primary, replica)
 
 

@@ -7,6 +7,7 @@
 #include "common/log/log.h"
 #include "common/memory/jemalloc.h"
 #include "common/server/client_line.h"
+#include "common/server/connection.h"
 #include "node/engine/evictor.h"
 #include "node/engine/node.h"
 #include "node/engine/persistence_control.h"
@@ -23,6 +24,25 @@ namespace {
 constexpr Millis kCheckPeriod{2};   // while requests wait
 constexpr Seconds kLimitPeriod{5};  // A container can be resized while it runs.
 constexpr Seconds kLogPeriod{60};
+
+void close_reader(server::Server& server, server::Session& session) {
+  ++server.stats.output_limit_disconnections;
+  log::warning(
+      "Closing a client that does not read its replies in time, because the node is close to its memory limit: {}",
+      server::client_line(server, session));
+  session.close_now();
+}
+
+// Returns the client with the most unread replies that may be disconnected, or null.
+server::Session* largest_reader(server::Server& server) {
+  server::Session* largest = nullptr;
+  for (const auto& [id, connection] : server.connections()) {
+    server::Session& session = *connection;
+    if (session.type == server::ClientType::replica || session.no_evict || session.leaving) continue;
+    if (session.output_block_bytes() > (largest == nullptr ? 0 : largest->output_block_bytes())) largest = &session;
+  }
+  return largest;
+}
 
 }  // namespace
 
@@ -72,11 +92,13 @@ void MemoryDriver::measure() {
   parts_.compactor.set_pressure(pressure, budget_.headroom());
   if (pressure >= MemoryPressure::high) parts_.snapshots.hurry();
   const uint64_t draining = node.persistence().buffered_bytes() + node.keys().reclaimer()->pending_bytes();
-  // Compaction may be unable to remove the waste, so a cache stops relying on it when that has become critical.
-  const bool compacting =
-      parts_.compactor.running() && (pressure < MemoryPressure::critical || !node.evictor().may_evict());
-  const bool recovering =
-      compacting || parts_.snapshots.running() || draining > budget_.headroom() / 16 || node.script_garbage_share() > 0;
+  // Background work may be unable to free enough. At the critical level, a snapshot counts only by what it holds, and
+  // compaction only if it can proceed and eviction is no alternative.
+  const bool working =
+      pressure < MemoryPressure::critical
+          ? parts_.compactor.running() || parts_.snapshots.running()
+          : parts_.compactor.running() && !parts_.snapshots.refers_to_values() && !node.evictor().may_evict();
+  const bool recovering = working || draining > budget_.headroom() / 16 || node.script_garbage_share() > 0;
   budget_.measured(
       {.resident = resident, .output = node.server().output_memory.all_waiting(), .recovering = recovering},
       node.clock().now());
@@ -90,7 +112,7 @@ void MemoryDriver::measure() {
 
 bool MemoryDriver::must_wait(const server::Session& session, bool writes) const {
   return session.type != server::ClientType::replica &&
-         ((writes && (budget_.delays_writes() || budget_.output_limit())) ||
+         ((writes && budget_.delays_writes()) ||
           (!session.no_evict && budget_.delays_reader(session.output_bytes(), session.input_bytes())));
 }
 
@@ -116,22 +138,26 @@ void MemoryDriver::release() {
   server::Server& server = parts_.node.server();
   server.refresh_now();
   if (const auto most = budget_.output_limit()) server.shed_output(*most);
+  // A slow reader must not make the node refuse everyone's writes. They wait until its memory is free.
+  const bool readers_to_blame = budget_.refuses_writes() && server.output_memory.all_waiting() > budget_.headroom() / 5;
+  if (auto* reader = readers_to_blame ? largest_reader(server) : nullptr) {
+    close_reader(server, *reader);
+    return check_soon();
+  }
   for (const Held& held : std::exchange(held_, {})) {
     server::Session* session = server.find(held.client_id);
     if (session == nullptr || session->closing) continue;
     if (must_wait(*session, false) &&
         budget_.drops_reader(server.now() - session->last_interaction, session->input_bytes())) {
-      ++server.stats.output_limit_disconnections;
-      log::warning("Closing a client that does not read its replies, because the node is close to its memory limit: {}",
-                   server::client_line(server, *session));
-      session->close_now();
+      close_reader(server, *session);
       continue;
     }
     if (holds(*session, held.writes)) continue;
     session->blocked = false;
     session->resume();
   }
-  if (parts_.snapshots.running() != SnapshotPurpose::kept && budget_.cancels_snapshot(parts_.snapshots.held_bytes())) {
+  if (parts_.snapshots.running() != SnapshotPurpose::kept &&
+      budget_.cancels_snapshot(parts_.snapshots.held_bytes(), parts_.node.is_replica())) {
     log::warning(
         "Cancelling the snapshot, because the {} MB of old values that it holds would exceed the memory limit.",
         parts_.snapshots.held_bytes() >> 20);

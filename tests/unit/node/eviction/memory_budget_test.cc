@@ -67,6 +67,8 @@ TEST_F(MemoryBudgetTest, WritesWaitBeforeTheyAreRefused) {
   EXPECT_EQ(delay_ms_at(935), 2000);
   EXPECT_TRUE(budget.refuses_writes());
   EXPECT_TRUE(budget.delays_stream());
+  EXPECT_TRUE(budget.cancels_snapshot(50 * kMb, true));
+  EXPECT_FALSE(budget.cancels_snapshot(kMb, true));
   measure(935, false);
   EXPECT_FALSE(budget.delays_stream());
   EXPECT_EQ(delay_ms_at(925), 0);
@@ -114,11 +116,11 @@ TEST_F(MemoryBudgetTest, ClientsAndSnapshotsAreGivenUpLast) {
   measure(950, true, 100);
   EXPECT_TRUE(budget.output_limit());
   EXPECT_FALSE(budget.drops_reader(Seconds(1), 50 * kMb));
-  EXPECT_FALSE(budget.cancels_snapshot(100 * kMb));
+  EXPECT_FALSE(budget.cancels_snapshot(100 * kMb, false));
   measure(965, true, 100);
   EXPECT_TRUE(budget.drops_reader(Seconds(1), 50 * kMb));
-  EXPECT_TRUE(budget.cancels_snapshot(100 * kMb));
-  EXPECT_FALSE(budget.cancels_snapshot(kMb));
+  EXPECT_TRUE(budget.cancels_snapshot(100 * kMb, false));
+  EXPECT_FALSE(budget.cancels_snapshot(kMb, false));
 }
 
 TEST_F(MemoryBudgetTest, SmallScriptsAlwaysFit) {
