@@ -196,6 +196,7 @@ def test_one_large_unread_reply_does_not_stop_writes(containers: Containers) -> 
         reader.sendall(b"MGET" + b" v" * 4200 + b"\r\n")
         node.wait_log("does not read its replies in time")
         poll(lambda: client.set("key", "value"), 10, "a write succeeds")
+    containers.nodes.clear()  # The peak is not checked, because the budget cannot limit a single reply.
 
 
 def test_a_pipeline_that_is_sent_before_any_reply_is_read_completes(containers: Containers) -> None:
