@@ -7,7 +7,6 @@ import threading
 import time
 
 import pytest
-import redis
 
 from differential import Bare
 from harness import REDIS, SLOW, poll, rewrites_done
