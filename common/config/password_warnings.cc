@@ -1,5 +1,7 @@
 #include "common/config/password_warnings.h"
 
+#include <sys/stat.h>
+
 #include <optional>
 #include <string>
 #include <utility>
@@ -12,10 +14,16 @@ namespace holdfast::config {
 
 namespace {
 
+// A pipe can be read only once, so it is left for the server.
+bool is_pipe(const std::string& path) {
+  struct stat status{};
+  return ::stat(path.c_str(), &status) == 0 && S_ISFIFO(status.st_mode);
+}
+
 // As in Redis, an ACL file or a `user default` line replaces the user that requirepass has set up.
 std::optional<std::string> overridden_password_warning(const ServerOptions& options, FileSystem& fs) {
   const bool from_file = !options.requirepass_file.empty();
-  if (options.requirepass.empty() && !from_file) return std::nullopt;
+  if ((options.requirepass.empty() && !from_file) || is_pipe(options.aclfile)) return std::nullopt;
   access::Users users;
   users.set_default_password(options.requirepass);
   if (options.aclfile.empty()) {
@@ -46,7 +54,7 @@ void add_password_warnings(LoadReport& report, const ServerOptions& options, con
   add(overridden_password_warning(options, fs));
   for (const char* name : {"requirepass-file", "masterauth-file", "sentinel-pass-file"}) {
     const Option* option = registry.find(name);
-    if (option == nullptr || option->is_default()) continue;
+    if (option == nullptr || option->is_default() || is_pipe(option->get())) continue;
     const std::string path = option->get();
     if (const auto passwords = read_passwords(fs, path)) add(comment_warning(name, path, *passwords));
   }
