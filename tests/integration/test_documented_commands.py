@@ -56,6 +56,7 @@ NODE_CALLS = [
     "XREADGROUP GROUP g c CLAIM 10 STREAMS x >", "XREAD STREAMS x +", "SAVE", "DATASET RESTORE dump.rdb",
 ]  # fmt: skip
 
+CANCELLED_SAVE = ["SET s 1", "CONFIG SET rdb-key-save-delay 100000000", "BGSAVE", "BGSAVE CANCEL"]
 SHUTDOWN = "SHUTDOWN SAFE FAILOVER"
 CLUSTER_CALLS = ["CLUSTER MYSHARDID"]
 
@@ -96,7 +97,7 @@ def uncalled(program, calls):
 
 
 def test_the_calls_cover_the_reference():
-    node_calls = [*NODE_CALLS, SHUTDOWN, *CLUSTER_CALLS, *RECORDS, *PROXY_OPENS, *PROXY_RESUMES]
+    node_calls = [*NODE_CALLS, *CANCELLED_SAVE, SHUTDOWN, *CLUSTER_CALLS, *RECORDS, *PROXY_OPENS, *PROXY_RESUMES]
     assert not uncalled("node", node_calls) + uncalled("sentinel", SENTINEL_CALLS)
 
 
@@ -121,6 +122,10 @@ def errors(client, calls, before=()):
 def test_a_node_accepts_the_calls(space):
     node = space.node("node", 'save ""\n', kind=HOLDFAST)
     assert not errors(Bare(node.port), NODE_CALLS, KEYS)
+
+
+def test_a_node_accepts_the_cancellation_of_a_save(space):
+    assert not errors(Bare(space.node("node", 'save ""\n', kind=HOLDFAST).port), CANCELLED_SAVE)
 
 
 def test_a_node_accepts_the_calls_of_a_proxy(space):

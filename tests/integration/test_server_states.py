@@ -44,8 +44,9 @@ ORDERS = [
     "SIGTERM", "SIGINT", "SIGHUP", "SHUTDOWN", "SHUTDOWN NOW FORCE", "REPLICAOF NO ONE", "SLAVEOF 127.0.0.1 PRIMARY",
 ]  # fmt: skip
 FOLLOW = "REPLICAOF", "SLAVEOF"
-# Debian's redis-server has no activedefrag; the others depend on how fast the save before them was.
-UNLIKE = {"CONFIG SET activedefrag yes", "SAVE", "BGSAVE SCHEDULE", "BGREWRITEAOF", "SYNC", "PSYNC ? -1"}
+# Debian's redis-server has no activedefrag and cannot change io-threads; the others depend on how fast the save before them was.
+UNLIKE = {"CONFIG SET activedefrag yes", "CONFIG SET io-threads 1", "CONFIG SET io-threads 3",
+          "SAVE", "BGSAVE SCHEDULE", "BGREWRITEAOF", "SYNC", "PSYNC ? -1"}
 APART = {"SHUTDOWN", "REPLICAOF", "SLAVEOF", "FAILOVER"}
 # The test's own ways to the server, and what states set.
 KEPT = {"port", "bind", "http-port", "http-bind", "http-tls", "key-load-delay", "rdb-key-save-delay", "maxmemory", "user", "logfile", "dir"}
