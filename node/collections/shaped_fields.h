@@ -9,10 +9,10 @@
 #include <optional>
 #include <string_view>
 
-#include "node/collections/shape.h"
 #include "node/types/listpack.h"
 #include "node/types/listpack_codec.h"
 #include "node/types/packed.h"
+#include "node/types/shape.h"
 
 namespace holdfast::node {
 

@@ -8,7 +8,6 @@
 #include "common/base/text.h"
 #include "common/base/version.h"
 #include "common/session/client_tracking.h"
-#include "node/collections/shape.h"
 #include "node/commands/server/memory_report.h"
 #include "node/engine/admission.h"
 #include "node/engine/blocking.h"
@@ -30,6 +29,7 @@
 #include "node/scripting/script_cache.h"
 #include "node/tracking/invalidations.h"
 #include "node/transactions/watch_table.h"
+#include "node/types/shape.h"
 
 namespace holdfast::node {
 

@@ -2,7 +2,7 @@
 // else shows them.
 #include <gtest/gtest.h>
 
-#include "node/collections/shape.h"
+#include "node/types/shape.h"
 #include "tests/unit/node/commands/node_fixture.h"
 #include "tests/unit/node/keyspace/test_movers.h"
 

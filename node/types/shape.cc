@@ -1,4 +1,4 @@
-#include "node/collections/shape.h"
+#include "node/types/shape.h"
 
 #include <functional>
 
