@@ -10,7 +10,7 @@ namespace holdfast::command {
 
 namespace {
 
-using Name = std::pair<uint32_t, std::string_view>;
+using Name = std::pair<uint64_t, std::string_view>;
 
 constexpr std::array kFlagNames = {
     Name{kWrite, "write"},

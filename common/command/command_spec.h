@@ -16,7 +16,7 @@
 
 namespace holdfast::command {
 
-enum Flag : uint32_t {
+enum Flag : uint64_t {
   kWrite = 1u << 0,
   kReadonly = 1u << 1,
   kDenyOom = 1u << 2,
@@ -49,6 +49,8 @@ enum Flag : uint32_t {
   kFailsWithDisk = 1u << 25,  // internal: refused like writes when the disk fails, so that health checks notice
   kWhileRecovering = 1u << 30,  // internal: not while loading, but while a crashed primary waits for its replicas
   kRepeatable = 1u << 31,       // internal: a harmless admin command, which the proxy may send again after a failover
+  kRecent = 1ull << 32,         // internal: a write that Redis 7.0 does not have, so a replica may not know it
+  kModule = 1ull << 33,         // in Redis, a module provides it
 };
 
 enum Category : uint32_t {  // ACL categories that do not follow from the flags
@@ -69,6 +71,8 @@ enum Category : uint32_t {  // ACL categories that do not follow from the flags
   kScripting = 1u << 14,
   kWriteCategory = 1u << 15,
   kAdminCategory = 1u << 16,  // @admin without the admin flag
+  kJson = 1u << 17,
+  kBloom = 1u << 18,
 };
 
 enum KeyFlag : uint16_t {
@@ -112,7 +116,7 @@ enum class ListSide : uint8_t { either, head, tail };
 struct CommandSpec {
   std::string_view name;  // lower case; for a subcommand, without its container
   int arity = 0;          // counts the name, and a subcommand's container; negative: at least that many
-  uint32_t flags = 0;
+  uint64_t flags = 0;
   KeyRange keys = {};
   uint32_t categories = 0;
   std::string_view group = {};  // as COMMAND DOCS has it: "string", "generic", "server", "connection" ...
@@ -128,7 +132,7 @@ struct CommandSpec {
   Secrets secrets = {};             // arguments to hide from other clients
   ListSide list_side = ListSide::either;  // which end to prefetch
 
-  bool has(uint32_t flag) const { return (flags & flag) != 0; }
+  bool has(uint64_t flag) const { return (flags & flag) != 0; }
   bool arity_fits(size_t count) const {
     return arity >= 0 ? count == static_cast<size_t>(arity) : count >= static_cast<size_t>(-arity);
   }

@@ -23,13 +23,13 @@ void acl_whoami_command(CommandContext& context);
 
 namespace rows {
 
-constexpr command::CommandSpec acl(std::string_view name, int arity, uint32_t flags, std::string_view since = "6.0.0") {
+constexpr command::CommandSpec acl(std::string_view name, int arity, uint64_t flags, std::string_view since = "6.0.0") {
   return {name, arity, flags, {}, 0, "server", since};
 }
 
-inline constexpr uint32_t kAclAny = command::kNoScript | command::kLoading | command::kStale;
-inline constexpr uint32_t kAclAdmin = kAclAny | command::kAdmin;
-inline constexpr uint32_t kAclQuery = kAclAdmin | command::kRepeatable;
+inline constexpr uint64_t kAclAny = command::kNoScript | command::kLoading | command::kStale;
+inline constexpr uint64_t kAclAdmin = kAclAny | command::kAdmin;
+inline constexpr uint64_t kAclQuery = kAclAdmin | command::kRepeatable;
 
 template <class C>
 inline constexpr std::array<command::CommandRow<C>, 13> acl_subcommands = {{

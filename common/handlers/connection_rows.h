@@ -17,25 +17,25 @@ using command::Flag;
 using command::Secrets;
 using command::with_secrets;
 
-inline constexpr uint32_t kQuick = command::kNoScript | command::kLoading | command::kStale | command::kFast;
-inline constexpr uint32_t kCalm = command::kLoading | command::kStale;
-inline constexpr uint32_t kSubscription = command::kPubsub | command::kNoScript | command::kWhileSubscribed | kCalm;
+inline constexpr uint64_t kQuick = command::kNoScript | command::kLoading | command::kStale | command::kFast;
+inline constexpr uint64_t kCalm = command::kLoading | command::kStale;
+inline constexpr uint64_t kSubscription = command::kPubsub | command::kNoScript | command::kWhileSubscribed | kCalm;
 // QUIT and RESET.
 inline constexpr uint32_t kWayOut =
     kQuick | command::kNoAuth | command::kAllowBusy | command::kNeverQueued | command::kWhileSubscribed;
 inline constexpr std::array<command::SecretWord, 1> kHelloSecrets = {{{"auth", 2}}};
 
-constexpr CommandSpec connection(std::string_view name, int arity, uint32_t flags, std::string_view since,
+constexpr CommandSpec connection(std::string_view name, int arity, uint64_t flags, std::string_view since,
                                  std::string_view tips = {}) {
   return {name, arity, flags, {}, command::kConnection, "connection", since, nullptr, {}, tips};
 }
 
-constexpr CommandSpec server_info(std::string_view name, int arity, uint32_t flags, std::string_view since,
+constexpr CommandSpec server_info(std::string_view name, int arity, uint64_t flags, std::string_view since,
                                   std::string_view tips = {}) {
   return {name, arity, flags, {}, command::kConnection, "server", since, nullptr, {}, tips};
 }
 
-constexpr CommandSpec pubsub(std::string_view name, int arity, uint32_t flags, std::string_view since) {
+constexpr CommandSpec pubsub(std::string_view name, int arity, uint64_t flags, std::string_view since) {
   return {name, arity, flags, {}, 0, "pubsub", since};
 }
 

@@ -26,4 +26,11 @@ struct ProducerMemory {
   bool operator==(const ProducerMemory&) const = default;
 };
 
+// The parameters of a Bloom filter that is created without any: bf-error-rate, bf-initial-size and bf-expansion-factor.
+struct BloomDefaults {
+  double error_rate = 0.01;
+  uint64_t capacity = 100;
+  uint64_t expansion = 2;
+};
+
 }  // namespace holdfast::node

@@ -50,6 +50,7 @@ class StreamObject final : public Object {
   StreamObject(StreamObject&& other) noexcept = default;
 
   ValueType type() const override { return ValueType::stream; }
+  bool may_be_empty() const override { return true; }
   std::string_view encoding() const override { return "stream"; }
   size_t size() const override { return length_; }
   size_t memory_bytes() const override { return bytes_; }

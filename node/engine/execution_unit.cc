@@ -109,7 +109,7 @@ bool ExecutionUnit::confirm_primary(Node& node) {
 
 void ExecutionUnit::note_tracked(const Call& call) {
   const command::CommandInfo& command = call.command;
-  constexpr uint32_t kRunsAny = command::kRunsScript | command::kRunsFunction;
+  constexpr uint64_t kRunsAny = command::kRunsScript | command::kRunsFunction;
   if (command.spec->has(command::kReadonly) && !command.spec->has(kRunsAny)) {
     node_.invalidations().note_read(call.session, *command.spec, call.args);
     // What a script returns may depend on all its keys, once it has read any.

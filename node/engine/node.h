@@ -22,6 +22,7 @@
 #include "node/engine/call.h"
 #include "node/engine/config.h"
 #include "node/engine/effects.h"
+#include "node/keyspace/command_dialect.h"
 #include "node/keyspace/keyspace.h"
 #include "node/replication/acknowledgements.h"
 #include "node/role/role_control.h"
@@ -129,6 +130,10 @@ class Node final : public server::RequestHandler, private KeyspaceObserver {
   // session.reply() says why, until the caller clears it. Other errors are counted and logged, since they do not change
   // what later commands do.
   bool execute_from_log(server::Session& session, std::span<const std::string_view> args, size_t number = kAlone);
+
+  // The kind of server that wrote the commands which the node replays, from its primary or from the AOF.
+  CommandDialect replay_dialect() const { return replay_dialect_; }
+  void set_replay_dialect(CommandDialect dialect) { replay_dialect_ = dialect; }
 
   // Returns the row of the command or subcommand that handles this request. If null, table().lookup_error() says why.
   CommandTable::Entry* look_up(std::span<const std::string_view> args) const {
@@ -267,6 +272,7 @@ class Node final : public server::RequestHandler, private KeyspaceObserver {
   NodeConfig config_;
   Parts parts_;
   server::Server* server_ = nullptr;
+  CommandDialect replay_dialect_ = CommandDialect::common;
   LinkControl* links_ = nullptr;
   PulseControl* pulses_ = nullptr;
   server::Activity activity_;

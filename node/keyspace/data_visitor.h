@@ -9,6 +9,7 @@
 #include "common/base/result.h"
 #include "common/time/clock.h"
 #include "node/keyspace/entry_batch.h"
+#include "node/types/required_features.h"
 #include "node/types/value.h"
 
 namespace holdfast::node {
@@ -28,10 +29,7 @@ class DataSource {
   virtual size_t key_count(int db) const = 0;
   virtual size_t expire_count(int db) const = 0;
   virtual int database_count() const = 0;
-  // Returns whether any value has elements that expire.
-  virtual bool has_element_expiry() const { return false; }
-  // Returns whether any stream has producer state.
-  virtual bool has_producers() const { return false; }
+  virtual RequiredFeatures required_features() const { return {}; }
   // Calls visit() for each key. Stops at the first error and returns it.
   virtual Result<> for_each(const std::function<Result<>(const EntryView&)>& visit) const = 0;
 };

@@ -98,7 +98,7 @@ EntryPtr Entry::create(std::string_view key, Value& value, Payload kind, int64_t
   auto* entry = new (block) Entry();
   entry->set_payload_bits(kind);
   entry->has_expiry_ = expires_ms != kNoExpiry ? 1 : 0;
-  entry->key_length_ = static_cast<uint16_t>(long_key ? kLongKey : key.size());
+  entry->key_length_ = long_key ? kLongKey : key.size() & kLongKey;
   if (expires_ms != kNoExpiry) entry->store(0, expires_ms);
   if (long_key) entry->store(entry->key_offset() - 8, static_cast<int64_t>(key.size()));
   if (!key.empty()) std::memcpy(entry->body() + entry->key_offset(), key.data(), key.size());

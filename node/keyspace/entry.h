@@ -1,7 +1,7 @@
 // One key with its value and expiry, in one block of memory.
 //
-//   offset 0   header: age (2 bits), has-expiry (1), access (29, see access.h), key length (16), value length (12),
-//              payload kind (4)
+//   offset 0   header: age (2 bits), has-expiry (1), access (29, see access.h), key length (15), value length (12),
+//              payload kind (5)
 //          8   [8] expiry, milliseconds since 1970 UTC            if it has one
 //              [8] the integer, the MutableText, or a pointer     for those payloads
 //              [8] the key's length                               if it does not fit into the header
@@ -117,8 +117,8 @@ class Entry {
   static constexpr Payload embedding(ValueForm form) {
     return static_cast<Payload>(static_cast<unsigned>(Payload::embedded) + static_cast<unsigned>(form));
   }
-  static_assert(static_cast<unsigned>(Payload::embedded) + static_cast<unsigned>(ValueForm::flat_hash) < 16);
-  static constexpr uint32_t kLongKey = 0xffff;
+  static_assert(static_cast<unsigned>(Payload::embedded) + static_cast<unsigned>(ValueForm::json) < 32);
+  static constexpr uint32_t kLongKey = 0x7fff;
   static constexpr size_t kLengthBits = 0xfff;  // of a value's length in the header
   static_assert(kMaxEmbedded <= kLengthBits);
 
@@ -168,7 +168,7 @@ class Entry {
   std::string_view embedded() const { return {body() + key_offset() + key_length(), value_length_}; }
   char* beside() const { return std::bit_cast<char*>(load(word_offset())); }
   std::string_view other_bytes(Value::Scratch& scratch) const;
-  void set_payload_bits(Payload kind) { payload_ = static_cast<uint8_t>(kind) & 15U; }
+  void set_payload_bits(Payload kind) { payload_ = static_cast<uint8_t>(kind) & 31U; }
   void drop_payload();
   Object& mutable_object() const { return *std::bit_cast<Object*>(load(word_offset())); }
   char* body() { return reinterpret_cast<char*>(this + 1); }
@@ -212,9 +212,9 @@ class Entry {
   uint32_t age_ : 2 = 0;
   uint32_t has_expiry_ : 1 = 0;
   uint32_t access_ : 29 = 0;
-  uint16_t key_length_ = 0;
-  uint16_t value_length_ : 12 = 0;
-  uint16_t payload_ : 4 = 0;
+  uint32_t key_length_ : 15 = 0;
+  uint32_t value_length_ : 12 = 0;
+  uint32_t payload_ : 5 = 0;
 };
 static_assert(sizeof(Entry) == 8 && alignof(Entry) <= 8);
 

@@ -490,12 +490,13 @@ bool Keyspace::compact(BlockMover& mover, CompactionCount& count) {
 
 // --- DataSource, DataLoader ---
 
-bool Keyspace::has_element_expiry() const {
-  return std::ranges::any_of(databases_, [](const Database& database) { return !database.expiring_elements.empty(); });
-}
-
-bool Keyspace::has_producers() const {
-  return std::ranges::any_of(databases_, [](const Database& database) { return !database.producers.empty(); });
+RequiredFeatures Keyspace::required_features() const {
+  RequiredFeatures features;
+  for (const Database& database : databases_) {
+    features.element_expiry |= !database.expiring_elements.empty();
+    features.producers |= !database.producers.empty();
+  }
+  return features;
 }
 
 Result<> Keyspace::for_each(const std::function<Result<>(const EntryView&)>& visit) const {

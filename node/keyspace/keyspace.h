@@ -134,7 +134,7 @@ class Keyspace final : public DataSource, public DataLoader {
   // Creates a key with a value with elements, which must not be empty. The key must be absent. Counts as `changes` changes.
   void add_object(int db, std::string_view key, Value&& value, size_t changes);
   // Calls `change` with the object of a present key, to change it in place. `change` returns the number of changes it
-  // made; with 0, touched() is not called. Deletes the key if the object is left empty (a stream may be empty).
+  // made; with 0, touched() is not called. Deletes the key if the object is left empty and may not be.
   struct ObjectChange {
     size_t changes = 0;
     bool gone = false;  // the key has been deleted
@@ -157,7 +157,7 @@ class Keyspace final : public DataSource, public DataLoader {
       if (object.producer_cleanup_ms() != cleanup_ms) {
         database.producers.move(place.entry->key(), cleanup_ms, object.producer_cleanup_ms());
       }
-      gone = object.size() == 0 && object.gone();
+      gone = object.size() == 0 && !object.may_be_empty();
       database.expiring_elements.move(place.hash, next_expiry, object.next_expiry_ms());
     });
     changes_ += static_cast<int64_t>(changes);
@@ -299,8 +299,7 @@ class Keyspace final : public DataSource, public DataLoader {
   size_t key_count(int db) const override { return databases_[db].dict.size(); }
   size_t expire_count(int db) const override { return databases_[db].dict.expiring(); }
   int database_count() const override { return static_cast<int>(databases_.size()); }
-  bool has_element_expiry() const override;
-  bool has_producers() const override;
+  RequiredFeatures required_features() const override;
   Result<> for_each(const std::function<Result<>(const EntryView&)>& visit) const override;
   Result<> insert(int db, std::string_view key, Value value, std::optional<WallTime> expires_at) override;
   std::optional<EntryBatch::Rules> load_rules() const override;
@@ -344,7 +343,7 @@ class Keyspace final : public DataSource, public DataLoader {
     const size_t changes = change(object);
     databases_[db].expiring_elements.move(place.hash, next_expiry, object.next_expiry_ms());
     changes_ += static_cast<int64_t>(changes);
-    if (object.size() == 0) return remove_emptied(db, place), ObjectChange{changes, true};
+    if (object.size() == 0 && !object.may_be_empty()) return remove_emptied(db, place), ObjectChange{changes, true};
     const auto packed = object.pack(repacked);
     const Entry& entry =
         packed ? databases_[db].dict.repack(place, *packed) : store_unpacked(db, place, Value::taking(object));

@@ -36,6 +36,8 @@ struct EngineOptions {
 
   EncodingLimits encodings;
   ProducerMemory producer_memory;  // of new streams
+  BloomDefaults bloom;
+  uint32_t hidden_types = 0;  // the ACL categories (command::Category) of the types that clients must not detect
 
   std::chrono::milliseconds busy_reply_threshold{5000};  // of a script; then other clients get BUSY
   uint64_t script_memory_limit = uint64_t{1} << 30;      // in bytes; a script that needs more fails

@@ -135,7 +135,7 @@ class LargeSequence final : public LargeValue {
  public:
   LargeSequence(int db, const Entry& entry, Object& object, std::atomic<size_t>& held)
       : LargeValue(db, entry.key(), expiry_of(entry)),
-        object_(object.clone()),
+        object_(object.freeze()),
         account_(object_->memory_bytes(), held) {
     object.report_to(account_);
   }

@@ -1,4 +1,4 @@
-// A value with elements: list, set, sorted set, hash or stream. The key's entry holds a pointer to it, or, if it is
+// A value with elements: list, set, sorted set, hash, stream, JSON document or Bloom filter. The key's entry holds a pointer to it, or, if it is
 // small, its packed bytes (packed.h).
 //
 // Each type has a packed form for small values and a large form. The object chooses the form itself; encoding() returns
@@ -29,12 +29,12 @@ class Dict;
 class Entry;
 struct CompactionCursor;
 
-enum class ValueType : uint8_t { string, list, set, zset, hash, stream };
+enum class ValueType : uint8_t { string, list, set, zset, hash, stream, json, bloom };
 std::string_view type_name(ValueType type);  // as TYPE returns it
 
 constexpr ValueType type_of(ValueForm form) {
   using enum ValueType;
-  constexpr ValueType kTypes[] = {string, string, string, list, set, set, zset, hash, hash, set, zset, hash};
+  constexpr ValueType kTypes[] = {string, string, string, list, set, set, zset, hash, hash, set, zset, hash, json};
   return form < ValueForm::list ? string : kTypes[static_cast<size_t>(form)];
 }
 
@@ -61,8 +61,10 @@ class Object {
     (void)room;
     return std::nullopt;
   }
-  // Has `account` told what a clone made just now, which a snapshot reads, comes to hold alone. Only lists and streams
-  // do; the others give it a cut of their table().
+  // Returns the value as it is now, for a snapshot that writes it in slices. The result may only be written and destroyed.
+  // A value with a table() gives the snapshot a cut of that table instead.
+  virtual std::unique_ptr<Object> freeze() { return clone(); }
+  // From now on, reports to `account` the memory that only the last result of freeze() still needs.
   virtual void report_to(const memory::CloneAccount& account) { (void)account; }
   // Moves the object's own block if it lies in a sparse slab. Returns the object's new address, or null if it did not
   // move.
@@ -113,8 +115,10 @@ class Object {
   virtual int64_t producer_cleanup_ms() const { return kNoProducers; }
   // Frees a small part of the producer state that has expired. Commands see no difference.
   virtual void clean_up_producers(int64_t now_ms) { (void)now_ms; }
-  // Returns whether the key must be deleted, because the object is empty. Only streams may be empty.
-  bool gone() const { return type() != ValueType::stream && size() == 0; }
+  // Returns whether a key may have a value of this type without elements.
+  virtual bool may_be_empty() const { return false; }
+  // Returns whether the key must be deleted, because the object is empty.
+  bool gone() const { return size() == 0 && !may_be_empty(); }
 
  protected:
   Object() = default;

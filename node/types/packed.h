@@ -1,6 +1,6 @@
 // Values that lie as bytes in their key's own block (keyspace/entry.h), and the memory in which they are changed.
 //
-// A small list, set, sorted set or hash is stored without an Object. A command that needs one makes it on its stack, over
+// A small list, set, sorted set, hash or JSON document is stored without an Object. A command that needs one makes it on its stack, over
 // lent bytes: those in the key's block to read, a copy in a PackRoom to change.
 #pragma once
 
@@ -26,6 +26,7 @@ enum class ValueForm : uint8_t {
   flat_set,     // a FlatTable of members
   flat_zset,    // a FlatTable of members, ordered by their scores
   flat_hash,    // a FlatTable of fields and values, those with an expiry ordered by it
+  json,         // a document, see json/encoding.h
 };
 
 struct Packed {

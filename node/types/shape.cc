@@ -18,6 +18,7 @@ constinit std::array<std::atomic<uint32_t>, 4096> shape_candidates{};
 constinit std::atomic_flag learning_shape;  // the thread that has set it may add a shape
 constinit std::atomic<size_t> shape_count{0};
 constinit size_t shape_name_bytes = 0;
+constinit size_t json_shape_count = 0, json_shape_name_bytes = 0;
 
 uint64_t fingerprint_of(std::string_view names) { return std::hash<std::string_view>()(names); }
 
@@ -52,24 +53,32 @@ const Shape* Shape::find(std::string_view names, uint64_t fingerprint) {
 
 const Shape* Shape::find(std::string_view names) { return find(names, fingerprint_of(names)); }
 
-const Shape* Shape::sight(std::string_view names, size_t fields) {
+const Shape* Shape::sight(std::string_view names, size_t fields, Creator creator) {
   const uint64_t fingerprint = fingerprint_of(names);
   if (const Shape* shape = find(names, fingerprint)) return shape;
   if (!count_sighting(fingerprint) || learning_shape.test_and_set(std::memory_order_acquire)) return nullptr;
-  const Shape* shape = learn(names, fields, fingerprint);
+  const Shape* shape = learn(names, fields, fingerprint, creator);
   learning_shape.clear(std::memory_order_release);
   return shape;
 }
 
-const Shape* Shape::learn(std::string_view names, size_t fields, uint64_t fingerprint) {
+const Shape* Shape::learn(std::string_view names, size_t fields, uint64_t fingerprint, Creator creator) {
   if (const Shape* shape = find(names, fingerprint)) return shape;
   if (known() == kMaxShapes || shape_name_bytes + names.size() > kMaxNameBytes) return nullptr;
+  const bool json = creator == Creator::json;
+  if (json && (json_shape_count == kMaxShapes / 2 || json_shape_name_bytes + names.size() > kMaxNameBytes / 2)) {
+    return nullptr;
+  }
   for (size_t probe = 0; probe < kShapeProbes; ++probe) {
     std::atomic<uint16_t>& place = shape_place(fingerprint, probe);
     if (place.load(std::memory_order_relaxed) != 0) continue;
     const auto* shape = new Shape(names, fields, static_cast<uint16_t>(known() + 1));
     ++shape_count;
     shape_name_bytes += names.size();
+    if (json) {
+      ++json_shape_count;
+      json_shape_name_bytes += names.size();
+    }
     all_[shape->number_].store(shape, std::memory_order_release);
     place.store(shape->number_, std::memory_order_release);
     return shape;

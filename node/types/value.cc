@@ -20,6 +20,10 @@ std::string_view type_name(ValueType type) {
       return "hash";
     case ValueType::stream:
       return "stream";
+    case ValueType::json:
+      return "ReJSON-RL";
+    case ValueType::bloom:
+      return "MBbloom--";
   }
   return "none";
 }
@@ -72,6 +76,7 @@ std::string_view Value::encoding() const {
   if (form_ == ValueForm::intset) return "intset";
   if (form_ == ValueForm::flat_zset) return "skiplist";
   if (form_ == ValueForm::flat_set || form_ == ValueForm::flat_hash) return "hashtable";
+  if (form_ == ValueForm::json) return "raw";
   if (is_packed()) return "listpack";
   return text().size() <= kLongestEmbedded && form_ == ValueForm::plain ? "embstr" : "raw";
 }

@@ -169,7 +169,7 @@ void function_kill(Call& call) { end_program(call, ProgramKind::function); }
 
 using namespace command;  // the flags
 
-constexpr CommandSpec row(std::string_view name, int arity, uint32_t flags, std::string_view tips = {}) {
+constexpr CommandSpec row(std::string_view name, int arity, uint64_t flags, std::string_view tips = {}) {
   return {.name = name,
           .arity = arity,
           .flags = flags,

@@ -91,7 +91,7 @@ void mix_stream(Digest& digest, const StreamObject& stream) {
 void mix_value(Digest& digest, const Entry& entry) {
   mix_number(digest, type_number(entry.type()));
   switch (entry.type()) {
-    case ValueType::string: {
+    default: {
       Value::Scratch scratch;
       mix(digest, entry.bytes(scratch));
       break;

@@ -157,7 +157,7 @@ SlicedWrite put_sequence_commands(CommandOutput& out, std::string_view key, cons
 
 void put_value_commands(CommandOutput& out, std::string_view key, const Value& value) {
   switch (value.type()) {
-    case ValueType::string: {
+    default: {
       Value::Scratch scratch;
       return out.put(std::array<std::string_view, 3>{"SET", key, value.bytes(scratch)});
     }

@@ -76,7 +76,7 @@ const RdbValueType* find_rdb_value_type(uint8_t type, int version) {
 
 uint8_t rdb_type_of(const Value& value, RdbDialect dialect) {
   switch (value.type()) {
-    case ValueType::string:
+    default:
       break;
     case ValueType::list:
       return rdb::kTypeQuicklist2;
@@ -94,7 +94,7 @@ uint8_t rdb_type_of(const Value& value, RdbDialect dialect) {
 
 void write_rdb_value(RdbOutput& out, const Value& value, RdbDialect dialect) {
   switch (value.type()) {
-    case ValueType::string:
+    default:
       return write_rdb_string(out, value);
     case ValueType::list:
       return write_rdb_list(out, *Opened<ListObject>(value)).run();

@@ -10,8 +10,8 @@
 namespace holdfast::node {
 
 int rdb_version_for(const DataSource& source, RdbDialect dialect) {
-  if (dialect == RdbDialect::redis && source.has_producers()) return rdb::kProducersVersion;
-  if (!source.has_element_expiry()) return rdb::kWriteVersion;
+  if (dialect == RdbDialect::redis && source.required_features().producers) return rdb::kProducersVersion;
+  if (!source.required_features().element_expiry) return rdb::kWriteVersion;
   return dialect == RdbDialect::valkey ? rdb::kMinValkeyVersion : rdb::kFieldExpiryVersion;
 }
 

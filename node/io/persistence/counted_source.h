@@ -22,8 +22,7 @@ class CountedSource final : public DataSource {
   size_t key_count(int db) const override { return source_.key_count(db); }
   size_t expire_count(int db) const override { return source_.expire_count(db); }
   int database_count() const override { return source_.database_count(); }
-  bool has_element_expiry() const override { return source_.has_element_expiry(); }
-  bool has_producers() const override { return source_.has_producers(); }
+  RequiredFeatures required_features() const override { return source_.required_features(); }
   Result<> for_each(const std::function<Result<>(const EntryView&)>& visit) const override {
     return source_.for_each([&](const EntryView& entry) {
       ++seen_;

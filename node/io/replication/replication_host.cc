@@ -39,7 +39,8 @@ bool lacks_writes(const ReplicationHost::LoadTerms& terms, const std::optional<R
 bool fits_dumps(const RdbLoad& loaded, const Keyspace& keys, RdbDialect dialect) {
   if (loaded.keys_foreign > 0) return false;
   // Holdfast 0.3.0 sends streams with producer state in a file whose version is too low for them.
-  if (keys.has_producers()) return dialect == RdbDialect::redis && loaded.version == rdb::kProducersVersion;
+  if (keys.required_features().producers)
+    return dialect == RdbDialect::redis && loaded.version == rdb::kProducersVersion;
   const int with_expiring_fields = dialect == RdbDialect::valkey ? rdb::kMinValkeyVersion : rdb::kFieldExpiryVersion;
   return loaded.version < rdb::kFieldExpiryVersion || loaded.version == with_expiring_fields;
 }

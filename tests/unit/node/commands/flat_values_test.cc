@@ -58,7 +58,7 @@ TEST_F(FlatValues, AHashShrinksButKeepsItsEncodingWhenItsExpiriesArePersisted) {
     EXPECT_EQ(run("OBJECT ENCODING h"), "$9|hashtable|");
     EXPECT_EQ(rdb_type("h"), rdb::kTypeHash);
     EXPECT_LE(entry("h").memory_bytes(), bytes + bytes / 2);
-    EXPECT_FALSE(node.keys().has_element_expiry());
+    EXPECT_FALSE(node.keys().required_features().element_expiry);
   }
 }
 
@@ -91,7 +91,7 @@ TEST_F(FlatValues, FieldsExpireInEveryFormWhereverTheKeyHasGone) {
     clock.advance(Millis(10));
     expire_actively();
     EXPECT_EQ(node.keys().find_raw(0, "renamed"), nullptr);
-    EXPECT_FALSE(node.keys().has_element_expiry());
+    EXPECT_FALSE(node.keys().required_features().element_expiry);
     run("FLUSHALL");
   }
 }

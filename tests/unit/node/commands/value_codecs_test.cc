@@ -176,7 +176,7 @@ TEST_F(ValueCodecs, FieldsKeepTheirExpiries) {
   ASSERT_EQ(restore("copy", payload), "+OK\r\n");
   EXPECT_EQ(digest("copy"), digest("hash"));
   EXPECT_EQ(expiries("copy"), fmt::format("{} {} none", soon, soon + 7));
-  EXPECT_TRUE(node.keys().has_element_expiry());
+  EXPECT_TRUE(node.keys().required_features().element_expiry);
 }
 
 // --- What old versions wrote, made by hand from the formats' descriptions ---
