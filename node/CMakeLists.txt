@@ -17,20 +17,24 @@ holdfast_library(node/keyspace DEPENDS common/base common/memory common/time nod
 holdfast_library(node/eviction DEPENDS common/base common/time node/keyspace)
 holdfast_library(node/collections DEPENDS common/base common/memory node/types node/keyspace)
 # formats/ reads and writes the bytes of RDB files and AOFs; snapshot/ and persistence/ decide what is written, and when.
-holdfast_library(node/formats/rdb DEPENDS common/base common/memory common/time common/fs common/log common/process
-                 node/types node/keyspace node/collections LIBRARIES isal lzf)
+holdfast_library(node/formats/primitives DEPENDS common/base common/fs common/resp node/types LIBRARIES isal lzf)
 find_path(LZF_INCLUDE_DIR lzf.h PATH_SUFFIXES liblzf REQUIRED)  # Debian puts the header in a subdirectory.
-target_include_directories(node_formats_rdb SYSTEM PUBLIC ${LZF_INCLUDE_DIR})
+target_include_directories(node_formats_primitives SYSTEM PUBLIC ${LZF_INCLUDE_DIR})
+holdfast_library(node/formats/values DEPENDS common/base node/types node/json node/keyspace node/collections
+                 node/formats/primitives)
+holdfast_library(node/formats/rdb DEPENDS common/base common/memory common/time common/fs common/log common/process
+                 node/types node/keyspace node/collections node/formats/primitives node/formats/values)
 holdfast_library(node/formats/aof DEPENDS common/base common/fs common/resp node/types node/keyspace node/collections
-                 node/formats/rdb)
+                 node/formats/primitives node/formats/values node/formats/rdb)
 holdfast_library(node/formats DEPENDS node/formats/rdb node/formats/aof)
 holdfast_library(node/snapshot DEPENDS common/base common/memory common/time common/fs common/log common/process
-                 node/types node/keyspace node/collections node/formats/rdb node/formats/aof)
+                 node/types node/keyspace node/collections node/formats/primitives node/formats/values node/formats/rdb
+                 node/formats/aof)
 holdfast_library(node/replication DEPENDS common/base common/memory common/time common/quorum common/fs common/log
                  common/resp common/access common/hello node/keyspace)
 holdfast_library(node/persistence DEPENDS common/base common/memory common/time common/fs common/log common/resp
-                 common/process common/metrics node/keyspace node/formats/rdb node/formats/aof node/snapshot
-                 node/replication common/quorum)
+                 common/process common/metrics node/keyspace node/formats/primitives node/formats/values
+                 node/formats/rdb node/formats/aof node/snapshot node/replication common/quorum)
 # strict/ decides what a voter has promised and which voters count. It reaches the disk only through a FileSystem.
 holdfast_library(node/strict DEPENDS common/base common/time common/quorum common/fs common/log common/process
                  common/metrics node/replication)
@@ -50,7 +54,8 @@ holdfast_library(node/metrics DEPENDS common/base common/time common/config comm
 holdfast_library(node/page DEPENDS common/metrics common/http common/page node/replication node/metrics)
 holdfast_library(node/background DEPENDS common/base common/time)
 holdfast_library(node/options DEPENDS common/base common/config common/process node/cluster/routing node/keyspace
-                 node/eviction node/collections node/formats/rdb node/persistence node/replication node/background)
+                 node/eviction node/collections node/formats/primitives node/persistence node/replication
+                 node/background)
 # engine/ executes requests against the data set; commands/ has a folder for each family of commands; io/ owns the event
 # loop, sockets, files and threads.
 holdfast_library(node/engine DEPENDS common/base common/time common/log common/resp common/command common/access
@@ -74,12 +79,12 @@ holdfast_library(node/commands DEPENDS common/server common/handlers node/engine
 holdfast_library(node/io/background ASIO DEPENDS common/memory common/time common/log common/process common/net
                  node/types node/keyspace node/eviction node/background node/engine)
 holdfast_library(node/io/persistence ASIO DEPENDS common/base common/memory common/time common/fs common/log common/resp
-                 common/process common/net node/cluster/slots node/keyspace node/formats/rdb node/formats/aof
-                 node/snapshot node/persistence node/transactions node/background node/options node/engine
-                 node/io/background common/config common/quorum)
+                 common/process common/net node/cluster/slots node/keyspace node/formats/primitives node/formats/rdb
+                 node/formats/aof node/snapshot node/persistence node/transactions node/background node/options
+                 node/engine node/io/background common/config common/quorum)
 holdfast_library(node/io/replication ASIO DEPENDS common/base common/memory common/time common/fs common/log common/resp
-                 common/process common/hello common/net common/session node/formats/rdb node/replication node/engine
-                 node/io/persistence common/quorum)
+                 common/process common/hello common/net common/session node/formats/primitives node/formats/rdb
+                 node/replication node/engine node/io/persistence common/quorum)
 holdfast_library(node/io/role ASIO DEPENDS common/base common/time common/log common/access common/process common/net
                  node/replication node/role node/io/replication)
 holdfast_library(node/io/process ASIO DEPENDS common/base common/memory common/time common/fs common/log common/process

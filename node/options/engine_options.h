@@ -7,7 +7,7 @@
 
 #include "node/collections/limits.h"
 #include "node/eviction/policy.h"
-#include "node/formats/rdb/rdb_output.h"
+#include "node/formats/primitives/rdb_dialect.h"
 #include "node/keyspace/access.h"
 
 namespace holdfast::node {

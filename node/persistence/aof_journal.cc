@@ -10,7 +10,7 @@
 #include "common/base/assert.h"
 #include "common/base/random.h"
 #include "common/log/log.h"
-#include "node/formats/rdb/crc64.h"
+#include "node/formats/primitives/crc64.h"
 
 namespace holdfast::node {
 

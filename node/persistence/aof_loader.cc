@@ -11,7 +11,7 @@
 #include "node/formats/aof/aof_format.h"
 #include "node/formats/aof/aof_torn_turn.h"
 #include "node/formats/aof/aof_transactions.h"
-#include "node/formats/rdb/byte_stream.h"
+#include "node/formats/primitives/byte_stream.h"
 #include "node/persistence/damage.h"
 
 namespace holdfast::node {

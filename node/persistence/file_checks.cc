@@ -13,7 +13,7 @@
 #include "common/fs/name_lock.h"
 #include "node/formats/aof/aof_manifest.h"
 #include "node/formats/aof/aof_scan.h"
-#include "node/formats/rdb/byte_stream.h"
+#include "node/formats/primitives/byte_stream.h"
 #include "node/formats/rdb/rdb_reader.h"
 #include "node/persistence/aof_journal.h"
 #include "node/persistence/kept_data.h"

@@ -6,11 +6,11 @@
 #include <utility>
 
 #include "common/base/text.h"
-#include "node/formats/rdb/rdb_decoder.h"
-#include "node/formats/rdb/rdb_foreign.h"
-#include "node/formats/rdb/rdb_format.h"
+#include "node/formats/primitives/rdb_decoder.h"
+#include "node/formats/primitives/rdb_format.h"
 #include "node/formats/rdb/rdb_reader.h"
-#include "node/formats/rdb/rdb_value.h"
+#include "node/formats/values/rdb_foreign.h"
+#include "node/formats/values/rdb_value.h"
 
 namespace holdfast::node {
 

@@ -11,7 +11,7 @@
 #include <string_view>
 
 #include "common/time/clock.h"
-#include "node/formats/rdb/byte_stream.h"
+#include "node/formats/primitives/byte_stream.h"
 
 namespace holdfast::node {
 

@@ -20,8 +20,8 @@
 #include <vector>
 
 #include "common/base/result.h"
-#include "node/formats/rdb/byte_stream.h"
-#include "node/formats/rdb/rdb_output.h"
+#include "node/formats/primitives/byte_stream.h"
+#include "node/formats/primitives/rdb_output.h"
 #include "node/keyspace/entry.h"
 
 namespace holdfast::node {

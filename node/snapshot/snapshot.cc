@@ -10,7 +10,7 @@
 #include "common/log/log.h"
 #include "node/formats/aof/aof_command_writer.h"
 #include "node/formats/aof/aof_format.h"
-#include "node/formats/rdb/byte_stream.h"
+#include "node/formats/primitives/byte_stream.h"
 
 namespace holdfast::node {
 

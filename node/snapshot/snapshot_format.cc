@@ -10,8 +10,8 @@
 #include "node/collections/list_object.h"
 #include "node/collections/stream_object.h"
 #include "node/formats/aof/aof_value_commands.h"
-#include "node/formats/rdb/rdb_format.h"
-#include "node/formats/rdb/rdb_value.h"
+#include "node/formats/primitives/rdb_format.h"
+#include "node/formats/values/rdb_value.h"
 
 namespace holdfast::node {
 

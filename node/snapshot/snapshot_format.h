@@ -7,8 +7,9 @@
 #include <memory>
 #include <string_view>
 
+#include "node/formats/primitives/rdb_dialect.h"
+#include "node/formats/primitives/sliced_write.h"
 #include "node/formats/rdb/key_use.h"
-#include "node/formats/rdb/sliced_write.h"
 #include "node/keyspace/entry.h"
 #include "node/snapshot/record_stream.h"
 #include "node/types/object.h"

@@ -5,9 +5,9 @@
 #include <string>
 
 #include "node/formats/aof/aof_command_writer.h"
-#include "node/formats/aof/aof_value_commands.h"
-#include "node/formats/rdb/rdb_encoder.h"
-#include "node/formats/rdb/rdb_format.h"
+#include "node/formats/primitives/command_output.h"
+#include "node/formats/primitives/rdb_encoder.h"
+#include "node/formats/primitives/rdb_format.h"
 #include "node/formats/rdb/rdb_writer.h"
 
 namespace holdfast::node {

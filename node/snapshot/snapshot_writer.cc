@@ -10,7 +10,7 @@
 #include <utility>
 
 #include "common/time/file_time.h"
-#include "node/formats/rdb/byte_stream.h"
+#include "node/formats/primitives/byte_stream.h"
 #include "node/snapshot/snapshot_replay.h"
 
 namespace holdfast::node {

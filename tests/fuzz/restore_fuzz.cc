@@ -9,7 +9,7 @@
 #include "node/collections/zset_object.h"
 #include "node/commands/server/digest.h"
 #include "node/formats/aof/aof_value_commands.h"
-#include "node/formats/rdb/byte_stream.h"
+#include "node/formats/primitives/byte_stream.h"
 #include "node/formats/rdb/dump_payload.h"
 #include "tests/fuzz/command_mutator.h"
 #include "tests/fuzz/data_text.h"

@@ -5,7 +5,7 @@
 #include <string>
 #include <string_view>
 
-#include "node/formats/rdb/crc64.h"
+#include "node/formats/primitives/crc64.h"
 
 namespace holdfast::node::test {
 

@@ -2,8 +2,8 @@
 #pragma once
 
 #include "common/base/result.h"
-#include "node/formats/aof/aof_value_commands.h"
-#include "node/formats/rdb/byte_stream.h"
+#include "node/formats/primitives/byte_stream.h"
+#include "node/formats/primitives/command_output.h"
 #include "node/formats/rdb/rdb_writer.h"
 #include "node/keyspace/data_visitor.h"
 

@@ -3,10 +3,10 @@
 #include <array>
 
 #include "common/base/text.h"
-#include "node/formats/rdb/rdb_decoder.h"
-#include "node/formats/rdb/rdb_foreign.h"
-#include "node/formats/rdb/rdb_format.h"
+#include "node/formats/primitives/rdb_decoder.h"
+#include "node/formats/primitives/rdb_format.h"
 #include "node/formats/rdb/rdb_reader.h"
+#include "node/formats/values/rdb_foreign.h"
 
 namespace holdfast::node {
 

@@ -1,12 +1,12 @@
 #include "node/formats/rdb/dump_payload.h"
 
 #include "common/log/log.h"
-#include "node/formats/rdb/byte_stream.h"
-#include "node/formats/rdb/crc64.h"
-#include "node/formats/rdb/rdb_decoder.h"
-#include "node/formats/rdb/rdb_encoder.h"
-#include "node/formats/rdb/rdb_format.h"
-#include "node/formats/rdb/rdb_value.h"
+#include "node/formats/primitives/byte_stream.h"
+#include "node/formats/primitives/crc64.h"
+#include "node/formats/primitives/rdb_decoder.h"
+#include "node/formats/primitives/rdb_encoder.h"
+#include "node/formats/primitives/rdb_format.h"
+#include "node/formats/values/rdb_value.h"
 
 namespace holdfast::node {
 

@@ -12,7 +12,8 @@
 #include <vector>
 
 #include "common/base/result.h"
-#include "node/formats/rdb/rdb_value.h"
+#include "node/collections/limits.h"
+#include "node/formats/primitives/rdb_dialect.h"
 #include "node/types/value.h"
 
 namespace holdfast::node {

@@ -6,8 +6,8 @@
 #include <functional>
 #include <string_view>
 
-#include "node/formats/rdb/rdb_format.h"
-#include "node/formats/rdb/rdb_output.h"
+#include "node/formats/primitives/rdb_format.h"
+#include "node/formats/primitives/rdb_output.h"
 #include "node/keyspace/access.h"
 
 namespace holdfast::node {

@@ -12,12 +12,12 @@
 #include "common/memory/arena.h"
 #include "common/memory/usage.h"
 #include "common/process/helper_thread.h"
+#include "node/formats/primitives/rdb_decoder.h"
+#include "node/formats/primitives/rdb_format.h"
 #include "node/formats/rdb/batch_queue.h"
-#include "node/formats/rdb/rdb_decoder.h"
-#include "node/formats/rdb/rdb_foreign.h"
-#include "node/formats/rdb/rdb_format.h"
-#include "node/formats/rdb/rdb_value.h"
 #include "node/formats/rdb/version_advice.h"
+#include "node/formats/values/rdb_foreign.h"
+#include "node/formats/values/rdb_value.h"
 
 namespace holdfast::node {
 

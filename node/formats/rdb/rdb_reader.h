@@ -18,8 +18,8 @@
 #include "common/base/result.h"
 #include "common/fs/file_system.h"
 #include "common/time/clock.h"
-#include "node/formats/rdb/byte_stream.h"
-#include "node/formats/rdb/rdb_value.h"
+#include "node/collections/limits.h"
+#include "node/formats/primitives/byte_stream.h"
 #include "node/formats/rdb/rdb_writer.h"
 #include "node/keyspace/data_visitor.h"
 

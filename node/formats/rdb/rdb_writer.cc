@@ -4,8 +4,8 @@
 #include <fmt/ranges.h>
 
 #include "common/base/version.h"
-#include "node/formats/rdb/rdb_format.h"
-#include "node/formats/rdb/rdb_value.h"
+#include "node/formats/primitives/rdb_format.h"
+#include "node/formats/values/rdb_value.h"
 
 namespace holdfast::node {
 

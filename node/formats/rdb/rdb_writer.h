@@ -16,10 +16,11 @@
 #include "common/base/result.h"
 #include "common/base/run_id.h"
 #include "common/time/clock.h"
-#include "node/formats/rdb/byte_stream.h"
+#include "node/formats/primitives/byte_stream.h"
+#include "node/formats/primitives/rdb_dialect.h"
+#include "node/formats/primitives/rdb_encoder.h"
+#include "node/formats/primitives/rdb_format.h"
 #include "node/formats/rdb/key_use.h"
-#include "node/formats/rdb/rdb_encoder.h"
-#include "node/formats/rdb/rdb_format.h"
 #include "node/keyspace/data_visitor.h"
 
 namespace holdfast::node {

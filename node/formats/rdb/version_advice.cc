@@ -4,7 +4,7 @@
 
 #include "common/base/text.h"
 #include "common/base/version.h"
-#include "node/formats/rdb/rdb_format.h"
+#include "node/formats/primitives/rdb_format.h"
 
 namespace holdfast::node {
 

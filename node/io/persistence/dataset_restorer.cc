@@ -1,6 +1,6 @@
 #include "node/io/persistence/dataset_restorer.h"
-#include "node/formats/rdb/rdb_decoder.h"
-#include "node/formats/rdb/rdb_format.h"
+#include "node/formats/primitives/rdb_decoder.h"
+#include "node/formats/primitives/rdb_format.h"
 
 #include <fcntl.h>
 #include <sys/stat.h>

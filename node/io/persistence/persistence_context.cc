@@ -6,7 +6,7 @@
 #include "node/engine/foreign_migrations.h"
 #include "node/engine/libraries.h"
 #include "node/engine/link_control.h"
-#include "node/formats/rdb/rdb_format.h"
+#include "node/formats/primitives/rdb_format.h"
 
 namespace holdfast::node {
 

@@ -8,7 +8,7 @@
 #include "common/memory/usage.h"
 #include "common/process/process.h"
 #include "node/engine/cluster_control.h"
-#include "node/formats/rdb/rdb_format.h"
+#include "node/formats/primitives/rdb_format.h"
 #include "node/io/persistence/counted_source.h"
 #include "node/io/persistence/progress_report.h"
 

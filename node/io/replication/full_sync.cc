@@ -10,7 +10,7 @@
 #include <fmt/format.h>
 
 #include "common/log/log.h"
-#include "node/formats/rdb/byte_stream.h"
+#include "node/formats/primitives/byte_stream.h"
 #include "node/formats/rdb/rdb_writer.h"
 
 namespace holdfast::node {

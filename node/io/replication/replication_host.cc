@@ -16,7 +16,7 @@
 #include "node/engine/link_control.h"
 #include "node/engine/process_control.h"
 #include "node/engine/pulse_control.h"
-#include "node/formats/rdb/rdb_format.h"
+#include "node/formats/primitives/rdb_format.h"
 #include "node/formats/rdb/rdb_reader.h"
 
 namespace holdfast::node {

@@ -2,7 +2,7 @@
 #include <gtest/gtest.h>
 
 #include "node/collections/hash_object.h"
-#include "node/formats/rdb/rdb_format.h"
+#include "node/formats/primitives/rdb_format.h"
 #include "tests/unit/node/commands/node_fixture.h"
 
 namespace holdfast::node {

@@ -6,7 +6,7 @@
 
 #include "common/base/random.h"
 #include "node/formats/aof/aof_scan.h"
-#include "node/formats/rdb/byte_stream.h"
+#include "node/formats/primitives/byte_stream.h"
 #include "node/formats/rdb/rdb_writer.h"
 #include "node/persistence/aof_journal.h"
 #include "node/persistence/repair_mark.h"

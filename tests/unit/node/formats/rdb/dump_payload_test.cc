@@ -3,7 +3,7 @@
 #include <gtest/gtest.h>
 
 #include "common/base/random.h"
-#include "node/formats/rdb/crc64.h"
+#include "node/formats/primitives/crc64.h"
 
 namespace holdfast::node {
 namespace {

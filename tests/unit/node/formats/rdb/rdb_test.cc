@@ -4,9 +4,9 @@
 
 #include "common/base/random.h"
 #include "common/base/version.h"
-#include "node/formats/rdb/crc64.h"
-#include "node/formats/rdb/rdb_decoder.h"
-#include "node/formats/rdb/rdb_encoder.h"
+#include "node/formats/primitives/crc64.h"
+#include "node/formats/primitives/rdb_decoder.h"
+#include "node/formats/primitives/rdb_encoder.h"
 #include "node/formats/rdb/rdb_reader.h"
 #include "node/formats/rdb/rdb_writer.h"
 #include "tests/support/memory_data_set.h"

@@ -15,7 +15,7 @@
 
 #include "common/base/text.h"
 #include "common/server/server.h"
-#include "node/formats/rdb/byte_stream.h"
+#include "node/formats/primitives/byte_stream.h"
 #include "node/formats/rdb/rdb_reader.h"
 #include "node/formats/rdb/rdb_writer.h"
 #include "node/io/role/role_driver.h"

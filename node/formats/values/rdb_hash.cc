@@ -13,9 +13,9 @@
 #include <utility>
 
 #include "node/collections/hash_object.h"
-#include "node/formats/rdb/old_encodings.h"
-#include "node/formats/rdb/rdb_format.h"
-#include "node/formats/rdb/rdb_value.h"
+#include "node/formats/primitives/rdb_format.h"
+#include "node/formats/values/old_encodings.h"
+#include "node/formats/values/rdb_value.h"
 
 namespace holdfast::node {
 

@@ -1,4 +1,4 @@
-#include "node/formats/rdb/old_encodings.h"
+#include "node/formats/values/old_encodings.h"
 
 #include <charconv>
 #include <cstddef>

@@ -7,9 +7,9 @@
 
 #include "common/base/text.h"
 #include "node/collections/zset_object.h"
-#include "node/formats/rdb/old_encodings.h"
-#include "node/formats/rdb/rdb_format.h"
-#include "node/formats/rdb/rdb_value.h"
+#include "node/formats/primitives/rdb_format.h"
+#include "node/formats/values/old_encodings.h"
+#include "node/formats/values/rdb_value.h"
 
 namespace holdfast::node {
 

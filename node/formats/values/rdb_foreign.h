@@ -6,8 +6,8 @@
 #include <string>
 #include <vector>
 
-#include "node/formats/rdb/rdb_decoder.h"
-#include "node/formats/rdb/rdb_value.h"
+#include "node/formats/primitives/rdb_decoder.h"
+#include "node/formats/values/rdb_value.h"
 
 namespace holdfast::node {
 

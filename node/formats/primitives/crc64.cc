@@ -1,4 +1,4 @@
-#include "node/formats/rdb/crc64.h"
+#include "node/formats/primitives/crc64.h"
 
 #include <isa-l/crc64.h>
 

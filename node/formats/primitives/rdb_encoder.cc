@@ -1,12 +1,12 @@
-#include "node/formats/rdb/rdb_encoder.h"
+#include "node/formats/primitives/rdb_encoder.h"
 
 #include <lzf.h>
 
 #include <limits>
 
 #include "common/base/text.h"
-#include "node/formats/rdb/crc64.h"
-#include "node/formats/rdb/rdb_format.h"
+#include "node/formats/primitives/crc64.h"
+#include "node/formats/primitives/rdb_format.h"
 
 namespace holdfast::node {
 

@@ -3,8 +3,8 @@
 #include <utility>
 
 #include "node/collections/list_object.h"
-#include "node/formats/rdb/old_encodings.h"
-#include "node/formats/rdb/rdb_value.h"
+#include "node/formats/values/old_encodings.h"
+#include "node/formats/values/rdb_value.h"
 
 namespace holdfast::node {
 

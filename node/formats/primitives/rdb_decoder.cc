@@ -1,4 +1,4 @@
-#include "node/formats/rdb/rdb_decoder.h"
+#include "node/formats/primitives/rdb_decoder.h"
 
 #include <lzf.h>
 
@@ -8,8 +8,8 @@
 #include <limits>
 #include <utility>
 
-#include "node/formats/rdb/crc64.h"
-#include "node/formats/rdb/rdb_format.h"
+#include "node/formats/primitives/crc64.h"
+#include "node/formats/primitives/rdb_format.h"
 
 namespace holdfast::node {
 

@@ -1,8 +1,8 @@
-#include "node/formats/rdb/rdb_foreign.h"
+#include "node/formats/values/rdb_foreign.h"
 
 #include <string_view>
 
-#include "node/formats/rdb/rdb_format.h"
+#include "node/formats/primitives/rdb_format.h"
 
 namespace holdfast::node {
 

@@ -15,7 +15,7 @@
 #include <vector>
 
 #include "common/base/result.h"
-#include "node/formats/rdb/byte_stream.h"
+#include "node/formats/primitives/byte_stream.h"
 #include "node/types/listpack.h"
 #include "node/types/value.h"
 

@@ -1,5 +1,5 @@
 // Strings in the RDB format.
-#include "node/formats/rdb/rdb_value.h"
+#include "node/formats/values/rdb_value.h"
 
 namespace holdfast::node {
 

@@ -1,9 +1,9 @@
-#include "node/formats/rdb/rdb_output.h"
+#include "node/formats/primitives/rdb_output.h"
 
 #include <charconv>
 #include <limits>
 
-#include "node/formats/rdb/rdb_format.h"
+#include "node/formats/primitives/rdb_format.h"
 
 namespace holdfast::node {
 

@@ -1,4 +1,4 @@
-#include "node/formats/rdb/short_lzf.h"
+#include "node/formats/primitives/short_lzf.h"
 
 #include <algorithm>
 #include <bit>

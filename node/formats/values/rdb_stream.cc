@@ -28,8 +28,8 @@
 #include <vector>
 
 #include "node/collections/stream_object.h"
-#include "node/formats/rdb/rdb_format.h"
-#include "node/formats/rdb/rdb_value.h"
+#include "node/formats/primitives/rdb_format.h"
+#include "node/formats/values/rdb_value.h"
 
 namespace holdfast::node {
 

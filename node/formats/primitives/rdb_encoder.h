@@ -10,9 +10,9 @@
 #include <string_view>
 
 #include "common/base/result.h"
-#include "node/formats/rdb/byte_stream.h"
-#include "node/formats/rdb/rdb_output.h"
-#include "node/formats/rdb/short_lzf.h"
+#include "node/formats/primitives/byte_stream.h"
+#include "node/formats/primitives/rdb_output.h"
+#include "node/formats/primitives/short_lzf.h"
 
 namespace holdfast::node {
 

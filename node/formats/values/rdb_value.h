@@ -11,9 +11,10 @@
 #include <string_view>
 
 #include "node/collections/limits.h"
-#include "node/formats/rdb/rdb_decoder.h"
-#include "node/formats/rdb/rdb_output.h"
-#include "node/formats/rdb/sliced_write.h"
+#include "node/formats/primitives/rdb_decoder.h"
+#include "node/formats/primitives/rdb_dialect.h"
+#include "node/formats/primitives/rdb_output.h"
+#include "node/formats/primitives/sliced_write.h"
 #include "node/types/value.h"
 
 namespace holdfast::node {

@@ -2,8 +2,8 @@
 #include <utility>
 
 #include "node/collections/set_object.h"
-#include "node/formats/rdb/rdb_format.h"
-#include "node/formats/rdb/rdb_value.h"
+#include "node/formats/primitives/rdb_format.h"
+#include "node/formats/values/rdb_value.h"
 #include "node/types/listpack.h"
 
 namespace holdfast::node {

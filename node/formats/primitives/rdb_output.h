@@ -7,10 +7,6 @@
 
 namespace holdfast::node {
 
-// Redis from 7.4 and Valkey from 9.0 have different types for hashes whose fields expire, and refuse the other's. Only
-// Redis has a type for streams with producer state. All else is the same.
-enum class RdbDialect : uint8_t { redis, valkey };
-
 class RdbOutput {
  public:
   virtual ~RdbOutput() = default;

@@ -1,4 +1,4 @@
-#include "node/formats/rdb/rdb_value.h"
+#include "node/formats/values/rdb_value.h"
 
 #include <array>
 
@@ -8,8 +8,8 @@
 #include "node/collections/set_object.h"
 #include "node/collections/stream_object.h"
 #include "node/collections/zset_object.h"
-#include "node/formats/rdb/rdb_foreign.h"
-#include "node/formats/rdb/rdb_format.h"
+#include "node/formats/primitives/rdb_format.h"
+#include "node/formats/values/rdb_foreign.h"
 
 namespace holdfast::node {
 

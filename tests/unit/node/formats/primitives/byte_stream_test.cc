@@ -1,4 +1,4 @@
-#include "node/formats/rdb/byte_stream.h"
+#include "node/formats/primitives/byte_stream.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
