@@ -104,9 +104,14 @@ void RecordStream::put_string(std::string_view text) {
   store(at, text);
 }
 
-void RecordStream::long_text(uint64_t bytes) {
-  char* at = begin(Record::long_text, sizeof bytes);
-  store(at, bytes);
+void RecordStream::begin_string(uint64_t size) {
+  char* at = begin(Record::long_text, sizeof size);
+  store(at, size);
+}
+
+void RecordStream::put_string_piece(std::string_view piece) {
+  put_bytes(piece);
+  open_bytes_ = nullptr;  // The bytes after the string must not join its last record.
 }
 
 void RecordStream::key_done() { begin(Record::key, 0); }

@@ -45,7 +45,8 @@ class RecordStream final : public RdbOutput {
   // --- Everything else ---
   void put_bytes(std::string_view bytes) override;
   void put_string(std::string_view text) override;
-  void long_text(uint64_t bytes);
+  void begin_string(uint64_t size) override;
+  void put_string_piece(std::string_view piece) override;
   void key_done();
 
   // Returns the number of bytes in all chunks.

@@ -101,7 +101,7 @@ class RdbSnapshotFormat final : public SnapshotFormat {
   }
   void begin_text(RecordStream& out, const KeyHead& head, size_t bytes) const override {
     put_head(out, head, rdb::kTypeString);
-    out.long_text(bytes);
+    out.begin_string(bytes);
   }
   void end_text(RecordStream& out, const KeyHead&) const override { out.key_done(); }
 

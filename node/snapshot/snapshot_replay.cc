@@ -14,10 +14,6 @@ namespace holdfast::node {
 
 namespace {
 
-// Long strings of up to this size are put together again, so that they can be compressed; longer ones are written as
-// they come.
-constexpr uint64_t kMaxCompressed = 16 * 1024 * 1024;
-
 class RdbReplay final : public SnapshotReplay {
  public:
   RdbReplay(ByteSink& sink, const SnapshotRequest& request, const std::vector<SnapshotWriter::DatabaseSize>& databases,
@@ -46,28 +42,15 @@ class RdbReplay final : public SnapshotReplay {
     out.put_string(text);
     on_key_done();
   }
-  void on_bytes(std::string_view bytes) override {
-    if (missing_ == 0) return writer_.encoder().put_bytes(bytes);
-    long_text_ += bytes;
-    missing_ -= bytes.size();
-    if (missing_ > 0) return;
-    writer_.encoder().put_string(long_text_);
-    std::string().swap(long_text_);
-  }
+  void on_bytes(std::string_view bytes) override { writer_.encoder().put_string_piece(bytes); }
   void on_string(std::string_view text) override { writer_.encoder().put_string(text); }
-  void on_long_text(uint64_t bytes) override {
-    if (bytes > kMaxCompressed) return writer_.encoder().put_length(bytes);
-    missing_ = bytes;
-    long_text_.reserve(bytes);
-  }
+  void on_long_text(uint64_t bytes) override { writer_.encoder().begin_string(bytes); }
   Result<> status() const override { return status_with(writer_.encoder().status()); }
 
   const RdbHeader& header_;
   const std::vector<SnapshotWriter::DatabaseSize>& databases_;
   mutable RdbWriter writer_;
   int db_ = -1;
-  std::string long_text_;
-  uint64_t missing_ = 0;  // bytes of it that are still to come
 };
 
 class CommandReplay final : public SnapshotReplay {

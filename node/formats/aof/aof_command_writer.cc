@@ -34,9 +34,9 @@ void put_command_trailer(CommandOutput& out, const RdbHeader& header) {
   if (header.link_record != nullptr) {
     out.begin(2);
     out.word("PING");
-    out.put_raw("$" + std::to_string(header.link_record->size()) + "\r\n");
+    out.begin_word(header.link_record->size());
     out.put_raw(*header.link_record);
-    out.put_raw("\r\n");
+    out.end_word();
   }
   if (header.replication) out.put_raw(aof::format_replication(*header.replication));
 }

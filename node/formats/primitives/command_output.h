@@ -29,6 +29,9 @@ class CommandOutput {
   // Write a command word by word: first the number of words, then each word.
   void begin(size_t words) { writer_.array(words); }
   void word(std::string_view text) { writer_.bulk(text); }
+  // Write a long argument in pieces: begin_word(), put_raw() for each piece, and end_word().
+  void begin_word(uint64_t size) { put_raw("$" + std::to_string(size) + "\r\n"); }
+  void end_word() { put_raw("\r\n"); }
   void end() {
     if (block_.size() >= kBlockBytes) (void)flush();
   }

@@ -45,6 +45,25 @@ void RdbEncoder::put_string(std::string_view text) {
   put_bytes(text);
 }
 
+void RdbEncoder::begin_string(uint64_t size) {
+  constexpr uint64_t kMaxJoinedBytes = 16 * 1024 * 1024;  // A longer string is written uncompressed, as it arrives.
+  if (size == 0 || size > kMaxJoinedBytes) return put_length(size);
+  missing_bytes_ = size;
+}
+
+void RdbEncoder::put_string_piece(std::string_view piece) {
+  if (missing_bytes_ == 0) return put_bytes(piece);
+  missing_bytes_ -= piece.size();
+  if (pieces_.empty()) {
+    if (missing_bytes_ == 0) return put_string(piece);
+    pieces_.reserve(piece.size() + missing_bytes_);
+  }
+  pieces_ += piece;
+  if (missing_bytes_ > 0) return;
+  put_string(pieces_);
+  std::string().swap(pieces_);
+}
+
 // Trying LZF costs more than all other work on a short string, so only a few are tried while none gets shorter.
 bool RdbEncoder::worth_compressing(size_t bytes) {
   constexpr unsigned kPatience = 64, kOneIn = 16;

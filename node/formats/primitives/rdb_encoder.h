@@ -28,6 +28,9 @@ class RdbEncoder final : public RdbOutput {
 
   void put_bytes(std::string_view bytes) override;
   void put_string(std::string_view text) override;
+  void begin_string(uint64_t size) override;
+  // Outside a string, this is the same as put_bytes().
+  void put_string_piece(std::string_view piece) override;
   // Writes the checksum of everything so far as the footer, then hands everything to the sink.
   void put_checksum();
 
@@ -44,6 +47,8 @@ class RdbEncoder final : public RdbOutput {
   ByteSink& sink_;
   const Options options_;
   std::string buffer_;
+  std::string pieces_;  // The pieces of a string are joined here, so that it can be compressed.
+  uint64_t missing_bytes_ = 0;
   ShortLzf short_lzf_;
   std::unique_ptr<char[]> compressed_;  // scratch of LZF for long strings, not touched beyond its results; only grows
   size_t compressed_room_ = 0;

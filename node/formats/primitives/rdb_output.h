@@ -14,6 +14,9 @@ class RdbOutput {
   virtual void put_bytes(std::string_view bytes) = 0;
   // Writes a string in its shortest form: integer, LZF or raw.
   virtual void put_string(std::string_view text) = 0;
+  // Begins a string of `size` bytes. Only put_string_piece() may be called until the string is complete.
+  virtual void begin_string(uint64_t size) { put_length(size); }
+  virtual void put_string_piece(std::string_view piece) { put_bytes(piece); }
   void put_byte(uint8_t byte) { put_bytes({reinterpret_cast<const char*>(&byte), 1}); }
   void put_little_endian(uint64_t number, size_t bytes);
   void put_length(uint64_t length);

@@ -17,6 +17,9 @@ class SlicedWrite {
     void unhandled_exception() { std::terminate(); }  // out of memory, as everywhere
   };
 
+  // A writer that has nothing to slice does its work immediately and returns this, which allocates nothing.
+  static SlicedWrite finished() { return SlicedWrite(nullptr); }
+
   SlicedWrite(SlicedWrite&& other) noexcept : handle_(std::exchange(other.handle_, {})) {}
   SlicedWrite& operator=(SlicedWrite&&) = delete;
   ~SlicedWrite() {
@@ -24,6 +27,7 @@ class SlicedWrite {
   }
   // Runs to the next stop. Returns false when it is done.
   bool resume() {
+    if (!handle_) return false;
     if (!handle_.done()) handle_.resume();
     return !handle_.done();
   }
