@@ -3,6 +3,8 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
+#include <string_view>
 
 namespace holdfast::node {
 
@@ -11,5 +13,18 @@ enum class CommandDialect : uint8_t {
   redis_8,  // Redis 8 and later
   valkey,
 };
+
+// Returns the name that files and the replication protocol use.
+constexpr std::string_view dialect_name(CommandDialect dialect) {
+  if (dialect == CommandDialect::common) return "common";
+  return dialect == CommandDialect::valkey ? "valkey" : "redis-8";
+}
+
+constexpr std::optional<CommandDialect> parse_dialect(std::string_view name) {
+  for (const auto dialect : {CommandDialect::common, CommandDialect::redis_8, CommandDialect::valkey}) {
+    if (name == dialect_name(dialect)) return dialect;
+  }
+  return std::nullopt;
+}
 
 }  // namespace holdfast::node

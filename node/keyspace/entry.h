@@ -62,9 +62,9 @@ class Entry {
   bool is_packed() const { return payload() >= embedding(ValueForm::list); }
   Packed packed() const { return {form(), embedded()}; }
   const Object* object() const { return std::bit_cast<const Object*>(load(word_offset())); }
-  // Returns whether the value is in a form whose elements, or producers, can expire.
-  bool may_have_element_expiry() const {
-    return payload() == Payload::object || payload() == embedding(ValueForm::flat_hash);
+  // Returns whether the value is in a form that can have any of the RequiredFeatures.
+  bool may_require_features() const {
+    return payload() == Payload::object || payload() >= embedding(ValueForm::flat_hash);
   }
   // Returns Object::next_expiry_ms() for a value in any form.
   int64_t next_element_expiry_ms() const {

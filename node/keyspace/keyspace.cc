@@ -389,6 +389,9 @@ bool Keyspace::elements_due() const {
 }
 
 void Keyspace::update_queues(Database& database, const Entry& entry, bool added) {
+  const ValueType type = entry.type();
+  if (type == ValueType::json) database.json_keys += added ? 1 : -1;
+  if (type == ValueType::bloom) database.bloom_keys += added ? 1 : -1;
   if (!entry.is_packed()) {
     const int64_t cleanup_ms = entry.object()->producer_cleanup_ms();
     database.producers.move(entry.key(), added ? Object::kNoProducers : cleanup_ms,
@@ -495,6 +498,8 @@ RequiredFeatures Keyspace::required_features() const {
   for (const Database& database : databases_) {
     features.element_expiry |= !database.expiring_elements.empty();
     features.producers |= !database.producers.empty();
+    features.json |= database.json_keys > 0;
+    features.bloom |= database.bloom_keys > 0;
   }
   return features;
 }
@@ -604,6 +609,7 @@ size_t Keyspace::flush(int db, Free how) {
     database.unfinished.clear();
     database.expiring_elements.clear();
     database.producers.clear();
+    database.json_keys = database.bloom_keys = 0;
     database.average_ttl_ms = 0;
     database.dict.surrender();
     if (how == Free::lazily && reclaimer_ != nullptr && worth_reclaiming(database.dict)) {

@@ -315,6 +315,7 @@ class Keyspace final : public DataSource, public DataLoader {
     Dict dict;
     ExpiryQueue expiring_elements;
     ProducerQueue producers;
+    int64_t json_keys = 0, bloom_keys = 0;
     uint64_t expire_cursor = 0;   // the active expiry's place in the table
     uint64_t sample_cursor = 0;   // that of the samples for its statistics
     uint64_t compact_cursor = 0;  // the compaction's place in the table
@@ -362,12 +363,12 @@ class Keyspace final : public DataSource, public DataLoader {
   // Hands an entry's value to the reclaimer if it is large. The entry must say may_be_large(), and the caller must assign
   // another one next.
   void hand_over_value(Dict& dict, const Dict::Place& place);
-  // Update the queues of expiring elements and of producers when an entry is added to the database, or removed.
+  // Update the database's queues and its counts of types when an entry is added or removed.
   static void note_elements(Database& database, const Entry& entry) {
-    if (entry.may_have_element_expiry()) update_queues(database, entry, true);
+    if (entry.may_require_features()) update_queues(database, entry, true);
   }
   static void forget_elements(Database& database, const Entry& entry) {
-    if (entry.may_have_element_expiry()) update_queues(database, entry, false);
+    if (entry.may_require_features()) update_queues(database, entry, false);
   }
   static void update_queues(Database& database, const Entry& entry, bool added);
   // Calls `call` for each observer that watches keys. One that stops watching meanwhile may still be called.

@@ -15,6 +15,7 @@
 #include "common/quorum/history.h"
 #include "common/time/clock.h"
 #include "node/keyspace/aof_offset.h"
+#include "node/keyspace/command_dialect.h"
 #include "node/replication/config.h"
 
 namespace holdfast::server {
@@ -91,6 +92,8 @@ class Replication {
   virtual bool kill_primary_link() = 0;
   // Reports that a command of the primary has failed on this replica, whose data differs from then on.
   virtual void command_not_applied(std::string_view name, std::string_view error) = 0;
+  // Returns the error for a write to a JSON document or Bloom filter, if a connected replica could not apply it.
+  virtual std::optional<std::string> module_write_refusal() const { return std::nullopt; }
 
   // --- The stream.
   virtual int64_t offset() const = 0;  // master_repl_offset
@@ -98,8 +101,9 @@ class Replication {
   struct SavedPosition {
     RunId id;
     int64_t offset = 0;
-    int stream_db = 0;            // -1: not known
-    HistoryPosition former = {};  // the previous history, in a full sync (see lineage.h)
+    int stream_db = 0;                                // -1: not known
+    HistoryPosition former = {};                      // the previous history, in a full sync
+    CommandDialect dialect = CommandDialect::common;  // of the stream from this offset on
   };
   virtual std::optional<SavedPosition> saved_position() const = 0;  // empty until the first replica
   virtual void change_id() = 0;                                     // DEBUG CHANGE-REPL-ID

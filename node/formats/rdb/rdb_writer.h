@@ -21,6 +21,7 @@
 #include "node/formats/primitives/rdb_encoder.h"
 #include "node/formats/primitives/rdb_format.h"
 #include "node/formats/rdb/key_use.h"
+#include "node/keyspace/command_dialect.h"
 #include "node/keyspace/data_visitor.h"
 
 namespace holdfast::node {
@@ -32,7 +33,8 @@ struct ReplicationPosition {
   int stream_db = 0;  // the database that the stream has selected; -1: none yet
   RunId former_id{};  // the history before this one, and the last offset that both share; zero: not told
   int64_t former_offset = 0;
-  bool receipts = false;  // in an AOF: the receipts of proxy links follow with their writes
+  bool receipts = false;                            // in an AOF: the receipts of proxy links follow with their writes
+  CommandDialect dialect = CommandDialect::common;  // of the stream from this offset on
   bool operator==(const ReplicationPosition&) const = default;
 };
 
