@@ -97,7 +97,7 @@ LinkedClient::Traits LinkedClient::traits_of(const command::CommandInfo* command
                                     : (spec.categories & kScripting) != 0 && !spec.has(kAllowBusy);
   // A replica drops a whole transaction if it does not know one of its commands.
   const bool simple = traits.writes && (spec.keys.first != 0 || spec.has(kPubsub)) && !traits.scripts && !migrates;
-  traits.joins = simple && !traits.queued && spec.since < "7.2";
+  traits.joins = simple && !traits.queued && !spec.has(kRecent);
   traits.has_state = !simple;
   return traits;
 }

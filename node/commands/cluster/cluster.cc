@@ -180,7 +180,7 @@ constexpr CommandRow kClusterSubcommands[] = {
     {row("delslots", -3, kAdmin | kStale | kNoAsyncLoading, "3.0.0"), in_cluster<cluster_delslots>},
     {row("delslotsrange", -4, kAdmin | kStale | kNoAsyncLoading, "7.0.0"), in_cluster<cluster_delslotsrange>},
     {row("failover", -2, kAdmin | kStale | kNoAsyncLoading, "3.0.0"), in_loaded_cluster<failover>},
-    {row("flushslot", -3, kWrite | kAdmin, "9.0.0"), apply_slot_record},
+    {row("flushslot", -3, kWrite | kAdmin | kRecent, "9.0.0"), apply_slot_record},
     {row("flushslots", 2, kAdmin | kStale | kNoAsyncLoading, "3.0.0"), in_loaded_cluster<cluster_flushslots>},
     {row("forget", 3, kAdmin | kStale | kNoAsyncLoading | kWhileRecovering, "3.0.0"), in_cluster<forget>},
     {row("getkeysinslot", 4, kStale, "3.0.0", "nondeterministic_output"), in_loaded_cluster<cluster_getkeysinslot>},

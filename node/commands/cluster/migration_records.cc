@@ -27,7 +27,7 @@ namespace {
 constexpr CommandRow kMigrationRecordRows[] = {
     {{.name = "trimslots",
       .arity = -5,
-      .flags = command::kWrite,
+      .flags = command::kWrite | kRecent,
       .categories = command::kKeyspace | command::kDangerous,
       .group = "server",
       .since = "8.4.0"},

@@ -122,7 +122,7 @@ using namespace command;  // flags
 constexpr CommandRow kStreamDeletionRows[] = {
     {{.name = "xackdel",
       .arity = -6,
-      .flags = kWrite | kFast,
+      .flags = kWrite | kFast | kRecent,
       .keys = {1, 1, 1, kKeyRW | kKeyUpdate | kKeyDelete},
       .categories = kStream,
       .group = "stream",
@@ -130,7 +130,7 @@ constexpr CommandRow kStreamDeletionRows[] = {
      xackdel},
     {{.name = "xdelex",
       .arity = -5,
-      .flags = kWrite | kFast,
+      .flags = kWrite | kFast | kRecent,
       .keys = {1, 1, 1, kKeyRW | kKeyDelete},
       .categories = kStream,
       .group = "stream",

@@ -124,7 +124,7 @@ using namespace command;  // flags
 constexpr CommandRow kStreamProductionRows[] = {
     {{.name = "xcfgset",
       .arity = -2,
-      .flags = kWrite | kFast,
+      .flags = kWrite | kFast | kRecent,
       .keys = {1, 1, 1, kKeyRW | kKeyUpdate},
       .categories = kStream,
       .group = "stream",
@@ -132,7 +132,7 @@ constexpr CommandRow kStreamProductionRows[] = {
      xcfgset},
     {{.name = "xidmprecord",
       .arity = 5,
-      .flags = kWrite | kDenyOom | kFast,
+      .flags = kWrite | kDenyOom | kFast | kRecent,
       .keys = {1, 1, 1, kKeyRW | kKeyUpdate},
       .categories = kStream,
       .group = "stream",

@@ -101,7 +101,7 @@ using namespace command;  // flags
 constexpr CommandRow kStreamReleaseRows[] = {
     {{.name = "xnack",
       .arity = -7,
-      .flags = kWrite | kFast,
+      .flags = kWrite | kFast | kRecent,
       .keys = {1, 1, 1, kKeyRW | kKeyUpdate},
       .categories = kStream,
       .group = "stream",

@@ -176,7 +176,7 @@ using namespace command;  // flags
 constexpr CommandRow kBoundedIncrementRows[] = {
     {{.name = "increx",
       .arity = -2,
-      .flags = kWrite | kDenyOom | kFast,
+      .flags = kWrite | kDenyOom | kFast | kRecent,
       .keys = {1, 1, 1, kKeyRW | kKeyAccess | kKeyUpdate},
       .categories = kString,
       .group = "string",

@@ -59,7 +59,7 @@ uint16_t delex_key_flags(std::span<const std::string_view> args) {
 constexpr CommandRow kConditionalDeleteRows[] = {
     {{.name = "delex",
       .arity = -2,
-      .flags = kWrite | kFast,
+      .flags = kWrite | kFast | kRecent,
       .keys = {1, 1, 1, kKeyRW | kKeyDelete | kKeyVariableFlags},
       .categories = kString,
       .group = "string",
@@ -68,7 +68,7 @@ constexpr CommandRow kConditionalDeleteRows[] = {
      delex},
     {{.name = "delifeq",
       .arity = 3,
-      .flags = kWrite | kFast,
+      .flags = kWrite | kFast | kRecent,
       .keys = {1, 1, 1, kKeyRM | kKeyDelete},
       .categories = kString,
       .group = "string",

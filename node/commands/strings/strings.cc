@@ -370,7 +370,7 @@ constexpr CommandRow kStringRows[] = {
      mset},
     {{.name = "msetex",
       .arity = -4,
-      .flags = kWrite | kDenyOom | kMovableKeys,
+      .flags = kWrite | kDenyOom | kMovableKeys | kRecent,
       .keys = {.first = 1, .step = 2, .flags = kKeyOW | kKeyUpdate, .find = KeyRange::Find::counted},
       .categories = kString,
       .group = "string",
