@@ -16,7 +16,8 @@ bool is_reproducible(std::string_view name) {
   static constexpr std::string_view kNames[] = {
       "get",         "mget",      "getrange",         "substr",         "hget",     "hmget",     "hgetall",
       "hkeys",       "hvals",     "lrange",           "lindex",         "smembers", "zrange",    "zrangebyscore",
-      "zrangebylex", "zrevrange", "zrevrangebyscore", "zrevrangebylex", "xrange",   "xrevrange", "xread"};
+      "zrangebylex", "zrevrange", "zrevrangebyscore", "zrevrangebylex", "xrange",   "xrevrange", "xread",
+      "json.get",    "json.mget"};
   return std::ranges::find(kNames, name) != std::end(kNames);
 }
 
