@@ -202,7 +202,10 @@ Option* Registry::find(std::string_view name) const {
   }
   const std::string lower = to_lower(name);
   auto found = by_name_.find(lower);
-  if (found == by_name_.end() && lower.contains('-')) found = by_name_.find(lower.substr(0, lower.find('-')) + "-*");
+  // Redis ends a module's prefix with a hyphen, and Valkey with a dot.
+  const size_t prefix_end = lower.find_first_of("-.");
+  if (found == by_name_.end() && prefix_end != std::string::npos)
+    found = by_name_.find(lower.substr(0, prefix_end + 1) + '*');
   return found == by_name_.end() ? nullptr : found->second;
 }
 
