@@ -53,9 +53,9 @@ holdfast_library(node/metrics DEPENDS common/base common/time common/config comm
                  node/replication)
 holdfast_library(node/page DEPENDS common/metrics common/http common/page node/replication node/metrics)
 holdfast_library(node/background DEPENDS common/base common/time)
-holdfast_library(node/options DEPENDS common/base common/config common/process node/cluster/routing node/keyspace
-                 node/eviction node/collections node/formats/primitives node/persistence node/replication
-                 node/background)
+holdfast_library(node/options DEPENDS common/base common/command common/config common/process node/cluster/routing
+                 node/keyspace node/eviction node/collections node/formats/primitives node/persistence
+                 node/replication node/background)
 # engine/ executes requests against the data set; commands/ has a folder for each family of commands; io/ owns the event
 # loop, sockets, files and threads.
 holdfast_library(node/engine DEPENDS common/base common/time common/log common/resp common/command common/access

@@ -40,9 +40,9 @@ const std::vector<const Catalog::Command*>* Catalog::category(std::string_view n
 
 const std::vector<std::string_view>& Catalog::categories() {
   static const std::vector<std::string_view> kNames = {
-      "keyspace", "read",   "write",       "set",       "sortedset",  "list",        "hash",
-      "string",   "bitmap", "hyperloglog", "geo",       "stream",     "pubsub",      "admin",
-      "fast",     "slow",   "blocking",    "dangerous", "connection", "transaction", "scripting"};
+      "keyspace", "read",        "write",      "set",         "sortedset", "list",  "hash", "string",
+      "bitmap",   "hyperloglog", "geo",        "stream",      "pubsub",    "admin", "fast", "slow",
+      "blocking", "dangerous",   "connection", "transaction", "scripting", "json",  "bloom"};
   return kNames;
 }
 

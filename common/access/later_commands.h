@@ -8,8 +8,8 @@
 
 namespace holdfast::access {
 
-inline constexpr std::array kLaterCategories = std::to_array<std::string_view>(
-    {"array", "bloom", "cms", "cuckoo", "json", "search", "tdigest", "timeseries", "topk"});
+inline constexpr std::array kLaterCategories =
+    std::to_array<std::string_view>({"array", "cms", "cuckoo", "search", "tdigest", "timeseries", "topk"});
 
 inline constexpr std::array kLaterCommands = std::to_array<std::string_view>({
     // Redis 7.2 and 7.4

@@ -180,7 +180,11 @@ Selector::Allowed Selector::allowed_by(const std::vector<CommandRule>& rules) co
 bool Selector::lacks_later(const CommandRule& rule) const {
   if (catalog_ == nullptr || !is_later(rule.target)) return false;
   const std::string_view target = rule.target;
-  return target.starts_with('@') ? catalog_->category(target.substr(1)) == nullptr : catalog_->find(target) == nullptr;
+  if (target.starts_with('@')) return catalog_->category(target.substr(1)) == nullptr;
+  if (catalog_->find(target) != nullptr) return false;
+  const Catalog::Command* command = catalog_->find(target.substr(0, target.find('|')));
+  const bool allows_first_argument = rule.allow && command != nullptr && command->subcommands.empty();
+  return !allows_first_argument;
 }
 
 std::vector<std::string> Selector::later_rules() const {

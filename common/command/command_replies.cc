@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "common/command/argument_notation.h"
+#include "common/command/built_in_modules.h"
 
 namespace holdfast::command {
 
@@ -191,8 +192,9 @@ void write_docs(const CommandInfo& info, resp::Writer& reply) {
   };
   field("summary", reference.summary);
   field("since", spec.since);
-  field("group", spec.group);
+  field("group", spec.has(kModule) ? "module" : spec.group);
   if (info.subcommands.empty()) field("complexity", reference.cost);
+  field("module", module_name(spec));
   if (!reference.deprecated_since.empty()) {
     reply.bulk("doc_flags");
     write_flags({{true, "deprecated"}}, reply);
@@ -280,7 +282,7 @@ void reply_command_list(const Commands& commands, std::span<const std::string_vi
   const size_t mark = reply.begin_deferred();
   size_t count = 0;
   const auto consider = [&](const CommandInfo& info) {
-    if (filter == Filter::module) return;
+    if (filter == Filter::module && !(info.spec->has(kModule) && iequals(module_name(*info.spec), wanted))) return;
     if (filter == Filter::category && !in_category(info, wanted)) return;
     if (filter == Filter::pattern && !glob_match(wanted, info.name, true)) return;
     reply.bulk(info.name);

@@ -16,6 +16,7 @@ constexpr std::array kFlagNames = {
     Name{kWrite, "write"},
     Name{kReadonly, "readonly"},
     Name{kDenyOom, "denyoom"},
+    Name{kModule, "module"},
     Name{kAdmin, "admin"},
     Name{kPubsub, "pubsub"},
     Name{kNoScript, "noscript"},
@@ -70,7 +71,7 @@ std::vector<std::string_view> key_flag_names(uint16_t flags) {
 std::vector<std::string_view> category_names(const CommandSpec& spec) {
   const uint32_t c = spec.categories;
   const bool scripting = c & kScripting;
-  const std::array<std::pair<bool, std::string_view>, 21> all = {{
+  const std::array<std::pair<bool, std::string_view>, 23> all = {{
       {c & kKeyspace, "@keyspace"},
       {(spec.has(kReadonly) && !scripting) || (c & kReadCategory), "@read"},
       {(spec.has(kWrite) && !scripting) || (c & kWriteCategory), "@write"},
@@ -92,6 +93,8 @@ std::vector<std::string_view> category_names(const CommandSpec& spec) {
       {c & kConnection, "@connection"},
       {c & kTransaction, "@transaction"},
       {scripting, "@scripting"},
+      {c & kJson, "@json"},
+      {c & kBloom, "@bloom"},
   }};
   std::vector<std::string_view> names;
   for (const auto& [present, name] : all) {

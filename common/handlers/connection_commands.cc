@@ -2,6 +2,7 @@
 
 #include "common/base/text.h"
 #include "common/base/version.h"
+#include "common/command/built_in_modules.h"
 #include "common/command/command_replies.h"
 #include "common/handlers/permissions.h"
 #include "common/handlers/tracking_commands.h"
@@ -97,7 +98,7 @@ void hello_command(CommandContext& context) {
     reply.bulk(role);
   }
   reply.bulk("modules");
-  reply.array(0);
+  command::reply_modules(context.server.commands(), reply);
   if (!zone.empty()) {
     reply.bulk("availability_zone");
     reply.bulk(zone);

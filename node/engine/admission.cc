@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "common/base/text.h"
+#include "common/command/command_replies.h"
 #include "common/handlers/dispatcher.h"
 #include "common/handlers/permissions.h"
 #include "common/hello/hello.h"
@@ -66,12 +67,24 @@ bool is_sentinel(const server::Session& session) {
   const uint64_t flags = request.flags;
   if (!session.authenticated || server::restricted(session) || node_.loading() ||
       node_.server().paused() != server::Server::Pause::none || node_.is_replica() || node_.in_transaction() ||
-      (flags & command::kProtected) != 0 || (session.protocol() == 2 && session.subscribed()) ||
-      has_read_only_link(session)) {
+      (flags & gated_flags_) != 0 || (session.protocol() == 2 && session.subscribed()) || has_read_only_link(session)) {
     return false;
   }
   if (node_.config().max_memory_bytes != 0 && node_.evictor().wanted()) return false;
   return (flags & (command::kWrite | command::kFailsWithDisk)) == 0 || write_status().accepted();
+}
+
+bool Admission::hides(const command::CommandInfo* command) const {
+  return command != nullptr && (command->spec->categories & node_.config().hidden_types) != 0;
+}
+
+void Admission::update_hidden_commands() {
+  gated_flags_ = command::kProtected;
+  if (node_.config().hidden_types == 0) return node_.server().set_commands(&node_.table().commands());
+  gated_flags_ |= command::kModule;
+  visible_commands_ = node_.table().commands();
+  std::erase_if(visible_commands_, [this](const command::CommandInfo* command) { return hides(command); });
+  node_.server().set_commands(&visible_commands_);
 }
 
 WriteStatus Admission::write_status() const {
@@ -159,9 +172,9 @@ bool Admission::shows_uncommitted(const Request& request) const {
   return ExecutionUnit::dependence_of(node_, request) > gate.released();
 }
 
-std::optional<std::string> Admission::refusal_by_row(const Request& request, bool in_multi) const {
-  const command::CommandSpec& spec = *request.command.spec;
-  if (spec.has(command::kProtected)) {
+std::optional<std::string> Admission::refusal_by_option(const Request& request) const {
+  if (hides(&request.command)) return command::unknown_command_error(request.args);
+  if (request.spec().has(command::kProtected)) {
     const auto allow = node_.config().debug;
     const bool sleep = request.args.size() > 1 && iequals(request.args[1], "sleep");
     const bool allowed =
@@ -173,6 +186,14 @@ std::optional<std::string> Admission::refusal_by_row(const Request& request, boo
           "server.",
           to_upper(request.command.name));
     }
+  }
+  return std::nullopt;
+}
+
+std::optional<std::string> Admission::refusal_by_row(const Request& request, bool in_multi) const {
+  const command::CommandSpec& spec = *request.command.spec;
+  if (spec.has(gated_flags_)) {
+    if (auto refused = refusal_by_option(request)) return refused;
   }
   if (auto refused = server::refusal_before_login(node_.server(), request.session, spec)) return refused;
   if (in_multi && spec.has(command::kNoMulti)) return "ERR Command not allowed inside a transaction";
@@ -297,7 +318,7 @@ std::optional<std::string> Admission::script_refusal(ScriptRights& rights, serve
                                                      std::span<const std::string_view> args) {
   std::optional<std::string> refused;
   command::CommandInfo* rejected = command;
-  if (command != nullptr) {
+  if (command != nullptr && !hides(command)) {
     Request request(caller, args, *command, Origin::client, Request::From::script);
     request.read_only = rights.read_only;
     if (rights.has_written) request.flags &= ~uint64_t{command::kWrite | command::kDenyOom};
@@ -305,7 +326,8 @@ std::optional<std::string> Admission::script_refusal(ScriptRights& rights, serve
     refused = refusal(request);
     if (!refused && node_.redirections() != nullptr) refused = node_.redirections()->refusal_in_script(rights, request);
     if (!refused && command->spec->has(command::kWrite)) rights.has_written = true;
-  } else if (const auto error = node_.table().lookup_error(args); error.reason == command::LookupError::Reason::arity) {
+  } else if (const auto error = node_.table().lookup_error(args);
+             error.reason == command::LookupError::Reason::arity && !hides(error.command)) {
     refused = "ERR Wrong number of args calling Redis command from script";
     rejected = error.command;
   } else {

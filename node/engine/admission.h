@@ -7,6 +7,7 @@
 #include <span>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "node/engine/request.h"
 #include "node/replication/write_status.h"
@@ -60,12 +61,19 @@ class Admission {
   void set_busy(std::string error) { busy_ = std::move(error); }
   const std::string& busy() const { return busy_; }
 
+  // Returns whether clients must see this command as unknown, because of hide-types. `command` may be null.
+  bool hides(const command::CommandInfo* command) const;
+  // Applies hide-types to the commands that the server lists. Call it after that option or the command table has changed.
+  void update_hidden_commands();
+
  private:
   // Return why a request is refused for these reasons, or nullopt if it is not: by what its row demands of any client;
   // by the permissions of its user; because this node takes no writes.
   std::optional<std::string> refusal_by_row(const Request& request, bool in_multi) const;
   std::optional<std::string> refusal_by_user(const Request& request, bool in_multi) const;
   std::optional<std::string> refusal_to_write(const Request& request, WriteStatus status) const;
+  // Returns the error for a command that hide-types or enable-debug-command forbids, or nullopt.
+  std::optional<std::string> refusal_by_option(const Request& request) const;
   // Returns the word that sends a client to this replica's primary (CLIENT CAPA redirect), or nullopt.
   std::optional<std::string> redirection(const Request& request) const;
   // Returns whether a load of the data set refuses this command of a client.
@@ -74,6 +82,8 @@ class Admission {
   static bool needs_memory(const Request& request, bool in_multi);
 
   Node& node_;
+  uint64_t gated_flags_ = command::kProtected;  // An option may forbid the commands that have one of these flags.
+  std::vector<command::CommandInfo*> visible_commands_;  // used only while a type is hidden
   std::string busy_;
   WriteWaits waits_;
   bool holds_for_disk_ = false;

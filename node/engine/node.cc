@@ -79,6 +79,13 @@ void Node::attach(server::Server& server) {
   commit_gate_->attach(server);
   invalidations_->attach(server, [this] { return parts_.process.used_memory(); });
   commands_.attach(server);
+  admission_->update_hidden_commands();
+}
+
+bool Node::rename_command(std::string_view from, std::string_view to) {
+  const bool renamed = commands_.rename(from, to);
+  if (server_ != nullptr) admission_->update_hidden_commands();
+  return renamed;
 }
 
 // --- The path of a request ---
@@ -225,7 +232,8 @@ void Node::reject(server::Session& session, command::CommandInfo* command, std::
 void Node::reject_unknown(server::Session& session, std::span<const std::string_view> args, Origin origin) {
   if (origin == Origin::client && server::is_http_word(args[0])) return server_->refuse_http(session);
   const command::LookupError error = table().lookup_error(args);
-  const std::string text = command::lookup_error_text(error, args);
+  const bool hidden = origin == Origin::client && admission_->hides(error.command);
+  const std::string text = hidden ? command::unknown_command_error(args) : command::lookup_error_text(error, args);
   // A transaction from the primary stays open, so that its other commands are still applied.
   if (origin == Origin::primary) return statistics_->counters.reject(session, error.command, text);
   reject(session, error.command, text);
@@ -423,6 +431,7 @@ std::string Node::client_flags(const server::Session& session) const {
 void Node::configure(const NodeConfig& config) {
   const bool limit_changed = config_.max_memory_bytes != config.max_memory_bytes;
   config_ = config;
+  if (server_ != nullptr) admission_->update_hidden_commands();
   keys_.set_lazy_free({.expired = config_.lazyfree_expire, .overwritten = config_.lazyfree_server_del});
   keys_.set_access_rules(config_.access);
   watch_keys(publishes_of_keys());

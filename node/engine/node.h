@@ -161,7 +161,7 @@ class Node final : public server::RequestHandler, private KeyspaceObserver {
   bool loading_in_place() const { return loading_ && !loading_->aside; }
   void configure(const NodeConfig& config);
   // Renames a command for rename-command. To be called before the first request.
-  bool rename_command(std::string_view from, std::string_view to) { return commands_.rename(from, to); }
+  bool rename_command(std::string_view from, std::string_view to);
 
   // --- Its parts: each has a header of its own ---
   const NodeConfig& config() const { return config_; }

@@ -125,7 +125,8 @@ std::optional<bool> RunningScript::permits(Words words) {
   // The words need not fit the arity: scripts ask with a command's keys alone.
   const CommandTable::Entry* command = call_.node.table().find(words[0]);
   if (command != nullptr && !command->children.empty() && words.size() > 1) command = command->find_child(words[1]);
-  if (command == nullptr) return std::nullopt;
+  if (command == nullptr || (call_.origin == Origin::client && call_.node.admission().hides(command)))
+    return std::nullopt;
   if (!server::restricted(call_.session)) return true;
   const access::Catalog::Command& known = call_.server.users.catalog().of(command->id);
   return call_.session.user->check(known, words, db()).denial == access::Denial::none;

@@ -5,6 +5,8 @@
 
 #include "common/base/ip_address.h"
 #include "common/base/text.h"
+#include "common/command/built_in_modules.h"
+#include "common/config/registry.h"
 #include "common/config/values.h"
 
 namespace holdfast::node {
@@ -153,6 +155,35 @@ Codec<MaxMemory> maxmemory_codec(std::function<uint64_t()> memory_limit) {
                     value.percent != 0 ? fmt::format("{}%", value.percent) : config::format_memory_unit(value.bytes);
                 return std::vector<Option::Line>{{{text}}};
               }};
+}
+
+Codec<uint32_t> hidden_types_codec() {
+  config::EnumNames<uint32_t> names;
+  for (const command::BuiltInModule& one : command::kBuiltInModules) names.emplace_back(one.type, one.category);
+  // The lines of a file add up, so that a line for one type never reveals the other. An empty value resets the list.
+  const auto parse = [names](uint32_t& value, const Words& words, size_t occurrence) -> Result<> {
+    uint32_t hidden = occurrence == 0 || words.empty() ? 0 : value;
+    for (const std::string& word : words) {
+      const auto category = config::Registry::find_name(names, word);
+      if (!category) return config::Registry::unknown_name(names);
+      hidden |= *category;
+    }
+    value = hidden;
+    return {};
+  };
+  const auto get = [names](const uint32_t& value) {
+    std::string text;
+    for (const auto& [name, category] : names) {
+      if ((value & category) != 0) text += fmt::format("{}{}", text.empty() ? "" : " ", name);
+    }
+    return text;
+  };
+  const auto overruling_lines = [get](const uint32_t& value) {
+    std::vector<Option::Line> lines{Option::Line{{""}}};
+    if (value != 0) lines.push_back({{get(value)}});
+    return lines;
+  };
+  return {.parse = parse, .get = get, .overruling_lines = overruling_lines};
 }
 
 Codec<uint32_t> notify_codec() {

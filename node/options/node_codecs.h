@@ -18,6 +18,8 @@ config::Codec<std::optional<Endpoint>> replicaof_codec();
 // Accepts bytes, or a percentage of what `memory_limit` returns at that moment. CONFIG GET shows bytes, because clients
 // expect a number; config files keep the percentage.
 config::Codec<MaxMemory> maxmemory_codec(std::function<uint64_t()> memory_limit);
+// Accepts any number of the types in command::kBuiltInModules, and stores their ACL categories.
+config::Codec<uint32_t> hidden_types_codec();
 config::Codec<uint32_t> notify_codec();
 // Returns which of the events that these words select are never published; see Option::caveat().
 std::string notify_caveat(const config::Words& words);

@@ -289,6 +289,9 @@ void add_memory_rows(Registry& r, NodeOptions& o) {
   r.custom<std::string>(
       "redis-version", o.redis_version, redis_version_codec(), kMutable | kOwn,
       "Redis version that the node reports and behaves like. If unset, it reports 7.4.0 but behaves like 7.0.");
+  r.custom<uint32_t>(
+      "hide-types", o.engine.hidden_types, hidden_types_codec(), kMultiArgument | kOwn,
+      "Types whose commands are hidden from clients: json, bloom or both. Their keys are still loaded and replicated.");
   r.boolean("value-compression", o.value_compression, kMutable | kOwn,
             "Compress string values that are not written often. This saves memory, but makes reading them slower.");
   r.boolean("activerehashing", o.activerehashing, kMutable, "Use idle time to resize hash tables.");

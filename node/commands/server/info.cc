@@ -7,6 +7,7 @@
 
 #include "common/base/text.h"
 #include "common/base/version.h"
+#include "common/command/built_in_modules.h"
 #include "common/session/client_tracking.h"
 #include "node/commands/server/memory_report.h"
 #include "node/engine/admission.h"
@@ -315,6 +316,15 @@ void cpu_section(InfoWriter& out, const ProcessFacts& facts) {
   out.decimal("used_cpu_user_main_thread", facts.cpu_user_main_thread, 6);
 }
 
+// The lines have all of Redis's parts, in the same order, because monitoring tools parse them.
+void modules_section(InfoWriter& out, const server::Server& server) {
+  out.heading("Modules");
+  for (const command::BuiltInModule& one : command::modules_of(server.commands())) {
+    out.field("module",
+              fmt::format("name={},ver={},api=1,filters=0,usedby=[],using=[],options=[]", one.name, one.version));
+  }
+}
+
 // Calls visit(info) for each command and subcommand that `wanted` accepts.
 template <class Visit>
 void each_command(const Node& node, const Visit& visit) {
@@ -416,7 +426,7 @@ std::string info_text(Node& node, std::span<const std::string_view> sections) {
   if (wanted.has("stats")) stats_section(out, node);
   if (wanted.has("replication")) replication_section(out, node);
   if (wanted.has("cpu")) cpu_section(out, facts);
-  if (wanted.has("modules")) out.heading("Modules");
+  if (wanted.has("modules")) modules_section(out, node.server());
   if (wanted.has("commandstats")) commandstats_section(out, node);
   if (wanted.has("errorstats")) errorstats_section(out, node);
   if (wanted.has("latencystats")) latencystats_section(out, node);

@@ -1,12 +1,13 @@
-// Commands of modules, which Holdfast does not have. They reply as a Redis without modules, since tools send some of them.
+// The MODULE command. Holdfast loads no modules, but lists those whose types are built in, so that clients detect them.
 #include "common/base/text.h"
+#include "common/command/built_in_modules.h"
 #include "common/handlers/connection_commands.h"
 #include "node/engine/node.h"
 
 namespace holdfast::node {
 namespace {
 
-void module_list(Call& call) { call.reply.array(0); }
+void module_list(Call& call) { command::reply_modules(call.server.commands(), call.reply); }
 
 void module_refused(Call& call) {
   call.reply.error(fmt::format("ERR MODULE {} is not supported: Holdfast loads no modules", to_upper(call.args[1])));
@@ -37,7 +38,7 @@ module
 module|help
   Lists the subcommands
 module|list
-  Lists the loaded modules
+  Lists the modules whose types are built in
   O(N), N the modules
 module|load path [arg...]
   Loads a module
