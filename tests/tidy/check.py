@@ -36,6 +36,7 @@ LIBRARY_HOMES = {
     r"prometheus/": r"common/metrics/",
     r"boost/program_options": r"common/config/",
     r"luajit": r"node/scripting/lua/",
+    r"re2/": r"node/json/path/",
 }
 # What is called, a name for it, and the only places for it. `io` folders drive the pure code, so they may do all.
 CALL_HOMES = [
