@@ -24,11 +24,11 @@ holdfast_library(node/formats/values DEPENDS common/base node/types node/json no
                  node/formats/primitives)
 holdfast_library(node/formats/rdb DEPENDS common/base common/memory common/time common/fs common/log common/process
                  node/types node/keyspace node/collections node/formats/primitives node/formats/values)
-holdfast_library(node/formats/aof DEPENDS common/base common/fs common/resp node/types node/keyspace node/collections
+holdfast_library(node/formats/aof DEPENDS common/base common/fs common/resp node/keyspace
                  node/formats/primitives node/formats/values node/formats/rdb)
 holdfast_library(node/formats DEPENDS node/formats/rdb node/formats/aof)
 holdfast_library(node/snapshot DEPENDS common/base common/memory common/time common/fs common/log common/process
-                 node/types node/keyspace node/collections node/formats/primitives node/formats/values node/formats/rdb
+                 node/types node/keyspace node/formats/primitives node/formats/values node/formats/rdb
                  node/formats/aof)
 holdfast_library(node/replication DEPENDS common/base common/memory common/time common/quorum common/fs common/log
                  common/resp common/access common/hello node/keyspace)
@@ -73,7 +73,8 @@ foreach(family ${command_families})
   holdfast_library(${family} DEPENDS common/base common/log common/resp common/command common/config common/hello
                    common/session common/server common/handlers node/types node/scripting/library node/scripting
                    node/cluster/slots node/cluster/core node/cluster/routing node/keyspace node/collections node/formats/rdb
-                   node/replication node/transactions node/tracking node/engine node/commands/support)
+                   node/replication node/transactions node/tracking node/engine node/commands/support
+                   node/formats/values)
 endforeach()
 holdfast_library(node/commands DEPENDS common/server common/handlers node/engine ${command_families})
 holdfast_library(node/io/background ASIO DEPENDS common/memory common/time common/log common/process common/net

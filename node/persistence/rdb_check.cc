@@ -10,6 +10,7 @@
 #include "node/formats/primitives/rdb_format.h"
 #include "node/formats/rdb/rdb_reader.h"
 #include "node/formats/values/rdb_foreign.h"
+#include "node/formats/values/rdb_hash_template.h"
 #include "node/formats/values/rdb_value.h"
 
 namespace holdfast::node {
@@ -159,8 +160,9 @@ class Checker {
     doing_ = "read-key";
     if (!in_.read_string(key_)) return false;
     doing_ = "read-object-value";
-    std::optional<Value> value;
-    if (!(row->read != nullptr ? row->read(in_, {}, value) : skip_value(*row))) return false;
+    RdbValue read;
+    if (!read_rdb_value(in_, *row, {}, read)) return false;
+    if (!read.unsupported.empty() && !skip_value(*row, read.unsupported)) return false;
     if (in_.corrected())
       place(fmt::format("Key {} is corrected when it is loaded: {}", in_quotes(key_), in_.take_correction()));
     ++check_.keys;
@@ -172,9 +174,7 @@ class Checker {
   }
 
   // A file may be sound though a load refuses it.
-  bool skip_value(const RdbValueType& type) {
-    std::string description;
-    if (!read_foreign_value(in_, type, description)) return false;
+  bool skip_value(const RdbValueType& type, std::string_view description) {
     if (type.skip == nullptr)
       return fault(fmt::format("The value is {}, which this server does not have", description));
     place(fmt::format("Key {} is {}, which this server does not have", in_quotes(key_), description));

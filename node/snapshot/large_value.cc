@@ -4,7 +4,6 @@
 #include <utility>
 
 #include "common/memory/clone_account.h"
-#include "node/collections/zset_object.h"
 #include "node/snapshot/element_buffer.h"
 
 namespace holdfast::node {
@@ -59,7 +58,8 @@ class LargeTable final : public LargeValue, private TableCut {
   LargeTable(int db, const Entry& entry, Object& object, size_t& held)
       : LargeValue(db, entry.key(), expiry_of(entry)),
         table_(object.table()),
-        head_{object.type(), object.size(), object.next_expiry_ms()},
+        codec_(*codec_of(object.type()).table),
+        head_(object),
         held_(held) {
     table_->begin_cut(*this);
   }
@@ -68,7 +68,7 @@ class LargeTable final : public LargeValue, private TableCut {
   bool write(RecordStream& out, const SnapshotFormat& format) override {
     const size_t enough = out.bytes() + kPiece;
     if (!writer_) {
-      writer_ = format.elements(out, head(), head_);
+      writer_ = format.elements(out, head(), codec_, head_);
       return true;
     }
     while (!earlier_.empty()) {
@@ -96,13 +96,7 @@ class LargeTable final : public LargeValue, private TableCut {
   void abandon() {
     if (table_->cut() == this) table_->end_cut(false);
   }
-  void put(const Entry& entry) {
-    ElementView element{.name = entry.key()};
-    if (head_.type == ValueType::hash) element.value = entry.text();
-    if (head_.type == ValueType::hash) element.expires_ms = expiry_of(entry);
-    if (head_.type == ValueType::zset) element.score = ZsetObject::score_of(entry);
-    put(element);
-  }
+  void put(const Entry& entry) { put(codec_.element_of(entry)); }
   void put(const ElementView& element) {
     if (writer_) return writer_->element(element);
     const size_t before = earlier_.bytes();
@@ -121,6 +115,7 @@ class LargeTable final : public LargeValue, private TableCut {
   }
 
   Dict* table_;
+  const TableCodec& codec_;
   const TableHead head_;
   size_t& held_;
   std::unique_ptr<ElementWriter> writer_;
@@ -129,7 +124,7 @@ class LargeTable final : public LargeValue, private TableCut {
   uint64_t cursor_ = 0;
 };
 
-// --- Lists, streams ---
+// --- Values that can be frozen ---
 
 class LargeSequence final : public LargeValue {
  public:

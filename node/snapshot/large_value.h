@@ -16,10 +16,6 @@
 
 namespace holdfast::node {
 
-inline int64_t expiry_of(const Entry& entry) {
-  return entry.has_expiry() ? to_unix_ms(*entry.expires_at()) : Entry::kNoExpiry;
-}
-
 class LargeValue {
  public:
   virtual ~LargeValue() = default;
@@ -27,7 +23,7 @@ class LargeValue {
   void tell_use(KeyUse use) { use_ = use; }  // of its key. Call it before the first piece is written
   // Writes the next piece: some 64 KB, of whole elements. Returns false after the last one.
   virtual bool write(RecordStream& out, const SnapshotFormat& format) = 0;
-  // Returns the bytes that it holds because they have changed since the instant. Not for lists and streams.
+  // Returns the bytes that it holds because they have changed since the instant. A frozen value counts them separately.
   virtual size_t held_bytes() const { return 0; }
   // Returns the entry of a long string that is written from where it lies; null if there is none.
   virtual const Entry* living() const { return nullptr; }
@@ -51,7 +47,7 @@ class LargeValue {
 std::unique_ptr<LargeValue> make_living_text(int db, const Entry& entry, std::string_view text);
 // Creates a value with a table, and begins the table's cut. Adds to `held` what it comes to hold.
 std::unique_ptr<LargeValue> make_large_table(int db, const Entry& entry, Object& object, size_t& held);
-// Creates a list or a stream, from a clone that is taken now. What the clone comes to hold alone is part of `held`.
+// Creates any other value from Object::freeze(). The memory that only the frozen value still needs is part of `held`.
 std::unique_ptr<LargeValue> make_large_sequence(int db, const Entry& entry, Object& object, std::atomic<size_t>& held);
 
 }  // namespace holdfast::node

@@ -80,9 +80,9 @@ void SnapshotCut::queue(std::unique_ptr<LargeValue> value, const Entry& entry) {
 void SnapshotCut::record_object(int db, Entry& entry) {
   if (!entry.is_packed() &&
       (entry.object()->effort() > kLargeEffort || entry.object()->memory_bytes() > kLargeObjectBytes)) {
-    // Neither a clone nor a cut of its table changes the object.
+    // Neither freezing the object nor cutting its table changes its value.
     auto& object = const_cast<Object&>(*entry.object());
-    if (object.type() == ValueType::list || object.type() == ValueType::stream) {
+    if (codec_of(object.type()).table == nullptr) {
       return queue(make_large_sequence(db, entry, object, held_sequences_), entry);
     }
     if (object.table() != nullptr) {

@@ -9,7 +9,7 @@
 //     hashes, sets,
 //     sorted sets        their table is walked as the keyspace's is; elements that change before their value is open wait
 //                        with it
-//     lists, streams     a clone, which shares the blocks, is walked
+//     other types        a frozen copy, which shares the blocks, is walked
 //
 // A table that is emptied or destroyed meanwhile (FLUSHALL, DEL, overwriting) becomes the cut's own. Executor thread only.
 #pragma once
@@ -93,7 +93,7 @@ class SnapshotCut {
   std::deque<std::unique_ptr<LargeValue>> large_;
   bool open_ = false;             // the first of these has begun
   LargeValue* living_ = nullptr;  // the one of them that is written from where it lies; may be null
-  size_t held_large_ = 0;         // bytes that they hold, or somewhat more; without lists and streams:
+  size_t held_large_ = 0;         // bytes that they hold, or somewhat more; without frozen values:
   std::atomic<size_t> held_sequences_ = 0;
   uint64_t preserved_bytes_ = 0;
   unsigned visits_ = 0;

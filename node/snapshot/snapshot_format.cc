@@ -1,17 +1,12 @@
 #include "node/snapshot/snapshot_format.h"
 
 #include <array>
-#include <bit>
 #include <string>
 #include <utility>
 #include <vector>
 
-#include "common/base/text.h"
-#include "node/collections/list_object.h"
-#include "node/collections/stream_object.h"
-#include "node/formats/aof/aof_value_commands.h"
 #include "node/formats/primitives/rdb_format.h"
-#include "node/formats/values/rdb_value.h"
+#include "node/formats/values/value_codec.h"
 
 namespace holdfast::node {
 
@@ -35,42 +30,19 @@ void put_head(RecordStream& out, const KeyHead& head, uint8_t type) {
 
 class RdbElements final : public ElementWriter {
  public:
-  RdbElements(RecordStream& out, const TableHead& table, RdbDialect dialect)
-      : out_(out), table_(table), valkey_(dialect == RdbDialect::valkey) {
-    if (with_expiry() && !valkey_) out.put_little_endian(static_cast<uint64_t>(table.earliest_expiry_ms), 8);
-    out.put_length(table.elements);
+  RdbElements(RecordStream& out, const TableCodec& codec, const TableHead& table, RdbDialect dialect)
+      : out_(out), codec_(codec), table_(table), dialect_(dialect) {
+    codec.begin_rdb(out, table, dialect);
   }
 
-  static uint8_t type_of(const TableHead& table, RdbDialect dialect) {
-    if (table.type == ValueType::set) return rdb::kTypeSet;
-    if (table.type == ValueType::zset) return rdb::kTypeZset2;
-    if (table.earliest_expiry_ms == Object::kNoElementExpiry) return rdb::kTypeHash;
-    return dialect == RdbDialect::valkey ? rdb::kTypeValkeyHash : rdb::kTypeHashMetadata;
-  }
-
-  void element(const ElementView& element) override {
-    const bool expires = element.expires_ms != Entry::kNoExpiry;
-    if (with_expiry() && !valkey_) {
-      out_.put_length(expires ? static_cast<uint64_t>(element.expires_ms - table_.earliest_expiry_ms) + 1 : 0);
-    }
-    out_.put_string(element.name);
-    if (table_.type == ValueType::hash) out_.put_string(element.value);
-    if (with_expiry() && valkey_)
-      out_.put_little_endian(expires ? static_cast<uint64_t>(element.expires_ms) : kNever, 8);
-    if (table_.type == ValueType::zset) out_.put_little_endian(std::bit_cast<uint64_t>(element.score), 8);
-  }
+  void element(const ElementView& element) override { codec_.put_rdb_element(out_, table_, dialect_, element); }
   void finish() override { out_.key_done(); }
 
  private:
-  bool with_expiry() const {
-    return table_.type == ValueType::hash && table_.earliest_expiry_ms != Object::kNoElementExpiry;
-  }
-
-  static constexpr uint64_t kNever = ~uint64_t{0};
-
   RecordStream& out_;
+  const TableCodec& codec_;
   const TableHead table_;
-  const bool valkey_;
+  const RdbDialect dialect_;
 };
 
 class RdbSnapshotFormat final : public SnapshotFormat {
@@ -82,21 +54,22 @@ class RdbSnapshotFormat final : public SnapshotFormat {
     out.text(head.key, text, Entry::kNoExpiry);
   }
   void object(RecordStream& out, const KeyHead& head, const Value& value) const override {
-    put_head(out, head, rdb_type_of(value, dialect_));
-    write_rdb_value(out, value, dialect_);
+    const ValueCodec& codec = codec_of(value.type());
+    put_head(out, head, codec.rdb_type(value, dialect_));
+    codec.write_rdb(out, value, dialect_).run();
     out.key_done();
   }
-  std::unique_ptr<ElementWriter> elements(RecordStream& out, const KeyHead& head,
+  std::unique_ptr<ElementWriter> elements(RecordStream& out, const KeyHead& head, const TableCodec& codec,
                                           const TableHead& table) const override {
-    put_head(out, head, RdbElements::type_of(table, dialect_));
-    return std::make_unique<RdbElements>(out, table, dialect_);
+    put_head(out, head, codec.rdb_type(table, dialect_));
+    return std::make_unique<RdbElements>(out, codec, table, dialect_);
   }
   SlicedWrite sequence(RecordStream& out, KeyHead head, const Object& object) const override {
-    const bool list = object.type() == ValueType::list;
-    put_head(out, head, list ? rdb::kTypeQuicklist2 : rdb_type_of(static_cast<const StreamObject&>(object), dialect_));
-    SlicedWrite value = list ? write_rdb_list(out, static_cast<const ListObject&>(object))
-                             : write_rdb_stream(out, static_cast<const StreamObject&>(object), dialect_);
-    while (value.resume()) co_await std::suspend_always();
+    const ValueCodec& codec = codec_of(object.type());
+    const Value value = Value::borrowed_object(object);
+    put_head(out, head, codec.rdb_type(value, dialect_));
+    SlicedWrite writing = codec.write_rdb(out, value, dialect_);
+    while (writing.resume()) co_await std::suspend_always();
     out.key_done();
   }
   void begin_text(RecordStream& out, const KeyHead& head, size_t bytes) const override {
@@ -131,25 +104,20 @@ void put_expiry(CommandOutput& commands, const KeyHead& head) {
 
 class CommandElements final : public ElementWriter {
  public:
-  CommandElements(RecordStream& out, const KeyHead& head, const TableHead& table)
+  CommandElements(RecordStream& out, const KeyHead& head, const TableCodec& codec, const TableHead& table)
       : out_(out),
         sink_(out),
         commands_(sink_),
         head_(head),
-        type_(table.type),
-        batch_(commands_, name_of(table.type), head.key, table.elements) {}
+        codec_(codec),
+        batch_(commands_, codec.command, head.key, table.elements) {}
 
   void element(const ElementView& element) override {
-    if (type_ == ValueType::set) return batch_.add<1>({element.name});
-    if (type_ == ValueType::hash) {
-      batch_.add<2>({element.name, element.value});
-      if (element.expires_ms != Entry::kNoExpiry) expiring_.emplace_back(element.name, element.expires_ms);
-      if (!batch_.open()) put_field_expiries();
-      return;
-    }
-    char text[kDoubleChars];
-    const char* end = write_double(text, element.score);
-    batch_.add<2>({std::string_view(text, static_cast<size_t>(end - text)), element.name});
+    codec_.add_to_command(batch_, element);
+    if (element.expires_ms != Entry::kNoExpiry) expiring_.emplace_back(element.name, element.expires_ms);
+    if (batch_.open()) return;
+    for (const auto& [name, expires_ms] : expiring_) codec_.put_expiry_command(commands_, head_.key, name, expires_ms);
+    expiring_.clear();
   }
   void finish() override {
     put_expiry(commands_, head_);
@@ -158,22 +126,11 @@ class CommandElements final : public ElementWriter {
   }
 
  private:
-  static std::string_view name_of(ValueType type) {
-    return type == ValueType::set ? "SADD" : type == ValueType::zset ? "ZADD" : "HMSET";
-  }
-  void put_field_expiries() {
-    for (const auto& [field, expires_ms] : expiring_) {
-      const std::string time = std::to_string(expires_ms);
-      commands_.put(std::array<std::string_view, 6>{"HPEXPIREAT", head_.key, time, "FIELDS", "1", field});
-    }
-    expiring_.clear();
-  }
-
   RecordStream& out_;
   RecordSink sink_;
   CommandOutput commands_;
   const KeyHead head_;
-  const ValueType type_;
+  const TableCodec& codec_;
   CommandBatch batch_;
   std::vector<std::pair<std::string, int64_t>> expiring_;  // fields of the command that is being written
 };
@@ -188,15 +145,16 @@ class CommandSnapshotFormat final : public SnapshotFormat {
     (void)commands.flush();
     out.key_done();
   }
-  std::unique_ptr<ElementWriter> elements(RecordStream& out, const KeyHead& head,
+  std::unique_ptr<ElementWriter> elements(RecordStream& out, const KeyHead& head, const TableCodec& codec,
                                           const TableHead& table) const override {
-    return std::make_unique<CommandElements>(out, head, table);
+    return std::make_unique<CommandElements>(out, head, codec, table);
   }
   SlicedWrite sequence(RecordStream& out, KeyHead head, const Object& object) const override {
     RecordSink sink(out);
     CommandOutput commands(sink);
-    SlicedWrite value = put_sequence_commands(commands, head.key, object);
-    while (value.resume()) co_await std::suspend_always();
+    const Value value = Value::borrowed_object(object);
+    SlicedWrite writing = codec_of(object.type()).write_commands(commands, head.key, value);
+    while (writing.resume()) co_await std::suspend_always();
     put_expiry(commands, head);
     (void)commands.flush();
     out.key_done();

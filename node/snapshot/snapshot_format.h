@@ -10,6 +10,7 @@
 #include "node/formats/primitives/rdb_dialect.h"
 #include "node/formats/primitives/sliced_write.h"
 #include "node/formats/rdb/key_use.h"
+#include "node/formats/values/table_codec.h"
 #include "node/keyspace/entry.h"
 #include "node/snapshot/record_stream.h"
 #include "node/types/object.h"
@@ -20,20 +21,6 @@ struct KeyHead {
   std::string_view key;
   int64_t expires_ms = Entry::kNoExpiry;
   KeyUse use = {};
-};
-
-// What is known of a value with a table before its elements arrive.
-struct TableHead {
-  ValueType type;
-  size_t elements;
-  int64_t earliest_expiry_ms;  // of all elements; Object::kNoElementExpiry if none has one
-};
-
-struct ElementView {
-  std::string_view name;   // member or field
-  std::string_view value;  // of a field
-  double score = 0;        // of a sorted set's member
-  int64_t expires_ms = Entry::kNoExpiry;
 };
 
 // Takes as many elements as the TableHead states, in any order.
@@ -58,7 +45,7 @@ class SnapshotFormat {
   virtual void object(RecordStream& out, const KeyHead& head, const Value& value) const = 0;
   // Write the same in pieces. Between the first and the last one, nothing else may go into `out`. The key's bytes and
   // the object must outlive the result.
-  virtual std::unique_ptr<ElementWriter> elements(RecordStream& out, const KeyHead& head,
+  virtual std::unique_ptr<ElementWriter> elements(RecordStream& out, const KeyHead& head, const TableCodec& codec,
                                                   const TableHead& table) const = 0;
   virtual SlicedWrite sequence(RecordStream& out, KeyHead head, const Object& object) const = 0;
   // Write a long string. Between the two calls, put_bytes() adds the text.

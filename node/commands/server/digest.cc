@@ -1,16 +1,6 @@
 #include "node/commands/server/digest.h"
 
-#include <cmath>
-
-#include "common/base/double_format.h"
-#include "common/base/grisu.h"
-#include "common/base/text.h"
-#include "node/collections/hash_object.h"
-#include "node/collections/list_object.h"
-#include "node/collections/opened.h"
-#include "node/collections/set_object.h"
-#include "node/collections/stream_object.h"
-#include "node/collections/zset_object.h"
+#include "node/formats/values/value_codec.h"
 #include "node/scripting/library/digest.h"
 
 namespace holdfast::node {
@@ -39,79 +29,29 @@ void mix_number(Digest& digest, uint32_t number) {
   mix(digest, {big_endian, 4});
 }
 
-// The types' numbers in Redis; 5 is a module's type.
-uint32_t type_number(ValueType type) { return type == ValueType::stream ? 6 : static_cast<uint32_t>(type); }
+class DigestMixer final : public DigestInput {
+ public:
+  explicit DigestMixer(Digest& digest) : digest_(digest) {}
 
-void mix_list(Digest& digest, const ListObject& list) {
-  Listpack::Scratch scratch;
-  for (auto at = list.at(0); at; at.next()) mix(digest, (*at).view(scratch));
-}
-
-void mix_set(Digest& digest, const SetObject& set) {
-  set.for_each([&](std::string_view member) { add(digest, member); });
-}
-
-// Unlike their replies, the digests of later versions have no special form for integers: 100000000 is 1e+8.
-char* write_digested_score(char* to, double score) {
-  const bool by_grisu = double_format() == DoubleFormat::shortest && std::isfinite(score) && score != 0;
-  return by_grisu ? write_grisu2(to, score) : write_double(to, score);
-}
-
-void mix_zset(Digest& digest, const ZsetObject& zset) {
-  zset.for_each([&](std::string_view member, double score) {
+  void ordered(std::string_view part) override { mix(digest_, part); }
+  void unordered(std::string_view part) override { add(digest_, part); }
+  void unordered_pair(std::string_view name, std::string_view value, bool expires) override {
     Digest element{};
-    mix(element, member);
-    char text[kDoubleChars];
-    mix(element, {text, static_cast<size_t>(write_digested_score(text, score) - text)});
-    add(digest, as_text(element));
-  });
-}
-
-void mix_hash(Digest& digest, const HashObject& hash) {
-  hash.for_each([&](std::string_view field, std::string_view value, int64_t expires_ms) {
-    Digest element{};
-    mix(element, field);
+    mix(element, name);
     mix(element, value);
-    if (expires_ms != HashObject::kNoExpiry) add(element, "!!hexpire!!");
-    add(digest, as_text(element));
-  });
-}
-
-void mix_stream(Digest& digest, const StreamObject& stream) {
-  for (StreamRange range(stream, kFirstStreamId, kLastStreamId); range.next();) {
-    mix(digest, fmt::format("{}.{}", range.id().ms, range.id().seq));
-    range.for_each_field([&](const Listpack::Element& field, const Listpack::Element& value) {
-      Listpack::Scratch scratch;
-      mix(digest, field.view(scratch));
-      mix(digest, value.view(scratch));
-    });
+    if (expires) add(element, "!!hexpire!!");
+    add(digest_, as_text(element));
   }
-}
+
+ private:
+  Digest& digest_;
+};
 
 void mix_value(Digest& digest, const Entry& entry) {
-  mix_number(digest, type_number(entry.type()));
-  switch (entry.type()) {
-    default: {
-      Value::Scratch scratch;
-      mix(digest, entry.bytes(scratch));
-      break;
-    }
-    case ValueType::list:
-      mix_list(digest, *Opened<ListObject>(entry));
-      break;
-    case ValueType::set:
-      mix_set(digest, *Opened<SetObject>(entry));
-      break;
-    case ValueType::zset:
-      mix_zset(digest, *Opened<ZsetObject>(entry));
-      break;
-    case ValueType::hash:
-      mix_hash(digest, *Opened<HashObject>(entry));
-      break;
-    case ValueType::stream:
-      mix_stream(digest, static_cast<const StreamObject&>(*entry.object()));
-      break;
-  }
+  const ValueCodec& codec = codec_of(entry.type());
+  mix_number(digest, codec.digest_type);
+  DigestMixer mixer(digest);
+  codec.digest(mixer, entry.value());
   if (entry.has_expiry()) add(digest, "!!expire!!");
 }
 

@@ -5,7 +5,7 @@
 #include <vector>
 
 #include "node/formats/aof/aof_format.h"
-#include "node/formats/aof/aof_value_commands.h"
+#include "node/formats/values/value_codec.h"
 
 namespace holdfast::node {
 

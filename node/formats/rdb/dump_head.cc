@@ -7,6 +7,7 @@
 #include "node/formats/primitives/rdb_format.h"
 #include "node/formats/rdb/rdb_reader.h"
 #include "node/formats/values/rdb_foreign.h"
+#include "node/formats/values/rdb_hash_template.h"
 
 namespace holdfast::node {
 

@@ -47,9 +47,11 @@ Result<Parts> parts_of(std::string_view payload, PayloadCheck check) {
 std::string dump_payload(const Value& value, bool compression, RdbDialect dialect) {
   StringSink sink;
   RdbEncoder out(sink, {.compression = compression, .checksum = true, .short_lzf = false});
-  out.put_byte(rdb_type_of(value, dialect));
-  write_rdb_value(out, value, dialect);
-  out.put_little_endian(static_cast<uint64_t>(rdb_version_of(value, dialect)), kVersionBytes);
+  const ValueCodec& codec = codec_of(value.type());
+  out.put_byte(codec.rdb_type(value, dialect));
+  codec.write_rdb(out, value, dialect).run();
+  out.put_little_endian(static_cast<uint64_t>(rdb_version_with(codec.required_features(value), dialect)),
+                        kVersionBytes);
   out.put_checksum();
   return sink.take();
 }
@@ -57,7 +59,7 @@ std::string dump_payload(const Value& value, bool compression, RdbDialect dialec
 size_t serialized_length(const Value& value, bool compression) {
   StringSink sink;
   RdbEncoder out(sink, {.compression = compression, .checksum = false, .short_lzf = false});
-  write_rdb_value(out, value, RdbDialect::redis);
+  codec_of(value.type()).write_rdb(out, value, RdbDialect::redis).run();
   return static_cast<size_t>(out.bytes_put());
 }
 
@@ -96,14 +98,14 @@ Result<Value> restore_payload(std::string_view payload, const EncodingLimits& li
   StringSource source(payload);
   RdbDecoder in(source, false);
   uint8_t type = 0;
-  std::optional<Value> value;
+  RdbValue read;
   const auto bad = [] { return fail("ERR Bad data format"); };
   if (!in.read_byte(type)) return bad();
   const RdbValueType* row = find_rdb_value_type(type, parts->version);
-  if (row == nullptr || row->read == nullptr || !row->read(in, limits, value) || !value) return bad();
+  if (row == nullptr || !read_rdb_value(in, *row, limits, read) || !read.value) return bad();
   if (rare != nullptr) *rare = parts->version > rdb::kWriteVersion || !parts->summed || in.had_rare_form();
   if (in.corrected()) log::warning("RESTORE corrected an inconsistent value: {}", in.take_correction());
-  return std::move(*value);
+  return std::move(*read.value);
 }
 
 }  // namespace holdfast::node

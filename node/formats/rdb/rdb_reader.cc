@@ -2,7 +2,6 @@
 
 #include <algorithm>
 #include <cerrno>
-#include <map>
 #include <set>
 #include <string_view>
 #include <utility>
@@ -15,8 +14,10 @@
 #include "node/formats/primitives/rdb_decoder.h"
 #include "node/formats/primitives/rdb_format.h"
 #include "node/formats/rdb/batch_queue.h"
+#include "node/formats/rdb/unsupported_keys.h"
 #include "node/formats/rdb/version_advice.h"
 #include "node/formats/values/rdb_foreign.h"
+#include "node/formats/values/rdb_hash_template.h"
 #include "node/formats/values/rdb_value.h"
 
 namespace holdfast::node {
@@ -70,9 +71,12 @@ class Reader {
 
   Result<RdbLoad> run() {
     const bool read = read_header() && read_records() && read_checksum();
-    tell_of_foreign();
     // Entries before a fault stay loaded.
-    if (!deliver() || !read) return std::unexpected(in_.error());
+    const bool delivered = deliver();
+    if (refused_) return std::unexpected(unsupported_.refusal(read));
+    if (!delivered || !read) return std::unexpected(in_.error());
+    load_.keys_foreign = unsupported_.count();
+    if (load_.keys_foreign > 0) load_.warnings.push_back(unsupported_.warning());
     load_.bytes = in_.offset();
     find_replication();
     return std::move(load_);
@@ -91,8 +95,7 @@ class Reader {
   bool read_idle();
   bool read_frequency();
   bool read_entry(uint8_t type);
-  bool read_foreign_entry(const RdbValueType& type);
-  void tell_of_foreign();
+  bool skip_unsupported(const RdbValueType& type, const std::string& description);
   void note_correction(const std::string& what);
   bool read_checksum();
   bool read_resize_db();
@@ -115,8 +118,9 @@ class Reader {
   Access new_key_{0};                   // the use of keys of which the file says nothing
   std::string key_;
   uint64_t corrected_ = 0;
-  std::map<std::string, uint64_t> foreign_;  // keys left out, by what they are
-  std::set<std::string> modules_;            // whose data was skipped
+  UnsupportedKeys unsupported_;
+  bool refused_ = false;           // The rest of the file is read only to count its unsupported keys.
+  std::set<std::string> modules_;  // whose data was skipped
   uint64_t next_progress_ = 0;
 };
 
@@ -192,7 +196,7 @@ bool Reader::read_resize_db() {
   constexpr uint64_t kBytesPerKey = 8;  // hardly any key is smaller, so a count of more keys than that is not believed
   uint64_t keys = 0;
   if (!in_.read_length(keys) || !skip_lengths(1)) return false;
-  if (batch_) batch_->expect(db_, std::min(keys, options_.source_bytes / kBytesPerKey));
+  if (batch_ && !refused_) batch_->expect(db_, std::min(keys, options_.source_bytes / kBytesPerKey));
   return true;
 }
 
@@ -222,6 +226,7 @@ bool Reader::read_module_aux() {
   constexpr size_t kMaxTold = 100;
   std::string module;
   if (!skip_rdb_module_aux(in_, module)) return false;
+  if (find_module_codec(module) != nullptr) return true;  // The keys of these types need no other data.
   if (modules_.size() >= kMaxTold || !modules_.insert(module).second) return true;
   load_.warnings.push_back(fmt::format("Skipped data of the module {} that belongs to no key", module));
   return true;
@@ -268,23 +273,23 @@ bool Reader::read_frequency() {
 }
 
 bool Reader::read_entry(uint8_t type) {
-  const RdbValueType* row = find_rdb_value_type(type, load_.version);
-  if (row == nullptr) return in_.corrupt(fmt::format("Unknown RDB encoding type {}", type));
   if (type == rdb::kTypeString) {
     std::string_view key, text;
     if (in_.read_texts_in_place(key, text)) {
       return add(key, Value::borrowed_string(text), std::exchange(expires_at_, std::nullopt));
     }
   }
+  const RdbValueType* row = find_rdb_value_type(type, load_.version);
+  if (row == nullptr) return in_.corrupt(fmt::format("Unknown RDB encoding type {}", type));
   if (!in_.read_string(key_)) return false;
-  if (row->read == nullptr) return read_foreign_entry(*row);
-  std::optional<Value> value;
-  const bool read = type == rdb::kTypeString ? in_.read_string_value(value, RdbDecoder::Lifetime::borrowed)
-                                             : row->read(in_, options_.limits, value);
+  RdbValue result;
+  const bool read = type == rdb::kTypeString ? in_.read_string_value(result.value, RdbDecoder::Lifetime::borrowed)
+                                             : read_rdb_value(in_, *row, options_.limits, result);
   if (!read) return false;
+  if (!result.unsupported.empty()) return skip_unsupported(*row, result.unsupported);
   if (in_.corrected()) note_correction(in_.take_correction());
   const auto expires_at = std::exchange(expires_at_, std::nullopt);
-  if (value) return add(key_, std::move(*value), expires_at);
+  if (result.value) return add(key_, std::move(*result.value), expires_at);
   use_.reset();
   constexpr uint64_t kMaxTold = 10;
   if (++load_.keys_empty <= kMaxTold)
@@ -307,7 +312,7 @@ bool Reader::add(std::string_view key, Value&& value, std::optional<WallTime> ex
   const Access use = std::exchange(use_, std::nullopt).value_or(new_key_);
   const bool expired = has_expired(expires_at);
   ++(expired ? load_.keys_expired : load_.keys_loaded);
-  if (expired && !load_.replication) return true;
+  if (refused_ || (expired && !load_.replication)) return true;
   if (batch_) {
     rules_->access = use;
     batch_->add(db_, key, std::move(value), expires_at);
@@ -323,37 +328,16 @@ bool Reader::deliver() {
   return taken || in_.failed(std::move(taken.error()));
 }
 
-bool Reader::read_foreign_entry(const RdbValueType& type) {
-  std::string description;
-  if (!read_foreign_value(in_, type, description)) return false;
-  const bool expired = has_expired(std::exchange(expires_at_, std::nullopt));
-  if ((!expired && !options_.leave_out_foreign) || type.skip == nullptr) {
-    return in_.failed(
-        {fmt::format(
-             "Key {} in DB {} is {}, which this server does not support. Delete it on the server that wrote the file{}",
-             in_quotes(key_), db_, description,
-             type.skip != nullptr ? ", or set `load-foreign-values skip` to leave such keys out" : ""),
-         ENOTSUP});
-  }
-  if (!type.skip(in_)) return false;
+bool Reader::skip_unsupported(const RdbValueType& type, const std::string& description) {
+  const bool skippable = type.skip != nullptr;
   use_.reset();
-  if (expired) {  // nobody misses it
+  if (has_expired(std::exchange(expires_at_, std::nullopt)) && skippable) {
     ++load_.keys_expired;
-    return true;
+  } else {
+    unsupported_.add(db_, key_, description, skippable);
+    refused_ = !options_.leave_out_foreign || !skippable;
   }
-  ++load_.keys_foreign;
-  ++foreign_[description];
-  return true;
-}
-
-void Reader::tell_of_foreign() {
-  if (foreign_.empty()) return;
-  std::string kinds;
-  for (const auto& [description, keys] : foreign_) {
-    kinds += fmt::format("{}{} ({})", kinds.empty() ? "" : ", ", description, keys);
-  }
-  load_.warnings.push_back(
-      fmt::format("Skipped {} keys whose value types this server does not support: {}", load_.keys_foreign, kinds));
+  return skippable && type.skip(in_);
 }
 
 bool Reader::read_checksum() {

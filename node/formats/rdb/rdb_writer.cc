@@ -10,9 +10,7 @@
 namespace holdfast::node {
 
 int rdb_version_for(const DataSource& source, RdbDialect dialect) {
-  if (dialect == RdbDialect::redis && source.required_features().producers) return rdb::kProducersVersion;
-  if (!source.required_features().element_expiry) return rdb::kWriteVersion;
-  return dialect == RdbDialect::valkey ? rdb::kMinValkeyVersion : rdb::kFieldExpiryVersion;
+  return rdb_version_with(source.required_features(), dialect);
 }
 
 void RdbWriter::begin(const RdbHeader& header) {
@@ -73,9 +71,10 @@ Result<> RdbWriter::entry(std::string_view key, const Value& value, std::optiona
     out_.put_little_endian(static_cast<uint64_t>(to_unix_ms(*expires_at)), 8);
   }
   use.put(out_);
-  out_.put_byte(rdb_type_of(value, dialect_));
+  const ValueCodec& codec = codec_of(value.type());
+  out_.put_byte(codec.rdb_type(value, dialect_));
   out_.put_string(key);
-  write_rdb_value(out_, value, dialect_);
+  codec.write_rdb(out_, value, dialect_).run();
   return out_.status();
 }
 

@@ -1,15 +1,10 @@
 #include "node/formats/values/rdb_foreign.h"
 
-#include <string_view>
-
-#include "node/formats/primitives/rdb_format.h"
+#include "node/formats/values/module_value.h"
 
 namespace holdfast::node {
 
 namespace {
-
-// What precedes each value of a module.
-enum class ModuleValue : uint8_t { end, signed_length, unsigned_length, four_bytes, eight_bytes, text };
 
 // How an element of an array is written.
 enum class ArrayElement : uint8_t { text, integer, floating, short_text };
@@ -20,42 +15,6 @@ bool skip_bytes(RdbDecoder& in, size_t count) {
 }
 
 }  // namespace
-
-std::string rdb_module_name(uint64_t id) {
-  constexpr std::string_view kLetters = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_";
-  std::string name(9, ' ');
-  id >>= 10;
-  for (size_t i = name.size(); i-- > 0; id >>= 6) name[i] = kLetters[id & 63];
-  return name;
-}
-
-bool skip_rdb_module_values(RdbDecoder& in) {
-  for (uint64_t kind = 0, ignored = 0;;) {
-    if (!in.read_length(kind)) return false;
-    if (kind > static_cast<uint64_t>(ModuleValue::text)) {
-      return in.corrupt(fmt::format("Unknown kind {} of a module's value", kind));
-    }
-    bool skipped = false;
-    switch (static_cast<ModuleValue>(kind)) {
-      case ModuleValue::end:
-        return true;
-      case ModuleValue::signed_length:
-      case ModuleValue::unsigned_length:
-        skipped = in.read_length(ignored);
-        break;
-      case ModuleValue::four_bytes:
-        skipped = skip_bytes(in, 4);
-        break;
-      case ModuleValue::eight_bytes:
-        skipped = skip_bytes(in, 8);
-        break;
-      case ModuleValue::text:
-        skipped = in.skip_string();
-        break;
-    }
-    if (!skipped) return false;
-  }
-}
 
 bool skip_rdb_module_aux(RdbDecoder& in, std::string& module) {
   uint64_t id = 0;
@@ -88,17 +47,6 @@ bool skip_rdb_key_metadata(RdbDecoder& in) {
   for (; classes > 0; --classes) {
     if (!skip_bytes(in, 4) || !skip_rdb_module_values(in)) return false;
   }
-  return true;
-}
-
-bool read_foreign_value(RdbDecoder& in, const RdbValueType& type, std::string& description) {
-  if (type.type != rdb::kTypeModule && type.type != rdb::kTypeModule2) {
-    description = fmt::format("{} {}", type.name.starts_with('a') ? "an" : "a", type.name);
-    return true;
-  }
-  uint64_t id = 0;
-  if (!in.read_length(id)) return false;
-  description = fmt::format("of the module {}", rdb_module_name(id));
   return true;
 }
 

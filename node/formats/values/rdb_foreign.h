@@ -7,25 +7,15 @@
 #include <vector>
 
 #include "node/formats/primitives/rdb_decoder.h"
-#include "node/formats/values/rdb_value.h"
 
 namespace holdfast::node {
 
-// Returns the nine letters that a module's 64-bit id holds above its ten version bits.
-std::string rdb_module_name(uint64_t id);
-
-// Skips what a module wrote: values up to an end mark.
-bool skip_rdb_module_values(RdbDecoder& in);
 // Skips a record of a module's data that belongs to no key, and tells the module.
 bool skip_rdb_module_aux(RdbDecoder& in, std::string& module);
 // Skips the record of what modules know about the next key.
 bool skip_rdb_key_metadata(RdbDecoder& in);
 // Reads Valkey's record of an unfinished slot import, as the command that begins such an import.
 bool read_rdb_slot_import(RdbDecoder& in, std::vector<std::string>& command);
-
-// Reads how a value of a foreign type begins, and describes it: "an array", "of the module ReJSON-RL". What follows is
-// for its type's `skip`.
-bool read_foreign_value(RdbDecoder& in, const RdbValueType& type, std::string& description);
 
 bool skip_rdb_array(RdbDecoder& in);
 bool skip_rdb_set_listpack_ex(RdbDecoder& in);

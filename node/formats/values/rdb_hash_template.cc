@@ -9,7 +9,7 @@
 #include <vector>
 
 #include "node/collections/hash_object.h"
-#include "node/formats/values/rdb_value.h"
+#include "node/formats/values/rdb_hash_template.h"
 
 namespace holdfast::node {
 

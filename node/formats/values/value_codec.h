@@ -5,6 +5,7 @@
 // it over, treat a repeated element as corruption, and never size an allocation by a count. They run on any thread.
 #pragma once
 
+#include <array>
 #include <cstdint>
 #include <optional>
 #include <span>
@@ -46,6 +47,8 @@ class DigestInput {
   virtual void unordered_pair(std::string_view name, std::string_view value, bool expires) = 0;
 };
 
+inline RequiredFeatures no_required_features(const Value&) { return {}; }
+
 struct ValueCodec {
   ValueType type;
 
@@ -66,7 +69,7 @@ struct ValueCodec {
   uint32_t digest_type;  // The type's number in Redis.
   void (*digest)(DigestInput&, const Value&);
 
-  RequiredFeatures (*required_features)(const Value&) = nullptr;  // It is null if no value requires any.
+  RequiredFeatures (*required_features)(const Value&) = no_required_features;
 };
 
 extern const ValueCodec kStringCodec, kListCodec, kSetCodec, kZsetCodec, kHashCodec, kStreamCodec;
@@ -76,5 +79,10 @@ inline constexpr const ValueCodec* kValueCodecs[] = {&kStringCodec, &kListCodec,
                                                      &kZsetCodec,   &kHashCodec, &kStreamCodec};
 
 inline const ValueCodec& codec_of(ValueType type) { return *kValueCodecs[static_cast<size_t>(type)]; }
+
+// Writes the commands that recreate a value, without pausing.
+inline void put_value_commands(CommandOutput& out, std::string_view key, const Value& value) {
+  codec_of(value.type()).write_commands(out, key, value).run();
+}
 
 }  // namespace holdfast::node

@@ -5,8 +5,8 @@
 #include <ranges>
 
 #include "common/resp/request_parser.h"
-#include "node/formats/aof/aof_value_commands.h"
 #include "node/formats/rdb/dump_payload.h"
+#include "node/formats/values/value_codec.h"
 #include "tests/support/value_reading.h"
 #include "tests/unit/node/commands/node_fixture.h"
 

@@ -3,8 +3,10 @@
 #include <utility>
 
 #include "node/collections/list_object.h"
+#include "node/collections/opened.h"
+#include "node/formats/primitives/rdb_format.h"
 #include "node/formats/values/old_encodings.h"
-#include "node/formats/values/rdb_value.h"
+#include "node/formats/values/value_codec.h"
 
 namespace holdfast::node {
 
@@ -29,8 +31,6 @@ bool push_ziplist(RdbDecoder& in, const ListObject::Limits& limits, ListObject& 
   });
   return sound || in.corrupt("Ziplist integrity check failed.");
 }
-
-}  // namespace
 
 bool read_rdb_list(RdbDecoder& in, const EncodingLimits& limits, std::optional<Value>& value) {
   const auto form = node_limits(limits);
@@ -88,14 +88,52 @@ bool read_rdb_quicklist_2(RdbDecoder& in, const EncodingLimits& limits, std::opt
   return true;
 }
 
-SlicedWrite write_rdb_list(RdbOutput& out, const ListObject& list) {
-  out.put_length(list.node_count());
-  for (size_t i = 0; i < list.node_count(); ++i) {
-    const ListObject::NodeView node = list.node(i);
+uint8_t list_rdb_type(const Value&, RdbDialect) { return rdb::kTypeQuicklist2; }
+
+SlicedWrite write_rdb_list(RdbOutput& out, const Value& value, RdbDialect) {
+  const Opened<ListObject> list(value);
+  out.put_length(list->node_count());
+  for (size_t i = 0; i < list->node_count(); ++i) {
+    const ListObject::NodeView node = list->node(i);
     out.put_length(node.plain ? kPlain : kPacked);
     out.put_string(node.bytes);
     co_await std::suspend_always();
   }
 }
+
+SlicedWrite write_list_commands(CommandOutput& out, std::string_view key, const Value& value) {
+  const Opened<ListObject> list(value);
+  CommandBatch batch(out, "RPUSH", key, list->size());
+  Listpack::Scratch scratch;
+  for (auto at = list->at(0); at; at.next()) {
+    batch.add<1>({(*at).view(scratch)});
+    co_await std::suspend_always();
+  }
+}
+
+void digest_list(DigestInput& digest, const Value& value) {
+  const Opened<ListObject> list(value);
+  Listpack::Scratch scratch;
+  for (auto at = list->at(0); at; at.next()) digest.ordered((*at).view(scratch));
+}
+
+constexpr std::array kListRdbTypes = {
+    RdbValueType{rdb::kTypeList, "list", read_rdb_list},
+    RdbValueType{rdb::kTypeListZiplist, "list-ziplist", read_rdb_list_ziplist},
+    RdbValueType{rdb::kTypeQuicklist, "list-quicklist", read_rdb_quicklist},
+    RdbValueType{rdb::kTypeQuicklist2, "list-quicklist-2", read_rdb_quicklist_2},
+};
+
+}  // namespace
+
+constinit const ValueCodec kListCodec = {
+    .type = ValueType::list,
+    .rdb_types = kListRdbTypes,
+    .rdb_type = list_rdb_type,
+    .write_rdb = write_rdb_list,
+    .write_commands = write_list_commands,
+    .digest_type = 1,
+    .digest = digest_list,
+};
 
 }  // namespace holdfast::node

@@ -13,9 +13,12 @@
 #include <utility>
 
 #include "node/collections/hash_object.h"
+#include "node/collections/opened.h"
 #include "node/formats/primitives/rdb_format.h"
 #include "node/formats/values/old_encodings.h"
-#include "node/formats/values/rdb_value.h"
+#include "node/formats/values/rdb_hash_template.h"
+#include "node/formats/values/table_codec.h"
+#include "node/formats/values/value_codec.h"
 
 namespace holdfast::node {
 
@@ -109,28 +112,6 @@ bool read_listpack_with_expiry(RdbDecoder& in, const EncodingLimits& limits, std
   return true;
 }
 
-void write_for_valkey(RdbOutput& out, const HashObject& hash) {
-  out.put_length(hash.size());
-  hash.for_each([&](std::string_view field, std::string_view value, int64_t expires_ms) {
-    out.put_string(field);
-    out.put_string(value);
-    out.put_little_endian(expires_ms == HashObject::kNoExpiry ? kNever : static_cast<uint64_t>(expires_ms), 8);
-  });
-}
-
-void write_with_expiry(RdbOutput& out, const HashObject& hash) {
-  const int64_t earliest = hash.next_expiry_ms();
-  out.put_little_endian(static_cast<uint64_t>(earliest), 8);
-  out.put_length(hash.size());
-  hash.for_each([&](std::string_view field, std::string_view value, int64_t expires_ms) {
-    out.put_length(expires_ms == HashObject::kNoExpiry ? 0 : static_cast<uint64_t>(expires_ms - earliest) + 1);
-    out.put_string(field);
-    out.put_string(value);
-  });
-}
-
-}  // namespace
-
 bool read_rdb_hash(RdbDecoder& in, const EncodingLimits& limits, std::optional<Value>& value) {
   auto hash = std::make_unique<HashObject>();
   uint64_t count = 0;
@@ -203,22 +184,124 @@ bool read_rdb_hash_valkey(RdbDecoder& in, const EncodingLimits& limits, std::opt
   return true;
 }
 
-uint8_t rdb_type_of(const HashObject& hash, RdbDialect dialect) {
-  if (hash.is_listpack()) return rdb::kTypeHashListpack;
-  if (hash.next_expiry_ms() == Object::kNoElementExpiry) return rdb::kTypeHash;
+static_assert(HashObject::kNoExpiry == Entry::kNoExpiry);
+
+ElementView hash_element(const Entry& entry) {
+  return {.name = entry.key(), .value = entry.text(), .expires_ms = expiry_of(entry)};
+}
+
+uint8_t hash_table_type(const TableHead& head, RdbDialect dialect) {
+  if (head.earliest_expiry_ms == Object::kNoElementExpiry) return rdb::kTypeHash;
   return dialect == RdbDialect::valkey ? rdb::kTypeValkeyHash : rdb::kTypeHashMetadata;
 }
 
-void write_rdb_hash(RdbOutput& out, const HashObject& hash, RdbDialect dialect) {
-  if (PackRoom room; hash.is_listpack()) return out.put_string(hash.listpack(room));
-  if (hash.next_expiry_ms() != Object::kNoElementExpiry) {
-    return dialect == RdbDialect::valkey ? write_for_valkey(out, hash) : write_with_expiry(out, hash);
+void begin_hash_table(RdbOutput& out, const TableHead& head, RdbDialect dialect) {
+  if (hash_table_type(head, dialect) == rdb::kTypeHashMetadata) {
+    out.put_little_endian(static_cast<uint64_t>(head.earliest_expiry_ms), 8);
   }
-  out.put_length(hash.size());
-  hash.for_each([&](std::string_view field, std::string_view value, int64_t) {
-    out.put_string(field);
-    out.put_string(value);
+  out.put_length(head.elements);
+}
+
+void put_hash_element(RdbOutput& out, const TableHead& head, RdbDialect dialect, const ElementView& element) {
+  const uint8_t type = hash_table_type(head, dialect);
+  const bool expires = element.expires_ms != HashObject::kNoExpiry;
+  if (type == rdb::kTypeHashMetadata) {
+    out.put_length(expires ? static_cast<uint64_t>(element.expires_ms - head.earliest_expiry_ms) + 1 : 0);
+  }
+  out.put_string(element.name);
+  out.put_string(element.value);
+  if (type == rdb::kTypeValkeyHash) {
+    out.put_little_endian(expires ? static_cast<uint64_t>(element.expires_ms) : kNever, 8);
+  }
+}
+
+void add_hash_element(CommandBatch& batch, const ElementView& element) { batch.add<2>({element.name, element.value}); }
+
+void put_field_expiry(CommandOutput& out, std::string_view key, std::string_view field, int64_t expires_ms) {
+  out.put(std::array<std::string_view, 6>{"HPEXPIREAT", key, std::to_string(expires_ms), "FIELDS", "1", field});
+}
+
+constexpr TableCodec kHashTableCodec = {
+    .element_of = hash_element,
+    .rdb_type = hash_table_type,
+    .begin_rdb = begin_hash_table,
+    .put_rdb_element = put_hash_element,
+    .command = "HMSET",
+    .add_to_command = add_hash_element,
+    .put_expiry_command = put_field_expiry,
+};
+
+uint8_t hash_rdb_type(const Value& value, RdbDialect dialect) {
+  const Opened<HashObject> hash(value);
+  return hash->is_listpack() ? rdb::kTypeHashListpack : hash_table_type(TableHead(*hash), dialect);
+}
+
+SlicedWrite write_rdb_hash(RdbOutput& out, const Value& value, RdbDialect dialect) {
+  const Opened<HashObject> hash(value);
+  if (PackRoom room; hash->is_listpack()) {
+    out.put_string(hash->listpack(room));
+    return SlicedWrite::finished();
+  }
+  const TableHead head(*hash);
+  begin_hash_table(out, head, dialect);
+  hash->for_each([&](std::string_view field, std::string_view text, int64_t expires_ms) {
+    put_hash_element(out, head, dialect, {.name = field, .value = text, .expires_ms = expires_ms});
+  });
+  return SlicedWrite::finished();
+}
+
+SlicedWrite write_hash_commands(CommandOutput& out, std::string_view key, const Value& value) {
+  const Opened<HashObject> hash(value);
+  CommandBatch batch(out, kHashTableCodec.command, key, hash->size());
+  hash->for_each([&](std::string_view field, std::string_view text, int64_t) {
+    add_hash_element(batch, {.name = field, .value = text});
+  });
+  if (hash->next_expiry_ms() != Object::kNoElementExpiry) {
+    hash->for_each([&](std::string_view field, std::string_view, int64_t expires_ms) {
+      if (expires_ms != HashObject::kNoExpiry) put_field_expiry(out, key, field, expires_ms);
+    });
+  }
+  return SlicedWrite::finished();
+}
+
+void digest_hash(DigestInput& digest, const Value& value) {
+  Opened<HashObject>(value)->for_each([&](std::string_view field, std::string_view text, int64_t expires_ms) {
+    digest.unordered_pair(field, text, expires_ms != HashObject::kNoExpiry);
   });
 }
+
+RequiredFeatures hash_features(const Value& value) {
+  return {.element_expiry = value.next_element_expiry_ms() != Object::kNoElementExpiry};
+}
+
+constexpr std::array kHashRdbTypes = {
+    RdbValueType{rdb::kTypeHash, "hash", read_rdb_hash},
+    RdbValueType{rdb::kTypeHashZipmap, "hash-zipmap", read_rdb_hash_zipmap},
+    RdbValueType{rdb::kTypeHashZiplist, "hash-ziplist", read_rdb_hash_ziplist},
+    RdbValueType{rdb::kTypeHashListpack, "hash-listpack", read_rdb_hash_listpack},
+    RdbValueType{rdb::kTypeHashMetadataPreGa, "hash-metadata-pre-ga", read_rdb_hash_metadata_pre_ga},
+    RdbValueType{rdb::kTypeHashListpackExPreGa, "hash-listpack-ex-pre-ga", read_rdb_hash_listpack_ex_pre_ga},
+    RdbValueType{rdb::kTypeHashMetadata, "hash-metadata", read_rdb_hash_metadata},
+    RdbValueType{rdb::kTypeHashListpackEx, "hash-listpack-ex", read_rdb_hash_listpack_ex},
+    RdbValueType{rdb::kTypeHashNamedListpack, "hash-named-listpack", read_rdb_hash_named_listpack},
+    RdbValueType{rdb::kTypeHashTemplateListpack, "hash-template-listpack", read_rdb_hash_template_listpack},
+    RdbValueType{rdb::kTypeHashNamed, "hash-named", read_rdb_hash_named},
+    RdbValueType{rdb::kTypeHashTemplate, "hash-template", read_rdb_hash_template},
+    RdbValueType{rdb::kTypeValkeyHash, "hash-2", read_rdb_hash_valkey, nullptr, RdbDialect::valkey},
+};
+
+}  // namespace
+
+constinit const ValueCodec kHashCodec = {
+    .type = ValueType::hash,
+    .rdb_types = kHashRdbTypes,
+    .rdb_type = hash_rdb_type,
+    .write_rdb = write_rdb_hash,
+    .write_commands = write_hash_commands,
+    .table = &kHashTableCodec,
+    .digest_type = 4,
+    .digest = digest_hash,
+    .required_features = hash_features,
+};
 
 }  // namespace holdfast::node

@@ -29,7 +29,8 @@
 
 #include "node/collections/stream_object.h"
 #include "node/formats/primitives/rdb_format.h"
-#include "node/formats/values/rdb_value.h"
+#include "node/formats/values/stream_commands.h"
+#include "node/formats/values/value_codec.h"
 
 namespace holdfast::node {
 
@@ -320,11 +321,13 @@ SlicedWrite put_producers_field(RdbOutput& out, const StreamProducers& producers
   while (writing.resume()) co_await std::suspend_always();
 }
 
-}  // namespace
+RequiredFeatures stream_features(const Value& value) {
+  const StreamProducers* producers = static_cast<const StreamObject&>(value.object()).producers();
+  return {.producers = producers != nullptr && producers->has_state()};
+}
 
-uint8_t rdb_type_of(const StreamObject& stream, RdbDialect dialect) {
-  const bool with_producers = stream.producers() != nullptr && stream.producers()->has_state();
-  return with_producers && dialect == RdbDialect::redis ? rdb::kTypeStream4 : rdb::kTypeStream2;
+uint8_t stream_rdb_type(const Value& value, RdbDialect dialect) {
+  return stream_features(value).producers && dialect == RdbDialect::redis ? rdb::kTypeStream4 : rdb::kTypeStream2;
 }
 
 bool read_rdb_stream(RdbDecoder& in, const EncodingLimits&, std::optional<Value>& value) {
@@ -347,8 +350,9 @@ bool read_rdb_stream_5(RdbDecoder& in, const EncodingLimits&, std::optional<Valu
   return StreamReader(in, rdb::kTypeStream5).run(value);
 }
 
-SlicedWrite write_rdb_stream(RdbOutput& out, const StreamObject& stream, RdbDialect dialect) {
-  const uint8_t type = rdb_type_of(stream, dialect);
+SlicedWrite write_rdb_stream(RdbOutput& out, const Value& value, RdbDialect dialect) {
+  const auto& stream = static_cast<const StreamObject&>(value.object());
+  const uint8_t type = stream_rdb_type(value, dialect);
   out.put_length(stream.nodes().size());
   for (auto at = stream.nodes().first(); at; at.next()) {
     const auto key = at.id().key();
@@ -371,5 +375,38 @@ SlicedWrite write_rdb_stream(RdbOutput& out, const StreamObject& stream, RdbDial
   SlicedWrite writing = put(out, *stream.producers());
   while (writing.resume()) co_await std::suspend_always();
 }
+
+void digest_stream(DigestInput& digest, const Value& value) {
+  const auto& stream = static_cast<const StreamObject&>(value.object());
+  for (StreamRange range(stream, kFirstStreamId, kLastStreamId); range.next();) {
+    digest.ordered(fmt::format("{}.{}", range.id().ms, range.id().seq));
+    range.for_each_field([&](const Listpack::Element& field, const Listpack::Element& text) {
+      Listpack::Scratch scratch;
+      digest.ordered(field.view(scratch));
+      digest.ordered(text.view(scratch));
+    });
+  }
+}
+
+constexpr std::array kStreamRdbTypes = {
+    RdbValueType{rdb::kTypeStream, "stream-listpacks", read_rdb_stream},
+    RdbValueType{rdb::kTypeStream2, "stream-listpacks-2", read_rdb_stream_2},
+    RdbValueType{rdb::kTypeStream3, "stream-listpacks-3", read_rdb_stream_3},
+    RdbValueType{rdb::kTypeStream4, "stream-listpacks-4", read_rdb_stream_4},
+    RdbValueType{rdb::kTypeStream5, "stream-listpacks-5", read_rdb_stream_5},
+};
+
+}  // namespace
+
+constinit const ValueCodec kStreamCodec = {
+    .type = ValueType::stream,
+    .rdb_types = kStreamRdbTypes,
+    .rdb_type = stream_rdb_type,
+    .write_rdb = write_rdb_stream,
+    .write_commands = write_stream_commands,
+    .digest_type = 6,
+    .digest = digest_stream,
+    .required_features = stream_features,
+};
 
 }  // namespace holdfast::node

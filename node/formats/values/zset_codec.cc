@@ -5,11 +5,15 @@
 #include <limits>
 #include <utility>
 
+#include "common/base/double_format.h"
+#include "common/base/grisu.h"
 #include "common/base/text.h"
+#include "node/collections/opened.h"
 #include "node/collections/zset_object.h"
 #include "node/formats/primitives/rdb_format.h"
 #include "node/formats/values/old_encodings.h"
-#include "node/formats/values/rdb_value.h"
+#include "node/formats/values/table_codec.h"
+#include "node/formats/values/value_codec.h"
 
 namespace holdfast::node {
 
@@ -60,8 +64,6 @@ bool read_elements(RdbDecoder& in, const EncodingLimits& limits, std::optional<V
   return true;
 }
 
-}  // namespace
-
 bool read_rdb_zset(RdbDecoder& in, const EncodingLimits& limits, std::optional<Value>& value) {
   return read_elements(in, limits, value, read_text_score);
 }
@@ -101,18 +103,85 @@ bool read_rdb_zset_ziplist(RdbDecoder& in, const EncodingLimits& limits, std::op
   return true;
 }
 
-uint8_t rdb_type_of(const ZsetObject& zset) {
-  return zset.packed() != nullptr ? rdb::kTypeZsetListpack : rdb::kTypeZset2;
+ElementView zset_element(const Entry& entry) { return {.name = entry.key(), .score = ZsetObject::score_of(entry)}; }
+
+void put_zset_element(RdbOutput& out, const TableHead&, RdbDialect, const ElementView& element) {
+  out.put_string(element.name);
+  out.put_little_endian(std::bit_cast<uint64_t>(element.score), 8);
 }
 
-void write_rdb_zset(RdbOutput& out, const ZsetObject& zset) {
-  if (const Listpack* pack = zset.packed()) return out.put_string(pack->bytes());
-  out.put_length(zset.size());
-  // From the end, so that a reader inserts each at the beginning, which is the quick case for Redis.
-  for (auto at = zset.at(zset.size() - 1); at; at.previous()) {
-    out.put_string(at.member());
-    out.put_little_endian(std::bit_cast<uint64_t>(at.score()), 8);
-  }
+void add_zset_element(CommandBatch& batch, const ElementView& element) {
+  char text[kDoubleChars];
+  batch.add<2>({std::string_view(text, write_double(text, element.score)), element.name});
 }
+
+constexpr TableCodec kZsetTableCodec = {
+    .element_of = zset_element,
+    .rdb_type = [](const TableHead&, RdbDialect) { return rdb::kTypeZset2; },
+    .begin_rdb = put_element_count,
+    .put_rdb_element = put_zset_element,
+    .command = "ZADD",
+    .add_to_command = add_zset_element,
+};
+
+uint8_t zset_rdb_type(const Value& value, RdbDialect) {
+  return Opened<ZsetObject>(value)->packed() != nullptr ? rdb::kTypeZsetListpack : rdb::kTypeZset2;
+}
+
+SlicedWrite write_rdb_zset(RdbOutput& out, const Value& value, RdbDialect dialect) {
+  const Opened<ZsetObject> zset(value);
+  if (const Listpack* pack = zset->packed()) {
+    out.put_string(pack->bytes());
+    return SlicedWrite::finished();
+  }
+  const TableHead head(*zset);
+  out.put_length(head.elements);
+  // Descending order lets a reader insert each member at the beginning, which is fastest in Redis.
+  for (auto at = zset->at(head.elements - 1); at; at.previous()) {
+    put_zset_element(out, head, dialect, {.name = at.member(), .score = at.score()});
+  }
+  return SlicedWrite::finished();
+}
+
+SlicedWrite write_zset_commands(CommandOutput& out, std::string_view key, const Value& value) {
+  const Opened<ZsetObject> zset(value);
+  CommandBatch batch(out, kZsetTableCodec.command, key, zset->size());
+  zset->for_each(
+      [&](std::string_view member, double score) { add_zset_element(batch, {.name = member, .score = score}); });
+  return SlicedWrite::finished();
+}
+
+// Unlike their replies, the digests of later versions have no special form for integers: 100000000 is 1e+8.
+char* write_digested_score(char* to, double score) {
+  const bool by_grisu = double_format() == DoubleFormat::shortest && std::isfinite(score) && score != 0;
+  return by_grisu ? write_grisu2(to, score) : write_double(to, score);
+}
+
+void digest_zset(DigestInput& digest, const Value& value) {
+  Opened<ZsetObject>(value)->for_each([&](std::string_view member, double score) {
+    char text[kDoubleChars];
+    digest.unordered_pair(member, {text, write_digested_score(text, score)}, false);
+  });
+}
+
+constexpr std::array kZsetRdbTypes = {
+    RdbValueType{rdb::kTypeZset, "zset", read_rdb_zset},
+    RdbValueType{rdb::kTypeZset2, "zset-2", read_rdb_zset_2},
+    RdbValueType{rdb::kTypeZsetZiplist, "zset-ziplist", read_rdb_zset_ziplist},
+    RdbValueType{rdb::kTypeZsetListpack, "zset-listpack", read_rdb_zset_listpack},
+};
+
+}  // namespace
+
+constinit const ValueCodec kZsetCodec = {
+    .type = ValueType::zset,
+    .rdb_types = kZsetRdbTypes,
+    .rdb_type = zset_rdb_type,
+    .write_rdb = write_rdb_zset,
+    .write_commands = write_zset_commands,
+    .table = &kZsetTableCodec,
+    .digest_type = 3,
+    .digest = digest_zset,
+};
 
 }  // namespace holdfast::node
