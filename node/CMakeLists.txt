@@ -1,6 +1,7 @@
 holdfast_library(node/types DEPENDS common/base common/memory LIBRARIES zstd)
 # json/ stores documents and json/path selects values in them. Neither knows keys or RESP.
 holdfast_library(node/json DEPENDS common/base common/memory node/types)
+set_source_files_properties(json/boost_json.cc PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
 holdfast_library(node/json/path DEPENDS common/base node/json LIBRARIES re2)
 # scripting/lua/ is LuaJIT behind a header of ours, library/ what scripts find there; neither knows the engine.
 holdfast_library(node/scripting/lua DEPENDS common/base LIBRARIES luajit-5.1)

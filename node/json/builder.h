@@ -5,7 +5,7 @@
 #pragma once
 
 #include <cstddef>
-#include <string>
+#include <memory>
 #include <string_view>
 #include <vector>
 
@@ -32,33 +32,39 @@ class Builder {
   void end();
 
   // Returns the number of open containers.
-  size_t depth() const { return open_.size(); }
+  size_t depth() const { return outer_.size(); }
   // Returns the one value that was added, and leaves the builder empty.
   Document finish();
   void clear();
 
  private:
   struct Open {
-    Kind kind;
-    size_t values_at, names_at;
-    size_t count = 0;
+    Kind kind = Kind::null;
+    size_t values_at = 0, names_at = 0, count = 0;
     bool has_pointers = false, has_long_names = false;
   };
   // A buffer whose appends are inlined, unlike those of std::string.
   struct Buffer {
-    std::string bytes;
-    size_t size = 0;
-    char* extend(size_t more);
-    std::string_view from(size_t at) const { return {bytes.data() + at, size - at}; }
+    std::unique_ptr<char[]> bytes;
+    size_t size = 0, capacity = 0;
+
+    // Returns the end of the content, after which there is room for `more` bytes.
+    char* room(size_t more) {
+      if (size + more > capacity) grow(more);
+      return bytes.get() + size;
+    }
+    [[gnu::noinline]] void grow(size_t more);
+    std::string_view from(size_t at) const { return {bytes.get() + at, size - at}; }
   };
 
-  char* add(uint8_t first, size_t more);
-  void end_packed(const Open& open, uint8_t first, size_t count_or_shape);
-  void end_object(const Open& open);
+  // Takes the value that has been written at the end of values_.
+  void added(size_t bytes);
+  void add_encoded(std::string_view value);
 
-  Buffer values_;  // An open container has kOpenHeader nulls in place of its header.
+  Buffer values_;  // An open container has nulls in place of its header, so that clear() can walk the values.
   Buffer names_;   // Each follows its length, as in a Shape.
-  std::vector<Open> open_;
+  Open current_;
+  std::vector<Open> outer_;
 };
 
 }  // namespace holdfast::node::json

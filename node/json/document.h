@@ -51,6 +51,8 @@ class Document {
   // Removes elements or members, and keeps the order of the others.
   void erase(Location container, Position first, Position count = 1);
 
+  // Frees the buffer that a document had before its edits made it large.
+  void shrink_to_fit();
   // Returns the memory outside this object, in constant time.
   size_t memory_bytes() const;
   // Returns about how much memory the edits since the last call have left to copies of this document.

@@ -32,6 +32,7 @@ class JsonObject final : public Object {
   void edit(Change&& change) {
     own_bytes();
     change(*document_);
+    document_->shrink_to_fit();
     account_.leave(document_->take_unshared_bytes());
   }
   void own_bytes() {

@@ -19,6 +19,10 @@ bool is_utf8(std::string_view text);
 
 // Returns the length of the compact text. It visits at most a few kilobytes, because large values record theirs.
 size_t text_size(View value);
+// Returns what a child adds to its container's text, including the comma or bracket that follows it.
+inline size_t child_text_size(Kind container, std::string_view escaped_name, View value) {
+  return (container == Kind::object ? escaped_name.size() + 3 : 0) + text_size(value) + 1;
+}
 // Appends the compact text.
 void append_text(std::string& out, View value);
 
@@ -32,7 +36,7 @@ class TextWriter {
  public:
   // `level` is the number of containers around the value, for its indentation.
   explicit TextWriter(View value, Spacing spacing = {}, size_t level = 0)
-      : spacing_(spacing), level_(level), next_(value) {}
+      : spacing_(spacing), level_(level), root_(value) {}
 
   // Appends to `out` until it has at least `size` bytes, and returns whether more text follows. It exceeds that size by at
   // most one packed value or one string of the spacing.
@@ -50,9 +54,9 @@ class TextWriter {
 
   const Spacing spacing_;
   const size_t level_;
+  const View root_;
   std::vector<Open> open_;
   Step step_ = Step::value;
-  View next_;
   // These are written before the next step.
   size_t indents_ = 0;
   std::string_view pending_;

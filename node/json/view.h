@@ -86,7 +86,7 @@ class Children {
   Position size_;
   Child child_;
   const char* next_ = nullptr;
-  const char* end_ = nullptr;    // of the packed container or the current run
+  const char* end_ = nullptr;    // of the current run; null in a packed container
   const char* names_ = nullptr;  // the remaining names of a shape
 };
 
