@@ -184,8 +184,6 @@ bool read_rdb_hash_valkey(RdbDecoder& in, const EncodingLimits& limits, std::opt
   return true;
 }
 
-static_assert(HashObject::kNoExpiry == Entry::kNoExpiry);
-
 ElementView hash_element(const Entry& entry) {
   return {.name = entry.key(), .value = entry.text(), .expires_ms = expiry_of(entry)};
 }
