@@ -64,7 +64,7 @@ std::string rdb_file(std::string_view header, const std::string& records) {
   return file;
 }
 
-const std::string kModuleId = from_hex("8145e25238df912c03");  // the id of ReJSON-RL, version 3
+const std::string kModuleId = from_hex("814d20c1f9360f1003");  // the id of TSDB-TYPE, version 3
 const std::string kValuesOfModule =
     "\x01\x05\x02\x40\x80\x03"
     "abcd"
@@ -198,7 +198,7 @@ TEST_F(LaterFormats, TellsOfEachModuleOnce) {
   const auto loaded = load(rdb_file("REDIS0012", data + data));
   ASSERT_TRUE(loaded) << loaded.error().text;
   ASSERT_EQ(loaded->warnings.size(), 1U);
-  EXPECT_THAT(loaded->warnings[0], HasSubstr("module ReJSON-RL"));
+  EXPECT_THAT(loaded->warnings[0], HasSubstr("module TSDB-TYPE"));
 }
 
 TEST_F(LaterFormats, RefusesOrLeavesOutValuesThatItDoesNotHave) {
@@ -209,7 +209,7 @@ TEST_F(LaterFormats, RefusesOrLeavesOutValuesThatItDoesNotHave) {
     bool can_skip;
   };
   const std::vector<Foreign> rows = {
-      {"REDIS0012", "\x07"s + kModuleId + kValuesOfModule, "of the module ReJSON-RL", true},
+      {"REDIS0012", "\x07"s + kModuleId + kValuesOfModule, "of the module TSDB-TYPE", true},
       {"REDIS0014", from_hex(kVectorSet), "of the module vectorset", true},
       {"REDIS0014", from_hex(kRedisArray), "an array", true},
       {"REDIS0017", "\x21\x01x"s, "a roaring bitmap", false},

@@ -88,6 +88,19 @@ TEST_F(FileChecks, SaysWhatIsWrongWithADump) {
   EXPECT_THAT(said_, HasSubstr("Cannot open file absent: No such file or directory\n"));
 }
 
+TEST_F(FileChecks, ChecksTheContentsOfJsonDocuments) {
+  const auto file = [](char version, const std::string& two_bytes) {
+    const std::string start = "REDIS0010\x07\x01k\x81\x45\xe2\x52\x38\xdf\x91\x2c";  // The module is ReJSON-RL.
+    return start + version + "\x05\x02" + two_bytes + '\0' + "\xff" + std::string(8, '\0');
+  };
+  EXPECT_EQ(check_rdb(file(3, "[]")), 0);
+  EXPECT_THAT(said_, ::testing::Not(HasSubstr("ReJSON-RL")));
+  EXPECT_EQ(check_rdb(file(3, "[}")), 1);
+  EXPECT_THAT(said_, HasSubstr("Invalid JSON document"));
+  EXPECT_EQ(check_rdb(file(9, "[]")), 0);
+  EXPECT_THAT(said_, HasSubstr("Key \"k\" is of the module ReJSON-RL in encoding version 9"));
+}
+
 TEST_F(FileChecks, FindsEveryFlippedByteOfADump) {
   const std::string bytes = sample_dump();
   SeededRandom random(1);

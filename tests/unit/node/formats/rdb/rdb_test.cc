@@ -197,10 +197,10 @@ TEST(RdbReader, RefusesWithClearTexts) {
   EXPECT_THAT(error_of(file_of("\xFE\xC0\x01"s)), HasSubstr("a length was expected"));
   EXPECT_THAT(error_of(file_of("\xFE\x10"s)), HasSubstr("configured to handle more than 16 databases"));
   EXPECT_THAT(error_of(file_of("\xF6"s)), HasSubstr("Pre-release function format not supported."));
-  // "ReJSON-RL" version 3, as its type id.
+  // "TSDB-TYPE" version 3, as its type id.
   for (const char* type : {"\x06", "\x07"}) {
-    EXPECT_THAT(error_of(file_of(type + "\x01k\x81\x45\xE2\x52\x38\xDF\x91\x2C\x03"s)),
-                HasSubstr("Key \"k\" in DB 0 is of the module ReJSON-RL, which this server does not support"));
+    EXPECT_THAT(error_of(file_of(type + "\x01k\x81\x4D\x20\xC1\xF9\x36\x0F\x10\x03"s)),
+                HasSubstr("Key \"k\" in DB 0 is of the module TSDB-TYPE, which this server does not support"));
   }
   EXPECT_THAT(error_of(file_of("\0\x01k\x01v\0\x01k\x01w"s)), HasSubstr("duplicated key 'k' in DB 0"));
 }
