@@ -77,7 +77,9 @@ foreach(family ${command_families})
                    node/replication node/transactions node/tracking node/engine node/commands/support
                    node/formats/values)
 endforeach()
-holdfast_library(node/commands DEPENDS common/server common/handlers node/engine ${command_families})
+holdfast_library(node/commands/json DEPENDS common/base common/resp common/command common/handlers node/types node/json
+                 node/json/path node/collections node/engine node/commands/support)
+holdfast_library(node/commands DEPENDS common/server common/handlers node/engine node/commands/json ${command_families})
 holdfast_library(node/io/background ASIO DEPENDS common/memory common/time common/log common/process common/net
                  node/types node/keyspace node/eviction node/background node/engine)
 holdfast_library(node/io/persistence ASIO DEPENDS common/base common/memory common/time common/fs common/log common/resp

@@ -62,6 +62,17 @@ void add_cluster_commands(CommandTable& table);
 void add_migration_record_commands(CommandTable& table);
 void add_module_commands(CommandTable& table);
 
+namespace json_commands {
+void add_get_commands(CommandTable& table);
+void add_inspect_commands(CommandTable& table);
+void add_set_commands(CommandTable& table);
+void add_merge_commands(CommandTable& table);
+void add_delete_commands(CommandTable& table);
+void add_array_commands(CommandTable& table);
+void add_number_commands(CommandTable& table);
+void add_scalar_commands(CommandTable& table);
+}  // namespace json_commands
+
 CommandTable all_commands() {
   CommandTable table;
   table.add(server::connection_rows<Call>(), server::command_reference());
@@ -120,6 +131,14 @@ CommandTable all_commands() {
   add_cluster_commands(table);
   add_migration_record_commands(table);
   add_module_commands(table);
+  json_commands::add_get_commands(table);
+  json_commands::add_inspect_commands(table);
+  json_commands::add_set_commands(table);
+  json_commands::add_merge_commands(table);
+  json_commands::add_delete_commands(table);
+  json_commands::add_array_commands(table);
+  json_commands::add_number_commands(table);
+  json_commands::add_scalar_commands(table);
   return table;
 }
 

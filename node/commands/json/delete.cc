@@ -1,0 +1,94 @@
+// The commands that remove values: JSON.DEL, JSON.FORGET and JSON.CLEAR.
+#include <iterator>
+
+#include "node/commands/json/dialect.h"
+#include "node/commands/json/rows.h"
+#include "node/commands/json/targets.h"
+#include "node/commands/support/arguments.h"
+#include "node/engine/node.h"
+
+namespace holdfast::node::json_commands {
+namespace {
+
+bool empties_root(View root, const Targets& targets) {
+  return deepest_level(targets) == 1 && targets.size() == root.size();
+}
+
+void delete_targets(Call& call, const Selection& selection, const Targets& targets) {
+  const std::string_view key = call.args[1];
+  if (targets[0].positions.empty()) {
+    call.keys.erase(call.db(), key, free_mode(call.node.config().lazyfree_user_del));
+  } else if (empties_root(*selection.root, targets)) {
+    empty_root(call, key, selection.root->kind());
+  } else {
+    RemovedValues removed(call);
+    edit_targets(call, selection.place, targets, [&](Document& document, json::Location location) {
+      removed.keep(document, location);
+      document.erase(location.first(location.size() - 1), location.back());
+      return true;
+    });
+  }
+  call.notify(kNotifyModule, "json.del", key);
+}
+
+Result<> json_del(Call& call) {
+  if (call.argc() > 3) return wrong_arity(call);
+  if (call.keys.peek(call.db(), call.args[1]) == nullptr) {
+    call.reply.integer(0);
+    return {};
+  }
+  const auto selection = select_to_write(call, path_argument(call));
+  if (!selection) return std::unexpected(selection.error());
+  Targets targets = targets_of(selection->matches);
+  keep_outermost(targets);
+  if (!targets.empty()) delete_targets(call, *selection, targets);
+  call.reply.integer(std::ssize(targets));
+  return {};
+}
+
+bool can_be_cleared(View value) {
+  return value.is_container() ? value.size() > 0 : value.is_number() && value.real() != 0;
+}
+
+Result<> json_clear(Call& call) {
+  if (call.argc() > 3) return wrong_arity(call);
+  const auto selection = select_to_write(call, path_argument(call));
+  if (!selection) return std::unexpected(selection.error());
+  Targets targets = targets_of(selection->matches, can_be_cleared);
+  keep_outermost(targets);
+  RemovedValues removed(call);
+  edit_targets(call, selection->place, targets, [&](Document& document, json::Location location) {
+    const View value = document.at(location);
+    const Document cleared = value.is_container() ? Document::empty(value.kind()) : Document::integer(0);
+    removed.keep(document, location);
+    document.replace(location, cleared.root());
+    return true;
+  });
+  if (!targets.empty()) notify_write(call, call.args[1]);
+  call.reply.integer(std::ssize(targets));
+  return {};
+}
+
+constexpr CommandRow kDeleteRows[] = {
+    write_row<json_clear>("json.clear", -2, kShrinks, kDeletes, "2.0.0"),
+    write_row<json_del>("json.del", -2, kShrinks, kDeletes),
+    write_row<json_del>("json.forget", -2, kShrinks, kDeletes),
+};
+
+constexpr std::string_view kDeleteReference = R"(
+json.clear key [path]
+  Empties the arrays and objects at a path, and sets the numbers there to 0
+  O(N), where N is the size of the values that the path visits or selects
+json.del key [path]
+  Deletes the values at a path, and the key if that leaves the root empty
+  O(N), where N is the size of the values that the path visits or selects
+json.forget key [path]
+  Deletes the values at a path, like JSON.DEL
+  O(N), where N is the size of the values that the path visits or selects
+)";
+
+}  // namespace
+
+void add_delete_commands(CommandTable& table) { table.add(kDeleteRows, kDeleteReference); }
+
+}  // namespace holdfast::node::json_commands

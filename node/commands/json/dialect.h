@@ -1,0 +1,23 @@
+// The writes about which Redis and Valkey disagree.
+//
+// Clients get the behaviour of Redis 8, and a replayed command follows the server that wrote it. In both cases, the
+// propagated effects have the same result in every dialect.
+#pragma once
+
+#include <string_view>
+
+#include "node/engine/call.h"
+#include "node/json/view.h"
+
+namespace holdfast::node::json_commands {
+
+// Creates or replaces the document of `key`, whose entry is `old` or null. Redis keeps the expiry, and Valkey clears it.
+void replace_root(Call& call, std::string_view key, const Entry* old, json::View value);
+
+// Implements a JSON.DEL that removes all members or elements of the root. Only Redis 8 deletes the key.
+void empty_root(Call& call, std::string_view key, json::Kind container);
+
+// Propagates the JSON.SET that stores `value` at `path`, instead of the command. The path of the root must be `$`.
+void propagate_as_set(Call& call, std::string_view key, std::string_view path, json::View value);
+
+}  // namespace holdfast::node::json_commands

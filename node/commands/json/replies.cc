@@ -1,0 +1,143 @@
+#include "node/commands/json/replies.h"
+
+#include <charconv>
+#include <utility>
+
+#include "node/commands/json/limits.h"
+
+namespace holdfast::node::json_commands {
+namespace {
+
+// Turns the bytes from `start` on into a bulk string. Moving them is cheaper than measuring the text in advance.
+void frame_as_bulk(std::string& out, size_t start) {
+  char header[resp::Writer::kBulkOverhead] = "$";
+  char* end = std::to_chars(header + 1, std::end(header) - 2, out.size() - start).ptr;
+  *end++ = '\r';
+  *end++ = '\n';
+  out.insert(start, header, static_cast<size_t>(end - header));
+  out += "\r\n";
+}
+
+// Reserves room for a large value and its framing, so that the buffer does not double for the last few bytes.
+void append_compact(std::string& out, View value) {
+  if (value.memory_bytes() > json::kMaxPackedBytes) {
+    out.reserve(out.size() + json::text_size(value) + resp::Writer::kBulkOverhead);
+  }
+  json::append_text(out, value);
+}
+
+}  // namespace
+
+void write_text(resp::Writer& reply, View value) {
+  const size_t start = reply.buffer().size();
+  append_compact(reply.buffer(), value);
+  frame_as_bulk(reply.buffer(), start);
+}
+
+void write_unescaped(resp::Writer& reply, std::string_view escaped) {
+  std::string scratch;
+  reply.bulk(json::unescape(escaped, scratch));
+}
+
+void write_resp(resp::Writer& reply, View value) {
+  switch (value.kind()) {
+    case Kind::null:
+      return reply.null();
+    case Kind::boolean:
+      return reply.simple(value.boolean() ? "true" : "false");
+    case Kind::integer:
+      if (value.integer() > INT64_MAX) return reply.big_number(std::to_string(static_cast<uint64_t>(value.integer())));
+      return reply.integer(static_cast<int64_t>(value.integer()));
+    case Kind::real:
+      return reply.real(value.real());
+    case Kind::string:
+      return write_unescaped(reply, value.escaped());
+    case Kind::array:
+    case Kind::object:
+      break;
+  }
+  const bool object = value.kind() == Kind::object;
+  reply.array(1 + size_t{value.size()} * (object ? 2 : 1));
+  reply.simple(object ? "{" : "[");
+  for (const json::Child& child : value.children()) {
+    if (object) write_unescaped(reply, child.name);
+    write_resp(reply, child.value);
+  }
+}
+
+TextReply::TextReply(Call& call, json::Spacing spacing)
+    : call_(call), out_(call.reply.buffer()), spacing_(spacing), reply_start_(out_.size()) {}
+
+void TextReply::begin_bulk(View root) {
+  bulk_start_ = out_.size();
+  limit_ = reply_start_ + reply_allowance(call_);
+  unmeasured_ = root;
+}
+
+void TextReply::end_bulk() { frame_as_bulk(out_, bulk_start_); }
+
+Result<> TextReply::print(const Selection& selection) {
+  const Matches& matches = selection.matches;
+  if (selection.legacy) return print_value(matches.value(0));
+  if (auto fits = check_reply(call_, selection); !fits) return fits;
+  open('[');
+  for (size_t i = 0; i < matches.size(); ++i) {
+    begin_element();
+    if (auto printed = print_value(matches.value(i)); !printed) return printed;
+  }
+  return close(']');
+}
+
+void TextReply::open(char bracket) {
+  out_ += bracket;
+  ++level_;
+  empty_ = true;
+}
+
+void TextReply::begin_member(std::string_view name) {
+  begin_element();
+  std::string scratch;
+  out_.append("\"").append(json::escape(name, scratch)).append("\":").append(spacing_.space);
+}
+
+Result<> TextReply::close(char bracket) {
+  --level_;
+  if (!std::exchange(empty_, false)) break_line();
+  out_ += bracket;
+  return check_size();
+}
+
+std::unexpected<Error> TextReply::abandon(const Error& error) {
+  out_.resize(reply_start_);
+  return std::unexpected(error);
+}
+
+void TextReply::begin_element() {
+  if (!std::exchange(empty_, false)) out_ += ',';
+  break_line();
+}
+
+void TextReply::break_line() {
+  if (spacing_.newline.empty() && spacing_.indent.empty()) return;
+  out_ += spacing_.newline;
+  for (size_t i = 0; i < level_; ++i) out_ += spacing_.indent;
+}
+
+Result<> TextReply::print_value(View value) {
+  if (spacing_.indent.empty() && spacing_.newline.empty() && spacing_.space.empty()) {
+    append_compact(out_, value);
+  } else {
+    json::TextWriter writer(value, spacing_, level_);
+    while (writer.write(out_, limit_ + 1)) {
+      if (auto fits = check_size(); !fits) return fits;
+    }
+  }
+  return check_size();
+}
+
+Result<> TextReply::check_size() {
+  if (out_.size() > limit_ && unmeasured_) limit_ += json::text_size(*std::exchange(unmeasured_, std::nullopt));
+  return out_.size() <= limit_ ? Result<>() : reply_too_large();
+}
+
+}  // namespace holdfast::node::json_commands
