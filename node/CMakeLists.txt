@@ -32,7 +32,7 @@ holdfast_library(node/snapshot DEPENDS common/base common/memory common/time com
                  node/types node/keyspace node/formats/primitives node/formats/values node/formats/rdb
                  node/formats/aof)
 holdfast_library(node/replication DEPENDS common/base common/memory common/time common/quorum common/fs common/log
-                 common/resp common/access common/hello node/keyspace)
+                 common/resp common/access common/hello node/types node/keyspace)
 holdfast_library(node/persistence DEPENDS common/base common/memory common/time common/fs common/log common/resp
                  common/process common/metrics node/keyspace node/formats/primitives node/formats/values
                  node/formats/rdb node/formats/aof node/snapshot node/replication common/quorum)

@@ -41,6 +41,9 @@ constexpr std::string_view kUncommittedValue =
 constexpr std::string_view kIsolated =
     "NOREPLICAS This primary is isolated from its replicas and sentinels, and may have been replaced.";
 
+// An option or an outdated replica may forbid the commands that have one of these flags.
+constexpr uint64_t kGatedFlags = command::kProtected | command::kModule;
+
 bool denied_to_scripts(const command::CommandSpec& spec, const NodeConfig& config) {
   if (!spec.has(command::kNoScript)) return false;
   // The flags are those of Redis 7.0, where WAIT is not marked as blocking.
@@ -59,6 +62,11 @@ bool is_sentinel(const server::Session& session) {
          (session.name.starts_with("sentinel-") && session.name.ends_with("-cmd"));
 }
 
+std::optional<std::string> refusal_for_replicas(Node& node, const command::CommandSpec& spec) {
+  if (!spec.has(command::kModule) || !spec.has(command::kWrite) || node.is_replica()) return std::nullopt;
+  return node.replication().module_write_refusal();
+}
+
 }  // namespace
 
 // Flattened because every write passes through here and through write_status().
@@ -67,7 +75,7 @@ bool is_sentinel(const server::Session& session) {
   const uint64_t flags = request.flags;
   if (!session.authenticated || server::restricted(session) || node_.loading() ||
       node_.server().paused() != server::Server::Pause::none || node_.is_replica() || node_.in_transaction() ||
-      (flags & gated_flags_) != 0 || (session.protocol() == 2 && session.subscribed()) || has_read_only_link(session)) {
+      (flags & kGatedFlags) != 0 || (session.protocol() == 2 && session.subscribed()) || has_read_only_link(session)) {
     return false;
   }
   if (node_.config().max_memory_bytes != 0 && node_.evictor().wanted()) return false;
@@ -79,9 +87,7 @@ bool Admission::hides(const command::CommandInfo* command) const {
 }
 
 void Admission::update_hidden_commands() {
-  gated_flags_ = command::kProtected;
   if (node_.config().hidden_types == 0) return node_.server().set_commands(&node_.table().commands());
-  gated_flags_ |= command::kModule;
   visible_commands_ = node_.table().commands();
   std::erase_if(visible_commands_, [this](const command::CommandInfo* command) { return hides(command); });
   node_.server().set_commands(&visible_commands_);
@@ -136,7 +142,7 @@ std::optional<std::string> Admission::refusal(const Request& request) {
   }
   if (auto refused = refusal_by_user(request, in_multi)) return refused;
   if (has_read_only_link(request.session) && is_denied_to_readers(request)) return std::string(kReadOnly);
-  if (request.from == From::queue) return std::nullopt;
+  if (request.from == From::queue) return refusal_for_replicas(node_, spec);
   if (client) {
     const Redirections* cluster = node_.redirections();
     if (auto redirected = cluster == nullptr ? redirection(request) : cluster->refusal(request)) return redirected;
@@ -153,6 +159,7 @@ std::optional<std::string> Admission::refusal(const Request& request) {
     if (!spec.has(command::kWhileRecovering) || pings_in_vain) return std::string(kRecoveringError);
   }
   if (auto refused = refusal_to_write(request, status)) return refused;
+  if (auto refused = refusal_for_replicas(node_, spec)) return refused;
   if (!client) return out_of_memory ? std::optional(memory_error(node_.evictor())) : std::nullopt;
   if (auto refused = server::refusal_while_subscribed(request.session, request.command)) return refused;
   if (stale) return std::string(kMasterDown);
@@ -192,7 +199,7 @@ std::optional<std::string> Admission::refusal_by_option(const Request& request) 
 
 std::optional<std::string> Admission::refusal_by_row(const Request& request, bool in_multi) const {
   const command::CommandSpec& spec = *request.command.spec;
-  if (spec.has(gated_flags_)) {
+  if (spec.has(kGatedFlags)) {
     if (auto refused = refusal_by_option(request)) return refused;
   }
   if (auto refused = server::refusal_before_login(node_.server(), request.session, spec)) return refused;

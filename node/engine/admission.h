@@ -82,7 +82,6 @@ class Admission {
   static bool needs_memory(const Request& request, bool in_multi);
 
   Node& node_;
-  uint64_t gated_flags_ = command::kProtected;  // An option may forbid the commands that have one of these flags.
   std::vector<command::CommandInfo*> visible_commands_;  // used only while a type is hidden
   std::string busy_;
   WriteWaits waits_;

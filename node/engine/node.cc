@@ -249,7 +249,12 @@ void Node::execute_from_primary(server::Session& session, std::span<const std::s
 
 // The primary accepted the command, so the data sets differ after an error.
 void Node::check_primary_reply(std::string_view reply, std::span<const std::string_view> args) {
-  if (!reply.starts_with('-')) return;
+  if (!reply.starts_with('-')) {
+    if (replay_dialect_ == CommandDialect::valkey && differs_in_valkey(args) && !reply.starts_with("+QUEUED")) {
+      parts_.replication.command_not_applied(args[0], kDiffersInValkey);
+    }
+    return;
+  }
   ++statistics_->counters.unexpected_error_replies;
   // The arguments of an unknown command may hold anything, even the password of a misspelt AUTH.
   parts_.replication.command_not_applied(args[0], resp::without_arguments(reply.substr(1, reply.find('\r') - 1)));
@@ -260,10 +265,22 @@ void Node::check_primary_reply(std::string_view reply, std::span<const std::stri
   }
 }
 
+static void count_logged_problem(Statistics& statistics, std::string_view verb, std::string_view problem,
+                                 std::string_view command) {
+  constexpr uint64_t kMaxLines = 10;
+  const uint64_t count = ++statistics.counters.unexpected_error_replies;
+  if (count > kMaxLines) return;
+  log::warning("The append-only file has a command that {} here: '{}' after processing the command '{}'{}", verb,
+               problem, command.substr(0, 128),
+               count == kMaxLines ? ". Further ones are only counted (unexpected_error_replies)" : "");
+}
+
 bool Node::execute_from_log(server::Session& session, std::span<const std::string_view> args, size_t number) {
   dispatch(session, args, number, Origin::log);
   if (session.reply().buffer().starts_with('-')) [[unlikely]] {
     if (!take_logged_error(session.reply().buffer(), args)) return false;
+  } else if (replay_dialect_ == CommandDialect::valkey && differs_in_valkey(args)) {
+    count_logged_problem(*statistics_, "may differ", kDiffersInValkey, args[0]);
   }
   session.reply().buffer().clear();
   return true;
@@ -277,13 +294,7 @@ bool Node::take_logged_error(std::string_view reply, std::span<const std::string
                     args[0].substr(0, 128)));
   }
   if (is_not_understood(args[0], reply)) return false;
-  constexpr uint64_t kMaxLines = 10;
-  const uint64_t count = ++statistics_->counters.unexpected_error_replies;
-  if (count <= kMaxLines) {
-    log::warning("The append-only file has a command that fails here: '{}' after processing the command '{}'{}",
-                 resp::without_arguments(reply.substr(1, reply.find('\r') - 1)), args[0].substr(0, 128),
-                 count == kMaxLines ? ". Further ones are only counted (unexpected_error_replies)" : "");
-  }
+  count_logged_problem(*statistics_, "fails", resp::without_arguments(reply.substr(1, reply.find('\r') - 1)), args[0]);
   return true;
 }
 

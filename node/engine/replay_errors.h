@@ -1,6 +1,7 @@
-// Decides whether an error during the replay of an AOF must stop the load.
+// Decides whether a command from an AOF or a primary may have had another effect here than on the server that wrote it.
 #pragma once
 
+#include <span>
 #include <string_view>
 
 namespace holdfast::node {
@@ -9,5 +10,10 @@ namespace holdfast::node {
 // accepted, so that skipping it would lose a write. Errors that depend on the data do not count: valid AOFs contain
 // commands that fail when they are replayed, in Redis too.
 bool is_not_understood(std::string_view command, std::string_view reply);
+
+// Returns whether Valkey's JSON module may give this command another result than Holdfast does.
+bool differs_in_valkey(std::span<const std::string_view> args);
+inline constexpr std::string_view kDiffersInValkey =
+    "It was applied as in Redis, but Valkey may have changed the document differently";
 
 }  // namespace holdfast::node

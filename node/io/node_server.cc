@@ -228,7 +228,7 @@ Result<> NodeServer::serve() {
   }
   started_ = true;
   if (const auto& position = persistence_.loaded_position()) {
-    replication_.role().restore({position->id, position->offset, position->stream_db});
+    replication_.role().restore({position->id, position->offset, position->stream_db, {}, position->dialect});
   } else if (const auto& history = persistence_.loaded_history()) {
     if (node_.is_replica()) replication_.stream().restore_part_of(*history);  // a primary begins its own history
     replication_.stream().note_loaded(*history);

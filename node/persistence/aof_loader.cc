@@ -12,6 +12,7 @@
 #include "node/formats/aof/aof_torn_turn.h"
 #include "node/formats/aof/aof_transactions.h"
 #include "node/formats/primitives/byte_stream.h"
+#include "node/formats/rdb/writer_dialect.h"
 #include "node/persistence/damage.h"
 
 namespace holdfast::node {
@@ -59,6 +60,7 @@ class Loader {
   void follow_place(const AofCommandReader& reader, AofTransactions::Place place);
   Result<> refuse_corrupt(const AofCommandReader& reader, std::string_view reason) const;
   void load_annotation(std::string_view annotation, uint64_t at);
+  void set_dialect(CommandDialect dialect);
   Result<bool> begins_torn_turn(const AofCommandReader& reader, TornTurnFinder& finder) const;
   Result<> cut_turn(uint64_t valid_bytes);
   Result<> cut_tail(uint64_t valid_bytes, bool last);
@@ -163,6 +165,7 @@ Result<uint64_t> Loader::load_preamble(File& file, const AofFile& entry) {
   if (options_.on_libraries) options_.on_libraries(loaded->libraries);
   if (options_.on_slot_records) options_.on_slot_records(loaded->slot_records);
   if (options_.on_link_record) options_.on_link_record(loaded->link_record);
+  set_dialect(dialect_of_writer(*loaded));
   load_.keys += loaded->keys_loaded;
   load_.keys_foreign += loaded->keys_foreign;
   load_.replication = loaded->replication;
@@ -299,6 +302,11 @@ void Loader::load_annotation(std::string_view annotation, uint64_t at) {
     load_.replication_exact = true;
     counts_ = false;
     receipts_in_doubt_ = true;
+  } else if (annotation.starts_with(aof::kStreamDialect)) {
+    const auto dialect = parse_dialect(annotation.substr(aof::kStreamDialect.size()));
+    if (dialect && load_.replication) load_.replication->dialect = *dialect;
+  } else if (annotation == aof::kOwnCommands) {
+    set_dialect(CommandDialect::common);
   } else if (annotation == aof::kReceipts) {
     if (std::exchange(receipts_in_doubt_, false) && load_.replication && options_.on_receipts) {
       options_.on_receipts(load_.replication->offset);
@@ -310,6 +318,11 @@ void Loader::load_annotation(std::string_view annotation, uint64_t at) {
       load_.replication->stream_db = place->db;
     }
   }
+}
+
+void Loader::set_dialect(CommandDialect dialect) {
+  load_.dialect = dialect;
+  if (options_.on_dialect) options_.on_dialect(dialect);
 }
 
 Result<bool> Loader::begins_torn_turn(const AofCommandReader& reader, TornTurnFinder& finder) const {

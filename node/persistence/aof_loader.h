@@ -43,6 +43,7 @@ struct AofLoadOptions {
   // Receives an RDB base's record of proxy links, and an empty one before commands whose writer kept no receipts.
   std::function<void(std::string_view record)> on_link_record;
   std::function<void(int64_t offset)> on_receipts;  // the commands from this offset on have their receipts
+  std::function<void(CommandDialect)> on_dialect;   // of the commands that follow; it is `common` at first
   std::function<void(uint64_t)> on_size;            // called with the size of all files before the first is read
   RdbLoadOptions rdb;                               // for bases; its on_progress gets the bytes of all files so far
 };
@@ -58,6 +59,7 @@ struct AofLoad {
   // follows it: otherwise the data set is at an unknown later offset.
   std::optional<ReplicationPosition> replication;
   bool replication_exact = false;
+  CommandDialect dialect = CommandDialect::common;  // at the end of the last file
 };
 
 Result<AofLoad> load_aof(FileSystem& fs, const Clock& clock, const std::string& directory, const AofManifest& manifest,

@@ -41,6 +41,7 @@ Result<std::optional<AofLoad>> AppendOnlyFile::load(DataLoader& loader, const Ao
   auto loaded = load_aof(fs_, clock_, folder_path(), manifest_, loader, execute, with_kept);
   if (!loaded) return std::unexpected(std::move(loaded.error()));
   rewrite_base_bytes_ = loaded->total_bytes;
+  ends_with_valkey_ = loaded->dialect == CommandDialect::valkey;
   rewrite_scheduled_ |= loaded->torn_transactions > 0;  // else redis-server could not go on with it
   return std::optional<AofLoad>(std::move(*loaded));
 }
@@ -132,6 +133,8 @@ Result<> AppendOnlyFile::open(const DataSource& source, const RdbHeader& header)
   earlier_bytes_ = rewrite_base_bytes_ - std::min(*bytes, rewrite_base_bytes_);
   state_ = State::on;
   start_writer(std::move(file), *bytes);
+  // Otherwise the next load would warn that this node's own JSON commands may differ from Valkey's.
+  if (std::exchange(ends_with_valkey_, false)) writer_->annotate(fmt::format("#{}\r\n", aof::kOwnCommands));
   if (const std::string head = file_head(); !head.empty()) writer_->annotate(head);
   remove_history();
   use_journal();

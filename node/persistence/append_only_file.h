@@ -206,6 +206,7 @@ class AppendOnlyFile final : public EffectSink {
   bool base_elsewhere_ = false;  // the increment is in a new folder, where it cannot be loaded without a new base
   AofManifest manifest_;
   bool manifest_outdated_ = false;  // at start: the one on disk must be replaced
+  bool ends_with_valkey_ = false;   // at start: Valkey wrote the last of the loaded commands
   std::unique_ptr<AofWriter> writer_;
   std::optional<Error> failure_;  // of the previous log; in waiting_rewrite, nothing is accepted until there is a base
   uint64_t offset_base_ = 0;      // bytes fed before writer_ began

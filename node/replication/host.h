@@ -15,6 +15,7 @@
 #include "common/quorum/history.h"
 #include "node/replication/full_sync_host.h"
 #include "node/replication/role_environment.h"
+#include "node/types/required_features.h"
 
 namespace holdfast::node {
 
@@ -27,6 +28,8 @@ class ReplicationHost : public FullSyncHost, public RoleHost {
   // primary's own bytes are forwarded. Fails, without having executed it, if the stream cannot go on here: the command
   // leads to a database that this node does not have.
   virtual Result<> execute_from_primary(std::span<const std::string_view> argv) = 0;
+  virtual void set_replay_dialect(CommandDialect dialect) = 0;  // for the commands that follow
+  virtual RequiredFeatures required_features() const = 0;       // of the dataset
   // Prefetches what the first commands in this part of the stream will touch, and returns their number. It is only a hint.
   virtual size_t prefetch_stream(std::string_view) { return 0; }
   // Passes on what the primary's stream says about its open slots (ReplicationLog::feed_open_slots).
@@ -40,7 +43,8 @@ class ReplicationHost : public FullSyncHost, public RoleHost {
   virtual std::optional<int64_t> synced_offset() const { return std::nullopt; }
 
   struct LoadedPayload {
-    int stream_db = 0;  // repl-stream-db of the file; 0 if it has none
+    int stream_db = 0;                                // repl-stream-db of the file; 0 if it has none
+    CommandDialect dialect = CommandDialect::common;  // of its writer
   };
   // Replaces the data set with this RDB file, after checking its magic, version and CRC64 (if present). After an error
   // with `data_lost` false, the old data set is still there. Meanwhile clients get -LOADING, or are served from the old

@@ -201,6 +201,7 @@ void PrimaryLinkMachine::apply(HandshakeStep step, Instant now, LinkActions& act
       step.verdict == HandshakeStep::Verdict::full_resync || step.verdict == HandshakeStep::Verdict::resumed;
   if (followed) {
     upstream_ = step.upstream;
+    source_dialect_ = std::move(step.dialect);
     actions.push_back(Takeover{.what = Takeover::What::followed});
   }
   switch (step.verdict) {

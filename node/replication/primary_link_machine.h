@@ -114,6 +114,7 @@ class PrimaryLinkMachine {
   bool synced() const { return synced_; }
   // Returns what the present connection leads to, from Takeover::What::followed on; nothing if it was not asked.
   const std::optional<Upstream>& upstream() const { return upstream_; }
+  const SourceDialect& source_dialect() const { return source_dialect_; }  // of the last PSYNC that succeeded
 
  private:
   enum class Phase : uint8_t { idle, waiting, connecting, handshake, payload, loading, streaming };
@@ -135,6 +136,7 @@ class PrimaryLinkMachine {
   std::optional<PayloadReader> payload_;
   bool takeover_ = false;
   std::optional<Upstream> upstream_;
+  SourceDialect source_dialect_;
   bool spooling_ = false;
   std::optional<Instant> gone_since_;  // the connection was lost while its payload loads
   bool synced_ = false;

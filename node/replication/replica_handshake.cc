@@ -93,6 +93,12 @@ HandshakeStep ReplicaHandshake::line(std::string_view line) {
       break;
     case Expect::version:
       source_.sends_open_slots = line.ends_with("option: plain-port");  // only Valkey stops there
+      if (source_.sends_open_slots) dialect_.inferred = CommandDialect::valkey;
+      asks_redis_version_ = settings_.resume && line.ends_with("option: version");
+      break;
+    case Expect::rdb_channel:
+      dialect_.inferred = error ? CommandDialect::common : CommandDialect::redis_8;
+      if (must_wait(line) || starts(line, "-BUSY")) come_later(step, line);
       break;
     case Expect::psync:
       break;
@@ -106,6 +112,9 @@ void ReplicaHandshake::options_answered(HandshakeStep& step) {
   if (judge != nullptr && !source_.identity && judge->needs_node_id() && !std::exchange(asked_node_id_, true)) {
     add_command(step.send, {"CLUSTER", "MYID"});
     expected_.push_back(Expect::node_id);
+  } else if (std::exchange(asks_redis_version_, false)) {
+    add_command(step.send, {"REPLCONF", "rdb-channel", "0"});
+    expected_.push_back(Expect::rdb_channel);
   } else if (judge != nullptr && settings_.greeting && !offered_vote_ && !judge->rejects_as_copy(source_)) {
     offer_vote(*settings_.greeting, step);
   } else if (judge != nullptr && !judge->accepts(source_)) {
@@ -141,11 +150,9 @@ void ReplicaHandshake::send_options(HandshakeStep& step) {
     add_command(step.send, {"REPLCONF", "ip-address", settings_.announce_ip});
     expected_.push_back(Expect::ip);
   }
-  if (settings_.judge != nullptr && settings_.judge->needs_node_id()) {  // in cluster mode
-    add_command(step.send, {"REPLCONF", "capa", "eof", "capa", "psync2", "capa", kOpenSlotsWord});
-  } else {
-    add_command(step.send, {"REPLCONF", "capa", "eof", "capa", "psync2", "capa", kProxyReadsWord});
-  }
+  const bool in_cluster = settings_.judge != nullptr && settings_.judge->needs_node_id();
+  add_command(step.send, {"REPLCONF", "capa", "eof", "capa", "psync2", "capa",
+                          in_cluster ? kOpenSlotsWord : kProxyReadsWord, "capa", kModuleTypesWord});
   expected_.push_back(Expect::capa);
   // A primary applies the options in order, up to the first that it does not know. Valkey stops at plain-port, and sends
   // its own format. Holdfast reads on and sends Redis's, because in Valkey's format 0.3.0 omits the state of producers.
@@ -213,7 +220,10 @@ void ReplicaHandshake::send_psync(HandshakeStep& step) {
 }
 
 void ReplicaHandshake::on_psync_reply(std::string_view line, HandshakeStep& step) {
-  const auto words = split(line, ' ');
+  auto words = split(line, ' ');
+  if (words.size() > 2) dialect_.reported = DialectTimeline::parse(words.back());
+  if (dialect_.reported) words.pop_back();
+  step.dialect = dialect_;
   if (words[0] == "+FULLRESYNC") {
     const auto id = words.size() == 3 ? RunId::parse(words[1]) : std::nullopt;
     const auto offset = words.size() == 3 ? parse_int64(words[2]) : std::nullopt;

@@ -2,9 +2,10 @@
 //
 //   PING -> [AUTH] REPLCONF listening-port [REPLCONF ip-address] REPLCONF capa, REPLCONF version [REPLCONF member]
 //           [REPLCONF voter] (sent together)
-//        -> [CLUSTER MYID] -> PSYNC -> verdict
+//        -> [CLUSTER MYID] [REPLCONF rdb-channel] -> PSYNC -> verdict
 //
 // REPLCONF version tells the primary which RDB format this replica reads. Redis refuses the option.
+// A partial resync brings no RDB file that names its writer, so "rdb-channel 0" then tells Redis 8 from older versions.
 // Only PING, AUTH and PSYNC must succeed: an old primary may refuse the options. The primary sends empty lines as a
 // sign of life while it prepares an answer. Each connection needs its own object.
 #pragma once
@@ -54,6 +55,7 @@ struct HandshakeStep {
   std::string answer;
   bool voter_id_taken = false;       // retry_later: the primary knows another node by the ID in the greeting
   std::optional<Upstream> upstream;  // full_resync, resumed: the answer to `greeting`
+  SourceDialect dialect;             // full_resync, resumed
   std::vector<Notice> notices;
 };
 
@@ -65,7 +67,7 @@ class ReplicaHandshake {
   HandshakeStep line(std::string_view line);  // takes one reply without its line end; not after a final verdict
 
  private:
-  enum class Expect : uint8_t { pong, auth, port, ip, capa, version, member, voter, node_id, psync };
+  enum class Expect : uint8_t { pong, auth, port, ip, capa, version, member, voter, node_id, rdb_channel, psync };
 
   void send_options(HandshakeStep& step);
   void options_answered(HandshakeStep& step);
@@ -78,6 +80,8 @@ class ReplicaHandshake {
   HandshakeSettings settings_;
   std::deque<Expect> expected_;
   Source source_;
+  SourceDialect dialect_;
+  bool asks_redis_version_ = false;
   bool offered_vote_ = false;
   bool asked_node_id_ = false;
 };

@@ -1,5 +1,7 @@
 #include "node/replication/replica_table.h"
 
+#include <fmt/format.h>
+
 #include <algorithm>
 
 namespace holdfast::node {
@@ -22,6 +24,10 @@ std::string_view phase_name(ReplicaPhase phase) {
 }
 
 }  // namespace
+
+std::string AttachedReplica::name() const {
+  return fmt::format("{}:{}", announced_ip.empty() ? peer_ip : announced_ip, port);
+}
 
 AttachedReplica& ReplicaTable::enter(uint64_t id, std::string_view peer_ip) {
   auto [it, added] = replicas_.try_emplace(id);

@@ -36,6 +36,8 @@ struct AttachedReplica {
   bool valkey = false;             // has announced a version of Valkey
   bool holdfast = false;           // has sent an option that only Holdfast sends
   bool proxy_reads = false;        // reproduces the reads in the receipts of proxy links
+  bool module_types = false;       // has announced JSON documents and Bloom filters
+  bool warned_of_modules = false;  // the server log says that it needs them
   bool open_slots = false;         // a Holdfast node in cluster mode, which reads its primary's open slots
   bool setslot = false;            // a Valkey node in cluster mode, which needs them as CLUSTER SETSLOT
   bool without_keys = false;       // wants only the parts of a payload that it named (rdb-filter-only)
@@ -54,6 +56,7 @@ struct AttachedReplica {
   std::optional<Instant> soft_limit_since;
 
   bool attached() const { return phase != ReplicaPhase::announced; }
+  std::string name() const;  // its address, for messages
 };
 
 // Cluster mode: how the attached replicas learn of open slots.

@@ -13,6 +13,7 @@ ReplicationLog::ReplicationLog(const RunId& id, uint64_t backlog_bytes)
 
 void ReplicationLog::feed(const Effect& effect) {
   if (!listening()) return;
+  if (may_be_module_write(effect.argv) && is_module_write(effect.argv)) note_module_write();
   scratch_.clear();
   resp::Writer writer(scratch_.text);
   writer.gather(scratch_.parts);
@@ -96,6 +97,8 @@ void ReplicationLog::forward(std::string_view bytes, StreamContent content) {
 
 void ReplicationLog::start_stream(int64_t position) {
   stream_.start(position);
+  dialects_ = {};
+  last_module_write_ = -1;
   active_ = true;
   selected_db_ = -1;
 }
@@ -117,6 +120,7 @@ void ReplicationLog::deactivate(const RunId& fresh_id) {
 void ReplicationLog::become_primary(const RunId& fresh_id) {
   HOLDFAST_ASSERT(replica_);
   replica_ = false;
+  dialects_.set_from(offset(), CommandDialect::common);
   has_history_ = false;
   id2_ = id_;
   second_offset_ = offset() + 1;
@@ -197,10 +201,11 @@ void ReplicationLog::restore_part_of(const RunId& history) {
   history_.branches = {{history}};
 }
 
-void ReplicationLog::restore_as_replica(const HistoryPosition& position) {
+void ReplicationLog::restore_as_replica(const HistoryPosition& position, CommandDialect dialect) {
   replica_ = true;
   loaded_position_ = position;
   adopt(position);
+  dialects_.set_from(offset(), dialect);
 }
 
 void ReplicationLog::restore_as_primary(const HistoryPosition& position, const RunId& fresh_id) {

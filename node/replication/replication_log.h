@@ -25,6 +25,7 @@
 #include "common/resp/gathered_text.h"
 #include "common/time/clock.h"
 #include "node/keyspace/effect_sink.h"
+#include "node/replication/dialect_timeline.h"
 #include "node/replication/stream_backlog.h"
 #include "node/replication/stream_content.h"
 
@@ -36,6 +37,8 @@ inline constexpr std::string_view kGetackSynced = "FACK";  // the last word of a
 inline constexpr std::string_view kOpenSlotsWord = "open-slots";
 // The capability of a replica that reproduces the reads in the receipts of proxy links.
 inline constexpr std::string_view kProxyReadsWord = "proxy-reads";
+// The capability of a replica that has JSON documents and Bloom filters, and reads the dialects in the reply to PSYNC.
+inline constexpr std::string_view kModuleTypesWord = "json-bloom";
 
 class ReplicationLog final : public EffectSink {
  public:
@@ -56,6 +59,11 @@ class ReplicationLog final : public EffectSink {
   StreamBacklog& stream() { return stream_; }
   const StreamBacklog& stream() const { return stream_; }
   void set_backlog_size(uint64_t bytes) { stream_.set_history(bytes); }
+  DialectTimeline& dialects() { return dialects_; }
+  const DialectTimeline& dialects() const { return dialects_; }
+  CommandDialect dialect() const { return dialects_.at(offset()); }  // of the next command
+  // Returns whether the stream from this offset on writes a JSON document or a Bloom filter.
+  bool has_module_write_from(int64_t offset) const { return last_module_write_ >= offset; }
 
   // --- The stream of a primary. A replica drops what it is fed.
   void feed(const Effect& effect) override;
@@ -86,6 +94,8 @@ class ReplicationLog final : public EffectSink {
 
   // --- The stream of a replica: the primary's bytes, after they were applied.
   void forward(std::string_view bytes, StreamContent content = StreamContent::write);
+  // Notes that the next command or transaction writes a JSON document or a Bloom filter.
+  void note_module_write() { last_module_write_ = offset(); }
 
   // Starts the stream for the first replica. A primary without a stream has no past to continue from, so its history
   // gets a new id.
@@ -122,7 +132,7 @@ class ReplicationLog final : public EffectSink {
   void adopt(const HistoryPosition& position);
 
   // --- After a restart, with the position that the files give.
-  void restore_as_replica(const HistoryPosition& position);
+  void restore_as_replica(const HistoryPosition& position, CommandDialect dialect = CommandDialect::common);
   // For a replica whose files do not tell the offset: history() will name the replication ID, but it cannot be continued.
   void restore_part_of(const RunId& history);
   // Continues under a new id, because the tail of the old history may be lost.
@@ -151,6 +161,8 @@ class ReplicationLog final : public EffectSink {
   int64_t changed_ = 0;  // the offset after the last write
   History history_;      // without its offsets
   std::optional<HistoryPosition> loaded_position_;
+  DialectTimeline dialects_;
+  int64_t last_module_write_ = -1;
   bool active_ = false;
   bool replica_ = false;
   bool has_history_ = false;  // as a replica: the data set is a prefix of history id_ at offset()

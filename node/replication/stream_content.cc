@@ -4,6 +4,14 @@
 
 namespace holdfast::node {
 
+bool is_module_write(std::span<const std::string_view> argv) {
+  constexpr char kModulePayload = 7;  // the RDB type with which a DUMP payload begins
+  const auto begins = [&](std::string_view prefix) { return iequals(argv[0].substr(0, prefix.size()), prefix); };
+  if (argv.size() < 2) return false;
+  return begins("json.") || begins("bf.") ||
+         (argv.size() > 3 && argv[3].starts_with(kModulePayload) && begins("restore"));
+}
+
 StreamContent StreamClassifier::next(std::span<const std::string_view> argv) {
   if (argv.empty()) return StreamContent::nothing;
   const auto is = [name = argv[0]](std::string_view command) {

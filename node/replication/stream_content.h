@@ -13,6 +13,13 @@ enum class StreamContent : uint8_t {
   write,
 };
 
+// Returns whether a replica needs JSON or Bloom filters to apply this command of a stream.
+bool is_module_write(std::span<const std::string_view> argv);
+// Rules out SET and other short names without a function call. `argv` must not be empty.
+inline bool may_be_module_write(std::span<const std::string_view> argv) {
+  return argv[0].size() >= std::string_view("bf.add").size();
+}
+
 class StreamClassifier {
  public:
   // Call this for each command in turn. An EXEC is a write if its transaction contains one.

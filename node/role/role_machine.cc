@@ -115,7 +115,7 @@ void RoleMachine::become_replica(RoleCause cause, const Endpoint& primary) {
   if (cause == RoleCause::startup) return env_.stream.forget_history();
   if (was_primary && has_unused_branch()) {
     const History history = env_.stream.history();
-    env_.stream.restore_as_replica({restored_->id, restored_->offset});
+    env_.stream.restore_as_replica({restored_->id, restored_->offset}, restored_->dialect);
     env_.stream.inherit(history);
     env_.stream.rewind_last_write(history.written);
     env_.host.begin_primary_stream(std::max(0, restored_->stream_db));
@@ -542,7 +542,10 @@ RoleReport RoleMachine::report() const {
 std::optional<Replication::SavedPosition> RoleMachine::saved_position() const {
   const ReplicationLog& stream = env_.stream;
   if (!stream.active()) return std::nullopt;
-  return {{stream.id(), stream.offset(), is_replica() ? env_.host.primary_stream_db() : stream.selected_db()}};
+  return {{.id = stream.id(),
+           .offset = stream.offset(),
+           .stream_db = is_replica() ? env_.host.primary_stream_db() : stream.selected_db(),
+           .dialect = stream.dialect()}};
 }
 
 size_t RoleMachine::agreeing_sentinels() const {

@@ -54,7 +54,7 @@ void RoleMachine::start(const std::optional<Endpoint>& primary) {
 void RoleMachine::restore(const Replication::SavedPosition& position) {
   restored_ = position;
   if (is_replica()) {
-    env_.stream.restore_as_replica({position.id, position.offset});
+    env_.stream.restore_as_replica({position.id, position.offset}, position.dialect);
     env_.host.begin_primary_stream(std::max(0, position.stream_db));
   } else {
     env_.stream.restore_as_primary({position.id, position.offset}, RunId::random(env_.random));

@@ -37,6 +37,9 @@ std::string difference_phrase(const SettingDifference& difference) {
 
 std::string_view remedy_for(std::string_view setting) {
   if (setting.starts_with("acl-")) return "Compare ACL LIST on both nodes, and use ACL SETUSER or ACL DELUSER.";
+  if (setting == "modules") {
+    return "It is not promoted until you upgrade it or load the modules. Restart it without its data files then.";
+  }
   if (setting == "databases") return "Restart it with the primary's number of databases.";
   return "Use CONFIG SET to give both nodes the same values.";
 }

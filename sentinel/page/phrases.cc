@@ -23,6 +23,7 @@ constexpr Phrase kVerdicts[] = {
     {"stale-info", "has not replied to INFO recently"},
     {"follower", "is never promoted (not in group-members)"},
     {"priority-zero", "is never promoted (replica-priority 0)"},
+    {"missing-modules", "does not support the JSON documents or Bloom filters that the primary has"},
     {"link-down-too-long", "has been disconnected from the primary for too long"},
     {"loading", "is still loading its data"},
     {"refused", "refused to be promoted"},

@@ -4,6 +4,7 @@
 #include "node/engine/debug_switches.h"
 #include "node/engine/node.h"
 #include "node/formats/rdb/dump_payload.h"
+#include "node/replication/stream_content.h"
 
 namespace holdfast::node {
 namespace {
@@ -109,6 +110,9 @@ void restore(Call& call) {
   bool rare = false;
   Result<Value> value = restore_payload(call.args[3], config.encodings, check, &rare);
   if (!value) return call.reply.error(value.error().text);
+  if (call.origin == Origin::client && is_module_write(call.args)) {
+    if (const auto refused = call.node.replication().module_write_refusal()) return call.reply.error(*refused);
+  }
   Restored restored{.payload = std::nullopt, .expiring = expiring_hash(*value)};
   if (restored.expiring != nullptr) {
     restored.payload = payload_without_expiries(call, *restored.expiring);

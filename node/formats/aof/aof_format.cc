@@ -8,8 +8,13 @@
 namespace holdfast::node::aof {
 
 std::string format_replication(const ReplicationPosition& position) {
-  return fmt::format("#{}{} {} {}\r\n{}", kReplication, position.id.view(), position.offset, position.stream_db,
-                     position.receipts ? fmt::format("#{}\r\n", kReceipts) : "");
+  std::string lines =
+      fmt::format("#{}{} {} {}\r\n", kReplication, position.id.view(), position.offset, position.stream_db);
+  if (position.receipts) lines += fmt::format("#{}\r\n", kReceipts);
+  if (position.dialect != CommandDialect::common) {
+    lines += fmt::format("#{}{}\r\n", kStreamDialect, dialect_name(position.dialect));
+  }
+  return lines;
 }
 
 std::optional<ReplicationPosition> parse_replication(std::string_view annotation) {

@@ -18,10 +18,12 @@ namespace holdfast::node::aof {
 inline constexpr std::string_view kTimestamp = "TS:";
 inline constexpr std::string_view kReplication = "REPL:";
 inline constexpr std::string_view kReceipts = "RECEIPTS";
+inline constexpr std::string_view kStreamDialect = "REPL-DIALECT:";
+inline constexpr std::string_view kOwnCommands = "HOLDFAST";
 inline constexpr std::string_view kOffset = "AT:";
 inline constexpr std::string_view kTemporaryBasePrefix = "temp-rewriteaof-bg-";
 
-// Returns "#REPL:<40 hexadecimal digits> <offset> <selected database>\r\n", and "#RECEIPTS\r\n" if they follow.
+// Returns "#REPL:<40 hexadecimal digits> <offset> <selected database>\r\n", and the lines that qualify it.
 std::string format_replication(const ReplicationPosition& position);
 // Parses the text between '#' and the line end. Returns nothing for another annotation or a damaged one.
 std::optional<ReplicationPosition> parse_replication(std::string_view annotation);

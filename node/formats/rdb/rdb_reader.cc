@@ -16,6 +16,7 @@
 #include "node/formats/rdb/batch_queue.h"
 #include "node/formats/rdb/unsupported_keys.h"
 #include "node/formats/rdb/version_advice.h"
+#include "node/formats/rdb/writer_dialect.h"
 #include "node/formats/values/rdb_foreign.h"
 #include "node/formats/values/rdb_hash_template.h"
 #include "node/formats/values/rdb_value.h"
@@ -372,6 +373,7 @@ void Reader::find_replication() {
   if (!id || !offset) return;
   const bool db_sound = db && *db >= -1 && *db < options_.databases;
   load_.replication = ReplicationPosition{*id, *offset, db_sound ? static_cast<int>(*db) : 0};
+  load_.replication->dialect = dialect_of_stream(load_);
   const auto former = RunId::parse(field(rdb::kAuxFormerId));
   const auto former_offset = parse_int64(field(rdb::kAuxFormerOffset));
   if (!former || !former_offset) return;

@@ -5,6 +5,7 @@
 
 #include "common/base/version.h"
 #include "node/formats/primitives/rdb_format.h"
+#include "node/formats/rdb/writer_dialect.h"
 #include "node/formats/values/rdb_value.h"
 
 namespace holdfast::node {
@@ -32,6 +33,10 @@ void RdbWriter::begin(const RdbHeader& header) {
       aux(rdb::kAuxFormerId, header.replication->former_id.view());
       aux(rdb::kAuxFormerOffset, std::to_string(header.replication->former_offset));
     }
+  }
+  const CommandDialect stream = header.replication ? header.replication->dialect : CommandDialect::common;
+  if (stream != CommandDialect::common || dialect_of_redis(reported_version()) != CommandDialect::common) {
+    aux(kAuxReplDialect, dialect_name(stream));
   }
   if (!header.open_slots.empty()) aux(rdb::kAuxOpenSlots, header.open_slots);
   if (header.link_record != nullptr) {

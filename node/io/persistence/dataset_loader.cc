@@ -241,6 +241,8 @@ Result<std::optional<AofLoad>> DatasetLoader::replay(AppendOnlyFile& aof) {
     options.on_link_record = [links](std::string_view record) { links->load(record); };
     options.on_receipts = [links](int64_t offset) { links->receipts_follow(offset); };
   }
+  node_->set_replay_dialect(CommandDialect::common);
+  options.on_dialect = [this](CommandDialect dialect) { node_->set_replay_dialect(dialect); };
   options.rdb = load_options();
   options.rdb.on_progress = serve_while_loading(0);
   options.on_size = [this](uint64_t bytes) {

@@ -14,8 +14,11 @@ std::optional<ReplicationPosition> PersistenceContext::current_position() const 
   if (node == nullptr) return std::nullopt;
   const auto saved = node->replication().saved_position();
   if (!saved) return std::nullopt;
-  return ReplicationPosition{
-      .id = saved->id, .offset = saved->offset, .stream_db = saved->stream_db, .receipts = keeps_receipts()};
+  return ReplicationPosition{.id = saved->id,
+                             .offset = saved->offset,
+                             .stream_db = saved->stream_db,
+                             .receipts = keeps_receipts(),
+                             .dialect = saved->dialect};
 }
 
 bool PersistenceContext::keeps_receipts() const { return node->links() != nullptr && node->links()->in_use(); }

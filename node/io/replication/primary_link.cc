@@ -353,6 +353,7 @@ void PrimaryLink::payload_loaded(
   }
   if (loaded) {
     env_.stream.adopt(position);
+    machine_.source_dialect().after_full_sync(env_.stream.dialects(), position.offset, loaded->dialect);
     env_.commits.full_sync_loaded(machine_.upstream());
     env_.unapplied.clear();
     env_.judge.linked();
@@ -383,6 +384,7 @@ void PrimaryLink::keep_spool() {
 void PrimaryLink::perform(link_action::Resume& action) {
   env_.commits.stream_resumed(machine_.upstream());
   const bool new_id = env_.stream.continued_as(action.new_id);
+  machine_.source_dialect().after_partial_sync(env_.stream.dialects(), env_.stream.offset(), new_id);
   env_.judge.linked();
   if (new_id) {
     log::notice("Master replication ID changed to {}", env_.stream.id().view());
@@ -561,6 +563,11 @@ void PrimaryLink::execute(std::string_view raw, std::span<const std::string_view
     acknowledge_request(argv);
   } else {
     const auto connection = connection_;
+    if (may_be_module_write(argv) && is_module_write(argv)) {
+      env_.disconnect_outdated_replicas();
+      env_.stream.note_module_write();
+      env_.host.set_replay_dialect(env_.stream.dialect());
+    }
     const uint64_t unapplied = env_.unapplied.count();
     const Result<> executed = env_.host.execute_from_primary(argv);
     if (connection != connection_) return;  // a command that ended the link is not counted

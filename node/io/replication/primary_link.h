@@ -49,6 +49,7 @@ class PrimaryLink {
     ReplicationStats& stats;
     UnappliedCommands& unapplied;  // forgotten with the old data set
     std::function<void(std::string_view reason)> disconnect_replicas;
+    std::function<void()> disconnect_outdated_replicas;
     std::function<void()> identity_changed;
     std::function<bool()> wants_takeover;  // whether to send PSYNC ... FAILOVER, which promotes the peer
     std::function<void(const link_action::Takeover&)> takeover;

@@ -9,6 +9,7 @@
 #include "common/base/ip_address.h"
 #include "common/base/split_args.h"
 #include "common/base/text.h"
+#include "common/hello/node_notice.h"
 #include "common/log/log.h"
 #include "common/net/socket.h"
 #include "node/replication/psync.h"
@@ -18,6 +19,7 @@ namespace holdfast::node {
 namespace {
 
 constexpr Seconds kCronPeriod{1};
+constexpr Seconds kRefusalWarningPeriod{60};
 constexpr size_t kLongestAddress = 255;
 
 ProtocolReply nothing() { return {}; }
@@ -103,6 +105,7 @@ ProtocolReply ReplicaSender::replconf(server::Session& session, std::span<const 
       if (iequals(value, "psync2")) replica.psync2 = true;
       if (iequals(value, kOpenSlotsWord)) replica.open_slots = true;
       if (iequals(value, kProxyReadsWord)) replica.proxy_reads = true;
+      if (iequals(value, kModuleTypesWord)) replica.module_types = true;
     } else if (iequals(option, "set-cluster-node-id")) {  // Valkey sends it in cluster mode
       table_.enter(session.id, host_of(session.remote_address())).setslot = true;
     } else if (iequals(option, "version")) {
@@ -205,17 +208,24 @@ ProtocolReply ReplicaSender::psync(server::Session& session, std::span<const std
   if (known && known->copy && known->greeted_in != env_.commits.promised()) {
     return error("NOMASTERLINK A failover has begun since the handshake");
   }
+  if (auto refused = known ? module_guard::sync_refusal(*known, env_.host.required_features()) : std::nullopt) {
+    if (env_.clock.now() >= next_refusal_warning_) {
+      next_refusal_warning_ = env_.clock.now() + kRefusalWarningPeriod;
+      log::warning("Refusing to synchronize replica {}: {}", known->name(), *refused);
+    }
+    return error(std::move(*refused));
+  }
   const bool old_sync = iequals(argv[0], "sync");
   PsyncDecision decision;
   if (!old_sync) {
     const auto offset = parse_int64(argv[2]);
     if (!offset) return not_an_integer();
     decision = decide_psync(env_.stream, argv[1], *offset);
+    if (known) decision = module_guard::checked(std::move(decision), *known, env_.stream);
     if (!decision.resume && argv[1] != "?") ++env_.stats.sync_partial_err;
   }
   AttachedReplica& replica = table_.enter(session.id, host_of(session.remote_address()));
-  const std::string name =
-      fmt::format("{}:{}", replica.announced_ip.empty() ? replica.peer_ip : replica.announced_ip, replica.port);
+  const std::string name = replica.name();
   log::notice("Replica {} asks for synchronization", name);
   if (!decision.reason.empty()) log::notice("{}", decision.reason);
 
@@ -225,8 +235,9 @@ ProtocolReply ReplicaSender::psync(server::Session& session, std::span<const std
   net::set_no_delay(session.file_descriptor(), !env_.config.disable_tcp_nodelay);
   if (decision.resume) {
     ++env_.stats.sync_partial_ok;
-    const std::string answer =
-        replica.psync2 ? fmt::format("+CONTINUE {}\r\n", env_.stream.id().view()) : std::string("+CONTINUE\r\n");
+    const std::string answer = replica.psync2 ? fmt::format("+CONTINUE {}{}\r\n", env_.stream.id().view(),
+                                                            dialects_for(replica, decision.position))
+                                              : std::string("+CONTINUE\r\n");
     Attachment& attachment = attach(session, decision.position);
     table_.acknowledge(session.id, decision.position, now);
     log::notice(
@@ -258,6 +269,11 @@ ProtocolReply ReplicaSender::psync(server::Session& session, std::span<const std
     arm_timer();
   }
   return nothing();
+}
+
+// Returns the last word of the reply to PSYNC with its separator, or nothing for a replica that does not expect it.
+std::string ReplicaSender::dialects_for(const AttachedReplica& replica, int64_t position) const {
+  return replica.module_types ? " " + env_.stream.dialects().text_from(position) : "";
 }
 
 std::vector<uint64_t> ReplicaSender::connections() const {
@@ -348,6 +364,20 @@ void ReplicaSender::drop(uint64_t id, std::string_view reason) {
 
 void ReplicaSender::disconnect_all(std::string_view reason) {
   while (!attachments_.empty()) drop(attachments_.begin()->first, reason);
+}
+
+void ReplicaSender::disconnect_outdated() {
+  for (const uint64_t id : module_guard::outdated_replicas(table_)) {
+    drop(id, "its version of Holdfast cannot apply JSON and Bloom filter commands. Upgrade it");
+  }
+}
+
+void ReplicaSender::report_modules() {
+  const RequiredFeatures dataset = env_.host.required_features();
+  for (const std::string& warning : module_guard::take_warnings(table_, dataset)) log::warning("{}", warning);
+  // Until their next INFO, up to 10 s later, the sentinels would still promote a replica without the modules.
+  const std::string required = module_guard::required_modules(dataset);
+  if (std::exchange(reported_modules_, required) != required) env_.host.tell_sentinels(std::string(kReplicaNotice));
 }
 
 // --- The stream.
@@ -520,6 +550,7 @@ void ReplicaSender::run_cron() {
       table_.heard(id, now);  // it has taken all that was available
     }
   }
+  report_modules();
   full_sync_.each_second();
   for (const uint64_t id : table_.silent(now, env_.config.timeout)) drop(id, "it timed out");
   env_.stream.stream().each_second();
@@ -540,7 +571,8 @@ void ReplicaSender::run_cron() {
 // --- Full resyncs.
 
 Replication::SavedPosition ReplicaSender::cut_stream() {
-  Replication::SavedPosition position{env_.stream.id(), env_.stream.offset(), 0, env_.stream.former()};
+  Replication::SavedPosition position{env_.stream.id(), env_.stream.offset(), 0, env_.stream.former(),
+                                      env_.stream.dialect()};
   if (env_.stream.is_replica()) {
     position.stream_db = env_.host.primary_stream_db();
   } else {
@@ -559,7 +591,10 @@ bool ReplicaSender::begin_full_sync(uint64_t id, const HistoryPosition& position
   // Attaches it again, at the payload's position instead of that of its PSYNC.
   session.set_output_source(nullptr);
   attach(session, position.offset);
-  if (!replica->old_sync) send(it->second, fmt::format("+FULLRESYNC {} {}\r\n", position.id.view(), position.offset));
+  if (!replica->old_sync) {
+    send(it->second, fmt::format("+FULLRESYNC {} {}{}\r\n", position.id.view(), position.offset,
+                                 dialects_for(*replica, position.offset)));
+  }
   replica->last_sign = env_.clock.now();
   replica->phase = ReplicaPhase::wait_snapshot_end;
   return true;

@@ -30,6 +30,7 @@
 #include "node/replication/commit_listener.h"
 #include "node/replication/config.h"
 #include "node/replication/host.h"
+#include "node/replication/module_guard.h"
 #include "node/replication/replica_table.h"
 #include "node/replication/replication.h"
 #include "node/replication/replication_log.h"
@@ -70,6 +71,10 @@ class ReplicaSender final : public Acknowledgements, private FullSyncReplicas {
 
   // Disconnects all replicas after the history changed or ended. They reconnect, and can usually continue.
   void disconnect_all(std::string_view reason);
+  // Disconnects the replicas that cannot apply JSON and Bloom filter commands. Call it before forwarding one.
+  void disconnect_outdated();
+  std::optional<std::string> module_write_refusal() const { return module_guard::write_refusal(table_); }
+  std::string required_modules() const { return module_guard::required_modules(env_.host.required_features()); }
 
   size_t acked(int64_t offset) const override { return table_.acked(offset); }
   size_t acked_synced(int64_t offset) const override { return table_.acked_synced(offset); }
@@ -122,6 +127,8 @@ class ReplicaSender final : public Acknowledgements, private FullSyncReplicas {
   std::unique_ptr<StreamSpill> make_spill(StreamBacklog& backlog, std::string_view what) override;
   void schedule_flush() override;
 
+  std::string dialects_for(const AttachedReplica& replica, int64_t position) const;
+  void report_modules();
   void feed_getack();
   void flush();
   void run_cron();
@@ -160,6 +167,8 @@ class ReplicaSender final : public Acknowledgements, private FullSyncReplicas {
   net::Timer timer_;
   Instant next_cron_;
   Instant last_ping_;
+  Instant next_refusal_warning_{};
+  std::string reported_modules_;
   std::optional<Instant> alone_since_;
   std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);  // pending handlers check it
 };

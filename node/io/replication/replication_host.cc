@@ -18,13 +18,18 @@
 #include "node/engine/pulse_control.h"
 #include "node/formats/primitives/rdb_format.h"
 #include "node/formats/rdb/rdb_reader.h"
+#include "node/formats/rdb/writer_dialect.h"
 
 namespace holdfast::node {
 
 namespace {
 
 ReplicationPosition position_of(const Replication::SavedPosition& saved) {
-  return {saved.id, saved.offset, saved.stream_db, saved.former.id, saved.former.offset};
+  return {saved.id, saved.offset, saved.stream_db, saved.former.id, saved.former.offset, false, saved.dialect};
+}
+
+ReplicationHost::LoadedPayload payload_of(const RdbLoad& loaded) {
+  return {loaded.replication ? std::max(0, loaded.replication->stream_db) : 0, dialect_of_writer(loaded)};
 }
 
 // `header`: the position that the payload itself states, if it has been read.
@@ -246,7 +251,7 @@ std::expected<ReplicationHost::LoadedPayload, ReplicationHost::LoadError> Replic
   payload_fits_ = fits_dumps(*loaded, node_->keys(), node_->config().rdb_dialect);
   node_->keys().set_dirty(0);
   persistence_->finish_load();
-  return LoadedPayload{loaded->replication ? std::max(0, loaded->replication->stream_db) : 0};
+  return payload_of(*loaded);
 }
 
 // Implements repl-diskless-load swapdb. Needs no separate check of the file: if the load fails, the old data set stays.
@@ -272,7 +277,7 @@ std::expected<ReplicationHost::LoadedPayload, ReplicationHost::LoadError> Replic
   payload_fits_ = fits_dumps(*loaded, node_->keys(), node_->config().rdb_dialect);
   node_->keys().set_dirty(0);
   persistence_->finish_load();
-  return LoadedPayload{loaded->replication ? std::max(0, loaded->replication->stream_db) : 0};
+  return payload_of(*loaded);
 }
 
 // A snapshot that begins during a load, as one during a script, would hold a part of the data.

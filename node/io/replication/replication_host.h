@@ -35,6 +35,8 @@ class ReplicationHostDriver final : public ReplicationHost {
   void begin_primary_stream(int db) override;
   void primary_connected(int descriptor) override;
   Result<> execute_from_primary(std::span<const std::string_view> argv) override;
+  void set_replay_dialect(CommandDialect dialect) override { node_->set_replay_dialect(dialect); }
+  RequiredFeatures required_features() const override { return node_->keys().required_features(); }
   size_t prefetch_stream(std::string_view stream) override;
   void read_open_slots(std::string_view text) override;
   bool stream_paused() const override;

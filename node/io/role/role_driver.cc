@@ -38,6 +38,7 @@ RoleDriver::RoleDriver(boost::asio::io_context& io, const Clock& clock, RandomSo
              .stats = stats_,
              .unapplied = unapplied_,
              .disconnect_replicas = [this](std::string_view reason) { sender_.disconnect_all(reason); },
+             .disconnect_outdated_replicas = [this] { sender_.disconnect_outdated(); },
              .identity_changed = [this] { role_.identity_changed(); },
              .wants_takeover = [this] { return role_.wants_takeover(); },
              .takeover = [this](const link_action::Takeover& news) { role_.takeover_progressed(news); },
@@ -147,7 +148,7 @@ std::optional<ReplicaFacts> RoleDriver::replica_facts() const {
 
 std::string RoleDriver::info() const {
   return replication_info(stream_, config_, replica_facts(), sender_.rows(), sender_.good(), role_.failover_state()) +
-         role_.info();
+         fmt::format("repl_required_modules:{}\r\n", sender_.required_modules()) + role_.info();
 }
 
 ReplicationMemory RoleDriver::memory() const {

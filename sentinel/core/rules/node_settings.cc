@@ -46,10 +46,26 @@ std::set<std::pair<std::string_view, std::string_view>> save_points_of(std::stri
 
 bool are_same_save_points(std::string_view a, std::string_view b) { return save_points_of(a) == save_points_of(b); }
 
+std::string module_names(NodeSettings::Modules modules) {
+  if (modules.json) return modules.bloom ? "json,bloom" : "json";
+  return modules.bloom ? "bloom" : "";
+}
+
 }  // namespace
+
+bool is_missing_modules(const NodeSettings& replica, const NodeSettings& source) {
+  return (source.required.json && !replica.supported.json) || (source.required.bloom && !replica.supported.bloom);
+}
 
 void parse_setting(NodeSettings& settings, std::string_view key, std::string_view value) {
   if (key == "aof_enabled") settings.appendonly = value == "0" ? "no" : "yes";
+  if (key == "repl_required_modules") {
+    settings.supported = {true, true};  // even if hide-types leaves them out of its modules
+    settings.required = {value.contains("json"), value.contains("bloom")};
+  } else if (key == "module") {
+    settings.supported.json |= value.starts_with("name=ReJSON,") || value.starts_with("name=json,");
+    settings.supported.bloom |= value.starts_with("name=bf,");
+  }
   for (const auto& [field, member] : kSettingFields) {
     if (key == field && is_plausible_setting(value)) settings.*member = value;
   }
@@ -81,6 +97,9 @@ std::vector<SettingDifference> differences_between(const NodeSettings& replica, 
   compare("save", &NodeSettings::save, are_same_save_points);
   compare("databases", &NodeSettings::databases);
   compare("notify-keyspace-events", &NodeSettings::keyspace_events);
+  if (is_missing_modules(replica, primary)) {
+    found.push_back({"modules", module_names(replica.supported), module_names(primary.required)});
+  }
   return found;
 }
 

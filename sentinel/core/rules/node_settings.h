@@ -17,7 +17,15 @@ struct NodeSettings {
   std::optional<std::string> appendfsync, save, databases, keyspace_events;
   std::optional<std::string> user_count, names_digest, rules_digest;
   std::optional<std::string> version;
+  // The types that Redis provides as modules: those that the node supports, and those that its dataset has.
+  struct Modules {
+    bool json = false, bloom = false;
+  };
+  Modules supported, required;
 };
+
+// Returns whether `replica` would skip the commands for some of the keys that `source` has.
+bool is_missing_modules(const NodeSettings& replica, const NodeSettings& source);
 
 // Takes one line of INFO. Ignores other fields, and values that no node would report.
 void parse_setting(NodeSettings& settings, std::string_view key, std::string_view value);

@@ -21,6 +21,7 @@ Unsuitable why_unsuitable(const ReplicaCandidate& replica, const SelectionLimits
   if (replica.place == Place::foreign) return Unsuitable::foreign_lineage;
   if (!replica.info_at || now - *replica.info_at > limits.max_info_age) return Unsuitable::stale_info;
   if (replica.promoted_by_hand) return Unsuitable::none;
+  if (replica.missing_modules) return Unsuitable::missing_modules;
   if (!limits.takes_old_links && has_old_link(replica, limits)) return Unsuitable::link_down_too_long;
   if (limits.must_write && replica.disk_fails) return Unsuitable::disk_fails;
   if (replica.has_no_data && !limits.takes_empty) return Unsuitable::no_data;
@@ -66,6 +67,8 @@ std::string_view verdict_of(const ReplicaCandidate& replica, const ReplicaCandid
       return "no-data";
     case Unsuitable::lacks_data:
       return "lacks-data";
+    case Unsuitable::missing_modules:
+      return "missing-modules";
     case Unsuitable::none:
       break;
   }

@@ -30,6 +30,7 @@ struct ReplicaCandidate {
   bool lacks_data = false;        // that another known node has, dead or alive
   size_t marks = 0;               // if it lacks data: how many marks it has (newest_data.h)
   bool has_no_data = false;       // at all, where the group had some
+  bool missing_modules = false;   // it does not support the JSON documents or Bloom filters that the group has
   std::optional<Nanos> link_down_for;  // its link to the primary, by its own account; empty if up or unknown
 };
 
@@ -58,6 +59,7 @@ enum class Unsuitable : uint8_t {
   disk_fails,
   no_data,
   lacks_data,
+  missing_modules,
 };
 
 Unsuitable why_unsuitable(const ReplicaCandidate& replica, const SelectionLimits& limits, Instant now);

@@ -24,6 +24,7 @@ ReplicaHandshake at_psync(std::optional<HistoryPosition> resume) {
   handshake.line("+OK");
   handshake.line("+OK");
   handshake.line("-ERR Unrecognized REPLCONF option: version");
+  if (resume) handshake.line("-ERR Unrecognized REPLCONF option: rdb-channel");
   return handshake;
 }
 
@@ -36,7 +37,7 @@ TEST(ReplicaHandshake, AsksInRedissOrder) {
   EXPECT_EQ(handshake.line("-NOAUTH Authentication required.").send,
             command({"AUTH", "repl", "secret"}) + command({"REPLCONF", "listening-port", "6380"}) +
                 command({"REPLCONF", "ip-address", "10.0.0.9"}) +
-                command({"REPLCONF", "capa", "eof", "capa", "psync2", "capa", "proxy-reads"}) +
+                command({"REPLCONF", "capa", "eof", "capa", "psync2", "capa", "proxy-reads", "capa", "json-bloom"}) +
                 command({"REPLCONF", "version", "9.0.0", "plain-port", "0", "version", "7.4.0"}));
   EXPECT_EQ(handshake.line("+OK").send, "");
   EXPECT_EQ(handshake.line("+OK").send, "");
@@ -80,6 +81,33 @@ TEST(ReplicaHandshake, FollowsAnotherServerUntilItHasPromisedAnEpoch) {
   EXPECT_EQ(greeted(kUnknown, 0).upstream->kind, Upstream::Kind::other);
   EXPECT_EQ(greeted(kUnknown, 1).verdict, Verdict::retry_later);
   EXPECT_EQ(greeted("+FOLLOWER 3", 2).upstream->kind, Upstream::Kind::replica);
+}
+
+TEST(ReplicaHandshake, RecognizesTheServerOfAPartialResync) {
+  const auto inferred = [](std::initializer_list<std::string_view> replies) {
+    ReplicaHandshake handshake({.listening_port = 6380, .resume = HistoryPosition{id_of('a'), 41}});
+    handshake.start();
+    for (const std::string_view reply : {"+PONG", "+OK", "+OK"}) handshake.line(reply);
+    for (const std::string_view reply : replies) handshake.line(reply);
+    const HandshakeStep step = handshake.line("+CONTINUE");
+    EXPECT_EQ(step.verdict, Verdict::resumed);
+    return step.dialect.inferred;
+  };
+  constexpr std::string_view kRedis = "-ERR Unrecognized REPLCONF option: version";
+  EXPECT_EQ(inferred({kRedis, "+OK"}), CommandDialect::redis_8);
+  EXPECT_EQ(inferred({kRedis, "-ERR Unrecognized REPLCONF option: rdb-channel"}), CommandDialect::common);
+  EXPECT_EQ(inferred({"-ERR Unrecognized REPLCONF option: plain-port"}), CommandDialect::valkey);
+  EXPECT_EQ(inferred({"+OK"}), std::nullopt);
+}
+
+TEST(ReplicaHandshake, ReadsTheDialectsThatHoldfastReports) {
+  const std::string id(40, 'b');
+  for (const std::string& reply : {"+CONTINUE " + id, "+FULLRESYNC " + id + " 41"}) {
+    const HandshakeStep step = at_psync(HistoryPosition{id_of('a'), 41}).line(reply + " 41:valkey,90:common");
+    EXPECT_NE(step.verdict, Verdict::failed);
+    ASSERT_TRUE(step.dialect.reported);
+    EXPECT_EQ(step.dialect.reported->text_from(50), "50:valkey,90:common");
+  }
 }
 
 TEST(ReplicaHandshake, AsksAReplicaToTakeOver) {
@@ -182,7 +210,7 @@ TEST(ReplicaHandshake, DoesNotCallItselfByTheAddressThatMeansAll) {
   handshake.start();
   EXPECT_EQ(handshake.line("+PONG").send,
             command({"REPLCONF", "listening-port", "6380"}) +
-                command({"REPLCONF", "capa", "eof", "capa", "psync2", "capa", "proxy-reads"}) +
+                command({"REPLCONF", "capa", "eof", "capa", "psync2", "capa", "proxy-reads", "capa", "json-bloom"}) +
                 command({"REPLCONF", "version", "9.0.0", "plain-port", "0", "version", "7.4.0"}));
 }
 

@@ -1,0 +1,66 @@
+#include "node/replication/module_guard.h"
+
+#include <fmt/format.h>
+
+#include <utility>
+
+namespace holdfast::node::module_guard {
+
+namespace {
+
+bool is_outdated(const AttachedReplica& replica) { return (replica.holdfast || replica.copy) && !replica.module_types; }
+
+}  // namespace
+
+std::string required_modules(RequiredFeatures dataset) {
+  if (dataset.json) return dataset.bloom ? "json,bloom" : "json";
+  return dataset.bloom ? "bloom" : "";
+}
+
+std::vector<uint64_t> outdated_replicas(const ReplicaTable& table) {
+  std::vector<uint64_t> ids;
+  for (const auto& [id, replica] : table.all()) {
+    if (replica.attached() && is_outdated(replica)) ids.push_back(id);
+  }
+  return ids;
+}
+
+std::optional<std::string> write_refusal(const ReplicaTable& table) {
+  const std::vector<uint64_t> outdated = outdated_replicas(table);
+  if (outdated.empty()) return std::nullopt;
+  return fmt::format(
+      "NOREPLICAS Replica {} runs a version of Holdfast without JSON and Bloom filters, and would lose this write. "
+      "Upgrade or stop that replica.",
+      table.all().at(outdated.front()).name());
+}
+
+std::optional<std::string> sync_refusal(const AttachedReplica& replica, RequiredFeatures dataset) {
+  if (!is_outdated(replica) || (!dataset.json && !dataset.bloom)) return std::nullopt;
+  return "ERR The primary has JSON documents or Bloom filters, which the replica's version of Holdfast does not support. "
+         "Upgrade the replica, or delete those keys.";
+}
+
+PsyncDecision checked(PsyncDecision decision, const AttachedReplica& replica, const ReplicationLog& log) {
+  if (!decision.resume || !is_outdated(replica) || !log.has_module_write_from(decision.position)) return decision;
+  return {
+      .reason =
+          "Partial resynchronization not accepted: the replica cannot apply the JSON or Bloom filter commands in the backlog"};
+}
+
+std::vector<std::string> take_warnings(ReplicaTable& table, RequiredFeatures dataset) {
+  std::vector<std::string> warnings;
+  if (!dataset.json && !dataset.bloom) return warnings;
+  for (const auto& [id, replica] : table.all()) {
+    const bool is_tool = replica.payload_only || replica.port == 0;
+    if (!replica.attached() || replica.module_types || is_tool) continue;
+    if (std::exchange(table.find(id)->warned_of_modules, true)) continue;
+    warnings.push_back(fmt::format(
+        "Replica {} does not report its modules, and this dataset requires: {}. Without them it skips those writes and "
+        "their transactions, but still acknowledges them. Check MODULE LIST there. If one is missing, load it and "
+        "restart the replica without its data files.",
+        replica.name(), required_modules(dataset)));
+  }
+  return warnings;
+}
+
+}  // namespace holdfast::node::module_guard

@@ -1,0 +1,32 @@
+// Keeps JSON documents and Bloom filters away from replicas that would skip their commands and acknowledge them anyway.
+// Pure. See docs/internals/replication.md.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "node/replication/psync.h"
+#include "node/replication/replica_table.h"
+#include "node/types/required_features.h"
+
+namespace holdfast::node::module_guard {
+
+// Returns "json", "bloom", "json,bloom" or "".
+std::string required_modules(RequiredFeatures dataset);
+
+// Returns the IDs of the attached replicas that run a version of Holdfast without these types.
+std::vector<uint64_t> outdated_replicas(const ReplicaTable& table);
+
+// These two return an error if a client's write to such a key, or a replica's PSYNC, must be refused.
+std::optional<std::string> write_refusal(const ReplicaTable& table);
+std::optional<std::string> sync_refusal(const AttachedReplica& replica, RequiredFeatures dataset);
+
+// Turns a partial resync into a full one if the replica would receive commands for such keys that have been deleted since.
+PsyncDecision checked(PsyncDecision decision, const AttachedReplica& replica, const ReplicationLog& log);
+
+// Redis and Valkey do not announce their modules. Returns one warning for each such connection while the dataset needs any.
+std::vector<std::string> take_warnings(ReplicaTable& table, RequiredFeatures dataset);
+
+}  // namespace holdfast::node::module_guard

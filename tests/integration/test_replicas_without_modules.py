@@ -1,0 +1,134 @@
+"""A replica that cannot apply JSON and Bloom filter commands never loses them unnoticed.
+
+HOLDFAST_PREVIOUS_BIN names a directory with the programs of version 0.4.0.
+"""
+
+import pytest
+import redis
+
+from deployments import PREVIOUS
+from harness import REDIS, Group, poll, rewrites_done
+
+pytestmark = pytest.mark.ours
+needs_previous = pytest.mark.skipif(not PREVIOUS, reason="HOLDFAST_PREVIOUS_BIN is not set")
+OLD = PREVIOUS and PREVIOUS / "holdfast-node"
+CONF = 'save ""\nrepl-diskless-sync-delay 0\n'
+WRITES = {"json": ("JSON.SET", "key", "$", "[1]"), "bloom": ("BF.ADD", "key", "item")}
+REFUSED_SYNC = "Upgrade the replica, or delete those keys"
+
+
+def in_sync(node):
+    poll(lambda: node.info("replication")["master_link_status"] == "up", 10, f"{node.name} is in sync")
+    return node
+
+
+def replica_of(space, source, name, conf="", **options):
+    return in_sync(space.node(name, f"{CONF}{conf}replicaof 127.0.0.1 {source.port}\n", **options))
+
+
+def test_info_names_the_modules_that_the_keys_require(space):
+    client = space.node("node", CONF + "enable-debug-command yes\n").client()
+    large = "[" + '"element",' * 1000 + "0]"
+    for command, required in [
+            ("JSON.SET a $ []", "json"), (f"JSON.ARRAPPEND a $ {large}", "json"), ("BF.ADD b x", "json,bloom"),
+            ("COPY a c", "json,bloom"), ("DEBUG RELOAD", "json,bloom"), ("RENAME c b", "json"), ("JSON.SET a $ 1", "json"),
+            ("SET a 1", "json"), ("MOVE b 1", "json"), ("SWAPDB 0 1", "json"), ("JSON.DEL b $[0]", ""),
+            ("BF.ADD b x", "bloom"), ("FLUSHDB", "")]:
+        client.execute_command(*command.split())
+        assert client.info("replication")["repl_required_modules"] == required, command[:30]
+
+
+@needs_previous
+@pytest.mark.parametrize("write", WRITES.values(), ids=WRITES)
+def test_writes_are_refused_while_an_old_replica_is_connected(space, write):
+    primary = space.node("primary", CONF)
+    client, queued = primary.client(), primary.client(single_connection_client=True)
+    client.execute_command(*write)
+    payload = client.dump("key")
+    client.delete("key")
+    queued.execute_command("MULTI")
+    queued.execute_command(*write)
+    old = replica_of(space, primary, "old", argv0=OLD)
+    assert "NOREPLICAS" in str(queued.execute_command("EXEC")[0])
+    script = "redis.call('SET', 'plain', 1) return redis.call(unpack(ARGV))"
+    for command in (write, ("RESTORE", "key", 0, payload), ("EVAL", script, 0, *write)):
+        with pytest.raises(redis.ResponseError, match=f"NOREPLICAS Replica 127.0.0.1:{old.port} .* Upgrade"):
+            client.execute_command(*command)
+    assert client.execute_command("JSON.GET", "key") is None
+    assert client.wait(1, 0) == 1
+    assert old.info()["repl_unapplied_commands"] == 0
+
+
+@needs_previous
+@pytest.mark.parametrize("remedy", ["upgrade", "delete"])
+def test_an_old_replica_of_a_replica_stops_before_the_command(space, remedy):
+    primary = space.node("primary", CONF)
+    middle = replica_of(space, primary, "middle")
+    last = replica_of(space, middle, "last", "save 3600 1\n", argv0=OLD)
+    client = primary.client()
+    client.pipeline().set("plain", 1).execute_command(*WRITES["json"]).execute()
+    last.wait_log(REFUSED_SYNC)
+    middle.wait_log(REFUSED_SYNC)
+    assert (last.client().keys(), last.info()["master_link_status"]) == ([], "down")
+    if remedy == "upgrade":
+        last.stop()
+        last = space.node("last", port=last.port)
+    else:
+        client.delete("key")
+    poll(lambda: set(last.client().keys()) == set(client.keys()), 10, "the replica has all keys")
+    assert last.info()["repl_unapplied_commands"] == 0
+    assert middle.info()["sync_full"] == (1 if remedy == "upgrade" else 2)
+
+
+@needs_previous
+def test_an_old_voter_keeps_its_vote_and_no_acknowledged_write_is_lost(space):
+    conf = "appendonly yes\nstrict-mode yes\n"
+    group = Group(space, strict=True, node_conf=CONF + conf)
+    old = replica_of(space, group.primary, "old", conf + "replica-priority 1\n", argv0=OLD)
+    poll(lambda: group.primary.info()["strict_voters"] == 4, 20, "the old replica votes")
+    voter, client = old.info()["strict_copy"], group.primary.client()
+    with pytest.raises(redis.ResponseError, match="Upgrade or stop that replica"):
+        client.execute_command(*WRITES["json"])
+    assert old.info()["strict_copy"] == voter
+    old.stop()
+    poll(lambda: group.primary.info()["connected_slaves"] == 2, 10, "the old replica is gone")
+    client.execute_command(*WRITES["json"])
+    space.node("old", port=old.port, argv0=OLD).wait_log(REFUSED_SYNC)
+    group.primary.kill()
+    successor = group.wait_new_primary(group.primary).client()
+    assert poll(lambda: successor.execute_command("JSON.GET", "key"), 10, "the successor serves") == "[1]"
+
+
+def test_sentinels_pass_over_redis_without_the_modules(space):
+    group = Group(space, replicas=1, sentinels=1)
+    other = replica_of(space, group.primary, "redis", "replica-priority 1\n", kind=REDIS)
+    group.nodes.append(other)
+    group.wait_settled()
+    client = group.primary.client()
+    client.execute_command(*WRITES["json"])
+    group.primary.wait_log(f"Replica 127.0.0.1:{other.port} does not report its modules")
+    backup = space.subfolder("backup") / "dump.rdb"
+    group.primary.cli("--rdb", str(backup))
+    assert b"[1]" in backup.read_bytes()
+    group.primary.kill()
+    assert group.wait_new_primary(group.primary) is group.nodes[1]
+
+
+@needs_previous
+@pytest.mark.parametrize("files", ["save 3600 1", "appendonly yes"])
+@pytest.mark.parametrize("write, module", [(WRITES["json"], "ReJSON-RL"), (WRITES["bloom"], "MBbloom--")], ids=WRITES)
+def test_a_rollback_is_refused_until_the_keys_are_deleted(space, write, module, files):
+    node = space.node("node", f"{CONF}{files}\n")
+    node.client().pipeline().set("plain", 1).execute_command(*write).execute()
+    node.stop()
+    old = space.node("node", port=node.port, argv0=OLD, wait=False)
+    assert old.wait_exit() != 0
+    assert ("Unknown command" if "appendonly" in files else module) in old.log()
+    node = space.node("node", port=node.port)
+    client = node.client()
+    assert client.delete(*client.scan_iter(_type=module)) == 1
+    if "appendonly" in files:
+        client.bgrewriteaof()
+        poll(lambda: rewrites_done(node), 10, "the AOF is rewritten")
+    node.stop()
+    assert space.node("node", port=node.port, argv0=OLD).client().keys() == ["plain"]
