@@ -159,7 +159,7 @@ void read_replicas(Call& call) {
 
 using namespace command;  // flags
 
-constexpr CommandSpec row(std::string_view name, int arity, uint32_t flags, std::string_view since,
+constexpr CommandSpec row(std::string_view name, int arity, uint64_t flags, std::string_view since,
                           std::string_view tips = {}) {
   return {.name = name, .arity = arity, .flags = flags, .group = "cluster", .since = since, .tips = tips};
 }
