@@ -9,6 +9,7 @@
 #include <limits>
 
 #include "common/base/assert.h"
+#include "node/types/murmur_hash.h"
 
 namespace holdfast::node::hyperloglog {
 namespace {
@@ -20,32 +21,6 @@ constexpr size_t kEncodingAt = 4, kCountAt = 8;
 constexpr char kDense = 0, kSparse = 1;
 constexpr unsigned kMaxSparseValue = 32;
 constexpr uint32_t kMaxZeros = 64, kMaxValues = 4;  // in an opcode of one byte
-
-// MurmurHash64A, by Austin Appleby (public domain).
-uint64_t hash_of(std::string_view bytes) {
-  constexpr uint64_t kMultiplier = 0xc6a4a7935bd1e995;
-  constexpr unsigned kShift = 47;
-  uint64_t hash = kHashSeed ^ (bytes.size() * kMultiplier);
-  const char* at = bytes.data();
-  size_t left = bytes.size();
-  for (; left >= 8; left -= 8, at += 8) {
-    uint64_t word;
-    std::memcpy(&word, at, 8);
-    word *= kMultiplier;
-    word ^= word >> kShift;
-    word *= kMultiplier;
-    hash = (hash ^ word) * kMultiplier;
-  }
-  if (left > 0) {
-    uint64_t word = 0;
-    std::memcpy(&word, at, left);
-    hash = (hash ^ word) * kMultiplier;
-  }
-  hash ^= hash >> kShift;
-  hash *= kMultiplier;
-  return hash ^ (hash >> kShift);
-}
-static_assert(std::endian::native == std::endian::little);
 
 // --- Dense registers ---
 
@@ -292,7 +267,7 @@ uint64_t estimate(const Histogram& histogram) {
 }  // namespace
 
 Rank rank_of(std::string_view element) {
-  const uint64_t hash = hash_of(element);
+  const uint64_t hash = murmur_hash(element, kHashSeed);
   // An extra one bit after the last bit ends the run of zeros.
   const uint64_t rest = hash >> kIndexBits | uint64_t{1} << kHashBits;
   return {static_cast<uint32_t>(hash & (kRegisters - 1)), static_cast<uint8_t>(std::countr_zero(rest) + 1)};
