@@ -68,7 +68,7 @@ holdfast_library(node/links DEPENDS common/base common/log common/access common/
                  common/time common/link common/memory common/session node/scripting node/replication node/proxy
                  node/engine common/command)
 holdfast_library(node/commands/support DEPENDS common/base node/types node/collections node/engine)
-set(command_families strings keys lists hashes sets sorted_sets streams transactions scripting server cluster)
+set(command_families strings keys lists hashes sets sorted_sets streams bloom transactions scripting server cluster)
 list(TRANSFORM command_families PREPEND node/commands/)
 foreach(family ${command_families})
   holdfast_library(${family} DEPENDS common/base common/log common/resp common/command common/config common/hello

@@ -61,6 +61,8 @@ void add_lolwut_commands(CommandTable& table);
 void add_cluster_commands(CommandTable& table);
 void add_migration_record_commands(CommandTable& table);
 void add_module_commands(CommandTable& table);
+void add_bloom_read_commands(CommandTable& table);
+void add_bloom_write_commands(CommandTable& table);
 
 namespace json_commands {
 void add_get_commands(CommandTable& table);
@@ -139,6 +141,8 @@ CommandTable all_commands() {
   json_commands::add_array_commands(table);
   json_commands::add_number_commands(table);
   json_commands::add_scalar_commands(table);
+  add_bloom_read_commands(table);
+  add_bloom_write_commands(table);
   return table;
 }
 

@@ -6,6 +6,7 @@
 #include "common/base/member_address.h"
 #include "common/base/text.h"
 #include "common/process/memory_limit.h"
+#include "node/collections/bloom_header.h"
 #include "node/options/node_codecs.h"
 
 namespace holdfast::node {
@@ -344,6 +345,21 @@ void add_encoding_rows(Registry& r, NodeOptions& o) {
             "Seconds for which a new stream remembers the idempotent IDs of XADD IDMP.");
   r.integer("stream-idmp-maxsize", o.engine.producer_memory.entries, 1, ProducerMemory::kMaxEntries, kMutable | kOwn,
             "Maximum number of idempotent IDs that a new stream remembers per producer.");
+  r.custom<double>(
+      "bf-error-rate", o.engine.bloom.error_rate,
+      {.parse = [](double& rate, const config::Words& words, size_t) -> Result<> {
+         const double parsed = parse_double(words[0]).value_or(0);
+         if (parsed <= 0 || parsed >= 1) return fail("argument must be a number above 0 and below 1");
+         rate = parsed;
+         return {};
+       },
+       .get = [](const double& rate) { return fmt::to_string(rate); }},
+      kMutable | kOwn,
+      "False positive rate of a Bloom filter that is created without one. Rates above 0.25 count as 0.25.");
+  r.integer("bf-initial-size", o.engine.bloom.capacity, 1, BloomHeader::kMaxCapacity, kMutable | kOwn,
+            "Capacity of a Bloom filter that is created without one.");
+  r.integer("bf-expansion-factor", o.engine.bloom.expansion, 0, BloomHeader::kMaxExpansion, kMutable | kOwn,
+            "Default factor by which each layer of a Bloom filter exceeds the previous one; 0 means no growth.");
 }
 
 void add_monitoring_rows(Registry& r, NodeOptions& o) {

@@ -72,11 +72,12 @@ struct ValueCodec {
   RequiredFeatures (*required_features)(const Value&) = no_required_features;
 };
 
-extern const ValueCodec kStringCodec, kListCodec, kSetCodec, kZsetCodec, kHashCodec, kStreamCodec, kJsonCodec;
+extern const ValueCodec kStringCodec, kListCodec, kSetCodec, kZsetCodec, kHashCodec, kStreamCodec, kJsonCodec,
+    kBloomCodec;
 
 // The rows are in the order of ValueType.
-inline constexpr const ValueCodec* kValueCodecs[] = {&kStringCodec, &kListCodec,   &kSetCodec, &kZsetCodec,
-                                                     &kHashCodec,   &kStreamCodec, &kJsonCodec};
+inline constexpr const ValueCodec* kValueCodecs[] = {&kStringCodec, &kListCodec,   &kSetCodec,  &kZsetCodec,
+                                                     &kHashCodec,   &kStreamCodec, &kJsonCodec, &kBloomCodec};
 
 inline const ValueCodec& codec_of(ValueType type) { return *kValueCodecs[static_cast<size_t>(type)]; }
 

@@ -152,7 +152,7 @@ class FakeProcess final : public ProcessControl {
   bool abort_shutdown() override { return false; }
   void panic(std::string_view why) override { panics.emplace_back(why); }
   void block_for(Micros duration) override { blocked += duration; }
-  ProcessFacts facts() const override { return {}; }
+  ProcessFacts facts() const override { return {.total_system_bytes = 64 << 20}; }
   uint64_t used_memory() const override { return measure ? measure() : 0; }
   void wake_at(Instant due) override { alarm = due; }
   void run_soon(std::function<void()> work) override { soon.push_back(std::move(work)); }
