@@ -70,7 +70,7 @@ def root(request, tree, tmp_path_factory):
     root = tmp_path_factory.mktemp("system") / "root"
     SYSTEMS[request.param](root)
     assert run_in(root, "python3 -c 'import os; print(os.confstr(\"CS_GNU_LIBC_VERSION\"))'").split() == ["glibc", request.param]
-    assert run("find", root, "-regex", r".*/lib\(jemalloc\|luajit\|boost\|fmt\|uring\|prometheus\).*") == ""
+    assert run("find", root, "-regex", r".*/lib\(jemalloc\|luajit\|boost\|fmt\|re2\|uring\|prometheus\).*") == ""
     shutil.copytree(tree, f"{root}{UNPACKED}")
     for program in (tree / "bin").iterdir():
         (root / "usr/local/bin" / program.name).symlink_to(f"{UNPACKED}/bin/{program.name}")
@@ -116,7 +116,7 @@ def test_the_demo_compares_with_an_installed_server(tree, tmp_path):
 def test_licences_and_documentation_are_complete(tree):
     notices = {path.stem: path.read_text() for path in (tree / "licenses").glob("*.txt")}
     libraries = {re.match(r"lib[a-z]+", path.name)[0] for path in (tree / "lib").iterdir()} - {"libcrypto"}  # It is part of libssl3.
-    for name in libraries | {"libboost", "nlohmann", "libxxhash", "redis-tools", "python3-redis"}:
+    for name in libraries | {"libboost", "nlohmann", "libre2", "libxxhash", "redis-tools", "python3-redis"}:
         assert any(package.startswith(name) for package in notices), name
     for name in re.findall(r"common-licenses/([\w.-]*\w)", "".join(notices.values())):
         assert (tree / "licenses/common-licenses" / name).stat().st_size > 1000
