@@ -255,6 +255,9 @@ void Node::check_primary_reply(std::string_view reply, std::span<const std::stri
     }
     return;
   }
+  // The primary's filter is full too, unless it has other hashes or this node's defaults have made it non-scaling.
+  if (reply.starts_with(kFullFilterReply) && replay_dialect_ != CommandDialect::valkey && config_.bloom.expansion != 0)
+    return;
   ++statistics_->counters.unexpected_error_replies;
   // The arguments of an unknown command may hold anything, even the password of a misspelt AUTH.
   parts_.replication.command_not_applied(args[0], resp::without_arguments(reply.substr(1, reply.find('\r') - 1)));

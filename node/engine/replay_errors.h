@@ -6,6 +6,9 @@
 
 namespace holdfast::node {
 
+// Redis propagates an addition as it was typed, so this error usually occurred there too.
+inline constexpr std::string_view kFullFilterReply = "-ERR non scaling filter is full";
+
 // Returns whether the error `reply` means that this version does not understand a command that another server has
 // accepted, so that skipping it would lose a write. Errors that depend on the data do not count: valid AOFs contain
 // commands that fail when they are replayed, in Redis too.

@@ -137,11 +137,12 @@ UNSUPPORTED = ["JSON.SET doc $[?(@+1==2)] 0", f"BF.INSERT filter CAPACITY 9 TIGH
                f"BF.INSERT filter SEED {'s' * 32} ITEMS a", "BF.LOAD filter bytes"]
 
 
-@pytest.mark.parametrize("writer, differing", [("valkey", 2), ("redis-8", 0)])
+@pytest.mark.parametrize("writer, differing", [("valkey", 3), ("redis-8", 0)])
 def test_failed_and_differing_commands_count_as_unapplied(space, primary, writer, differing):
     node = space.node("node", primary.conf)
     primary.full_sync(writer)
     commands = ["JSON.SET doc $ [1,2]", "JSON.ARRTRIM doc $ 0 -2", *UNSUPPORTED]
+    primary.send("BF.RESERVE full 0.001 1 NONSCALING", "BF.ADD full a", "BF.ADD full b")
     primary.send(*commands, "MULTI", *commands, "EXEC", *disputed("end"))
     assert replayed_as(node, "end") == writer
     assert unapplied(node) == differing + 2 * len(UNSUPPORTED)
