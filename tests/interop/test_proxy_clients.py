@@ -2,15 +2,20 @@
 
 Unlike with Sentinel (test_jobs_*.py), no error is reported, no job is lost and none runs twice. The same holds for a cache, as long
 as its failovers lose no write.
+
+HOLDFAST_CLIENT_FAILOVERS  The number of failovers under the clients of JSON documents and Bloom filters (2).
 """
 
 import contextlib
+import itertools
+import os
 import pathlib
 import sys
 from collections.abc import Iterable, Iterator
 
 import django
 import pytest
+import redis
 
 import hosts
 import jobs
@@ -23,10 +28,11 @@ from whole_group import WHOLE
 
 pytestmark = pytest.mark.ours
 HERE = pathlib.Path(__file__).resolve().parent
+FAILOVERS = int(os.environ.get("HOLDFAST_CLIENT_FAILOVERS", "2"))
 
 
-def sites(ci: Iterable[str] = ()) -> pytest.MarkDecorator:
-    return pytest.mark.parametrize("site", tiers.cases(["loopback", *WHOLE], fast=["loopback"], ci=ci), indirect=True)
+def sites(ci: Iterable[str] = (), fast: Iterable[str] = ("loopback",)) -> pytest.MarkDecorator:
+    return pytest.mark.parametrize("site", tiers.cases(["loopback", *WHOLE], fast=fast, ci=ci), indirect=True)
 
 
 @pytest.fixture
@@ -74,6 +80,21 @@ def test_counters_miss_no_number(site):
         "node-redis": [*node_script("redis", "url_counter.js"), "node-redis", site.url],
     }
     count_through(site, commands, [site.crash])
+
+
+@sites(ci=["whole-strict"], fast=())
+def test_json_documents_and_bloom_filters(site: Site) -> None:
+    python, node = [sys.executable, HERE / "json_bloom_client.py"], node_script("redis", "json_bloom_client.js")
+    clients = {"redis-py-2": (python, 2), "node-redis-2": (node, 2), "node-redis-3": (node, 3)}
+    if redis.VERSION >= (5,):  # Earlier versions have no RESP3.
+        clients["redis-py-3"] = (python, 3)
+    commands = {name: [*program, site.url, name, protocol] for name, (program, protocol) in clients.items()}
+    count_through(site, commands, itertools.islice(itertools.cycle([site.crash, *site.failovers]), FAILOVERS))
+    with site.proxy.client() as client:
+        for name in clients:  # They are still counting, so the last number may not be in the filter yet.
+            numbers = client.json().get(f"{name}:counted", ".numbers")
+            assert numbers == list(range(1, len(numbers) + 1))
+            assert all(client.bf().mexists(f"{name}:seen", *numbers[:-1]))
 
 
 @sites()

@@ -195,7 +195,7 @@ run_step() {
       build_previous
       HOLDFAST_EVENT_SECONDS=3600 processes tests/integration/test_events.py
       ;;
-    whole-long) processes tests/integration/test_events.py tests/interop/test_proxy_clients.py -k whole- ;;
+    whole-long) HOLDFAST_CLIENT_FAILOVERS=20 processes tests/integration/test_events.py tests/interop/test_proxy_clients.py -k whole- ;;
     whole-soak-long) HOLDFAST_WHOLE_SECONDS=${HOLDFAST_WHOLE_SECONDS:-2100} processes -s tests/integration/test_whole_soak.py ;;
     jobs-long) HOLDFAST_JOBS=100000 processes tests/interop/test_jobs_*.py ;;
     fuzz-*) tests/fuzz/run -b "${name#fuzz-}" $(((${HOLDFAST_FUZZ_SECONDS:-3600} + parts - 1) / parts)) ;;
