@@ -6,6 +6,7 @@ pieces, and each round begins with another make, so that a drift in the machine'
 
 import contextlib
 import dataclasses
+import pathlib
 import re
 import sys
 import time
@@ -33,6 +34,7 @@ def wait_until(condition: Callable[[], object], what: str, seconds: float = 60) 
 class Bench:
     makes: list[Make]
     scale: str  # full, quick or smoke
+    documents: pathlib.Path | None = None  # a directory with JSON documents that replace the generated ones
     round: int = 0
     samples: list[dict[str, Any]] = dataclasses.field(default_factory=list)
     failures: list[dict[str, Any]] = dataclasses.field(default_factory=list)

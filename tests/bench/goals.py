@@ -3,6 +3,7 @@
 import statistics
 from collections.abc import Iterator
 
+import json_bloom
 from aof_works import EVERYSEC, READS, WRITES, WRITES_BENCHMARK, WRITES_DISTANT, WRITES_JOURNALED, WRITES_SHARED
 from caching import MANY, ONE
 from figures import Figures
@@ -65,6 +66,7 @@ def goals(figures: Figures, names: dict[str, str]) -> Iterator[Judged]:
     yield from ratio(f"{READS}: throughput at least 1.9 of redis-server's", READS, "per_second", 1.9, more=True)
     yield from ratio(f"{READS}: p99 at most 0.5 of redis-server's", READS, "p99_us", 0.5)
     yield from bounded(figures)
+    yield from json_bloom.goals(figures)
     yield from stalls(figures)
     yield from saves(figures, ratio)
     yield from syncs(figures, ratio)

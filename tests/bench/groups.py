@@ -2,6 +2,7 @@
 
 from collections.abc import Callable
 
+import json_bloom
 import memory_works
 import persistence
 import replication_costs
@@ -31,6 +32,7 @@ PAGE: Groups = {
     "durability": (persistence.durability, "SET with the AOF: 50 clients, 64-byte values."),
     "snapshot": (persistence.snapshot, "BGSAVE of keys with 100-byte values under writes, and the restart from that file."),
     "memory": (memory_kinds, "Resident memory for typical application data, on a fresh server for each row."),
+    json_bloom.GROUP: (json_bloom.json_bloom, "JSON documents and Bloom filters: memory, CPU time of pipelined requests, and BGSAVE under writes."),
 }
 # The default for a comparison of two builds.
 COMPARISON = ["string", "commands", "durability"]

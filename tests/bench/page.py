@@ -8,6 +8,8 @@ from collections.abc import Iterator
 
 import charts
 import failover
+import json_bloom
+import json_documents
 import machine
 import memory_kinds
 import persistence
@@ -16,7 +18,7 @@ import threads
 import works
 from figures import METRICS, number
 from headlines import HEADLINES, MAKES, Headline, strict_conclusion, synchronous_share
-from results import NAMES, Results, figures_of, names_of, require_one_run
+from results import NAMES, Results, figures_of, names_of, require_one_run, with_peers
 from servers import FLOOR, OURS, PEERS, Failure
 from tables import cell, table
 
@@ -74,6 +76,40 @@ def section(headline: Headline, results: Results, names: dict[str, str]) -> Iter
         yield paragraph(conclusion)
 
 
+def json_and_bloom(measured: Results) -> Iterator[str]:
+    results = {name: group for name, group in measured.items() if name == json_bloom.GROUP}
+    figures = figures_of(results, json_bloom.GROUP)
+
+    def cells(work: str, *metrics: str) -> list[str]:
+        return [cell(figures.spread(work, OURS, metric)) for metric in metrics]
+
+    yield "## JSON and Bloom filters\n" + paragraph(
+        "The peers' packages do not include [these types](operating/json-and-bloom.md), so this section shows only Holdfast, and "
+        f"`tests/bench/run --update {json_bloom.GROUP}` measures it separately. {provenance(results)}"
+        + "".join(f" Its CPU is {group['machine']['cpu']}." for group in results.values())
+    )
+    if not results:
+        return
+    yield paragraph(
+        f"A fresh server stores {json_bloom.TEXT_BYTES // 10**6} MB of [generated documents](../tests/bench/json_documents.py) of each "
+        "kind. Memory includes the 16-byte keys, and is relative to the compact text. Irregular documents have random member names. "
+        f"The commands' columns give the CPU time per request, for four clients that use up to {json_bloom.BUSY_KEYS:,} keys with "
+        "pipelines of 32 requests or 1 MB."
+    )
+    memory, saving = ("used_of_text", "resident_of_text"), ("max_ms", "extra_mb", "extra_percent", "save_seconds")
+    rows = [
+        [kind.title, *cells(kind.title, *memory),
+         *(figures.spread(json_bloom.work_of(kind, operation), OURS, "cpu_us").brief("µs") for operation in json_bloom.OPERATIONS)]
+        for kind in json_documents.KINDS
+    ]  # fmt: skip
+    yield table(["", *map(METRICS.get, memory), *json_bloom.OPERATIONS], rows)
+    yield "The filter has a capacity of a million items and an error rate of 0.01."
+    yield table(["", METRICS["cpu_us"]], [[work, *cells(work, "cpu_us")] for work in json_bloom.FILTER_WORKS])
+    yield f"During each snapshot, the value receives {json_bloom.WRITE_RATE:,} writes per second at random positions."
+    yield table(["", *map(METRICS.get, saving)], [[work, *cells(work, *saving)] for work in json_bloom.SAVES])
+    yield from failures(results)
+
+
 def method(results: Results) -> Iterator[str]:
     points = [
         "Every round starts fresh servers, which hold the same data and take short turns. A round's value is the median of its turns.",
@@ -92,6 +128,10 @@ def method(results: Results) -> Iterator[str]:
     yield "\n".join(paragraph(point, "- ") for point in points)
     if results:
         yield paragraph(setup(results))
+    yield from failures(results)
+
+
+def failures(results: Results) -> Iterator[str]:
     for group, measured in results.items():
         failed = dict.fromkeys(f"{failure['work']} ({NAMES.get(failure['make'], 'all servers')})" for failure in measured["failures"])
         if failed:
@@ -165,8 +205,9 @@ def readme_part(results: Results, names: dict[str, str]) -> str:
     return f"\n{table(['Measurement', *(names[make] for make in MAKES)], rows)}\n\n{text}\n"
 
 
-def write(results: Results, root: pathlib.Path) -> None:
+def write(measured: Results, root: pathlib.Path) -> None:
     """Writes the files below `root`. The rest of README.md is taken from the project's."""
+    results = with_peers(measured)
     require_one_run(list(results.values()))
     names, folder = names_of(results), root / "docs/benchmarks"
     folder.mkdir(parents=True, exist_ok=True)
@@ -174,7 +215,7 @@ def write(results: Results, root: pathlib.Path) -> None:
     for headline in HEADLINES:
         charts.draw(headline.rows, figures_of(results, headline.group), names, folder / f"{headline.anchor}.svg")
         blocks += section(headline, results, names)
-    blocks += [*method(results), *further(results, names), *losses(results, names)]
+    blocks += [*json_and_bloom(measured), *method(results), *further(results, names), *losses(results, names)]
     (root / "docs/benchmarks.md").write_text("\n\n".join(blocks) + "\n", encoding="utf-8")
     readme, found = README_PART.subn(
         lambda part: part[1] + readme_part(results, names) + part[2], (machine.ROOT / "README.md").read_text(encoding="utf-8")

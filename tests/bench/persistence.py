@@ -28,7 +28,9 @@ def snapshot(bench: Bench) -> None:
     for make in bench.in_turn(floor=False):
         with bench.attempt(BGSAVE, make), Server(make, **SHARED_CORES) as server:
             load(server, FILL, requests=keys, pipeline=32)
-            save(bench, server, keys)
+            with syncing.Writing(server, keys, WRITE):
+                figures = save(bench, server)
+            bench.record(BGSAVE, make, **figures)
             server.pause()
             with bench.attempt(RESTART, make), Server(make, patience=60, dir=server.folder.name, **SHARED_CORES) as restarted:
                 found = LOADED.search(restarted.log_text())
@@ -37,20 +39,20 @@ def snapshot(bench: Bench) -> None:
                 bench.record(RESTART, make, 0, load_seconds=float(found[1]))
 
 
-def save(bench: Bench, server: Server, keys: int) -> None:
-    with syncing.Writing(server, keys, WRITE):
-        time.sleep(bench.size(0.5, 0.5, 0))
-        before = machine.resident_bytes(server.pid)
-        with peak_of(server) as peak, pinging(server) as stalls:
-            time.sleep(bench.size(0.1, 0.1, 0))  # until the first ping
-            begin = time.monotonic()
-            server.call("BGSAVE")
-            wait_until(lambda: server.info("persistence")["rdb_bgsave_in_progress"] == "0", "the snapshot is saved")
-            seconds = time.monotonic() - begin
+def save(bench: Bench, server: Server) -> dict[str, float]:
+    """Runs BGSAVE while the caller keeps writing, and returns the noise and the metrics for Bench.record."""
+    time.sleep(bench.size(0.5, 0.5, 0))
+    before = machine.resident_bytes(server.pid)
+    with peak_of(server) as peak, pinging(server) as stalls:
+        time.sleep(bench.size(0.1, 0.1, 0))  # until the first ping
+        begin = time.monotonic()
+        server.call("BGSAVE")
+        wait_until(lambda: server.info("persistence")["rdb_bgsave_in_progress"] == "0", "the snapshot is saved")
+        seconds = time.monotonic() - begin
     if server.info("persistence")["rdb_last_bgsave_status"] != "ok":
         raise Failure(f"{server.make.name} did not save:\n{server.log_text()[-2000:]}")
     extra = peak[0] - before + copied_by_child(server)
-    bench.record(BGSAVE, server.make, stalls["noise"], extra_mb=extra / 2**20, max_ms=stalls["longest_ms"], save_seconds=seconds)
+    return {"noise": stalls["noise"], "extra_mb": extra / 2**20, "max_ms": stalls["longest_ms"], "save_seconds": seconds}
 
 
 def durability(bench: Bench) -> None:

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <cstring>
+#include <fstream>
 
 #include "common/base/text.h"
 
@@ -68,7 +69,7 @@ Result<std::vector<RequestTemplate::Piece>> RequestTemplate::parse_word(std::str
   }
   if (pieces.size() > 1) {
     for (const Piece& piece : pieces) {
-      if (piece.least != piece.most) return fail("letters of changing number must be a word of their own");
+      if (piece.varies_in_length()) return fail("a place of varying length must be a word of their own");
     }
   }
   return pieces;
@@ -94,11 +95,18 @@ Result<RequestTemplate::Piece> RequestTemplate::parse_place(std::string_view nam
     }
     return Piece{.kind = Kind::kLetters, .least = *least, .most = *most};
   }
+  if (name.starts_with("line:")) {
+    Piece piece{.kind = Kind::kLine};
+    std::ifstream file{std::string(name.substr(5))};
+    for (std::string line; std::getline(file, line);) piece.lines.push_back(line);
+    if (piece.lines.empty()) return fail("{{{}}} needs a readable file with at least one line", name);
+    return piece;
+  }
   return fail("no such place: {{{}}}", name);
 }
 
 void RequestTemplate::add_word(std::vector<Piece> pieces) {
-  if (pieces.size() == 1 && pieces[0].kind == Piece::Kind::kLetters && pieces[0].least != pieces[0].most) {
+  if (pieces.size() == 1 && pieces[0].varies_in_length()) {
     pieces_.push_back(std::move(pieces[0]));  // renders its own length
     add_literal("\r\n");
     return;
@@ -135,6 +143,12 @@ void RequestTemplate::append(std::string& out, RandomSource& random, Sequence& s
       case Piece::Kind::kSequence:
         append_digits(out, sequence.take(), piece.digits);
         break;
+      case Piece::Kind::kLine: {
+        const std::string& line = piece.lines[random.below(piece.lines.size())];
+        fmt::format_to(std::back_inserter(out), "${}\r\n", line.size());
+        out.append(line);
+        break;
+      }
       case Piece::Kind::kLetters: {
         const uint64_t size = piece.least + random.below(piece.most - piece.least + 1);
         fmt::format_to(std::back_inserter(out), "${}\r\n", size);

@@ -6,6 +6,7 @@
 //   {seq}        the next number of the run's sequence, 12 digits
 //   {value}      `value_bytes` letters
 //   {value:A-B}  a random number of letters from A to B; must be a word of its own
+//   {line:FILE}  a random line of the file, which may contain blanks and braces; must be a word of its own
 // so "SET key:{key} {value}" has keys of 16 bytes.
 //
 // Not thread-safe in append().
@@ -47,13 +48,16 @@ class RequestTemplate {
 
  private:
   struct Piece {
-    enum class Kind { kLiteral, kRandom, kSequence, kLetters };
+    enum class Kind { kLiteral, kRandom, kSequence, kLetters, kLine };
     Kind kind = Kind::kLiteral;
     std::string text;     // of a literal
     uint64_t bound = 0;   // of a random number
     unsigned digits = 0;  // of a number
     uint64_t least = 0;   // of letters: how many
     uint64_t most = 0;
+    std::vector<std::string> lines;
+
+    bool varies_in_length() const { return kind == Kind::kLine || least != most; }
   };
 
   Result<std::vector<Piece>> parse_word(std::string_view word, const TemplateLimits& limits) const;

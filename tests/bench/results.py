@@ -5,6 +5,7 @@ import pathlib
 import re
 from typing import Any
 
+import json_bloom
 import machine
 from figures import Figures
 from servers import FLOOR, OTHER, OURS, PEERS, REDIS, VALKEY, Failure, Make
@@ -23,6 +24,11 @@ def circumstances(makes: list[Make], scale: str) -> dict[str, Any]:
         "machine": machine.describe(),
         "versions": {make.name: make.version() for make in makes},
     }
+
+
+def with_peers(results: Results) -> Results:
+    """Leaves out the group that measures only Holdfast. Its section names its own commit and machine, so it may come from another run."""
+    return {name: group for name, group in results.items() if name != json_bloom.GROUP}
 
 
 def require_one_run(groups: list[dict[str, Any]]) -> None:
@@ -47,7 +53,7 @@ def figures_of(results: Results, group: str) -> Figures:
 
 def names_of(results: Results) -> dict[str, str]:
     """What to call each make, such as "Redis 8.8"."""
-    versions = next(iter(results.values()), {}).get("versions", {})
+    versions = next(iter(with_peers(results).values()), {}).get("versions", {})
     return NAMES | {peer: f"{NAMES[peer]} {re.findall(r'v=([0-9]+[.][0-9]+)', versions[peer])[0]}" for peer in PEERS if peer in versions}
 
 

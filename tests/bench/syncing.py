@@ -22,9 +22,10 @@ OPTIONS = {"client_output_buffer_limit": "replica 0 0 0", "repl_diskless_sync_de
 
 
 class Writing:
-    """The load, in slices of a second on a thread, while it is entered; how much of the wanted rate came about."""
+    """The load, in slices on a thread, while it is entered; how much of the wanted rate came about."""
 
-    def __init__(self, server, keys, command=COMMAND):
+    def __init__(self, server, keys, command=COMMAND, **options):
+        self.options = {"seconds": 1} | WRITERS | options
         self.server, self.keys, self.command, self.done = server, keys, command, threading.Event()
         self.figures, self.failure = [], None
 
@@ -36,7 +37,7 @@ class Writing:
     def _run(self):
         try:
             while not self.done.is_set():
-                self.figures.append(load_anew(self.server, self.command, keys=self.keys, seconds=1, **WRITERS))
+                self.figures.append(load_anew(self.server, self.command, keys=self.keys, **self.options))
         except Failure as failure:
             self.failure = failure
 

@@ -76,6 +76,8 @@ def test_one_command_measures_everything_on_the_page(tmp_path):
         time_limit(cpu["GET, pipeline 32", make] < cpu["GET", make])
         time_limit(values(results["string"], "per_second")["SET", make] > 10)
     assert all(values(results["memory"], "used_per_key")["1,000 random bytes with an expiry", make] > 1000 for make in MAKES)
+    assert values(results["json-bloom"], "used_of_text")["Array of 1 MB", "holdfast"] > 0.3
+    assert "BGSAVE of a 100 MB filter: at most 10 percent more memory: " in output
 
     page, readme = (tmp_path / "docs/benchmarks.md").read_text(), (tmp_path / "README.md").read_text()
     charts = re.findall(r"!\[.*\]\((.*)\)", page)
@@ -122,6 +124,14 @@ def test_the_page_refuses_to_mix_builds(tmp_path):
     before = written(tmp_path)
     assert "would mix different builds" in run(tmp_path, "--update", "snapshot", *WITH_DEBIANS_REDIS, status=1)
     assert written(tmp_path) == before
+
+
+def test_the_section_without_peers_names_its_own_build(tmp_path):
+    alone = made_up_group([("Order of 2 kB", "holdfast", "used_of_text", (0.5, 0.7, 0.6))], commit="bbbbbbbb", sources="b")
+    store(tmp_path, {"json-bloom": alone, "string": made_up_group([])})
+    assert "met    Order of 2 kB: at most 0.65 of the text in memory: 0.6" in run(tmp_path, "report")
+    before, section = (tmp_path / "docs/benchmarks.md").read_text().split("## JSON and Bloom filters")
+    assert "aaaaaaaa" in before and "bbbbbbbb" in section and "| Order of 2 kB | 0.60 (0.50–0.70) |" in section
 
 
 def test_a_failed_measurement_leaves_the_others_and_can_be_repeated(tmp_path):
@@ -177,6 +187,14 @@ def test_the_command_that_ends_a_pipeline_is_no_request(space):
     command = [BIN / "bench_load", f"--port={node.port}", "--pipeline=32", "--requests=3200", "--last=WAIT 0 0", "SET key:{key} {value}"]
     assert json.loads(subprocess.run(command, capture_output=True, check=True).stdout)["requests"] == 3200
     assert node.info("commandstats")["cmdstat_wait"]["calls"] == 100
+
+
+def test_a_template_takes_whole_lines_from_a_file(space):
+    node, lines = space.node("node"), {'{"a": "b c"}', "{key}"}
+    (space.folder / "lines").write_text("\n".join(lines))
+    command = [BIN / "bench_load", f"--port={node.port}", "--requests=100", "SADD set {line:lines}"]
+    subprocess.run(command, cwd=space.folder, capture_output=True, check=True)
+    assert set(node.client().smembers("set")) == lines
 
 
 def train(port):
