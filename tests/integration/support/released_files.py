@@ -78,6 +78,18 @@ def fill(client):
         client.xgroup_create("emptied", "group", "$", mkstream=True)
         client.set("gone", 1)
         client.delete("gone")
+        if client.module_list():  # Versions up to 0.4.0 have neither type.
+            fill_documents_and_filters(client.execute_command)
+
+
+def fill_documents_and_filters(call):
+    call("JSON.SET", "document", "$", json.dumps({"text": "\u00e9\n", "numbers": [-1, 2**64 - 1, 0.1, 1e100], "flag": True, "none": None}))
+    call("JSON.NUMINCRBY", "document", "$.numbers[2]", 0.2)
+    call("JSON.SET", "large document", "$", json.dumps([{"id": i, "name": f"item {i}"} for i in range(500)]))
+    call("JSON.DEL", "large document", "$[?@.id < 3]")
+    call("JSON.SET", "empty document", "$", "{}")
+    call("BF.MADD", "filter", *range(150))
+    call("BF.RESERVE", "empty filter", 0.001, 10, "NONSCALING")
 
 
 def value_of(client, key, kind):
@@ -87,8 +99,10 @@ def value_of(client, key, kind):
     if kind == "stream":
         full = client.execute_command("XINFO", "STREAM", key, "FULL", "COUNT", 0)
         return [[name, value] for name, value in zip(full[::2], full[1::2]) if not name.startswith("radix-tree")]
+    if kind == "MBbloom--":
+        return [client.execute_command("BF.INFO", key), client.execute_command("BF.MEXISTS", key, *range(300))]
     read = {"string": ["GET", key], "list": ["LRANGE", key, 0, -1], "set": ["SMEMBERS", key],
-            "zset": ["ZRANGE", key, 0, -1, "WITHSCORES"]}
+            "zset": ["ZRANGE", key, 0, -1, "WITHSCORES"], "ReJSON-RL": ["JSON.GET", key]}
     return client.execute_command(*read[kind])
 
 
