@@ -11,6 +11,10 @@
 
 namespace holdfast::node::json_commands {
 
+// Returns whether JSON.SET does nothing, instead of failing, if a wildcard or filter leads nowhere. Valkey propagates such
+// commands. No other server does, so this also holds for an AOF that does not name its writer.
+inline bool accepts_unmatched_path(const Call& call) { return call.origin != Origin::client; }
+
 // Creates or replaces the document of `key`, whose entry is `old` or null. Redis keeps the expiry, and Valkey clears it.
 void replace_root(Call& call, std::string_view key, const Entry* old, json::View value);
 

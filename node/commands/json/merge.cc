@@ -106,9 +106,9 @@ Result<> json_merge(Call& call) {
   const auto value = parse_value(call, call.args[3]);
   if (!value) return std::unexpected(value.error());
   const View patch = value->root();
-  auto placement = find_placement(*root, call.args[2]);
+  auto placement = find_placement(call, *root, call.args[2]);
   if (!placement) return std::unexpected(placement.error());
-  if (!*root || placement->new_name || patch.kind() != Kind::object) {
+  if (!*root || placement->targets.empty() || placement->new_name || patch.kind() != Kind::object) {
     size_t copied_bytes = 0;
     if (auto fits = prepare_to_store(call, *root, *placement, patch, copied_bytes); !fits) return fits;
     store(call, call.args[1], place, *placement, patch);

@@ -6,8 +6,29 @@
 #include "node/commands/json/limits.h"
 
 namespace holdfast::node::json_commands {
+namespace {
 
-Result<Placement> find_placement(std::optional<View> root, std::string_view text, Condition condition) {
+constexpr std::string_view kNotSingular = "Err wrong static path";
+
+Result<Placement> place_new_member(const Call& call, View root, const Path& path) {
+  Placement placement;
+  if (const auto name = path.last_name()) {
+    const auto parents = path.select_parents(root);
+    if (!parents) return fail("ERR {}", parents.error().text);
+    placement = {targets_of(*parents, has_kind<Kind::object>), std::string(*name)};
+  }
+  if (path.is_singular()) {
+    if (!placement.new_name) return refuse("ERR array index out of range");
+  } else if (!placement.targets.empty() || !accepts_unmatched_path(call)) {
+    return refuse(kNotSingular);
+  }
+  return placement;
+}
+
+}  // namespace
+
+Result<Placement> find_placement(const Call& call, std::optional<View> root, std::string_view text,
+                                 Condition condition) {
   if (!root && condition == Condition::if_present) return Placement{};
   const auto path = parse_path(text);
   if (!path) return std::unexpected(path.error());
@@ -21,13 +42,9 @@ Result<Placement> find_placement(std::optional<View> root, std::string_view text
   if (condition == Condition::if_present || (condition == Condition::always && !matches->empty())) {
     return Placement{targets_of(*matches)};
   }
-  if (!path->is_singular()) return refuse("Err wrong static path");
-  if (!matches->empty()) return Placement{};
-  const auto name = path->last_name();
-  if (!name) return refuse("ERR array index out of range");
-  const auto parents = path->select_parents(*root);
-  if (!parents) return fail("ERR {}", parents.error().text);
-  return Placement{targets_of(*parents, has_kind<Kind::object>), std::string(*name)};
+  if (matches->empty()) return place_new_member(call, *root, *path);
+  if (!path->is_singular()) return refuse(kNotSingular);
+  return Placement{};
 }
 
 Result<> prepare_to_store(const Call& call, std::optional<View> root, Placement& placement, View value,

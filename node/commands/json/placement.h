@@ -21,7 +21,7 @@ struct Placement {
 
 // Evaluates the path `text`. `root` is absent if the key is missing.
 // Only the root, or the last member of a singular path, can be created.
-Result<Placement> find_placement(std::optional<View> root, std::string_view text,
+Result<Placement> find_placement(const Call& call, std::optional<View> root, std::string_view text,
                                  Condition condition = Condition::always);
 
 // Removes nested targets and checks the limits. `copied_bytes` sums up the memory for check_copies() over a command.

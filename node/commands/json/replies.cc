@@ -3,6 +3,8 @@
 #include <charconv>
 #include <utility>
 
+#include "common/base/double_format.h"
+#include "common/base/text.h"
 #include "node/commands/json/limits.h"
 
 namespace holdfast::node::json_commands {
@@ -16,6 +18,14 @@ void frame_as_bulk(std::string& out, size_t start) {
   *end++ = '\n';
   out.insert(start, header, static_cast<size_t>(end - header));
   out += "\r\n";
+}
+
+// Numbers come back as they were stored, even if other commands write doubles with 17 digits.
+void write_shortest(resp::Writer& reply, double number) {
+  char digits[kDoubleChars];
+  const std::string_view text(digits, write_double(digits, number, DoubleFormat::shortest));
+  if (reply.protocol() != 3) return reply.bulk(text);
+  reply.buffer().append(",").append(text).append("\r\n");
 }
 
 // Reserves room for a large value and its framing, so that the buffer does not double for the last few bytes.
@@ -49,7 +59,7 @@ void write_resp(resp::Writer& reply, View value) {
       if (value.integer() > INT64_MAX) return reply.big_number(std::to_string(static_cast<uint64_t>(value.integer())));
       return reply.integer(static_cast<int64_t>(value.integer()));
     case Kind::real:
-      return reply.real(value.real());
+      return write_shortest(reply, value.real());
     case Kind::string:
       return write_unescaped(reply, value.escaped());
     case Kind::array:

@@ -30,7 +30,7 @@ std::unexpected<Error> wrong_arity(const Call& call) { return refuse(command::wr
 
 Result<Path> parse_path(std::string_view text) {
   auto path = Path::parse(text);
-  if (!path) path.error().text.insert(0, "ERR invalid path: ");
+  if (!path) path.error().text.insert(0, "ERR ");
   return path;
 }
 

@@ -89,7 +89,7 @@ Result<> json_set(Call& call) {
       return refuse("ERR value out of range for the FPHA type");
     *value = builder.finish();
   }
-  auto placement = find_placement(*root, call.args[2], options->condition);
+  auto placement = find_placement(call, *root, call.args[2], options->condition);
   if (!placement) return std::unexpected(placement.error());
   size_t copied_bytes = 0;
   if (auto fits = prepare_to_store(call, *root, *placement, value->root(), copied_bytes); !fits) return fits;
@@ -106,7 +106,7 @@ struct Assignment {
 };
 
 Result<> prepare(const Call& call, std::optional<View> root, Assignment& assignment, size_t& copied_bytes) {
-  auto placement = find_placement(root, assignment.path);
+  auto placement = find_placement(call, root, assignment.path);
   if (!placement) return std::unexpected(placement.error());
   assignment.placement = std::move(*placement);
   return prepare_to_store(call, root, assignment.placement, assignment.value.root(), copied_bytes);
