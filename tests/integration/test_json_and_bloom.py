@@ -44,8 +44,7 @@ class Document:
         users = {f"user{i}": {"name": f"é{i}", "score": i / 7} for i in range(self.size)}
         return "JSON.SET", self.key, "$", json.dumps({"users": users, "text": "ab" * self.size, "log": list(range(self.size))})
 
-    def write(self) -> Command:
-        number = next(NUMBERS)
+    def write(self, number: int = 0) -> Command:
         return "JSON.ARRINSERT", self.key, "$.log", number * 997 % self.size, number
 
     def read(self) -> Command:
@@ -63,8 +62,8 @@ class Filter:
     def create(self) -> Command:
         return "BF.INSERT", self.key, "CAPACITY", self.size, "ERROR", 1e-9, "ITEMS", "first"
 
-    def write(self) -> Command:
-        return "BF.ADD", self.key, next(NUMBERS)
+    def write(self, number: int = 0) -> Command:
+        return "BF.ADD", self.key, number
 
     def read(self) -> Command:
         return "BF.CARD", self.key
@@ -77,13 +76,13 @@ class Filter:
 
 
 NUMBERS = itertools.count()
-# Each write() increases the reply to read() by one. All keys are in the same slot.
+# The first write() increases the reply to read() by one. All keys are in the same slot.
 VALUES = [Document("{a}small-json", 2), Document("{a}large-json", 5000), Filter("{a}small-bf", 20), Filter("{a}large-bf", 100_000)]
 
 
 def write_all(client: Client, times: int = 30) -> None:
     for value in VALUES * times:
-        client(*value.write())
+        client(*value.write(next(NUMBERS)))
 
 
 def filled(client: Client) -> Client:
@@ -125,7 +124,7 @@ def test_the_example_in_the_manual(node):
 
 def start_under_writes(client: Client, command: str) -> None:
     """Starts a snapshot. The first writes are in the same pipeline, so they arrive before it can have finished."""
-    commands = [command, *(value.write() for value in VALUES * 30)]
+    commands = [command, *(value.write(next(NUMBERS)) for value in VALUES * 30)]
     client.send(*commands)
     replies = [client.read() for _ in commands]
     assert "started" in replies[0] and not any(isinstance(reply, Client.ReplyError) for reply in replies)

@@ -88,7 +88,7 @@ async function checkInterfaces() {
 async function count() {
   const [counted, seen] = [`${prefix}:counted`, `${prefix}:seen`];
   await json.set(counted, '$', { count: 0, numbers: [] });
-  await bf.reserve(seen, 1e-9, 10);
+  await bf.reserve(seen, 1e-9, 100000); // This filter has no false positive for the numbers up to its capacity.
   for (let number = 1; ; number++) {
     const replies = [json.arrAppend(counted, '.numbers', number), json.numIncrBy(counted, '$.count', 1), bf.add(seen, `${number}`)];
     expect(await Promise.all(replies), [number, [number], true]);

@@ -96,7 +96,7 @@ def check_filters(bf, key: str, copy: str, fixed: str, resp3: bool) -> None:
 def count(client: redis.Redis, prefix: str) -> None:
     json, bf = client.json(), client.bf()
     json.set(f"{prefix}:counted", "$", {"count": 0, "numbers": []})
-    bf.create(f"{prefix}:seen", 1e-9, 10)
+    bf.create(f"{prefix}:seen", 1e-9, 100_000)  # This filter has no false positive for the numbers up to its capacity.
     for number in itertools.count(1):
         expect(json.arrappend(f"{prefix}:counted", ".numbers", number), number)
         expect(json.numincrby(f"{prefix}:counted", "$.count", 1), [number])
