@@ -91,7 +91,7 @@ TEST_F(BloomCommands, InvalidRequestsChangeNothing) {
 
 TEST_F(BloomCommands, OnlyChangesArePropagated) {
   run("BF.ADD f ant");
-  EXPECT_EQ(effects(), (Lines{"0: MULTI", "0: BF.RESERVE f 0.01 100 EXPANSION 2", "0: BF.ADD f ant", "0: EXEC"}));
+  EXPECT_EQ(effects(), (Lines{"0: MULTI", "0: BF.RESERVE f 0.01 100 EXPANSION 2", "0: BF.ADD f ant", "-1: EXEC"}));
   run("BF.RESERVE g 0.001 2 NONSCALING");
   EXPECT_EQ(run("BF.MADD g ant bee cat ant"), "*3|:1|:1|-ERR non scaling filter is full|");
   EXPECT_EQ(effects(), (Lines{"0: BF.RESERVE g 0.001 2 NONSCALING", "0: BF.MADD g ant bee"}));
@@ -116,7 +116,7 @@ TEST_F(BloomCommands, AReplayWithOtherDefaultsBuildsTheSameFilter) {
       ASSERT_EQ(run("DEL f"), ":1|");
       config.bloom = {.expansion = 5 - expansion};
       node.configure(config);
-      for (const std::string& line : stream) run(line.substr(3));
+      for (const std::string& line : stream) run(line.substr(line.find(' ')));
       EXPECT_EQ(dump("f"), original) << request;
     }
   }
