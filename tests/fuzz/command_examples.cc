@@ -72,6 +72,21 @@ constexpr std::string_view kExamples[] = {
     "XCLAIM x? g1 c2 0 5-0 FORCE IDLE # RETRYCOUNT 3 LASTID 5-1", "XCLAIM x? g1 c3 100 1-1 TIME 1700000000000",
     "XAUTOCLAIM x? g1 c1 0 0 COUNT 1", "XAUTOCLAIM x? g1 c2 10 - JUSTID", "XINFO STREAM x? FULL",
     "XREVRANGE x? + - COUNT 2",
+    // JSON documents
+    "JSON.SET j? $ <json>", "JSON.SET j? <path> <json>", "JSON.SET j? <path> <json> NX", "JSON.SET j? $ [0.1,7] FPHA FP16",
+    "JSON.MSET j? <path> <json> j? <path> <json>", "JSON.MERGE j? <path> <json>", "JSON.DEL j? <path>",
+    "JSON.FORGET j? <path>", "JSON.CLEAR j? <path>", "JSON.TOGGLE j? <path>", "JSON.NUMINCRBY j? <path> #",
+    "JSON.NUMMULTBY j? <path> <json>", "JSON.NUMPOWBY j? <path> 2", R"(JSON.STRAPPEND j? <path> "tail")",
+    "JSON.ARRAPPEND j? <path> <json> <json>", "JSON.ARRINSERT j? <path> -1 <json>", "JSON.ARRPOP j? <path> #",
+    "JSON.ARRTRIM j? <path> 1 #", "JSON.ARRINDEX j? <path> <json> 0 #", "JSON.GET j? INDENT - <path> <path>",
+    "JSON.MGET j? j? <path>", "JSON.TYPE j? <path>", "JSON.STRLEN j? <path>", "JSON.ARRLEN j? <path>",
+    "JSON.OBJLEN j? <path>", "JSON.OBJKEYS j? <path>", "JSON.RESP j? <path>", "JSON.DEBUG MEMORY j? <path>",
+    "COPY j? j? REPLACE", "PEXPIRE j? #",
+    // Bloom filters
+    "BF.RESERVE b? 0.1 2 EXPANSION #", "BF.RESERVE b? 0.001 # NONSCALING", "BF.ADD b? #", "BF.MADD b? a # # #",
+    "BF.INSERT b? CAPACITY 1 ERROR 0.2 ITEMS # #", "BF.INSERT b? NOCREATE ITEMS #", "BF.EXISTS b? a", "BF.MEXISTS b? a #",
+    "BF.CARD b?", "BF.INFO b?", "BF.DEBUG b?", "BF.SCANDUMP b? #", "BF.LOADCHUNK b? 5 bits", "COPY b? b? REPLACE",
+    "PEXPIRE b? #",
     // Scripts, without blanks
     "EVAL redis.call('spop',KEYS[1])redis.call('incr',KEYS[2]) 2 s? k?",
     "EVAL return{redis.pcall('hincrby',KEYS[1],'f1',ARGV[1]),redis.pcall('lpop',KEYS[2])} 2 h? l? #",

@@ -57,6 +57,7 @@ class Subject final : public NodeTest {
     changed.encodings.list_node = 6;
     changed.encodings.stream_node_entries = 4;
     changed.encodings.hll_sparse_bytes = 100;
+    changed.max_memory_bytes = 1 << 17;  // The fixture reports no memory in use, so this limits only Bloom filters.
     node.configure(changed);
     server.settings.max_bulk_bytes = changed.max_bulk_bytes;
     replication.replica = role == Role::replica;

@@ -22,11 +22,20 @@ constexpr std::string_view kOptions[] = {
     "FAIL", "SET", "INCRBY", "u8", "i64", "u63", "i5", "#1", "BIT", "BYTE", "AND", "OR", "XOR", "NOT", "LEN", "IDX",
     "MINMATCHLEN", "WITHMATCHLEN", "ENCODING", "ASYNC", "SYNC", "GETREG", "DECODE", "TODENSE", "ON", "OFF", "HELP",
     "LADDR", "NORMAL", "IFEQ", "IFNE", "KEEPREF", "DELREF", "ACKED", "IDS", "CLAIM", "SATURATE", "ENX", "BYINT",
+    "INDENT", "NEWLINE", "SPACE", "FPHA", "FP16", "BF16", "CAPACITY", "ERROR", "EXPANSION", "NONSCALING", "NOCREATE", "ITEMS",
 };
 constexpr std::string_view kValues[] = {
     "-",   "+",   "$",   ">", "*", "(1",        "[a",        "(b",      "inf", "-inf", "nan", "0-0", "1-1",
     "5-*", "5-3", "1-0", "",  " ", "1.5",       "1e308",     "0.1",     "-0",  "g1",   "g2",  "c1",  "c2",
     "f1",  "f2",  "a",   "b", "c", "13.361389", "38.115556", "Palermo", "*1*", "[^a]", "\\",
+};
+constexpr std::string_view kPaths[] = {
+    "$", ".", "$.a", ".a", "$.o", "o.n", "$.new", "$.*", "$..*", "..*", "$..a", "$..*..*", "$.a[-1]", "$.a[1,0,1]",
+    "$..[::-2]", "$..[?@>1]", "$..[?@.n||@=~'^t']", "$.*.new",
+};
+constexpr std::string_view kDocuments[] = {
+    "null", "true", "2", "0.1", "1e308", "18446744073709551615", R"("t\n")", "[]", "{}", "[[1,2.5],[]]",
+    R"({"a":null,"o":{"o":{}}})", R"({"a":[1,"two",[3],{"a":[]}],"o":{"n":1.5,"t":true}})",
 };
 constexpr int64_t kNumbers[] = {
     0, 1, -1, 2, 3, 5, 7, 10, 63, 64, 65, -2, 99, 100, 127, 128, -129, 4096, 32768, 65536, 2147483647,
@@ -40,13 +49,13 @@ const auto& pick(const Range& range, RandomSource& random) {
 }
 
 std::string random_key(RandomSource& random) {
-  static constexpr std::string_view kKinds = "klhszxpg";
+  static constexpr std::string_view kKinds = "klhszxpgjb";
   return std::string(1, kKinds[random.below(kKinds.size())]) + static_cast<char>('0' + random.below(3));
 }
 
 // The words that mean something to some command, and any bytes.
 std::string random_word(RandomSource& random) {
-  switch (random.below(8)) {
+  switch (random.below(9)) {
     case 0:
     case 1:
       return random_key(random);
@@ -59,6 +68,8 @@ std::string random_word(RandomSource& random) {
       return std::to_string(pick(kNumbers, random));
     case 6:
       return std::to_string(random.below(20));
+    case 7:
+      return std::string(random.below(2) == 0 ? pick(kPaths, random) : pick(kDocuments, random));
     default: {
       std::string bytes(random.below(10) == 0 ? 60 + random.below(200) : random.below(12), 'x');
       for (char& byte : bytes) byte = static_cast<char>(random.below(256));
@@ -76,6 +87,8 @@ Request from_example(std::string_view line, RandomSource& random) {
     if (word == "#")
       word = std::to_string(random.below(3) == 0 ? pick(kNumbers, random) : static_cast<int64_t>(random.below(2000)));
     if (const size_t at = word.find('?'); at != std::string::npos) word[at] = static_cast<char>('0' + random.below(3));
+    if (word == "<path>") word = pick(kPaths, random);
+    if (word == "<json>") word = pick(kDocuments, random);
     if (!word.empty()) request.push_back(std::move(word));
     line.remove_prefix(std::min(end + 1, line.size()));
   }

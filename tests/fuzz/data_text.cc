@@ -4,12 +4,15 @@
 #include <vector>
 
 #include "common/base/text.h"
+#include "node/collections/bloom_object.h"
 #include "node/collections/hash_object.h"
 #include "node/collections/list_object.h"
 #include "node/collections/opened.h"
 #include "node/collections/set_object.h"
 #include "node/collections/stream_object.h"
 #include "node/collections/zset_object.h"
+#include "node/json/json_object.h"
+#include "node/json/text.h"
 
 namespace holdfast::fuzz {
 namespace {
@@ -78,6 +81,22 @@ std::string text_of(const StreamObject& stream) {
   return out;
 }
 
+std::string text_of(const JsonObject& document) {
+  std::string out = "json ";
+  json::append_text(out, document.root());
+  return out;
+}
+
+std::string text_of(const BloomObject& filter) {
+  std::string out = "bloom " + in_quotes(filter.header().encode());
+  uint64_t offset = 0;
+  for (const BloomLayer& layer : filter.header().layers) {
+    out += fmt::format(" {:x}", std::hash<std::string>()(filter.read(offset, layer.bytes())));
+    offset += layer.bytes();
+  }
+  return out;
+}
+
 }  // namespace
 
 std::string value_text(const Entry& entry) {
@@ -96,6 +115,10 @@ std::string value_text(const Entry& entry) {
       return text_of(*Opened<HashObject>(entry));
     case ValueType::stream:
       return text_of(static_cast<const StreamObject&>(*entry.object()));
+    case ValueType::json:
+      return text_of(*Opened<JsonObject>(entry));
+    case ValueType::bloom:
+      return text_of(static_cast<const BloomObject&>(*entry.object()));
   }
   return {};
 }

@@ -19,6 +19,14 @@ class Finding final : public std::runtime_error {
 void fuzz_commands(std::string_view input);
 // The body of a RESTORE payload (restore_fuzz.cc).
 void fuzz_restore(std::string_view input);
+// A JSON document in CBOR, which is restored from a payload (restore_fuzz.cc).
+void fuzz_cbor(std::string_view input);
+// Chunks for BF.LOADCHUNK. Each follows its cursor (8 bytes, little-endian) and its length (1 byte) (restore_fuzz.cc).
+void fuzz_chunks(std::string_view input);
+// JSON text, which is parsed, printed and parsed again (json_fuzz.cc).
+void fuzz_json(std::string_view input);
+// A line with a JSON document, and a path. A missing or invalid document is replaced by a fixed one (json_fuzz.cc).
+void fuzz_paths(std::string_view input);
 // A script and its arguments (script_fuzz.cc).
 void fuzz_scripts(std::string_view input);
 // What arrives on a link of the cluster bus (bus_fuzz.cc).

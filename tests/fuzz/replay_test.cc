@@ -156,17 +156,23 @@ TEST(Bus, PassesChangesOfTheCorpus) {
   }
 }
 
-TEST(Link, PassesTheCorpusAndChangesOfIt) {
-  Replay replay("link", fuzz_link);
-  const auto inputs = corpus("link");
-  ASSERT_GE(inputs.size(), 6u);
+void replay_with_changes(const char* name, void (*target)(std::string_view), size_t least_files, uint64_t changes) {
+  Replay replay(name, target);
+  const auto inputs = corpus(name);
+  ASSERT_GE(inputs.size(), least_files);
   for (size_t i = 0; i < inputs.size(); ++i) replay.passes(inputs[i], "file " + std::to_string(i + 1));
-  for (uint64_t seed = 1; seed <= kLinkInputs; ++seed) {
+  for (uint64_t seed = 1; seed <= changes; ++seed) {
     SeededRandom random(seed);
     if (!replay.passes(change_bytes(inputs[random.below(inputs.size())], random), "seed " + std::to_string(seed)))
       return;
   }
 }
+
+TEST(Link, PassesTheCorpusAndChangesOfIt) { replay_with_changes("link", fuzz_link, 6, kLinkInputs); }
+TEST(Json, PassesTheCorpusAndChangesOfIt) { replay_with_changes("json", fuzz_json, 5, 500); }
+TEST(Paths, PassTheCorpusAndChangesOfIt) { replay_with_changes("paths", fuzz_paths, 6, 1000); }
+TEST(Cbor, PassesTheCorpusAndChangesOfIt) { replay_with_changes("cbor", fuzz_cbor, 3, 500); }
+TEST(Chunks, PassTheCorpusAndChangesOfIt) { replay_with_changes("chunks", fuzz_chunks, 2, 500); }
 
 }  // namespace
 }  // namespace holdfast::fuzz

@@ -1,7 +1,7 @@
-// Fuzzes RESTORE: any bytes, with the footer that makes them a payload. Beside the sanitizers' findings it is one when
-// a value that was taken does not survive DUMP and RESTORE, the commands of a rewritten log or a read, or when the
-// keyspace's account of memory is not what it was once the value has gone.
+// Fuzzes the commands that load serialized values: RESTORE and BF.LOADCHUNK. An accepted value must survive reads, DUMP
+// and RESTORE, and an AOF rewrite. Deleting it must return the keyspace's memory to its earlier figure.
 #include <cmath>
+#include <cstring>
 
 #include "common/base/text.h"
 #include "node/collections/opened.h"
@@ -48,6 +48,7 @@ class Subject final : public NodeTest {
     node::NodeConfig changed = config;
     changed.encodings = {
         .hash_entries = 4, .list_node = 4, .set_intset_entries = 4, .zset_entries = 4, .stream_node_entries = 4};
+    changed.max_memory_bytes = 1 << 17;  // The fixture reports no memory in use, so this limits only Bloom filters.
     node.configure(changed);
   }
   void TestBody() override {}
@@ -59,6 +60,25 @@ class Subject final : public NodeTest {
       if (reply != "-ERR Bad data format\r\n") found("another reply than a refusal");
       return;
     }
+    check_and_delete(before);
+  }
+
+  void check_chunks(std::string_view input) {
+    const size_t before = bytes_of_keys();
+    bool loaded = false;
+    while (input.size() > sizeof(int64_t)) {
+      int64_t cursor = 0;
+      std::memcpy(&cursor, input.data(), sizeof(cursor));
+      const std::string chunk(input.substr(sizeof(cursor) + 1, static_cast<uint8_t>(input[sizeof(cursor)])));
+      input.remove_prefix(sizeof(cursor) + 1 + chunk.size());
+      if (call(node, client, {"BF.LOADCHUNK", "key", std::to_string(cursor), chunk}) == "+OK\r\n") loaded = true;
+    }
+    if (loaded) return check_and_delete(before);
+    if (bytes_of_keys() != before) found("a refused chunk has created a key");
+  }
+
+ private:
+  void check_and_delete(size_t before) {
     const node::Entry* entry = node.keys().find_raw(0, "key");
     if (entry == nullptr) found("no key after OK");
     const std::string digest = node::to_hex(node::value_digest(entry));
@@ -75,7 +95,6 @@ class Subject final : public NodeTest {
     session_is_clean();
   }
 
- private:
   // The commands that a rewritten log holds make the same value. Of a stream's groups they cannot say all: no XCLAIM
   // makes an entry pending that has been deleted.
   void check_rewrite(const node::Entry& entry) {
@@ -113,6 +132,19 @@ class Subject final : public NodeTest {
 void fuzz_restore(std::string_view input) {
   static Subject subject;
   subject.check(std::string(input));
+}
+
+// In a whole payload, most mutations of the CBOR would only contradict the length of its string.
+void fuzz_cbor(std::string_view input) {
+  // This is type 7, the module ID of ReJSON-RL version 4, and the start of a string with a 32-bit length.
+  std::string body = "\x07\x81\x45\xe2\x52\x38\xdf\x91\x2c\x04\x05\x80";
+  for (int shift = 24; shift >= 0; shift -= 8) body += static_cast<char>(input.size() >> shift);
+  fuzz_restore(body.append(input) + '\0');
+}
+
+void fuzz_chunks(std::string_view input) {
+  static Subject subject;
+  subject.check_chunks(input);
 }
 
 }  // namespace holdfast::fuzz

@@ -68,6 +68,13 @@ inline std::string read_everything(Node& node, server::Session& session, std::st
       {"XPENDING", key, "g1", "-", "+", "10"},
       {"XPENDING", key, "g1", "IDLE", "1", "-", "+", "10"},
       {"XREAD", "STREAMS", key, "0"},
+      {"JSON.GET", key, "INDENT", " "},
+      {"JSON.RESP", key},
+      {"JSON.TYPE", key, "$..*"},
+      {"BF.INFO", key},
+      {"BF.DEBUG", key},
+      {"BF.MEXISTS", key, "a", "b"},
+      {"BF.SCANDUMP", key, "1"},
   };
   for (const auto& command : commands) {
     if (call(node, session, command).empty()) return command[0];
@@ -113,6 +120,11 @@ inline void change_everything(Node& node, server::Session& session, std::string_
       {"XTRIM", key, "MAXLEN", "1"},
       {"XGROUP", "DELCONSUMER", key, "g1", "alice"},
       {"XGROUP", "DESTROY", key, "g1"},
+      {"JSON.ARRAPPEND", key, "$..*", "1"},
+      {"JSON.NUMINCRBY", key, "$..*", "1"},
+      {"JSON.SET", key, "$.x", "[]"},
+      {"JSON.DEL", key, "$..[0]"},
+      {"BF.MADD", key, "x", "y", "z"},
       {"EXPIRE", key, "100"},
       {"RENAME", key, "renamed"},
       {"DEL", "renamed", "copy"},
