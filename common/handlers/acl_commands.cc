@@ -4,6 +4,7 @@
 
 #include "common/base/random.h"
 #include "common/base/text.h"
+#include "common/command/built_in_modules.h"
 #include "common/command/command_replies.h"
 #include "common/handlers/permissions.h"
 #include "common/log/log.h"
@@ -139,7 +140,10 @@ void acl_cat_command(CommandContext& context) {
   const auto& args = context.args;
   if (args.size() > 3) return context.reply.error(command::wrong_subcommand_error("ACL", args[1]));
   if (args.size() == 2) {
-    const auto& names = access::Catalog::categories();
+    // Rules may always name a module's category, but it is listed only if the server offers the commands.
+    auto names = access::Catalog::categories();
+    for (const command::BuiltInModule& one : command::kBuiltInModules) std::erase(names, one.type);
+    for (const command::BuiltInModule& one : command::modules_of(context.server.commands())) names.push_back(one.type);
     context.reply.array(names.size());
     for (const std::string_view name : names) context.reply.bulk(name);
     return;
