@@ -249,7 +249,7 @@ def test_command_rows_are_the_same(peers):
     names = ["arity", "flags", "first", "last", "step", "categories", "tips", "key specs"]
     wrong = [f"{command} is missing" for command in theirs.keys() - ours.keys()]
     for command, row in ours.items():
-        if command in LATER:
+        if command in LATER or command.startswith(("json.", "bf.")):
             continue
         if command not in theirs:
             wrong.append(f"{command}: Redis has no such command")

@@ -20,7 +20,8 @@ FILTERS += ["NOT-" + text for text in FILTERS] + ["MAXAGE 100", "IDLE 100"]
 LOGS = ["SLOW", "LARGE-REQUEST", "LARGE-REPLY"]
 
 # These run before each call, because a command may skip its options if the key does not exist.
-KEYS = ["FLUSHALL", "SET s 1", "HSET h f 1", "ZADD z 1 a", "GEOADD geo 1 1 a", "XADD x 1 f v", "XGROUP CREATE x g 0"]
+KEYS = ["FLUSHALL", "SET s 1", "HSET h f 1", "ZADD z 1 a", "GEOADD geo 1 1 a", "XADD x 1 f v", "XGROUP CREATE x g 0",
+        'JSON.SET j $ {"array":[1],"flag":true,"number":2,"text":"t"}', "BF.ADD b item"]
 
 
 def each(call, *choices):
@@ -36,7 +37,24 @@ CLIENT_CALLS = [
     *each("CLIENT {} {} ID 999999", ["LIST", "KILL"], FILTERS),
 ]  # fmt: skip
 
+JSON_CALLS = [
+    *each("JSON.SET j $ [0.5] {}", ["NX", "XX", *each("FPHA {}", ["FP16", "BF16", "FP32", "FP64"])]),
+    "JSON.GET j INDENT ' ' NEWLINE ' ' SPACE ' ' NOESCAPE $", "JSON.DEBUG MEMORY j", "JSON.DEBUG HELP",
+    *each("JSON.{} j $", ["MGET", "DEL", "FORGET", "CLEAR", "TYPE", "OBJKEYS", "OBJLEN", "RESP"]),
+    *each("JSON.{} j .number 2", ["MSET", "MERGE", "NUMINCRBY", "NUMMULTBY", "NUMPOWBY"]),
+    *each("JSON.{} j .array", ["ARRLEN", "ARRPOP"]), *each("JSON.{} j .array 0 1", ["ARRAPPEND", "ARRINSERT", "ARRINDEX", "ARRTRIM"]),
+    "JSON.TOGGLE j .flag", "JSON.STRLEN j .text", "JSON.STRAPPEND j .text '\"more\"'",
+]  # fmt: skip
+
+BLOOM_CALLS = [
+    *each("BF.RESERVE new 0.01 10 {}", ["EXPANSION 4", "NONSCALING"]), *each("BF.{} b item", ["ADD", "MADD", "EXISTS", "MEXISTS"]),
+    *each("BF.INSERT {} ITEMS item", ["new CAPACITY 10 ERROR 0.1 EXPANSION 4", "new NONSCALING", "b NOCREATE"]),
+    *each("BF.INFO b {}", ["CAPACITY", "SIZE", "FILTERS", "ITEMS", "EXPANSION"]),
+    "BF.CARD b", "BF.DEBUG b", "BF.SCANDUMP b 0", "BF.LOADCHUNK b 9 12345678",
+]  # fmt: skip
+
 NODE_CALLS = [
+    *JSON_CALLS, *BLOOM_CALLS,
     *CLIENT_CALLS, *each("COMMANDLOG {} {}", ["GET 1", "LEN", "RESET"], LOGS), "WAITAOF 0 0 1",
     "SCRIPT LOAD 'return 1'", "SCRIPT SHOW e0e1f9fabfc9d4800c877a703b823ac0578ff8db",
     *each("{} {}", ["SET s 2", "DELEX s"], CONDITIONS), "DELIFEQ s 1", "DIGEST s",
@@ -79,7 +97,7 @@ SENTINEL_REFUSALS = (b"NOGOODSLAVE", b"ERR No such replica", b"ERR This sentinel
 
 
 def keywords(text):
-    return set(re.findall(r"(?<![\w-])[A-Z][A-Z0-9_-]+(?![\w-])", text))
+    return set(re.findall(r"(?<![\w-])[A-Z][A-Z0-9_-]+(?:\.[A-Z]+)?(?![\w-])", text))
 
 
 def uncalled(program, calls):

@@ -94,7 +94,6 @@ def test_values_of_sensitive_options_are_shown_to_nobody(space, secret):
 def test_features_that_are_missing_answer_as_if_switched_off(space):
     node = space.node("node")
     with node.client(single_connection_client=True) as client:
-        assert client.execute_command("MODULE LIST") == []
         for command in ("CLUSTER INFO", "CLUSTER SLOTS", "READONLY", "READWRITE", "ASKING"):
             with pytest.raises(redis.ResponseError, match="^This instance has cluster support disabled$"):
                 client.execute_command(*command.split())

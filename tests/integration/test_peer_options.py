@@ -91,7 +91,8 @@ def test_the_options_and_values_of_a_peer_are_accepted(space, peer):
 def test_the_modules_that_come_with_redis_only_cause_warnings(space):
     modules = ["rejson", "redisbloom", "redistimeseries", "redisearch"]
     node = space.node("node", "".join(f"loadmodule /usr/lib/redis/modules/{name}.so\n" for name in modules))
-    assert len(re.findall("WARNING.*loads no modules", node.log())) == len(modules)
+    assert re.findall(r"WARNING.*loads no modules.*/(\w+)\.so", node.log()) == ["redistimeseries", "redisearch"]
+    assert "cuckoo filters" in node.log() and "rejson" not in node.log()
 
 
 def test_config_set_logs_what_it_does_not_honour(space):

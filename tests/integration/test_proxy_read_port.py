@@ -28,7 +28,7 @@ redis.register_function{function_name='get', callback=function() return redis.ca
 WRITES = ["SET k x", "GETEX k EX 100", "BLPOP list 0", "SORT list STORE k", "FLUSHALL", "FCALL put 0", "FUNCTION FLUSH", "SCRIPT FLUSH",
           "PUBLISH news x", "SPUBLISH news x", "REPLICAOF NO ONE", "CONFIG SET maxmemory 1", "DEBUG POPULATE 1", "SHUTDOWN", "SYNC",
           "ACL SETUSER other", ["EVAL", "return redis.call('SET', 'k', 'x')", 0], ["EVAL", "return redis.pcall('DEL', 'k')", 0],
-          ["EVAL", "#!lua\nreturn 1", 0], ["EVAL", "return redis.call('PUBLISH', 'news', 'x')", 0]]
+          ["EVAL", "#!lua\nreturn 1", 0], ["EVAL", "return redis.call('PUBLISH', 'news', 'x')", 0], "JSON.SET j $ 1", "BF.ADD b x"]
 
 
 def long(*values):
@@ -83,6 +83,7 @@ def test_no_write_is_accepted(make_site, role):
         assert [client("MULTI"), client("EVAL", "return redis.pcall('DEL', 'k')", 0), client("EXEC")] == ["OK", "QUEUED", [READONLY]]
         assert "not allowed from read-only scripts" in client("EVAL_RO", "return redis.call('DEL', 'k')", 0)
         assert [client("GET k"), client("FCALL get 0"), client("EVAL", "return redis.call('GET', 'k')", 0)] == ["v"] * 3
+        assert [client("JSON.GET j"), client("BF.CARD b")] == [None, 0]
         assert [client("PFCOUNT visitors"), client("CONFIG GET maxmemory")] == [1, ["maxmemory", "0"]]
     assert node.info()["rdb_changes_since_last_save"] == changes
 

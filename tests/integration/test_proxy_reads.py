@@ -20,6 +20,7 @@ DATA = [
     ["SADD", "set", *NAMES],
     ["ZADD", "zset", *(word for name in NAMES for word in (1.5, name))],
     ["XADD", "stream", "1-1", "field", VALUE],
+    ["JSON.SET", "document", "$", f'{{"text":"{VALUE}","visits":0}}'],
 ]
 PIPELINES = [
     ["GETEX text EX 9000"],
@@ -31,6 +32,7 @@ PIPELINES = [
     ["HGETALL hash", "HINCRBY hash visits 1"],
     ["SMEMBERS set", "ZRANGE zset 0 -1 WITHSCORES", "INCR hits"],
     ["XRANGE stream - +", "XREAD BLOCK 0 STREAMS stream 0", "INCR hits"],
+    ["JSON.GET document", "JSON.MGET document missing $.text", "JSON.NUMINCRBY document $.visits 1"],
     ["LRANGE list 0 -1", "MULTI", "DEL list", "EXEC"],
 ]
 # A link keeps large frames only after it has seen a write in a pipeline.

@@ -65,7 +65,9 @@ class Two:
     def __init__(self, space, role, conf="", conf_of=None):
         start = space.node if role == "node" else space.sentinel
         conf_of = conf_of or (lambda name: conf)
-        self.servers = [start(name, conf_of(name), kind=kind, wait=False) for name, kind in (("theirs", REDIS), ("ours", None))]
+        # Redis 7.0 has no modules to list in HELLO and ACL CAT.
+        hiding = "hide-types json bloom\n" if role == "node" and space.kind != REDIS else ""
+        self.servers = [start("theirs", conf_of("theirs"), kind=REDIS, wait=False), start("ours", hiding + conf_of("ours"), wait=False)]
         for server in self.servers:
             poll(lambda server=server: Bare(server.port).close() or True, 15, f"{server.name} listens")
 

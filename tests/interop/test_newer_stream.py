@@ -34,7 +34,7 @@ APPLIED = [
     ([("XADD", "s", "1-1", "f", "v"), ("XADD", "s", "2-1", "f", "v"), ("XTRIM", "s", "MAXLEN", "=", "1", "DELREF")], ("XLEN", "s"), 1),
 ]  # fmt: skip
 # Commands of modules, and those that a later version may have.
-UNKNOWN = [("JSON.SET", "doc", "$", "1"), ("TS.ADD", "t", "1", "1"), ("VADD", "v", "VALUES", "1", "1", "e"), ("ARSET", "a", "0", "1"),
+UNKNOWN = [("CF.ADD", "filter", "item"), ("TS.ADD", "t", "1", "1"), ("VADD", "v", "VALUES", "1", "1", "e"), ("ARSET", "a", "0", "1"),
            ("SET", "a", "1", "SOMEHOW"), ("XADD", "s", "SOMEHOW", "1-1", "f", "v"), ("BITOP", "SOMEHOW", "d", "a", "b")]  # fmt: skip
 
 

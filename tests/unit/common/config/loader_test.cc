@@ -35,14 +35,36 @@ TEST_F(LoaderTest, ReadsDirectivesInAnyCaseAndTheLastWins) {
   EXPECT_EQ(options.timeout, std::chrono::seconds(5));
 }
 
-TEST_F(LoaderTest, WarnsOfEachBundledModuleAndRefusesOthers) {
+TEST_F(LoaderTest, WarnsOfEachMissingModuleAndRefusesOthers) {
   const LoadReport report =
-      load_text("loadmodule /usr/lib/redis/modules/rejson.so\nloadmodule redisearch.so MAXEXPANSIONS 5\n");
+      load_text("loadmodule /usr/lib/redis/modules/redistimeseries.so\nloadmodule redisearch.so MAXEXPANSIONS 5\n");
   ASSERT_TRUE(report.ok()) << check_report(report, "");
   ASSERT_EQ(report.warnings.size(), 2u);
   EXPECT_TRUE(report.warnings[1].reason.contains("loads no modules"));
   EXPECT_FALSE(load_text("loadmodule /usr/lib/not-rejson.so").ok());
   EXPECT_FALSE(load_text("loadmodule").ok());
+}
+
+TEST_F(LoaderTest, WarnsOnlyOfWhatABuiltInModuleDoesNotHonour) {
+  const auto warnings = [&](const std::string& text) {
+    const LoadReport report = load_text(text);
+    EXPECT_TRUE(report.ok()) << text;
+    std::string reasons;
+    for (const ConfigError& warning : report.warnings) reasons += warning.reason;
+    return reasons;
+  };
+  for (const std::string file : {"rejson.so", "./librejson.so", "/usr/lib/valkey/libjson.so"}) {
+    EXPECT_EQ(warnings("loadmodule " + file), "");
+    EXPECT_TRUE(warnings("loadmodule " + file + " SOME 1").contains("arguments are ignored"));
+  }
+  EXPECT_TRUE(warnings("loadmodule redisbloom.so").ends_with("t-digests are not"));
+  EXPECT_TRUE(warnings("loadmodule redisbloom.so ERROR_RATE 0.001").contains("ignored; set bf-error-rate"));
+  EXPECT_TRUE(warnings("json.max-document-size 64mb").contains("ignores this limit"));
+  EXPECT_TRUE(warnings("json.max-path-limit 10").contains("ignores this limit"));
+  for (const char* line : {"json.max-document-size 0", "json.max-path-limit 128", "JSON.other-option yes"}) {
+    EXPECT_EQ(warnings(line), "accepted, but without effect here");
+  }
+  EXPECT_FALSE(load_text("json-max-document-size 1").ok());
 }
 
 TEST_F(LoaderTest, AcceptsTheOptionsOfBundledModules) {

@@ -54,6 +54,18 @@ TEST_F(NodeOptionsTest, SaveLinesAddUpAndEmptyClears) {
   }
 }
 
+TEST_F(NodeOptionsTest, HiddenTypesAddUpAndEmptyClears) {
+  EXPECT_EQ(get("hide-types"), "");
+  EXPECT_TRUE(load("hide-types bloom\nhide-types JSON\n").ok());
+  EXPECT_EQ(get("hide-types"), "json bloom");
+  EXPECT_TRUE(load("hide-types json bloom\nhide-types \"\"\nhide-types bloom\n").ok());
+  EXPECT_EQ(get("hide-types"), "bloom");
+  EXPECT_TRUE(set("hide-types", "json"));
+  EXPECT_FALSE(set("hide-types", "bloom hash"));
+  EXPECT_EQ(get("hide-types"), "json");
+  EXPECT_EQ(mistake("hide-types hash"), "argument(s) must be one of the following: json, bloom");
+}
+
 TEST_F(NodeOptionsTest, ReplicaofTakesItsThreeForms) {
   EXPECT_TRUE(load("replicaof 127.0.0.1 6379\n").ok());
   EXPECT_EQ(options.replicaof, (Endpoint{"127.0.0.1", 6379}));
