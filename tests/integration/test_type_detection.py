@@ -39,16 +39,17 @@ def test_clients_of_the_proxy_see_what_the_primary_offers(space, request):
 
 def test_hidden_types_are_replicated_and_loaded(space):
     primary = space.node("primary", 'save ""\nrepl-diskless-sync-delay 0\n')
+    conf = f'save ""\nappendonly yes\nhide-types json bloom\nreplicaof 127.0.0.1 {primary.port}\n'
     with PlainClient(primary.port) as writer:
         assert [writer("JSON.SET document $ [1]"), writer("BF.ADD filter a")] == ["OK", 1]
-        replica = space.node("replica", f'save ""\nappendonly yes\nhide-types json bloom\nreplicaof 127.0.0.1 {primary.port}\n')
+        replica = space.node("replica", conf)
         poll(lambda: writer("WAITAOF 0 1 100")[1], 20, "the replica has saved the full sync")
         for command in ("JSON.ARRAPPEND document $ 2", "MULTI", "JSON.ARRAPPEND document $ 3", "BF.ADD filter b", "EXEC"):
             writer(command)
         poll(lambda: writer("WAITAOF 0 1 100")[1], 20, "the replica has logged the writes")
     primary.kill()
     replica.kill()
-    replica.start()
+    replica = space.node("replica", conf)
     with PlainClient(replica.port) as reader:
         poll(lambda: reader("DBSIZE") == 2, 20, "the AOF is loaded")
         assert "unknown command" in reader("JSON.GET document") and "unknown command" in reader("BF.CARD filter")
