@@ -28,6 +28,27 @@ void write_shortest(resp::Writer& reply, double number) {
   reply.buffer().append(",").append(text).append("\r\n");
 }
 
+bool is_compact(const json::Spacing& spacing) {
+  return spacing.indent.empty() && spacing.newline.empty() && spacing.space.empty();
+}
+
+size_t line_break_bytes(const json::Spacing& spacing, size_t level) {
+  return spacing.newline.size() + level * spacing.indent.size();
+}
+
+// Returns how many bytes the spacing adds to a value. It stops counting far beyond any limit, before it can overflow.
+size_t spacing_bytes(const json::Spacing& spacing, View value, size_t level) {
+  if (!value.is_container() || value.size() == 0) return 0;
+  const size_t per_child =
+      line_break_bytes(spacing, level + 1) + (value.kind() == Kind::object ? spacing.space.size() : 0);
+  size_t bytes = line_break_bytes(spacing, level);
+  for (const json::Child& child : value.children()) {
+    bytes += per_child + spacing_bytes(spacing, child.value, level + 1);
+    if (bytes > 2 * json::kMaxTextBytes) break;
+  }
+  return bytes;
+}
+
 // Reserves room for a large value and its framing, so that the buffer does not double for the last few bytes.
 void append_compact(std::string& out, View value) {
   if (value.memory_bytes() > json::kMaxPackedBytes) {
@@ -88,8 +109,9 @@ void TextReply::end_bulk() { frame_as_bulk(out_, bulk_start_); }
 
 Result<> TextReply::print(const Selection& selection) {
   const Matches& matches = selection.matches;
-  if (selection.legacy) return print_value(matches.value(0));
   if (auto fits = check_reply(call_, selection); !fits) return fits;
+  if (auto fits = check_spacing(selection); !fits) return fits;
+  if (selection.legacy) return print_value(matches.value(0));
   open('[');
   for (size_t i = 0; i < matches.size(); ++i) {
     begin_element();
@@ -134,20 +156,29 @@ void TextReply::break_line() {
 }
 
 Result<> TextReply::print_value(View value) {
-  if (spacing_.indent.empty() && spacing_.newline.empty() && spacing_.space.empty()) {
+  if (is_compact(spacing_)) {
     append_compact(out_, value);
   } else {
-    json::TextWriter writer(value, spacing_, level_);
-    while (writer.write(out_, limit_ + 1)) {
-      if (auto fits = check_size(); !fits) return fits;
-    }
+    json::TextWriter(value, spacing_, level_).write(out_, SIZE_MAX);
   }
   return check_size();
 }
 
-Result<> TextReply::check_size() {
-  if (out_.size() > limit_ && unmeasured_) limit_ += json::text_size(*std::exchange(unmeasured_, std::nullopt));
-  return out_.size() <= limit_ ? Result<>() : reply_too_large();
+Result<> TextReply::check_spacing(const Selection& selection) {
+  if (is_compact(spacing_)) return {};
+  if (selection.legacy) return check_size(spacing_bytes(spacing_, selection.matches.value(0), level_));
+  size_t bytes = 0;
+  for (size_t i = 0; i < selection.matches.size(); ++i) {
+    bytes += line_break_bytes(spacing_, level_ + 1) + spacing_bytes(spacing_, selection.matches.value(i), level_ + 1);
+    if (auto fits = check_size(bytes); !fits) return fits;
+  }
+  return {};
+}
+
+Result<> TextReply::check_size(size_t more) {
+  const size_t size = out_.size() + more;
+  if (size > limit_ && unmeasured_) limit_ += json::text_size(*std::exchange(unmeasured_, std::nullopt));
+  return size <= limit_ ? Result<>() : reply_too_large();
 }
 
 }  // namespace holdfast::node::json_commands

@@ -40,7 +40,8 @@ class TextReply {
   void begin_element();
   void break_line();
   Result<> print_value(View value);
-  Result<> check_size();
+  Result<> check_spacing(const Selection& selection);
+  Result<> check_size(size_t more = 0);
 
   Call& call_;
   std::string& out_;

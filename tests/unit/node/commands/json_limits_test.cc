@@ -66,6 +66,17 @@ TEST_F(JsonLimits, MultipliedRepliesAreRefused) {
   EXPECT_TRUE(send("EXEC").starts_with("*2|+PONG|-ERR reply exceeds"));
 }
 
+TEST_F(JsonLimits, ExcessiveSpacingIsRefusedBeforeItIsPrinted) {
+  store(array_of(1000, "1"));
+  limit_text(500'000);
+  for (const std::string path : {".", "$", "$.*"}) {
+    node.handle(client, split("JSON.GET k " + path + " INDENT " + std::string(1000, '-'), ' '));
+    const std::string reply = std::exchange(client.reply().buffer(), {});
+    EXPECT_TRUE(reply.starts_with("-ERR reply exceeds")) << path;
+    EXPECT_LT(reply.capacity(), 100'000u) << path;
+  }
+}
+
 TEST_F(JsonLimits, MultipliedValuesMustFitIntoMaxmemory) {
   store(array_of(1000, R"({"a":[],"s":""})"));
   config.max_memory_bytes = 10 << 20;
