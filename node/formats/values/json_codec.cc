@@ -82,6 +82,8 @@ class JsonNodeReader {
 
 bool take_document(ModuleReader& in, Result<json::Document> document, std::optional<Value>& value) {
   if (!document) return in.corrupt("Invalid JSON document: " + document.error().text);
+  // Numbers can grow when they are printed, and a longer text could be saved but never loaded again.
+  if (json::text_size(document->root()) > json::kMaxTextBytes) return in.corrupt("A JSON document exceeds 4 GB");
   value = Value::object(std::make_unique<JsonObject>(std::move(*document)));
   return true;
 }
