@@ -1,6 +1,6 @@
 // The values that are too large to be packed. Each has a reference-counted block, to which its encoded value points.
 //
-// A block changes only while it has a single holder. Any thread may release one.
+// A value changes only while it has a single holder. Any thread may release one.
 #pragma once
 
 #include <cstddef>
@@ -26,7 +26,7 @@ struct LongString {
 
 struct LongContainer {
   SharedCount holders;
-  size_t text_size = 0;
+  size_t text_size = 0;  // 0 until text_size() has measured it
   RunTree children;
   RunTree index;  // For an object, the index_key() of each member, in ascending order.
 

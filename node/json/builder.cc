@@ -20,6 +20,13 @@ constexpr size_t kKeptBufferBytes = 64 * 1024;
 // Returns the most likely size of a container's header, so that its body rarely has to move.
 size_t open_header_size(Kind kind) { return kFixedBytes[kind == Kind::array ? tag::kArray : tag::kShaped]; }
 
+std::string encode_container(Kind kind, RunTree children, RunTree index = {}) {
+  std::string out;
+  append_container(out, kind, {.children = std::move(children), .index = std::move(index)});
+  if (block_memory(out.data()) > kMaxUnmeasuredBytes) text_size(View(out.data()));
+  return out;
+}
+
 // The members of an object that is being closed, without those that repeat a name.
 class DistinctMembers {
  public:
@@ -86,34 +93,21 @@ class DistinctMembers {
   }
 
   std::string encode_long() const {
-    std::string records, out;
-    size_t text = 1;
+    std::string records;
     for (Serial serial = 0; serial < members_.size(); ++serial) {
       const auto& [name, value] = members_[serial];
       if (value == nullptr) continue;
       append_word(records, serial);
       append_string(records, name);
       records.append(value, encoded_size(value));
-      text += child_text_size(Kind::object, name, View(value));
     }
     const std::string_view keys(reinterpret_cast<const char*>(keys_.data()), size() * sizeof(uint64_t));
-    append_container(out, Kind::object, {{}, text, {Records::members, records}, {Records::index, keys}});
-    return out;
+    return encode_container(Kind::object, {Records::members, records}, {Records::index, keys});
   }
 
   boost::container::small_vector<Member, 16> members_;
   boost::container::small_vector<uint64_t, 16> keys_;
 };
-
-std::string encode_long_array(std::string_view elements) {
-  size_t text = 1;
-  for (const char* at = elements.data(); at != elements.data() + elements.size(); at = skip(at)) {
-    text += child_text_size(Kind::array, {}, View(at));
-  }
-  std::string out;
-  append_container(out, Kind::array, {{}, text, {Records::elements, elements}, {}});
-  return out;
-}
 
 }  // namespace
 
@@ -196,7 +190,7 @@ void Builder::end() {
 
   PackedHeader header{open.kind == Kind::array ? tag::kArray : tag::kShaped, body.size(), open.count};
   const bool packs = !open.has_pointers && header.fits();
-  if (open.kind == Kind::array && !packs) return add_encoded(encode_long_array(body));
+  if (open.kind == Kind::array && !packs) return add_encoded(encode_container(Kind::array, {Records::elements, body}));
   if (open.kind == Kind::object) {
     const bool shapes = packs && open.count > 0 && open.count <= Shape::kMaxFields && !open.has_long_names;
     const Shape* shape = shapes ? Shape::find(names) : nullptr;

@@ -77,13 +77,14 @@ class Editor {
     if (location.empty()) return change(slot);
     if (is_pointer(slot.bytes())) {
       in_long_container_ = true;
+      const size_t former_text = text_size(slot.view());
       LongContainer& container = own_container(slot.bytes());
       const auto change_run = [&](std::string& records, size_t at) {
         if (slot.view().kind() == Kind::object) at = skip(&records[at + sizeof(Serial)]) - records.data();
         descend({records, at}, location.subspan(1), change);
       };
       container.children.edit(location.front(), unshared_, std::ref(change_run));
-      container.text_size += growth_;
+      container.text_size = former_text + growth_;
       if (container.text_size < kRepackBelow) overwrite(slot, rebuilt(slot.view()).root());
       return;
     }
@@ -139,7 +140,7 @@ class Editor {
     const bool object = slot.view().kind() == Kind::object;
     LongContainer& container = own_container(slot.bytes());
     const uint64_t serial = container.children.last_key() + 1;
-    if (container.text_size + growth_ < kRepackBelow || serial > std::numeric_limits<Serial>::max()) return false;
+    if (text_size(slot.view()) + growth_ < kRepackBelow || serial > std::numeric_limits<Serial>::max()) return false;
     container.text_size += growth_;
     remove_children(container, object, splice.first, splice.removed);
     if (splice.inserted.empty()) return true;

@@ -30,7 +30,7 @@ char* print_decimal(char* out, int32_t digits, size_t places) {
   return out + places + 1;
 }
 
-char* print_real(char* out, double value) {
+[[gnu::noinline]] char* print_real(char* out, double value) {
   char* const limit = out + kMaxNumberText;
   const double size = std::fabs(value);
   if (size >= kBeyondFixed || (size < kLeastFixed && size != 0)) {

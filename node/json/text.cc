@@ -71,7 +71,7 @@ template <class Output>
 }
 
 template <class Output>
-void print_container(Output& out, View container);
+[[gnu::noinline]] void print_container(Output& out, View container);
 
 template <class Output>
 [[gnu::always_inline]] inline void print_value(Output& out, View value) {
@@ -83,7 +83,7 @@ template <class Output>
 }
 
 template <class Output>
-void print_container(Output& out, View container) {
+[[gnu::flatten]] void print_container(Output& out, View container) {
   const bool object = container.kind() == Kind::object;
   out.put(object ? '{' : '[');
   for (Children child = container.children(); !child.done(); ++child) {
@@ -161,14 +161,20 @@ bool is_utf8(std::string_view text) {
 }
 
 size_t text_size(View value) {
-  if (is_pointer(value.bytes()) && value.is_container()) return long_container(value.bytes()).text_size;
+  if (is_pointer(value.bytes()) && value.is_container()) {
+    size_t& size = long_container(value.bytes()).text_size;
+    if (size > 0) return size;
+    for (const Child& child : value.children()) size += child_text_size(value.kind(), child.name, child.value);
+    return ++size;
+  }
   TextCounter counter;
   print_value(counter, value);
   return counter.size;
 }
 
 void append_text(std::string& out, View value) {
-  if (is_pointer(value.bytes())) out.reserve(out.size() + text_size(value) + 1);  // A closing bracket often follows.
+  // One more byte is reserved, because a closing bracket often follows.
+  if (block_memory(value.bytes()) > kMaxUnmeasuredBytes) out.reserve(out.size() + text_size(value) + 1);
   TextAppender appender(out);
   print_value(appender, value);
   appender.flush();

@@ -17,7 +17,9 @@ std::string_view unescape(std::string_view escaped, std::string& scratch);
 size_t unescaped_size(std::string_view escaped);
 bool is_utf8(std::string_view text);
 
-// Returns the length of the compact text. It visits at most a few kilobytes, because large values record theirs.
+// Measuring a double costs as much as parsing it, so a smaller container, such as an embedding, is measured only on demand.
+inline constexpr size_t kMaxUnmeasuredBytes = 64 * 1024;
+// Returns the length of the compact text. Large containers record it, so this visits at most kMaxUnmeasuredBytes.
 size_t text_size(View value);
 // Returns what a child adds to its container's text, including the comma or bracket that follows it.
 inline size_t child_text_size(Kind container, std::string_view escaped_name, View value) {
