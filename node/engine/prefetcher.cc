@@ -24,7 +24,7 @@ constexpr uint32_t kOfObjects =
 }  // namespace
 
 // Prefetches all buckets, then all entries, then what lies behind those.
-void Prefetcher::prefetch(std::span<const Upcoming> requests) {
+[[gnu::flatten]] void Prefetcher::prefetch(std::span<const Upcoming> requests) {
   uint32_t categories = 0;
   std::array<const Dict*, server::RequestHandler::kMaxPrefetched> tables;  // null: there is no key to look up
   const KnownHash* object_key = nullptr;  // the last key that a command for collections has named
@@ -73,7 +73,8 @@ void Prefetcher::prefetch(std::span<const Upcoming> requests) {
 
 // Goes on from each entry to its object. From there the object itself prefetches the rest, or the table of its elements
 // does, and then the object again from the element's entry.
-void Prefetcher::prefetch_objects(std::span<const Upcoming> requests, std::span<const Entry* const> entries) {
+[[gnu::noinline]] void Prefetcher::prefetch_objects(std::span<const Upcoming> requests,
+                                                    std::span<const Entry* const> entries) {
   struct Awaited {
     const Object* object;
     Known* known;

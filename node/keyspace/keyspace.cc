@@ -140,8 +140,10 @@ void Keyspace::put(int db, std::string_view key, Value&& value, int64_t expires_
     entry = &dict.insert(place.hash, key, std::move(value), expires_ms == kKeepExpiry ? Entry::kNoExpiry : expires_ms);
     mark_new(*entry);
   } else {
-    forget_elements(databases_[db], *place.entry);
-    if (reclaimer_ != nullptr && place.entry->may_be_large()) hand_over_value(dict, place);
+    if (!place.entry->is_short_text()) {
+      forget_elements(databases_[db], *place.entry);
+      if (reclaimer_ != nullptr && place.entry->may_be_large()) hand_over_value(dict, place);
+    }
     entry = &dict.assign(place, std::move(value), expires_ms == kKeepExpiry ? place.entry->expires_ms() : expires_ms);
     if (!KeyScope::current().no_touch) {
       mark_access(*entry);
