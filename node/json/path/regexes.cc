@@ -10,7 +10,7 @@
 namespace holdfast::node::json {
 
 Regexes::Compiled Regexes::compile(std::string_view pattern, bool i_regexp, PathBudget& budget) {
-  constexpr size_t kMaxBytes = 8192, kMaxInstructions = 100'000;
+  constexpr size_t kMaxBytes = 8192, kMaxStates = 8192, kMaxInstructions = 100'000;
   const auto too_large = [&] {
     budget.refuse("a regular expression in the JSON path is too large");
     return Compiled();
@@ -19,8 +19,9 @@ Regexes::Compiled Regexes::compile(std::string_view pattern, bool i_regexp, Path
   if (!budget.spend(500 + 4 * pattern.size())) return {};
   const std::optional<RegexSize> size = measure_regex(pattern);
   if (!size) return {};
-  if (size->instructions > kMaxInstructions) return too_large();
-  if (!budget.spend(20 * size->instructions)) return {};
+  if (size->states > kMaxStates || size->instructions > kMaxInstructions) return too_large();
+  // RE2 takes quadratic time to compile a sequence of optional items, such as a{0,999}a{0,999}.
+  if (!budget.spend(20 * size->instructions + size->states * size->states / 24)) return {};
   const std::optional<std::string> text = i_regexp ? translate_i_regexp(pattern) : std::string(pattern);
   if (!text) return {};
 

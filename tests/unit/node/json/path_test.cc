@@ -221,7 +221,7 @@ TEST_F(JsonPaths, SizeAndNestingAreLimited) {
   for (const char* opening : {"(", "@[?", "length("}) fails("$[?" + times(20'000, opening), "nested too deeply");
   fails("$." + times(kMaxPathBytes, "k"), "is longer than");
   for (const std::string& pattern :
-       {times(9000, "a"), times(100, "\\p{L}"), times(1, "a{1001}"), times(200, "a{999}")}) {
+       {times(9000, "a"), times(100, "\\p{L}"), times(1, "a{1001}"), times(9, "a{0,999}")}) {
     fails(match(pattern), "is too large");
   }
 }
