@@ -43,8 +43,8 @@ bool ForeignMigrations::end(std::string_view name) {
   return true;
 }
 
-ForeignMigrations::Records ForeignMigrations::records() const {
-  Records records;
+SlotRecords ForeignMigrations::records() const {
+  SlotRecords records;
   for (const cluster::SlotImport& job : imports_) records.push_back(cluster::begin_record(job));
   if (node_.lost_slots().trimming()) records.push_back(cluster::trim_record(node_.lost_slots().trimmed()));
   return records;
@@ -56,7 +56,7 @@ void ForeignMigrations::clear() {
   node_.lost_slots().cancel_trim();
 }
 
-void ForeignMigrations::load(const Records& records) {
+void ForeignMigrations::load(const SlotRecords& records) {
   size_t malformed = 0;
   for (const std::vector<std::string>& words : records) {
     const std::vector<std::string_view> args(words.begin(), words.end());

@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "node/cluster/slots/slot_records.h"
+#include "node/formats/rdb/saved_parts.h"
 
 namespace holdfast::node {
 
@@ -18,8 +19,6 @@ class Node;
 
 class ForeignMigrations {
  public:
-  using Records = std::vector<std::vector<std::string>>;
-
   explicit ForeignMigrations(Node& node) : node_(node) {}
 
   enum class Deletion : uint8_t { in_slices, immediately };
@@ -27,10 +26,10 @@ class ForeignMigrations {
   bool apply(const cluster::SlotRecord& record, Deletion deletion);
 
   // Returns what a snapshot must store. The records apply after its keys.
-  Records records() const;
+  SlotRecords records() const;
   // Call clear() before another dataset replaces this one, and load() once the keys of a snapshot are loaded.
   void clear();
-  void load(const Records& records);
+  void load(const SlotRecords& records);
 
   bool importing() const { return !imports_.empty(); }
   // Returns whether an import fills this slot, which another shard still owns.

@@ -162,9 +162,7 @@ Result<uint64_t> Loader::load_preamble(File& file, const AofFile& entry) {
         loaded.error());
   }
   log_rdb_load(*loaded, options);
-  if (options_.on_libraries) options_.on_libraries(loaded->libraries);
-  if (options_.on_slot_records) options_.on_slot_records(loaded->slot_records);
-  if (options_.on_link_record) options_.on_link_record(loaded->link_record);
+  if (options_.on_parts) options_.on_parts(loaded->parts);
   set_dialect(dialect_of_writer(*loaded));
   load_.keys += loaded->keys_loaded;
   load_.keys_foreign += loaded->keys_foreign;
@@ -188,7 +186,7 @@ Result<> Loader::load_commands(File& file, uint64_t offset, bool last) {
     if (auto done = progress(reader.offset()); !done) return done;
     switch (*item) {
       case AofCommandReader::Item::command:
-        if (std::exchange(receipts_in_doubt_, false) && options_.on_link_record) options_.on_link_record({});
+        if (std::exchange(receipts_in_doubt_, false) && options_.on_no_receipts) options_.on_no_receipts();
         if (options_.prefetch && !reader.batch().empty()) options_.prefetch(reader.batch());
         if (auto done = load_command(reader); !done) return done;
         break;

@@ -38,10 +38,8 @@ struct AofLoadOptions {
   // Also truncates the complete commands of a last turn that was written in part, so that the replication offset is known.
   bool whole_turns = false;
   KeptData* kept = nullptr;  // takes what is cut off, unless that is only the first bytes of a command
-  std::function<void(const std::vector<std::string>& codes)> on_libraries;  // a base's libraries, before its commands
-  std::function<void(const SlotRecords& records)> on_slot_records;          // those of an RDB base, after its keys
-  // Receives an RDB base's record of proxy links, and an empty one before commands whose writer kept no receipts.
-  std::function<void(std::string_view record)> on_link_record;
+  std::function<void(const SavedParts&)> on_parts;  // those of an RDB base, after its keys
+  std::function<void()> on_no_receipts;             // the writer of the commands that follow kept no receipts
   std::function<void(int64_t offset)> on_receipts;  // the commands from this offset on have their receipts
   std::function<void(CommandDialect)> on_dialect;   // of the commands that follow; it is `common` at first
   std::function<void(uint64_t)> on_size;            // called with the size of all files before the first is read

@@ -22,20 +22,20 @@ void put_entry(CommandOutput& out, const EntryView& entry) {
 
 void put_command_header(CommandOutput& out, const RdbHeader& header) {
   if (header.replication) out.put_raw(aof::format_replication(*header.replication));
-  for (const std::string& code : header.libraries) {
+  for (const std::string& code : header.parts.libraries) {
     out.put(std::array<std::string_view, 3>{"FUNCTION", "LOAD", code});
   }
 }
 
 void put_command_trailer(CommandOutput& out, const RdbHeader& header) {
-  for (const std::vector<std::string>& record : header.slot_records) {
+  for (const std::vector<std::string>& record : header.parts.slot_records) {
     out.put(std::vector<std::string_view>(record.begin(), record.end()));
   }
-  if (header.link_record != nullptr) {
+  if (header.parts.link_record != nullptr) {
     out.begin(2);
     out.word("PING");
-    out.begin_word(header.link_record->size());
-    out.put_raw(*header.link_record);
+    out.begin_word(header.parts.link_record->size());
+    out.put_raw(*header.parts.link_record);
     out.end_word();
   }
   if (header.replication) out.put_raw(aof::format_replication(*header.replication));

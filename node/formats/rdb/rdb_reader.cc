@@ -156,7 +156,7 @@ bool Reader::read_opcode(uint8_t opcode, bool& ended) {
     case rdb::kHashTemplate:
       return valkey ? in_.corrupt("Unexpected command between keys") : read_rdb_template(in_);
     case rdb::kKeyMetadata:
-      return valkey ? read_rdb_slot_import(in_, load_.slot_records.emplace_back()) : skip_rdb_key_metadata(in_);
+      return valkey ? read_rdb_slot_import(in_, load_.parts.slot_records.emplace_back()) : skip_rdb_key_metadata(in_);
     case rdb::kSlotInfo:
       return skip_lengths(3);
     case rdb::kFunction2:
@@ -206,22 +206,27 @@ bool Reader::read_aux() {
   std::string name;
   std::string value;
   if (!in_.read_string(name) || !in_.read_string(value)) return false;
-  if (name == rdb::kAuxLinkRecord) return load_.link_record = std::move(value), true;
+  if (name == rdb::kAuxLinkRecord) {
+    load_.parts.link_record = std::make_shared<const std::string>(std::move(value));
+    return true;
+  }
   if (name == rdb::kAuxAofBase || name == rdb::kAuxAofPreamble) load_.aof_base = value != "0";
   if (name == rdb::kAuxUsedMemory && options_.used_memory != nullptr) {
     options_.used_memory->store(parse_uint64(value).value_or(0), std::memory_order_relaxed);
   }
   if (name == rdb::kAuxMigrationTask && !value.empty()) {
-    load_.slot_records.push_back({"CLUSTER", "SYNCSLOTS", "CONF", "ASM-TASK", value});
+    load_.parts.slot_records.push_back({"CLUSTER", "SYNCSLOTS", "CONF", "ASM-TASK", value});
   } else if (name == rdb::kAuxSlotRecord) {
     const std::vector<std::string_view> args = split(value, ',');
-    load_.slot_records.emplace_back(args.begin(), args.end());
+    load_.parts.slot_records.emplace_back(args.begin(), args.end());
+  } else if (name == rdb::kAuxOpenSlots || name == rdb::kAuxValkeyOpenSlots) {
+    load_.parts.open_slots = value;
   }
   if (load_.aux.size() < kMaxKept) load_.aux[std::move(name)] = std::move(value);
   return true;
 }
 
-bool Reader::read_function() { return in_.read_string(load_.libraries.emplace_back()); }
+bool Reader::read_function() { return in_.read_string(load_.parts.libraries.emplace_back()); }
 
 bool Reader::read_module_aux() {
   constexpr size_t kMaxTold = 100;

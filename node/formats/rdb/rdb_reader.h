@@ -57,14 +57,12 @@ struct RdbLoad {
   std::optional<ReplicationPosition> replication;  // from repl-id, repl-offset and repl-stream-db, if all are valid
   bool aof_base = false;
   uint64_t keys_loaded = 0;
-  uint64_t keys_expired = 0;           // by drop_expired_at, skipped or not
-  uint64_t keys_empty = 0;             // skipped: collections without elements, which old versions could write
-  uint64_t keys_foreign = 0;           // left out
-  uint64_t bytes = 0;                  // of the source, up to the end of the RDB
-  std::vector<std::string> libraries;  // source code of function libraries
-  SlotRecords slot_records;            // also those that Redis and Valkey store in their own forms
-  std::string link_record;             // see RdbHeader
-  std::vector<std::string> warnings;   // for the log
+  uint64_t keys_expired = 0;          // by drop_expired_at, skipped or not
+  uint64_t keys_empty = 0;            // skipped: collections without elements, which old versions could write
+  uint64_t keys_foreign = 0;          // left out
+  uint64_t bytes = 0;                 // of the source, up to the end of the RDB
+  SavedParts parts;                   // also those that Redis and Valkey store in their own forms
+  std::vector<std::string> warnings;  // for the log
 };
 
 Result<RdbLoad> load_rdb(ByteSource& source, DataLoader& loader, const RdbLoadOptions& options);

@@ -38,19 +38,19 @@ void RdbWriter::begin(const RdbHeader& header) {
   if (stream != CommandDialect::common || dialect_of_redis(reported_version()) != CommandDialect::common) {
     aux(kAuxReplDialect, dialect_name(stream));
   }
-  if (!header.open_slots.empty()) aux(rdb::kAuxOpenSlots, header.open_slots);
-  if (header.link_record != nullptr) {
+  if (!header.parts.open_slots.empty()) aux(rdb::kAuxOpenSlots, header.parts.open_slots);
+  if (header.parts.link_record != nullptr) {
     // Compression would need a second buffer of the record's size.
     out_.put_byte(rdb::kAux);
     out_.put_string(rdb::kAuxLinkRecord);
-    out_.put_length(header.link_record->size());
-    out_.put_bytes(*header.link_record);
+    out_.put_length(header.parts.link_record->size());
+    out_.put_bytes(*header.parts.link_record);
   }
   aux(rdb::kAuxAofBase, header.aof_base ? "1" : "0");
-  for (const std::vector<std::string>& record : header.slot_records) {
+  for (const std::vector<std::string>& record : header.parts.slot_records) {
     aux(rdb::kAuxSlotRecord, fmt::format("{}", fmt::join(record, ",")));
   }
-  for (const std::string& code : header.libraries) {
+  for (const std::string& code : header.parts.libraries) {
     out_.put_byte(rdb::kFunction2);
     out_.put_string(code);
   }

@@ -8,10 +8,8 @@
 
 #include <cstdint>
 #include <functional>
-#include <memory>
 #include <optional>
 #include <string>
-#include <vector>
 
 #include "common/base/result.h"
 #include "common/base/run_id.h"
@@ -21,6 +19,7 @@
 #include "node/formats/primitives/rdb_encoder.h"
 #include "node/formats/primitives/rdb_format.h"
 #include "node/formats/rdb/key_use.h"
+#include "node/formats/rdb/saved_parts.h"
 #include "node/keyspace/command_dialect.h"
 #include "node/keyspace/data_visitor.h"
 
@@ -38,9 +37,6 @@ struct ReplicationPosition {
   bool operator==(const ReplicationPosition&) const = default;
 };
 
-// The commands that describe unfinished slot migrations (node/cluster/slots/slot_records.h). They apply after the keys.
-using SlotRecords = std::vector<std::vector<std::string>>;
-
 struct RdbHeader {
   WallTime created;
   uint64_t used_memory = 0;
@@ -48,11 +44,7 @@ struct RdbHeader {
   int version = rdb::kWriteVersion;  // see rdb_version_for(); save_rdb() sets it itself
   bool aof_base = false;             // the file is, or begins, an append-only base
   std::optional<ReplicationPosition> replication;
-  std::string open_slots{};            // of a cluster node, in a full sync
-  std::vector<std::string> libraries;  // source code of function libraries
-  SlotRecords slot_records = {};       // no argument may contain a comma
-  // What the node knows of proxy links (node/proxy/stream_record.h), or null.
-  std::shared_ptr<const std::string> link_record = {};
+  SavedParts parts{};
   UseRules uses;  // what background saves tell of each key; save_rdb() asks its caller
 };
 

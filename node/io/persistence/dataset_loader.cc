@@ -10,8 +10,6 @@
 #include "common/log/log.h"
 #include "common/process/process.h"
 #include "common/resp/reply.h"
-#include "node/engine/foreign_migrations.h"
-#include "node/engine/libraries.h"
 #include "node/engine/link_control.h"
 #include "node/engine/statistics.h"
 #include "node/io/persistence/key_delay.h"
@@ -115,18 +113,18 @@ class FilteringLoader final : public DataLoader {
 
 }  // namespace
 
-Result<RdbLoad> DatasetLoader::load_rdb(const std::string& path, Expired expired, bool merge,
+Result<RdbLoad> DatasetLoader::load_rdb(const std::string& path, Expired expired, LoadKind kind,
                                         const LoadedUpTo& loaded_up_to, const KeyFilter& filter) {
-  return load_into(node_->keys(), path, expired, merge, loaded_up_to, filter);
+  return load_into(node_->keys(), path, expired, kind, loaded_up_to, filter);
 }
 
 Result<RdbLoad> DatasetLoader::load_rdb_aside(const std::string& path, Keyspace& aside,
                                               const LoadedUpTo& loaded_up_to) {
   aside.set_access_rules(node_->keys().access_rules());
-  return load_into(aside, path, Expired::keep, false, loaded_up_to);
+  return load_into(aside, path, Expired::keep, LoadKind::full_sync, loaded_up_to);
 }
 
-Result<RdbLoad> DatasetLoader::load_into(Keyspace& keys, const std::string& path, Expired expired, bool merge,
+Result<RdbLoad> DatasetLoader::load_into(Keyspace& keys, const std::string& path, Expired expired, LoadKind kind,
                                          const LoadedUpTo& loaded_up_to, const KeyFilter& filter) {
   auto file = fs_.open(path, FileSystem::Mode::read);
   if (!file) return std::unexpected(file.error());
@@ -140,27 +138,22 @@ Result<RdbLoad> DatasetLoader::load_into(Keyspace& keys, const std::string& path
   };
   keys.begin(clock_.wall_now(), ExpiryMode::ignore);
   MergingLoader merging(keys);
-  DataLoader& target = merge ? static_cast<DataLoader&>(merging) : keys;
+  DataLoader& target = kind == LoadKind::merge ? static_cast<DataLoader&>(merging) : keys;
   SlowLoader slow(target, options_.key_load_delay);
   DataLoader& loader = options_.key_load_delay.count() != 0 ? slow : target;
   FilteringLoader filtering(loader, filter);
   const bool in_place = &keys == &node_->keys();
-  if (in_place && !merge) node_->foreign_migrations().clear();
+  if (in_place) prepare_parts(*node_, kind);
   auto loaded = load_rdb_file(fs_, path, filter ? filtering : loader, load);
-  // A backup that is restored into a cluster brings only the keys of this node's slots, and no migration.
-  if (loaded && in_place && !filter) node_->foreign_migrations().load(loaded->slot_records);
-  loading_ended();
   if (loaded) {
     log_rdb_load(*loaded, load);
-    if (LinkControl* links = node_->links()) links->load(loaded->link_record);
     if (filtering.skipped > 0) log::warning("Skipped {} keys that belong to other shards", filtering.skipped);
-    if (in_place) {
-      merge ? node_->libraries().add(loaded->libraries) : node_->libraries().replace(loaded->libraries);
-    }
+    if (in_place) load_parts(*node_, loaded->parts, kind);
     keys_loaded_ = loaded->keys_loaded;
     keys_expired_ = loaded->keys_expired;
     keys_foreign_ = loaded->keys_foreign;
   }
+  loading_ended();
   return loaded;
 }
 
@@ -234,11 +227,10 @@ Result<std::optional<AofLoad>> DatasetLoader::replay(AppendOnlyFile& aof) {
   };
   options.load_truncated = options_.aof_load_truncated;
   options.whole_turns = options_.replication.strict;
-  options.on_libraries = [this](const std::vector<std::string>& codes) { node_->libraries().replace(codes); };
-  node_->foreign_migrations().clear();
-  options.on_slot_records = [this](const SlotRecords& records) { node_->foreign_migrations().load(records); };
+  prepare_parts(*node_, LoadKind::aof);
+  options.on_parts = [this](const SavedParts& saved) { load_parts(*node_, saved, LoadKind::aof); };
   if (LinkControl* links = node_->links()) {
-    options.on_link_record = [links](std::string_view record) { links->load(record); };
+    options.on_no_receipts = [links] { links->load({}); };
     options.on_receipts = [links](int64_t offset) { links->receipts_follow(offset); };
   }
   node_->set_replay_dialect(CommandDialect::common);

@@ -12,6 +12,7 @@
 #include "common/fs/file_system.h"
 #include "common/time/clock.h"
 #include "common/time/progress.h"
+#include "node/engine/dataset_parts.h"
 #include "node/engine/node.h"
 #include "node/formats/rdb/rdb_reader.h"
 #include "node/io/persistence/progress_report.h"
@@ -34,12 +35,13 @@ class DatasetLoader {
   Result<RdbLoad> check_rdb(const std::string& path, const std::function<bool()>& wanted, const KeyFilter& filter = {},
                             DataLoader* sink = nullptr);
   enum class Expired : uint8_t { keep, drop };
-  // `merge`: overwrites existing keys with the file's values; without it, an existing key is an error.
+  // Loads the keys and the other parts of an RDB file. An existing key is an error, except with LoadKind::merge.
   // `loaded_up_to`: called during the load with the offset below which the file will not be read again.
   using LoadedUpTo = std::function<void(uint64_t bytes)>;
-  Result<RdbLoad> load_rdb(const std::string& path, Expired expired, bool merge = false,
+  Result<RdbLoad> load_rdb(const std::string& path, Expired expired, LoadKind kind = LoadKind::rdb_file,
                            const LoadedUpTo& loaded_up_to = {}, const KeyFilter& filter = {});
-  // Loads an RDB file into `aside`, which must be empty, while the node keeps serving its own data set.
+  // Loads an RDB file into `aside`, which must be empty, while the node keeps serving its own dataset. The caller
+  // loads the other parts when it swaps the keys in.
   Result<RdbLoad> load_rdb_aside(const std::string& path, Keyspace& aside, const LoadedUpTo& loaded_up_to);
   // Executes the commands of the AOF. Returns nullopt if there is no AOF.
   Result<std::optional<AofLoad>> replay(AppendOnlyFile& aof);
@@ -55,7 +57,7 @@ class DatasetLoader {
 
  private:
   LoadProgress serve_while_loading(uint64_t total_bytes, bool aside = false);
-  Result<RdbLoad> load_into(Keyspace& keys, const std::string& path, Expired expired, bool merge,
+  Result<RdbLoad> load_into(Keyspace& keys, const std::string& path, Expired expired, LoadKind kind,
                             const LoadedUpTo& loaded_up_to, const KeyFilter& filter = {});
   RdbLoadOptions load_options();
   void loading_ended();

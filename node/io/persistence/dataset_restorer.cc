@@ -219,7 +219,7 @@ void DatasetRestorer::load() {
   node.keys().flush(-1, Keyspace::Free::lazily);  // a primary that stalls to free a large dataset would be failed over
   // Reads must not show the new data before it is committed.
   if (CommitGate& gate = node.commit_gate(); gate.waits_for(CommitGate::Requirement::voters)) gate.feed({});
-  const auto loaded = loader_.load_rdb(job_->path(), DatasetLoader::Expired::drop, false, {}, own_keys());
+  const auto loaded = loader_.load_rdb(job_->path(), DatasetLoader::Expired::drop, LoadKind::restore, {}, own_keys());
   if (context_.io.stopped()) return;
   if (loaded) {
     log::warning("DATASET RESTORE: the dataset is now the {} keys of {}", total_keys(node.keys()), job_->name);

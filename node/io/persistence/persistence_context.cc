@@ -3,8 +3,6 @@
 #include <filesystem>
 
 #include "common/memory/usage.h"
-#include "node/engine/foreign_migrations.h"
-#include "node/engine/libraries.h"
 #include "node/engine/link_control.h"
 #include "node/formats/primitives/rdb_format.h"
 
@@ -23,14 +21,12 @@ std::optional<ReplicationPosition> PersistenceContext::current_position() const 
 
 bool PersistenceContext::keeps_receipts() const { return node->links() != nullptr && node->links()->in_use(); }
 
-RdbHeader PersistenceContext::snapshot_header(std::optional<ReplicationPosition> position) const {
+RdbHeader PersistenceContext::snapshot_header(std::optional<ReplicationPosition> position, SaveKind kind) const {
   RdbHeader header;
   header.created = clock.wall_now();
   header.used_memory = memory::used_bytes();
   header.replication = position;
-  header.libraries = node->libraries().codes();
-  header.slot_records = node->foreign_migrations().records();
-  if (keeps_receipts()) header.link_record = node->links()->snapshot();
+  header.parts = save_parts(*node, kind);
   header.dialect = options.engine.rdb_dialect;
   // As in Redis, each key carries its idle time or its access frequency if the eviction policy uses that.
   const EvictionPolicy policy = options.engine.eviction_policy;

@@ -6,6 +6,7 @@
 
 #include "common/fs/file_system.h"
 #include "common/time/clock.h"
+#include "node/engine/dataset_parts.h"
 #include "node/engine/node.h"
 #include "node/io/persistence/file_claims.h"
 #include "node/io/persistence/seal_keeper.h"
@@ -20,7 +21,7 @@ struct PersistenceContext {
   std::optional<ReplicationPosition> current_position() const;
   bool keeps_receipts() const;  // of proxy links
   // Returns the header for an RDB file or an AOF base of the current dataset.
-  RdbHeader snapshot_header(std::optional<ReplicationPosition> position) const;
+  RdbHeader snapshot_header(std::optional<ReplicationPosition> position, SaveKind kind = SaveKind::own_file) const;
   // Creates a hard link to a file in the kept data, so that its content survives a replacement, unless it already has one.
   void keep_link(const std::string& file, const KeptData::Piece& piece);
 

@@ -5,9 +5,7 @@
 #include "common/fs/spare_room.h"
 #include "common/log/log.h"
 #include "node/engine/admission.h"
-#include "node/engine/foreign_migrations.h"
 #include "node/engine/libraries.h"
-#include "node/engine/link_control.h"
 #include "node/io/persistence/counted_source.h"
 #include "node/persistence/damage.h"
 
@@ -182,11 +180,8 @@ Result<> PersistenceDriver::start_without_files() {
     if (!kept) return fail("Can't move {} to kept-data: {}", path, kept.error().text);
     if (auto removed = kept->empty() ? context_.files.remove(path) : Result<>(); !removed) return removed;
   }
-  Node& node = *context_.node;
-  node.keys().flush(-1);
-  node.libraries().clear();
-  node.foreign_migrations().clear();
-  if (LinkControl* links = node.links()) links->load({});
+  context_.node->keys().flush(-1);
+  clear_parts(*context_.node);
   loaded_position_.reset();
   loaded_history_.reset();
   return load();
@@ -264,9 +259,11 @@ Result<> PersistenceDriver::reload(const ReloadOptions& options) {
   prepare_load();
   if (options.flush) context_.node->keys().flush(-1);
   const bool only_new = !options.flush && !options.merge;
+  const LoadKind kind = options.merge ? LoadKind::merge : LoadKind::rdb_file;
   const bool had_functions = context_.node->libraries().set().function_count() > 0;
-  auto loaded = loader_.load_rdb(rdb_.path(), DatasetLoader::Expired::drop, options.merge);
-  if (loaded && only_new && had_functions && !loaded->libraries.empty()) loaded = fail("there are functions already");
+  auto loaded = loader_.load_rdb(rdb_.path(), DatasetLoader::Expired::drop, kind);
+  if (loaded && only_new && had_functions && !loaded->parts.libraries.empty())
+    loaded = fail("there are functions already");
   finish_load();
   context_.node->keys().set_dirty(dirty);
   if (!loaded) {
@@ -287,7 +284,6 @@ Result<> PersistenceDriver::reload_aof() {
     aof_.disable();
   }
   context_.node->keys().flush(-1);
-  context_.node->libraries().clear();
   Result<> loaded;
   if (on) {
     loaded = load_aof();

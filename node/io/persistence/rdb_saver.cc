@@ -7,7 +7,6 @@
 #include "common/log/log.h"
 #include "common/memory/usage.h"
 #include "common/process/process.h"
-#include "node/engine/cluster_control.h"
 #include "node/formats/primitives/rdb_format.h"
 #include "node/io/persistence/counted_source.h"
 #include "node/io/persistence/progress_report.h"
@@ -76,7 +75,8 @@ SnapshotRequest RdbSaver::request_for(SnapshotPurpose purpose, std::string path,
   SnapshotRequest request;
   request.purpose = purpose;
   request.path = std::move(path);
-  request.header = context_.snapshot_header(position);
+  const SaveKind kind = purpose == SnapshotPurpose::transfer ? SaveKind::full_sync : SaveKind::own_file;
+  request.header = context_.snapshot_header(position, kind);
   request.encoding.compression = options_.engine.rdb_compression;
   request.encoding.checksum = options_.rdbchecksum;
   request.incremental_sync = options_.rdb_save_incremental_fsync;
@@ -252,7 +252,6 @@ Result<> RdbSaver::snapshot_for_replicas(const std::string& path, int descriptor
   }
   SnapshotRequest request = request_for(SnapshotPurpose::transfer, path, position);
   request.header.dialect = dialect;
-  if (const ClusterControl* cluster = context_.node->cluster()) request.header.open_slots = cluster->open_slots_text();
   request.descriptor = descriptor;
   return context_.snapshots->start(request, [this, done = std::move(done)](const SnapshotResult& result) {
     note_cost(result);

@@ -43,7 +43,7 @@ void FullSync::send_without_keys(uint64_t id, bool with_functions) {
   RdbWriter writer(payload, {});
   RdbHeader header{.created = env_.clock.wall_now(),
                    .replication = ReplicationPosition{position.id, position.offset, position.stream_db}};
-  if (with_functions) header.libraries = env_.host.libraries();
+  if (with_functions) header.parts.libraries = env_.host.libraries();
   writer.begin(header);
   (void)writer.finish();  // into memory
   if (env_.replicas.begin_full_sync(id, {position.id, position.offset})) {

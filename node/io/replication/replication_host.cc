@@ -11,7 +11,7 @@
 #include "common/log/log.h"
 #include "node/engine/cluster_control.h"
 #include "node/engine/commit_gate.h"
-#include "node/engine/foreign_migrations.h"
+#include "node/engine/dataset_parts.h"
 #include "node/engine/libraries.h"
 #include "node/engine/link_control.h"
 #include "node/engine/process_control.h"
@@ -48,14 +48,6 @@ bool fits_dumps(const RdbLoad& loaded, const Keyspace& keys, RdbDialect dialect)
     return dialect == RdbDialect::redis && loaded.version == rdb::kProducersVersion;
   const int with_expiring_fields = dialect == RdbDialect::valkey ? rdb::kMinValkeyVersion : rdb::kFieldExpiryVersion;
   return loaded.version < rdb::kFieldExpiryVersion || loaded.version == with_expiring_fields;
-}
-
-// Replaces this replica's open slots with those of a payload. A payload that names none closes them all.
-void replace_open_slots(Node& node, const RdbLoad& loaded) {
-  if (node.cluster() == nullptr) return;
-  auto field = loaded.aux.find(std::string(rdb::kAuxOpenSlots));
-  if (field == loaded.aux.end()) field = loaded.aux.find(std::string(rdb::kAuxValkeyOpenSlots));
-  node.cluster()->read_open_slots(field == loaded.aux.end() ? std::string_view() : field->second, true);
 }
 
 // Returns the highest database to which this command leads those that follow, or a key; 0 for most commands.
@@ -241,13 +233,13 @@ std::expected<ReplicationHost::LoadedPayload, ReplicationHost::LoadError> Replic
   log::notice("MASTER <-> REPLICA sync: Flushing old data");
   const auto how = node_->config().lazyfree_replica_flush ? Keyspace::Free::lazily : Keyspace::Free::now;
   node_->keys().flush(-1, how);
-  const auto loaded = persistence_->loader().load_rdb(path, DatasetLoader::Expired::keep, false, terms.loaded_up_to);
+  const auto loaded =
+      persistence_->loader().load_rdb(path, DatasetLoader::Expired::keep, LoadKind::full_sync, terms.loaded_up_to);
   if (!loaded) {
     node_->keys().flush(-1, how);
     persistence_->finish_load();
     return std::unexpected(LoadError{loaded.error().text, true});
   }
-  replace_open_slots(*node_, *loaded);
   payload_fits_ = fits_dumps(*loaded, node_->keys(), node_->config().rdb_dialect);
   node_->keys().set_dirty(0);
   persistence_->finish_load();
@@ -269,11 +261,9 @@ std::expected<ReplicationHost::LoadedPayload, ReplicationHost::LoadError> Replic
   log::notice("MASTER <-> REPLICA sync: Swapping active DB with loaded DB");
   persistence_->prepare_load();
   node_->keys().flush(-1, Keyspace::Free::lazily);  // always lazily, as swapdb is meant to keep clients from waiting
+  prepare_parts(*node_, LoadKind::full_sync);
   node_->keys().exchange(aside);
-  node_->libraries().replace(loaded->libraries);
-  replace_open_slots(*node_, *loaded);
-  node_->foreign_migrations().clear();
-  node_->foreign_migrations().load(loaded->slot_records);
+  load_parts(*node_, loaded->parts, LoadKind::full_sync);
   payload_fits_ = fits_dumps(*loaded, node_->keys(), node_->config().rdb_dialect);
   node_->keys().set_dirty(0);
   persistence_->finish_load();

@@ -2,7 +2,9 @@
 #include "node/cluster/core/cluster.h"
 #include "node/engine/blocking.h"
 #include "node/engine/cluster_control.h"
+#include "node/engine/dataset_parts.h"
 #include "node/engine/foreign_migrations.h"
+#include "node/engine/libraries.h"
 #include "node/engine/lost_slots.h"
 #include "node/formats/aof/aof_command_writer.h"
 #include "node/formats/rdb/rdb_reader.h"
@@ -388,7 +390,7 @@ TEST_F(MigrationRecords, AnImportReplacesAnEarlierOneOfItsSlots) {
 TEST_F(MigrationRecords, SnapshotsStoreImportsAndTrims) {
   stream({kRedisImport, "SET a x", "SET x x", "TRIMSLOTS RANGES 1 16287 16287"});
   RdbHeader header;
-  header.slot_records = migrations.records();
+  header.parts.slot_records = migrations.records();
   StringSink commands, file;
   ASSERT_TRUE(save_commands(member.keys(), commands, header));
   EXPECT_TRUE(shown(commands.text()).ends_with("$9|TRIMSLOTS|$6|RANGES|$1|1|$5|16287|$5|16287|"));
@@ -397,9 +399,76 @@ TEST_F(MigrationRecords, SnapshotsStoreImportsAndTrims) {
   migrations.clear();
   EXPECT_TRUE(migrations.records().empty());
   StringSource source(file.text());
-  migrations.load(load_rdb(source, member.keys(), {}).value().slot_records);
+  migrations.load(load_rdb(source, member.keys(), {}).value().parts.slot_records);
   EXPECT_EQ(stored(), 2U);
   EXPECT_EQ(ask("KEYS *"), "*1|$1|b|");
+}
+
+// --- This node has a library and an unfinished import.
+
+class DatasetParts : public MigrationRecords {
+ protected:
+  DatasetParts() { fill(); }
+  void fill() {
+    member.libraries().replace({library("old")});
+    stream({kRedisImport});
+  }
+  static std::string library(std::string_view name) {
+    return fmt::format("#!lua name={0}\nredis.register_function('{0}', function() end)", name);
+  }
+
+  const SavedParts incoming{.libraries = {library("new")},
+                            .slot_records = {{"CLUSTER", "SYNCSLOTS", "ESTABLISH", "SOURCE", "s", "NAME", "new",
+                                              "SLOTSRANGE", "9000", "9000"}},
+                            .link_record = std::make_shared<const std::string>("receipts"),
+                            .open_slots = cluster::slot_states_text(
+                                {.slots = {{7, cluster::SetSlot::To::migrating, *RunId::parse(kOther)}}})};
+};
+
+TEST_F(DatasetParts, PassThroughAnRdbFile) {
+  StringSink file;
+  ASSERT_TRUE(save_rdb(member.keys(), file, {.parts = incoming}, {}));
+  member.keys().flush(-1);
+  StringSource source(file.text());
+  const SavedParts loaded = load_rdb(source, member.keys(), {}).value().parts;
+  EXPECT_EQ(loaded.libraries, incoming.libraries);
+  EXPECT_EQ(loaded.slot_records, incoming.slot_records);
+  EXPECT_EQ(loaded.open_slots, incoming.open_slots);
+  ASSERT_NE(loaded.link_record, nullptr);
+  EXPECT_EQ(*loaded.link_record, "receipts");
+}
+
+TEST_F(DatasetParts, IncludeOpenSlotsOnlyInAFullSync) {
+  ASSERT_TRUE(control.order(cluster::parse_slot_states(incoming.open_slots).slots.at(0)));
+  for (const SaveKind kind : {SaveKind::own_file, SaveKind::full_sync}) {
+    const SavedParts saved = save_parts(member, kind);
+    EXPECT_EQ(saved.libraries, Lines{library("old")});
+    EXPECT_EQ(saved.slot_records.size(), 1U);
+    EXPECT_EQ(saved.open_slots, kind == SaveKind::full_sync ? incoming.open_slots : "");
+  }
+}
+
+TEST_F(DatasetParts, FollowTheKindOfLoad) {
+  using enum LoadKind;
+  for (const LoadKind kind : {rdb_file, aof, full_sync, restore, merge}) {
+    SCOPED_TRACE(static_cast<int>(kind));
+    fill();
+    prepare_parts(member, kind);
+    EXPECT_EQ(member.libraries().codes().empty(), kind == aof);
+    EXPECT_EQ(migrations.importing(), kind == merge);
+    load_parts(member, incoming, kind);
+    EXPECT_NE(member.libraries().find("new"), nullptr);
+    EXPECT_EQ(member.libraries().find("old") != nullptr, kind == merge);
+    EXPECT_EQ(migrations.hides(9000), kind != restore);
+    EXPECT_EQ(std::exchange(control.copied, {}).contains(kOther), kind == full_sync);
+  }
+}
+
+TEST_F(DatasetParts, AreClearedExceptForOpenSlots) {
+  clear_parts(member);
+  EXPECT_TRUE(member.libraries().codes().empty());
+  EXPECT_FALSE(migrations.importing());
+  EXPECT_EQ(control.copied, "");
 }
 
 // --- This node has replaced `kOther`, which has failed and which `kReplica` still names as its primary.

@@ -258,12 +258,14 @@ TEST_F(LaterFormats, RefusesOrLeavesOutValuesThatItDoesNotHave) {
 
 TEST_F(LaterFormats, ReadsUnfinishedSlotImports) {
   const std::string valkey = rdb_file("VALKEY080", "\xf3\x01n\x02\x00\x41\x90\x41\xf4\x41\xf4"s);
-  EXPECT_EQ(load(valkey).value().slot_records,
+  EXPECT_EQ(load(valkey).value().parts.slot_records,
             (SlotRecords{{"CLUSTER", "SYNCSLOTS", "ESTABLISH", "SOURCE", std::string(40, '0'), "NAME", "n",
                           "SLOTSRANGE", "0", "400", "500", "500"}}));
   expect_refused_in_part(valkey);
   const auto redis = [&](const std::string& task) {
-    return load(rdb_file("REDIS0014", "\xfa" + short_text("cluster-asm-task") + short_text(task))).value().slot_records;
+    return load(rdb_file("REDIS0014", "\xfa" + short_text("cluster-asm-task") + short_text(task)))
+        .value()
+        .parts.slot_records;
   };
   EXPECT_EQ(redis(""), SlotRecords());
   EXPECT_EQ(redis("n:a:b:import:connecting:0-9"),

@@ -166,7 +166,7 @@ TEST(RdbReader, AcceptsEveryLengthFormAndSkipsHints) {
                                               {"four", MemoryDataSet::text("-1")},
                                               {"5", MemoryDataSet::text("305419896")}};
     EXPECT_EQ(back.databases[2], expected);
-    EXPECT_FALSE(loaded->libraries.empty());
+    EXPECT_FALSE(loaded->parts.libraries.empty());
     EXPECT_TRUE(loaded->warnings.empty());
   }
 }

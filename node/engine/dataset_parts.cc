@@ -1,0 +1,92 @@
+#include "node/engine/dataset_parts.h"
+
+#include <array>
+
+#include "node/engine/cluster_control.h"
+#include "node/engine/foreign_migrations.h"
+#include "node/engine/libraries.h"
+#include "node/engine/link_control.h"
+#include "node/engine/node.h"
+
+namespace holdfast::node {
+namespace {
+
+struct DatasetPart {
+  virtual ~DatasetPart() = default;
+  virtual void save(Node& node, SavedParts& saved, SaveKind kind) const = 0;
+  // Clears the state that cannot wait for load(), which is not called for an AOF without an RDB base.
+  virtual void prepare(Node&, LoadKind) const {}
+  virtual void load(Node& node, const SavedParts& saved, LoadKind kind) const = 0;
+};
+
+struct FunctionsPart final : DatasetPart {
+  void save(Node& node, SavedParts& saved, SaveKind) const override { saved.libraries = node.libraries().codes(); }
+  void prepare(Node& node, LoadKind kind) const override {
+    if (kind == LoadKind::aof) node.libraries().clear();
+  }
+  void load(Node& node, const SavedParts& saved, LoadKind kind) const override {
+    kind == LoadKind::merge ? node.libraries().add(saved.libraries) : node.libraries().replace(saved.libraries);
+  }
+};
+
+struct SlotRecordsPart final : DatasetPart {
+  void save(Node& node, SavedParts& saved, SaveKind) const override {
+    saved.slot_records = node.foreign_migrations().records();
+  }
+  // An unfinished trim of the old dataset would delete keys of the new one.
+  void prepare(Node& node, LoadKind kind) const override {
+    if (kind != LoadKind::merge) node.foreign_migrations().clear();
+  }
+  // A backup that is restored into a cluster brings only the keys of this node's slots, and no migration.
+  void load(Node& node, const SavedParts& saved, LoadKind kind) const override {
+    if (kind != LoadKind::restore || node.cluster() == nullptr) node.foreign_migrations().load(saved.slot_records);
+  }
+};
+
+struct ReceiptsPart final : DatasetPart {
+  void save(Node& node, SavedParts& saved, SaveKind) const override {
+    if (const LinkControl* links = node.links()) saved.link_record = links->snapshot();
+  }
+  void load(Node& node, const SavedParts& saved, LoadKind) const override {
+    if (LinkControl* links = node.links()) links->load(saved.link_record ? *saved.link_record : std::string_view());
+  }
+};
+
+// Only a full sync carries open slots, because a node stores its own in nodes.conf. A sync that names none closes them all.
+struct OpenSlotsPart final : DatasetPart {
+  void save(Node& node, SavedParts& saved, SaveKind kind) const override {
+    if (kind == SaveKind::full_sync && node.cluster() != nullptr) saved.open_slots = node.cluster()->open_slots_text();
+  }
+  void load(Node& node, const SavedParts& saved, LoadKind kind) const override {
+    ClusterControl* cluster = node.cluster();
+    if (kind == LoadKind::full_sync && cluster != nullptr) cluster->read_open_slots(saved.open_slots, true);
+  }
+};
+
+template <class Part>
+const Part kPart;
+constexpr auto kDatasetParts = std::to_array<const DatasetPart*>(
+    {&kPart<FunctionsPart>, &kPart<SlotRecordsPart>, &kPart<ReceiptsPart>, &kPart<OpenSlotsPart>});
+
+}  // namespace
+
+SavedParts save_parts(Node& node, SaveKind kind) {
+  SavedParts saved;
+  for (const DatasetPart* part : kDatasetParts) part->save(node, saved, kind);
+  return saved;
+}
+
+void prepare_parts(Node& node, LoadKind kind) {
+  for (const DatasetPart* part : kDatasetParts) part->prepare(node, kind);
+}
+
+void load_parts(Node& node, const SavedParts& saved, LoadKind kind) {
+  for (const DatasetPart* part : kDatasetParts) part->load(node, saved, kind);
+}
+
+void clear_parts(Node& node) {
+  prepare_parts(node, LoadKind::rdb_file);
+  load_parts(node, {}, LoadKind::rdb_file);
+}
+
+}  // namespace holdfast::node
