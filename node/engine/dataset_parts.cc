@@ -19,13 +19,18 @@ struct DatasetPart {
   virtual void load(Node& node, const SavedParts& saved, LoadKind kind) const = 0;
 };
 
+bool replaces_dataset(LoadKind kind) { return kind != LoadKind::merge && kind != LoadKind::append; }
+
 struct FunctionsPart final : DatasetPart {
   void save(Node& node, SavedParts& saved, SaveKind) const override { saved.libraries = node.libraries().codes(); }
   void prepare(Node& node, LoadKind kind) const override {
     if (kind == LoadKind::aof) node.libraries().clear();
   }
   void load(Node& node, const SavedParts& saved, LoadKind kind) const override {
-    kind == LoadKind::merge ? node.libraries().add(saved.libraries) : node.libraries().replace(saved.libraries);
+    Libraries& libraries = node.libraries();
+    // DEBUG RELOAD reports an error if both the node and the file have functions.
+    if (kind == LoadKind::append && libraries.set().function_count() > 0) return;
+    replaces_dataset(kind) ? libraries.replace(saved.libraries) : libraries.add(saved.libraries);
   }
 };
 
@@ -35,7 +40,7 @@ struct SlotRecordsPart final : DatasetPart {
   }
   // An unfinished trim of the old dataset would delete keys of the new one.
   void prepare(Node& node, LoadKind kind) const override {
-    if (kind != LoadKind::merge) node.foreign_migrations().clear();
+    if (replaces_dataset(kind)) node.foreign_migrations().clear();
   }
   // A backup that is restored into a cluster brings only the keys of this node's slots, and no migration.
   void load(Node& node, const SavedParts& saved, LoadKind kind) const override {

@@ -18,6 +18,7 @@ enum class LoadKind : uint8_t {
   full_sync,  // in place or with swapdb
   restore,    // DATASET RESTORE
   merge,      // DEBUG RELOAD MERGE, which overwrites existing keys
+  append,     // DEBUG RELOAD NOFLUSH without MERGE
 };
 
 SavedParts save_parts(Node& node, SaveKind kind);

@@ -66,6 +66,19 @@ def names(client):
     return {library[1] for library in client.execute_command("FUNCTION", "LIST")}
 
 
+def test_a_reload_without_a_flush_keeps_the_functions(space):
+    with space.node("node", 'save ""\nenable-debug-command yes\n').client() as client:
+        client.save()
+        load(client, "first")
+        client.execute_command("DEBUG", "RELOAD", "NOSAVE", "NOFLUSH")
+        assert answers(client, "first")
+        client.save()
+        load(client, "second")
+        with pytest.raises(redis.ResponseError, match="Error trying to load"):
+            client.execute_command("DEBUG", "RELOAD", "NOSAVE", "NOFLUSH")
+        assert answers(client, "first", "second")
+
+
 def test_functions_come_from_a_primary_and_go_to_replicas(space):
     primary = space.node("primary", 'save ""\nrepl-diskless-sync-delay 0\n', kind=REDIS)
     with primary.client() as client:

@@ -259,7 +259,7 @@ Result<> PersistenceDriver::reload(const ReloadOptions& options) {
   prepare_load();
   if (options.flush) context_.node->keys().flush(-1);
   const bool only_new = !options.flush && !options.merge;
-  const LoadKind kind = options.merge ? LoadKind::merge : LoadKind::rdb_file;
+  const LoadKind kind = options.merge ? LoadKind::merge : only_new ? LoadKind::append : LoadKind::rdb_file;
   const bool had_functions = context_.node->libraries().set().function_count() > 0;
   auto loaded = loader_.load_rdb(rdb_.path(), DatasetLoader::Expired::drop, kind);
   if (loaded && only_new && had_functions && !loaded->parts.libraries.empty())

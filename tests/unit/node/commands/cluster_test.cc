@@ -450,15 +450,15 @@ TEST_F(DatasetParts, IncludeOpenSlotsOnlyInAFullSync) {
 
 TEST_F(DatasetParts, FollowTheKindOfLoad) {
   using enum LoadKind;
-  for (const LoadKind kind : {rdb_file, aof, full_sync, restore, merge}) {
+  for (const LoadKind kind : {rdb_file, aof, full_sync, restore, merge, append}) {
     SCOPED_TRACE(static_cast<int>(kind));
     fill();
     prepare_parts(member, kind);
     EXPECT_EQ(member.libraries().codes().empty(), kind == aof);
-    EXPECT_EQ(migrations.importing(), kind == merge);
+    EXPECT_EQ(migrations.importing(), kind == merge || kind == append);
     load_parts(member, incoming, kind);
-    EXPECT_NE(member.libraries().find("new"), nullptr);
-    EXPECT_EQ(member.libraries().find("old") != nullptr, kind == merge);
+    EXPECT_EQ(member.libraries().find("new") == nullptr, kind == append);
+    EXPECT_EQ(member.libraries().find("old") != nullptr, kind == merge || kind == append);
     EXPECT_EQ(migrations.hides(9000), kind != restore);
     EXPECT_EQ(std::exchange(control.copied, {}).contains(kOther), kind == full_sync);
   }
