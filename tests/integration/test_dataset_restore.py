@@ -148,6 +148,15 @@ def test_a_fault_that_only_the_load_finds_brings_the_previous_data_back(space):
     assert data_of(space.node("node")) == MISTAKE
 
 
+def test_a_failed_restore_that_empties_the_dataset_leaves_no_functions(space):
+    node = space.node("node", RDB + "kept-data-max-files 0\n")
+    (node.folder / "twice.rdb").write_bytes(b"REDIS0010" + b"\0\1k\1v" * 2 + b"\xff" + bytes(8))
+    with node.client() as client:
+        client.execute_command("FUNCTION", "LOAD", "#!lua name=old\nredis.register_function('old', function() end)")
+    assert "The dataset is empty now" in refusal(node, "twice.rdb")
+    assert node.info("memory")["number_of_libraries"] == 0
+
+
 def test_only_an_administrator_restores_and_only_where_writes_are_accepted(space):
     node = space.node("node", RDB + "user writer on nopass ~* +@write +@read +@connection\n")
     back_up_and_spoil(node)

@@ -274,6 +274,18 @@ class Primary:
 
 
 @pytest.mark.ours
+def test_a_failed_full_sync_drops_the_functions_with_the_keys(space):
+    node = space.node("node", PLAIN)
+    with node.client() as client:
+        client.set("old", 1)
+        client.execute_command("FUNCTION", "LOAD", "#!lua name=old\nredis.register_function('old', function() end)")
+    primary = Primary(node, b"REDIS0010" + b"\0\1k\1v" * 2 + b"\xff" + bytes(8))  # Only the load finds a duplicate key.
+    poll(lambda: node.cli("DBSIZE").strip() == "0", 10, "the load has failed")
+    assert node.info("memory")["number_of_libraries"] == 0
+    primary.link.close()
+
+
+@pytest.mark.ours
 def test_commands_that_are_not_known_are_counted_and_named(space):
     node = space.node("node", PLAIN)
     primary = Primary(node)

@@ -240,7 +240,10 @@ void DatasetRestorer::load_kept_data() {
   const std::string& path = *job_->kept->path;
   keys.flush(-1, Keyspace::Free::lazily);
   const bool back = !path.empty() && loader_.load_rdb(path, DatasetLoader::Expired::keep);
-  if (!back) keys.flush(-1, Keyspace::Free::lazily);
+  if (!back) {
+    keys.flush(-1, Keyspace::Free::lazily);
+    clear_parts(*context_.node);
+  }
   job_->outcome = fail("{}. {}", job_->outcome.error().text,
                        back ? "The previous data has been loaded again" : "The dataset is empty now");
 }

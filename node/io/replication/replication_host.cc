@@ -237,6 +237,7 @@ std::expected<ReplicationHost::LoadedPayload, ReplicationHost::LoadError> Replic
       persistence_->loader().load_rdb(path, DatasetLoader::Expired::keep, LoadKind::full_sync, terms.loaded_up_to);
   if (!loaded) {
     node_->keys().flush(-1, how);
+    clear_parts(*node_);
     persistence_->finish_load();
     return std::unexpected(LoadError{loaded.error().text, true});
   }
