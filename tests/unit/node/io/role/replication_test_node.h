@@ -186,6 +186,8 @@ class ReplicationTestNode final : public server::RequestHandler, public node::Re
   void replica_synced() override {}
   void before_drain() override {}
   void freeze_data(bool on) override { frozen = on; }
+  void set_replay_dialect(node::CommandDialect) override {}
+  node::RequiredFeatures required_features() const override { return {}; }
   void tell_sentinels(const std::string& message) override { told.push_back(message); }
   void wait_for_copies(bool on) override { replies_wait = on; }
   void copies_have(int64_t offset) override { confirmed = offset; }
