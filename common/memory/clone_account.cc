@@ -36,6 +36,14 @@ CloneAccount::~CloneAccount() {
   sum_ -= bytes_;
 }
 
+void CloneAccount::shrink_to(size_t most) {
+  const std::lock_guard lock(accounts().mutex);
+  if (most >= most_) return;
+  const auto kept = static_cast<size_t>(static_cast<unsigned __int128>(bytes_) * most / most_);
+  sum_ -= std::exchange(bytes_, kept) - kept;
+  most_ = most;
+}
+
 void CloneAccount::Number::add(uint32_t number, size_t bytes) {
   Accounts& all = accounts();
   const std::lock_guard lock(all.mutex);

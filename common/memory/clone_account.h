@@ -20,6 +20,9 @@ class CloneAccount {
   CloneAccount(const CloneAccount&) = delete;
   CloneAccount& operator=(const CloneAccount&) = delete;
 
+  // Notes that the clone has given up all but `most` of its bytes, and assumes a proportional share of the counted ones.
+  void shrink_to(size_t most);
+
   // The value's side, a member of it. May outlive the account; then it does nothing.
   class Number {
    public:
@@ -46,7 +49,7 @@ class CloneAccount {
   };
 
  private:
-  const size_t most_;
+  size_t most_;
   std::atomic<size_t>& sum_;
   size_t bytes_ = 0;
   uint32_t number_;

@@ -4,6 +4,7 @@
 #include <new>
 
 #include "common/base/random.h"
+#include "node/json/text.h"
 
 #define XXH_INLINE_ALL
 #include <xxhash.h>
@@ -80,6 +81,18 @@ LongContainer& own_container(char* value) {
   return long_container(value);
 }
 
+void extend_string(char* value, std::string_view escaped) {
+  const size_t used = sizeof(LongString) + long_string(value).size;
+  if (used + escaped.size() > allocation_size(used)) {
+    void* old = load<void*>(value + 1);
+    point_to(value, std::memcpy(allocate_block(used + escaped.size()), old, used));
+    std::free(old);
+  }
+  escaped.copy(load<char*>(value + 1) + used, escaped.size());
+  long_string(value).size += escaped.size();
+  long_string(value).unescaped_size += unescaped_size(escaped);
+}
+
 void append_copy(std::string& out, View value) {
   out.append(value.bytes(), encoded_size(value.bytes()));
   share(value.bytes());
@@ -92,7 +105,8 @@ void append_string(std::string& out, std::string_view escaped) {
     append_word(out, tag::kString);
     append_word(out, static_cast<uint16_t>(escaped.size()));
   } else {
-    auto* block = new (allocate_block(sizeof(LongString) + escaped.size())) LongString{{}, escaped.size()};
+    auto* block = new (allocate_block(sizeof(LongString) + escaped.size()))
+        LongString{{}, escaped.size(), unescaped_size(escaped)};
     escaped.copy(reinterpret_cast<char*>(block + 1), escaped.size());
     return append_pointer(out, tag::kLongString, block);
   }

@@ -3,9 +3,11 @@
 // A value changes only while it has a single holder. Any thread may release one.
 #pragma once
 
+#include <algorithm>
 #include <cstddef>
 #include <cstdint>
 #include <optional>
+#include <span>
 #include <string>
 #include <string_view>
 
@@ -19,7 +21,7 @@ namespace holdfast::node::json {
 // The escaped text follows this header.
 struct LongString {
   SharedCount holders;
-  size_t size = 0;
+  size_t size = 0, unescaped_size = 0;
 
   std::string_view escaped() const { return {reinterpret_cast<const char*>(this + 1), size}; }
 };
@@ -35,6 +37,22 @@ struct LongContainer {
 
 // Returns a hash of the name in the upper half, and the serial number in the lower half.
 uint64_t index_key(std::string_view name, Serial serial);
+
+// Sorts such keys, and calls `merge(earlier, later)` for the serial numbers of members that may have the same name. Drops the
+// later key if that returns true, and returns the number of remaining keys.
+template <class Merge>
+size_t sort_distinct(std::span<uint64_t> keys, Merge&& merge) {
+  std::ranges::sort(keys);
+  size_t kept = 0;
+  for (const uint64_t key : keys) {
+    bool merged = false;
+    for (size_t i = kept; !merged && i > 0 && keys[i - 1] >> 32 == key >> 32; --i) {
+      merged = merge(static_cast<Serial>(keys[i - 1]), static_cast<Serial>(key));
+    }
+    if (!merged) keys[kept++] = key;
+  }
+  return kept;
+}
 
 inline LongString& long_string(const char* value) { return *load<LongString*>(value + 1); }
 inline LongContainer& long_container(const char* value) { return *load<LongContainer*>(value + 1); }
@@ -56,6 +74,8 @@ void share(const char* value);
 void release(const char* value);
 // Returns the container for an edit, after copying it if it is shared.
 LongContainer& own_container(char* value);
+// Appends to a long string that is not shared. The size classes grow geometrically, so the string rarely moves.
+void extend_string(char* value, std::string_view escaped);
 
 // These append an encoded value, which owns its block if it has one.
 void append_copy(std::string& out, View value);

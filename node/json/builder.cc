@@ -6,108 +6,52 @@
 #include "node/json/blocks.h"
 #include "node/json/numbers.h"
 #include "node/json/packed_header.h"
-#include "node/json/text.h"
 
 namespace holdfast::node::json {
 
 namespace {
 
-// Instead of a length, this precedes a name that is too long for a shape. A size_t with the length follows.
-constexpr uint8_t kLongName = UINT8_MAX;
+// A large container's children move into runs whenever this many bytes of them have accumulated.
+constexpr size_t kBatchBytes = 32 * 1024;
 // A builder that is used again keeps buffers of up to this size.
-constexpr size_t kKeptBufferBytes = 64 * 1024;
+constexpr size_t kKeptBufferBytes = 2 * kBatchBytes;
 
 // Returns the most likely size of a container's header, so that its body rarely has to move.
 size_t open_header_size(Kind kind) { return kFixedBytes[kind == Kind::array ? tag::kArray : tag::kShaped]; }
 
-std::string encode_container(Kind kind, RunTree children, RunTree index = {}) {
-  std::string out;
-  append_container(out, kind, {.children = std::move(children), .index = std::move(index)});
-  if (block_memory(out.data()) > kMaxUnmeasuredBytes) text_size(View(out.data()));
-  return out;
-}
-
-// The members of an object that is being closed, without those that repeat a name.
-class DistinctMembers {
- public:
-  DistinctMembers(const char* names, const char* value, size_t count) {
-    members_.reserve(count);
-    keys_.reserve(count);
-    for (Serial serial = 0; serial < count; ++serial, value = skip(value)) {
-      members_.push_back({take_any_name(names), value});
-      keys_.push_back(index_key(members_.back().name, serial));
-    }
-    std::sort(keys_.data(), keys_.data() + count);
-    size_t kept = 0;
-    for (const uint64_t key : keys_) {
-      if (!replaces_earlier(key, kept)) keys_[kept++] = key;
-    }
-    keys_.resize(kept);
-  }
-
-  size_t size() const { return keys_.size(); }
-
-  // Returns the encoded object, which takes over the values.
-  std::string encode() const {
-    PackedHeader header{tag::kObject, 0, size()};
-    for (const auto& [name, value] : members_) {
-      if (value == nullptr) continue;
-      header.length +=
-          (name.size() <= kMaxShortString ? 1 : kFixedBytes[tag::kString]) + name.size() + encoded_size(value);
-      if (is_pointer(value) || !header.fits()) return encode_long();
-    }
-    std::array<char, PackedHeader::kMaxBytes> room{};
-    std::string out(header.write(room));
-    out.reserve(out.size() + header.length);
-    for (const auto& [name, value] : members_) {
-      if (value == nullptr) continue;
-      append_string(out, name);
-      out.append(value, encoded_size(value));
-    }
-    return out;
-  }
-
- private:
+// Encodes a packed object with its names, and merges the members that repeat one. Returns nothing if it is too large.
+std::optional<std::string> encode_with_names(const char* names, const char* value, size_t count) {
   struct Member {
     std::string_view name;
     const char* value;  // null if an earlier member has the same name
   };
-
-  static std::string_view take_any_name(const char*& names) {
-    if (load<uint8_t>(names) != kLongName) return take_name(names);
-    const std::string_view name(names + 1 + sizeof(size_t), load<size_t>(names + 1));
-    names = name.data() + name.size();
-    return name;
+  boost::container::small_vector<Member, 16> members;
+  boost::container::small_vector<uint64_t, 16> keys;
+  for (Serial serial = 0; serial < count; ++serial, value = skip(value)) {
+    members.push_back({take_any_name(names), value});
+    keys.push_back(index_key(members.back().name, serial));
   }
-
-  bool replaces_earlier(uint64_t key, size_t kept) {
-    Member& later = members_[static_cast<Serial>(key)];
-    for (; kept > 0 && keys_[kept - 1] >> 32 == key >> 32; --kept) {
-      Member& earlier = members_[static_cast<Serial>(keys_[kept - 1])];
-      if (earlier.name != later.name) continue;
-      release(earlier.value);
-      earlier.value = std::exchange(later.value, nullptr);
-      return true;
-    }
-    return false;
+  const auto merge = [&](Serial earlier, Serial later) {
+    if (members[earlier].name != members[later].name) return false;
+    members[earlier].value = std::exchange(members[later].value, nullptr);
+    return true;
+  };
+  PackedHeader header{tag::kObject, 0, sort_distinct({keys.data(), count}, merge)};
+  for (const Member& member : members) {
+    const size_t name = member.name.size() + (member.name.size() <= kMaxShortString ? 1 : kFixedBytes[tag::kString]);
+    if (member.value != nullptr) header.length += name + encoded_size(member.value);
   }
-
-  std::string encode_long() const {
-    std::string records;
-    for (Serial serial = 0; serial < members_.size(); ++serial) {
-      const auto& [name, value] = members_[serial];
-      if (value == nullptr) continue;
-      append_word(records, serial);
-      append_string(records, name);
-      records.append(value, encoded_size(value));
-    }
-    const std::string_view keys(reinterpret_cast<const char*>(keys_.data()), size() * sizeof(uint64_t));
-    return encode_container(Kind::object, {Records::members, records}, {Records::index, keys});
+  if (!header.fits()) return std::nullopt;
+  std::array<char, PackedHeader::kMaxBytes> room{};
+  std::string out(header.write(room));
+  out.reserve(out.size() + header.length);
+  for (const Member& member : members) {
+    if (member.value == nullptr) continue;
+    append_string(out, member.name);
+    out.append(member.value, encoded_size(member.value));
   }
-
-  boost::container::small_vector<Member, 16> members_;
-  boost::container::small_vector<uint64_t, 16> keys_;
-};
+  return out;
+}
 
 }  // namespace
 
@@ -118,9 +62,18 @@ void Builder::Buffer::grow(size_t more) {
   bytes = std::move(larger);
 }
 
-void Builder::added(size_t bytes) {
+inline void Builder::added(size_t bytes) {
   values_.size += bytes;
   ++current_.count;
+  if (values_.size - current_.values_at > kBatchBytes) move_to_runs();
+}
+
+void Builder::move_to_runs() {
+  const size_t body_at = current_.values_at + open_header_size(current_.kind);
+  if (!std::exchange(current_.is_long, true)) long_.emplace_back(current_.kind);
+  long_.back().add(values_.from(body_at), names_.from(current_.names_at).data());
+  values_.size = body_at;
+  names_.size = current_.names_at;
 }
 
 void Builder::add_encoded(std::string_view value) {
@@ -179,34 +132,52 @@ void Builder::name(std::string_view escaped) {
   names_.size = out + escaped.copy(out, size) - names_.bytes.get();
 }
 
-void Builder::end() {
-  const Open open = std::exchange(current_, outer_.back());
+void Builder::close() {
+  values_.size = current_.values_at;
+  names_.size = current_.names_at;
+  current_ = outer_.back();
   outer_.pop_back();
-  values_.room(PackedHeader::kMaxBytes);  // The header may grow.
-  const std::string_view body = values_.from(open.values_at + open_header_size(open.kind));
-  const std::string_view names = names_.from(open.names_at);
-  values_.size = open.values_at;
-  names_.size = open.names_at;
+}
 
-  PackedHeader header{open.kind == Kind::array ? tag::kArray : tag::kShaped, body.size(), open.count};
-  const bool packs = !open.has_pointers && header.fits();
-  if (open.kind == Kind::array && !packs) return add_encoded(encode_container(Kind::array, {Records::elements, body}));
-  if (open.kind == Kind::object) {
-    const bool shapes = packs && open.count > 0 && open.count <= Shape::kMaxFields && !open.has_long_names;
-    const Shape* shape = shapes ? Shape::find(names) : nullptr;
+void Builder::end() {
+  if (!current_.is_long && !current_.has_pointers && end_packed()) return;
+  move_to_runs();
+  const std::string encoded = long_.back().finish();
+  long_.pop_back();
+  close();
+  add_encoded(encoded);
+}
+
+bool Builder::end_packed() {
+  values_.room(PackedHeader::kMaxBytes);  // The header may grow.
+  const std::string_view body = values_.from(current_.values_at + open_header_size(current_.kind));
+  const size_t count = current_.count;
+  PackedHeader header{tag::kArray, body.size(), count};
+  if (!header.fits()) return false;
+  if (current_.kind == Kind::object) {
+    const std::string_view names = names_.from(current_.names_at);
+    const bool may_have_shape = count > 0 && count <= Shape::kMaxFields && !current_.has_long_names;
+    const Shape* shape = may_have_shape ? Shape::find(names) : nullptr;
     if (shape == nullptr) {
-      const DistinctMembers members(names.data(), body.data(), open.count);
-      if (shapes && members.size() == open.count) shape = Shape::sight(names, open.count, Shape::Creator::json);
-      if (shape == nullptr) return add_encoded(members.encode());
+      const auto named = encode_with_names(names.data(), body.data(), count);
+      if (!named) return false;
+      if (may_have_shape && View(named->data()).size() == count) {
+        Shape::sight(names, count, Shape::Creator::json, source_ == 0 ? 0 : source_++);
+      }
+      close();
+      add_encoded(*named);
+      return true;
     }
-    header.number = shape->number();
+    header = {tag::kShaped, body.size(), shape->number()};
   }
+  close();
   std::array<char, PackedHeader::kMaxBytes> room{};
   const std::string_view head = header.write(room);
   char* out = values_.bytes.get() + values_.size;
   if (out + head.size() != body.data()) std::memmove(out + head.size(), body.data(), body.size());
   std::memcpy(out, head.data(), head.size());
   added(head.size() + body.size());
+  return true;
 }
 
 Document Builder::finish() {
@@ -223,6 +194,8 @@ void Builder::clear() {
     if (buffer->capacity > kKeptBufferBytes) *buffer = {};
   }
   outer_.clear();
+  long_.clear();
+  source_ = 0;
   current_ = {};
 }
 

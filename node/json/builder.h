@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "node/json/document.h"
+#include "node/json/long_builder.h"
 
 namespace holdfast::node::json {
 
@@ -19,6 +20,9 @@ class Builder {
   Builder(const Builder&) = delete;
   Builder& operator=(const Builder&) = delete;
   ~Builder() { clear(); }
+
+  // Identifies the place at which the next document will be stored, as Shape::sight() describes.
+  void set_source(uint32_t source) { source_ = source; }
 
   void null();
   void boolean(bool value);
@@ -41,7 +45,7 @@ class Builder {
   struct Open {
     Kind kind = Kind::null;
     size_t values_at = 0, names_at = 0, count = 0;
-    bool has_pointers = false, has_long_names = false;
+    bool has_pointers = false, has_long_names = false, is_long = false;
   };
   // A buffer whose appends are inlined, unlike those of std::string.
   struct Buffer {
@@ -60,11 +64,18 @@ class Builder {
   // Takes the value that has been written at the end of values_.
   void added(size_t bytes);
   void add_encoded(std::string_view value);
+  [[gnu::noinline]] void move_to_runs();
+  // Returns false, without a change, if the current container is too large.
+  bool end_packed();
+  // Removes the current container from the buffers.
+  void close();
 
   Buffer values_;  // An open container has nulls in place of its header, so that clear() can walk the values.
   Buffer names_;   // Each follows its length, as in a Shape.
   Open current_;
   std::vector<Open> outer_;
+  std::vector<LongBuilder> long_;  // for the open containers that are already known to be large
+  uint32_t source_ = 0;
 };
 
 }  // namespace holdfast::node::json

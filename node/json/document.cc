@@ -71,7 +71,86 @@ class Editor {
     });
   }
 
+  void append(Slot root, Location location, std::string_view escaped) {
+    growth_ = escaped.size();
+    descend(root, location, [&](Slot slot) {
+      if (is_pointer(slot.bytes()) && shared_memory(slot.bytes()) == 0) return extend_string(slot.bytes(), escaped);
+      overwrite(slot, Document::string(std::string(slot.view().escaped()).append(escaped)).root());
+    });
+  }
+
+  void edit_children(Slot root, Location location, std::span<const Position> positions,
+                     const Document::ChildChange& change) {
+    descend(root, location, [&](Slot slot) {
+      is_pointer(slot.bytes()) ? edit_long(slot, positions, change) : edit_packed(slot, positions, change);
+    });
+  }
+
  private:
+  void edit_packed(Slot slot, std::span<const Position> positions, const Document::ChildChange& change) {
+    Builder builder;
+    builder.begin(slot.view().kind());
+    for (const Child& child : slot.view().children()) {
+      std::optional<Document> edited;
+      if (!positions.empty() && positions.front() == child.position) {
+        positions = positions.subspan(1);
+        if (!change(edited.emplace(child.value))) continue;
+      }
+      if (slot.view().kind() == Kind::object) builder.name(child.name);
+      builder.value(edited ? edited->root() : child.value);
+    }
+    builder.end();
+    replace(slot, {}, builder.finish().root());
+  }
+
+  void edit_long(Slot slot, std::span<const Position> positions, const Document::ChildChange& change) {
+    const Kind kind = slot.view().kind();
+    const size_t former_text = text_size(slot.view());
+    LongContainer& container = own_container(slot.bytes());
+    const Position former_size = container.children.size();
+    // Appends the edited record to `out`, unless its child is removed.
+    const auto edit_record = [&](const char* record, const char* value, std::string& out) {
+      const std::string_view name = kind == Kind::object ? View(record + sizeof(Serial)).escaped() : "";
+      Document child{View(value)};
+      release(value);
+      growth_ -= child_text_size(kind, name, child.root());
+      if (change(child)) {
+        growth_ += child_text_size(kind, name, child.root());
+        append_copy(out.append(record, value), child.root());
+      } else {
+        if (kind == Kind::object) remove_name(container, record);
+        child = Document();
+      }
+      unshared_ += child.take_unshared_bytes();
+    };
+    const auto edit_run = [&](std::string& records, size_t at) {
+      std::string out(records, 0, at);
+      for (Position position = positions.front(); at < records.size(); ++position) {
+        const char* record = &records[at];
+        const char* value = kind == Kind::object ? skip(record + sizeof(Serial)) : record;
+        at = skip(value) - records.data();
+        if (positions.empty() || positions.front() != position) {
+          out.append(record, skip(value));
+        } else {
+          positions = positions.subspan(1);
+          edit_record(record, value, out);
+        }
+      }
+      records.swap(out);
+    };
+    while (!positions.empty()) {
+      const Position removed = former_size - container.children.size();
+      container.children.edit(positions.front() - removed, unshared_, std::ref(edit_run));
+    }
+    if (container.children.size() == 0) ++growth_;  // for the closing bracket
+    finish_long(slot, former_text);
+  }
+
+  void finish_long(Slot slot, size_t former_text) {
+    long_container(slot.bytes()).text_size = former_text + growth_;
+    if (former_text + growth_ < kRepackBelow) overwrite(slot, rebuilt(slot.view()).root());
+  }
+
   template <class Change>
   void descend(Slot slot, Location location, const Change& change) {
     if (location.empty()) return change(slot);
@@ -84,9 +163,7 @@ class Editor {
         descend({records, at}, location.subspan(1), change);
       };
       container.children.edit(location.front(), unshared_, std::ref(change_run));
-      container.text_size = former_text + growth_;
-      if (container.text_size < kRepackBelow) overwrite(slot, rebuilt(slot.view()).root());
-      return;
+      return finish_long(slot, former_text);
     }
     const Slot child = slot.of(slot.view().at(location.front()).bytes());
     const size_t former_size = slot.buffer.size();
@@ -163,19 +240,22 @@ class Editor {
     const auto remove_from_run = [&](std::string& records, size_t from) {
       const char* record = &records[from];
       for (; count > 0 && record != records.data() + records.size(); --count, record = skip(record)) {
-        if (object) {
-          const char* name = record + sizeof(Serial);
-          const auto indexed = container.index.lower_bound(index_key(View(name).escaped(), load<Serial>(record)));
-          container.index.edit(indexed.position, unshared_,
-                               [](std::string& keys, size_t at) { keys.erase(at, sizeof(uint64_t)); });
-          drop(name);
-          record = skip(name);
-        }
+        if (object) record = remove_name(container, record);
         drop(record);
       }
       records.erase(from, record - &records[from]);
     };
     while (count > 0) container.children.edit(first, unshared_, std::ref(remove_from_run));
+  }
+
+  // Takes a member out of the index and drops its name. Returns its value.
+  const char* remove_name(LongContainer& container, const char* member) {
+    const char* name = member + sizeof(Serial);
+    const auto indexed = container.index.lower_bound(index_key(View(name).escaped(), load<Serial>(member)));
+    container.index.edit(indexed.position, unshared_,
+                         [](std::string& keys, size_t at) { keys.erase(at, sizeof(uint64_t)); });
+    drop(name);
+    return skip(name);
   }
 
   void drop(const char* value) {
@@ -263,6 +343,14 @@ void Document::add(Location object, std::string_view escaped_name, View value) {
 
 void Document::erase(Location container, Position first, Position count) {
   Editor(unshared_bytes_).splice({bytes_, 0}, container, {.first = first, .removed = count});
+}
+
+void Document::append(Location string, std::string_view escaped) {
+  Editor(unshared_bytes_).append({bytes_, 0}, string, escaped);
+}
+
+void Document::edit_children(Location container, std::span<const Position> positions, const ChildChange& change) {
+  Editor(unshared_bytes_).edit_children({bytes_, 0}, container, positions, change);
 }
 
 void Document::shrink_to_fit() {

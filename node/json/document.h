@@ -5,6 +5,7 @@
 #pragma once
 
 #include <cstddef>
+#include <functional>
 #include <span>
 #include <string>
 #include <string_view>
@@ -50,6 +51,11 @@ class Document {
   void add(Location object, std::string_view escaped_name, View value);
   // Removes elements or members, and keeps the order of the others.
   void erase(Location container, Position first, Position count = 1);
+  void append(Location string, std::string_view escaped);
+  // Lets `change` edit the children at these ascending positions, and removes those for which it returns false. Unlike
+  // separate edits, it rewrites each run only once.
+  using ChildChange = std::function<bool(Document& child)>;
+  void edit_children(Location container, std::span<const Position> positions, const ChildChange& change);
 
   // Frees the buffer that a document had before its edits made it large.
   void shrink_to_fit();

@@ -1,6 +1,7 @@
 #include "node/json/json_object.h"
 
 #include "common/memory/allocation.h"
+#include "node/json/frozen_json.h"
 #include "node/types/block_mover.h"
 
 namespace holdfast::node {
@@ -22,9 +23,10 @@ size_t JsonObject::memory_bytes() const {
   return allocation_size(sizeof *this) + (document_ ? document_->memory_bytes() : 0);
 }
 
-size_t JsonObject::effort() const {
-  constexpr size_t kUsualBlockBytes = 1024;
-  return 1 + memory_bytes() / kUsualBlockBytes;
+size_t JsonObject::effort() const { return 1 + memory_bytes() / json::kRunBytes; }
+
+std::unique_ptr<Object> JsonObject::freeze() {
+  return json::is_pointer(root().bytes()) ? std::make_unique<FrozenJson>(root()) : clone();
 }
 
 std::optional<Packed> JsonObject::pack(PackRoom& /*room*/) const {

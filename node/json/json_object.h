@@ -46,6 +46,7 @@ class JsonObject final : public Object {
   size_t memory_bytes() const override;
   size_t effort() const override;
   std::unique_ptr<Object> clone() const override { return std::make_unique<JsonObject>(json::Document(root())); }
+  std::unique_ptr<Object> freeze() override;
   std::optional<Packed> pack(PackRoom& room) const override;
   void report_to(const memory::CloneAccount& account) override { account_.set(account); }
   Object* relocate(Compaction& work) override;

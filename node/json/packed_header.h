@@ -44,4 +44,13 @@ inline std::string_view take_name(const char*& names) {
   return name;
 }
 
+// A builder keeps names in the same way. One that is too long for a shape has this byte, and then its length as a size_t.
+inline constexpr uint8_t kLongName = UINT8_MAX;
+inline std::string_view take_any_name(const char*& names) {
+  if (load<uint8_t>(names) != kLongName) return take_name(names);
+  const std::string_view name(names + 1 + sizeof(size_t), load<size_t>(names + 1));
+  names = name.data() + name.size();
+  return name;
+}
+
 }  // namespace holdfast::node::json

@@ -13,8 +13,8 @@ namespace holdfast::node::json {
 
 namespace {
 
-// Receives the events of Boost.JSON's parser. It gets the whole text at once, so a valid number is never split, and a
-// string is split only if it has escapes.
+// Receives the events of Boost.JSON's parser. A string arrives in parts if it has escapes, and any token does if it spans
+// two pieces of the text.
 class ParseHandler {
  public:
   using Text = boost::json::string_view;
@@ -22,11 +22,11 @@ class ParseHandler {
   static constexpr size_t max_array_size = SIZE_MAX, max_object_size = SIZE_MAX;
   static constexpr size_t max_string_size = SIZE_MAX, max_key_size = SIZE_MAX;
 
-  ParseHandler(Builder& builder, std::string_view text) : builder_(builder), text_(text) {}
+  explicit ParseHandler(Builder& builder) : builder_(builder) {}
+  void set_piece(std::string_view text) { text_ = text; }
 
   static bool on_document_begin(Code&) { return true; }
   static bool on_document_end(Code&) { return true; }
-  static bool on_number_part(Text, Code&) { return true; }
   static bool on_comment_part(Text, Code&) { return true; }
   static bool on_comment(Text, Code&) { return true; }
 
@@ -40,9 +40,10 @@ class ParseHandler {
   bool on_string(Text last, size_t total, Code&) { return builder_.string(escaped(last, total)), true; }
   bool on_bool(bool value, Code&) { return builder_.boolean(value), true; }
   bool on_null(Code&) { return builder_.null(), true; }
-  bool on_uint64(uint64_t value, Text, Code&) { return builder_.integer(value), true; }
-  bool on_int64(int64_t value, Text text, Code&) {
-    if (value == 0 && text.front() == '-') {
+  bool on_number_part(Text part, Code&) { return number_.append(part.data(), part.size()), true; }
+  bool on_uint64(uint64_t value, Text last, Code&) { return whole_number(last), builder_.integer(value), true; }
+  bool on_int64(int64_t value, Text last, Code&) {
+    if (whole_number(last).starts_with('-') && value == 0) {
       builder_.real(-0.0);
     } else {
       builder_.integer(value);
@@ -50,7 +51,8 @@ class ParseHandler {
     return true;
   }
   // Boost's own conversion misrounds some doubles.
-  bool on_double(double, Text text, Code& code) {
+  bool on_double(double, Text last, Code& code) {
+    const std::string_view text = whole_number(last);
     double value = 0;
     if (std::from_chars(text.data(), text.data() + text.size(), value).ec != std::errc()) {
       value = std::strtod(std::string(text).c_str(),
@@ -67,7 +69,13 @@ class ParseHandler {
  private:
   void collect(Text part, size_t total) {
     if (total == part.size()) parts_.clear();
-    parts_.append(part.data(), part.size());
+    parts_ += escape({part.data(), part.size()}, scratch_);
+  }
+
+  std::string_view whole_number(Text last) {
+    if (number_.empty()) return {last.data(), last.size()};
+    scratch_ = std::exchange(number_, {});
+    return scratch_.append(last.data(), last.size());
   }
 
   std::string_view escaped(Text last, size_t total) {
@@ -75,40 +83,84 @@ class ParseHandler {
         reinterpret_cast<uintptr_t>(last.data()) - reinterpret_cast<uintptr_t>(text_.data()) < text_.size();
     if (in_text && total == last.size()) return {last.data(), last.size()};
     collect(last, total);
-    return escape(parts_, scratch_);
+    return parts_;
   }
 
   Builder& builder_;
-  const std::string_view text_;
-  std::string parts_, scratch_;
+  std::string_view text_;
+  std::string parts_, number_, scratch_;
 };
 
-std::string describe(const boost::system::error_code& code, std::string_view text, size_t max_depth) {
-  using boost::json::error;
-  if (code == error::too_deep) return fmt::format("recursion limit of {} levels exceeded", max_depth);
-  if (code == error::exponent_overflow) return "number out of range";
-  if (text.starts_with("\xef\xbb\xbf")) return "unexpected byte order mark";
-  if (!is_utf8(text)) return "invalid UTF-8";
-  if (code == error::incomplete) return "unexpected end of the JSON text";
-  if (code == error::syntax) return "invalid JSON";
-  return code ? code.message() : "trailing characters";
-}
+thread_local Builder parser_builder;  // It keeps its buffers from one text to the next.
+
+class TextParser {
+ public:
+  explicit TextParser(size_t max_depth) : max_depth_(max_depth), parser_(options(), parser_builder) {}
+
+  // Returns false if the text is invalid.
+  bool write(std::string_view piece, bool more) {
+    parser_.handler().set_piece(piece);
+    const size_t used = parser_.write_some(more, piece.data(), piece.size(), code_);
+    offset_ += used;
+    next_ = used < piece.size() ? piece[used] : '\0';
+    return !code_ && used == piece.size() && offset_ <= kMaxTextBytes;
+  }
+
+  size_t offset() const { return offset_; }
+
+  // Frees what has been parsed, and returns the cause of the failure.
+  std::string abandon() const {
+    using boost::json::error;
+    parser_builder.clear();
+    if (offset_ > kMaxTextBytes) return "the text exceeds 4 GB";
+    if (code_ == error::too_deep) return fmt::format("recursion limit of {} levels exceeded", max_depth_);
+    if (code_ == error::exponent_overflow) return "number out of range";
+    if (code_ == error::incomplete) return "unexpected end of the text";
+    if (code_ != error::syntax) return code_ ? code_.message() : "trailing characters";
+    if (next_ >= ' ' && next_ <= '~') return fmt::format("unexpected `{}`", next_);
+    return fmt::format("unexpected byte {:#04x}", static_cast<uint8_t>(next_));
+  }
+
+ private:
+  boost::json::parse_options options() const {
+    boost::json::parse_options options;
+    options.max_depth = max_depth_;
+    return options;
+  }
+
+  const size_t max_depth_;
+  boost::json::basic_parser<ParseHandler> parser_;
+  boost::system::error_code code_;
+  size_t offset_ = 0;
+  char next_ = 0;
+};
 
 }  // namespace
 
-Result<Document> parse(std::string_view text, size_t max_depth) {
-  if (text.size() > kMaxTextBytes) return fail("the JSON text is longer than {} bytes", kMaxTextBytes);
-  thread_local Builder builder;  // It keeps its buffers.
-  boost::json::parse_options options;
-  options.max_depth = max_depth;
-  boost::json::basic_parser<ParseHandler> parser(options, builder, text);
-  boost::system::error_code code;
-  const std::string_view parsed = text.substr(0, parser.write_some(false, text.data(), text.size(), code));
-  if (!code && parsed.size() == text.size()) return builder.finish();
-  builder.clear();
+Result<Document> parse(std::string_view text, size_t max_depth, uint32_t source) {
+  if (text.size() > kMaxTextBytes) return fail("the text exceeds 4 GB");
+  parser_builder.set_source(source);
+  TextParser parser(max_depth);
+  if (parser.write(text, false)) return parser_builder.finish();
+  std::string cause = parser.abandon();
+  if (text.starts_with("\xef\xbb\xbf")) cause = "unexpected byte order mark";
+  if (!is_utf8(text)) cause = "invalid UTF-8";
+  const std::string_view parsed = text.substr(0, parser.offset());
   const size_t line_start = parsed.rfind('\n') + 1;
-  return fail("{} at line {} column {}", describe(code, text, max_depth), std::ranges::count(parsed, '\n') + 1,
-              parsed.size() - line_start + 1);
+  return fail("{} at line {} column {}", cause, std::ranges::count(parsed, '\n') + 1, parsed.size() - line_start + 1);
+}
+
+Result<Document> parse_pieces(const std::function<void(const TakePiece&)>& read, size_t max_depth) {
+  TextParser parser(max_depth);
+  bool valid = true;
+  read([&](std::string_view piece) {
+    // Boost 1.81 overflows its string buffer if it resumes within a character or an escape, and the piece then fills that buffer.
+    constexpr size_t kSafeBytes = BOOST_JSON_STACK_BUFFER_SIZE - 8;
+    for (size_t at = 0; valid && at < piece.size(); at += kSafeBytes)
+      valid = parser.write(piece.substr(at, kSafeBytes), true);
+  });
+  if (valid && parser.write("", false)) return parser_builder.finish();
+  return fail("{} at offset {}", parser.abandon(), parser.offset());
 }
 
 }  // namespace holdfast::node::json

@@ -26,7 +26,8 @@ struct Run {
 namespace {
 
 // A run is split only well above its usual size. Otherwise, each insertion into a full run would create a tiny one.
-constexpr size_t kUsualRun = 1024 - sizeof(Run), kLargestRun = 1536 - sizeof(Run), kSmallestRun = 256;
+constexpr size_t kUsualRun = kRunBytes - sizeof(Run), kLargestRun = kUsualRun + kRunBytes / 2,
+                 kSmallestRun = kRunBytes / 4;
 // A smaller record counts as this many bytes, which bounds the number of records that a search must skip.
 constexpr size_t kLeastWeight = 5;
 
@@ -241,6 +242,38 @@ void RunTree::edit(Position position, size_t& unshared, const Change& change) {
   set_root(edit_run(root_.run, position, unshared, change));
 }
 
+void RunTree::append(Records kind, std::string_view records) {
+  if (root_.run == nullptr) return set_root(make_runs(kind, records));
+  size_t unshared = 0;
+  edit(size(), unshared, [&](std::string& last, size_t /*at*/) { last += records; });
+}
+
 bool RunTree::compact(CompactionWalk& walk) { return root_.run != nullptr && compact_branch(root_, walk); }
+
+RunConsumer::RunConsumer(const RunTree& tree) : ahead_{tree.root_.run} { tree.root_.run->holders.share(); }
+
+RunConsumer::~RunConsumer() {
+  for (size_t memory_bytes = 0; at_ < records_.size();) release(take(memory_bytes));
+  for (Run* run : ahead_) release_run(run);
+}
+
+const char* RunConsumer::take(size_t& memory_bytes) {
+  while (at_ == records_.size()) {
+    if (ahead_.empty()) return nullptr;
+    Run* run = ahead_.back();
+    ahead_.pop_back();
+    for (size_t i = branches_of(*run).size(); i > 0; --i) ahead_.push_back(branches_of(*run)[i - 1].run);
+    memory_bytes -= run->block_bytes();
+    members_ = run->kind == Records::members;
+    at_ = run->kind == Records::branches ? run->size : 0;
+    size_t unshared = 0;
+    records_.clear();
+    dissolve(run, records_, unshared);
+  }
+  after_name_ = members_ && !after_name_;
+  const char* value = &records_[after_name_ ? at_ + sizeof(Serial) : at_];
+  at_ = skip(value) - records_.data();
+  return value;
+}
 
 }  // namespace holdfast::node::json

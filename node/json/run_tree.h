@@ -11,6 +11,7 @@
 #include <string>
 #include <string_view>
 #include <utility>
+#include <vector>
 
 #include "node/json/view.h"
 
@@ -18,6 +19,8 @@ namespace holdfast::node::json {
 
 struct CompactionWalk;
 struct Run;
+
+inline constexpr size_t kRunBytes = 1024;
 
 // Members are numbered in ascending order. Unlike a position, a member's serial number survives deletions.
 using Serial = uint32_t;
@@ -64,12 +67,34 @@ class RunTree {
   using Change = std::function<void(std::string& records, size_t at)>;
   void edit(Position position, size_t& unshared, const Change& change);
 
+  void append(Records kind, std::string_view records);
+
   bool compact(CompactionWalk& walk);
 
  private:
+  friend class RunConsumer;
   void set_root(std::string branches);
 
   Branch root_;
+};
+
+// Reads the names and values of a tree in their order, and shares only the runs that it has not reached yet.
+class RunConsumer {
+ public:
+  explicit RunConsumer(const RunTree& tree);
+  RunConsumer(const RunConsumer&) = delete;
+  RunConsumer& operator=(const RunConsumer&) = delete;
+  ~RunConsumer();
+
+  // Returns the next name or value, which the caller must release before the next call, or null at the end. Subtracts the
+  // runs that it gives up from `memory_bytes`.
+  const char* take(size_t& memory_bytes);
+
+ private:
+  std::vector<Run*> ahead_;  // The next one is the last.
+  std::string records_;
+  size_t at_ = 0;
+  bool members_ = false, after_name_ = false;
 };
 
 }  // namespace holdfast::node::json

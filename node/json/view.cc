@@ -4,6 +4,7 @@
 
 #include "node/json/blocks.h"
 #include "node/json/packed_header.h"
+#include "node/json/text.h"
 
 namespace holdfast::node::json {
 
@@ -27,6 +28,10 @@ std::string_view View::escaped() const {
   const uint8_t first = tag_of(bytes_);
   if (first < tag::kPositive) return {bytes_ + 1, static_cast<size_t>(first - tag::kShortString)};
   return first == tag::kString ? std::string_view(body_of(bytes_), skip(bytes_)) : long_string(bytes_).escaped();
+}
+
+size_t View::string_length() const {
+  return is_pointer(bytes_) ? long_string(bytes_).unescaped_size : unescaped_size(escaped());
 }
 
 Position View::size() const {

@@ -39,6 +39,7 @@ class View {
   Integer integer() const;
   double real() const;  // also converts an integer
   std::string_view escaped() const;
+  size_t string_length() const;  // in bytes, without escapes
 
   // Returns the number of elements or members, in constant time.
   Position size() const;

@@ -142,6 +142,7 @@ class LargeSequence final : public LargeValue {
     for (int left = kStopsAtOnce; left > 0 && out.bytes() < enough; --left) {
       if (!writing_->resume()) return false;
     }
+    account_.shrink_to(object_->memory_bytes());
     return true;
   }
   void dispose(Reclaimer& reclaimer) override {

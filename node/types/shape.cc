@@ -14,6 +14,7 @@ constinit std::array<std::atomic<uint16_t>, kShapePlaces> shape_places{};
 // Candidates by their fingerprints: 24 more bits of it above a count. Each other candidate that meets one lowers its count,
 // so names that come once do not drive out those that come often.
 constinit std::array<std::atomic<uint32_t>, 4096> shape_candidates{};
+constinit std::array<std::atomic<uint32_t>, 4096> shape_sources{};  // of their last sightings
 
 constinit std::atomic_flag learning_shape;  // the thread that has set it may add a shape
 constinit std::atomic<size_t> shape_count{0};
@@ -27,7 +28,9 @@ std::atomic<uint16_t>& shape_place(uint64_t fingerprint, size_t probe) {
 }
 
 // Returns true at the sighting that makes a shape. Two threads may lose a count to each other.
-bool count_sighting(uint64_t fingerprint) {
+bool count_sighting(uint64_t fingerprint, uint32_t source) {
+  if (source != 0 && shape_sources[fingerprint >> 52].exchange(source, std::memory_order_relaxed) == source)
+    return false;
   std::atomic<uint32_t>& place = shape_candidates[fingerprint >> 52];
   const auto mark = static_cast<uint32_t>(fingerprint >> 28) << 8;
   const uint32_t before = place.load(std::memory_order_relaxed);
@@ -53,10 +56,10 @@ const Shape* Shape::find(std::string_view names, uint64_t fingerprint) {
 
 const Shape* Shape::find(std::string_view names) { return find(names, fingerprint_of(names)); }
 
-const Shape* Shape::sight(std::string_view names, size_t fields, Creator creator) {
+const Shape* Shape::sight(std::string_view names, size_t fields, Creator creator, uint32_t source) {
   const uint64_t fingerprint = fingerprint_of(names);
   if (const Shape* shape = find(names, fingerprint)) return shape;
-  if (!count_sighting(fingerprint) || learning_shape.test_and_set(std::memory_order_acquire)) return nullptr;
+  if (!count_sighting(fingerprint, source) || learning_shape.test_and_set(std::memory_order_acquire)) return nullptr;
   const Shape* shape = learn(names, fields, fingerprint, creator);
   learning_shape.clear(std::memory_order_release);
   return shape;

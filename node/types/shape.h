@@ -25,8 +25,10 @@ class Shape {
 
   // Returns the shape with these names, each behind a byte with its length, or null.
   static const Shape* find(std::string_view names);
-  // Does the same, and counts a sighting of names that are no shape yet.
-  static const Shape* sight(std::string_view names, size_t fields, Creator creator = Creator::hash);
+  // Does the same, and counts a sighting of names that are no shape yet. Consecutive sightings from one `source` other
+  // than 0 count once, or saving a single value again and again would use up a shape.
+  static const Shape* sight(std::string_view names, size_t fields, Creator creator = Creator::hash,
+                            uint32_t source = 0);
   static const Shape& numbered(uint16_t number) { return *all_[number].load(std::memory_order_acquire); }
   static size_t known();
 

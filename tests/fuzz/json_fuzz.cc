@@ -53,6 +53,13 @@ void check_matches(json::View root, const json::Path& path, const Result<json::M
 
 void fuzz_json(std::string_view input) {
   const Result<json::Document> document = json::parse(input);
+  const auto read = [&, size = 1 + input.size() % 41](const json::TakePiece& take) {
+    for (size_t at = 0; at < input.size(); at += size) take(std::string(input.substr(at, size)));
+  };
+  const Result<json::Document> in_pieces = json::parse_pieces(read, json::kMaxClientDepth);
+  if ((document ? printed(document->root()) : "") != (in_pieces ? printed(in_pieces->root()) : "")) {
+    throw Finding("the result differs when the text is parsed in pieces");
+  }
   if (!document) return;
   const json::View root = document->root();
   if (root.depth() > json::kMaxClientDepth) throw Finding("the document is too deep");

@@ -21,12 +21,7 @@ void delete_targets(Call& call, const Selection& selection, const Targets& targe
   } else if (empties_root(*selection.root, targets)) {
     empty_root(call, key, selection.root->kind());
   } else {
-    RemovedValues removed(call);
-    edit_targets(call, selection.place, targets, [&](Document& document, json::Location location) {
-      removed.keep(document, location);
-      document.erase(location.first(location.size() - 1), location.back());
-      return true;
-    });
+    erase_targets(call, selection.place, targets);
   }
   call.notify(kNotifyModule, "json.del", key);
 }

@@ -85,8 +85,7 @@ Result<> check_merge(const Call& call, View root, const Targets& targets, View p
   if (auto fits = check_depth(call, deepest_level(targets) + patch.depth()); !fits) return fits;
   const size_t copies = patch.memory_bytes() * (targets.size() - 1);
   if (auto fits = check_work(call, copies); !fits) return fits;
-  if (auto fits = check_copies(call, copies); !fits) return fits;
-  return check_growth(call, root, patch.memory_bytes() + copies, [&] {
+  const auto text_growth = [&] {
     // The merges of nested targets affect each other, so only an upper bound is known for them.
     const bool nested =
         std::adjacent_find(targets.begin(), targets.end(), std::mem_fn(&Target::contains)) != targets.end();
@@ -94,7 +93,12 @@ Result<> check_merge(const Call& call, View root, const Targets& targets, View p
     int64_t growth = 0;
     for (const Target& target : targets) growth += merge_growth(target.value, patch);
     return growth;
-  });
+  };
+  // A patch that only replaces values needs no memory, but measuring that is worthwhile only to avoid a refusal.
+  if (!check_copies(call, copies)) {
+    if (auto fits = check_copies(call, std::clamp<int64_t>(text_growth(), 0, copies)); !fits) return fits;
+  }
+  return check_growth(call, root, patch.memory_bytes() + copies, text_growth);
 }
 
 // As in RedisJSON, a new key or member gets the patch with its nulls, and the patch `null` is stored like any scalar.
@@ -103,7 +107,7 @@ Result<> json_merge(Call& call) {
   const Dict::Place place = call.keys.find_place(call.db(), call.args[1]);
   const auto root = root_of(place.entry);
   if (!root) return std::unexpected(root.error());
-  const auto value = parse_value(call, call.args[3]);
+  const auto value = parse_assigned_value(call);
   if (!value) return std::unexpected(value.error());
   const View patch = value->root();
   auto placement = find_placement(call, *root, call.args[2]);

@@ -10,7 +10,7 @@ namespace {
 
 constexpr std::string_view kExpectedString = "WRONGTYPE wrong type of path value - expected string";
 
-int64_t string_length(View string) { return static_cast<int64_t>(json::unescaped_size(string.escaped())); }
+int64_t string_length(View string) { return static_cast<int64_t>(string.string_length()); }
 
 Result<> json_strlen(Call& call) {
   constexpr ReplyRules kRules = {
@@ -38,10 +38,7 @@ Result<> json_strappend(Call& call) {
   if (auto replied = reply_with_integers(call, *selection, kRules, new_length); !replied) return replied;
   edit_targets(call, selection->place, targets, [&](Document& document, json::Location location) {
     if (suffix.empty()) return false;
-    const std::string_view old = document.at(location).escaped();
-    std::string joined;
-    joined.reserve(old.size() + suffix.size());
-    document.replace(location, Document::string(joined.append(old).append(suffix)).root());
+    document.append(location, suffix);
     return true;
   });
   notify_write(call, call.args[1]);
@@ -81,10 +78,10 @@ constexpr CommandRow kScalarRows[] = {
 constexpr std::string_view kScalarReference = R"(
 json.strappend key [path] value
   Appends a JSON string to the strings at a path
-  O(N) for each string, where N is its new length
+  O(N) for each string, where N is the length of the appended text
 json.strlen key [path]
   Returns the lengths of the strings at a path, in bytes
-  O(N) for each string, where N is its length
+  O(N), where N is the number of values that the path visits
 json.toggle key path
   Negates the booleans at a path
   O(N), where N is the number of values that the path visits

@@ -8,6 +8,7 @@
 #include "node/commands/json/limits.h"
 #include "node/json/json_object.h"
 #include "node/json/parser.h"
+#include "node/types/quick_hash.h"
 
 namespace holdfast::node::json_commands {
 namespace {
@@ -34,10 +35,15 @@ Result<Path> parse_path(std::string_view text) {
   return path;
 }
 
-Result<Document> parse_value(const Call& call, std::string_view text) {
-  auto value = json::parse(text, depth_limit(call));
+Result<Document> parse_value(const Call& call, std::string_view text, uint32_t source) {
+  auto value = json::parse(text, depth_limit(call), source);
   if (!value) value.error().text.insert(0, "ERR invalid JSON: ");
   return value;
+}
+
+Result<Document> parse_assigned_value(const Call& call, size_t position) {
+  const uint32_t source = quick_hash(call.args[position]) + quick_hash(call.args[position + 1]);
+  return parse_value(call, call.args[position + 2], source);
 }
 
 Result<Matches> find_matches(const Path& path, View root) {

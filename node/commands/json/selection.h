@@ -32,7 +32,9 @@ inline std::string_view path_argument(const Call& call, size_t position = 2) {
   return position < call.argc() ? call.args[position] : ".";
 }
 Result<Path> parse_path(std::string_view text);
-Result<Document> parse_value(const Call& call, std::string_view text);
+Result<Document> parse_value(const Call& call, std::string_view text, uint32_t source = 0);
+// Parses the last of the arguments `key path value`, which begin at `position`.
+Result<Document> parse_assigned_value(const Call& call, size_t position = 1);
 Result<Matches> find_matches(const Path& path, View root);
 
 // Fails if the key has another type. A null `entry` has no root.

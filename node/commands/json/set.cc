@@ -45,12 +45,15 @@ Result<SetOptions> read_set_options(const Call& call) {
   return options;
 }
 
+// Some of the numbers may be integers, because many clients write 0.0 as 0.
 bool is_array_of_doubles(View value) {
   if (value.kind() != Kind::array) return false;
+  bool has_double = false;
   for (const json::Child& element : value.children()) {
-    if (element.value.kind() != Kind::real) return false;
+    if (!element.value.is_number()) return false;
+    has_double |= element.value.kind() == Kind::real;
   }
-  return true;
+  return has_double;
 }
 
 // Copies a value and rounds its arrays of doubles. Returns false if a number is too large for the format.
@@ -81,7 +84,7 @@ Result<> json_set(Call& call) {
   const Dict::Place place = call.keys.find_place(call.db(), call.args[1]);
   const auto root = root_of(place.entry);
   if (!root) return std::unexpected(root.error());
-  auto value = parse_value(call, call.args[3]);
+  auto value = parse_assigned_value(call);
   if (!value) return std::unexpected(value.error());
   if (options->precision) {
     json::Builder builder;
@@ -175,7 +178,7 @@ Result<> json_mset(Call& call) {
   std::vector<Assignment> assignments;
   assignments.reserve(call.argc() / 3);
   for (size_t i = 1; i < call.argc(); i += 3) {
-    auto value = parse_value(call, call.args[i + 2]);
+    auto value = parse_assigned_value(call, i);
     if (!value) return std::unexpected(value.error());
     assignments.push_back({call.args[i], call.args[i + 1], std::move(*value)});
   }

@@ -42,17 +42,12 @@ size_t edit_document(Call& call, const Dict::Place& place, Change&& change) {
   return changes;
 }
 
-// Calls `change(Document&, Location)`, which returns whether it changed anything, from the last target to the first. In
-// that order, no edit moves a remaining target. Returns the number of changed targets.
-template <class Change>
-size_t edit_targets(Call& call, const Dict::Place& place, const Targets& targets, Change&& change) {
-  if (targets.empty()) return 0;
-  return edit_document(call, place, [&](Document& document) {
-    size_t changes = 0;
-    for (size_t i = targets.size(); i > 0; --i) changes += change(document, targets[i - 1].location()) ? 1 : 0;
-    return changes;
-  });
-}
+// Calls `change`, which returns whether it changed anything, for each target, and for inner ones before those around them.
+// Its document may be only a part of the key's. Returns the number of changed targets.
+using TargetChange = std::function<bool(Document&, json::Location)>;
+size_t edit_targets(Call& call, const Dict::Place& place, const Targets& targets, const TargetChange& change);
+// The targets must neither be nested nor include the root.
+void erase_targets(Call& call, const Dict::Place& place, const Targets& targets);
 
 // Publishes the event that is named after the command.
 inline void notify_write(Call& call, std::string_view key) { call.notify(kNotifyModule, call.command.spec->name, key); }

@@ -222,19 +222,20 @@ bool RdbDecoder::read_text(std::string_view& text) {
   return true;
 }
 
-bool RdbDecoder::read_string_in_pieces(uint64_t size, const std::function<void(std::string_view)>& take) {
+bool RdbDecoder::read_string_in_pieces(std::optional<uint64_t> size,
+                                       const std::function<void(std::string_view)>& take) {
   Length length;
   std::string decoded;
   if (!read_length_or_encoding(length) || (length.encoded && !read_string_of(length, decoded))) return false;
   const uint64_t found = length.encoded ? decoded.size() : length.value;
-  if (found != size) return corrupt(fmt::format("A string has {} bytes instead of {}", found, size));
+  if (size && found != *size) return corrupt(fmt::format("A string has {} bytes instead of {}", found, *size));
   if (length.encoded) return take(decoded), true;
-  while (size > 0) {
+  for (uint64_t left = found; left > 0;) {
     if (position_ == size_ && !refill()) return false;
-    const size_t piece = std::min<uint64_t>(size, size_ - position_);
+    const size_t piece = std::min<uint64_t>(left, size_ - position_);
     take({buffer_.data() + position_, piece});
     position_ += piece;
-    size -= piece;
+    left -= piece;
   }
   return true;
 }

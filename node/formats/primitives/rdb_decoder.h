@@ -34,9 +34,9 @@ class RdbDecoder {
   bool read_string(std::string& text);
   // The same, without a copy if possible. The text is valid until the next read.
   bool read_text(std::string_view& text);
-  // Reads a string that must have `size` bytes, and passes it to `take` in pieces of any length. Only a compressed string
+  // Reads a string, of exactly `size` bytes if that is given, and passes it to `take` in pieces of any length. Only a compressed string
   // is ever in memory as a whole.
-  bool read_string_in_pieces(uint64_t size, const std::function<void(std::string_view)>& take);
+  bool read_string_in_pieces(std::optional<uint64_t> size, const std::function<void(std::string_view)>& take);
   // Reads two strings without copies if both lie in the buffer, whole and not encoded; they are valid until the next
   // read. Otherwise returns false and reads nothing.
   bool read_texts_in_place(std::string_view& first, std::string_view& second);

@@ -8,6 +8,7 @@
 #include "node/formats/values/json_import.h"
 #include "node/formats/values/module_value.h"
 #include "node/formats/values/value_codec.h"
+#include "node/json/frozen_json.h"
 #include "node/json/json_object.h"
 #include "node/json/parser.h"
 #include "node/json/text.h"
@@ -83,7 +84,9 @@ class JsonNodeReader {
 bool take_document(ModuleReader& in, Result<json::Document> document, std::optional<Value>& value) {
   if (!document) return in.corrupt("Invalid JSON document: " + document.error().text);
   // Numbers can grow when they are printed, and a longer text could be saved but never loaded again.
-  if (json::text_size(document->root()) > json::kMaxTextBytes) return in.corrupt("A JSON document exceeds 4 GB");
+  if (document->memory_bytes() > json::kMaxUnmeasuredBytes && json::text_size(document->root()) > json::kMaxTextBytes) {
+    return in.corrupt("A JSON document exceeds 4 GB");
+  }
   value = Value::object(std::make_unique<JsonObject>(std::move(*document)));
   return true;
 }
@@ -95,8 +98,10 @@ bool read_json_nodes(ModuleReader& in, std::optional<Value>& value) {
 }
 
 bool read_json_text(ModuleReader& in, std::optional<Value>& value) {
-  std::string_view text;
-  return in.read_string(text) && take_document(in, json::parse(text, json::kMaxDepth), value);
+  bool complete = false;
+  const auto read = [&](const json::TakePiece& take) { complete = in.read_string_in_pieces(std::nullopt, take); };
+  auto document = json::parse_pieces(read, json::kMaxDepth);
+  return complete && take_document(in, std::move(document), value);
 }
 
 bool read_json(ModuleReader& in, std::optional<Value>& value) {
@@ -120,22 +125,33 @@ bool read_json(ModuleReader& in, std::optional<Value>& value) {
 // Divides a document's text into slices of kJsonSliceBytes. The boundaries do not depend on how the document is stored.
 class JsonSlices {
  public:
-  explicit JsonSlices(const Value& value) : object_(value), writer_(object_->root()) {}
+  explicit JsonSlices(const Value& value) {
+    // A snapshot passes the result of freeze(), which exists only to be consumed here.
+    if (value.is_object()) rest_ = dynamic_cast<FrozenJson*>(const_cast<Object*>(&value.object()));
+    if (rest_ != nullptr) return;
+    const json::View root = Opened<JsonObject>(value)->root();
+    if (root.memory_bytes() > json::kMaxUnmeasuredBytes) {
+      rest_ = &own_.emplace(root);
+    } else {
+      json::append_text(text_, root);
+    }
+  }
 
-  size_t text_size() const { return json::text_size(object_->root()); }
+  // Call it before next().
+  size_t text_size() const { return rest_ != nullptr ? rest_->text_size() : text_.size(); }
   // Advances to the next slice, and returns false after the last one.
   bool next() {
-    text_.erase(0, kJsonSliceBytes);
-    more_ = more_ && writer_.write(text_, kJsonSliceBytes);
+    if (std::exchange(started_, true)) text_.erase(0, kJsonSliceBytes);
+    if (rest_ != nullptr) rest_->write(text_, kJsonSliceBytes);
     return !text_.empty();
   }
   std::string_view slice() const { return std::string_view(text_).substr(0, kJsonSliceBytes); }
 
  private:
-  const Opened<JsonObject> object_;
-  json::TextWriter writer_;
+  std::optional<FrozenJson> own_;
+  FrozenJson* rest_ = nullptr;  // null if the whole text is in text_
   std::string text_;
-  bool more_ = true;
+  bool started_ = false;
 };
 
 SlicedWrite write_rdb_json(RdbOutput& out, const Value& value, RdbDialect) {

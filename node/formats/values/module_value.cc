@@ -81,7 +81,8 @@ bool ModuleReader::read_string(std::string_view& text) {
   return expect_field(in_, ModuleField::text, "a string") && in_.read_text(text);
 }
 
-bool ModuleReader::read_string_in_pieces(uint64_t size, const std::function<void(std::string_view)>& take) {
+bool ModuleReader::read_string_in_pieces(std::optional<uint64_t> size,
+                                         const std::function<void(std::string_view)>& take) {
   return expect_field(in_, ModuleField::text, "a string") && in_.read_string_in_pieces(size, take);
 }
 

@@ -35,8 +35,8 @@ class ModuleReader {
   bool read_double(double& number);
   // The text is valid until the next read.
   bool read_string(std::string_view& text);
-  // Reads a string that must have `size` bytes, and passes it to `take` in pieces of any length.
-  bool read_string_in_pieces(uint64_t size, const std::function<void(std::string_view)>& take);
+  // Reads a string, of exactly `size` bytes if that is given, and passes it to `take` in pieces of any length.
+  bool read_string_in_pieces(std::optional<uint64_t> size, const std::function<void(std::string_view)>& take);
   bool read_end();
 
   // Reports a damaged value, and returns false.

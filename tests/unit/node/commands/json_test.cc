@@ -91,6 +91,8 @@ TEST_F(JsonCommands, FphaRoundsArraysOfDoublesOnce) {
   EXPECT_EQ(send(R"(JSON.SET k $ {"v":[[1.00001,2.5]],"x":1.00001,"n":[4097]} fpha fp16)"), "+OK|");
   EXPECT_EQ(document(), R"({"v":[[1.0,2.5]],"x":1.00001,"n":[4097]})");
   EXPECT_EQ(text_of("JSON.NUMMULTBY k v[0][0] 1.00001"), "1.00001");
+  EXPECT_EQ(send("JSON.SET k $ [0,1.00001] FPHA FP16"), "+OK|");
+  EXPECT_EQ(document(), "[0.0,1.0]");
   EXPECT_TRUE(unchanged("JSON.SET k $ [70000.5] FPHA FP16").starts_with("-ERR value out of range"));
 }
 

@@ -7,6 +7,7 @@
 
 #include "common/base/random.h"
 #include "node/json/blocks.h"
+#include "node/json/frozen_json.h"
 #include "node/json/parser.h"
 #include "node/json/text.h"
 
@@ -92,7 +93,14 @@ class RandomEdits {
     TreeModel fresh = value(2);
     const Document parsed = *parse(fresh.text());
     auto& children = at->children;
-    if (!at->scalar.empty() || (!location.empty() && random_.chance(0.1))) {
+    if (at->scalar.starts_with('"') && random_.chance(0.6)) {
+      const std::string suffix = padding() + "\\t";
+      at->scalar.insert(at->scalar.size() - 1, suffix);
+      document.append(location, suffix);
+      EXPECT_EQ(document.at(location).string_length(), unescaped_size(at->scalar) - 2);
+    } else if (!children.empty() && random_.chance(0.05)) {
+      edit_many(location, children);
+    } else if (!at->scalar.empty() || (!location.empty() && random_.chance(0.1))) {
       fresh.name = at->name;
       *at = fresh;
       document.replace(location, parsed.root());
@@ -118,6 +126,28 @@ class RandomEdits {
   Document document;
 
  private:
+  void edit_many(Location location, std::vector<TreeModel>& children) {
+    const double share = random_.chance(0.3) ? 1 : 0.1, removals = random_.chance(0.2) ? 1 : 0.2;
+    std::vector<Position> positions;
+    for (Position i = 0; i < children.size(); ++i) {
+      if (random_.chance(share)) positions.push_back(i);
+    }
+    size_t next = 0, removed = 0;
+    document.edit_children(location, positions, [&](Document& child) {
+      const auto old = children.begin() + (positions[next++] - removed);
+      EXPECT_TRUE(compact_text(child.root()) == old->text());
+      if (random_.chance(removals)) {
+        children.erase(old);
+        ++removed;
+        return false;
+      }
+      const std::string name = std::exchange(*old, value(0)).name;
+      old->name = name;
+      child.replace({}, parse(old->text())->root());
+      return true;
+    });
+  }
+
   Position below(size_t bound) { return static_cast<Position>(random_.below(bound)); }
 
   // Returns text that is short, or near one of the lengths at which an encoding changes.
@@ -229,6 +259,48 @@ TEST(JsonDocument, AnEditCopiesOnlyItsPathAndReportsIt) {
   EXPECT_TRUE(path > 0 && path < 5000) << path;
   document.replace({}, View());
   EXPECT_EQ(path + document.take_unshared_bytes() + sizeof(LongContainer), copy.memory_bytes());
+}
+
+TEST(JsonDocument, AFrozenDocumentIsExactUnderEditsAndMayBeAbandoned) {
+  for (uint64_t seed = 0; seed < 30; seed += 3) {
+    RandomEdits edits(seed);
+    for (int step = 0; step < 30; ++step) edits.edit();
+    const std::string expected = edits.model.text();
+    if (!is_pointer(edits.document.root().bytes())) continue;
+    FrozenJson frozen(edits.document.root()), abandoned(edits.document.root());
+    std::string text, half;
+    abandoned.write(half, expected.size() / 2);
+    for (int step = 0; step < 101; ++step) {
+      edits.edit();
+      frozen.write(text, text.size() + expected.size() / 100 + 1);
+    }
+    EXPECT_TRUE(text == expected && expected.starts_with(half)) << seed;
+    EXPECT_EQ(frozen.text_size(), expected.size());
+    EXPECT_LT(frozen.memory_bytes(), 16U);
+  }
+}
+
+TEST(JsonDocument, AFrozenDocumentSharesOnlyWhatItHasNotWritten) {
+  Document document = Document::empty(Kind::object);
+  document.add({}, "inner", numbered_members(20000).root());
+  FrozenJson frozen(document.root());
+  std::string text;
+  frozen.write(text, frozen.text_size() / 2);
+  document.replace(std::array<Position, 2>{0, 5000}, View());
+  EXPECT_EQ(document.take_unshared_bytes(), 0U);
+  document.replace(std::array<Position, 2>{0, 15000}, View());
+  EXPECT_GT(document.take_unshared_bytes(), 0U);
+}
+
+TEST(JsonDocument, AGrowingStringRarelyMoves) {
+  Document document = Document::string(std::string(5000, 'x'));
+  size_t moves = 0;
+  for (int i = 0; i < 10000; ++i) {
+    const char* before = document.root().escaped().data();
+    document.append({}, "0123456789");
+    if (document.root().escaped().data() != before) ++moves;
+  }
+  EXPECT_LT(moves, 25U);
 }
 
 TEST(JsonDocument, CompactionMovesEachBlockOnceInShortSteps) {

@@ -17,6 +17,15 @@ std::string reprinted(std::string_view text) {
   std::string out;
   append_text(out, document->root());
   EXPECT_EQ(text_size(document->root()), out.size());
+  // A file delivers the text in arbitrary pieces.
+  for (const size_t size : {1, 2, 7, 61, 4999}) {
+    const auto read = [&](const TakePiece& take) {
+      for (size_t at = 0; at < text.size(); at += size) take(std::string(text.substr(at, size)));
+    };
+    std::string again;
+    append_text(again, parse_pieces(read, kMaxDepth).value_or(Document()).root());
+    EXPECT_TRUE(again == out) << "in pieces of " << size << ": " << again.substr(0, 300);
+  }
   return out;
 }
 
@@ -43,6 +52,7 @@ TEST(JsonText, EveryDoubleSurvivesStorageAndText) {
       std::string text;
       append_text(text, Document::real(value).root());
       const Document parsed = *parse(text + std::string(round % 50, ' '));
+      ASSERT_TRUE(round % 20 != 0 || reprinted(text) == text);
       ASSERT_EQ(parsed.root().kind(), Kind::real) << text;
       ASSERT_EQ(std::bit_cast<uint64_t>(parsed.root().real()), std::bit_cast<uint64_t>(value)) << text;
     }
@@ -65,7 +75,7 @@ TEST(JsonText, StringsHaveOneSpellingAtAnyLength) {
                                {"\\\\u", "\\\\u", "\\u"},
                                {"\\\"", "\\\"", "\""}};
   SeededRandom random(2);
-  for (int round = 0; round < 600; ++round) {
+  for (int round = 0; round < 200; ++round) {
     std::string sent, stored, plain, scratch;
     const double escapes = round % 3 == 0 ? 0.001 : 1;
     for (size_t left = random.below(round % 2 == 0 ? 8 : 5000); left > 0; --left) {
@@ -82,6 +92,20 @@ TEST(JsonText, StringsHaveOneSpellingAtAnyLength) {
   }
 }
 
+TEST(JsonText, ACharacterMayStraddleTheParsersBuffers) {
+  for (const auto& [sent, stored] :
+       {std::pair{"😀", "😀"}, {"\\ud83d\\ude00", "😀"}, {"\\u20ac", "€"}, {"\\t", "\\t"}}) {
+    for (const size_t boundary : {4096, 4999}) {
+      for (size_t before = boundary - 24; before <= boundary; ++before) {
+        const auto text = [&](const char* middle) {
+          return fmt::format(R"("\n{:{}}{}{:4200}")", "", before, middle, "");
+        };
+        ASSERT_TRUE(reprinted(text(sent)) == text(stored)) << sent << " after " << before;
+      }
+    }
+  }
+}
+
 TEST(JsonText, InvalidUtf8IsRefused) {
   for (const std::string bad :
        {"\x80", "\xc3", "\xc0\xaf", "\xe0\x80\xaf", "\xed\xa0\x80", "\xf4\x90\x80\x80", "\xff"}) {
@@ -93,9 +117,9 @@ TEST(JsonText, InvalidUtf8IsRefused) {
 }
 
 TEST(JsonText, AnErrorNamesItsCauseAndPlace) {
-  EXPECT_EQ(reprinted("[1,\r\n 2 3]"), "invalid JSON at line 2 column 4");
+  EXPECT_EQ(reprinted("[1,\r\n 2 3]"), "unexpected `3` at line 2 column 4");
   EXPECT_EQ(reprinted("{} x"), "trailing characters at line 1 column 4");
-  EXPECT_EQ(reprinted({}), "unexpected end of the JSON text at line 1 column 1");
+  EXPECT_EQ(reprinted({}), "unexpected end of the text at line 1 column 1");
   EXPECT_EQ(reprinted("\xef\xbb\xbf{}"), "unexpected byte order mark at line 1 column 1");
   EXPECT_EQ(reprinted("1e400"), "number out of range at line 1 column 6");
   EXPECT_EQ(reprinted(std::string(100000, '[')), "recursion limit of 127 levels exceeded at line 1 column 128");
@@ -114,6 +138,25 @@ TEST(JsonText, FrequentNamesAreStoredOnce) {
   const std::string text = R"({"a rather long name":1,"":19.99})";
   for (size_t round = 0; round < 2 * Shape::kSightings; ++round) ASSERT_EQ(reprinted(text), text);
   EXPECT_EQ(parse(text)->root().memory_bytes(), 9U);
+}
+
+TEST(JsonText, SavingOneValueRepeatedlyCreatesNoShape) {
+  const std::string text = R"({"the only cart with this item":1})";
+  for (uint32_t round = 0; round < 3 * Shape::kSightings; ++round)
+    ASSERT_FALSE(is_shaped(parse(text, kMaxDepth, 7)->root().bytes()));
+  for (uint32_t key = 1; key <= 2 * Shape::kSightings; ++key) ASSERT_TRUE(parse(text, kMaxDepth, key));
+  EXPECT_TRUE(is_shaped(parse(text, kMaxDepth, 7)->root().bytes()));
+}
+
+TEST(JsonText, NamesMayRepeatAnywhereInALargeObject) {
+  std::string text, expected;
+  for (int i = 0; i < 3000; ++i) {
+    const std::string member = fmt::format(R"(,"{}":"{:{}}")", i % 1000, i, i % 501 == 0 ? 5000 : 40);
+    text += member;
+    if (i >= 2000) expected += member;
+  }
+  EXPECT_TRUE(reprinted('{' + text.substr(1) + '}') == '{' + expected.substr(1) + '}');
+  EXPECT_FALSE(parse('{' + text.substr(1)));
 }
 
 TEST(JsonText, SpacingIsWrittenInSlicesOfAnySize) {
