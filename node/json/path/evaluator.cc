@@ -2,12 +2,10 @@
 
 #include <cstdlib>
 
-#include "node/json/text.h"
-
 namespace holdfast::node::json {
 
-Result<Matches> PathEvaluator::select(View root, Selectors selectors, const PathParts* parts) {
-  PathEvaluator evaluator(root, parts);
+Result<Matches> PathEvaluator::select(View root, Selectors selectors, const PathSyntax& syntax) {
+  PathEvaluator evaluator(root, syntax);
   Matches matches;
   Visit visit{root};
   Found found{&matches};
@@ -18,10 +16,12 @@ Result<Matches> PathEvaluator::select(View root, Selectors selectors, const Path
 
 // Queries that begin at the root are evaluated once, in advance and innermost first. All recursion then leads down the
 // document or into an expression, and both have a limited depth.
-PathEvaluator::PathEvaluator(View root, const PathParts* parts) : parts_(parts), budget_(text_size(root)) {
-  if (parts == nullptr) return;
-  for (const PathParts::Query& query : parts->queries) {
-    absolute_.push_back(query.absolute ? search(root, query.selectors, SIZE_MAX) : Found());
+PathEvaluator::PathEvaluator(View root, const PathSyntax& syntax) : parts_(syntax.parts.get()), budget_(root) {
+  budget_.allow_per_byte(syntax.steps_per_byte);
+  if (parts_ == nullptr) return;
+  regexes_.prepare(*parts_, budget_);
+  for (const PathParts::Query& query : parts_->queries) {
+    absolute_.push_back(query.absolute ? search(root, query, SIZE_MAX) : Found());
   }
 }
 
@@ -100,6 +100,10 @@ bool PathEvaluator::apply_slice(Visit& visit, const PathParts::Slice& slice, Sel
 bool PathEvaluator::add(const Visit& visit, Found& found) {
   found.last = visit.value;
   ++found.count;
+  if (found.first) {
+    collected_.push_back(visit.value);
+    return budget_.allows_matches(collected_.size());
+  }
   if (found.matches == nullptr) return found.count < found.enough;
   found.matches->matches_.push_back({visit.value, place_of(visit, *found.matches)});
   return budget_.allows_matches(std::max(found.count, found.matches->ancestors_.size()));
@@ -112,16 +116,17 @@ Matches::Place PathEvaluator::place_of(const Visit& visit, Matches& matches) {
   return {*parent->ancestor, visit.position};
 }
 
-PathEvaluator::Found PathEvaluator::search(View start, Selectors selectors, size_t enough) {
+PathEvaluator::Found PathEvaluator::search(View start, const PathParts::Query& query, size_t enough) {
   Visit visit{start};
   Found found{.enough = enough};
-  walk(visit, selectors, found);
+  if (query.collected) found.first = collected_.size();
+  walk(visit, query.selectors, found);
   return found;
 }
 
 PathEvaluator::Found PathEvaluator::query(uint32_t index, View current, size_t enough) {
   const PathParts::Query& query = parts_->queries[index];
-  return query.absolute ? absolute_[index] : search(current, query.selectors, enough);
+  return query.absolute ? absolute_[index] : search(current, query, enough);
 }
 
 bool PathEvaluator::test(const PathParts::Expression& expression, View current) {
@@ -134,12 +139,50 @@ bool PathEvaluator::test(const PathParts::Expression& expression, View current) 
   if (op == Operator::all) return std::ranges::all_of(parts_->operand_lists[expression.left], is_true);
   if (op == Operator::any) return std::ranges::any_of(parts_->operand_lists[expression.left], is_true);
 
+  if (parts_->expressions[expression.left].op == Operator::each ||
+      parts_->expressions[expression.right].op == Operator::each) {
+    return compare_each(expression, current);
+  }
   const Operand left = evaluate(expression.left, current), right = evaluate(expression.right, current);
+  return compare(expression, left, right);
+}
+
+// The comparison holds if it does for any pair of values. A path that selects none counts as one missing value.
+bool PathEvaluator::compare_each(const PathParts::Expression& comparison, View current) {
+  struct Side {
+    Found found;
+    Operand otherwise = Operand::missing();
+  };
+  const auto side = [&](uint32_t index) {
+    const PathParts::Expression& operand = parts_->expressions[index];
+    if (operand.op == PathParts::Operator::each) return Side{query(operand.left, current, SIZE_MAX)};
+    return Side{{}, evaluate(index, current)};
+  };
+  const auto any = [&](const Side& values, const auto& holds) {
+    if (values.found.count == 0) return holds(values.otherwise);
+    for (const View value : std::span(collected_).subspan(*values.found.first, values.found.count)) {
+      if (!budget_.spend(1)) break;
+      if (holds(Operand(value))) return true;
+    }
+    return false;
+  };
+  const size_t before = collected_.size();
+  const Side left = side(comparison.left), right = side(comparison.right);
+  const bool result = any(
+      left, [&](const Operand& a) { return any(right, [&](const Operand& b) { return compare(comparison, a, b); }); });
+  collected_.resize(before);
+  return result;
+}
+
+bool PathEvaluator::compare(const PathParts::Expression& comparison, const Operand& left, const Operand& right) {
+  using Operator = PathParts::Operator;
+  const Operator op = comparison.op;
   if (op == Operator::equal) return left.equals(right, budget_);
+  if (op == Operator::not_equal) return !left.equals(right, budget_);
   if (op == Operator::less) return left.less(right, budget_);
   if (op == Operator::less_or_equal) return left.less(right, budget_) || left.equals(right, budget_);
   return left.is_string() && right.is_string() &&
-         regexes_.test(op, left.value().escaped(), right.value().escaped(), budget_);
+         regexes_.test(comparison, left.value().escaped(), right.value().escaped(), budget_);
 }
 
 Operand PathEvaluator::evaluate(uint32_t index, View current) {

@@ -29,7 +29,7 @@ inline std::optional<Child> select_child(View parent, const Selector& selector) 
 
 class PathEvaluator {
  public:
-  static Result<Matches> select(View root, Selectors selectors, const PathParts* parts);
+  static Result<Matches> select(View root, Selectors selectors, const PathSyntax& syntax);
 
  private:
   // A value that is being visited. It enters the matches' ancestors only when something below it matches.
@@ -45,9 +45,10 @@ class PathEvaluator {
     size_t enough = SIZE_MAX;
     size_t count = 0;
     View last;
+    std::optional<size_t> first;  // where its values begin in collected_, if a comparison needs them
   };
 
-  PathEvaluator(View root, const PathParts* parts);
+  PathEvaluator(View root, const PathSyntax& syntax);
 
   // These return false if the query has found enough, or if the budget is spent.
   bool walk(Visit& visit, Selectors selectors, Found& found);
@@ -57,15 +58,18 @@ class PathEvaluator {
   bool add(const Visit& visit, Found& found);
   static Matches::Place place_of(const Visit& visit, Matches& matches);
 
-  Found search(View start, Selectors selectors, size_t enough);
+  Found search(View start, const PathParts::Query& query, size_t enough);
   Found query(uint32_t index, View current, size_t enough);
   bool test(const PathParts::Expression& expression, View current);
+  bool compare_each(const PathParts::Expression& comparison, View current);
+  bool compare(const PathParts::Expression& comparison, const Operand& left, const Operand& right);
   Operand evaluate(uint32_t index, View current);
 
   const PathParts* parts_;
   PathBudget budget_;
   Regexes regexes_;
   std::vector<Found> absolute_;  // by the index of the query
+  std::vector<View> collected_;  // a stack, with the values of the absolute queries at the bottom
 };
 
 }  // namespace holdfast::node::json

@@ -40,7 +40,7 @@ Result<Matches> Path::select_parents(View root) const { return select(root, last
 
 Result<Matches> Path::select(View root, size_t selector_count) const {
   const Selectors selectors(syntax_.selectors.data(), selector_count);
-  return is_singular() ? select_one(root, selectors) : PathEvaluator::select(root, selectors, syntax_.parts.get());
+  return is_singular() ? select_one(root, selectors) : PathEvaluator::select(root, selectors, syntax_);
 }
 
 // Names and indexes need no budget, because they take one lookup per level of the document.

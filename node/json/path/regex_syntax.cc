@@ -4,6 +4,7 @@
 #include <re2/re2.h>
 
 #include <algorithm>
+#include <iterator>
 #include <vector>
 
 #include "node/json/path/scanner.h"
@@ -40,6 +41,23 @@ class RegexScanner : protected Scanner {
   std::string_view take_braced() {
     const std::string_view inside = take_while([](char c) { return c != '}'; });
     return take('}') ? inside : std::string_view();
+  }
+
+  // Takes a set such as [:alpha:].
+  bool take_named_set() {
+    const size_t start = at_;
+    if (take("[:") && !take_while([](char c) { return is_letter(c) || c == '^'; }).empty() && take(":]")) return true;
+    at_ = start;
+    return false;
+  }
+
+  // Takes the category or character code that follows the letter of an escape, if it has one.
+  std::string_view take_argument(char letter) {
+    if (!is_one_of(letter, "pPxuU")) return {};
+    if (take('{')) return take_braced();
+    const size_t start = at_;
+    at_ = std::min(text_.size(), at_ + (letter == 'U' ? 8 : letter == 'u' ? 4 : letter == 'x' ? 2 : 1));
+    return since(start);
   }
 
  private:
@@ -100,30 +118,16 @@ class RegexMeasurer : public RegexScanner {
   size_t item() {
     if (!take('\\')) return take_character().size();
     const char kind = next();
-    if (is_one_of(kind, "pPx") && take('{')) {
-      take_braced();
-    } else if (is_one_of(kind, "pP")) {
-      next();
-    } else if (kind == 'x') {
-      at_ = std::min(at_ + 2, text_.size());
-    } else if (is_digit(kind)) {
-      for (int digits = 1; digits < 3 && is_one_of(peek(), "01234567"); ++digits) next();
-    }
-    return is_one_of(kind, "pP") ? kCategory : is_one_of(kind, "dDsSwW") ? kSet : kind == 'x' ? 4 : 1;
-  }
-
-  size_t named_set_or_item() {
-    const size_t start = at_;
-    if (take("[:") && !take_while([](char c) { return is_letter(c) || c == '^'; }).empty() && take(":]")) return kSet;
-    at_ = start;
-    return item();
+    take_argument(kind);
+    if (is_one_of(kind, "pPwW")) return kCategory;
+    return is_one_of(kind, "dD") ? kWideRange : is_one_of(kind, "sS") ? 4 * kSet : is_one_of(kind, "xuU") ? 4 : 1;
   }
 
   size_t character_class() {
     size_t total = kSet;
     take('^');
     do {
-      const size_t first = named_set_or_item();
+      const size_t first = take_named_set() ? kSet : item();
       total += first;
       if (first < kSet && take_range_hyphen() && item() > 1) total += kWideRange;
     } while (!done() && !take(']'));
@@ -136,21 +140,21 @@ class RegexMeasurer : public RegexScanner {
 
 constexpr std::string_view kCategoriesExceptC = R"(\pL\pM\pN\pP\pS\pZ)";
 
-// RE2 has no category Cn, so this lists the characters that are in none of its categories.
-std::string list_unassigned_characters() {
-  const RE2 assigned(fmt::format(R"([{}\pC])", kCategoriesExceptC));
-  const auto is_assigned = [&](uint32_t code) {
+// Lists the characters beyond ASCII that are not in a class. RE2 cannot negate a part of a class.
+std::string list_characters_outside(std::string_view contents) {
+  const RE2 inside(fmt::format("[{}]", contents));
+  const auto is_inside = [&](uint32_t code) {
     const size_t size = code < 0x800 ? 2 : code < 0x10000 ? 3 : 4;
     char utf8[4];
     for (size_t i = size - 1; i > 0; --i, code >>= 6) utf8[i] = static_cast<char>(0x80 | (code & 0x3f));
     utf8[0] = static_cast<char>(0xf00 >> size | code);
-    return assigned.Match({utf8, size}, 0, size, RE2::ANCHOR_BOTH, nullptr, 0);
+    return inside.Match({utf8, size}, 0, size, RE2::ANCHOR_BOTH, nullptr, 0);
   };
   constexpr uint32_t kEnd = 0x110000;
   std::string ranges;
   for (uint32_t code = 0x80; code < kEnd; ++code) {
     const uint32_t first = code;
-    while (code < kEnd && !is_assigned(code)) ++code;
+    while (code < kEnd && !is_inside(code)) ++code;
     if (code > first) ranges += fmt::format(R"(\x{{{:x}}}-\x{{{:x}}})", first, code - 1);
   }
   return ranges;
@@ -160,7 +164,7 @@ class IRegexpTranslator : public RegexScanner {
  public:
   using RegexScanner::RegexScanner;
 
-  std::optional<std::string> run() {
+  std::optional<Re2Pattern> run() {
     while (!done()) {
       if (peek() == '(' || peek() == '|') {
         out_ += next();
@@ -172,7 +176,7 @@ class IRegexpTranslator : public RegexScanner {
         out_ += next();
       }
     }
-    return std::move(out_);
+    return Re2Pattern{std::move(out_)};
   }
 
  private:
@@ -230,7 +234,8 @@ class IRegexpTranslator : public RegexScanner {
     } else if (negated) {
       out_.append(kCategoriesExceptC).append(name == "Cn" ? "\\pC" : "");
     } else {
-      static const std::string kUnassigned = list_unassigned_characters();
+      // RE2 has no category Cn.
+      static const std::string kUnassigned = list_characters_outside(fmt::format(R"({}\pC)", kCategoriesExceptC));
       out_.append(kUnassigned).append(name == "C" ? "\\pC" : "");
     }
     return true;
@@ -239,10 +244,102 @@ class IRegexpTranslator : public RegexScanner {
   std::string out_;
 };
 
+class RustRegexTranslator : public RegexScanner {
+ public:
+  using RegexScanner::RegexScanner;
+
+  std::optional<Re2Pattern> run() {
+    while (!done()) {
+      if (!(take('\\') ? escape() : in_class_ ? class_item() : item())) return std::nullopt;
+    }
+    return Re2Pattern{std::move(out_), needs_ascii_};
+  }
+
+ private:
+  // These are \w, \s and \S as Unicode Technical Standard 18 defines them.
+  static constexpr std::string_view kWord = R"(\pL\pM\p{Nd}\p{Nl}\x{200c}\x{200d}\x{24b6}-\x{24e9})"
+                                            R"(\x{1f130}-\x{1f149}\x{1f150}-\x{1f169}\x{1f170}-\x{1f189}\p{Pc})";
+  static constexpr std::string_view kSpace = R"(\pZ\x85\t-\r)";
+  static constexpr std::string_view kNotSpace =
+      R"(\x00-\x08\x0e-\x1f!-\x84\x86-\x9f\xa1-\x{167f}\x{1681}-\x{1fff}\x{200b}-\x{2027})"
+      R"(\x{202a}-\x{202e}\x{2030}-\x{205e}\x{2060}-\x{2fff}\x{3001}-\x{10ffff})";
+
+  bool item() {
+    const size_t start = at_;
+    if (take("(?<") || take("(?P<")) {
+      out_ += "(?:";
+      return !take_while([](char c) { return is_letter(c) || is_digit(c) || c == '_'; }).empty() && take('>');
+    }
+    if (take("(?")) {
+      take_while(is_letter);
+      std::ranges::remove_copy(since(start), std::back_inserter(out_), 'u');  // Unicode is always on.
+      return true;
+    }
+    if (take('[')) {
+      in_class_ = true;
+      take('^');
+      take(']');
+    } else if (!take_repetition() && next() == '{') {
+      return false;
+    }
+    out_ += since(start);
+    return true;
+  }
+
+  // RE2 would read nested classes and set operations as plain characters.
+  bool class_item() {
+    const size_t start = at_;
+    if (!take_named_set()) {
+      if (take('[') || take("&&") || take("--") || take("~~")) return false;
+      in_class_ = next() != ']';
+    }
+    out_ += since(start);
+    return true;
+  }
+
+  bool escape() {
+    const size_t start = at_ - 1;
+    const char letter = next();
+    const std::string_view argument = take_argument(letter);
+    // RE2 gives these another meaning.
+    if (is_digit(letter) || is_one_of(letter, "<>") || (is_one_of(letter, "pP") && argument == "C")) return false;
+    if (is_one_of(letter, "bB")) needs_ascii_ = true;
+    if (is_one_of(letter, "uU")) {
+      if (argument.contains('}')) return false;
+      out_ += fmt::format(R"(\x{{{}}})", argument);
+    } else if (is_one_of(letter, "dD")) {
+      out_ += letter == 'd' ? R"(\p{Nd})" : R"(\P{Nd})";
+    } else if (letter == 'W' && in_class_) {
+      static const std::string kNotWord = R"(\x00-/:-@\[-^`{-\x7f)" + list_characters_outside(kWord);
+      out_ += kNotWord;
+    } else if (is_one_of(letter, "wWsS")) {
+      const std::string_view set = letter == 's' ? kSpace : letter == 'S' ? kNotSpace : kWord;
+      out_ += in_class_ ? std::string(set) : fmt::format("[{}{}]", letter == 'W' ? "^" : "", set);
+    } else {
+      out_ += since(start);
+    }
+    return true;
+  }
+
+  std::string out_;
+  bool in_class_ = false, needs_ascii_ = false;
+};
+
 }  // namespace
 
 std::optional<RegexSize> measure_regex(std::string_view pattern) { return RegexMeasurer(pattern).run(); }
 
-std::optional<std::string> translate_i_regexp(std::string_view pattern) { return IRegexpTranslator(pattern).run(); }
+std::optional<Re2Pattern> translate_i_regexp(std::string_view pattern) { return IRegexpTranslator(pattern).run(); }
+
+std::optional<Re2Pattern> translate_rust_regex(std::string_view pattern) { return RustRegexTranslator(pattern).run(); }
+
+void rewrite_word_search(std::string& pattern) {
+  if (!pattern.contains(R"(\b)")) return;
+  static const RE2 kSearch(
+      fmt::format(R"re((\(\?[a-z]+\))?(\\b)?({0}|\((?:\?:)?{0}(?:\|{0})*\))(\\b)?)re", R"([\pL\w](?:[ '-]?[\pL\w])*)"));
+  std::string flags, before, words, after;
+  if (!RE2::FullMatch(pattern, kSearch, &flags, &before, &words, &after)) return;
+  pattern = flags + (before.empty() ? "" : R"((\A|\W))") + words + (after.empty() ? "" : R"((\W|\z))");
+}
 
 }  // namespace holdfast::node::json

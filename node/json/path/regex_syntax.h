@@ -14,11 +14,22 @@ struct RegexSize {
   size_t instructions = 0;  // These determine the time and memory to compile the pattern.
 };
 
-// Measures an I-Regexp or a pattern in RE2's syntax. It may return nothing for an invalid one. RE2's own figures are known
+// Measures an I-Regexp or a pattern in Rust's syntax. It may return nothing for an invalid one. RE2's own figures are known
 // only after compiling, and may differ between the versions that a primary and its replica use.
 std::optional<RegexSize> measure_regex(std::string_view pattern);
 
+struct Re2Pattern {
+  std::string text;
+  bool needs_ascii = false;  // It has a word boundary, which RE2 finds correctly only in ASCII text.
+};
+
 // Returns an I-Regexp (RFC 9485) in RE2's syntax. If it is invalid, there is either no result or one that RE2 refuses.
-std::optional<std::string> translate_i_regexp(std::string_view pattern);
+std::optional<Re2Pattern> translate_i_regexp(std::string_view pattern);
+
+// Does the same for the syntax of Rust's regex crate, which =~ has in RedisJSON. What RE2 cannot express counts as invalid.
+std::optional<Re2Pattern> translate_rust_regex(std::string_view pattern);
+
+// Replaces a search for plain words, such as \b(tea|rice)\b, by an equivalent one without word boundaries.
+void rewrite_word_search(std::string& pattern);
 
 }  // namespace holdfast::node::json

@@ -1,6 +1,6 @@
 // Compiles and runs the regular expressions of one selection.
 //
-// Nothing is kept between selections, because the work that a path is charged must not depend on earlier commands.
+// Compiled patterns are cached between selections, but what a path is charged does not depend on that cache.
 #pragma once
 
 #include <cstddef>
@@ -8,6 +8,7 @@
 #include <memory>
 #include <string>
 #include <string_view>
+#include <utility>
 
 #include "node/json/path/budget.h"
 #include "node/json/path/syntax.h"
@@ -20,19 +21,28 @@ namespace holdfast::node::json {
 
 class Regexes {
  public:
+  // Compiles the patterns that are written in the path, and adds the cost of one pass with each pattern to the budget.
+  void prepare(const PathParts& parts, PathBudget& budget);
+
   // Evaluates match(), search() or =~ on two escaped strings. An invalid pattern matches nothing, and one that is too large
-  // makes the budget refuse the path.
-  bool test(PathParts::Operator op, std::string_view subject, std::string_view pattern, PathBudget& budget);
+  // or unsupported makes the budget refuse the path.
+  bool test(const PathParts::Expression& call, std::string_view subject, std::string_view pattern, PathBudget& budget);
 
  private:
   struct Compiled {
-    std::shared_ptr<const re2::RE2> regex;  // null if the pattern is invalid
+    std::shared_ptr<const re2::RE2> regex;  // null if the pattern is invalid or refused
+    const char* refusal = nullptr;
+    bool needs_ascii = false;
     size_t states = 0;
+    size_t steps = 0, memory = 0;  // the work to compile it, and the most bytes that it can grow to
   };
 
-  static Compiled compile(std::string_view pattern, bool i_regexp, PathBudget& budget);
+  static Compiled compile(std::string pattern, bool i_regexp);
+  Compiled load(PathParts::Operator op, std::string_view pattern, PathBudget& budget);
+  const Compiled& find(const PathParts::Expression& call, std::string_view pattern, PathBudget& budget);
 
-  std::map<std::string_view, Compiled> i_regexps_, others_;  // The patterns lie in the path or the document.
+  std::map<uint32_t, Compiled> from_path_;  // by the index of the pattern's expression
+  std::map<std::pair<PathParts::Operator, std::string_view>, Compiled> from_document_;
   std::string scratch_;
 };
 

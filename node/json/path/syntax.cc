@@ -28,6 +28,8 @@ class PathParser : Scanner {
     if (!done()) refuse("expected '.' or '['");
     if (error_ != nullptr) return fail("invalid JSON path at position {}: {}", error_at_ + 1, error_);
     syntax_.singular = std::ranges::all_of(syntax_.selectors, selects_one);
+    // Successive segments work on different levels of the document, so a long chain of them does not make a pass costlier.
+    syntax_.steps_per_byte = std::min(text_.size(), 4 * longest_segment_);
     return {};
   }
 
@@ -35,6 +37,8 @@ class PathParser : Scanner {
   using Expression = PathParts::Expression;
   using Operator = PathParts::Operator;
   using Type = Selector::Type;
+
+  static constexpr int64_t kRfcIntegerEnd = int64_t{1} << 53;
 
   static bool is_blank(char c) { return c == ' ' || c == '\t' || c == '\n' || c == '\r'; }
   static bool selects_one(const Selector& s) { return s.type <= Type::index && s.ends_segment && !s.descendants; }
@@ -89,6 +93,7 @@ class PathParser : Scanner {
         at_ = before_blanks;
         return;
       }
+      longest_segment_ = std::max(longest_segment_, at_ - before_blanks);
     }
   }
 
@@ -120,7 +125,15 @@ class PathParser : Scanner {
       return {.type = Type::index, .index = start.value_or(0)};
     }
     PathParts::Slice slice{.start = start, .end = integer()};
-    if (take_after_blanks(":")) slice.step = integer().value_or(1);
+    if (take_after_blanks(":")) {
+      if (take_after_blanks("-0")) refuse("a step must not begin with -0");
+      slice.step = integer().value_or(1);
+    }
+    // RedisJSON allows bounds beyond the RFC's range, but has no backward slices.
+    const auto is_wide = [](std::optional<int64_t> n) { return n && (*n >= kRfcIntegerEnd || *n <= -kRfcIntegerEnd); };
+    if (is_wide(slice.step) || (slice.step < 0 && (is_wide(slice.start) || is_wide(slice.end)))) {
+      refuse("the integer is out of range");
+    }
     return {.type = Type::slice, .index = append(parts().slices, slice)};
   }
 
@@ -129,12 +142,12 @@ class PathParser : Scanner {
     const std::string_view digits = take_while(is_digit);
     if (digits.empty() && !negative) return std::nullopt;
     int64_t value = 0;
-    if (digits.empty() || (digits[0] == '0' && (negative || digits.size() > 1))) {
+    if (digits.empty() || (digits[0] == '0' && digits.size() > 1)) {
       refuse("expected an integer without a leading zero");
-    } else if (std::from_chars(digits.begin(), digits.end(), value).ec != std::errc() || value >= int64_t{1} << 53) {
+    } else if (std::from_chars(digits.begin() - (negative ? 1 : 0), digits.end(), value).ec != std::errc()) {
       refuse("the integer is out of range");
     }
-    return negative ? -value : value;
+    return value;
   }
 
   // Returns a string in the spelling that documents use.
@@ -144,13 +157,15 @@ class PathParser : Scanner {
         take_while([&](char c) { return c != quote && c != '"' && c != '\\' && static_cast<uint8_t>(c) >= ' '; });
     if (take(quote)) return plain;
 
-    // Except for the quotes, the rules are those of a JSON string.
+    // Except for the quotes and the control characters that RedisJSON allows, the rules are those of a JSON string.
     std::string text = fmt::format("\"{}", plain);
     while (!done() && peek() != quote) {
       if (quote == '\'' && take("\\'")) {
         text += '\'';
       } else if (quote == '\'' && take("\\\"")) {
         refuse("a double quote must not be escaped between single quotes");
+      } else if (peek() > '\0' && peek() < ' ') {
+        text += fmt::format("\\u{:04x}", static_cast<int>(next()));
       } else {
         if (take('\\') || peek() == '"') text += '\\';
         text += next();
@@ -159,7 +174,7 @@ class PathParser : Scanner {
     if (!take(quote)) refuse("the string has no closing quote");
     const Result<Document> string = parse(text + '"');
     if (string) return parts().strings.emplace_front(string->root().escaped());
-    refuse("the string has an invalid escape or a control character");
+    refuse("the string has an invalid escape or a zero byte");
     return {};
   }
 
@@ -202,17 +217,36 @@ class PathParser : Scanner {
 
   Expression comparison_or_test() {
     const Expression left = operand();
-    const auto compare = [&](Operator op) { return Expression{op, store_value(left), store_value(operand())}; };
+    if (error_ != nullptr) return {};
+    const auto compare = [&](Operator op) { return Expression{op, store_compared(left), store_compared(operand())}; };
     const auto swapped = [](Expression e) { return Expression{e.op, e.right, e.left}; };
     skip_blanks();
     if (take("==")) return compare(Operator::equal);
-    if (take("!=")) return negation(compare(Operator::equal));
-    if (take("=~")) return compare(Operator::regex);
+    if (take("!=")) return compare(Operator::not_equal);
+    if (take("=~")) return parts().regex_tests.emplace_back(compare(Operator::regex));
     if (take("<=")) return compare(Operator::less_or_equal);
     if (take(">=")) return swapped(compare(Operator::less_or_equal));
     if (take('<')) return compare(Operator::less);
     if (take('>')) return swapped(compare(Operator::less));
+    // RedisJSON allows `true` as a condition, which is an empty conjunction.
+    const View constant = left.op == Operator::literal ? parts().literals[left.left].root() : View();
+    if (constant.kind() == Kind::boolean && constant.boolean())
+      return {Operator::all, append(parts().operand_lists, {})};
     return as_test(left);
+  }
+
+  // Unlike the RFC, RedisJSON compares paths that can select several values, but it has fewer kinds of unions.
+  uint32_t store_compared(Expression expression) {
+    if (expression.op != Operator::query || parts().queries[expression.left].singular) return store_value(expression);
+    PathParts::Query& query = parts().queries[expression.left];
+    const auto mixed = [](const Selector& a, const Selector& b) {
+      return !a.ends_segment && (a.type != b.type || a.type > Type::index);
+    };
+    if (std::ranges::adjacent_find(query.selectors, mixed) != query.selectors.end()) {
+      refuse("a union that is compared must consist only of names or only of indexes");
+    }
+    query.collected = true;
+    return store({Operator::each, expression.left});
   }
 
   Expression as_test(Expression expression) {
@@ -224,7 +258,7 @@ class PathParser : Scanner {
   uint32_t store_value(Expression expression) {
     if (expression.op >= Operator::exists) refuse("the result of match() or search() is not a value");
     if (expression.op == Operator::query && !parts().queries[expression.left].singular) {
-      refuse("a path that is used as a value must consist of single names and indexes");
+      refuse("a path that is passed to this function must consist of single names and indexes");
     }
     return store(expression);
   }
@@ -263,6 +297,7 @@ class PathParser : Scanner {
       call = {name == "match" ? Operator::match : Operator::search, store_value(operand())};
       if (!take_after_blanks(",")) refuse("expected ','");
       call.right = store_value(operand());
+      parts().regex_tests.push_back(call);
     } else {
       refuse("the only functions are length, count, match, search and value");
     }
@@ -272,7 +307,7 @@ class PathParser : Scanner {
   }
 
   PathSyntax& syntax_;
-  size_t nesting_ = 0;
+  size_t nesting_ = 0, longest_segment_ = 0;
   const char* error_ = nullptr;
   size_t error_at_ = 0;
 };

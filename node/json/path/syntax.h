@@ -43,11 +43,13 @@ struct PathParts {
   struct Query {
     std::vector<Selector> selectors;
     bool absolute = false, singular = false;
+    bool collected = false;  // A comparison needs all its values.
   };
   enum class Operator : uint8_t {
     // These yield a value or nothing.
     literal,  // of literals[left]
-    query,    // of queries[left], as are the next two and `exists`
+    query,    // of queries[left], as are the next three and `exists`
+    each,     // yields any number of values to a comparison
     count,
     value,
     length,
@@ -57,6 +59,7 @@ struct PathParts {
     all,  // of operand_lists[left], as is the next
     any,
     equal,
+    not_equal,
     less,
     less_or_equal,
     match,
@@ -72,6 +75,7 @@ struct PathParts {
   std::vector<Query> queries;
   std::vector<Expression> expressions;
   std::vector<std::vector<Expression>> operand_lists;
+  std::vector<Expression> regex_tests;  // copies of all uses of match(), search() and =~
   std::vector<Document> literals;
   std::forward_list<std::string> strings;  // those whose spelling differs from the path's text
 };
@@ -79,6 +83,7 @@ struct PathParts {
 struct PathSyntax {
   boost::container::small_vector<Selector, kInlineSelectors> selectors;
   std::shared_ptr<PathParts> parts;  // null if the path needs none
+  size_t steps_per_byte = 0;         // what one pass may cost, apart from regular expressions (budget.h)
   bool legacy = false, singular = true;
 };
 

@@ -52,6 +52,10 @@ class JsonPaths : public ::testing::Test {
     std::string scratch;
     return fmt::format(R"($[?match(@,"{}")])", escape(pattern, scratch));
   }
+  static std::string tilde(std::string_view pattern) {
+    std::string scratch;
+    return fmt::format(R"($[?@=~"{}"])", escape(pattern, scratch));
+  }
 
   Document document;
 };
@@ -88,7 +92,9 @@ TEST_F(JsonPaths, NamesMatchInEverySpelling) {
   selects("$.é😀", "3");
   selects("$.9-_`~+#%$^/:", "4");
   invalid({R"($['q\"'])", R"($["q\'"])", R"($['\x41'])", R"($['\ud83d'])", R"($['\ude00\ud83d'])", R"($['\u12'])"});
-  invalid({"$['a\nb']", "$['k", "$['k\\", "$[k]", "$.k&", "$.k m", std::string_view("$.k\0", 4)});
+  selects("$['\n/\\\\']", "2");
+  invalid({"$['a\\\nb']", std::string_view("$['\0']", 6), "$['k", "$['k\\", "$[k]", "$.k&", "$.k m",
+           std::string_view("$.k\0", 4)});
   fails("$.\xff", "not valid UTF-8");
 }
 
@@ -107,7 +113,10 @@ TEST_F(JsonPaths, IndexesAndSlicesSelectElements) {
   selects("$[-70:2,3:70]", "0 1 3 []");
   selects("$[70:-70:-2]", "[] 2 0");
   selects("$[::0,3:1,1:3:-1,-70::-1]", "");
-  invalid({"$[02]", "$[-0]", "$[-]", "$[2.0]", "$[1e1]", "$[,2]", "$[:::]", "$[1:9007199254740992]"});
+  selects("$[-0,:-0,-0:2]", "0 0 1");
+  selects("$[-9223372036854775808,9223372036854775807,3:9223372036854775807]", "0 3 []");
+  invalid({"$[02]", "$[-02]", "$[-]", "$[2.0]", "$[1e1]", "$[,2]", "$[:::]", "$[1:9223372036854775808]"});
+  invalid({"$[1:2:-0]", "$[1:2:9223372036854775807]", "$[9223372036854775807::-1]"});
 }
 
 TEST_F(JsonPaths, SlicesCrossTheRunsOfLargeArrays) {
@@ -132,12 +141,24 @@ TEST_F(JsonPaths, FiltersCombineConditions) {
   store("[1,2,3,[4],[null]]");
   selects("$[?@==1||@>1&&@>=3]", "1 3");
   selects("$[?(@==1||@>1)&&!(@<=2)]", "3");
+  selects("$[?(true)&&@==2]", "2");
   selects("$[?@[0]]", "[4] [null]");
   selects("$[?@[?@>$[2]]]", "[4]");
   selects("$[?@==count($[?@>$[0]])]", "2");
   invalid({"$[?]", "$[?()]", "$[?1]", "$[?!@==1]", "$[?!!@]", "$[?(@)==1]", "$[?1<@<3]", "$[?@=1]", "$[?@&@]"});
-  invalid(
-      {"$[?@..k==1]", "$[?1==@.*]", "$[?@==[4]]", "$[?@==Null]", "$[?@==+1]", "$[?@==.5]", "$[?@==5.]", "$[?@==-]"});
+  invalid({"$[?false]", "$[?!true]", "$[?@==[4]]", "$[?@==Null]", "$[?@==+1]", "$[?@==.5]", "$[?@==5.]", "$[?@==-]"});
+}
+
+TEST_F(JsonPaths, AComparisonHoldsIfAnySelectedValueSatisfiesIt) {
+  store(R"([[1,2],[2],[],{"k":{"k":"v"}}])");
+  selects("$[?@[*]==2]", "[1,2] [2]");
+  selects("$[?2>@[1,0]]", "[1,2]");
+  selects("$[?@[-1:]==1]", "");
+  selects("$[?@[:]!=2&&!@.k]", "[1,2] []");
+  selects("$[?@..k=~'v']", R"({"k":{"k":"v"}})");
+  selects("$[?@.*<$[1].*]", "[1,2]");
+  selects("$[?$[0].*==@[?@>$[?@.*==1].*]]", "[1,2] [2]");
+  invalid({"$[?@['k',1]==2]", "$[?2==@[*,*]]", "$[?@[0:1,1]==2]"});
 }
 
 TEST_F(JsonPaths, NumbersCompareExactly) {
@@ -206,6 +227,36 @@ TEST_F(JsonPaths, TheTildeOperatorSearchesWithPerlSyntax) {
   selects("$[?@=~'('||@=~12]", "");
 }
 
+TEST_F(JsonPaths, TheTildeOperatorKnowsUnicode) {
+  store("[\"Zoë\",\"Юг\",\"٣\",\"\u2003\"]");
+  for (const char* word : {R"(^\w+$)", R"((?u)^[\w-]{1,70}$)", R"(^[^\W_]+$)", R"(\S)", R"([]\S])"}) {
+    selects(tilde(word), R"("Zoë" "Юг" "٣")");
+  }
+  for (const char* space : {R"(\W)", R"(\s)", R"([^\S])"}) selects(tilde(space), "\"\u2003\"");
+  for (const char* digit : {R"(\d)", R"([^\D[:alpha:]])"}) selects(tilde(digit), R"("٣")");
+  for (const char* name :
+       {R"([\u0400-\u04ff])", R"(\u{42e}\U00000433)", "(?<n>Ю)(?P<m>г)", "(?ui:юГ)", R"(\x{42e}\p{Ll})"}) {
+    selects(tilde(name), R"("Юг")");
+  }
+  selects(tilde(R"(\\w)"), "");
+}
+
+TEST_F(JsonPaths, WordBoundariesAreExactOrRefused) {
+  store(R"(["Zoë","«Zo»","на юг"])");
+  selects(tilde(R"(\bZo\b)"), R"("«Zo»")");
+  selects(tilde(R"((?i)\b(ë|ЮГ))"), R"("на юг")");
+  fails(tilde(R"(Z.\b)"), "not ASCII");
+  store(R"(["Zoe","Zo!"])");
+  selects(tilde(R"(Z.\b)"), R"("Zo!")");
+}
+
+TEST_F(JsonPaths, UnsupportedPatternsAreRefusedForEveryDocument) {
+  for (const char* pattern : {"(?x)a b", "(?-u)a", "[a-z&&b]", "[a--b]", "[a[bc]]", R"(\<a)", R"(\b{end})", "a{1, 2}",
+                              R"(\p{Emoji})", R"(\pC)", "(?<=a)b>"}) {
+    fails(tilde(pattern), "unsupported syntax");
+  }
+}
+
 TEST_F(JsonPaths, RepetitionsCountHoweverTheyAreSpelled) {
   for (const char* pattern :
        {"(abc){50}", "((abc){5}){0,10}", "(?i:abc)(?s){50,}", "(ab[])]){50}", "(ab[[:alpha:](]){50}"}) {
@@ -219,9 +270,10 @@ TEST_F(JsonPaths, SizeAndNestingAreLimited) {
   selects("$[?" + times(kMaxPathNesting - 1, "(") + "@" + times(kMaxPathNesting - 1, ")") + "]", R"("a")");
   selects("$[?@" + times(50'000, "&&@") + "]", R"("a")");
   for (const char* opening : {"(", "@[?", "length("}) fails("$[?" + times(20'000, opening), "nested too deeply");
+  fails("$[?@" + times(257, "||@=~'a'") + "]", "too many regular expressions");
   fails("$." + times(kMaxPathBytes, "k"), "is longer than");
   for (const std::string& pattern :
-       {times(9000, "a"), times(100, "\\p{L}"), times(1, "a{1001}"), times(9, "a{0,999}")}) {
+       {times(9000, "a"), times(300, "\\p{L}"), times(1, "a{1001}"), times(9, "a{0,999}")}) {
     fails(match(pattern), "is too large");
   }
 }
@@ -233,17 +285,30 @@ TEST_F(JsonPaths, ExplosivePathsAreRefused) {
   fails("$" + times(60, "[0,0]"), "too many values");
   fails("$" + times(60, "[*,:]") + ".k", "too much work");
   fails("$" + times(20, "..[?@") + ".k" + times(20, "]"), "too much work");
+  fails("$[?@" + times(60, "[0,0]") + "==1]", "too many values");
 }
 
 TEST_F(JsonPaths, ComparisonsAndRegularExpressionsCountAsWork) {
   store("[\"" + times(100'000, "a") + "\"" + times(5000, ",0") + "]");
-  for (const char* path : {"$[?$!=$]", "$[?$[0]<$[0]]", "$[?length($[0])<0]", "$[?$[0]=~'b']", "$[?@=~'a.{999}b']"}) {
+  for (const char* path : {"$[?$!=$]", "$[?$[0]<$[0]]", "$[?length($[0])<0]", "$[?$[0]=~'b']"}) {
     fails(path, "too much work");
   }
   std::string patterns = "[0";
   for (int i = 0; i < 1000; ++i) patterns += ",\"a{999}" + std::to_string(i) + "\"";
   store(patterns + "]");
   fails("$[?match('',@)]", "too much work");
+}
+
+TEST_F(JsonPaths, OnePassIsNeverRefused) {
+  store("[" + times(10'000, "0,") + "1]");
+  selects("$[?" + times(300, "@>1||") + "@==1]", "1");
+
+  store("[" + times(300, '"' + times(1000, "a") + "\",") + R"("^.{0,280}$"])");
+  std::string many = "$[?";
+  for (int i = 0; i < 100; ++i) many += fmt::format("@=~'^b{}'||", i);
+  for (const std::string& path : {tilde("^.{0,280}$"), match(".{0,280}"), times(1, "$[?@=~$[-1]]"), many + "@=~'8']"}) {
+    selects(path, R"("^.{0,280}$")");
+  }
 }
 
 TEST_F(JsonPaths, LimitsGrowWithTheDocument) {
