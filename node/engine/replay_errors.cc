@@ -42,7 +42,8 @@ constexpr std::string_view kErrorsOfArguments[] = {
 constexpr std::string_view kErrorsOfNumbers[] = {"-ERR value is not an integer", "-ERR value is not a valid float"};
 
 // Other servers log a JSON or Bloom filter command only if they have accepted it, so any error but these loses a write.
-constexpr std::string_view kErrorsOfModuleData[] = {"-WRONGTYPE", kFullFilterReply};
+constexpr std::string_view kErrorsOfModuleData[] = {"-WRONGTYPE", "-Existing key has wrong Redis type",
+                                                    kFullFilterReply};
 
 bool has_wildcard_or_filter(std::string_view path) {
   bool in_brackets = false;

@@ -24,6 +24,7 @@ TEST(ReplayErrors, AFailedJsonOrBloomCommandStopsTheLoadUnlessTheDataExplainsIt)
   EXPECT_TRUE(is_not_understood("JSON.SET", "-any text\r\n"));
   EXPECT_TRUE(is_not_understood("bf.insert", "-Unknown argument received\r\n"));
   EXPECT_FALSE(is_not_understood("BF.ADD", "-ERR non scaling filter is full\r\n"));
+  EXPECT_FALSE(is_not_understood("JSON.SET", "-Existing key has wrong Redis type\r\n"));
   EXPECT_FALSE(is_not_understood("BF.ADD", "-WRONGTYPE Operation against a key\r\n"));
 }
 
