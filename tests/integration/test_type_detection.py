@@ -53,6 +53,7 @@ def test_hidden_types_are_replicated_and_loaded(space):
     with PlainClient(replica.port) as reader:
         poll(lambda: reader("DBSIZE") == 2, 20, "the AOF is loaded")
         assert "unknown command" in reader("JSON.GET document") and "unknown command" in reader("BF.CARD filter")
+        assert "config_hide_types:json bloom\r\n" in reader("INFO", "server")
         assert reader("CONFIG", "SET", "hide-types", "") == "OK"
         assert [reader("JSON.GET document"), reader("BF.CARD filter")] == ["[1,2,3]", 2]
 

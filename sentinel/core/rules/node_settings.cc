@@ -18,6 +18,7 @@ constexpr std::pair<std::string_view, SettingMember> kSettingFields[] = {
     {"config_appendfsync", &NodeSettings::appendfsync},
     {"config_save", &NodeSettings::save},
     {"config_databases", &NodeSettings::databases},
+    {"config_hide_types", &NodeSettings::hidden_types},
     {"config_notify_keyspace_events", &NodeSettings::keyspace_events},
     {"acl_users", &NodeSettings::user_count},
     {"acl_names_digest", &NodeSettings::names_digest},
@@ -97,6 +98,7 @@ std::vector<SettingDifference> differences_between(const NodeSettings& replica, 
   compare("save", &NodeSettings::save, are_same_save_points);
   compare("databases", &NodeSettings::databases);
   compare("notify-keyspace-events", &NodeSettings::keyspace_events);
+  compare("hide-types", &NodeSettings::hidden_types);
   if (is_missing_modules(replica, primary)) {
     found.push_back({"modules", module_names(replica.supported), module_names(primary.required)});
   }

@@ -14,7 +14,7 @@ namespace holdfast::sentinel {
 // A member is empty if the node does not report it. Redis, Valkey and Holdfast 0.4 report only the first three.
 struct NodeSettings {
   std::optional<std::string> maxmemory, maxmemory_policy, appendonly;
-  std::optional<std::string> appendfsync, save, databases, keyspace_events;
+  std::optional<std::string> appendfsync, save, databases, keyspace_events, hidden_types;
   std::optional<std::string> user_count, names_digest, rules_digest;
   std::optional<std::string> version;
   // The types that Redis provides as modules: those that the node supports, and those that its dataset has.
