@@ -40,6 +40,23 @@ std::optional<std::string> sync_refusal(const AttachedReplica& replica, Required
          "Upgrade the replica, or delete those keys.";
 }
 
+void ExpectedNodes::observe(const AttachedReplica& replica, Instant now) {
+  if (is_outdated(replica)) add(replica.name(), now);
+  if (replica.module_types) last_seen_.erase(replica.name());
+}
+
+void ExpectedNodes::forget_before(Instant oldest) {
+  std::erase_if(last_seen_, [oldest](const auto& node) { return node.second < oldest; });
+}
+
+std::optional<std::string> ExpectedNodes::write_refusal(RequiredFeatures dataset) const {
+  if (empty() || dataset.json || dataset.bloom) return std::nullopt;
+  return fmt::format(
+      "NOREPLICAS Node {} was recently connected with a version of Holdfast without JSON and Bloom filters, and could "
+      "not sync after this write. Upgrade that node, or wait until it has been gone for repl-timeout.",
+      last_seen_.begin()->first);
+}
+
 PsyncDecision checked(PsyncDecision decision, const AttachedReplica& replica, const ReplicationLog& log) {
   if (!decision.resume || !is_outdated(replica) || !log.has_module_write_from(decision.position)) return decision;
   return {

@@ -3,6 +3,7 @@
 #pragma once
 
 #include <cstdint>
+#include <map>
 #include <optional>
 #include <string>
 #include <vector>
@@ -22,6 +23,22 @@ std::vector<uint64_t> outdated_replicas(const ReplicaTable& table);
 // These two return an error if a client's write to such a key, or a replica's PSYNC, must be refused.
 std::optional<std::string> write_refusal(const ReplicaTable& table);
 std::optional<std::string> sync_refusal(const AttachedReplica& replica, RequiredFeatures dataset);
+
+// The outdated nodes that may soon attach, such as a replica whose link has dropped, or the former primary. The first
+// JSON document or Bloom filter would lock them out, and leave every other write with fewer replicas.
+class ExpectedNodes {
+ public:
+  void add(const std::string& address, Instant now) { last_seen_[address] = now; }
+  // Adds an outdated replica, or removes one that has been upgraded.
+  void observe(const AttachedReplica& replica, Instant now);
+  void forget_before(Instant oldest);
+
+  bool empty() const { return last_seen_.empty(); }
+  std::optional<std::string> write_refusal(RequiredFeatures dataset) const;
+
+ private:
+  std::map<std::string, Instant> last_seen_;
+};
 
 // Turns a partial resync into a full one if the replica would receive commands for such keys that have been deleted since.
 PsyncDecision checked(PsyncDecision decision, const AttachedReplica& replica, const ReplicationLog& log);

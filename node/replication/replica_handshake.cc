@@ -94,6 +94,7 @@ HandshakeStep ReplicaHandshake::line(std::string_view line) {
     case Expect::version:
       source_.sends_open_slots = line.ends_with("option: plain-port");  // only Valkey stops there
       if (source_.sends_open_slots) dialect_.inferred = CommandDialect::valkey;
+      source_is_holdfast_ = !error || line.ends_with("option: process");
       asks_redis_version_ = settings_.resume && line.ends_with("option: version");
       break;
     case Expect::rdb_channel:
@@ -224,6 +225,7 @@ void ReplicaHandshake::on_psync_reply(std::string_view line, HandshakeStep& step
   if (words.size() > 2) dialect_.reported = DialectTimeline::parse(words.back());
   if (dialect_.reported) words.pop_back();
   step.dialect = dialect_;
+  step.outdated_source = source_is_holdfast_ && !dialect_.reported;
   if (words[0] == "+FULLRESYNC") {
     const auto id = words.size() == 3 ? RunId::parse(words[1]) : std::nullopt;
     const auto offset = words.size() == 3 ? parse_int64(words[2]) : std::nullopt;

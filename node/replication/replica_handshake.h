@@ -56,6 +56,7 @@ struct HandshakeStep {
   bool voter_id_taken = false;       // retry_later: the primary knows another node by the ID in the greeting
   std::optional<Upstream> upstream;  // full_resync, resumed: the answer to `greeting`
   SourceDialect dialect;             // full_resync, resumed
+  bool outdated_source = false;      // full_resync, resumed: a Holdfast without JSON and Bloom filters
   std::vector<Notice> notices;
 };
 
@@ -81,6 +82,7 @@ class ReplicaHandshake {
   std::deque<Expect> expected_;
   Source source_;
   SourceDialect dialect_;
+  bool source_is_holdfast_ = false;
   bool asks_redis_version_ = false;
   bool offered_vote_ = false;
   bool asked_node_id_ = false;

@@ -26,6 +26,16 @@ def replica_of(space, source, name, conf="", **options):
     return in_sync(space.node(name, f"{CONF}{conf}replicaof 127.0.0.1 {source.port}\n", **options))
 
 
+def is_refused(client, old):
+    """Tries a JSON write, and returns whether it is refused because of that node."""
+    try:
+        client.execute_command(*WRITES["json"])
+    except redis.ResponseError as error:
+        assert str(error).startswith("NOREPLICAS") and f"127.0.0.1:{old.port} " in str(error)
+        return True
+    return False
+
+
 def test_info_names_the_modules_that_the_keys_require(space):
     client = space.node("node", CONF + "enable-debug-command yes\n").client()
     large = "[" + '"element",' * 1000 + "0]"
@@ -57,6 +67,18 @@ def test_writes_are_refused_while_an_old_replica_is_connected(space, write):
     assert client.execute_command("JSON.GET", "key") is None
     assert client.wait(1, 0) == 1
     assert old.info()["repl_unapplied_commands"] == 0
+
+
+@needs_previous
+def test_the_first_key_waits_for_an_old_node_that_may_return(space):
+    old = space.node("old", CONF, argv0=OLD)
+    node = replica_of(space, old, "node")
+    client = node.client()
+    old.kill()
+    client.replicaof("NO", "ONE")
+    assert is_refused(client, old)
+    replica_of(space, node, "upgraded", port=old.port)
+    assert not is_refused(client, old)
 
 
 @needs_previous
@@ -92,7 +114,10 @@ def test_an_old_voter_keeps_its_vote_and_no_acknowledged_write_is_lost(space):
     assert old.info()["strict_copy"] == voter
     old.stop()
     poll(lambda: group.primary.info()["connected_slaves"] == 2, 10, "the old replica is gone")
-    client.execute_command(*WRITES["json"])
+    assert is_refused(client, old)
+    client.config_set("repl-timeout", 2)
+    poll(lambda: not is_refused(client, old), 20, "the primary no longer expects the old replica")
+    client.config_set("repl-timeout", 60)
     space.node("old", port=old.port, argv0=OLD).wait_log(REFUSED_SYNC)
     group.primary.kill()
     successor = group.wait_new_primary(group.primary).client()

@@ -86,6 +86,7 @@ class PrimaryLink {
   LinkState state() const { return machine_.state(); }
   bool loading() const { return loading_; }
   const PrimaryLinkMachine& machine() const { return machine_; }
+  std::optional<Endpoint> take_outdated_source() { return machine_.take_outdated_source(); }
   // Returns how many bytes of a full sync have come; nothing if none is being received.
   std::optional<Progress> received() const;
   int64_t read_offset() const;  // bytes received of the stream, executed or not

@@ -92,6 +92,7 @@ ProtocolReply ReplicaSender::replconf(server::Session& session, std::span<const 
       AttachedReplica& replica = table_.enter(session.id, host_of(session.remote_address()));
       replica.plain_port = static_cast<uint16_t>(*port);
       replica.holdfast = true;
+      expected_outdated_.observe(replica, env_.clock.now());  // Its address and capabilities precede this option.
     } else if (iequals(option, "ip-address")) {
       if (value.size() > kLongestAddress) {
         return error(
@@ -345,6 +346,7 @@ void ReplicaSender::detach(uint64_t id) {
   it->second.session->set_output_source(nullptr);
   attachments_.erase(it);
   const AttachedReplica* replica = table_.find(id);
+  if (replica != nullptr) expected_outdated_.observe(*replica, env_.clock.now());
   if (replica && replica->copy && replica->phase == ReplicaPhase::online) env_.commits.detached(*replica->copy);
   if (attachments_.empty()) alone_since_ = env_.clock.now();
   full_sync_.remove(id);
@@ -370,6 +372,15 @@ void ReplicaSender::disconnect_outdated() {
   for (const uint64_t id : module_guard::outdated_replicas(table_)) {
     drop(id, "its version of Holdfast cannot apply JSON and Bloom filter commands. Upgrade it");
   }
+}
+
+std::optional<std::string> ReplicaSender::module_write_refusal() const {
+  if (auto refused = module_guard::write_refusal(table_)) return refused;
+  return expected_outdated_.empty() ? std::nullopt : expected_outdated_.write_refusal(env_.host.required_features());
+}
+
+void ReplicaSender::expect_outdated(const Endpoint& node) {
+  expected_outdated_.add(fmt::format("{}:{}", node.host, node.port), env_.clock.now());
 }
 
 void ReplicaSender::report_modules() {
@@ -551,6 +562,7 @@ void ReplicaSender::run_cron() {
     }
   }
   report_modules();
+  expected_outdated_.forget_before(env_.clock.now() - env_.config.timeout);
   full_sync_.each_second();
   for (const uint64_t id : table_.silent(now, env_.config.timeout)) drop(id, "it timed out");
   env_.stream.stream().each_second();

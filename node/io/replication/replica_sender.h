@@ -73,7 +73,9 @@ class ReplicaSender final : public Acknowledgements, private FullSyncReplicas {
   void disconnect_all(std::string_view reason);
   // Disconnects the replicas that cannot apply JSON and Bloom filter commands. Call it before forwarding one.
   void disconnect_outdated();
-  std::optional<std::string> module_write_refusal() const { return module_guard::write_refusal(table_); }
+  std::optional<std::string> module_write_refusal() const;
+  // Reports a former primary without those commands. It and its other replicas may soon attach to this node.
+  void expect_outdated(const Endpoint& node);
   std::string required_modules() const { return module_guard::required_modules(env_.host.required_features()); }
 
   size_t acked(int64_t offset) const override { return table_.acked(offset); }
@@ -154,6 +156,7 @@ class ReplicaSender final : public Acknowledgements, private FullSyncReplicas {
   std::string spill_error_;             // empty while spilling works
   FullSync full_sync_;                  // declared before attachments_, which hold its payloads
   ReplicaTable table_;
+  module_guard::ExpectedNodes expected_outdated_;
   std::map<uint64_t, Attachment> attachments_;
   std::map<uint64_t, std::pair<server::Session*, CopyGreeting>> greetings_;  // unanswered
   AckWaits waits_;

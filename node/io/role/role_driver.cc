@@ -79,6 +79,17 @@ void RoleDriver::change_id() {
   role_.identity_changed();
 }
 
+// A successor may first catch up from another replica, so leaving a source counts like a promotion.
+void RoleDriver::start_link(const Endpoint& primary) {
+  if (const auto former = link_.take_outdated_source()) sender_.expect_outdated(*former);
+  link_.follow(primary);
+}
+
+void RoleDriver::stop_link() {
+  if (const auto former = link_.take_outdated_source()) sender_.expect_outdated(*former);
+  link_.stop();
+}
+
 // --- Replicas and sentinels.
 
 ProtocolReply RoleDriver::replconf(server::Session& session, std::span<const std::string_view> argv) {

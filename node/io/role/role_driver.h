@@ -62,8 +62,8 @@ class RoleDriver final : public Replication, private RoleLinks {
  private:
   // --- RoleLinks.
   Link link() const override { return {link_.state(), link_.loading(), link_.halted(), link_.machine().last_io()}; }
-  void start_link(const Endpoint& primary) override { link_.follow(primary); }
-  void stop_link() override { link_.stop(); }
+  void start_link(const Endpoint& primary) override;
+  void stop_link() override;
   bool abandon_load() override { return link_.abandon_load(); }
   void retry_load_soon() override { link_.retry_load_soon(); }
   std::vector<ReplicaRow> replicas() const override { return sender_.rows(); }

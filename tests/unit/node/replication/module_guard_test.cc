@@ -26,6 +26,20 @@ TEST(ModuleGuard, OnlyAnAttachedOutdatedReplicaStopsWrites) {
   EXPECT_TRUE(write_refusal(table).value_or("").starts_with("NOREPLICAS Replica 10.0.0.1:4 "));
 }
 
+TEST(ModuleGuard, AnAbsentOutdatedNodeStopsOnlyTheFirstKeyAndOnlyForAWhile) {
+  ExpectedNodes expected;
+  const Instant start{};
+  expected.observe({.peer_ip = "a", .port = 1, .holdfast = true}, start);
+  expected.add("b:1", start + Seconds(2));
+  EXPECT_TRUE(expected.write_refusal({}).value_or("").starts_with("NOREPLICAS Node a:1 "));
+  EXPECT_FALSE(expected.write_refusal({.bloom = true}));
+  expected.forget_before(start + Seconds(1));
+  EXPECT_TRUE(expected.write_refusal({}).value_or("").starts_with("NOREPLICAS Node b:1 "));
+  expected.observe({.peer_ip = "b", .port = 1, .holdfast = true, .module_types = true}, start + Seconds(3));
+  expected.observe({.peer_ip = "redis", .port = 1}, start + Seconds(3));
+  EXPECT_FALSE(expected.write_refusal({}));
+}
+
 TEST(ModuleGuard, OnlyAnOutdatedReplicaIsRefusedSuchKeys) {
   EXPECT_TRUE(sync_refusal({.holdfast = true}, {.json = true}));
   EXPECT_TRUE(sync_refusal({.copy = id_of('a')}, {.bloom = true}));
