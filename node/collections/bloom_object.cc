@@ -1,7 +1,6 @@
 #include "node/collections/bloom_object.h"
 
 #include <algorithm>
-#include <unordered_set>
 #include <utility>
 #include <vector>
 
@@ -77,30 +76,14 @@ BloomObject::Added BloomObject::add(std::string_view item) {
 }
 
 std::optional<uint64_t> BloomObject::bytes_to_add(std::span<const std::string_view> items) const {
-  if (!cloned_ && items.size() <= header_.layers.back().room()) return 0;
+  if (items.size() <= header_.layers.back().room()) return 0;
   std::vector<Hash> absent;
   for (const std::string_view item : items) {
     if (const Hash hash(item); !contains(hash)) absent.push_back(hash);
   }
   std::ranges::sort(absent);
   absent.erase(std::unique(absent.begin(), absent.end()), absent.end());
-  const auto growth = header_.growth_for(absent.size());
-  return growth ? std::optional(*growth + bytes_to_unshare(absent)) : std::nullopt;
-}
-
-uint64_t BloomObject::bytes_to_unshare(std::span<const Hash> hashes) const {
-  const BloomLayer& layer = header_.layers.back();
-  if (!cloned_ || layer.room() == 0) return 0;
-  const size_t first = pieces_.size() - pieces_of(layer);
-  std::unordered_set<const BloomPiece*> counted;
-  uint64_t bytes = 0;
-  for (const Hash& hash : hashes) {
-    for (uint64_t i = 0; i < layer.hashes; ++i) {
-      const BloomPiece& piece = pieces_[first + hash.bit(i, layer) / BloomPiece::kBits];
-      if (piece.has_other_owner() && counted.insert(&piece).second) bytes += piece.bytes().size();
-    }
-  }
-  return bytes;
+  return header_.growth_for(absent.size());
 }
 
 // --- Bytes ---
@@ -157,21 +140,19 @@ bool BloomObject::clear_some() {
   return !pieces_.empty();
 }
 
-std::unique_ptr<BloomObject> BloomObject::duplicate(BloomPiece (BloomPiece::*how)()) const {
+// Sharing the pieces would only hide their cost, because a few additions touch all of them.
+std::unique_ptr<Object> BloomObject::clone() const {
   Pieces pieces;
   pieces.reserve(pieces_.size());
-  for (BloomPiece& piece : pieces_) pieces.push_back((piece.*how)());
+  for (const BloomPiece& piece : pieces_) pieces.emplace_back(piece.bytes());
   return std::make_unique<BloomObject>(header_, std::move(pieces));
 }
 
-std::unique_ptr<Object> BloomObject::clone() const {
-  auto copy = duplicate(&BloomPiece::share);
-  copy->cloned_ = cloned_ = true;
-  return copy;
-}
-
 std::unique_ptr<Object> BloomObject::freeze() {
-  auto frozen = duplicate(&BloomPiece::freeze);
+  Pieces pieces;
+  pieces.reserve(pieces_.size());
+  for (BloomPiece& piece : pieces_) pieces.push_back(piece.freeze());
+  auto frozen = std::make_unique<BloomObject>(header_, std::move(pieces));
   frozen->frozen_ = true;
   return frozen;
 }

@@ -75,14 +75,11 @@ class BloomObject final : public Object {
   bool contains(const Hash& hash) const;
   Location locate(uint64_t offset) const;
   void allocate(const BloomLayer& layer);
-  uint64_t bytes_to_unshare(std::span<const Hash> hashes) const;
-  std::unique_ptr<BloomObject> duplicate(BloomPiece (BloomPiece::*how)()) const;
 
   BloomHeader header_;
-  mutable Pieces pieces_;  // Sharing a piece changes its bookkeeping, but not its bits.
+  mutable Pieces pieces_;  // A frozen filter gives up each piece that it has saved.
   size_t piece_bytes_ = 0;
   memory::CloneAccount::Number account_;
-  mutable bool cloned_ = false;  // Another key may share pieces with this filter.
   bool frozen_ = false;
 };
 

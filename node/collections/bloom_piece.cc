@@ -80,8 +80,10 @@ size_t BloomPiece::write(size_t offset, std::string_view bytes) {
   return allocated;
 }
 
-BloomPiece BloomPiece::add_user(bool frozen) {
+BloomPiece BloomPiece::freeze() {
   if (sharing_ == nullptr) sharing_ = new Sharing;
+  // The list may still serve a cancelled snapshot. Copy-on-write then protects the result.
+  const bool frozen = (sharing_->users & Sharing::kFrozen) == 0;
   if (frozen) sharing_->new_bits = std::vector<uint32_t>();
   sharing_->users += frozen ? Sharing::kFrozen : Sharing::kOwner;
   BloomPiece user;
@@ -91,11 +93,6 @@ BloomPiece BloomPiece::add_user(bool frozen) {
   user.frozen_ = frozen;
   return user;
 }
-
-BloomPiece BloomPiece::share() { return add_user(false); }
-
-// The list may already serve a cancelled snapshot, or a copy of this filter. Copy-on-write then protects the result.
-BloomPiece BloomPiece::freeze() { return add_user(sharing_ == nullptr || (sharing_->users & Sharing::kFrozen) == 0); }
 
 void BloomPiece::take(std::string& out) {
   out = bytes();

@@ -1,7 +1,7 @@
-// Up to 64 KB of a Bloom filter's bitmap, which copies of the filter and a snapshot can share.
+// Up to 64 KB of a Bloom filter's bitmap, which snapshots can share.
 //
 // Additions set bits everywhere, so copy-on-write would soon duplicate the whole filter during a snapshot. A piece that
-// only a snapshot shares is therefore changed in place, and lists its new bits for the snapshot to clear in its output.
+// one snapshot shares is therefore changed in place, and lists its new bits for the snapshot to clear in its output.
 // Pieces that share bytes must be used on one thread, but any thread may destroy one.
 #pragma once
 
@@ -27,14 +27,11 @@ class BloomPiece {
   std::string_view bytes() const { return {bytes_, size_}; }
   bool test(size_t bit) const { return (bytes_[bit / 8] >> (bit % 8) & 1) != 0; }
   size_t memory_bytes() const;
-  // Returns whether set() would copy the bytes, because another filter has them too.
-  bool has_other_owner() const;
 
   // These return how much memory they allocated to keep the old bits for others.
   size_t set(size_t bit);
   size_t write(size_t offset, std::string_view bytes);
 
-  BloomPiece share();
   // Returns a piece for a snapshot, which may only be taken or destroyed.
   BloomPiece freeze();
   // Stores the bytes as of freeze() in `out`, and gives them up.
@@ -46,7 +43,8 @@ class BloomPiece {
   struct Sharing;
 
   BloomPiece() = default;
-  BloomPiece add_user(bool frozen);
+  // Returns whether a second snapshot has the bytes, for which no list of new bits is kept.
+  bool has_other_owner() const;
   // Returns whether no other piece uses the bytes. If so, it frees the remains of earlier sharing.
   bool settle();
   size_t unshare();

@@ -13,6 +13,7 @@ class MemoryGuard {
   virtual ~MemoryGuard() = default;
 
   const MemoryBudget& budget() const { return budget_; }
+  MemoryBudget& budget() { return budget_; }
   // Returns whether the executor has used up the budget's allowance. This is cheap enough for every request.
   bool measurement_due() const { return *allocated_ > measure_after_; }
   // Updates the budget. It neither changes the dataset nor touches a client.

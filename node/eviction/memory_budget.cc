@@ -72,6 +72,7 @@ void MemoryBudget::measured(const Sample& sample, Instant now) {
   // Growth during a delay does not come from writes, and must not extend it without end.
   if (!delays_writes_ || pressure_ < MemoryPressure::high) delay_end_ = now + delay_for(sample);
   sample_ = sample;
+  if (now >= room_end_) requested_room_ = 0;
   const bool critical = pressure_ == MemoryPressure::critical;
   refuses_writes_ = persists(critical, critical_since_, now);
   delays_writes_ = now < delay_end_ || (critical && !refuses_writes_);
@@ -92,6 +93,12 @@ void MemoryBudget::adjust_eviction(uint64_t counted, bool may_evict, Instant now
   } else if (lasting < goal) {
     eviction_limit_ = std::clamp(counted + (goal - lasting), eviction_limit_, max_memory_);
   }
+}
+
+void MemoryBudget::request_room(uint64_t bytes, Instant now) {
+  if (bytes < requested_room_ || bytes >= max_memory_) return;
+  requested_room_ = bytes;
+  room_end_ = now + kRoomPeriod;
 }
 
 std::optional<uint64_t> MemoryBudget::output_limit() const {

@@ -5,6 +5,7 @@
 // See docs/internals/memory-limits.md.
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <optional>
 #include <string_view>
@@ -24,8 +25,9 @@ std::string_view pressure_name(MemoryPressure pressure);
 
 class MemoryBudget {
  public:
-  static constexpr Millis kMaxDelay{250};  // for one measurement's growth
-  static constexpr Seconds kPatience{2};   // before a last resort: refusing writes, or evicting below maxmemory
+  static constexpr Millis kMaxDelay{250};    // for one measurement's growth
+  static constexpr Seconds kPatience{2};     // before a last resort: refusing writes, or evicting below maxmemory
+  static constexpr Seconds kRoomPeriod{10};  // for a refused command to be sent again
 
   struct Sample {
     uint64_t resident = 0;
@@ -42,6 +44,11 @@ class MemoryBudget {
   void measured(const Sample& sample, Instant now);
   // Lowers or raises eviction_limit() after a measurement. `counted` is the memory that counts toward maxmemory.
   void adjust_eviction(uint64_t counted, bool may_evict, Instant now);
+
+  // Keeps `bytes` of maxmemory free for a command that was refused, until they are taken or kRoomPeriod has passed.
+  void request_room(uint64_t bytes, Instant now);
+  void take_room(uint64_t bytes) { requested_room_ -= std::min(requested_room_, bytes); }
+  uint64_t requested_room() const { return requested_room_; }
 
   MemoryPressure pressure_at(uint64_t resident) const;
   MemoryPressure pressure() const { return pressure_; }
@@ -60,7 +67,7 @@ class MemoryBudget {
   // Returns the total output above which clients that do not keep up are disconnected, if there is more than that now.
   std::optional<uint64_t> output_limit() const;
   bool cancels_snapshot(uint64_t held_bytes, bool replica) const;
-  uint64_t eviction_limit() const { return eviction_limit_; }
+  uint64_t eviction_limit() const { return std::min(eviction_limit_, max_memory_ - requested_room_); }
   // Returns whether a script may take `bytes` in all, which would bring the process to `resident`.
   bool fits_script(uint64_t bytes, bool has_written, uint64_t resident) const;
 
@@ -73,6 +80,8 @@ class MemoryBudget {
   Nanos delay_for(const Sample& sample) const;
 
   uint64_t limit_ = 0, max_memory_ = 0, headroom_ = 0, eviction_limit_ = 0;
+  uint64_t requested_room_ = 0;
+  Instant room_end_{};
   Sample sample_;
   MemoryPressure pressure_ = MemoryPressure::none;
   bool delays_writes_ = false, refuses_writes_ = false;

@@ -261,3 +261,20 @@ def test_a_cache_shrinks_for_lasting_overhead_and_grows_again(containers: Contai
         assert LIMIT * 0.5 < client.info("memory")["maxmemory_effective"] < LIMIT * 0.75
         client.execute_command("FUNCTION", "FLUSH")
         poll(lambda: client.info("memory")["maxmemory_effective"] == LIMIT * 3 // 4, 60, "maxmemory applies again")
+
+
+@pytest.mark.parametrize("command", [
+    ("BF.RESERVE", "filter", 0.01, LIMIT // 5),
+    ("JSON.SET", "document", "$[*]", '"' + "x" * (LIMIT // 4000) + '"'),
+], ids=["filter", "document"])
+def test_a_full_cache_makes_room_before_a_short_command_takes_much_memory(containers, command):
+    client = containers.full(size=10_000).client(timeout=120)
+
+    def attempt():
+        client.execute_command("JSON.SET", "document", "$", str([0] * 1000))  # It may have been evicted.
+        return client.pipeline(transaction=False).execute_command(*command).execute(raise_on_error=False)[0]
+
+    assert "try again" in str(attempt())
+    poll(lambda: not isinstance(attempt(), Exception), 60, "the command fits")
+    client.execute_command("BF.MADD", "filter", *range(10_000))  # This makes its pages resident.
+    assert client.dbsize() * 10_000 > LIMIT * 0.3

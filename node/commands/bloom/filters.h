@@ -11,8 +11,7 @@ namespace holdfast::node {
 
 inline constexpr std::string_view kNoFilter = "ERR not found";
 
-// Returns whether a filter of `present` bytes may allocate `more`, and replies with an error if not. Admission assumes
-// that a write needs about as much memory as its arguments, but here a short command can ask for gigabytes.
+// Returns whether a filter of `present` bytes may allocate `more`, and replies with an error if not.
 bool filter_may_grow(Call& call, uint64_t present, uint64_t more);
 
 void reply_filter_arity_error(Call& call);

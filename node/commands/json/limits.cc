@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "node/engine/evictor.h"
+#include "node/commands/support/memory_check.h"
 #include "node/engine/node.h"
 #include "node/types/shape.h"
 
@@ -34,11 +34,7 @@ Result<> check_text_size(const Call& call, size_t bytes) {
 }
 
 Result<> check_copies(const Call& call, size_t bytes) {
-  const uint64_t limit = call.node.config().max_memory_bytes;
-  if (bytes <= kNegligibleBytes || limit == 0 || call.origin != Origin::client) return {};
-  const Evictor& evictor = call.node.evictor();
-  if (bytes + (evictor.may_evict() ? 0 : evictor.memory_load().counted()) <= limit) return {};
-  return refuse("OOM command not allowed when storing the value at every match would exceed 'maxmemory'.");
+  return check_memory(call, "storing the value at every match", bytes);
 }
 
 Result<> check_work(const Call& call, size_t bytes) {

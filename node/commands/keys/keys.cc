@@ -2,6 +2,7 @@
 #include "common/command/command_replies.h"
 #include "common/handlers/connection_commands.h"
 #include "node/commands/support/arguments.h"
+#include "node/commands/support/memory_check.h"
 #include "node/engine/node.h"
 
 namespace holdfast::node {
@@ -90,6 +91,11 @@ void copy(Call& call) {
   if (source == nullptr) return call.reply.integer(0);
   const bool replaced = call.keys.find(to_db, to) != nullptr;
   if (replaced && !replace) return call.reply.integer(0);
+  // Other large objects share their memory with the copy.
+  if (source->type() == ValueType::bloom) {
+    const Result<> fits = check_memory(call, "the Bloom filter", source->memory_bytes());
+    if (!fits) return call.reply.error(fits.error().text);
+  }
   if (const auto expires_at = source->expires_at()) {
     call.keys.set(to_db, to, source->value().clone(), *expires_at);
   } else {

@@ -87,9 +87,9 @@ uint64_t MemoryDriver::resident_after_purge(uint64_t planned) {
 void MemoryDriver::measure() {
   if (!budget_.enabled()) return;
   Node& node = parts_.node;
-  const uint64_t resident = resident_after_purge(0);
+  const uint64_t resident = resident_after_purge(budget_.requested_room());
   const MemoryPressure pressure = budget_.pressure_at(resident);
-  parts_.compactor.set_pressure(pressure, budget_.headroom());
+  parts_.compactor.set_pressure(budget_.pressure_at(resident + budget_.requested_room()), budget_.headroom());
   if (pressure >= MemoryPressure::high) parts_.snapshots.hurry();
   const uint64_t draining = node.persistence().buffered_bytes() + node.keys().reclaimer()->pending_bytes();
   // Background work may be unable to free enough. At the critical level, a snapshot counts only by what it holds, and

@@ -156,9 +156,7 @@ TEST(BloomFilter, ItPredictsWhatAdditionsAllocate) {
   const auto predicted = filter->bytes_to_add(items);
   for (const auto item : std::span(items, 4)) filter->add(item);
   EXPECT_EQ(predicted, filter->header().layers.at(1).bytes());
-  auto copy = filter->clone();
-  EXPECT_EQ(filter->bytes_to_add(items), predicted);
-  copy.reset();
+  const auto copy = filter->clone();
   EXPECT_EQ(filter->bytes_to_add(items), 0);
 }
 

@@ -135,13 +135,27 @@ TEST_F(BloomCommands, GrowthBeyondMaxmemoryRefusesTheWholeCommand) {
   EXPECT_EQ(run("BF.MADD f a b a"), "*3|:1|:1|:0|");
   replay("BF.ADD f c");
   EXPECT_EQ(run("BF.INFO f FILTERS"), "*1|:2|");
-  run("COPY f copy");
-  EXPECT_TRUE(out_of_memory("BF.MADD copy d e f"));
+  EXPECT_TRUE(out_of_memory("COPY f copy"));
+  EXPECT_EQ(run("EXISTS copy"), ":0|");
+  replay("COPY f copy");
+  EXPECT_EQ(run("BF.MADD copy c d"), "*2|:0|:1|");
 
   config.eviction_policy = EvictionPolicy::allkeys_lru;
   node.configure(config);
   EXPECT_TRUE(out_of_memory("BF.RESERVE n 0.01 1000000"));
   EXPECT_EQ(run("BF.RESERVE n 0.01 100000"), "+OK|");
+}
+
+TEST_F(BloomCommands, AVolatilePolicyMakesRoomOnlyFromKeysWithAnExpiry) {
+  run("SETRANGE large 300000 x");
+  run("SET small x EX 100");
+  process.measure = [] { return 950'000; };
+  config.max_memory_bytes = 1'000'000;
+  config.eviction_policy = EvictionPolicy::volatile_lru;
+  node.configure(config);
+  EXPECT_TRUE(out_of_memory("BF.RESERVE f 0.01 100000"));
+  run("EXPIRE large 100");
+  EXPECT_EQ(run("BF.RESERVE f 0.01 100000"), "+OK|");
 }
 
 TEST_F(BloomCommands, TheMachineLimitsAFilterWithoutMaxmemory) {

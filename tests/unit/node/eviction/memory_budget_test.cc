@@ -34,6 +34,16 @@ class MemoryBudgetTest : public testing::Test {
   Instant now{};
 };
 
+TEST_F(MemoryBudgetTest, KeepsRequestedRoomUntilItIsTakenOrNoLongerWanted) {
+  budget.request_room(300 * kMb, now);
+  EXPECT_EQ(limit_after(500, false), 450);
+  budget.take_room(100 * kMb);
+  EXPECT_EQ(budget.eviction_limit(), 550 * kMb);
+  now += MemoryBudget::kRoomPeriod;
+  budget.request_room(50 * kMb, now);  // A smaller request must not prolong the larger one.
+  EXPECT_EQ(limit_after(500, false), 750);
+}
+
 TEST_F(MemoryBudgetTest, IsOffUnlessMaxmemoryIsBelowTheLimit) {
   for (const uint64_t max_memory : {0, 1000, 2000}) {
     budget.configure(1000 * kMb, max_memory * kMb);

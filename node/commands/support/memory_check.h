@@ -1,0 +1,17 @@
+// Admission assumes that a write needs about as much memory as its arguments. This is the check for short commands that
+// can ask for gigabytes. See docs/internals/memory-limits.md.
+#pragma once
+
+#include <cstdint>
+#include <string_view>
+
+#include "common/base/result.h"
+#include "node/engine/call.h"
+
+namespace holdfast::node {
+
+// Returns an OOM error that names `purpose` unless the command may allocate `more` bytes for a value that already has
+// `present`. It changes no key, but may schedule evictions. Commands from the primary or the AOF always pass.
+Result<> check_memory(const Call& call, std::string_view purpose, uint64_t more, uint64_t present = 0);
+
+}  // namespace holdfast::node
