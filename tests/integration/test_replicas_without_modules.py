@@ -124,7 +124,8 @@ def test_an_old_voter_keeps_its_vote_and_no_acknowledged_write_is_lost(space):
     assert poll(lambda: successor.execute_command("JSON.GET", "key"), 10, "the successor serves") == "[1]"
 
 
-def test_sentinels_pass_over_redis_without_the_modules(space):
+@pytest.mark.parametrize("deleted", [False, True])
+def test_sentinels_pass_over_redis_without_the_modules(space, deleted):
     group = Group(space, replicas=1, sentinels=1)
     other = replica_of(space, group.primary, "redis", "replica-priority 1\n", kind=REDIS)
     group.nodes.append(other)
@@ -135,6 +136,12 @@ def test_sentinels_pass_over_redis_without_the_modules(space):
     backup = space.subfolder("backup") / "dump.rdb"
     group.primary.cli("--rdb", str(backup))
     assert b"[1]" in backup.read_bytes()
+    if deleted:
+        sentinel = group.sentinels[0].client()
+        for command, required in ((WRITES["json"], "json"), (("DEL", "key"), "")):
+            client.execute_command(*command)
+            line = f"repl_required_modules:{required}\r\n"
+            poll(lambda: line in sentinel.execute_command("SENTINEL", "INFO-CACHE", group.name)[1][0][1], 30, "the sentinel knows")
     group.primary.kill()
     assert group.wait_new_primary(group.primary) is group.nodes[1]
 

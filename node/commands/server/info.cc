@@ -89,6 +89,9 @@ void compared_settings(InfoWriter& out, Node& node) {
   out.field("config_appendfsync", option_value(node, "appendfsync"));
   out.field("config_save", option_value(node, "save"));
   out.field("config_databases", option_value(node, "databases"));
+  out.field("config_bf_error_rate", option_value(node, "bf-error-rate"));
+  out.field("config_bf_initial_size", option_value(node, "bf-initial-size"));
+  out.field("config_bf_expansion_factor", option_value(node, "bf-expansion-factor"));
   out.field("config_hide_types", option_value(node, "hide-types"));
   out.field("config_notify_keyspace_events", option_value(node, "notify-keyspace-events"));
   const access::Users& users = node.server().users;

@@ -109,6 +109,8 @@ struct Node {
   // Settings in which a replica differs from the primary: since when, and those that have lasted long enough for a warning.
   std::map<std::string, Instant> differs_since;
   std::vector<SettingDifference> differences;
+  // This process has skipped the commands of these modules, and with them the other writes in their transactions.
+  std::optional<SettingDifference> skipped_modules;
 
   WrittenBy<RoleChange, FailoverWriter> role_change;
 

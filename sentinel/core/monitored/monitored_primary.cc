@@ -209,8 +209,7 @@ ReplicaCandidate MonitoredPrimary::candidate(const Node& replica, const Timings&
   // The last INFO of a dead primary may be older than its first such key, so its other replicas count too.
   const auto requires_more = [&](const auto& each) {
     const Node& other = *each.second;
-    return is_missing_modules(replica.info.settings, other.info.settings) && other.info_current &&
-           follows_primary(other);
+    return missing_modules(replica.info.settings, other.info.settings) && other.info_current && follows_primary(other);
   };
   ReplicaCandidate candidate{
       .address = replica.address,
@@ -229,7 +228,7 @@ ReplicaCandidate MonitoredPrimary::candidate(const Node& replica, const Timings&
       .lacks_data = lack.has_value(),
       .marks = lack ? reached_by(replica) : 0,
       .has_no_data = lack && lack->has_none,
-      .missing_modules = is_missing_modules(replica.info.settings, node->info.settings) ||
+      .missing_modules = replica.skipped_modules || missing_modules(replica.info.settings, node->info.settings) ||
                          std::ranges::any_of(replicas, requires_more)};
   if (replica.info.role == Role::replica && !replica.info.link_up) candidate.link_down_for = replica.info.link_down_for;
   return candidate;

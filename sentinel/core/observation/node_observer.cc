@@ -410,6 +410,7 @@ bool NodeObserver::note_run_id(Step& step, MonitoredPrimary& p, Node& node, cons
   if (replaced) {
     step.notify(Event::reboot, p, node);
     node.other_process_at = step.now;
+    node.skipped_modules.reset();
     if (&node == p.node.get() && p.settings.reboot_down_after > Millis(0)) node.rebooted_since = step.now;
   }
   node.run_id = run_id;

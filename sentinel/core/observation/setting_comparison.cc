@@ -20,6 +20,21 @@ bool shows_its_settings(const Node& node) {
   return node.info_current && !node.s_down && !node.info.loading && !node.info.syncing && !node.belongs_to_other_group;
 }
 
+// A primary never sends an older Holdfast what it would skip, but it cannot tell which modules Redis or Valkey has.
+void note_skipped_modules(Node& replica, const Node& primary) {
+  if (!replica.info_current || !primary.info_current || replica.info.settings.version) return;
+  if (const auto missing = missing_modules(replica.info.settings, primary.info.settings))
+    replica.skipped_modules = missing;
+}
+
+std::vector<SettingDifference> differences_of(const Node& replica, const Node& primary) {
+  std::vector<SettingDifference> found = differences_between(replica.info.settings, primary.info.settings);
+  if (replica.skipped_modules && !missing_modules(replica.info.settings, primary.info.settings)) {
+    found.push_back(*replica.skipped_modules);
+  }
+  return found;
+}
+
 // `seen_at` is the time of the older of the two INFO replies, so that an outdated reply never confirms a difference.
 void note_differences(Step& step, const MonitoredPrimary& p, Node& node, std::vector<SettingDifference> found,
                       Instant seen_at) {
@@ -42,11 +57,13 @@ void note_differences(Step& step, const MonitoredPrimary& p, Node& node, std::ve
 void compare_settings(Step& step, MonitoredPrimary& p) {
   Node& primary = *p.node;
   note_differences(step, p, primary, {}, step.now);  // It may have been a replica.
+  primary.skipped_modules.reset();
   for (auto& [address, replica] : p.replicas) {
+    note_skipped_modules(*replica, primary);
     if (!could_take_over(*replica)) {
       note_differences(step, p, *replica, {}, step.now);
     } else if (shows_its_settings(primary) && shows_its_settings(*replica)) {
-      note_differences(step, p, *replica, differences_between(replica->info.settings, primary.info.settings),
+      note_differences(step, p, *replica, differences_of(*replica, primary),
                        std::min(primary.info_asked_at, replica->info_asked_at));
     }
   }

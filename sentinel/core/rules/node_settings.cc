@@ -18,6 +18,9 @@ constexpr std::pair<std::string_view, SettingMember> kSettingFields[] = {
     {"config_appendfsync", &NodeSettings::appendfsync},
     {"config_save", &NodeSettings::save},
     {"config_databases", &NodeSettings::databases},
+    {"config_bf_error_rate", &NodeSettings::bf_error_rate},
+    {"config_bf_initial_size", &NodeSettings::bf_initial_size},
+    {"config_bf_expansion_factor", &NodeSettings::bf_expansion_factor},
     {"config_hide_types", &NodeSettings::hidden_types},
     {"config_notify_keyspace_events", &NodeSettings::keyspace_events},
     {"acl_users", &NodeSettings::user_count},
@@ -54,8 +57,11 @@ std::string module_names(NodeSettings::Modules modules) {
 
 }  // namespace
 
-bool is_missing_modules(const NodeSettings& replica, const NodeSettings& source) {
-  return (source.required.json && !replica.supported.json) || (source.required.bloom && !replica.supported.bloom);
+std::optional<SettingDifference> missing_modules(const NodeSettings& replica, const NodeSettings& source) {
+  if ((source.required.json && !replica.supported.json) || (source.required.bloom && !replica.supported.bloom)) {
+    return SettingDifference{"modules", module_names(replica.supported), module_names(source.required)};
+  }
+  return std::nullopt;
 }
 
 void parse_setting(NodeSettings& settings, std::string_view key, std::string_view value) {
@@ -98,10 +104,11 @@ std::vector<SettingDifference> differences_between(const NodeSettings& replica, 
   compare("save", &NodeSettings::save, are_same_save_points);
   compare("databases", &NodeSettings::databases);
   compare("notify-keyspace-events", &NodeSettings::keyspace_events);
+  compare("bf-error-rate", &NodeSettings::bf_error_rate);
+  compare("bf-initial-size", &NodeSettings::bf_initial_size);
+  compare("bf-expansion-factor", &NodeSettings::bf_expansion_factor);
   compare("hide-types", &NodeSettings::hidden_types);
-  if (is_missing_modules(replica, primary)) {
-    found.push_back({"modules", module_names(replica.supported), module_names(primary.required)});
-  }
+  if (const auto missing = missing_modules(replica, primary)) found.push_back(*missing);
   return found;
 }
 

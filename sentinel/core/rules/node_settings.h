@@ -15,6 +15,7 @@ namespace holdfast::sentinel {
 struct NodeSettings {
   std::optional<std::string> maxmemory, maxmemory_policy, appendonly;
   std::optional<std::string> appendfsync, save, databases, keyspace_events, hidden_types;
+  std::optional<std::string> bf_error_rate, bf_initial_size, bf_expansion_factor;
   std::optional<std::string> user_count, names_digest, rules_digest;
   std::optional<std::string> version;
   // The types that Redis provides as modules: those that the node supports, and those that its dataset has.
@@ -24,8 +25,8 @@ struct NodeSettings {
   Modules supported, required;
 };
 
-// Returns whether `replica` would skip the commands for some of the keys that `source` has.
-bool is_missing_modules(const NodeSettings& replica, const NodeSettings& source);
+// Returns the difference if `replica` does not support some of the keys that `source` has.
+std::optional<SettingDifference> missing_modules(const NodeSettings& replica, const NodeSettings& source);
 
 // Takes one line of INFO. Ignores other fields, and values that no node would report.
 void parse_setting(NodeSettings& settings, std::string_view key, std::string_view value);

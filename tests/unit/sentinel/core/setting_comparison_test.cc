@@ -16,6 +16,9 @@ TEST(NodeSettings, OnlyWhatBothNodesReportIsCompared) {
             "maxmemory-policy,appendonly");
   EXPECT_EQ(differing_names("config_save:", "config_save:1 1"), "save");
   EXPECT_EQ(differing_names("config_hide_types:", "config_hide_types:json"), "hide-types");
+  EXPECT_EQ(differing_names("config_bf_error_rate:0.1\nconfig_bf_initial_size:1\nconfig_bf_expansion_factor:1",
+                            "config_bf_error_rate:0.2\nconfig_bf_initial_size:2\nconfig_bf_expansion_factor:2"),
+            "bf-error-rate,bf-initial-size,bf-expansion-factor");
   EXPECT_EQ(differing_names("maxmemory_policy:\x1b[2J", "maxmemory_policy:b"), "");
 }
 
@@ -54,6 +57,23 @@ TEST(SettingComparison, ALastingDifferenceIsReportedOnceAndSoIsItsEnd) {
   group.limit(kReplica1, 100);
   group.run_for(11s);
   EXPECT_EQ(group.times_noticed("-config-differs"), 1U);
+}
+
+// One replica is a Redis without the modules. The other is an old Holdfast, which never receives such writes.
+TEST(SettingComparison, AReplicaThatHasSkippedWritesIsReportedUntilItRestarts) {
+  ComparedGroup group;
+  group.server(kReplica1).run_id = std::string(40, '1');
+  group.server(kReplica2).more = "holdfast_version:0.4.0\r\n";
+  group.run_for(11s);
+  group.server(kPrimary).more = "repl_required_modules:json\r\n";
+  group.run_for(11s);
+  group.server(kPrimary).more = "repl_required_modules:\r\n";
+  group.run_for(100s);
+  EXPECT_EQ(group.times_noticed("+config-differs"), 1U);
+  EXPECT_FALSE(group.noticed("-config-differs"));
+  group.server(kReplica1).run_id = std::string(40, '2');
+  group.run_for(11s);
+  EXPECT_TRUE(group.noticed("-config-differs"));
 }
 
 TEST(SettingComparison, RollingChangesAreNotReported) {
