@@ -278,3 +278,14 @@ def test_a_full_cache_makes_room_before_a_short_command_takes_much_memory(contai
     poll(lambda: not isinstance(attempt(), Exception), 60, "the command fits")
     client.execute_command("BF.MADD", "filter", *range(10_000))  # This makes its pages resident.
     assert client.dbsize() * 10_000 > LIMIT * 0.3
+
+
+def test_a_json_write_needs_headroom_for_its_matches_but_not_maxmemory(containers):
+    client = containers.start("").client(timeout=120)
+    client.execute_command("DEBUG", "POPULATE", LIMIT // 15_000, "key", 10_000)
+    client.execute_command("JSON.SET", "document", "$", str([1] * (LIMIT // 300)))
+    for command in ("JSON.DEL document $[1:]", "JSON.SET document $[*] 2"):
+        with pytest.raises(redis.ResponseError, match=NO_HEADROOM):
+            client.execute_command(*command.split())
+    client.config_set("maxmemory", LIMIT // 2)
+    assert client.execute_command("JSON.DEL", "document", "$[:10000]") == 10_000

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "node/commands/json/targets.h"
 #include "node/commands/support/memory_check.h"
 #include "node/engine/node.h"
 #include "node/types/shape.h"
@@ -31,6 +32,15 @@ Result<> check_text_size(const Call& call, size_t bytes) {
   if (bytes <= text_limit(call)) return {};
   return fail("ERR JSON document exceeds maximum allowed size ({})",
               text_limit(call) == json::kMaxTextBytes ? "4 GB" : "proto-max-bulk-len");
+}
+
+Result<> check_targets(const Call& call, const Matches& matches) {
+  if (matches.size() <= 1) return {};
+  constexpr size_t kMatchAndReplyBytes = 32;
+  // A deep location has its own block. The last match stands for all of them.
+  const size_t each =
+      sizeof(Target) + kMatchAndReplyBytes + matches.location(matches.size() - 1).size() * sizeof(Position);
+  return check_temporary_memory(call, "changing so many matches at once", matches.size() * each);
 }
 
 Result<> check_copies(const Call& call, size_t bytes) {

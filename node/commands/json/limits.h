@@ -24,7 +24,9 @@ size_t text_limit(const Call& call);
 
 Result<> check_depth(const Call& call, size_t depth);
 Result<> check_text_size(const Call& call, size_t bytes);
-// Checks maxmemory for the further copies of an argument that is stored at several matches.
+// Checks the memory that a write needs for its matches while it runs.
+Result<> check_targets(const Call& call, const Matches& matches);
+// Checks the memory for the further copies of an argument that is stored at several matches. A refusal may start evictions.
 Result<> check_copies(const Call& call, size_t bytes);
 // Checks the `bytes` that a command processes at its matches, where the size of the result does not bound them.
 Result<> check_work(const Call& call, size_t bytes);

@@ -5,6 +5,7 @@
 #include "node/commands/json/placement.h"
 #include "node/commands/json/rows.h"
 #include "node/commands/support/arguments.h"
+#include "node/commands/support/memory_check.h"
 #include "node/json/builder.h"
 
 namespace holdfast::node::json_commands {
@@ -94,8 +95,8 @@ Result<> check_merge(const Call& call, View root, const Targets& targets, View p
     for (const Target& target : targets) growth += merge_growth(target.value, patch);
     return growth;
   };
-  // A patch that only replaces values needs no memory, but measuring that is worthwhile only to avoid a refusal.
-  if (!check_copies(call, copies)) {
+  // A patch that only replaces values needs no memory, but measuring that is worthwhile only if it could be refused.
+  if (copies > kUncheckedBytes) {
     if (auto fits = check_copies(call, std::clamp<int64_t>(text_growth(), 0, copies)); !fits) return fits;
   }
   return check_growth(call, root, patch.memory_bytes() + copies, text_growth);

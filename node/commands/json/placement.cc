@@ -15,6 +15,7 @@ Result<Placement> place_new_member(const Call& call, View root, const Path& path
   if (const auto name = path.last_name()) {
     const auto parents = path.select_parents(root);
     if (!parents) return fail("ERR {}", parents.error().text);
+    if (const auto fits = check_targets(call, *parents); !fits) return std::unexpected(fits.error());
     placement = {targets_of(*parents, has_kind<Kind::object>), std::string(*name)};
   }
   if (path.is_singular()) {
@@ -40,6 +41,7 @@ Result<Placement> find_placement(const Call& call, std::optional<View> root, std
   const auto matches = find_matches(*path, *root);
   if (!matches) return std::unexpected(matches.error());
   if (condition == Condition::if_present || (condition == Condition::always && !matches->empty())) {
+    if (const auto fits = check_targets(call, *matches); !fits) return std::unexpected(fits.error());
     return Placement{targets_of(*matches)};
   }
   if (matches->empty()) return place_new_member(call, *root, *path);

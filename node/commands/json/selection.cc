@@ -65,7 +65,11 @@ Result<Selection> select_to_read(Call& call, std::string_view key, std::string_v
 Result<Selection> select_to_write(Call& call, std::string_view path) {
   const Dict::Place place = call.keys.find_place(call.db(), call.args[1]);
   if (place.entry == nullptr) return refuse(kNoKey);
-  return select_in(place.entry, place, path);
+  auto selection = select_in(place.entry, place, path);
+  if (selection) {
+    if (const auto fits = check_targets(call, selection->matches); !fits) selection = std::unexpected(fits.error());
+  }
+  return selection;
 }
 
 Result<View> reported_value(const Call& call, const Selection& selection, const ReplyRules& rules) {

@@ -9,8 +9,18 @@
 namespace holdfast::node {
 namespace {
 
-// Any command may exceed the limits a little.
-constexpr uint64_t kUncheckedBytes = uint64_t{64} << 10;
+constexpr std::string_view kNearLimit = "come too close to the memory limit of the container or machine";
+
+Result<> memory_refusal(std::string_view purpose, uint64_t more, std::string_view reason,
+                        std::string_view advice = "") {
+  return fail("OOM not enough memory for {}: another {} bytes would {}. Nothing was changed.{}", purpose, more, reason,
+              advice);
+}
+
+// A filter's bitmap becomes resident only as it fills, so the allocated memory counts too.
+bool fits_budget(const MemoryBudget& budget, uint64_t used, uint64_t more) {
+  return budget.pressure_at(std::max(used, budget.resident()) + more) < MemoryPressure::critical;
+}
 
 // The keyspace does not count these bytes, because every write would pay for that.
 uint64_t estimate_expiring_bytes(Node& node) {
@@ -43,32 +53,33 @@ bool fits_max_memory(Node& node, uint64_t more, uint64_t present) {
 
 Result<> check_memory(const Call& call, std::string_view purpose, uint64_t more, uint64_t present) {
   if (more <= kUncheckedBytes || call.origin != Origin::client) return {};
-  constexpr std::string_view kNearLimit = "come too close to the memory limit of the container or machine";
-  const auto refusal = [&](std::string_view reason, std::string_view advice = "") -> Result<> {
-    return fail("OOM not enough memory for {}: another {} bytes would {}. Nothing was changed.{}", purpose, more,
-                reason, advice);
-  };
   Node& node = call.node;
-  if (!fits_max_memory(node, more, present)) return refusal("exceed 'maxmemory'");
+  if (!fits_max_memory(node, more, present)) return memory_refusal(purpose, more, "exceed 'maxmemory'");
 
   Evictor& evictor = node.evictor();
   const uint64_t used = node.process().used_memory();
   if (evictor.guard() == nullptr || !evictor.guard()->budget().enabled()) {
     // Nothing else keeps headroom, so one command may take only half of what is left.
     const uint64_t total = node.process().facts().total_system_bytes;
-    return total == 0 || used + 2 * more <= total ? Result<>() : refusal(kNearLimit);
+    return total == 0 || used + 2 * more <= total ? Result<>() : memory_refusal(purpose, more, kNearLimit);
   }
-  // A filter's bitmap becomes resident only as it fills, so the allocated memory counts too.
   MemoryBudget& budget = evictor.guard()->budget();
-  if (budget.pressure_at(std::max(used, budget.resident()) + more) < MemoryPressure::critical) {
+  if (fits_budget(budget, used, more)) {
     budget.take_room(more);
     return {};
   }
-  if (!evictor.may_evict()) return refusal(kNearLimit);
+  if (!evictor.may_evict()) return memory_refusal(purpose, more, kNearLimit);
   // Evicting afterwards would be too late, because evicted keys free their pages only after compaction.
   budget.request_room(more, node.clock().now());
   evictor.start_in_background();
-  return refusal(kNearLimit, " The node is making room, so try again in a few seconds.");
+  return memory_refusal(purpose, more, kNearLimit, " The node is making room, so try again in a few seconds.");
+}
+
+Result<> check_temporary_memory(const Call& call, std::string_view purpose, uint64_t more) {
+  if (more <= kUncheckedBytes || call.origin != Origin::client) return {};
+  const MemoryGuard* guard = call.node.evictor().guard();
+  if (guard == nullptr || fits_budget(guard->budget(), call.node.process().used_memory(), more)) return {};
+  return memory_refusal(purpose, more, kNearLimit);
 }
 
 }  // namespace holdfast::node
