@@ -39,7 +39,8 @@ BloomPiece& BloomPiece::operator=(BloomPiece&& other) noexcept {
 }
 
 BloomPiece::~BloomPiece() {
-  if (sharing_ != nullptr && (sharing_->users -= frozen_ ? Sharing::kFrozen : Sharing::kOwner) != 0) return;
+  const auto user = frozen_ ? Sharing::kFrozen : Sharing::kOwner;
+  if (sharing_ != nullptr && sharing_->users.fetch_sub(user) != user) return;
   delete sharing_;
   std::free(bytes_);
 }

@@ -54,8 +54,8 @@ size_t sort_distinct(std::span<uint64_t> keys, Merge&& merge) {
   return kept;
 }
 
-inline LongString& long_string(const char* value) { return *load<LongString*>(value + 1); }
-inline LongContainer& long_container(const char* value) { return *load<LongContainer*>(value + 1); }
+inline LongString& long_string(const char* value) { return *static_cast<LongString*>(load<void*>(value + 1)); }
+inline LongContainer& long_container(const char* value) { return *static_cast<LongContainer*>(load<void*>(value + 1)); }
 
 // Returns the memory of all blocks that a value points to, directly or not.
 inline size_t block_memory(const char* value) {

@@ -14,6 +14,7 @@ import pytest
 from cluster import Cluster, node_id
 from failing_group import FailingGroup
 from harness import HOLDFAST, ROOT, Server, poll, rewrites_done
+from memory_limit import peak_resident
 from proxies import PlainClient, start_proxy
 from read_site import NODE_CONF, ReadSite, port_of
 
@@ -138,6 +139,18 @@ def test_a_snapshot_under_writes_has_the_values_of_its_start(space, node, client
     shutil.copy(node.folder / "dump.rdb", space.subfolder("restored"))
     restored = connect(space.node("restored", NODE_CONF))
     assert (contents(restored), restored("DEBUG DIGEST")) == before
+
+
+def test_loading_a_document_does_not_keep_its_text_in_memory(space, node, client, connect):
+    element = json.dumps([{"n" * 60: 1}] * 10_000)
+    client("JSON.SET huge $ []")
+    for _ in range(100):
+        client("JSON.ARRAPPEND", "huge", "$", element)
+    client("SAVE")
+    shutil.copy(node.folder / "dump.rdb", space.subfolder("restored"))
+    restored = space.node("restored", NODE_CONF)
+    assert connect(restored)("JSON.ARRLEN huge") == 100
+    assert peak_resident(restored) < 100 * len(element)
 
 
 @pytest.mark.parametrize("preamble", ["yes", "no"])
