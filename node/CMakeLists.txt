@@ -47,6 +47,8 @@ holdfast_library(node/cluster DEPENDS node/cluster/slots node/cluster/wire node/
                  node/cluster/role)
 # proxy/ is pure: what a node remembers for the clients of proxies. links/, further down, serves them.
 holdfast_library(node/proxy DEPENDS common/memory common/time common/quorum common/link)
+# sites/ is pure: merging and membership for active-active replication. The node does not link it yet.
+holdfast_library(node/sites DEPENDS common/base common/time common/log common/link)
 holdfast_library(node/transactions DEPENDS common/memory common/time node/keyspace)
 holdfast_library(node/tracking DEPENDS common/base common/time common/command common/session common/server
                  node/cluster/slots node/keyspace)

@@ -1,0 +1,193 @@
+#include "node/sites/messages.h"
+
+#include <algorithm>
+#include <boost/endian/conversion.hpp>
+
+#include "common/base/text.h"
+
+namespace holdfast::node::sites {
+
+namespace {
+
+// These are in the order of Message's alternatives.
+enum class MessageKind : uint8_t { greeting, refusal, status, packet, snapshot_piece };
+constexpr size_t kLengthBytes = 8;
+
+bool carries_value(const CellMetadata& metadata) { return metadata.put && !metadata.has_increments(); }
+
+void put_body(std::string& to, const Greeting& greeting) {
+  put_number(to, greeting.oldest_version);
+  put_number(to, greeting.newest_version);
+  put_string(to, greeting.site);
+  put_number(to, greeting.databases);
+  put_word(to, greeting.epoch);
+  put_term(to, greeting.term);
+}
+
+void put_body(std::string& to, const Refusal& refusal) { put_string(to, refusal.reason); }
+
+void put_body(std::string& to, const Status& status) {
+  put_number(to, static_cast<uint64_t>(status.stance));
+  put_word(to, status.dataset);
+  put_number(to, status.incarnation);
+  put_number(to, status.round);
+  put_number(to, status.views.size());
+  for (const View view : status.views) put_word(to, view);
+  put_number(to, status.keys);
+  put_standing(to, status.receiver);
+  put_number(to, status.receiver_is_silent);
+}
+
+void put_body(std::string& to, const Packet& packet) {
+  put_number(to, packet.round);
+  put_number(to, packet.highest_round - packet.round);
+  put_number(to, packet.clock);
+  put_number(to, packet.ends_batch);
+  put_reports(to, packet.reports);
+  put_string(to, packet.keys);
+}
+
+void put_body(std::string& to, const SnapshotPiece& piece) {
+  put_number(to, piece.last);
+  put_string(to, piece.bytes);
+}
+
+bool can_be_succeeded(const Standing& standing) {
+  return standing.incarnation <= kLargestCount && standing.term.time <= kLargestCount;
+}
+
+Greeting read_greeting(Decoder& from) {
+  Greeting greeting{from.number(), from.number(), read_site_name(from), from.number(), from.word(), read_term(from)};
+  from.require(greeting.term.time <= kLargestCount);
+  from.bytes(from.rest().size());
+  return greeting;
+}
+
+Refusal read_refusal(Decoder& from) {
+  const Refusal refusal{from.string()};
+  from.require(std::ranges::all_of(refusal.reason, [](char c) { return c >= ' ' && c <= '~'; }));
+  return refusal;
+}
+
+Status read_status(Decoder& from) {
+  Status status{static_cast<Stance>(from.up_to(static_cast<uint64_t>(Stance::join))), from.word(), from.number(),
+                from.round()};
+  status.views.resize(from.up_to(kComparedViews));
+  for (View& view : status.views) view = from.word();
+  status.keys = from.number();
+  status.receiver = read_standing(from);
+  status.receiver_is_silent = from.flag();
+  from.require(can_be_succeeded(status.receiver) && (status.dataset == 0) == (status.incarnation == 0));
+  return status;
+}
+
+// A part from the sender's future would win over later writes, or would never be dropped.
+template <class Part>
+bool precedes(const std::optional<Part>& part, const Packet& packet) {
+  return !part || (part->time <= packet.clock && part->round <= packet.highest_round);
+}
+
+bool is_acceptable(const CellChange& change, const Packet& packet, const SiteStore& store) {
+  if (!precedes(change.metadata.put, packet)) return false;
+  for (const Tally& tally : change.metadata.tallies) {
+    if (tally.round > packet.highest_round || tally.made.count > kLargestCount) return false;
+  }
+  if (!change.value) return true;
+  if (change.cell.type == CellType::json) return store.is_valid_json(*change.value);
+  if (change.cell.type == CellType::zset) return parse_double(*change.value).has_value();
+  return change.cell.type != CellType::set || change.value->empty();
+}
+
+Packet read_packet(Decoder& from, const SiteStore& store) {
+  Packet packet{from.round()};
+  packet.highest_round = packet.round + static_cast<Round>(from.up_to(kRoundsKept - 2));
+  packet.clock = from.up_to(kLargestCount);
+  packet.ends_batch = from.flag();
+  packet.reports = read_reports(from);
+  for (const auto& [site, report] : packet.reports) from.require(can_be_succeeded(report.standing));
+  packet.keys = from.string();
+
+  Decoder keys(packet.keys);
+  for (KeyChange change; read_key_change(keys, store.databases(), change);) {
+    const KeyHeader& header = change.header;
+    keys.require(precedes(header.clear, packet) && precedes(header.expiry_stamp, packet));
+    keys.require(!header.clear || header.clear->repetition <= kLargestCount);
+    for (const CellChange& cell : change.cells) keys.require(is_acceptable(cell, packet, store));
+  }
+  from.require(keys.finished());
+  return packet;
+}
+
+Message read_body(Decoder& from, MessageKind kind, const SiteStore& store) {
+  if (kind == MessageKind::greeting) return read_greeting(from);
+  if (kind == MessageKind::refusal) return read_refusal(from);
+  if (kind == MessageKind::status) return read_status(from);
+  if (kind == MessageKind::packet) return read_packet(from, store);
+  return SnapshotPiece{from.flag(), from.string()};
+}
+
+}  // namespace
+
+std::string encode_message(const Message& message) {
+  constexpr size_t kUsualBytes = 256;
+  std::string bytes;
+  bytes.reserve(kUsualBytes);
+  bytes.resize(kLengthBytes);
+  put_number(bytes, message.index());
+  std::visit([&](const auto& body) { put_body(bytes, body); }, message);
+  boost::endian::store_little_u64(reinterpret_cast<unsigned char*>(bytes.data()), bytes.size());
+  return bytes;
+}
+
+Result<size_t> complete_message_size(std::string_view input, size_t limit) {
+  if (input.size() <= kLengthBytes) return 0;
+  const uint64_t size = Decoder(input).word();
+  const auto kind = static_cast<MessageKind>(input[kLengthBytes]);
+  if (size <= kLengthBytes || kind > MessageKind::snapshot_piece)
+    return fail("the peer does not speak the site protocol");
+  if (kind < MessageKind::packet) limit = std::min(limit, kMaxControlBytes);
+  if (size > limit) return fail("the peer sent a message of {} bytes, but the limit is {}", size, limit);
+  return size <= input.size() ? size : 0;
+}
+
+Result<Message> parse_message(std::string_view bytes, const SiteStore& store) {
+  const auto size = complete_message_size(bytes, SIZE_MAX);
+  if (!size) return std::unexpected(size.error());
+  if (*size == 0 || *size != bytes.size()) return fail("the peer sent a message with a wrong length");
+  Decoder from(bytes.substr(kLengthBytes + 1));
+  Message message = read_body(from, static_cast<MessageKind>(bytes[kLengthBytes]), store);
+  if (!from.finished()) return fail("the peer sent a malformed message");
+  return message;
+}
+
+void begin_key_change(std::string& to, Key key, const KeyHeader& header) {
+  put_key(to, key);
+  put_header(to, {header.clear, header.expiry_stamp, header.expiry_stamp ? header.expiry : std::nullopt});
+}
+
+void put_cell_change(std::string& to, Cell cell, const CellMetadata& metadata, KeyStore& values) {
+  if (metadata.empty()) return;
+  put_number(to, 1);
+  put_cell(to, cell);
+  put_metadata(to, metadata);
+  if (carries_value(metadata)) put_optional(to, values.value(cell));
+}
+
+void end_key_change(std::string& to) { put_number(to, 0); }
+
+bool read_key_change(Decoder& from, int databases, KeyChange& change) {
+  if (!from.has_more()) return false;
+  change.key = from.key(databases);
+  change.header = read_header(from);
+  from.require(change.header.string.empty());
+  change.cells.clear();
+  while (from.flag()) {
+    const Cell cell = from.cell();
+    from.require(change.cells.empty() || change.cells.back().cell < cell);
+    change.cells.push_back({cell, read_metadata(from, cell.type)});
+    if (carries_value(change.cells.back().metadata)) change.cells.back().value = from.optional();
+  }
+  return from.ok();
+}
+
+}  // namespace holdfast::node::sites

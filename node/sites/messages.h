@@ -1,0 +1,107 @@
+// The messages between the primaries of two sites. Each has an eight-byte length, a kind and a body.
+//
+// The caller sends only a Greeting, as the argument of SITE HELLO. Everything else flows towards the caller, beginning
+// with a Greeting or a Refusal. Parsed messages refer to the bytes that they were parsed from.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <variant>
+#include <vector>
+
+#include "common/base/result.h"
+#include "node/sites/metadata.h"
+#include "node/sites/site_state.h"
+#include "node/sites/site_store.h"
+
+namespace holdfast::node::sites {
+
+inline constexpr uint64_t kProtocolVersion = 1;
+inline constexpr size_t kMaxControlBytes = 1024;  // of a message other than a packet or a piece of a snapshot
+inline constexpr size_t kComparedViews = 3;
+
+// Later versions may append fields, which this version ignores.
+struct Greeting {
+  uint64_t oldest_version = kProtocolVersion;
+  uint64_t newest_version = kProtocolVersion;
+  std::string site;
+  uint64_t databases = 0;
+  uint64_t epoch = 0;  // the Sentinel epoch, or 0 without a group ID
+  Term term;
+};
+
+struct Refusal {
+  std::string_view reason;  // printable ASCII
+};
+
+// What a primary wants from its peer.
+enum class Stance : uint8_t {
+  wait,
+  unavailable,  // It has been superseded, or is receiving another site's data.
+  diverged,
+  link,
+  found,  // The peer is to found the dataset.
+  sync,
+  join,  // a sync under a new incarnation
+};
+
+// Until two primaries are linked, each sends its status whenever that changes, and as a heartbeat.
+struct Status {
+  Stance stance = Stance::wait;
+  uint64_t dataset = 0;
+  uint64_t incarnation = 0;
+  Round round = 0;
+  std::vector<View> views;  // under which its last kComparedViews rounds began, newest first
+  uint64_t keys = 0;        // when the site link was paired, or at the last heartbeat
+  Standing receiver;        // what the sender knows about the receiver's site
+  bool receiver_is_silent = false;
+  bool operator==(const Status&) const = default;
+};
+
+struct Packet {
+  Round round = 0;
+  Round highest_round = 0;
+  HybridTime clock = 0;
+  bool ends_batch = false;
+  Reports reports;        // as of the batch's start; only at its end, and only if they have changed
+  std::string_view keys;  // a sequence of key changes
+};
+
+struct SnapshotPiece {
+  bool last = false;
+  std::string_view bytes;
+};
+
+using Message = std::variant<Greeting, Refusal, Status, Packet, SnapshotPiece>;
+
+std::string encode_message(const Message& message);
+// Returns the size of the message at the front of the input, or 0 if it is incomplete. Fails as soon as the first nine
+// bytes show an unknown kind, or a size above `limit` or the limit of that kind.
+Result<size_t> complete_message_size(std::string_view input, size_t limit);
+// Checks the whole message, including that the store can hold each key of a packet. Time and memory are linear in its size.
+Result<Message> parse_message(std::string_view bytes, const SiteStore& store);
+
+struct CellChange {
+  Cell cell;
+  CellMetadata metadata;
+  std::optional<std::string_view> value;  // only for a put without increments
+
+  std::optional<std::string_view> value_put() const { return metadata.base ? *metadata.base : value; }
+};
+
+struct KeyChange {
+  Key key;
+  KeyHeader header;               // without the string's cell
+  std::vector<CellChange> cells;  // in order
+};
+
+// A key change is written as its beginning, its cells in order, and its end.
+void begin_key_change(std::string& to, Key key, const KeyHeader& header);
+void put_cell_change(std::string& to, Cell cell, const CellMetadata& metadata, KeyStore& values);
+void end_key_change(std::string& to);
+// Reads the next key change into `change`. Returns false at the end, or if the input is malformed.
+bool read_key_change(Decoder& from, int databases, KeyChange& change);
+
+}  // namespace holdfast::node::sites

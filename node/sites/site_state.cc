@@ -1,0 +1,119 @@
+#include "node/sites/site_state.h"
+
+#include <algorithm>
+
+namespace holdfast::node::sites {
+
+bool is_valid_site_name(std::string_view name) {
+  const auto is_allowed = [](char c) {
+    return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9') || c == '.' || c == '-' ||
+           c == '_';
+  };
+  return !name.empty() && name.size() <= 64 && std::ranges::all_of(name, is_allowed);
+}
+
+Round SiteState::horizon() const { return highest_round - kRoundsKept; }
+
+Report SiteState::report_of(std::string_view site) const {
+  const auto found = reports.find(site);
+  return found == reports.end() ? Report() : found->second;
+}
+
+Result<SiteState> adopt_state(SiteState donor, std::string_view name) {
+  const Standing own = donor.standing_of(name);
+  if (own.incarnation == 0 || own.forgotten || donor.name == name) {
+    return fail("the snapshot is not from a peer that lists site {} as a member", name);
+  }
+  // The donor may not have published its last report, so the receiver must not relay it.
+  donor.reports[donor.name] = Report{donor.standing_of(donor.name)};
+  donor.name = name;
+  donor.advanced_in = {};
+  donor.unshared = false;
+  return donor;
+}
+
+void put_term(std::string& to, const Term& term) {
+  put_number(to, term.time);
+  put_word(to, term.writer);
+}
+
+void put_standing(std::string& to, const Standing& standing) {
+  put_number(to, standing.incarnation);
+  put_number(to, standing.forgotten);
+  put_term(to, standing.term);
+}
+
+void put_reports(std::string& to, const Reports& reports) {
+  put_number(to, reports.size());
+  for (const auto& [site, report] : reports) {
+    put_string(to, site);
+    put_standing(to, report.standing);
+    put_number(to, report.number);
+    put_number(to, report.round);
+    put_word(to, report.view);
+  }
+}
+
+void put_state(std::string& to, const SiteState& state) {
+  put_word(to, state.dataset);
+  if (!state.exists()) return;
+  put_string(to, state.name);
+  put_reports(to, state.reports);
+  put_number(to, state.round);
+  put_number(to, state.highest_round - state.round);
+  put_number(to, state.clock.latest());
+  put_number(to, state.starts.size());
+  for (const RoundStart& start : state.starts) {
+    put_number(to, start.time);
+    put_word(to, start.view);
+  }
+  put_number(to, state.reported_views.size());
+  for (const ReportedView& reported : state.reported_views) {
+    put_word(to, reported.view);
+    put_number(to, reported.last_round);
+  }
+  put_number(to, state.settled_time);
+  put_term(to, state.advanced_in);
+  put_number(to, state.unshared);
+}
+
+std::string read_site_name(Decoder& from) {
+  const std::string_view name = from.string();
+  from.require(is_valid_site_name(name));
+  return from.ok() ? std::string(name) : std::string();
+}
+
+Term read_term(Decoder& from) { return {from.number(), from.word()}; }
+
+Standing read_standing(Decoder& from) { return {from.number(), from.flag(), read_term(from)}; }
+
+Reports read_reports(Decoder& from) {
+  Reports reports;
+  for (uint64_t left = from.up_to(kMaxKnownSites); left > 0 && from.ok(); --left) {
+    std::string site = read_site_name(from);
+    const Report report{read_standing(from), from.number(), from.round(), from.word()};
+    from.require(report.standing.incarnation != 0 && reports.emplace(std::move(site), report).second);
+  }
+  return reports;
+}
+
+SiteState read_state(Decoder& from) {
+  SiteState state{from.word()};
+  if (!state.exists()) return state;
+  state.name = read_site_name(from);
+  state.reports = read_reports(from);
+  state.round = static_cast<Round>(from.up_to(kLargestCount));
+  state.highest_round = state.round + static_cast<Round>(from.up_to(kRoundsKept - 1));
+  state.clock.observe(from.up_to(kLargestCount));
+  state.starts.resize(from.up_to(kRoundsKept));
+  for (RoundStart& start : state.starts) start = {from.up_to(state.clock.latest()), from.word()};
+  state.reported_views.resize(from.up_to(kMaxReportedViews));
+  for (ReportedView& reported : state.reported_views) reported = {from.word(), from.round()};
+  state.settled_time = from.up_to(state.clock.latest());
+  state.advanced_in = read_term(from);
+  state.unshared = from.flag();
+  from.require(state.round > 0 && state.reports.contains(state.name) && !state.standing_of(state.name).forgotten);
+  return state;
+}
+
+}  // namespace holdfast::node::sites
