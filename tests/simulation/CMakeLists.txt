@@ -7,10 +7,10 @@ function(simulation_library name)
   target_link_libraries(${name} PUBLIC ${ARG_LIBRARIES})
 endfunction()
 
-# Builds test_<name> from the sources of a directory, except those that are part of the simulated_sentinels library.
+# Builds test_<name> from the sources of a directory, except those that are part of a library below.
 function(simulator name directory)
   file(GLOB sources CONFIGURE_DEPENDS RELATIVE ${CMAKE_CURRENT_SOURCE_DIR} ${directory}/*.cc)
-  list(REMOVE_ITEM sources ${sentinel_sources})
+  list(REMOVE_ITEM sources ${sentinel_sources} ${site_sources})
   add_executable(test_${name} ${sources})
   target_precompile_headers(test_${name} REUSE_FROM holdfast_pch_test)
   target_link_libraries(test_${name} PRIVATE simulation_kit ${ARGN} GTest::gtest_main)
@@ -30,12 +30,17 @@ simulation_library(simulated_sentinels SOURCES ${sentinel_sources}
 file(GLOB node_sources CONFIGURE_DEPENDS node/*.cc)
 simulation_library(simulated_nodes SOURCES ${node_sources} LIBRARIES simulated_sentinels node_role)
 
+# The sites and their network, apart from the tests, so that mutations.py can replace them.
+set(site_sources sites/client.cc sites/faults.cc sites/oracle.cc sites/primary.cc sites/world.cc)
+simulation_library(simulated_sites SOURCES ${site_sources} LIBRARIES simulation_kit node_sites)
+
 simulator(simulation sentinel simulated_sentinels)
 simulator(replication_simulation replication node_replication node_role common_resp tests_support)
 simulator(strict_simulation strict simulated_nodes)
 simulator(group_simulation group simulated_nodes)
 simulator(cluster_simulation cluster node_cluster_role tests_support)
 simulator(proxy_simulation proxy node_proxy sentinel_proxy_core)
+simulator(sites_simulation sites simulated_sites)
 
 # The kit's own tests are too small for a binary of their own.
 target_sources(test_simulation PRIVATE kit/kit_test.cc)

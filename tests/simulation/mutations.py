@@ -23,6 +23,11 @@ ROLE_MACHINE = "node/role/role_machine.cc"
 ROLE_STARTUP = "node/role/role_startup.cc"
 MEMBERSHIP = "node/role/membership.cc"
 SOURCE_GUARD = "node/role/source_guard.cc"
+KEY_EDITOR = "node/sites/key_editor.cc"
+ROUNDS = "node/sites/rounds.cc"
+SITE_EXCHANGE = "node/sites/site_exchange.cc"
+SITE_MACHINE = "node/sites/site_machine.cc"
+SITE_VERDICT = "node/sites/verdict.cc"
 
 
 @dataclasses.dataclass(frozen=True)
@@ -35,6 +40,8 @@ class Simulator:
 STRICT = Simulator("test_strict_simulation", "StrictSimulation.NoAcknowledgedWrite*")
 PROXY = Simulator("test_proxy_simulation", "Proxy.NoClientIsMisled")
 REPLICATION = Simulator("test_replication_simulation", "ReplicationSimulation.EveryHistory*")
+SITES = Simulator("test_sites_simulation", "SitesSimulation.EveryHistory*")
+SITE_SCENARIOS = Simulator("test_sites_simulation", "SitesScenario.*")
 
 
 def group(event: str) -> Simulator:
@@ -151,6 +158,58 @@ MUTATIONS = [
              "if (!step.due(end_of_search(p))) return false;", "return true;"),
     Mutation("stranger-decides-the-mode", group("rebuild_hosts"), "sentinel/core/monitored/monitored_primary.cc",
              "if (node->info.role && !node->belongs_to_other_group) return", "if (node->info.role) return"),
+
+    # Sites merge their writes.
+    Mutation("wall-clock", SITES, KEY_EDITOR, "Stamp{context_.state.clock.issue(wall_),",
+             "Stamp{to_hybrid(wall_) + context_.state.clock.issue(wall_) % 4096,"),
+    Mutation("same-writer", SITES, KEY_EDITOR, "tally(context_.state.round, context_.writer)",
+             "tally(context_.state.round, context_.state.name[0])"),
+    Mutation("no-clear-at-creation", SITES, KEY_EDITOR, "!= 0) evict();", "!= 0) {}"),
+    Mutation("creation-deletes", SITES, KEY_EDITOR, "!= 0) evict();", "!= 0) clear();"),
+    Mutation("new-type-reuses-a-clear", SITE_SCENARIOS, KEY_EDITOR, "header_.types_written & ~bit_of(type)", "0"),
+    Mutation("expiry-dies-with-key", SITES, KEY_EDITOR, "if (!changed_) return;",
+             "if (!changed_) return;\nif (!store_.type()) header_.expiry.reset();"),
+    Mutation("no-cancel", SITES, "node/sites/metadata.cc", "tally.cancelled = tally.made;", "(void)tally;"),
+    Mutation("cancel-all", SITES, KEY_EDITOR, "merged.push_back(tally);",
+             "if (tally.cancelled.count > 0) tally.cancelled = tally.made;\nmerged.push_back(tally);"),
+    Mutation("float-order", SITES, KEY_EDITOR, "*total(metadata.base, metadata.tallies);",
+             "*total(store_.value(cell), std::vector{Tally{.made = {1, amount}}});"),
+    Mutation("split-clear", SITE_SCENARIOS, KEY_EDITOR, "changed_ = parts_.whole = true;", "changed_ = true;"),
+    Mutation("no-relay", SITES, KEY_EDITOR, "if (outbox != source_)", "if (source_ == nullptr)"),
+    Mutation("no-resend", SITES, "node/sites/outbox.cc", "std::exchange(needs_scan_, false);", "needs_scan_ = false;"),
+    # Sites drop metadata once nothing concurrent can arrive.
+    Mutation("forget-early", SITES, "node/sites/site_state.cc", "highest_round - kRoundsKept;", "highest_round - 2;"),
+    Mutation("never-forget", SITES, "node/sites/metadata_sweep.cc", "if (!key.has_cell_metadata() &&",
+             "if (key.type() && !key.has_cell_metadata() &&"),
+    Mutation("merge-forgotten", SITES, KEY_EDITOR, "return round > horizon_;", "return true;"),
+    Mutation("own-horizon", SITES, SITE_EXCHANGE, "rounds_.learn_round(packet.highest_round);",
+             "const std::shared_ptr<void> at_return(nullptr, [&](void*) { rounds_.learn_round(packet.highest_round); });"),
+    Mutation("take-stale-packets", SITE_SCENARIOS, SITE_EXCHANGE, "if (overtaken) return true;", ""),
+    Mutation("report-first", SITES, SITE_EXCHANGE,
+             "if (packet.ends_batch) packet.reports = std::exchange(exchange.batch_reports, {});",
+             "packet.reports = rounds_.published_reports();"),
+    Mutation("report-unreplicated", SITES, ROUNDS, " || !is_durable(unpublished_->offset)", ""),
+    Mutation("no-view", SITE_SCENARIOS, ROUNDS, " && report.view == view_", ""),
+    Mutation("idle-rounds", SITE_SCENARIOS, ROUNDS, "if (!needs_next_round()) {", "if (false) {"),
+    Mutation("expire-at-once", SITES, SITE_MACHINE, "expiry < to_wall(state_.settled_time)", "expiry < now()"),
+    # Only the current primaries of members with a common history exchange writes.
+    Mutation("no-fence", SITES, SITE_EXCHANGE, "if (!packet.reports.empty()) close_outdated_links();", ""),
+    Mutation("admit-stale", SITES, SITE_VERDICT, "if (c.own.round < c.theirs.round - 1) return judge_stale_site(c);",
+             "if (std::abs(c.own.round - c.theirs.round) > 1) return {Stance::link};"),
+    Mutation("admit-stranger", SITES, SITE_VERDICT,
+             "!known.standing.is_member_as(c.theirs.incarnation) || !c.theirs.receiver.is_member_as(incarnation)", "false"),
+    Mutation("replace-written", SITES, SITE_VERDICT, "if (c.own.unshared)", "if (false)"),
+    Mutation("flag-in-memory", SITE_SCENARIOS, ROUNDS, "void Rounds::take_term() {", "void Rounds::take_term() { state_.unshared = false;"),
+    Mutation("resume-after-crash", SITES, SITE_MACHINE, "return takeover_ == Takeover::complete;", "return true;"),
+    Mutation("separate-histories-link", SITE_SCENARIOS, SITE_VERDICT, "!shares_recent_round(c.own, c.theirs)", "false"),
+    Mutation("abandoned-history-wins", SITE_SCENARIOS, SITE_VERDICT, "c.theirs.receiver.term < c.own.advanced_in", "false"),
+    Mutation("any-caller-is-the-peer", SITES, "node/sites/pairing.cc", "caller.rank->term == dialed_->rank->term", "true"),
+    Mutation("epochs-are-ignored", SITE_SCENARIOS, "node/sites/pairing.cc",
+             "std::tie(epoch, term) > std::tie(other.epoch, other.term)", "term > other.term"),
+    Mutation("site-wait-takes-two-rounds", SITES, SITE_MACHINE, "state_.round + 3;", "state_.round + 2;"),
+    # The reply gate belongs to the drivers, so this changes the simulator's stand-in.
+    Mutation("send-uncommitted", SITES, "tests/simulation/sites/primary.cc",
+             "!world.settings.strict || offset <= replicated_", "true"),
 ]
 
 

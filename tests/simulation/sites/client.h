@@ -1,0 +1,57 @@
+// Commands, which change the store and announce their changes as the engine's handlers would.
+#pragma once
+
+#include <optional>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "tests/simulation/sites/primary.h"
+
+namespace holdfast::simulation::sites {
+
+// Only these two keys change their types. Only the first site writes the second one.
+inline constexpr Key kMixedKey{0, "mixed"};
+inline constexpr Key kSoloKey{1, "solo"};
+inline constexpr Key kCounterKey{0, "counter"};
+
+// One transaction on one key. It ends in the destructor.
+class Command {
+ public:
+  Command(Primary& primary, Key key);
+  ~Command();
+
+  const StoredValue* visible() const;
+  // Creates the key if it is missing or expired. Returns false for WRONGTYPE.
+  bool open(CellType type);
+  void put(Cell cell, const std::optional<std::string>& value);
+  void push(ListEnd end, const std::string& value);
+  size_t add(Cell cell, Amount amount);
+  void expire(std::optional<Millis> after);
+  void remove();
+  void evict();
+
+ private:
+  size_t note(Write write);
+  void note_eviction();
+
+  Primary& primary_;
+  const Key key_;
+  const WallTime now_;
+  std::unique_ptr<KeyEditor> editor_;
+  KeyStore& store_;
+};
+
+enum class Workload : uint8_t { string, hash, set, zset, mixed, solo, counter, queue, rate_limit, score, session };
+inline constexpr uint64_t kWorkloads = 11;
+
+void run_command(Primary& primary, Workload workload);
+// SET, which also works without a site state.
+void set_string(Primary& primary, Key key, const std::string& value);
+// Increments kCounterKey through the proxy, and returns the number of the write.
+size_t increment(Primary& primary);
+void flush_all(Primary& primary);
+
+std::vector<std::pair<OwnedCell, CellMetadata>> unsettled_cells(Dataset& data, Key key);
+
+}  // namespace holdfast::simulation::sites

@@ -1,0 +1,310 @@
+#include "tests/simulation/sites/primary.h"
+
+#include "tests/simulation/sites/client.h"
+#include "tests/simulation/sites/world.h"
+
+namespace holdfast::simulation::sites {
+
+namespace {
+
+// Returns the auxiliary fields of a snapshot.
+std::vector<std::string> saved_state(Dataset& data) {
+  StateRecordWriter writer;
+  writer.state_replaced();
+  std::vector<std::string> records{std::string(writer.finish(data.state))};
+  std::vector<OwnedKey> keys;
+  uint64_t cursor = 0;
+  do {
+    cursor = data.store.scan_metadata(cursor, [&](Key key, std::string_view, bool) { keys.emplace_back(key); });
+  } while (cursor != 0);
+  for (const OwnedKey& name : keys) {
+    KeyStore& key = data.store.open(name);
+    for (const OwnedCell& cell : key.cells_with_metadata()) writer.add_cell(name, cell, key.cell_metadata(cell));
+    writer.add_header(name, key.header());
+    records.emplace_back(writer.finish(data.state));
+  }
+  return records;
+}
+
+}  // namespace
+
+Primary::Primary(World& world, int site, Dataset dataset, Takeover takeover)
+    : world(world),
+      site(site),
+      label(fmt::format("{}{}", site_name(site), ++world.outcome.starts)),
+      sentinel_epoch(world.sites[site].epoch),
+      data(std::move(dataset)) {
+  start(takeover);
+}
+
+Primary::~Primary() {
+  for (const auto& [id, connection] : world.connections) close(id);
+}
+
+void Primary::start(Takeover takeover) {
+  world.note("{} starts in round {}", label, data.state.round);
+  replica = data;
+  records_.clear();
+  stream_.clear();
+  unacknowledged.clear();
+  wait_.reset();
+  sweep_ = replica_sweep_ = {};
+  known_dataset_ = data.state.dataset;
+  first_round_ = known_round_ = data.state.round;
+  written_ = joining_ = false;
+  machine.emplace(world.sites[site].options, *this, data.store, data.state, takeover);
+  end_event();
+}
+
+void Primary::poll() {
+  machine->poll();
+  end_event();
+  if (!wait_ || !machine->has_reached(wait_->round)) return;
+  ++world.outcome.waits;
+  for (const Site& other : world.sites) {
+    if (!includes(other.primary->replica.writes, wait_->writes)) world.fail("SITE WAIT returns too early at {}", label);
+  }
+  wait_.reset();
+}
+
+void Primary::notice_founding() {
+  if (std::exchange(known_dataset_, data.state.dataset) == data.state.dataset) return;
+  data.writes = world.oracle.note_founding(data.store);
+  data.written_blindly = false;
+  first_round_ = known_round_ = 1;
+}
+
+void Primary::end_event() {
+  notice_founding();
+  if (std::exchange(known_round_, data.state.round) != data.state.round) {
+    world.note("{} begins round {}", label, known_round_);
+    ++world.outcome.rounds;
+    data.written_blindly = false;
+  }
+  if (const auto checked = machine->check_invariants(); !checked) world.fail("{}: {}", label, checked.error().text);
+  if (records_.empty() && data.store.changed.empty()) return;
+  if (records_.empty() && data.state.exists()) world.fail("{} changes data without a state record", label);
+  Transaction transaction{std::exchange(records_, {}), {}, data.writes, data.written_blindly};
+  for (const OwnedKey& key : std::exchange(data.store.changed, {})) {
+    const StoredValue* value = data.store.find(key);
+    transaction.values.emplace_back(key, value != nullptr ? std::optional(*value) : std::nullopt);
+  }
+  stream_.push_back(std::move(transaction));
+}
+
+void Primary::replicate(size_t most) {
+  if (stream_.empty() || replica_absent || (role == Role::replaced && world.settings.faults != Faults::disasters))
+    return;
+  for (; most > 0 && !stream_.empty(); --most, ++replicated_, stream_.pop_front()) {
+    Transaction& transaction = stream_.front();
+    for (const std::string& record : transaction.records) {
+      if (const auto applied = apply_state_record(record, replica.state, replica.store); !applied) {
+        world.fail("the replica of {}: {}", label, applied.error().text);
+      }
+    }
+    for (auto& [key, value] : transaction.values) {
+      replica.store.values.erase(key);
+      if (value) replica.store.values.emplace(key, std::move(*value));
+    }
+    replica.writes = transaction.writes;
+    replica.written_blindly = transaction.written_blindly;
+  }
+  if (role == Role::current) world.replicated |= replica.writes;
+}
+
+void Primary::clean_up(int steps) {
+  if (!machine->tracks_writes()) return;
+  for (int left = steps; left > 0 && sweep_.step(data.store, data.state.horizon());) --left;
+  for (int left = steps; left > 0 && replica_sweep_.step(replica.store, replica.state.horizon());) --left;
+  std::vector<OwnedKey> removable;
+  for (const auto& [key, value] : data.store.values) {
+    if (value.expiry && machine->may_remove_expired(key, *value.expiry)) removable.push_back(key);
+  }
+  for (const OwnedKey& key : removable) {
+    world.note("{} removes the expired key {}", label, key.name);
+    data.store.open(key).remove_key();
+    machine->end_transaction();
+    end_event();
+  }
+}
+
+bool Primary::receive(Connection& connection, std::string_view message) {
+  arriving_ = &connection.conveyed.front();
+  const bool taken = machine->receive(connection.id, message);
+  end_event();
+  if (std::exchange(snapshot_complete_, false)) install(connection);
+  return taken;
+}
+
+bool Primary::begin_merge() {
+  clock_before_merge_ = data.state.clock.latest();
+  return !disk_full;
+}
+
+void Primary::end_merge() {
+  ++world.outcome.packets;
+  const Settings& settings = world.settings;
+  const Writes arrived = *arriving_ & ~data.writes;
+  if (arrived.none() && data.store.changed.empty()) return;
+  data.writes |= arrived;
+  if (settings.strict && !includes(world.replicated, arrived)) world.fail("an uncommitted write has reached {}", label);
+  if (settings.faults == Faults::network && site == 0 && data.store.changed.contains(OwnedKey(kSoloKey))) {
+    world.fail("a key that only one site writes was changed by another");
+  }
+  for (const Key key : {kMixedKey, kSoloKey}) note_removals(key);
+  if (world.traced()) {
+    for (const OwnedKey& key : data.store.changed)
+      world.note("{} merges {}: {}", label, key.name, describe(data.store.find(key)));
+  }
+  if (!settings.whole_batches) return;
+  if (!world.oracle.is_causal(arrived, data.writes)) world.fail("a write has arrived before one that it had seen");
+  if (world.chance(0.1)) check_against_oracle();
+}
+
+// A merge writes when it removes the cells of a losing type.
+void Primary::note_removals(Key key) {
+  for (const auto& [cell, metadata] : unsettled_cells(data, key)) {
+    const std::optional<Stamp>& put = metadata.put;
+    if (!put || put->writer != machine->term().writer || put->time <= clock_before_merge_) continue;
+    if (data.store.open(key).type() <= cell.type)
+      world.fail("a merge removes a cell that has not lost to another type");
+    ++world.outcome.type_conflicts;
+    world.oracle.note(key, {Write::Kind::put, *put, cell}, data.writes);
+  }
+}
+
+void Primary::check_against_oracle() {
+  if (const auto checked = world.oracle.check(data.store, data.writes, machine->now()); !checked) {
+    world.fail("{}: {}", label, checked.error().text);
+  }
+}
+
+bool Primary::has_passed_gate(int64_t offset) const { return !world.settings.strict || offset <= replicated_; }
+
+bool Primary::accepts_writes() const {
+  return machine->data_access() == DataAccess::allowed && machine->write_access() == WriteAccess::allowed;
+}
+
+void Primary::note_client_write() {
+  written_ = true;
+  data.written_blindly |= data.state.round == first_round_;
+}
+
+Result<> Primary::join(int peer) {
+  const Result<> joined = machine->join(site_name(peer));
+  world.note("{}: SITE JOIN {}: {}", label, site_name(peer), joined ? "OK" : joined.error().text);
+  joining_ |= joined.has_value();
+  end_event();
+  return joined;
+}
+
+void Primary::begin_wait() {
+  if (const auto round = machine->begin_wait()) wait_ = Wait{*round, data.writes};
+}
+
+PeerInfo Primary::peer(int other) const {
+  const std::vector<PeerInfo> peers = machine->peers();
+  return *std::ranges::find(peers, site_name(other), &PeerInfo::name);
+}
+
+size_t Primary::count_peers(PeerState state) const {
+  return std::ranges::count(machine->peers(), state, &PeerInfo::state);
+}
+
+Instant Primary::now() const { return world.now(); }
+
+WallTime Primary::wall_now() const {
+  return from_unix_ms(1'800'000'000'000 + count_ms(world.now().time_since_epoch())) + world.sites[site].skew;
+}
+
+RandomSource& Primary::random() { return world.random(); }
+
+void Primary::log(Notice::Level, std::string_view line) {
+  ++log_lines;
+  world.note("{}: {}", label, line);
+}
+
+Durability Primary::durability(int64_t offset) const {
+  if (offset <= replicated_) return Durability::reached;
+  return replica_absent ? Durability::replica_absent : Durability::pending;
+}
+
+ConnectionId Primary::dial(std::string_view peer, std::string greeting) {
+  return world.connect(*this, peer[0] - 'a', std::move(greeting));
+}
+
+Writes Primary::conveyed_by(const Packet& packet, Connection& connection) {
+  if (!connection.batch_writes || connection.batch_round <= data.state.horizon()) {
+    connection.batch_writes = data.writes;
+    connection.batch_round = data.state.round;
+  }
+  Writes conveyed;
+  Decoder keys(packet.keys);
+  for (KeyChange change; read_key_change(keys, data.store.databases(), change);) {
+    conveyed |= world.oracle.conveyed_by(change) & data.writes;
+  }
+  if (packet.ends_batch) conveyed |= *std::exchange(connection.batch_writes, std::nullopt);
+  return conveyed;
+}
+
+void Primary::send(ConnectionId id, std::string message) {
+  Connection& connection = world.connections.at(id);
+  const auto parsed = parse_message(message, data.store);
+  if (!parsed) return world.fail("{} sends a malformed message", label);
+  if (connection.callee != this) return world.fail("{} sends on a connection that it has dialed or closed", label);
+  const bool is_public = std::holds_alternative<Greeting>(*parsed) || std::holds_alternative<Refusal>(*parsed);
+  if (!is_public && connection.caller != nullptr && connection.caller->role == Role::clone) {
+    world.fail("{} has paired with a clone", label);
+  }
+  const auto* packet = std::get_if<Packet>(&*parsed);
+  connection.conveyed.push_back(packet != nullptr ? conveyed_by(*packet, connection) : Writes());
+  connection.gate.push_back({offset(), std::move(message)});
+}
+
+bool Primary::has_room(ConnectionId id) const {
+  return world.connections.at(id).conveyed.size() < world.settings.window;
+}
+
+void Primary::close(ConnectionId id) {
+  Connection& connection = world.connections.at(id);
+  if (connection.caller == this) connection.caller = nullptr;
+  if (connection.callee != this) return;
+  World::open_gate(connection);
+  connection.callee = nullptr;
+}
+
+void Primary::send_snapshot(ConnectionId id) {
+  notice_founding();
+  world.connections.at(id).snapshot = std::make_unique<Dataset>(data);
+  for (const std::string& record : saved_state(data)) send(id, encode_message(SnapshotPiece{false, record}));
+  send(id, encode_message(SnapshotPiece{true}));
+}
+
+void Primary::receive_snapshot(ConnectionId id, std::string_view piece, bool last) {
+  if (!last) world.connections.at(id).pieces.emplace_back(piece);
+  snapshot_complete_ = last;
+}
+
+void Primary::install(Connection& connection) {
+  ++(joining_ ? world.outcome.joins : world.outcome.syncs);
+  const bool has_own_writes = data.state.exists() ? written_ || data.written_blindly : data.store.key_count() > 0;
+  if (has_own_writes && !joining_ && !world.settings.cache)
+    world.fail("an automatic sync discards writes of {}", label);
+  if (data.state.exists() && role == Role::current && world.settings.faults != Faults::disasters) {
+    world.fail("{} needs a sync after a partition or an ordinary failover", label);
+  }
+  Dataset loaded{.writes = connection.snapshot->writes};
+  for (const std::string& record : connection.pieces) {
+    if (!apply_state_record(record, loaded.state, loaded.store)) world.fail("a snapshot does not load");
+  }
+  if (loaded.state != connection.snapshot->state) world.fail("saving and loading changes the site state");
+  const auto adopted = adopt_state(loaded.state, site_name(site));
+  if (!adopted) return world.fail(adopted.error().text);
+  loaded.state = *adopted;
+  loaded.store.values = connection.snapshot->store.values;
+  data = std::move(loaded);
+  world.note("{} has synced from {}", label, site_name(connection.to));
+  start(Takeover::incomplete);
+}
+
+}  // namespace holdfast::simulation::sites

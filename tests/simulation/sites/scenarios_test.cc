@@ -1,0 +1,427 @@
+// Scripted histories, for outcomes that the invariants leave open and for orders of events that seeds rarely produce.
+#include <gtest/gtest.h>
+
+#include <source_location>
+
+#include "tests/simulation/kit/seeds.h"
+#include "tests/simulation/sites/world.h"
+
+namespace holdfast::simulation::sites {
+namespace {
+
+constexpr int a = 0, b = 1, c = 2;
+constexpr Key kKey{0, "key"};
+constexpr Cell kField{CellType::hash, "user"};
+
+class Scenario : public World {
+ public:
+  using World::World;
+
+  void expect(bool holds, std::source_location where = std::source_location::current()) {
+    if (!holds) fail("the expectation in line {} does not hold", where.line());
+  }
+  void run_until(const std::function<bool()>& done, std::source_location where = std::source_location::current()) {
+    for (int turns = 0; turns < 1000 && !done(); ++turns) turn();
+    expect(done(), where);
+  }
+  void set(int site, const std::string& value, Key key = kKey) { set_string(at(site), key, value); }
+  // Returns the value of the key's first cell.
+  std::string get(int site, Key key = kKey) {
+    const StoredValue* value = at(site).data.store.find(key);
+    return value == nullptr || value->is_expired(machine(site).now()) ? "missing" : value->cells.begin()->second;
+  }
+  SiteMachine& machine(int site) { return *at(site).machine; }
+  SiteState& state(int site) { return at(site).data.state; }
+  bool both_are(PeerState wanted) { return at(a).peer(b).state == wanted && at(b).peer(a).state == wanted; }
+  bool says(int site, int peer, std::string_view text) { return at(site).peer(peer).reason.contains(text); }
+  void advance_to(Round round) {
+    run_until([&] {
+      if (state(a).round + 3 <= round) (void)machine(a).begin_wait();
+      return state(a).round >= round;
+    });
+  }
+  Connection& connection_for_data(int sender, int receiver) {
+    return std::ranges::find_if(connections,
+                                [&](const auto& each) {
+                                  return each.second.callee == &at(sender) && each.second.caller == &at(receiver);
+                                })
+        ->second;
+  }
+};
+
+void play(const Settings& settings, const std::function<void(Scenario&)>& script) {
+  run_seeds({1, 3}, [&](uint64_t seed, bool traced) {
+    Scenario scenario(seed, traced, settings);
+    script(scenario);
+    return scenario.end();
+  });
+}
+
+// Begins with linked sites, and ends by checking that they settle again.
+void play_linked(const Settings& settings, const std::function<void(Scenario&)>& script) {
+  play(settings, [&](Scenario& s) {
+    s.settle();
+    s.outcome.syncs = 0;
+    if (!s.failed()) script(s);
+    s.settle();
+  });
+}
+
+TEST(SitesScenario, TheLargestSiteFoundsOnceAllAreReachableAndReady) {
+  play({.sites = 3, .cache = true}, [](Scenario& s) {
+    s.set(a, "smaller");
+    s.set(c, "larger");
+    s.set(c, "1", kCounterKey);
+    const auto expect_waiting = [&] {
+      s.pass(Seconds(6));
+      s.expect(!s.state(a).exists() && !s.state(b).exists() && !s.state(c).exists());
+    };
+    s.partition(a, b);
+    expect_waiting();
+    s.heal();
+    s.at(c).data.store.refused_types = true;
+    expect_waiting();
+    s.expect(s.says(c, a, "cannot be merged"));
+    s.at(c).data.store.refused_types = s.at(c).replica_has_name = s.at(b).replica_has_name = false;
+    expect_waiting();
+    s.at(c).replica_has_name = true;
+    s.pass(Seconds(3));
+    s.expect(s.get(a) == "larger" && !s.state(b).exists() && s.says(b, c, "site-name"));
+    s.at(b).replica_has_name = true;
+    s.settle();
+    s.expect(s.outcome.joins == 0);
+  });
+}
+
+TEST(SitesScenario, PersistentSitesKeepTheirDataUntilOneJoins) {
+  play({}, [](Scenario& s) {
+    s.set(a, "first");
+    s.set(b, "second");
+    s.expect(!s.at(a).join(b) && !s.at(a).join(c));
+    s.pass(Seconds(15));
+    s.expect(s.both_are(PeerState::diverged) && s.says(a, b, "SITE JOIN") && s.says(b, a, "SITE JOIN"));
+    s.expect(s.get(a) == "first" && s.get(b) == "second");
+    s.expect(s.at(a).join(b) && s.at(b).join(a) && s.machine(a).data_access() == DataAccess::loading);
+    s.pass(Seconds(3));
+    s.expect(s.get(a) == "first" && s.get(b) == "second" && s.at(a).join(b));
+    s.settle();
+    s.expect(s.get(a) == "second");
+  });
+}
+
+TEST(SitesScenario, MismatchedOptionsAreExplainedWithoutFloodingTheLog) {
+  play({.sites = 3}, [](Scenario& s) {
+    s.at(b).data.store.database_count = 16;
+    s.machine(c).configure({.name = "c"});
+    s.pass(Seconds(20));
+    s.expect(s.says(a, b, "has 2 databases") && s.says(b, a, "has 16 databases") &&
+             s.says(a, c, "no site-peer named a"));
+    s.expect(s.at(a).log_lines == 2);
+  });
+}
+
+TEST(SitesScenario, CallersAreLimitedInNumberAndTime) {
+  play_linked({.faults = Faults::network}, [](Scenario& s) {
+    std::vector<std::string> greetings{"garbage", encode_message(Greeting{2, 3, "a", 2})};
+    for (WriterId writer = 0; writer < 20; ++writer)
+      greetings.push_back(encode_message(Greeting{1, 2, "a", 2, 0, {1, writer}}));
+    s.paths[b][a] = Path::blocked;
+    std::vector<ConnectionId> calls;
+    for (const std::string& greeting : greetings) calls.push_back(s.connect(s.at(a), b, greeting));
+    const auto is_open = [&](ConnectionId id) { return s.connections.at(id).callee != nullptr; };
+    s.turn();
+    s.expect(s.connections.at(calls[0]).wire.contains("malformed") &&
+             s.connections.at(calls[1]).wire.contains("versions 2 to 3"));
+    s.expect(std::ranges::count_if(calls, is_open) == Pairing::kMaxCallers && s.both_are(PeerState::linked));
+    s.pass(kSilenceTimeout);
+    s.expect(std::ranges::none_of(calls, is_open));
+    for (const ConnectionId id : calls) s.at(a).close(id);
+  });
+}
+
+TEST(SitesScenario, ASixthSiteIsRefused) {
+  play_linked({}, [](Scenario& s) {
+    const std::vector<std::string> absent{"w", "x", "y", "z"};
+    Dataset full = s.at(a).data;
+    full.state.reports.erase("b");
+    for (const std::string& site : absent) full.state.reports[site] = {{1}};
+    s.restart(a, full);
+    s.restart(b, {});
+    s.run_until([&] { return s.says(b, a, "already has 5 sites"); });
+    for (const std::string& site : absent) s.expect(s.machine(a).forget(site).has_value());
+  });
+}
+
+TEST(SitesScenario, AnExtensionRevivesAnExpiredKeyButNotADeletedOne) {
+  play_linked({.faults = Faults::network}, [](Scenario& s) {
+    constexpr Key kDeleted{0, "deleted"};
+    for (const Key key : {kKey, kDeleted}) {
+      s.set(a, "ann", key);
+      Command(s.at(a), key).expire(Seconds(20));
+    }
+    s.settle();
+    s.partition(a, b);
+    Command(s.at(a), kDeleted).remove();
+    for (int second = 0; second < 30; ++second) {
+      s.pass(Seconds(1));
+      for (const int site : {a, b}) increment(s.at(site));
+      for (const Key key : {kKey, kDeleted}) Command(s.at(b), key).expire(Seconds(60));
+    }
+    s.expect(s.get(a) == "missing" && s.at(a).data.store.metadata_bytes() < 100);
+    s.settle();
+    s.expect(s.get(a) == "ann" && s.get(b, kDeleted) == "missing" && s.get(b, kCounterKey) == "60");
+  });
+}
+
+TEST(SitesScenario, IdleSitesPropagateNothing) {
+  play_linked({.sites = 3}, [](Scenario& s) {
+    s.pass(Seconds(2));
+    const int64_t offset = s.at(a).request_durability();
+    s.pass(Seconds(15));
+    s.expect(s.at(a).request_durability() == offset && s.both_are(PeerState::linked));
+  });
+}
+
+TEST(SitesScenario, AStaleSiteSyncsUnlessItHasAcceptedWrites) {
+  for (const bool cache : {false, true}) {
+    for (const bool writes : {false, true}) {
+      play_linked({.cache = cache}, [&](Scenario& s) {
+        s.set(a, "deleted later");
+        const Dataset backup = s.at(a).data;
+        Command(s.at(a), kKey).remove();
+        s.settle();
+        s.partition(a, b);
+        s.restart(a, backup);
+        s.pass(Millis(4900));
+        s.expect(s.machine(a).data_access() == DataAccess::wait);
+        s.pass(Millis(100));
+        s.expect(s.machine(a).data_access() == DataAccess::allowed);
+        if (writes) increment(s.at(a));
+        s.turn();
+        s.restart(a, s.at(a).replica);
+        s.heal();
+        s.pass(Seconds(4));
+        s.expect(s.both_are(writes && !cache ? PeerState::diverged : PeerState::linked));
+        s.expect(s.get(b) == "missing" && s.machine(a).data_access() == DataAccess::allowed);
+      });
+    }
+  }
+}
+
+TEST(SitesScenario, ABackupFromAnAbandonedHistoryNeitherLinksNorReplacesASite) {
+  for (const Round lead : {0, 20}) {
+    play_linked({}, [&](Scenario& s) {
+      const Dataset old_a = s.at(a).data, old_b = s.at(b).data;
+      s.set(a, "abandoned");
+      s.advance_to(30 + lead);
+      const Dataset abandoned = s.at(a).data;
+      s.restart(a, old_a);
+      s.restart(b, old_b);
+      s.set(a, "current");
+      s.advance_to(30);
+      s.restart(a, abandoned);
+      s.pass(Seconds(3));
+      s.expect(s.both_are(PeerState::diverged) && s.get(b) == "current");
+    });
+  }
+}
+
+TEST(SitesScenario, ADetachedRestoreFoundsADatasetThatTheOthersJoin) {
+  play_linked({}, [](Scenario& s) {
+    s.set(a, "backup");
+    const Dataset backup = s.at(a).data;
+    s.set(a, "mistake");
+    s.settle();
+    s.restart(a, backup, Takeover::detached);
+    s.pass(Seconds(3));
+    s.expect(s.both_are(PeerState::diverged) && s.at(b).join(a));
+    s.settle();
+    s.expect(s.get(b) == "backup");
+  });
+}
+
+TEST(SitesScenario, SitesThatForgetEachOtherDiverge) {
+  play_linked({}, [](Scenario& s) {
+    s.expect(!s.machine(a).forget("a") && !s.machine(a).forget("c"));
+    s.expect(s.machine(a).forget("b") && s.machine(b).forget("a"));
+    s.set(a, "first");
+    s.pass(Seconds(5));
+    s.expect(s.both_are(PeerState::diverged) && s.outcome.syncs == 0 && s.at(a).data.store.metadata_bytes() == 0);
+  });
+}
+
+TEST(SitesScenario, RemovingAPeerDoesNotForgetIt) {
+  play_linked({.faults = Faults::network}, [](Scenario& s) {
+    s.machine(a).configure({.name = "a"});
+    const Round awaited = *s.machine(a).begin_wait();
+    s.pass(Seconds(15));
+    s.expect(!s.machine(a).has_reached(awaited) && s.machine(a).rounds_stalled() && s.machine(a).laggard() == "b");
+    s.machine(a).configure(s.sites[a].options);
+    s.run_until([&] { return s.machine(a).has_reached(awaited); });
+  });
+}
+
+TEST(SitesScenario, NeitherACloneNorAPrimaryOfALowerEpochDisturbsASiteLink) {
+  for (const Primary::Role role : {Primary::Role::clone, Primary::Role::replaced}) {
+    play_linked({.faults = Faults::failovers}, [&](Scenario& s) {
+      s.sites[a].epoch = 5;
+      s.restart(a, s.at(a).data);
+      s.settle();
+      Primary& other = s.start_clone(a);
+      other.role = role;
+      other.sentinel_epoch = role == Primary::Role::clone ? 6 : 0;
+      set_string(other, kKey, "intruder");
+      for (int turns = 0; turns < 200; ++turns) {
+        s.turn();
+        s.expect(s.both_are(PeerState::linked) && s.get(b) == "missing");
+      }
+    });
+  }
+}
+
+TEST(SitesScenario, AtTheLimitWritesWaitUnlessRoundsHaveStalled) {
+  for (const LimitAction action : {LimitAction::refuse, LimitAction::forget}) {
+    play_linked({.sites = 3}, [&](Scenario& s) {
+      s.configure([&](SiteOptions& options) { options.metadata_limit = 10, options.limit_action = action; });
+      s.pass(Seconds(15));
+      s.set(a, "linked");
+      s.expect(s.machine(a).write_access() == WriteAccess::wait);
+      s.run_until([&] { return s.machine(a).write_access() != WriteAccess::wait; });
+      s.expect(s.at(a).accepts_writes());
+      s.partition(a, c);
+      s.partition(b, c);
+      s.set(a, "partitioned");
+      s.pass(Seconds(55));
+      s.expect(s.machine(a).write_access() == WriteAccess::refused && s.machine(a).laggard() == "c");
+      s.pass(Seconds(10));
+      s.expect(s.at(a).accepts_writes() == (action == LimitAction::forget) && s.both_are(PeerState::linked));
+      s.settle();
+      s.expect(s.get(c) == "partitioned" && s.outcome.joins == (action == LimitAction::forget ? 1 : 0));
+    });
+  }
+}
+
+TEST(SitesScenario, TheLimitCancelsAFirstSync) {
+  play({.faults = Faults::network}, [](Scenario& s) {
+    s.configure([](SiteOptions& options) { options.metadata_limit = 10; });
+    s.run_until([&] { return s.at(a).peer(b).state == PeerState::donating; });
+    if (s.failed()) return;
+    s.partition(a, b);
+    s.set(a, "value");
+    s.pass(Seconds(2));
+    s.expect(s.state(a).standing_of("b").forgotten && s.at(a).accepts_writes());
+    s.settle();
+  });
+}
+
+TEST(SitesScenario, AnAbsentReplicaDelaysReportsOnlyOnce) {
+  play_linked({}, [](Scenario& s) {
+    s.at(a).replica_absent = true;
+    s.set(a, "value");
+    s.pass(Seconds(9));
+    s.expect(s.get(b) == "value" && s.at(b).data.store.metadata_bytes() > 0);
+    s.pass(Seconds(4));
+    s.expect(s.at(b).data.store.metadata_bytes() == 0);
+  });
+}
+
+TEST(SitesScenario, WritesFromAFastClockWait) {
+  play_linked({.faults = Faults::network}, [](Scenario& s) {
+    s.sites[a].skew = Seconds(20);
+    s.set(a, "early");
+    s.pass(Seconds(14));
+    s.expect(s.get(b) == "missing" && s.says(b, a, "site-max-clock-skew") &&
+             s.at(b).peer(a).clock_ahead_by > Seconds(5));
+    s.pass(Seconds(2));
+    s.expect(s.get(b) == "early");
+    s.set(b, "later");
+    s.turn();
+    s.expect(s.get(a) == "later");
+  });
+}
+
+TEST(SitesScenario, AnUnexpectedMessageClosesTheSiteLinkAndLosesNothing) {
+  const std::vector<Message> messages{Packet{.keys = "garbage"}, Packet{1000, 1000}, SnapshotPiece{true},
+                                      Greeting{.site = "a"},     Status(),           Refusal{"no"}};
+  play_linked({.faults = Faults::network}, [&](Scenario& s) {
+    for (const Message& message : messages) {
+      if (s.failed()) return;
+      increment(s.at(a));
+      s.at(a).poll();
+      s.expect(s.machine(b).receive(s.connection_for_data(a, b).id, encode_message(message)));
+      s.expect(s.at(b).peer(a).state == PeerState::connecting && !s.at(b).peer(a).reason.empty());
+      s.settle();
+    }
+  });
+}
+
+TEST(SitesScenario, ACrashDoesNotLeaveHalfOfADelete) {
+  play_linked({.faults = Faults::failovers, .whole_batches = false}, [](Scenario& s) {
+    s.configure([](SiteOptions& options) { options.packet_bytes = 1; });
+    Command(s.at(a), kKey).open(CellType::hash);
+    for (const Cell cell : {kField, Cell{CellType::hash, "other"}}) Command(s.at(a), kKey).add(cell, {1});
+    s.pass(Millis(300));
+    Command(s.at(a), kKey).remove();
+    s.at(a).poll();
+    s.transmit(false);
+    s.restart(a, s.at(a).replica);
+    s.settle();
+    s.expect(s.get(a) == "missing");
+  });
+}
+
+TEST(SitesScenario, ANewTypeDoesNotLoseAgainstCellsThatWereRemovedBeforeIt) {
+  play_linked({.faults = Faults::network, .whole_batches = false}, [](Scenario& s) {
+    s.configure([](SiteOptions& options) { options.packet_bytes = 1; });
+    const auto create = [&](Cell cell) {
+      Command command(s.at(a), kSoloKey);
+      command.open(cell.type);
+      command.put(cell, "");
+    };
+    create(kField);
+    s.turn();
+    Command(s.at(a), kSoloKey).put(kField, std::nullopt);
+    create({CellType::set, "member"});
+    s.settle();
+    s.expect(s.get(b, kSoloKey) != "missing");
+  });
+}
+
+TEST(SitesScenario, AnOldPacketClosesTheSiteLinkUnlessALaterReportHasArrived) {
+  play_linked({}, [](Scenario& s) {
+    s.advance_to(10);
+    const ConnectionId connection = s.connection_for_data(a, b).id;
+    const std::string old = encode_message(Packet{1, 1});
+    s.expect(s.machine(b).receive(connection, old) && s.both_are(PeerState::linked));
+    s.state(b).reports["a"].round = 1;
+    s.expect(s.machine(b).receive(connection, old) && s.says(b, a, "fallen behind"));
+  });
+}
+
+// The losing write has the higher round, so for one round the winner's stamp has been dropped but the loser's has not.
+TEST(SitesScenario, APacketThatAThirdSiteHasOvertakenIsSkipped) {
+  for (Round delay = kRoundsKept - 2; delay <= kRoundsKept; ++delay) {
+    play_linked({.sites = 3, .faults = Faults::network}, [&](Scenario& s) {
+      s.set(a, "old");
+      s.settle();
+      s.pass(Seconds(1));
+      s.paths[a][b] = Path::blocked;
+      increment(s.at(a));
+      s.at(a).poll();
+      s.set(a, "loser");
+      s.run_for(Millis(1));
+      s.set(b, "winner");
+      const Round round = s.state(a).round;
+      s.run_until([&] {
+        increment(s.at(c));
+        return s.state(b).highest_round >= round + delay;
+      });
+      s.heal();
+      s.transmit(false);
+      s.expect(s.get(b) == "winner" && s.both_are(PeerState::linked));
+    });
+  }
+}
+
+}  // namespace
+}  // namespace holdfast::simulation::sites

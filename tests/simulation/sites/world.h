@@ -1,0 +1,122 @@
+// Two to five sites, the network between them, their faults and their operator.
+//
+// Checked throughout:
+//   - Each machine's check_invariants() holds, and replicas and peers accept every byte that it produces.
+//   - If batches fit into single packets, writes arrive in causal order, and each site has what the oracle promises.
+//   - No uncommitted write leaves a strict site, and no clone gets more than a greeting.
+//   - No automatic sync discards what a persistent site has accepted, and SITE WAIT does not return early.
+// Checked after the faults have ended:
+//   - All sites link. The operator runs SITE JOIN only at a site that reports divergence.
+//   - All sites have exactly the same data, which the oracle promises. No resent request has run twice.
+//   - Metadata and expired keys disappear, on the replicas too.
+//   - Without disasters, no site has diverged or needed a second sync, and no write that a replica had is lost.
+#pragma once
+
+#include <array>
+#include <initializer_list>
+#include <map>
+#include <memory>
+#include <string>
+#include <vector>
+
+#include "tests/simulation/kit/simulation.h"
+#include "tests/simulation/sites/client.h"
+
+namespace holdfast::simulation::sites {
+
+// Each level includes those before it.
+enum class Faults : uint8_t {
+  network,    // partitions, slow and interrupted connections, clock changes, full disks and clones
+  failovers,  // restarts, failovers to lagging replicas, and replaced primaries that continue to run
+  disasters,  // backups, empty restarts, absent replicas, FORGET, JOIN, and replaced primaries that publish reports
+};
+
+struct Settings {
+  int sites = 2;
+  Faults faults = Faults::disasters;
+  bool strict = false;
+  bool cache = false;
+  bool whole_batches = true;
+  size_t window = 16;  // the messages that a connection buffers
+};
+
+struct Outcome : BasicOutcome {
+  uint64_t writes = 0, packets = 0, rounds = 0, starts = 0, syncs = 0, joins = 0, waits = 0, type_conflicts = 0;
+};
+
+struct Site {
+  SiteOptions options;
+  Millis skew{0};
+  uint64_t epoch = 0;
+  std::unique_ptr<Primary> primary;
+  std::vector<Dataset> backups;
+};
+
+enum class Path : uint8_t { fast, slow, blocked };
+
+inline std::string site_name(int site) { return {static_cast<char>('a' + site)}; }
+
+class World : public Simulation {
+ public:
+  World(uint64_t seed, bool traced, const Settings& settings);
+
+  Primary& at(int site) { return *sites[site].primary; }
+  std::vector<Primary*> processes() const;
+  template <class T>
+  T pick(std::initializer_list<T> choices) {
+    return choices.begin()[random().below(choices.size())];
+  }
+
+  // --- The network.
+  ConnectionId connect(Primary& caller, int site, std::string greeting);
+  static void open_gate(Connection& connection);
+  void partition(int a, int b) { paths[a][b] = paths[b][a] = Path::blocked; }
+  void heal() { paths = {}; }
+  // Resets a connection after a random number of the bytes on its wire.
+  void interrupt(Connection& connection);
+  // Moves bytes and delivers messages: all of them, or with `jitter` a random part.
+  void transmit(bool jitter);
+
+  // --- Processes.
+  // Gives a site a new primary with this data. The old one stops, unless `old_continues`.
+  void restart(int site, Dataset data, Takeover takeover = Takeover::incomplete, bool old_continues = false);
+  Primary& start_clone(int site);
+  // Changes the options of all sites.
+  void configure(const std::function<void(SiteOptions&)>& change);
+
+  // --- Time.
+  // Lets every process do all of its work once, after `duration`.
+  void turn(Millis duration = Millis(100));
+  void pass(Millis duration);
+  // Ends all faults, waits until the sites are linked and have no metadata, and checks them.
+  void settle();
+  Outcome end();
+
+  const Settings settings;
+  Outcome outcome;
+  Oracle oracle;
+  Writes replicated;                                               // by any site's replica
+  std::array<std::array<Path, kMaxMembers>, kMaxMembers> paths{};  // by sender and receiver
+  std::map<ConnectionId, Connection> connections;
+  std::vector<Site> sites;
+  std::vector<std::unique_ptr<Primary>> others;  // replaced primaries and clones
+
+ private:
+  bool carries(int from, int to, bool jitter);
+  void transmit_to_callee(Connection& connection);
+  void transmit_to_caller(Connection& connection, bool jitter);
+  void disconnect(Primary* end, const Connection& connection, std::string_view reason);
+  bool all_linked();
+  bool is_clean(WallTime expired_before);
+  void join_diverged_sites();
+  void check_settled();
+  void note_state() override;
+
+  ConnectionId last_connection_ = 0;
+  std::vector<std::pair<size_t, size_t>> resent_;  // both executions of a request
+};
+
+// Runs a random history; see faults.cc.
+Outcome run_history(uint64_t seed, bool traced);
+
+}  // namespace holdfast::simulation::sites
