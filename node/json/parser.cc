@@ -91,11 +91,9 @@ class ParseHandler {
   std::string parts_, number_, scratch_;
 };
 
-thread_local Builder parser_builder;  // It keeps its buffers from one text to the next.
-
 class TextParser {
  public:
-  explicit TextParser(size_t max_depth) : max_depth_(max_depth), parser_(options(), parser_builder) {}
+  TextParser(Builder& builder, size_t max_depth) : max_depth_(max_depth), parser_(options(), builder) {}
 
   // Returns false if the text is invalid.
   bool write(std::string_view piece, bool more) {
@@ -108,10 +106,8 @@ class TextParser {
 
   size_t offset() const { return offset_; }
 
-  // Frees what has been parsed, and returns the cause of the failure.
-  std::string abandon() const {
+  std::string failure() const {
     using boost::json::error;
-    parser_builder.clear();
     if (offset_ > kMaxTextBytes) return "the text exceeds 4 GB";
     if (code_ == error::too_deep) return fmt::format("recursion limit of {} levels exceeded", max_depth_);
     if (code_ == error::exponent_overflow) return "number out of range";
@@ -139,10 +135,12 @@ class TextParser {
 
 Result<Document> parse(std::string_view text, size_t max_depth, uint32_t source) {
   if (text.size() > kMaxTextBytes) return fail("the text exceeds 4 GB");
-  parser_builder.set_source(source);
-  TextParser parser(max_depth);
-  if (parser.write(text, false)) return parser_builder.finish();
-  std::string cause = parser.abandon();
+  thread_local Builder builder;  // It keeps its buffers from one text to the next.
+  builder.set_source(source);
+  TextParser parser(builder, max_depth);
+  if (parser.write(text, false)) return builder.finish();
+  builder.clear();
+  std::string cause = parser.failure();
   if (text.starts_with("\xef\xbb\xbf")) cause = "unexpected byte order mark";
   if (!is_utf8(text)) cause = "invalid UTF-8";
   const std::string_view parsed = text.substr(0, parser.offset());
@@ -151,7 +149,9 @@ Result<Document> parse(std::string_view text, size_t max_depth, uint32_t source)
 }
 
 Result<Document> parse_pieces(const std::function<void(const TakePiece&)>& read, size_t max_depth) {
-  TextParser parser(max_depth);
+  // A load serves clients between two pieces, and their commands parse too, so this builder cannot be shared.
+  Builder builder;
+  TextParser parser(builder, max_depth);
   bool valid = true;
   read([&](std::string_view piece) {
     // Boost 1.81 overflows its string buffer if it resumes within a character or an escape, and the piece then fills that buffer.
@@ -159,8 +159,8 @@ Result<Document> parse_pieces(const std::function<void(const TakePiece&)>& read,
     for (size_t at = 0; valid && at < piece.size(); at += kSafeBytes)
       valid = parser.write(piece.substr(at, kSafeBytes), true);
   });
-  if (valid && parser.write("", false)) return parser_builder.finish();
-  return fail("{} at offset {}", parser.abandon(), parser.offset());
+  if (valid && parser.write("", false)) return builder.finish();
+  return fail("{} at offset {}", parser.failure(), parser.offset());
 }
 
 }  // namespace holdfast::node::json

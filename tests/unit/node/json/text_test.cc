@@ -106,6 +106,18 @@ TEST(JsonText, ACharacterMayStraddleTheParsersBuffers) {
   }
 }
 
+TEST(JsonText, OtherTextsMayBeParsedBetweenTwoPieces) {
+  const auto read = [](const TakePiece& take) {
+    take(R"({"a":[1,)");
+    EXPECT_EQ(reprinted("[true]"), "[true]");
+    EXPECT_FALSE(parse("[["));
+    take("2]}");
+  };
+  std::string text;
+  append_text(text, parse_pieces(read, kMaxDepth)->root());
+  EXPECT_EQ(text, R"({"a":[1,2]})");
+}
+
 TEST(JsonText, InvalidUtf8IsRefused) {
   for (const std::string bad :
        {"\x80", "\xc3", "\xc0\xaf", "\xe0\x80\xaf", "\xed\xa0\x80", "\xf4\x90\x80\x80", "\xff"}) {
