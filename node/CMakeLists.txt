@@ -65,7 +65,7 @@ holdfast_library(node/engine DEPENDS common/base common/time common/log common/r
                  common/config common/hello common/session common/server common/handlers node/types
                  node/scripting/library node/scripting node/cluster/slots node/cluster/core node/cluster/routing
                  node/keyspace node/eviction node/collections node/formats/rdb node/replication node/role
-                 node/transactions node/tracking node/options)
+                 node/transactions node/tracking node/options node/json/path)
 holdfast_library(node/links DEPENDS common/base common/log common/access common/hello common/server common/handlers
                  common/time common/link common/memory common/session node/scripting node/replication node/proxy
                  node/engine common/command)

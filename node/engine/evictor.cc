@@ -10,6 +10,7 @@
 #include "node/engine/persistence_control.h"
 #include "node/engine/process_control.h"
 #include "node/engine/statistics.h"
+#include "node/json/path/regexes.h"
 #include "node/keyspace/compression_cycle.h"
 #include "node/options/notify_events.h"
 #include "node/tracking/invalidations.h"
@@ -81,6 +82,7 @@ Evictor::Outcome Evictor::fit_dataset(uint64_t tolerated) {
   const uint64_t limit = this->limit();
   uint64_t over = 0;
   if (limit != 0 && node_.process().used_memory() > limit && !holds_back()) over = excess(memory_load(), limit);
+  if (over > 0 && json::Regexes::drop_cache()) over = excess(memory_load(), limit);
   if (over > 0 && shed_output(limit)) over = excess(memory_load(), limit);
   if (over == 0) {
     left_over_ = 0;

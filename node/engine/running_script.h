@@ -28,6 +28,8 @@ class RunningScript final : public scripting::Commands {
   // Ends it at its next tick. Requires that it has not written.
   void kill() { killed_ = true; }
   bool has_written() const { return rights_.has_written; }
+  // Unlike has_written(), this is still false while its first write command is being validated.
+  bool has_changed_data() const { return call_.keys.changes() != changes_at_start_; }
   // Returns what other clients get once it has run for long.
   std::string busy_error() const;
 
@@ -57,6 +59,7 @@ class RunningScript final : public scripting::Commands {
   Caller caller_;
   ScriptRights rights_;
   ExecutionUnit unit_;
+  const int64_t changes_at_start_ = call_.keys.changes();
   const Instant started_;
   Instant next_look_;  // at what others want
   bool slow_ = false;  // others have been let in

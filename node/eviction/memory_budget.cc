@@ -95,10 +95,13 @@ void MemoryBudget::adjust_eviction(uint64_t counted, bool may_evict, Instant now
   }
 }
 
-void MemoryBudget::request_room(uint64_t bytes, Instant now) {
-  if (bytes < requested_room_ || bytes >= max_memory_) return;
-  requested_room_ = bytes;
-  room_end_ = now + kRoomPeriod;
+bool MemoryBudget::request_room(uint64_t bytes, Instant now) {
+  if (bytes > max_memory_ / 2) return false;
+  if (bytes >= requested_room_) {
+    requested_room_ = bytes;
+    room_end_ = now + kRoomPeriod;
+  }
+  return true;
 }
 
 std::optional<uint64_t> MemoryBudget::output_limit() const {

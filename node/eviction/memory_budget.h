@@ -46,7 +46,8 @@ class MemoryBudget {
   void adjust_eviction(uint64_t counted, bool may_evict, Instant now);
 
   // Keeps `bytes` of maxmemory free for a command that was refused, until they are taken or kRoomPeriod has passed.
-  void request_room(uint64_t bytes, Instant now);
+  // Returns false for more than half of maxmemory, because a command that is never retried must not empty the cache.
+  bool request_room(uint64_t bytes, Instant now);
   void take_room(uint64_t bytes) { requested_room_ -= std::min(requested_room_, bytes); }
   uint64_t requested_room() const { return requested_room_; }
 

@@ -329,3 +329,20 @@ def test_defragmentation_moves_them_unchanged(space, connect, value, count):
     client("CONFIG SET activedefrag yes")
     poll(lambda: node.info()["active_defrag_key_hits"] >= count // 40, 60, "a tenth of the values have moved")
     assert client("DEBUG DIGEST") == before
+
+
+def test_compiled_patterns_are_freed_before_a_write_is_refused(node, connect):
+    client = connect(node)
+    client("JSON.SET", "names", "$", '["ann@host1"]')
+    client("CONFIG", "SET", "maxmemory", node.info()["used_memory"] + 1_500_000)
+    for number in range(8):
+        client("JSON.GET", "names", rf'$[?@ =~ "^\\w{{3,30}}@host{number}"]')
+        assert client("INCR writes") == number + 1
+
+
+def test_maxmemory_does_not_stop_a_script_that_has_written(node, connect):
+    client = connect(node)
+    client("CONFIG", "SET", "maxmemory", node.info()["used_memory"] + 5_000_000)
+    reserve = "return redis.call('BF.RESERVE', 'filter', 0.01, 10000000)"
+    assert "OOM" in client.error("EVAL", reserve, 0)
+    assert client("EVAL", "redis.call('INCR', 'runs') " + reserve, 0) == "OK"

@@ -5,6 +5,7 @@
 #include "node/engine/evictor.h"
 #include "node/engine/node.h"
 #include "node/engine/process_control.h"
+#include "node/engine/running_script.h"
 
 namespace holdfast::node {
 namespace {
@@ -13,8 +14,8 @@ constexpr std::string_view kNearLimit = "come too close to the memory limit of t
 
 Result<> memory_refusal(std::string_view purpose, uint64_t more, std::string_view reason,
                         std::string_view advice = "") {
-  return fail("OOM not enough memory for {}: another {} bytes would {}. Nothing was changed.{}", purpose, more, reason,
-              advice);
+  return fail("OOM not enough memory for {}: another {} bytes would {}. This command changed nothing.{}", purpose, more,
+              reason, advice);
 }
 
 // A filter's bitmap becomes resident only as it fills, so the allocated memory counts too.
@@ -54,7 +55,9 @@ bool fits_max_memory(Node& node, uint64_t more, uint64_t present) {
 Result<> check_memory(const Call& call, std::string_view purpose, uint64_t more, uint64_t present) {
   if (more <= kUncheckedBytes || call.origin != Origin::client) return {};
   Node& node = call.node;
-  if (!fits_max_memory(node, more, present)) return memory_refusal(purpose, more, "exceed 'maxmemory'");
+  // As in Redis, maxmemory does not stop a script halfway.
+  const bool halfway = node.running_script() != nullptr && node.running_script()->has_changed_data();
+  if (!halfway && !fits_max_memory(node, more, present)) return memory_refusal(purpose, more, "exceed 'maxmemory'");
 
   Evictor& evictor = node.evictor();
   const uint64_t used = node.process().used_memory();
@@ -68,9 +71,10 @@ Result<> check_memory(const Call& call, std::string_view purpose, uint64_t more,
     budget.take_room(more);
     return {};
   }
-  if (!evictor.may_evict()) return memory_refusal(purpose, more, kNearLimit);
   // Evicting afterwards would be too late, because evicted keys free their pages only after compaction.
-  budget.request_room(more, node.clock().now());
+  if (!evictor.may_evict() || !budget.request_room(more, node.clock().now())) {
+    return memory_refusal(purpose, more, kNearLimit);
+  }
   evictor.start_in_background();
   return memory_refusal(purpose, more, kNearLimit, " The node is making room, so try again in a few seconds.");
 }

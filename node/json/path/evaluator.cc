@@ -16,7 +16,8 @@ Result<Matches> PathEvaluator::select(View root, Selectors selectors, const Path
 
 // Queries that begin at the root are evaluated once, in advance and innermost first. All recursion then leads down the
 // document or into an expression, and both have a limited depth.
-PathEvaluator::PathEvaluator(View root, const PathSyntax& syntax) : parts_(syntax.parts.get()), budget_(root) {
+PathEvaluator::PathEvaluator(View root, const PathSyntax& syntax)
+    : parts_(syntax.parts.get()), budget_(root), regexes_(root) {
   budget_.allow_per_byte(syntax.steps_per_byte);
   if (parts_ == nullptr) return;
   regexes_.prepare(*parts_, budget_);

@@ -53,10 +53,26 @@ Regexes::Compiled Regexes::compile(std::string pattern, bool i_regexp) {
 }
 
 // Compiling a Unicode class such as \w takes about a millisecond, so each thread caches up to 128 patterns.
+struct Regexes::Cache {
+  std::map<std::pair<std::string, bool>, Compiled> patterns;
+  size_t memory = 0;
+
+  static Cache& of_thread() {
+    thread_local Cache cache;
+    return cache;
+  }
+};
+
+bool Regexes::drop_cache() {
+  Cache& cache = Cache::of_thread();
+  if (cache.patterns.empty()) return false;
+  cache = {};
+  return true;
+}
+
 Regexes::Compiled Regexes::load(PathParts::Operator op, std::string_view pattern, PathBudget& budget) {
   constexpr size_t kMaxCachedMemory = 64 << 20;
-  thread_local std::map<std::pair<std::string, bool>, Compiled> cache;
-  thread_local size_t cached_memory = 0;
+  auto& [cache, cached_memory] = Cache::of_thread();
   if (budget.refusal() != nullptr) return {};
   std::pair key(std::string(unescape(pattern, scratch_)), op != PathParts::Operator::regex);
   if (const auto entry = cache.find(key); entry != cache.end()) return entry->second;
@@ -84,14 +100,14 @@ void Regexes::prepare(const PathParts& parts, PathBudget& budget) {
       reads_patterns = true;
     } else if (const View pattern = parts.literals[operand.left].root(); pattern.kind() == Kind::string) {
       const Compiled& compiled = from_path_[call.right] = load(call.op, pattern.escaped(), budget);
-      budget.allow_per_byte(1 + compiled.states / 8);
+      matching_.allow_per_byte(1 + compiled.states / 8);
       steps += compiled.steps;
     }
     if (from_path_.size() > kMaxPatterns || steps > kMaxSteps) {
       budget.refuse("the JSON path has too many regular expressions of this size");
     }
   }
-  if (reads_patterns) budget.allow_per_byte(kMaxRegexStates / 8);
+  if (reads_patterns) matching_.allow_per_byte(kMaxRegexStates / 8);
 }
 
 const Regexes::Compiled& Regexes::find(const PathParts::Expression& call, std::string_view pattern,
@@ -103,16 +119,17 @@ const Regexes::Compiled& Regexes::find(const PathParts::Expression& call, std::s
   if (const auto entry = from_document_.find(key); entry != from_document_.end()) return entry->second;
   if (from_document_.size() == kMaxKept) from_document_.erase(from_document_.begin());
   const Compiled& compiled = from_document_[key] = load(call.op, pattern, budget);
-  budget.spend(compiled.steps);
+  if (!matching_.spend(compiled.steps)) budget.refuse(matching_.refusal());
   return compiled;
 }
 
 bool Regexes::test(const PathParts::Expression& call, std::string_view subject, std::string_view pattern,
                    PathBudget& budget) {
   const Compiled& compiled = find(call, pattern, budget);
+  if (!compiled.regex || !budget.spend(4)) return false;
   // In the worst case, RE2 advances every state for every byte.
-  if (!compiled.regex || !budget.spend(4) || !budget.spend_on_bytes((subject.size() + 1) * (compiled.states + 1)))
-    return false;
+  if (!matching_.spend_on_bytes((subject.size() + 1) * (compiled.states + 1)))
+    return budget.refuse(matching_.refusal());
   if (compiled.needs_ascii && std::ranges::any_of(subject, [](char c) { return (c & 0x80) != 0; })) {
     return budget.refuse(R"(this use of \b or \B in the JSON path is not supported for text that is not ASCII)");
   }

@@ -21,7 +21,12 @@ namespace holdfast::node::json {
 
 class Regexes {
  public:
-  // Compiles the patterns that are written in the path, and adds the cost of one pass with each pattern to the budget.
+  explicit Regexes(View root) : matching_(root) {}
+
+  // Frees the cached patterns, and returns whether there were any.
+  static bool drop_cache();
+
+  // Compiles the patterns that are written in the path, and allows one pass over the document with each.
   void prepare(const PathParts& parts, PathBudget& budget);
 
   // Evaluates match(), search() or =~ on two escaped strings. An invalid pattern matches nothing, and one that is too large
@@ -37,10 +42,13 @@ class Regexes {
     size_t steps = 0, memory = 0;  // the work to compile it, and the most bytes that it can grow to
   };
 
+  struct Cache;
+
   static Compiled compile(std::string pattern, bool i_regexp);
   Compiled load(PathParts::Operator op, std::string_view pattern, PathBudget& budget);
   const Compiled& find(const PathParts::Expression& call, std::string_view pattern, PathBudget& budget);
 
+  PathBudget matching_;  // It is separate, so that a pattern's large allowance cannot pay for the path's other work.
   std::map<uint32_t, Compiled> from_path_;  // by the index of the pattern's expression
   std::map<std::pair<PathParts::Operator, std::string_view>, Compiled> from_document_;
   std::string scratch_;

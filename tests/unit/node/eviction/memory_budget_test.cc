@@ -35,7 +35,8 @@ class MemoryBudgetTest : public testing::Test {
 };
 
 TEST_F(MemoryBudgetTest, KeepsRequestedRoomUntilItIsTakenOrNoLongerWanted) {
-  budget.request_room(300 * kMb, now);
+  EXPECT_FALSE(budget.request_room(400 * kMb, now));
+  EXPECT_TRUE(budget.request_room(300 * kMb, now));
   EXPECT_EQ(limit_after(500, false), 450);
   budget.take_room(100 * kMb);
   EXPECT_EQ(budget.eviction_limit(), 550 * kMb);

@@ -290,7 +290,7 @@ TEST_F(JsonPaths, ExplosivePathsAreRefused) {
 
 TEST_F(JsonPaths, ComparisonsAndRegularExpressionsCountAsWork) {
   store("[\"" + times(100'000, "a") + "\"" + times(5000, ",0") + "]");
-  for (const char* path : {"$[?$!=$]", "$[?$[0]<$[0]]", "$[?length($[0])<0]", "$[?$[0]=~'b']"}) {
+  for (const char* path : {"$[?$!=$]", "$[?$!=$&&@=~@]", "$[?$[0]<$[0]]", "$[?length($[0])<0]", "$[?$[0]=~'b']"}) {
     fails(path, "too much work");
   }
   std::string patterns = "[0";
