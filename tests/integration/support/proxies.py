@@ -157,7 +157,7 @@ class LinkCutter(ThreadedServer):
         self.deaf = False  # The bytes that the node sends on links are dropped.
         self.passes_notices = True  # False: connections for PROXY WATCH are closed.
         self.narrow = False  # True: the node's socket fills up early, as on a slow network.
-        self._open = set()
+        self._open, self._cutting = set(), threading.Lock()
         super().__init__()
 
     def cut_next(self, towards_node, after_bytes):
@@ -167,10 +167,11 @@ class LinkCutter(ThreadedServer):
         return not self._open
 
     def cut_all(self):
-        for connection in list(self._open):
-            with contextlib.suppress(OSError):
-                connection.shutdown(socket.SHUT_RDWR)
-        self.deaf = False
+        with self._cutting:
+            for connection in list(self._open):
+                with contextlib.suppress(OSError):
+                    connection.shutdown(socket.SHUT_RDWR)
+            self.deaf = False
 
     def serve(self, connection):
         towards_node, left = None, 0
@@ -187,7 +188,8 @@ class LinkCutter(ThreadedServer):
             node.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
             selector.register(connection, selectors.EVENT_READ, node)
             selector.register(node, selectors.EVENT_READ, connection)
-            self._open.add(connection)
+            with self._cutting:  # The proxy can reconnect before cut_all() has reset `deaf`, which would drop the new replies.
+                self._open.add(connection)
             try:
                 while True:
                     for key, _ in selector.select():
