@@ -76,7 +76,7 @@ test_set(asan_unit_tests ${unit_tests})
 test_set(asan_tests test_fuzz_replay WITH holdfast-node holdfast-sentinel faulty_disk faulty_clock)
 # Threads meet in these directories. A snapshot's thread also reads the values of node/types and node/collections.
 test_set(tsan_tests test_common_http test_common_server test_common_tls test_node_types test_node_collections
-         test_node_formats test_node_snapshot test_node_persistence test_node_io WITH holdfast-node)
+         test_node_json test_node_formats test_node_snapshot test_node_persistence test_node_io WITH holdfast-node)
 
 # Preloaded into nodes by the tests of crashes and failing disks. Never sanitized: it runs before the sanitizers' own start.
 file(GLOB sources CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/support/disk_shim/*.cc)
