@@ -180,68 +180,22 @@ void append_text(std::string& out, View value) {
   appender.flush();
 }
 
-bool TextWriter::write(std::string& out, size_t size) {
-  while (indents_ > 0 || !pending_.empty() || !open_.empty() || step_ != Step::separator) {
-    if (out.size() >= size) return true;
-    if (indents_ > 0) {
-      out += spacing_.indent;
-      --indents_;
-    } else if (!pending_.empty()) {
-      const std::string_view piece = pending_.substr(0, size - out.size());
-      out += piece;
-      pending_.remove_prefix(piece.size());
-    } else {
-      step(out);
-    }
+void append_spaced_text(std::string& out, View value, const Spacing& spacing, size_t level) {
+  if (!value.is_container() || value.size() == 0) return append_text(out, value);
+  const auto break_line = [&](size_t indents) {
+    out += spacing.newline;
+    for (; indents > 0 && !spacing.indent.empty(); --indents) out += spacing.indent;
+  };
+  const bool object = value.kind() == Kind::object;
+  out += object ? '{' : '[';
+  for (const Child& child : value.children()) {
+    if (child.position > 0) out += ',';
+    break_line(level + 1);
+    if (object) out.append("\"").append(child.name).append("\":").append(spacing.space);
+    append_spaced_text(out, child.value, spacing, level + 1);
   }
-  return false;
-}
-
-void TextWriter::step(std::string& out) {
-  switch (std::exchange(step_, Step::separator)) {
-    case Step::value:
-      return begin_value(out);
-    case Step::separator: {
-      const auto& [children, object] = open_.back();
-      if (!children.done() && children->position > 0) out += ',';
-      out += spacing_.newline;
-      if (!spacing_.indent.empty()) indents_ = level_ + open_.size() - (children.done() ? 1 : 0);
-      step_ = children.done() ? Step::bracket : object ? Step::name : Step::value;
-      break;
-    }
-    case Step::name:
-      out += '"';
-      pending_ = open_.back().children->name;
-      step_ = Step::colon;
-      break;
-    case Step::colon:
-      out.append("\":") += spacing_.space;
-      step_ = Step::value;
-      break;
-    case Step::quote:
-      out += '"';
-      break;
-    case Step::bracket:
-      out += open_.back().object ? '}' : ']';
-      open_.pop_back();
-      break;
-  }
-}
-
-void TextWriter::begin_value(std::string& out) {
-  const View value = open_.empty() ? root_ : open_.back().children->value;
-  if (!open_.empty()) ++open_.back().children;
-  const bool spaced = !spacing_.indent.empty() || !spacing_.newline.empty() || !spacing_.space.empty();
-  if (value.is_container() && (is_pointer(value.bytes()) || (spaced && value.size() > 0))) {
-    open_.push_back({value.children(), value.kind() == Kind::object});
-    out += open_.back().object ? '{' : '[';
-  } else if (is_pointer(value.bytes())) {
-    out += '"';
-    pending_ = value.escaped();
-    step_ = Step::quote;
-  } else {
-    append_text(out, value);
-  }
+  break_line(level);
+  out += object ? '}' : ']';
 }
 
 }  // namespace holdfast::node::json

@@ -4,7 +4,6 @@
 #include <cstddef>
 #include <string>
 #include <string_view>
-#include <vector>
 
 #include "node/json/view.h"
 
@@ -33,35 +32,7 @@ struct Spacing {
   std::string_view indent, newline, space;
 };
 
-// Writes a value's text in slices, so that the caller can pause or give up. The value must not change meanwhile.
-class TextWriter {
- public:
-  // `level` is the number of containers around the value, for its indentation.
-  explicit TextWriter(View value, Spacing spacing = {}, size_t level = 0)
-      : spacing_(spacing), level_(level), root_(value) {}
-
-  // Appends to `out` until it has at least `size` bytes, and returns whether more text follows. It exceeds that size by at
-  // most one packed value or one string of the spacing.
-  bool write(std::string& out, size_t size);
-
- private:
-  enum class Step : uint8_t { value, separator, name, colon, quote, bracket };
-  struct Open {
-    Children children;
-    bool object;
-  };
-
-  void step(std::string& out);
-  void begin_value(std::string& out);
-
-  const Spacing spacing_;
-  const size_t level_;
-  const View root_;
-  std::vector<Open> open_;
-  Step step_ = Step::value;
-  // These are written before the next step.
-  size_t indents_ = 0;
-  std::string_view pending_;
-};
+// `level` is the number of containers around the value, for its indentation.
+void append_spaced_text(std::string& out, View value, const Spacing& spacing, size_t level = 0);
 
 }  // namespace holdfast::node::json

@@ -16,10 +16,9 @@ std::string printed(json::View value) {
   return text;
 }
 
-std::string printed_in_slices(json::View value, json::Spacing spacing) {
+std::string printed_with(json::View value, json::Spacing spacing) {
   std::string text;
-  json::TextWriter writer(value, spacing);
-  for (bool more = true; more;) more = writer.write(text, text.size() + 50);
+  json::append_spaced_text(text, value, spacing);
   return text;
 }
 
@@ -65,8 +64,8 @@ void fuzz_json(std::string_view input) {
   if (root.depth() > json::kMaxClientDepth) throw Finding("the document is too deep");
   const std::string text = printed(root);
   if (!json::is_utf8(text)) throw Finding("the text is not UTF-8");
-  if (printed_in_slices(root, {}) != text) throw Finding("the text differs when it is written in slices");
-  for (const std::string& spelling : {text, printed_in_slices(root, {"\t", "\n", " "})}) {
+  if (printed_with(root, {}) != text) throw Finding("the text differs with empty spacing");
+  for (const std::string& spelling : {text, printed_with(root, {"\t", "\n", " "})}) {
     const Result<json::Document> again = json::parse(spelling);
     if (!again) throw Finding("the printed text is refused: " + again.error().text);
     if (printed(again->root()) != text || !json::equal(root, again->root()))

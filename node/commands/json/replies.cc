@@ -159,7 +159,7 @@ Result<> TextReply::print_value(View value) {
   if (is_compact(spacing_)) {
     append_compact(out_, value);
   } else {
-    json::TextWriter(value, spacing_, level_).write(out_, SIZE_MAX);
+    json::append_spaced_text(out_, value, spacing_, level_);
   }
   return check_size();
 }

@@ -189,14 +189,11 @@ TEST(JsonDocument, RandomEditsMatchATreeAndLeaveCopiesAlone) {
     for (int round = 0; round < 15; ++round) {
       const Document copy = round % 3 == 0 ? Document() : edits.document;
       const std::string copy_text = compact_text(copy.root());
-      TextWriter writer(copy.root());
-      std::string written;
       for (int step = 0; step < 60; ++step) {
         edits.edit();
-        writer.write(written, written.size() + copy_text.size() / 50 + 1);
         if (!mover.step(edits.document, offset)) offset = 0;
       }
-      ASSERT_TRUE(written == copy_text);
+      ASSERT_TRUE(compact_text(copy.root()) == copy_text);
       ASSERT_TRUE(compact_text(edits.document.root()) == edits.model.text());
       expect_same(edits.document.root(), edits.model);
     }

@@ -171,14 +171,11 @@ TEST(JsonText, NamesMayRepeatAnywhereInALargeObject) {
   EXPECT_FALSE(parse('{' + text.substr(1)));
 }
 
-TEST(JsonText, SpacingIsWrittenInSlicesOfAnySize) {
+TEST(JsonText, SpacingLeavesEmptyContainersOnOneLine) {
   const Document document = *parse(R"({"x":[true,[]],"y":{"z":{}}})");
-  for (const size_t slice : {1, 1000}) {
-    TextWriter writer(document.root(), {"-", "|", " "}, 1);
-    std::string out;
-    for (bool more = true; more;) more = writer.write(out, out.size() + slice);
-    EXPECT_EQ(out, R"({|--"x": [|---true,|---[]|--],|--"y": {|---"z": {}|--}|-})");
-  }
+  std::string out;
+  append_spaced_text(out, document.root(), {"-", "|", " "}, 1);
+  EXPECT_EQ(out, R"({|--"x": [|---true,|---[]|--],|--"y": {|---"z": {}|--}|-})");
 }
 
 }  // namespace
