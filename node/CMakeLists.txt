@@ -47,7 +47,7 @@ holdfast_library(node/cluster DEPENDS node/cluster/slots node/cluster/wire node/
                  node/cluster/role)
 # proxy/ is pure: what a node remembers for the clients of proxies. links/, further down, serves them.
 holdfast_library(node/proxy DEPENDS common/memory common/time common/quorum common/link)
-# sites/ is pure: merging and membership for active-active replication. The node does not link it yet.
+# sites/ is pure: merging and membership for active-active replication. Its subdirectories connect it to the engine.
 holdfast_library(node/sites DEPENDS common/base common/time common/log common/link)
 holdfast_library(node/transactions DEPENDS common/memory common/time node/keyspace)
 holdfast_library(node/tracking DEPENDS common/base common/time common/command common/session common/server
@@ -65,7 +65,14 @@ holdfast_library(node/engine DEPENDS common/base common/time common/log common/r
                  common/config common/hello common/session common/server common/handlers node/types
                  node/scripting/library node/scripting node/cluster/slots node/cluster/core node/cluster/routing
                  node/keyspace node/eviction node/collections node/formats/rdb node/replication node/role
-                 node/transactions node/tracking node/options node/json/path)
+                 node/transactions node/tracking node/options node/json/path node/sites)
+holdfast_library(node/sites/lists DEPENDS common/base node/keyspace node/collections node/proxy node/sites node/engine)
+holdfast_library(node/sites/store DEPENDS common/base common/time node/json node/keyspace node/collections node/proxy
+                 node/sites node/engine node/sites/lists)
+holdfast_library(node/sites/writes DEPENDS common/base common/command node/keyspace node/collections node/sites
+                 node/engine node/sites/lists node/sites/store)
+holdfast_library(node/sites/replay DEPENDS common/base common/log node/keyspace node/proxy node/sites node/engine
+                 node/sites/lists node/sites/store)
 holdfast_library(node/links DEPENDS common/base common/log common/access common/hello common/server common/handlers
                  common/time common/link common/memory common/session node/scripting node/replication node/proxy
                  node/engine common/command)
@@ -93,6 +100,9 @@ holdfast_library(node/io/replication ASIO DEPENDS common/base common/memory comm
                  node/replication node/engine node/io/persistence common/quorum)
 holdfast_library(node/io/role ASIO DEPENDS common/base common/time common/log common/access common/process common/net
                  node/replication node/role node/io/replication)
+holdfast_library(node/io/sites ASIO DEPENDS common/base common/time common/log common/net common/server node/options
+                 node/engine node/sites node/sites/store node/sites/writes node/sites/replay node/io/background
+                 node/io/persistence node/io/role)
 holdfast_library(node/io/process ASIO DEPENDS common/base common/memory common/time common/fs common/log common/process
                  common/net common/resp
                  common/config common/hello common/tls common/http node/cluster/core node/snapshot node/replication
@@ -105,7 +115,7 @@ holdfast_library(node/io/cluster ASIO DEPENDS common/base common/time common/fs 
 holdfast_library(node/io ASIO DEPENDS common/base common/time common/fs common/log common/process common/config
                  common/net common/tls common/http common/server common/handlers node/tracking node/background
                  node/options node/engine node/proxy node/links node/commands node/io/background node/io/persistence
-                 node/io/replication node/io/role node/io/process node/io/cluster)
+                 node/io/replication node/io/role node/io/sites node/io/process node/io/cluster)
 
 if(EXISTS ${CMAKE_CURRENT_SOURCE_DIR}/main.cc)
   add_executable(holdfast-node main.cc)

@@ -29,6 +29,7 @@
 
 namespace holdfast::node {
 
+class CellWrites;
 class Node;
 
 struct Call : server::CommandContext {
@@ -45,11 +46,12 @@ struct Call : server::CommandContext {
   const Request& request;
   const command::CommandInfo& command;  // `name` is the full one: "config|get"
   Origin origin;
-  bool in_exec = false;       // one of a transaction's or a script's commands
-  bool woken = false;         // the command of a client that waits for keys, run again since one has been touched
-  std::string_view woken_by;  // that key
-  bool monitored = false;     // it has been shown to the clients in MONITOR
-  bool blocked = false;       // the client waits (still): no reply has been written (set by Blocking::block())
+  bool in_exec = false;         // one of a transaction's or a script's commands
+  bool woken = false;           // the command of a client that waits for keys, run again since one has been touched
+  std::string_view woken_by;    // that key
+  CellWrites* cells = nullptr;  // null unless the command's writes are recorded for other sites
+  bool monitored = false;       // it has been shown to the clients in MONITOR
+  bool blocked = false;         // the client waits (still): no reply has been written (set by Blocking::block())
 
   int db() const { return session.db; }
   WallTime now() const { return keys.now(); }

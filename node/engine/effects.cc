@@ -40,6 +40,12 @@ void Effects::push_remark(const Effect& effect) {
   pending_.back().remark = true;
 }
 
+void Effects::push_record(const Effect& effect) {
+  if (!wanted()) return;
+  keep(effect, Reach::all, false);
+  has_record_ = true;
+}
+
 void Effects::push_last(const Effect& effect, Reach reach) {
   if (!enabled_) return;
   if (pending_.empty() && !held()) {
@@ -63,6 +69,7 @@ void Effects::flush_pending(Wrap wrap) {
   // Sinks must not produce effects. The list is moved away all the same, so that no effect would be lost.
   std::vector<Pending> pending = std::move(pending_);
   pending_.clear();
+  if (std::exchange(has_record_, false)) wrap = Wrap::transaction;
   const auto behind = std::ranges::stable_partition(pending, [](const Pending& effect) { return !effect.behind; });
   const std::span together(pending.begin(), behind.begin());
   const bool enclosed = wrap == Wrap::transaction && enclosing_;

@@ -48,6 +48,9 @@ class Effects {
   // Adds a record that describes the unit's effects to the replicas. They get both in one transaction, even if the unit
   // needs none otherwise. The AOF is not affected.
   void push_remark(const Effect& effect);
+  // Adds a stream record that must be in one transaction with the unit's other effects, in the AOF too.
+  void push_record(const Effect& effect);
+  bool has_record() const { return has_record_; }  // whether one is pending
   // Adds what is probably the unit's only effect. Feeds it immediately, without a copy, if nothing is pending or held.
   void push_last(const Effect& effect, Reach reach = Reach::all);
 
@@ -61,7 +64,10 @@ class Effects {
   void limit_reach(Reach most) { most_reach_ = most; }
 
   // Drops pending effects, for a process that ends in the middle of a script.
-  void discard() { pending_.clear(); }
+  void discard() {
+    pending_.clear();
+    has_record_ = false;
+  }
 
   // The envelope is one transaction around the effects of several units, which ends with the receipts of proxy links
   // (node/links). While enclosing() is on, the first effect opens it. Its owner must close it before the turn ends, and
@@ -107,6 +113,7 @@ class Effects {
   void feed_all(std::span<const Pending> effects);
 
   bool enabled_ = true;
+  bool has_record_ = false;
   Reach most_reach_ = Reach::all;
   int holds_ = 0;
   bool enclosing_ = false, envelope_silent_ = false;

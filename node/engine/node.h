@@ -22,6 +22,7 @@
 #include "node/engine/call.h"
 #include "node/engine/config.h"
 #include "node/engine/effects.h"
+#include "node/engine/site_parts.h"
 #include "node/keyspace/command_dialect.h"
 #include "node/keyspace/keyspace.h"
 #include "node/replication/acknowledgements.h"
@@ -219,6 +220,8 @@ class Node final : public server::RequestHandler, private KeyspaceObserver {
   // Returns null if the node accepts no pulse links, as in cluster mode.
   PulseControl* pulses() const { return pulses_; }
   void set_pulses(PulseControl& pulses) { pulses_ = &pulses; }
+  SiteParts& site() { return site_; }
+  const SiteParts& site() const { return site_; }
   bool is_replica() const { return parts_.role.is_replica(); }
 
   // --- For handlers ---
@@ -275,6 +278,7 @@ class Node final : public server::RequestHandler, private KeyspaceObserver {
   CommandDialect replay_dialect_ = CommandDialect::common;
   LinkControl* links_ = nullptr;
   PulseControl* pulses_ = nullptr;
+  SiteParts site_;
   server::Activity activity_;
   Keyspace keys_;
   Effects effects_;

@@ -14,6 +14,8 @@
 
 namespace holdfast::node {
 
+class Keyspace;
+
 // One key with its value, as passed to a save. Views are valid during the call.
 struct EntryView {
   int db = 0;
@@ -30,6 +32,7 @@ class DataSource {
   virtual size_t expire_count(int db) const = 0;
   virtual int database_count() const = 0;
   virtual RequiredFeatures required_features() const { return {}; }
+  virtual const Keyspace* site_tables() const { return nullptr; }
   // Calls visit() for each key. Stops at the first error and returns it.
   virtual Result<> for_each(const std::function<Result<>(const EntryView&)>& visit) const = 0;
 };
@@ -46,6 +49,8 @@ class DataLoader {
     batch.clear();
     return fail("keys by the batch are not taken here");
   }
+  // Returns the site tables, which the first call creates, or null if the loader has no use for them.
+  virtual Keyspace* open_site_tables() { return nullptr; }
   virtual void end_load() {}  // called after the last key of a file
 };
 

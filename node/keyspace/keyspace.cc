@@ -4,6 +4,7 @@
 #include <array>
 
 #include "common/base/assert.h"
+#include "node/keyspace/site_tables.h"
 
 namespace holdfast::node {
 
@@ -16,7 +17,24 @@ Keyspace::Keyspace(int databases, RandomSource& random, bool by_slot) : random_(
   for (int db = 0; db < databases; ++db) databases_.emplace_back(HashSeed(k0, k1, by_slot));
 }
 
+Keyspace::Keyspace(int databases, RandomSource& random, HashSeed seed) : random_(random) {
+  databases_.reserve(databases);
+  for (int db = 0; db < databases; ++db) databases_.emplace_back(seed);
+}
+
 Keyspace::~Keyspace() = default;
+
+// With the same seed, a request's key is hashed only once.
+Keyspace* Keyspace::open_site_tables() {
+  if (site_tables_ == nullptr) site_tables_.reset(new Keyspace(database_count() * kSiteTablesPerDb, random_, seed()));
+  site_tables_->set_reclaimer(reclaimer_);
+  return site_tables_.get();
+}
+
+void Keyspace::drop_site_tables() {
+  if (site_tables_ != nullptr) site_tables_->flush(-1, Free::lazily);
+  site_tables_.reset();
+}
 
 void Keyspace::add_observer(KeyspaceObserver& observer) {
   constexpr size_t kMax = 32;
@@ -50,7 +68,7 @@ bool Keyspace::is_expired(const Entry& entry) const {
 Entry* Keyspace::lookup(int db, std::string_view key) {
   Entry* entry = databases_[db].dict.find(key);
   if (entry == nullptr || !is_expired(*entry)) return entry;
-  if (mode_ == ExpiryMode::remove) remove_expired(db, *entry);
+  try_remove_expired(db, *entry);
   return nullptr;
 }
 
@@ -87,7 +105,7 @@ Dict::Place Keyspace::find_place(int db, std::string_view key) {
   const Dict::Place place = databases_[db].dict.locate(key);
   if (place.entry == nullptr) return place;
   if (is_expired(*place.entry)) {
-    if (mode_ == ExpiryMode::remove) remove_expired(db, *place.entry);
+    try_remove_expired(db, *place.entry);
     return {.hash = place.hash};
   }
   mark_access(*place.entry);
@@ -97,6 +115,19 @@ Dict::Place Keyspace::find_place(int db, std::string_view key) {
 const Entry* Keyspace::peek(int db, std::string_view key) { return lookup(db, key); }
 
 const Entry* Keyspace::find_raw(int db, std::string_view key) const { return databases_[db].dict.find(key); }
+
+bool Keyspace::try_remove_expired(int db, Entry& entry) {
+  if (mode_ != ExpiryMode::remove || (expiry_guard_ != nullptr && !expiry_guard_->releases(db, entry))) return false;
+  remove_expired(db, entry);
+  return true;
+}
+
+void Keyspace::remove_kept(int db, std::string_view key) {
+  Entry* entry = expiry_guard_ == nullptr ? nullptr : databases_[db].dict.find(key);
+  if (entry == nullptr || mode_ != ExpiryMode::remove || !is_expired(*entry)) return;
+  expiry_guard_->replacing(db, key);
+  remove_expired(db, *entry);
+}
 
 void Keyspace::remove_expired(int db, Entry& entry) {
   // Copy the key, because the observers are called again after the entry has been removed.
@@ -131,6 +162,7 @@ void Keyspace::put(int db, std::string_view key, Value&& value, int64_t expires_
   Dict& dict = databases_[db].dict;
   Dict::Place place = dict.locate(key);
   if (place.entry != nullptr && mode_ == ExpiryMode::remove && is_expired(*place.entry)) {
+    if (expiry_guard_ != nullptr) expiry_guard_->replacing(db, key);
     remove_expired(db, *place.entry);
     place.entry = nullptr;
   }
@@ -178,6 +210,7 @@ void Keyspace::replace(int db, const Entry& entry, Value&& value) {
 
 void Keyspace::add_object(int db, std::string_view key, Value&& value, size_t changes) {
   Dict& dict = databases_[db].dict;
+  remove_kept(db, key);
   if (mode_ == ExpiryMode::hide) {
     // The table may still hold an expired key of this name, hidden from commands. Replace it silently.
     if (const Dict::Place hidden = dict.locate(key); hidden.entry != nullptr) {
@@ -256,6 +289,7 @@ void Keyspace::relocate(Database& from, const Dict::Place& source, Database& to,
 
 void Keyspace::rename(int db, std::string_view from, std::string_view to) {
   Dict& dict = databases_[db].dict;
+  remove_kept(db, to);
   const Entry* source = dict.find(from);
   HOLDFAST_ASSERT(source != nullptr && from != to);
   before(db, from, source);
@@ -274,6 +308,7 @@ void Keyspace::rename(int db, std::string_view from, std::string_view to) {
 void Keyspace::move(int from_db, std::string_view key, int to_db) {
   Dict& from = databases_[from_db].dict;
   Dict& to = databases_[to_db].dict;
+  remove_kept(to_db, key);
   const Dict::Place source = from.locate(key);
   HOLDFAST_ASSERT(source.entry != nullptr && from_db != to_db && to.find(key) == nullptr);
   before(from_db, key, source.entry);
@@ -570,6 +605,7 @@ Result<> Keyspace::insert_batch(EntryBatch& batch) {
 void Keyspace::exchange(Keyspace& other) {
   HOLDFAST_ASSERT(database_count() == other.database_count() && by_slot() == other.by_slot());
   databases_.swap(other.databases_);
+  site_tables_.swap(other.site_tables_);
   for (int db = 0; db < database_count(); ++db) {
     for (KeyspaceObserver* observer : observers_) observer->before_flush(db);
   }

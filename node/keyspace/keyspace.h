@@ -35,6 +35,7 @@
 #include "node/keyspace/data_visitor.h"
 #include "node/keyspace/dict.h"
 #include "node/keyspace/entry_batch.h"
+#include "node/keyspace/expiry_guard.h"
 #include "node/keyspace/expiry_queue.h"
 #include "node/keyspace/observer.h"
 #include "node/keyspace/producer_queue.h"
@@ -77,6 +78,9 @@ class Keyspace final : public DataSource, public DataLoader {
     last_use_ = Access::at(to_unix_ms(now));
   }
   WallTime now() const { return now_; }
+  ExpiryMode expiry_mode() const { return mode_; }
+  // Sets what may delay the removal of expired keys, or null.
+  void set_expiry_guard(ExpiryGuard* guard) { expiry_guard_ = guard; }
   // Sets how later accesses are recorded in the entries.
   void set_access_rules(const AccessRules& rules) { rules_ = rules; }
   const AccessRules& access_rules() const { return rules_; }
@@ -248,6 +252,13 @@ class Keyspace final : public DataSource, public DataLoader {
   // Returns the table of a database, for a snapshot's cut.
   Dict& table(int db) { return databases_[db].dict; }
 
+  // --- The site tables (site_tables.h), which commands cannot reach and flush() leaves alone ---
+  // Return null unless the dataset belongs to a site.
+  Keyspace* site_tables() { return site_tables_.get(); }
+  const Keyspace* site_tables() const override { return site_tables_.get(); }
+  Keyspace* open_site_tables() override;
+  void drop_site_tables();
+
   // --- Counters ---
   // Returns the bytes of keys, values, expiries and the table, in the allocator's size classes. O(1).
   size_t memory_bytes(int db) const { return databases_[db].dict.memory_bytes(); }
@@ -324,6 +335,8 @@ class Keyspace final : public DataSource, public DataLoader {
     int64_t average_ttl_ms = 0;
   };
 
+  Keyspace(int databases, RandomSource& random, HashSeed seed);
+
   Entry* lookup(int db, std::string_view key);
   void mark_access(Entry& entry) {
     if (KeyScope::current().no_touch) return;
@@ -358,6 +371,10 @@ class Keyspace final : public DataSource, public DataLoader {
   void tell_elements_expired(int db, std::string_view key, const std::vector<std::string>& fields, bool gone);
   // Moves a present entry to an absent key.
   void relocate(Database& from, const Dict::Place& source, Database& to, std::string_view key);
+  // Removes an expired key if the mode and the guard allow it, and returns whether it did.
+  bool try_remove_expired(int db, Entry& entry);
+  // Removes the expired key of this name, if the guard has kept one, because a write is about to create the key.
+  void remove_kept(int db, std::string_view key);
   void remove_expired(int db, Entry& entry);
   void dispose(EntryPtr entry, Free how);
   // Hands an entry's value to the reclaimer if it is large. The entry must say may_be_large(), and the caller must assign
@@ -408,6 +425,8 @@ class Keyspace final : public DataSource, public DataLoader {
   int64_t saved_changes_ = 0;
   int compact_db_ = 0;
   KeyspaceStats stats_;
+  ExpiryGuard* expiry_guard_ = nullptr;
+  std::unique_ptr<Keyspace> site_tables_;
 };
 
 }  // namespace holdfast::node

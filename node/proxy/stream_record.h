@@ -1,4 +1,4 @@
-// What nodes tell their replicas and their AOF about proxy links. A record is the only argument of a PING, which Redis,
+// What nodes tell their replicas and their AOF about proxy links and sites. A record is the only argument of a PING, which Redis,
 // Valkey and earlier versions of Holdfast execute without effect. Pure.
 #pragma once
 
@@ -18,11 +18,13 @@ struct StreamRecord {
     evaluated_script = 'E',  // the text of a script that a link has run
     loaded_script = 'L',     // the same for one from SCRIPT LOAD
     scripts_flushed = 'F',
-    handover = 'K',       // see DeferredReceipts
-    quiet = 'Q',          // see QuietPeriod
-    notification = 'N',   // a keyspace notification, which the AOF does not get
-    event_classes = 'C',  // the value of notify-keyspace-events, which the AOF does not get
-    snapshot = 'S',       // the receipt table and the scripts, in a snapshot
+    handover = 'K',        // see DeferredReceipts
+    quiet = 'Q',           // see QuietPeriod
+    notification = 'N',    // a keyspace notification, which the AOF does not get
+    event_classes = 'C',   // the value of notify-keyspace-events, which the AOF does not get
+    snapshot = 'S',        // the receipt table and the scripts, in a snapshot
+    site_state = 'T',      // see node/sites/state_record.h
+    list_positions = 'P',  // see node/sites/lists/list_positions.h
   };
   static constexpr std::string_view kTag{"\0HF", 3};
 

@@ -22,6 +22,7 @@ inline std::string_view obstacle_name(WriteStatus status) {
       {Obstacle::disk, "disk"},
       {Obstacle::isolated, "isolated"},
       {Obstacle::memory, "memory"},
+      {Obstacle::site_limit, "site_limit"},
       {Obstacle::cluster_down, "cluster_down"},
       {Obstacle::busy, "busy"},
   };

@@ -9,7 +9,7 @@
 namespace holdfast::node {
 
 // Several obstacles can apply at the same time.
-enum class Obstacle : uint16_t {
+enum class Obstacle : uint32_t {
   // These make the node refuse writes.
   loading = 1 << 0,         // the dataset is being loaded
   recovering = 1 << 1,      // after a crash, the primary is recovering missing writes from its replicas
@@ -21,34 +21,36 @@ enum class Obstacle : uint16_t {
   min_replicas = 1 << 7,    // fewer replicas are in sync than min-replicas-to-write
   too_few_voters = 1 << 8,  // strict mode: the voters cannot confirm a write (on a replica: a value that is read)
   isolated = 1 << 9,        // isolated-primary-timeout has expired
+  site_limit = 1 << 10,     // site-metadata-limit is reached, and a silent site stalls the rounds
   // These make writes wait, unless one of the above applies too.
-  fenced = 1 << 10,       // strict mode: the node waits for the outcome of a failover, or for its first sentinel
-  draining = 1 << 11,     // strict mode: a planned failover is about to begin
-  partitioned = 1 << 12,  // strict mode: too few voters have been reachable for a second
-  paused = 1 << 13,       // CLIENT PAUSE, a handover or a shutdown
-  hung_disk = 1 << 14,    // see WriteWaits::disk_hangs
+  fenced = 1 << 11,       // strict mode: the node waits for the outcome of a failover, or for its first sentinel
+  draining = 1 << 12,     // strict mode: a planned failover is about to begin
+  partitioned = 1 << 13,  // strict mode: too few voters have been reachable for a second
+  paused = 1 << 14,       // CLIENT PAUSE, a handover or a shutdown
+  hung_disk = 1 << 15,    // see WriteWaits::disk_hangs
+  site_wait = 1 << 16,    // the primary is comparing itself with other sites, or waits for site metadata to settle
 };
 
 class WriteStatus {
  public:
   constexpr WriteStatus& add(Obstacle obstacle, bool applies = true) {
-    if (applies) obstacles_ |= static_cast<uint16_t>(obstacle);
+    if (applies) obstacles_ |= static_cast<uint32_t>(obstacle);
     return *this;
   }
   template <class... Obstacles>
   constexpr bool has(Obstacles... any_of) const {
-    return (obstacles_ & (static_cast<uint16_t>(any_of) | ...)) != 0;
+    return (obstacles_ & (static_cast<uint32_t>(any_of) | ...)) != 0;
   }
 
   bool accepted() const { return obstacles_ == 0; }
-  bool accepted_but_for(Obstacle obstacle) const { return (obstacles_ & ~static_cast<uint16_t>(obstacle)) == 0; }
-  bool refused() const { return (obstacles_ & (static_cast<uint16_t>(Obstacle::fenced) - 1)) != 0; }
+  bool accepted_but_for(Obstacle obstacle) const { return (obstacles_ & ~static_cast<uint32_t>(obstacle)) == 0; }
+  bool refused() const { return (obstacles_ & (static_cast<uint32_t>(Obstacle::fenced) - 1)) != 0; }
   bool held() const { return !accepted() && !refused(); }
   // Returns whether another node may be the primary by now, so that clients should not be sent here.
   bool may_be_replaced() const { return has(Obstacle::isolated, Obstacle::fenced, Obstacle::partitioned); }
 
  private:
-  uint16_t obstacles_ = 0;
+  uint32_t obstacles_ = 0;
 };
 
 }  // namespace holdfast::node
