@@ -1,0 +1,30 @@
+// What the engine needs to know about a site's dataset. Call it only while SiteParts::has_state is set.
+#pragma once
+
+#include <cstddef>
+#include <string_view>
+
+#include "common/time/clock.h"
+
+namespace holdfast::node {
+
+class SiteData {
+ public:
+  virtual ~SiteData() = default;
+
+  // Returns the hybrid clock's time when the wall clock shows `wall`. That time decides whether keys are expired.
+  virtual WallTime time_at(WallTime wall) const = 0;
+
+  virtual size_t metadata_keys() const = 0;
+  virtual size_t metadata_bytes() const = 0;  // which maxmemory does not count
+  virtual size_t position_bytes() const = 0;  // of list elements, which it does count
+
+  // Returns whether changes can be recorded for the other sites now. If not, nothing may be evicted.
+  virtual bool records_changes() const = 0;
+  // Records that a key is about to be evicted.
+  virtual void evicting(int db, std::string_view key) = 0;
+  // Adds the state record for evicted or expired keys to the pending effects, if they need one.
+  virtual void end_removals() = 0;
+};
+
+}  // namespace holdfast::node

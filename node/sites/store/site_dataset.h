@@ -1,0 +1,82 @@
+// A node's dataset as a site: its site state, its store, and the machine that may change them. Every node has one, and
+// it allocates nothing more until it is used. Executor thread only.
+#pragma once
+
+#include <memory>
+#include <string_view>
+
+#include "node/engine/site_data.h"
+#include "node/sites/site_state.h"
+#include "node/sites/site_store.h"
+
+namespace holdfast::node::sites {
+class SiteMachine;
+}  // namespace holdfast::node::sites
+
+namespace holdfast::node {
+
+class ListPositions;
+class Node;
+
+class SiteDataset final : public SiteData {
+ public:
+  // Enters itself in node.site().
+  explicit SiteDataset(Node& node);
+  ~SiteDataset() override;
+  SiteDataset(const SiteDataset&) = delete;
+  SiteDataset& operator=(const SiteDataset&) = delete;
+
+  Node& node() const { return node_; }
+  sites::SiteState& state() { return state_; }
+  const sites::SiteState& state() const { return state_; }
+  // These two live as long as this object, also across drop() and loads.
+  sites::SiteStore& store();
+  ListPositions& positions();
+  // Returns null unless the node is a site's confirmed primary.
+  sites::SiteMachine* machine() const { return machine_; }
+  void set_machine(sites::SiteMachine* machine);
+  // Returns the hybrid clock's time.
+  WallTime now() const;
+
+  // --- For SiteEnvironment.
+  // Adds a state record to the effects. It is flushed immediately unless the effects are held.
+  void propagate(std::string_view record);
+  // Opens the transaction for a packet. Returns false within a script, a transaction or an envelope of receipts, and if
+  // writes have an obstacle other than memory or the sites' own.
+  bool begin_merge();
+  // Closes it, serves blocked clients and evicts keys. That may call the machine's edit() and end_transaction().
+  void end_merge();
+
+  // --- Changes of the site state.
+  // Must follow anything that may have created or dropped state(). The other functions of this class call it themselves.
+  void state_changed();
+  // Drops the site state and the site tables, and propagates nothing.
+  void drop();
+  // Installs the state that belongs to the keyspace and the site tables that have just been loaded.
+  void loaded(sites::SiteState state);
+
+  // --- The sweep of settled metadata, on primaries and replicas.
+  bool wants_sweep() const;
+  // Works until about `until`, and returns whether there is more to do.
+  bool sweep(Instant until);
+
+  // --- SiteData.
+  WallTime time_at(WallTime wall) const override { return sites::to_wall(state_.clock.now(wall)); }
+  size_t metadata_keys() const override;
+  size_t metadata_bytes() const override;
+  size_t position_bytes() const override;
+  bool records_changes() const override;
+  void evicting(int db, std::string_view key) override;
+  void end_removals() override;
+
+ private:
+  struct Parts;
+  Parts& parts();
+
+  Node& node_;
+  sites::SiteState state_;
+  sites::SiteMachine* machine_ = nullptr;
+  std::unique_ptr<Parts> parts_;
+};
+
+}  // namespace holdfast::node
