@@ -221,11 +221,14 @@ ClientTotals Server::client_totals() const {
 }
 
 const OutputLimit& Server::output_limit(ClientType type) const {
+  static constexpr OutputLimit kUnlimited{};
   switch (type) {
     case ClientType::replica:
       return settings.replica;
     case ClientType::pubsub:
       return settings.pubsub;
+    case ClientType::site:
+      return kUnlimited;
     default:
       return settings.normal;
   }
@@ -377,7 +380,7 @@ void Server::housekeep(size_t most) {
     if (!connection->closing) gathered_.add(*connection);
     if (settings.idle_timeout.count() == 0 || connection->closing || connection->blocked) continue;
     if (connection->type == ClientType::replica || connection->type == ClientType::pubsub) continue;
-    if (connection->monitor) continue;
+    if (connection->monitor || connection->type == ClientType::site) continue;
     // A client that waits for a slow command, its own or another's, is not idle.
     if (connection->in_request()) connection->last_interaction = now_;
     const Nanos stalled = std::max(stall_ended_ - std::max(stall_began_, connection->last_interaction), Nanos(0));

@@ -47,7 +47,8 @@ struct CountedMemory {
   size_t place = 0;
 };
 
-enum class ClientType : uint8_t { normal, replica, pubsub, primary };
+// A `site` is another site's primary after SITE HELLO. It only receives, and the sender bounds its output.
+enum class ClientType : uint8_t { normal, replica, pubsub, primary, site };
 
 enum class ReplyMode : uint8_t { on, off, skip_next, skipping };
 

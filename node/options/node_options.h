@@ -17,6 +17,7 @@
 #include "node/options/cluster_options.h"
 #include "node/options/engine_options.h"
 #include "node/options/notify_events.h"
+#include "node/options/site_settings.h"
 #include "node/persistence/fsync_policy.h"
 #include "node/persistence/kept_data.h"
 #include "node/persistence/save_policy.h"
@@ -46,6 +47,7 @@ struct NodeOptions : config::ServerOptions {
   CompactionConfig compaction;
   KeptDataOptions kept_data;
   ClusterOptions cluster;
+  SiteSettings site;
 
   std::string redis_version;  // empty: the node reports kRedisVersion, but behaves like Redis 7.0
   int databases = 16;

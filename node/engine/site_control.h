@@ -1,0 +1,66 @@
+// The site links as commands and monitoring see them. node/io/sites implements this. Executor thread only.
+#pragma once
+
+#include <cstdint>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "common/base/result.h"
+#include "common/session/session.h"
+#include "common/time/clock.h"
+
+namespace holdfast::node {
+
+// A configured peer, or a member of the dataset for which no site-peer is configured.
+struct SitePeerFacts {
+  std::string name;
+  // One of connecting, comparing, diverged, syncing, donating, catching_up, linked and unconfigured.
+  std::string_view state;
+  std::string reason;   // why the site link is not working, in printable ASCII that may include commas
+  std::string address;  // the one that was dialed last
+  bool member = false;
+  Millis silence{0};         // since the last packet or new report
+  Millis clock_ahead_by{0};  // in the last packet, less its time in transit
+};
+
+struct SiteFacts {
+  std::string name;      // empty without site-name
+  bool active = false;   // The node is a confirmed primary that takes part. Otherwise `peers` is empty.
+  uint64_t dataset = 0;  // 0 without a site state
+  int64_t round = 0;
+  bool rounds_stalled = false;
+  std::string laggard;  // the site that stalled rounds wait for
+  size_t links_up = 0;  // linked or catching up
+  size_t links_diverged = 0;
+  uint64_t metadata_keys = 0, metadata_bytes = 0, metadata_limit = 0;
+  // These count since the process started.
+  uint64_t syncs = 0;  // received
+  uint64_t sent_bytes = 0, received_bytes = 0;
+  std::vector<SitePeerFacts> peers;
+};
+
+class SiteControl {
+ public:
+  virtual ~SiteControl() = default;
+
+  virtual SiteFacts facts() const = 0;
+
+  // --- Commands, which must not be part of a transaction or a script. Each replies to the session, now or later.
+  virtual void hello(server::Session& session, std::string_view greeting) = 0;
+  virtual void wait(server::Session& session, Millis timeout) = 0;  // A timeout of 0 never expires.
+  virtual void join(server::Session& session, std::string_view peer) = 0;
+  virtual void forget(server::Session& session, std::string_view peer) = 0;
+  // Ends SITE WAIT as its timeout would, or with this error. Returns false if the client is not in SITE WAIT.
+  virtual bool unblock(server::Session& session, std::string_view error) = 0;
+
+  // --- The dataset and the process.
+  // Closes the site links. This must precede each replacement of the dataset. They reopen once no load is in progress.
+  virtual void stop() = 0;
+  // Does the same, and makes the dataset that the node has when they reopen found a new one.
+  virtual void detach() = 0;
+  // Sends the remaining writes to the linked peers, and returns whether some have yet to leave this process.
+  virtual bool drain() = 0;
+};
+
+}  // namespace holdfast::node
