@@ -1,6 +1,7 @@
 #include "node/collections/list_object.h"
 
 #include <algorithm>
+#include <ranges>
 
 #include "common/base/assert.h"
 #include "common/memory/allocation.h"
@@ -333,6 +334,32 @@ ListObject::Cursor ListObject::at(int64_t index) const {
   cursor.at_ = node.pack ? node.pack.at(index) : Listpack::kEnd;
   cursor.skipped_ = static_cast<uint32_t>(index);
   return cursor;
+}
+
+ListObject::Bound ListObject::lower_bound(std::string_view value) const {
+  Listpack::Scratch scratch;
+  const auto last_of = [&](uint32_t index) {
+    const Node& node = *nodes_[index];
+    return node.pack ? node.pack.get(node.pack.last()).view(scratch) : std::string_view(node.text);
+  };
+  const auto indexes = std::views::iota(uint32_t{0}, nodes_.count);
+  const auto found = std::ranges::lower_bound(indexes, value, {}, last_of);
+  if (found == indexes.end()) return {size_, false};
+
+  size_t before = 0;
+  if (*found <= nodes_.count / 2) {
+    for (uint32_t i = 0; i < *found; ++i) before += nodes_[i]->count;
+  } else {
+    before = size_;
+    for (uint32_t i = *found; i < nodes_.count; ++i) before -= nodes_[i]->count;
+  }
+  const Node& node = *nodes_[*found];
+  if (last_of(*found) == value) return {before + node.count - 1, true};
+  if (!node.pack) return {before, false};
+  for (auto at = node.pack.first(); at != Listpack::kEnd; at = node.pack.next(at), ++before) {
+    if (const auto order = node.pack.get(at).view(scratch) <=> value; order >= 0) return {before, order == 0};
+  }
+  return {before, false};
 }
 
 // --- Changes inside ---

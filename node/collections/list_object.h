@@ -85,6 +85,12 @@ class ListObject final : public Object {
   };
   // Returns the place of element `index`; negative counts from the end. False if there is no such element.
   Cursor at(int64_t index) const;
+  // Searches a list that is sorted by its elements' bytes. The index is that of the first element not less than `value`.
+  struct Bound {
+    size_t index = 0;
+    bool found = false;
+  };
+  Bound lower_bound(std::string_view value) const;
 
   void replace(const Cursor& place, std::string_view value, const Limits& limits);
   void insert(const Cursor& place, bool after, std::string_view value, const Limits& limits);

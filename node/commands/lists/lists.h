@@ -8,6 +8,7 @@
 #include "node/collections/list_object.h"
 #include "node/commands/support/objects.h"
 #include "node/engine/call.h"
+#include "node/engine/list_write.h"
 
 namespace holdfast::node {
 
@@ -15,11 +16,6 @@ using ListEnd = ListObject::End;
 
 // Returns the keyspace event of a push at this end.
 std::string_view push_event(ListEnd end);
-
-// Elements `start` to `start + count - 1`.
-struct ListRange {
-  size_t start = 0, count = 0;
-};
 
 // Resolves negative indexes, which count from the end, and clamps the range to the list. May return an empty one.
 ListRange cut_range(int64_t start, int64_t stop, size_t length);

@@ -1,0 +1,77 @@
+// Keeps the positions that name the elements of lists across sites, and merges other sites' changes into lists.
+//
+// A list's positions are an entry of positions_table(db), which is removed whenever the list goes. A list without an
+// entry has founding positions. Replicas and the AOF get each change as a `list_positions` stream record
+// (position_record.h). Expired lists are visible here. Executor thread only.
+#pragma once
+
+#include <map>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "common/base/result.h"
+#include "node/engine/list_write.h"
+#include "node/keyspace/observer.h"
+#include "node/sites/cell.h"
+
+namespace holdfast::node {
+
+class Node;
+namespace sites {
+class KeyEditor;
+}
+
+class ListPositions final : private KeyspaceObserver {
+ public:
+  explicit ListPositions(Node& node);
+
+  // Must be on while the dataset has a site state, on replicas and during the replay of an AOF too.
+  void set_active(bool active) { watch_keys(active); }
+
+  // --- Commands on a primary ---
+  // Records a change that is about to be made. The key must be a list or missing; an expired one must be deleted first.
+  void record(sites::KeyEditor& editor, sites::Key key, const ListWrite& write);
+  // Records all elements of a list as new pushes. The command that wrote the list must already have pushed its effect.
+  void record_whole(sites::KeyEditor& editor, sites::Key key);
+
+  // --- Reading. The results include staged changes, and a key that is not a list has no elements. ---
+  size_t size(sites::Key key) const;
+  // The result is valid until the next call or change.
+  std::optional<std::string_view> value(sites::Key key, std::string_view position);
+  std::vector<sites::OwnedCell> cells(sites::Key key) const;
+
+  // --- Merging. Changes are staged for one key, which must be a list or missing, and must not change meanwhile. ---
+  void set(sites::Key key, std::string_view position, std::string_view value);
+  void remove(sites::Key key, std::string_view position);
+  bool has_staged() const { return !staged_.empty(); }
+  void discard() { staged_.clear(); }
+  // Applies the staged changes, which may create or delete the key but keep its expiry, and pushes their effects.
+  // Returns the keyspace events of the list class that describe them, for the caller to publish.
+  std::vector<std::string_view> commit();
+
+  // --- Replicas and the AOF ---
+  // Applies the body of a stream record, at its place among the commands of its transaction. Fails without changing
+  // anything if it is malformed or does not match the list.
+  Result<> apply(std::string_view record);
+
+ private:
+  struct Staged {
+    size_t index = 0;  // of the first stored element that is not before this position
+    bool stored = false;
+    std::optional<std::string> value;
+  };
+
+  void touched(int db, std::string_view key) override;
+  bool is_staged(sites::Key key) const { return has_staged() && sites::Key(staged_key_) == key; }
+  void stage(sites::Key key, std::string_view position, std::optional<std::string_view> value);
+
+  Node& node_;
+  sites::OwnedKey staged_key_{sites::Key()};
+  std::map<std::string, Staged, std::less<>> staged_;
+  size_t staged_size_ = 0;
+  std::string scratch_;
+};
+
+}  // namespace holdfast::node
