@@ -140,6 +140,11 @@ void RunningScript::propagate_to(bool log, bool replicas) {
   call_.node.effects().limit_reach(replicas ? both : log ? Reach::log : Reach::none);
 }
 
+const char* RunningScript::propagation_refusal() const {
+  if (!call_.node.site().configured || call_.origin != Origin::client) return nullptr;
+  return "ERR redis.set_repl() is not supported with active-active replication, because every write must reach all nodes";
+}
+
 void RunningScript::log(LogLevel level, std::string_view text) { log_script_line(level, text); }
 
 void log_script_line(scripting::Commands::LogLevel level, std::string_view text) {

@@ -22,6 +22,7 @@ class RunningScript final : public scripting::Commands {
   std::string_view call(Words words, int protocol) override;
   std::optional<bool> permits(Words words) override;
   void propagate_to(bool log, bool replicas) override;
+  const char* propagation_refusal() const override;
   void log(LogLevel level, std::string_view text) override;
   // From busy-reply-threshold on other clients are let in: they get BUSY, but for what may end this.
   const char* tick() override;

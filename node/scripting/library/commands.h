@@ -22,6 +22,8 @@ class Commands {
   virtual std::optional<bool> permits(Words words) = 0;
   // Sets where the effects of later commands are propagated.
   virtual void propagate_to(bool log, bool replicas) = 0;
+  // Returns the error for a script that wants to limit propagation, or null if it may.
+  virtual const char* propagation_refusal() const { return nullptr; }
   // Called now and then while the script runs. Returns null to continue, or an error text that ends the script.
   virtual const char* tick() { return nullptr; }
   enum class LogLevel : uint8_t { debug, verbose, notice, warning };

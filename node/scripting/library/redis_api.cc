@@ -169,6 +169,8 @@ int RedisApi::set_propagation(Stack stack) {
     raise(stack, "ERR Invalid replication flags. Use REPL_AOF, REPL_REPLICA, REPL_ALL or REPL_NONE.");
   }
   const int flags = static_cast<int>(where);
+  if (const char* refusal = commands_->propagation_refusal(); refusal != nullptr && flags != kEverywhere)
+    raise(stack, refusal);
   commands_->propagate_to((flags & kLog) != 0, (flags & kReplicas) != 0);
   return 0;
 }
