@@ -8,7 +8,7 @@
 #pragma once
 
 #include <cstddef>
-#include <functional>
+#include <cstdint>
 #include <optional>
 #include <span>
 #include <string>
@@ -19,9 +19,7 @@
 
 namespace holdfast::node {
 
-namespace sites {
-class KeyEditor;
-}  // namespace sites
+struct ListWrite;
 
 using sites::CellType;
 
@@ -43,8 +41,8 @@ class CellWrites {
   // The elements and the key may be missing.
   virtual void remove(std::string_view key, CellType type, Names names) = 0;
   void remove(std::string_view key, sites::Cell cell) { remove(key, cell.type, {&cell.name, 1}); }
-  // Calls `change` with the editor of a key that has this type, or that the command creates with it.
-  virtual void edit(std::string_view key, CellType type, const std::function<void(sites::KeyEditor&)>& change) = 0;
+  // A missing key is created.
+  virtual void edit_list(std::string_view key, const ListWrite& write) = 0;
 
   // --- Counters. `sum` is the handler's own result. An increment that a tally cannot express is recorded as a put of it.
   virtual void add_integer(std::string_view key, sites::Cell cell, int64_t amount, int64_t sum) = 0;
