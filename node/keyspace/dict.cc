@@ -512,7 +512,8 @@ namespace {
   return scan_cursor(position, seed);
 }
 
-uint64_t Dict::walk_expired(uint64_t cursor, int64_t now_ms, size_t& segments, std::vector<Entry*>& expired) const {
+uint64_t Dict::walk_expired(uint64_t cursor, int64_t now_ms, size_t& segments, std::vector<Entry*>& expired,
+                            int64_t& next_ms) const {
   constexpr int kTogether = 8;
   if (expiring_ == 0) {
     segments = 0;
@@ -530,6 +531,7 @@ uint64_t Dict::walk_expired(uint64_t cursor, int64_t now_ms, size_t& segments, s
     }
     const Ref ref = ref_at(cursor);
     if (segment_of(ref)->find_expired(now_ms, expired)) break;
+    next_ms = std::min(next_ms, segment_of(ref)->next_expiry_ms());
     cursor = next_interval(cursor, depth_of(ref));
   }
   return cursor;

@@ -199,8 +199,14 @@ class Dict {
   uint64_t scan(uint64_t cursor, const std::function<void(Entry&)>& visit) const;
   // Continues a walk in search of entries whose expiry is before `now_ms`. Passes over `segments` segments, and takes
   // each off the number, but stops as soon as it has read entries: it adds those that it looks for, a few dozen at most,
-  // to `expired`, and the caller must remove them. Returns the next cursor; after the last segment comes the first.
-  uint64_t walk_expired(uint64_t cursor, int64_t now_ms, size_t& segments, std::vector<Entry*>& expired) const;
+  // to `expired`, and the caller must remove or postpone them. Lowers `next_ms` to a time before which nothing expires in
+  // the segments that it has passed. Returns the next cursor; after the last segment comes the first.
+  uint64_t walk_expired(uint64_t cursor, int64_t now_ms, size_t& segments, std::vector<Entry*>& expired,
+                        int64_t& next_ms) const;
+  // Makes that walk find an expired entry again once its time is after `until_ms`.
+  static void postpone_expiry(const Place& place, int64_t until_ms) {
+    place.segment->expect_expiry(place.at, until_ms);
+  }
   // Visits the entries with an expiry in the segment's next bucket that has any, or skips the segment if there are
   // none. Returns the next cursor, 0 after the last. An entry that moves between calls may be missed in this round.
   uint64_t walk_expiring(uint64_t cursor, const std::function<void(Entry&)>& visit) const;

@@ -264,6 +264,10 @@ bool Keyspace::erase(int db, std::string_view key, Free how) {
   Dict& dict = databases_[db].dict;
   const Dict::Place place = dict.locate(key);
   if (place.entry == nullptr) return false;
+  if (expiry_guard_ != nullptr && removes_expired() && is_expired(*place.entry)) {
+    remove_kept(db, key);
+    return false;
+  }
   before(db, key, place.entry);
   forget_elements(databases_[db], *place.entry);
   EntryPtr gone = dict.release(place, Dict::Leaving::for_good);
@@ -372,13 +376,20 @@ cluster::SlotSet Keyspace::slots_with_keys() const {
 const Entry* Keyspace::random_key(int db, RandomSource& random) {
   Database& database = databases_[db];
   // If expired keys may not be deleted and the database has no others, no try would succeed: give up after some.
-  for (int tries = 0; tries < 100 || mode_ == ExpiryMode::remove; ++tries) {
+  for (int tries = 0; tries < 100;) {
     Entry* entry = database.dict.random(random);
     if (entry == nullptr) return nullptr;
     if (!is_expired(*entry)) return entry;
-    if (mode_ == ExpiryMode::remove) remove_expired(db, *entry);
+    if (!try_remove_expired(db, *entry)) ++tries;
   }
-  return database.dict.random(random);
+  if (mode_ != ExpiryMode::remove) return database.dict.random(random);
+  // Unlike a replica, a primary never names an expired key, even if the guard keeps little else.
+  constexpr size_t kMaxSearched = 10'000;
+  const Entry* found = nullptr;
+  sample(db, kMaxSearched, false, random, [&](const Entry& entry) {
+    if (!is_expired(entry)) found = &entry;
+  });
+  return found;
 }
 
 // --- Background work ---
@@ -388,8 +399,15 @@ int64_t Keyspace::average_ttl_ms(int db) const { return expire_count(db) == 0 ? 
 void Keyspace::expire_some(int db, size_t& segments) {
   Database& database = databases_[db];
   std::vector<Entry*> expired;
-  database.expire_cursor = database.dict.walk_expired(database.expire_cursor, to_unix_ms(now_), segments, expired);
-  for (Entry* entry : expired) remove_expired(db, *entry);
+  // The walk does not read the keys that the guard keeps anyway, of which a long partition leaves millions.
+  const int64_t now_ms = to_unix_ms(now_);
+  const int64_t due_ms = expiry_guard_ == nullptr ? now_ms : std::min(now_ms, expiry_guard_->kept_from_ms());
+  int64_t next_ms = now_ms;
+  database.expire_cursor = database.dict.walk_expired(database.expire_cursor, due_ms, segments, expired, next_ms);
+  if (expiry_guard_ != nullptr && next_ms < now_ms) expiry_guard_->passed_over(next_ms);
+  for (Entry* entry : expired) {
+    if (!try_remove_expired(db, *entry)) Dict::postpone_expiry(database.dict.locate(entry->key()), due_ms);
+  }
 }
 
 void Keyspace::sample_expiries(int db) {
@@ -429,6 +447,7 @@ void Keyspace::update_queues(Database& database, const Entry& entry, bool added)
   const ValueType type = entry.type();
   if (type == ValueType::json) database.json_keys += added ? 1 : -1;
   if (type == ValueType::bloom) database.bloom_keys += added ? 1 : -1;
+  if (type == ValueType::stream) database.stream_keys += added ? 1 : -1;
   if (!entry.is_packed()) {
     const int64_t cleanup_ms = entry.object()->producer_cleanup_ms();
     database.producers.move(entry.key(), added ? Object::kNoProducers : cleanup_ms,
@@ -507,6 +526,10 @@ bool Keyspace::clean_up_producers(int64_t now_ms) {
 }
 
 bool Keyspace::compact(BlockMover& mover, CompactionCount& count) {
+  if (compact_db_ == database_count()) {
+    if (site_tables_ == nullptr || site_tables_->compact(mover, count)) compact_db_ = 0;
+    return compact_db_ == 0;
+  }
   Database& database = databases_[compact_db_];
   auto& unfinished = database.unfinished;
   Compaction work(mover, count);
@@ -524,7 +547,7 @@ bool Keyspace::compact(BlockMover& mover, CompactionCount& count) {
     database.compact_cursor = database.dict.compact(database.compact_cursor, work, observer);
   }
   if (database.compact_cursor != 0 || !unfinished.empty()) return false;
-  compact_db_ = (compact_db_ + 1) % database_count();
+  if (++compact_db_ == database_count() && site_tables_ == nullptr) compact_db_ = 0;
   return compact_db_ == 0;
 }
 
@@ -606,6 +629,9 @@ void Keyspace::exchange(Keyspace& other) {
   HOLDFAST_ASSERT(database_count() == other.database_count() && by_slot() == other.by_slot());
   databases_.swap(other.databases_);
   site_tables_.swap(other.site_tables_);
+  for (Keyspace* owner : {this, &other}) {
+    if (owner->site_tables_ != nullptr) owner->site_tables_->set_reclaimer(owner->reclaimer_);
+  }
   for (int db = 0; db < database_count(); ++db) {
     for (KeyspaceObserver* observer : observers_) observer->before_flush(db);
   }
@@ -647,7 +673,7 @@ size_t Keyspace::flush(int db, Free how) {
     database.unfinished.clear();
     database.expiring_elements.clear();
     database.producers.clear();
-    database.json_keys = database.bloom_keys = 0;
+    database.json_keys = database.bloom_keys = database.stream_keys = 0;
     database.average_ttl_ms = 0;
     database.dict.surrender();
     if (how == Free::lazily && reclaimer_ != nullptr && worth_reclaiming(database.dict)) {

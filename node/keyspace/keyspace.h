@@ -8,6 +8,7 @@
 //   remove  (a primary)             deletes the key, calls expired() of the observers, and misses;
 //   hide    (a replica, a pause)    misses; the key stays until the primary's DEL;
 //   ignore  (loading, the primary's stream)  finds the key.
+// At a site, an ExpiryGuard can make `remove` keep a key hidden instead. key_count() includes such keys.
 //
 // Invariants: every mutator calls before_change with the old entry before anything changes, and touched afterwards;
 // dirty() grows by the number of changed keys (removing expired keys does not count, as in Redis); each database's
@@ -197,6 +198,8 @@ class Keyspace final : public DataSource, public DataLoader {
   // `lazily`: hands large values to the reclaimer instead of freeing them before returning.
   enum class Free : uint8_t { now, lazily };
   bool erase(int db, std::string_view key, Free how = Free::now);
+  // Removes the expired key of this name, if the guard has kept one. The functions that create or erase a key call this.
+  void remove_kept(int db, std::string_view key);
   // Renames a present key, with its expiry. Replaces the target if it exists.
   void rename(int db, std::string_view from, std::string_view to);
   // Moves a key, which must be present in `from_db` and absent in `to_db`.
@@ -263,6 +266,7 @@ class Keyspace final : public DataSource, public DataLoader {
   // Returns the bytes of keys, values, expiries and the table, in the allocator's size classes. O(1).
   size_t memory_bytes(int db) const { return databases_[db].dict.memory_bytes(); }
   size_t index_bytes(int db) const { return databases_[db].dict.index_bytes(); }  // of the table alone
+  bool has_streams(int db) const { return databases_[db].stream_keys > 0; }
   // Changes since the start; never falls.
   int64_t changes() const { return changes_; }
   // Changes since the last save.
@@ -290,7 +294,7 @@ class Keyspace final : public DataSource, public DataLoader {
   // Frees a part of one stream's expired producer state, which is not a change. Returns false if no cleanup is due.
   bool clean_up_producers(int64_t now_ms);
   // Does the next step of the walk that moves blocks out of sparse memory. Returns true at the end of the last
-  // database.
+  // database, or of the site tables if there are any.
   bool compact(BlockMover& mover, CompactionCount& count);
 
   // --- Compression of values (compression_cycle.h). Nothing here is a change: observers are not called ---
@@ -326,7 +330,7 @@ class Keyspace final : public DataSource, public DataLoader {
     Dict dict;
     ExpiryQueue expiring_elements;
     ProducerQueue producers;
-    int64_t json_keys = 0, bloom_keys = 0;
+    int64_t json_keys = 0, bloom_keys = 0, stream_keys = 0;
     uint64_t expire_cursor = 0;   // the active expiry's place in the table
     uint64_t sample_cursor = 0;   // that of the samples for its statistics
     uint64_t compact_cursor = 0;  // the compaction's place in the table
@@ -373,8 +377,6 @@ class Keyspace final : public DataSource, public DataLoader {
   void relocate(Database& from, const Dict::Place& source, Database& to, std::string_view key);
   // Removes an expired key if the mode and the guard allow it, and returns whether it did.
   bool try_remove_expired(int db, Entry& entry);
-  // Removes the expired key of this name, if the guard has kept one, because a write is about to create the key.
-  void remove_kept(int db, std::string_view key);
   void remove_expired(int db, Entry& entry);
   void dispose(EntryPtr entry, Free how);
   // Hands an entry's value to the reclaimer if it is large. The entry must say may_be_large(), and the caller must assign
@@ -423,7 +425,7 @@ class Keyspace final : public DataSource, public DataLoader {
   Access last_use_{0};
   int64_t changes_ = 0;
   int64_t saved_changes_ = 0;
-  int compact_db_ = 0;
+  int compact_db_ = 0;  // database_count() stands for the site tables
   KeyspaceStats stats_;
   ExpiryGuard* expiry_guard_ = nullptr;
   std::unique_ptr<Keyspace> site_tables_;

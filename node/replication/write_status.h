@@ -43,7 +43,10 @@ class WriteStatus {
   }
 
   bool accepted() const { return obstacles_ == 0; }
-  bool accepted_but_for(Obstacle obstacle) const { return (obstacles_ & ~static_cast<uint32_t>(obstacle)) == 0; }
+  template <class... Obstacles>
+  bool accepted_but_for(Obstacles... ignored) const {
+    return (obstacles_ & ~(static_cast<uint32_t>(ignored) | ...)) == 0;
+  }
   bool refused() const { return (obstacles_ & (static_cast<uint32_t>(Obstacle::fenced) - 1)) != 0; }
   bool held() const { return !accepted() && !refused(); }
   // Returns whether another node may be the primary by now, so that clients should not be sent here.
