@@ -31,8 +31,8 @@ class PersistenceControl {
   virtual void flushed_all() = 0;
 
   // DATASET RESTORE: begins to replace the dataset with this RDB file, and later calls `done` from the event loop. If it
-  // fails here, `done` is not called.
-  virtual Result<> restore(std::string_view file, std::function<void(const Result<>&)> done) = 0;
+  // fails here, `done` is not called. With `detach`, a site founds a new dataset with the file's data.
+  virtual Result<> restore(std::string_view file, bool detach, std::function<void(const Result<>&)> done) = 0;
 
   // Returns why writes are refused now (stop-writes-on-bgsave-error after a failed save, or a failed AOF write), as the
   // whole MISCONF text; nullopt if they are not.

@@ -39,6 +39,7 @@ struct AofLoadOptions {
   bool whole_turns = false;
   KeptData* kept = nullptr;  // takes what is cut off, unless that is only the first bytes of a command
   std::function<void(const SavedParts&)> on_parts;  // those of an RDB base, after its keys
+  std::function<void(bool begins)> on_transaction;  // called before and after the commands of a transaction
   std::function<void()> on_no_receipts;             // the writer of the commands that follow kept no receipts
   std::function<void(int64_t offset)> on_receipts;  // the commands from this offset on have their receipts
   std::function<void(CommandDialect)> on_dialect;   // of the commands that follow; it is `common` at first

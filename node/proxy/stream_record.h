@@ -25,6 +25,8 @@ struct StreamRecord {
     snapshot = 'S',        // the receipt table and the scripts, in a snapshot
     site_state = 'T',      // see node/sites/state_record.h
     list_positions = 'P',  // see node/sites/lists/list_positions.h
+    site_entries = 'X',    // of the site tables, in an AOF base that consists of commands
+    site_snapshot = 'Y',   // the site state at the end of such a base
   };
   static constexpr std::string_view kTag{"\0HF", 3};
 

@@ -79,6 +79,13 @@ class SnapshotCut {
   void queue(std::unique_ptr<LargeValue> value, const Entry& entry);
   KeyUse use_of(const Entry& entry) const { return uses_.of(entry.access(), to_unix_ms(keys_.now())); }
   void finish();
+  // The site tables are numbered after the databases.
+  void select(RecordStream& out, int db) const {
+    if (db < keys_.database_count()) out.select(db);
+  }
+  const SnapshotFormat& format_of(int db) const {
+    return db < keys_.database_count() ? *format_ : *site_formats_[db - keys_.database_count()];
+  }
   RecordStream& stream() { return open_ ? aside_ : out_; }
   void step_large();
   void step_database(const Clock& clock, Instant until, size_t room);
@@ -86,6 +93,7 @@ class SnapshotCut {
 
   Keyspace& keys_;
   const std::unique_ptr<SnapshotFormat> format_;
+  std::vector<std::unique_ptr<SnapshotFormat>> site_formats_;  // one for each site table
   const UseRules uses_;
   RecordStream out_, aside_;
   std::deque<std::unique_ptr<Database>> databases_;

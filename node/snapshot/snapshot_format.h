@@ -35,8 +35,12 @@ class SnapshotFormat {
  public:
   static std::unique_ptr<SnapshotFormat> rdb(RdbDialect dialect = RdbDialect::redis);
   static std::unique_ptr<SnapshotFormat> commands();
+  // Returns the format for a site table, which passes its entries to `file`.
+  static std::unique_ptr<SnapshotFormat> site_table(const SnapshotFormat& file, int table);
 
   virtual ~SnapshotFormat() = default;
+  // Writes entries of the site tables (node/formats/sites/saved_site.h) between two keys.
+  virtual void site_entries(RecordStream& out, std::string_view entries) const { out.put_bytes(entries); }
   // Writes a whole string.
   virtual void text(RecordStream& out, const KeyHead& head, std::string_view text) const {
     out.text(head.key, text, head.expires_ms);

@@ -35,6 +35,9 @@ struct RdbLoadOptions {
   // for a file at a position of a replication history. Replicas that continue it have these keys, and are told of each
   // deletion.
   std::optional<WallTime> drop_expired_at;
+  bool is_site =
+      false;  // Ignores drop_expired_at for a file with a site state, because other sites may extend its keys.
+  bool load_site_tables = true;  // They are validated in any case.
   // The time, if what the file says of the keys' uses is wanted (see key_use.h), and the loader takes batches.
   std::optional<WallTime> uses_until;
   bool leave_out_foreign = false;  // keys with values that this server does not have; else they end the load

@@ -15,6 +15,7 @@ struct SavedParts {
   SlotRecords slot_records{};                        // no argument may contain a comma
   std::shared_ptr<const std::string> link_record{};  // receipts (node/proxy/stream_record.h), or null
   std::string open_slots{};                          // see node/cluster/core/slot_states.h
+  std::string site_state{};                          // see node/formats/sites/saved_site.h
 };
 
 }  // namespace holdfast::node

@@ -23,6 +23,7 @@ class CountedSource final : public DataSource {
   size_t expire_count(int db) const override { return source_.expire_count(db); }
   int database_count() const override { return source_.database_count(); }
   RequiredFeatures required_features() const override { return source_.required_features(); }
+  const Keyspace* site_tables() const override { return source_.site_tables(); }
   Result<> for_each(const std::function<Result<>(const EntryView&)>& visit) const override {
     return source_.for_each([&](const EntryView& entry) {
       ++seen_;

@@ -55,16 +55,31 @@ Result<> check_memory(Node& node, uint64_t needed) {
       (total >> 20) + 1);
 }
 
+// A restore is refused whenever a write would be refused or delayed, except for reasons that go with the present data.
+// During a site sync, the sync itself is why clients get LOADING.
+bool allows_restore(WriteStatus status, bool syncs_site) {
+  if (syncs_site) status.remove(Obstacle::loading);
+  return status.remove(Obstacle::memory).remove(Obstacle::site_limit).remove(Obstacle::site_wait).accepted();
+}
+
 }  // namespace
 
-Result<> DatasetRestorer::begin(std::string_view file, Done done) {
+Result<> DatasetRestorer::begin(std::string_view file, bool detach, Done done) {
+  return start(open(file), detach ? Purpose::detach : Purpose::restore, std::move(done));
+}
+
+Result<> DatasetRestorer::begin_site_sync(const std::string& path, Done done) {
+  return start(open_file(path, 0), Purpose::site_sync, std::move(done));
+}
+
+Result<> DatasetRestorer::start(Result<Job> job, Purpose purpose, Done done) {
   if (job_) return fail("ERR Another DATASET RESTORE is in progress");
-  if (auto ready = check_node(); !ready) return ready;
-  auto job = open(file);
+  if (auto ready = check_node(purpose); !ready) return ready;
   if (!job) return std::unexpected(job.error());
   job_ = std::move(*job);
   job_->done = std::move(done);
-  log::notice("DATASET RESTORE: checking {}", job_->name);
+  job_->purpose = purpose;
+  log::notice("{}: checking {}", job_->title(), job_->name);
   tick();
   return {};
 }
@@ -77,7 +92,11 @@ Result<DatasetRestorer::Job> DatasetRestorer::open(std::string_view file) const 
   if (file.contains('\0') || !path || !path->starts_with(root.ends_with('/') ? root : root + '/')) {
     return fail("ERR The file must be in the node's `dir` or in a directory below it. Copy it there first");
   }
-  const int descriptor = ::open(path->c_str(), O_RDONLY | O_CLOEXEC | O_NOFOLLOW | O_NONBLOCK);  // it may be a FIFO
+  return open_file(*path, O_NOFOLLOW);
+}
+
+Result<DatasetRestorer::Job> DatasetRestorer::open_file(const std::string& path, int flags) {
+  const int descriptor = ::open(path.c_str(), O_RDONLY | O_CLOEXEC | O_NONBLOCK | flags);  // it may be a FIFO
   if (descriptor < 0) return fail("ERR Can't open the file: {}", std::strerror(errno));
   const std::shared_ptr<const int> owner(new int(descriptor), [](const int* open) {
     ::close(*open);
@@ -85,17 +104,24 @@ Result<DatasetRestorer::Job> DatasetRestorer::open(std::string_view file) const 
   });
   struct stat status{};
   if (::fstat(descriptor, &status) != 0 || !S_ISREG(status.st_mode)) return fail("ERR That is not a regular file");
-  return Job{.name = *path, .descriptor = owner, .bytes = static_cast<uint64_t>(status.st_size), .done = {}};
+  return Job{.name = path, .descriptor = owner, .bytes = static_cast<uint64_t>(status.st_size), .done = {}};
 }
 
-// A restore is refused whenever a write would be refused or delayed. A lack of memory is the exception, because
-// the restore frees the present data.
-Result<> DatasetRestorer::check_node() const {
+Result<> DatasetRestorer::check_node(Purpose purpose) const {
   Node& node = *context_.node;
   if (node.is_replica()) return fail("READONLY DATASET RESTORE works only at the primary");
+  if (purpose == Purpose::restore && node.site().configured) {
+    return fail(
+        "ERR This node belongs to a site, and a backup cannot be merged with the other sites. To replace the data of all "
+        "sites, run DATASET RESTORE <file> DETACH here, and then SITE JOIN {} at every other site",
+        context_.options.site.name);
+  }
+  if (purpose != Purpose::restore && !node.site().configured) {
+    return fail("ERR This node has no site-name, so nothing was restored. DETACH is only for sites");
+  }
   const WriteStatus status = node.admission().write_status();
   if (status.has(Obstacle::disk)) return fail("{}", node.persistence().write_refusal().value_or("MISCONF"));
-  if (!status.accepted_but_for(Obstacle::memory)) {
+  if (node.loading() || !allows_restore(status, purpose == Purpose::site_sync)) {
     return fail("TRYAGAIN This primary does not accept writes at the moment, so nothing was restored");
   }
   const ClusterControl* cluster = node.cluster();
@@ -156,9 +182,9 @@ void DatasetRestorer::advance() {
   switch (job_->stage) {
     case Stage::waiting: {
       job_->stage = Stage::checking;
-      Result<> ready = check_node();
+      Result<> ready = check_node(job_->purpose);
       if (ready) ready = check_file();
-      if (ready) ready = check_node();  // clients were served meanwhile
+      if (ready) ready = check_node(job_->purpose);  // clients were served meanwhile
       return ready ? keep() : finish(ready);
     }
     case Stage::checking:

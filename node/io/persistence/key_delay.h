@@ -29,6 +29,7 @@ class SlowLoader final : public DataLoader {
   SlowLoader(DataLoader& loader, const std::chrono::microseconds& delay)
       : loader_(loader), delay_(delay), key_delay_(delay) {}
   Result<> insert(int db, std::string_view key, Value value, std::optional<WallTime> expires_at) override;
+  Keyspace* open_site_tables() override { return loader_.open_site_tables(); }
   void wait();  // as for a key
 
  private:

@@ -68,8 +68,8 @@ class PersistenceDriver final : public PersistenceControl {
   Result<std::string> rewrite_aof() override { return aof_.background_rewrite(); }
   WallTime last_save() const override { return rdb_.stats().last_save; }
   void flushed_all() override { rdb_.flushed_all(); }
-  Result<> restore(std::string_view file, DatasetRestorer::Done done) override {
-    return restorer_.begin(file, std::move(done));
+  Result<> restore(std::string_view file, bool detach, DatasetRestorer::Done done) override {
+    return restorer_.begin(file, detach, std::move(done));
   }
   const std::optional<std::string>& write_refusal() const override;
   bool aof_enabled() const override { return aof_.enabled(); }
@@ -84,6 +84,7 @@ class PersistenceDriver final : public PersistenceControl {
 
  private:
   Result<> claim_files();  // those that the options name now
+  Result<> stop_site_for_reload();
   Result<> load_rdb();
   Result<bool> replay_aof();  // returns false if there is no AOF
   Result<> load_aof();

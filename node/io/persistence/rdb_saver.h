@@ -48,6 +48,8 @@ class RdbSaver {
   // Starts the snapshot for a full sync, into a file or, if `path` is empty, into a descriptor.
   Result<> snapshot_for_replicas(const std::string& path, int descriptor, const ReplicationPosition& position,
                                  bool for_valkey, std::function<void(Result<>)> done);
+  // Starts a snapshot for another site, which gets only the keys and the site state.
+  Result<> snapshot_for_site(int descriptor, std::function<void(Result<>)> done);
   // Makes the payload of a full sync the RDB file at `path`.
   void install_payload(const std::string& payload, const std::string& path);
   // Removes a payload that cannot serve as the RDB file, and schedules a background save instead.

@@ -134,7 +134,9 @@ class FakePersistence final : public PersistenceControl {
   void reset_stats() override {}
   Result<> reload(const ReloadOptions&) override { return {}; }
   Result<> reload_aof() override { return {}; }
-  Result<> restore(std::string_view, std::function<void(const Result<>&)>) override { return fail("ERR no files"); }
+  Result<> restore(std::string_view, bool, std::function<void(const Result<>&)>) override {
+    return fail("ERR no files");
+  }
 
   std::optional<std::string> refusal;
   int flushes = 0, syncs_asked = 0;
