@@ -523,6 +523,69 @@ void ListObject::merge_around(size_t index, const Limits& limits) {
   drop(index + 1);
 }
 
+void ListObject::splice(std::span<const Splice> splices, const Limits& limits) {
+  constexpr size_t kFew = 4;
+  const auto is_cheap = [&](const Splice& splice) {
+    return splice.inserted.size() <= kFew || splice.index == 0 || splice.end() == size_;
+  };
+  if (splices.size() > kFew || !std::ranges::all_of(splices, is_cheap)) return splice_by_rebuilding(splices, limits);
+  for (const Splice& splice : splices | std::views::reverse) splice_in_place(splice, limits);
+}
+
+void ListObject::splice_in_place(const Splice& splice, const Limits& limits) {
+  erase_range(splice.index, splice.removed, limits);
+  if (splice.index == size_) {
+    for (const std::string_view value : splice.inserted) push(End::tail, value, limits);
+    return;
+  }
+  const auto index = static_cast<int64_t>(splice.index);
+  for (const std::string_view value : splice.inserted | std::views::reverse) {
+    index == 0 ? push(End::head, value, limits) : insert(at(index), false, value, limits);
+  }
+}
+
+void ListObject::splice_by_rebuilding(std::span<const Splice> splices, const Limits& limits) {
+  const Cursor start = at(static_cast<int64_t>(splices.front().index));
+  size_t node = start.node_, index = splices.front().index - start.skipped_, to_remove = 0;
+  ListObject built;
+  const auto begin_splice = [&] {
+    if (splices.empty() || splices.front().index != index) return;
+    for (const std::string_view value : splices.front().inserted) built.push(End::tail, value, limits);
+    to_remove = splices.front().removed;
+    splices = splices.subspan(1);
+  };
+  const auto take = [&](const Element& element) {
+    Listpack::Scratch scratch;
+    if (to_remove > 0) {
+      --to_remove;
+    } else {
+      built.push(End::tail, element.view(scratch), limits);
+    }
+    ++index;
+    begin_splice();
+  };
+  const auto is_affected = [&] {
+    return to_remove > 0 || (!splices.empty() && splices.front().index <= index + nodes_[node]->count);
+  };
+
+  std::vector<size_t> seams;  // the last of each series of new nodes, which may be almost empty
+  while (!splices.empty()) {
+    while (!is_affected()) index += nodes_[node++]->count;
+    const size_t first = node;
+    begin_splice();
+    do {
+      const Node& old = *nodes_[node];
+      old.pack ? old.pack.walk(old.pack.first(), old.count, take) : take({std::nullopt, old.text});
+      clear(node++);
+    } while (is_affected());
+    nodes_.erase(first, node - first);
+    for (node = first; node < first + built.nodes_.count; ++node) adopt(node, built.nodes_[node - first]);
+    built.nodes_ = {};
+    if (node > 0) seams.push_back(node - 1);
+  }
+  for (const size_t seam : seams | std::views::reverse) merge_around(seam, limits);
+}
+
 // --- Saving and loading ---
 
 ListObject::NodeView ListObject::node(size_t index) const {

@@ -11,6 +11,7 @@
 #include <functional>
 #include <memory>
 #include <optional>
+#include <span>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -98,6 +99,15 @@ class ListObject final : public Object {
   size_t erase_equal(std::string_view value, size_t most, bool backwards);
   // Removes `count` elements from `start` on, which must exist.
   void erase_range(size_t start, size_t count, const Limits& limits);
+  // Replaces `removed` elements from `index` on. The inserted texts must not point into the list.
+  struct Splice {
+    size_t index = 0, removed = 0;
+    std::vector<std::string_view> inserted;
+    size_t end() const { return index + removed; }
+  };
+  // Makes many changes in one pass. They must be in ascending order, with at least one element between any two, and
+  // their indexes refer to the list before the call.
+  void splice(std::span<const Splice> splices, const Limits& limits);
 
   // Consecutive elements in one node: `count` elements of a listpack from a position on, or one large element.
   struct Stretch {
@@ -182,6 +192,8 @@ class ListObject final : public Object {
   template <class Change>
   void change_node(size_t index, Change&& change);
   void insert_in_full_node(const Cursor& place, bool after, std::string_view value, const Limits& limits);
+  void splice_in_place(const Splice& splice, const Limits& limits);
+  void splice_by_rebuilding(std::span<const Splice> splices, const Limits& limits);
   // Finds up to `most` elements of a node that are equal to `value`, the first or the last ones.
   static void find_equal(const Node& node, std::string_view value, size_t most, bool backwards,
                          std::vector<Listpack::Position>& found);
