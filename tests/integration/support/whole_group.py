@@ -47,7 +47,7 @@ class Access:
 
     def __init__(self, space: Workspace) -> None:
         self.directory = space.subfolder("secrets")
-        self.certificates = space.certificates = Certificates(self.directory)
+        self.certificates = Certificates(self.directory)
         (self.directory / "default").write_text(f"{PASSWORD}\n")
         for user in ("replica", "sentinel", "proxy"):
             (self.directory / user).write_text(f"{user}-password\n")
@@ -116,8 +116,10 @@ class WholeGroup(JoinedGroup):
     # Linux gives a share to each session, so each server gets its own, like a service. It still ends with the test.
     EXEC = "exec setpriv --pdeathsig KILL setsid"
 
-    def __init__(self, space: Workspace, ends: contextlib.ExitStack, setup: Setup, programs: pathlib.Path) -> None:
-        self.access = Access(space)
+    def __init__(self, space: Workspace, ends: contextlib.ExitStack, setup: Setup, programs: pathlib.Path,
+                 access: Access | None = None) -> None:
+        self.access = access or Access(space)
+        space.certificates = self.access.certificates
         super().__init__(space, ends, setup, programs)
         self.application_host = self.hosts.pop()
         self.evicts = setup.persistence == "cache"
