@@ -265,7 +265,7 @@ void Machine::link_down(Step& step, LinkId id, LinkEnd how, std::string_view wor
   if (how == LinkEnd::denied) {
     owner->refusals().note(Refusals::Of::subscribe, words);
   } else if (!words.empty()) {
-    owner->refusals().note(Refusals::Of::connection, words);
+    owner->refusals().note_broken_connection(words, step.now);
   } else if (!owner->link->up()) {
     owner->refusals().forget();
   }

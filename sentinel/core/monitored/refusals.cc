@@ -9,6 +9,7 @@ namespace holdfast::sentinel {
 namespace {
 
 constexpr size_t kMaxWords = 200;
+constexpr Millis kBrokenAgainAfter{500};
 
 }  // namespace
 
@@ -20,7 +21,14 @@ void Refusals::note(Of what, std::string_view words) {
   }
 }
 
+void Refusals::note_broken_connection(std::string_view words, Instant now) {
+  if (!first_broken_at_) first_broken_at_ = now;
+  if (!has_replied_ || now - *first_broken_at_ >= kBrokenAgainAfter) note(Of::connection, words);
+}
+
 void Refusals::note_answer(Request::Kind kind, const Reply& reply) {
+  has_replied_ = true;
+  first_broken_at_.reset();
   const bool granted = !reply.is_error() || acceptable_ping_reply(reply);  // one that loads will serve again
   const std::string_view words = granted ? std::string_view() : reply.text;
   switch (kind) {

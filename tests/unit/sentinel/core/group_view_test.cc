@@ -136,6 +136,18 @@ TEST(GroupView, WhoRefusesThisSentinelIsNotCalledSilent) {
   }
 }
 
+TEST(GroupView, AConnectionThatAnExitingProcessResetsIsNoAccessProblem) {
+  UsualHarness group;
+  group.start();
+  group.run_for(3s);
+  group.connects.clear();
+  group.server(kPrimary).handshake_error = "it closes every connection without replying";
+  group.disconnect(kPrimary);
+  group.run_for(200ms);
+  ASSERT_FALSE(group.connects.empty());
+  EXPECT_EQ(group.core.instance_summaries("mymaster")->at(0).refusal, "");
+}
+
 TEST(GroupView, APortThatAnswersNoTlsHandshakeIsNotCalledSilent) {
   UsualHarness group;
   const auto refusal = [&] { return group.core.instance_summaries("mymaster")->at(1).refusal; };
