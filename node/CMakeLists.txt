@@ -41,7 +41,7 @@ holdfast_library(node/strict DEPENDS common/base common/time common/quorum commo
                  common/metrics node/replication)
 # role/ is pure: whether this node is a primary or a replica, and what may change that.
 holdfast_library(node/role DEPENDS common/base common/time common/quorum common/resp common/hello node/replication
-                 node/strict)
+                 node/strict node/sites)
 holdfast_library(node/cluster/role DEPENDS node/cluster/core node/cluster/routing node/replication node/role)
 holdfast_library(node/cluster DEPENDS node/cluster/slots node/cluster/wire node/cluster/core node/cluster/routing
                  node/cluster/role)
@@ -102,7 +102,7 @@ holdfast_library(node/io/role ASIO DEPENDS common/base common/time common/log co
                  node/replication node/role node/io/replication)
 holdfast_library(node/io/sites ASIO DEPENDS common/base common/time common/log common/net common/server node/options
                  node/engine node/sites node/sites/store node/sites/writes node/sites/replay node/io/background
-                 node/io/persistence node/io/role)
+                 node/io/persistence node/io/role node/role node/io/replication)
 holdfast_library(node/io/process ASIO DEPENDS common/base common/memory common/time common/fs common/log common/process
                  common/net common/resp
                  common/config common/hello common/tls common/http node/cluster/core node/snapshot node/replication

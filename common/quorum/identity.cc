@@ -21,12 +21,13 @@ constexpr std::array<std::pair<std::string_view, std::optional<RunId> Identity::
      {"node", &Identity::node},
      {"claim", &Identity::restore_claim},
      {"named", &Identity::named}}};
-constexpr std::array<std::pair<std::string_view, bool Identity::*>, 5> kIdentityFlags{
+constexpr std::array<std::pair<std::string_view, bool Identity::*>, 6> kIdentityFlags{
     {{"joined", &Identity::joined},
      {"inherits", &Identity::inherits},
      {"cache", &Identity::cache},
      {"catching-up", &Identity::catching_up},
-     {"holding", &Identity::holding}}};
+     {"holding", &Identity::holding},
+     {"unpromotable", &Identity::unpromotable}}};
 
 template <class T>
 bool assign_parsed(T& field, std::optional<T> value) {
@@ -46,6 +47,7 @@ bool read_identity_field(Identity& identity, std::string_view field, std::string
   if (field == "epoch") return assign_parsed(identity.epoch, parse_uint64(value));
   if (field == "history") return assign_parsed(identity.history, parse_history(value));
   if (field == "name") return assign_parsed(identity.name, unescape_word(value));
+  if (field == "site") return assign_parsed(identity.site, unescape_word(value));
   if (field != "role") return true;
   const auto* const role = std::ranges::find(kIdentityRoles, value);
   if (role == kIdentityRoles.end()) return false;
@@ -82,6 +84,7 @@ std::string text_of(const Identity& identity) {
   std::string text = fmt::format("run={};role={};epoch={}", identity.run.view(),
                                  kIdentityRoles.at(static_cast<size_t>(identity.role)), identity.epoch);
   if (!identity.name.empty()) text += ";name=" + escape_word(identity.name);
+  if (!identity.site.empty()) text += ";site=" + escape_word(identity.site);
   if (!identity.entries.empty()) text += ";entries=" + entries_text(identity.entries);
   for (const auto& [name, field] : kIdentityIds) {
     if (const std::optional<RunId>& id = identity.*field) text += fmt::format(";{}={}", name, id->view());

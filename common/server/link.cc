@@ -19,6 +19,8 @@ constexpr Seconds kIdleLink{2};
 // The proxy passes on only whole frames, so a long pipeline gets several.
 constexpr size_t kFullFrame = 32 * 1024;
 
+bool is_unframed(ClientType type) { return type == ClientType::replica || type == ClientType::site; }
+
 }  // namespace
 
 Link::Link(Connection& connection, Opening opening, std::shared_ptr<link::FrameBudget> budget)
@@ -181,7 +183,7 @@ bool Link::may_write() {
 }
 
 bool Link::pinned() const {
-  return connection_.monitor || connection_.type == ClientType::replica ||
+  return connection_.monitor || is_unframed(connection_.type) ||
          (connection_.tracking != nullptr && connection_.tracking->redirect != 0);
 }
 
@@ -197,7 +199,7 @@ void Link::close_frame() {
   end_.set_pinned(pinned());
   if (payload_bytes() == 0 && !ends && !heartbeat_due_ && !end_.has_news()) return;
   end_told_ |= ends;
-  raw_ = connection_.type == ClientType::replica;
+  raw_ = is_unframed(connection_.type);
   const uint8_t flags = (ends ? link::Frame::kEnd : 0) | (raw_ ? link::Frame::kRaw : 0);
   frame_payload(false, [&](std::string& output, size_t begin) {
     end_.close_frame(output, begin, resumed_from_.value_or(stream_offset()), flags);

@@ -13,11 +13,6 @@ namespace holdfast::node {
 
 class Node;
 
-// Returns whether the replication stream must stay at its offset, because a successor may be catching up with it.
-inline bool pauses_stream(const WriteStatus& status) {
-  return status.has(Obstacle::fenced, Obstacle::draining, Obstacle::paused, Obstacle::hung_disk);
-}
-
 class HeldRequests {
  public:
   static constexpr Millis kMaxHoldTime = std::chrono::hours(1);

@@ -188,7 +188,8 @@ std::expected<Resumption, link::Refusal> ProxyLinks::judge(const link::Claim& cl
   if (!real) return std::unexpected(real.error());
   const HistoryPosition former =
       real->history == stream_.id2() ? stream_.former() : shared_with(stream_.history(), real->history);
-  return judge_resume(*real, {stream_.id(), stream_.offset()}, former, receipts_);
+  return judge_resume(*real, {stream_.id(), stream_.offset()}, former, receipts_,
+                      node_.role_control().has_sent_writes_of(real->history));
 }
 
 void ProxyLinks::remove(link::LinkId link) {

@@ -16,7 +16,8 @@ HistoryPosition shared_with(const History& history, const RunId& id) {
 }
 
 std::expected<Resumption, link::Refusal> judge_resume(const link::Claim& claim, const HistoryPosition& present,
-                                                      const HistoryPosition& former, const ReceiptTable& receipts) {
+                                                      const HistoryPosition& former, const ReceiptTable& receipts,
+                                                      bool has_sent_writes) {
   using link::Refusal;
   const bool same_history = claim.history == present.id;
   if (!same_history && (former.id.is_zero() || claim.history != former.id)) {
@@ -25,6 +26,8 @@ std::expected<Resumption, link::Refusal> judge_resume(const link::Claim& claim, 
   // The offset of a frame that wrote lies inside its transaction, and histories part only between transactions.
   const int64_t shared = same_history ? present.offset : former.offset;
   if (claim.written > shared) return std::unexpected(Refusal::write_lost);
+  // A write without a receipt here could run again, and also return from another site.
+  if (claim.in_flight && !has_sent_writes) return std::unexpected(Refusal::receipt_gone);
   const int64_t seen = std::min(claim.offset, shared);
   const ReceiptTable::Entry* entry = receipts.find(claim.link);
   if (entry == nullptr) {

@@ -22,7 +22,9 @@ HistoryPosition shared_with(const History& history, const RunId& id);
 
 // `present` is the primary's replication ID and offset. `former` is an earlier ID, or zero, and the last offset
 // that both share. The old link must be closed.
+// `has_sent_writes` is false if other sites may have writes from the claim's ID that this primary is missing.
 std::expected<Resumption, link::Refusal> judge_resume(const link::Claim& claim, const HistoryPosition& present,
-                                                      const HistoryPosition& former, const ReceiptTable& receipts);
+                                                      const HistoryPosition& former, const ReceiptTable& receipts,
+                                                      bool has_sent_writes = true);
 
 }  // namespace holdfast::node

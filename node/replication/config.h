@@ -52,6 +52,7 @@ struct ReplicationOptions {
 
 // Adds the values that derive from other options.
 struct ReplicationConfig : ReplicationOptions {
+  std::string site_name;
   bool may_vote = true;                   // in strict mode: this copy of the data may count
   bool has_log = false;                   // the next process reads the append-only file
   bool cache = false;                     // the node has neither an AOF nor save points

@@ -167,7 +167,7 @@ void ReplicaHandshake::send_options(HandshakeStep& step) {
   resp::Writer(step.send).command(options);
   expected_.push_back(Expect::version);
   if (settings_.judge != nullptr) {
-    add_command(step.send, {"REPLCONF", "member", text_of(settings_.judge->identity())});
+    add_command(step.send, {"REPLCONF", "member", text_of(settings_.judge->introduce())});
     expected_.push_back(Expect::member);
   } else if (settings_.greeting) {
     offer_vote(*settings_.greeting, step);

@@ -77,6 +77,16 @@ class RoleHost {
   // Disconnects the clients whose replies wait, since their outcome is unknown. Returns their number.
   virtual size_t disconnect_waiting() = 0;
   virtual void tell_sentinels(const std::string& message) = 0;  // publishes on the hello channel
+
+  // --- Sites. The first two alternate, and are called with or without a site-name. They must not propagate anything.
+  // The node is now a confirmed primary. `complete`: it has every write that its site has sent to other sites.
+  virtual void start_site(bool /*complete*/) {}
+  virtual void stop_site() {}  // The role is about to change, or the node is about to be fenced.
+  struct AofProgress {
+    AofOffset appended{}, synced{};
+    bool has_base = true;  // A restart would find the whole dataset.
+  };
+  virtual std::optional<AofProgress> aof_progress() const { return std::nullopt; }  // empty without an AOF
 };
 
 // The node's connections to other processes, its timers and its server log.

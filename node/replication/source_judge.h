@@ -35,7 +35,8 @@ class SourceJudge {
   virtual ~SourceJudge() = default;
 
   virtual Identity identity() = 0;
-  virtual bool needs_node_id() const = 0;  // whether to ask a source without an identity for CLUSTER MYID
+  virtual Identity introduce() { return identity(); }  // Returns the identity to send in a handshake.
+  virtual bool needs_node_id() const = 0;              // whether to ask a source without an identity for CLUSTER MYID
   // Returns whether accepts() will refuse the source because it belongs to a copy of the group. Such a source has the same
   // voter IDs and other epochs, so the replica must not offer it its vote.
   virtual bool rejects_as_copy(const Source& source) const = 0;

@@ -60,4 +60,9 @@ class WriteStatus {
   uint32_t obstacles_ = 0;
 };
 
+// Returns whether the replication stream must stay at its offset, because a successor may be catching up with it.
+inline bool pauses_stream(const WriteStatus& status) {
+  return status.has(Obstacle::fenced, Obstacle::draining, Obstacle::paused, Obstacle::hung_disk);
+}
+
 }  // namespace holdfast::node

@@ -4,6 +4,7 @@
 #include <fmt/ranges.h>
 
 #include <algorithm>
+#include <ranges>
 #include <utility>
 
 #include "common/hello/node_notice.h"
@@ -282,12 +283,23 @@ void Membership::greeted(uint64_t connection, const Endpoint& address, Identity 
   for (auto& [earlier, peer] : peers_) {
     if (earlier < connection && peer.address == address) peer.identity.cache = identity.cache;
   }
-  peers_[connection] = {address, std::move(identity)};
+  peers_[connection] = {address, std::move(identity), !env_.config.site_name.empty()};
 }
 
 const Identity* Membership::peer(uint64_t connection) const {
   const auto found = peers_.find(connection);
   return found == peers_.end() ? nullptr : &found->second.identity;
+}
+
+const Identity* Membership::peer_at(const Endpoint& address) const {
+  for (const auto& [connection, peer] : std::views::reverse(peers_)) {
+    if (peer.address == address) return &peer.identity;
+  }
+  return nullptr;
+}
+
+size_t Membership::known_replicas() const {
+  return state_.members.empty() ? state_.replicas.size() : state_.members.size() - 1;
 }
 
 bool Membership::lends_to(uint64_t connection) const {
@@ -321,6 +333,7 @@ void Membership::note_replicas() {
     if (all_are_here && !peers_.empty()) state_.others_persist &= std::ranges::any_of(peers_, persists);
     if (is_cache() || env_.config.has_log) note_stale_replicas(rows);
     announce_replicas(rows);
+    if (!env_.config.site_name.empty()) tell_replicas_of_site(rows);
   }
   save();
 }
@@ -332,6 +345,19 @@ void Membership::announce_replicas(const std::vector<ReplicaRow>& rows) {
   for (const ReplicaRow& row : rows) connected.insert({row.ip, row.port});
   if (!std::ranges::includes(announced_, connected)) env_.host.tell_sentinels(std::string(kReplicaNotice));
   announced_ = std::move(connected);
+}
+
+// A replica without a site-name reports a change of its priority only if its handshake showed that this is a site.
+void Membership::tell_replicas_of_site(const std::vector<ReplicaRow>& rows) {
+  std::vector<uint64_t> connections;
+  for (auto& [connection, peer] : peers_) {
+    const bool online = std::ranges::any_of(rows, [&](const ReplicaRow& row) {
+      return row.state == "online" && peer.address == Endpoint{row.ip, row.port};
+    });
+    if (online && !std::exchange(peer.told_of_site, true) && peer.identity.site.empty())
+      connections.push_back(connection);
+  }
+  for (const uint64_t connection : connections) env_.links.close_connection(connection);
 }
 
 // Data that any member persists is worth more than an empty dataset, even if it is missing the last writes.
@@ -366,6 +392,20 @@ Identity Membership::identity() {
   return describe();
 }
 
+Identity Membership::introduce() {
+  Identity own = identity();
+  introduced_site_ = own.site;
+  own.unpromotable = introduced_as_unpromotable_ = env_.config.priority == 0;
+  return own;
+}
+
+bool Membership::has_news_for_source() const {
+  if (!source_.identity) return false;
+  const bool in_site = !env_.config.site_name.empty() || !source_.identity->site.empty();
+  return introduced_site_ != env_.config.site_name ||
+         (in_site && introduced_as_unpromotable_ != (env_.config.priority == 0));
+}
+
 Identity Membership::describe() const {
   return {.run = run_,
           .role = role_,
@@ -381,7 +421,8 @@ Identity Membership::describe() const {
           .restore_claim = claim_,
           .named = guard_.named(),
           .catching_up = catching_up_ || role_ == Identity::Role::unconfirmed,
-          .holding = guard_.hold() != Hold::none};
+          .holding = guard_.hold() != Hold::none,
+          .site = env_.config.site_name};
 }
 
 bool Membership::report(const SourceGuard::Verdict& verdict) {

@@ -73,6 +73,7 @@ class Membership final : public SourceJudge {
   void identify_source_by(std::function<bool()> vouches) { vouches_ = std::move(vouches); }
   // Returns whether no member is known to have an AOF or save points. In a cluster, only this node's options count.
   bool is_cache() const { return env_.config.cache && (!state_.others_persist || cluster_node_); }
+  std::optional<uint64_t> group_epoch() const { return state_.group ? std::optional(state_.epoch) : std::nullopt; }
   bool supervised() const { return state_.group || cluster_node_; }
   SourceGuard& guard() { return guard_; }
   const Source& source() const { return source_; }  // of the latest handshake
@@ -81,6 +82,8 @@ class Membership final : public SourceJudge {
   // --- The replicas.
   void greeted(uint64_t connection, const Endpoint& address, Identity identity);
   const Identity* peer(uint64_t connection) const;
+  const Identity* peer_at(const Endpoint& address) const;  // of the latest connection from that replica
+  size_t known_replicas() const;                           // Returns how many the group has, connected or not.
   void closed(uint64_t connection) { peers_.erase(connection); }
   // Returns whether the peer may copy this node's data although this node has no stream to offer.
   bool lends_to(uint64_t connection) const;
@@ -89,6 +92,7 @@ class Membership final : public SourceJudge {
 
   // --- SourceJudge.
   Identity identity() override;
+  Identity introduce() override;
   bool needs_node_id() const override { return guard_.expected_node().has_value(); }
   bool rejects_as_copy(const Source& source) const override { return guard_.rejects_as_copy(describe(), source); }
   bool accepts(const Source& source) override;
@@ -97,6 +101,9 @@ class Membership final : public SourceJudge {
   void refused_empty(const HistoryPosition& payload) override;
   void linked() override;
 
+  // Returns whether the source must learn that site-name or replica-priority has changed since the handshake.
+  bool has_news_for_source() const;
+
   Identity describe() const;  // identity(), without updating the serving time
   std::string info() const;   // lines for INFO replication, each with CRLF
 
@@ -104,6 +111,7 @@ class Membership final : public SourceJudge {
   struct Peer {
     Endpoint address;
     Identity identity;
+    bool told_of_site = false;  // This node had a site-name at the handshake.
   };
   struct SeenReplica {
     Instant at;
@@ -114,6 +122,7 @@ class Membership final : public SourceJudge {
   bool report(const SourceGuard::Verdict& verdict);
   void count_serving_time();
   void announce_replicas(const std::vector<ReplicaRow>& rows);
+  void tell_replicas_of_site(const std::vector<ReplicaRow>& rows);
   void note_persistence_of(const Identity& member);
   void note_stale_replicas(const std::vector<ReplicaRow>& rows);
 
@@ -135,6 +144,8 @@ class Membership final : public SourceJudge {
   History before_sync_;     // this node's history when that connection was made
   bool overruled_ = false;  // a wait has expired
   bool needs_keys_ = false;
+  std::string introduced_site_;
+  bool introduced_as_unpromotable_ = false;
   std::function<bool()> vouches_;  // for a cluster node that does not tell its ID
 
   std::map<uint64_t, Peer> peers_;        // by connection

@@ -39,6 +39,8 @@ class RoleControl {
   virtual void flushed(bool /*all_databases*/) {}
   // Reports that a primary has replaced its dataset with a backup. This begins a branch, and all replicas resync.
   virtual void data_replaced() {}
+  // Returns false if other sites may have writes from this replication ID that this primary is missing.
+  virtual bool has_sent_writes_of(const RunId& /*id*/) const { return true; }
 
   // --- For a shutdown.
   // Returns the sentinels that watch this node, with those on this machine last.

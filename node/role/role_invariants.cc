@@ -15,6 +15,8 @@ Result<> RoleMachine::check_invariants() const {
   if (recovering() && !recovery_.active() && !awaits_supervisor_) return fail("an unconfirmed node waits for nothing");
   if (failover_state() == FailoverState::waiting_for_sync && is_replica()) return fail("a replica is handing over");
   if (failover_state() == FailoverState::in_progress && !is_replica()) return fail("a primary has handed over");
+  if (site_.leads() != (!is_replica() && !unconfirmed_ && !strict_.fenced()))
+    return fail("the site does not follow the node's role");
   return strict_.check_invariants();
 }
 

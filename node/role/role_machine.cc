@@ -54,9 +54,13 @@ Result<> RoleMachine::transition(const Change& change) {
   const bool promised = ordered && change.to == RoleState::primary;
   const bool was_loading = env_.links.link().loading;
   if (!promised && !env_.links.abandon_load()) return fail("{}", kLoading);
+  // A handover that is aborted before the demotion leaves the site links open.
+  const bool led_site = site_.leads();
+  if (change.to != RoleState::handing_over) site_.stop();
   // If the promise cannot be saved, the link must not go on waiting for the load that was just abandoned.
   const auto refuse = [&](const Result<>& error) {
     if (was_loading && primary_) env_.links.start_link(*primary_);
+    if (led_site) site_.start(true);
     return error;
   };
 
@@ -73,7 +77,10 @@ Result<> RoleMachine::transition(const Change& change) {
     case RoleState::primary:
       if (strict_.on()) unconfirmed_ = !ordered;  // only the sentinels' promotion begins an epoch
       if (!ordered) strict_.await_confirmation();
+      // After a restart or an aborted handover, what the node knows of its own last branch still applies.
+      if (!ordered && !recovering() && change.cause != RoleCause::handover) site_.end_branch(false);
       if (is_replica()) become_primary();
+      if (!ordered) start_site(change.complete);  // An epoch's marker must come first.
       break;
     case RoleState::handing_over:
       pause_writes(Instant::max());
@@ -81,14 +88,22 @@ Result<> RoleMachine::transition(const Change& change) {
       break;
     case RoleState::fenced:
       if (auto fenced = strict_.fence(change.epoch, change.generation, change.leader); !fenced) return refuse(fenced);
+      site_.fenced();
       env_.links.stop_link();
       break;
     case RoleState::replica:
       if (auto followed = strict_.follow(change.epoch, change.generation); !followed) return refuse(followed);
+      site_.end_branch(change.cause == RoleCause::handover);
       become_replica(change.cause, change.primary);
       break;
   }
   return {};
+}
+
+void RoleMachine::start_site(bool complete) {
+  if (site_.leads() || !loaded_ || is_replica() || unconfirmed_ || strict_.fenced()) return;
+  site_durability_.expect_replicas();
+  site_.start(complete);
 }
 
 void RoleMachine::become_replica(RoleCause cause, const Endpoint& primary) {
@@ -314,6 +329,7 @@ Result<std::string> RoleMachine::obey(const PromoteOrder& order) {
   if (auto promoted = strict_.promote(order); !promoted) return std::unexpected(promoted.error());
   (void)transition({.to = RoleState::primary, .cause = RoleCause::sentinel, .epoch = order.epoch});
   strict_.begin_epoch(order.record, env_.links.online_voters());
+  start_site(site_.elected(order));
   return "OK";
 }
 
@@ -433,14 +449,18 @@ void RoleMachine::takeover_progressed(const link_action::Takeover& news) {
 }
 
 // PSYNC ... FAILOVER: this replica's primary asks it to become the primary before it serves the PSYNC.
-Result<> RoleMachine::take_over(std::string_view replication_id) {
+Result<> RoleMachine::take_over(std::string_view replication_id, std::string_view next_offset) {
   env_.notice("Failover request received for replid {}.", replication_id.substr(0, RunId::kLength));
   if (!is_replica()) return fail("ERR PSYNC FAILOVER can't be sent to a master.");
   if (leaving_) return fail("ERR PSYNC FAILOVER can't be sent to a server that shuts down.");
   if (env_.links.link().loading || !iequals(replication_id, env_.stream.id().view())) {
     return fail("ERR PSYNC FAILOVER replid must match my replid.");
   }
-  if (auto done = transition({RoleState::primary, RoleCause::handover}); !done) return done;
+  // FAILOVER FORCE hands over to a replica that has not caught up.
+  const bool complete = parse_int64(next_offset) == env_.stream.offset() + 1;
+  site_.end_branch(complete);
+  const Change change{.to = RoleState::primary, .cause = RoleCause::handover, .complete = complete};
+  if (auto done = transition(change); !done) return done;
   env_.notice("Failover request was successful, promoting this server.");
   return {};
 }
@@ -455,7 +475,7 @@ std::optional<ProtocolReply> RoleMachine::psync(const Requester& replica, std::s
                            parse_int64(argv[2]).value_or(0) - 1);
   }
   if (argv.size() > 3 && iequals(argv[3], "failover") && !replica.attached) {
-    if (auto taken = take_over(argv[1]); !taken) return ProtocolReply::error(taken.error().text);
+    if (auto taken = take_over(argv[1], argv[2]); !taken) return ProtocolReply::error(taken.error().text);
   }
   return std::nullopt;
 }
@@ -503,6 +523,18 @@ void RoleMachine::consider_step_down(const Hello& hello, bool names_us) {
     if (auto done = follow(RoleCause::step_down, *successor); !done)
       env_.warning("Not stepping down: {}", done.error().text);
   });
+}
+
+void RoleMachine::replicas_changed() {
+  membership_.note_replicas();
+  site_durability_.note_replicas();
+  announce_site();
+}
+
+// A handshake or a full sync is left to finish, and a later call then repeats the handshake.
+void RoleMachine::announce_site() {
+  if (state() == RoleState::replica && link_up() && membership_.has_news_for_source())
+    (void)env_.links.kill_primary_link();
 }
 
 void RoleMachine::connection_closed(uint64_t connection) {

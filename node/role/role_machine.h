@@ -21,6 +21,8 @@
 #include "node/role/isolation_watch.h"
 #include "node/role/membership.h"
 #include "node/role/role_control.h"
+#include "node/role/site_durability.h"
+#include "node/role/site_role.h"
 #include "node/role/step_down.h"
 #include "node/role/watching_sentinels.h"
 #include "node/strict/strict_machine.h"
@@ -83,6 +85,7 @@ class RoleMachine final : public RoleControl {
   void flushed(bool all_databases) override { membership_.flushed(all_databases); }
   void data_replaced() override;
   void restore_saved();  // follows data_replaced() once the new data is on disk, and before any replica gets it
+  bool has_sent_writes_of(const RunId& id) const override { return site_.has_sent_writes_of(id); }
   std::vector<RunId> watching_sentinels() const override;
   // In strict mode, the successor would wait a second for a voter that never connects, so this waits for the link.
   bool handover_confirmed() const override { return confirmed_ && (!strict_.on() || link_up()); }
@@ -124,8 +127,8 @@ class RoleMachine final : public RoleControl {
   bool lends_to(uint64_t connection) const { return membership_.lends_to(connection); }
   SourceJudge& source_judge() { return membership_; }
   void replconf_received();
-  void replicas_changed() { membership_.note_replicas(); }  // a replica has come online; also called every second
-  void identity_changed();                                  // the stream has a new replication ID
+  void replicas_changed();  // a replica has come online; also called every second
+  void identity_changed();  // the stream has a new replication ID
   bool wants_takeover() const { return handover_.wants_takeover(); }  // whether to send PSYNC ... FAILOVER
   void takeover_progressed(const link_action::Takeover& news);
   void heard_hello(uint64_t connection, std::string_view message);
@@ -136,6 +139,8 @@ class RoleMachine final : public RoleControl {
   RoleState state() const;
   StrictMachine& strict() { return strict_; }
   const StrictMachine& strict() const { return strict_; }
+  const SiteRole& site() const { return site_; }
+  SiteDurability& site_durability() { return site_durability_; }
   FailoverState failover_state() const { return handover_.state(); }
   bool leaving() const { return leaving_; }
   // Returns whether a handover before a shutdown is worth its whole timeout: Holdfast sentinels and a replica are
@@ -154,9 +159,12 @@ class RoleMachine final : public RoleControl {
     Endpoint primary{};  // for `replica`
     uint64_t epoch = 0;  // of a sentinel's order
     uint64_t generation = 0;
-    RunId leader{};  // for `fenced`: the sentinel that leads the failover
+    RunId leader{};         // for `fenced`: the sentinel that leads the failover
+    bool complete = false;  // for a handover: the node has all that was written under its replication ID
   };
   Result<> transition(const Change& change);
+  void start_site(bool complete);  // does nothing unless the node is a confirmed primary
+  void announce_site();
   void become_replica(RoleCause cause, const Endpoint& primary);
   bool has_unused_branch() const;
   void become_primary();
@@ -179,7 +187,7 @@ class RoleMachine final : public RoleControl {
   void poll_handover();
   void perform(const Handover::Step& step);
   void end_handover();
-  Result<> take_over(std::string_view replication_id);
+  Result<> take_over(std::string_view replication_id, std::string_view next_offset);
 
   RoleState reported_state() const;
   bool may_step_down() const { return reported_state() == RoleState::primary && !env_.host.in_command(); }
@@ -194,6 +202,8 @@ class RoleMachine final : public RoleControl {
   IsolationWatch isolation_;
   WatchingSentinels sentinels_;
   Membership membership_;
+  SiteRole site_{env_, membership_, strict_};
+  SiteDurability site_durability_{env_, membership_, strict_};
   std::optional<Endpoint> primary_;
   std::optional<Replication::SavedPosition> restored_;  // where the loaded files end
   std::optional<Instant> promoted_at_;

@@ -13,6 +13,8 @@ void RoleMachine::configure() {
   update_isolation();
   if (env_.links.link().halted && !env_.config.stop_on_unapplied && primary_) env_.links.start_link(*primary_);
   env_.links.retry_load_soon();  // an option may have been the cause, such as load-foreign-values
+  announce_site();
+  start_site(false);  // Turning strict mode off ends a fence.
 }
 
 void RoleMachine::start(const std::optional<Endpoint>& primary) {
@@ -78,6 +80,7 @@ bool RoleMachine::loaded(bool exact, DataOrigin origin) {
   // In strict mode, only the sentinels know whether this node still has every acknowledged write.
   if (strict_.on() && !is_replica()) (void)transition({RoleState::unconfirmed, RoleCause::startup});
   strict_.begin(exact && env_.stream.active(), origin);
+  site_.loaded();
   if (restored) identity_changed();
   membership_.save(!is_replica());
   if (recovering()) {
@@ -87,6 +90,7 @@ bool RoleMachine::loaded(bool exact, DataOrigin origin) {
   } else if (primary_) {
     env_.links.start_link(*primary_);
   }
+  start_site(false);
   return restored;
 }
 

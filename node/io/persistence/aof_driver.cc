@@ -23,6 +23,8 @@ AppendOnlyFile::Options AofDriver::file_options() const {
   options.folder = options_.appenddirname;
   options.filename = options_.appendfilename;
   options.fsync = syncs_each_write_ ? FsyncPolicy::always : options_.appendfsync;
+  // A site's rounds wait for the AOF to be synced.
+  if (options.fsync == FsyncPolicy::no && !options_.site.name.empty()) options.fsync = FsyncPolicy::everysec;
   options.timestamps = options_.aof_timestamp_enabled;
   options.rdb_base = options_.aof_use_rdb_preamble;
   options.encoding.compression = options_.engine.rdb_compression;

@@ -59,6 +59,7 @@ ReplicationConfig replication_config(const NodeOptions& options) {
   config.has_log = options.appendonly;
   config.syncs_each_write = options.appendonly && options.appendfsync == FsyncPolicy::always;
   // What is written or evicted here alone is in no other copy.
+  config.site_name = options.site.name;
   config.may_vote = config.priority > 0 && config.read_only && options.engine.replica_ignore_max_memory;
   const bool persistent = options.appendonly || !options.save.empty();
   config.cache = !persistent;

@@ -233,6 +233,7 @@ void PrimaryLink::perform(link_action::Close&) {
   // During a load, the loader owns the file.
   if (!loading_) spool_.remove();
   forwarder_.reset();
+  full_sync_reason_.reset();
   sync_awaited_.reset();
   asked_commit_ = false;
   reported_ = 0;
@@ -575,7 +576,16 @@ void PrimaryLink::execute(std::string_view raw, std::span<const std::string_view
       const bool voter = has_strict_primary();
       if (voter) env_.commits.data_lost();
       if (env_.config.stop_on_unapplied) return halt();
-      if (voter) return resync();
+      if (voter) {
+        return resync(fmt::format(
+            "This replica could not apply the command '{}', so it loses its vote until a full sync has repaired "
+            "its data. Give all nodes the same version, rename-command, databases and proto-max-bulk-len",
+            env_.unapplied.last()));
+      }
+    }
+    if (full_sync_reason_) {
+      if (has_strict_primary()) env_.commits.data_lost();
+      return resync(*std::exchange(full_sync_reason_, std::nullopt));
     }
     if (!executed) {
       return run(
@@ -602,18 +612,10 @@ void PrimaryLink::forward(std::string_view raw, std::span<const std::string_view
 }
 
 // A voter must not acknowledge a command that it could not apply. A full sync brings the result of that command instead.
-void PrimaryLink::resync() {
+void PrimaryLink::resync(const std::string& reason) {
   env_.disconnect_replicas("a command of the primary could not be applied");
   env_.stream.forget_history();
-  run([&](LinkActions& actions) {
-    machine_.stream_broken(
-        env_.clock.now(),
-        fmt::format(
-            "This replica could not apply the command '{}', so it loses its vote until a full sync has repaired "
-            "its data. Give all nodes the same version, rename-command, databases and proto-max-bulk-len",
-            env_.unapplied.last()),
-        actions);
-  });
+  run([&](LinkActions& actions) { machine_.stream_broken(env_.clock.now(), reason, actions); });
 }
 
 // Ends the link for good. Part of a transaction may have been applied, so only a full resync makes the data whole.

@@ -67,6 +67,8 @@ class PrimaryLink {
   // is too late: loading() goes on.
   bool abandon_load();
   bool kill();  // drops the connection; the link reconnects
+  // Call this only while a command of the primary executes.
+  void request_full_sync(std::string_view reason) { full_sync_reason_ = reason; }
 
   // Returns true if a command of the primary could not be applied, and the link waits for follow() since
   // (replica-stop-on-unapplied).
@@ -118,7 +120,7 @@ class PrimaryLink {
   void execute(std::string_view raw, std::span<const std::string_view> argv);
   void forward(std::string_view raw, std::span<const std::string_view> argv);
   void halt();
-  void resync();
+  void resync(const std::string& reason);
   bool waits_for_disk() const;
   bool has_strict_primary() const;
   void report_progress();
@@ -147,6 +149,7 @@ class PrimaryLink {
   DiskWaits disk_waits_;
   PayloadSpool spool_;
   std::string spool_error_;
+  std::optional<std::string> full_sync_reason_;
   Instant payload_begun_;
   ProgressReport report_;       // of the payload
   size_t failed_connects_ = 0;  // selects the next address of a host name that has several

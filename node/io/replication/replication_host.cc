@@ -344,6 +344,20 @@ void ReplicationHostDriver::role_changed(bool replica) {
   if (on_role_change_) on_role_change_(replica);
 }
 
+void ReplicationHostDriver::start_site(bool complete) {
+  if (on_site_start_) on_site_start_(complete);
+}
+
+void ReplicationHostDriver::stop_site() {
+  if (on_site_stop_) on_site_stop_();
+}
+
+std::optional<RoleHost::AofProgress> ReplicationHostDriver::aof_progress() const {
+  const AofDriver& aof = persistence_->aof();
+  if (!aof.enabled()) return std::nullopt;
+  return AofProgress{aof.appended_offset(), aof.file().durable_offset(), aof.durable_replication_offset().has_value()};
+}
+
 void ReplicationHostDriver::identity_changed(const Replication::SavedPosition& position) {
   if (on_identity_change_) on_identity_change_();
   persistence_->aof().note_identity(position_of(position));

@@ -28,6 +28,8 @@ class ReplicationHostDriver final : public ReplicationHost {
 
   void on_identity_change(std::function<void()> callback) { on_identity_change_ = std::move(callback); }
   void on_role_change(std::function<void(bool replica)> callback) { on_role_change_ = std::move(callback); }
+  void on_site_start(std::function<void(bool complete)> callback) { on_site_start_ = std::move(callback); }
+  void on_site_stop(std::function<void()> callback) { on_site_stop_ = std::move(callback); }
   void on_primary_change(std::function<void(const std::optional<Endpoint>&)> callback) {
     on_primary_change_ = std::move(callback);
   }
@@ -85,6 +87,9 @@ class ReplicationHostDriver final : public ReplicationHost {
   void role_changed(bool replica) override;
   void primary_changed(const std::optional<Endpoint>& primary) override { on_primary_change_(primary); }
   void identity_changed(const Replication::SavedPosition& position) override;
+  void start_site(bool complete) override;
+  void stop_site() override;
+  std::optional<AofProgress> aof_progress() const override;
 
  private:
   bool has_data() const override { return key_count() > 0; }
@@ -101,8 +106,8 @@ class ReplicationHostDriver final : public ReplicationHost {
   Node* node_ = nullptr;
   PersistenceDriver* persistence_ = nullptr;
   SnapshotRunner* snapshots_ = nullptr;
-  std::function<void()> on_identity_change_;
-  std::function<void(bool)> on_role_change_;
+  std::function<void()> on_identity_change_, on_site_stop_;
+  std::function<void(bool)> on_role_change_, on_site_start_;
   std::function<void(const std::optional<Endpoint>&)> on_primary_change_;
   std::function<void()> load_;  // to be begun
   uint64_t load_number_ = 0;    // tells the present load from one that was given up while a dump was written for it

@@ -64,6 +64,12 @@ std::optional<SettingDifference> missing_modules(const NodeSettings& replica, co
   return std::nullopt;
 }
 
+// A sentinel may know nothing of a primary that is down.
+bool is_outside_site(const NodeSettings& node, const NodeSettings& primary) {
+  const auto has_name = [](const NodeSettings& each) { return each.site_name && !each.site_name->empty(); };
+  return !has_name(node) || (has_name(primary) && node.site_name != primary.site_name);
+}
+
 void parse_setting(NodeSettings& settings, std::string_view key, std::string_view value) {
   if (key == "aof_enabled") settings.appendonly = value == "0" ? "no" : "yes";
   if (key == "repl_required_modules") {

@@ -18,6 +18,7 @@ struct NodeSettings {
   std::optional<std::string> bf_error_rate, bf_initial_size, bf_expansion_factor;
   std::optional<std::string> user_count, names_digest, rules_digest;
   std::optional<std::string> version;
+  std::optional<std::string> site_name;
   // The types that Redis provides as modules: those that the node supports, and those that its dataset has.
   struct Modules {
     bool json = false, bloom = false;
@@ -27,6 +28,10 @@ struct NodeSettings {
 
 // Returns the difference if `replica` does not support some of the keys that `source` has.
 std::optional<SettingDifference> missing_modules(const NodeSettings& replica, const NodeSettings& source);
+
+// Returns whether `node` would not continue the primary's site, and would drop its site state if it were promoted. This is
+// true for all nodes of a group without sites.
+bool is_outside_site(const NodeSettings& node, const NodeSettings& primary);
 
 // Takes one line of INFO. Ignores other fields, and values that no node would report.
 void parse_setting(NodeSettings& settings, std::string_view key, std::string_view value);

@@ -31,6 +31,7 @@ struct ReplicaCandidate {
   size_t marks = 0;               // if it lacks data: how many marks it has (newest_data.h)
   bool has_no_data = false;       // at all, where the group had some
   bool missing_modules = false;   // it does not support the JSON documents or Bloom filters that the group has
+  bool outside_site = false;      // see is_outside_site()
   std::optional<Nanos> link_down_for;  // its link to the primary, by its own account; empty if up or unknown
 };
 
