@@ -59,7 +59,9 @@ class SiteControl {
   virtual void stop() = 0;
   // Does the same, and makes the dataset that the node has when they reopen found a new one.
   virtual void detach() = 0;
-  // Sends the remaining writes to the linked peers, and returns whether some have yet to leave this process.
+  // Returns whether linked peers may be missing writes. If so, a shutdown pauses writes and repeats drain().
+  virtual bool begin_drain() = 0;
+  // Sends those writes, and returns whether a peer has yet to receive them.
   virtual bool drain() = 0;
 };
 

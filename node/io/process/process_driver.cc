@@ -18,6 +18,7 @@
 #include "node/engine/cluster_control.h"
 #include "node/engine/debug_switches.h"
 #include "node/engine/link_control.h"
+#include "node/engine/site_control.h"
 #include "node/io/background/process_facts.h"
 #include "node/io/persistence/persistence_driver.h"
 #include "node/role/role_machine.h"
@@ -30,6 +31,7 @@ namespace {
 constexpr Seconds kShutdownRetry{5};
 constexpr Millis kHandoverLook{5};
 constexpr Seconds kSubscriberPatience{1};
+constexpr Seconds kSitePatience{3};
 constexpr std::string_view kShutdownFailed = "ERR Errors trying to SHUTDOWN. Check logs.";
 
 // Handles SIGINT during the final save, which blocks the event loop: removes the temporary file and exits at once.
@@ -201,7 +203,8 @@ void ProcessDriver::look_again_at_handover() {
   handover_timer_.async_wait([this](boost::system::error_code error) {
     if (error) return;
     if (stage_ == Stage::handing_over) return go_on_handing_over();
-    if (stage_ == Stage::waiting_for_subscribers) wait_for_subscribers();
+    if (stage_ == Stage::waiting_for_subscribers) return wait_for_subscribers();
+    if (stage_ == Stage::waiting_for_sites) wait_for_sites();
   });
 }
 
@@ -243,9 +246,9 @@ void ProcessDriver::go_on_handing_over() {
 
 void ProcessDriver::prepare_links() {
   LinkControl* links = node_->links();
-  if (links == nullptr) return wait_for_replicas();
+  if (links == nullptr) return drain_sites();
   links->prepare_shutdown();
-  if (request_.now || node_->running_script() != nullptr || !links->retire_subscribers()) return wait_for_replicas();
+  if (request_.now || node_->running_script() != nullptr || !links->retire_subscribers()) return drain_sites();
   stage_ = Stage::waiting_for_subscribers;
   patience_ends_ = clock_.now() + kSubscriberPatience;
   node_->server().pause(server::Server::Pause::writes, Instant::max(), server::Server::PausePurpose::shutdown);
@@ -253,8 +256,27 @@ void ProcessDriver::prepare_links() {
 }
 
 void ProcessDriver::wait_for_subscribers() {
-  node_->links()->retire_subscribers() && clock_.now() < patience_ends_ ? look_again_at_handover()
-                                                                        : wait_for_replicas();
+  node_->links()->retire_subscribers() && clock_.now() < patience_ends_ ? look_again_at_handover() : drain_sites();
+}
+
+void ProcessDriver::drain_sites() {
+  const Seconds patience = std::min(kSitePatience, options_.shutdown_timeout);
+  const SiteParts& site = node_->site();
+  if (request_.now || patience.count() == 0 || !site.configured || !site.control->begin_drain())
+    return wait_for_replicas();
+  stage_ = Stage::waiting_for_sites;
+  patience_ends_ = clock_.now() + patience;
+  log::notice("Sending the last writes to the other sites before shutting down.");
+  node_->server().pause(server::Server::Pause::writes, Instant::max(), server::Server::PausePurpose::shutdown);
+  look_again_at_handover();
+}
+
+void ProcessDriver::wait_for_sites() {
+  if (node_->site().control->drain()) {
+    if (clock_.now() < patience_ends_) return look_again_at_handover();
+    log::warning("Another site may be missing the last writes. It will get them if this site returns with its data.");
+  }
+  wait_for_replicas();
 }
 
 void ProcessDriver::wait_for_replicas() {

@@ -1,7 +1,7 @@
 // Reports facts about the node's process for INFO, and shuts it down (SHUTDOWN, SIGTERM).
 //
 // A shutdown first has a replica take over, if sentinels watch this primary (node/role/resignation.h) or it belongs
-// to a cluster. It waits for lagging replicas (writes paused, at most shutdown-timeout), saves as asked, closes the
+// to a cluster. It pauses writes, waits for other sites and lagging replicas, saves as asked, closes the
 // append-only file and stops the event loop. A failed save cancels it, unless forced. Executor thread only.
 #pragma once
 
@@ -65,6 +65,8 @@ class ProcessDriver final : public ProcessControl {
   void go_on_handing_over();
   void look_again_at_handover();
   void prepare_links();
+  void drain_sites();
+  void wait_for_sites();
   void wait_for_subscribers();
   void wait_for_replicas();
   bool replicas_have_all() const;
@@ -72,7 +74,14 @@ class ProcessDriver final : public ProcessControl {
   void save_and_leave();
   void call_off(std::string_view error);
 
-  enum class Stage : uint8_t { none, handing_over, waiting_for_subscribers, waiting_for_replicas, leaving };
+  enum class Stage : uint8_t {
+    none,
+    handing_over,
+    waiting_for_subscribers,
+    waiting_for_sites,
+    waiting_for_replicas,
+    leaving
+  };
 
   boost::asio::io_context& io_;
   const Clock& clock_;
@@ -95,7 +104,7 @@ class ProcessDriver final : public ProcessControl {
   std::optional<Signalled> signalled_;
   bool aborted_ = false;     // by SHUTDOWN ABORT, while that calls it off
   int64_t last_offset_ = 0;  // of the stream when the shutdown began; only pings and GETACKs follow
-  Instant patience_ends_;    // when to stop waiting for subscribers or lagging replicas
+  Instant patience_ends_;    // when to stop waiting for subscribers, sites or lagging replicas
   std::vector<std::function<void(std::string_view)>> failed_;  // callbacks of all shutdown requests
   Acknowledgements::WaitToken replica_wait_ = 0;
   std::optional<Resignation> resignation_;  // while handing over
