@@ -18,8 +18,8 @@ LineParts parts_of_line(const Directive& line, const Registry& registry) {
   const std::string& name = option->name();
   LineParts parts{{name, line.words}};
   // A line with the old password would override the new one, or conflict with a password file.
-  if (name == "requirepass-file" || name == "masterauth-file") {
-    parts.emplace_back(name.substr(0, name.find('-')), line.whole());
+  if (name == "requirepass-file" || name == "masterauth-file" || name == "site-password-file") {
+    parts.emplace_back(name.substr(0, name.rfind('-')), line.whole());
   }
   if (name.starts_with("requirepass")) parts.emplace_back(user_key(access::kDefaultUser), line.whole());
   return parts;

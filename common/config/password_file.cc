@@ -100,6 +100,17 @@ void PasswordFile::load(std::string_view given, std::vector<LateMistake>& mistak
   }
 }
 
+Result<> PasswordFile::change(std::string path, std::string_view given) {
+  PasswordFile next(fs_, option_, std::move(path));
+  std::vector<LateMistake> mistakes;
+  next.load(given, mistakes);
+  if (!mistakes.empty()) return fail("{}", mistakes.front().reason);
+  path_ = std::move(next.path_);
+  passwords_ = std::move(next.passwords_);
+  problem_.clear();
+  return {};
+}
+
 Result<> PasswordFile::check_given(std::string_view given) const {
   if (!configured() || given.empty()) return {};
   return fail("{0} cannot be set together with {0}-file. Put the password in {1} instead", option_, path_);

@@ -1,5 +1,5 @@
 // A file with one password, or with two while the password is being changed: requirepass-file, masterauth-file and
-// sentinel-pass-file. Each line is a password, without the blanks around it. No message shows any of the content.
+// the like. Each line is a password, without the blanks around it. No message shows any of the content.
 #pragma once
 
 #include <optional>
@@ -28,6 +28,8 @@ class PasswordFile {
 
   // Reads the file at startup, and adds to `mistakes` why the server must not start. `given` is the value of `option`.
   void load(std::string_view given, std::vector<LateMistake>& mistakes);
+  // Changes to another file, or to none, for CONFIG SET. Nothing changes if load() would find a mistake.
+  Result<> change(std::string path, std::string_view given);
   // Fails if `option` must not have this value, because there is a file.
   Result<> check_given(std::string_view given) const;
   // Reads the file again, and returns whether the passwords have changed. If the file is unusable, they stay as they

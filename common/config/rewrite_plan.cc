@@ -23,6 +23,7 @@ bool must_append(const Mentions& mentions) {
 std::vector<OwnedLine> new_lines(const Option& option, const Mentions& mentions, bool every) {
   const bool append = must_append(mentions);
   std::vector<OwnedLine> lines;
+  if (option.has(kOmittedAtDefault) && option.is_default() && !mentions.included && !every) return lines;
   for (const Option::Line& line : mentions.included ? option.overruling_lines() : option.lines()) {
     Words words{option.name()};
     words.insert(words.end(), line.words.begin(), line.words.end());
