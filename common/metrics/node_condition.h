@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "common/base/endpoint.h"
+#include "common/metrics/site_condition.h"
 
 namespace holdfast::metrics {
 
@@ -41,6 +42,7 @@ struct NodeCondition {
 
   std::string write_obstacle = "none";  // INFO's field of that name, or a guess for servers without it
   std::vector<Replica> replicas;        // of a primary, as it lists them
+  std::optional<SiteCondition> site{};
 
   // Returns why clients cannot write to this node if it is the primary, or "" if they can.
   std::string refuses_writes() const;

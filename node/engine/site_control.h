@@ -22,6 +22,8 @@ struct SitePeerFacts {
   bool member = false;
   Millis silence{0};         // since the last packet or new report
   Millis clock_ahead_by{0};  // in the last packet, less its time in transit
+  Millis lag{0};             // until the peer has merged and acknowledged a write of this site
+  uint64_t protocol = 0;     // the negotiated version, or 0 without a site link
 };
 
 struct SiteFacts {
