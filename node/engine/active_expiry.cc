@@ -5,6 +5,7 @@
 #include "node/engine/blocking.h"
 #include "node/engine/local_expiries.h"
 #include "node/engine/node.h"
+#include "node/engine/site_data.h"
 #include "node/engine/statistics.h"
 
 namespace holdfast::node {
@@ -17,6 +18,11 @@ constexpr size_t kLocalExpirySlice = 64;
 constexpr size_t kElementsAtOnce = 64;
 // How long each tick may spend on the producer state of streams.
 constexpr Micros kProducerCleanupTime{500};
+
+WallTime expiry_time(const Node& node) {
+  const WallTime wall = node.clock().wall_now();
+  return node.site().has_state ? node.site().data->time_at(wall) : wall;
+}
 
 }  // namespace
 
@@ -51,7 +57,7 @@ void ActiveExpiry::begin() {
   if (!running()) time_spent_ = Nanos(0);
   Keyspace& keys = node_.keys();
   cycle_.begin(keys, node_.config().hz);
-  keys.begin(node_.clock().wall_now(), ExpiryMode::remove);
+  keys.begin(expiry_time(node_), ExpiryMode::remove);
   elements_due_ = keys.elements_due();
 }
 
@@ -65,7 +71,7 @@ bool ActiveExpiry::slice(Instant until) {
   const NodeConfig& config = node_.config();
   const Instant start = node_.clock().now();
   Instant now = start;
-  keys.begin(node_.clock().wall_now(), ExpiryMode::remove);
+  keys.begin(expiry_time(node_), ExpiryMode::remove);
   const auto out_of_time = [&] {
     node_.pass_on_removals();
     now = node_.clock().now();

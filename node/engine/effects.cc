@@ -69,7 +69,7 @@ void Effects::flush_pending(Wrap wrap) {
   // Sinks must not produce effects. The list is moved away all the same, so that no effect would be lost.
   std::vector<Pending> pending = std::move(pending_);
   pending_.clear();
-  if (std::exchange(has_record_, false)) wrap = Wrap::transaction;
+  const bool has_record = std::exchange(has_record_, false);
   const auto behind = std::ranges::stable_partition(pending, [](const Pending& effect) { return !effect.behind; });
   const std::span together(pending.begin(), behind.begin());
   const bool enclosed = wrap == Wrap::transaction && enclosing_;
@@ -86,9 +86,12 @@ void Effects::flush_pending(Wrap wrap) {
     return;
   }
   const auto remarks = static_cast<size_t>(std::ranges::count_if(together, &Pending::remark));
-  if (wrap == Wrap::none || together.size() - remarks < 2) {
-    const bool in_multi = envelope_open() && !envelope_silent_;
+  const bool in_multi = envelope_open() && !envelope_silent_;
+  if ((wrap == Wrap::none && !has_record) || together.size() - remarks < 2) {
     reach = remarks > 0 && !in_multi ? Reach::replicas : Reach::none;
+  } else if (has_record && in_multi) {
+    // Transactions cannot nest, and keys may be evicted between two requests of an envelope.
+    reach = envelope_is_logged() ? Reach::none : Reach::log;
   }
   feed({db, kMulti}, reach);
   feed_all(together);

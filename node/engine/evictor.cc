@@ -9,6 +9,7 @@
 #include "node/engine/node.h"
 #include "node/engine/persistence_control.h"
 #include "node/engine/process_control.h"
+#include "node/engine/site_data.h"
 #include "node/engine/statistics.h"
 #include "node/json/path/regexes.h"
 #include "node/keyspace/compression_cycle.h"
@@ -34,14 +35,17 @@ MemoryLoad Evictor::memory_load() const {
   const uint64_t on_the_bus = node_.cluster() == nullptr ? 0 : node_.cluster()->unsent_bytes();
   const LinkControl::Memory links = node_.links() == nullptr ? LinkControl::Memory{} : node_.links()->memory();
   const uint64_t backlog = std::max(links.backlog, std::min(backlog_debt_, replication.backlog()));
+  const uint64_t for_sites = node_.site().has_state ? node_.site().data->uncounted_bytes() : 0;
   const uint64_t not_counted = node_.persistence().buffered_bytes() + replication.beyond_backlog() + backlog +
                                links.own + node_.script_memory() + output + to_be_written +
                                node_.invalidations().unsent_bytes() + node_.compression().sample_bytes + on_the_bus +
-                               (reclaimer == nullptr ? 0 : reclaimer->pending_bytes());
+                               for_sites + (reclaimer == nullptr ? 0 : reclaimer->pending_bytes());
   return {node_.process().used_memory(), not_counted};
 }
 
 bool Evictor::holds_back() const {
+  // A key that only this node evicted would make the sites differ.
+  if (node_.site().has_state && !node_.site().data->records_changes()) return true;
   return node_.loading() || node_.server().paused() != server::Server::Pause::none ||
          (node_.is_replica() && node_.config().replica_ignore_max_memory);
 }
@@ -127,7 +131,7 @@ Evictor::Outcome Evictor::evict_until_it_fits(uint64_t over, uint64_t tolerated)
     if (!patience || over - freed > tolerated) {
       if (count % kKeysBetweenLooks != 0) continue;
       // Effects that are not passed on yet take memory as well.
-      node_.pass_on_removals();
+      pass_on_evictions();
       if (!patience || node_.clock().now() - start <= *patience) continue;
     }
     outcome = Outcome::running;
@@ -136,11 +140,16 @@ Evictor::Outcome Evictor::evict_until_it_fits(uint64_t over, uint64_t tolerated)
   }
   const uint64_t left = outcome == Outcome::running ? over - freed : 0;
   left_over_ = left_over_ == 0 ? left : std::min(left_over_, left);
-  node_.pass_on_removals();
+  pass_on_evictions();
   note_backlog(backlog, freed);
   // Sets the time anew: the command that waited for this begins now.
   node_.statistics().note_latency("eviction-cycle", node_.server().refresh_now() - start);
   return outcome;
+}
+
+void Evictor::pass_on_evictions() {
+  if (node_.site().has_state) node_.site().data->end_removals();
+  node_.pass_on_removals();
 }
 
 // The deletions of keys fill the backlog, until that has its size. If this counted at once, several keys would have to go
@@ -156,6 +165,7 @@ void Evictor::note_backlog(uint64_t before, uint64_t freed) {
 uint64_t Evictor::evict(const EvictionChooser::Victim& victim) {
   const bool timed = node_.config().latency_threshold_ms > 0;
   const Instant start = timed ? node_.clock().now() : Instant{};
+  if (node_.site().has_state) node_.site().data->evicting(victim.db, victim.key);
   const Entry* entry = node_.keys().find_raw(victim.db, victim.key);
   const uint64_t promised = entry != nullptr ? entry->memory_bytes() : 0;
   const uint64_t before = node_.process().used_memory();

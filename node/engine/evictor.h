@@ -59,6 +59,7 @@ class Evictor {
   bool holds_back() const;
   Outcome evict_until_it_fits(uint64_t over, uint64_t tolerated);
   void note_backlog(uint64_t before, uint64_t freed);
+  void pass_on_evictions();
   uint64_t evict(const EvictionChooser::Victim& victim);
 
   Node& node_;

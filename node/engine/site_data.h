@@ -16,14 +16,15 @@ class SiteData {
   virtual WallTime time_at(WallTime wall) const = 0;
 
   virtual size_t metadata_keys() const = 0;
-  virtual size_t metadata_bytes() const = 0;  // which maxmemory does not count
-  virtual size_t position_bytes() const = 0;  // of list elements, which it does count
+  virtual size_t metadata_bytes() const = 0;
+  // Returns the memory that maxmemory does not count: metadata, outboxes and buffers, but not the positions of lists.
+  virtual size_t uncounted_bytes() const = 0;
 
   // Returns whether changes can be recorded for the other sites now. If not, nothing may be evicted.
   virtual bool records_changes() const = 0;
   // Records that a key is about to be evicted.
   virtual void evicting(int db, std::string_view key) = 0;
-  // Adds the state record for evicted or expired keys to the pending effects, if they need one.
+  // Adds the state record for those keys, if there are any, to the pending effects.
   virtual void end_removals() = 0;
 };
 

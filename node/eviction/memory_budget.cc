@@ -81,7 +81,9 @@ void MemoryBudget::measured(const Sample& sample, Instant now) {
 // Evicted keys leave holes, which free no page until they are compacted, and a snapshot even copies them. Following every
 // measurement would therefore empty the cache.
 void MemoryBudget::adjust_eviction(uint64_t counted, bool may_evict, Instant now) {
-  const uint64_t lasting = above(sample_.resident, sample_.output), goal = threshold(MemoryPressure::moderate);
+  // Each eviction adds site metadata, so evicting because of that metadata would only call for more evictions.
+  const uint64_t lasting = above(sample_.resident, sample_.output + sample_.site_metadata);
+  const uint64_t goal = threshold(MemoryPressure::moderate);
   const bool stuck = may_evict && !sample_.recovering && pressure_at(lasting) >= MemoryPressure::high;
   // A cache must try eviction before it refuses writes.
   const bool overdue = stuck && critical_since_ && stuck_since_ < critical_since_;

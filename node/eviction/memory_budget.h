@@ -33,6 +33,7 @@ class MemoryBudget {
     uint64_t resident = 0;
     uint64_t output = 0;      // waits for clients to read it
     bool recovering = false;  // background work is under way that will free memory
+    uint64_t site_metadata = 0;
   };
 
   // The budget is off unless maxmemory is set and below the limit.

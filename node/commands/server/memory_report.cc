@@ -10,6 +10,7 @@
 #include "node/engine/link_control.h"
 #include "node/engine/node.h"
 #include "node/engine/persistence_control.h"
+#include "node/engine/site_data.h"
 #include "node/engine/statistics.h"
 #include "node/scripting/script_cache.h"
 
@@ -53,6 +54,7 @@ MemoryReport memory_report(Node& node, const ProcessFacts& facts) {
     report.proxy_bookkeeping = links.own + links.backlog;
     report.overhead += links.own;
   }
+  if (node.site().has_state) report.overhead += node.site().data->uncounted_bytes();
   for (int db = 0; db < keys.database_count(); ++db) {
     if (keys.key_count(db) == 0) continue;
     report.keys += keys.key_count(db);

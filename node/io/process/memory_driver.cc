@@ -12,6 +12,7 @@
 #include "node/engine/node.h"
 #include "node/engine/persistence_control.h"
 #include "node/engine/running_script.h"
+#include "node/engine/site_data.h"
 #include "node/io/background/compactor.h"
 #include "node/io/background/process_facts.h"
 #include "node/io/persistence/snapshot_runner.h"
@@ -99,9 +100,11 @@ void MemoryDriver::measure() {
           ? parts_.compactor.running() || parts_.snapshots.running()
           : parts_.compactor.running() && !parts_.snapshots.refers_to_values() && !node.evictor().may_evict();
   const bool recovering = working || draining > budget_.headroom() / 16 || node.script_garbage_share() > 0;
-  budget_.measured(
-      {.resident = resident, .output = node.server().output_memory.all_waiting(), .recovering = recovering},
-      node.clock().now());
+  budget_.measured({.resident = resident,
+                    .output = node.server().output_memory.all_waiting(),
+                    .recovering = recovering,
+                    .site_metadata = node.site().has_state ? node.site().data->uncounted_bytes() : 0},
+                   node.clock().now());
   measure_after_ = *allocated_ + budget_.allowance();
   if (budget_.delays_stream()) {
     delayed_ = true;

@@ -6,6 +6,7 @@
 #include <string_view>
 
 #include "node/engine/site_data.h"
+#include "node/keyspace/expiry_guard.h"
 #include "node/sites/site_state.h"
 #include "node/sites/site_store.h"
 
@@ -18,7 +19,7 @@ namespace holdfast::node {
 class ListPositions;
 class Node;
 
-class SiteDataset final : public SiteData {
+class SiteDataset final : public SiteData, private ExpiryGuard {
  public:
   // Enters itself in node.site().
   explicit SiteDataset(Node& node);
@@ -46,6 +47,8 @@ class SiteDataset final : public SiteData {
   bool begin_merge();
   // Closes it, serves blocked clients and evicts keys. That may call the machine's edit() and end_transaction().
   void end_merge();
+  // Sets the memory of the site links' input buffers, for which no key should be evicted.
+  void set_buffer_bytes(size_t bytes) { buffer_bytes_ = bytes; }
 
   // --- Changes of the site state.
   // Must follow anything that may have created or dropped state(). The other functions of this class call it themselves.
@@ -64,7 +67,7 @@ class SiteDataset final : public SiteData {
   WallTime time_at(WallTime wall) const override { return sites::to_wall(state_.clock.now(wall)); }
   size_t metadata_keys() const override;
   size_t metadata_bytes() const override;
-  size_t position_bytes() const override;
+  size_t uncounted_bytes() const override;
   bool records_changes() const override;
   void evicting(int db, std::string_view key) override;
   void end_removals() override;
@@ -72,11 +75,20 @@ class SiteDataset final : public SiteData {
  private:
   struct Parts;
   Parts& parts();
+  void push_record(std::string_view record);
+
+  // --- ExpiryGuard. These use the store, so the keyspace must not be used while a KeyEditor is open.
+  int64_t kept_from_ms() const override;
+  void passed_over(int64_t expires_ms) override;
+  bool releases(int db, const Entry& entry) override;
+  void replacing(int db, std::string_view key) override;
 
   Node& node_;
   sites::SiteState state_;
   sites::SiteMachine* machine_ = nullptr;
   std::unique_ptr<Parts> parts_;
+  size_t buffer_bytes_ = 0;
+  bool has_evicted_ = false;
 };
 
 }  // namespace holdfast::node

@@ -1,0 +1,59 @@
+// Reads and writes the metadata in a keyspace's site tables (node/keyspace/site_tables.h), one key at a time. The
+// functions mean the same as those of sites::KeyStore and sites::SiteStore.
+#pragma once
+
+#include <optional>
+#include <string>
+#include <string_view>
+
+#include "node/collections/hash_object.h"
+#include "node/keyspace/keyspace.h"
+#include "node/sites/site_store.h"
+
+namespace holdfast::node {
+
+class MetadataTables {
+ public:
+  explicit MetadataTables(Keyspace& data) : data_(data) { recount(); }
+
+  // Must follow any change that other code makes to the tables.
+  void recount();
+  size_t bytes() const { return bytes_; }
+  size_t key_count() const;
+  // Returns how many keys and cells have been given an entry so far.
+  uint64_t additions() const { return additions_; }
+  uint64_t scan(uint64_t cursor, const sites::SiteStore::KeyVisitor& visit);
+
+  // Selects the key for the following functions. It is looked up only once, so open it again after a compaction.
+  void open(sites::Key key) {
+    key_ = key;
+    place_.reset();
+  }
+  std::string_view header();
+  void set_header(std::string_view bytes);
+  std::string_view cell(sites::Cell cell);
+  void set_cell(sites::Cell cell, std::string_view bytes);
+  bool has_cells();
+  uint64_t scan_cells(uint64_t cursor, const sites::KeyStore::CellVisitor& visit);
+
+ private:
+  Dict& table();
+  const Dict::Place& place();
+  std::string_view header_of(const Entry& entry);
+  std::string_view field_of(sites::Cell cell);
+  void store(Value&& value);
+  void store_header(std::string_view bytes);
+  template <class Change>
+  void change_fields(Change&& change);
+
+  Keyspace& data_;
+  sites::Key key_;
+  std::optional<Dict::Place> place_;
+  size_t bytes_ = 0;
+  uint64_t additions_ = 0;
+  std::string field_;
+  Value::Scratch string_scratch_;
+  HashObject::Scratch hash_scratch_;
+};
+
+}  // namespace holdfast::node
