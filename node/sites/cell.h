@@ -35,6 +35,10 @@ enum class CellType : uint8_t {
   list = 5,    // The name is a position.
 };
 
+// Sets of types have one bit for each.
+constexpr unsigned bit_of(CellType type) { return 1U << static_cast<unsigned>(type); }
+inline constexpr uint64_t kSupportedTypes = 2 * bit_of(CellType::list) - 1;
+
 struct Cell {
   CellType type = CellType::string;
   std::string_view name;

@@ -11,9 +11,18 @@
 
 namespace holdfast::node::sites {
 
-using link::put_number;
-using link::put_string;
 using link::put_word;
+
+// Most numbers are flags or short lengths, and appending one byte needs no call.
+inline void put_number(std::string& to, uint64_t number) {
+  if (number < 0x80) return to.push_back(static_cast<char>(number));
+  link::put_number(to, number);
+}
+
+inline void put_string(std::string& to, std::string_view text) {
+  put_number(to, text.size());
+  if (!text.empty()) to += text;
+}
 
 // The largest time or count that a peer may send. It leaves room to count on without exceeding what a number can hold.
 inline constexpr uint64_t kLargestCount = uint64_t{1} << 55;

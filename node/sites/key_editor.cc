@@ -9,8 +9,6 @@ namespace holdfast::node::sites {
 
 namespace {
 
-unsigned bit_of(CellType type) { return 1U << static_cast<unsigned>(type); }
-
 // Both inputs and the result are ordered by their IDs.
 std::vector<Tally> merged_tallies(std::span<const Tally> own, std::span<const Tally> theirs) {
   std::vector<Tally> merged;
@@ -73,7 +71,7 @@ void KeyEditor::save(Cell cell, CellMetadata metadata) {
   if (!metadata.empty()) put_metadata(context_.scratch, metadata);
   store_.set_cell_metadata(cell, context_.scratch);
   context_.record.add_cell(key_, cell, context_.scratch);
-  if (!parts_.whole) parts_.cells.emplace(cell);
+  if (!parts_.whole) parts_.cells.emplace_back(cell);
 }
 
 template <class Change>

@@ -43,6 +43,9 @@ void put_body(std::string& to, const Packet& packet) {
   put_number(to, packet.highest_round - packet.round);
   put_number(to, packet.clock);
   put_number(to, packet.ends_batch);
+  put_number(to, packet.is_probe);
+  put_number(to, packet.acknowledges_probe);
+  put_word(to, packet.epoch);
   put_reports(to, packet.reports);
   put_string(to, packet.keys);
 }
@@ -103,6 +106,9 @@ Packet read_packet(Decoder& from, const SiteStore& store) {
   packet.highest_round = packet.round + static_cast<Round>(from.up_to(kRoundsKept - 2));
   packet.clock = from.up_to(kLargestCount);
   packet.ends_batch = from.flag();
+  packet.is_probe = from.flag();
+  packet.acknowledges_probe = from.flag();
+  packet.epoch = from.word();
   packet.reports = read_reports(from);
   for (const auto& [site, report] : packet.reports) from.require(can_be_succeeded(report.standing));
   packet.keys = from.string();

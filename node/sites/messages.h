@@ -22,7 +22,8 @@ inline constexpr uint64_t kProtocolVersion = 1;
 inline constexpr size_t kMaxControlBytes = 1024;  // of a message other than a packet or a piece of a snapshot
 inline constexpr size_t kComparedViews = 3;
 
-// Later versions may append fields, which this version ignores.
+// Both sides speak the newest version that they share. Every version must begin its greeting with these fields, and may
+// append others, which this version ignores.
 struct Greeting {
   uint64_t oldest_version = kProtocolVersion;
   uint64_t newest_version = kProtocolVersion;
@@ -67,6 +68,9 @@ struct Packet {
   bool ends_batch = false;
   Reports reports;        // as of the batch's start; only at its end, and only if they have changed
   std::string_view keys;  // a sequence of key changes
+  uint64_t epoch = 0;     // as in the greeting
+  bool is_probe = false;  // see lag_meter.h
+  bool acknowledges_probe = false;
 };
 
 struct SnapshotPiece {

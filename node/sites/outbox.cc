@@ -6,26 +6,59 @@
 
 namespace holdfast::node::sites {
 
+namespace {
+
+uint8_t tree_of(Key key) { return static_cast<uint8_t>(std::hash<std::string_view>()(key.name)); }
+
+size_t memory_in_set(const OwnedCell& cell) { return 4 * sizeof(void*) + sizeof cell + cell.name.size(); }
+
+}  // namespace
+
 void Outbox::add(Key key, const ChangedParts& parts) {
   if (needs_scan_) return;
-  ChangedParts& unsent = next_[OwnedKey(key)];
-  unsent.whole |= parts.whole;
-  unsent.string |= parts.string;
-  if (!unsent.whole) unsent.cells.insert(parts.cells.begin(), parts.cells.end());
+  const uint8_t tree = tree_of(key);
+  Tree::insert_commit_data place;
+  auto [unsent, is_new] = trees_[tree].insert_check(key, place);
+  if (is_new) {
+    unsent = trees_[tree].insert_commit(queue_.emplace_back(key), place);
+    unsent->tree = tree;
+    memory_ += memory_of(key);
+  }
+  unsent->whole |= parts.whole;
+  unsent->string |= parts.string;
+  if (!unsent->whole) add_cells(*unsent, parts.cells);
 }
 
+void Outbox::add_cells(Unsent& unsent, const std::vector<OwnedCell>& cells) {
+  for (const OwnedCell& cell : cells) {
+    if (unsent.cells.insert(cell).second) memory_ += memory_in_set(cell);
+  }
+}
+
+void Outbox::restart() { *this = Outbox(); }
+
 void Outbox::begin_batch() {
-  batch_.swap(next_);
+  queued_in_batch_ = queue_.size();
   scanning_ = std::exchange(needs_scan_, false);
 }
 
 std::string Outbox::take(SiteStore& store, Round horizon, size_t bytes) {
   std::string keys;
   while (within_batch() && keys.size() < bytes) {
-    if (batch_.empty()) {
+    if (!begun_.empty()) {
+      Unsent& unsent = begun_.back();
+      Tree& tree = trees_[tree_of(unsent.key)];
+      if (const auto later = tree.find(unsent.key); later != tree.end())
+        unsent.whole |= std::exchange(later->whole, false);
+      if (take_key(unsent, store, horizon, bytes, keys)) begun_.pop_back();
+    } else if (scanning_) {
       scan_some(store, horizon);
     } else {
-      take_first_key(store, horizon, bytes, keys);
+      Unsent& unsent = queue_.front();
+      trees_[unsent.tree].erase(Tree::s_iterator_to(unsent));
+      if (!take_key(unsent, store, horizon, bytes, keys)) begun_.push_back(std::move(unsent));
+      queue_.pop_front();
+      --queued_in_batch_;
     }
   }
   return keys;
@@ -33,39 +66,38 @@ std::string Outbox::take(SiteStore& store, Round horizon, size_t bytes) {
 
 void Outbox::scan_some(SiteStore& store, Round horizon) {
   cursor_ = store.scan_metadata(cursor_, [&](Key key, std::string_view header, bool has_cell_metadata) {
-    batch_[OwnedKey(key)] = {.whole = !has_cell_metadata || load_header(header, horizon).clear, .string = true};
+    Unsent& unsent = begun_.emplace_back(key);
+    unsent.whole = !has_cell_metadata || load_header(header, horizon).clear;
+    unsent.string = true;
+    memory_ += memory_of(key);
   });
   scanning_ = cursor_ != 0;
-  for (auto& [key, parts] : batch_) {
-    if (parts.whole) continue;
-    for (OwnedCell& cell : store.open(key).cells_with_metadata())
-      parts.cells.insert(parts.cells.end(), std::move(cell));
+  for (Unsent& unsent : begun_) {
+    if (!unsent.whole) add_cells(unsent, store.open(unsent.key).cells_with_metadata());
   }
 }
 
-void Outbox::take_first_key(SiteStore& store, Round horizon, size_t bytes, std::string& to) {
-  auto& [name, parts] = *batch_.begin();
-  if (const auto later = next_.find(name); later != next_.end() && later->second.whole) {
-    parts.whole = true;
-    next_.erase(later);
-  }
-  KeyStore& key = store.open(name);
+bool Outbox::take_key(Unsent& unsent, SiteStore& store, Round horizon, size_t bytes, std::string& to) {
+  KeyStore& key = store.open(unsent.key);
   const auto put = [&](Cell cell) {
     put_cell_change(to, cell, load_metadata(key.cell_metadata(cell), cell.type, horizon), key);
   };
   const KeyHeader header = load_header(key.header(), horizon);
-  begin_key_change(to, name, header);
-  if (std::exchange(parts.string, false) || parts.whole) put_cell_change(to, kStringCell, header.string, key);
-  if (parts.whole) {
-    parts.cells.clear();
+  begin_key_change(to, unsent.key, header);
+  if (std::exchange(unsent.string, false) || unsent.whole) put_cell_change(to, kStringCell, header.string, key);
+  if (unsent.whole) {
     for (const OwnedCell& cell : key.cells_with_metadata()) put(cell);
   }
-  while (!parts.cells.empty()) {
-    put(parts.cells.extract(parts.cells.begin()).value());
+  while (!unsent.cells.empty()) {
+    const auto cell = unsent.cells.extract(unsent.cells.begin());
+    memory_ -= memory_in_set(cell.value());
+    if (unsent.whole) continue;
+    put(cell.value());
     if (to.size() >= bytes) break;
   }
   end_key_change(to);
-  if (parts.cells.empty()) batch_.erase(batch_.begin());
+  if (unsent.cells.empty()) memory_ -= memory_of(unsent.key);
+  return unsent.cells.empty();
 }
 
 }  // namespace holdfast::node::sites

@@ -2,7 +2,9 @@
 // cell that changes many times is sent once per batch. The first batch is a scan of all metadata.
 #pragma once
 
-#include <map>
+#include <array>
+#include <boost/intrusive/set.hpp>
+#include <deque>
 #include <set>
 #include <string>
 #include <vector>
@@ -17,29 +19,54 @@ struct ChangedParts {
   // half of a DEL would remain.
   bool whole = false;
   bool string = false;
-  std::set<OwnedCell> cells;
+  std::vector<OwnedCell> cells;
 };
 
 class Outbox {
  public:
   void add(Key key, const ChangedParts& parts);
+  // Drops all names, and makes the next batch a scan again.
+  void restart();
 
-  bool empty() const { return !needs_scan_ && !within_batch() && next_.empty(); }
-  bool within_batch() const { return scanning_ || !batch_.empty(); }
+  bool empty() const { return !needs_scan_ && !within_batch() && queue_.empty(); }
+  bool within_batch() const { return scanning_ || queued_in_batch_ > 0 || !begun_.empty(); }
   // Makes the changes so far the current batch. Requires that the previous one has ended.
   void begin_batch();
   // Returns the batch's next key changes. It stops once they have `bytes`, but does not divide a cell or a whole key.
   std::string take(SiteStore& store, Round horizon, size_t bytes);
+  // Returns an estimate of the memory that the names use.
+  size_t memory() const { return memory_; }
 
  private:
-  // A tree never pauses to rehash, and clients cannot choose keys that collide in it.
-  using Changes = std::map<OwnedKey, ChangedParts, std::less<Key>>;
+  struct Unsent : boost::intrusive::set_base_hook<boost::intrusive::link_mode<boost::intrusive::normal_link>> {
+    explicit Unsent(Key key) : key(key) {}
 
+    OwnedKey key;
+    uint8_t tree = 0;
+    bool whole = false;
+    bool string = false;
+    std::set<OwnedCell> cells;
+  };
+  struct KeyOf {
+    using type = Key;
+    Key operator()(const Unsent& unsent) const { return unsent.key; }
+  };
+  using Tree = boost::intrusive::set<Unsent, boost::intrusive::key_of_value<KeyOf>>;
+
+  static size_t memory_of(Key key) { return sizeof(Unsent) + key.name.size(); }
+  void add_cells(Unsent& unsent, const std::vector<OwnedCell>& cells);
   void scan_some(SiteStore& store, Round horizon);
-  void take_first_key(SiteStore& store, Round horizon, size_t bytes, std::string& to);
+  // Appends some or all of a key's changes, and returns whether that was all.
+  bool take_key(Unsent& unsent, SiteStore& store, Round horizon, size_t bytes, std::string& to);
 
-  Changes batch_;
-  Changes next_;
+  std::deque<Unsent> queue_;  // in the order of each key's first change
+  // The queue's index is a hash table with a tree in each bucket. It is quick while the site link keeps up, never pauses
+  // to rehash, and stays logarithmic for keys that collide.
+  std::array<Tree, UINT8_MAX + 1> trees_;
+  size_t queued_in_batch_ = 0;
+  // Keys from the scan, or one that is partly sent. They get no further cells, so the batch ends under any load.
+  std::vector<Unsent> begun_;
+  size_t memory_ = 0;
   bool needs_scan_ = true;
   bool scanning_ = false;
   uint64_t cursor_ = 0;

@@ -33,9 +33,10 @@ void Pairing::pause() {
   next_dial_at_ = env_.now() + kShortestDialPause + Millis(env_.random().below(kShortestDialPause.count()));
 }
 
-void Pairing::reached(Rank rank, const ConnectionPair* current) {
+void Pairing::reached(Rank rank, uint64_t version, const ConnectionPair* current) {
   if (current != nullptr && !rank.outranks(current->rank)) return close(dialed_->connection);
   dialed_->rank = rank;
+  dialed_->version = version;
   dialed_->deadline = env_.now() + kDialTimeout;
 }
 
@@ -52,7 +53,7 @@ std::optional<ConnectionPair> Pairing::take_pair() {
   const auto was_reached = [&](const Unpaired& caller) { return caller.rank->term == dialed_->rank->term; };
   const auto caller = std::ranges::find_if(callers_, was_reached);
   if (caller == callers_.end()) return std::nullopt;
-  const ConnectionPair pair{dialed_->connection, caller->connection, *dialed_->rank};
+  const ConnectionPair pair{dialed_->connection, caller->connection, *dialed_->rank, dialed_->version};
   callers_.erase(caller);
   dialed_.reset();
   return pair;

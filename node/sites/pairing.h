@@ -26,6 +26,7 @@ struct ConnectionPair {
   ConnectionId input = 0;   // dialed by this primary
   ConnectionId output = 0;  // dialed by the peer
   Rank rank;
+  uint64_t version = 0;  // of the protocol
 };
 
 class Pairing {
@@ -42,7 +43,8 @@ class Pairing {
   void pause();
   bool awaits_greeting_on(ConnectionId connection) const { return is_dialed(connection) && !dialed_->rank; }
   bool is_dialed(ConnectionId connection) const { return dialed_ && dialed_->connection == connection; }
-  void reached(Rank rank, const ConnectionPair* current);
+  bool greeting_is_overdue() const { return dialed_ && !dialed_->rank && env_.now() >= dialed_->deadline; }
+  void reached(Rank rank, uint64_t version, const ConnectionPair* current);
   void called(ConnectionId connection, Rank rank);
   // Hands over two connections with the same process, if there are any.
   std::optional<ConnectionPair> take_pair();
@@ -55,6 +57,7 @@ class Pairing {
     ConnectionId connection = 0;
     Instant deadline;
     std::optional<Rank> rank;
+    uint64_t version = 0;
   };
 
   SiteEnvironment& env_;

@@ -65,7 +65,7 @@ void Rounds::learn(std::string_view site, const Report& report) {
 
 Result<> Rounds::admit(std::string_view site, Term term, bool new_incarnation) {
   const Standing known = state_.standing_of(site);
-  const bool is_member = known.incarnation != 0 && !known.forgotten;
+  const bool is_member = known.is_member();
   const auto members =
       std::ranges::count(state_.reports, false, [](auto& each) { return each.second.standing.forgotten; });
   if (!is_member && static_cast<size_t>(members) >= kMaxMembers) {
@@ -154,7 +154,7 @@ void Rounds::advance_if_possible() {
 void Rounds::update_report() {
   Report& own = state_.reports[state_.name];
   if (own.round != state_.round || own.view != view_) {
-    own = {own.standing, own.number + 1, state_.round, view_};
+    own = {own.standing, own.number + 1, state_.round, view_, kSupportedTypes};
     auto& views = state_.reported_views;
     std::erase_if(views,
                   [&](const ReportedView& old) { return old.view == view_ || old.last_round <= state_.horizon(); });
@@ -180,6 +180,14 @@ Reports Rounds::published_reports() const {
   Reports reports = state_.reports;
   reports[state_.name] = published_;
   return reports;
+}
+
+void Rounds::batch_progressed() {
+  if (waiting_since_ && silence_of(laggard()) < kSilenceTimeout) waiting_since_ = env_.now();
+}
+
+Nanos Rounds::time_waited_for(const Report& report) const {
+  return waiting_since_ && !allows_next_round(report) ? env_.now() - *waiting_since_ : Nanos(0);
 }
 
 std::string_view Rounds::laggard() const {

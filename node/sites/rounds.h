@@ -50,6 +50,10 @@ class Rounds {
   Reports published_reports() const;
   uint64_t reports_version() const { return reports_version_; }
   bool stalled() const { return waiting_since_ && env_.now() - *waiting_since_ >= kStalledAfter; }
+  // Reports wait for the end of a batch. While a long one is moving, the rounds are slow but not stalled.
+  void batch_progressed();
+  // Returns how long the next round has been waiting for a successor to this report.
+  Nanos time_waited_for(const Report& report) const;
   // Returns the most silent of the members that the next round waits for, or else this site.
   std::string_view laggard() const;
 

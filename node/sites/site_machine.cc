@@ -9,262 +9,239 @@ namespace holdfast::node::sites {
 
 SiteMachine::SiteMachine(SiteOptions options, SiteEnvironment& env, SiteStore& store, SiteState& state,
                          Takeover takeover)
-    : options_(options),
-      env_(env),
-      store_(store),
-      state_(state),
-      rounds_(env, store, state, record_),
-      edits_{store, state, record_},
-      takeover_(takeover),
-      must_found_(takeover == Takeover::detached) {
+    : site_(options, env, store, state),
+      handshake_(site_, peers_, takeover == Takeover::detached),
+      takeover_(takeover) {
+  const bool detached = takeover == Takeover::detached;
   configure(std::move(options));
-  if (state_.exists() && (state_.name != options_.name || must_found_)) {
-    env_.log(
-        Notice::Level::warning,
-        fmt::format("The data no longer belongs to the dataset of site {}, so its site state is dropped", state_.name));
-    state_ = {};
-    store_.reset_metadata();
-    record_.state_replaced();
+  if (site_.state.exists() && (site_.state.name != site_.options.name || detached)) {
+    site_.env.log(Notice::Level::warning,
+                  fmt::format("The data no longer belongs to the dataset of site {}, so its site state is dropped",
+                              site_.state.name));
+    site_.state = {};
+    site_.store.reset_metadata();
+    site_.record.state_replaced();
   }
-  if (takeover == Takeover::incomplete) comparing_since_ = env_.now();
-  take_term();
-  if (must_found_) choose_founder();
-  rounds_.propagate();
+  if (takeover == Takeover::incomplete) comparing_since_ = site_.env.now();
+  handshake_.take_term();
+  if (detached) handshake_.choose_founder();
+  site_.rounds.propagate();
 }
 
 void SiteMachine::configure(SiteOptions options) {
-  HOLDFAST_ASSERT(options.name == options_.name);
-  options_ = std::move(options);
+  HOLDFAST_ASSERT(options.name == site_.options.name);
+  site_.options = std::move(options);
   peers_.remove_if([&](Peer& peer) {
-    if (std::ranges::count(options_.peers, peer.name) > 0) return false;
-    close_link(peer, {});
-    peer.pairing.close_all();
+    if (std::ranges::count(site_.options.peers, peer.name) > 0) return false;
+    peer.close_connections({});
     return true;
   });
-  for (const std::string& name : options_.peers) {
-    if (find_peer(name) == nullptr) peers_.push_back({name, Pairing(env_)});
+  for (const std::string& name : site_.options.peers) {
+    if (find_peer(name) == nullptr) peers_.emplace_back(site_, name);
   }
 }
 
 void SiteMachine::stop() {
-  close_connections("this node is changing its role or its dataset");
+  for (Peer& peer : peers_) peer.close_connections("this node is changing its role or its dataset");
   stopped_ = true;
 }
 
 bool SiteMachine::poll() {
   if (stopped_) return false;
-  const Instant now = env_.now();
-  if (!state_.exists()) choose_founder();
+  const Instant now = site_.env.now();
+  if (!site_.state.exists()) handshake_.choose_founder();
   if (at_limit()) enforce_limit();
-  if (!syncing()) rounds_.poll();
+  if (!handshake_.syncing()) site_.rounds.poll();
   bool has_more = false, compared = true;
   for (Peer& peer : peers_) {
-    if (peer.link && now - peer.link->heard_at >= kSilenceTimeout) close_link(peer, "the peer has stopped sending");
-    if (peer.pairing.poll(peer.pair())) peer.pairing.dialed(env_.dial(peer.name, encode_message(greeting())));
-    if (peer.link && !peer.link->exchange) negotiate(peer);
-    if (peer.link && peer.link->exchange) has_more |= send_packet(*peer.link);
+    peer.poll_connections();
+    handshake_.negotiate(peer);
+    if (peer.link && peer.link->exchange) has_more |= peer.link->exchange->send();
     compared &= peer.state() != PeerState::connecting && peer.state() != PeerState::comparing;
-    log_reason(peer);
+    peer.log_reason();
   }
-  if (comparing_since_ && ((compared && !syncing()) || now - *comparing_since_ >= options_.start_timeout)) {
+  if (comparing_since_ &&
+      ((compared && !handshake_.syncing()) || now - *comparing_since_ >= site_.options.start_timeout)) {
     comparing_since_.reset();
   }
-  rounds_.propagate();
+  site_.rounds.propagate();
   return has_more;
 }
 
-bool SiteMachine::receive(ConnectionId connection, std::string_view bytes) {
-  const auto peer = std::ranges::find_if(peers_, [&](const Peer& each) {
-    return each.pairing.is_dialed(connection) || (each.link && each.link->pair.input == connection);
-  });
-  if (peer == peers_.end()) return true;
-  const Result<Message> message = parse_message(bytes, store_);
-  if (!message) {
-    disconnected(connection, message.error().text);
-  } else if (const auto* refusal = std::get_if<Refusal>(&*message)) {
-    disconnected(connection, fmt::format("the peer refuses: {}", refusal->reason));
-  } else if (peer->pairing.awaits_greeting_on(connection)) {
-    receive_greeting(*peer, connection, *message);
-  } else if (peer->pairing.is_dialed(connection)) {
-    // The peer has paired this connection with a call that was answered here, so that call must have ended since.
-    disconnected(connection, "the peer's connection to this node has failed");
-  } else {
-    peer->link->heard_at = env_.now();
-    if (const auto* packet = std::get_if<Packet>(&*message)) return receive_packet(*peer, *packet);
-    if (const auto* status = std::get_if<Status>(&*message)) receive_status(*peer, *status);
-    if (const auto* piece = std::get_if<SnapshotPiece>(&*message)) receive_snapshot(*peer, *piece);
-    if (std::holds_alternative<Greeting>(*message)) close_link(*peer, "the peer sent a second greeting");
+void SiteMachine::accept(ConnectionId connection, std::string_view greeting) {
+  if (const auto accepted = try_accept(connection, greeting); !accepted) {
+    site_.send(connection, Refusal{accepted.error().text});
+    site_.env.close(connection);
   }
-  rounds_.propagate();
+  site_.rounds.propagate();
+}
+
+Result<> SiteMachine::try_accept(ConnectionId connection, std::string_view greeting) {
+  if (stopped_) return fail("the node is changing its role or its dataset");
+  const Result<Message> message = parse_message(greeting.substr(0, kMaxControlBytes + 1), site_.store);
+  const Greeting* theirs = message ? std::get_if<Greeting>(&*message) : nullptr;
+  if (theirs == nullptr) return fail("the greeting is malformed");
+  if (theirs->site == site_.options.name) {
+    return fail("its address belongs to site {} itself; correct site-peer or site-name", theirs->site);
+  }
+  Peer* peer = find_peer(theirs->site);
+  if (peer == nullptr) return fail("site {} has no site-peer named {}; add it there", site_.options.name, theirs->site);
+  if (auto accepted = peer->accept(connection, *theirs); !accepted) return accepted;
+  handshake_.negotiate(*peer);
+  return {};
+}
+
+void SiteMachine::receiving(ConnectionId connection) {
+  for (Peer& peer : peers_) {
+    if (peer.is_link_input(connection)) peer.link->heard_at = site_.env.now();
+  }
+}
+
+bool SiteMachine::receive(ConnectionId connection, std::string_view bytes) {
+  const auto peer = std::ranges::find_if(
+      peers_, [&](const Peer& each) { return each.is_link_input(connection) || each.is_unpaired_input(connection); });
+  if (peer == peers_.end()) return true;
+  bool taken = true;
+  const Result<Message> message = parse_message(bytes, site_.store);
+  if (!message) {
+    peer->disconnected(connection, message.error().text);
+  } else if (const auto* refusal = std::get_if<Refusal>(&*message)) {
+    peer->disconnected(connection, fmt::format("the peer refuses: {}", refusal->reason));
+  } else if (peer->is_link_input(connection)) {
+    taken = receive_on_link(*peer, *message);
+  } else if (const auto greeted = peer->receive_greeting(connection, *message)) {
+    handshake_.negotiate(*peer);
+  } else {
+    peer->disconnected(connection, greeted.error().text);
+  }
+  site_.rounds.propagate();
+  return taken;
+}
+
+bool SiteMachine::receive_on_link(Peer& peer, const Message& message) {
+  peer.link->heard_at = site_.env.now();
+  if (const auto* packet = std::get_if<Packet>(&message)) {
+    if (!peer.receive_packet(*packet)) return false;
+    if (!packet->reports.empty()) close_outdated_links();
+  } else if (const auto* status = std::get_if<Status>(&message)) {
+    handshake_.receive_status(peer, *status);
+  } else if (const auto* piece = std::get_if<SnapshotPiece>(&message);
+             piece != nullptr && asks_for_data(peer.link->stance)) {
+    site_.env.receive_snapshot(peer.link->pair.input, piece->bytes, piece->last);
+    if (piece->last) stop();
+  } else {
+    peer.close_link("the peer sent a second greeting, or a snapshot that was not requested");
+  }
   return true;
 }
 
 void SiteMachine::disconnected(ConnectionId connection, std::string_view reason) {
-  for (Peer& peer : peers_) {
-    if (!peer.link && peer.pairing.is_dialed(connection)) peer.reason = reason;
-    if (peer.link && (peer.link->pair.input == connection || peer.link->pair.output == connection))
-      close_link(peer, reason);
-    peer.pairing.close(connection);
-  }
+  for (Peer& peer : peers_) peer.disconnected(connection, reason);
 }
 
 DataAccess SiteMachine::data_access() const {
-  if (stopped_ || syncing()) return DataAccess::loading;
+  if (stopped_ || handshake_.syncing()) return DataAccess::loading;
   return comparing_since_ ? DataAccess::wait : DataAccess::allowed;
 }
 
 WriteAccess SiteMachine::write_access() const {
   if (!at_limit()) return WriteAccess::allowed;
-  return rounds_.stalled() ? WriteAccess::refused : WriteAccess::wait;
+  return site_.rounds.stalled() ? WriteAccess::refused : WriteAccess::wait;
 }
 
 bool SiteMachine::may_resume_requests() const { return takeover_ == Takeover::complete; }
 
 KeyEditor SiteMachine::edit(Key key) {
   HOLDFAST_ASSERT(tracks_writes());
-  accepted_writes_ = true;
-  if (state_.advanced_in != term()) set_unshared();
-  return {edits_, key, env_.wall_now()};
+  site_.accepted_writes = true;
+  if (site_.state.advanced_in != term()) site_.set_unshared();
+  return {site_.edits, key, site_.env.wall_now()};
 }
 
 bool SiteMachine::may_remove_expired(Key key, WallTime expiry) {
-  return expiry < to_wall(state_.settled_time) && store_.open(key).header().empty();
+  return expiry < to_wall(site_.state.settled_time) && site_.store.open(key).header().empty();
 }
 
 Result<> SiteMachine::join(std::string_view name) {
   Peer* peer = find_peer(name);
   if (peer == nullptr) return fail("no such site is configured as a peer");
-  if (syncing()) return fail("a site sync is already in progress");
-  if (!peer->link || !peer->link->theirs) return fail("site {} is not connected", name);
-  if (peer->link->exchange) return fail("this site is already linked with site {}", name);
-  if (peer->link->donation) return fail("site {} is receiving this site's data", name);
-  if (!env_.replicas_have_site_name()) return fail("a replica does not have this site's site-name");
-  request_data(*peer, Stance::join);
-  peer->reason = "an operator has run SITE JOIN";
-  return {};
+  return handshake_.join(*peer);
 }
 
 Result<> SiteMachine::forget(std::string_view name) {
-  if (auto forgotten = rounds_.forget(name); !forgotten) return forgotten;
-  env_.log(Notice::Level::warning,
-           fmt::format("Site {} is no longer a member. If it has data, it needs SITE JOIN to return", name));
+  if (auto forgotten = site_.rounds.forget(name); !forgotten) return forgotten;
+  site_.env.log(Notice::Level::warning,
+                fmt::format("Site {} is no longer a member. If it has data, it needs SITE JOIN to return", name));
   close_outdated_links();
-  rounds_.propagate();
+  site_.rounds.propagate();
   return {};
 }
 
 // This site's report of the next round follows its writes. A member has that report before it begins the round after,
 // and this site begins the third round once all members have reported the second.
 Result<Round> SiteMachine::begin_wait() {
-  if (!state_.exists()) return fail("this site is not a member of a dataset yet");
-  const Round round = state_.round + 3;
-  rounds_.advance_to(round);
+  if (!site_.state.exists()) return fail("this site is not a member of a dataset yet");
+  const Round round = site_.state.round + 3;
+  site_.rounds.advance_to(round);
   return round;
-}
-
-PeerState SiteMachine::Peer::state() const {
-  if (!link) return PeerState::connecting;
-  if (link->exchange) return link->exchange->caught_up ? PeerState::linked : PeerState::catching_up;
-  if (link->donation) return PeerState::donating;
-  if (asks_for_data(link->stance)) return PeerState::syncing;
-  const bool diverged = link->stance == Stance::diverged || (link->theirs && link->theirs->stance == Stance::diverged);
-  return diverged ? PeerState::diverged : PeerState::comparing;
 }
 
 std::vector<PeerInfo> SiteMachine::peers() const {
   std::vector<PeerInfo> infos;
-  for (const Peer& peer : peers_) {
-    const Millis silence(count_ms(rounds_.silence_of(peer.name)));
-    infos.push_back({peer.name, peer.state(), peer.reason, silence, peer.clock_ahead_by});
+  for (const Peer& peer : peers_) infos.push_back(peer.info());
+  for (const auto& [name, report] : site_.state.reports) {
+    if (name == site_.state.name || report.standing.forgotten || std::ranges::count(site_.options.peers, name) > 0)
+      continue;
+    infos.push_back({.name = name,
+                     .reason = "this member has no site-peer here; add one, or run SITE FORGET if the site is retired",
+                     .silence = Millis(count_ms(site_.rounds.silence_of(name))),
+                     .lag = Millis(count_ms(site_.rounds.time_waited_for(report))),
+                     .configured = false,
+                     .member = true});
   }
   return infos;
 }
 
-SiteMachine::Peer* SiteMachine::find_peer(std::string_view name) {
+size_t SiteMachine::outbox_bytes() const {
+  size_t bytes = 0;
+  for (const Outbox* outbox : site_.edits.outboxes) bytes += outbox->memory();
+  return bytes;
+}
+
+Peer* SiteMachine::find_peer(std::string_view name) {
   const auto found = std::ranges::find(peers_, name, &Peer::name);
   return found == peers_.end() ? nullptr : &*found;
-}
-
-bool SiteMachine::syncing() const {
-  return std::ranges::any_of(peers_, [](const Peer& peer) { return peer.link && asks_for_data(peer.link->stance); });
-}
-
-void SiteMachine::take_term() {
-  close_connections("this primary has taken a new term");
-  rounds_.take_term();
-  edits_.writer = term().writer;
-}
-
-void SiteMachine::set_unshared() {
-  if (!std::exchange(state_.unshared, true)) record_.state_changed();
 }
 
 void SiteMachine::enforce_limit() {
   std::string_view chosen;
   bool partitioned = false;
-  for (const auto& [site, report] : state_.reports) {
-    if (site == state_.name || report.standing.forgotten) continue;
+  for (const auto& [site, report] : site_.state.reports) {
+    if (site == site_.state.name || report.standing.forgotten) continue;
     if (report.standing.is_newcomer()) {
       chosen = site;
     } else {
-      partitioned |= rounds_.silence_of(site) >= kSilenceTimeout;
+      partitioned |= site_.rounds.silence_of(site) >= kSilenceTimeout;
     }
   }
   // Beyond a partition, the newcomer may long have finished its sync and accepted writes.
   if (partitioned) chosen = {};
-  if (chosen.empty() && options_.limit_action == LimitAction::forget && rounds_.stalled() &&
-      rounds_.silence_of(laggard()) >= kForgetAfter) {
+  if (chosen.empty() && site_.options.limit_action == LimitAction::forget && site_.rounds.stalled() &&
+      site_.rounds.silence_of(laggard()) >= kForgetAfter) {
     chosen = laggard();
   }
   if (!chosen.empty() && forget(chosen)) {
-    env_.log(Notice::Level::warning,
-             fmt::format("Site {} was forgotten because the metadata kept for it reached site-metadata-limit", chosen));
-  }
-}
-
-void SiteMachine::log_reason(Peer& peer) {
-  if (peer.reason == peer.logged_reason || env_.now() < peer.next_log_at) return;
-  if (peer.reason.empty() && peer.state() != PeerState::linked) return;
-  peer.logged_reason = peer.reason;
-  peer.next_log_at = env_.now() + kHeartbeatInterval;
-  env_.log(peer.state() == PeerState::diverged ? Notice::Level::warning : Notice::Level::notice,
-           fmt::format("Site link to {}: {}", peer.name, peer.reason.empty() ? "linked" : peer.reason));
-}
-
-void SiteMachine::close_link(Peer& peer, std::string_view reason) {
-  if (!peer.link) return;
-  peer.reason = reason;
-  if (peer.link->exchange) std::erase(edits_.outboxes, &peer.link->exchange->outbox);
-  env_.close(peer.link->pair.input);
-  env_.close(peer.link->pair.output);
-  peer.link.reset();
-  peer.pairing.pause();
-}
-
-void SiteMachine::close_connections(std::string_view reason) {
-  for (Peer& peer : peers_) {
-    close_link(peer, reason);
-    peer.pairing.close_all();
+    site_.env.log(
+        Notice::Level::warning,
+        fmt::format("Site {} was forgotten because the metadata kept for it reached site-metadata-limit", chosen));
   }
 }
 
 // Rounds no longer wait for a replaced or forgotten primary, so its writes could arrive after they have settled.
-bool SiteMachine::is_outdated(const Peer& peer) const {
-  if (!peer.link) return false;
-  const Standing known = state_.standing_of(peer.name);
-  if (peer.link->donation) return !known.is_member_as(peer.link->donation->incarnation);
-  return peer.link->exchange && known != Standing{peer.link->theirs->incarnation, false, peer.link->pair.rank.term};
-}
-
 void SiteMachine::close_outdated_links() {
   for (Peer& peer : peers_) {
-    if (is_outdated(peer)) close_link(peer, "the peer has been replaced or forgotten");
+    if (peer.is_outdated()) peer.close_link("the peer has been replaced or forgotten");
   }
-}
-
-void SiteMachine::send(ConnectionId connection, const Message& message) {
-  rounds_.propagate();
-  env_.send(connection, encode_message(message));
 }
 
 Result<> SiteMachine::check_invariants() const {
@@ -274,20 +251,20 @@ Result<> SiteMachine::check_invariants() const {
     const SiteLink& link = *peer.link;
     if (stopped_) return fail("a stopped machine has a site link");
     if (link.exchange && (link.donation || link.stance != Stance::link)) return fail("packets flow without agreement");
-    if (link.exchange && link.theirs->dataset != state_.dataset) return fail("packets flow between two datasets");
-    if (is_outdated(peer)) return fail("a replaced or forgotten primary still has its site link");
+    if (link.exchange && link.theirs->dataset != site_.state.dataset) return fail("packets flow between two datasets");
+    if (peer.is_outdated()) return fail("a replaced or forgotten primary still has its site link");
     exchanges += link.exchange.has_value();
     donations += link.donation.has_value();
     syncs += asks_for_data(link.stance);
   }
-  if (exchanges != edits_.outboxes.size()) return fail("the outboxes do not match the site links");
+  if (exchanges != site_.edits.outboxes.size()) return fail("the outboxes do not match the site links");
   if (syncs > 1) return fail("a site syncs from two peers");
-  if (exchanges + donations > 0 && (syncs > 0 || !state_.exists() || rounds_.superseded())) {
+  if (exchanges + donations > 0 && (syncs > 0 || !site_.state.exists() || site_.rounds.superseded())) {
     return fail("a primary sends data that is not its site's");
   }
-  if (!state_.exists() && store_.metadata_bytes() > 0) return fail("there is metadata without a site state");
-  if (!record_.empty()) return fail("a change to the site state has not been propagated");
-  return rounds_.check_invariants();
+  if (!site_.state.exists() && site_.store.metadata_bytes() > 0) return fail("there is metadata without a site state");
+  if (!site_.record.empty()) return fail("a change to the site state has not been propagated");
+  return site_.rounds.check_invariants();
 }
 
 }  // namespace holdfast::node::sites

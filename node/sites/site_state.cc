@@ -21,7 +21,7 @@ Report SiteState::report_of(std::string_view site) const {
 
 Result<SiteState> adopt_state(SiteState donor, std::string_view name) {
   const Standing own = donor.standing_of(name);
-  if (own.incarnation == 0 || own.forgotten || donor.name == name) {
+  if (!own.is_member() || donor.name == name) {
     return fail("the snapshot is not from a peer that lists site {} as a member", name);
   }
   // The donor may not have published its last report, so the receiver must not relay it.
@@ -51,6 +51,7 @@ void put_reports(std::string& to, const Reports& reports) {
     put_number(to, report.number);
     put_number(to, report.round);
     put_word(to, report.view);
+    put_number(to, report.types);
   }
 }
 
@@ -91,7 +92,7 @@ Reports read_reports(Decoder& from) {
   Reports reports;
   for (uint64_t left = from.up_to(kMaxKnownSites); left > 0 && from.ok(); --left) {
     std::string site = read_site_name(from);
-    const Report report{read_standing(from), from.number(), from.round(), from.word()};
+    const Report report{read_standing(from), from.number(), from.round(), from.word(), from.number()};
     from.require(report.standing.incarnation != 0 && reports.emplace(std::move(site), report).second);
   }
   return reports;

@@ -34,8 +34,9 @@ struct Standing {
   bool forgotten = false;
   Term term;  // zero for a newcomer, until it has completed its first sync and linked
 
+  bool is_member() const { return incarnation != 0 && !forgotten; }
   bool is_member_as(uint64_t wanted) const { return incarnation == wanted && !forgotten; }
-  bool is_newcomer() const { return incarnation != 0 && !forgotten && term == Term(); }
+  bool is_newcomer() const { return is_member() && term == Term(); }
   auto operator<=>(const Standing&) const = default;
 };
 
@@ -47,6 +48,9 @@ struct Report {
   uint64_t number = 0;  // 0 if the primary is known, but none of its reports
   Round round = 0;
   View view = 0;
+  // The cell types that the site can merge. Unknown bits are stored and relayed, so that a release with a new type can
+  // refuse it until all members report it.
+  uint64_t types = 0;
   auto operator<=>(const Report&) const = default;
 };
 using Reports = std::map<std::string, Report, std::less<>>;

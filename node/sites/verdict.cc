@@ -37,11 +37,12 @@ Verdict judge_same_dataset(const Comparison& c) {
         known.standing.incarnation < c.theirs.incarnation || c.theirs.receiver.incarnation < incarnation;
     return {is_news && c.just_met ? Stance::wait : Stance::diverged, "one site is not a member at the other"};
   }
-  if (known.standing.term > c.peer_term) return {Stance::wait, "the peer's site has a newer primary"};
+  if (known.standing.term > c.peer_term)
+    return {Stance::wait, "the node that was reached is no longer its site's newest primary"};
   if (c.own.round < c.theirs.round - 1) return judge_stale_site(c);
   // A third site may have relayed a report that is newer than the status.
   if (known.standing.term == c.peer_term && known.round > c.theirs.round) return {Stance::link};
-  if (c.theirs.round < c.own.round - 1) return {Stance::wait, "the peer is stale"};
+  if (c.theirs.round < c.own.round - 1) return {Stance::wait, "the peer is stale, so it has to sync"};
   if (!shares_recent_round(c.own, c.theirs)) return {Stance::diverged, kSeparateHistories};
   return {Stance::link};
 }

@@ -71,6 +71,9 @@ void World::transmit_to_caller(Connection& connection, bool jitter) {
   if (connection.callee != nullptr) open_gate(connection);
   const size_t in_transit = connection.wire.size() - connection.arrived;
   connection.arrived += jitter && chance(0.3) ? random().below(in_transit + 1) : in_transit;
+  if (connection.caller != nullptr && connection.wire.size() - connection.arrived < in_transit) {
+    connection.caller->machine->receiving(connection.id);
+  }
   while (connection.caller != nullptr && connection.arrived > 0) {
     const std::string_view input(connection.wire.data(), connection.arrived);
     const auto size = complete_message_size(input, size_t{1} << 20);

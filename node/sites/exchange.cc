@@ -1,0 +1,118 @@
+#include "node/sites/exchange.h"
+
+#include <utility>
+
+namespace holdfast::node::sites {
+
+Exchange::Exchange(SiteContext& site, std::string_view peer, ConnectionId output, LagMeter& lag)
+    : site_(site), peer_(peer), output_(output), lag_(lag), started_(site.env.now()), batch_round_(site.state.round) {
+  site_.edits.outboxes.push_back(&outbox_);
+}
+
+Exchange::~Exchange() { std::erase(site_.edits.outboxes, &outbox_); }
+
+bool Exchange::send() {
+  const SiteState& state = site_.state;
+  const Instant now = site_.env.now();
+  // While rounds continue through a third site, the outbox of a slow site link would collect names without bound.
+  if (batch_round_ <= state.horizon()) {
+    outbox_.restart();
+    batch_round_ = state.round;
+    reports_version_ = 0;
+  }
+  const bool has_new_reports = reports_version_ != site_.rounds.reports_version();
+  const bool wants_probe = lag_.poll(now);
+  if (outbox_.empty() && !has_new_reports && !wants_probe && !owes_acknowledgement_ && now < heartbeat_at_)
+    return false;
+  if (!site_.env.has_room(output_)) return false;
+
+  if (!outbox_.within_batch()) {
+    outbox_.begin_batch();
+    batch_round_ = state.round;
+    reports_version_ = site_.rounds.reports_version();
+    if (has_new_reports) batch_reports_ = site_.rounds.published_reports();
+    if (wants_probe) lag_.probe_begun(now);
+    batch_is_probe_ |= wants_probe;
+  }
+  const std::string keys = outbox_.take(site_.store, state.horizon(), site_.options.packet_bytes);
+  Packet packet{.round = state.round,
+                .highest_round = state.highest_round,
+                .clock = state.clock.now(site_.env.wall_now()),
+                .ends_batch = !outbox_.within_batch(),
+                .keys = keys,
+                .epoch = site_.env.epoch(),
+                .acknowledges_probe = std::exchange(owes_acknowledgement_, false)};
+  if (packet.ends_batch) packet.reports = std::exchange(batch_reports_, {});
+  packet.is_probe = packet.ends_batch && std::exchange(batch_is_probe_, false);
+  note_progress(packet);
+  site_.send(output_, std::move(packet));
+  heartbeat_at_ = now + kHeartbeatInterval;
+  return !outbox_.empty() && site_.env.has_room(output_);
+}
+
+Result<Exchange::Reception> Exchange::receive(const Packet& packet) {
+  if (const auto checked = check(packet); !checked) return std::unexpected(checked.error());
+  site_.rounds.heard_from(peer_);
+  const Reception reception = merge_if_possible(packet);
+  if (!reception.taken) return reception;
+  owes_acknowledgement_ |= packet.is_probe;
+  if (packet.acknowledges_probe) lag_.acknowledged(site_.env.now());
+  note_progress(packet);
+  return reception;
+}
+
+Result<> Exchange::check(const Packet& packet) const {
+  const SiteState& state = site_.state;
+  if (state.round < packet.round - 1) return fail("this site has fallen behind the peer");
+  // An old packet can be skipped only if a later report of its sender has come through a third site, after the same
+  // writes. Otherwise, the sender's next report would vouch for writes that were never merged.
+  if (packet.round < state.round - 1 && state.report_of(peer_).round <= packet.round) {
+    return fail("the peer has fallen behind this site");
+  }
+  size_t sites = state.reports.size();
+  for (const auto& [site, report] : packet.reports) sites += !state.reports.contains(site);
+  if (sites > kMaxKnownSites) return fail("the peer reports too many sites");
+  return {};
+}
+
+Exchange::Reception Exchange::merge_if_possible(const Packet& packet) {
+  const bool overtaken = packet.round < site_.state.round - 1;
+  if (overtaken) return {};
+  if (to_wall(packet.clock) - site_.env.wall_now() > site_.options.max_clock_skew &&
+      packet.clock > site_.state.clock.latest()) {
+    // If a heartbeat waited, it would block the site link long after the peer's clock has been corrected.
+    const bool is_heartbeat = packet.keys.empty() && packet.reports.empty();
+    return {is_heartbeat,
+            "the peer's clock is ahead by more than site-max-clock-skew, so its writes are delayed; synchronize the "
+            "clocks"};
+  }
+  if (!site_.env.begin_merge()) {
+    return {false, "this node cannot write, so the peer's writes are delayed; check its disk and its replicas"};
+  }
+  merge(packet);
+  site_.rounds.propagate();
+  site_.env.end_merge();
+  return {};
+}
+
+void Exchange::merge(const Packet& packet) {
+  site_.state.clock.observe(packet.clock);
+  // A clear removes the cells without metadata, so this site must first drop whatever the sender has dropped.
+  site_.rounds.learn_round(packet.highest_round);
+  const WallTime wall = site_.env.wall_now();
+  Decoder keys(packet.keys);
+  for (KeyChange change; read_key_change(keys, site_.store.databases(), change);) {
+    KeyEditor(site_.edits, change.key, wall).merge(change, &outbox_);
+  }
+  caught_up_ |= packet.ends_batch;
+  for (const auto& [site, report] : packet.reports) {
+    if (site != site_.state.name) site_.rounds.learn(site, report);
+  }
+}
+
+// A site link that keeps failing begins its first batch again and again, which is no progress.
+void Exchange::note_progress(const Packet& packet) {
+  if (!packet.ends_batch && site_.env.now() - started_ >= kSilenceTimeout) site_.rounds.batch_progressed();
+}
+
+}  // namespace holdfast::node::sites

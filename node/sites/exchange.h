@@ -1,0 +1,53 @@
+// Sends and merges the packets of one site link, once both primaries have agreed to link.
+#pragma once
+
+#include <string_view>
+
+#include "node/sites/lag_meter.h"
+#include "node/sites/site_context.h"
+
+namespace holdfast::node::sites {
+
+class Exchange {
+ public:
+  struct Reception {
+    bool taken = true;          // If not, the packet must be offered again.
+    std::string_view obstacle;  // a static text that says why the peer's writes are delayed
+  };
+
+  // The peer's name and the meter must outlive the exchange.
+  Exchange(SiteContext& site, std::string_view peer, ConnectionId output, LagMeter& lag);
+  ~Exchange();
+  Exchange(const Exchange&) = delete;
+  Exchange& operator=(const Exchange&) = delete;
+
+  // Sends at most one packet, and returns whether there is more to send immediately.
+  bool send();
+  // Fails if the site link must close.
+  Result<Reception> receive(const Packet& packet);
+
+  bool caught_up() const { return caught_up_; }
+  size_t outbox_bytes() const { return outbox_.memory(); }
+
+ private:
+  Result<> check(const Packet& packet) const;
+  Reception merge_if_possible(const Packet& packet);
+  void merge(const Packet& packet);
+  void note_progress(const Packet& packet);
+
+  SiteContext& site_;
+  const std::string_view peer_;
+  const ConnectionId output_;
+  LagMeter& lag_;
+  const Instant started_;
+  Outbox outbox_;
+  Round batch_round_;  // in which the last batch began
+  Reports batch_reports_;
+  bool batch_is_probe_ = false;
+  uint64_t reports_version_ = 0;
+  Instant heartbeat_at_;
+  bool owes_acknowledgement_ = false;
+  bool caught_up_ = false;
+};
+
+}  // namespace holdfast::node::sites

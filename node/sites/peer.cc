@@ -1,0 +1,158 @@
+#include "node/sites/peer.h"
+
+#include <algorithm>
+#include <utility>
+
+namespace holdfast::node::sites {
+
+Peer::Peer(SiteContext& site, std::string name)
+    : name(std::move(name)),
+      reason("the peer has not been reached yet"),
+      site_(site),
+      pairing_(site.env),
+      lag_(site.env.now()),
+      logged_reason_(reason) {}
+
+void Peer::poll_connections() {
+  if (link && site_.env.now() - link->heard_at >= kSilenceTimeout) {
+    close_link("the peer has stopped sending; check the peer and the network");
+  }
+  if (!link && pairing_.greeting_is_overdue()) reason = "the peer does not reply; check site-peer and the network";
+  if (pairing_.poll(pair())) pairing_.dialed(site_.env.dial(name, encode_message(greeting())));
+}
+
+Greeting Peer::greeting() const {
+  return {.site = site_.options.name,
+          .databases = static_cast<uint64_t>(site_.store.databases()),
+          .epoch = site_.env.epoch(),
+          .term = site_.rounds.term()};
+}
+
+Result<uint64_t> Peer::check_greeting(const Greeting& theirs) const {
+  const Greeting own = greeting();
+  const uint64_t version = std::min(own.newest_version, theirs.newest_version);
+  if (version < std::max(own.oldest_version, theirs.oldest_version)) {
+    return fail("site {} speaks protocol versions {} to {}, but site {} speaks {} to {}; upgrade site {}", name,
+                theirs.oldest_version, theirs.newest_version, own.site, own.oldest_version, own.newest_version,
+                version == own.newest_version ? own.site : name);
+  }
+  if (theirs.databases != own.databases) {
+    return fail("site {} has {} databases, but site {} has {}; set 'databases' to the same number", name,
+                theirs.databases, own.site, own.databases);
+  }
+  return version;
+}
+
+Result<> Peer::accept(ConnectionId connection, const Greeting& theirs) {
+  if (const auto version = check_greeting(theirs); !version) return std::unexpected(version.error());
+  site_.send(connection, greeting());
+  pairing_.called(connection, {theirs.epoch, theirs.term});
+  pair_connections();
+  return {};
+}
+
+Result<> Peer::receive_greeting(ConnectionId connection, const Message& message) {
+  // The peer has paired this connection with a call that was accepted here, so that call must have ended since.
+  if (!pairing_.awaits_greeting_on(connection)) return fail("the peer's connection to this node has failed");
+  const auto* theirs = std::get_if<Greeting>(&message);
+  if (theirs == nullptr) return fail("the peer sent no greeting");
+  if (theirs->site != name) return fail("its address belongs to site {}; correct site-peer", theirs->site);
+  const auto version = check_greeting(*theirs);
+  if (!version) return std::unexpected(version.error());
+  if (!link) reason = "the peer is reachable, but has not connected to this node; if this lasts, see INFO sites there";
+  pairing_.reached({theirs->epoch, theirs->term}, *version, pair());
+  pair_connections();
+  return {};
+}
+
+void Peer::pair_connections() {
+  const std::optional<ConnectionPair> found = pairing_.take_pair();
+  if (!found) return;
+  close_link({});
+  link.emplace(*found, site_.env.now());
+  reason = "the sites are comparing their states";
+}
+
+void Peer::disconnected(ConnectionId connection, std::string_view why) {
+  if (!link && pairing_.is_dialed(connection)) reason = why;
+  if (link && (link->pair.input == connection || link->pair.output == connection)) close_link(why);
+  pairing_.close(connection);
+}
+
+void Peer::close_link(std::string_view why) {
+  if (!link) return;
+  reason = why;
+  site_.env.close(link->pair.input);
+  site_.env.close(link->pair.output);
+  link.reset();
+  lag_.link_closed(site_.env.now());
+  pairing_.pause();
+}
+
+void Peer::close_connections(std::string_view why) {
+  close_link(why);
+  pairing_.close_all();
+}
+
+void Peer::begin_exchange() {
+  site_.rounds.learn(name, {{link->theirs->incarnation, false, link->pair.rank.term}});
+  link->exchange.emplace(site_, name, link->pair.output, lag_);
+}
+
+bool Peer::receive_packet(const Packet& packet) {
+  const auto reception = link->exchange ? link->exchange->receive(packet)
+                                        : fail("the peer sent a packet before both sites had agreed to link");
+  if (!reception) {
+    close_link(reception.error().text);
+    return true;
+  }
+  // A primary may learn its epoch after it has linked. With the old one, a stray replica could outrank it.
+  link->pair.rank.epoch = packet.epoch;
+  clock_ahead_by_ = to_wall(packet.clock) - site_.env.wall_now();
+  reason = reception->obstacle;
+  return reception->taken;
+}
+
+bool Peer::is_outdated() const {
+  if (!link) return false;
+  const Standing known = site_.state.standing_of(name);
+  if (link->donation) return !known.is_member_as(link->donation->incarnation);
+  return link->exchange && known != Standing{link->theirs->incarnation, false, link->pair.rank.term};
+}
+
+PeerState Peer::state() const {
+  if (!link) return PeerState::connecting;
+  if (link->exchange) return link->exchange->caught_up() ? PeerState::linked : PeerState::catching_up;
+  if (link->asked_for_data_at) return PeerState::donating;
+  if (asks_for_data(link->stance)) return PeerState::syncing;
+  const bool diverged = link->stance == Stance::diverged || (link->theirs && link->theirs->stance == Stance::diverged);
+  return diverged ? PeerState::diverged : PeerState::comparing;
+}
+
+PeerInfo Peer::info() const {
+  return {.name = name,
+          .state = state(),
+          .reason = reason,
+          .silence = Millis(count_ms(site_.rounds.silence_of(name))),
+          .clock_ahead_by = clock_ahead_by_,
+          .lag = Millis(count_ms(lag_.lag(site_.env.now()))),
+          .member = site_.state.standing_of(name).is_member(),
+          .protocol = link ? link->pair.version : 0,
+          .outbox_bytes = link && link->exchange ? link->exchange->outbox_bytes() : 0};
+}
+
+// The addresses of a peer often fail for different reasons, which would otherwise alternate in the server log.
+void Peer::log_reason() {
+  constexpr Seconds kRepeatAfter{300};
+  if (reason == logged_reason_ || (reason.empty() && state() != PeerState::linked)) return;
+  const Instant now = site_.env.now();
+  if (now < next_log_at_) return;
+  logged_reason_ = reason;
+  std::erase_if(logged_at_, [&](const auto& each) { return reason.empty() || now - each.second >= kRepeatAfter; });
+  if (!logged_at_.emplace(reason, now).second) return;
+  next_log_at_ = now + kHeartbeatInterval;
+  site_.env.log(state() == PeerState::diverged ? Notice::Level::warning : Notice::Level::notice,
+                fmt::format("Site link to {}: {}", name, reason.empty() ? "linked" : reason));
+}
+
+}  // namespace holdfast::node::sites

@@ -1,0 +1,36 @@
+// What the parts of one SiteMachine share.
+#pragma once
+
+#include <utility>
+
+#include "node/sites/key_editor.h"
+#include "node/sites/rounds.h"
+
+namespace holdfast::node::sites {
+
+struct SiteContext {
+  SiteContext(SiteOptions options, SiteEnvironment& env, SiteStore& store, SiteState& state)
+      : options(std::move(options)), env(env), store(store), state(state) {}
+  SiteContext(const SiteContext&) = delete;
+  SiteContext& operator=(const SiteContext&) = delete;
+
+  // A message may show changes to the site state, so the reply gate must know them first.
+  void send(ConnectionId connection, const Message& message) {
+    rounds.propagate();
+    env.send(connection, encode_message(message));
+  }
+  void set_unshared() {
+    if (!std::exchange(state.unshared, true)) record.state_changed();
+  }
+
+  SiteOptions options;
+  SiteEnvironment& env;
+  SiteStore& store;
+  SiteState& state;
+  StateRecordWriter record;
+  Rounds rounds{env, store, state, record};
+  EditContext edits{store, state, record};
+  bool accepted_writes = false;
+};
+
+}  // namespace holdfast::node::sites
