@@ -27,6 +27,7 @@ class Exchange {
   Result<Reception> receive(const Packet& packet);
 
   bool caught_up() const { return caught_up_; }
+  bool has_unsent() const { return !outbox_.empty(); }
   size_t outbox_bytes() const { return outbox_.memory(); }
 
  private:

@@ -145,6 +145,10 @@ std::string encode_message(const Message& message) {
   return bytes;
 }
 
+bool is_refusal(std::string_view encoded) {
+  return encoded.size() > kLengthBytes && static_cast<MessageKind>(encoded[kLengthBytes]) == MessageKind::refusal;
+}
+
 Result<size_t> complete_message_size(std::string_view input, size_t limit) {
   if (input.size() <= kLengthBytes) return 0;
   const uint64_t size = Decoder(input).word();

@@ -81,6 +81,7 @@ struct SnapshotPiece {
 using Message = std::variant<Greeting, Refusal, Status, Packet, SnapshotPiece>;
 
 std::string encode_message(const Message& message);
+bool is_refusal(std::string_view encoded);
 // Returns the size of the message at the front of the input, or 0 if it is incomplete. Fails as soon as the first nine
 // bytes show an unknown kind, or a size above `limit` or the limit of that kind.
 Result<size_t> complete_message_size(std::string_view input, size_t limit);

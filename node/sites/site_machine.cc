@@ -9,9 +9,7 @@ namespace holdfast::node::sites {
 
 SiteMachine::SiteMachine(SiteOptions options, SiteEnvironment& env, SiteStore& store, SiteState& state,
                          Takeover takeover)
-    : site_(options, env, store, state),
-      handshake_(site_, peers_, takeover == Takeover::detached),
-      takeover_(takeover) {
+    : site_(options, env, store, state), handshake_(site_, peers_, takeover == Takeover::detached) {
   const bool detached = takeover == Takeover::detached;
   configure(std::move(options));
   if (site_.state.exists() && (site_.state.name != site_.options.name || detached)) {
@@ -66,6 +64,16 @@ bool SiteMachine::poll() {
   }
   site_.rounds.propagate();
   return has_more;
+}
+
+bool SiteMachine::flush() {
+  bool has_unsent = false;
+  for (Peer& peer : peers_) {
+    if (!peer.link || !peer.link->exchange) continue;
+    peer.link->exchange->send();
+    has_unsent |= peer.link->exchange->has_unsent();
+  }
+  return has_unsent;
 }
 
 void SiteMachine::accept(ConnectionId connection, std::string_view greeting) {
@@ -148,8 +156,6 @@ WriteAccess SiteMachine::write_access() const {
   if (!at_limit()) return WriteAccess::allowed;
   return site_.rounds.stalled() ? WriteAccess::refused : WriteAccess::wait;
 }
-
-bool SiteMachine::may_resume_requests() const { return takeover_ == Takeover::complete; }
 
 KeyEditor SiteMachine::edit(Key key) {
   HOLDFAST_ASSERT(tracks_writes());

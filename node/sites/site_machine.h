@@ -43,6 +43,8 @@ class SiteMachine {
   // Runs the timers and sends at most one packet to each peer. Call it at the end of each turn, and at least every 100 ms.
   // Returns whether there is more to send immediately.
   bool poll();
+  // Only sends packets, and propagates nothing. Returns whether some peer has yet to be sent a write.
+  bool flush();
   // A client has sent SITE HELLO with this argument. The machine now owns the connection.
   void accept(ConnectionId connection, std::string_view greeting);
   // A part of a message has arrived on a dialed connection, so the peer is not silent.
@@ -56,9 +58,6 @@ class SiteMachine {
   DataAccess data_access() const;
   // Applies the metadata limit to a client's write. The error for a refusal should name laggard().
   WriteAccess write_access() const;
-  // Returns whether a proxy may resend requests that it sent to the previous primary. If the takeover was incomplete,
-  // such a write could run again and also return from another site.
-  bool may_resume_requests() const;
   // Returns the time that decides whether keys are expired.
   WallTime now() const { return to_wall(site_.state.clock.now(site_.env.wall_now())); }
   // Returns whether there is a site state. Without one, the next three functions must not be called.
@@ -98,7 +97,6 @@ class SiteMachine {
   Peers peers_;
   Handshake handshake_;
   std::optional<Instant> comparing_since_;  // while data commands wait after an incomplete takeover
-  const Takeover takeover_;
   bool stopped_ = false;
 };
 

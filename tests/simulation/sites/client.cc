@@ -7,6 +7,8 @@ namespace holdfast::simulation::sites {
 
 namespace {
 
+constexpr Key kDebitKey{0, "debit"}, kCreditKey{1, "credit"};
+
 void assign_cell(Command& command, World& world, Cell cell) {
   if (!command.open(cell.type)) {
     if (cell.type != CellType::string) return;
@@ -80,19 +82,35 @@ void keep_session_alive(Primary& primary) {
   command.expire(Millis(1500));
 }
 
+void transfer(Primary& primary) {
+  primary.begin_transaction();
+  for (const Key key : {kDebitKey, kCreditKey}) {
+    Command command(primary, key);
+    command.open(CellType::string);
+    command.add(kStringCell, {1});
+  }
+  primary.end_transaction();
+}
+
 }  // namespace
+
+bool accounts_balance(MemoryStore& store) {
+  const StoredValue *debit = store.find(kDebitKey), *credit = store.find(kCreditKey);
+  return debit == nullptr || credit == nullptr ? debit == credit : *debit == *credit;
+}
 
 Command::Command(Primary& primary, Key key)
     : primary_(primary),
       key_(key),
       now_(primary.machine->now()),
       editor_(new KeyEditor(primary.machine->edit(key))),
-      store_(primary.data.store.open(key)) {}
+      store_(primary.data.store.open(key)) {
+  primary.begin_transaction();
+}
 
 Command::~Command() {
   editor_.reset();
-  primary_.machine->end_transaction();
-  primary_.end_event();
+  primary_.end_transaction();
 }
 
 const StoredValue* Command::visible() const {
@@ -108,8 +126,7 @@ size_t Command::note(Write write) {
                kKinds[static_cast<int>(write.kind)], write.stamp.time, primary_.data.state.round,
                describe(primary_.data.store.find(key_)));
   }
-  primary_.note_client_write();
-  return world.oracle.note(key_, std::move(write), primary_.data.writes);
+  return primary_.note_client_write(key_, std::move(write));
 }
 
 // Recently written cells are removed by puts, which also win over earlier puts that have not arrived.
@@ -191,6 +208,8 @@ void run_command(Primary& primary, Workload workload) {
     case Workload::counter:
       increment(primary);
       return;
+    case Workload::transfer:
+      return transfer(primary);
     case Workload::queue:
       return use_queue(primary);
     case Workload::rate_limit:
@@ -216,11 +235,13 @@ void set_string(Primary& primary, Key key, const std::string& value) {
 size_t increment(Primary& primary) {
   Command command(primary, kCounterKey);
   command.open(CellType::string);
-  if (primary.unacknowledged.size() == 4) primary.unacknowledged.pop_front();
-  return primary.unacknowledged.emplace_back(command.add(kStringCell, {1}));
+  return command.add(kStringCell, {1});
 }
 
 void flush_all(Primary& primary) {
+  primary.begin_transaction();
+  for (const Key key : {kDebitKey, kCreditKey}) Command(primary, key).remove();
+  primary.end_transaction();
   while (!primary.data.store.values.empty()) {
     const OwnedKey key = primary.data.store.values.begin()->first;
     Command(primary, key).remove();

@@ -15,7 +15,7 @@ inline constexpr Key kMixedKey{0, "mixed"};
 inline constexpr Key kSoloKey{1, "solo"};
 inline constexpr Key kCounterKey{0, "counter"};
 
-// One transaction on one key. It ends in the destructor.
+// The writes to one key. They are a transaction that ends in the destructor, unless the primary is already in one.
 class Command {
  public:
   Command(Primary& primary, Key key);
@@ -42,15 +42,30 @@ class Command {
   KeyStore& store_;
 };
 
-enum class Workload : uint8_t { string, hash, set, zset, mixed, solo, counter, queue, rate_limit, score, session };
-inline constexpr uint64_t kWorkloads = 11;
+enum class Workload : uint8_t {
+  string,
+  hash,
+  set,
+  zset,
+  mixed,
+  solo,
+  counter,
+  queue,
+  rate_limit,
+  score,
+  session,
+  transfer
+};
+inline constexpr uint64_t kWorkloads = 12;
 
 void run_command(Primary& primary, Workload workload);
 // SET, which also works without a site state.
 void set_string(Primary& primary, Key key, const std::string& value);
-// Increments kCounterKey through the proxy, and returns the number of the write.
+// Increments kCounterKey, and returns the number of the write.
 size_t increment(Primary& primary);
 void flush_all(Primary& primary);
+// Returns whether the two keys that each transfer writes in one transaction are equal.
+bool accounts_balance(MemoryStore& store);
 
 std::vector<std::pair<OwnedCell, CellMetadata>> unsettled_cells(Dataset& data, Key key);
 

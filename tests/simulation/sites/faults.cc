@@ -25,9 +25,11 @@ class RandomHistory : public World {
     if (settings.strict) workloads_[0] = Workload::counter;
     if (chance(0.7)) configure([](SiteOptions& options) { options.max_clock_skew = Seconds(100); });
     if (chance(0.7)) configure([](SiteOptions& options) { options.start_timeout = Millis(200); });
-    Primary& first = at(any_site());
+    ModelPrimary& first = at(any_site());
     set_string(first, {0, "string"}, "7");
     first.replicate();
+    // The limit may cancel a newcomer that has already synced, which then needs an operator.
+    if (has_disasters() && chance(0.2)) configure([](SiteOptions& options) { options.metadata_limit = 60; });
     run_period(pick({0, 40}));
     founded_ = true;
     if (chance(0.15)) {
@@ -53,13 +55,13 @@ class RandomHistory : public World {
     for (int step = 0; step < steps && !failed(); ++step) {
       if (step < 2 || chance(fault_rate)) inject_fault();
       run_for(between(1, longest_step));
-      for (Primary* primary : processes()) run_process(*primary, load);
+      for (ModelPrimary* primary : processes()) run_process(*primary, load);
       transmit(true);
     }
     settle();
   }
 
-  void run_process(Primary& primary, double load) {
+  void run_process(ModelPrimary& primary, double load) {
     if (chance(load) && primary.accepts_writes() && oracle.size() < kMaxWrites / 2) write(primary);
     if (chance(0.7)) primary.replicate(chance(0.8) ? SIZE_MAX : 1);
     if (chance(0.9)) primary.poll();
@@ -69,7 +71,7 @@ class RandomHistory : public World {
     }
   }
 
-  void write(Primary& primary) {
+  void write(ModelPrimary& primary) {
     if (!primary.machine->tracks_writes()) {
       if (settings.cache || (has_disasters() && chance(0.1))) set_string(primary, {0, "string"}, "early");
     } else if (chance(0.01) && (primary.site == 0 || settings.faults != Faults::network)) {
@@ -101,7 +103,7 @@ class RandomHistory : public World {
     } else if (choice < 67) {
       note("the network and the disks recover");
       heal();
-      for (Primary* primary : processes()) primary->disk_full = false;
+      for (ModelPrimary* primary : processes()) primary->disk_full = false;
     } else if (choice < 87) {
       note("connections to {} are interrupted", site_name(site));
       for (auto& [id, connection] : connections) {

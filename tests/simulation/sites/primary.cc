@@ -28,27 +28,31 @@ std::vector<std::string> saved_state(Dataset& data) {
 
 }  // namespace
 
-Primary::Primary(World& world, int site, Dataset dataset, Takeover takeover)
+Result<> Dataset::apply(const Transaction& transaction) {
+  for (const std::string& record : transaction.records) {
+    if (auto applied = apply_state_record(record, state, store); !applied) return applied;
+  }
+  for (const auto& [key, value] : transaction.values) {
+    value ? void(store.values.insert_or_assign(key, *value)) : void(store.values.erase(key));
+  }
+  writes = transaction.writes;
+  written_blindly = transaction.written_blindly;
+  return {};
+}
+
+Primary::Primary(World& world, int site, Dataset dataset)
     : world(world),
       site(site),
       label(fmt::format("{}{}", site_name(site), ++world.outcome.starts)),
-      sentinel_epoch(world.sites[site].epoch),
-      data(std::move(dataset)) {
-  start(takeover);
-}
+      data(std::move(dataset)) {}
 
-Primary::~Primary() {
+void Primary::close_all() {
   for (const auto& [id, connection] : world.connections) close(id);
 }
 
 void Primary::start(Takeover takeover) {
   world.note("{} starts in round {}", label, data.state.round);
-  replica = data;
-  records_.clear();
-  stream_.clear();
-  unacknowledged.clear();
-  wait_.reset();
-  sweep_ = replica_sweep_ = {};
+  sweep_ = {};
   known_dataset_ = data.state.dataset;
   first_round_ = known_round_ = data.state.round;
   written_ = joining_ = false;
@@ -59,29 +63,28 @@ void Primary::start(Takeover takeover) {
 void Primary::poll() {
   machine->poll();
   end_event();
-  if (!wait_ || !machine->has_reached(wait_->round)) return;
-  ++world.outcome.waits;
-  for (const Site& other : world.sites) {
-    if (!includes(other.primary->replica.writes, wait_->writes)) world.fail("SITE WAIT returns too early at {}", label);
+}
+
+void Primary::notice_changes() {
+  if (std::exchange(known_dataset_, data.state.dataset) != data.state.dataset) {
+    data.writes = world.oracle.note_founding(data.store);
+    data.written_blindly = false;
+    first_round_ = known_round_ = 1;
   }
-  wait_.reset();
-}
-
-void Primary::notice_founding() {
-  if (std::exchange(known_dataset_, data.state.dataset) == data.state.dataset) return;
-  data.writes = world.oracle.note_founding(data.store);
-  data.written_blindly = false;
-  first_round_ = known_round_ = 1;
-}
-
-void Primary::end_event() {
-  notice_founding();
   if (std::exchange(known_round_, data.state.round) != data.state.round) {
     world.note("{} begins round {}", label, known_round_);
     ++world.outcome.rounds;
     data.written_blindly = false;
   }
+}
+
+void Primary::end_event() {
+  flush();
   if (const auto checked = machine->check_invariants(); !checked) world.fail("{}: {}", label, checked.error().text);
+}
+
+void Primary::flush() {
+  notice_changes();
   if (records_.empty() && data.store.changed.empty()) return;
   if (records_.empty() && data.state.exists()) world.fail("{} changes data without a state record", label);
   Transaction transaction{std::exchange(records_, {}), {}, data.writes, data.written_blindly};
@@ -89,33 +92,18 @@ void Primary::end_event() {
     const StoredValue* value = data.store.find(key);
     transaction.values.emplace_back(key, value != nullptr ? std::optional(*value) : std::nullopt);
   }
-  stream_.push_back(std::move(transaction));
+  append(std::move(transaction));
 }
 
-void Primary::replicate(size_t most) {
-  if (stream_.empty() || replica_absent || (role == Role::replaced && world.settings.faults != Faults::disasters))
-    return;
-  for (; most > 0 && !stream_.empty(); --most, ++replicated_, stream_.pop_front()) {
-    Transaction& transaction = stream_.front();
-    for (const std::string& record : transaction.records) {
-      if (const auto applied = apply_state_record(record, replica.state, replica.store); !applied) {
-        world.fail("the replica of {}: {}", label, applied.error().text);
-      }
-    }
-    for (auto& [key, value] : transaction.values) {
-      replica.store.values.erase(key);
-      if (value) replica.store.values.emplace(key, std::move(*value));
-    }
-    replica.writes = transaction.writes;
-    replica.written_blindly = transaction.written_blindly;
-  }
-  if (role == Role::current) world.replicated |= replica.writes;
+void Primary::end_transaction() {
+  if (--depth_ > 0) return;
+  machine->end_transaction();
+  end_event();
 }
 
 void Primary::clean_up(int steps) {
-  if (!machine->tracks_writes()) return;
+  if (!machine->tracks_writes() || !can_write()) return;
   for (int left = steps; left > 0 && sweep_.step(data.store, data.state.horizon());) --left;
-  for (int left = steps; left > 0 && replica_sweep_.step(replica.store, replica.state.horizon());) --left;
   std::vector<OwnedKey> removable;
   for (const auto& [key, value] : data.store.values) {
     if (value.expiry && machine->may_remove_expired(key, *value.expiry)) removable.push_back(key);
@@ -129,24 +117,25 @@ void Primary::clean_up(int steps) {
 }
 
 bool Primary::receive(Connection& connection, std::string_view message) {
-  arriving_ = &connection.conveyed.front();
+  arriving_on_ = &connection;
   const bool taken = machine->receive(connection.id, message);
   end_event();
-  if (std::exchange(snapshot_complete_, false)) install(connection);
+  if (std::exchange(snapshot_complete_, false)) finish_sync(connection);
   return taken;
 }
 
 bool Primary::begin_merge() {
   clock_before_merge_ = data.state.clock.latest();
-  return !disk_full;
+  return can_write();
 }
 
 void Primary::end_merge() {
   ++world.outcome.packets;
   const Settings& settings = world.settings;
-  const Writes arrived = *arriving_ & ~data.writes;
+  const Writes arrived = arriving_on_->conveyed.front() & ~data.writes;
   if (arrived.none() && data.store.changed.empty()) return;
   data.writes |= arrived;
+  world.sites[arriving_on_->to].exported |= arrived;
   if (settings.strict && !includes(world.replicated, arrived)) world.fail("an uncommitted write has reached {}", label);
   if (settings.faults == Faults::network && site == 0 && data.store.changed.contains(OwnedKey(kSoloKey))) {
     world.fail("a key that only one site writes was changed by another");
@@ -158,6 +147,7 @@ void Primary::end_merge() {
   }
   if (!settings.whole_batches) return;
   if (!world.oracle.is_causal(arrived, data.writes)) world.fail("a write has arrived before one that it had seen");
+  if (!accounts_balance(data.store)) world.fail("half of a transaction has reached {}", label);
   if (world.chance(0.1)) check_against_oracle();
 }
 
@@ -179,15 +169,16 @@ void Primary::check_against_oracle() {
   }
 }
 
-bool Primary::has_passed_gate(int64_t offset) const { return !world.settings.strict || offset <= replicated_; }
-
 bool Primary::accepts_writes() const {
-  return machine->data_access() == DataAccess::allowed && machine->write_access() == WriteAccess::allowed;
+  return responds() && can_write() && machine->data_access() == DataAccess::allowed &&
+         machine->write_access() == WriteAccess::allowed;
 }
 
-void Primary::note_client_write() {
+size_t Primary::note_client_write(Key key, Write write) {
   written_ = true;
   data.written_blindly |= data.state.round == first_round_;
+  world.sites[site].written.set(world.oracle.size());
+  return world.oracle.note(key, std::move(write), data.writes);
 }
 
 Result<> Primary::join(int peer) {
@@ -196,10 +187,6 @@ Result<> Primary::join(int peer) {
   joining_ |= joined.has_value();
   end_event();
   return joined;
-}
-
-void Primary::begin_wait() {
-  if (const auto round = machine->begin_wait()) wait_ = Wait{*round, data.writes};
 }
 
 PeerInfo Primary::peer(int other) const {
@@ -221,12 +208,8 @@ RandomSource& Primary::random() { return world.random(); }
 
 void Primary::log(Notice::Level, std::string_view line) {
   ++log_lines;
+  world.outcome.forgotten_at_limit += line.contains("reached site-metadata-limit");
   world.note("{}: {}", label, line);
-}
-
-Durability Primary::durability(int64_t offset) const {
-  if (offset <= replicated_) return Durability::reached;
-  return replica_absent ? Durability::replica_absent : Durability::pending;
 }
 
 ConnectionId Primary::dial(std::string_view peer, std::string greeting) {
@@ -258,7 +241,7 @@ void Primary::send(ConnectionId id, std::string message) {
   }
   const auto* packet = std::get_if<Packet>(&*parsed);
   connection.conveyed.push_back(packet != nullptr ? conveyed_by(*packet, connection) : Writes());
-  connection.gate.push_back({offset(), std::move(message)});
+  connection.gate.push_back({gate_offset(), std::move(message)});
 }
 
 bool Primary::has_room(ConnectionId id) const {
@@ -274,7 +257,7 @@ void Primary::close(ConnectionId id) {
 }
 
 void Primary::send_snapshot(ConnectionId id) {
-  notice_founding();
+  flush();
   world.connections.at(id).snapshot = std::make_unique<Dataset>(data);
   for (const std::string& record : saved_state(data)) send(id, encode_message(SnapshotPiece{false, record}));
   send(id, encode_message(SnapshotPiece{true}));
@@ -285,7 +268,7 @@ void Primary::receive_snapshot(ConnectionId id, std::string_view piece, bool las
   snapshot_complete_ = last;
 }
 
-void Primary::install(Connection& connection) {
+void Primary::finish_sync(Connection& connection) {
   ++(joining_ ? world.outcome.joins : world.outcome.syncs);
   const bool has_own_writes = data.state.exists() ? written_ || data.written_blindly : data.store.key_count() > 0;
   if (has_own_writes && !joining_ && !world.settings.cache)
@@ -302,9 +285,8 @@ void Primary::install(Connection& connection) {
   if (!adopted) return world.fail(adopted.error().text);
   loaded.state = *adopted;
   loaded.store.values = connection.snapshot->store.values;
-  data = std::move(loaded);
   world.note("{} has synced from {}", label, site_name(connection.to));
-  start(Takeover::incomplete);
+  install(std::move(loaded));
 }
 
 }  // namespace holdfast::simulation::sites

@@ -1,5 +1,4 @@
-// A process that runs SiteMachine, with stand-ins for its drivers and a model of its group: one replica that applies the
-// state records some time later.
+// A process that runs SiteMachine, with stand-ins for its drivers. A derived class connects it to its group.
 #pragma once
 
 #include <deque>
@@ -17,12 +16,22 @@ namespace holdfast::simulation::sites {
 class Primary;
 class World;
 
+// What replicas and files get from one event.
+struct Transaction {
+  std::vector<std::string> records;
+  std::vector<std::pair<OwnedKey, std::optional<StoredValue>>> values;
+  Writes writes;
+  bool written_blindly = false;
+};
+
 // What a node or a backup contains.
 struct Dataset {
   MemoryStore store;
   SiteState state;
   Writes writes;
   bool written_blindly = false;  // A primary has accepted a write before its first round, and no round has begun since.
+
+  Result<> apply(const Transaction& transaction);
 };
 
 // After the greeting, bytes flow only from the callee to the caller.
@@ -48,7 +57,7 @@ struct Connection {
   std::vector<std::string> pieces;
 };
 
-class Primary final : public SiteEnvironment {
+class Primary : public SiteEnvironment {
  public:
   enum class Role : uint8_t {
     current,
@@ -56,89 +65,79 @@ class Primary final : public SiteEnvironment {
     clone,     // It has the site's files and options, but not its addresses.
   };
 
-  Primary(World& world, int site, Dataset dataset, Takeover takeover);
-  ~Primary() override;
+  Primary(World& world, int site, Dataset dataset);
 
-  void poll();
-  // Lets the replica apply up to `most` transactions.
-  void replicate(size_t most = SIZE_MAX);
+  // Returns whether the machine may get events now.
+  virtual bool responds() const { return true; }
+  virtual void poll();
   // Frees settled metadata for up to `steps` steps, and removes expired keys.
-  void clean_up(int steps);
+  virtual void clean_up(int steps);
+  virtual bool has_passed_gate(int64_t offset) const = 0;
   // Offers the machine the first message on the wire, and returns whether it was taken.
   bool receive(Connection& connection, std::string_view message);
-  // Must follow each event: completes the transaction for the replica, and checks the machine.
+  // Must follow each event: passes its transaction to the group, and checks the machine.
   void end_event();
-  bool has_passed_gate(int64_t offset) const;
+  // Transactions may be nested. The outermost one is an event.
+  void begin_transaction() { ++depth_; }
+  void end_transaction();
   bool accepts_writes() const;
-  void note_client_write();
+  size_t note_client_write(Key key, Write write);
   Result<> join(int peer);
-  void begin_wait();
   PeerInfo peer(int other) const;
   size_t count_peers(PeerState state) const;
   void check_against_oracle();
 
-  Instant now() const override;
-  WallTime wall_now() const override;
-  RandomSource& random() override;
-  void log(Notice::Level level, std::string_view line) override;
-  uint64_t epoch() const override { return sentinel_epoch; }
-  bool replicas_have_site_name() const override { return replica_has_name; }
-  void propagate(std::string_view record) override { records_.emplace_back(record); }
-  int64_t request_durability() override { return offset(); }
-  Durability durability(int64_t offset) const override;
-  bool begin_merge() override;
-  void end_merge() override;
-  ConnectionId dial(std::string_view peer, std::string greeting) override;
-  void send(ConnectionId id, std::string message) override;
-  bool has_room(ConnectionId id) const override;
-  void close(ConnectionId id) override;
-  void send_snapshot(ConnectionId id) override;
-  void receive_snapshot(ConnectionId id, std::string_view piece, bool last) override;
+  Instant now() const final;
+  WallTime wall_now() const final;
+  RandomSource& random() final;
+  void log(Notice::Level level, std::string_view line) final;
+  void propagate(std::string_view record) final { records_.emplace_back(record); }
+  bool begin_merge() final;
+  void end_merge() final;
+  ConnectionId dial(std::string_view peer, std::string greeting) final;
+  void send(ConnectionId id, std::string message) final;
+  bool has_room(ConnectionId id) const final;
+  void close(ConnectionId id) final;
+  void send_snapshot(ConnectionId id) final;
+  void receive_snapshot(ConnectionId id, std::string_view piece, bool last) final;
 
   World& world;
   const int site;
   const std::string label;
   Role role = Role::current;
-  uint64_t sentinel_epoch;
-  Dataset data, replica;
+  Dataset data;
   std::optional<SiteMachine> machine;
-  bool replica_absent = false;
-  bool replica_has_name = true;
-  bool disk_full = false;
-  std::deque<size_t> unacknowledged;  // the last increments, whose replies the proxy may not have received
   size_t log_lines = 0;
 
- private:
-  struct Transaction {
-    std::vector<std::string> records;
-    std::vector<std::pair<OwnedKey, std::optional<StoredValue>>> values;
-    Writes writes;
-    bool written_blindly = false;
-  };
-  struct Wait {
-    Round round = 0;
-    Writes writes;
-  };
-
+ protected:
   void start(Takeover takeover);
-  int64_t offset() const { return replicated_ + std::ssize(stream_) + (records_.empty() ? 0 : 1); }
-  void notice_founding();
+  // Passes what has been propagated to append().
+  void flush();
+  void close_all();
+
+ private:
+  virtual bool can_write() const = 0;
+  virtual void append(Transaction transaction) = 0;
+  // Returns the offset for which a message must wait at the reply gate.
+  virtual int64_t gate_offset() = 0;
+  // Takes the data from a sync, which has stopped the machine.
+  virtual void install(Dataset synced) = 0;
+
+  void notice_changes();
   Writes conveyed_by(const Packet& packet, Connection& connection);
   void note_removals(Key key);
-  void install(Connection& connection);
+  void finish_sync(Connection& connection);
 
   std::vector<std::string> records_;
-  std::deque<Transaction> stream_;
-  int64_t replicated_ = 0;
-  MetadataSweep sweep_, replica_sweep_;
+  int depth_ = 0;
+  MetadataSweep sweep_;
   uint64_t known_dataset_ = 0;
   Round first_round_ = 0, known_round_ = 0;
   bool written_ = false;
   bool joining_ = false;
   bool snapshot_complete_ = false;
-  const Writes* arriving_ = nullptr;
+  const Connection* arriving_on_ = nullptr;
   HybridTime clock_before_merge_ = 0;
-  std::optional<Wait> wait_;
 };
 
 }  // namespace holdfast::simulation::sites

@@ -267,7 +267,7 @@ TEST(SitesScenario, NeitherACloneNorAPrimaryOfALowerEpochDisturbsASiteLink) {
       s.sites[a].epoch = 5;
       s.restart(a, s.at(a).data);
       s.settle();
-      Primary& other = s.start_clone(a);
+      ModelPrimary& other = s.start_clone(a);
       other.role = role;
       other.sentinel_epoch = role == Primary::Role::clone ? 6 : 0;
       set_string(other, kKey, "intruder");

@@ -4,6 +4,14 @@
 
 namespace holdfast::simulation::sites {
 
+void Outcome::add(const Outcome& other) {
+  for (const auto count : {&Outcome::writes, &Outcome::packets, &Outcome::rounds, &Outcome::starts, &Outcome::syncs,
+                           &Outcome::joins, &Outcome::waits, &Outcome::type_conflicts, &Outcome::forgotten_at_limit,
+                           &Outcome::resumes, &Outcome::disconnects}) {
+    this->*count += other.*count;
+  }
+}
+
 World::World(uint64_t seed, bool traced, const Settings& settings)
     : Simulation(seed, traced), settings(settings), sites(settings.sites) {
   for (int site = 0; site < settings.sites; ++site) {
@@ -13,14 +21,17 @@ World::World(uint64_t seed, bool traced, const Settings& settings)
     for (int peer = 0; peer < settings.sites; ++peer) {
       if (peer != site) options.peers.push_back(site_name(peer));
     }
-    sites[site].primary = std::make_unique<Primary>(*this, site, Dataset(), Takeover::complete);
+    if (site < settings.groups) continue;
+    sites[site].primary = std::make_unique<ModelPrimary>(*this, site, Dataset(), Takeover::complete);
   }
 }
 
-std::vector<Primary*> World::processes() const {
-  std::vector<Primary*> all;
+std::vector<ModelPrimary*> World::processes() const {
+  std::vector<ModelPrimary*> all;
   all.reserve(sites.size() + others.size());
-  for (const Site& site : sites) all.push_back(site.primary.get());
+  for (const Site& site : sites) {
+    if (site.primary) all.push_back(site.primary.get());
+  }
   for (const auto& other : others) all.push_back(other.get());
   return all;
 }
@@ -56,12 +67,18 @@ bool World::carries(int from, int to, bool jitter) {
   return path != Path::blocked && (!jitter || chance(path == Path::slow ? 0.04 : 0.8));
 }
 
+Primary* World::callee_at(int site) {
+  Primary* callee = &at(site);
+  for (const auto& other : others) {
+    if (other->site == site && other->role == Primary::Role::replaced && chance(0.4)) callee = other.get();
+  }
+  return callee;
+}
+
 void World::transmit_to_callee(Connection& connection) {
   if (connection.greeting.empty()) return disconnect(connection.callee, connection, "the peer closed the connection");
-  Primary* callee = &at(connection.to);
-  for (const auto& other : others) {
-    if (other->site == connection.to && other->role == Primary::Role::replaced && chance(0.4)) callee = other.get();
-  }
+  Primary* callee = callee_at(connection.to);
+  if (callee == nullptr || !callee->responds()) return connection.greeting.clear();
   connection.callee = callee;
   callee->machine->accept(connection.id, std::exchange(connection.greeting, {}));
   callee->end_event();
@@ -69,6 +86,7 @@ void World::transmit_to_callee(Connection& connection) {
 
 void World::transmit_to_caller(Connection& connection, bool jitter) {
   if (connection.callee != nullptr) open_gate(connection);
+  if (connection.caller != nullptr && !connection.caller->responds()) return;
   const size_t in_transit = connection.wire.size() - connection.arrived;
   connection.arrived += jitter && chance(0.3) ? random().below(in_transit + 1) : in_transit;
   if (connection.caller != nullptr && connection.wire.size() - connection.arrived < in_transit) {
@@ -100,23 +118,16 @@ void World::transmit(bool jitter) {
 }
 
 void World::restart(int site, Dataset data, Takeover takeover, bool old_continues) {
-  std::unique_ptr<Primary> old = std::move(sites[site].primary);
-  sites[site].primary = std::make_unique<Primary>(*this, site, std::move(data), takeover);
-  Primary& primary = at(site);
-  if (primary.machine->may_resume_requests() && primary.machine->tracks_writes()) {
-    // A receipt is replicated with its write, so the proxy resends only what the new primary is missing.
-    for (const size_t write : old->unacknowledged) {
-      if (!primary.data.writes[write]) resent_.emplace_back(write, increment(primary));
-    }
-  }
+  std::unique_ptr<ModelPrimary> old = std::move(sites[site].primary);
+  sites[site].primary = std::make_unique<ModelPrimary>(*this, site, std::move(data), takeover);
   if (!old_continues) return;
   note("{} continues to run", old->label);
   old->role = Primary::Role::replaced;
   others.push_back(std::move(old));
 }
 
-Primary& World::start_clone(int site) {
-  others.push_back(std::make_unique<Primary>(*this, site, at(site).replica, Takeover::incomplete));
+ModelPrimary& World::start_clone(int site) {
+  others.push_back(std::make_unique<ModelPrimary>(*this, site, at(site).replica, Takeover::incomplete));
   others.back()->role = Primary::Role::clone;
   note("{} is a clone", others.back()->label);
   return *others.back();
@@ -125,13 +136,13 @@ Primary& World::start_clone(int site) {
 void World::configure(const std::function<void(SiteOptions&)>& change) {
   for (Site& site : sites) {
     change(site.options);
-    site.primary->machine->configure(site.options);
+    if (site.primary) site.primary->machine->configure(site.options);
   }
 }
 
 void World::turn(Millis duration) {
   run_for(duration);
-  for (Primary* primary : processes()) {
+  for (ModelPrimary* primary : processes()) {
     primary->poll();
     primary->replicate();
     primary->poll();
@@ -144,27 +155,36 @@ void World::pass(Millis duration) {
   for (const Instant until = now() + duration; now() < until && !failed();) turn();
 }
 
+std::vector<Primary*> World::primaries() {
+  std::vector<Primary*> all(sites.size());
+  for (int site = 0; site < settings.sites; ++site) all[site] = primary_of(site);
+  return all;
+}
+
 bool World::all_linked() {
   return std::ranges::all_of(
-      sites, [&](const Site& site) { return site.primary->count_peers(PeerState::linked) == sites.size() - 1; });
+      primaries(), [&](const Primary* primary) { return primary->count_peers(PeerState::linked) == sites.size() - 1; });
 }
 
 bool World::is_clean(WallTime expired_before) {
-  return std::ranges::all_of(sites, [&](const Site& site) {
-    const Primary& primary = *site.primary;
-    return primary.data.store.metadata_bytes() + primary.replica.store.metadata_bytes() == 0 &&
-           !primary.data.store.has_expired_keys(expired_before) && primary.data.writes == at(0).data.writes &&
-           primary.data.state.advanced_in == primary.machine->term();
-  });
+  const auto replica_is_clean = [](const ModelPrimary* primary) {
+    return primary->replica.store.metadata_bytes() == 0;
+  };
+  return std::ranges::all_of(processes(), replica_is_clean) &&
+         std::ranges::all_of(primaries(), [&](const Primary* primary) {
+           const Dataset& data = primary->data;
+           return data.store.metadata_bytes() == 0 && !data.store.has_expired_keys(expired_before) &&
+                  data.writes == primary_of(0)->data.writes && data.state.advanced_in == primary->machine->term();
+         });
 }
 
 void World::join_diverged_sites() {
-  const auto links = [](const Site& site) { return site.primary->count_peers(PeerState::linked); };
-  const int donor = std::ranges::max_element(sites, {}, links)->primary->site;
-  for (int site = 0; site < settings.sites; ++site) {
-    if (site == donor || at(site).peer(donor).state != PeerState::diverged) continue;
-    if (settings.faults != Faults::disasters) fail("{} has diverged: {}", at(site).label, at(site).peer(donor).reason);
-    (void)at(site).join(donor);
+  const auto links = [](const Primary* primary) { return primary->count_peers(PeerState::linked); };
+  const int donor = std::ranges::max(primaries(), {}, links)->site;
+  for (Primary* primary : primaries()) {
+    if (primary->site == donor || primary->peer(donor).state != PeerState::diverged) continue;
+    if (settings.faults != Faults::disasters) fail("{} has diverged: {}", primary->label, primary->peer(donor).reason);
+    (void)primary->join(donor);
   }
 }
 
@@ -187,41 +207,39 @@ void World::settle() {
 }
 
 void World::check_settled() {
+  Primary& first = *primary_of(0);
   WallTime latest;
-  for (const Site& site : sites) latest = std::max(latest, site.primary->machine->now());
+  for (const Primary* each : primaries()) latest = std::max(latest, each->machine->now());
   const auto live_values = [&](const Primary& primary) {
     auto values = primary.data.store.values;
     std::erase_if(values, [&](const auto& each) { return each.second.is_expired(latest); });
     return values;
   };
-  at(0).check_against_oracle();
-  const auto expected = live_values(at(0));
-  for (const Site& site : sites) {
-    if (live_values(*site.primary) != expected) fail("{} and {} have different data", at(0).label, site.primary->label);
+  first.check_against_oracle();
+  const auto expected = live_values(first);
+  for (const Primary* each : primaries()) {
+    if (live_values(*each) != expected) fail("{} and {} have different data", first.label, each->label);
   }
-  const Writes& writes = at(0).data.writes;
+  const Writes& writes = first.data.writes;
   if (settings.faults != Faults::disasters && !includes(writes, replicated)) fail("a write that a replica had is lost");
-  for (const auto& [first, second] : resent_) {
-    if (writes[first] && writes[second]) fail("a resent request has run twice");
-  }
 }
 
 void World::note_state() {
-  for (const Primary* primary : processes()) {
-    if (primary == nullptr) continue;
-    const SiteState& state = primary->data.state;
-    note("{}: dataset {:x}, round {}, {} bytes of metadata, {} writes", primary->label, state.dataset, state.round,
-         primary->data.store.metadata_bytes(), primary->data.writes.count());
-    for (const auto& [site, report] : state.reports) {
-      note("  report of {}: incarnation {}, forgotten {}, term {}, round {}, view {:x}", site,
-           report.standing.incarnation, report.standing.forgotten, report.standing.term.time, report.round,
-           report.view);
-    }
-    for (const PeerInfo& peer : primary->machine->peers()) {
-      if (!peer.reason.empty()) note("  peer {}: {}", peer.name, peer.reason);
-    }
-    for (const auto& [key, value] : primary->data.store.values) note("  key {}: {}", key.name, describe(&value));
+  for (const Primary* primary : processes()) note_state_of(*primary);
+}
+
+void World::note_state_of(const Primary& primary) {
+  const SiteState& state = primary.data.state;
+  note("{}: dataset {:x}, round {}, {} bytes of metadata, {} writes", primary.label, state.dataset, state.round,
+       primary.data.store.metadata_bytes(), primary.data.writes.count());
+  for (const auto& [site, report] : state.reports) {
+    note("  report of {}: incarnation {}, forgotten {}, term {}, round {}, view {:x}", site,
+         report.standing.incarnation, report.standing.forgotten, report.standing.term.time, report.round, report.view);
   }
+  for (const PeerInfo& peer : primary.machine->peers()) {
+    if (!peer.reason.empty()) note("  peer {}: {}", peer.name, peer.reason);
+  }
+  for (const auto& [key, value] : primary.data.store.values) note("  key {}: {}", key.name, describe(&value));
 }
 
 Outcome World::end() {

@@ -2,12 +2,13 @@
 //
 // Checked throughout:
 //   - Each machine's check_invariants() holds, and replicas and peers accept every byte that it produces.
-//   - If batches fit into single packets, writes arrive in causal order, and each site has what the oracle promises.
+//   - If batches fit into single packets, writes arrive in causal order, transactions arrive whole, and each site has
+//     what the oracle promises.
 //   - No uncommitted write leaves a strict site, and no clone gets more than a greeting.
 //   - No automatic sync discards what a persistent site has accepted, and SITE WAIT does not return early.
 // Checked after the faults have ended:
 //   - All sites link. The operator runs SITE JOIN only at a site that reports divergence.
-//   - All sites have exactly the same data, which the oracle promises. No resent request has run twice.
+//   - All sites have exactly the same data, which the oracle promises.
 //   - Metadata and expired keys disappear, on the replicas too.
 //   - Without disasters, no site has diverged or needed a second sync, and no write that a replica had is lost.
 #pragma once
@@ -21,6 +22,7 @@
 
 #include "tests/simulation/kit/simulation.h"
 #include "tests/simulation/sites/client.h"
+#include "tests/simulation/sites/model_primary.h"
 
 namespace holdfast::simulation::sites {
 
@@ -33,6 +35,7 @@ enum class Faults : uint8_t {
 
 struct Settings {
   int sites = 2;
+  int groups = 0;  // So many of the first sites have no ModelPrimary, because a derived world runs their groups.
   Faults faults = Faults::disasters;
   bool strict = false;
   bool cache = false;
@@ -42,14 +45,19 @@ struct Settings {
 
 struct Outcome : BasicOutcome {
   uint64_t writes = 0, packets = 0, rounds = 0, starts = 0, syncs = 0, joins = 0, waits = 0, type_conflicts = 0;
+  uint64_t forgotten_at_limit = 0, resumes = 0, disconnects = 0;
+
+  void add(const Outcome& other);
 };
 
 struct Site {
   SiteOptions options;
   Millis skew{0};
   uint64_t epoch = 0;
-  std::unique_ptr<Primary> primary;
+  std::unique_ptr<ModelPrimary> primary;
   std::vector<Dataset> backups;
+  Writes written;   // by its clients
+  Writes exported;  // Another site has merged these from its packets.
 };
 
 enum class Path : uint8_t { fast, slow, blocked };
@@ -60,8 +68,10 @@ class World : public Simulation {
  public:
   World(uint64_t seed, bool traced, const Settings& settings);
 
-  Primary& at(int site) { return *sites[site].primary; }
-  std::vector<Primary*> processes() const;
+  ModelPrimary& at(int site) { return *sites[site].primary; }
+  std::vector<ModelPrimary*> processes() const;
+  // Returns null while the site has no primary.
+  virtual Primary* primary_of(int site) { return &at(site); }
   template <class T>
   T pick(std::initializer_list<T> choices) {
     return choices.begin()[random().below(choices.size())];
@@ -80,7 +90,7 @@ class World : public Simulation {
   // --- Processes.
   // Gives a site a new primary with this data. The old one stops, unless `old_continues`.
   void restart(int site, Dataset data, Takeover takeover = Takeover::incomplete, bool old_continues = false);
-  Primary& start_clone(int site);
+  ModelPrimary& start_clone(int site);
   // Changes the options of all sites.
   void configure(const std::function<void(SiteOptions&)>& change);
 
@@ -99,21 +109,27 @@ class World : public Simulation {
   std::array<std::array<Path, kMaxMembers>, kMaxMembers> paths{};  // by sender and receiver
   std::map<ConnectionId, Connection> connections;
   std::vector<Site> sites;
-  std::vector<std::unique_ptr<Primary>> others;  // replaced primaries and clones
+  std::vector<std::unique_ptr<ModelPrimary>> others;  // replaced primaries and clones
+
+ protected:
+  // Returns the process that a call to this site reaches, or null if the call is refused.
+  virtual Primary* callee_at(int site);
+  // The next four require that every site has a primary.
+  bool all_linked();
+  bool is_clean(WallTime expired_before);
+  void join_diverged_sites();
+  void check_settled();
+  void note_state_of(const Primary& primary);
+  void note_state() override;
 
  private:
   bool carries(int from, int to, bool jitter);
   void transmit_to_callee(Connection& connection);
   void transmit_to_caller(Connection& connection, bool jitter);
   void disconnect(Primary* end, const Connection& connection, std::string_view reason);
-  bool all_linked();
-  bool is_clean(WallTime expired_before);
-  void join_diverged_sites();
-  void check_settled();
-  void note_state() override;
+  std::vector<Primary*> primaries();
 
   ConnectionId last_connection_ = 0;
-  std::vector<std::pair<size_t, size_t>> resent_;  // both executions of a request
 };
 
 // Runs a random history; see faults.cc.
