@@ -84,6 +84,11 @@ bool ProxyLinks::apply_record(Call& call) {
     case Kind::in_use:
       returning_.expect(parse_uint64(record->body));
       break;
+    case Kind::site_state:
+    case Kind::site_entries:
+    case Kind::site_snapshot:
+    case Kind::list_positions:
+      break;  // SiteReplay applies these.
   }
   if (logged) call.force_propagation();
   call.reply.ok();

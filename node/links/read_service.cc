@@ -25,7 +25,7 @@ bool replies_wait_for_disk(Node& node) {
 // A replica without a position has restarted and not synced yet, so its data may be empty or of any age.
 bool serves_reads(Node& node, const ReplicationLog& stream) {
   if (node.loading()) return false;
-  if (!node.is_replica()) return true;
+  if (!node.is_replica()) return !node.site().configured || !node.admission().write_status().has(Obstacle::loading);
   const RoleControl& role = node.role_control();
   return !role.recovering() && (role.link_up() || (node.config().serve_stale_data && stream.resume_position()));
 }
