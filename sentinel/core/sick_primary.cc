@@ -38,6 +38,9 @@ std::optional<Sickness> sickness_of_replica(const Node& replica, Millis limit) {
 bool can_take_over(const Step& step, const MonitoredPrimary& p, const Node& replica) {
   if (!p.follows_primary(replica) || replica.is_follower || replica.hearsay || replica.info.priority == 0) return false;
   if (replica.busy) return false;
+  // A slow site is better than one that has lost its site state.
+  const NodeSettings& primary = p.node->info.settings;
+  if (!primary.site_name.value_or("").empty() && is_outside_site(replica.info.settings, primary)) return false;
   if (!p.is_strict()) {
     return replica.info.can_hand_over && p.suitable_replica(replica.address, step.now, step.timings) != nullptr;
   }

@@ -36,6 +36,7 @@ constexpr Phrase kVerdicts[] = {
     {"lacks-data", "is missing data that another node has"},
     {"lower-priority", "is eligible, but another replica is preferred (replica-priority)"},
     {"lower-offset", "is eligible, but is further behind"},
+    {"other-site-name", "does not have the primary's site-name"},
     {"higher-runid", "is equally eligible"},
     {"no-voter", "is not a voter yet: the primary must record that it has been in sync for a second"},
 };

@@ -51,8 +51,9 @@ bool is_avoided(const MonitoredPrimary& p, const Node& node) {
 // Returns the replica to hand over to, or null.
 const Node* successor_of(const MonitoredPrimary& p, const GroupRecord& record, const FailoverOrder& order) {
   const Node* best = nullptr;
-  const auto key = [](const Node& node) {
-    return std::tuple(node.is_follower, node.has_bad_disk(), node.info.priority, ~node.info.offset, node.address);
+  const auto key = [&](const Node& node) {
+    return std::tuple(node.is_follower, is_outside_site(node.info.settings, p.node->info.settings), node.has_bad_disk(),
+                      node.info.priority, ~node.info.offset, node.address);
   };
   for (const auto& [address, replica] : p.replicas) {
     const Node& node = *replica;
@@ -171,7 +172,8 @@ Node* newest_of(const MonitoredPrimary& p, const Succession& succession) {
   const auto key = [&](const Node& node) {
     const bool is_primary = &node == p.node.get();
     return std::tuple(node.address != succession.successor, node.has_bad_disk(), node.is_follower,
-                      must_go == is_primary, node.info.priority, node.address);
+                      is_outside_site(node.info.settings, p.node->info.settings), must_go == is_primary,
+                      node.info.priority, node.address);
   };
   Node* best = nullptr;
   DataPosition highest;

@@ -229,7 +229,8 @@ ReplicaCandidate MonitoredPrimary::candidate(const Node& replica, const Timings&
       .marks = lack ? reached_by(replica) : 0,
       .has_no_data = lack && lack->has_none,
       .missing_modules = replica.skipped_modules || missing_modules(replica.info.settings, node->info.settings) ||
-                         std::ranges::any_of(replicas, requires_more)};
+                         std::ranges::any_of(replicas, requires_more),
+      .outside_site = is_outside_site(replica.info.settings, node->info.settings)};
   if (replica.info.role == Role::replica && !replica.info.link_up) candidate.link_down_for = replica.info.link_down_for;
   return candidate;
 }

@@ -25,9 +25,14 @@ bool counts(const MonitoredPrimary& p, const Node& node, const GroupRecord& reco
   return info && record.has_voter(info->copy) && info->generation.value_or(0) <= record.generation && !is_twin(p, node);
 }
 
-auto preference(const Node& node) {
+bool leaves_site(const MonitoredPrimary& p, const Node& node) {
+  return is_outside_site(node.info.settings, p.node->info.settings);
+}
+
+auto preference(const MonitoredPrimary& p, const Node& node) {
   const DataPosition at = node.info.strict->position;
-  return std::tuple(~at.epoch, ~at.offset, node.has_bad_disk(), node.is_follower, node.info.priority, node.address);
+  return std::tuple(~at.epoch, ~at.offset, node.has_bad_disk(), node.is_follower, leaves_site(p, node),
+                    node.info.priority, node.address);
 }
 
 std::string_view verdict_of(const MonitoredPrimary& p, const Node& node, const Node* chosen,
@@ -38,6 +43,7 @@ std::string_view verdict_of(const MonitoredPrimary& p, const Node& node, const N
   if (chosen == nullptr || !chosen->info.strict) return "suitable";
   if (node.info.strict->position < chosen->info.strict->position) return "lower-offset";
   if (node.has_bad_disk() && !chosen->has_bad_disk()) return "disk-fails";
+  if (leaves_site(p, node) && !leaves_site(p, *chosen)) return "other-site-name";
   return node.info.priority == chosen->info.priority ? "higher-runid" : "lower-priority";
 }
 
@@ -106,7 +112,7 @@ const Node* next_in_strict_mode(const MonitoredPrimary& p) {
   for (const auto& [address, replica] : p.replicas) {
     if (!why_unreachable(*replica).empty() || !counts(p, *replica, record)) continue;
     left.insert(replica->info.strict->copy);
-    if (best == nullptr || preference(*replica) < preference(*best)) best = replica.get();
+    if (best == nullptr || preference(p, *replica) < preference(p, *best)) best = replica.get();
   }
   return left.size() >= fences_needed(record.voters.size()) ? best : nullptr;
 }

@@ -256,6 +256,7 @@ NodeInfo parse_info(std::string_view text, bool encrypted) {
   }
   const bool is_sound = !member.identity.run.is_zero() && member.identity.epoch < kHighestNodeEpoch;
   if (member.state != MemberInfo::State::unknown && is_sound) info.member = std::move(member);
+  if (info.member) parse_setting(info.settings, "site_name", info.member->identity.site);
   // An unconfirmed node tells its clients that it is loading, although it has its data.
   if (info.member && info.member->state == MemberInfo::State::unconfirmed) info.loading = false;
   return info;

@@ -23,6 +23,7 @@ constexpr std::pair<std::string_view, SettingMember> kSettingFields[] = {
     {"config_bf_expansion_factor", &NodeSettings::bf_expansion_factor},
     {"config_hide_types", &NodeSettings::hidden_types},
     {"config_notify_keyspace_events", &NodeSettings::keyspace_events},
+    {"site_name", &NodeSettings::site_name},
     {"acl_users", &NodeSettings::user_count},
     {"acl_names_digest", &NodeSettings::names_digest},
     {"acl_rules_digest", &NodeSettings::rules_digest},
@@ -114,6 +115,7 @@ std::vector<SettingDifference> differences_between(const NodeSettings& replica, 
   compare("bf-initial-size", &NodeSettings::bf_initial_size);
   compare("bf-expansion-factor", &NodeSettings::bf_expansion_factor);
   compare("hide-types", &NodeSettings::hidden_types);
+  compare("site-name", &NodeSettings::site_name);
   if (const auto missing = missing_modules(replica, primary)) found.push_back(*missing);
   return found;
 }

@@ -75,8 +75,10 @@ Decision promote_best(const GroupState& group, const SelectionLimits& limits, Ca
   const Member& chosen = group.replicas[*best];
   const bool counts_as_newest = cause == Cause::failure && chosen.linked_to_the_end && !chosen.candidate.lacks_data;
   const Member* source = candidates[*best].promoted_by_hand ? nullptr : source_for(group, chosen);
-  // Passing over a replica for its slow disk must not lose the writes that only it has received.
-  if (source == nullptr || (counts_as_newest && !source->info->waits.disk_is_sick())) return promote(chosen, cause);
+  if (source == nullptr) return promote(chosen, cause);
+  // Passing over a replica for its site-name or its slow disk must not lose the writes that only it has received.
+  if (source->candidate.outside_site && !chosen.candidate.outside_site) return promote(chosen, cause, source);
+  if (counts_as_newest && !source->info->waits.disk_is_sick()) return promote(chosen, cause);
   const ReplicaCandidate& other = candidates[static_cast<size_t>(source - group.replicas.data())];
   const bool promotable = why_unsuitable(other, limits, group.now) == Unsuitable::none && !other.refused;
   return promotable && !other.disk_fails ? promote(*source, cause) : promote(chosen, cause, source);
@@ -240,7 +242,8 @@ std::vector<ReplicaCandidate> ranked_candidates(const GroupState& group) {
     }
     for (const Member& source : group.replicas) {
       const ReplicaCandidate& copied = source.candidate;
-      if (copied.priority != 0 || !candidate.lacks_data || candidate.place == Place::foreign) continue;
+      const bool passed_over = copied.priority == 0 || (copied.outside_site && !candidate.outside_site);
+      if (!passed_over || !candidate.lacks_data || candidate.place == Place::foreign) continue;
       if (!can_copy(member, source) || source.marks < member.marks) continue;
       candidate.place = std::min(candidate.place, copied.place);
       candidate.lacks_data = copied.lacks_data;

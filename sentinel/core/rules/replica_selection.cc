@@ -34,8 +34,8 @@ namespace {
 bool better(const ReplicaCandidate& a, const ReplicaCandidate& b, const SelectionLimits& limits) {
   const auto key = [&](const ReplicaCandidate& r) {
     return std::tuple(!r.promoted_by_hand, r.place, r.lacks_data, ~r.marks, has_old_link(r, limits), r.refused,
-                      r.disk_fails, r.priority, ~r.offset, !r.run_id.has_value(), r.run_id.value_or(RunId()),
-                      r.address);
+                      r.outside_site, r.disk_fails, r.priority, ~r.offset, !r.run_id.has_value(),
+                      r.run_id.value_or(RunId()), r.address);
   };
   return key(a) < key(b);
 }
@@ -81,6 +81,7 @@ std::string_view verdict_of(const ReplicaCandidate& replica, const ReplicaCandid
   if (replica.lacks_data && (!best->lacks_data || replica.marks < best->marks)) return "lacks-data";
   if (has_old_link(replica, limits) && !has_old_link(*best, limits)) return "link-down-too-long";
   if (replica.refused && !best->refused) return "refused";
+  if (replica.outside_site && !best->outside_site) return "other-site-name";
   if (replica.disk_fails && !best->disk_fails) return "disk-fails";
   if (replica.priority < best->priority) return "lacks-data";  // the histories showed it, although no mark did
   if (replica.priority != best->priority) return "lower-priority";
