@@ -17,25 +17,32 @@ holdfast_library(node/cluster/routing DEPENDS node/cluster/core)
 holdfast_library(node/keyspace DEPENDS common/base common/memory common/time node/types node/cluster/slots)
 holdfast_library(node/eviction DEPENDS common/base common/time node/keyspace)
 holdfast_library(node/collections DEPENDS common/base common/memory node/types node/keyspace)
+# proxy/ is pure: what a node remembers for the clients of proxies. links/, further down, serves them.
+holdfast_library(node/proxy DEPENDS common/memory common/time common/quorum common/link)
+# sites/ is pure: merging and membership for active-active replication. Its subdirectories connect it to the engine.
+holdfast_library(node/sites DEPENDS common/base common/time common/log common/link)
 # formats/ reads and writes the bytes of RDB files and AOFs; snapshot/ and persistence/ decide what is written, and when.
 holdfast_library(node/formats/primitives DEPENDS common/base common/fs common/resp node/types LIBRARIES isal lzf)
 find_path(LZF_INCLUDE_DIR lzf.h PATH_SUFFIXES liblzf REQUIRED)  # Debian puts the header in a subdirectory.
 target_include_directories(node_formats_primitives SYSTEM PUBLIC ${LZF_INCLUDE_DIR})
 holdfast_library(node/formats/values DEPENDS common/base node/types node/json node/keyspace node/collections
                  node/formats/primitives)
+holdfast_library(node/formats/sites DEPENDS common/base node/types node/keyspace node/collections node/sites
+                 node/formats/primitives)
 holdfast_library(node/formats/rdb DEPENDS common/base common/memory common/time common/fs common/log common/process
-                 node/types node/keyspace node/collections node/formats/primitives node/formats/values)
+                 node/types node/keyspace node/collections node/formats/primitives node/formats/values
+                 node/formats/sites)
 holdfast_library(node/formats/aof DEPENDS common/base common/fs common/resp node/keyspace
-                 node/formats/primitives node/formats/values node/formats/rdb)
+                 node/formats/primitives node/formats/values node/formats/rdb node/formats/sites node/proxy)
 holdfast_library(node/formats DEPENDS node/formats/rdb node/formats/aof)
 holdfast_library(node/snapshot DEPENDS common/base common/memory common/time common/fs common/log common/process
                  node/types node/keyspace node/formats/primitives node/formats/values node/formats/rdb
-                 node/formats/aof)
+                 node/formats/aof node/formats/sites node/proxy)
 holdfast_library(node/replication DEPENDS common/base common/memory common/time common/quorum common/fs common/log
                  common/resp common/access common/hello node/types node/keyspace)
 holdfast_library(node/persistence DEPENDS common/base common/memory common/time common/fs common/log common/resp
                  common/process common/metrics node/keyspace node/formats/primitives node/formats/values
-                 node/formats/rdb node/formats/aof node/snapshot node/replication common/quorum)
+                 node/formats/rdb node/formats/aof node/snapshot node/replication common/quorum node/formats/sites)
 # strict/ decides what a voter has promised and which voters count. It reaches the disk only through a FileSystem.
 holdfast_library(node/strict DEPENDS common/base common/time common/quorum common/fs common/log common/process
                  common/metrics node/replication)
@@ -45,10 +52,6 @@ holdfast_library(node/role DEPENDS common/base common/time common/quorum common/
 holdfast_library(node/cluster/role DEPENDS node/cluster/core node/cluster/routing node/replication node/role)
 holdfast_library(node/cluster DEPENDS node/cluster/slots node/cluster/wire node/cluster/core node/cluster/routing
                  node/cluster/role)
-# proxy/ is pure: what a node remembers for the clients of proxies. links/, further down, serves them.
-holdfast_library(node/proxy DEPENDS common/memory common/time common/quorum common/link)
-# sites/ is pure: merging and membership for active-active replication. Its subdirectories connect it to the engine.
-holdfast_library(node/sites DEPENDS common/base common/time common/log common/link)
 holdfast_library(node/transactions DEPENDS common/memory common/time node/keyspace)
 holdfast_library(node/tracking DEPENDS common/base common/time common/command common/session common/server
                  node/cluster/slots node/keyspace)
@@ -72,7 +75,7 @@ holdfast_library(node/sites/store DEPENDS common/base common/time node/json node
 holdfast_library(node/sites/writes DEPENDS common/base common/command node/keyspace node/collections node/sites
                  node/engine node/sites/lists node/sites/store)
 holdfast_library(node/sites/replay DEPENDS common/base common/log node/keyspace node/proxy node/sites node/engine
-                 node/sites/lists node/sites/store)
+                 node/sites/lists node/sites/store node/formats/sites)
 holdfast_library(node/links DEPENDS common/base common/log common/access common/hello common/server common/handlers
                  common/time common/link common/memory common/session node/scripting node/replication node/proxy
                  node/engine common/command)
@@ -94,7 +97,7 @@ holdfast_library(node/io/background ASIO DEPENDS common/memory common/time commo
 holdfast_library(node/io/persistence ASIO DEPENDS common/base common/memory common/time common/fs common/log common/resp
                  common/process common/net node/cluster/slots node/keyspace node/formats/primitives node/formats/rdb
                  node/formats/aof node/snapshot node/persistence node/transactions node/background node/options
-                 node/engine node/io/background common/config common/quorum)
+                 node/engine node/io/background common/config common/quorum node/formats/sites)
 holdfast_library(node/io/replication ASIO DEPENDS common/base common/memory common/time common/fs common/log common/resp
                  common/process common/hello common/net common/session node/formats/primitives node/formats/rdb
                  node/replication node/engine node/io/persistence common/quorum)

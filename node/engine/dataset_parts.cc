@@ -7,6 +7,7 @@
 #include "node/engine/libraries.h"
 #include "node/engine/link_control.h"
 #include "node/engine/node.h"
+#include "node/engine/site_replay.h"
 
 namespace holdfast::node {
 namespace {
@@ -27,6 +28,7 @@ struct FunctionsPart final : DatasetPart {
     if (kind == LoadKind::aof) node.libraries().clear();
   }
   void load(Node& node, const SavedParts& saved, LoadKind kind) const override {
+    if (kind == LoadKind::site_sync) return;  // Each site has its own functions.
     Libraries& libraries = node.libraries();
     // DEBUG RELOAD reports an error if both the node and the file have functions.
     if (kind == LoadKind::append && libraries.set().function_count() > 0) return;
@@ -68,25 +70,45 @@ struct OpenSlotsPart final : DatasetPart {
   }
 };
 
+// The site tables are loaded with the keys. After a site sync, DatasetRestorer installs the state that it has adopted.
+struct SiteStatePart final : DatasetPart {
+  void save(Node& node, SavedParts& saved, SaveKind) const override {
+    if (node.site().has_state && node.site().replay != nullptr) saved.site_state = node.site().replay->save();
+  }
+  void prepare(Node& node, LoadKind) const override {
+    if (SiteReplay* replay = node.site().replay) replay->load({});
+  }
+  void load(Node& node, const SavedParts& saved, LoadKind kind) const override {
+    SiteReplay* replay = node.site().replay;
+    if (replay != nullptr && loads_site_state(kind) && kind != LoadKind::site_sync) replay->load(saved.site_state);
+  }
+};
+
 template <class Part>
 const Part kPart;
-constexpr auto kDatasetParts = std::to_array<const DatasetPart*>(
-    {&kPart<FunctionsPart>, &kPart<SlotRecordsPart>, &kPart<ReceiptsPart>, &kPart<OpenSlotsPart>});
+constexpr auto kDatasetParts =
+    std::to_array<const DatasetPart*>({&kPart<FunctionsPart>, &kPart<SlotRecordsPart>, &kPart<ReceiptsPart>,
+                                       &kPart<OpenSlotsPart>, &kPart<SiteStatePart>});
 
 }  // namespace
 
 SavedParts save_parts(Node& node, SaveKind kind) {
   SavedParts saved;
-  for (const DatasetPart* part : kDatasetParts) part->save(node, saved, kind);
+  for (const DatasetPart* part : kDatasetParts) {
+    if (kind != SaveKind::site_sync || part == &kPart<SiteStatePart>) part->save(node, saved, kind);
+  }
   return saved;
 }
+
+bool loads_site_state(LoadKind kind) { return replaces_dataset(kind) && kind != LoadKind::restore; }
 
 void prepare_parts(Node& node, LoadKind kind) {
   for (const DatasetPart* part : kDatasetParts) part->prepare(node, kind);
 }
 
 void load_parts(Node& node, const SavedParts& saved, LoadKind kind) {
-  for (const DatasetPart* part : kDatasetParts) part->load(node, saved, kind);
+  const SavedParts nothing;  // Another site's receipts and slot records would mean nothing here.
+  for (const DatasetPart* part : kDatasetParts) part->load(node, kind == LoadKind::site_sync ? nothing : saved, kind);
 }
 
 void clear_parts(Node& node) {

@@ -245,7 +245,9 @@ Result<> Loader::load_command(AofCommandReader& reader) {
     case AofTransactions::Place::astray:
       return refuse_corrupt(reader, "EXEC without MULTI");
     case AofTransactions::Place::end:
+      if (options_.on_transaction) options_.on_transaction(true);
       done = held_.run(execute_);
+      if (options_.on_transaction) options_.on_transaction(false);
       break;
     case AofTransactions::Place::restart:
       log::warning(

@@ -9,6 +9,7 @@
 #include "node/formats/primitives/rdb_decoder.h"
 #include "node/formats/primitives/rdb_format.h"
 #include "node/formats/rdb/rdb_reader.h"
+#include "node/formats/sites/saved_site.h"
 #include "node/formats/values/rdb_foreign.h"
 #include "node/formats/values/rdb_hash_template.h"
 #include "node/formats/values/rdb_value.h"
@@ -142,6 +143,15 @@ class Checker {
     doing_ = "read-aux";
     std::string name, value;
     if (!in_.read_string(name) || !in_.read_string(value)) return false;
+    if (name == rdb::kAuxSiteEntries) {
+      const auto checked = check_site_entry(value, INT32_MAX);
+      return checked || fault(checked.error().text);
+    }
+    if (name == rdb::kAuxSiteState) {
+      const auto state = parse_site_state(value);
+      if (!state) return fault(state.error().text);
+      value = fmt::format("site {}, dataset {:016x}, round {}", state->name, state->dataset, state->round);
+    }
     place(fmt::format("AUX FIELD {} = '{}'", printable(name), printable(value)));
     return true;
   }

@@ -41,8 +41,9 @@ Result<> write_synced_file(FileSystem& fs, const std::string& path, const Snapsh
 
 // Returns the pid in the name of a temporary file, if there is one.
 std::optional<int64_t> pid_of(std::string_view name) {
-  for (const auto& [prefix, suffix] :
-       {std::pair<std::string_view, std::string_view>{aof::kTemporaryBasePrefix, ".aof"}, {"temp-", ".rdb"}}) {
+  for (const auto& [prefix, suffix] : {std::pair<std::string_view, std::string_view>{aof::kTemporaryBasePrefix, ".aof"},
+                                       {"temp-site-", ".rdb"},
+                                       {"temp-", ".rdb"}}) {
     if (name.size() > prefix.size() + suffix.size() && name.starts_with(prefix) && name.ends_with(suffix)) {
       return parse_int64(name.substr(prefix.size(), name.size() - prefix.size() - suffix.size()));
     }
@@ -56,6 +57,10 @@ bool alive(int64_t pid) { return ::kill(static_cast<pid_t>(pid), 0) == 0 || errn
 
 std::string temporary_rdb_path(const std::string& directory, int id) {
   return join_path(directory, fmt::format("temp-{}.rdb", id));
+}
+
+std::string temporary_site_path(const std::string& directory) {
+  return join_path(directory, fmt::format("temp-site-{}.rdb", ::getpid()));
 }
 
 Result<> write_snapshot_file(FileSystem& fs, const SnapshotRequest& request, int id, const WriteContent& write,

@@ -63,6 +63,8 @@ Result<SaveStats> write_snapshot(FileSystem& fs, const DataSource& source, const
 
 // Returns the path of a process's or thread's temporary file in `directory`: temp-<id>.rdb, as in Redis.
 std::string temporary_rdb_path(const std::string& directory, int id);
+// Returns the path under which this process receives another site's snapshot.
+std::string temporary_site_path(const std::string& directory);
 
 // Removes the temporary files of processes that have ended (temp-<pid>.rdb, temp-rewriteaof-bg-<pid>.aof) from a
 // folder. Call it at startup.

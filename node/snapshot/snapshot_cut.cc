@@ -23,6 +23,12 @@ SnapshotCut::SnapshotCut(Keyspace& keys, std::unique_ptr<SnapshotFormat> format,
   for (int db = 0; db < keys.database_count(); ++db) {
     if (keys.key_count(db) > 0) databases_.push_back(std::make_unique<Database>(*this, keys.table(db), db));
   }
+  Keyspace* const tables = keys.site_tables();
+  for (int table = 0; tables != nullptr && table < tables->database_count(); ++table) {
+    site_formats_.push_back(SnapshotFormat::site_table(*format_, table));
+    if (tables->key_count(table) == 0) continue;
+    databases_.push_back(std::make_unique<Database>(*this, tables->table(table), keys.database_count() + table));
+  }
 }
 
 SnapshotCut::~SnapshotCut() {
@@ -67,8 +73,8 @@ void SnapshotCut::preserve(int db, Entry& entry, MutableText* text) {
 
 void SnapshotCut::record_text(int db, const Entry& entry, std::string_view text) {
   RecordStream& out = stream();
-  out.select(db);
-  format_->text(out, {entry.key(), expiry_of(entry), use_of(entry)}, text);
+  select(out, db);
+  format_of(db).text(out, {entry.key(), expiry_of(entry), use_of(entry)}, text);
 }
 
 void SnapshotCut::queue(std::unique_ptr<LargeValue> value, const Entry& entry) {
@@ -90,8 +96,8 @@ void SnapshotCut::record_object(int db, Entry& entry) {
     }
   }
   RecordStream& out = stream();
-  out.select(db);
-  format_->object(out, {entry.key(), expiry_of(entry), use_of(entry)}, entry.value());
+  select(out, db);
+  format_of(db).object(out, {entry.key(), expiry_of(entry), use_of(entry)}, entry.value());
 }
 
 // --- The walk ---
@@ -122,10 +128,10 @@ bool SnapshotCut::in_time(const Clock& clock, Instant until, size_t room) {
 void SnapshotCut::step_large() {
   LargeValue& value = *large_.front();
   if (!open_) {
-    out_.select(value.db());
+    select(out_, value.db());
     open_ = true;
   }
-  if (value.write(out_, *format_)) return;
+  if (value.write(out_, format_of(value.db()))) return;
   if (&value == living_) {  // the walk does not reach it again
     databases_[current_]->table_->mark_cut(*value.living());
     living_ = nullptr;

@@ -7,6 +7,7 @@
 
 #include "node/formats/primitives/rdb_format.h"
 #include "node/formats/values/value_codec.h"
+#include "node/proxy/stream_record.h"
 
 namespace holdfast::node {
 
@@ -77,6 +78,12 @@ class RdbSnapshotFormat final : public SnapshotFormat {
     out.begin_string(bytes);
   }
   void end_text(RecordStream& out, const KeyHead&) const override { out.key_done(); }
+  void open_site_entry(RecordStream& out, size_t bytes) const override {
+    out.put_byte(rdb::kAux);
+    out.put_string(rdb::kAuxSiteEntries);
+    out.begin_string(bytes);
+  }
+  void close_site_entry(RecordStream& out) const override { out.put_string_piece(""); }
 
  private:
   const RdbDialect dialect_;
@@ -172,6 +179,11 @@ class CommandSnapshotFormat final : public SnapshotFormat {
     (void)commands.flush();
     out.key_done();
   }
+  void open_site_entry(RecordStream& out, size_t bytes) const override {
+    const std::string tag = StreamRecord::begin(StreamRecord::Kind::site_entries);
+    out.put_bytes(fmt::format("*2\r\n$4\r\nPING\r\n${}\r\n{}", tag.size() + bytes, tag));
+  }
+  void close_site_entry(RecordStream& out) const override { out.put_bytes("\r\n"); }
 };
 
 }  // namespace

@@ -39,8 +39,6 @@ class SnapshotFormat {
   static std::unique_ptr<SnapshotFormat> site_table(const SnapshotFormat& file, int table);
 
   virtual ~SnapshotFormat() = default;
-  // Writes entries of the site tables (node/formats/sites/saved_site.h) between two keys.
-  virtual void site_entries(RecordStream& out, std::string_view entries) const { out.put_bytes(entries); }
   // Writes a whole string.
   virtual void text(RecordStream& out, const KeyHead& head, std::string_view text) const {
     out.text(head.key, text, head.expires_ms);
@@ -55,6 +53,9 @@ class SnapshotFormat {
   // Write a long string. Between the two calls, put_bytes() adds the text.
   virtual void begin_text(RecordStream& out, const KeyHead& head, size_t bytes) const = 0;
   virtual void end_text(RecordStream& out, const KeyHead& head) const = 0;
+  // Write a site entry (node/formats/sites/saved_site.h) in the same way.
+  virtual void open_site_entry(RecordStream& out, size_t bytes) const = 0;
+  virtual void close_site_entry(RecordStream& out) const = 0;
 };
 
 }  // namespace holdfast::node

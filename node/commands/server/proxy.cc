@@ -2,6 +2,7 @@
 #include "common/handlers/connection_commands.h"
 #include "node/engine/link_control.h"
 #include "node/engine/node.h"
+#include "node/engine/site_replay.h"
 
 namespace holdfast::node {
 namespace {
@@ -19,8 +20,11 @@ void pass_to_links(Call& call) {
 }
 
 void ping(Call& call) {
-  const bool may_be_record = call.origin != Origin::client && call.argc() == 2 && call.node.links() != nullptr;
-  if (!may_be_record || !call.node.links()->apply_record(call)) server::ping_command(call);
+  if (call.origin != Origin::client && call.argc() == 2) {
+    if (SiteReplay* sites = call.node.site().replay; sites != nullptr && sites->apply_record(call)) return;
+    if (LinkControl* links = call.node.links(); links != nullptr && links->apply_record(call)) return;
+  }
+  server::ping_command(call);
 }
 
 using namespace command;  // flags

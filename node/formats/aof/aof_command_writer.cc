@@ -5,7 +5,9 @@
 #include <vector>
 
 #include "node/formats/aof/aof_format.h"
+#include "node/formats/sites/saved_site.h"
 #include "node/formats/values/value_codec.h"
+#include "node/proxy/stream_record.h"
 
 namespace holdfast::node {
 
@@ -16,6 +18,10 @@ void put_entry(CommandOutput& out, const EntryView& entry) {
   if (!entry.expires_at) return;
   const std::string time = std::to_string(to_unix_ms(*entry.expires_at));
   out.put(std::array<std::string_view, 3>{"PEXPIREAT", entry.key, time});
+}
+
+void put_record(CommandOutput& out, StreamRecord::Kind kind, std::string_view body) {
+  out.put(std::array<std::string_view, 2>{"PING", StreamRecord::begin(kind).append(body)});
 }
 
 }  // namespace
@@ -31,6 +37,7 @@ void put_command_trailer(CommandOutput& out, const RdbHeader& header) {
   for (const std::vector<std::string>& record : header.parts.slot_records) {
     out.put(std::vector<std::string_view>(record.begin(), record.end()));
   }
+  if (!header.parts.site_state.empty()) put_record(out, StreamRecord::Kind::site_snapshot, header.parts.site_state);
   if (header.parts.link_record != nullptr) {
     out.begin(2);
     out.word("PING");
@@ -53,6 +60,8 @@ Result<SaveStats> save_commands(const DataSource& source, ByteSink& sink, const 
     return {};
   });
   if (done) {
+    write_site_tables(source.site_tables(),
+                      [&](std::string_view entry) { put_record(out, StreamRecord::Kind::site_entries, entry); });
     put_command_trailer(out, header);
     done = out.flush();
   }

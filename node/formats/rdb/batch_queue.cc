@@ -5,7 +5,14 @@
 
 namespace holdfast::node {
 
-Result<> BatchQueue::put(EntryBatch& batch, uint64_t bytes) {
+Result<> BatchQueue::put(EntryBatch& batch, uint64_t bytes) { return enqueue(batch, {}, bytes); }
+
+Result<> BatchQueue::put(std::vector<std::string> site_entries, uint64_t bytes) {
+  EntryBatch empty(rules_);
+  return enqueue(empty, std::move(site_entries), bytes);
+}
+
+Result<> BatchQueue::enqueue(EntryBatch& batch, std::vector<std::string> site_entries, uint64_t bytes) {
   std::unique_lock lock(mutex_);
   room_.wait(lock, [this] { return waiting_.size() < kMax || cancelled_; });
   if (cancelled_) return fail("the load was aborted");
@@ -14,7 +21,7 @@ Result<> BatchQueue::put(EntryBatch& batch, uint64_t bytes) {
     next = std::move(empty_.back());
     empty_.pop_back();
   }
-  waiting_.push_back({std::exchange(batch, std::move(next)), bytes});
+  waiting_.push_back({std::exchange(batch, std::move(next)), bytes, std::move(site_entries)});
   lock.unlock();
   filled_.notify_one();
   return {};
@@ -37,7 +44,10 @@ BatchQueue::Taken BatchQueue::take(Millis patience) {
   waiting_.pop_front();
   lock.unlock();
   room_.notify_one();
-  return {.batch = std::move(first.batch), .bytes = first.bytes, .finished = false};
+  return {.batch = std::move(first.batch),
+          .bytes = first.bytes,
+          .finished = false,
+          .site_entries = std::move(first.site_entries)};
 }
 
 void BatchQueue::give_back(EntryBatch batch) {

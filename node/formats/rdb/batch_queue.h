@@ -9,6 +9,7 @@
 #include <deque>
 #include <mutex>
 #include <optional>
+#include <string>
 #include <vector>
 
 #include "common/base/result.h"
@@ -23,12 +24,14 @@ class BatchQueue {
 
   // Takes the batch and leaves an empty one. Fails if the executor takes no more.
   Result<> put(EntryBatch& batch, uint64_t bytes);
-  void finish();  // no more batches
+  Result<> put(std::vector<std::string> site_entries, uint64_t bytes);  // They travel with an empty batch.
+  void finish();                                                        // no more batches
 
   struct Taken {
     std::optional<EntryBatch> batch;  // empty: none arrived in time, or there will be no more
     uint64_t bytes = 0;               // of the file, up to the batch's end
     bool finished = false;
+    std::vector<std::string> site_entries = {};
   };
   Taken take(Millis patience);
   void give_back(EntryBatch batch);
@@ -39,7 +42,10 @@ class BatchQueue {
   struct Filled {
     EntryBatch batch;
     uint64_t bytes;
+    std::vector<std::string> site_entries;
   };
+
+  Result<> enqueue(EntryBatch& batch, std::vector<std::string> site_entries, uint64_t bytes);
 
   const EntryBatch::Rules& rules_;
   std::mutex mutex_;

@@ -14,9 +14,11 @@
 #include "node/formats/primitives/rdb_decoder.h"
 #include "node/formats/primitives/rdb_format.h"
 #include "node/formats/rdb/batch_queue.h"
+#include "node/formats/rdb/reader_output.h"
 #include "node/formats/rdb/unsupported_keys.h"
 #include "node/formats/rdb/version_advice.h"
 #include "node/formats/rdb/writer_dialect.h"
+#include "node/formats/sites/saved_site.h"
 #include "node/formats/values/rdb_foreign.h"
 #include "node/formats/values/rdb_hash_template.h"
 #include "node/formats/values/rdb_value.h"
@@ -25,43 +27,11 @@ namespace holdfast::node {
 
 namespace {
 
-// Where a reader's entries go: to a loader, one by one, or by the batch.
-class Output {
- public:
-  virtual ~Output() = default;
-  virtual Result<> insert(int db, std::string_view key, Value value, std::optional<WallTime> expires_at) = 0;
-  // Takes the contents of the batch. `bytes` of the file have been read.
-  virtual Result<> take(EntryBatch& batch, uint64_t bytes) = 0;
-};
-
-class LoaderOutput final : public Output {
- public:
-  explicit LoaderOutput(DataLoader& loader) : loader_(loader) {}
-  Result<> insert(int db, std::string_view key, Value value, std::optional<WallTime> expires_at) override {
-    return loader_.insert(db, key, std::move(value), expires_at);
-  }
-  Result<> take(EntryBatch& batch, uint64_t) override { return loader_.insert_batch(batch); }
-
- private:
-  DataLoader& loader_;
-};
-
-class QueueOutput final : public Output {
- public:
-  explicit QueueOutput(BatchQueue& queue) : queue_(queue) {}
-  Result<> insert(int, std::string_view, Value, std::optional<WallTime>) override {
-    return fail("only batches are queued");
-  }
-  Result<> take(EntryBatch& batch, uint64_t bytes) override { return queue_.put(batch, bytes); }
-
- private:
-  BatchQueue& queue_;
-};
-
 class Reader {
  public:
   // `rules`: the output takes batches of `batch_size` entries. Their `access` changes from key to key.
-  Reader(ByteSource& source, Output& out, EntryBatch::Rules* rules, size_t batch_size, const RdbLoadOptions& options)
+  Reader(ByteSource& source, ReaderOutput& out, EntryBatch::Rules* rules, size_t batch_size,
+         const RdbLoadOptions& options)
       : in_(source, options.verify_checksum), out_(out), rules_(rules), batch_size_(batch_size), options_(options) {
     if (rules != nullptr) {
       batch_.emplace(*rules);
@@ -73,7 +43,7 @@ class Reader {
   Result<RdbLoad> run() {
     const bool read = read_header() && read_records() && read_checksum();
     // Entries before a fault stay loaded.
-    const bool delivered = deliver();
+    const bool delivered = deliver() && deliver_site_entries();
     if (refused_) return std::unexpected(unsupported_.refusal(read));
     if (!delivered || !read) return std::unexpected(in_.error());
     load_.keys_foreign = unsupported_.count();
@@ -88,6 +58,9 @@ class Reader {
   bool read_records();
   bool read_opcode(uint8_t opcode, bool& ended);
   bool read_aux();
+  bool take_site_state(std::string saved);
+  bool take_site_entry(std::string entry);
+  bool deliver_site_entries();
   bool read_select_db();
   bool read_module_aux();
   bool read_function();
@@ -107,7 +80,7 @@ class Reader {
   void find_replication();
 
   RdbDecoder in_;
-  Output& out_;
+  ReaderOutput& out_;
   EntryBatch::Rules* const rules_;
   std::optional<EntryBatch> batch_;
   const size_t batch_size_;
@@ -118,6 +91,8 @@ class Reader {
   std::optional<Access> use_;           // of the next key
   Access new_key_{0};                   // the use of keys of which the file says nothing
   std::string key_;
+  std::vector<std::string> site_entries_;  // not delivered yet
+  size_t site_entry_bytes_ = 0;
   uint64_t corrected_ = 0;
   UnsupportedKeys unsupported_;
   bool refused_ = false;           // The rest of the file is read only to count its unsupported keys.
@@ -206,6 +181,8 @@ bool Reader::read_aux() {
   std::string name;
   std::string value;
   if (!in_.read_string(name) || !in_.read_string(value)) return false;
+  if (name == rdb::kAuxSiteEntries) return take_site_entry(std::move(value));
+  if (name == rdb::kAuxSiteState) return take_site_state(std::move(value));
   if (name == rdb::kAuxLinkRecord) {
     load_.parts.link_record = std::make_shared<const std::string>(std::move(value));
     return true;
@@ -224,6 +201,28 @@ bool Reader::read_aux() {
   }
   if (load_.aux.size() < kMaxKept) load_.aux[std::move(name)] = std::move(value);
   return true;
+}
+
+bool Reader::take_site_state(std::string saved) {
+  if (auto state = parse_site_state(saved); !state) return in_.failed(std::move(state.error()));
+  load_.parts.site_state = std::move(saved);
+  return true;
+}
+
+bool Reader::take_site_entry(std::string entry) {
+  constexpr size_t kDeliveredBytes = 64 * 1024;
+  if (auto checked = check_site_entry(entry, options_.databases); !checked)
+    return in_.failed(std::move(checked.error()));
+  if (refused_ || !options_.load_site_tables) return true;
+  site_entry_bytes_ += entry.size();
+  site_entries_.push_back(std::move(entry));
+  return site_entry_bytes_ < kDeliveredBytes || deliver_site_entries();
+}
+
+bool Reader::deliver_site_entries() {
+  if (std::exchange(site_entry_bytes_, 0) == 0) return true;
+  auto taken = out_.take_site_entries(std::exchange(site_entries_, {}), in_.offset());
+  return taken || in_.failed(std::move(taken.error()));
 }
 
 bool Reader::read_function() { return in_.read_string(load_.parts.libraries.emplace_back()); }
@@ -311,7 +310,8 @@ void Reader::note_correction(const std::string& what) {
 }
 
 bool Reader::has_expired(std::optional<WallTime> expires_at) const {
-  return expires_at && options_.drop_expired_at && *expires_at <= *options_.drop_expired_at;
+  return expires_at && options_.drop_expired_at && *expires_at <= *options_.drop_expired_at &&
+         (!options_.is_site || load_.parts.site_state.empty());
 }
 
 bool Reader::add(std::string_view key, Value&& value, std::optional<WallTime> expires_at) {
@@ -430,6 +430,7 @@ Result<> insert_queued(BatchQueue& queue, DataLoader& loader, const RdbLoadOptio
     if (taken.batch) {
       bytes = taken.bytes;
       if (auto done = loader.insert_batch(*taken.batch); !done) return done;
+      if (auto done = LoaderOutput(loader).take_site_entries(std::move(taken.site_entries), bytes); !done) return done;
       queue.give_back(std::move(*taken.batch));
     }
     if (!options.on_progress || (taken.batch && bytes < next_progress)) continue;

@@ -6,6 +6,7 @@
 #include "common/base/version.h"
 #include "node/formats/primitives/rdb_format.h"
 #include "node/formats/rdb/writer_dialect.h"
+#include "node/formats/sites/saved_site.h"
 #include "node/formats/values/rdb_value.h"
 
 namespace holdfast::node {
@@ -47,6 +48,7 @@ void RdbWriter::begin(const RdbHeader& header) {
     out_.put_bytes(*header.parts.link_record);
   }
   aux(rdb::kAuxAofBase, header.aof_base ? "1" : "0");
+  if (!header.parts.site_state.empty()) aux(rdb::kAuxSiteState, header.parts.site_state);
   for (const std::vector<std::string>& record : header.parts.slot_records) {
     aux(rdb::kAuxSlotRecord, fmt::format("{}", fmt::join(record, ",")));
   }
@@ -107,7 +109,10 @@ Result<SaveStats> save_rdb(const DataSource& source, ByteSink& sink, const RdbHe
     ++stats.keys;
     return {};
   });
-  if (done) done = writer.finish();
+  if (done) {
+    write_site_tables(source.site_tables(), [&](std::string_view entry) { writer.aux(rdb::kAuxSiteEntries, entry); });
+    done = writer.finish();
+  }
   if (!done) return std::unexpected(std::move(done.error()));
   stats.bytes = writer.bytes_written();
   return stats;

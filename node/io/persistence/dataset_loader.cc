@@ -11,6 +11,7 @@
 #include "common/process/process.h"
 #include "common/resp/reply.h"
 #include "node/engine/link_control.h"
+#include "node/engine/site_replay.h"
 #include "node/engine/statistics.h"
 #include "node/io/persistence/key_delay.h"
 
@@ -132,6 +133,8 @@ Result<RdbLoad> DatasetLoader::load_into(Keyspace& keys, const std::string& path
   file->reset();
   RdbLoadOptions load = load_options();
   if (expired == Expired::drop) load.drop_expired_at = clock_.wall_now();
+  load.load_site_tables = loads_site_state(kind);
+  load.is_site = load.load_site_tables && !options_.site.name.empty();
   load.on_progress = [serve = serve_while_loading(size, &keys != &node_->keys()), &loaded_up_to](uint64_t bytes) {
     if (loaded_up_to) loaded_up_to(bytes);
     return serve(bytes);
@@ -152,6 +155,8 @@ Result<RdbLoad> DatasetLoader::load_into(Keyspace& keys, const std::string& path
     keys_loaded_ = loaded->keys_loaded;
     keys_expired_ = loaded->keys_expired;
     keys_foreign_ = loaded->keys_foreign;
+  } else {
+    keys.drop_site_tables();
   }
   loading_ended();
   return loaded;
@@ -210,10 +215,16 @@ Result<std::optional<AofLoad>> DatasetLoader::replay(AppendOnlyFile& aof) {
   server::Session session(node_->server().next_client_id());
   SlowLoader slow(node_->keys(), options_.key_load_delay);
   DataLoader& loader = options_.key_load_delay.count() != 0 ? slow : static_cast<DataLoader&>(node_->keys());
+  const SiteParts& site = node_->site();
+  bool in_transaction = false;
   const AofExecutor execute = [&](std::span<const std::string_view> argv, std::optional<size_t> number) -> Result<> {
     if (options_.key_load_delay.count() != 0 && number) [[unlikely]]
       slow.wait();
-    if (node_->execute_from_log(session, argv, number.value_or(Node::kAlone))) return {};
+    const bool alone_at_site = site.has_state && !in_transaction;
+    if (alone_at_site) site.replay->begin_transaction();
+    const bool executed = node_->execute_from_log(session, argv, number.value_or(Node::kAlone));
+    if (alone_at_site) site.replay->end_transaction();
+    if (executed) return {};
     // Too few `databases` are no damage to the file.
     return std::unexpected(Error{why_not_executed(argv, session.reply().buffer(), node_->keys().database_count()),
                                  iequals(argv[0], "SELECT") ? ENOTSUP : 0});
@@ -224,6 +235,11 @@ Result<std::optional<AofLoad>> DatasetLoader::replay(AppendOnlyFile& aof) {
     std::array<Node::Upcoming, Node::kMaxPrefetched> requests;
     for (size_t i = 0; i < commands.size(); ++i) requests[i] = {&session, commands[i]};
     node_->prefetch({requests.data(), commands.size()});
+  };
+  options.on_transaction = [&](bool begins) {
+    in_transaction = begins;
+    if (begins && site.has_state) site.replay->begin_transaction();
+    if (!begins && site.replay != nullptr) site.replay->end_transaction();
   };
   options.load_truncated = options_.aof_load_truncated;
   options.whole_turns = options_.replication.strict;
@@ -245,6 +261,7 @@ Result<std::optional<AofLoad>> DatasetLoader::replay(AppendOnlyFile& aof) {
   node_->keys().begin(clock_.wall_now(), ExpiryMode::ignore);
   const uint64_t errors = node_->statistics().counters.unexpected_error_replies;
   auto loaded = aof.load(loader, execute, options);
+  if (site.replay != nullptr && !(loaded && site.has_state)) site.replay->load({});  // A base may be truncated.
   loading_ended();
   node_->closed(session);
   if (loaded && *loaded) {

@@ -23,6 +23,9 @@
 #include "node/engine/libraries.h"
 #include "node/engine/persistence_control.h"
 #include "node/engine/process_control.h"
+#include "node/engine/site_control.h"
+#include "node/engine/site_replay.h"
+#include "node/formats/sites/saved_site.h"
 #include "node/io/persistence/counted_source.h"
 #include "node/persistence/dataset_size.h"
 #include "node/transactions/watch_table.h"
@@ -60,6 +63,13 @@ Result<> check_memory(Node& node, uint64_t needed) {
 bool allows_restore(WriteStatus status, bool syncs_site) {
   if (syncs_site) status.remove(Obstacle::loading);
   return status.remove(Obstacle::memory).remove(Obstacle::site_limit).remove(Obstacle::site_wait).accepted();
+}
+
+Result<std::string> adopt_saved_state(std::string_view saved, std::string_view name) {
+  auto state = parse_site_state(saved);
+  if (state) state = sites::adopt_state(std::move(*state), name);
+  if (!state) return fail("ERR The snapshot cannot be installed: {}", state.error().text);
+  return save_site_state(*state);
 }
 
 }  // namespace
@@ -144,7 +154,7 @@ Result<> DatasetRestorer::check_file() {
   DatasetLoader::KeyFilter count;
   if (const auto is_own = own_keys()) count = [&own, is_own](std::string_view key) { return is_own(key) && ++own > 0; };
   DatasetSize size(context_.clock.wall_now());
-  const bool limited = context_.node->config().max_memory_bytes != 0;
+  const bool limited = context_.node->config().max_memory_bytes != 0 && !job_->syncs_site();
   const auto file = loader_.check_rdb(job_->path(), [] { return true; }, count, limited ? &size : nullptr);
   if (!file)
     return fail("ERR The file cannot be loaded, so nothing was restored: {}", restore_failure(file.error().text));
@@ -162,7 +172,13 @@ Result<> DatasetRestorer::check_file() {
     const uint64_t all = parse_uint64(used->second).value_or(UINT64_MAX);
     needed = std::min(needed, all - std::min<uint64_t>(all, context_.node->process().facts().startup_bytes));
   }
-  if (auto fits = check_memory(*context_.node, needed); !fits) return fits;
+  if (job_->syncs_site()) {
+    auto adopted = adopt_saved_state(file->parts.site_state, context_.options.site.name);
+    if (!adopted) return std::unexpected(adopted.error());
+    job_->site_state = std::move(*adopted);
+  } else if (auto fits = check_memory(*context_.node, needed); !fits) {
+    return fits;
+  }
   const auto space = context_.files.space(context_.options.dir);
   if (persistent() && space && space->available + context_.kept_data.facts().bytes < job_->bytes) {
     return fail("ERR The disk has no room to save the restored data, so nothing was restored. Free {} MB",
@@ -202,7 +218,7 @@ void DatasetRestorer::advance() {
         return finish(
             fail("ERR This node was replaced as the primary, so the restore may be lost. Check the new primary"));
       }
-      if (committed_()) finish(Result<>(job_->outcome));
+      if (job_->syncs_site() || committed_()) finish(Result<>(job_->outcome));
       return;
   }
 }
@@ -212,14 +228,16 @@ void DatasetRestorer::keep() {
   job_->stage = Stage::keeping;
   node.blocking().end_all();
   hold_clients();
+  if (node.site().configured) node.site().control->stop();
   const uint64_t keys = total_keys(node.keys());
-  if (keys == 0 && node.libraries().codes().empty()) {
+  if (keys == 0 && (job_->syncs_site() || node.libraries().codes().empty())) {
     job_->kept.emplace();
     return tick();
   }
-  const KeptData::Piece piece{.kind = "replaced",
-                              .label = fmt::format("restore-{}.rdb", to_unix_ms(context_.clock.wall_now())),
-                              .reason = fmt::format("DATASET RESTORE replaces {} keys", keys)};
+  const KeptData::Piece piece{
+      .kind = "replaced",
+      .label = fmt::format("{}-{}.rdb", job_->syncs_site() ? "site" : "restore", to_unix_ms(context_.clock.wall_now())),
+      .reason = fmt::format("{} replaces {} keys", job_->syncs_site() ? "a site sync" : job_->title(), keys)};
   rdb_.keep_dataset(piece, [this](const RdbSaver::Kept& kept) {
     job_->kept = kept;
     tick();
@@ -245,10 +263,10 @@ void DatasetRestorer::load() {
   node.keys().flush(-1, Keyspace::Free::lazily);  // a primary that stalls to free a large dataset would be failed over
   // Reads must not show the new data before it is committed.
   if (CommitGate& gate = node.commit_gate(); gate.waits_for(CommitGate::Requirement::voters)) gate.feed({});
-  const auto loaded = loader_.load_rdb(job_->path(), DatasetLoader::Expired::drop, LoadKind::restore, {}, own_keys());
+  const auto loaded = load_file();
   if (context_.io.stopped()) return;
   if (loaded) {
-    log::warning("DATASET RESTORE: the dataset is now the {} keys of {}", total_keys(node.keys()), job_->name);
+    log::warning("{}: the dataset is now the {} keys of {}", job_->title(), total_keys(node.keys()), job_->name);
   } else {
     job_->outcome = fail("ERR The file cannot be loaded: {}", restore_failure(loaded.error().text));
     load_kept_data();
@@ -258,6 +276,18 @@ void DatasetRestorer::load() {
   for (int db = 0; db < node.keys().database_count(); ++db) node.watches().before_flush(db);
   hold_clients();
   save();
+}
+
+Result<> DatasetRestorer::load_file() {
+  using Expired = DatasetLoader::Expired;
+  const auto loaded = job_->syncs_site()
+                          ? loader_.load_rdb(job_->path(), Expired::keep, LoadKind::site_sync)
+                          : loader_.load_rdb(job_->path(), Expired::drop, LoadKind::restore, {}, own_keys());
+  if (!loaded) return std::unexpected(loaded.error());
+  const SiteParts& site = context_.node->site();
+  if (job_->syncs_site()) site.replay->load(job_->site_state);
+  if (job_->purpose == Purpose::detach) site.control->detach();
+  return {};
 }
 
 // The check misses a few faults, such as a key that occurs twice or a read error.
@@ -306,7 +336,7 @@ void DatasetRestorer::release_clients() {
 
 void DatasetRestorer::finish(const Result<>& outcome) {
   const Job job = *std::exchange(job_, std::nullopt);
-  if (!outcome) log::warning("DATASET RESTORE of {} failed: {}", job.name, outcome.error().text);
+  if (!outcome) log::warning("{} of {} failed: {}", job.title(), job.name, outcome.error().text);
   job.done(outcome);
 }
 

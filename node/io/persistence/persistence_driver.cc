@@ -6,6 +6,7 @@
 #include "common/log/log.h"
 #include "node/engine/admission.h"
 #include "node/engine/libraries.h"
+#include "node/engine/site_control.h"
 #include "node/io/persistence/counted_source.h"
 #include "node/persistence/damage.h"
 
@@ -250,7 +251,19 @@ void PersistenceDriver::prepare_load() {
   rdb_.dataset_replaced();
 }
 
+Result<> PersistenceDriver::stop_site_for_reload() {
+  const SiteParts& site = context_.node->site();
+  if (!site.configured) return {};
+  if (context_.node->in_transaction()) return fail("ERR A site cannot reload its data inside a transaction");
+  site.control->stop();
+  return {};
+}
+
 Result<> PersistenceDriver::reload(const ReloadOptions& options) {
+  if (context_.node->site().configured && (!options.save || !options.flush || options.merge)) {
+    return fail("ERR DEBUG RELOAD takes no options at a site, because the other sites would not get the changes");
+  }
+  if (auto stopped = stop_site_for_reload(); !stopped) return stopped;
   if (options.save) {
     if (context_.snapshots->running()) context_.snapshots->end_now();
     if (auto written = save(); !written) return written;
@@ -279,6 +292,9 @@ Result<> PersistenceDriver::reload_aof() {
   // BGREWRITEAOF writes the files even while the AOF is off.
   const bool written = aof_.file().state() == AppendOnlyFile::State::off && !aof_.file().manifest().empty();
   if (!on && !written) return fail("ERR Append only file is not enabled");
+  if (!on && context_.node->site().configured)
+    return fail("ERR A site cannot load an append only file that is not enabled");
+  if (auto stopped = stop_site_for_reload(); !stopped) return stopped;
   if (on) {
     aof_.file().flush();
     aof_.disable();

@@ -259,6 +259,19 @@ Result<> RdbSaver::snapshot_for_replicas(const std::string& path, int descriptor
   });
 }
 
+Result<> RdbSaver::snapshot_for_site(int descriptor, std::function<void(Result<>)> done) {
+  SnapshotRequest request;
+  request.purpose = SnapshotPurpose::transfer;
+  request.descriptor = descriptor;
+  request.header = context_.snapshot_header(std::nullopt, SaveKind::site_sync);
+  request.encoding.compression = options_.engine.rdb_compression;
+  log::notice("Site sync: starting a snapshot for another site");
+  return context_.snapshots->start(request, [this, done = std::move(done)](const SnapshotResult& result) {
+    note_cost(result);
+    done(result.outcome);
+  });
+}
+
 void RdbSaver::install_payload(const std::string& payload, const std::string& path) {
   foreign_.forget();  // otherwise the payload would look like a restored backup
   context_.seal.announce_payload(payload);

@@ -250,8 +250,7 @@ std::expected<ReplicationHost::LoadedPayload, ReplicationHost::LoadError> Replic
 // Implements repl-diskless-load swapdb. Needs no separate check of the file: if the load fails, the old data set stays.
 std::expected<ReplicationHost::LoadedPayload, ReplicationHost::LoadError> ReplicationHostDriver::load_aside(
     const std::string& path, const LoadTerms& terms) {
-  SeededRandom random(system_random());
-  Keyspace aside(node_->keys().database_count(), random, node_->keys().by_slot());
+  Keyspace aside(node_->keys().database_count(), node_->random(), node_->keys().by_slot());
   aside.set_arrivals(node_->keys().arrivals());
   const auto loaded = persistence_->loader().load_rdb_aside(path, aside, terms.loaded_up_to);
   if (!loaded) {
