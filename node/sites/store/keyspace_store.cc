@@ -1,0 +1,85 @@
+#include "node/sites/store/keyspace_store.h"
+
+#include "node/engine/node.h"
+#include "node/json/parser.h"
+#include "node/sites/store/merge_writer.h"
+
+namespace holdfast::node {
+
+KeyspaceStore::KeyspaceStore(Node& node, const sites::SiteState& state, ListPositions& positions)
+    : node_(node), keys_(node.keys()), state_(state), positions_(positions), metadata_(keys_), reader_(positions) {}
+
+sites::KeyStore& KeyspaceStore::open(sites::Key key) {
+  if (staged_) write_staged();
+  key_ = key;
+  entry_.reset();
+  metadata_.open(key);
+  return *this;
+}
+
+void KeyspaceStore::end_merge() {
+  if (staged_) write_staged();
+  std::string().swap(staged_name_);
+  merging_ = false;
+}
+
+StagedKey& KeyspaceStore::staged() {
+  HOLDFAST_ASSERT(merging_);
+  if (!staged_) {
+    staged_name_ = key_.name;
+    staged_.emplace(reader_, key_.db, entry());
+  }
+  return *staged_;
+}
+
+void KeyspaceStore::write_staged() {
+  MergeWriter(node_, positions_, staged_name_, *staged_).write();
+  staged_.reset();
+  entry_.reset();
+}
+
+std::optional<sites::CellType> KeyspaceStore::type() { return staged_ ? staged_->type() : CellReader::type(entry()); }
+
+std::optional<std::string_view> KeyspaceStore::value(sites::Cell cell) {
+  return staged_ ? staged_->value(cell) : reader_.value(key_.db, entry(), cell);
+}
+
+std::vector<sites::OwnedCell> KeyspaceStore::cells() {
+  return staged_ ? staged_->cells() : reader_.cells(key_.db, entry());
+}
+
+std::optional<WallTime> KeyspaceStore::expiry() {
+  if (staged_) return staged_->expiry();
+  const Entry* stored = entry();
+  return stored == nullptr ? std::nullopt : stored->expires_at();
+}
+
+void KeyspaceStore::reset_metadata() {
+  if (Keyspace* tables = keys_.site_tables()) tables->flush(-1, Keyspace::Free::lazily);
+  metadata_.recount();
+}
+
+uint64_t KeyspaceStore::key_count() const {
+  uint64_t count = 0;
+  for (int db = 0; db < databases(); ++db) count += keys_.key_count(db);
+  return count;
+}
+
+// A key whose expiry has settled needs no further round, even if the active expiry has not removed it yet.
+bool KeyspaceStore::has_expired_keys(WallTime) const {
+  return awaited_expiry_ms_ >= to_unix_ms(sites::to_wall(state_.settled_time));
+}
+
+bool KeyspaceStore::has_refused_types() const {
+  for (int db = 0; db < databases(); ++db) {
+    if (keys_.has_streams(db)) return true;
+  }
+  const RequiredFeatures features = keys_.required_features();
+  return features.bloom || features.element_expiry;
+}
+
+bool KeyspaceStore::is_valid_json(std::string_view text) const {
+  return json::parse(text, json::kMaxDepth).has_value();
+}
+
+}  // namespace holdfast::node

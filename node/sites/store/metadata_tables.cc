@@ -1,0 +1,154 @@
+#include "node/sites/store/metadata_tables.h"
+
+#include "node/collections/opened.h"
+#include "node/keyspace/scan_cursor.h"
+#include "node/keyspace/site_tables.h"
+
+namespace holdfast::node {
+
+namespace {
+
+constexpr std::string_view kHeaderField = "";
+// These hashes skip the listpack form, so that their short-lived names never become shapes.
+constexpr EncodingLimits kMetadataEncoding{.hash_entries = 64, .hash_value_bytes = 0};
+
+// An emptied table keeps its first segment, which must not look like metadata that is waiting for a round.
+size_t occupied_bytes(const Dict& table) { return table.size() == 0 ? 0 : table.memory_bytes(); }
+
+// Adds to a total whatever a table gains or loses within a scope.
+class CountedChange {
+ public:
+  CountedChange(size_t& total, const Dict& table) : total_(total), table_(table) { total_ -= occupied_bytes(table_); }
+  ~CountedChange() { total_ += occupied_bytes(table_); }
+  CountedChange(const CountedChange&) = delete;
+  CountedChange& operator=(const CountedChange&) = delete;
+
+ private:
+  size_t& total_;
+  const Dict& table_;
+};
+
+bool holds_cells(const Entry& entry) { return !entry.is_string() && Opened<HashObject>(entry)->size() > 1; }
+
+}  // namespace
+
+void MetadataTables::recount() {
+  place_.reset();
+  bytes_ = 0;
+  Keyspace* tables = data_.site_tables();
+  if (tables == nullptr) return;
+  for (int db = 0; db < data_.database_count(); ++db) bytes_ += occupied_bytes(tables->table(metadata_table(db)));
+}
+
+size_t MetadataTables::key_count() const {
+  const Keyspace* tables = data_.site_tables();
+  if (tables == nullptr) return 0;
+  size_t keys = 0;
+  for (int db = 0; db < data_.database_count(); ++db) keys += tables->key_count(metadata_table(db));
+  return keys;
+}
+
+// The cursor has the database in the place of a SCAN cursor's tag.
+uint64_t MetadataTables::scan(uint64_t cursor, const sites::SiteStore::KeyVisitor& visit) {
+  Keyspace* tables = data_.site_tables();
+  if (tables == nullptr) return 0;
+  int db = static_cast<int>(cursor >> kScanPositionBits);
+  const Dict& scanned = tables->table(metadata_table(db));
+  const auto visit_entry = [&](const Entry& entry) { visit({db, entry.key()}, header_of(entry), holds_cells(entry)); };
+  const uint64_t next = scanned.scan(scan_cursor(cursor * kScanUnit, scanned.seed()), std::ref(visit_entry));
+  if (next == 0) {
+    do {
+      if (++db == data_.database_count()) return 0;
+    } while (tables->key_count(metadata_table(db)) == 0);
+  }
+  return static_cast<uint64_t>(db) << kScanPositionBits | scan_position(next, scanned.seed()) / kScanUnit;
+}
+
+Dict& MetadataTables::table() {
+  Keyspace* tables = data_.site_tables();
+  return (tables != nullptr ? tables : data_.open_site_tables())->table(metadata_table(key_.db));
+}
+
+const Dict::Place& MetadataTables::place() {
+  if (!place_) place_ = table().locate(key_.name);
+  return *place_;
+}
+
+std::string_view MetadataTables::header_of(const Entry& entry) {
+  if (entry.is_string()) return entry.bytes(string_scratch_);
+  return Opened<HashObject>(entry)->get(kHeaderField, hash_scratch_).value_or("");
+}
+
+std::string_view MetadataTables::field_of(sites::Cell cell) {
+  constexpr size_t kLargestKept = 64 * 1024;
+  field_.assign(1, static_cast<char>(cell.type));
+  if (field_.capacity() > kLargestKept) field_.shrink_to_fit();
+  return field_.append(cell.name);
+}
+
+void MetadataTables::store(Value&& value) {
+  if (place().entry != nullptr) {
+    table().assign(*place_, std::move(value), Entry::kNoExpiry);
+  } else {
+    table().insert(place_->hash, key_.name, std::move(value), Entry::kNoExpiry);
+    ++additions_;
+  }
+  place_.reset();
+}
+
+void MetadataTables::store_header(std::string_view bytes) {
+  if (!bytes.empty()) return store(Value::borrowed_bytes(bytes, false));
+  if (place().entry != nullptr) table().release(*place_, Dict::Leaving::for_good);
+  place_.reset();
+}
+
+template <class Change>
+void MetadataTables::change_fields(Change&& change) {
+  const bool may_move = place().entry->is_packed();
+  data_.site_tables()->change_object<HashObject>(metadata_table(key_.db), *place_, [&](HashObject& fields) {
+    change(fields);
+    return size_t{1};
+  });
+  if (may_move) place_.reset();
+}
+
+std::string_view MetadataTables::header() { return place().entry == nullptr ? "" : header_of(*place_->entry); }
+
+void MetadataTables::set_header(std::string_view bytes) {
+  const CountedChange counted(bytes_, table());
+  if (!has_cells()) return store_header(bytes);
+  change_fields([&](HashObject& fields) { fields.set(kHeaderField, bytes, kMetadataEncoding); });
+}
+
+bool MetadataTables::has_cells() { return place().entry != nullptr && holds_cells(*place_->entry); }
+
+std::string_view MetadataTables::cell(sites::Cell cell) {
+  if (!has_cells()) return {};
+  return Opened<HashObject>(*place_->entry)->get(field_of(cell), hash_scratch_).value_or("");
+}
+
+void MetadataTables::set_cell(sites::Cell cell, std::string_view bytes) {
+  const CountedChange counted(bytes_, table());
+  const auto add = [&](HashObject& fields) { additions_ += fields.set(field_of(cell), bytes, kMetadataEncoding); };
+  if (bytes.empty()) {
+    if (!has_cells()) return;
+    change_fields([&](HashObject& fields) { fields.erase(field_of(cell)); });
+    if (!has_cells()) store_header(std::string(header()));
+  } else if (has_cells()) {
+    change_fields(add);
+  } else {
+    auto fields = std::make_unique<HashObject>();
+    add(*fields);
+    fields->set(kHeaderField, header(), kMetadataEncoding);
+    store(Value::object(std::move(fields)));
+  }
+}
+
+uint64_t MetadataTables::scan_cells(uint64_t cursor, const sites::KeyStore::CellVisitor& visit) {
+  if (!has_cells()) return 0;
+  return Opened<HashObject>(*place_->entry)->scan(cursor, [&](std::string_view field, std::string_view bytes) {
+    if (field != kHeaderField) visit({static_cast<sites::CellType>(field.front()), field.substr(1)}, bytes);
+  });
+}
+
+}  // namespace holdfast::node

@@ -1,0 +1,183 @@
+#include "node/sites/store/site_dataset.h"
+
+#include "node/engine/admission.h"
+#include "node/engine/evictor.h"
+#include "node/engine/execution_unit.h"
+#include "node/engine/node.h"
+#include "node/proxy/stream_record.h"
+#include "node/sites/lists/list_positions.h"
+#include "node/sites/site_machine.h"
+#include "node/sites/store/keyspace_store.h"
+#include "node/sites/store/paced_sweep.h"
+
+namespace holdfast::node {
+
+struct SiteDataset::Parts {
+  Parts(Node& node, const sites::SiteState& state) : positions(node), store(node, state, positions) {}
+
+  ListPositions positions;
+  KeyspaceStore store;
+  PacedSweep sweep;
+  std::string stream_record;
+};
+
+SiteDataset::SiteDataset(Node& node) : node_(node) { node_.site().data = this; }
+
+SiteDataset::~SiteDataset() {
+  if (parts_ != nullptr) parts_->positions.set_active(false);
+  node_.keys().set_expiry_guard(nullptr);
+  node_.site().has_state = false;
+  node_.site().data = nullptr;
+}
+
+SiteDataset::Parts& SiteDataset::parts() {
+  if (parts_ == nullptr) parts_ = std::make_unique<Parts>(node_, state_);
+  return *parts_;
+}
+
+sites::SiteStore& SiteDataset::store() { return parts().store; }
+
+ListPositions& SiteDataset::positions() { return parts().positions; }
+
+void SiteDataset::set_machine(sites::SiteMachine* machine) {
+  machine_ = machine;
+  state_changed();
+}
+
+WallTime SiteDataset::now() const { return time_at(node_.clock().wall_now()); }
+
+// --- Transactions.
+
+void SiteDataset::push_record(std::string_view record) {
+  constexpr size_t kLargestKept = 16 * 1024;
+  if (!node_.effects().wanted()) return;
+  std::string& text = parts().stream_record;
+  text.assign(StreamRecord::kTag).push_back(static_cast<char>(StreamRecord::Kind::site_state));
+  const std::string_view ping[] = {"PING", text.append(record)};
+  node_.effects().push_record({Effect::kNoDb, ping});
+  if (text.capacity() > kLargestKept) std::string().swap(text);
+}
+
+void SiteDataset::propagate(std::string_view record) {
+  state_changed();
+  push_record(record);
+  if (node_.effects().held()) return;
+  node_.effects().flush();
+  node_.server().request_turn_end();
+}
+
+bool SiteDataset::begin_merge() {
+  Effects& effects = node_.effects();
+  if (effects.held() || effects.enclosing() || effects.envelope_open()) return false;
+  node_.server().refresh_now();
+  // Merges are what ends the sites' own obstacles.
+  if (!node_.admission().write_status().accepted_but_for(Obstacle::memory, Obstacle::site_limit, Obstacle::site_wait)) {
+    return false;
+  }
+  // Like a replica, a site cannot refuse these writes, so it delays them for as long as that saves memory.
+  if (const MemoryGuard* guard = node_.evictor().guard(); guard != nullptr && guard->budget().delays_stream()) {
+    return false;
+  }
+  effects.hold();
+  node_.keys().begin(now(), ExpiryMode::ignore);
+  parts().store.begin_merge();
+  return true;
+}
+
+void SiteDataset::end_merge() {
+  parts().store.end_merge();
+  node_.effects().release();
+  node_.effects().flush();
+  node_.server().refresh_now();
+  ExecutionUnit::open_keyspace(node_, Origin::client);
+  if (node_.invalidations().any()) node_.invalidations().tell();
+  node_.blocking().serve();
+  if (node_.config().max_memory_bytes != 0 && node_.evictor().wanted()) node_.evictor().make_room();
+  node_.server().request_turn_end();
+}
+
+// --- The site state.
+
+void SiteDataset::state_changed() {
+  const bool exists = state_.exists();
+  if (std::exchange(node_.site().has_state, exists) == exists) return;
+  node_.keys().set_expiry_guard(exists ? this : nullptr);
+  positions().set_active(exists);
+}
+
+void SiteDataset::drop() { loaded({}); }
+
+void SiteDataset::loaded(sites::SiteState state) {
+  state_ = std::move(state);
+  if (state_.exists()) {
+    node_.keys().open_site_tables();
+  } else {
+    node_.keys().drop_site_tables();
+  }
+  state_changed();
+  if (parts_ == nullptr) return;
+  parts_->store.metadata().recount();
+  parts_->sweep = {};
+}
+
+bool SiteDataset::wants_sweep() const {
+  if (metadata_bytes() == 0) return false;
+  const bool urgent = machine_ != nullptr && machine_->write_access() != sites::WriteAccess::allowed;
+  return parts_->sweep.wanted(state_.horizon(), node_.clock().now(), urgent);
+}
+
+bool SiteDataset::sweep(Instant until) {
+  return state_.exists() && parts().sweep.run(parts().store, state_.horizon(), node_.clock(), until);
+}
+
+// --- Memory.
+
+size_t SiteDataset::metadata_keys() const { return parts_ == nullptr ? 0 : parts_->store.metadata().key_count(); }
+
+size_t SiteDataset::metadata_bytes() const { return parts_ == nullptr ? 0 : parts_->store.metadata_bytes(); }
+
+size_t SiteDataset::uncounted_bytes() const { return metadata_bytes() + buffer_bytes_; }
+
+// While the primary compares itself with its peers, a write would turn an automatic sync into a divergence.
+bool SiteDataset::records_changes() const {
+  return machine_ != nullptr && state_.exists() && machine_->data_access() == sites::DataAccess::allowed;
+}
+
+void SiteDataset::evicting(int db, std::string_view key) {
+  machine_->edit({db, key}).evict();
+  has_evicted_ = true;
+}
+
+void SiteDataset::end_removals() {
+  if (!std::exchange(has_evicted_, false)) return;
+  // The caller flushes the effects, because evictions do not belong to the request that needed the room.
+  node_.effects().hold();
+  machine_->end_transaction();
+  node_.effects().release();
+}
+
+// --- Expired keys.
+
+int64_t SiteDataset::kept_from_ms() const {
+  return records_changes() ? to_unix_ms(sites::to_wall(state_.settled_time)) : INT64_MIN;
+}
+
+void SiteDataset::passed_over(int64_t expires_ms) { parts().store.await_expiry(expires_ms); }
+
+bool SiteDataset::releases(int db, const Entry& entry) {
+  if (!records_changes()) return false;
+  if (!machine_->may_remove_expired({db, entry.key()}, *entry.expires_at())) {
+    passed_over(to_unix_ms(*entry.expires_at()));
+    return false;
+  }
+  // A replica drops its site state after a deletion without a state record, and even a read can cause this deletion.
+  if (!node_.effects().has_record()) push_record(sites::StateRecordWriter().finish(state_));
+  return true;
+}
+
+// Other sites still have the expired value, and the write that follows must not revive it there.
+void SiteDataset::replacing(int db, std::string_view key) {
+  if (machine_ != nullptr) machine_->edit({db, key}).evict();
+}
+
+}  // namespace holdfast::node
