@@ -65,6 +65,7 @@ std::string_view explain_write_obstacle(std::string_view name) {
       {"hung_disk", "its disk is not responding"},
       {"isolated", "it is isolated"},
       {"memory", "its memory is full"},
+      {"site_limit", "its site metadata is at the limit (site-metadata-limit)"},
       {"cluster_down", "the cluster is down"},
       {"busy", "it is busy running a script"},
       {"paused", "writes are paused"},
@@ -112,6 +113,7 @@ NodeCondition condition_of(std::string_view text) {
   node.write_obstacle = info.find("write_obstacle").value_or(guess_write_obstacle(info, node));
   if (node.write_obstacle == "memory") node.memory_full = true;
   node.replicas = replicas_of(info);
+  node.site = site_condition_of(info);
   return node;
 }
 

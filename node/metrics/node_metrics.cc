@@ -4,14 +4,15 @@
 
 #include "common/base/version.h"
 #include "common/metrics/redis_metrics.h"
+#include "common/metrics/site_condition.h"
 
 namespace holdfast::node {
 
 namespace {
 
-void add_refusals(metrics::MetricSet& set, const NodeFacts& facts) {
+void add_refusals(metrics::MetricSet& set, const NodeFacts& facts, bool is_site) {
   const WriteStatus writes = facts.health.writes;
-  const std::pair<const char*, bool> reasons[] = {
+  std::vector<std::pair<const char*, bool>> reasons = {
       {"disk", writes.has(Obstacle::disk, Obstacle::hung_disk)},
       {"memory", writes.has(Obstacle::memory)},
       {"replicas",
@@ -20,6 +21,7 @@ void add_refusals(metrics::MetricSet& set, const NodeFacts& facts) {
       {"cluster", writes.has(Obstacle::cluster_down)},
       {"script", writes.has(Obstacle::busy)},
       {"loading", facts.health.loading()}};
+  if (is_site) reasons.emplace_back("site_limit", writes.has(Obstacle::site_limit));
   for (const auto& [reason, refuses] : reasons) {
     const bool primary = facts.health.role == NodeHealth::Role::primary;
     set.gauge("holdfast_writes_refused", "1 if this primary is refusing writes for the given reason.",
@@ -144,6 +146,32 @@ void add_cluster(metrics::MetricSet& set, const ClusterFacts& cluster) {
             static_cast<double>(std::ranges::count_if(cluster.shards, alone)));
 }
 
+// The label is not called "site", because many Prometheus setups give that one to their targets.
+void add_site(metrics::MetricSet& set, const metrics::SiteCondition& site) {
+  const metrics::Labels own = {{"site_name", site.name}};
+  set.gauge("holdfast_site_round", "The site's current round.", static_cast<double>(site.round), own);
+  set.gauge("holdfast_site_rounds_stalled", "1 if the rounds are stalled, so that no site metadata is freed.",
+            site.rounds_stalled ? 1 : 0, own);
+  set.gauge("holdfast_site_metadata_keys", "Number of keys that have site metadata.",
+            static_cast<double>(site.metadata_keys), own);
+  set.gauge("holdfast_site_metadata_bytes", "Memory of the site metadata.", static_cast<double>(site.metadata_bytes),
+            own);
+  set.gauge("holdfast_site_metadata_limit_bytes", "The effective site-metadata-limit.",
+            static_cast<double>(site.metadata_limit), own);
+  set.counter("holdfast_site_syncs_total", "Number of times this process has replaced its data with a peer's.",
+              static_cast<double>(site.syncs), own);
+  for (const metrics::SiteCondition::Peer& peer : site.peers) {
+    const metrics::Labels link = {{"site_name", site.name}, {"peer", peer.name}};
+    set.gauge("holdfast_site_link_up", "1 if this primary is linked with the peer.", peer.linked() ? 1 : 0, link);
+    set.gauge("holdfast_site_link_diverged", "1 if this site and the peer have diverged.", peer.diverged() ? 1 : 0,
+              link);
+    set.gauge("holdfast_site_link_lag_seconds", "Time until the peer has acknowledged a write of this site.",
+              static_cast<double>(peer.lag_ms) / 1000, link);
+    set.gauge("holdfast_site_clock_difference_seconds", "How far the peer's clock is ahead, less the time in transit.",
+              static_cast<double>(peer.clock_difference_ms) / 1000, link);
+  }
+}
+
 }  // namespace
 
 metrics::MetricSet node_metrics(const NodeFacts& facts, bool answers) {
@@ -174,7 +202,9 @@ metrics::MetricSet node_metrics(const NodeFacts& facts, bool answers) {
               "Start of validity of the TLS certificate that expires first.",
               static_cast<double>(to_unix_ms(facts.certificate_validity->begin)) / 1000);
   }
-  add_refusals(set, facts);
+  const auto site = metrics::site_condition_of(info);
+  if (site) add_site(set, *site);
+  add_refusals(set, facts, site.has_value());
   add_write_waits(set, facts.health.waits);
   add_strict_mode(set, facts, info);
   add_kept_data(set, info);

@@ -7,6 +7,7 @@
 #include "common/page/node_words.h"
 #include "common/page/words.h"
 #include "node/page/cluster_section.h"
+#include "node/page/sites_section.h"
 #include "node/replication/obstacle_name.h"
 
 namespace holdfast::node {
@@ -82,6 +83,9 @@ page::Page node_page(const NodeFacts& facts) {
   std::vector<page::Section> sections{{"now", now_section(state, info, condition)},
                                       {"links", links_section(facts, info, condition)}};
   if (facts.cluster) sections.push_back({"cluster", cluster_section(*facts.cluster)});
+  // An open page cannot gain or lose a section, and CONFIG SET can change site-name.
+  const bool primary = facts.health.role == NodeHealth::Role::primary;
+  sections.push_back({"sites", condition.site ? sites_section(*condition.site, primary) : Html()});
   std::string clients = page::count_words(condition.clients, "client");
   if (const double links = info.number("proxy_links").value_or(0); links > 0) {
     clients += fmt::format(", {:.0f} of them from proxies", links);

@@ -17,20 +17,23 @@ http::Response reply(const Json& body) { return {200, std::string(http::kJson), 
 Json or_null(const auto& value) { return value ? Json(*value) : Json(); }
 
 Json json_of(const metrics::NodeCondition& node) {
-  return {{"version", node.version},
-          {"clients", node.clients},
-          {"loading", node.loading},
-          {"loading_progress", or_null(node.loading_progress)},
-          {"memory", {{"used_bytes", node.used_memory}, {"max_bytes", node.max_memory}, {"full", node.memory_full}}},
-          {"disk",
-           {{"ok", node.last_save_ok && node.log_ok},
-            {"saving", node.saving},
-            {"save_progress", or_null(node.save_progress)},
-            {"last_save_ok", node.last_save_ok},
-            {"last_save_unix", node.last_save_unix},
-            {"changes_since_save", node.changes_since_save},
-            {"log", node.logs_writes},
-            {"log_ok", node.log_ok}}}};
+  Json json = {
+      {"version", node.version},
+      {"clients", node.clients},
+      {"loading", node.loading},
+      {"loading_progress", or_null(node.loading_progress)},
+      {"memory", {{"used_bytes", node.used_memory}, {"max_bytes", node.max_memory}, {"full", node.memory_full}}},
+      {"disk",
+       {{"ok", node.last_save_ok && node.log_ok},
+        {"saving", node.saving},
+        {"save_progress", or_null(node.save_progress)},
+        {"last_save_ok", node.last_save_ok},
+        {"last_save_unix", node.last_save_unix},
+        {"changes_since_save", node.changes_since_save},
+        {"log", node.logs_writes},
+        {"log_ok", node.log_ok}}}};
+  if (node.site) json["site_summary"] = node.site->summary();
+  return json;
 }
 
 Json link_of(const metrics::NodeCondition& node) {

@@ -53,6 +53,11 @@ Html now_section(const MonitoredPrimaryFacts& group) {
   }
   shown.add("</p>");
   if (group.strict) shown.add("<p class=\"where\">{}</p>", strict_phrase(*group.strict));
+  for (const InstanceFacts& node : group.instances) {
+    if (node.kind == InstanceFacts::Kind::primary && node.up && node.condition != nullptr && node.condition->site) {
+      shown.add("<p class=\"where\">{}</p>", node.condition->site->summary());
+    }
+  }
   return shown.add("</section>");
 }
 

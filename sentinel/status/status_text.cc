@@ -224,6 +224,12 @@ std::string strict_text(const Json& group) {
   return printable(strict_phrase(view)) + '\n';
 }
 
+// Returns the site links as the primary last reported them, or "" if it is down or belongs to no site.
+std::string site_text(const Json& primary) {
+  const Json& summary = find(find(primary, "condition"), "site_summary");
+  return summary.is_string() && primary.at("up") == true ? printable(summary.get<std::string>()) + '\n' : "";
+}
+
 std::string successor_text(const Json& group, const StatusView& view) {
   const Json& successor = group.at("would_promote");
   const bool agreed = group.at("quorum").at("reachable").get<bool>();
@@ -359,8 +365,8 @@ std::string group_text(const Json& group, const Json& history, const StatusView&
                                  view.colours ? toned(state.text, state.tone) : state.text,
                                  for_how_long(group.at("service"), view), address_of(group));
   if (!reason.empty()) text += " (" + reason + failover_time(group, view) + ")";
-  return text + "\n\n" + nodes_text(group, view) + '\n' + strict_text(group) + successor_text(group, view) + '\n' +
-         sentinels_text(group, view) + '\n' + last_failovers(group, history, view);
+  return text + "\n\n" + nodes_text(group, view) + '\n' + strict_text(group) + site_text(group.at("node")) +
+         successor_text(group, view) + '\n' + sentinels_text(group, view) + '\n' + last_failovers(group, history, view);
 }
 
 std::string history_text(const Json& history, const StatusView& view) {

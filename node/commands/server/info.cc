@@ -10,6 +10,7 @@
 #include "common/command/built_in_modules.h"
 #include "common/session/client_tracking.h"
 #include "node/commands/server/memory_report.h"
+#include "node/commands/server/site_info.h"
 #include "node/engine/admission.h"
 #include "node/engine/blocking.h"
 #include "node/engine/client_state.h"
@@ -310,6 +311,11 @@ void replication_section(InfoWriter& out, Node& node) {
   out.text(node.admission().write_waits().info());
 }
 
+void sites_section(InfoWriter& out, Node& node) {
+  out.heading("Sites");
+  out.text(site_info(node.site().control == nullptr ? SiteFacts{} : node.site().control->facts()));
+}
+
 void cpu_section(InfoWriter& out, const ProcessFacts& facts) {
   out.heading("CPU");
   out.decimal("used_cpu_sys", facts.cpu_system, 6);
@@ -400,11 +406,15 @@ constexpr std::array<std::string_view, 2> kFurtherSections = {"commandstats", "l
 
 class Wanted {
  public:
-  explicit Wanted(std::span<const std::string_view> names) {
-    if (names.empty()) add(kDefaultSections);
+  Wanted(std::span<const std::string_view> names, bool is_site) {
+    const auto add_defaults = [&] {
+      add(kDefaultSections);
+      if (is_site) names_.emplace_back("sites");
+    };
+    if (names.empty()) add_defaults();
     for (const std::string_view name : names) {
       const bool all = iequals(name, "all") || iequals(name, "everything");
-      if (all || iequals(name, "default")) add(kDefaultSections);
+      if (all || iequals(name, "default")) add_defaults();
       if (all) add(kFurtherSections);
       names_.push_back(to_lower(name));
     }
@@ -419,7 +429,7 @@ class Wanted {
 }  // namespace
 
 std::string info_text(Node& node, std::span<const std::string_view> sections) {
-  const Wanted wanted(sections);
+  const Wanted wanted(sections, node.site().configured);
   const ProcessFacts facts = node.process().facts();
   InfoWriter out;
   if (wanted.has("server")) server_section(out, node, facts);
@@ -429,6 +439,7 @@ std::string info_text(Node& node, std::span<const std::string_view> sections) {
   if (wanted.has("threads")) threads_section(out, node.server());
   if (wanted.has("stats")) stats_section(out, node);
   if (wanted.has("replication")) replication_section(out, node);
+  if (wanted.has("sites")) sites_section(out, node);
   if (wanted.has("cpu")) cpu_section(out, facts);
   if (wanted.has("modules")) modules_section(out, node.server());
   if (wanted.has("commandstats")) commandstats_section(out, node);
