@@ -5,6 +5,7 @@
 #include "node/commands/lists/lists.h"
 #include "node/commands/support/arguments.h"
 #include "node/engine/blocking.h"
+#include "node/engine/cell_writes.h"
 #include "node/engine/node.h"
 
 namespace holdfast::node {
@@ -26,6 +27,15 @@ void take(resp::Writer& reply, ListObject& list, ListEnd end, size_t count, cons
   list.erase_range(start, count, limits);
 }
 
+// Describes a pop to the other sites. A list that is rotated gets the element back at `pushed_to`.
+void record_pop(Call& call, std::string_view key, const ListObject& list, ListEnd end, size_t count,
+                std::optional<ListEnd> pushed_to = std::nullopt) {
+  if (count == 0) return;
+  const ListRange removed[] = {{end == ListEnd::head ? 0 : list.size() - count, count}};
+  call.cells->edit_list(key,
+                        {.removed = removed, .pushed = pushed_to ? count : 0, .at_head = pushed_to == ListEnd::head});
+}
+
 void pop(Call& call, ListEnd end) {
   const std::string_view key = call.args[1];
   std::optional<int64_t> count;
@@ -39,6 +49,7 @@ void pop(Call& call, ListEnd end) {
   const Edited popped = edit_object<ListObject>(call, key, IfAbsent::leave, [&](ListObject& list) {
     present = true;
     const size_t most = count ? std::min(static_cast<size_t>(*count), list.size()) : 1;
+    if (call.cells != nullptr) record_pop(call, key, list, end, most);
     if (count) call.reply.array(most);
     if (most == 1) {
       list.pop(end, [&](std::string_view value) { call.reply.bulk(value); });
@@ -60,6 +71,7 @@ void pop_elements(Call& call, std::string_view key, ListEnd end, size_t most) {
   const ListObject::Limits limits = list_limits(call);
   const Edited popped = edit_object<ListObject>(call, key, IfAbsent::leave, [&](ListObject& list) {
     const size_t count = std::min(most, list.size());
+    if (call.cells != nullptr) record_pop(call, key, list, end, count);
     take(call.reply, list, end, count, limits);
     return count;
   });
@@ -73,12 +85,15 @@ bool move_element(Call& call, std::string_view source, std::string_view target, 
   std::string value;
   const ListObject::Limits limits = list_limits(call);
   const Edited popped = edit_object<ListObject>(call, source, IfAbsent::leave, [&](ListObject& list) {
+    if (call.cells != nullptr)
+      record_pop(call, source, list, from, 1, source == target ? std::optional(to) : std::nullopt);
     value = list.pop(from);
     if (source == target) list.push(to, value, limits);
     return size_t{1};
   });
   if (source != target) {
     edit_object<ListObject>(call, target, IfAbsent::create, [&](ListObject& list) {
+      if (call.cells != nullptr) call.cells->edit_list(target, {.pushed = 1, .at_head = to == ListEnd::head});
       list.push(to, value, limits);
       return size_t{1};
     });

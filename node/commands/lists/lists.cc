@@ -4,7 +4,9 @@
 
 #include "common/base/text.h"
 #include "node/commands/support/arguments.h"
+#include "node/engine/cell_writes.h"
 #include "node/engine/debug_switches.h"
+#include "node/engine/list_marker.h"
 #include "node/engine/node.h"
 
 namespace holdfast::node {
@@ -79,6 +81,7 @@ void push(Call& call, ListEnd end, IfAbsent absent) {
   const ListObject::Limits limits = list_limits(call);
   size_t size = 0;
   const Edited pushed = edit_object<ListObject>(call, key, absent, [&](ListObject& list) {
+    if (call.cells != nullptr) call.cells->edit_list(key, {.pushed = call.argc() - 2, .at_head = end == ListEnd::head});
     for (const std::string_view value : call.args.subspan(2)) list.push(end, value, limits);
     size = list.size();
     return call.argc() - 2;
@@ -171,11 +174,20 @@ void lset(Call& call) {
   if (call.origin != Origin::client && !found.object->at(*index)) index = static_cast<int32_t>(*index);
   if (!found.object->at(*index)) return call.reply.error(kIndexOutOfRange);
   edit_object<ListObject>(call, key, IfAbsent::leave, [&](ListObject& list) {
+    if (call.cells != nullptr) call.cells->edit_list(key, {.replaced = cut_range(*index, *index, list.size()).start});
     list.replace(list.at(*index), call.args[3], list_limits(call));
     return size_t{1};
   });
   call.notify(kNotifyList, "lset", key);
   call.reply.ok();
+}
+
+// Returns where LINSERT begins to search for its pivot.
+ListObject::Cursor first_candidate(const Call& call, const ListObject& list, std::string_view pivot) {
+  if (const auto index = call.node.site().has_state ? index_in_list_marker(pivot) : std::nullopt) {
+    if (const auto marked = list.at(*index); marked && (*marked).equals(pivot)) return marked;
+  }
+  return list.at(0);
 }
 
 void linsert(Call& call) {
@@ -185,7 +197,7 @@ void linsert(Call& call) {
   int64_t size = 0;
   const Edited inserted = edit_object<ListObject>(call, key, IfAbsent::leave, [&](ListObject& list) {
     size = -1;
-    for (auto cursor = list.at(0); cursor; cursor.next()) {
+    for (auto cursor = first_candidate(call, list, call.args[3]); cursor; cursor.next()) {
       if (!(*cursor).equals(call.args[3])) continue;
       list.insert(cursor, after, call.args[4], list_limits(call));
       size = static_cast<int64_t>(list.size());
@@ -223,7 +235,12 @@ void ltrim(Call& call) {
     present = true;
     const size_t before = list.size();
     const ListRange kept = cut_range(*start, *stop, before);
-    list.erase_range(kept.start + kept.count, before - kept.start - kept.count, limits);
+    const size_t end = kept.start + kept.count;
+    if (call.cells != nullptr && kept.count < before) {
+      const ListRange removed[] = {{0, kept.start}, {end, before - end}};
+      call.cells->edit_list(key, {.removed = removed});
+    }
+    list.erase_range(end, before - end, limits);
     list.erase_range(0, kept.start, limits);
     return before - list.size();
   });
@@ -234,6 +251,15 @@ void ltrim(Call& call) {
   call.reply.ok();
 }
 
+void record_lrem(Call& call, const ListObject& list, size_t most, bool backwards) {
+  const PositionQuery query{.rank = backwards ? -1 : 1, .count = static_cast<int64_t>(std::min(most, list.size()))};
+  std::vector<ListRange> removed;
+  for (const int64_t index : find_positions(list, call.args[3], query))
+    removed.push_back({static_cast<size_t>(index), 1});
+  if (backwards) std::ranges::reverse(removed);
+  if (!removed.empty()) call.cells->edit_list(call.args[1], {.removed = removed});
+}
+
 void lrem(Call& call) {
   const std::string_view key = call.args[1];
   constexpr int kRefusesLeastCount = 0x070400;
@@ -241,8 +267,10 @@ void lrem(Call& call) {
   if (!count) return;
   const bool backwards = *count < 0;
   const size_t most = *count == 0 || *count == INT64_MIN ? SIZE_MAX : static_cast<size_t>(std::abs(*count));
-  const Edited removed = edit_object<ListObject>(
-      call, key, IfAbsent::leave, [&](ListObject& list) { return list.erase_equal(call.args[3], most, backwards); });
+  const Edited removed = edit_object<ListObject>(call, key, IfAbsent::leave, [&](ListObject& list) {
+    if (call.cells != nullptr) record_lrem(call, list, most, backwards);
+    return list.erase_equal(call.args[3], most, backwards);
+  });
   if (removed.wrong) return;
   notify_edit(call, removed, kNotifyList, "lrem", key);
   call.reply.integer(static_cast<int64_t>(removed.changes));

@@ -54,7 +54,7 @@ class ListPositions final : private KeyspaceObserver {
   // --- Replicas and the AOF ---
   // Applies the body of a stream record, at its place among the commands of its transaction. Fails without changing
   // anything if it is malformed or does not match the list.
-  Result<> apply(std::string_view record);
+  Result<> apply(std::string_view body);
 
  private:
   struct Staged {
