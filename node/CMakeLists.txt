@@ -72,14 +72,14 @@ holdfast_library(node/engine DEPENDS common/base common/time common/log common/r
 holdfast_library(node/sites/lists DEPENDS common/base node/keyspace node/collections node/proxy node/sites node/engine)
 holdfast_library(node/sites/store DEPENDS common/base common/time node/json node/keyspace node/collections node/proxy
                  node/sites node/engine node/sites/lists)
-holdfast_library(node/sites/writes DEPENDS common/base common/command node/keyspace node/collections node/sites
-                 node/engine node/sites/lists node/sites/store)
+holdfast_library(node/sites/writes DEPENDS common/base common/time common/log common/server
+                 node/keyspace node/sites node/engine node/sites/lists node/sites/store)
 holdfast_library(node/sites/replay DEPENDS common/base common/log node/keyspace node/proxy node/sites node/engine
                  node/sites/lists node/sites/store node/formats/sites)
 holdfast_library(node/links DEPENDS common/base common/log common/access common/hello common/server common/handlers
                  common/time common/link common/memory common/session node/scripting node/replication node/proxy
                  node/engine common/command)
-holdfast_library(node/commands/support DEPENDS common/base node/types node/collections node/engine)
+holdfast_library(node/commands/support DEPENDS common/base node/types node/collections node/formats/rdb node/engine)
 set(command_families strings keys lists hashes sets sorted_sets streams bloom transactions scripting server cluster)
 list(TRANSFORM command_families PREPEND node/commands/)
 foreach(family ${command_families})

@@ -20,6 +20,7 @@
 #include "node/engine/read_only_links.h"
 #include "node/engine/redirections.h"
 #include "node/engine/running_script.h"
+#include "node/engine/site_writes.h"
 #include "node/engine/statistics.h"
 #include "node/engine/while_busy.h"
 
@@ -62,7 +63,12 @@ bool is_sentinel(const server::Session& session) {
          (session.name.starts_with("sentinel-") && session.name.ends_with("-cmd"));
 }
 
-std::optional<std::string> refusal_for_replicas(Node& node, const command::CommandSpec& spec) {
+// Returns why a request is refused for the sake of other sites or of the replicas.
+std::optional<std::string> refusal_for_replication(Node& node, const Request& request) {
+  if (const SiteWrites* site = site_writes(node.site())) {
+    if (auto refused = site->refusal(request)) return refused;
+  }
+  const command::CommandSpec& spec = request.spec();
   if (!spec.has(command::kModule) || !spec.has(command::kWrite) || node.is_replica()) return std::nullopt;
   return node.replication().module_write_refusal();
 }
@@ -79,6 +85,8 @@ std::optional<std::string> refusal_for_replicas(Node& node, const command::Comma
     return false;
   }
   if (node_.config().max_memory_bytes != 0 && node_.evictor().wanted()) return false;
+  if (const SiteWrites* site = site_writes(node_.site()); site != nullptr && !site->unhindered(request)) [[unlikely]]
+    return false;
   return (flags & (command::kWrite | command::kFailsWithDisk)) == 0 || write_status().accepted();
 }
 
@@ -102,6 +110,8 @@ WriteStatus Admission::write_status() const {
                            .add(Obstacle::cluster_down, node_.cluster() != nullptr && !node_.cluster()->table().ok())
                            .add(Obstacle::memory, node_.evictor().exhausted())
                            .add(Obstacle::disk, node_.persistence().write_refusal().has_value());
+  if (const SiteWrites* site = site_writes(node_.site())) [[unlikely]]
+    status = site->add_obstacles(status);
   const server::Pause pause = node_.server().paused();
   if (pause == server::Pause::none) return status;
   return status.add(Obstacle::paused, pause >= server::Pause::writes).add(Obstacle::hung_disk, holds_for_disk_);
@@ -142,7 +152,7 @@ std::optional<std::string> Admission::refusal(const Request& request) {
   }
   if (auto refused = refusal_by_user(request, in_multi)) return refused;
   if (has_read_only_link(request.session) && is_denied_to_readers(request)) return std::string(kReadOnly);
-  if (request.from == From::queue) return refusal_for_replicas(node_, spec);
+  if (request.from == From::queue) return refusal_for_replication(node_, request);
   if (client) {
     const Redirections* cluster = node_.redirections();
     if (auto redirected = cluster == nullptr ? redirection(request) : cluster->refusal(request)) return redirected;
@@ -159,11 +169,11 @@ std::optional<std::string> Admission::refusal(const Request& request) {
     if (!spec.has(command::kWhileRecovering) || pings_in_vain) return std::string(kRecoveringError);
   }
   if (auto refused = refusal_to_write(request, status)) return refused;
-  if (auto refused = refusal_for_replicas(node_, spec)) return refused;
+  if (auto refused = refusal_for_replication(node_, request)) return refused;
   if (!client) return out_of_memory ? std::optional(memory_error(node_.evictor())) : std::nullopt;
   if (auto refused = server::refusal_while_subscribed(request.session, request.command)) return refused;
   if (stale) return std::string(kMasterDown);
-  if (status.has(Obstacle::loading) && needs_data(request)) return std::string(kLoadingError);
+  if (node_.loading_in_place() && needs_data(request)) return std::string(kLoadingError);
   if (node_.loading() && !node_.loading_in_place() && (request.flags & command::kNoAsyncLoading) != 0) {
     return std::string(kLoadingError);
   }

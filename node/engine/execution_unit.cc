@@ -6,6 +6,8 @@
 #include "node/engine/client_state.h"
 #include "node/engine/commit_gate.h"
 #include "node/engine/monitors.h"
+#include "node/engine/site_data.h"
+#include "node/engine/site_writes.h"
 #include "node/engine/statistics.h"
 #include "node/engine/unsynced_keys.h"
 
@@ -44,6 +46,7 @@ void ExecutionUnit::open_keyspace(Node& node, Origin origin) {
     mode = ExpiryMode::hide;
   }
   open_keyspace(node, mode, client && replica);
+  if (node.site().has_state) node.keys().begin(node.site().data->time_at(node.keys().now()), mode);
 }
 
 bool ExecutionUnit::run(const Request& request, const std::string_view* woken_by) {
@@ -62,7 +65,11 @@ bool ExecutionUnit::run(const Request& request, const std::string_view* woken_by
   const size_t reply_begin = call.reply.buffer().size();
   const int64_t changes = keys.changes();
   const bool was_replying = std::exchange(session.replying, true);
-  command.handler(call);
+  if (node_.site().has_state && call.origin == Origin::client && node_.site().writes != nullptr) [[unlikely]] {
+    node_.site().writes->run(call);
+  } else {
+    command.handler(call);
+  }
   session.replying = was_replying;
   if (session.tracking != nullptr) [[unlikely]]
     note_tracked(call);

@@ -28,6 +28,9 @@
 #include "node/engine/process_control.h"
 #include "node/engine/redirections.h"
 #include "node/engine/replay_errors.h"
+#include "node/engine/site_control.h"
+#include "node/engine/site_replay.h"
+#include "node/engine/site_writes.h"
 #include "node/engine/statistics.h"
 #include "node/engine/unsynced_keys.h"
 #include "node/keyspace/compression_cycle.h"
@@ -136,6 +139,8 @@ static bool waits_like_write(uint64_t flags, const MemoryBudget& budget) {
         server_->hold_until_unpaused(session);
         return server::Outcome::retry_later;
       }
+      if (SiteWrites* site = site_writes(site_); site != nullptr && site->holds(request))
+        return server::Outcome::retry_later;
       if (evictor_->pressure() >= MemoryPressure::high &&
           evictor_->guard()->holds(session, waits_like_write(request.flags, evictor_->guard()->budget())))
         return server::Outcome::retry_later;
@@ -194,6 +199,7 @@ uint64_t Node::flags_of(const Request& request) {
     const Transaction& transaction = ClientState::of(request.session).transaction;
     flags = ((flags | transaction.flags()) & ~kAllowing) | (flags & transaction.common_flags() & kAllowing);
   }
+  if (site_writes(site_) != nullptr && is_debug_populate(request)) flags |= command::kWrite;
   scripting::ScriptFlags declared;
   if (spec.has(command::kRunsScript)) declared = scripts().flags_of(request.args[1]);
   if (spec.has(command::kRunsFunction)) declared = libraries_->flags_of(request.args[1]);
@@ -242,7 +248,10 @@ void Node::reject_unknown(server::Session& session, std::span<const std::string_
 // --- The AOF and the replication stream ---
 
 void Node::execute_from_primary(server::Session& session, std::span<const std::string_view> args) {
+  SiteReplay* const replay = site_.has_state ? site_.replay : nullptr;
+  if (replay != nullptr) replay->begin_transaction();
   dispatch(session, args, kAlone, Origin::primary);
+  if (replay != nullptr) replay->end_transaction();
   check_primary_reply(session.reply().buffer(), args);
   session.reply().buffer().clear();
 }
@@ -382,19 +391,20 @@ void Node::reset(server::Session& session) {
 }
 
 bool Node::unblock(server::Session& session, bool with_error) {
+  const std::string_view error = with_error ? "UNBLOCKED client unblocked via CLIENT UNBLOCK" : "";
   if (blocking_->waits(session)) {
-    blocking_->end_wait(session, with_error ? "UNBLOCKED client unblocked via CLIENT UNBLOCK" : "");
+    blocking_->end_wait(session, error);
     return true;
   }
+  if (site_.configured && site_.control->unblock(session, error)) return true;
   if (session.data == nullptr || ClientState::of(session).wait_token == 0) return false;
   ClientState& client = ClientState::of(session);
   parts_.acknowledgements.cancel_wait(std::exchange(client.wait_token, 0));
   client.wait_ends = false;
   session.answer([&](resp::Writer& reply) {
     if (with_error) {
-      constexpr std::string_view kError = "UNBLOCKED client unblocked via CLIENT UNBLOCK";
-      reply.error(kError);
-      statistics_->count_error(fmt::format("-{}", kError));
+      reply.error(error);
+      statistics_->count_error(fmt::format("-{}", error));
     } else if (client.waits_in == ClientState::Wait::setslot) {
       reply.ok();
     } else if (client.waits_in == ClientState::Wait::waitaof) {

@@ -3,6 +3,7 @@
 
 #include "common/base/text.h"
 #include "node/commands/hashes/hash_expiry.h"
+#include "node/commands/support/at_site.h"
 
 namespace holdfast::node {
 namespace {
@@ -10,6 +11,10 @@ namespace {
 void reply_nulls(Call& call, size_t count) {
   call.reply.array(count);
   for (size_t i = 0; i < count; ++i) call.reply.null();
+}
+
+void refuse_field_expiry(Call& call) {
+  call.reply.error(unsupported_at_site("This expiry option", "sites cannot merge the expiries of hash fields"));
 }
 
 void hgetdel(Call& call) {
@@ -28,6 +33,7 @@ void hgetdel(Call& call) {
       value ? call.reply.bulk(*value) : call.reply.null();
       if (value && hash.erase(field)) changes.deleted.push_back(field);
     }
+    if (call.cells != nullptr) call.cells->remove(key, CellType::hash, changes.deleted);
     return changes.count();
   });
   if (!edited) return;
@@ -40,6 +46,7 @@ void hgetex(Call& call) {
   const auto given = read_hgetex_arguments(call);
   if (!given) return;
   const FieldOptions& options = *given;
+  if (options.unit && at_site(call)) return refuse_field_expiry(call);
   const bool over = options.unit && already_expired(call, options.expires_ms);
   FieldChanges changes{.expires_ms = options.expires_ms};
   bool answered = false;
@@ -81,6 +88,8 @@ size_t set_fields(Call& call, const FieldOptions& options, bool over, HashObject
   for (size_t i = 0; i < options.fields.count && (options.fnx || options.fxx); ++i) {
     if (hash.contains(options.fields.at(call, i), before) == options.fnx) return 0;
   }
+  if (call.cells != nullptr)
+    call.cells->put(call.args[1], CellType::hash, call.args.subspan(options.fields.first, options.fields.count * 2), 2);
   HashObject::Scratch scratch;
   for (size_t i = 0; i < options.fields.count; ++i) {
     const std::string_view field = options.fields.at(call, i);
@@ -111,6 +120,7 @@ void hsetex(Call& call) {
   const auto given = read_hsetex_arguments(call);
   if (!given) return;
   const FieldOptions& options = *given;
+  if (options.unit && at_site(call)) return refuse_field_expiry(call);
   const bool over = options.unit && already_expired(call, options.expires_ms);
   bool held = false;
   std::vector<SetField> set;

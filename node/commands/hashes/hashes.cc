@@ -5,6 +5,7 @@
 #include "common/base/text.h"
 #include "node/commands/hashes/hash_expiry.h"
 #include "node/commands/support/arguments.h"
+#include "node/commands/support/at_site.h"
 
 namespace holdfast::node {
 
@@ -32,6 +33,7 @@ std::optional<int64_t> set_pairs(Call& call) {
   const EncodingLimits& limits = call.node.config().encodings;
   const size_t pairs = call.argc() / 2 - 1;
   const std::string_view key = call.args[1];
+  if (call.cells != nullptr) call.cells->put(key, CellType::hash, call.args.subspan(2), 2);
   int64_t added = 0;
   const auto edited = edit_hash(call, key, {.count = pairs, .step = 2}, IfAbsent::create, [&](HashObject& hash) {
     // Hidden fields that could not be deleted count as new ones.
@@ -80,6 +82,7 @@ void hsetnx(Call& call) {
     hash.convert_for(field, limits);
     hash.convert_for(call.args[3], limits);
     if (hash.contains(field, call.keys.hidden_before_ms())) return 0;
+    if (call.cells != nullptr) call.cells->put(key, {CellType::hash, field});
     hash.set(field, call.args[3], limits);
     return 1;
   });
@@ -112,6 +115,7 @@ void hmget(Call& call) {
 
 void hdel(Call& call) {
   const std::string_view key = call.args[1];
+  if (call.cells != nullptr) call.cells->remove(key, CellType::hash, call.args.subspan(2));
   size_t visible = 0;
   const auto edited = edit_hash(call, key, {.count = call.argc() - 2}, IfAbsent::leave, [&](HashObject& hash) {
     size_t gone = 0;
@@ -162,6 +166,7 @@ void hincrby(Call& call) {
     } else if (__builtin_add_overflow(*number, *increment, &sum)) {
       call.reply.error("ERR increment or decrement would overflow");
     } else {
+      if (call.cells != nullptr) call.cells->add_integer(call.args[1], {CellType::hash, call.args[2]}, *increment, sum);
       call.reply.integer(sum);
       return fmt::format_int(sum).str();
     }
@@ -187,6 +192,8 @@ void hincrbyfloat(Call& call) {
       return std::nullopt;
     }
     std::string text = format_long_double(sum);
+    if (call.cells != nullptr)
+      text = call.cells->add_real(key, {CellType::hash, field}, *increment, sum).value_or(text);
     call.reply.bulk(text);
     // Propagates the result, since floating point may differ on a replica's machine.
     propagate_set(call, key, {{field, text, present ? present->expires_ms : HashObject::kNoExpiry}});

@@ -2,9 +2,11 @@
 #include <iterator>
 
 #include "node/commands/json/dialect.h"
+#include "node/commands/json/limits.h"
 #include "node/commands/json/rows.h"
 #include "node/commands/json/targets.h"
 #include "node/commands/support/arguments.h"
+#include "node/commands/support/at_site.h"
 #include "node/engine/node.h"
 
 namespace holdfast::node::json_commands {
@@ -29,13 +31,19 @@ void delete_targets(Call& call, const Selection& selection, const Targets& targe
 Result<> json_del(Call& call) {
   if (call.argc() > 3) return wrong_arity(call);
   if (call.keys.peek(call.db(), call.args[1]) == nullptr) {
+    if (call.cells != nullptr) {
+      if (const auto path = parse_path(path_argument(call)); path && path->is_root()) call.cells->clear(call.args[1]);
+    }
     call.reply.integer(0);
     return {};
   }
-  const auto selection = select_to_write(call, path_argument(call));
+  const auto selection = select_to_delete(call, path_argument(call));
   if (!selection) return std::unexpected(selection.error());
   Targets targets = targets_of(selection->matches);
   keep_outermost(targets);
+  if (!targets.empty() && !targets[0].positions.empty()) {
+    if (auto allowed = check_edit(call, *selection->root); !allowed) return allowed;
+  }
   if (!targets.empty()) delete_targets(call, *selection, targets);
   call.reply.integer(std::ssize(targets));
   return {};

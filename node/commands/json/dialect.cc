@@ -3,6 +3,7 @@
 #include <string>
 
 #include "node/commands/support/arguments.h"
+#include "node/commands/support/at_site.h"
 #include "node/engine/node.h"
 #include "node/json/json_object.h"
 #include "node/json/text.h"
@@ -25,6 +26,7 @@ void propagate_expiry(Call& call, std::string_view key) {
 void replace_root(Call& call, std::string_view key, const Entry* old, json::View value) {
   const bool had_expiry = old != nullptr && old->has_expiry();
   const bool keep = had_expiry && dialect_of(call) != CommandDialect::valkey;
+  if (call.cells != nullptr) call.cells->put_value(key, CellType::json);
   call.keys.set(call.db(), key, JsonObject::value_of(value), keep ? Keyspace::Expiry::keep : Keyspace::Expiry::clear);
   if (!had_expiry || !call.node.effects().wanted()) return;
   // The command itself must come first, and only once for all keys of JSON.MSET.

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "node/commands/json/targets.h"
+#include "node/commands/support/at_site.h"
 #include "node/commands/support/memory_check.h"
 #include "node/engine/node.h"
 #include "node/types/shape.h"
@@ -32,6 +33,10 @@ Result<> check_text_size(const Call& call, size_t bytes) {
   if (bytes <= text_limit(call)) return {};
   return fail("ERR JSON document exceeds maximum allowed size ({})",
               text_limit(call) == json::kMaxTextBytes ? "4 GB" : "proto-max-bulk-len");
+}
+
+Result<> check_edit(const Call& call, View root) {
+  return at_site(call) ? check_edit_at_site(json::text_size(root)) : Result<>();
 }
 
 Result<> check_targets(const Call& call, const Matches& matches) {

@@ -24,6 +24,8 @@ size_t text_limit(const Call& call);
 
 Result<> check_depth(const Call& call, size_t depth);
 Result<> check_text_size(const Call& call, size_t bytes);
+// Checks a write that neither replaces nor deletes the whole document.
+Result<> check_edit(const Call& call, View root);
 // Checks the memory that a write needs for its matches while it runs.
 Result<> check_targets(const Call& call, const Matches& matches);
 // Checks the memory for the further copies of an argument that is stored at several matches. A refusal may start evictions.

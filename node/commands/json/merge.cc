@@ -118,6 +118,7 @@ Result<> json_merge(Call& call) {
     if (auto fits = prepare_to_store(call, *root, *placement, patch, copied_bytes); !fits) return fits;
     store(call, call.args[1], place, *placement, patch);
   } else {
+    if (auto allowed = check_edit(call, **root); !allowed) return allowed;
     if (auto fits = check_merge(call, **root, placement->targets, patch); !fits) return fits;
     RemovedValues removed(call);
     edit_targets(call, place, placement->targets, [&](Document& document, json::Location location) {

@@ -38,6 +38,7 @@ Result<Placement> find_placement(const Call& call, std::optional<View> root, std
     return Placement{{Target{{}, root.value_or(View())}}};
   }
   if (!root) return refuse("ERR new objects must be created at the root");
+  if (const auto allowed = check_edit(call, *root); !allowed) return std::unexpected(allowed.error());
   const auto matches = find_matches(*path, *root);
   if (!matches) return std::unexpected(matches.error());
   if (condition == Condition::if_present || (condition == Condition::always && !matches->empty())) {

@@ -62,12 +62,20 @@ Result<Selection> select_to_read(Call& call, std::string_view key, std::string_v
   return select_in(call.keys.read(call.db(), key), {}, path);
 }
 
-Result<Selection> select_to_write(Call& call, std::string_view path) {
+Result<Selection> select_to_delete(Call& call, std::string_view path) {
   const Dict::Place place = call.keys.find_place(call.db(), call.args[1]);
   if (place.entry == nullptr) return refuse(kNoKey);
   auto selection = select_in(place.entry, place, path);
   if (selection) {
     if (const auto fits = check_targets(call, selection->matches); !fits) selection = std::unexpected(fits.error());
+  }
+  return selection;
+}
+
+Result<Selection> select_to_write(Call& call, std::string_view path) {
+  auto selection = select_to_delete(call, path);
+  if (selection) {
+    if (const auto allowed = check_edit(call, *selection->root); !allowed) selection = std::unexpected(allowed.error());
   }
   return selection;
 }

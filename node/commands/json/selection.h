@@ -50,6 +50,8 @@ struct Selection {
 Result<Selection> select_to_read(Call& call, std::string_view key, std::string_view path);
 // Selects in the command's first key, and fails if that is missing.
 Result<Selection> select_to_write(Call& call, std::string_view path);
+// Does the same without check_edit(), because a document of any size may be deleted.
+Result<Selection> select_to_delete(Call& call, std::string_view path);
 
 using Accepts = bool (*)(View value);
 inline bool any_value(View /*value*/) { return true; }

@@ -1,4 +1,5 @@
 #include "node/commands/json/targets.h"
+#include "node/commands/support/at_site.h"
 
 #include <algorithm>
 #include <utility>
@@ -49,6 +50,7 @@ struct TargetEditor {
 
   size_t run(Call& call, const Dict::Place& place, const Targets& targets) {
     if (targets.empty()) return 0;
+    if (call.cells != nullptr) call.cells->put_value(place.entry->key(), CellType::json);
     return edit_document(call, place, [&](Document& document) {
       edit(document, 0, {targets.data(), targets.size()});
       return changes;

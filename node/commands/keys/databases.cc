@@ -100,9 +100,17 @@ std::optional<Keyspace::Free> read_flush_mode(Call& call) {
   return std::nullopt;
 }
 
+// The site has deleted the keys while this request waited. It still counts as a write, so that WAIT covers them.
+void finish_flush_at_site(Call& call) {
+  call.keys.add_dirty(1);
+  call.no_propagation();
+  call.reply.ok();
+}
+
 void flushdb(Call& call) {
   const auto how = read_flush_mode(call);
   if (!how) return;
+  if (call.cells != nullptr) return finish_flush_at_site(call);
   call.keys.flush(call.db(), *how);
   call.force_propagation();
   if (call.origin != Origin::log) call.node.role_control().flushed(false);
@@ -112,6 +120,7 @@ void flushdb(Call& call) {
 void flushall(Call& call) {
   const auto how = read_flush_mode(call);
   if (!how) return;
+  if (call.cells != nullptr) return finish_flush_at_site(call);
   call.keys.flush(-1, *how);
   call.force_propagation();
   if (call.origin != Origin::log) {

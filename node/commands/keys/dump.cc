@@ -1,6 +1,9 @@
 // DUMP and RESTORE: convert a value to a payload that other servers can read, and back.
+#include <algorithm>
+
 #include "node/collections/hash_object.h"
 #include "node/commands/support/arguments.h"
+#include "node/commands/support/at_site.h"
 #include "node/engine/debug_switches.h"
 #include "node/engine/node.h"
 #include "node/formats/rdb/dump_payload.h"
@@ -51,6 +54,12 @@ bool parse_restore(Call& call, RestoreOptions& options) {
 const HashObject* expiring_hash(const Value& value) {
   const bool expiring = value.is_object() && value.object().next_expiry_ms() != Object::kNoElementExpiry;
   return expiring ? &static_cast<const HashObject&>(value.object()) : nullptr;
+}
+
+bool can_be_merged(const Value& value) {
+  using enum ValueType;
+  constexpr ValueType kMerged[] = {string, list, set, zset, hash, json};
+  return std::ranges::count(kMerged, value.type()) > 0 && expiring_hash(value) == nullptr;
 }
 
 std::string payload_without_expiries(Call& call, const HashObject& hash) {
@@ -110,6 +119,10 @@ void restore(Call& call) {
   bool rare = false;
   Result<Value> value = restore_payload(call.args[3], config.encodings, check, &rare);
   if (!value) return call.reply.error(value.error().text);
+  if (at_site(call) && !can_be_merged(*value)) {
+    return call.reply.error(unsupported_at_site(
+        "Restoring this value", "sites cannot merge streams, Bloom filters or the expiries of hash fields"));
+  }
   if (call.origin == Origin::client && is_module_write(call.args)) {
     if (const auto refused = call.node.replication().module_write_refusal()) return call.reply.error(*refused);
   }
@@ -129,6 +142,7 @@ void restore(Call& call) {
         options.absolute ? *ttl
                          : static_cast<int64_t>(static_cast<uint64_t>(*ttl) + static_cast<uint64_t>(call.now_ms()));
     if (already_expired(call, expires_ms)) {
+      if (call.cells != nullptr && options.replace) call.cells->clear(key);
       if (exists) {
         call.keys.erase(call.db(), key);
         call.rewrite({delete_command(call.node.config().lazyfree_expire), key});

@@ -2,6 +2,7 @@
 #include <limits>
 
 #include "node/commands/support/arguments.h"
+#include "node/commands/support/at_site.h"
 #include "node/commands/support/expiry_options.h"
 #include "node/engine/node.h"
 
@@ -58,6 +59,7 @@ void expire_generic(Call& call, ExpiryUnit unit) {
     call.rewrite({delete_command(call.node.config().lazyfree_expire), key});
     return call.reply.integer(1);
   }
+  if (call.cells != nullptr) call.cells->set_expiry(key, from_unix_ms(*when));
   call.keys.set_expiry(call.db(), key, from_unix_ms(*when));
   call.notify(kNotifyGeneric, "expire", key);
   if (unit != ExpiryUnit::pxat) {
@@ -94,6 +96,7 @@ void pexpiretime(Call& call) { reply_expiry(call, true, false); }
 
 void persist(Call& call) {
   const Entry* entry = call.keys.find(call.db(), call.args[1]);
+  if (call.cells != nullptr && entry != nullptr) call.cells->set_expiry(call.args[1], std::nullopt);
   const bool changed = entry != nullptr && call.keys.set_expiry(call.db(), call.args[1], std::nullopt);
   if (changed) call.notify(kNotifyGeneric, "persist", call.args[1]);
   call.reply.integer(changed ? 1 : 0);

@@ -2,6 +2,7 @@
 #include "common/command/command_replies.h"
 #include "common/handlers/connection_commands.h"
 #include "node/commands/support/arguments.h"
+#include "node/commands/support/at_site.h"
 #include "node/commands/support/memory_check.h"
 #include "node/engine/node.h"
 
@@ -13,6 +14,7 @@ void delete_keys(Call& call, bool lazily) {
   int64_t deleted = 0;
   for (const std::string_view key : call.args.subspan(1)) {
     call.keys.peek(call.db(), key);  // removes an expired key as expired, so that it does not count
+    if (call.cells != nullptr) call.cells->clear(key);
     if (!call.keys.erase(call.db(), key, how)) continue;
     ++deleted;
     call.notify(kNotifyGeneric, "del", key);

@@ -15,6 +15,7 @@
 #include "node/collections/opened.h"
 #include "node/collections/set_object.h"
 #include "node/collections/zset_object.h"
+#include "node/commands/support/at_site.h"
 #include "node/commands/support/objects.h"
 #include "node/engine/node.h"
 
@@ -339,6 +340,7 @@ void store_result(Call& call, const SortQuery& query, const Elements& elements) 
   } else if (call.keys.peek(call.db(), target) != nullptr && call.keys.erase(call.db(), target)) {
     call.notify(kNotifyGeneric, "del", target);
   }
+  record_stored(call, target);
   call.reply.integer(static_cast<int64_t>(size));
 }
 

@@ -8,12 +8,13 @@
 #include "node/commands/server/debug.h"
 #include "node/commands/server/digest.h"
 #include "node/commands/support/arguments.h"
+#include "node/commands/support/at_site.h"
 #include "node/engine/node.h"
 #include "node/formats/rdb/dump_payload.h"
 
 namespace holdfast::node {
 
-// POPULATE <count> [<prefix>] [<size>]: makes keys here only; nothing is propagated.
+// POPULATE <count> [<prefix>] [<size>]: creates keys, which only a site propagates.
 void debug_populate(Call& call) {
   constexpr std::string_view kRange = "ERR value is out of range, must be positive";
   const auto count = read_integer_in(call, call.args[2], 0, INT64_MAX, kRange);
@@ -31,6 +32,10 @@ void debug_populate(Call& call) {
     if (call.keys.find(call.db(), key) != nullptr) continue;
     std::string value = fmt::format("value:{}", i);
     if (size > 0) value.resize(static_cast<size_t>(size), '\0');
+    if (call.cells != nullptr) {
+      call.cells->put_value(key, CellType::string);
+      call.node.effects().push(call.effect({"SET", key, value}));
+    }
     call.keys.set(call.db(), key, Value::raw_string(std::move(value)));
   }
   call.reply.ok();

@@ -9,6 +9,7 @@
 #include "common/base/text.h"
 #include "node/collections/set_object.h"
 #include "node/commands/support/arguments.h"
+#include "node/commands/support/at_site.h"
 #include "node/commands/support/objects.h"
 #include "node/engine/node.h"
 
@@ -142,6 +143,7 @@ void store_result(Call& call, Operation operation, std::string_view event) {
     call.keys.erase(call.db(), target, free_mode(call.node.config().lazyfree_server_del));
     call.notify(kNotifyGeneric, "del", target);
   }
+  record_stored(call, target);
   call.reply.integer(static_cast<int64_t>(size));
 }
 

@@ -6,6 +6,7 @@
 #include "common/base/random.h"
 #include "node/collections/set_object.h"
 #include "node/commands/support/arguments.h"
+#include "node/commands/support/at_site.h"
 #include "node/commands/support/objects.h"
 #include "node/commands/support/random_picks.h"
 #include "node/engine/node.h"
@@ -44,6 +45,7 @@ void pop_one(Call& call) {
   const auto edited = edit_object<SetObject>(call, key, IfAbsent::leave, [&](SetObject& set) -> size_t {
     SetObject::Scratch scratch;
     member = set.random(call.node.random(), scratch);
+    if (call.cells != nullptr) call.cells->remove(key, {CellType::set, member});
     return set.remove(member);
   });
   if (!edited) return;
@@ -60,6 +62,11 @@ void pop_all(Call& call, const SetObject& set) {
   const size_t size = set.size();
   call.reply.set(size);
   set.for_each([&](std::string_view member) { call.reply.bulk(member); });
+  if (call.cells != nullptr) {
+    std::vector<std::string> members;
+    set.for_each([&](std::string_view member) { members.emplace_back(member); });
+    record_removals(call, key, CellType::set, members);
+  }
   call.rewrite({lazily ? "UNLINK" : "DEL", key});
   call.notify(kNotifySet, "spop", key);
   call.keys.erase(call.db(), key, free_mode(lazily));
@@ -76,6 +83,7 @@ void pop_some(Call& call, size_t count) {
   taken.reserve(count);
   const auto edited = edit_object<SetObject>(call, key, IfAbsent::leave, [&](SetObject& set) {
     draw_distinct(set, call.node.random(), count, [&](std::string_view member) { taken.emplace_back(member); });
+    record_removals(call, key, CellType::set, taken);
     const size_t left = set.size() - count;
     for (const std::string& member : taken) set.remove(member);
     // If few are left, they make a new set, which may be an intset again, as in Redis.

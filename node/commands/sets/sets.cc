@@ -1,6 +1,7 @@
 // Commands on the members of one set: SADD, SREM, SISMEMBER, SMISMEMBER, SCARD, SMEMBERS, SMOVE, SSCAN.
 #include "node/collections/set_object.h"
 #include "node/commands/support/arguments.h"
+#include "node/commands/support/at_site.h"
 #include "node/commands/support/objects.h"
 #include "node/commands/support/scan_options.h"
 #include "node/engine/node.h"
@@ -11,6 +12,7 @@ namespace {
 void sadd(Call& call) {
   const std::string_view key = call.args[1];
   const EncodingLimits& limits = call.node.config().encodings;
+  if (call.cells != nullptr) call.cells->put(key, CellType::set, call.args.subspan(2), 1);
   const auto edited = edit_object<SetObject>(call, key, IfAbsent::create, [&](SetObject& set) {
     size_t added = 0;
     ListpackSearch search(call.argc() - 2);
@@ -24,6 +26,7 @@ void sadd(Call& call) {
 
 void srem(Call& call) {
   const std::string_view key = call.args[1];
+  if (call.cells != nullptr) call.cells->remove(key, CellType::set, call.args.subspan(2));
   const auto edited = edit_object<SetObject>(call, key, IfAbsent::leave, [&](SetObject& set) {
     size_t removed = 0;
     for (const std::string_view member : call.args.subspan(2)) removed += set.remove(member);
@@ -73,9 +76,11 @@ void smove(Call& call) {
   const auto target = find_object<SetObject>(call, target_key);
   if (target.wrong) return;
   if (source_key == target_key || !there) return call.reply.integer(there ? 1 : 0);
+  if (call.cells != nullptr) call.cells->remove(source_key, {CellType::set, member});
   const auto removed = edit_object<SetObject>(call, source_key, IfAbsent::leave,
                                               [&](SetObject& set) -> size_t { return set.remove(member); });
   notify_edit(call, removed, kNotifySet, "srem", source_key);
+  if (call.cells != nullptr) call.cells->put(target_key, {CellType::set, member});
   const auto added = edit_object<SetObject>(call, target_key, IfAbsent::create, [&](SetObject& set) -> size_t {
     return set.add(member, call.node.config().encodings);
   });

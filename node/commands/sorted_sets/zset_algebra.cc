@@ -11,6 +11,7 @@
 #include "node/commands/sorted_sets/zset_ranges.h"
 #include "node/commands/sorted_sets/zsets.h"
 #include "node/commands/support/arguments.h"
+#include "node/commands/support/at_site.h"
 #include "node/commands/support/objects.h"
 #include "node/engine/node.h"
 

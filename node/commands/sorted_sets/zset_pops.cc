@@ -7,6 +7,7 @@
 
 #include "common/base/random.h"
 #include "node/commands/sorted_sets/zset_ranges.h"
+#include "node/commands/sorted_sets/zsets.h"
 #include "node/commands/support/arguments.h"
 #include "node/commands/support/objects.h"
 #include "node/engine/blocking.h"
@@ -45,6 +46,7 @@ void pop(Call& call, std::string_view key, Where where, size_t count, Shape shap
       reply.bulk(member);
       reply.real(score);
     });
+    if (call.cells != nullptr) record_removals(call, key, set, range);
     return range.from;
   };
   Edited edited;

@@ -237,6 +237,7 @@ void remove_range(Call& call, By by, std::string_view event) {
   if (found.wrong) return;
   if (found.object == nullptr) return call.reply.integer(0);
   const RankRange range = request.in(*found.object);
+  if (call.cells != nullptr) record_removals(call, call.args[1], *found.object, range);
   const Edited edited = range.size() == found.object->size()
                             ? take_all(call, call.args[1], range.size())
                             : edit_object<ZsetObject>(call, call.args[1], IfAbsent::leave, [&](ZsetObject& set) {

@@ -7,10 +7,10 @@
 #include "common/base/text.h"
 #include "common/command/command_replies.h"
 #include "node/commands/support/arguments.h"
+#include "node/commands/support/at_site.h"
 #include "node/commands/support/objects.h"
 #include "node/commands/support/scan_options.h"
 #include "node/engine/node.h"
-#include "node/formats/rdb/dump_payload.h"
 
 namespace holdfast::node {
 
@@ -22,16 +22,14 @@ void store_zset(Call& call, std::string_view key, std::unique_ptr<ZsetObject> se
   } else if (call.keys.erase(call.db(), key)) {
     call.notify(kNotifyGeneric, "del", key);
   }
+  record_stored(call, key);
   call.reply.integer(static_cast<int64_t>(size));
 }
 
-void propagate_stored(Call& call, std::string_view key) {
-  if (!call.node.effects().wanted()) return;
-  const Entry* entry = call.keys.peek(call.db(), key);
-  if (entry == nullptr) return call.rewrite({"DEL", key});
-  const auto& config = call.node.config();
-  call.rewrite(
-      {"RESTORE", key, "0", dump_payload(entry->value(), config.rdb_compression, config.rdb_dialect), "REPLACE"});
+void record_removals(Call& call, std::string_view key, const ZsetObject& set, RankRange range) {
+  std::vector<std::string> members;
+  visit_range(set, range, false, [&](std::string_view member, double) { members.emplace_back(member); });
+  record_removals(call, key, CellType::zset, members);
 }
 
 namespace {
@@ -41,6 +39,8 @@ struct AddOptions {
   bool only_greater = false, only_less = false;  // GT, LT
   bool count_changed = false;                    // CH
   bool increment = false;                        // INCR
+
+  bool sets_all() const { return !only_new && !only_known && !only_greater && !only_less && !increment; }
 };
 
 // What became of the elements.
@@ -50,7 +50,21 @@ struct AddOutcome {
   bool not_a_number = false;
 };
 
-void add_one(ZsetObject& set, std::string_view member, double score, const AddOptions& options,
+// Records that a member gets the score `result`, and returns the score to store, which a site may round differently.
+[[gnu::noinline]] double record_score(Call& call, std::string_view member, double given, double result,
+                                      const AddOptions& options) {
+  const std::string_view key = call.args[1];
+  if (!options.increment) {
+    if (!options.sets_all()) call.cells->put(key, {CellType::zset, member});
+    return result;
+  }
+  const auto total = call.cells->add_real(key, {CellType::zset, member}, given, result);
+  if (!total) return result;
+  call.rewrite({"ZADD", key, *total, member});
+  return *parse_double(*total);
+}
+
+void add_one(Call& call, ZsetObject& set, std::string_view member, double score, const AddOptions& options,
              const EncodingLimits& limits, AddOutcome& outcome) {
   const auto decide = [&](std::optional<double> old) -> std::optional<double> {
     if (old ? options.only_new : options.only_known) return std::nullopt;
@@ -63,6 +77,7 @@ void add_one(ZsetObject& set, std::string_view member, double score, const AddOp
       }
       if ((options.only_less && now >= *old) || (options.only_greater && now <= *old)) return std::nullopt;
     }
+    if (call.cells != nullptr) now = record_score(call, member, score, now, options);
     outcome.score = now;
     return now;
   };
@@ -112,12 +127,13 @@ void add(Call& call, size_t at, const AddOptions& options) {
     if (!score) return call.reply.error(kNotFloat);
     scores[i] = *score;
   }
+  if (call.cells != nullptr && options.sets_all()) call.cells->put(call.args[1], CellType::zset, words.subspan(1), 2);
   AddOutcome outcome;
   const EncodingLimits& limits = call.node.config().encodings;
   const auto absent = options.only_known ? IfAbsent::leave : IfAbsent::create;
   const Edited edited = edit_object<ZsetObject>(call, call.args[1], absent, [&](ZsetObject& set) {
     if (count > 1) set.prefetch(words.subspan(1), 2);
-    for (size_t i = 0; i < count; ++i) add_one(set, words[i * 2 + 1], scores[i], options, limits, outcome);
+    for (size_t i = 0; i < count; ++i) add_one(call, set, words[i * 2 + 1], scores[i], options, limits, outcome);
     return outcome.added + outcome.updated;
   });
   if (!edited) return;
@@ -155,6 +171,7 @@ namespace {
 void zincrby(Call& call) { add(call, 2, {.increment = true}); }
 
 void zrem(Call& call) {
+  if (call.cells != nullptr) call.cells->remove(call.args[1], CellType::zset, call.args.subspan(2));
   const Edited edited = edit_object<ZsetObject>(call, call.args[1], IfAbsent::leave, [&](ZsetObject& set) {
     size_t removed = 0;
     for (const std::string_view member : call.args.subspan(2)) removed += set.remove(member) ? 1 : 0;

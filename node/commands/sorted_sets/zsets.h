@@ -6,6 +6,7 @@
 #include <string_view>
 
 #include "node/collections/zset_object.h"
+#include "node/commands/sorted_sets/zset_ranges.h"
 #include "node/engine/call.h"
 
 namespace holdfast::node {
@@ -17,7 +18,7 @@ void zadd(Call& call);
 // set leaves no key. `event` is the keyspace event to publish.
 void store_zset(Call& call, std::string_view key, std::unique_ptr<ZsetObject> set, std::string_view event);
 
-// Propagates what store_zset() has stored instead of the command, which earlier versions refuse.
-void propagate_stored(Call& call, std::string_view key);
+// Names the elements that are about to be removed. Requires Call::cells.
+void record_removals(Call& call, std::string_view key, const ZsetObject& set, RankRange range);
 
 }  // namespace holdfast::node

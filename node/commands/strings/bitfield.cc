@@ -3,6 +3,7 @@
 
 #include "common/base/text.h"
 #include "node/commands/support/arguments.h"
+#include "node/commands/support/at_site.h"
 #include "node/engine/node.h"
 #include "node/types/string_bits.h"
 
@@ -125,6 +126,7 @@ void bitfield_generic(Call& call, bool read_only) {
   if (!string_or_none(call, entry)) return;
   Value::Scratch scratch;
   const std::string_view bytes = entry == nullptr ? std::string_view() : entry->bytes(scratch);
+  if (writes && !record_string_edit(call, call.args[1], std::max<uint64_t>(end, bytes.size()))) return;
   const bool grows = writes && bytes.size() < end;
   call.reply.array(operations.size());
   // Operations before the first change only reply, so that reading never copies the string.

@@ -4,6 +4,7 @@
 #include <vector>
 
 #include "node/commands/support/arguments.h"
+#include "node/commands/support/at_site.h"
 #include "node/engine/node.h"
 
 namespace holdfast::node {
@@ -44,6 +45,8 @@ void setbit(Call& call) {
   if (!on) return;
   const Entry* entry = call.keys.find(call.db(), call.args[1]);
   if (!string_or_none(call, entry)) return;
+  const uint64_t length = entry == nullptr ? 0 : entry->value().length();
+  if (!record_string_edit(call, call.args[1], std::max<uint64_t>(length, (*offset >> 3) + 1))) return;
   const auto write = [&](MutableText& text) {
     text.grow((*offset >> 3) + 1);
     set_bit({text.data(), text.size()}, *offset, *on == 1);
@@ -242,6 +245,7 @@ void bitop(Call& call) {
     call.notify(kNotifyGeneric, "del", call.args[2]);
     if (*operation >= BitOperation::op_diff) call.rewrite({"DEL", call.args[2]});
   }
+  record_stored(call, call.args[2]);
   call.reply.integer(static_cast<int64_t>(length));
 }
 

@@ -6,6 +6,7 @@
 
 #include "common/base/text.h"
 #include "node/commands/support/arguments.h"
+#include "node/commands/support/at_site.h"
 #include "node/commands/support/expiry_options.h"
 #include "node/engine/node.h"
 
@@ -53,6 +54,12 @@ bool parse_increx(std::span<const std::string_view> args, IncrexOptions& options
   return !options.persist || !options.only_without_expiry;
 }
 
+template <class Number>
+struct Increase {
+  Number least, most, amount, result;
+  std::string text;  // of the result
+};
+
 // What INCREX does with integers and with decimal numbers, which the two structures describe.
 struct Integers {
   using Number = int64_t;
@@ -64,9 +71,12 @@ struct Integers {
   static Number difference(Number a, Number b) {
     return static_cast<Number>(static_cast<uint64_t>(a) - static_cast<uint64_t>(b));
   }
-  static Value value(Number number) { return Value::integer(number); }
+  static Value value(Number number, std::string_view) { return Value::integer(number); }
   static std::string text(Number number) { return fmt::format_int(number).str(); }
-  static void reply(Call& call, Number number) { call.reply.integer(number); }
+  static void reply(Call& call, Number number, std::string_view) { call.reply.integer(number); }
+  static void record(Call& call, Increase<Number>& increase) {
+    call.cells->add_integer(call.args[1], sites::kStringCell, increase.amount, increase.result);
+  }
 };
 
 struct Decimals {
@@ -76,11 +86,21 @@ struct Decimals {
   static std::optional<Number> parse(std::string_view text) { return parse_long_double(text); }
   static Number sum(Number a, Number b) { return a + b; }
   static Number difference(Number a, Number b) { return a - b; }
-  static Value value(Number number) { return Value::raw_string(text(number)); }
+  static Value value(Number, const std::string& text) { return Value::raw_string(text); }
   static std::string text(Number number) { return format_long_double(number); }
-  static void reply(Call& call, Number number) {
-    if (call.reply.protocol() != 3) return call.reply.bulk(text(number));
-    call.reply.raw(fmt::format(",{}\r\n", text(number)));  // with more digits than a double has
+  static void reply(Call& call, Number, std::string_view text) {
+    if (call.reply.protocol() != 3) return call.reply.bulk(text);
+    call.reply.raw(fmt::format(",{}\r\n", text));  // with more digits than a double has
+  }
+  // A site rounds differently, which must not take the result beyond a bound.
+  static void record(Call& call, Increase<Number>& increase) {
+    const auto total = call.cells->add_real(call.args[1], sites::kStringCell, increase.amount, increase.result);
+    const auto number = total ? parse(*total) : std::nullopt;
+    if (number && *number >= increase.least && *number <= increase.most) {
+      increase.text = *total;
+    } else {
+      call.cells->put_value(call.args[1], CellType::string);
+    }
   }
 };
 
@@ -95,7 +115,7 @@ std::optional<typename Kind::Number> read_number(Call& call, std::optional<std::
 
 // Writes a number that is within the bounds, with its expiry.
 template <class Kind>
-void store(Call& call, const Entry* entry, typename Kind::Number number, const IncrexOptions& options,
+void store(Call& call, const Entry* entry, Increase<typename Kind::Number>& increase, const IncrexOptions& options,
            int64_t expires_ms) {
   const std::string_view key = call.args[1];
   const bool expires = entry != nullptr && entry->expires_at().has_value();
@@ -107,12 +127,17 @@ void store(Call& call, const Entry* entry, typename Kind::Number number, const I
     call.notify(kNotifyGeneric, "del", key);
     return call.rewrite({delete_command(lazily), key});
   }
-  const std::string text = Kind::text(number);
+  if (call.cells != nullptr) {
+    Kind::record(call, increase);
+    if (set_expiry) call.cells->set_expiry(key, from_unix_ms(expires_ms));
+    if (options.persist) call.cells->set_expiry(key, std::nullopt);
+  }
+  const std::string& text = increase.text;
   if (set_expiry) {
-    call.keys.set(call.db(), key, Kind::value(number), from_unix_ms(expires_ms));
+    call.keys.set(call.db(), key, Kind::value(increase.result, text), from_unix_ms(expires_ms));
     call.rewrite({"SET", key, text, "PXAT", fmt::format_int(expires_ms).c_str()});
   } else {
-    call.keys.set(call.db(), key, Kind::value(number),
+    call.keys.set(call.db(), key, Kind::value(increase.result, text),
                   options.persist ? Keyspace::Expiry::clear : Keyspace::Expiry::keep);
     options.persist ? call.rewrite({"SET", key, text}) : call.rewrite({"SET", key, text, "KEEPTTL"});
   }
@@ -159,10 +184,11 @@ void increase(Call& call, const IncrexOptions& options) {
     result = sum < least ? least : most;
   }
   const bool stored = options.saturate || (sum >= least && sum <= most);
-  if (stored) store<Kind>(call, entry, result, options, expires_ms);
+  Increase<Number> made{least, most, Kind::difference(result, old), result, Kind::text(result)};
+  if (stored) store<Kind>(call, entry, made, options, expires_ms);
   call.reply.array(2);
-  Kind::reply(call, result);
-  Kind::reply(call, Kind::difference(result, old));
+  Kind::reply(call, result, made.text);
+  Kind::reply(call, made.amount, Kind::text(made.amount));
 }
 
 void increx(Call& call) {

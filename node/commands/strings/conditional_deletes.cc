@@ -1,6 +1,7 @@
 // DIGEST, and the commands that delete a key if its value is the expected one: DELEX, DELIFEQ.
 #include "node/commands/strings/value_condition.h"
 #include "node/commands/support/arguments.h"
+#include "node/commands/support/at_site.h"
 #include "node/engine/node.h"
 #include "node/types/text_digest.h"
 
@@ -28,6 +29,7 @@ void delex(Call& call) {
     return call.reply.error("ERR wrong number of arguments for 'delex' command");
   }
   const Entry* entry = call.keys.find(call.db(), call.args[1]);
+  if (call.cells != nullptr && call.argc() == 2) call.cells->clear(call.args[1]);
   if (entry == nullptr) return call.reply.integer(0);
   if (call.argc() == 2) return delete_and_reply(call);
   if (entry->type() != ValueType::string) {

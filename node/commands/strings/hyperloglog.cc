@@ -123,8 +123,9 @@ void pfcount(Call& call) {
   const auto count = hll::count(sketch);
   if (!count) return call.reply.error(kCorrupt);
   // The sketch caches its count, and this change is propagated although the command only reads. A replica leaves it to
-  // its primary, so that both hold the same bytes.
-  if (call.origin != Origin::client || (!call.node.is_replica() && !has_read_only_link(call.session))) {
+  // its primary, so that both hold the same bytes. At a site, the change could overwrite another site's write.
+  const bool may_cache = !call.node.is_replica() && !has_read_only_link(call.session) && !call.node.site().has_state;
+  if (call.origin != Origin::client || may_cache) {
     call.keys.change_bytes(call.db(), *entry, [&](MutableText& bytes) { hll::cache_count(bytes.data(), *count); });
   }
   call.reply.integer(static_cast<int64_t>(*count));

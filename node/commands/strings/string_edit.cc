@@ -5,6 +5,7 @@
 
 #include "common/base/text.h"
 #include "node/commands/support/arguments.h"
+#include "node/commands/support/at_site.h"
 #include "node/engine/node.h"
 #include "node/types/string_lcs.h"
 
@@ -27,6 +28,7 @@ void append(Call& call) {
   const Entry* entry = call.keys.find(call.db(), key);
   if (!string_or_none(call, entry)) return;
   if (entry == nullptr) {
+    if (!record_string_edit(call, key, more.size())) return;
     call.keys.set(call.db(), key, Value::borrowed_string(more));
     call.notify(kNotifyString, "append", key);
     return call.reply.integer(static_cast<int64_t>(more.size()));
@@ -36,6 +38,7 @@ void append(Call& call) {
   if (more.empty()) {  // no change, though Redis shows one to those who look: an event, and another encoding
     call.keys.make_raw(call.db(), *entry);
   } else {
+    if (!record_string_edit(call, key, length + more.size())) return;
     length = call.keys.change_bytes(call.db(), *entry, [&](MutableText& bytes) { bytes += more; });
   }
   call.notify(kNotifyString, "append", key);
@@ -77,6 +80,7 @@ void setrange(Call& call) {
   if (patch.empty()) return call.reply.integer(entry == nullptr ? 0 : static_cast<int64_t>(length_of(*entry)));
   if (!size_allowed(call, static_cast<uint64_t>(*offset), patch.size())) return;
   const size_t end = static_cast<size_t>(*offset) + patch.size();
+  if (!record_string_edit(call, key, entry == nullptr ? end : std::max(end, length_of(*entry)))) return;
   const auto write = [&](MutableText& bytes) {
     if (bytes.size() <= static_cast<size_t>(*offset)) {
       bytes.grow(static_cast<size_t>(*offset));
@@ -116,6 +120,7 @@ void add(Call& call, int64_t increment) {
   if (__builtin_add_overflow(number, increment, &number)) {
     return call.reply.error("ERR increment or decrement would overflow");
   }
+  if (call.cells != nullptr) call.cells->add_integer(key, sites::kStringCell, increment, number);
   if (entry == nullptr) {
     call.keys.set(call.db(), key, Value::integer(number));
   } else {
@@ -157,7 +162,8 @@ void incrbyfloat(Call& call) {
   if (std::isnan(number) || std::isinf(number)) {
     return call.reply.error("ERR increment would produce NaN or Infinity");
   }
-  const std::string text = format_long_double(number);
+  std::string text = format_long_double(number);
+  if (call.cells != nullptr) text = call.cells->add_real(key, sites::kStringCell, *increment, number).value_or(text);
   if (entry == nullptr) {
     call.keys.set(call.db(), key, Value::raw_string(text));
   } else {

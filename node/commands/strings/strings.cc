@@ -5,6 +5,7 @@
 #include "common/base/text.h"
 #include "node/commands/strings/value_condition.h"
 #include "node/commands/support/arguments.h"
+#include "node/commands/support/at_site.h"
 #include "node/commands/support/expiry_options.h"
 #include "node/engine/node.h"
 
@@ -29,6 +30,23 @@ bool reply_string(Call& call, std::string_view key) {
   if (entry == nullptr || !entry->is_short_text()) return reply_other(call, entry);
   call.reply.bulk(entry->text());
   return true;
+}
+
+[[gnu::noinline]] void record_string(Call& call, std::string_view key, Keyspace::Expiry expiry) {
+  if (expiry == Keyspace::Expiry::keep) return call.cells->put_value(key, CellType::string);
+  call.cells->put_value(key, CellType::string, std::nullopt);
+}
+
+[[gnu::always_inline]] inline void store_string(Call& call, const std::string_view& key, const std::string_view& value,
+                                                Keyspace::Expiry expiry = Keyspace::Expiry::clear) {
+  if (call.cells != nullptr) [[unlikely]]
+    record_string(call, key, expiry);
+  call.keys.set(call.db(), key, Value::borrowed_string(value), expiry);
+}
+
+void store_string(Call& call, std::string_view key, std::string_view value, WallTime expiry) {
+  if (call.cells != nullptr) call.cells->put_value(key, CellType::string, expiry);
+  call.keys.set(call.db(), key, Value::borrowed_string(value), expiry);
 }
 
 struct SetOptions {
@@ -85,6 +103,7 @@ std::optional<bool> meets(Call& call, std::string_view key, const SetOptions& op
 // Deletes a key that has been given an expiry in the past.
 [[gnu::noinline]] void delete_as_expired(Call& call, std::string_view key) {
   const bool lazily = call.node.config().lazyfree_expire;
+  if (call.cells != nullptr) call.cells->clear(key);
   if (call.keys.find(call.db(), key) == nullptr) return;
   call.keys.erase(call.db(), key, free_mode(lazily));
   call.notify(kNotifyGeneric, "del", key);
@@ -116,7 +135,7 @@ void set_generic(Call& call, std::string_view value, const SetOptions& options) 
     if (call.node.config().answers_as >= kSkipsExpiredValues && already_expired(call, expires_ms)) {
       delete_as_expired(call, key);
     } else {
-      call.keys.set(call.db(), key, Value::borrowed_string(value), from_unix_ms(expires_ms));
+      store_string(call, key, value, from_unix_ms(expires_ms));
       call.rewrite({"SET", key, value, "PXAT", fmt::format_int(expires_ms).c_str()});
       call.notify(kNotifyString, "set", key);
       call.notify(kNotifyGeneric, "expire", key);
@@ -124,8 +143,7 @@ void set_generic(Call& call, std::string_view value, const SetOptions& options) 
     if (!options.get) call.reply.ok();
     return;
   }
-  call.keys.set(call.db(), key, Value::borrowed_string(value),
-                options.keep_ttl ? Keyspace::Expiry::keep : Keyspace::Expiry::clear);
+  store_string(call, key, value, options.keep_ttl ? Keyspace::Expiry::keep : Keyspace::Expiry::clear);
   call.notify(kNotifyString, "set", key);
   if (options.condition) {
     // Propagates what every version knows.
@@ -145,7 +163,7 @@ void get(Call& call) { reply_string(call, call.args[1]); }
 
 void set(Call& call) {
   if (call.argc() == 3) {  // the fast path: no options
-    call.keys.set(call.db(), call.args[1], Value::borrowed_string(call.args[2]));
+    store_string(call, call.args[1], call.args[2]);
     call.notify(kNotifyString, "set", call.args[1]);
     return call.reply.ok();
   }
@@ -156,7 +174,7 @@ void set(Call& call) {
 
 void setnx(Call& call) {
   if (call.keys.find(call.db(), call.args[1]) != nullptr) return call.reply.integer(0);
-  call.keys.set(call.db(), call.args[1], Value::borrowed_string(call.args[2]));
+  store_string(call, call.args[1], call.args[2]);
   call.notify(kNotifyString, "set", call.args[1]);
   call.reply.integer(1);
 }
@@ -167,7 +185,7 @@ void psetex(Call& call) { set_generic(call, call.args[3], {.unit = ExpiryUnit::p
 
 void getset(Call& call) {
   if (!reply_string(call, call.args[1])) return;
-  call.keys.set(call.db(), call.args[1], Value::borrowed_string(call.args[2]));
+  store_string(call, call.args[1], call.args[2]);
   call.notify(kNotifyString, "set", call.args[1]);
   call.rewrite({"SET", call.args[1], call.args[2]});
 }
@@ -175,7 +193,9 @@ void getset(Call& call) {
 void getdel(Call& call) {
   const std::string_view key = call.args[1];
   if (!reply_string(call, key)) return;
-  if (!call.keys.erase(call.db(), key, free_mode(call.node.config().lazyfree_user_del))) return;
+  if (call.keys.peek(call.db(), key) == nullptr) return;
+  if (call.cells != nullptr) call.cells->clear(key);
+  call.keys.erase(call.db(), key, free_mode(call.node.config().lazyfree_user_del));
   call.notify(kNotifyGeneric, "del", key);
   call.rewrite({delete_command(call.node.config().lazyfree_user_del), key});
 }
@@ -199,10 +219,13 @@ void getex(Call& call) {
   if (absolute && already_expired(call, expires_ms)) {
     delete_as_expired(call, key);
   } else if (options.unit) {
+    if (call.cells != nullptr) call.cells->set_expiry(key, from_unix_ms(expires_ms));
     call.keys.set_expiry(call.db(), key, from_unix_ms(expires_ms));
     call.notify(kNotifyGeneric, "expire", key);
     call.rewrite({"PEXPIREAT", key, fmt::format_int(expires_ms).c_str()});
-  } else if (options.persist && call.keys.set_expiry(call.db(), key, std::nullopt)) {
+  } else if (options.persist) {
+    if (call.cells != nullptr) call.cells->set_expiry(key, std::nullopt);
+    if (!call.keys.set_expiry(call.db(), key, std::nullopt)) return;
     call.notify(kNotifyGeneric, "persist", key);
     call.rewrite({"PERSIST", key});
   }
@@ -233,7 +256,7 @@ bool pairs_given(Call& call) {
 void set_pairs(Call& call) {
   for (size_t i = 1; i < call.argc(); i += 2) {
     if (i % (2 * Keyspace::kPrefetch) == 1) call.keys.prefetch(call.db(), call.args.subspan(i), 2);
-    call.keys.set(call.db(), call.args[i], Value::borrowed_string(call.args[i + 1]));
+    store_string(call, call.args[i], call.args[i + 1]);
     call.notify(kNotifyString, "set", call.args[i]);
   }
 }
@@ -292,10 +315,9 @@ void msetex(Call& call) {
   for (size_t i = 0; i < words; i += 2) {
     if (i % (2 * Keyspace::kPrefetch) == 0) call.keys.prefetch(call.db(), pairs.subspan(i), 2);
     if (options.unit) {
-      call.keys.set(call.db(), pairs[i], Value::borrowed_string(pairs[i + 1]), from_unix_ms(expires_ms));
+      store_string(call, pairs[i], pairs[i + 1], from_unix_ms(expires_ms));
     } else {
-      call.keys.set(call.db(), pairs[i], Value::borrowed_string(pairs[i + 1]),
-                    options.keep_ttl ? Keyspace::Expiry::keep : Keyspace::Expiry::clear);
+      store_string(call, pairs[i], pairs[i + 1], options.keep_ttl ? Keyspace::Expiry::keep : Keyspace::Expiry::clear);
     }
     call.notify(kNotifyString, "set", pairs[i]);
     if (options.unit) call.notify(kNotifyGeneric, "expire", pairs[i]);

@@ -1,0 +1,193 @@
+#include "node/sites/writes/site_recorder.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <utility>
+#include <vector>
+
+#include "common/base/text.h"
+#include "node/engine/admission.h"
+#include "node/engine/blocking.h"
+#include "node/engine/client_state.h"
+#include "node/engine/node.h"
+#include "node/sites/site_machine.h"
+#include "node/sites/store/site_dataset.h"
+#include "node/sites/writes/cell_recorder.h"
+#include "node/sites/writes/held_clients.h"
+#include "node/sites/writes/sliced_flushes.h"
+#include "node/sites/writes/write_rules.h"
+
+namespace holdfast::node {
+
+namespace {
+
+using sites::DataAccess;
+using sites::WriteAccess;
+
+constexpr uint64_t kRunsProgram = command::kRunsScript | command::kRunsFunction;
+constexpr WriteRule kUndeclaredWrite{WriteRule::Kind::refused, {}, "sites cannot merge it"};
+
+DataAccess data_access(const SiteDataset& dataset) {
+  if (const sites::SiteMachine* machine = dataset.machine()) return machine->data_access();
+  return dataset.node().site().configured && !dataset.node().is_replica() ? DataAccess::wait : DataAccess::allowed;
+}
+
+bool tracks_writes(const SiteDataset& dataset) {
+  return dataset.machine() != nullptr && dataset.machine()->tracks_writes();
+}
+
+WriteAccess write_access(const SiteDataset& dataset) {
+  return tracks_writes(dataset) ? dataset.machine()->write_access() : WriteAccess::allowed;
+}
+
+bool uses_data(const Request& request) {
+  return (request.flags & (command::kWrite | command::kReadonly | kRunsProgram)) != 0;
+}
+
+// A script cannot wait once it has begun, so one that declares no flags waits like a write.
+bool may_write(const Request& request) {
+  const uint64_t flags = request.flags;
+  return (flags & command::kWrite) != 0 || ((flags & kRunsProgram) != 0 && (flags & command::kMayReplicate) != 0);
+}
+
+bool will_be_queued(const Request& request) {
+  const ClientState* client = ClientState::if_any(request.session);
+  return client != nullptr && client->transaction.open() && !request.spec().has(command::kNeverQueued);
+}
+
+std::string shown_name(const Request& request) {
+  std::string name = to_upper(request.command.name);
+  std::ranges::replace(name, '|', ' ');
+  return name;
+}
+
+// Admission cannot stop a blocked client that is woken, or the rest of a transaction that has stopped the machine.
+void postpone_write(Call& call) {
+  constexpr Millis kRetryAfter{100};
+  if (call.woken) return call.node.blocking().block(call, {}, Millis(0), BlockedReply::null, {.again_in = kRetryAfter});
+  call.reply.error("ERR This write was not executed, because its transaction has changed the site's role or dataset");
+}
+
+}  // namespace
+
+struct SiteRecorder::Parts {
+  explicit Parts(SiteDataset& dataset) : cells(dataset), flushes(dataset) {}
+
+  const WriteRule& rule_of(const command::CommandInfo& command) {
+    const auto id = static_cast<size_t>(command.id);
+    if (id >= rules.size()) rules.resize(id + 1);
+    if (rules[id] == nullptr) rules[id] = find_write_rule(command.name);
+    return rules[id] == nullptr ? kUndeclaredWrite : *rules[id];
+  }
+
+  CellRecorder cells;
+  SlicedFlushes flushes;
+  std::vector<const WriteRule*> rules;  // by command ID
+  std::vector<uint64_t> waiting_for_data, waiting_to_write;
+};
+
+SiteRecorder::SiteRecorder(SiteDataset& dataset) : dataset_(dataset) { dataset_.node().site().writes = this; }
+
+SiteRecorder::~SiteRecorder() { dataset_.node().site().writes = nullptr; }
+
+SiteRecorder::Parts& SiteRecorder::parts() const {
+  if (parts_ == nullptr) parts_ = std::make_unique<Parts>(dataset_);
+  return *parts_;
+}
+
+// A replica's own writes would have no metadata, and would make the sites differ after its promotion.
+WriteStatus SiteRecorder::add_obstacles(WriteStatus status) const {
+  const DataAccess data = data_access(dataset_);
+  const WriteAccess writes = write_access(dataset_);
+  return status.add(Obstacle::read_only, dataset_.node().is_replica())
+      .add(Obstacle::loading, data == DataAccess::loading)
+      .add(Obstacle::site_limit, writes == WriteAccess::refused)
+      .add(Obstacle::site_wait, data == DataAccess::wait || writes == WriteAccess::wait);
+}
+
+bool SiteRecorder::unhindered(const Request& request) const {
+  if (request.spec().has(command::kWrite)) return parts().rule_of(request.command).kind == WriteRule::Kind::merged;
+  return data_access(dataset_) == DataAccess::allowed &&
+         (!request.spec().has(kRunsProgram) || write_access(dataset_) == WriteAccess::allowed);
+}
+
+std::optional<std::string> SiteRecorder::refusal(const Request& request) const {
+  if (!dataset_.node().site().configured && !tracks_writes(dataset_)) return std::nullopt;
+  const bool from_client = request.from == Request::From::client;
+  if (from_client && uses_data(request) && data_access(dataset_) == DataAccess::loading)
+    return std::string(kLoadingError);
+  if (request.spec().has(command::kWrite)) {
+    const WriteRule& rule = parts().rule_of(request.command);
+    if (rule.kind == WriteRule::Kind::local) return std::nullopt;
+    if (rule.kind == WriteRule::Kind::refused) return unsupported_at_site(shown_name(request), rule.reason);
+    if (rule.kind == WriteRule::Kind::flush && (!from_client || will_be_queued(request))) {
+      return unsupported_at_site(shown_name(request) + " in a transaction or script",
+                                 "a site deletes its keys gradually");
+    }
+  }
+  const bool begins_write = (request.flags & command::kWrite) != 0 && request.from != Request::From::queue;
+  if (!begins_write || write_access(dataset_) != WriteAccess::refused) return std::nullopt;
+  const std::string_view laggard = dataset_.machine()->laggard();
+  constexpr std::string_view kAtLimit = "OOM command not allowed when site metadata > 'site-metadata-limit'.";
+  if (laggard.empty() || laggard == dataset_.state().name)
+    return fmt::format("{} It is kept until this site's replicas and AOF have caught up.", kAtLimit);
+  return fmt::format(
+      "{0} It is kept for site {1}, which is silent. Reconnect that site, raise the limit, or run SITE FORGET {1}.",
+      kAtLimit, laggard);
+}
+
+bool SiteRecorder::holds(const Request& request) {
+  if (!uses_data(request) || will_be_queued(request)) return false;
+  if (data_access(dataset_) == DataAccess::wait) {
+    parts().waiting_for_data.push_back(request.session.id);
+  } else if (request.spec().has(command::kWrite) && parts().rule_of(request.command).kind == WriteRule::Kind::flush) {
+    if (!tracks_writes(dataset_) || !parts().flushes.holds(request)) return false;
+  } else if (may_write(request) && write_access(dataset_) == WriteAccess::wait) {
+    parts().waiting_to_write.push_back(request.session.id);
+  } else {
+    return false;
+  }
+  request.session.blocked = true;
+  return true;
+}
+
+void SiteRecorder::run(Call& call) {
+  Keyspace& keys = call.keys;
+  // An unhindered request has opened the keyspace with the wall clock's time.
+  if (const WallTime now = dataset_.time_at(keys.now()); now > keys.now() && !call.node.in_transaction())
+    keys.begin(now, keys.expiry_mode());
+  if (!call.command.spec->has(command::kWrite) && !is_debug_populate(call.request)) {
+    call.request.command.handler(call);
+  } else if (tracks_writes(dataset_)) {
+    parts().cells.run(call);
+  } else if (call.node.site().configured || call.node.is_replica()) {
+    postpone_write(call);
+  } else {
+    dataset_.drop();  // Replicas do the same when they get this write without a state record.
+    call.request.command.handler(call);
+  }
+}
+
+void SiteRecorder::end_turn() {
+  if (parts_ == nullptr) return;
+  const auto resume = [&](std::vector<uint64_t>& clients) {
+    for (const uint64_t client : std::exchange(clients, {})) resume_held_client(dataset_.node().server(), client);
+  };
+  if (!parts_->waiting_for_data.empty() && data_access(dataset_) != DataAccess::wait) resume(parts_->waiting_for_data);
+  if (!parts_->waiting_to_write.empty() && write_access(dataset_) != WriteAccess::wait)
+    resume(parts_->waiting_to_write);
+  parts_->flushes.end_turn();
+}
+
+// Waiting writes come first, or a flush would take all the room that settled metadata leaves.
+bool SiteRecorder::wants_slice() const {
+  return parts_ != nullptr && parts_->waiting_to_write.empty() && parts_->flushes.wants_slice();
+}
+
+bool SiteRecorder::slice(Instant until) {
+  if (wants_slice()) parts_->flushes.slice(until);
+  return wants_slice();
+}
+
+}  // namespace holdfast::node
