@@ -61,7 +61,7 @@ holdfast_library(node/page DEPENDS common/metrics common/http common/page node/r
 holdfast_library(node/background DEPENDS common/base common/time)
 holdfast_library(node/options DEPENDS common/base common/command common/config common/process node/cluster/routing
                  node/keyspace node/eviction node/collections node/formats/primitives node/persistence
-                 node/replication node/background)
+                 node/replication node/background node/sites)
 # engine/ executes requests against the data set; commands/ has a folder for each family of commands; io/ owns the event
 # loop, sockets, files and threads.
 holdfast_library(node/engine DEPENDS common/base common/time common/log common/resp common/command common/access
@@ -103,7 +103,8 @@ holdfast_library(node/io/replication ASIO DEPENDS common/base common/memory comm
                  node/replication node/engine node/io/persistence common/quorum)
 holdfast_library(node/io/role ASIO DEPENDS common/base common/time common/log common/access common/process common/net
                  node/replication node/role node/io/replication)
-holdfast_library(node/io/sites ASIO DEPENDS common/base common/time common/log common/net common/server node/options
+holdfast_library(node/io/sites ASIO DEPENDS common/access common/resp common/session
+                 common/base common/time common/log common/net common/server node/options
                  node/engine node/sites node/sites/store node/sites/writes node/sites/replay node/io/background
                  node/io/persistence node/io/role node/role node/io/replication)
 holdfast_library(node/io/process ASIO DEPENDS common/base common/memory common/time common/fs common/log common/process

@@ -28,6 +28,7 @@
 #include "node/io/cluster/cluster_checks.h"
 #include "node/io/node_server.h"
 #include "node/io/process/role_file.h"
+#include "node/options/site_rows.h"
 #include "node/persistence/file_checks.h"
 
 namespace {
@@ -72,9 +73,11 @@ Result<> change_directory(node::NodeOptions& options) {
 void add_doubts(config::LoadReport& report, const node::NodeOptions& options, const config::Sources& sources,
                 const config::Registry& registry, FileSystem& fs) {
   config::add_password_warnings(report, options, registry, fs);
-  for (const config::LateMistake& doubt : node::doubts_in_cluster(options, fs)) {
+  const auto add = [&](const config::LateMistake& doubt) {
     report.warnings.push_back(config::error_of(doubt, sources, registry, fs));
-  }
+  };
+  std::ranges::for_each(node::doubts_in_cluster(options, fs), add);
+  std::ranges::for_each(node::site_option_warnings(options.site), add);
 }
 
 // --check-config, with what a start would refuse before it reads data or opens a port. The exit code.
@@ -93,6 +96,7 @@ int check_config(node::NodeOptions& options, config::Registry& registry, const c
     report.warnings.push_back({.reason = std::move(role.warning)});
   }
   std::ranges::for_each(node::check_cluster(options), add);
+  std::ranges::for_each(node::check_site_options(options), add);
   std::ranges::for_each(node::check_nodes_file(options, fs), add);
   add_doubts(report, options, sources, registry, fs);
   found.add(tls::check(options, sources, registry, fs));
@@ -237,7 +241,8 @@ int main(int argc, char** argv) {
     fmt::print("{}", config::print_config(registry));
     return 0;
   }
-  if (const auto mistakes = node::check_cluster(options); !mistakes.empty()) {
+  for (const auto& mistakes : {node::check_cluster(options), node::check_site_options(options)}) {
+    if (mistakes.empty()) continue;
     fmt::print(stderr, "{}", config::fatal_block(config::error_of(mistakes.front(), *sources, registry, fs)));
     return config::exit_code_for_mistake();
   }

@@ -8,6 +8,7 @@
 #include "common/process/memory_limit.h"
 #include "node/collections/bloom_header.h"
 #include "node/options/node_codecs.h"
+#include "node/options/site_rows.h"
 
 namespace holdfast::node {
 
@@ -437,6 +438,7 @@ void add_node_rows(Registry& registry, NodeOptions& options) {
   add_encoding_rows(registry, options);
   add_monitoring_rows(registry, options);
   add_cluster_rows(registry, options);
+  add_site_rows(registry, options.site);
   registry.find("masterauth")->later_name("primaryauth");
   registry.find("masteruser")->later_name("primaryuser");
   // Old names that Redis 7.0 still accepts without effect.

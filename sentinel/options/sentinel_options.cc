@@ -18,7 +18,8 @@ namespace {
 
 // masterauth and its like, though they mean nothing here.
 config::Flags flags_of(std::string_view directive) {
-  return directive.ends_with("auth") ? config::kNoEffect | config::kSensitive : config::kNoEffect;
+  return directive.ends_with("auth") || directive == "site-password" ? config::kNoEffect | config::kSensitive
+                                                                     : config::kNoEffect;
 }
 
 config::Codec<std::vector<std::string>> members_codec() {

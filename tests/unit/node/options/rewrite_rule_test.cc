@@ -66,6 +66,8 @@ class RewriteRule : public ::testing::Test {
                                            "10.0.0.1",
                                            "fd00::1",
                                            "no one",
+                                           "a h:1",
+                                           "a h:2 [::1]:3 b h:4",
                                            "1 2 3",
                                            "0 5 9",
                                            "50 99.5",
