@@ -11,6 +11,7 @@ std::string client_flags(Server& server, const Session& session) {
   std::string flags;
   if (session.type == ClientType::replica) flags += session.monitor ? 'O' : 'S';
   if (session.type == ClientType::primary) flags += 'M';
+  if (session.type == ClientType::site) flags += 's';
   if (session.monitor && session.type != ClientType::replica) flags += 'O';
   if (session.subscribed()) flags += 'P';
   flags += server.handler().client_flags(session);

@@ -57,6 +57,7 @@ void add_replication_commands(CommandTable& table);
 void add_publish_commands(CommandTable& table);
 void add_proxy_commands(CommandTable& table);
 void add_dataset_commands(CommandTable& table);
+void add_site_commands(CommandTable& table);
 void add_lolwut_commands(CommandTable& table);
 void add_cluster_commands(CommandTable& table);
 void add_migration_record_commands(CommandTable& table);
@@ -129,6 +130,7 @@ CommandTable all_commands() {
   add_publish_commands(table);
   add_proxy_commands(table);
   add_dataset_commands(table);
+  add_site_commands(table);
   add_lolwut_commands(table);
   add_cluster_commands(table);
   add_migration_record_commands(table);

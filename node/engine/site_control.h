@@ -17,10 +17,8 @@ struct SitePeerFacts {
   std::string name;
   // One of connecting, comparing, diverged, syncing, donating, catching_up, linked and unconfigured.
   std::string_view state;
-  std::string reason;   // why the site link is not working, in printable ASCII that may include commas
-  std::string address;  // the one that was dialed last
+  std::string reason;  // why the site link is not working, in printable ASCII that may include commas
   bool member = false;
-  Millis silence{0};         // since the last packet or new report
   Millis clock_ahead_by{0};  // in the last packet, less its time in transit
   Millis lag{0};             // until the peer has merged and acknowledged a write of this site
   uint64_t protocol = 0;     // the negotiated version, or 0 without a site link
@@ -28,18 +26,15 @@ struct SitePeerFacts {
 
 struct SiteFacts {
   std::string name;      // empty without site-name
-  bool active = false;   // The node is a confirmed primary that takes part. Otherwise `peers` is empty.
   uint64_t dataset = 0;  // 0 without a site state
   int64_t round = 0;
   bool rounds_stalled = false;
   std::string laggard;  // the site that stalled rounds wait for
-  size_t links_up = 0;  // linked or catching up
-  size_t links_diverged = 0;
   uint64_t metadata_keys = 0, metadata_bytes = 0, metadata_limit = 0;
   // These count since the process started.
   uint64_t syncs = 0;  // received
   uint64_t sent_bytes = 0, received_bytes = 0;
-  std::vector<SitePeerFacts> peers;
+  std::vector<SitePeerFacts> peers;  // empty on a replica
 };
 
 class SiteControl {

@@ -26,6 +26,7 @@
 #include "node/engine/statistics.h"
 #include "node/io/persistence/state_adoption.h"
 #include "node/io/process/settings.h"
+#include "node/options/site_rows.h"
 #include "node/tracking/invalidations.h"
 
 namespace holdfast::node {
@@ -319,6 +320,7 @@ std::vector<config::LateMistake> NodeServer::load_access() {
   std::vector<config::LateMistake> mistakes;
   requirepass_file_.load(options_.requirepass, mistakes);
   masterauth_file_.load(options_.replication.primary_password, mistakes);
+  site_password_file_.load(options_.site.password, mistakes);
   if (mistakes.empty() && requirepass_file_.configured())
     server_.users.set_file_passwords(requirepass_file_.passwords());
   std::ranges::move(server::load_users(server_.users, options_.users.lines(), acl_file_, options_.requirepass),
@@ -333,10 +335,11 @@ std::vector<config::LateMistake> NodeServer::load_access() {
 
 // This is not part of tick(), which starts only after the dataset has been loaded.
 void NodeServer::watch_password_files() {
-  if (!requirepass_file_.configured() && !masterauth_file_.configured()) return;
+  if (!requirepass_file_.configured() && !masterauth_file_.configured() && !site_password_file_.configured()) return;
   password_timer_.start(Seconds(1), [this] {
     if (requirepass_file_.reread()) server_.users.set_file_passwords(requirepass_file_.passwords());
     masterauth_file_.reread();
+    site_password_file_.reread();
     watch_password_files();
   });
 }
@@ -362,6 +365,7 @@ void NodeServer::configure_parts() {
   if (awaits_resync_) replication.priority = 0;
   if (options_.tls.replication) replication.encryption = &tls_;
   replication.file_passwords = &masterauth_file_.passwords();
+  sites_.configure();
   replication_.set_bound_addresses(options_.bind);
   replication_.configure(replication);
   migration_.use_encryption(options_.tls.cluster ? &tls_ : nullptr);
@@ -401,6 +405,7 @@ void NodeServer::register_changes() {
   if (cluster_ != nullptr) {
     registry_.on_change({"tls-cluster", "port", "tls-port"}, [this] { return cluster_->check_options(); });
   }
+  register_site_changes();
   std::vector<std::string> plain;
   for (const auto& option : registry_.options()) plain.push_back(option->name());
   registry_.on_change(plain, [this]() -> Result<> {
@@ -411,7 +416,7 @@ void NodeServer::register_changes() {
   });
   registry_.on_change(
       {"appendonly", "appendfsync", "no-appendfsync-on-rewrite", "aof-use-rdb-preamble", "aof-timestamp-enabled",
-       "rdbcompression", "rdbchecksum", "save", "stop-writes-on-bgsave-error", "dir", "dbfilename"},
+       "rdbcompression", "rdbchecksum", "save", "stop-writes-on-bgsave-error", "dir", "dbfilename", "site-name"},
       [this] { return persistence_.apply_options(); });
   std::vector<std::string> tls_options = {"http-tls", "http-port"};
   for (const std::string& name : plain) {
@@ -457,10 +462,24 @@ void NodeServer::register_changes() {
   });
 }
 
+void NodeServer::register_site_changes() {
+  registry_.on_change({"site-name", "site-peer"}, [this]() -> Result<> {
+    const std::vector<config::LateMistake> mistakes = check_site_options(options_);
+    if (!mistakes.empty()) return fail("{}", mistakes.front().reason);
+    return {};
+  });
+  registry_.on_change({"site-password", "site-password-file"}, [this] {
+    Result<> changed = site_password_file_.change(options_.site.password_file, options_.site.password);
+    watch_password_files();
+    return changed;
+  });
+}
+
 // Passes this turn's writes to the AOF and to the replicas before their replies leave.
 void NodeServer::end_turn() {
   node_.end_turn();
   links_.end_turn();
+  sites_.end_turn();
   persistence_.flush_aof();
   replication_.end_turn(server_.turn_time());
   node_.commit_gate().end_turn(
@@ -492,6 +511,7 @@ void NodeServer::tick() {
   if (const double share = node_.script_garbage_share(); share > 0) background_.want(script_garbage_, share);
   check_resync();
   links_.tick();
+  sites_.tick();
   pulses_.tick();
   // The server no longer counts the connections of PROXY WATCH, but they still take descriptors.
   server_.settings.max_clients = options_.maxclients - std::min(proxy_watchers_.size(), options_.maxclients / 2);

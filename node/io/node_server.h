@@ -40,6 +40,7 @@
 #include "node/io/proxy_watchers.h"
 #include "node/io/replication/replication_host.h"
 #include "node/io/role/role_driver.h"
+#include "node/io/sites/site_driver.h"
 #include "node/links/proxy_links.h"
 #include "node/options/node_options.h"
 
@@ -78,6 +79,7 @@ class NodeServer {
   Result<> configure_tls();
   Result<> start_http();
   void register_changes();
+  void register_site_changes();
   void configure_parts();
   void show_title() const;
   std::vector<config::LateMistake> load_access();
@@ -101,6 +103,7 @@ class NodeServer {
   tls::Service tls_;
   config::PasswordFile requirepass_file_{fs_, "requirepass", options_.requirepass_file};
   config::PasswordFile masterauth_file_{fs_, "masterauth", options_.masterauth_file};
+  config::PasswordFile site_password_file_{fs_, "site-password", options_.site.password_file};
   net::Timer password_timer_{io_};
   ConfigDriver config_;
   PersistenceDriver persistence_;
@@ -123,6 +126,8 @@ class NodeServer {
   CompressionDriver compression_;
   SlicePlanner::TaskId expiry_, tracked_keys_, script_garbage_, lost_slots_;
   SnapshotRunner snapshots_;
+  SiteDriver sites_{{options_, site_password_file_.passwords(), tls_, fs_, node_, server_, replication_.role(),
+                     replication_host_, persistence_, snapshots_, background_}};
   std::unique_ptr<http::Server> http_;
   boost::asio::signal_set signals_;
   Timer tick_timer_, publish_timer_;

@@ -7,7 +7,8 @@ import pytest
 
 from cluster import Cluster
 from differential import Bare
-from harness import HOLDFAST, ROOT
+from harness import HOLDFAST, ROOT, Workspace
+from sites import Sites
 
 pytestmark = pytest.mark.ours
 
@@ -85,6 +86,7 @@ RECORDS = [*each("CLUSTER FLUSHSLOT 1 {}", ["ASYNC", "SYNC"]), "CLUSTER SYNCSLOT
 PROXY_OPENS = [*each("PROXY OPEN 1 client {} 1000", ["LOCAL", "REMOTE"]), "PROXY WATCH", "PROXY STATUS",
                "PROXY READ 1 client LOCAL 1000", f"PROXY READ 1 client REMOTE 1000 link-id-{'1' * 40}0000"]
 PROXY_RESUMES = each(f"PROXY RESUME 1 client {{}} 1000 link-id-{'1' * 40}0000", ["LOCAL", "REMOTE"])
+SITE_CALLS = ["SITE HELP", "SITE WAIT 1", "SITE FORGET virginia", "SITE HELLO greeting", "SITE JOIN paris"]
 
 SENTINEL_CALLS = [
     *CLIENT_CALLS, "SENTINEL API topology", "SENTINEL PRIMARIES",
@@ -108,14 +110,14 @@ def uncalled(program, calls):
     missing = []
     for kind, table in tables:
         for first, second in re.findall(r"^\| `(.*?)` \| (.*) \|$", table, re.M):
-            name = re.match(r"(CLIENT|CLUSTER|COMMANDLOG|DATASET|PROXY|SCRIPT|SENTINEL) \S+|\S+", first)[0]
+            name = re.match(r"(CLIENT|CLUSTER|COMMANDLOG|DATASET|PROXY|SCRIPT|SENTINEL|SITE) \S+|\S+", first)[0]
             called = {word for call in calls if f"{call} ".startswith(f"{name} ") for word in call.split()}
             missing += [f"{name}: {word}" for word in keywords(first if kind == "added" else f"{first} {second}") - called]
     return missing
 
 
 def test_the_calls_cover_the_reference():
-    node_calls = [*NODE_CALLS, *CANCELLED_SAVE, SHUTDOWN, *CLUSTER_CALLS, *RECORDS, *PROXY_OPENS, *PROXY_RESUMES]
+    node_calls = [*NODE_CALLS, *CANCELLED_SAVE, SHUTDOWN, *CLUSTER_CALLS, *RECORDS, *PROXY_OPENS, *PROXY_RESUMES, *SITE_CALLS]
     assert not uncalled("node", node_calls) + uncalled("sentinel", SENTINEL_CALLS)
 
 
@@ -152,6 +154,16 @@ def test_a_node_accepts_the_calls_of_a_proxy(space):
         assert not errors(Bare(node.port), [call])
     for call in PROXY_RESUMES:
         assert errors(Bare(node.port), [call]) == {call: b"REFUSED unknown_history"}
+
+
+def test_a_site_accepts_the_calls(space: Workspace) -> None:
+    with Sites(space) as sites:
+        paris, virginia = sites.start()
+        paris("SET", "key", 1)
+        sites.wait_converged()
+        assert not errors(Bare(paris.primary.port), SITE_CALLS[:-1])
+        sites.wait_state("diverged")
+        assert not errors(Bare(virginia.primary.port), SITE_CALLS[-1:])
 
 
 def test_a_cluster_node_accepts_the_calls(space):

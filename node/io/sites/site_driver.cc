@@ -1,0 +1,246 @@
+#include "node/io/sites/site_driver.h"
+
+#include <algorithm>
+#include <boost/asio/post.hpp>
+#include <utility>
+
+#include "common/log/log.h"
+#include "node/sites/state_record.h"
+
+namespace holdfast::node {
+
+namespace {
+
+// Writes within this time share a packet. One packet for each turn would cost both sites a system call for each write.
+constexpr Millis kShortestStepInterval{1};
+constexpr Millis kLongestStepInterval{25};
+constexpr uint64_t kDefaultMetadataLimit = 1ULL << 30;
+// A key that was written whole travels in one packet, so a limit that suits clients could stall a site link for good.
+constexpr uint64_t kLowestMessageLimit = 1ULL << 30;
+constexpr double kSiteTaskShare = 0.5;  // of the executor's time, for a sweep or a flush
+
+}  // namespace
+
+SiteDriver::SiteDriver(const Parts& parts)
+    : parts_(parts),
+      node_(parts.node),
+      settings_(parts.options.site),
+      group_(node_, parts.role, parts.host, {.start = [this] { promoted(); }, .stop = [this] { demoted(); }}),
+      connections_(parts.server, [this] { wake(); }),
+      sync_({.io = parts.server.io(),
+             .files = parts.files,
+             .options = parts.options,
+             .node = node_,
+             .persistence = parts.persistence,
+             .snapshots = parts.snapshots,
+             .links = *this,
+             .wake = [this] { wake(); },
+             .failed =
+                 [this](sites::ConnectionId id, std::string_view reason) {
+                   if (machine_ != nullptr) machine_->disconnected(id, reason);
+                 },
+             .installed = [this](const Result<>& result) { sync_installed(result); }}),
+      sweep_task_(parts.background.add(
+          [this](Instant until) { return !within_command() && !node_.loading() && dataset_.sweep(until); })),
+      flush_task_(parts.background.add([this](Instant until) { return may_propagate() && recorder_.slice(until); })),
+      timer_(parts.server.io()) {
+  node_.site().control = this;
+}
+
+// The rest waits for the next step. A CONFIG SET that fails calls this twice, and must not have dropped the site state.
+void SiteDriver::configure() {
+  node_.site().configured |= !settings_.name.empty();
+  options_changed_ = true;
+  if (node_.site().configured) wake();
+}
+
+// Without a site-name there are no steps, but a replica still sweeps the metadata that its primary sends.
+void SiteDriver::tick() {
+  if (node_.site().has_state && !node_.site().configured) wake();
+}
+
+// --- Steps.
+
+void SiteDriver::wake() { schedule(stepped_at_ + kShortestStepInterval); }
+
+void SiteDriver::schedule(Instant due) {
+  if (due >= step_due_) return;
+  step_due_ = due;
+  if (const Nanos delay = due - now(); delay > Nanos(0)) return timer_.start(delay, [this] { step(); });
+  step_due_ = Instant::min();
+  boost::asio::post(parts_.server.io().get_executor(), [this] {
+    if (step_due_ == Instant::min()) step();
+  });
+}
+
+void SiteDriver::step() {
+  step_due_ = Instant::max();
+  stepped_at_ = parts_.server.refresh_now();
+  const bool postponed = stepping_ || within_command();
+  if (!postponed) {
+    stepping_ = true;
+    if (run_parts()) schedule(stepped_at_);
+    stepping_ = false;
+  }
+  if (postponed || node_.site().configured || must_propagate_drop_ || sync_.installing())
+    schedule(stepped_at_ + kLongestStepInterval);
+}
+
+// Returns whether there is more to send immediately.
+bool SiteDriver::run_parts() {
+  bool has_more = false;
+  update_machine();
+  if (machine_ != nullptr && may_propagate()) {
+    connections_.deliver(*machine_);
+    has_more = machine_->poll();
+    dataset_.state_changed();
+  }
+  dataset_.set_buffer_bytes(connections_.input_buffer_bytes());
+  sync_.poll();
+  waits_.poll(dataset_.state().round);
+  recorder_.end_turn();
+  request_background_work();
+  return has_more;
+}
+
+bool SiteDriver::within_command() const {
+  return node_.in_transaction() || node_.running_script() != nullptr || node_.effects().envelope_open();
+}
+
+bool SiteDriver::may_propagate() const {
+  return group_.is_confirmed_primary() && !within_command() && !node_.loading() && !group_.stream_frozen();
+}
+
+void SiteDriver::request_background_work() {
+  if (recorder_.wants_slice()) parts_.background.want(flush_task_, kSiteTaskShare);
+  if (dataset_.wants_sweep()) parts_.background.want(sweep_task_, kSiteTaskShare);
+}
+
+// --- The machine's lifetime.
+
+void SiteDriver::update_machine() {
+  if (machine_ != nullptr && applied_.name != settings_.name) stop();
+  if (node_.loading() || sync_.installing()) return;
+  if (settings_.name.empty()) {
+    node_.site().configured = detached_ = false;
+    drop_unnamed_state();
+  }
+  if (!may_propagate()) return;
+  if (std::exchange(must_propagate_drop_, false) && !node_.site().has_state) {
+    sites::StateRecordWriter record;
+    record.state_replaced();
+    propagate(record.finish(dataset_.state()));
+  }
+  if (settings_.name.empty()) return;
+  if (machine_ != nullptr && !options_changed_ && applied_.cache == group_.is_cache()) return;
+
+  options_changed_ = false;
+  applied_ = machine_options();
+  connections_.set_peers(settings_.peers);
+  if (machine_ != nullptr) return machine_->configure(applied_);
+  sites::Takeover takeover = group_.take_over();
+  if (std::exchange(detached_, false)) takeover = sites::Takeover::detached;
+  sites::SiteEnvironment& environment = *this;
+  machine_ = std::make_unique<sites::SiteMachine>(applied_, environment, dataset_.store(), dataset_.state(), takeover);
+  dataset_.set_machine(machine_.get());
+}
+
+// Nothing records the writes of such a primary, so its data could later merge as if they had not happened.
+void SiteDriver::drop_unnamed_state() {
+  if (node_.site().configured || !node_.site().has_state || !group_.is_confirmed_primary()) return;
+  log::warning(
+      "This primary has no site-name, so its data no longer belongs to site {}. To return, it needs site-name and SITE "
+      "JOIN, which replaces its data.",
+      dataset_.state().name);
+  dataset_.drop();
+  must_propagate_drop_ = true;
+}
+
+void SiteDriver::promoted() {
+  drop_unnamed_state();
+  if (node_.site().configured || must_propagate_drop_) wake();
+}
+
+void SiteDriver::demoted() {
+  stop();
+  detached_ = must_propagate_drop_ = false;
+}
+
+void SiteDriver::sync_installed(const Result<>& result) {
+  if (result) ++syncs_;
+  stop();
+  wake();
+}
+
+void SiteDriver::stop() {
+  if (machine_ == nullptr) return;
+  machine_->stop();
+  dataset_.set_machine(nullptr);
+  machine_.reset();
+  connections_.close_all();
+  waits_.interrupt();
+}
+
+void SiteDriver::detach() {
+  stop();
+  detached_ = node_.site().configured;
+}
+
+sites::SiteOptions SiteDriver::machine_options() const {
+  const bool cache = group_.is_cache();
+  const bool forgets = settings_.limit_action == SiteLimitAction::forget ||
+                       (settings_.limit_action == SiteLimitAction::automatic && cache);
+  sites::SiteOptions options{.name = settings_.name,
+                             .cache = cache,
+                             .metadata_limit = metadata_limit(),
+                             .limit_action = forgets ? sites::LimitAction::forget : sites::LimitAction::refuse,
+                             .start_timeout = settings_.start_timeout,
+                             .max_clock_skew = settings_.max_clock_skew};
+  for (const SitePeer& peer : settings_.peers) {
+    if (peer.name != settings_.name) options.peers.push_back(peer.name);
+  }
+  return options;
+}
+
+uint64_t SiteDriver::metadata_limit() const {
+  if (settings_.metadata_limit != 0) return settings_.metadata_limit;
+  const uint64_t maxmemory = parts_.options.maxmemory.bytes;
+  return maxmemory == 0 ? kDefaultMetadataLimit : std::max<uint64_t>(maxmemory / 4, 1);
+}
+
+// --- SiteEnvironment.
+
+// Every write asks for this, so it does not read the system's clock again.
+WallTime SiteDriver::wall_now() const { return node_.clock().wall_at(parts_.server.now()); }
+
+void SiteDriver::log(Notice::Level level, std::string_view line) {
+  if (log::level() <= level) log::write(level, line);
+}
+
+void SiteDriver::propagate(std::string_view record) {
+  dataset_.propagate(record);
+  parts_.server.request_turn_end();
+}
+
+// A merge may evict keys, and must not do so to make room for its own packet.
+bool SiteDriver::begin_merge() {
+  dataset_.set_buffer_bytes(connections_.input_buffer_bytes());
+  return dataset_.begin_merge();
+}
+
+sites::ConnectionId SiteDriver::dial(std::string_view peer, std::string greeting) {
+  const NodeOptions& options = parts_.options;
+  return connections_.dial(peer,
+                           {.socket = {.source_address = options.bind_source_addr,
+                                       .encryption = options.tls.replication ? &parts_.tls : nullptr},
+                            .login = {settings_.user, settings_.password, &parts_.file_passwords},
+                            .max_message_bytes = std::max(options.client_query_buffer_limit, kLowestMessageLimit)},
+                           std::move(greeting));
+}
+
+void SiteDriver::close(sites::ConnectionId id) {
+  sync_.closed(id);
+  connections_.close(id);
+}
+
+}  // namespace holdfast::node

@@ -1,0 +1,31 @@
+// The requests and replies with which a dialed connection begins: AUTH, and then SITE HELLO. Pure.
+#pragma once
+
+#include <string>
+#include <string_view>
+
+#include "common/access/login.h"
+#include "common/base/result.h"
+
+namespace holdfast::node {
+
+class SiteLogin {
+ public:
+  SiteLogin(access::Login login, std::string greeting);
+
+  // Returns the unsent requests. The caller removes what it has sent.
+  std::string& output() { return output_; }
+  // Removes the complete replies from the front of the input, and returns whether the peer has accepted SITE HELLO.
+  Result<bool> receive(std::string& input);
+
+ private:
+  Result<bool> take_reply(std::string_view line);
+  void send_hello();
+
+  access::Login login_;
+  std::string greeting_;
+  std::string output_;
+  size_t awaited_logins_ = 0;
+};
+
+}  // namespace holdfast::node
