@@ -46,6 +46,15 @@ TEST_F(Receipts, AnEntryKeepsTheUnacknowledgedFrames) {
   EXPECT_EQ(judge({.link = 1, .history = kOld, .frames = 9}), "");
 }
 
+TEST_F(Receipts, NoInputIsResentIfItsWritesMayReturnFromAnotherSite) {
+  apply(1, 0, 1, 2, 10);
+  link::Claim claim{.link = 1, .history = kOld, .frames = 1};
+  EXPECT_TRUE(judge_resume(claim, {kNew, 1000}, {kOld, 500}, table, false));
+  claim.in_flight = true;
+  EXPECT_TRUE(judge(claim));
+  EXPECT_EQ(judge_resume(claim, {kNew, 1000}, {kOld, 500}, table, false).error(), Refusal::receipt_gone);
+}
+
 TEST_F(Receipts, AGapRefusesOnlyThoseWhoLackItsFrames) {
   apply(1, 0, 1, 1, 10);
   apply(1, 0, 3, 2, 20);  // without frames

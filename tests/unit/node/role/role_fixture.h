@@ -33,6 +33,9 @@ struct FakeRoleEnvironment final : RoleHost, RoleLinks {
   bool has_data() const override { return keys; }
   bool in_command() const override { return command_running; }
   void pause_writes(std::optional<Instant> until) override { paused = until.has_value(); }
+  void start_site(bool complete) override { site += complete ? "complete " : "incomplete "; }
+  void stop_site() override { site += "stop "; }
+  std::optional<AofProgress> aof_progress() const override { return aof; }
 
   Link link() const override { return primary_link; }
   void start_link(const Endpoint& primary) override {
@@ -43,7 +46,10 @@ struct FakeRoleEnvironment final : RoleHost, RoleLinks {
     linked_to.reset();
     primary_link = {};
   }
-  bool kill_primary_link() override { return linked_to.has_value(); }
+  bool kill_primary_link() override {
+    ++link_kills;
+    return linked_to.has_value();
+  }
   bool abandon_load() override {
     if (!replacing_dataset) primary_link.loading = false;
     return !replacing_dataset;
@@ -103,6 +109,9 @@ struct FakeRoleEnvironment final : RoleHost, RoleLinks {
   int stream_db = 0;
   bool keys = false, command_running = false, paused = false, replacing_dataset = false, waits_ended = false;
   std::optional<int64_t> durable_offset;  // empty: there is no AOF
+  std::optional<AofProgress> aof;
+  std::string site;  // each start and stop
+  int link_kills = 0;
   Link primary_link;
   std::vector<ReplicaRow> rows;
   std::vector<uint64_t> closed;
@@ -182,8 +191,8 @@ class RoleMachineTest : public testing::Test {
   std::string order_follow(const Endpoint& primary, uint64_t epoch) {
     return order(fmt::format("{} {} {}", primary.host, primary.port, epoch));
   }
-  std::string order_promote(uint64_t epoch) {
-    const GroupRecord record{epoch, 1, {role_.strict().copy()}, {kLeadingSentinel}};
+  std::string order_promote(uint64_t epoch, uint64_t generation = 0) {
+    const GroupRecord record{epoch, 1, {role_.strict().copy()}, {kLeadingSentinel}, generation};
     return order(fmt::format("NO ONE {} {} {} {}", epoch, kLeadingSentinel.view(), text_of(role_.strict().position()),
                              text_of(record)));
   }
