@@ -136,7 +136,9 @@ size_t SiteDataset::metadata_keys() const { return parts_ == nullptr ? 0 : parts
 
 size_t SiteDataset::metadata_bytes() const { return parts_ == nullptr ? 0 : parts_->store.metadata_bytes(); }
 
-size_t SiteDataset::uncounted_bytes() const { return metadata_bytes() + buffer_bytes_; }
+size_t SiteDataset::uncounted_bytes() const {
+  return metadata_bytes() + buffer_bytes_ + (machine_ == nullptr ? 0 : machine_->outbox_bytes());
+}
 
 // While the primary compares itself with its peers, a write would turn an automatic sync into a divergence.
 bool SiteDataset::records_changes() const {
