@@ -35,7 +35,10 @@ void Outbox::add_cells(Unsent& unsent, const std::vector<OwnedCell>& cells) {
   }
 }
 
-void Outbox::restart() { *this = Outbox(); }
+void Outbox::restart() {
+  for (Tree& tree : trees_) tree.clear();  // They point into the queue, which the assignment frees first.
+  *this = Outbox();
+}
 
 void Outbox::begin_batch() {
   queued_in_batch_ = queue_.size();
