@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <array>
 
-#include "common/base/assert.h"
 #include "node/collections/opened.h"
 #include "node/engine/debug_switches.h"
 #include "node/engine/node.h"
@@ -158,14 +157,9 @@ void ListPositions::record_whole(sites::KeyEditor& editor, Key key) {
   store_and_propagate(node_, std::move(record));
 }
 
-size_t ListPositions::size(Key key) const {
-  return is_staged(key) ? staged_size_ : ListOrEmpty(&node_.keys(), key.db, key.name)->size();
-}
+size_t ListPositions::size(Key key) const { return ListOrEmpty(&node_.keys(), key.db, key.name)->size(); }
 
 std::optional<std::string_view> ListPositions::value(Key key, std::string_view position) {
-  if (is_staged(key)) {
-    if (const auto found = staged_.find(position); found != staged_.end()) return found->second.value;
-  }
   const PositionedList list(node_.keys(), key);
   const auto [index, found] = list.positions.find(position);
   if (!found) return std::nullopt;
@@ -177,58 +171,33 @@ std::optional<std::string_view> ListPositions::value(Key key, std::string_view p
 std::vector<sites::OwnedCell> ListPositions::cells(Key key) const {
   std::vector<sites::OwnedCell> cells;
   const auto add = [&](std::string_view position) { cells.emplace_back(sites::Cell{sites::CellType::list, position}); };
-  const bool staged = is_staged(key);
   const PositionedList list(node_.keys(), key);
-  list.positions.for_each(std::array{ListRange{0, list.values->size()}}, [&](std::string_view position) {
-    if (!staged || !staged_.contains(position)) add(position);
-  });
-  for (const auto& [position, change] : staged_) {
-    if (staged && change.value) add(position);
-  }
+  list.positions.for_each(std::array{ListRange{0, list.values->size()}}, add);
   return cells;
 }
 
-void ListPositions::set(Key key, std::string_view position, std::string_view value) { stage(key, position, value); }
-
-void ListPositions::remove(Key key, std::string_view position) { stage(key, position, std::nullopt); }
-
-void ListPositions::stage(Key key, std::string_view position, std::optional<std::string_view> value) {
-  HOLDFAST_ASSERT(!has_staged() || is_staged(key));
-  const PositionedList list(node_.keys(), key);
-  if (!has_staged()) {
-    staged_key_ = sites::OwnedKey(key);
-    staged_size_ = list.values->size();
-  }
-  const auto [index, stored] = list.positions.find(position);
-  const auto [change, is_new] = staged_.try_emplace(std::string(position), Staged{index, stored});
-  if (is_new ? stored : change->second.value.has_value()) --staged_size_;
-  if (value) ++staged_size_;
-  change->second.value = value;
-  if (!stored && !value) staged_.erase(change);
-}
-
-std::vector<std::string_view> ListPositions::commit() {
-  if (!has_staged()) return {};
-  const auto staged = std::exchange(staged_, {});
-  const Key key = staged_key_;
+std::vector<std::string_view> ListPositions::merge(Key key, std::span<const Change> changes) {
   PositionRecord record{.key = key, .size = size(key)};
   sites::Splices values;
   bool replaced = false;
-  for (const auto& [position, change] : staged) {
+  for (const PositionedList list(node_.keys(), key); const Change& change : changes) {
+    const ListObject::Bound place = list.positions.find(change.position);
     const auto add = [&](sites::Splices& splices, std::string_view text) {
-      sites::Splice& splice = splice_ending_at(splices, change.index);
-      if (change.stored) ++splice.removed;
+      sites::Splice& splice = splice_ending_at(splices, place.index);
+      if (place.found) ++splice.removed;
       if (change.value) splice.inserted.push_back(text);
     };
+    if (!place.found && !change.value) continue;
     // The indexes ascend unless the stored positions are damaged.
-    if (!values.empty() && change.index < values.back().end()) continue;
-    add(values, change.value ? std::string_view(*change.value) : "");
-    if (change.stored && change.value) {
+    if (!values.empty() && place.index < values.back().end()) continue;
+    add(values, change.value.value_or(""));
+    if (place.found && change.value) {
       replaced = true;
     } else {
-      add(record.splices, position);
+      add(record.splices, change.position);
     }
   }
+  if (values.empty()) return {};
 
   std::vector<std::string_view> events = events_of(record, replaced);
   store_and_propagate(node_, std::move(record));
@@ -238,7 +207,7 @@ std::vector<std::string_view> ListPositions::commit() {
       sites::write_splice_commands(key.name, list, values, node_.random().next(), push);
     }
     list.splice(values, {node_.config().encodings.list_node, node_.debug().packed_threshold});
-    return staged.size();
+    return changes.size();
   });
   return events;
 }

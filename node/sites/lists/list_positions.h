@@ -5,8 +5,8 @@
 // (position_record.h). Expired lists are visible here. Executor thread only.
 #pragma once
 
-#include <map>
 #include <optional>
+#include <span>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -36,20 +36,19 @@ class ListPositions final : private KeyspaceObserver {
   // Records all elements of a list as new pushes. The command that wrote the list must already have pushed its effect.
   void record_whole(sites::KeyEditor& editor, sites::Key key);
 
-  // --- Reading. The results include staged changes, and a key that is not a list has no elements. ---
-  size_t size(sites::Key key) const;
+  // --- Reading. A key that is not a list has no elements. ---
   // The result is valid until the next call or change.
   std::optional<std::string_view> value(sites::Key key, std::string_view position);
   std::vector<sites::OwnedCell> cells(sites::Key key) const;
 
-  // --- Merging. Changes are staged for one key, which must be a list or missing, and must not change meanwhile. ---
-  void set(sites::Key key, std::string_view position, std::string_view value);
-  void remove(sites::Key key, std::string_view position);
-  bool has_staged() const { return !staged_.empty(); }
-  void discard() { staged_.clear(); }
-  // Applies the staged changes, which may create or delete the key but keep its expiry, and pushes their effects.
-  // Returns the keyspace events of the list class that describe them, for the caller to publish.
-  std::vector<std::string_view> commit();
+  // --- Merging ---
+  struct Change {
+    std::string_view position;
+    std::optional<std::string_view> value;  // nothing removes the element
+  };
+  // Applies changes in ascending order of their positions, and pushes their effects. That may create or delete the key,
+  // but keeps its expiry. Returns the keyspace events of the list class, for the caller to publish.
+  std::vector<std::string_view> merge(sites::Key key, std::span<const Change> changes);
 
   // --- Replicas and the AOF ---
   // Applies the body of a stream record, at its place among the commands of its transaction. Fails without changing
@@ -57,20 +56,10 @@ class ListPositions final : private KeyspaceObserver {
   Result<> apply(std::string_view body);
 
  private:
-  struct Staged {
-    size_t index = 0;  // of the first stored element that is not before this position
-    bool stored = false;
-    std::optional<std::string> value;
-  };
-
   void touched(int db, std::string_view key) override;
-  bool is_staged(sites::Key key) const { return has_staged() && sites::Key(staged_key_) == key; }
-  void stage(sites::Key key, std::string_view position, std::optional<std::string_view> value);
+  size_t size(sites::Key key) const;
 
   Node& node_;
-  sites::OwnedKey staged_key_{sites::Key()};
-  std::map<std::string, Staged, std::less<>> staged_;
-  size_t staged_size_ = 0;
   std::string scratch_;
 };
 

@@ -1,7 +1,7 @@
 #include "node/sites/lists/stored_positions.h"
 
 #include <algorithm>
-#include <ranges>
+#include <boost/endian/conversion.hpp>
 #include <span>
 
 #include "node/sites/cell.h"
@@ -54,11 +54,11 @@ ListObject::Bound StoredPositions::find(std::string_view position) const {
   if (bound.index < run_.index) return bound;
   if (bound.index > run_.index || bound.found) return {bound.index + run_.count, bound.found};
 
-  const auto indexes = std::views::iota(run_.index, run_.end());
-  const auto found =
-      std::ranges::partition_point(indexes, [&](size_t index) { return run_.position(index) < position; });
-  if (found == indexes.end()) return {run_.end(), false};
-  return {*found, run_.position(*found) == position};
+  if (position < run_.position(run_.index)) return {run_.index, false};
+  if (position > run_.position(run_.end() - 1)) return {run_.end(), false};
+  // A founding position ends with its index.
+  const auto* last_word = reinterpret_cast<const unsigned char*>(&position[kPositionBytes - sizeof(uint64_t)]);
+  return {run_.index + (boost::endian::load_big_u64(last_word) - run_.founding_index), true};
 }
 
 void StoredPositions::for_each(std::span<const ListRange> ranges,

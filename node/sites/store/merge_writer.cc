@@ -167,11 +167,11 @@ void MergeWriter::write_list() {
     erase();
     notify(kNotifyList, "ltrim");
   }
+  std::vector<ListPositions::Change> changes;
   for (const auto& [position, element] : staged_.elements_) {
-    if (!must_write(element)) continue;
-    element.value ? positions_.set({db_, key_}, position, *element.value) : positions_.remove({db_, key_}, position);
+    if (must_write(element)) changes.push_back({position, element.value});
   }
-  for (const std::string_view event : positions_.commit()) {
+  for (const std::string_view event : positions_.merge({db_, key_}, changes)) {
     if (adds_ || !rebuilds_) notify(kNotifyList, event);
   }
 }
