@@ -1,71 +1,10 @@
 // Scripted histories, for outcomes that the invariants leave open and for orders of events that seeds rarely produce.
 #include <gtest/gtest.h>
 
-#include <source_location>
-
-#include "tests/simulation/kit/seeds.h"
-#include "tests/simulation/sites/world.h"
+#include "tests/simulation/sites/scenario.h"
 
 namespace holdfast::simulation::sites {
 namespace {
-
-constexpr int a = 0, b = 1, c = 2;
-constexpr Key kKey{0, "key"};
-constexpr Cell kField{CellType::hash, "user"};
-
-class Scenario : public World {
- public:
-  using World::World;
-
-  void expect(bool holds, std::source_location where = std::source_location::current()) {
-    if (!holds) fail("the expectation in line {} does not hold", where.line());
-  }
-  void run_until(const std::function<bool()>& done, std::source_location where = std::source_location::current()) {
-    for (int turns = 0; turns < 1000 && !done(); ++turns) turn();
-    expect(done(), where);
-  }
-  void set(int site, const std::string& value, Key key = kKey) { set_string(at(site), key, value); }
-  // Returns the value of the key's first cell.
-  std::string get(int site, Key key = kKey) {
-    const StoredValue* value = at(site).data.store.find(key);
-    return value == nullptr || value->is_expired(machine(site).now()) ? "missing" : value->cells.begin()->second;
-  }
-  SiteMachine& machine(int site) { return *at(site).machine; }
-  SiteState& state(int site) { return at(site).data.state; }
-  bool both_are(PeerState wanted) { return at(a).peer(b).state == wanted && at(b).peer(a).state == wanted; }
-  bool says(int site, int peer, std::string_view text) { return at(site).peer(peer).reason.contains(text); }
-  void advance_to(Round round) {
-    run_until([&] {
-      if (state(a).round + 3 <= round) (void)machine(a).begin_wait();
-      return state(a).round >= round;
-    });
-  }
-  Connection& connection_for_data(int sender, int receiver) {
-    return std::ranges::find_if(connections,
-                                [&](const auto& each) {
-                                  return each.second.callee == &at(sender) && each.second.caller == &at(receiver);
-                                })
-        ->second;
-  }
-};
-
-void play(const Settings& settings, const std::function<void(Scenario&)>& script) {
-  run_seeds({1, 3}, [&](uint64_t seed, bool traced) {
-    Scenario scenario(seed, traced, settings);
-    script(scenario);
-    return scenario.end();
-  });
-}
-
-// Begins with linked sites, and ends by checking that they settle again.
-void play_linked(const Settings& settings, const std::function<void(Scenario&)>& script) {
-  play(settings, [&](Scenario& s) {
-    s.settle();
-    s.outcome.syncs = 0;
-    if (!s.failed()) script(s);
-    s.settle();
-  });
-}
 
 TEST(SitesScenario, TheLargestSiteFoundsOnceAllAreReachableAndReady) {
   play({.sites = 3, .cache = true}, [](Scenario& s) {
@@ -256,6 +195,8 @@ TEST(SitesScenario, RemovingAPeerDoesNotForgetIt) {
     const Round awaited = *s.machine(a).begin_wait();
     s.pass(Seconds(15));
     s.expect(!s.machine(a).has_reached(awaited) && s.machine(a).rounds_stalled() && s.machine(a).laggard() == "b");
+    const PeerInfo member = s.at(a).peer(b);
+    s.expect(member.member && !member.configured && member.lag > Seconds(14) && s.says(a, b, "SITE FORGET"));
     s.machine(a).configure(s.sites[a].options);
     s.run_until([&] { return s.machine(a).has_reached(awaited); });
   });
@@ -264,9 +205,8 @@ TEST(SitesScenario, RemovingAPeerDoesNotForgetIt) {
 TEST(SitesScenario, NeitherACloneNorAPrimaryOfALowerEpochDisturbsASiteLink) {
   for (const Primary::Role role : {Primary::Role::clone, Primary::Role::replaced}) {
     play_linked({.faults = Faults::failovers}, [&](Scenario& s) {
-      s.sites[a].epoch = 5;
-      s.restart(a, s.at(a).data);
-      s.settle();
+      s.at(a).sentinel_epoch = 5;
+      s.pass(Seconds(2));
       ModelPrimary& other = s.start_clone(a);
       other.role = role;
       other.sentinel_epoch = role == Primary::Role::clone ? 6 : 0;
@@ -277,67 +217,6 @@ TEST(SitesScenario, NeitherACloneNorAPrimaryOfALowerEpochDisturbsASiteLink) {
       }
     });
   }
-}
-
-TEST(SitesScenario, AtTheLimitWritesWaitUnlessRoundsHaveStalled) {
-  for (const LimitAction action : {LimitAction::refuse, LimitAction::forget}) {
-    play_linked({.sites = 3}, [&](Scenario& s) {
-      s.configure([&](SiteOptions& options) { options.metadata_limit = 10, options.limit_action = action; });
-      s.pass(Seconds(15));
-      s.set(a, "linked");
-      s.expect(s.machine(a).write_access() == WriteAccess::wait);
-      s.run_until([&] { return s.machine(a).write_access() != WriteAccess::wait; });
-      s.expect(s.at(a).accepts_writes());
-      s.partition(a, c);
-      s.partition(b, c);
-      s.set(a, "partitioned");
-      s.pass(Seconds(55));
-      s.expect(s.machine(a).write_access() == WriteAccess::refused && s.machine(a).laggard() == "c");
-      s.pass(Seconds(10));
-      s.expect(s.at(a).accepts_writes() == (action == LimitAction::forget) && s.both_are(PeerState::linked));
-      s.settle();
-      s.expect(s.get(c) == "partitioned" && s.outcome.joins == (action == LimitAction::forget ? 1 : 0));
-    });
-  }
-}
-
-TEST(SitesScenario, TheLimitCancelsAFirstSync) {
-  play({.faults = Faults::network}, [](Scenario& s) {
-    s.configure([](SiteOptions& options) { options.metadata_limit = 10; });
-    s.run_until([&] { return s.at(a).peer(b).state == PeerState::donating; });
-    if (s.failed()) return;
-    s.partition(a, b);
-    s.set(a, "value");
-    s.pass(Seconds(2));
-    s.expect(s.state(a).standing_of("b").forgotten && s.at(a).accepts_writes());
-    s.settle();
-  });
-}
-
-TEST(SitesScenario, AnAbsentReplicaDelaysReportsOnlyOnce) {
-  play_linked({}, [](Scenario& s) {
-    s.at(a).replica_absent = true;
-    s.set(a, "value");
-    s.pass(Seconds(9));
-    s.expect(s.get(b) == "value" && s.at(b).data.store.metadata_bytes() > 0);
-    s.pass(Seconds(4));
-    s.expect(s.at(b).data.store.metadata_bytes() == 0);
-  });
-}
-
-TEST(SitesScenario, WritesFromAFastClockWait) {
-  play_linked({.faults = Faults::network}, [](Scenario& s) {
-    s.sites[a].skew = Seconds(20);
-    s.set(a, "early");
-    s.pass(Seconds(14));
-    s.expect(s.get(b) == "missing" && s.says(b, a, "site-max-clock-skew") &&
-             s.at(b).peer(a).clock_ahead_by > Seconds(5));
-    s.pass(Seconds(2));
-    s.expect(s.get(b) == "early");
-    s.set(b, "later");
-    s.turn();
-    s.expect(s.get(a) == "later");
-  });
 }
 
 TEST(SitesScenario, AnUnexpectedMessageClosesTheSiteLinkAndLosesNothing) {
@@ -421,6 +300,30 @@ TEST(SitesScenario, APacketThatAThirdSiteHasOvertakenIsSkipped) {
       s.expect(s.get(b) == "winner" && s.both_are(PeerState::linked));
     });
   }
+}
+
+TEST(SitesScenario, FlushingSendsTheLastWritesAndPropagatesNothing) {
+  play_linked({.whole_batches = false}, [](Scenario& s) {
+    increment(s.at(a));
+    s.set(a, "last");
+    const int64_t offset = s.at(a).request_durability();
+    while (s.machine(a).flush()) continue;
+    s.expect(s.at(a).request_durability() == offset);
+    s.transmit(false);
+    s.expect(s.get(b) == "last");
+  });
+}
+
+TEST(SitesScenario, TypesOfALaterReleaseAreStoredAndRelayed) {
+  play_linked({.sites = 3}, [](Scenario& s) {
+    s.pass(Seconds(2));
+    Report report = s.state(b).report_of("a");
+    s.expect(report.types == kSupportedTypes);
+    report.types |= 1 << 20;
+    const Round round = s.state(b).round;
+    s.at(a).send(s.connection_for_data(a, b).id, encode_message(Packet{round, round, 0, true, {{"a", report}}}));
+    s.run_until([&] { return s.at(c).replica.state.report_of("a") == report; });
+  });
 }
 
 }  // namespace

@@ -8,14 +8,11 @@ namespace {
 
 TEST(SitesSimulation, EveryHistoryConverges) {
   Outcome sum;
-  run_seeds(chosen_seeds(seed_count(2000)), run_history, [&](const Outcome& outcome) {
-    for (const auto count : {&Outcome::writes, &Outcome::packets, &Outcome::rounds, &Outcome::starts, &Outcome::syncs,
-                             &Outcome::joins, &Outcome::waits, &Outcome::type_conflicts}) {
-      sum.*count += outcome.*count;
-    }
-  });
-  fmt::print("{} writes, {} packets, {} rounds, {} starts, {} syncs, {} joins, {} waits, {} type conflicts\n",
-             sum.writes, sum.packets, sum.rounds, sum.starts, sum.syncs, sum.joins, sum.waits, sum.type_conflicts);
+  run_seeds(chosen_seeds(seed_count(2000)), run_history, [&](const Outcome& outcome) { sum.add(outcome); });
+  fmt::print(
+      "{} writes, {} packets, {} rounds, {} starts, {} syncs, {} joins, {} waits, {} type conflicts, {} forgotten at the limit\n",
+      sum.writes, sum.packets, sum.rounds, sum.starts, sum.syncs, sum.joins, sum.waits, sum.type_conflicts,
+      sum.forgotten_at_limit);
 }
 
 TEST(SitesSimulation, IsDeterministic) { expect_deterministic({1, 6}, run_history); }
