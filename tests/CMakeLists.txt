@@ -73,7 +73,7 @@ endfunction()
 
 test_set(unit_tests ${unit_tests} test_fuzz_replay)
 test_set(simulators test_simulation test_replication_simulation test_cluster_simulation test_strict_simulation
-         test_group_simulation test_proxy_simulation test_sites_simulation)
+         test_group_simulation test_proxy_simulation test_sites_simulation test_site_groups_simulation)
 list(REMOVE_ITEM unit_tests test_tests_bench)
 test_set(asan_unit_tests ${unit_tests})
 test_set(asan_tests test_fuzz_replay WITH holdfast-node holdfast-sentinel faulty_disk faulty_clock)

@@ -25,8 +25,9 @@ MEMBERSHIP = "node/role/membership.cc"
 SOURCE_GUARD = "node/role/source_guard.cc"
 KEY_EDITOR = "node/sites/key_editor.cc"
 ROUNDS = "node/sites/rounds.cc"
-SITE_EXCHANGE = "node/sites/site_exchange.cc"
+SITE_EXCHANGE = "node/sites/exchange.cc"
 SITE_MACHINE = "node/sites/site_machine.cc"
+SITE_ROLE = "node/role/site_role.cc"
 SITE_VERDICT = "node/sites/verdict.cc"
 
 
@@ -41,6 +42,7 @@ STRICT = Simulator("test_strict_simulation", "StrictSimulation.NoAcknowledgedWri
 PROXY = Simulator("test_proxy_simulation", "Proxy.NoClientIsMisled")
 REPLICATION = Simulator("test_replication_simulation", "ReplicationSimulation.EveryHistory*")
 SITES = Simulator("test_sites_simulation", "SitesSimulation.EveryHistory*")
+SITE_GROUPS = Simulator("test_site_groups_simulation", "SiteGroupsSimulation.EveryHistory*")
 SITE_SCENARIOS = Simulator("test_sites_simulation", "SitesScenario.*")
 
 
@@ -71,7 +73,7 @@ MUTATIONS = [
     Mutation("one-failover-blames-bystanders", PROXY, "sentinel/proxy/core/blame.cc", "std::exchange(resent_, sent)", "sent"),
     Mutation("resume-ignores-later-forks", PROXY, "node/proxy/resume_verdict.cc", "std::min(shared, branch.from)", "branch.from"),
     Mutation("fence-keeps-the-link", STRICT, ROLE_MACHINE,
-             "return refuse(fenced);\n      env_.links.stop_link();", "return refuse(fenced);"),
+             "site_.fenced();\n      env_.links.stop_link();", "site_.fenced();"),
     Mutation("promotion-cannot-be-refused", STRICT, ROLE_MACHINE,
              "if (auto promoted = strict_.promote(order); !promoted) return std::unexpected(promoted.error());",
              "(void)strict_.promote(order);"),
@@ -182,34 +184,44 @@ MUTATIONS = [
     Mutation("never-forget", SITES, "node/sites/metadata_sweep.cc", "if (!key.has_cell_metadata() &&",
              "if (key.type() && !key.has_cell_metadata() &&"),
     Mutation("merge-forgotten", SITES, KEY_EDITOR, "return round > horizon_;", "return true;"),
-    Mutation("own-horizon", SITES, SITE_EXCHANGE, "rounds_.learn_round(packet.highest_round);",
-             "const std::shared_ptr<void> at_return(nullptr, [&](void*) { rounds_.learn_round(packet.highest_round); });"),
-    Mutation("take-stale-packets", SITE_SCENARIOS, SITE_EXCHANGE, "if (overtaken) return true;", ""),
+    Mutation("own-horizon", SITES, SITE_EXCHANGE, "site_.rounds.learn_round(packet.highest_round);",
+             "const std::shared_ptr<void> at_return(nullptr, [&](void*) { site_.rounds.learn_round(packet.highest_round); });"),
+    Mutation("take-stale-packets", SITE_SCENARIOS, SITE_EXCHANGE, "if (overtaken) return {};", ""),
     Mutation("report-first", SITES, SITE_EXCHANGE,
-             "if (packet.ends_batch) packet.reports = std::exchange(exchange.batch_reports, {});",
-             "packet.reports = rounds_.published_reports();"),
+             "if (packet.ends_batch) packet.reports = std::exchange(batch_reports_, {});",
+             "packet.reports = site_.rounds.published_reports();"),
     Mutation("report-unreplicated", SITES, ROUNDS, " || !is_durable(unpublished_->offset)", ""),
     Mutation("no-view", SITE_SCENARIOS, ROUNDS, " && report.view == view_", ""),
     Mutation("idle-rounds", SITE_SCENARIOS, ROUNDS, "if (!needs_next_round()) {", "if (false) {"),
-    Mutation("expire-at-once", SITES, SITE_MACHINE, "expiry < to_wall(state_.settled_time)", "expiry < now()"),
+    Mutation("expire-at-once", SITES, SITE_MACHINE, "expiry < to_wall(site_.state.settled_time)", "expiry < now()"),
     # Only the current primaries of members with a common history exchange writes.
-    Mutation("no-fence", SITES, SITE_EXCHANGE, "if (!packet.reports.empty()) close_outdated_links();", ""),
+    Mutation("no-fence", SITES, SITE_MACHINE, "if (!packet->reports.empty()) close_outdated_links();", ""),
     Mutation("admit-stale", SITES, SITE_VERDICT, "if (c.own.round < c.theirs.round - 1) return judge_stale_site(c);",
              "if (std::abs(c.own.round - c.theirs.round) > 1) return {Stance::link};"),
     Mutation("admit-stranger", SITES, SITE_VERDICT,
              "!known.standing.is_member_as(c.theirs.incarnation) || !c.theirs.receiver.is_member_as(incarnation)", "false"),
     Mutation("replace-written", SITES, SITE_VERDICT, "if (c.own.unshared)", "if (false)"),
     Mutation("flag-in-memory", SITE_SCENARIOS, ROUNDS, "void Rounds::take_term() {", "void Rounds::take_term() { state_.unshared = false;"),
-    Mutation("resume-after-crash", SITES, SITE_MACHINE, "return takeover_ == Takeover::complete;", "return true;"),
     Mutation("separate-histories-link", SITE_SCENARIOS, SITE_VERDICT, "!shares_recent_round(c.own, c.theirs)", "false"),
     Mutation("abandoned-history-wins", SITE_SCENARIOS, SITE_VERDICT, "c.theirs.receiver.term < c.own.advanced_in", "false"),
     Mutation("any-caller-is-the-peer", SITES, "node/sites/pairing.cc", "caller.rank->term == dialed_->rank->term", "true"),
     Mutation("epochs-are-ignored", SITE_SCENARIOS, "node/sites/pairing.cc",
              "std::tie(epoch, term) > std::tie(other.epoch, other.term)", "term > other.term"),
-    Mutation("site-wait-takes-two-rounds", SITES, SITE_MACHINE, "state_.round + 3;", "state_.round + 2;"),
-    # The reply gate belongs to the drivers, so this changes the simulator's stand-in.
-    Mutation("send-uncommitted", SITES, "tests/simulation/sites/primary.cc",
-             "!world.settings.strict || offset <= replicated_", "true"),
+    Mutation("site-wait-takes-two-rounds", SITES, SITE_MACHINE, "state.round + 3;", "state.round + 2;"),
+    # A site link survives delays.
+    Mutation("heartbeat-waits-for-its-clock", SITE_SCENARIOS, SITE_EXCHANGE, "return {is_heartbeat,", "return {false,"),
+    Mutation("long-batch-is-a-stall", SITE_SCENARIOS, SITE_EXCHANGE, "site_.rounds.batch_progressed();", "{}"),
+    Mutation("join-ignores-the-limit", SITE_SCENARIOS, "node/sites/handshake.cc", "(joins || !known.is_member())", "false"),
+    # A site's group and its proxy keep their guarantees.
+    Mutation("send-uncommitted", SITE_GROUPS, STRICT_MACHINE,
+             "env_.host.wait_for_copies(gated);", "env_.host.wait_for_copies(false);"),
+    Mutation("resume-after-crash", SITE_GROUPS, "node/proxy/resume_verdict.cc", "claim.in_flight && !has_sent_writes", "false"),
+    Mutation("every-takeover-is-complete", SITE_GROUPS, SITE_ROLE, "start_site(complete);", "start_site(true);"),
+    Mutation("handover-disconnects-clients", SITE_GROUPS, SITE_ROLE, "if (whole)", "if (false)"),
+    Mutation("site-outlives-the-role", SITE_GROUPS, SITE_ROLE, "env_.host.stop_site();", "{}"),
+    Mutation("linked-primary-has-no-epoch", SITE_GROUPS, "node/sites/peer.cc", "rank.epoch = packet.epoch;", "rank.epoch = 0;"),
+    Mutation("reports-ignore-the-replicas", SITE_GROUPS, "node/role/site_durability.cc",
+             "return check_replicas(wanted.stream);", "return Durability::reached;"),
 ]
 
 

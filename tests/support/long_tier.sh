@@ -32,6 +32,7 @@ strict-simulation-long       4  Runs 12,500 seeds of the strict simulator.
 group-simulation-long        4  Runs 12,500 seeds of the group simulator.
 replication-simulation-long  2  Runs 25,000 seeds of the replication simulator.
 sites-simulation-long        1  Runs 50,000 seeds of the sites simulator.
+site-groups-simulation-long  1  Runs 50,000 seeds of the site groups simulator.
 mutations                    1  Checks that the simulators find planted bugs.
 snapshots-long               1  Compares 10,000 snapshots with a model.
 time-limits-unit             1  Holds the unit tests to their time limits.
@@ -141,6 +142,7 @@ run_step() {
     group-simulation-long) simulate release test_group_simulation 12500 ;;
     replication-simulation-long) simulate release test_replication_simulation 25000 ;;
     sites-simulation-long) simulate release test_sites_simulation 50000 ;;
+    site-groups-simulation-long) simulate release test_site_groups_simulation 50000 ;;
     mutations)
       build release simulators
       "$PYTHON" tests/simulation/mutations.py

@@ -9,6 +9,7 @@ Millis Simulation::between(int64_t low, int64_t high) {
 }
 
 void Simulation::fail(const std::string& text) {
+  if (whole_ != nullptr) return whole_->fail("{}: {}", name_, text);
   if (failed()) return;
   if (traced_) note_state();
   note("FAILURE {}", text);
@@ -16,6 +17,7 @@ void Simulation::fail(const std::string& text) {
 }
 
 void Simulation::add_to_trace(std::string_view line) {
+  if (whole_ != nullptr) return whole_->note("{}: {}", name_, line);
   const std::chrono::duration<double> elapsed = now() - start_;
   result_.trace.push_back(fmt::format("{:>10.4f}s {}", elapsed.count(), line));
 }

@@ -56,6 +56,11 @@ class Simulation {
   bool failed() const { return result_.failure.has_value(); }
 
  protected:
+  // Makes this a part of a larger world, which gets its trace and its failure, and keeps both clocks in step.
+  void report_to(Simulation& whole, std::string name) {
+    whole_ = &whole;
+    name_ = std::move(name);
+  }
   // Ends the history: returns the simulator's statistics together with the failure and the trace.
   template <class Outcome>
   Outcome finish(Outcome outcome) {
@@ -75,6 +80,8 @@ class Simulation {
   const Instant start_ = events_.now();
   Network network_{events_, random_};
   BasicOutcome result_;
+  Simulation* whole_ = nullptr;
+  std::string name_;
 };
 
 }  // namespace holdfast::simulation

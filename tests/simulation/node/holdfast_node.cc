@@ -113,6 +113,7 @@ void HoldfastNode::start() {
 
 void HoldfastNode::crash(Crash how, bool with_host) {
   fault_->before_crash(*this);
+  stop_site();
   mark_crashed(with_host);
   kernel_->process_crashed(with_host);
   running_.reset();
@@ -181,13 +182,25 @@ void HoldfastNode::write_nothing(uint64_t newest_epoch) {
   end_turn();
 }
 
-void HoldfastNode::write(uint64_t number) {
+node::WriteStatus HoldfastNode::write_status() {
+  return role().write_status(world_.now()).add(node::Obstacle::paused, is_paused());
+}
+
+int64_t HoldfastNode::gate_offset() {
+  role().strict().end_turn();
+  return role().strict().changes_end();
+}
+
+void HoldfastNode::append(uint64_t number) {
   const std::string text = std::to_string(number);
   const std::string_view argv[] = {"SET", text};
   stream().feed({.db = 0, .argv = argv});
   add_write(number);
-  role().strict().end_turn();
-  running_->waiting.push_back({entries().size() - 1, entries().back(), role().strict().changes_end()});
+}
+
+void HoldfastNode::write(uint64_t number) {
+  append(number);
+  running_->waiting.push_back({entries().size() - 1, entries().back(), gate_offset()});
   release_replies();
   end_turn();
 }
@@ -216,7 +229,7 @@ void HoldfastNode::copies_have(int64_t offset) {
 
 void HoldfastNode::release_replies() {
   Running& gate = *running_;
-  while (!gate.waiting.empty() && (!gate.gated || gate.waiting.front().needs <= gate.committed)) {
+  while (!gate.waiting.empty() && has_passed_gate(gate.waiting.front().needs)) {
     gate.released.push_back(gate.waiting.front());
     gate.waiting.pop_front();
   }
@@ -272,6 +285,10 @@ void HoldfastNode::ask_role(const Endpoint& other, Answered done) {
 }
 
 // --- Reports.
+
+void HoldfastNode::start_site(bool complete) { world_.site_started(*this, complete); }
+
+void HoldfastNode::stop_site() { world_.site_stopped(*this); }
 
 const node::VoterList* HoldfastNode::list() const {
   return is_strict_member() && role().strict().voters() ? &*role().strict().voters() : nullptr;

@@ -102,6 +102,14 @@ class HoldfastNode final : public Server, private node::RoleHost, private node::
   std::string info() const;
   std::string summary() const;  // for the report of a failure
 
+  // --- For a site's primary, which has its own clients.
+  node::WriteStatus write_status();
+  void append(uint64_t number);  // a write without a reply
+  int64_t gate_offset();         // for which the output of this turn must wait
+  bool has_passed_gate(int64_t offset) const { return !running_->gated || offset <= running_->committed; }
+  void restore(uint64_t number);  // replaces the dataset with one write, and saves it
+  void end_turn();
+
   // --- For the links and the planted faults.
   NodeWorld& world() const { return world_; }
   NodeFault& fault() { return *fault_; }
@@ -173,6 +181,9 @@ class HoldfastNode final : public Server, private node::RoleHost, private node::
   void copies_have(int64_t offset) override;
   bool clients_wait() override { return !running_->waiting.empty(); }
   size_t disconnect_waiting() override;
+  void start_site(bool complete) override;
+  void stop_site() override;
+  std::optional<AofProgress> aof_progress() const override;
   // The node has one database, no expiry, no scripts and no blocked clients, and it starts an fsync after every turn.
   void role_changed(bool) override {}
   void primary_changed(const std::optional<Endpoint>&) override {}
@@ -212,7 +223,6 @@ class HoldfastNode final : public Server, private node::RoleHost, private node::
 
   bool is_paused() const { return running_->paused_for_handover || running_->paused_for_shutdown; }
   void each_second();
-  void end_turn();
   void release_replies();
 
   // node_disk.cc

@@ -97,6 +97,20 @@ void HoldfastNode::replace_data(Dataset data, const Aof::Place& at) {
   running_->data = std::move(data);
 }
 
+void HoldfastNode::restore(uint64_t number) {
+  role().data_replaced();
+  running_->data = {{epoch_of(entries()), number, stream().offset()}};
+  save();
+  aof_synced();
+  role().restore_saved();
+}
+
+std::optional<node::RoleHost::AofProgress> HoldfastNode::aof_progress() const {
+  if (!disk_.aof) return std::nullopt;
+  return AofProgress{node::AofOffset{entries().size()}, node::AofOffset{disk_.aof->synced_entries()},
+                     !disk_.aof->rewriting()};
+}
+
 std::optional<int64_t> HoldfastNode::durable_replication_offset() const {
   const bool whole = disk_.aof && !disk_.aof->rewriting() && role().state() != node::RoleState::loading;
   return fault_->durable(whole ? std::optional(disk_.aof->on_disk().offset) : std::nullopt, running_->stream.offset());

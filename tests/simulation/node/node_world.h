@@ -31,6 +31,9 @@ class NodeWorld : public Surroundings {
   virtual void obeyed(HoldfastNode&, const Words& /*command*/, const DataPosition& /*before*/) {}
   virtual void voter_acknowledged(HoldfastNode& /*primary*/, const RunId& /*voter*/, int64_t /*offset*/) {}
   virtual void allows_reads(HoldfastNode& /*replica*/, int64_t /*offset*/) {}
+  // See RoleHost. A crash also stops the site.
+  virtual void site_started(HoldfastNode&, bool /*complete*/) {}
+  virtual void site_stopped(HoldfastNode&) {}
 
   // --- Surroundings.
   void serve(Server& server, const ClientLink& client, const sentinel::SendRequest& request) override;
