@@ -1,0 +1,107 @@
+"""Sites stay together through an upgrade. No other release has sites yet, so a relay makes this one announce later versions."""
+
+import re
+import socket
+
+import pytest
+
+from harness import Workspace, poll
+from proxies import encode
+from sites import AOF, Relay, Site, Sites
+
+pytestmark = pytest.mark.ours
+
+
+class LaterRelease(Relay):
+    """Rewrites the greeting of either the caller or the callee, with other versions and a field that this release does not know."""
+
+    def __init__(self, target: int, is_caller: bool, versions: list[int]) -> None:
+        self.is_caller, self.versions, self.rewritten = is_caller, versions, 0
+        super().__init__(target)
+
+    def _forward(self, source: socket.socket, target: socket.socket) -> None:
+        try:
+            if (source.getsockname()[1] == self.port) == self.is_caller:
+                target.sendall(self._read_greeting(source))
+        except OSError:
+            self._shut_down({source, target})
+        super()._forward(source, target)
+
+    def _read_greeting(self, source: socket.socket) -> bytes:
+        def read(count: int) -> bytes:
+            if len(data := source.recv(count, socket.MSG_WAITALL)) < count:
+                raise ConnectionResetError
+            return data
+
+        head = b""
+        while not re.search(rb"HELLO\r\n\$\d+\r\n" if self.is_caller else rb"\r\n", head):
+            head += read(1)
+        if head.startswith(b"-"):
+            return head
+        body = read(int.from_bytes(read(8), "little") - 8)
+        if body[0] == 0:  # Otherwise it is a refusal.
+            body = bytes([0, *self.versions]) + body[3:] + b"a later field"
+            self.rewritten += 1
+        message = (len(body) + 8).to_bytes(8, "little") + body
+        if not self.is_caller:
+            return head + message
+        read(2)
+        return encode(["SITE", "HELLO", message])
+
+
+def syncs(sites: Sites) -> int:
+    return sum(node.info("sites")["site_syncs"] for site in sites for node in site.running())
+
+
+def restart_in_turn(sites: Sites, site: Site) -> None:
+    for node in [*site.replicas, site.primary]:
+        expected = syncs(sites) - node.info("sites")["site_syncs"]
+        assert node.stop() == 0
+        site.start_node(site.nodes.index(node))
+        site.wait_whole()
+        sites.wait_linked()
+        assert syncs(sites) == expected
+
+
+@pytest.mark.parametrize("shape", ["node", pytest.param("recommended", marks=pytest.mark.long)])
+def test_a_rolling_restart_of_all_sites_needs_no_sync(space: Workspace, shape: str) -> None:
+    with Sites(space, paris=shape, virginia=shape) as sites:
+        paris, _ = sites.start()
+        dataset = paris.info()["site_dataset"]
+        with sites.load() as load:
+            for site in sites:
+                restart_in_turn(sites, site)
+                load.wait_writes()
+        sites.wait_settled()
+        load.assert_counted(paris)
+        assert paris.info()["site_dataset"] == dataset
+        assert not (paris.proxy and load.errors)
+
+
+def test_a_later_release_links_only_while_it_speaks_this_protocol(space: Workspace) -> None:
+    with Sites(space, AOF) as sites:
+        paris, virginia = sites
+        versions = [1, 2]
+        for relay in sites.relays(paris):
+            relay.close()
+        paris.relays["virginia"] = [LaterRelease(virginia.ports[0], False, versions)]
+        virginia.relays["paris"] = [LaterRelease(paris.ports[0], True, versions)]
+        sites.start()
+        assert all(relay.rewritten for relay in sites.relays(paris))
+        assert paris.peer(virginia)["protocol"] == 1
+        before = syncs(sites)
+
+        with sites.load() as load:
+            with sites.partition(paris):
+                versions[:] = [2, 3]
+            for site in sites:
+                site.primary.wait_log("site virginia speaks protocol versions 2 to 3, but site paris speaks 1 to 1; upgrade site paris")
+            poll(lambda: "upgrade site paris" in paris.peer(virginia)["reason"], 20, "INFO names the remedy")
+            assert paris.peer(virginia)["state"] == "connecting"
+            load.wait_writes()
+
+            versions[:] = [1, 1]
+            sites.wait_linked()
+        sites.wait_settled()
+        load.assert_counted(paris)
+        assert not load.errors and syncs(sites) == before
