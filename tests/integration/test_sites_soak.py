@@ -67,15 +67,16 @@ def kill_proxies(region: Region) -> Iterator[None]:
         region.start_proxy(proxy.host)
 
 
-def kill_group(region: Region) -> Iterator[None]:
-    for member in region.members:
-        member.kill()
+def lose_group(region: Region) -> Iterator[None]:
+    """Under `appendfsync everysec`, a crash of all voters would need an operator's ACCEPT-LOSS, so they shut down instead."""
+    for member in reversed(region.members):
+        member.kill() if region.synced else member.stop()
     yield
     for member in region.members:
         member.start()
 
 
-FAULTS = [kill_primary, restart_primary, replace_replica, isolate_primary_from_its_group, planned_failover, kill_proxies, kill_group]
+FAULTS = [kill_primary, restart_primary, replace_replica, isolate_primary_from_its_group, planned_failover, kill_proxies, lose_group]
 
 
 def draw_partition(rng: random.Random) -> set[tuple[int, int]]:

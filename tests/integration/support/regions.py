@@ -9,7 +9,7 @@ import threading
 from deployments import Refused, decoded
 from differential import Bare
 from harness import BIN, SLOW, Workspace
-from whole_group import PROXY_PORT, WHOLE, Access, WholeGroup
+from whole_group import PROXY_PORT, Access, WholeGroup, WholeSetup
 from wide_area import WideArea
 
 NAMES = ("paris", "virginia", "tokyo")
@@ -24,11 +24,11 @@ class SiteAccess(Access):
 
 
 class Region(WholeGroup):
-    """Other sites dial the two proxies that run beside its nodes."""
+    """Other sites dial the two proxies that run beside its nodes. The last region has `appendfsync always`."""
 
     def __init__(self, number: int, space: Workspace, ends: contextlib.ExitStack, access: Access, network: WideArea) -> None:
         self.number = number
-        super().__init__(space, ends, WHOLE["whole-strict"], BIN, access)
+        super().__init__(space, ends, WholeSetup("strict", "always" if number == 2 else "aof", joined=True), BIN, access)
         for node in self.nodes:
             network.attach(number, node.host)
 
@@ -39,7 +39,7 @@ class Region(WholeGroup):
         conf = f"{super().node_conf(primary)}maxmemory 256mb\nenable-debug-command yes\nauto-aof-rewrite-min-size 8mb\nsite-name {self}\n"
         for number, name in enumerate(NAMES):
             conf += f"site-peer {name} {' '.join(f'{WideArea.address(number, host)}:{PROXY_PORT + 1}' for host in self.hosts[:2])}\n"
-        return conf
+        return conf + ("appendfsync always\n" if self.synced else "")
 
 
 def contended_write(rng: random.Random) -> tuple:
