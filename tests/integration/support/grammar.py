@@ -72,6 +72,7 @@ VALUES = [
     (r" serialized-value ", (PAYLOADS[:4], PAYLOADS[9:])),
     (r" restore ttl ", ([0, 0, 1000 * STEP * 1000], [-1, "x"])),
     (r" restore (seconds|frequency) ", ([0, 100], [-1, 256, "x"])),
+    (r" bitop operation ", (["AND", "OR", "XOR", "NOT", "DIFF"], ["x"])),
     (r" encoding ", (["u8", "i8", "u1", "i64", "i5"], ["u64", "x"])),
     (r"bitfield\S* offset ", ([0, 7, 30, "#1"], [-1, "#x", 2**63 - 1])),
     (r" (setbit value|bit) ", ([0, 1], [2, -1, "x"])),
