@@ -4,6 +4,7 @@ import statistics
 from collections.abc import Iterator
 
 import json_bloom
+import site_costs
 from aof_works import EVERYSEC, READS, WRITES, WRITES_BENCHMARK, WRITES_DISTANT, WRITES_JOURNALED, WRITES_SHARED
 from caching import MANY, ONE
 from figures import Figures
@@ -67,6 +68,7 @@ def goals(figures: Figures, names: dict[str, str]) -> Iterator[Judged]:
     yield from ratio(f"{READS}: p99 at most 0.5 of redis-server's", READS, "p99_us", 0.5)
     yield from bounded(figures)
     yield from json_bloom.goals(figures)
+    yield from site_costs.goals(figures)
     yield from stalls(figures)
     yield from saves(figures, ratio)
     yield from syncs(figures, ratio)

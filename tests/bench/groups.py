@@ -6,6 +6,7 @@ import json_bloom
 import memory_works
 import persistence
 import replication_costs
+import site_costs
 import threads
 import works
 from aof_works import aof
@@ -33,6 +34,7 @@ PAGE: Groups = {
     "snapshot": (persistence.snapshot, "BGSAVE of keys with 100-byte values under writes, and the restart from that file."),
     "memory": (memory_kinds, "Resident memory for typical application data, on a fresh server for each row."),
     json_bloom.GROUP: (json_bloom.json_bloom, "JSON documents and Bloom filters: memory, CPU time of pipelined requests, and BGSAVE under writes."),
+    site_costs.GROUP: (site_costs.site_costs, "Two sites: CPU time of SET, remote visibility, healing and metadata."),
 }
 # The default for a comparison of two builds.
 COMPARISON = ["string", "commands", "durability"]

@@ -14,6 +14,7 @@ import machine
 import memory_kinds
 import persistence
 import replicated
+import site_costs
 import threads
 import works
 from figures import METRICS, number
@@ -76,6 +77,11 @@ def section(headline: Headline, results: Results, names: dict[str, str]) -> Iter
         yield paragraph(conclusion)
 
 
+def only_holdfast(name: str, results: Results) -> str:
+    cpu = "".join(f" Its CPU is {group['machine']['cpu']}." for group in results.values())
+    return f"so this section shows only Holdfast, and `tests/bench/run --update {name}` measures it separately. {provenance(results)}{cpu}"
+
+
 def json_and_bloom(measured: Results) -> Iterator[str]:
     results = {name: group for name, group in measured.items() if name == json_bloom.GROUP}
     figures = figures_of(results, json_bloom.GROUP)
@@ -84,9 +90,7 @@ def json_and_bloom(measured: Results) -> Iterator[str]:
         return [cell(figures.spread(work, OURS, metric)) for metric in metrics]
 
     yield "## JSON and Bloom filters\n" + paragraph(
-        "The peers' packages do not include [these types](operating/json-and-bloom.md), so this section shows only Holdfast, and "
-        f"`tests/bench/run --update {json_bloom.GROUP}` measures it separately. {provenance(results)}"
-        + "".join(f" Its CPU is {group['machine']['cpu']}." for group in results.values())
+        "The peers' packages do not include [these types](operating/json-and-bloom.md), " + only_holdfast(json_bloom.GROUP, results)
     )
     if not results:
         return
@@ -107,6 +111,35 @@ def json_and_bloom(measured: Results) -> Iterator[str]:
     yield table(["", METRICS["cpu_us"]], [[work, *cells(work, "cpu_us")] for work in json_bloom.FILTER_WORKS])
     yield f"During each snapshot, the value receives {json_bloom.WRITE_RATE:,} writes per second at random positions."
     yield table(["", *map(METRICS.get, saving)], [[work, *cells(work, *saving)] for work in json_bloom.SAVES])
+    yield from failures(results)
+
+
+def active_active(measured: Results) -> Iterator[str]:
+    results = {name: group for name, group in measured.items() if name == site_costs.GROUP}
+    figures = figures_of(results, site_costs.GROUP)
+    yield "## Active-active replication\n" + paragraph(
+        "Redis and Valkey have no [sites](operating/active-active.md), " + only_holdfast(site_costs.GROUP, results)
+    )
+    if not results:
+        return
+    yield paragraph(
+        f"At one of two empty sites, 50 clients write 64-byte values to {site_costs.KEYS:,} random keys. The table gives each primary's CPU "
+        "time per request in µs, including the later removal of the metadata. The AOF uses `appendfsync everysec`. The sender has one "
+        "core, and the receiver and the replicas share the other with the load."
+    )
+    rows = [
+        [f"{work.title}, {kind}", *(cell(figures.spread(site_costs.title(kind, work, role), OURS, "cpu_us")) for role in site_costs.ROLES),
+         cell(site_costs.cost_ratio(figures, kind, work))]
+        for kind, work in site_costs.COSTS
+    ]  # fmt: skip
+    yield table(["", *site_costs.ROLES, f"{site_costs.SENDER} / {site_costs.ALONE}"], rows)
+    yield paragraph(
+        "Visibility is the time from sending RPUSH at one site until BLPOP returns at the other, while ten clients offer "
+        f"{site_costs.WRITE_RATE:,} SETs per second in pipelines of 10. The sites are on loopback, so add your network's one-way delay. "
+        "During the partition, one site writes new keys with 16-byte names."
+    )
+    rows = [[work, METRICS[metric], cell(figures.spread(work, OURS, metric))] for work, metric, _ in site_costs.RESULTS]
+    yield table(["", "", "median (range of the rounds)"], rows)
     yield from failures(results)
 
 
@@ -215,7 +248,7 @@ def write(measured: Results, root: pathlib.Path) -> None:
     for headline in HEADLINES:
         charts.draw(headline.rows, figures_of(results, headline.group), names, folder / f"{headline.anchor}.svg")
         blocks += section(headline, results, names)
-    blocks += [*json_and_bloom(measured), *method(results), *further(results, names), *losses(results, names)]
+    blocks += [*json_and_bloom(measured), *active_active(measured), *method(results), *further(results, names), *losses(results, names)]
     (root / "docs/benchmarks.md").write_text("\n\n".join(blocks) + "\n", encoding="utf-8")
     readme, found = README_PART.subn(
         lambda part: part[1] + readme_part(results, names) + part[2], (machine.ROOT / "README.md").read_text(encoding="utf-8")

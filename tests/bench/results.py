@@ -7,11 +7,13 @@ from typing import Any
 
 import json_bloom
 import machine
+import site_costs
 from figures import Figures
 from servers import FLOOR, OTHER, OURS, PEERS, REDIS, VALKEY, Failure, Make
 
 Results = dict[str, dict[str, Any]]  # by group
 NAMES = {OURS: "Holdfast", OTHER: "Other build", REDIS: "Redis", VALKEY: "Valkey", FLOOR: "Floor"}
+WITHOUT_PEERS = {json_bloom.GROUP, site_costs.GROUP}
 
 
 def circumstances(makes: list[Make], scale: str) -> dict[str, Any]:
@@ -27,8 +29,8 @@ def circumstances(makes: list[Make], scale: str) -> dict[str, Any]:
 
 
 def with_peers(results: Results) -> Results:
-    """Leaves out the group that measures only Holdfast. Its section names its own commit and machine, so it may come from another run."""
-    return {name: group for name, group in results.items() if name != json_bloom.GROUP}
+    """Leaves out the groups that measure only Holdfast. Their sections name their own commits and machines, so they may come from other runs."""
+    return {name: group for name, group in results.items() if name not in WITHOUT_PEERS}
 
 
 def require_one_run(groups: list[dict[str, Any]]) -> None:

@@ -78,6 +78,8 @@ def test_one_command_measures_everything_on_the_page(tmp_path):
     assert all(values(results["memory"], "used_per_key")["1,000 random bytes with an expiry", make] > 1000 for make in MAKES)
     assert values(results["json-bloom"], "used_of_text")["Array of 1 MB", "holdfast"] > 0.3
     assert "BGSAVE of a 100 MB filter: at most 10 percent more memory: " in output
+    assert values(results["sites"], "bytes_per_key")["Metadata during a partition", "holdfast"] > 16
+    assert "SET, single node, sender: at most 1.5 times the CPU time without sites: " in output
 
     page, readme = (tmp_path / "docs/benchmarks.md").read_text(), (tmp_path / "README.md").read_text()
     charts = re.findall(r"!\[.*\]\((.*)\)", page)
