@@ -9,7 +9,7 @@ import pytest
 
 from deployments import Refused, decoded
 from differential import Bare
-from harness import BIN, Workspace, poll
+from harness import BIN, Workspace, free_port, patience, poll
 from observations import pipelined
 from sites import CACHE, NODE, Sites, call, pipeline
 
@@ -68,6 +68,7 @@ CONCURRENT = [
     ("SADD @ a", f"PEXPIRE @ 1; {TICK}; SADD @ b", f"EXPIREAT @ {FAR}", "SMEMBERS @", ["b"]),
     ("SADD @1 a; SADD @2 b", f"PEXPIRE @1 1; {TICK}; SUNIONSTORE @ @1 @2", "", "SMEMBERS @", ["b"]),
     (f"SET @ 1 EXAT {FAR}", "RENAME @ @2", "INCR @", "EXPIRETIME @", FAR),
+    (f"JSON.SET @1 $ 1; EXPIREAT @1 {FAR}", f"SET @ a PX 1; {TICK}; JSON.MSET @1 $ 2 @ $ 3", "", "JSON.GET @", "3"),
     # Types and whole keys
     ("", "RPUSH @ a", "ZADD @ 1 a", "TYPE @", "list"),
     ("", "ZADD @ 1 a", "HSET @ a 1", "TYPE @", "zset"),
@@ -146,6 +147,36 @@ def test_a_write_to_one_element_does_not_record_the_others(sites: Sites) -> None
         ):
             paris(*words)
             assert paris.info()["site_metadata_bytes"] < 30_000, words
+
+
+def test_the_stream_does_not_repeat_a_key_for_each_member(sites: Sites) -> None:
+    paris, _ = sites
+    before = paris.primary.info("replication")["master_repl_offset"]
+    assert paris("ZADD", "k" * 10_000, "NX", *range(2000)) == 1000
+    assert paris.primary.info("replication")["master_repl_offset"] - before < MB
+
+
+@pytest.mark.long
+def test_strict_mode_commits_a_write_that_changes_only_metadata(space: Workspace) -> None:
+    with Sites(space, paris="recommended", virginia="node") as sites:
+        paris, virginia = sites.start()
+        with sites.partition(paris), contextlib.closing(Bare(paris.entry.port, patience(60))) as client:
+            pipeline(virginia.entry, commands(f"SET key 1; {TICK}"))
+            assert decoded(client.call("DEL", "key")) == 0
+            paris.primary.kill()
+            assert decoded(client.call("INCR", "counter")) == 1
+        sites.wait_settled()
+        assert virginia("KEYS", "*") == ["counter"]
+
+
+def test_a_transaction_cannot_write_after_it_has_demoted_the_node(space: Workspace) -> None:
+    with Sites(space) as sites:
+        paris, _ = sites.start()
+        with pytest.raises(Refused, match="This write was not executed"):
+            pipeline(paris.entry, commands(f"MULTI; SET before 1; REPLICAOF 127.0.0.1 {free_port()}; SET after 1; EXEC"))
+        paris("REPLICAOF", "NO", "ONE")
+        sites.wait_settled()
+        assert paris("KEYS", "*") == ["before"]
 
 
 def test_wait_covers_a_write_that_changes_only_metadata(sites: Sites) -> None:

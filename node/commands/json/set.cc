@@ -190,6 +190,8 @@ Result<> json_mset(Call& call) {
     if (of_key[0] != &assignment) continue;
     if (auto prepared = prepare_key(call, of_key, copied_bytes); !prepared) return prepared;
   }
+  // The first store() may propagate the whole command, which a later DEL of an expired key would partly undo.
+  for (const Assignment& assignment : assignments) call.keys.remove_kept(call.db(), assignment.key);
   for (const Assignment& assignment : assignments) {
     const Dict::Place place = call.keys.find_place(call.db(), assignment.key);
     store(call, assignment.key, place, assignment.placement, assignment.value.root());

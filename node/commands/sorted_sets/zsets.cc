@@ -39,8 +39,6 @@ struct AddOptions {
   bool only_greater = false, only_less = false;  // GT, LT
   bool count_changed = false;                    // CH
   bool increment = false;                        // INCR
-
-  bool sets_all() const { return !only_new && !only_known && !only_greater && !only_less && !increment; }
 };
 
 // What became of the elements.
@@ -48,18 +46,14 @@ struct AddOutcome {
   size_t added = 0, updated = 0;
   std::optional<double> score;  // of the last that was not passed over
   bool not_a_number = false;
+  std::vector<std::string_view> assigned;  // only at a site; includes members that already had their score
 };
 
-// Records that a member gets the score `result`, and returns the score to store, which a site may round differently.
-[[gnu::noinline]] double record_score(Call& call, std::string_view member, double given, double result,
-                                      const AddOptions& options) {
+// Returns the score to store instead of `sum`, because a site may round differently.
+[[gnu::noinline]] double record_increment(Call& call, std::string_view member, double amount, double sum) {
   const std::string_view key = call.args[1];
-  if (!options.increment) {
-    if (!options.sets_all()) call.cells->put(key, {CellType::zset, member});
-    return result;
-  }
-  const auto total = call.cells->add_real(key, {CellType::zset, member}, given, result);
-  if (!total) return result;
+  const auto total = call.cells->add_real(key, {CellType::zset, member}, amount, sum);
+  if (!total) return sum;
   call.rewrite({"ZADD", key, *total, member});
   return *parse_double(*total);
 }
@@ -77,7 +71,8 @@ void add_one(Call& call, ZsetObject& set, std::string_view member, double score,
       }
       if ((options.only_less && now >= *old) || (options.only_greater && now <= *old)) return std::nullopt;
     }
-    if (call.cells != nullptr) now = record_score(call, member, score, now, options);
+    if (call.cells != nullptr && options.increment) now = record_increment(call, member, score, now);
+    if (call.cells != nullptr && !options.increment) outcome.assigned.push_back(member);
     outcome.score = now;
     return now;
   };
@@ -127,13 +122,13 @@ void add(Call& call, size_t at, const AddOptions& options) {
     if (!score) return call.reply.error(kNotFloat);
     scores[i] = *score;
   }
-  if (call.cells != nullptr && options.sets_all()) call.cells->put(call.args[1], CellType::zset, words.subspan(1), 2);
   AddOutcome outcome;
   const EncodingLimits& limits = call.node.config().encodings;
   const auto absent = options.only_known ? IfAbsent::leave : IfAbsent::create;
   const Edited edited = edit_object<ZsetObject>(call, call.args[1], absent, [&](ZsetObject& set) {
     if (count > 1) set.prefetch(words.subspan(1), 2);
     for (size_t i = 0; i < count; ++i) add_one(call, set, words[i * 2 + 1], scores[i], options, limits, outcome);
+    if (call.cells != nullptr) call.cells->put(call.args[1], CellType::zset, outcome.assigned, 1);
     return outcome.added + outcome.updated;
   });
   if (!edited) return;
