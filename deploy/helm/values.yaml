@@ -123,7 +123,7 @@ backup:
   tolerations: []
 
 node:
-  # With a memory limit, maxmemory is 75% of it.
+  # With a memory limit, maxmemory is 75% of it, or 55% with sites.name.
   resources:
     requests: {cpu: 100m, memory: 1Gi}
     limits: {memory: 1Gi}
@@ -195,6 +195,24 @@ replicaReads:
   # The same values as in service.
   service: {}
 
+# Active-active replication with releases in other clusters. Read docs/operating/active-active.md first.
+sites:
+  # The name of this site. Changing or removing it takes the site out of its dataset.
+  name: ""
+  # The addresses of each site's <name>-sites Service. An entry for this site is ignored, so all sites can share the map:
+  #   peers:
+  #     paris: ["paris.example.com:6379"]
+  #     virginia: ["virginia.example.com:6379"]
+  peers: {}
+  # The password of the user `site`, which must be the same at all sites. The chart defines that user, unless you have an
+  # auth.usersSecret; then add the line `user site on >password +site` to it. After a change, run ACL LOAD on every node.
+  password: ""
+  # A Secret of your own instead. It has the key `password` and, without auth.usersSecret, that line in the key `users.acl`.
+  existingSecret: ""
+  # The same values as in service, but the default type is LoadBalancer. It leads to the proxies, where any user can log in, so
+  # restrict it with loadBalancerSourceRanges.
+  service: {}
+
 # For all pods. On OpenShift, which assigns the IDs, set fsGroup to null.
 podSecurityContext:
   runAsNonRoot: true
@@ -209,6 +227,9 @@ networkPolicy:
     - podSelector: {}
   # The peers that may read the metrics and live pages.
   monitoring: []
+  # The other sites, which may connect only to the proxies, such as `- ipBlock: {cidr: 203.0.113.0/24}`. Most load balancers
+  # preserve these addresses only with sites.service.externalTrafficPolicy set to Local.
+  sites: []
 
 monitoring:
   # A PodMonitor and a PrometheusRule, for the Prometheus Operator. The alerts cover all groups, so enable them only once.

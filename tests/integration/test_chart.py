@@ -293,7 +293,7 @@ def test_all_services_lead_to_a_single_pod() -> None:
 
 
 def test_values_that_an_older_release_does_not_have_may_be_missing() -> None:
-    newer = ("nameOverride", "commonLabels", "commonAnnotations", "service", "serviceAccount", "extraObjects", "backup")
+    newer = ("nameOverride", "commonLabels", "commonAnnotations", "service", "serviceAccount", "extraObjects", "backup", "sites")
     assert render(dict.fromkeys(newer)) == render({})
 
 

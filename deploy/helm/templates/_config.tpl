@@ -43,7 +43,16 @@ strict-mode yes
 isolated-primary-timeout {{ int .Values.downAfterMilliseconds }}
 {{- end }}
 {{- if dig "resources" "limits" "memory" "" .Values.node }}
-maxmemory 75%
+maxmemory {{ if (.Values.sites).name }}55%{{ else }}75%{{ end }}
+{{- end }}
+{{- with (.Values.sites).name }}
+site-name {{ . }}
+site-user site
+{{- range $peer, $addresses := omit ($.Values.sites.peers | default dict) . }}
+{{- with $addresses }}
+site-peer {{ $peer }} {{ join " " . }}
+{{- end }}
+{{- end }}
 {{- end }}
 {{- if not (dig "receipts" true .Values.proxy) }}
 proxy-receipts no

@@ -23,6 +23,11 @@
 {{- .Values.auth.existingSecret | default (include "holdfast.name" .) -}}
 {{- end }}
 
+{{/* The Secret with the site user's password. Empty without sites. */}}
+{{- define "holdfast.sitesSecret" -}}
+{{- if (.Values.sites).name }}{{ .Values.sites.existingSecret | default (printf "%s-sites" (include "holdfast.name" .)) }}{{ end -}}
+{{- end }}
+
 {{/* The labels of all pods. They contain no version, so that a new chart alone restarts nothing. */}}
 {{- define "holdfast.selector" -}}
 app.kubernetes.io/name: holdfast

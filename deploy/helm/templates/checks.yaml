@@ -98,7 +98,30 @@
 {{- fail "replicaReads.preferSameZone has no effect without replicaReads.enabled. Remove one of them." }}
 {{- end }}
 
-{{- $owned := "replicaof|slaveof|sentinel[ \\t]+monitor|cluster-enabled|group-(name|members|size)|dir|state-dir|daemonize|port|tls-port|proxy-read-(tls-)?port|http-port|http-tls|requirepass|masterauth|strict-mode" }}
+{{- $sites := .Values.sites | default dict }}
+{{- if not $sites.name }}
+{{- if $sites.peers | default dict | values | compact }}
+{{- fail "sites.peers has no effect without sites.name. Set both or neither." }}
+{{- end }}
+{{- else if not .Values.auth.enabled }}
+{{- fail "sites.name exposes the proxies outside the cluster, where anyone could use them without a password. Set auth.enabled." }}
+{{- else if or (eq $replicas 1) (not .Values.proxy.replicas) }}
+{{- fail "Other sites connect through the proxies. With sites.name, set replicas to 3 or more and proxy.replicas to 1 or more." }}
+{{- else if eq (empty $sites.password) (empty $sites.existingSecret) }}
+{{- fail "All sites must share the site user's password. Set either sites.password or sites.existingSecret." }}
+{{- else if regexMatch "^\\s|\\s$|[\\r\\n]" ($sites.password | default "") }}
+{{- fail "sites.password contains a line break, or starts or ends with a space. Remove that character." }}
+{{- else if eq ($sites.existingSecret | default "") (printf "%s-sites" $name) }}
+{{- fail "sites.existingSecret has the name of the chart's own Secret, which an upgrade could delete. Choose another name." }}
+{{- else if gt (omit ($sites.peers | default dict) $sites.name | values | compact | len) 4 }}
+{{- fail "sites.peers names more than four other sites, but a dataset has at most five." }}
+{{- else if regexMatch "(?im)^[ \\t]*(user|aclfile)[ \\t]" (.Values.node.config | default "") }}
+{{- fail "With sites.name, the nodes read their users from a Secret. Move those of node.config to auth.usersSecret, and add the user site." }}
+{{- else if and .Values.networkPolicy.enabled $sites.peers (not .Values.networkPolicy.sites) }}
+{{- fail "The network policy would keep the other sites out. List their addresses in networkPolicy.sites." }}
+{{- end }}
+
+{{- $owned := "replicaof|slaveof|sentinel[ \\t]+monitor|cluster-enabled|group-(name|members|size)|dir|state-dir|daemonize|port|tls-port|proxy-read-(tls-)?port|http-port|http-tls|requirepass|masterauth|strict-mode|site-(name|peer|user|password|password-file)" }}
 {{- range $key := list "node" "sentinel" "proxy" }}
 {{- with regexFind (printf "(?im)^[ \\t]*(%s)[ \\t]" $owned) ((get $.Values $key).config | default "") }}
 {{- fail (printf "%s.config must not set %s, because the chart manages that. Remove the line, and see values.yaml for the chart's own values." $key (trim .)) }}

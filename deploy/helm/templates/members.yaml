@@ -1,3 +1,5 @@
+{{- $sitesSecret := include "holdfast.sitesSecret" . -}}
+{{- $usersSecret := .Values.auth.usersSecret | default $sitesSecret -}}
 apiVersion: apps/v1
 kind: StatefulSet
 metadata: {{- include "holdfast.metadata" (list . "") | nindent 2 }}
@@ -45,9 +47,12 @@ spec:
           command: [holdfast-node, /etc/holdfast/config/node.conf]
           env: {{- include "holdfast.member.env" (list . "HOLDFAST_GROUP_MEMBERS") | nindent 12 }}
             {{- include "holdfast.zone.env" (list . "HOLDFAST_AVAILABILITY_ZONE") | nindent 12 }}
-            {{- if .Values.auth.usersSecret }}
+            {{- if $usersSecret }}
             # A line in node.conf would also reach the old pods of a rollout, which do not have the file.
             - {name: HOLDFAST_ACLFILE, value: /etc/holdfast/users/users.acl}
+            {{- end }}
+            {{- if $sitesSecret }}
+            - {name: HOLDFAST_SITE_PASSWORD_FILE, value: /etc/holdfast/sites/password}
             {{- end }}
           ports:
             - {name: node, containerPort: 6379}
@@ -60,18 +65,27 @@ spec:
             timeoutSeconds: 2
           {{- include "holdfast.container" (list . .Values.node 9379) | nindent 10 }}
             - {name: data, mountPath: /data}
-            {{- if .Values.auth.usersSecret }}
+            {{- if $usersSecret }}
             - {name: users, mountPath: /etc/holdfast/users, readOnly: true}
+            {{- end }}
+            {{- if $sitesSecret }}
+            - {name: sites, mountPath: /etc/holdfast/sites, readOnly: true}
             {{- end }}
         {{- with .Values.members.extraContainers }}{{ toYaml . | nindent 8 }}{{ end }}
       volumes:
         {{- include "holdfast.volumes" . | nindent 8 }}
         {{- with .Values.members.extraVolumes }}{{ toYaml . | nindent 8 }}{{ end }}
-        {{- with .Values.auth.usersSecret }}
+        {{- with $usersSecret }}
         - name: users
           secret:
             secretName: {{ quote . }}
-            items: [{key: {{ $.Values.auth.usersSecretKey | default "users.acl" | quote }}, path: users.acl}]
+            items: [{key: {{ and $.Values.auth.usersSecret $.Values.auth.usersSecretKey | default "users.acl" | quote }}, path: users.acl}]
+        {{- end }}
+        {{- with $sitesSecret }}
+        - name: sites
+          secret:
+            secretName: {{ quote . }}
+            items: [{key: password, path: password}]
         {{- end }}
         {{- if not .Values.persistence.enabled }}
         - {name: data, emptyDir: {}}
