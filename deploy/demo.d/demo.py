@@ -3,6 +3,8 @@
 The files in this directory must work with Python 3.9, which RHEL 9 has.
 """
 
+from __future__ import annotations
+
 import argparse
 import os
 import pathlib
@@ -16,6 +18,7 @@ import redis
 from group import DOWN_AFTER_MS, PHASES, Group, Outcome
 from products import holdfast_in, installed_peer
 from servers import DemoError
+from two_sites import TwoSites
 
 
 def table(outcomes: dict[str, Outcome]) -> str:
@@ -39,15 +42,16 @@ def table(outcomes: dict[str, Outcome]) -> str:
     return "\n".join(lines)
 
 
-def show(folder: pathlib.Path, binaries: pathlib.Path, groups: list[Group], interactive: bool) -> None:
+def show(folder: pathlib.Path, binaries: pathlib.Path, groups: list[Group | TwoSites], interactive: bool) -> None:
     """Starts the groups, which the caller stops."""
     holdfast = Group(folder, holdfast_in(binaries))
     peer = installed_peer()
     others = [Group(folder, peer)] if peer else []
-    groups += [holdfast, *others]
-    for group in groups:
+    compared = [holdfast, *others]
+    groups += compared
+    for group in compared:
         group.start()
-    primaries = " and ".join(f"a {group.product.name} primary" for group in groups)
+    primaries = " and ".join(f"a {group.product.name} primary" for group in compared)
     print(f"Killing {primaries} while clients write. This takes about 20 s.")
     print("Holdfast's members are joined by name and run in strict mode. Its clients use the proxy and never retry.")
     if peer:
@@ -55,7 +59,7 @@ def show(folder: pathlib.Path, binaries: pathlib.Path, groups: list[Group], inte
     else:
         print("Neither Redis nor Valkey is installed, so Holdfast runs alone. Install one of them to see a comparison.")
     print(f"Live: http://127.0.0.1:{holdfast.page_port}/", flush=True)
-    for group in groups:
+    for group in compared:
         group.wait_settled()
     outcome, old = holdfast.fail_over()
     outcomes = {"Holdfast": outcome}
@@ -77,15 +81,23 @@ def show(folder: pathlib.Path, binaries: pathlib.Path, groups: list[Group], inte
 
 def main() -> int:
     parser = argparse.ArgumentParser(prog="holdfast-demo", description="Kills a primary under load, and reports what its clients saw.")
-    parser.add_argument("--script", action="store_true", help="exit after the first failover")
-    interactive = not parser.parse_args().script and sys.stdin.isatty()
+    parser.add_argument("--script", action="store_true", help="exit after the first failover or partition")
+    parser.add_argument("--sites", action="store_true", help="partition two active-active sites instead, and show them converge")
+    arguments = parser.parse_args()
+    interactive = not arguments.script and sys.stdin.isatty()
     signal.signal(signal.SIGINT, signal.default_int_handler)  # a shell's background jobs start with it ignored
     for fatal in (signal.SIGTERM, signal.SIGHUP):
         signal.signal(fatal, lambda *_: sys.exit(1))
     folder = pathlib.Path(tempfile.mkdtemp(prefix="holdfast-demo-"))
-    groups: list[Group] = []
+    groups: list[Group | TwoSites] = []
     try:
-        show(folder, pathlib.Path(os.environ["HOLDFAST_BIN"]).resolve(), groups, interactive)
+        binaries = pathlib.Path(os.environ["HOLDFAST_BIN"]).resolve()
+        if arguments.sites:
+            sites = TwoSites(folder, holdfast_in(binaries))
+            groups.append(sites)
+            sites.show(interactive)
+        else:
+            show(folder, binaries, groups, interactive)
         return 0
     except (DemoError, redis.exceptions.RedisError, OSError) as error:
         print(f"the demo failed: {error}", file=sys.stderr)

@@ -69,6 +69,23 @@ def test_says_what_a_failover_costs(demo):
         assert answer.status == 200
 
 
+def test_two_sites_differ_in_a_partition_and_then_converge(tmp_path: pathlib.Path) -> None:
+    environment = dict(os.environ, HOLDFAST_BIN=str(harness.BIN), TMPDIR=str(tmp_path))
+    text = subprocess.check_output([harness.ROOT / "deploy/demo", "--sites", "--script"], env=environment, text=True, timeout=300)
+
+    def rows(name: str) -> list[list[str]]:
+        return [re.split(r"  +", cells) for cells in re.findall(rf"^ +{name}  +(.*)", text, re.M)]
+
+    total = re.search(r"acknowledged (\d+) increments", text)[1]
+    apart, healed = rows("visits")
+    assert all(0 < int(count) < int(total) for count in apart) and healed == [total, total], text
+    assert rows("cart") == [["book cheese", "book peanuts"], ["book cheese peanuts"] * 2], text
+    assert rows("session") == [["(deleted)", "alice"], ["(deleted)"] * 2], text
+    assert [len(set(digests)) for digests in rows("digest of all data")] == [2, 1], text
+    assert rows("keys with metadata")[1] == ["0", "0"], text
+    assert list(tmp_path.iterdir()) == [] and processes_with(str(tmp_path)) == []
+
+
 def test_may_be_interrupted_while_it_starts(demo, tmp_path):
     harness.poll(lambda: list(tmp_path.glob("*/holdfast/node1/log")), 30, "the first process starts")
 
