@@ -142,6 +142,40 @@ groups:
           summary: "Cluster shards without a replica to promote: {{ $value }}"
           runbook_url: "file:///usr/share/doc/holdfast/operating/alerts.md#holdfastshardwithoutreplica"
 
+      - alert: HoldfastSitesDiverged
+        expr: holdfast_site_link_diverged == 1
+        for: 15s
+        labels: {severity: critical}
+        annotations:
+          summary: "The sites {{ $labels.site_name }} and {{ $labels.peer }} have diverged and exchange no writes"
+          runbook_url: "file:///usr/share/doc/holdfast/operating/alerts.md#holdfastsitesdiverged"
+
+      - alert: HoldfastSiteLinkDown
+        expr: holdfast_site_link_up == 0 unless holdfast_site_link_diverged == 1
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "The site {{ $labels.site_name }} is not linked with {{ $labels.peer }}"
+          runbook_url: "file:///usr/share/doc/holdfast/operating/alerts.md#holdfastsitelinkdown"
+
+      - alert: HoldfastSiteRoundsStalled
+        expr: holdfast_site_rounds_stalled == 1
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "The site {{ $labels.site_name }} cannot free its metadata because its rounds are stalled"
+          runbook_url: "file:///usr/share/doc/holdfast/operating/alerts.md#holdfastsiteroundsstalled"
+
+      - alert: HoldfastSiteMetadataHalfFull
+        expr: >
+          holdfast_site_metadata_bytes / holdfast_site_metadata_limit_bytes > 0.5
+          and on (job, instance) redis_instance_info{role="master"}
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "The site {{ $labels.site_name }} uses {{ $value | humanizePercentage }} of site-metadata-limit"
+          runbook_url: "file:///usr/share/doc/holdfast/operating/alerts.md#holdfastsitemetadatahalffull"
+
       - alert: HoldfastReplicaLinkDown
         expr: redis_master_link_up == 0
         for: 30s

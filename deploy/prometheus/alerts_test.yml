@@ -244,3 +244,59 @@ tests:
       - eval_time: 13m
         alertname: HoldfastConfigDiffers
         exp_alerts: []
+
+  # A diverged peer is not also reported as down, a short outage is ignored, and replicas do not repeat their primary's alert.
+  - interval: 5s
+    input_series:
+      - series: 'holdfast_site_link_up{instance="a", site_name="paris", peer="tokyo"}'
+        values: "0x20"
+      - series: 'holdfast_site_link_diverged{instance="a", site_name="paris", peer="tokyo"}'
+        values: "1x20"
+      - series: 'holdfast_site_link_up{instance="a", site_name="paris", peer="virginia"}'
+        values: "0x20"
+      - series: 'holdfast_site_link_diverged{instance="a", site_name="paris", peer="virginia"}'
+        values: "0x20"
+      - series: 'holdfast_site_link_up{instance="a", site_name="paris", peer="oslo"}'
+        values: "1x10 0x9"
+      - series: 'holdfast_site_link_diverged{instance="a", site_name="paris", peer="oslo"}'
+        values: "0x20"
+      - series: 'holdfast_site_metadata_bytes{instance="a", site_name="paris"}'
+        values: "60x20"
+      - series: 'holdfast_site_metadata_limit_bytes{instance="a", site_name="paris"}'
+        values: "100x20"
+      - series: 'redis_instance_info{instance="a", role="master"}'
+        values: "1x20"
+      - series: 'holdfast_site_metadata_bytes{instance="b", site_name="paris"}'
+        values: "60x20"
+      - series: 'holdfast_site_metadata_limit_bytes{instance="b", site_name="paris"}'
+        values: "100x20"
+      - series: 'redis_instance_info{instance="b", role="slave"}'
+        values: "1x20"
+      - series: 'holdfast_site_metadata_bytes{instance="c", site_name="paris"}'
+        values: "40x20"
+      - series: 'holdfast_site_metadata_limit_bytes{instance="c", site_name="paris"}'
+        values: "100x20"
+      - series: 'redis_instance_info{instance="c", role="master"}'
+        values: "1x20"
+    alert_rule_test:
+      - eval_time: 90s
+        alertname: HoldfastSitesDiverged
+        exp_alerts:
+          - exp_labels: {severity: critical, instance: a, site_name: paris, peer: tokyo}
+            exp_annotations:
+              summary: "The sites paris and tokyo have diverged and exchange no writes"
+              runbook_url: "file:///usr/share/doc/holdfast/operating/alerts.md#holdfastsitesdiverged"
+      - eval_time: 90s
+        alertname: HoldfastSiteLinkDown
+        exp_alerts:
+          - exp_labels: {severity: warning, instance: a, site_name: paris, peer: virginia}
+            exp_annotations:
+              summary: "The site paris is not linked with virginia"
+              runbook_url: "file:///usr/share/doc/holdfast/operating/alerts.md#holdfastsitelinkdown"
+      - eval_time: 90s
+        alertname: HoldfastSiteMetadataHalfFull
+        exp_alerts:
+          - exp_labels: {severity: critical, instance: a, site_name: paris}
+            exp_annotations:
+              summary: "The site paris uses 60% of site-metadata-limit"
+              runbook_url: "file:///usr/share/doc/holdfast/operating/alerts.md#holdfastsitemetadatahalffull"

@@ -13,12 +13,14 @@ from faulty_disk import Disk
 from harness import ROOT, Group, Workspace, free_port, poll
 from prometheus_server import RULES, Prometheus, rules_in_a_hurry
 from proxies import PlainClient, start_proxy
+from sites import Sites
 from test_newest_data import wait_seen
 from test_node_troubles import NODE, watch
 
 pytestmark = pytest.mark.ours
 
 SECRET = "secret"
+BOARD = json.loads((ROOT / "deploy/grafana/holdfast.json").read_text())
 
 
 class Watched:
@@ -303,22 +305,46 @@ def test_a_primary_that_differs_falls_sick_and_is_busy(watched: Watched) -> None
     watched.seen |= alerts
 
 
-def expressions(board):
+def test_sites_that_are_partitioned_and_diverge(watched: Watched) -> None:
+    with Workspace() as space, Sites(space) as sites:
+        paris, virginia = sites.start(http=True)
+        prometheus = Prometheus(space, [watched.target(site.primary) for site in sites], rules_in_a_hurry())
+
+        def expect(*alerts: str) -> None:
+            poll(lambda: {name for name in prometheus.firing() if "Site" in name} == set(alerts), 60, f"only {alerts} fire", 0.2)
+            watched.seen.update(alerts)
+
+        with sites.partition(paris):
+            paris("MSET", *range(40000))
+            paris("CONFIG", "SET", "site-metadata-limit", paris.info()["site_metadata_bytes"] * 3 // 2)
+            expect("HoldfastSiteLinkDown", "HoldfastSiteRoundsStalled", "HoldfastSiteMetadataHalfFull")
+            paris("MSET", *range(40000, 80000))
+            poll(lambda: prometheus.query('ALERTS{alertname="HoldfastWritesRefused", reason="site_limit"}'), 40, "the limit is reached", 0.2)
+            paris("SITE", "FORGET", "virginia")
+            virginia("SITE", "FORGET", "paris")
+        expect("HoldfastSitesDiverged")
+        virginia("SITE", "JOIN", "paris")
+        expect()
+        (row,) = (panel for panel in BOARD["panels"] if panel.get("panels"))  # Only the row for sites is collapsed.
+        for expression in expressions(row["panels"]):
+            poll(lambda: prometheus.query(expression), 30, f"data for {expression}", 0.2)
+
+
+def expressions(panels, annotations=()):
     """What the dashboard asks for, as Grafana would send it to a Prometheus that scrapes each second: it asks for a point each
     second then, and takes four scrapes for $__rate_interval."""
     values = {"$__rate_interval": "4s", "$__interval": "1s", "$__range": "30m", "$group": ".*", "$instance": ".*"}
-    asked = [target["expr"] for panel in board["panels"] for target in panel.get("targets", [])]
+    asked = [target["expr"] for panel in panels for target in panel.get("targets", [])]
     # A mark is there at the points of its event.
-    for expression in asked + [f"max_over_time(({each['expr']})[30m:1s])" for each in board["annotations"]["list"]]:
+    for expression in asked + [f"max_over_time(({each['expr']})[30m:1s])" for each in annotations]:
         for name, value in values.items():
             expression = expression.replace(name, value)
         yield expression
 
 
 def test_every_panel_of_the_dashboard_has_data(watched):
-    board = json.loads((ROOT / "deploy/grafana/holdfast.json").read_text())
     watched.config(watched.replicas()[0], "appendonly", "yes")
-    asked = set(expressions(board))
+    asked = set(expressions(BOARD["panels"], BOARD["annotations"]["list"]))
     assert len(asked) > 30 and not [each for each in asked if "$" in each]
 
     def all_answered():
