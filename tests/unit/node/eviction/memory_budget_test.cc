@@ -34,6 +34,15 @@ class MemoryBudgetTest : public testing::Test {
   Instant now{};
 };
 
+TEST_F(MemoryBudgetTest, SiteMetadataStopsWritesButDoesNotLowerTheEvictionLimit) {
+  for (int i = 0; i < 3; ++i, now += MemoryBudget::kPatience) {
+    budget.measured({.resident = 950 * kMb, .site_metadata = 180 * kMb}, now);
+    budget.adjust_eviction(750 * kMb, true, now);
+  }
+  EXPECT_EQ(budget.eviction_limit(), 750 * kMb);
+  EXPECT_TRUE(budget.refuses_writes());
+}
+
 TEST_F(MemoryBudgetTest, KeepsRequestedRoomUntilItIsTakenOrNoLongerWanted) {
   EXPECT_FALSE(budget.request_room(400 * kMb, now));
   EXPECT_TRUE(budget.request_room(300 * kMb, now));

@@ -1,0 +1,223 @@
+"""What merges do to a site's data and its clients, and how expiry, eviction and the metadata limit work across sites."""
+
+import contextlib
+import select
+
+import pytest
+
+from deployments import Refused, decoded
+from differential import Bare
+from harness import Server, Workspace, patience, poll
+from sites import AOF, CACHE, Site, Sites, call, pipeline
+from tiers import cases
+
+pytestmark = pytest.mark.ours
+
+MB = 1 << 20
+
+
+def connect(server: Server) -> contextlib.closing[Bare]:
+    return contextlib.closing(Bare(server.port, patience(30)))
+
+
+def run(site: Site, commands: str) -> list:
+    return pipeline(site.entry, [tuple(command.split()) for command in commands.split(";")])
+
+
+def fill(site: Site, prefix: str, count: int, value: str = "value") -> None:
+    for first in range(0, count, 500):
+        pipeline(site.entry, [("SET", f"{prefix}:{i}", value) for i in range(first, min(first + 500, count))])
+
+
+def identities(sites: Sites) -> list[tuple]:
+    """Returns what changes if a node syncs or drops its site state."""
+    infos = [node.info() for site in sites for node in site.running()]
+    return [(info["site_dataset"], info["site_syncs"], info["sync_full"], info["unexpected_error_replies"]) for info in infos]
+
+
+def test_sites_converge_after_writing_every_type_in_a_partition(space: Workspace) -> None:
+    with Sites(space, AOF, paris="pair", virginia="node") as sites:
+        paris, virginia = sites.start()
+        before = identities(sites)
+        run(paris, "SET n 10; SET deleted 1; HSET h old 1 n 1; SADD s old; ZADD z 1 m; RPUSH l old; SADD cleared old")
+        sites.wait_converged()
+        with sites.load() as load:
+            with sites.partition(paris):
+                run(paris, "INCRBY n 5; DEL deleted cleared; HINCRBY h n 2; SADD s p; ZINCRBY z 0.5 m; RPUSH l p; SET mixed 1; JSON.SET j $ [1]")
+                load.wait_writes()
+                run(virginia, "DECR n; HDEL h old; HINCRBY h n 4; SREM s old; ZINCRBY z 2 m; ZADD z -inf low; LPOP l; RPUSH l v; "
+                              "SADD mixed m; SADD cleared new; JSON.SET j $ [2,0.1]; EXPIRE j 1000")
+            sites.wait_linked()
+            load.wait_writes()
+        sites.wait_settled()
+        assert not load.errors and identities(sites) == before
+        for site in sites:
+            load.assert_counted(site)
+            assert run(site, "GET n; EXISTS deleted; HGETALL h; SMEMBERS s; ZMSCORE z m low; LRANGE l 0 -1") == [
+                "14", 0, ["n", "7"], ["p"], ["3.5", "-inf"], ["p", "v"]]
+            assert run(site, "SMEMBERS mixed; SMEMBERS cleared; JSON.GET j") == [["m"], ["new"], "[2,0.1]"]
+            assert site("TTL", "j") > 0
+            assert all(node.info("sites")["site_metadata_bytes"] == 0 for node in site.nodes)
+        virginia.kill()
+        virginia.start()
+        sites.wait_settled()
+        assert virginia.info()["site_syncs"] == 0
+
+
+@pytest.mark.long
+def test_compressed_strings_travel_as_their_text(space: Workspace) -> None:
+    with Sites(space) as sites:
+        paris, virginia = sites.start()
+        value = '{"currency": "EUR", "locale": "en-GB"}' * 30
+        with sites.partition(paris):
+            fill(paris, "session", 20_000, value)
+            paris("CONFIG", "SET", "value-compression", "yes")
+            poll(lambda: paris.primary.info("memory")["compressed_values"] > 10_000, 60, "the values are compressed")
+            fill(virginia, "session", 100, "later")
+        sites.wait_settled()
+        assert virginia("MGET", "session:99", "session:100") == ["later", value]
+
+
+def test_a_merge_notifies_unblocks_invalidates_and_aborts_a_transaction(space: Workspace) -> None:
+    with Sites(space, "notify-keyspace-events KA\n") as sites:
+        paris, virginia = sites.start()
+        node = virginia.primary
+        with connect(node) as listener, connect(node) as worker, connect(node) as cache, connect(node) as watcher:
+            listener.call("SUBSCRIBE", "__keyspace@0__:key")
+            worker.send("BLPOP", "queue", 0)
+            for command in [("HELLO", 3), ("CLIENT", "TRACKING", "ON"), ("GET", "key")]:
+                cache.call(*command)
+            watcher.call("WATCH", "key")
+            watcher.call("MULTI")
+            poll(lambda: node.info("clients")["total_blocking_keys"] == 1, 10, "the worker waits")
+            run(paris, "SET key 1 EX 1000; RPUSH queue job")
+            assert decoded(worker.read()) == ["queue", "job"]
+            assert [decoded(listener.read())[2] for _ in range(2)] == ["set", "expire"]
+            assert [decoded(part) for part in cache.read()[1]] == ["invalidate", ["key"]]
+            assert decoded(watcher.call("EXEC")) is None
+            poll(lambda: not paris("EXISTS", "queue"), 10, "the pop has arrived")
+            paris("PEXPIRE", "key", 1500)  # This outlasts the metadata, so the expiry must restart the rounds.
+            assert [decoded(listener.read())[2] for _ in range(2)] == ["expire", "expired"]
+
+
+def test_a_merge_waits_for_a_running_script(space: Workspace) -> None:
+    script = "while not redis.call('GET', 'key') do end"
+    with Sites(space, "busy-reply-threshold 10\n") as sites:
+        paris, virginia = sites.start()
+        with connect(virginia.primary) as caller, connect(virginia.primary) as other:
+            caller.send("EVAL", script, 0)
+            poll(lambda: "BUSY" in str(other.call("GET", "key")), 10, "the script lets other clients in")
+            paris("SET", "key", 1)
+            assert paris("SITE", "WAIT", 300) == 0
+            assert decoded(other.call("SCRIPT", "KILL")) == "OK"
+        poll(lambda: virginia("GET", "key") == "1", 10, "the write has been merged")
+
+
+@pytest.mark.long
+def test_a_merged_value_is_not_shown_before_it_is_committed(space: Workspace) -> None:
+    with Sites(space, through_proxies=False, paris="node", virginia="strict") as sites:
+        paris, virginia = sites.start()
+        primary, replicas = virginia.primary, virginia.replicas
+        for replica in replicas:
+            replica.pause()
+        paris("SET", "key", 1)
+        poll(lambda: primary.info("sites")["site_metadata_keys"], 10, "the write has been merged")
+        with connect(primary) as reader:
+            reader.send("GET", "key")
+            assert not select.select([reader], [], [], 0.3)[0]
+            for replica in replicas:
+                replica.resume()
+            assert decoded(reader.read()) == "1"
+
+
+def test_expired_keys_are_hidden_and_kept_until_no_site_can_extend_them(space: Workspace) -> None:
+    with Sites(space, AOF, paris="pair", virginia="node") as sites:
+        paris, virginia = sites.start()
+        before = identities(sites)
+        names = ["extended", "expires", "deleted", "recreated"]
+        run(paris, ";".join(f"HSET {name} old 1" for name in names))
+        sites.wait_converged()
+        with sites.partition(paris):
+            run(paris, ";".join(f"PEXPIRE {name} 20" for name in names))
+            poll(lambda: not paris("EXISTS", *names), 10, "the keys have expired")
+            assert run(paris, "KEYS *; SCAN 0; RANDOMKEY; DBSIZE; DEL deleted; HSET recreated new 1") == [[], ["0", []], None, 4, 0, 1]
+            run(virginia, "EXPIRE extended 1000; EXPIRE deleted 1000; SET late 1 PX 1")
+        sites.wait_settled()
+        for node in paris.nodes + virginia.nodes:
+            poll(lambda: call(node, "DBSIZE") == 2, 20, "the expired keys are removed")
+            assert [call(node, "HKEYS", name) for name in names] == [["old"], [], [], ["new"]]
+
+        run(paris, "DEBUG SET-ACTIVE-EXPIRE 0; SET read 1 PX 1; SET scanned 1 PX 1")
+        poll(lambda: run(paris, "GET read; DBSIZE") == [None, 3], 20, "a read removes a key")
+        poll(lambda: run(paris, "SCAN 0; DBSIZE")[1] == 2, 20, "a scan removes a key")
+        sites.wait_settled()
+        assert identities(sites) == before
+
+
+@pytest.mark.parametrize("limited", cases(["both", "receiver", "writer"], fast=["both"]))
+def test_eviction_removes_keys_everywhere_and_leaves_the_cache_full(space: Workspace, limited: str) -> None:
+    conf = CACHE + "maxmemory-policy allkeys-lru\nrepl-backlog-size 16kb\nreplica-ignore-maxmemory no\n"
+    with Sites(space, conf, writer="node", receiver="pair") as sites:
+        writer, receiver = sites.start()
+        before = identities(sites)
+        for site in sites:
+            if limited in (site.name, "both"):
+                site("CONFIG", "SET", "maxmemory", site.primary.info("memory")["used_memory"] + 8 * MB)
+        call(receiver.replicas[0], "CONFIG", "SET", "maxmemory", 4 * MB)
+        fill(writer, "key", 20_000, "v" * 1000)
+        sites.wait_settled()
+        assert 5000 < writer("DBSIZE") < 9000
+        assert identities(sites) == before
+
+
+def test_at_the_limit_a_partitioned_site_refuses_writes_and_loses_nothing(space: Workspace) -> None:
+    with Sites(space, "site-metadata-limit 1mb\nmaxmemory-policy allkeys-lru\n") as sites:
+        paris, virginia = sites.start()
+        before, written = identities(sites), 0
+        prefix = "k" * 1000
+        # The keys fit, but would not if their metadata counted too.
+        paris("CONFIG", "SET", "maxmemory", paris.primary.info("memory")["used_memory"] + 19 * MB // 10)
+        with sites.load(virginia) as load, sites.partition(paris), connect(paris.entry) as client:
+            with pytest.raises(Refused, match="OOM .*virginia.*SITE FORGET"):
+                for written in range(2000):
+                    decoded(client.call("SET", f"{prefix}{written}", written))
+            assert paris("GET", f"{prefix}0") == "0"
+            info = paris.primary.info()
+            assert MB <= info["site_metadata_bytes"] <= min(1.1 * MB, info["mem_not_counted_for_evict"])
+            paris("CONFIG", "SET", "maxmemory", 0)
+        sites.wait_settled()
+        assert len(virginia("KEYS", "k*")) == written
+        load.assert_counted(paris)
+        assert paris("SET", "again", 1) == "OK" and identities(sites) == before
+
+
+def test_a_bulk_load_and_a_flush_beyond_the_limit_only_slow_down(space: Workspace) -> None:
+    with Sites(space, "site-metadata-limit 1mb\n", paris="pair", virginia="node") as sites:
+        paris, virginia = sites.start()
+        before = identities(sites)
+        with sites.load() as load:
+            for batch in range(8):
+                fill(paris, f"{'k' * 200}:{batch}", 1500)
+                assert paris.info()["site_metadata_bytes"] < 1.2 * MB
+            poll(lambda: virginia("DBSIZE") > 12_000, 20, "the keys have arrived")
+            assert paris("FLUSHDB") == "OK"
+            assert paris.info()["site_metadata_bytes"] < 1.2 * MB
+        sites.wait_settled()
+        assert virginia("KEYS", "k*") == []
+        assert not load.errors and identities(sites) == before
+
+
+@pytest.mark.long
+def test_evictions_between_proxied_writes_reach_replicas_and_the_aof(space: Workspace) -> None:
+    with Sites(space, "maxmemory 24mb\nmaxmemory-policy allkeys-lru\nnotify-keyspace-events EA\n", paris="recommended", virginia="node") as sites:
+        paris, virginia = sites.start()
+        before = identities(sites)
+        with sites.load() as load:
+            fill(paris, "key", 30_000, "v" * 1000)
+        sites.wait_settled()
+        assert paris.primary.info("stats")["evicted_keys"] > 0
+        assert not load.errors and identities(sites) == before
+        paris.kill()
+        paris.start()
+        sites.wait_settled()
+        assert paris.info()["site_syncs"] == 0
