@@ -33,6 +33,8 @@ void fuzz_scripts(std::string_view input);
 void fuzz_bus(std::string_view input);
 // What arrives at either end of a proxy link, and receipts (link_fuzz.cc).
 void fuzz_link(std::string_view input);
+// What a site receives from a peer, and state records (sites_fuzz.cc).
+void fuzz_sites(std::string_view input);
 
 // The names of all commands, for the mutator.
 std::span<const std::string_view> command_names();

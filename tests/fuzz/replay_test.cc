@@ -169,6 +169,7 @@ void replay_with_changes(const char* name, void (*target)(std::string_view), siz
 }
 
 TEST(Link, PassesTheCorpusAndChangesOfIt) { replay_with_changes("link", fuzz_link, 6, kLinkInputs); }
+TEST(Sites, PassTheCorpusAndChangesOfIt) { replay_with_changes("sites", fuzz_sites, 7, 5000); }
 TEST(Json, PassesTheCorpusAndChangesOfIt) { replay_with_changes("json", fuzz_json, 5, 500); }
 TEST(Paths, PassTheCorpusAndChangesOfIt) { replay_with_changes("paths", fuzz_paths, 6, 1000); }
 TEST(Cbor, PassesTheCorpusAndChangesOfIt) { replay_with_changes("cbor", fuzz_cbor, 3, 500); }
