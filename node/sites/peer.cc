@@ -84,9 +84,14 @@ void Peer::close_link(std::string_view why) {
   reason = why;
   site_.env.close(link->pair.input);
   site_.env.close(link->pair.output);
+  const bool exchanged = link->exchange.has_value();
   link.reset();
   lag_.link_closed(site_.env.now());
   pairing_.pause();
+  if (!exchanged) return;
+  // The site link may be back before the next line is due, and the server log would then never say why it closed.
+  next_log_at_ = site_.env.now();
+  log_reason();
 }
 
 void Peer::close_connections(std::string_view why) {

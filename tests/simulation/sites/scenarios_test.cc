@@ -227,8 +227,10 @@ TEST(SitesScenario, AnUnexpectedMessageClosesTheSiteLinkAndLosesNothing) {
       if (s.failed()) return;
       increment(s.at(a));
       s.at(a).poll();
+      const size_t lines = s.at(b).log_lines;
       s.expect(s.machine(b).receive(s.connection_for_data(a, b).id, encode_message(message)));
       s.expect(s.at(b).peer(a).state == PeerState::connecting && !s.at(b).peer(a).reason.empty());
+      s.expect(s.at(b).log_lines == lines + 1);
       s.settle();
     }
   });
