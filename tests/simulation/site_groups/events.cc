@@ -7,17 +7,17 @@ using Crash = HoldfastNode::Crash;
 
 const GroupedWorld::Event& GroupedWorld::event_of(uint64_t seed) {
   static constexpr Event kEvents[] = {
-      {"fail_over", &GroupedWorld::fail_over, Faults::failovers, true},
-      {"shut_down_primary", &GroupedWorld::shut_down_primary, Faults::failovers, true},
-      {"crash_primary", &GroupedWorld::crash_primary, Faults::failovers},
+      {"fail_over", &GroupedWorld::fail_over, Faults::failovers, Seconds(10), true},
+      {"shut_down_primary", &GroupedWorld::shut_down_primary, Faults::failovers, Seconds(10), true},
+      {"crash_primary", &GroupedWorld::crash_primary, Faults::failovers, Seconds(4)},
       {"restart_primary", &GroupedWorld::restart_primary, Faults::failovers},
-      {"isolate_primary", &GroupedWorld::isolate_primary, Faults::failovers},
-      {"stall_primary", &GroupedWorld::stall_primary, Faults::failovers},
-      {"lose_lagging_primary", &GroupedWorld::lose_lagging_primary, Faults::failovers},
+      {"isolate_primary", &GroupedWorld::isolate_primary, Faults::failovers, Seconds(4)},
+      {"stall_primary", &GroupedWorld::stall_primary, Faults::failovers, Seconds(4)},
+      {"lose_lagging_primary", &GroupedWorld::lose_lagging_primary, Faults::failovers, Seconds(4)},
       {"detach_replica", &GroupedWorld::detach_replica, Faults::failovers},
       {"join", &GroupedWorld::join, Faults::disasters},
       {"cut_power", &GroupedWorld::cut_power, Faults::disasters},
-      {"storm", &GroupedWorld::run_storm, Faults::disasters},
+      {"storm", &GroupedWorld::run_storm, Faults::disasters, Seconds(3)},
   };
   return kEvents[seed / 2 % std::size(kEvents)];
 }
@@ -51,11 +51,13 @@ void GroupedWorld::isolate_primary(Group& group) {
 }
 
 void GroupedWorld::stall_primary(Group& group) {
-  group.leader().stalled_until = now() + between(2000, 4000);
+  group.leader().stalled_until = now() + between(3500, 6000);
   await_successor(group);
 }
 
+// A client that has a reply to a lost write is disconnected anyway. Only without one could its request run twice.
 void GroupedWorld::lose_lagging_primary(Group& group) {
+  if (chance(0.7)) proxies_[group.site].lose_replies();
   group.network().isolate(group.leader().host);
   run_load(between(100, 1500));
   crash_primary(group);

@@ -4,7 +4,7 @@
 
 namespace holdfast::simulation::sites {
 
-Group::Group(World& world, int site, bool joined, Persistence persistence)
+Group::Group(World& world, int site, bool joined, Persistence persistence, Millis down_after)
     : NodeWorld(world.random().next(), world.traced()), world(world), site(site), name(site_name(site)) {
   report_to(world, name);
   note("joined: {}, strict: {}, persistence: {}", joined, world.settings.strict, static_cast<int>(persistence));
@@ -26,9 +26,10 @@ Group::Group(World& world, int site, bool joined, Persistence persistence)
     join.members.push_back({.host = added.address.host});
   }
   const std::string config = fmt::format(
-      "sentinel monitor {0} {1}\nsentinel down-after-milliseconds {0} 2000\nsentinel failover-timeout {0} 5000\n"
+      "sentinel monitor {0} {1}\nsentinel down-after-milliseconds {0} {3}\nsentinel failover-timeout {0} 5000\n"
       "sentinel fast-down {0} {2}\n",
-      name, joined ? "0.0.0.0 0 majority" : node(0).address.host + " 6379 2", chance(0.5) ? "yes" : "no");
+      name, joined ? "0.0.0.0 0 majority" : node(0).address.host + " 6379 2", chance(0.5) ? "yes" : "no",
+      down_after.count());
   for (const auto& process : sentinels_) {
     if (joined) process->join = join;
     events().after(between(200, 400), [&process, config] { process->boot(config); });

@@ -23,7 +23,7 @@ class Group final : public NodeWorld {
     std::unique_ptr<Dataset> synced;  // If this is set, it replaces the dataset.
   };
 
-  Group(World& world, int site, bool joined, Persistence persistence);
+  Group(World& world, int site, bool joined, Persistence persistence, Millis down_after);
 
   // Ends the nodes' turns, runs the group up to the world's time, and starts the machines that are due.
   void catch_up();

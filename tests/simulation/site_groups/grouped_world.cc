@@ -8,7 +8,7 @@ Settings GroupedWorld::settings_of(uint64_t seed) {
   SeededRandom random(~seed);
   const bool strict = seed % 2 == 1;
   return {.sites = random.chance(0.25) ? 3 : 2,
-          .groups = random.chance(0.25) ? 2 : 1,
+          .groups = random.chance(0.1) ? 2 : 1,
           .faults = event_of(seed).faults,
           .strict = strict,
           .cache = !strict && random.chance(0.2),
@@ -20,7 +20,7 @@ GroupedWorld::GroupedWorld(uint64_t seed, bool traced)
   using enum Persistence;
   for (int site = 0; site < settings.groups; ++site) {
     const Persistence persistence = settings.cache ? none : pick({rdb, aof, aof_always});
-    proxies_.emplace_back(groups_.emplace_back(*this, site, chance(0.5), persistence));
+    proxies_.emplace_back(groups_.emplace_back(*this, site, chance(0.3), persistence, event_.down_after));
   }
 }
 
@@ -106,7 +106,9 @@ void GroupedWorld::run_load(Millis duration) {
 
 void GroupedWorld::await_successor(Group& group) {
   const HoldfastNode* old = &group.leader();
-  for (const Instant until = now() + Seconds(5); now() < until && &group.leader() == old && !failed();) step(true);
+  for (const Instant until = now() + event_.down_after + Seconds(2);
+       now() < until && &group.leader() == old && !failed();)
+    step(true);
 }
 
 void GroupedWorld::recover() {

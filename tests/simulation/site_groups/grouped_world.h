@@ -23,6 +23,8 @@ class GroupedWorld final : public World {
     std::string_view name;
     void (GroupedWorld::*run)(Group& group);
     Faults faults;
+    Seconds down_after{
+        10};  // Most of a history's cost is the sentinels' pings, so this is short only if it must expire.
     bool planned = false;
   };
   static const Event& event_of(uint64_t seed);

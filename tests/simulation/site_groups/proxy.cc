@@ -53,7 +53,8 @@ void Proxy::interrupt() {
 void Proxy::step() {
   const Instant now = group_.now();
   if (now >= next_question_at_) ask_sentinel();
-  if (link_ && !link_->down.empty()) client_.take_output(take_piece(link_->down, group_.random()), now);
+  if (link_ && !loses_replies_ && !link_->down.empty())
+    client_.take_output(take_piece(link_->down, group_.random()), now);
   read_replies();
   if (client_.state() == ProxiedClient::State::ended) {
     const std::string_view why = client_.disconnect() ? text_of(*client_.disconnect()).name : "closed";
@@ -65,6 +66,7 @@ void Proxy::step() {
   }
   if (client_.state() == ProxiedClient::State::held) {
     link_.reset();
+    loses_replies_ = false;
     if (target() == nullptr) return;
     link_ = std::make_shared<ProxyLink>(requests_);
     target()->accept(link_);

@@ -19,6 +19,8 @@ class Proxy {
   void step();
   // Closes the connection to the node after any of the bytes on it.
   void interrupt();
+  // Lets nothing more arrive on the present connection.
+  void lose_replies() { loses_replies_ = true; }
   // Returns the process to which it leads connections, if that is a primary.
   GroupPrimary* target() const;
   bool is_idle() const { return answered_ == requests_.size(); }
@@ -38,6 +40,7 @@ class Proxy {
   std::shared_ptr<ProxyLink> link_;
   std::vector<ProxiedRequest> requests_;
   size_t answered_ = 0;
+  bool loses_replies_ = false;
 };
 
 }  // namespace holdfast::simulation::sites
