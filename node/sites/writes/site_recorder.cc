@@ -30,7 +30,11 @@ constexpr WriteRule kUndeclaredWrite{WriteRule::Kind::refused, {}, "sites cannot
 
 DataAccess data_access(const SiteDataset& dataset) {
   if (const sites::SiteMachine* machine = dataset.machine()) return machine->data_access();
-  return dataset.node().site().configured && !dataset.node().is_replica() ? DataAccess::wait : DataAccess::allowed;
+  Node& node = dataset.node();
+  if (!node.site().configured || node.is_replica()) return DataAccess::allowed;
+  // A fence can last indefinitely. Once strict mode refuses writes, it also decides which reads are served.
+  const WriteStatus role = node.role_control().write_status(node.server().now());
+  return role.has(Obstacle::fenced) && role.has(Obstacle::too_few_voters) ? DataAccess::allowed : DataAccess::wait;
 }
 
 bool tracks_writes(const SiteDataset& dataset) {
