@@ -89,7 +89,8 @@ bool Link::execute(std::span<const std::string_view> args, size_t number) {
   }
   if (next == Next::execute && !run_request(args, number)) return false;
   end_.executed(connection_.request_bytes);
-  awaits_answer_ = connection_.suspended;
+  // A site link stays suspended after its reply. The proxy would otherwise buffer its output, as for a long pipeline.
+  awaits_answer_ = connection_.suspended && connection_.type != ClientType::site;
   if (!awaits_answer_) record_answer();
   depend_on_gate();
   if (next == Next::execute) after_request();

@@ -8,8 +8,8 @@
 namespace holdfast::sentinel::proxy {
 
 bool expects_prompt_reply(std::string_view input) {
-  static constexpr std::string_view kBlocking[] = {"blmove", "blmpop",   "blpop",    "brpop", "brpoplpush",
-                                                   "bzmpop", "bzpopmax", "bzpopmin", "wait",  "waitaof"};
+  static constexpr std::string_view kBlocking[] = {"blmove",   "blmpop",   "blpop", "brpop", "brpoplpush", "bzmpop",
+                                                   "bzpopmax", "bzpopmin", "site",  "wait",  "waitaof"};
   resp::RequestParser parser;
   if (parser.parse(input, {}) != resp::RequestParser::Status::request || parser.args().empty()) return false;
   const auto args = parser.args();
@@ -17,6 +17,12 @@ bool expects_prompt_reply(std::string_view input) {
     return std::ranges::none_of(args, [](std::string_view argument) { return iequals(argument, "block"); });
   }
   return std::ranges::none_of(kBlocking, [&](std::string_view name) { return iequals(args[0], name); });
+}
+
+bool begins_with_site_command(std::string_view input) {
+  resp::RequestParser parser;
+  return parser.parse(input, {}) == resp::RequestParser::Status::request && !parser.args().empty() &&
+         iequals(parser.args()[0], "site");
 }
 
 }  // namespace holdfast::sentinel::proxy

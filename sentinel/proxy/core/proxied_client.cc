@@ -95,7 +95,7 @@ void ProxiedClient::end_input(Instant now) {
 
 void ProxiedClient::end(std::optional<Disconnect> reason) {
   if (std::exchange(state_, State::ended) == State::ended) return;
-  disconnect_ = reason;
+  if (!site_link_) disconnect_ = reason;
   for (ByteQueue* queue : {&input_, &replayed_notes_, &partial_, &to_node_}) queue->clear();
   arriving_.reset();
   notes_.clear();
@@ -302,6 +302,7 @@ void ProxiedClient::finish_arriving_frame(Instant now) {
 // Returns false if the frame is not one that the primary can have sent now.
 bool ProxiedClient::take_frame(const Frame& frame, Instant now) {
   if (frame.has(Frame::kWelcome)) return state_ == State::greeting && take_welcome(frame, now);
+  if (frame.has(Frame::kRaw)) site_link_ = begins_with_site_command(input_from(answered_));
   const bool recorded = state_ == State::greeting;
   if (!claim_ || (frame.number == 0 ? recorded || !frame.payload.empty() : !take_progress(frame, now))) return false;
   claim_->offset = frame.offset;

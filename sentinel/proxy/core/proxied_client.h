@@ -153,8 +153,9 @@ class ProxiedClient {
   std::optional<Disconnect> disconnect_;
   bool read_only_ = false;
   bool may_relay_ = true;
-  bool accepted_ = false;  // the primary has answered the greeting, and frames follow
-  bool raw_ = false;       // the frames have ended, and the rest is for the client
+  bool accepted_ = false;   // the primary has answered the greeting, and frames follow
+  bool raw_ = false;        // the frames have ended, and the rest is for the client
+  bool site_link_ = false;  // The client is another site's primary, which expects to dial again.
   bool pinned_ = false, blamed_ = false;
   bool input_ended_ = false, withdrawn_ = false, end_sent_ = false;
   bool must_acknowledge_ = false;

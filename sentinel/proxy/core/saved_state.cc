@@ -18,6 +18,7 @@ void ProxiedClient::describe(Fields& field) {
   field("may_relay", may_relay_);
   field("accepted", accepted_);
   field("raw", raw_);
+  field("site_link", site_link_);
   field("pinned", pinned_);
   field("blamed", blamed_);
   field("input_ended", input_ended_);
