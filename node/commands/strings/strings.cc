@@ -37,7 +37,7 @@ bool reply_string(Call& call, std::string_view key) {
   call.cells->put_value(key, CellType::string, std::nullopt);
 }
 
-[[gnu::always_inline]] inline void store_string(Call& call, const std::string_view& key, const std::string_view& value,
+[[gnu::always_inline]] inline void store_string(Call& call, std::string_view key, std::string_view value,
                                                 Keyspace::Expiry expiry = Keyspace::Expiry::clear) {
   if (call.cells != nullptr) [[unlikely]]
     record_string(call, key, expiry);
@@ -162,8 +162,8 @@ void set_generic(Call& call, std::string_view value, const SetOptions& options) 
 void get(Call& call) { reply_string(call, call.args[1]); }
 
 void set(Call& call) {
-  if (call.argc() == 3) {  // the fast path: no options
-    store_string(call, call.args[1], call.args[2]);
+  if (call.argc() == 3 && call.cells == nullptr) {  // the fast path: no options and no sites
+    call.keys.set(call.db(), call.args[1], Value::borrowed_string(call.args[2]));
     call.notify(kNotifyString, "set", call.args[1]);
     return call.reply.ok();
   }
