@@ -108,14 +108,14 @@ def test_sites_link_over_tls_with_io_threads(space: Workspace) -> None:
 def test_a_tls_mismatch_is_logged(space: Workspace, encrypts: bool) -> None:
     space.certificates = Certificates(space.folder)
     peer = space.node("virginia", CACHE)
-    space.certificates = Certificates(space.subfolder("other")) if encrypts else None
+    space.certificates = Certificates(space.subfolder("other"), "other") if encrypts else None
     dialing(space, peer.port).wait_log("Site link to virginia: .*" + ("certificate" if encrypts else "(?i:tls)"))
 
 
-@pytest.mark.parametrize("kind", [REDIS, pytest.param(
+@pytest.mark.parametrize("program", [REDIS, pytest.param(
     f"{PREVIOUS}/holdfast-node", id="previous", marks=pytest.mark.skipif(not PREVIOUS, reason="needs HOLDFAST_PREVIOUS_BIN"))])
-def test_a_server_without_sites_is_recognized(space: Workspace, kind: str) -> None:
-    node = dialing(space, space.node("virginia", CACHE, kind=kind).port)
+def test_a_server_without_sites_is_recognized(space: Workspace, program: str) -> None:
+    node = dialing(space, space.node("virginia", CACHE, kind=program).port)
     node.wait_log("does not support sites")
     assert call(node, "SET", "key", 1) == "OK"
 
