@@ -1,7 +1,6 @@
 // The part of SiteDriver that serves SITE, INFO and a shutdown.
 #include <utility>
 
-#include "common/session/session_link.h"
 #include "node/io/sites/site_driver.h"
 
 namespace holdfast::node {
@@ -56,8 +55,6 @@ Result<> SiteDriver::prepare_command() {
 
 void SiteDriver::hello(server::Session& session, std::string_view greeting) {
   if (greeting.size() > sites::kMaxControlBytes) return reply_with(session, fail("the greeting is too long"));
-  if (session.link != nullptr && session.link->read_only())
-    return reply_with(session, fail("a site link cannot use the proxy's read port"));
   if (session.type != server::ClientType::normal || session.monitor || session.tracking != nullptr)
     return reply_with(session, fail("a site link needs a connection that receives no other messages"));
   const Result<> ready = prepare_command();
@@ -65,11 +62,11 @@ void SiteDriver::hello(server::Session& session, std::string_view greeting) {
   if (ready) connections_.adopt(session, greeting);
 }
 
-// A pause only delays the rounds, so the client waits through it.
+// The client also waits while a primary is paused or has yet to be confirmed.
 void SiteDriver::wait(server::Session& session, Millis timeout) {
-  if (const Result<> ready = prepare_command(); !ready && machine_ == nullptr) return reply_with(session, ready);
-  const Result<sites::Round> round = machine_->begin_wait();
-  round ? waits_.add(session, *round, timeout) : reply_with(session, std::unexpected(round.error()));
+  if (!is_named_primary()) return reply_with(session, check_active());
+  waits_.add(session, timeout);
+  wake();
 }
 
 void SiteDriver::join(server::Session& session, std::string_view peer) {
@@ -96,7 +93,7 @@ SiteFacts SiteDriver::facts() const {
     facts.metadata_bytes = dataset_.metadata_bytes();
   }
   if (machine_ == nullptr) {
-    if (settings_.name.empty() || node_.is_replica()) return facts;
+    if (!is_named_primary()) return facts;
     for (const std::string& name : machine_options().peers) {
       const sites::Standing standing = state.standing_of(name);
       facts.peers.push_back({.name = name,

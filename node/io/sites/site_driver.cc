@@ -97,7 +97,8 @@ bool SiteDriver::run_parts() {
   }
   dataset_.set_buffer_bytes(connections_.input_buffer_bytes());
   sync_.poll();
-  waits_.poll(dataset_.state().round);
+  if (!is_named_primary()) waits_.interrupt();
+  waits_.poll(machine_.get(), dataset_.state().round);
   recorder_.end_turn();
   request_background_work();
   return has_more;

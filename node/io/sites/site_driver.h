@@ -71,6 +71,7 @@ class SiteDriver final : public SiteControl, private sites::SiteEnvironment {
   bool run_parts();
   bool within_command() const;
   bool may_propagate() const;
+  bool is_named_primary() const { return !settings_.name.empty() && !node_.is_replica(); }
   void update_machine();
   void drop_unnamed_state();
   void request_background_work();

@@ -9,36 +9,53 @@
 
 namespace holdfast::node {
 
-void SiteWaits::add(server::Session& session, sites::Round round, Millis timeout) {
+void SiteWaits::add(server::Session& session, Millis timeout) {
   const Instant now = node_.clock().now();
   const bool expires = timeout > Millis(0) && timeout.count() < count_ms(Instant::max() - now);
-  const Instant deadline = expires ? now + timeout : Instant::max();
-  waits_[session.id] = {round, deadline};
-  next_check_at_ = std::min(next_check_at_, deadline);
+  waits_[session.id] = {.deadline = expires ? now + timeout : Instant::max()};
+  next_check_at_ = {};
   session.answer_later();
 }
 
 void SiteWaits::interrupt() {
-  for (auto& [id, wait] : waits_) wait.round.reset();
+  for (auto& [id, wait] : waits_) wait.interrupted = true;
   next_check_at_ = {};
 }
 
-void SiteWaits::poll(sites::Round round) {
-  constexpr std::string_view kInterrupted = "UNBLOCKED this node has changed its role, its site or its dataset";
+void SiteWaits::poll(sites::SiteMachine* machine, sites::Round round) {
   const Instant now = node_.server().now();
   if (std::exchange(checked_round_, round) == round && now < next_check_at_) return;
-  next_check_at_ = now + Seconds(1);  // to find the clients that have disconnected
-  std::erase_if(waits_, [&](const auto& entry) {
-    const auto& [id, wait] = entry;
-    server::Session* session = node_.server().find(id);
-    if (session == nullptr || session->closing) return true;
-    if (wait.round && round < *wait.round && now < wait.deadline) {
-      next_check_at_ = std::min(next_check_at_, wait.deadline);
-      return false;
+  next_check_at_ = now + Millis(100);  // to notice a new machine, and clients that have disconnected
+  for (auto entry = waits_.begin(); entry != waits_.end();) {
+    server::Session* session = node_.server().find(entry->first);
+    if (session == nullptr || session->closing || check(*session, entry->second, machine)) {
+      entry = waits_.erase(entry);
+    } else {
+      next_check_at_ = std::min(next_check_at_, entry->second.deadline);
+      ++entry;
     }
-    reply(*session, wait.round && round >= *wait.round, wait.round ? std::string_view() : kInterrupted);
+  }
+}
+
+bool SiteWaits::check(server::Session& session, Wait& wait, sites::SiteMachine* machine) {
+  if (wait.interrupted) {
+    // A proxy sends the request again, so that its client does not notice a failover.
+    constexpr std::string_view kInterrupted = "UNBLOCKED this node has changed its role, its site or its dataset";
+    session.link != nullptr ? session.drop() : reply(session, false, kInterrupted);
     return true;
-  });
+  }
+  if (machine != nullptr && !wait.round) {
+    const Result<sites::Round> round = machine->begin_wait();
+    if (!round) {
+      reply(session, false, "ERR " + round.error().text);
+      return true;
+    }
+    wait.round = *round;
+  }
+  const bool reached = machine != nullptr && machine->has_reached(*wait.round);
+  if (!reached && node_.server().now() < wait.deadline) return false;
+  reply(session, reached, {});
+  return true;
 }
 
 bool SiteWaits::unblock(server::Session& session, std::string_view error) {

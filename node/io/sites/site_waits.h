@@ -7,7 +7,7 @@
 #include <string_view>
 
 #include "common/session/session.h"
-#include "node/sites/stamp.h"
+#include "node/sites/site_machine.h"
 
 namespace holdfast::node {
 
@@ -17,20 +17,23 @@ class SiteWaits {
  public:
   explicit SiteWaits(Node& node) : node_(node) {}
 
-  // Blocks the client until this site has begun `round`. A timeout of 0 never expires.
-  void add(server::Session& session, sites::Round round, Millis timeout);
-  // Makes the next poll() end the present waits with an error, because their rounds have lost their meaning.
+  // Blocks the client until all members have this site's earlier writes. A timeout of 0 never expires.
+  void add(server::Session& session, Millis timeout);
+  // Makes the next poll() end the present waits unsuccessfully, because their rounds have lost their meaning.
   void interrupt();
-  // Replies to the clients whose wait is over.
-  void poll(sites::Round round);
+  // Replies to the clients whose wait is over. Without a machine, waits can only time out.
+  void poll(sites::SiteMachine* machine, sites::Round round);
   bool unblock(server::Session& session, std::string_view error);  // See SiteControl.
 
  private:
   struct Wait {
-    std::optional<sites::Round> round;  // none once it is interrupted
     Instant deadline;
+    std::optional<sites::Round> round;  // that this site must reach; none until there is a machine
+    bool interrupted = false;
   };
 
+  // Returns whether the wait has ended.
+  bool check(server::Session& session, Wait& wait, sites::SiteMachine* machine);
   void reply(server::Session& session, bool reached, std::string_view error);
 
   Node& node_;
