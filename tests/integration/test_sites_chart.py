@@ -109,8 +109,9 @@ def test_two_releases_link_through_their_proxies(clusters: list[ChartCluster]) -
     paris, virginia = (cluster.pods["proxy0"] for cluster in clusters)
     poll(lambda: paris.call("SET", "key", "value"), 60, "Paris accepts a write")
     poll(lambda: virginia.call("GET", "key") == "value", 60, "Virginia has it")
-    with pytest.raises(redis.exceptions.NoPermissionError):
-        paris.call("GET", "key", username="site", password=PASSWORD)
+    for command in ("GET key", "SITE FORGET virginia"):
+        with pytest.raises(redis.exceptions.NoPermissionError):
+            paris.call(*command.split(), username="site", password=PASSWORD)
 
 
 @pytest.mark.long

@@ -110,6 +110,7 @@ def test_a_lost_site_is_forgotten_and_joins_when_it_returns(reader: Reader, spac
         assert kept.get("own") == "1"
 
 
+@pytest.mark.long
 def test_a_lost_site_that_returns_empty_syncs(reader: Reader) -> None:
     reader.tokyo.node.stop()
     (reader.tokyo.node.folder / "dump.rdb").unlink()
@@ -118,7 +119,7 @@ def test_a_lost_site_that_returns_empty_syncs(reader: Reader) -> None:
     reader.wait_keys("old")
 
 
-@pytest.mark.parametrize("source", ["replica", "virginia"])
+@pytest.mark.parametrize("source", ["replica", pytest.param("virginia", marks=pytest.mark.long)])
 def test_a_backup_restores_some_keys_or_all_sites(reader: Reader, space: Workspace, source: str) -> None:
     reader.tokyo("RPUSH", "list", "a", "b")
     reader.wait_keys("old", "list")

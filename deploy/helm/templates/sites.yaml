@@ -9,7 +9,7 @@ metadata: {{- include "holdfast.metadata" (list $ "-sites") | nindent 2 }}
 data:
   # The nodes log in at other sites with the first key, and admit other sites with the second.
   password: {{ b64enc . | quote }}
-  users.acl: {{ printf "user site on #%s +site\n" (sha256sum .) | b64enc | quote }}
+  users.acl: {{ printf "user site on #%s +site|hello\n" (sha256sum .) | b64enc | quote }}
 {{- end }}
 {{- /* A rule without peers would admit everyone. */}}
 {{- if and .Values.networkPolicy.enabled .Values.networkPolicy.sites }}
