@@ -97,6 +97,11 @@ void Effects::flush_pending(Wrap wrap) {
   feed_all(together);
   feed({Effect::kNoDb, kExec}, reach);
   feed_all(std::span(behind.begin(), behind.end()));
+  // At a site, every write passes through this list.
+  constexpr size_t kMaxReusedEffects = 256;
+  if (!has_record || !pending_.empty() || pending.capacity() > kMaxReusedEffects) return;
+  pending.clear();
+  pending_.swap(pending);
 }
 
 // The replicas always get the envelope, because they need the receipts.

@@ -23,6 +23,13 @@ void KeyspaceStore::end_merge() {
   merging_ = false;
 }
 
+const Entry* KeyspaceStore::find_entry() const {
+  if (metadata_.known_hash().data == nullptr) return keys_.find_raw(key_.db, key_.name);
+  const KeyContext context{.hashes = {.key = metadata_.known_hash()}};
+  const KeyScope scope(context);
+  return keys_.find_raw(key_.db, key_.name);
+}
+
 StagedKey& KeyspaceStore::staged() {
   HOLDFAST_ASSERT(merging_);
   if (!staged_) {
@@ -33,6 +40,9 @@ StagedKey& KeyspaceStore::staged() {
 }
 
 void KeyspaceStore::write_staged() {
+  KeyContext context{.hashes = {.key = metadata_.known_hash()}};
+  if (context.hashes.key.data != nullptr) context.hashes.key.data = staged_name_.data();
+  const KeyScope scope(context);
   MergeWriter(node_, positions_, staged_name_, *staged_).write();
   staged_.reset();
   entry_.reset();

@@ -59,9 +59,10 @@ class KeyspaceStore final : public sites::SiteStore, private sites::KeyStore {
 
   // The entry is looked up only once, so a key must be opened again after a command has changed it.
   const Entry* entry() {
-    if (!entry_) entry_ = keys_.find_raw(key_.db, key_.name);
+    if (!entry_) entry_ = find_entry();
     return *entry_;
   }
+  const Entry* find_entry() const;
   StagedKey& staged();
   void write_staged();
 

@@ -70,7 +70,12 @@ Dict& MetadataTables::table() {
 }
 
 const Dict::Place& MetadataTables::place() {
-  if (!place_) place_ = table().locate(key_.name);
+  if (place_) return *place_;
+  const Dict& searched = table();
+  const KeyContext context{.hashes = {.key = hash_.data != nullptr ? hash_ : KeyScope::current().hashes.key}};
+  const KeyScope scope(context);
+  place_ = searched.locate(key_.name);
+  hash_ = {key_.name.data(), key_.name.size(), searched.seed().k0, place_->hash};
   return *place_;
 }
 

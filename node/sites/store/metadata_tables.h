@@ -28,7 +28,10 @@ class MetadataTables {
   void open(sites::Key key) {
     key_ = key;
     place_.reset();
+    hash_ = {};
   }
+  // Returns the key's hash if it has been computed. It is valid for the databases too.
+  const KnownHash& known_hash() const { return hash_; }
   std::string_view header();
   void set_header(std::string_view bytes);
   std::string_view cell(sites::Cell cell);
@@ -49,6 +52,7 @@ class MetadataTables {
   Keyspace& data_;
   sites::Key key_;
   std::optional<Dict::Place> place_;
+  KnownHash hash_;
   size_t bytes_ = 0;
   uint64_t additions_ = 0;
   std::string field_;
