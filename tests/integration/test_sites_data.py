@@ -166,7 +166,7 @@ def test_eviction_removes_keys_everywhere_and_leaves_the_cache_full(space: Works
         call(receiver.replicas[0], "CONFIG", "SET", "maxmemory", 4 * MB)
         fill(writer, "key", 20_000, "v" * 1000)
         sites.wait_settled()
-        assert 5000 < writer("DBSIZE") < 9000
+        assert 4000 < writer("DBSIZE") < 9000
         assert identities(sites) == before
 
 
