@@ -27,11 +27,12 @@ void take(resp::Writer& reply, ListObject& list, ListEnd end, size_t count, cons
   list.erase_range(start, count, limits);
 }
 
-// Describes a pop to the other sites. A list that is rotated gets the element back at `pushed_to`.
-void record_pop(Call& call, std::string_view key, const ListObject& list, ListEnd end, size_t count,
-                std::optional<ListEnd> pushed_to = std::nullopt) {
-  if (count == 0) return;
-  const ListRange removed[] = {{end == ListEnd::head ? 0 : list.size() - count, count}};
+// Describes a pop of up to `most` elements to the other sites. A list that is rotated gets them back at `pushed_to`.
+void record_pop(Call& call, std::string_view key, ListEnd end, size_t most, std::optional<ListEnd> pushed_to = {}) {
+  const Entry* entry = call.keys.peek(call.db(), key);
+  if (most == 0 || entry == nullptr || entry->type() != ValueType::list) return;
+  const size_t size = Opened<ListObject>(*entry)->size(), count = std::min(most, size);
+  const ListRange removed[] = {{end == ListEnd::head ? 0 : size - count, count}};
   call.cells->edit_list(key,
                         {.removed = removed, .pushed = pushed_to ? count : 0, .at_head = pushed_to == ListEnd::head});
 }
@@ -45,11 +46,11 @@ void pop(Call& call, ListEnd end) {
     if (!count) return;
   }
   const ListObject::Limits limits = list_limits(call);
+  if (call.cells != nullptr) record_pop(call, key, end, count.value_or(1));
   bool present = false;
   const Edited popped = edit_object<ListObject>(call, key, IfAbsent::leave, [&](ListObject& list) {
     present = true;
     const size_t most = count ? std::min(static_cast<size_t>(*count), list.size()) : 1;
-    if (call.cells != nullptr) record_pop(call, key, list, end, most);
     if (count) call.reply.array(most);
     if (most == 1) {
       list.pop(end, [&](std::string_view value) { call.reply.bulk(value); });
@@ -68,10 +69,10 @@ void rpop(Call& call) { pop(call, ListEnd::tail); }
 
 // Pops up to `most` elements and replies each as a bulk string. Requires that the key holds a list.
 void pop_elements(Call& call, std::string_view key, ListEnd end, size_t most) {
+  if (call.cells != nullptr) record_pop(call, key, end, most);
   const ListObject::Limits limits = list_limits(call);
   const Edited popped = edit_object<ListObject>(call, key, IfAbsent::leave, [&](ListObject& list) {
     const size_t count = std::min(most, list.size());
-    if (call.cells != nullptr) record_pop(call, key, list, end, count);
     take(call.reply, list, end, count, limits);
     return count;
   });
@@ -82,11 +83,10 @@ void pop_elements(Call& call, std::string_view key, ListEnd end, size_t most) {
 // the target has another type.
 bool move_element(Call& call, std::string_view source, std::string_view target, ListEnd from, ListEnd to) {
   if (find_object<ListObject>(call, target).wrong) return false;
+  if (call.cells != nullptr) record_pop(call, source, from, 1, source == target ? std::optional(to) : std::nullopt);
   std::string value;
   const ListObject::Limits limits = list_limits(call);
   const Edited popped = edit_object<ListObject>(call, source, IfAbsent::leave, [&](ListObject& list) {
-    if (call.cells != nullptr)
-      record_pop(call, source, list, from, 1, source == target ? std::optional(to) : std::nullopt);
     value = list.pop(from);
     if (source == target) list.push(to, value, limits);
     return size_t{1};
