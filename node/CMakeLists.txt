@@ -103,10 +103,9 @@ holdfast_library(node/io/replication ASIO DEPENDS common/base common/memory comm
                  node/replication node/engine node/io/persistence common/quorum)
 holdfast_library(node/io/role ASIO DEPENDS common/base common/time common/log common/access common/process common/net
                  node/replication node/role node/io/replication)
-holdfast_library(node/io/sites ASIO DEPENDS common/access common/resp common/session
-                 common/base common/time common/log common/net common/server node/options
-                 node/engine node/sites node/sites/store node/sites/writes node/sites/replay node/io/background
-                 node/io/persistence node/io/role node/role node/io/replication)
+holdfast_library(node/io/sites ASIO DEPENDS common/base common/log common/access common/resp common/session common/net
+                 common/server node/options node/role node/engine node/sites node/sites/store node/sites/writes
+                 node/sites/replay node/io/background node/io/persistence node/io/replication)
 holdfast_library(node/io/process ASIO DEPENDS common/base common/memory common/time common/fs common/log common/process
                  common/net common/resp
                  common/config common/hello common/tls common/http node/cluster/core node/snapshot node/replication
