@@ -87,6 +87,7 @@ PROXY_OPENS = [*each("PROXY OPEN 1 client {} 1000", ["LOCAL", "REMOTE"]), "PROXY
                "PROXY READ 1 client LOCAL 1000", f"PROXY READ 1 client REMOTE 1000 link-id-{'1' * 40}0000"]
 PROXY_RESUMES = each(f"PROXY RESUME 1 client {{}} 1000 link-id-{'1' * 40}0000", ["LOCAL", "REMOTE"])
 SITE_CALLS = ["SITE HELP", "SITE WAIT 1", "SITE FORGET virginia", "SITE HELLO greeting", "SITE JOIN paris"]
+DETACH = ["SAVE", "DATASET RESTORE dump.rdb DETACH"]
 
 SENTINEL_CALLS = [
     *CLIENT_CALLS, "SENTINEL API topology", "SENTINEL PRIMARIES",
@@ -117,7 +118,7 @@ def uncalled(program, calls):
 
 
 def test_the_calls_cover_the_reference():
-    node_calls = [*NODE_CALLS, *CANCELLED_SAVE, SHUTDOWN, *CLUSTER_CALLS, *RECORDS, *PROXY_OPENS, *PROXY_RESUMES, *SITE_CALLS]
+    node_calls = [*NODE_CALLS, *CANCELLED_SAVE, SHUTDOWN, *CLUSTER_CALLS, *RECORDS, *PROXY_OPENS, *PROXY_RESUMES, *SITE_CALLS, *DETACH]
     assert not uncalled("node", node_calls) + uncalled("sentinel", SENTINEL_CALLS)
 
 
@@ -164,6 +165,8 @@ def test_a_site_accepts_the_calls(space: Workspace) -> None:
         assert not errors(Bare(paris.primary.port), SITE_CALLS[:-1])
         sites.wait_state("diverged")
         assert not errors(Bare(virginia.primary.port), SITE_CALLS[-1:])
+        sites.wait_linked()
+        assert not errors(Bare(paris.primary.port), DETACH)
 
 
 def test_a_cluster_node_accepts_the_calls(space):

@@ -121,9 +121,9 @@ def test_a_server_without_sites_is_recognized(space: Workspace, program: str) ->
 
 
 @pytest.mark.parametrize("reply, reason", [
-    pytest.param(b"HTTP/1.1 400 Bad Request\r\n\r\n", "does not speak the site protocol", id="http"),
+    pytest.param(b"HTTP/1.1 400 Bad Request\r\n\r\n", "does not speak the site protocol", id="http", marks=pytest.mark.long),
     pytest.param(b"+OK\r\n" + struct.pack("<QB", 1 << 29, PACKET), "the limit is 1024", id="large_message"),
-    pytest.param(b"+OK\r\n" + struct.pack("<QBB", 10, GREETING, 255), "malformed message", id="bad_greeting"),
+    pytest.param(b"+OK\r\n" + struct.pack("<QBB", 10, GREETING, 255), "malformed message", id="bad_greeting", marks=pytest.mark.long),
     pytest.param(b"", "did not reply in time", id="silence", marks=pytest.mark.long)])
 def test_a_server_that_sends_nonsense_is_logged_once(space: Workspace, reply: bytes, reason: str) -> None:
     with contextlib.closing(ScriptedPeer(reply)) as peer:
@@ -186,7 +186,7 @@ def test_writes_from_a_clock_that_is_ahead_wait(space: Workspace) -> None:
         poll(lambda: paris("GET", "key") == "future", 20, "the write is merged")
 
 
-@pytest.mark.parametrize("threads", [1, 2])
+@pytest.mark.parametrize("threads", [pytest.param(1, marks=pytest.mark.long), 2])
 def test_a_slow_peer_takes_bounded_memory_and_is_exempt_from_client_limits(space: Workspace, threads: int) -> None:
     conf = f"io-threads {threads}\ntimeout 1\nclient-output-buffer-limit normal 64kb 0 0\nmaxmemory-clients 512kb\n"
     with Sites(space, CACHE + conf) as sites:
