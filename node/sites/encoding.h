@@ -13,10 +13,12 @@ namespace holdfast::node::sites {
 
 using link::put_word;
 
+[[gnu::noinline]] inline void put_long_number(std::string& to, uint64_t number) { link::put_number(to, number); }
+
 // Most numbers are flags or short lengths, and appending one byte needs no call.
 inline void put_number(std::string& to, uint64_t number) {
   if (number < 0x80) return to.push_back(static_cast<char>(number));
-  link::put_number(to, number);
+  put_long_number(to, number);
 }
 
 inline void put_string(std::string& to, std::string_view text) {
@@ -47,6 +49,11 @@ class Decoder : public link::Reader {
  public:
   using Reader::Reader;
 
+  uint64_t number() {
+    const bool is_one_byte = has_more() && static_cast<uint8_t>(rest().front()) < 0x80;
+    return is_one_byte ? static_cast<uint8_t>(bytes(1).front()) : Reader::number();
+  }
+  std::string_view string() { return bytes(number()); }
   void require(bool condition) {
     if (!condition) bytes(UINT64_MAX);
   }

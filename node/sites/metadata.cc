@@ -26,13 +26,36 @@ constexpr uint64_t kHeaderParts = 0xfff;
 // The count of increments is followed by a number that says how their sum is written.
 enum SumParts : uint8_t { kSmallInteger = 1, kLargeInteger = 2, kReal = 4, kSumParts = 7 };
 
-void put_stamp(std::string& to, const Stamp& stamp) {
-  put_number(to, stamp.time);
-  put_word(to, stamp.writer);
-  put_number(to, stamp.round);
+// Every write encodes and decodes several stamps, and the time in each is a number of eight bytes. These two functions
+// convert such a number as one word.
+constexpr uint64_t kHighBits = 0x8080808080808080, kMoreFollows = kHighBits >> 8;
+
+char* put_time(char* to, HybridTime time) {
+  if (time >> 49 == 0 || time >> 56 != 0) return link::put_number(to, time);
+  time = (time & 0x000000000fffffff) | (time & 0x00fffffff0000000) << 4;
+  time = (time & 0x00003fff00003fff) | (time & 0x0fffc0000fffc000) << 2;
+  time = (time & 0x007f007f007f007f) | (time & 0x3f803f803f803f80) << 1;
+  boost::endian::store_little_u64(reinterpret_cast<unsigned char*>(to), time | kMoreFollows);
+  return to + sizeof time;
 }
 
-Stamp read_stamp(Decoder& from) { return {from.number(), from.word(), from.round()}; }
+HybridTime read_time(Decoder& from) {
+  uint64_t time = Decoder(from.rest()).word();
+  if ((time & kHighBits) != kMoreFollows) return from.number();
+  from.bytes(sizeof time);
+  time = (time & 0x007f007f007f007f) | (time & 0x7f007f007f007f00) >> 1;
+  time = (time & 0x00003fff00003fff) | (time & 0x3fff00003fff0000) >> 2;
+  return (time & 0x000000000fffffff) | (time & 0x0fffffff00000000) >> 4;
+}
+
+void put_stamp(std::string& to, const Stamp& stamp) {
+  char bytes[3 * link::kMaxNumberBytes];
+  char* writer = put_time(bytes, stamp.time);
+  boost::endian::store_little_u64(reinterpret_cast<unsigned char*>(writer), stamp.writer);
+  to.append(bytes, link::put_number(writer + sizeof stamp.writer, stamp.round) - bytes);
+}
+
+Stamp read_stamp(Decoder& from) { return {read_time(from), from.word(), from.round()}; }
 
 void put_increments(std::string& to, const Increments& increments) {
   put_number(to, increments.count);
@@ -163,6 +186,12 @@ CellMetadata load_metadata(std::string_view bytes, CellType type, Round horizon)
   CellMetadata metadata = read_metadata(from, type);
   metadata.drop_settled(horizon);
   return metadata;
+}
+
+bool is_settled_header(std::string_view bytes, Round horizon) {
+  Decoder from(bytes);
+  const bool has_recent_put = (from.number() & kPut) && read_stamp(from).round > horizon;
+  return !has_recent_put && load_header(bytes, horizon).empty();
 }
 
 KeyHeader load_header(std::string_view bytes, Round horizon) {

@@ -60,5 +60,7 @@ KeyHeader read_header(Decoder& from);
 // These return the unsettled parts of bytes from the store, which may be empty.
 CellMetadata load_metadata(std::string_view bytes, CellType type, Round horizon);
 KeyHeader load_header(std::string_view bytes, Round horizon);
+// Returns whether load_header() would return an empty header, usually without decoding all of it.
+bool is_settled_header(std::string_view bytes, Round horizon);
 
 }  // namespace holdfast::node::sites

@@ -13,8 +13,14 @@ bool MetadataSweep::step(SiteStore& store, Round horizon) {
   }
   if (key_cursor_ == 0 && std::exchange(swept_, horizon) == horizon) return false;
   key_cursor_ = store.scan_metadata(key_cursor_, [&](Key key, std::string_view header, bool has_cell_metadata) {
-    if (has_cell_metadata || load_header(header, horizon).empty()) candidates_.emplace_back(key);
+    if (has_cell_metadata) {
+      candidates_.emplace_back(key);
+    } else if (is_settled_header(header, horizon)) {
+      settled_.emplace_back(key);
+    }
   });
+  for (const OwnedKey& key : settled_) store.open(key).set_header({});
+  settled_.clear();
   return true;
 }
 
@@ -26,7 +32,7 @@ void MetadataSweep::sweep_last_candidate(SiteStore& store, Round horizon) {
   });
   for (const OwnedCell& cell : settled) key.set_cell_metadata(cell, {});
   if (cell_cursor_ != 0) return;
-  if (!key.has_cell_metadata() && load_header(key.header(), horizon).empty()) key.set_header({});
+  if (!key.has_cell_metadata() && is_settled_header(key.header(), horizon)) key.set_header({});
   candidates_.pop_back();
 }
 

@@ -21,8 +21,9 @@ class MetadataSweep {
 
   Round swept_ = 0;  // the horizon at which the last scan began
   uint64_t key_cursor_ = 0;
-  uint64_t cell_cursor_ = 0;  // within the last candidate
-  std::vector<OwnedKey> candidates_;
+  uint64_t cell_cursor_ = 0;          // within the last candidate
+  std::vector<OwnedKey> candidates_;  // keys with metadata for their cells
+  std::vector<OwnedKey> settled_;     // empty between steps
 };
 
 }  // namespace holdfast::node::sites

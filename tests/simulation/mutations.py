@@ -181,8 +181,8 @@ MUTATIONS = [
     Mutation("no-resend", SITES, "node/sites/outbox.cc", "std::exchange(needs_scan_, false);", "needs_scan_ = false;"),
     # Sites drop metadata once nothing concurrent can arrive.
     Mutation("forget-early", SITES, "node/sites/site_state.cc", "highest_round - kRoundsKept;", "highest_round - 2;"),
-    Mutation("never-forget", SITES, "node/sites/metadata_sweep.cc", "if (!key.has_cell_metadata() &&",
-             "if (key.type() && !key.has_cell_metadata() &&"),
+    Mutation("never-forget", SITES, "node/sites/metadata_sweep.cc", "store.open(key).set_header({});",
+             "if (store.open(key).type()) store.open(key).set_header({});"),
     Mutation("merge-forgotten", SITES, KEY_EDITOR, "return round > horizon_;", "return true;"),
     Mutation("own-horizon", SITES, SITE_EXCHANGE, "site_.rounds.learn_round(packet.highest_round);",
              "const std::shared_ptr<void> at_return(nullptr, [&](void*) { site_.rounds.learn_round(packet.highest_round); });"),

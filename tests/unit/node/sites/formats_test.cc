@@ -80,6 +80,16 @@ TEST_F(SiteFormats, AnOversizedOrForeignMessageIsRefusedByItsFirstBytes) {
   EXPECT_FALSE(complete_message_size("-ERR unknown command", SIZE_MAX));
 }
 
+TEST_F(SiteFormats, AStampsTimeIsAnOrdinaryNumberWhateverItsLength) {
+  for (int trial = 0; trial < 5600; ++trial) {
+    const CellMetadata metadata{Stamp{random.next() >> (8 + trial % 56), random.next(), trial + 1}};
+    std::string bytes;
+    put_metadata(bytes, metadata);
+    ASSERT_EQ(link::Reader(std::string_view(bytes).substr(1)).number(), metadata.put->time);
+    ASSERT_TRUE(load_metadata(bytes, CellType::hash, 0) == metadata);
+  }
+}
+
 TEST_F(SiteFormats, TextsCannotBreakALogLine) {
   EXPECT_FALSE(parse_message(encode_message(Refusal{"two\nlines"}), source.store));
   EXPECT_FALSE(parse_message(encode_message(Greeting{.site = "two\nlines"}), source.store));
