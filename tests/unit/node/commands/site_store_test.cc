@@ -9,6 +9,7 @@
 #include "node/sites/store/site_dataset.h"
 #include "tests/simulation/sites/memory_store.h"
 #include "tests/unit/node/commands/node_fixture.h"
+#include "tests/unit/node/keyspace/test_movers.h"
 
 namespace holdfast::node {
 namespace {
@@ -179,7 +180,7 @@ TEST_F(SiteStoreTest, RemovalsAndTheirRecordAreInExactlyOneTransaction) {
   }
 }
 
-TEST_F(SiteStoreTest, MetadataOfAllDatabasesIsScannedAndCountedDownToZero) {
+TEST_F(SiteStoreTest, MetadataOfAllDatabasesIsCompactedScannedAndCountedDownToZero) {
   std::map<sites::OwnedKey, size_t> cell_counts;
   for (int i = 0; i < 3000; ++i) {
     cell_counts.emplace(sites::Key{3 + i % 3 * 6, std::to_string(i)}, i < 200 ? i : i % 2);
@@ -189,6 +190,11 @@ TEST_F(SiteStoreTest, MetadataOfAllDatabasesIsScannedAndCountedDownToZero) {
     for (size_t i = 0; i < cells; ++i) key.set_cell_metadata({CellType::set, std::string(i, 'm')}, std::to_string(i));
     key.set_header(name.name);
   }
+  testing::DiceMover mover(random, 100);
+  CompactionCount compacted;
+  while (!node.keys().compact(mover, compacted)) {
+  }
+  EXPECT_GT(compacted.moved_keys, cell_counts.size() / 2);
   const size_t counted = store.metadata_bytes();
   dataset.loaded({.dataset = 1});
   EXPECT_EQ(store.metadata_bytes(), counted);
