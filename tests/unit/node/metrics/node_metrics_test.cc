@@ -46,6 +46,24 @@ TEST(NodeMetrics, HoldfastNamesPassPromtool) {
   EXPECT_EQ(*complaints, "");
 }
 
+TEST(NodeMetrics, OnlyASiteHasSiteMetrics) {
+  NodeFacts facts;
+  EXPECT_THAT(node_metrics(facts).text(), Not(HasSubstr("site")));
+  facts.health.writes.add(Obstacle::site_limit);
+  facts.info =
+      "site_name:paris\r\nsite_metadata_bytes:70\r\nsite_peer0:name=oslo,state=diverged\r\n"
+      "site_peer1:name=tokyo,state=linked,lag_ms=1500,clock_difference_ms=-250,reason=\r\n";
+  const std::string text = node_metrics(facts).text();
+  EXPECT_THAT(text, HasSubstr("holdfast_writes_refused{reason=\"site_limit\"} 1\n"));
+  EXPECT_THAT(text, HasSubstr("holdfast_site_metadata_bytes{site_name=\"paris\"} 70\n"));
+  EXPECT_THAT(text, HasSubstr("holdfast_site_link_up{site_name=\"paris\",peer=\"oslo\"} 0\n"));
+  EXPECT_THAT(text, HasSubstr("holdfast_site_link_lag_seconds{site_name=\"paris\",peer=\"tokyo\"} 1.5\n"));
+  EXPECT_THAT(text, HasSubstr("holdfast_site_clock_difference_seconds{site_name=\"paris\",peer=\"tokyo\"} -0.25\n"));
+  const auto complaints = tests::promtool_complaints(text, "holdfast_");
+  if (!complaints) GTEST_SKIP() << "promtool is not installed";
+  EXPECT_EQ(*complaints, "");
+}
+
 TEST(NodeMetrics, OutputBufferLimitsAreThereByClass) {
   NodeFacts facts;
   facts.output_buffer_limits[static_cast<size_t>(config::ClientClass::replica)] = {300, 200, std::chrono::seconds(60)};

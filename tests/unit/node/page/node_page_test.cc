@@ -32,5 +32,17 @@ TEST(NodePage, TellsAReplicasLink) {
   EXPECT_THAT(page_of(facts), HasSubstr("<b>&lt;b&gt;:6379</b> disconnected"));
 }
 
+TEST(NodePage, ShowsSiteLinksOnlyAtASite) {
+  NodeFacts facts;
+  EXPECT_THAT(page_of(facts), HasSubstr("<div id=\"sites\"></div>"));
+  facts.info =
+      "site_name:paris\r\nsite_rounds_stalled:1\r\nsite_waiting_for:tokyo\r\n"
+      "site_peer0:name=tokyo,state=connecting,lag_ms=12000,reason=<i>no</i>\r\n";
+  EXPECT_THAT(page_of(facts), HasSubstr("The rounds are waiting for <b>tokyo</b>"));
+  EXPECT_THAT(page_of(facts), HasSubstr("connecting</b> &lt;i&gt;no&lt;/i&gt;</td><td>12 s</td>"));
+  facts.info += "site_peer1:name=oslo,state=diverged\r\n";
+  EXPECT_THAT(page_of(facts), HasSubstr("<code>SITE JOIN</code>"));
+}
+
 }  // namespace
 }  // namespace holdfast::node
