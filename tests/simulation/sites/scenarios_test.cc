@@ -273,9 +273,13 @@ TEST(SitesScenario, AnOldPacketClosesTheSiteLinkUnlessALaterReportHasArrived) {
     s.advance_to(10);
     const ConnectionId connection = s.connection_for_data(a, b).id;
     const std::string old = encode_message(Packet{1, 1});
-    s.expect(s.machine(b).receive(connection, old) && s.both_are(PeerState::linked));
+    s.at(a).send(connection, old);
+    s.transmit(false);
+    s.expect(s.both_are(PeerState::linked));
     s.state(b).reports["a"].round = 1;
-    s.expect(s.machine(b).receive(connection, old) && s.says(b, a, "fallen behind"));
+    s.at(a).send(connection, old);
+    s.transmit(false);
+    s.expect(s.says(b, a, "fallen behind"));
   });
 }
 
