@@ -466,7 +466,7 @@ void NodeServer::register_site_changes() {
   registry_.on_change({"site-name", "site-peer"}, [this]() -> Result<> {
     const std::vector<config::LateMistake> mistakes = check_site_options(options_);
     if (!mistakes.empty()) return fail("{}", mistakes.front().reason);
-    return {};
+    return sites_.check_name();
   });
   registry_.on_change({"site-password", "site-password-file"}, [this] {
     Result<> changed = site_password_file_.change(options_.site.password_file, options_.site.password);

@@ -1,8 +1,20 @@
 #include "node/sites/exchange.h"
 
+#include <algorithm>
 #include <utility>
 
 namespace holdfast::node::sites {
+
+namespace {
+
+bool carries_changes(const Packet& packet) { return !packet.keys.empty() || !packet.reports.empty(); }
+
+// Returns whether a packet with this clock would wait for longer than it takes to replace a site link.
+bool is_far_ahead(HybridTime clock, WallTime now, const SiteOptions& options) {
+  return to_wall(clock) - now - kSilenceTimeout > options.max_clock_skew;
+}
+
+}  // namespace
 
 Exchange::Exchange(SiteContext& site, std::string_view peer, ConnectionId output, LagMeter& lag)
     : site_(site), peer_(peer), output_(output), lag_(lag), started_(site.env.now()), batch_round_(site.state.round) {
@@ -45,6 +57,7 @@ bool Exchange::send() {
   if (packet.ends_batch) packet.reports = std::exchange(batch_reports_, {});
   packet.is_probe = packet.ends_batch && std::exchange(batch_is_probe_, false);
   note_progress(packet);
+  if (carries_changes(packet)) latest_sent_ = std::max(latest_sent_, packet.clock);
   site_.send(output_, std::move(packet));
   heartbeat_at_ = now + kHeartbeatInterval;
   return !outbox_.empty() && site_.env.has_room(output_);
@@ -53,6 +66,7 @@ bool Exchange::send() {
 Result<Exchange::Reception> Exchange::receive(const Packet& packet) {
   if (const auto checked = check(packet); !checked) return std::unexpected(checked.error());
   site_.rounds.heard_from(peer_);
+  site_.clock.confirm(to_wall(packet.clock));
   const Reception reception = merge_if_possible(packet);
   if (!reception.taken) return reception;
   owes_acknowledgement_ |= packet.is_probe;
@@ -69,6 +83,10 @@ Result<> Exchange::check(const Packet& packet) const {
   if (packet.round < state.round - 1 && state.report_of(peer_).round <= packet.round) {
     return fail("the peer has fallen behind this site");
   }
+  // The peer would hold that packet until its time has come. A new site link sends the writes with the right time.
+  if (is_far_ahead(latest_sent_, to_wall(state.clock.now(site_.env.wall_now())), site_.options)) {
+    return fail("this node's clock has been set back, so its writes are sent again");
+  }
   size_t sites = state.reports.size();
   for (const auto& [site, report] : packet.reports) sites += !state.reports.contains(site);
   if (sites > kMaxKnownSites) return fail("the peer reports too many sites");
@@ -81,7 +99,7 @@ Exchange::Reception Exchange::merge_if_possible(const Packet& packet) {
   if (to_wall(packet.clock) - site_.env.wall_now() > site_.options.max_clock_skew &&
       packet.clock > site_.state.clock.latest()) {
     // If a heartbeat waited, it would block the site link long after the peer's clock has been corrected.
-    const bool is_heartbeat = packet.keys.empty() && packet.reports.empty();
+    const bool is_heartbeat = !carries_changes(packet);
     return {is_heartbeat,
             "the peer's clock is ahead by more than site-max-clock-skew, so its writes are delayed; synchronize the "
             "clocks"};
@@ -92,6 +110,9 @@ Exchange::Reception Exchange::merge_if_possible(const Packet& packet) {
   merge(packet);
   site_.rounds.propagate();
   site_.env.end_merge();
+  if (is_far_ahead(site_.state.clock.latest(), site_.env.wall_now(), site_.options)) {
+    return {true, "this site has writes from the future, so its TTLs stand still; see 'Wrong clocks' in the manual"};
+  }
   return {};
 }
 
@@ -99,7 +120,7 @@ void Exchange::merge(const Packet& packet) {
   site_.state.clock.observe(packet.clock);
   // A clear removes the cells without metadata, so this site must first drop whatever the sender has dropped.
   site_.rounds.learn_round(packet.highest_round);
-  const WallTime wall = site_.env.wall_now();
+  const WallTime wall = site_.clock.now();
   Decoder keys(packet.keys);
   for (KeyChange change; read_key_change(keys, site_.store.databases(), change);) {
     KeyEditor(site_.edits, change.key, wall).merge(change, &outbox_);

@@ -47,6 +47,7 @@ class Exchange {
   bool batch_is_probe_ = false;
   uint64_t reports_version_ = 0;
   Instant heartbeat_at_;
+  HybridTime latest_sent_ = 0;  // the highest clock in a packet other than a heartbeat
   bool owes_acknowledgement_ = false;
   bool caught_up_ = false;
 };

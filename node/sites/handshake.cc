@@ -93,7 +93,7 @@ void Handshake::choose_stance(Peer& peer) {
   link.stance = verdict.stance;
   peer.reason = verdict.reason;
   if (peer.state() != PeerState::diverged) return;
-  if (peer.reason.empty()) peer.reason = "the peer cannot merge, and its INFO sites says why";
+  if (link.stance != Stance::diverged) peer.reason = "the peer cannot merge, and its INFO sites says why";
   peer.reason += ". The sites have diverged: run SITE JOIN at the one whose writes are to be discarded";
 }
 

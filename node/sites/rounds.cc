@@ -16,8 +16,15 @@ uint64_t mixed(uint64_t hash, uint64_t word) {
 
 }  // namespace
 
-Rounds::Rounds(SiteEnvironment& env, const SiteStore& store, SiteState& state, StateRecordWriter& record)
-    : env_(env), store_(store), state_(state), record_(record), started_(env.now()), next_round_at_(started_) {}
+Rounds::Rounds(SiteEnvironment& env, const SiteStore& store, SiteState& state, StateRecordWriter& record,
+               ConfirmedClock& clock)
+    : env_(env),
+      store_(store),
+      state_(state),
+      record_(record),
+      clock_(clock),
+      started_(env.now()),
+      next_round_at_(started_) {}
 
 HybridTime Rounds::time_after(HybridTime known) const { return std::max(state_.clock.now(env_.wall_now()), known + 1); }
 
@@ -94,6 +101,7 @@ Result<> Rounds::forget(std::string_view site) {
   if (site == state_.name) return fail("a site cannot forget itself");
   standing.forgotten = true;
   learn(site, {standing});
+  clock_.reset();  // There may be no peer left to confirm a correction.
   waiting_since_.reset();
   return {};
 }
@@ -142,7 +150,7 @@ void Rounds::advance_if_possible() {
   learn_round(++state_.round);
   state_.advanced_in = term_;
   state_.unshared = false;
-  state_.starts.push_back({state_.clock.issue(env_.wall_now()), view_});
+  state_.starts.push_back({state_.clock.issue(clock_.now()), view_});
   while (!state_.starts.empty() && std::ssize(state_.starts) > state_.round - state_.horizon()) {
     state_.settled_time = state_.starts.front().time;
     state_.starts.erase(state_.starts.begin());

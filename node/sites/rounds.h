@@ -9,6 +9,7 @@
 #include <string>
 #include <string_view>
 
+#include "node/sites/confirmed_clock.h"
 #include "node/sites/site_environment.h"
 #include "node/sites/state_record.h"
 
@@ -20,7 +21,8 @@ class Rounds {
   static constexpr Millis kAbsentReplicaTimeout{10'000};
   static constexpr Millis kStalledAfter = kAbsentReplicaTimeout + Seconds(2);
 
-  Rounds(SiteEnvironment& env, const SiteStore& store, SiteState& state, StateRecordWriter& record);
+  Rounds(SiteEnvironment& env, const SiteStore& store, SiteState& state, StateRecordWriter& record,
+         ConfirmedClock& clock);
 
   // --- This primary.
   void take_term();
@@ -84,6 +86,7 @@ class Rounds {
   const SiteStore& store_;
   SiteState& state_;
   StateRecordWriter& record_;
+  ConfirmedClock& clock_;
   const Instant started_;
   Term term_;
   View view_ = 0;

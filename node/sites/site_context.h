@@ -28,7 +28,8 @@ struct SiteContext {
   SiteStore& store;
   SiteState& state;
   StateRecordWriter record;
-  Rounds rounds{env, store, state, record};
+  ConfirmedClock clock{env, options};
+  Rounds rounds{env, store, state, record, clock};
   EditContext edits{store, state, record};
   bool accepted_writes = false;
 };

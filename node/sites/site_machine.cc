@@ -20,7 +20,9 @@ SiteMachine::SiteMachine(SiteOptions options, SiteEnvironment& env, SiteStore& s
     site_.store.reset_metadata();
     site_.record.state_replaced();
   }
-  if (takeover == Takeover::incomplete) comparing_since_ = site_.env.now();
+  // Keys without a site state found the dataset, diverge or are replaced, whether or not clients write to them first.
+  const bool has_unrelated_keys = !site_.state.exists() && site_.store.key_count() > 0;
+  if (takeover == Takeover::incomplete && !has_unrelated_keys) comparing_since_ = site_.env.now();
   handshake_.take_term();
   if (detached) handshake_.choose_founder();
   site_.rounds.propagate();
@@ -56,10 +58,13 @@ bool SiteMachine::poll() {
     handshake_.negotiate(peer);
     if (peer.link && peer.link->exchange) has_more |= peer.link->exchange->send();
     compared &= peer.state() != PeerState::connecting && peer.state() != PeerState::comparing;
+    compared &= peer.state() != PeerState::catching_up || site_.clock.is_confirmed();
     peer.log_reason();
   }
-  if (comparing_since_ &&
-      ((compared && !handshake_.syncing()) || now - *comparing_since_ >= site_.options.start_timeout)) {
+  if (handshake_.syncing()) {
+    // If the sync is interrupted, a write before the next attempt would make the site diverge.
+    comparing_since_ = now;
+  } else if (comparing_since_ && (compared || now - *comparing_since_ >= site_.options.start_timeout)) {
     comparing_since_.reset();
   }
   site_.rounds.propagate();
@@ -161,7 +166,7 @@ KeyEditor SiteMachine::edit(Key key) {
   HOLDFAST_ASSERT(tracks_writes());
   site_.accepted_writes = true;
   if (site_.state.advanced_in != term()) site_.set_unshared();
-  return {site_.edits, key, site_.env.wall_now()};
+  return {site_.edits, key, site_.clock.now()};
 }
 
 bool SiteMachine::may_remove_expired(Key key, WallTime expiry) {

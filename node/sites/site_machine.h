@@ -96,7 +96,7 @@ class SiteMachine {
   SiteContext site_;
   Peers peers_;
   Handshake handshake_;
-  std::optional<Instant> comparing_since_;  // while data commands wait after an incomplete takeover
+  std::optional<Instant> comparing_since_;  // while data commands wait after an incomplete takeover or sync
   bool stopped_ = false;
 };
 

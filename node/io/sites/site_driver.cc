@@ -54,6 +54,14 @@ void SiteDriver::configure() {
   if (node_.site().configured) wake();
 }
 
+Result<> SiteDriver::check_name() const {
+  const sites::SiteState& state = dataset_.state();
+  if (!is_named_primary() || !state.exists() || state.name == settings_.name) return {};
+  return fail(
+      "the data belongs to site {}, and would diverge under another name. To leave that site, set site-name to '' first",
+      state.name);
+}
+
 // Without a site-name there are no steps, but a replica still sweeps the metadata that its primary sends.
 void SiteDriver::tick() {
   if (node_.site().has_state && !node_.site().configured) wake();

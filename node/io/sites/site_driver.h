@@ -46,6 +46,8 @@ class SiteDriver final : public SiteControl, private sites::SiteEnvironment {
 
   // Call it before the dataset is loaded, and whenever an option has changed.
   void configure();
+  // Refuses a new site-name under which this primary would drop its site state.
+  Result<> check_name() const;
   void end_turn() {
     if (machine_ != nullptr) wake();
   }

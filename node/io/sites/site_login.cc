@@ -19,7 +19,7 @@ std::unexpected<Error> explain_login_error(std::string_view error) {
     return fail("the server does not support sites. It may be Redis or a sentinel or an earlier release of Holdfast");
   if (error.starts_with("NOAUTH") || error.starts_with("WRONGPASS"))
     return fail("{} Check site-user and site-password", error);
-  if (error.starts_with("NOPERM")) return fail("{}. The site-user needs +site", error);
+  if (error.starts_with("NOPERM")) return fail("{}. The site-user needs +site|hello", error);
   return fail("{}", error);
 }
 

@@ -137,7 +137,7 @@ std::optional<std::string> SiteRecorder::refusal(const Request& request) const {
   if (laggard.empty() || laggard == dataset_.state().name)
     return fmt::format("{} It is kept until this site's replicas and AOF have caught up.", kAtLimit);
   return fmt::format(
-      "{0} It is kept for site {1}, which is silent. Reconnect that site, raise the limit, or run SITE FORGET {1}.",
+      "{0} It is kept for site {1}; INFO sites here and there says why. Repair that site, raise the limit, or run SITE FORGET {1}.",
       kAtLimit, laggard);
 }
 

@@ -106,6 +106,32 @@ TEST(SitesScenario, AClockThatWasBrieflyWrongDoesNotBlockAnIdleSiteLink) {
   });
 }
 
+TEST(SitesScenario, ASiteThatHasStartedWithAFastClockRecoversOnceItIsCorrected) {
+  play_linked({}, [](Scenario& s) {
+    s.sites[a].skew = Seconds(3600);
+    s.restart(a, s.at(a).replica);
+    s.run_until([&] { return s.at(a).accepts_writes(); });
+    s.set(a, "value");
+    s.pass(Seconds(20));
+    s.sites[a].skew = {};
+    s.pass(Seconds(6));
+    s.expect(s.get(b) == "value" && s.machine(a).now() == s.at(a).wall_now());
+  });
+}
+
+TEST(SitesScenario, StampsFollowAJumpOfAllClocks) {
+  play({}, [](Scenario& s) {
+    s.sites[a].skew = s.sites[b].skew = Seconds(-3600);
+    s.run_until([&] { return s.both_are(PeerState::linked); });
+    s.sites[a].skew = s.sites[b].skew = {};
+    s.pass(Seconds(2));
+    s.partition(a, b);
+    s.pass(Seconds(60));
+    s.set(a, "value");
+    s.expect(to_wall(s.state(a).clock.latest()) == s.at(a).wall_now());
+  });
+}
+
 TEST(SitesScenario, APeerIsNotSilentWhileALargePacketArrives) {
   play_linked({.faults = Faults::network}, [](Scenario& s) {
     const ConnectionId connection = s.connection_for_data(a, b).id;

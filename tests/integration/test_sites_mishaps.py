@@ -1,0 +1,102 @@
+"""Wrong clocks, wrong names and bad timing do a site no lasting harm."""
+
+import contextlib
+import struct
+
+import pytest
+
+from deployments import Refused
+from differential import Bare
+from harness import BIN, Workspace, poll
+from sites import Sites
+
+pytestmark = pytest.mark.ours
+
+PATIENT = "site-start-timeout 600000\n"
+DAY = 86400
+
+
+class WrongClock:
+    def __init__(self, space: Workspace) -> None:
+        self.path = space.subfolder("clock") / "offset"
+        self.path.write_bytes(bytes(8))
+        self.env = {"LD_PRELOAD": str(BIN / "libfaulty_clock.so"), "FAULTY_CLOCK": str(self.path),
+                    "ASAN_OPTIONS": "verify_asan_link_order=0"}
+
+    def set_ahead(self, seconds: int) -> None:
+        with self.path.open("r+b") as file:
+            file.write(struct.pack("q", seconds))
+
+
+def test_naming_a_node_with_data_does_not_delay_its_clients(space: Workspace) -> None:
+    with Sites(space, PATIENT) as sites:
+        paris, _ = sites
+        paris.configured = False
+        paris.start()
+        paris("SET", "key", 1)
+        paris.configure()
+        assert paris("INCR", "key") == 2
+
+
+def test_a_member_refuses_another_name(space: Workspace) -> None:
+    with Sites(space) as sites:
+        paris, virginia = sites.start()
+        paris("SET", "key", 1)
+        with pytest.raises(Refused, match="belongs to site paris"):
+            paris("CONFIG", "SET", "site-name", "virginia")
+        paris("INCR", "key")
+        poll(lambda: virginia("GET", "key") == "2", 20, "the sites are still linked")
+
+
+def test_clients_wait_between_two_attempts_to_sync(space: Workspace) -> None:
+    with Sites(space, "site-start-timeout 0\n") as sites:
+        paris, virginia = sites.start()
+        paris("MSET", "key", 1, "other", 1)
+        paris("CONFIG", "SET", "rdb-key-save-delay", 600_000_000)
+        virginia.kill(lose_files=True)
+        virginia.start()
+        poll(lambda: virginia.peer(paris).get("state") == "syncing", 20, "the sync begins")
+        virginia("CONFIG", "SET", *PATIENT.split())
+        with contextlib.closing(Bare(virginia.entry.port)) as client, sites.partition(paris):
+            poll(lambda: virginia.peer(paris)["state"] == "connecting", 20, "the sync is interrupted")
+            client.send("SET", "early", 1)
+            poll(lambda: "flags=b" in virginia("CLIENT", "LIST"), 20, "the write waits")
+            paris("CONFIG", "SET", "rdb-key-save-delay", 0)
+        sites.wait_linked()
+        assert virginia("GET", "key") == "1"
+
+
+def test_a_site_recovers_from_a_jump_of_its_clock(space: Workspace) -> None:
+    clock = WrongClock(space)
+    with Sites(space, "site-max-clock-skew 500\n") as sites:
+        paris, virginia = sites
+        paris.start()
+        virginia.start(env=clock.env)
+        sites.wait_linked()
+        virginia("SET", "session", 1, "EX", 3600)
+        clock.set_ahead(DAY)
+        paris.primary.wait_log("clock is ahead")
+        virginia("INCR", "counter")
+        assert virginia("SITE", "WAIT", 100) == 0
+        clock.set_ahead(0)
+        poll(lambda: paris("GET", "counter") == "1", 20, "the write arrives")
+        virginia("SET", "brief", 1, "PX", 1)
+        poll(lambda: virginia("MGET", "session", "brief") == ["1", None], 20, "keys expire at the right time")
+
+
+def test_a_restore_removes_a_wrong_time_that_all_sites_have_adopted(space: Workspace) -> None:
+    clock = WrongClock(space)
+    with Sites(space) as sites:
+        clock.set_ahead(DAY)
+        paris, virginia = sites.start(env=clock.env)
+        paris("SET", "key", 1)
+        clock.set_ahead(0)
+        poll(lambda: "writes from the future" in paris.peer(virginia)["reason"], 20, "INFO reports the wrong time")
+        poll(lambda: paris("SAVE"), 20, "no other snapshot is running")
+        (paris.primary.folder / "dump.rdb").rename(paris.primary.folder / "backup.rdb")
+        paris("DATASET", "RESTORE", "backup.rdb", "DETACH")
+        sites.wait_state("diverged")
+        virginia("SITE", "JOIN", "paris")
+        sites.wait_linked()
+        virginia("SET", "brief", 1, "PX", 1)
+        poll(lambda: virginia("MGET", "key", "brief") == ["1", None], 20, "keys expire again")
