@@ -312,7 +312,7 @@ def test_the_last_database_is_an_ordinary_one(space: Workspace, databases: int) 
         with sites.load() as load:
             for site in sites:
                 pipeline(site.entry, commands(f"SELECT {databases - 1}; INCR key"))
-        sites.wait_converged()
+        sites.wait_settled()
         load.assert_counted(paris)
         assert pipeline(virginia.entry, commands(f"SELECT {databases - 1}; GET key"))[1] == "2"
 
