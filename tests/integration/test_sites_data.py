@@ -170,6 +170,22 @@ def test_eviction_removes_keys_everywhere_and_leaves_the_cache_full(space: Works
         assert identities(sites) == before
 
 
+def test_eviction_keeps_up_with_a_catch_up(space: Workspace) -> None:
+    with Sites(space, CACHE + "maxmemory-policy allkeys-lru\nmaxmemory-eviction-tenacity 0\n") as sites:
+        paris, virginia = sites.start()
+        virginia("CONFIG", "SET", "maxmemory", virginia.primary.info("memory")["used_memory"] + 4 * MB)
+        with sites.partition(paris):
+            fill(paris, "key", 20_000, "v" * 1000)
+        sizes = []
+
+        def has_caught_up() -> bool:
+            sizes.append(virginia("DBSIZE"))
+            return virginia.peer(paris)["state"] == "linked" and sizes[-1] > 0
+
+        poll(has_caught_up, 60, "all keys have arrived", 0.001)
+        assert max(sizes) < 6000
+
+
 def test_at_the_limit_a_partitioned_site_refuses_writes_and_loses_nothing(space: Workspace) -> None:
     with Sites(space, "site-metadata-limit 1mb\nmaxmemory-policy allkeys-lru\n") as sites:
         paris, virginia = sites.start()

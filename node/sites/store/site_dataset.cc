@@ -12,6 +12,16 @@
 
 namespace holdfast::node {
 
+namespace {
+
+uint64_t bytes_to_evict(Node& node) {
+  const Evictor& evictor = node.evictor();
+  if (node.config().max_memory_bytes == 0 || !evictor.wanted()) return 0;
+  return excess(evictor.memory_load(), evictor.limit());
+}
+
+}  // namespace
+
 struct SiteDataset::Parts {
   Parts(Node& node, const sites::SiteState& state) : positions(node), store(node, state, positions) {}
 
@@ -19,6 +29,7 @@ struct SiteDataset::Parts {
   KeyspaceStore store;
   PacedSweep sweep;
   std::string stream_record;
+  uint64_t excess_before_merge = 0;
 };
 
 SiteDataset::SiteDataset(Node& node) : node_(node) { node_.site().data = this; }
@@ -78,6 +89,7 @@ bool SiteDataset::begin_merge() {
   if (const MemoryGuard* guard = node_.evictor().guard(); guard != nullptr && guard->budget().delays_stream()) {
     return false;
   }
+  parts().excess_before_merge = bytes_to_evict(node_);
   effects.hold();
   node_.keys().begin(now(), ExpiryMode::ignore);
   parts().store.begin_merge();
@@ -92,7 +104,12 @@ void SiteDataset::end_merge() {
   ExecutionUnit::open_keyspace(node_, Origin::client);
   if (node_.invalidations().any()) node_.invalidations().tell();
   node_.blocking().serve();
-  if (node_.config().max_memory_bytes != 0 && node_.evictor().wanted()) node_.evictor().make_room();
+  // A packet can hold thousands of writes, so with the eviction time of one command, a catch-up would outrun eviction.
+  bool evicts = node_.config().max_memory_bytes != 0 && node_.evictor().wanted();
+  while (evicts) {
+    evicts =
+        node_.evictor().make_room() == Evictor::Outcome::running && bytes_to_evict(node_) > parts().excess_before_merge;
+  }
   node_.server().request_turn_end();
 }
 
