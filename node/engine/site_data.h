@@ -12,7 +12,7 @@ class SiteData {
  public:
   virtual ~SiteData() = default;
 
-  // Returns the hybrid clock's time when the wall clock shows `wall`. That time decides whether keys are expired.
+  // Returns the time by which keys expire when the wall clock shows `wall`. It follows the fastest site's clock.
   virtual WallTime time_at(WallTime wall) const = 0;
 
   virtual size_t metadata_keys() const = 0;

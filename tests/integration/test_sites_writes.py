@@ -304,6 +304,16 @@ def test_a_site_whose_clock_is_behind_expires_keys_by_its_peers_time(space: Work
         paris("SET", "ours", 1, "EX", 1000)
         poll(lambda: virginia("EXISTS", "ours"), 20, "the key arrives before it has expired")
 
+        def time_passes_without_packets() -> bool:
+            sites.wait_linked()
+            with sites.partition(paris):
+                poll(lambda: paris.peer(virginia)["state"] == "connecting", 20, "the site link has closed")
+                before = paris("PTTL", "ours")
+                paris("DEBUG", "SLEEP", 0.01)
+                return paris("PTTL", "ours") < before
+
+        poll(time_passes_without_packets, 10, "the time does not stand still between packets")
+
 
 @pytest.mark.parametrize("databases", [1, 16])
 def test_the_last_database_is_an_ordinary_one(space: Workspace, databases: int) -> None:

@@ -57,6 +57,10 @@ void SiteDataset::set_machine(sites::SiteMachine* machine) {
 
 WallTime SiteDataset::now() const { return time_at(node_.clock().wall_now()); }
 
+WallTime SiteDataset::time_at(WallTime wall) const {
+  return std::max(wall, expiry_clock_.read(sites::to_wall(state_.clock.latest()), node_.server().now()));
+}
+
 // --- Transactions.
 
 void SiteDataset::push_record(std::string_view record) {
@@ -100,7 +104,7 @@ void SiteDataset::end_merge() {
   parts().store.end_merge();
   node_.effects().release();
   node_.effects().flush();
-  node_.server().refresh_now();
+  expiry_clock_.adjust(sites::to_wall(state_.clock.latest()), node_.server().refresh_now());
   ExecutionUnit::open_keyspace(node_, Origin::client);
   if (node_.invalidations().any()) node_.invalidations().tell();
   node_.blocking().serve();
@@ -126,6 +130,7 @@ void SiteDataset::drop() { loaded({}); }
 
 void SiteDataset::loaded(sites::SiteState state) {
   state_ = std::move(state);
+  expiry_clock_ = {};
   if (state_.exists()) {
     node_.keys().open_site_tables();
   } else {

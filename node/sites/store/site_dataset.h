@@ -9,6 +9,7 @@
 #include "node/keyspace/expiry_guard.h"
 #include "node/sites/site_state.h"
 #include "node/sites/site_store.h"
+#include "node/sites/store/expiry_clock.h"
 
 namespace holdfast::node::sites {
 class SiteMachine;
@@ -36,7 +37,7 @@ class SiteDataset final : public SiteData, private ExpiryGuard {
   // Returns null unless the node is a site's confirmed primary.
   sites::SiteMachine* machine() const { return machine_; }
   void set_machine(sites::SiteMachine* machine);
-  // Returns the hybrid clock's time.
+  // Returns the time by which keys expire.
   WallTime now() const;
 
   // --- For SiteEnvironment.
@@ -64,7 +65,7 @@ class SiteDataset final : public SiteData, private ExpiryGuard {
   bool sweep(Instant until);
 
   // --- SiteData.
-  WallTime time_at(WallTime wall) const override { return sites::to_wall(state_.clock.now(wall)); }
+  WallTime time_at(WallTime wall) const override;
   size_t metadata_keys() const override;
   size_t metadata_bytes() const override;
   size_t uncounted_bytes() const override;
@@ -85,6 +86,7 @@ class SiteDataset final : public SiteData, private ExpiryGuard {
 
   Node& node_;
   sites::SiteState state_;
+  ExpiryClock expiry_clock_;
   sites::SiteMachine* machine_ = nullptr;
   std::unique_ptr<Parts> parts_;
   size_t buffer_bytes_ = 0;
