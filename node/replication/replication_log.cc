@@ -29,6 +29,10 @@ void ReplicationLog::feed(const Effect& effect) {
     return true;
   });
   scratch_.parts.clear();
+  // This buffer counts toward maxmemory, so one large command must not enlarge it permanently.
+  constexpr size_t kLargestKept = 256 * 1024;
+  if (scratch_.text.capacity() > kLargestKept) [[unlikely]]
+    std::string().swap(scratch_.text);
   wake();
   written_ = stream_.end();
   // If the sentinels' hellos or expiry counted as writes, an idle primary would seem to have data worth keeping.
