@@ -89,6 +89,7 @@ struct SiteRecorder::Parts {
   SlicedFlushes flushes;
   std::vector<const WriteRule*> rules;  // by command ID
   std::vector<uint64_t> waiting_for_data, waiting_to_write;
+  bool has_written = false;  // in the current transaction or script
 };
 
 SiteRecorder::SiteRecorder(SiteDataset& dataset) : dataset_(dataset) { dataset_.node().site().writes = this; }
@@ -130,7 +131,8 @@ std::optional<std::string> SiteRecorder::refusal(const Request& request) const {
                                  "a site deletes its keys gradually");
     }
   }
-  const bool begins_write = (request.flags & command::kWrite) != 0 && request.from != Request::From::queue;
+  const bool begins_write = (request.flags & command::kWrite) != 0 && request.from != Request::From::queue &&
+                            (from_client || !parts().has_written);
   if (!begins_write || write_access(dataset_) != WriteAccess::refused) return std::nullopt;
   const std::string_view laggard = dataset_.machine()->laggard();
   constexpr std::string_view kAtLimit = "OOM command not allowed when site metadata > 'site-metadata-limit'.";
@@ -158,12 +160,14 @@ bool SiteRecorder::holds(const Request& request) {
 
 void SiteRecorder::run(Call& call) {
   Keyspace& keys = call.keys;
+  if (!call.node.in_transaction()) parts().has_written = false;
   // An unhindered request has opened the keyspace with the wall clock's time.
   if (const WallTime now = dataset_.time_at(keys.now()); now > keys.now() && !call.node.in_transaction())
     keys.begin(now, keys.expiry_mode());
   if (!call.command.spec->has(command::kWrite) && !is_debug_populate(call.request)) {
     call.request.command.handler(call);
   } else if (tracks_writes(dataset_)) {
+    parts().has_written = true;
     parts().cells.run(call);
   } else if (call.node.site().configured || call.node.is_replica()) {
     postpone_write(call);
