@@ -186,6 +186,45 @@ def test_eviction_keeps_up_with_a_catch_up(space: Workspace) -> None:
         assert max(sizes) < 6000
 
 
+def test_large_merges_leave_no_buffers_behind(space: Workspace) -> None:
+    with Sites(space, AOF, paris="node", virginia="pair") as sites:
+        paris, virginia = sites.start()
+        before = {node: node.info("memory")["used_memory"] for node in paris.nodes + virginia.nodes}
+        paris("SET", "string", "x" * 8 * MB)
+        paris("RPUSH", "list", *["x" * 1000] * 8000)
+        paris("SADD", "set", *(f"{i:01000}" for i in range(8000)))
+        run(paris, "SITE WAIT 0; DEL string list set")
+        sites.wait_settled()
+        # The backlog keeps 1 MB, and a replica keeps an input buffer of up to 4 MB.
+        for node, used in before.items():
+            poll(lambda: node.info("memory")["used_memory"] < used + 8 * MB, 20, f"{node.name} has freed the memory")
+
+
+def test_every_merged_write_counts_as_a_use_of_its_key(space: Workspace) -> None:
+    with Sites(space, "maxmemory-policy allkeys-lfu\nlfu-log-factor 0\nlfu-decay-time 0\n") as sites:
+        paris, virginia = sites.start()
+        frequencies = "OBJECT FREQ session; OBJECT FREQ list; OBJECT FREQ set"
+        run(paris, "SET session 1; RPUSH list a; SADD set a; SITE WAIT 0")
+        before = run(virginia, frequencies)
+        run(paris, "GETEX session EX 1000; RPUSH list b; SADD set a; SITE WAIT 0")
+        assert run(virginia, frequencies) == [frequency + 1 for frequency in before]
+
+
+@pytest.mark.long
+def test_a_transaction_that_reaches_the_limit_still_runs_its_scripts(space: Workspace) -> None:
+    scripts = [("EVAL", f"{flags}return redis.call('INCR', 'n')", 0) for flags in ("", "#!lua\n")]
+    with Sites(space, "site-metadata-limit 1mb\n") as sites:
+        paris, _ = sites.start()
+        with sites.partition(paris):
+            paris("SET", "n", 0)
+            poll(lambda: paris.info()["site_rounds_stalled"], 30, "the rounds have stalled")
+            assert pipeline(paris.entry, [("MULTI",), ("SET", "k" * MB, 1), *scripts, ("EXEC",)])[-1] == ["OK", 1, 2]
+            for script in scripts:
+                for requests in ([script], [("MULTI",), script, ("EXEC",)]):
+                    with pytest.raises(Refused, match="OOM"):
+                        pipeline(paris.entry, requests)
+
+
 def test_at_the_limit_a_partitioned_site_refuses_writes_and_loses_nothing(space: Workspace) -> None:
     with Sites(space, "site-metadata-limit 1mb\nmaxmemory-policy allkeys-lru\n") as sites:
         paris, virginia = sites.start()

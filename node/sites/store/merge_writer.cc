@@ -67,11 +67,16 @@ void MergeWriter::write() {
     if (!survived) type == CellType::string ? write_string() : write_document();
   } else if (!staged_.elements_.empty()) {
     write_elements();
+  } else if (type) {
+    mark_access();
   }
   if (!type) return;
   write_expiry();
   notify_expiry();
 }
+
+// This site's evictions reach all sites, so it must know which keys the others use. Most changes record that themselves.
+void MergeWriter::mark_access() { keys_.find(db_, key_); }
 
 void MergeWriter::erase() {
   const bool lazily = node_.config().lazyfree_server_del;
@@ -115,7 +120,7 @@ void MergeWriter::write_elements() {
   const bool loses_others = exists_ && staged_.cleared_ && survivors < CellReader::size(staged_.stored_);
   removes_ |= loses_others;
   rebuilds_ = loses_others || !exists_;
-  if (!adds_ && !removes_) return;
+  if (!adds_ && !removes_) return mark_access();
 
   if (staged_.type_ == CellType::set) {
     write_collection<SetObject>({kNotifySet, "SADD", "sadd", "SREM", "srem"});
@@ -167,6 +172,7 @@ void MergeWriter::write_list() {
     erase();
     notify(kNotifyList, "ltrim");
   }
+  mark_access();
   std::vector<ListPositions::Change> changes;
   for (const auto& [position, element] : staged_.elements_) {
     if (must_write(element)) changes.push_back({position, element.value});

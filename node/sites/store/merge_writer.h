@@ -28,6 +28,7 @@ class MergeWriter {
     std::string_view write_command, write_event, removal_command, removal_event;
   };
 
+  void mark_access();
   void erase();
   void write_string();
   void write_document();
