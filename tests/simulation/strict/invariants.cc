@@ -17,10 +17,15 @@ void Invariants::check_copy(const HoldfastNode& node) {
   const std::string& name = node.name();
   const uint64_t promised = node.role().strict().promised();
   if (promised < copy.promised) fail_(fmt::format("{} forgets its promise of {}", name, copy.promised));
-  copy.promised = promised;
   const node::EpochPromise::Kept& kept_promise = node.role().strict().kept();
   if (kept_promise.generation < copy.generation) fail_(fmt::format("{} forgets generation {}", name, copy.generation));
-  copy.generation = kept_promise.generation;
+  // While its disk hangs, a node follows a new primary without saving that. Nothing relies on it until the link is up.
+  const auto& saved = node.saved_voter();
+  const bool connects = node.role().is_replica() && !node.role().strict().fenced() && !node.role().link_up();
+  const auto& binding =
+      connects && saved && saved->copy.promise.copy == node.copy() ? saved->copy.promise : kept_promise;
+  copy.promised = std::max(copy.promised, binding.promised);
+  copy.generation = std::max(copy.generation, binding.generation);
   const auto& last = kept_promise.records;
   if (copy.published && (!last || copy.published->newer_than(last->published))) {
     fail_(fmt::format("{} forgets a record that it has published", name));
