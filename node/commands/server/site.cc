@@ -46,11 +46,11 @@ constexpr CommandSpec site_spec(std::string_view name, uint64_t flags, uint32_t 
 
 // Like PSYNC, HELLO exports all keys regardless of the user's key patterns.
 constexpr CommandRow kSiteSubcommands[] = {
-    {site_spec("forget", kAdmin | kMayReplicate), pass_to_sites<&SiteControl::forget>},
+    {site_spec("forget", kAdmin | kMayReplicate | kRecent), pass_to_sites<&SiteControl::forget>},
     {site_spec("hello", kAdmin), pass_to_sites<&SiteControl::hello>},
     {{.name = "help", .arity = 2, .flags = kLoading | kStale, .group = "server", .since = "7.4.0"},
      server::adapted<Call, server::help_command>},
-    {site_spec("join", kAdmin | kMayReplicate), pass_to_sites<&SiteControl::join>},
+    {site_spec("join", kAdmin | kMayReplicate | kRecent), pass_to_sites<&SiteControl::join>},
     {site_spec("wait", 0, kConnection), site_wait},
 };
 

@@ -136,7 +136,7 @@ class ListPositionsTest : public ::testing::Test {
 };
 
 TEST_F(ListPositionsTest, RandomWritesAndMergesMatchTheModel) {
-  for (int step = 0; step < 1000 && !HasFailure(); ++step) {
+  for (int step = 0; step < 3000 && !HasFailure(); ++step) {
     SCOPED_TRACE(step);
     if (step % 20 == 0) {
       primary.config.encodings.list_node = random.chance(0.3) ? -1 : static_cast<int>(1 + random.below(20));
