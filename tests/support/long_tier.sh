@@ -60,6 +60,7 @@ faults-long                  4  Checks a strict group's history under 15 minutes
 events-long                  3  Draws operational events for 20 minutes.
 whole-long                   3  Runs every event, job queue and client on the deployments with all features.
 whole-soak-long              2  Checks one of those deployments for leaks, under 35 minutes of events.
+sites-soak-long              2  Runs three sites, 80 ms apart, through 30 minutes of kills and partitions.
 jobs-long                    2  Runs 100,000 jobs through the job queues.
 $(for corpus in tests/fuzz/corpus/*/; do echo "fuzz-$(basename "$corpus") 2 Fuzzes this target for 30 minutes."; done)"
 
@@ -201,6 +202,10 @@ run_step() {
       ;;
     whole-long) HOLDFAST_CLIENT_FAILOVERS=20 processes tests/integration/test_events.py tests/interop/test_proxy_clients.py -k whole- ;;
     whole-soak-long) HOLDFAST_WHOLE_SECONDS=${HOLDFAST_WHOLE_SECONDS:-2100} processes -s tests/integration/test_whole_soak.py ;;
+    sites-soak-long)
+      build release programs
+      HOLDFAST_SITES_MINUTES=30 HOLDFAST_SITES_SEED=$part pytest release -s tests/integration/test_sites_soak.py
+      ;;
     jobs-long) HOLDFAST_JOBS=100000 processes tests/interop/test_jobs_*.py ;;
     fuzz-*) tests/fuzz/run -b "${name#fuzz-}" $(((${HOLDFAST_FUZZ_SECONDS:-3600} + parts - 1) / parts)) ;;
     *)
