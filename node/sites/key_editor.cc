@@ -107,7 +107,13 @@ std::string KeyEditor::add(Cell cell, Amount amount) {
   HOLDFAST_ASSERT(can_be_incremented(cell.type) && std::isfinite(amount.real));
   CellMetadata metadata = load(cell);
   if (!metadata.has_increments()) metadata.base = store_.value(cell);
-  metadata.tally(context_.state.round, context_.writer).made.add(amount);
+  Tally& tally = metadata.tally(context_.state.round, context_.writer);
+  // Subtracting a cancelled sum would round the new one. One more cancelled increment brings it to exactly zero.
+  if (!tally.counts() && tally.made.sum.real != 0) {
+    tally.made.add({.real = -tally.made.sum.real});
+    tally.cancelled = tally.made;
+  }
+  tally.made.add(amount);
   std::string value = *total(metadata.base, metadata.tallies);
   save(cell, std::move(metadata));
   return value;
