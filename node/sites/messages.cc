@@ -156,7 +156,11 @@ Result<size_t> complete_message_size(std::string_view input, size_t limit) {
   if (size <= kLengthBytes || kind > MessageKind::snapshot_piece)
     return fail("the peer does not speak the site protocol");
   if (kind < MessageKind::packet) limit = std::min(limit, kMaxControlBytes);
-  if (size > limit) return fail("the peer sent a message of {} bytes, but the limit is {}", size, limit);
+  if (size > limit) {
+    return fail(
+        "the peer sent a message of {} bytes, but the limit is {}{}", size, limit,
+        limit > kMaxControlBytes ? "; raise client-query-buffer-limit here, or delete the large key there" : "");
+  }
   return size <= input.size() ? size : 0;
 }
 

@@ -1,5 +1,6 @@
 #include "node/sites/outbox.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "node/sites/messages.h"
@@ -11,6 +12,19 @@ namespace {
 uint8_t tree_of(Key key) { return static_cast<uint8_t>(std::hash<std::string_view>()(key.name)); }
 
 size_t memory_in_set(const OwnedCell& cell) { return 4 * sizeof(void*) + sizeof cell + cell.name.size(); }
+
+// A key with a new clear may enlarge its packet this many times. Both sites need several times the packet's size in memory.
+constexpr size_t kPacketsOfWholeKey = 2;
+
+CellMetadata metadata_of(KeyStore& key, Cell cell, Round horizon) {
+  return load_metadata(key.cell_metadata(cell), cell.type, horizon);
+}
+
+// Such a cell may be part of a clear, so it must travel with it.
+bool records_removal(KeyStore& key, Cell cell, const CellMetadata& metadata) {
+  return std::ranges::any_of(metadata.tallies, [](const Tally& tally) { return tally.cancelled.count > 0; }) ||
+         !key.value(cell);
+}
 
 }  // namespace
 
@@ -82,21 +96,27 @@ void Outbox::scan_some(SiteStore& store, Round horizon) {
 
 bool Outbox::take_key(Unsent& unsent, SiteStore& store, Round horizon, size_t bytes, std::string& to) {
   KeyStore& key = store.open(unsent.key);
-  const auto put = [&](Cell cell) {
-    put_cell_change(to, cell, load_metadata(key.cell_metadata(cell), cell.type, horizon), key);
-  };
   const KeyHeader header = load_header(key.header(), horizon);
   begin_key_change(to, unsent.key, header);
   if (std::exchange(unsent.string, false) || unsent.whole) put_cell_change(to, kStringCell, header.string, key);
-  if (unsent.whole) {
-    for (const OwnedCell& cell : key.cells_with_metadata()) put(cell);
-  }
   while (!unsent.cells.empty()) {
     const auto cell = unsent.cells.extract(unsent.cells.begin());
     memory_ -= memory_in_set(cell.value());
     if (unsent.whole) continue;
-    put(cell.value());
+    put_cell_change(to, cell.value(), metadata_of(key, cell.value(), horizon), key);
     if (to.size() >= bytes) break;
+  }
+  if (std::exchange(unsent.whole, false)) {
+    for (OwnedCell& cell : key.cells_with_metadata()) {
+      const CellMetadata metadata = metadata_of(key, cell, horizon);
+      if (to.size() / kPacketsOfWholeKey < bytes || unsent.divided || records_removal(key, cell, metadata)) {
+        put_cell_change(to, cell, metadata, key);
+      } else {
+        memory_ += memory_in_set(cell);
+        unsent.cells.insert(unsent.cells.end(), std::move(cell));
+      }
+    }
+    unsent.divided = true;
   }
   end_key_change(to);
   if (unsent.cells.empty()) memory_ -= memory_of(unsent.key);

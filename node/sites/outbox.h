@@ -32,7 +32,7 @@ class Outbox {
   bool within_batch() const { return scanning_ || queued_in_batch_ > 0 || !begun_.empty(); }
   // Makes the changes so far the current batch. Requires that the previous one has ended.
   void begin_batch();
-  // Returns the batch's next key changes. It stops once they have `bytes`, but does not divide a cell or a whole key.
+  // Returns the batch's next key changes. It stops once they have `bytes`, but does not divide a cell or a clear.
   std::string take(SiteStore& store, Round horizon, size_t bytes);
   // Returns an estimate of the memory that the names use.
   size_t memory() const { return memory_; }
@@ -45,6 +45,7 @@ class Outbox {
     uint8_t tree = 0;
     bool whole = false;
     bool string = false;
+    bool divided = false;  // After another clear, the key is sent in one piece, so that the batch ends.
     std::set<OwnedCell> cells;
   };
   struct KeyOf {

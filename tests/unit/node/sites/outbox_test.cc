@@ -25,6 +25,18 @@ TEST(SiteOutbox, KeepsOneNameForEachKeyAndCell) {
   EXPECT_TRUE(peer.store.values == site.store.values);
 }
 
+TEST(SiteOutbox, DividesALargeNewKey) {
+  TestSite site(1), peer(2);
+  for (int field = 0; field < 1000; ++field) site.set({CellType::hash, std::to_string(field)}, "value");
+  while (!site.outbox.empty()) {
+    const std::string keys = site.take(1000);
+    EXPECT_LT(keys.size(), 2100);
+    peer.merge(keys);
+  }
+  EXPECT_EQ(site.outbox.memory(), 0);
+  EXPECT_TRUE(peer.store.values == site.store.values);
+}
+
 TEST(SiteOutbox, ABatchEndsThoughItsKeyGrowsFasterThanItIsSent) {
   TestSite site(1);
   int fields = 0;
