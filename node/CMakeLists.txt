@@ -71,7 +71,7 @@ holdfast_library(node/engine DEPENDS common/base common/time common/log common/r
                  node/transactions node/tracking node/options node/json/path node/sites)
 holdfast_library(node/sites/lists DEPENDS common/base node/keyspace node/collections node/proxy node/sites node/engine)
 holdfast_library(node/sites/store DEPENDS common/base common/time node/json node/keyspace node/collections node/proxy
-                 node/types node/options node/sites node/engine node/sites/lists)
+                 node/types node/options node/tracking node/sites node/engine node/sites/lists)
 holdfast_library(node/sites/writes DEPENDS common/base common/time common/log common/server
                  node/keyspace node/sites node/engine node/sites/lists node/sites/store)
 holdfast_library(node/sites/replay DEPENDS common/base common/log node/keyspace node/proxy node/sites node/engine

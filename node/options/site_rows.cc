@@ -110,7 +110,7 @@ void add_site_rows(config::Registry& registry, SiteSettings& settings) {
   registry.text("site-password-file", settings.password_file, kFlags | config::kProtected,
                 "File with one or two passwords for other sites, in the format of requirepass-file. Both are tried.");
   registry.memory("site-metadata-limit", settings.metadata_limit, 0, INT64_MAX, kFlags,
-                  "Memory for writes that other sites have yet to confirm; 0 is a quarter of maxmemory, or else 1 GB.");
+                  "Memory for writes that other sites have yet to confirm; 0 is up to 25% of maxmemory, or else 1 GB.");
   registry.enumeration<SiteLimitAction>(
       "site-limit-action", settings.limit_action,
       {{"auto", SiteLimitAction::automatic}, {"refuse", SiteLimitAction::refuse}, {"forget", SiteLimitAction::forget}},

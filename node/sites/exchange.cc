@@ -105,7 +105,7 @@ Exchange::Reception Exchange::merge_if_possible(const Packet& packet) {
             "clocks"};
   }
   if (!site_.env.begin_merge()) {
-    return {false, "this node cannot write, so the peer's writes are delayed; check its disk and its replicas"};
+    return {false, "this node cannot write, so the peer's writes are delayed; check its memory, disk and replicas"};
   }
   merge(packet);
   site_.rounds.propagate();

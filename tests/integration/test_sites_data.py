@@ -100,6 +100,27 @@ def test_a_merge_notifies_unblocks_invalidates_and_aborts_a_transaction(space: W
             assert [decoded(listener.read())[2] for _ in range(2)] == ["expire", "expired"]
 
 
+def test_a_key_that_expires_in_a_partition_is_invalidated(space: Workspace) -> None:
+    with Sites(space) as sites:
+        paris, _ = sites.start()
+        with sites.partition(paris), connect(paris.primary) as cache:
+            for command in ["HELLO 3", "CLIENT TRACKING ON", "MULTI", "SET key 1 PX 300", "GET key", "EXEC"]:
+                cache.call(*command.split())
+            assert [decoded(part) for part in cache.read()[1]] == ["invalidate", ["key"]]
+            assert run(paris, "GET key; DBSIZE") == [None, 1]
+
+
+def test_cancelled_increments_do_not_round_later_ones(space: Workspace) -> None:
+    with Sites(space) as sites:
+        paris, virginia = sites.start()
+        with sites.partition(paris):
+            assert run(paris, "INCRBYFLOAT sum 0.1; DEL sum; INCRBYFLOAT sum 4")[-1] == "4"
+            assert run(paris, "ZINCRBY scores 0.1 a; ZADD scores 0 a; ZINCRBY scores 4 a")[-1] == "4"
+            virginia("INCRBYFLOAT", "sum", 0.5)
+        sites.wait_settled()
+        assert run(virginia, "GET sum; ZSCORE scores a") == ["4.5", "4"]
+
+
 def test_a_merge_waits_for_a_running_script(space: Workspace) -> None:
     script = "while not redis.call('GET', 'key') do end"
     with Sites(space, "busy-reply-threshold 10\n") as sites:

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "common/log/log.h"
+#include "node/engine/evictor.h"
 #include "node/sites/state_record.h"
 
 namespace holdfast::node {
@@ -62,9 +63,13 @@ Result<> SiteDriver::check_name() const {
       state.name);
 }
 
-// Without a site-name there are no steps, but a replica still sweeps the metadata that its primary sends.
 void SiteDriver::tick() {
-  if (node_.site().has_state && !node_.site().configured) wake();
+  if (!node_.site().has_state) return;
+  // Without a site-name there are no steps, but a replica still sweeps the metadata that its primary sends.
+  if (!node_.site().configured) wake();
+  // A container can be resized while it runs.
+  options_changed_ |= applied_.metadata_limit != metadata_limit();
+  if (!within_command() && !node_.loading()) hidden_keys_.tick(node_, dataset_.now());
 }
 
 // --- Steps.
@@ -214,7 +219,16 @@ sites::SiteOptions SiteDriver::machine_options() const {
 uint64_t SiteDriver::metadata_limit() const {
   if (settings_.metadata_limit != 0) return settings_.metadata_limit;
   const uint64_t maxmemory = parts_.options.maxmemory.bytes;
-  return maxmemory == 0 ? kDefaultMetadataLimit : std::max<uint64_t>(maxmemory / 4, 1);
+  if (maxmemory == 0) return kDefaultMetadataLimit;
+  uint64_t limit = maxmemory / 4;
+  // After a partition, each site holds the metadata of all. It needs twice as much again for the evictions that the merges
+  // cause, and for outboxes and fragmentation.
+  if (const MemoryGuard* guard = node_.evictor().guard(); guard != nullptr && guard->budget().limit() > maxmemory) {
+    const uint64_t sites =
+        1 + settings_.peers.size() - std::ranges::count(settings_.peers, settings_.name, &SitePeer::name);
+    limit = std::clamp((guard->budget().limit() - maxmemory) / (3 * sites), limit / 16, limit);
+  }
+  return std::max<uint64_t>(limit, 1);
 }
 
 // --- SiteEnvironment.

@@ -19,6 +19,7 @@
 #include "node/io/sites/site_waits.h"
 #include "node/options/node_options.h"
 #include "node/sites/replay/site_replayer.h"
+#include "node/sites/store/hidden_key_scan.h"
 #include "node/sites/store/site_dataset.h"
 #include "node/sites/writes/site_recorder.h"
 
@@ -116,6 +117,7 @@ class SiteDriver final : public SiteControl, private sites::SiteEnvironment {
   SiteRecorder recorder_{dataset_};
   SiteReplayer replayer_{dataset_};
   SiteWaits waits_{node_};
+  HiddenKeyScan hidden_keys_;
   SiteGroup group_;
   SiteConnections connections_;
   SiteSync sync_;

@@ -20,6 +20,17 @@ uint64_t bytes_to_evict(Node& node) {
   return excess(evictor.memory_load(), evictor.limit());
 }
 
+// Like a replica, a site cannot refuse merges, so it delays them for as long as that saves memory. It also stops before
+// data that it cannot evict gets the process killed. It never waits because of metadata, which only merges can free.
+bool merges_wait_for_memory(Node& node) {
+  const MemoryGuard* guard = node.evictor().guard();
+  if (guard == nullptr) return false;
+  const MemoryBudget& budget = guard->budget();
+  if (budget.delays_stream()) return true;
+  return budget.pressure() == MemoryPressure::critical &&
+         excess(node.evictor().memory_load(), node.config().max_memory_bytes) > budget.headroom() / 4;
+}
+
 }  // namespace
 
 struct SiteDataset::Parts {
@@ -89,10 +100,7 @@ bool SiteDataset::begin_merge() {
   if (!node_.admission().write_status().accepted_but_for(Obstacle::memory, Obstacle::site_limit, Obstacle::site_wait)) {
     return false;
   }
-  // Like a replica, a site cannot refuse these writes, so it delays them for as long as that saves memory.
-  if (const MemoryGuard* guard = node_.evictor().guard(); guard != nullptr && guard->budget().delays_stream()) {
-    return false;
-  }
+  if (merges_wait_for_memory(node_)) return false;
   parts().excess_before_merge = bytes_to_evict(node_);
   effects.hold();
   node_.keys().begin(now(), ExpiryMode::ignore);
@@ -111,8 +119,9 @@ void SiteDataset::end_merge() {
   // A packet can hold thousands of writes, so with the eviction time of one command, a catch-up would outrun eviction.
   bool evicts = node_.config().max_memory_bytes != 0 && node_.evictor().wanted();
   while (evicts) {
-    evicts =
-        node_.evictor().make_room() == Evictor::Outcome::running && bytes_to_evict(node_) > parts().excess_before_merge;
+    const uint64_t evicted = node_.keys().stats().evicted_keys;
+    node_.evictor().make_room();
+    evicts = node_.keys().stats().evicted_keys != evicted && bytes_to_evict(node_) > parts().excess_before_merge;
   }
   node_.server().request_turn_end();
 }

@@ -321,7 +321,8 @@ class Workspace:
         self.processes.append(process)
         return process
 
-    def node(self, name, conf="", *options, port=None, password=None, kind=None, wait=True, argv0=None, http=False, **popen):
+    def node(self, name, conf="", *options, port=None, password=None, kind=None, wait=True, argv0=None, http=False, prefix=(),
+             **popen):
         """Starts a node from <name>/<name>.conf; `conf` is its text, port and folder come from the command line."""
         port = port or free_port()
         folder = self.subfolder(name)
@@ -329,7 +330,7 @@ class Workspace:
         if not path.exists() or conf:
             path.write_text((self.certificates.conf() if self.certificates else "") + conf)
         ports = ["--port", 0, "--tls-port", port] if self.certificates else ["--port", port]
-        argv = [argv0 or self.binary("node", kind), path, *ports, "--dir", folder]
+        argv = [*prefix, argv0 or self.binary("node", kind), path, *ports, "--dir", folder]
         if http:
             http = free_port()
             argv += ["--http-port", http, "--http-bind", "127.0.0.1"]
