@@ -32,6 +32,9 @@ bool Exchange::send() {
     batch_round_ = state.round;
     reports_version_ = 0;
   }
+  // During a catch-up, relayed and evicted keys would take more memory in each outbox than in the metadata.
+  if (outbox_.within_batch() || !site_.env.has_room(output_))
+    outbox_.limit(std::max(site_.options.metadata_limit / 2, site_.options.packet_bytes));
   const bool has_new_reports = reports_version_ != site_.rounds.reports_version();
   const bool wants_probe = lag_.poll(now);
   if (outbox_.empty() && !has_new_reports && !wants_probe && !owes_acknowledgement_ && now < heartbeat_at_)

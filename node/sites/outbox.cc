@@ -29,7 +29,8 @@ bool records_removal(KeyStore& key, Cell cell, const CellMetadata& metadata) {
 }  // namespace
 
 void Outbox::add(Key key, const ChangedParts& parts) {
-  if (needs_scan_) return;
+  // The scan will find the change, but a key in the current batch must not be sent with half of a new clear.
+  if (needs_scan_ && !(parts.whole && contains(key))) return;
   const uint8_t tree = tree_of(key);
   Tree::insert_commit_data place;
   auto [unsent, is_new] = trees_[tree].insert_check(key, place);
@@ -49,12 +50,20 @@ void Outbox::add_cells(Unsent& unsent, const std::vector<OwnedCell>& cells) {
   }
 }
 
+bool Outbox::contains(Key key) {
+  return trees_[tree_of(key)].count(key) > 0 ||
+         std::ranges::any_of(begun_, [&](const Unsent& unsent) { return Key(unsent.key) == key; });
+}
+
+void Outbox::limit(size_t bytes) { needs_scan_ |= queue_.size() * sizeof(Unsent) > bytes; }
+
 void Outbox::restart() {
   for (Tree& tree : trees_) tree.clear();  // They point into the queue, which the assignment frees first.
   *this = Outbox();
 }
 
 void Outbox::begin_batch() {
+  if (needs_scan_) restart();
   queued_in_batch_ = queue_.size();
   scanning_ = std::exchange(needs_scan_, false);
 }

@@ -27,6 +27,8 @@ class Outbox {
   void add(Key key, const ChangedParts& parts);
   // Drops all names, and makes the next batch a scan again.
   void restart();
+  // If the queue of keys exceeds this size, it stops growing, and the next batch is a scan.
+  void limit(size_t bytes);
 
   bool empty() const { return !needs_scan_ && !within_batch() && queue_.empty(); }
   bool within_batch() const { return scanning_ || queued_in_batch_ > 0 || !begun_.empty(); }
@@ -56,6 +58,7 @@ class Outbox {
 
   static size_t memory_of(Key key) { return sizeof(Unsent) + key.name.size(); }
   void add_cells(Unsent& unsent, const std::vector<OwnedCell>& cells);
+  bool contains(Key key);
   void scan_some(SiteStore& store, Round horizon);
   // Appends some or all of a key's changes, and returns whether that was all.
   bool take_key(Unsent& unsent, SiteStore& store, Round horizon, size_t bytes, std::string& to);

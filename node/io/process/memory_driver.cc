@@ -95,15 +95,17 @@ void MemoryDriver::measure() {
   const uint64_t draining = node.persistence().buffered_bytes() + node.keys().reclaimer()->pending_bytes();
   // Background work may be unable to free enough. At the critical level, a snapshot counts only by what it holds, and
   // compaction only if it can proceed and eviction is no alternative.
+  // A site that is catching up has no alternative either, because it cannot refuse merges and evictions add metadata.
+  const uint64_t site_metadata = node.site().has_state ? node.site().data->uncounted_bytes() : 0;
   const bool working =
-      pressure < MemoryPressure::critical
+      pressure < MemoryPressure::critical || (site_metadata > budget_.headroom() / 4 && !node.is_replica())
           ? parts_.compactor.running() || parts_.snapshots.running()
           : parts_.compactor.running() && !parts_.snapshots.refers_to_values() && !node.evictor().may_evict();
   const bool recovering = working || draining > budget_.headroom() / 16 || node.script_garbage_share() > 0;
   budget_.measured({.resident = resident,
                     .output = node.server().output_memory.all_waiting(),
                     .recovering = recovering,
-                    .site_metadata = node.site().has_state ? node.site().data->uncounted_bytes() : 0},
+                    .site_metadata = site_metadata},
                    node.clock().now());
   measure_after_ = *allocated_ + budget_.allowance();
   if (budget_.delays_stream()) {

@@ -37,6 +37,20 @@ TEST(SiteOutbox, DividesALargeNewKey) {
   EXPECT_TRUE(peer.store.values == site.store.values);
 }
 
+TEST(SiteOutbox, AboveItsLimitItStopsGrowingAndScansAgain) {
+  TestSite site(1), peer(2);
+  site.take();
+  for (int number = 0; number < 1000; ++number) {
+    site.set(kStringCell, "value", {0, std::to_string(number)});
+    if (number == 10) peer.merge(site.take(1));
+    site.outbox.limit(5000);
+  }
+  EXPECT_LT(site.outbox.memory(), 6000);
+  site.send_to(peer, 100);
+  EXPECT_EQ(site.outbox.memory(), 0);
+  EXPECT_TRUE(peer.store.values == site.store.values);
+}
+
 TEST(SiteOutbox, ABatchEndsThoughItsKeyGrowsFasterThanItIsSent) {
   TestSite site(1);
   int fields = 0;
