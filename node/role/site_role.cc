@@ -63,7 +63,10 @@ bool SiteRole::elected(const PromoteOrder& order) {
   for (const StrictBranch& branch : strict_branches_) {
     if (branch.voter == strict_.copy() && branch.epoch >= first_epoch) whole_branches_.push_back(branch.id);
   }
-  return order.at.epoch >= first_epoch;
+  // An election cannot tell whether all voters have restarted from old copies of their volumes.
+  const auto& loaded = env_.stream.loaded_position();
+  const bool has_only_its_files = loaded && loaded->offset == order.at.offset;
+  return order.at.epoch >= first_epoch && !has_only_its_files;
 }
 
 }  // namespace holdfast::node

@@ -62,10 +62,12 @@ bool SiteMachine::poll() {
     peer.log_reason();
   }
   if (handshake_.syncing()) {
-    // If the sync is interrupted, a write before the next attempt would make the site diverge.
-    comparing_since_ = now;
-  } else if (comparing_since_ && (compared || now - *comparing_since_ >= site_.options.start_timeout)) {
-    comparing_since_.reset();
+    // If the sync is interrupted, a write before the next attempt would make the site diverge. That wait begins
+    // at the next poll, because the cause may be a long pause of this node.
+    comparing_since_ = Instant::max();
+  } else if (comparing_since_) {
+    comparing_since_ = std::min(*comparing_since_, now);
+    if (compared || now - *comparing_since_ >= site_.options.start_timeout) comparing_since_.reset();
   }
   site_.rounds.propagate();
   return has_more;

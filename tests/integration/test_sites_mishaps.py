@@ -1,6 +1,7 @@
 """Wrong clocks, wrong names and bad timing do a site no lasting harm."""
 
 import contextlib
+import shutil
 import struct
 
 import pytest
@@ -8,7 +9,7 @@ import pytest
 from deployments import Refused
 from differential import Bare
 from harness import BIN, Workspace, poll
-from sites import Sites
+from sites import Site, Sites, call
 
 pytestmark = pytest.mark.ours
 
@@ -26,6 +27,18 @@ class WrongClock:
     def set_ahead(self, seconds: int) -> None:
         with self.path.open("r+b") as file:
             file.write(struct.pack("q", seconds))
+
+
+def assert_writes_wait_for_a_sync(sites: Sites, site: Site) -> None:
+    """Sends a write to a site whose relays are cut, and then mends them. Its peer has set `key` to 1."""
+    poll(lambda: "127.0.0.1" in site.info()["site_peer0"]["reason"], 60, "the primary has dialed its peer")
+    with contextlib.closing(Bare(site.primary.port)) as client:
+        client.send("INCR", "key")
+        poll(lambda: "flags=b" in call(site.primary, "CLIENT", "LIST"), 20, "the write waits")
+    for relay in sites.relays(site):
+        relay.mend()
+    sites.wait_linked()
+    assert poll(lambda: call(site.primary, "GET", "key"), 20, "the site serves data") == "1"
 
 
 def test_naming_a_node_with_data_does_not_delay_its_clients(space: Workspace) -> None:
@@ -64,6 +77,67 @@ def test_clients_wait_between_two_attempts_to_sync(space: Workspace) -> None:
             paris("CONFIG", "SET", "rdb-key-save-delay", 0)
         sites.wait_linked()
         assert virginia("GET", "key") == "1"
+
+
+@pytest.mark.long
+def test_a_pause_that_interrupts_a_sync_does_not_use_up_the_wait(space: Workspace) -> None:
+    with Sites(space, "site-start-timeout 9000\n") as sites:
+        paris, virginia = sites.start()
+        paris("MSET", "key", 1, "other", 1)
+        paris("CONFIG", "SET", "rdb-key-save-delay", 600_000_000)
+        virginia.kill(lose_files=True)
+        virginia.start()
+        poll(lambda: paris.peer(virginia)["state"] == "donating", 20, "the sync begins")
+        virginia("CLIENT", "PAUSE", 600_000, "WRITE")
+        poll(lambda: paris.peer(virginia)["state"] == "connecting", 30, "the donor gives up")
+        paris("CONFIG", "SET", "rdb-key-save-delay", 0)
+        with sites.partition(paris):
+            virginia("CLIENT", "UNPAUSE")
+            assert_writes_wait_for_a_sync(sites, virginia)
+
+
+@pytest.mark.parametrize("files", ["empty", "old"])
+def test_clients_still_wait_for_a_sync_after_a_handover(space: Workspace, files: str) -> None:
+    with Sites(space, PATIENT, paris="node", virginia="pair") as sites:
+        paris, virginia = sites.start()
+        poll(lambda: virginia("SAVE"), 20, "no other snapshot is running")
+        path = virginia.primary.folder / "dump.rdb"
+        backup = path.read_bytes()
+        paris("SET", "key", 1)
+        sites.wait_settled()
+        virginia.kill(lose_files=True)
+        if files == "old":
+            path.parent.mkdir()
+            path.write_bytes(backup)
+        with sites.partition(paris):
+            virginia.start().wait_whole()
+            virginia("FAILOVER")
+            poll(lambda: virginia.primary is virginia.nodes[1], 20, "the replica has taken over")
+            assert_writes_wait_for_a_sync(sites, virginia)
+
+
+@pytest.mark.long
+def test_a_strict_group_that_restarts_from_old_volumes_syncs(space: Workspace) -> None:
+    with Sites(space, PATIENT, through_proxies=False, paris="node", virginia="recommended") as sites:
+        paris, virginia = sites.start()
+        assert virginia("SITE", "WAIT", 0) == 1
+        virginia.kill()
+        folders = [server.folder for server in virginia.nodes + virginia.sentinels]
+        for folder in folders:
+            shutil.copytree(folder, folder.with_suffix(".old"))
+        virginia.start()
+        paris("SET", "key", 1)
+        sites.wait_settled()
+        virginia.kill(lose_files=True)
+        for folder in folders:
+            folder.with_suffix(".old").rename(folder)
+        with sites.partition(paris):
+            # Sentinels with regenerated files would rebuild the membership record, after which clients wait anyway.
+            for index, old in enumerate(virginia.sentinels):
+                virginia.start_node(index)
+                virginia.sentinels[index] = space.sentinel(old.name, (old.folder / f"{old.name}.conf").read_text(), port=old.port)
+            virginia.wait_whole()
+            assert_writes_wait_for_a_sync(sites, virginia)
 
 
 def test_a_site_recovers_from_a_jump_of_its_clock(space: Workspace) -> None:

@@ -89,12 +89,21 @@ TEST_F(SiteRoleTest, StrictElectionsCoverSeveralPrimariesInARow) {
   order_fence(2);
   order_follow(kOtherPeer, 2);
   ASSERT_TRUE(stream_.continued_as(kNewBranch));
+  stream_.forward("PING\r\n");
   elect(3);
   elect(4);
   EXPECT_EQ(events(), "complete stop complete ");
   EXPECT_TRUE(role_.has_sent_writes_of(kSavedId));
   EXPECT_TRUE(role_.has_sent_writes_of(kNewBranch));
   EXPECT_EQ(role_.site().epoch(), 5u);
+}
+
+TEST_F(SiteRoleTest, AVoterThatHasOnlyItsFilesMayBeStale) {
+  start_as_voter();
+  elect(2);
+  elect(3);
+  EXPECT_EQ(events(), "incomplete stop complete ");
+  EXPECT_TRUE(role_.has_sent_writes_of(kSavedId));
 }
 
 TEST_F(SiteRoleTest, NoLaterElectionCoversAnAcceptedLoss) {
