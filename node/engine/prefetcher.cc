@@ -6,6 +6,8 @@
 #include <utility>
 
 #include "node/collections/list_object.h"
+#include "node/keyspace/prefetched_lookups.h"
+#include "node/keyspace/site_tables.h"
 #include "node/types/touch.h"
 
 namespace holdfast::node {
@@ -69,6 +71,21 @@ constexpr uint32_t kOfObjects =
     entries[i] = keys_.prefetch_displaced(requests[i].session->db, batch_[i].hashes.key.hash);
   }
   if ((categories & kOfObjects) != 0) prefetch_objects(requests, entries);
+  if (keys_.site_tables() != nullptr) [[unlikely]]
+    prefetch_site_metadata(requests);
+}
+
+// At a site, a write also finds or adds its key in the table of metadata, where the key has the same hash.
+[[gnu::noinline]] void Prefetcher::prefetch_site_metadata(std::span<const Upcoming> requests) {
+  std::array<PrefetchedLookup, server::RequestHandler::kMaxPrefetched> writes;
+  size_t count = 0;
+  for (size_t i = 0; i < requests.size(); ++i) {
+    const KnownHash& key = batch_[i].hashes.key;
+    if (key.data == nullptr || !batch_[i].command->spec->has(command::kWrite)) continue;
+    const Dict& table = keys_.site_tables()->table(metadata_table(requests[i].session->db));
+    writes[count++] = {&table, key.hash, nullptr};
+  }
+  prefetch_lookups(std::span(writes).first(count));
 }
 
 // Goes on from each entry to its object. From there the object itself prefetches the rest, or the table of its elements

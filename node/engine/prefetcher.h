@@ -36,6 +36,7 @@ class Prefetcher {
 
  private:
   void prefetch_objects(std::span<const Upcoming> requests, std::span<const Entry* const> entries);
+  void prefetch_site_metadata(std::span<const Upcoming> requests);
 
   Keyspace& keys_;
   const CommandTable& table_;

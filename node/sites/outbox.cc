@@ -9,7 +9,7 @@ namespace holdfast::node::sites {
 
 namespace {
 
-uint8_t tree_of(Key key) { return static_cast<uint8_t>(std::hash<std::string_view>()(key.name)); }
+uint32_t hash_of_name(Key key) { return static_cast<uint32_t>(std::hash<std::string_view>()(key.name)); }
 
 size_t memory_in_set(const OwnedCell& cell) { return 4 * sizeof(void*) + sizeof cell + cell.name.size(); }
 
@@ -31,12 +31,12 @@ bool records_removal(KeyStore& key, Cell cell, const CellMetadata& metadata) {
 void Outbox::add(Key key, const ChangedParts& parts) {
   // The scan will find the change, but a key in the current batch must not be sent with half of a new clear.
   if (needs_scan_ && !(parts.whole && contains(key))) return;
-  const uint8_t tree = tree_of(key);
+  const uint32_t hash = hash_of_name(key);
   Tree::insert_commit_data place;
-  auto [unsent, is_new] = trees_[tree].insert_check(key, place);
+  auto [unsent, is_new] = tree_of(hash).insert_check(HashedKey(hash, key), place);
   if (is_new) {
-    unsent = trees_[tree].insert_commit(queue_.emplace_back(key), place);
-    unsent->tree = tree;
+    queue_.emplace_back(key).hash = hash;
+    unsent = tree_of(hash).insert_commit(queue_.back(), place);
     memory_ += memory_of(key);
   }
   unsent->whole |= parts.whole;
@@ -51,7 +51,8 @@ void Outbox::add_cells(Unsent& unsent, const std::vector<OwnedCell>& cells) {
 }
 
 bool Outbox::contains(Key key) {
-  return trees_[tree_of(key)].count(key) > 0 ||
+  const uint32_t hash = hash_of_name(key);
+  return tree_of(hash).count(HashedKey(hash, key)) > 0 ||
          std::ranges::any_of(begun_, [&](const Unsent& unsent) { return Key(unsent.key) == key; });
 }
 
@@ -70,24 +71,36 @@ void Outbox::begin_batch() {
 
 std::string Outbox::take(SiteStore& store, Round horizon, size_t bytes) {
   std::string keys;
+  size_t dequeued = 0;
   while (within_batch() && keys.size() < bytes) {
     if (!begun_.empty()) {
       Unsent& unsent = begun_.back();
-      Tree& tree = trees_[tree_of(unsent.key)];
-      if (const auto later = tree.find(unsent.key); later != tree.end())
+      const uint32_t hash = hash_of_name(unsent.key);
+      Tree& tree = tree_of(hash);
+      if (const auto later = tree.find(HashedKey(hash, unsent.key)); later != tree.end())
         unsent.whole |= std::exchange(later->whole, false);
       if (take_key(unsent, store, horizon, bytes, keys)) begun_.pop_back();
     } else if (scanning_) {
       scan_some(store, horizon);
     } else {
+      if (dequeued++ % SiteStore::kMaxPrefetched == 0) prefetch_front(store);
       Unsent& unsent = queue_.front();
-      trees_[unsent.tree].erase(Tree::s_iterator_to(unsent));
+      tree_of(unsent.hash).erase(Tree::s_iterator_to(unsent));
       if (!take_key(unsent, store, horizon, bytes, keys)) begun_.push_back(std::move(unsent));
       queue_.pop_front();
       --queued_in_batch_;
     }
   }
   return keys;
+}
+
+// Under load, a key has left the processor's cache by the time it is sent.
+void Outbox::prefetch_front(SiteStore& store) const {
+  std::array<Key, SiteStore::kMaxPrefetched> keys;
+  const size_t count = std::min(keys.size(), queued_in_batch_);
+  auto unsent = queue_.begin();
+  for (size_t i = 0; i < count; ++i, ++unsent) keys[i] = unsent->key;
+  store.prefetch(std::span(keys).first(count));
 }
 
 void Outbox::scan_some(SiteStore& store, Round horizon) {

@@ -7,6 +7,7 @@
 #include <deque>
 #include <set>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "node/sites/site_store.h"
@@ -44,19 +45,23 @@ class Outbox {
     explicit Unsent(Key key) : key(key) {}
 
     OwnedKey key;
-    uint8_t tree = 0;
+    uint32_t hash = 0;
     bool whole = false;
     bool string = false;
     bool divided = false;  // After another clear, the key is sent in one piece, so that the batch ends.
     std::set<OwnedCell> cells;
   };
+  // Comparing the hashes first avoids a cache miss for each name.
+  using HashedKey = std::pair<uint32_t, Key>;
   struct KeyOf {
-    using type = Key;
-    Key operator()(const Unsent& unsent) const { return unsent.key; }
+    using type = HashedKey;
+    HashedKey operator()(const Unsent& unsent) const { return {unsent.hash, unsent.key}; }
   };
   using Tree = boost::intrusive::set<Unsent, boost::intrusive::key_of_value<KeyOf>>;
 
   static size_t memory_of(Key key) { return sizeof(Unsent) + key.name.size(); }
+  Tree& tree_of(uint32_t hash) { return trees_[hash % trees_.size()]; }
+  void prefetch_front(SiteStore& store) const;
   void add_cells(Unsent& unsent, const std::vector<OwnedCell>& cells);
   bool contains(Key key);
   void scan_some(SiteStore& store, Round horizon);

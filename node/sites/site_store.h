@@ -8,6 +8,7 @@
 #include <cstdint>
 #include <functional>
 #include <optional>
+#include <span>
 #include <string_view>
 #include <vector>
 
@@ -53,6 +54,9 @@ class SiteStore {
 
   // The result is used only until the next call of open(), and only while the key's name exists.
   virtual KeyStore& open(Key key) = 0;
+  // Hints that these keys, at most kMaxPrefetched, are about to be opened.
+  static constexpr size_t kMaxPrefetched = 16;
+  virtual void prefetch(std::span<const Key>) {}
 
   using KeyVisitor = std::function<void(Key key, std::string_view header, bool has_cell_metadata)>;
   virtual uint64_t scan_metadata(uint64_t cursor, const KeyVisitor& visit) = 0;

@@ -134,6 +134,11 @@ def active_active(measured: Results) -> Iterator[str]:
     ]  # fmt: skip
     yield table(["", *site_costs.ROLES, f"{site_costs.SENDER} / {site_costs.ALONE}"], rows)
     yield paragraph(
+        "The sender handles each key three more times: it stores the key's metadata in a second table, reads both tables again to build "
+        "a packet, and scans the metadata until it can be removed. The AOF and each replica also receive four commands instead of one, "
+        "because a SET and its metadata form a transaction."
+    )
+    yield paragraph(
         "Visibility is the time from sending RPUSH at one site until BLPOP returns at the other, while ten clients offer "
         f"{site_costs.WRITE_RATE:,} SETs per second in pipelines of 10. The sites are on loopback, so add your network's one-way delay. "
         "During the partition, one site writes new keys with 16-byte names."

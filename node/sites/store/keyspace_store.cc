@@ -1,7 +1,11 @@
 #include "node/sites/store/keyspace_store.h"
 
+#include <array>
+
 #include "node/engine/node.h"
 #include "node/json/parser.h"
+#include "node/keyspace/prefetched_lookups.h"
+#include "node/keyspace/site_tables.h"
 #include "node/sites/store/merge_writer.h"
 
 namespace holdfast::node {
@@ -15,6 +19,19 @@ sites::KeyStore& KeyspaceStore::open(sites::Key key) {
   entry_.reset();
   metadata_.open(key);
   return *this;
+}
+
+void KeyspaceStore::prefetch(std::span<const sites::Key> keys) {
+  Keyspace* tables = keys_.site_tables();
+  if (tables == nullptr) return;
+  std::array<PrefetchedLookup, 2 * kMaxPrefetched> lookups;
+  size_t count = 0;
+  for (const sites::Key key : keys) {
+    const uint64_t hash = keys_.key_hash(key.db, key.name);
+    lookups[count++] = {&tables->table(metadata_table(key.db)), hash, nullptr};
+    lookups[count++] = {&keys_.table(key.db), hash, nullptr};
+  }
+  prefetch_lookups(std::span(lookups).first(count));
 }
 
 void KeyspaceStore::end_merge() {

@@ -3,6 +3,7 @@
 #include "node/collections/opened.h"
 #include "node/keyspace/scan_cursor.h"
 #include "node/keyspace/site_tables.h"
+#include "node/types/touch.h"
 
 namespace holdfast::node {
 
@@ -30,6 +31,16 @@ class CountedChange {
 
 bool holds_cells(const Entry& entry) { return !entry.is_string() && Opened<HashObject>(entry)->size() > 1; }
 
+// Prefetches the entries that the next steps of a scan will visit.
+void prefetch_scan(const Dict& table, uint64_t cursor, unsigned steps) {
+  constexpr size_t kUsualEntryBytes = 64;
+  const std::function<void(Entry&)> prefetch = [](const Entry& entry) {
+    prefetch_line(&entry);
+    prefetch_line(reinterpret_cast<const char*>(&entry) + kUsualEntryBytes - 1);
+  };
+  for (; steps > 0 && cursor != 0; --steps) cursor = table.scan(cursor, prefetch);
+}
+
 }  // namespace
 
 void MetadataTables::recount() {
@@ -56,6 +67,9 @@ uint64_t MetadataTables::scan(uint64_t cursor, const sites::SiteStore::KeyVisito
   const Dict& scanned = tables->table(metadata_table(db));
   const auto visit_entry = [&](const Entry& entry) { visit({db, entry.key()}, header_of(entry), holds_cells(entry)); };
   const uint64_t next = scanned.scan(scan_cursor(cursor * kScanUnit, scanned.seed()), std::ref(visit_entry));
+  // The entries are scattered, and their cache misses overlap only if many are prefetched together.
+  constexpr unsigned kPrefetchedSteps = 8;
+  if (++scan_steps_ % kPrefetchedSteps == 0) prefetch_scan(scanned, next, kPrefetchedSteps);
   if (next == 0) {
     do {
       if (++db == data_.database_count()) return 0;

@@ -55,6 +55,7 @@ class MetadataTables {
   KnownHash hash_;
   size_t bytes_ = 0;
   uint64_t additions_ = 0;
+  unsigned scan_steps_ = 0;
   std::string field_;
   Value::Scratch string_scratch_;
   HashObject::Scratch hash_scratch_;
