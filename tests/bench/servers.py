@@ -1,5 +1,6 @@
 """The makes that are compared, and a running server of one of them."""
 
+import collections
 import contextlib
 import os
 import pathlib
@@ -19,6 +20,8 @@ OTHER = "other"  # another build of Holdfast
 PEERS = (REDIS, VALKEY)
 
 _given_ports: set[int] = set()
+# While a socket is bound but does not listen, a server can take its port, but the kernel does not choose it for anything else.
+_reservations: collections.deque[socket.socket] = collections.deque(maxlen=16)
 
 
 class Failure(Exception):
@@ -28,8 +31,11 @@ class Failure(Exception):
 def free_port() -> int:
     """A loopback port that no earlier server of this run has had, so that no sentinel or replica still connects to it."""
     while True:
-        with socket.create_server(("127.0.0.1", 0)) as probe:
-            port = probe.getsockname()[1]
+        reservation = socket.socket()
+        reservation.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
+        reservation.bind(("127.0.0.1", 0))
+        _reservations.append(reservation)
+        port = reservation.getsockname()[1]
         if port not in _given_ports:
             _given_ports.add(port)
             return port
