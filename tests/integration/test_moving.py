@@ -19,7 +19,7 @@ def test_the_way_back_leaves_no_option_that_redis_refuses(space):
     known = space.node("redis", kind=REDIS).client().config_get("*")
     printed = subprocess.run([BIN / "holdfast-node", "--print-config"], capture_output=True, text=True, check=True).stdout
     ours = {re.match(r"(?:# )?(\S+)", line)[1] for line in printed.splitlines()} - set(known)
-    ours |= {"group-members"}  # A node accepts this line, but does not print it.
+    ours |= {"group-members", "site-user", "site-password"}  # A node accepts these lines, but does not print them.
     removed = "".join(re.findall(r"^own=(.*)$", "".join(block.text for block in blocks(PAGE)), re.M))
     assert ours == set(re.findall(r"[a-z]+-[a-z0-9-]+", removed)), f"{PAGE} removes other options"
 
