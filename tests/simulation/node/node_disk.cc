@@ -30,6 +30,7 @@ void HoldfastNode::load() {
 }
 
 void HoldfastNode::save() {
+  if (running_->records) running_->recorded = stream().offset();  // The snapshot has the writes of this turn too.
   if (persistence_ != Persistence::none) disk_.replace_data(snapshot(), node::DataOrigin::own);
 }
 
