@@ -100,6 +100,11 @@ void GroupedWorld::cut_power(Group& group) {
   for (size_t host = 0; host < Group::kHosts; ++host) group.kill(host, Crash::power);
 }
 
+void GroupedWorld::accept_loss(Group& group) {
+  for (Proxy& proxy : proxies_) proxy.loss_accepted(group);
+  group.accept_loss();
+}
+
 void GroupedWorld::run_storm(Group& group) {
   for (int left = 6; left > 0; --left) {
     const uint64_t choice = random().below(100);
@@ -110,7 +115,7 @@ void GroupedWorld::run_storm(Group& group) {
     } else if (choice < 55) {
       partition(0, 1);
     } else if (choice < 60 && settings.strict) {
-      group.accept_loss();
+      accept_loss(group);
     } else if (SentinelProcess& process = group.sentinel_at(group.any_host()); choice < 75 && process.up) {
       process.failover(group.name, {.coordinated = chance(0.5)});
     } else {

@@ -15,6 +15,7 @@ class Group;
 struct ProxiedRequest {
   std::vector<size_t> executions;  // the oracle's numbers
   bool acknowledged = false;
+  size_t may_count = 1;  // See Proxy::loss_accepted().
 };
 
 // Input that is on its way may still arrive after the proxy has closed its end.
