@@ -159,7 +159,10 @@ ProtocolReply ReplicaSender::answer_greeting(server::Session& session, const Cop
   if (env_.stream.is_replica()) return reply;  // it counts no voters, so twins need not displace each other
   std::vector<uint64_t> former;                // its last connection may not have ended for this node
   for (const auto& [id, other] : table_.all()) {
-    if (other.copy == greeting.copy && id != session.id && other.attached()) former.push_back(id);
+    if (other.copy != greeting.copy || id == session.id) continue;
+    // A delayed PSYNC on that connection must be refused, or its end would detach the voter for good.
+    table_.find(id)->greeted_in = UINT64_MAX;
+    if (other.attached()) former.push_back(id);
   }
   for (const uint64_t id : former) drop(id, "it has connected again");
   return reply;
@@ -207,7 +210,7 @@ ProtocolReply ReplicaSender::psync(server::Session& session, std::span<const std
   }
   // What it was told of the epoch's marker is not true any more.
   if (known && known->copy && known->greeted_in != env_.commits.promised()) {
-    return error("NOMASTERLINK A failover has begun since the handshake");
+    return error("NOMASTERLINK A failover or a newer connection has begun since the handshake");
   }
   if (auto refused = known ? module_guard::sync_refusal(*known, env_.host.required_features()) : std::nullopt) {
     if (env_.clock.now() >= next_refusal_warning_) {

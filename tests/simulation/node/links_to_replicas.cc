@@ -69,8 +69,13 @@ void LinksToReplicas::answer_greeting(Connection connection, Replica& replica) {
     replica.greeting.reset();
   } else if (!node_.stream().is_replica()) {
     // The end of its previous connection may not have reached this node.
-    disconnect_if(
-        [&](const Replica& other) { return other.greeting && other.greeting->copy == replica.greeting->copy; });
+    const auto is_same = [&](const Replica& other) {
+      return other.greeting && other.greeting->copy == replica.greeting->copy;
+    };
+    disconnect_if(is_same);
+    for (auto& [id, other] : replicas_) {
+      if (is_same(other)) other.greeted_in = UINT64_MAX;  // Its PSYNC will be refused.
+    }
   }
   replica.greeting_answered = true;
   replica.greeted_in = node_.commits().promised();
