@@ -72,7 +72,7 @@ def test_each_increment_counts_once_when_a_strict_primary_is_killed(space: Works
         load.assert_counted(virginia)
 
 
-@pytest.mark.parametrize("shape", tiers.cases(["classic", "joined"]))
+@pytest.mark.parametrize("shape", tiers.cases(["classic", "joined"], ci=["joined"]))
 def test_a_plain_failover_loses_no_replicated_write(space: Workspace, shape: str) -> None:
     with Sites(space, paris=shape, virginia="node") as sites:
         paris, virginia = sites.start()
