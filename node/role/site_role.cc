@@ -21,6 +21,8 @@ bool SiteRole::has_sent_writes_of(const RunId& id) const {
   return env_.config.site_name.empty() || id == env_.stream.id() || std::ranges::count(whole_branches_, id) > 0;
 }
 
+bool SiteRole::repeats_writes() const { return strict_.on() && !whole_branches_.empty(); }
+
 void SiteRole::start(bool complete) {
   if (!std::exchange(leads_, true)) env_.host.start_site(complete);
 }

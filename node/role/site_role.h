@@ -25,6 +25,8 @@ class SiteRole {
   bool is_cache() const;
   // Returns whether this primary has every write that its site has sent to others under this replication ID.
   bool has_sent_writes_of(const RunId& id) const;
+  // Returns whether proxies may repeat writes here that an earlier primary has executed but not committed.
+  bool repeats_writes() const;
 
   // --- For RoleMachine.
   // These call the host, unless the site is in that state already.

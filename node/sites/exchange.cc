@@ -7,7 +7,9 @@ namespace holdfast::node::sites {
 
 namespace {
 
-bool carries_changes(const Packet& packet) { return !packet.keys.empty() || !packet.reports.empty(); }
+bool carries_changes(const Packet& packet) {
+  return !packet.keys.empty() || !packet.reports.empty() || !packet.term_ends.empty();
+}
 
 // Returns whether a packet with this clock would wait for longer than it takes to replace a site link.
 bool is_far_ahead(HybridTime clock, WallTime now, const SiteOptions& options) {
@@ -58,6 +60,7 @@ bool Exchange::send() {
                 .epoch = site_.env.epoch(),
                 .acknowledges_probe = std::exchange(owes_acknowledgement_, false)};
   if (packet.ends_batch) packet.reports = std::exchange(batch_reports_, {});
+  if (sent_term_ends_ != state.term_ends) packet.term_ends = sent_term_ends_ = state.term_ends;
   packet.is_probe = packet.ends_batch && std::exchange(batch_is_probe_, false);
   note_progress(packet);
   if (carries_changes(packet)) latest_sent_ = std::max(latest_sent_, packet.clock);
@@ -86,6 +89,7 @@ Result<> Exchange::check(const Packet& packet) const {
   if (packet.round < state.round - 1 && state.report_of(peer_).round <= packet.round) {
     return fail("the peer has fallen behind this site");
   }
+  if (site_.rounds.conflicts_with(packet.term_ends)) return fail("the peer's writes could count twice here");
   // The peer would hold that packet until its time has come. A new site link sends the writes with the right time.
   if (is_far_ahead(latest_sent_, to_wall(state.clock.now(site_.env.wall_now())), site_.options)) {
     return fail("this node's clock has been set back, so its writes are sent again");
@@ -123,6 +127,7 @@ void Exchange::merge(const Packet& packet) {
   site_.state.clock.observe(packet.clock);
   // A clear removes the cells without metadata, so this site must first drop whatever the sender has dropped.
   site_.rounds.learn_round(packet.highest_round);
+  site_.rounds.learn_term_ends(packet.term_ends);
   const WallTime wall = site_.clock.now();
   Decoder keys(packet.keys);
   for (KeyChange change; read_key_change(keys, site_.store.databases(), change);) {

@@ -44,6 +44,7 @@ class Exchange {
   Outbox outbox_;
   Round batch_round_;  // in which the last batch began
   Reports batch_reports_;
+  TermEnds sent_term_ends_;
   bool batch_is_probe_ = false;
   uint64_t reports_version_ = 0;
   Instant heartbeat_at_;

@@ -80,7 +80,8 @@ void Handshake::choose_stance(Peer& peer) {
                               .peer = peer.name,
                               .peer_term = link.pair.rank.term,
                               .theirs = *link.theirs,
-                              .just_met = site_.env.now() - link.paired_at < kSilenceTimeout};
+                              .just_met = site_.env.now() - link.paired_at < kSilenceTimeout,
+                              .term_ends_conflict = site_.rounds.conflicts_with(link.theirs->term_ends)};
   Verdict verdict = judge_peer(comparison);
   if (verdict.stale && site_.accepted_writes) {
     site_.set_unshared();
@@ -106,7 +107,8 @@ void Handshake::send_status(Peer& peer) {
                 .round = site_.state.round,
                 .keys = heartbeat ? site_.store.key_count() : link.sent->keys,
                 .receiver = site_.state.standing_of(peer.name),
-                .receiver_is_silent = site_.rounds.silence_of(peer.name) >= kSilenceTimeout};
+                .receiver_is_silent = site_.rounds.silence_of(peer.name) >= kSilenceTimeout,
+                .term_ends = site_.state.term_ends};
   for (auto start = site_.state.starts.rbegin();
        start != site_.state.starts.rend() && status.views.size() < kComparedViews; ++start) {
     status.views.push_back(start->view);

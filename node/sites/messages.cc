@@ -12,6 +12,7 @@ namespace {
 // These are in the order of Message's alternatives.
 enum class MessageKind : uint8_t { greeting, refusal, status, packet, snapshot_piece };
 constexpr size_t kLengthBytes = 8;
+constexpr size_t kMaxStatusBytes = kMaxControlBytes + TermEnds::kMaxBytes;
 
 bool carries_value(const CellMetadata& metadata) { return metadata.put && !metadata.has_increments(); }
 
@@ -36,6 +37,7 @@ void put_body(std::string& to, const Status& status) {
   put_number(to, status.keys);
   put_standing(to, status.receiver);
   put_number(to, status.receiver_is_silent);
+  status.term_ends.put(to);
 }
 
 void put_body(std::string& to, const Packet& packet) {
@@ -48,6 +50,7 @@ void put_body(std::string& to, const Packet& packet) {
   put_word(to, packet.epoch);
   put_reports(to, packet.reports);
   put_string(to, packet.keys);
+  packet.term_ends.put(to);
 }
 
 void put_body(std::string& to, const SnapshotPiece& piece) {
@@ -80,6 +83,7 @@ Status read_status(Decoder& from) {
   status.keys = from.number();
   status.receiver = read_standing(from);
   status.receiver_is_silent = from.flag();
+  if (from.has_more()) status.term_ends = TermEnds::read(from);
   from.require(can_be_succeeded(status.receiver) && (status.dataset == 0) == (status.incarnation == 0));
   return status;
 }
@@ -112,6 +116,7 @@ Packet read_packet(Decoder& from, const SiteStore& store) {
   packet.reports = read_reports(from);
   for (const auto& [site, report] : packet.reports) from.require(can_be_succeeded(report.standing));
   packet.keys = from.string();
+  if (from.has_more()) packet.term_ends = TermEnds::read(from);
 
   Decoder keys(packet.keys);
   for (KeyChange change; read_key_change(keys, store.databases(), change);) {
@@ -155,11 +160,11 @@ Result<size_t> complete_message_size(std::string_view input, size_t limit) {
   const auto kind = static_cast<MessageKind>(input[kLengthBytes]);
   if (size <= kLengthBytes || kind > MessageKind::snapshot_piece)
     return fail("the peer does not speak the site protocol");
-  if (kind < MessageKind::packet) limit = std::min(limit, kMaxControlBytes);
+  if (kind < MessageKind::status) limit = std::min(limit, kMaxControlBytes);
+  if (kind == MessageKind::status) limit = std::min(limit, kMaxStatusBytes);
   if (size > limit) {
-    return fail(
-        "the peer sent a message of {} bytes, but the limit is {}{}", size, limit,
-        limit > kMaxControlBytes ? "; raise client-query-buffer-limit here, or delete the large key there" : "");
+    return fail("the peer sent a message of {} bytes, but the limit is {}{}", size, limit,
+                limit > kMaxStatusBytes ? "; raise client-query-buffer-limit here, or delete the large key there" : "");
   }
   return size <= input.size() ? size : 0;
 }

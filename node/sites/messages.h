@@ -19,7 +19,7 @@
 namespace holdfast::node::sites {
 
 inline constexpr uint64_t kProtocolVersion = 1;
-inline constexpr size_t kMaxControlBytes = 1024;  // of a message other than a packet or a piece of a snapshot
+inline constexpr size_t kMaxControlBytes = 1024;  // of a greeting, a refusal, or a status without its term ends
 inline constexpr size_t kComparedViews = 3;
 
 // Both sides speak the newest version that they share. Every version must begin its greeting with these fields, and may
@@ -58,6 +58,7 @@ struct Status {
   uint64_t keys = 0;        // when the site link was paired, or at the last heartbeat
   Standing receiver;        // what the sender knows about the receiver's site
   bool receiver_is_silent = false;
+  TermEnds term_ends;
   bool operator==(const Status&) const = default;
 };
 
@@ -71,6 +72,7 @@ struct Packet {
   uint64_t epoch = 0;     // as in the greeting
   bool is_probe = false;  // see lag_meter.h
   bool acknowledges_probe = false;
+  TermEnds term_ends;  // only if they have changed since the previous packet
 };
 
 struct SnapshotPiece {

@@ -14,6 +14,13 @@ uint64_t mixed(uint64_t hash, uint64_t word) {
   return hash ^ hash >> 31;
 }
 
+uint64_t mixed(uint64_t hash, std::string_view site, const Standing& standing) {
+  const auto& [incarnation, forgotten, term] = standing;
+  for (const char c : site) hash = mixed(hash, c);
+  for (const uint64_t word : {incarnation, uint64_t{forgotten}, term.time, term.writer}) hash = mixed(hash, word);
+  return hash;
+}
+
 }  // namespace
 
 Rounds::Rounds(SiteEnvironment& env, const SiteStore& store, SiteState& state, StateRecordWriter& record,
@@ -31,7 +38,20 @@ HybridTime Rounds::time_after(HybridTime known) const { return std::max(state_.c
 void Rounds::take_term() {
   const Standing known = state_.standing_of(state_.name);
   term_ = {time_after(known.term.time), env_.random().next()};
-  if (state_.exists()) begin_reporting(known.incarnation);
+  if (!state_.exists()) return;
+  end_term(term_, env_.repeats_writes());
+  begin_reporting(known.incarnation);
+}
+
+TermEnd Rounds::term_end(const Term& next, bool repeats_writes) const {
+  const uint64_t ended = mixed(0, state_.name, state_.standing_of(state_.name));
+  return {next.time, next.writer, ended, state_.round, store_.metadata_bytes() > 0, repeats_writes};
+}
+
+// This precedes each change of this site's own standing.
+void Rounds::end_term(const Term& next, bool repeats_writes) {
+  const TermEnd end = term_end(next, repeats_writes);
+  if (end.has_writes || end.repeats_writes) state_.term_ends.add(end);
 }
 
 void Rounds::found(const std::string& name) {
@@ -55,16 +75,15 @@ void Rounds::reports_changed() {
 View Rounds::compute_view() const {
   View view = 0;
   for (const auto& [site, report] : state_.reports) {
-    const auto& [incarnation, forgotten, term] = report.standing;
-    if (!forgotten && report.number == 0 && site != state_.name) continue;
-    for (const char c : site) view = mixed(view, c);
-    for (const uint64_t word : {incarnation, uint64_t{forgotten}, term.time, term.writer}) view = mixed(view, word);
+    if (!report.standing.forgotten && report.number == 0 && site != state_.name) continue;
+    view = mixed(view, site, report.standing);
   }
   return view;
 }
 
 void Rounds::learn(std::string_view site, const Report& report) {
   if (report <= state_.report_of(site)) return;
+  if (site == state_.name) end_term({time_after(0), env_.random().next()}, false);
   state_.reports[std::string(site)] = report;
   heard_from(site);
   reports_changed();
@@ -116,6 +135,20 @@ Nanos Rounds::silence_of(std::string_view site) const {
 void Rounds::learn_round(Round round) {
   if (round <= state_.highest_round) return;
   state_.highest_round = round;
+  state_.term_ends.drop_settled(state_.horizon());
+  record_.state_changed();
+}
+
+bool Rounds::conflicts_with(const TermEnds& ends) const {
+  if (ends.empty()) return false;
+  TermEnds own = state_.term_ends;
+  own.add(term_end({time_after(0)}, false));
+  return own.conflict_with(ends);
+}
+
+void Rounds::learn_term_ends(const TermEnds& ends) {
+  if (ends.empty()) return;
+  state_.term_ends.add_unsettled(ends, state_.horizon());
   record_.state_changed();
 }
 

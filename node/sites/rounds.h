@@ -59,6 +59,11 @@ class Rounds {
   // Returns the most silent of the members that the next round waits for, or else this site.
   std::string_view laggard() const;
 
+  // --- Term ends.
+  // Returns whether the data of a peer with these may repeat a write that this node has, even one of its current term.
+  bool conflicts_with(const TermEnds& ends) const;
+  void learn_term_ends(const TermEnds& ends);
+
   // --- Durability.
   // Propagates the changes to the site state, if there are any.
   void propagate();
@@ -73,6 +78,8 @@ class Rounds {
   };
 
   HybridTime time_after(HybridTime known) const;
+  TermEnd term_end(const Term& next, bool repeats_writes) const;
+  void end_term(const Term& next, bool repeats_writes);
   void begin_reporting(uint64_t incarnation);
   void reports_changed();
   View compute_view() const;

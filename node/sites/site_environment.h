@@ -51,6 +51,8 @@ class SiteEnvironment {
   virtual uint64_t epoch() const = 0;  // the Sentinel epoch, or 0 without a group ID
   // Returns whether every promotable replica announces this site's name.
   virtual bool replicas_have_site_name() const = 0;
+  // Returns whether proxies may repeat writes here that an earlier primary has executed but not committed.
+  virtual bool repeats_writes() const = 0;
   // Adds a state record to the AOF and the replication stream, within the current transaction if there is one.
   virtual void propagate(std::string_view record) = 0;
   // Asks for an fsync and for acknowledgements of everything propagated so far. Returns the offset to wait for.

@@ -4,6 +4,12 @@
 
 namespace holdfast::node::sites {
 
+namespace {
+
+enum StateFlags : uint8_t { kUnshared = 1, kHasTermEnds = 2, kStateFlags = 3 };
+
+}  // namespace
+
 bool is_valid_site_name(std::string_view name) {
   const auto is_allowed = [](char c) {
     return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9') || c == '.' || c == '-' ||
@@ -75,7 +81,8 @@ void put_state(std::string& to, const SiteState& state) {
   }
   put_number(to, state.settled_time);
   put_term(to, state.advanced_in);
-  put_number(to, state.unshared);
+  put_number(to, (state.unshared ? kUnshared : 0) | (state.term_ends.empty() ? 0 : kHasTermEnds));
+  state.term_ends.put(to);
 }
 
 std::string read_site_name(Decoder& from) {
@@ -112,7 +119,9 @@ SiteState read_state(Decoder& from) {
   for (ReportedView& reported : state.reported_views) reported = {from.word(), from.round()};
   state.settled_time = from.up_to(state.clock.latest());
   state.advanced_in = read_term(from);
-  state.unshared = from.flag();
+  const uint64_t flags = from.up_to(kStateFlags);
+  state.unshared = (flags & kUnshared) != 0;
+  if (flags & kHasTermEnds) state.term_ends = TermEnds::read(from);
   from.require(state.round > 0 && state.reports.contains(state.name) && !state.standing_of(state.name).forgotten);
   return state;
 }

@@ -11,6 +11,7 @@
 #include "common/base/result.h"
 #include "node/sites/encoding.h"
 #include "node/sites/stamp.h"
+#include "node/sites/term_ends.h"
 
 namespace holdfast::node::sites {
 
@@ -79,6 +80,7 @@ struct SiteState {
   HybridTime settled_time = 0;               // Every write from before this time has arrived.
   Term advanced_in;                          // the last term in which this site began a round
   bool unshared = false;                     // Writes were accepted on data that may be stale.
+  TermEnds term_ends;
 
   bool exists() const { return dataset != 0; }
   Round horizon() const;

@@ -41,9 +41,14 @@ Verdict judge_same_dataset(const Comparison& c) {
     return {Stance::wait, "the node that was reached is no longer its site's newest primary"};
   if (c.own.round < c.theirs.round - 1) return judge_stale_site(c);
   // A third site may have relayed a report that is newer than the status.
-  if (known.standing.term == c.peer_term && known.round > c.theirs.round) return {Stance::link};
-  if (c.theirs.round < c.own.round - 1) return {Stance::wait, "the peer is stale, so it has to sync"};
-  if (!shares_recent_round(c.own, c.theirs)) return {Stance::diverged, kSeparateHistories};
+  const bool status_is_old = known.standing.term == c.peer_term && known.round > c.theirs.round;
+  if (!status_is_old) {
+    if (c.theirs.round < c.own.round - 1) return {Stance::wait, "the peer is stale, so it has to sync"};
+    if (!shares_recent_round(c.own, c.theirs)) return {Stance::diverged, kSeparateHistories};
+  }
+  if (c.term_ends_conflict) {
+    return {Stance::diverged, "a site has returned to data from before a failover, so its writes could count twice"};
+  }
   return {Stance::link};
 }
 

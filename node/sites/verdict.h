@@ -18,6 +18,7 @@ struct Comparison {
   const Status& theirs;
   // The two primaries have only just met, so news of a membership may still be on its way through a third site.
   bool just_met = false;
+  bool term_ends_conflict = false;
 };
 
 struct Verdict {

@@ -103,6 +103,7 @@ class Subject final : private SiteEnvironment {
   void log(Notice::Level, std::string_view) override {}
   uint64_t epoch() const override { return 0; }
   bool replicas_have_site_name() const override { return true; }
+  bool repeats_writes() const override { return true; }
   int64_t request_durability() override { return 0; }
   Durability durability(int64_t) const override { return Durability::reached; }
   bool begin_merge() override { return true; }

@@ -127,6 +127,46 @@ def test_no_other_site_sees_an_uncommitted_write(space: Workspace, through_proxi
         assert not is_in_aof(virginia.primary, b"uncommitted")
 
 
+@pytest.mark.ci
+def test_a_repeated_increment_counts_once_when_the_replaced_primary_is_forced_back(space: Workspace) -> None:
+    with Sites(space, paris="recommended", virginia="node", tokyo="node") as sites:
+        paris, virginia, tokyo = sites.start()
+        old, others = paris.primary, paris.replicas
+        # The partition stalls the rounds, so the old primary's data does not become stale.
+        with sites.partition(tokyo), PlainClient(paris.proxy.port) as client:
+            client.send("PING")
+            assert client.file.readline() == b"+PONG\r\n"
+            for sentinel in paris.sentinels:
+                sentinel.pause()  # Otherwise the primary could drop its voters and commit the write.
+            with PlainClient(old.port) as operator:
+                operator.send("ACL SETUSER default -psync", "CLIENT KILL TYPE replica")
+                poll(lambda: all(node.info("replication")["master_link_status"] == "down" for node in others), 60, "replication stops")
+            client.send("INCR repeated")
+            poll(lambda: is_in_aof(old, b"repeated"), 60, "the primary has the uncommitted write")
+            old.kill()
+            for sentinel in paris.sentinels:
+                sentinel.resume()
+            assert client.file.readline() == b":1\r\n"
+            poll(lambda: virginia("GET", "repeated") == "1", 60, "the repeated write reaches the peer")
+            for node in others:
+                node.kill()
+            old = restart(paris, old)
+
+            def force() -> bool:
+                if old.info("sites").get("site_peer0"):
+                    return True
+                call(paris.sentinels[0], "SENTINEL", "FAILOVER", "paris", "TO", "127.0.0.1", old.port, "ACCEPT-LOSS")
+                return False
+
+            poll(force, 60, "the old primary leads its site again", 0.5)
+            sites.wait_state("diverged", paris, virginia)
+            assert [site("GET", "repeated") for site in (paris, virginia)] == ["1", "1"]
+            assert call(old, "SITE", "JOIN", "virginia") == "OK"
+            sites.wait_linked(paris, virginia)
+        sites.wait_settled()
+        assert tokyo("GET", "repeated") == "1"
+
+
 def is_in_aof(node: Server, text: bytes) -> bool:
     return any(text in path.read_bytes() for path in node.folder.glob("appendonlydir/*"))
 

@@ -216,6 +216,8 @@ MUTATIONS = [
     Mutation("send-uncommitted", SITE_GROUPS, STRICT_MACHINE,
              "env_.host.wait_for_copies(gated);", "env_.host.wait_for_copies(false);"),
     Mutation("resume-after-crash", SITE_GROUPS, "node/proxy/resume_verdict.cc", "claim.in_flight && !has_sent_writes", "false"),
+    Mutation("replaced-primary-merges", SITE_GROUPS, SITE_ROLE, "strict_.on() && !whole_branches_.empty()", "false"),
+    Mutation("repeated-write-is-relayed", SITE_SCENARIOS, SITE_EXCHANGE, "site_.rounds.conflicts_with(packet.term_ends)", "false"),
     Mutation("every-takeover-is-complete", SITE_GROUPS, SITE_ROLE, "start_site(complete);", "start_site(true);"),
     Mutation("handover-disconnects-clients", SITE_GROUPS, SITE_ROLE, "if (whole)", "if (false)"),
     Mutation("site-outlives-the-role", SITE_GROUPS, SITE_ROLE, "env_.host.stop_site();", "{}"),

@@ -17,6 +17,7 @@ const GroupedWorld::Event& GroupedWorld::event_of(uint64_t seed) {
       {"detach_replica", &GroupedWorld::detach_replica, Faults::failovers},
       {"join", &GroupedWorld::join, Faults::disasters},
       {"cut_power", &GroupedWorld::cut_power, Faults::disasters},
+      {"revive_replaced_primary", &GroupedWorld::revive_replaced_primary, Faults::disasters, Seconds(3)},
       {"storm", &GroupedWorld::run_storm, Faults::disasters, Seconds(3)},
   };
   return kEvents[seed / 2 % std::size(kEvents)];
@@ -100,9 +101,20 @@ void GroupedWorld::cut_power(Group& group) {
   for (size_t host = 0; host < Group::kHosts; ++host) group.kill(host, Crash::power);
 }
 
-void GroupedWorld::accept_loss(Group& group) {
-  for (Proxy& proxy : proxies_) proxy.loss_accepted(group);
-  group.accept_loss();
+// The old primary still has the writes that the proxy has repeated on its successor.
+void GroupedWorld::revive_replaced_primary(Group& group) {
+  const size_t old = group.leader().host;
+  if (settings.sites > 2) partition(pick({0, 1}), 2);
+  lose_lagging_primary(group);
+  run_load(between(200, 2000));
+  for (size_t host = 0; host < Group::kHosts; ++host) group.kill(host, Crash::killed);
+  heal();
+  group.network().heal();
+  group.node(old).start();
+  for (int attempts = 0; settings.strict && attempts < 10 && group.primary_at(old) == nullptr; ++attempts) {
+    group.accept_loss(old);
+    run_load(Millis(500));
+  }
 }
 
 void GroupedWorld::run_storm(Group& group) {
@@ -115,7 +127,7 @@ void GroupedWorld::run_storm(Group& group) {
     } else if (choice < 55) {
       partition(0, 1);
     } else if (choice < 60 && settings.strict) {
-      accept_loss(group);
+      group.accept_loss(group.any_host());
     } else if (SentinelProcess& process = group.sentinel_at(group.any_host()); choice < 75 && process.up) {
       process.failover(group.name, {.coordinated = chance(0.5)});
     } else {

@@ -138,9 +138,9 @@ void Group::kill(size_t host, HoldfastNode::Crash how) {
   if (with_host) sentinel_at(host).crash();
 }
 
-void Group::accept_loss() {
+void Group::accept_loss(size_t host) {
   SentinelProcess& process = sentinel_at(any_host());
-  const HoldfastNode& target = node(any_host());
+  const HoldfastNode& target = node(host);
   if (!process.up) return;
   note("an operator accepts a loss at {}", target.name());
   process.failover(name, {.target = target.address, .accepts_loss = true});

@@ -42,7 +42,7 @@ class Group final : public NodeWorld {
   HoldfastNode& leader() const { return node(newest_); }
   void kill(size_t host, HoldfastNode::Crash how);
   void split() { partition(kHosts); }
-  void accept_loss();
+  void accept_loss(size_t host);
   // Ends the partitions, and starts all processes that are down.
   void repair();
 

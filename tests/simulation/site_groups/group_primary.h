@@ -15,7 +15,6 @@ class Group;
 struct ProxiedRequest {
   std::vector<size_t> executions;  // the oracle's numbers
   bool acknowledged = false;
-  size_t may_count = 1;  // See Proxy::loss_accepted().
 };
 
 // Input that is on its way may still arrive after the proxy has closed its end.
@@ -46,6 +45,7 @@ class GroupPrimary final : public Primary {
   bool has_passed_gate(int64_t offset) const override { return node.has_passed_gate(offset); }
   uint64_t epoch() const override { return node.role().site().epoch(); }
   bool replicas_have_site_name() const override { return node.role().site_durability().replicas_have_site_name(); }
+  bool repeats_writes() const override { return node.role().site().repeats_writes(); }
   int64_t request_durability() override;
   Durability durability(int64_t ticket) const override { return node.role().site_durability().check(ticket); }
 

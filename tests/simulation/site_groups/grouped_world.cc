@@ -124,7 +124,7 @@ void GroupedWorld::recover() {
       if (is_clean(*whole_at) && all_linked() && std::ranges::all_of(proxies_, &Proxy::is_idle)) return check_settled();
       if (checks % 8 == 0) join_diverged_sites();
     } else if (settings.strict && settings.faults == Faults::disasters && checks % 32 == 0) {
-      accept_loss(*broken);
+      broken->accept_loss(broken->any_host());
     }
     if (now() - began > Seconds(200))
       fail(broken == groups_.end() ? "the sites do not settle" : "a group does not recover");

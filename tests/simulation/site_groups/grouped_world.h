@@ -52,7 +52,7 @@ class GroupedWorld final : public World {
   void detach_replica(Group& group);
   void join(Group& group);
   void cut_power(Group& group);
-  void accept_loss(Group& group);
+  void revive_replaced_primary(Group& group);
   void run_storm(Group& group);
 
   const Event& event_;

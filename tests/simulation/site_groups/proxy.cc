@@ -88,15 +88,10 @@ void Proxy::read_replies() {
   client_.to_client().clear();
 }
 
-void Proxy::loss_accepted(const Group& group) {
-  if (&group != &group_) return;
-  for (ProxiedRequest& request : requests_) request.may_count = std::max<size_t>(request.executions.size(), 1);
-}
-
 void Proxy::check(const Writes& kept, bool keeps_acknowledged) const {
   for (const ProxiedRequest& request : requests_) {
     const size_t counted = std::ranges::count_if(request.executions, [&](size_t write) { return kept[write]; });
-    if (counted > request.may_count) group_.fail("an increment through the proxy counts twice");
+    if (counted > 1) group_.fail("an increment through the proxy counts twice");
     if (counted == 0 && request.acknowledged && keeps_acknowledged) group_.fail("an acknowledged increment is lost");
   }
 }

@@ -24,8 +24,6 @@ class Proxy {
   // Returns the process to which it leads connections, if that is a primary.
   GroupPrimary* target() const;
   bool is_idle() const { return answered_ == requests_.size(); }
-  // ACCEPT-LOSS on a replaced primary revives its uncommitted writes, so requests that were already resent may count again.
-  void loss_accepted(const Group& group);
   // Checks the requests against the writes that the sites have in the end.
   void check(const Writes& kept, bool keeps_acknowledged) const;
 

@@ -5,7 +5,10 @@
 namespace holdfast::simulation::sites {
 
 ModelPrimary::ModelPrimary(World& world, int site, Dataset dataset, Takeover takeover)
-    : Primary(world, site, std::move(dataset)), sentinel_epoch(world.sites[site].epoch), replica(data) {
+    : Primary(world, site, std::move(dataset)),
+      sentinel_epoch(world.sites[site].epoch),
+      replica(data),
+      elected_(world.settings.strict && takeover == Takeover::complete) {
   start(takeover);
 }
 

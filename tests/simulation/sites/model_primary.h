@@ -19,6 +19,7 @@ class ModelPrimary final : public Primary {
   bool has_passed_gate(int64_t offset) const override;
   uint64_t epoch() const override { return sentinel_epoch; }
   bool replicas_have_site_name() const override { return replica_has_name; }
+  bool repeats_writes() const override { return elected_; }
   int64_t request_durability() override { return gate_offset(); }
   Durability durability(int64_t offset) const override;
 
@@ -39,6 +40,7 @@ class ModelPrimary final : public Primary {
   int64_t gate_offset() override;
   void install(Dataset synced) override;
 
+  const bool elected_;  // in strict mode
   std::deque<Transaction> stream_;
   int64_t replicated_ = 0;
   MetadataSweep replica_sweep_;

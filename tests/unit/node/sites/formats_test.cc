@@ -24,7 +24,8 @@ void write_every_type(TestSite& site) {
 
 std::string packet_of(const TestSite& site, std::string_view keys) {
   const SiteState& state = site.state;
-  return encode_message(Packet{state.round, state.highest_round, state.clock.latest(), true, state.reports, keys});
+  return encode_message(Packet{state.round, state.highest_round, state.clock.latest(), true, state.reports, keys, 0,
+                               false, false, state.term_ends});
 }
 
 class SiteFormats : public ::testing::Test {
@@ -34,6 +35,7 @@ class SiteFormats : public ::testing::Test {
     source.state.reported_views = {{11, 12}};
     source.state.advanced_in = {13, 14};
     source.state.unshared = true;
+    source.state.term_ends.add({15, 16, 17, 18, true, false});
     source.record.state_replaced();
     write_every_type(source);
     saved = source.record.finish(source.state);
@@ -42,8 +44,8 @@ class SiteFormats : public ::testing::Test {
 
   std::vector<std::string> messages() const {
     return {encode_message(Greeting{1, 2, "paris", 16, 3, {4, 5}}), encode_message(Refusal{"no"}),
-            encode_message(Status{Stance::link, 1, 2, 3, {4, 5}, 6, {7, true, {8, 9}}, true}), packet_of(source, keys),
-            encode_message(SnapshotPiece{true, "bytes"})};
+            encode_message(Status{Stance::link, 1, 2, 3, {4, 5}, 6, {7, true, {8, 9}}, true, source.state.term_ends}),
+            packet_of(source, keys), encode_message(SnapshotPiece{true, "bytes"})};
   }
   std::string damaged(std::string bytes) {
     do {
