@@ -46,7 +46,6 @@ struct AttachedReplica {
   bool old_sync = false;           // connected by SYNC: gets no +FULLRESYNC line, and may never send acknowledgements
   std::optional<RunId> copy{};     // strict mode: the id of its copy of the data
   std::optional<RunId> process{};  // see CopyGreeting
-  uint64_t greeted_in = 0;         // what this node had promised when it answered the greeting
   bool counts = true;              // for WAIT
   ReplicaPhase phase = ReplicaPhase::announced;
   int64_t acked = 0;

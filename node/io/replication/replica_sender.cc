@@ -155,16 +155,9 @@ ProtocolReply ReplicaSender::answer_greeting(server::Session& session, const Cop
       env_.commits.greeted(greeting, {session.id, fmt::format("{}:{}", replica.peer_ip, replica.port)});
   if (reply.kind != ProtocolReply::Kind::status) return reply;
   replica.copy = greeting.copy;
-  replica.greeted_in = env_.commits.promised();
-  if (env_.stream.is_replica()) return reply;  // it counts no voters, so twins need not displace each other
-  std::vector<uint64_t> former;                // its last connection may not have ended for this node
-  for (const auto& [id, other] : table_.all()) {
-    if (other.copy != greeting.copy || id == session.id) continue;
-    // A delayed PSYNC on that connection must be refused, or its end would detach the voter for good.
-    table_.find(id)->greeted_in = UINT64_MAX;
-    if (other.attached()) former.push_back(id);
+  for (const uint64_t replaced : voters_.accept(session.id, greeting.copy, env_.commits.promised(), env_.stream)) {
+    drop(replaced, "it has connected again");
   }
-  for (const uint64_t id : former) drop(id, "it has connected again");
   return reply;
 }
 
@@ -208,10 +201,7 @@ ProtocolReply ReplicaSender::psync(server::Session& session, std::span<const std
   if (env_.stream.is_replica() && !env_.link_up() && !catches_up) {
     return error("NOMASTERLINK Can't SYNC while not connected with my master");
   }
-  // What it was told of the epoch's marker is not true any more.
-  if (known && known->copy && known->greeted_in != env_.commits.promised()) {
-    return error("NOMASTERLINK A failover or a newer connection has begun since the handshake");
-  }
+  if (auto refused = voters_.psync_refusal(session.id, env_.commits.promised())) return error(std::move(*refused));
   if (auto refused = known ? module_guard::sync_refusal(*known, env_.host.required_features()) : std::nullopt) {
     if (env_.clock.now() >= next_refusal_warning_) {
       next_refusal_warning_ = env_.clock.now() + kRefusalWarningPeriod;
@@ -344,6 +334,7 @@ void ReplicaSender::session_closed(server::Session& session) {
 // Stops serving a replica, but leaves its connection open.
 void ReplicaSender::detach(uint64_t id) {
   env_.commits.connection_closed(id);
+  voters_.closed(id);
   const auto it = attachments_.find(id);
   if (it == attachments_.end()) return;
   it->second.session->set_output_source(nullptr);

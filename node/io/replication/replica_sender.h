@@ -34,6 +34,7 @@
 #include "node/replication/replica_table.h"
 #include "node/replication/replication.h"
 #include "node/replication/replication_log.h"
+#include "node/replication/voter_connections.h"
 
 namespace holdfast::node {
 
@@ -156,6 +157,7 @@ class ReplicaSender final : public Acknowledgements, private FullSyncReplicas {
   std::string spill_error_;             // empty while spilling works
   FullSync full_sync_;                  // declared before attachments_, which hold its payloads
   ReplicaTable table_;
+  VoterConnections voters_;
   module_guard::ExpectedNodes expected_outdated_;
   std::map<uint64_t, Attachment> attachments_;
   std::map<uint64_t, std::pair<server::Session*, CopyGreeting>> greetings_;  // unanswered

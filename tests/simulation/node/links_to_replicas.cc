@@ -67,18 +67,13 @@ void LinksToReplicas::answer_greeting(Connection connection, Replica& replica) {
   if (reply.kind == node::ProtocolReply::Kind::none) return;
   if (reply.kind == node::ProtocolReply::Kind::error) {
     replica.greeting.reset();
-  } else if (!node_.stream().is_replica()) {
-    // The end of its previous connection may not have reached this node.
-    const auto is_same = [&](const Replica& other) {
-      return other.greeting && other.greeting->copy == replica.greeting->copy;
-    };
-    disconnect_if(is_same);
-    for (auto& [id, other] : replicas_) {
-      if (is_same(other)) other.greeted_in = UINT64_MAX;  // Its PSYNC will be refused.
+  } else {
+    const uint64_t promised = node_.commits().promised();
+    for (const Connection replaced : voters_.accept(connection, replica.greeting->copy, promised, node_.stream())) {
+      if (replicas_.at(replaced).phase != Phase::handshake) disconnect(replaced);
     }
   }
   replica.greeting_answered = true;
-  replica.greeted_in = node_.commits().promised();
   node_.send(connection, wire_form(reply));
 }
 
@@ -93,10 +88,10 @@ void LinksToReplicas::psync(Connection connection, Replica& replica, Argv argv) 
   if (const auto reply = node_.role().psync({connection, replica.address}, argv)) {
     return node_.send(connection, wire_form(*reply));
   }
-  const bool greeting_outdated = replica.greeting && replica.greeted_in != node_.commits().promised();
   const bool catches_up = node_.role().lends_to(connection);
-  if ((stream.is_replica() && !node_.role().link_up() && !catches_up) || greeting_outdated) {
-    return node_.send(connection, "-NOMASTERLINK\r\n");
+  if (stream.is_replica() && !node_.role().link_up() && !catches_up) return node_.send(connection, "-NOMASTERLINK\r\n");
+  if (const auto refused = voters_.psync_refusal(connection, node_.commits().promised())) {
+    return node_.send(connection, wire_form(node::ProtocolReply::error(*refused)));
   }
   const Dataset& data = node_.entries();
   if (const node::PsyncDecision decision = node::decide_psync(stream, argv[1], *parse_int64(argv[2]));
@@ -170,6 +165,7 @@ void LinksToReplicas::end_turn() {
 
 void LinksToReplicas::ended(Connection connection) {
   const auto gone = replicas_.extract(connection);
+  voters_.closed(connection);
   node_.role().connection_closed(connection);
   node_.commits().connection_closed(connection);
   if (gone && gone.mapped().greeting && gone.mapped().phase == Phase::online) {

@@ -11,6 +11,7 @@
 
 #include "common/resp/request_parser.h"
 #include "node/replication/commit_listener.h"
+#include "node/replication/voter_connections.h"
 #include "tests/simulation/kit/sockets.h"
 
 namespace holdfast::simulation {
@@ -47,7 +48,6 @@ class LinksToReplicas {
     std::optional<node::CopyGreeting> greeting;
     std::optional<RunId> process{};
     bool greeting_answered = false;
-    uint64_t greeted_in = 0;  // the epoch that this node had promised when it answered
     int64_t sent = 0, acked = 0;
   };
   using Argv = std::span<const std::string_view>;
@@ -64,6 +64,7 @@ class LinksToReplicas {
   HoldfastNode& node_;
   resp::RequestParser parser_;
   std::map<Connection, Replica> replicas_;
+  node::VoterConnections voters_;
   Instant pinged_at_;
 };
 
