@@ -37,10 +37,6 @@ class WriteStatus {
     if (applies) obstacles_ |= static_cast<uint32_t>(obstacle);
     return *this;
   }
-  constexpr WriteStatus& remove(Obstacle obstacle) {
-    obstacles_ &= ~static_cast<uint32_t>(obstacle);
-    return *this;
-  }
   template <class... Obstacles>
   constexpr bool has(Obstacles... any_of) const {
     return (obstacles_ & (static_cast<uint32_t>(any_of) | ...)) != 0;

@@ -61,8 +61,8 @@ Result<> check_memory(Node& node, uint64_t needed) {
 // A restore is refused whenever a write would be refused or delayed, except for reasons that go with the present data.
 // During a site sync, the sync itself is why clients get LOADING.
 bool allows_restore(WriteStatus status, bool syncs_site) {
-  if (syncs_site) status.remove(Obstacle::loading);
-  return status.remove(Obstacle::memory).remove(Obstacle::site_limit).remove(Obstacle::site_wait).accepted();
+  return status.accepted_but_for(Obstacle::memory, Obstacle::site_limit, Obstacle::site_wait, Obstacle::loading) &&
+         (syncs_site || !status.has(Obstacle::loading));
 }
 
 Result<std::string> adopt_saved_state(std::string_view saved, std::string_view name) {
