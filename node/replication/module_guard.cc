@@ -45,8 +45,12 @@ void ExpectedNodes::observe(const AttachedReplica& replica, Instant now) {
   if (replica.module_types) last_seen_.erase(replica.name());
 }
 
-void ExpectedNodes::forget_before(Instant oldest) {
-  std::erase_if(last_seen_, [oldest](const auto& node) { return node.second < oldest; });
+void ExpectedNodes::refresh(const ReplicaTable& table, Instant now, Seconds timeout) {
+  // The table is ordered by age, so an upgraded replica overrides the half-open connection of its former process.
+  for (const auto& [id, replica] : table.all()) {
+    if (replica.attached()) observe(replica, now);
+  }
+  std::erase_if(last_seen_, [&](const auto& node) { return now - node.second > timeout; });
 }
 
 std::optional<std::string> ExpectedNodes::write_refusal(RequiredFeatures dataset) const {

@@ -31,7 +31,8 @@ class ExpectedNodes {
   void add(const std::string& address, Instant now) { last_seen_[address] = now; }
   // Adds an outdated replica, or removes one that has been upgraded.
   void observe(const AttachedReplica& replica, Instant now);
-  void forget_before(Instant oldest);
+  // Observes the attached replicas, and forgets the nodes that have been gone for `timeout`. Call it every second.
+  void refresh(const ReplicaTable& table, Instant now, Seconds timeout);
 
   bool empty() const { return last_seen_.empty(); }
   std::optional<std::string> write_refusal(RequiredFeatures dataset) const;

@@ -7,7 +7,7 @@ import pytest
 import redis
 
 from deployments import PREVIOUS
-from harness import REDIS, Group, poll, rewrites_done
+from harness import REDIS, Group, Workspace, poll, rewrites_done
 
 pytestmark = pytest.mark.ours
 needs_previous = pytest.mark.skipif(not PREVIOUS, reason="HOLDFAST_PREVIOUS_BIN is not set")
@@ -79,6 +79,16 @@ def test_the_first_key_waits_for_an_old_node_that_may_return(space):
     assert is_refused(client, old)
     replica_of(space, node, "upgraded", port=old.port)
     assert not is_refused(client, old)
+
+
+@needs_previous
+def test_an_old_connection_that_outlasts_the_upgrade_does_not_delay_the_first_key(space: Workspace) -> None:
+    primary = space.node("primary", CONF)
+    old = replica_of(space, primary, "old", argv0=OLD)
+    replica_of(space, primary, "upgraded", f"replica-announce-port {old.port}\n")
+    assert is_refused(primary.client(), old)
+    old.kill()
+    poll(lambda: not is_refused(primary.client(), old), 10, "the primary accepts the write")
 
 
 @needs_previous

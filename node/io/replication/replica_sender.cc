@@ -340,7 +340,6 @@ void ReplicaSender::detach(uint64_t id) {
   it->second.session->set_output_source(nullptr);
   attachments_.erase(it);
   const AttachedReplica* replica = table_.find(id);
-  if (replica != nullptr) expected_outdated_.observe(*replica, env_.clock.now());
   if (replica && replica->copy && replica->phase == ReplicaPhase::online) env_.commits.detached(*replica->copy);
   if (attachments_.empty()) alone_since_ = env_.clock.now();
   full_sync_.remove(id);
@@ -556,7 +555,7 @@ void ReplicaSender::run_cron() {
     }
   }
   report_modules();
-  expected_outdated_.forget_before(env_.clock.now() - env_.config.timeout);
+  expected_outdated_.refresh(table_, now, env_.config.timeout);
   full_sync_.each_second();
   for (const uint64_t id : table_.silent(now, env_.config.timeout)) drop(id, "it timed out");
   env_.stream.stream().each_second();
