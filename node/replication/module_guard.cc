@@ -68,18 +68,18 @@ PsyncDecision checked(PsyncDecision decision, const AttachedReplica& replica, co
           "Partial resynchronization not accepted: the replica cannot apply the JSON or Bloom filter commands in the backlog"};
 }
 
-std::vector<std::string> take_warnings(ReplicaTable& table, RequiredFeatures dataset) {
+std::vector<std::string> take_warnings(ReplicaTable& table, RequiredFeatures dataset, bool sent_module_writes) {
   std::vector<std::string> warnings;
-  if (!dataset.json && !dataset.bloom) return warnings;
+  if (!dataset.json && !dataset.bloom && !sent_module_writes) return warnings;
   for (const auto& [id, replica] : table.all()) {
     const bool is_tool = replica.payload_only || replica.port == 0;
-    if (!replica.attached() || replica.module_types || is_tool) continue;
+    if (!replica.attached() || !replica.may_skip_module_writes() || is_tool) continue;
     if (std::exchange(table.find(id)->warned_of_modules, true)) continue;
     warnings.push_back(fmt::format(
-        "Replica {} does not report its modules, and this dataset requires: {}. Without them it skips those writes and "
-        "their transactions, but still acknowledges them. Check MODULE LIST there. If one is missing, load it and "
-        "restart the replica without its data files.",
-        replica.name(), required_modules(dataset)));
+        "Replica {} does not report its modules, and this dataset has or had JSON documents or Bloom filters. Without "
+        "the modules, it skips those writes and their transactions, but still counts for WAIT. Check MODULE LIST "
+        "there. If one is missing, do not promote the replica: load the module and restart it without its data files.",
+        replica.name()));
   }
   return warnings;
 }

@@ -44,7 +44,8 @@ class ExpectedNodes {
 // Turns a partial resync into a full one if the replica would receive commands for such keys that have been deleted since.
 PsyncDecision checked(PsyncDecision decision, const AttachedReplica& replica, const ReplicationLog& log);
 
-// Redis and Valkey do not announce their modules. Returns one warning for each such connection while the dataset needs any.
-std::vector<std::string> take_warnings(ReplicaTable& table, RequiredFeatures dataset);
+// Redis and Valkey do not announce their modules. Returns one warning for each such connection if the dataset needs any,
+// or if the stream has had such a write, whose key may be gone by now.
+std::vector<std::string> take_warnings(ReplicaTable& table, RequiredFeatures dataset, bool sent_module_writes);
 
 }  // namespace holdfast::node::module_guard

@@ -134,17 +134,19 @@ bool ReplicaTable::over_limit(uint64_t id, uint64_t pending, Instant now, const 
   return now - *replica->soft_limit_since >= config.output_soft_limit_period;
 }
 
-std::vector<ReplicaRow> ReplicaTable::rows(Instant now) const {
+std::vector<ReplicaRow> ReplicaTable::rows(Instant now, bool sent_module_writes) const {
   std::vector<ReplicaRow> rows;
   for (const auto& [id, replica] : replicas_) {
     if (!replica.attached()) continue;
     const bool online = replica.phase == ReplicaPhase::online;
-    rows.push_back({.ip = replica.announced_ip.empty() ? replica.peer_ip : replica.announced_ip,
-                    .port = replica.port,
-                    .plain_port = replica.plain_port,
-                    .state = phase_name(replica.phase),
-                    .offset = replica.acked,
-                    .lag_s = online ? std::chrono::duration_cast<Seconds>(now - replica.last_sign).count() : 0});
+    rows.push_back(
+        {.ip = replica.announced_ip.empty() ? replica.peer_ip : replica.announced_ip,
+         .port = replica.port,
+         .plain_port = replica.plain_port,
+         .state = phase_name(replica.phase),
+         .offset = replica.acked,
+         .lag_s = online ? std::chrono::duration_cast<Seconds>(now - replica.last_sign).count() : 0,
+         .may_have_skipped = replica.may_skip_module_writes() && (sent_module_writes || replica.warned_of_modules)});
   }
   return rows;
 }

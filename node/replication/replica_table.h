@@ -55,6 +55,8 @@ struct AttachedReplica {
   std::optional<Instant> soft_limit_since;
 
   bool attached() const { return phase != ReplicaPhase::announced; }
+  // An outdated Holdfast is never sent such writes, but Redis and Valkey are, and do not announce their modules.
+  bool may_skip_module_writes() const { return !module_types && !holdfast && !copy; }
   std::string name() const;  // its address, for messages
 };
 
@@ -93,7 +95,8 @@ class ReplicaTable {
   std::vector<uint64_t> silent(Instant now, Seconds timeout) const;
   // Applies client-output-buffer-limit replica to the `pending` bytes that this replica has not taken yet.
   bool over_limit(uint64_t id, uint64_t pending, Instant now, const ReplicationConfig& config);
-  std::vector<ReplicaRow> rows(Instant now) const;  // the attached ones, by age
+  // Returns the attached replicas, by age. `sent_module_writes`: the stream has had a JSON or Bloom filter write.
+  std::vector<ReplicaRow> rows(Instant now, bool sent_module_writes = false) const;
 
  private:
   std::map<uint64_t, AttachedReplica> replicas_;

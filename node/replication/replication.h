@@ -32,10 +32,11 @@ std::string_view link_state_name(LinkState state);  // "none" "connect" "connect
 struct ReplicaRow {
   std::string ip;
   uint16_t port = 0;
-  uint16_t plain_port = 0;  // 0: none besides `port`
-  std::string_view state;   // "wait_bgsave" "send_bulk" "online"
-  int64_t offset = 0;       // last acknowledged
-  int64_t lag_s = 0;        // seconds since the last acknowledgement
+  uint16_t plain_port = 0;        // 0: none besides `port`
+  std::string_view state;         // "wait_bgsave" "send_bulk" "online"
+  int64_t offset = 0;             // last acknowledged
+  int64_t lag_s = 0;              // seconds since the last acknowledgement
+  bool may_have_skipped = false;  // it may have acknowledged JSON or Bloom filter writes without applying them
 };
 
 // ROLE: a primary answers ["master", offset, [[ip, port, offset]...]], a replica ["slave", host, port, state, offset].

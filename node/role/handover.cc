@@ -17,6 +17,13 @@ bool is(const ReplicaRow& row, const Endpoint& target) {
          iequals(in_one_spelling({row.ip, row.port}).host, in_one_spelling(target).host);
 }
 
+// A replica that has skipped writes reaches the primary's offset like any other, but its promotion would lose them.
+bool has_safer_alternative(const ReplicaRow& row, const std::vector<ReplicaRow>& replicas) {
+  return row.may_have_skipped && std::ranges::any_of(replicas, [](const ReplicaRow& other) {
+           return other.state == "online" && !other.may_have_skipped;
+         });
+}
+
 }  // namespace
 
 std::string_view failover_state_name(FailoverState state) {
@@ -110,7 +117,8 @@ Handover::Step Handover::poll(Instant now, Millis patience, int64_t offset, cons
     if (now < deadline_) return {.act = Step::Act::ask};
   } else {
     for (const ReplicaRow& row : replicas) {
-      if (row.state != "online" || row.offset < *wanted_ || (request_.target && !is(row, *request_.target))) continue;
+      if (row.state != "online" || row.offset < *wanted_) continue;
+      if (request_.target ? !is(row, *request_.target) : has_safer_alternative(row, replicas)) continue;
       return hand_over({row.ip, row.port}, "it has caught up");
     }
   }

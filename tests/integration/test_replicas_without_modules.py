@@ -156,6 +156,32 @@ def test_sentinels_pass_over_redis_without_the_modules(space, deleted):
     assert group.wait_new_primary(group.primary) is group.nodes[1]
 
 
+def test_a_skipped_transaction_is_logged_even_if_it_leaves_no_such_key(space: Workspace) -> None:
+    primary = space.node("primary", CONF)
+    other = replica_of(space, primary, "redis", kind=REDIS)
+    client = primary.client()
+    client.pipeline().set("plain", 1).execute_command(*WRITES["json"]).delete("key").execute()
+    assert client.wait(1, 0) == 1
+    assert other.client().keys() == []
+    primary.wait_log(f"Replica 127.0.0.1:{other.port} does not report its modules")
+
+
+def test_failover_waits_for_a_replica_that_has_the_types(space: Workspace) -> None:
+    primary = space.node("primary", CONF)
+    replica_of(space, primary, "redis", kind=REDIS)
+    successor = replica_of(space, primary, "successor")
+    client = primary.client()
+    client.execute_command(*WRITES["json"])
+    assert client.wait(2, 0) == 2
+    successor.pause()
+    client.execute_command("FAILOVER", "TIMEOUT", 300)
+    primary.wait_log("Replica never caught up before timeout")
+    successor.resume()
+    client.execute_command("FAILOVER")
+    poll(lambda: successor.info()["role"] == "master", 10, "the Holdfast replica is promoted")
+    assert successor.client().execute_command("JSON.GET", "key") == "[1]"
+
+
 @needs_previous
 @pytest.mark.parametrize("files", ["save 3600 1", "appendonly yes"])
 @pytest.mark.parametrize("write, module", [(WRITES["json"], "ReJSON-RL"), (WRITES["bloom"], "MBbloom--")], ids=WRITES)

@@ -378,7 +378,8 @@ void ReplicaSender::expect_outdated(const Endpoint& node) {
 
 void ReplicaSender::report_modules() {
   const RequiredFeatures dataset = env_.host.required_features();
-  for (const std::string& warning : module_guard::take_warnings(table_, dataset)) log::warning("{}", warning);
+  for (const std::string& warning : module_guard::take_warnings(table_, dataset, env_.stream.has_module_write_from(0)))
+    log::warning("{}", warning);
   // Until their next INFO, up to 10 s later, the sentinels would still promote a replica without the modules.
   const std::string required = module_guard::required_modules(dataset);
   if (std::exchange(reported_modules_, required) != required) env_.host.tell_sentinels(std::string(kReplicaNotice));

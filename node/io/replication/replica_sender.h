@@ -97,7 +97,7 @@ class ReplicaSender final : public Acknowledgements, private FullSyncReplicas {
     return env_.config.min_replicas_to_write <= 0 || env_.config.min_replicas_max_lag.count() == 0 ||
            good_ >= static_cast<size_t>(env_.config.min_replicas_to_write);
   }
-  std::vector<ReplicaRow> rows() const { return table_.rows(env_.clock.now()); }
+  std::vector<ReplicaRow> rows() const { return table_.rows(env_.clock.now(), env_.stream.has_module_write_from(0)); }
   std::vector<uint64_t> connections() const;  // the client IDs of the attached replicas
   void ask_for_acks();
   // Strict mode. Returns the copies of the data that are online. Disconnects the replicas that are not, or that have not

@@ -80,11 +80,21 @@ TEST(ModuleGuard, WarnsOnceAboutAnotherServerButNotAboutTools) {
   attach_to(table, 0, false, false);
   attach_to(table, 1, true, true);
   attach_to(table, 2, false, false);
-  EXPECT_TRUE(take_warnings(table, {}).empty());
-  const auto warnings = take_warnings(table, {.json = true});
+  EXPECT_TRUE(take_warnings(table, {}, false).empty());
+  const auto warnings = take_warnings(table, {.json = true}, false);
   ASSERT_EQ(warnings.size(), 1u);
   EXPECT_TRUE(warnings[0].starts_with("Replica 10.0.0.1:2 "));
-  EXPECT_TRUE(take_warnings(table, {.json = true}).empty());
+  EXPECT_TRUE(take_warnings(table, {.json = true}, false).empty());
+}
+
+TEST(ModuleGuard, OnlyAnotherServerMayHaveSkippedTheWriteOfADeletedKey) {
+  ReplicaTable table;
+  attach_to(table, 1, false, false);
+  attach_to(table, 2, true, false);
+  EXPECT_FALSE(table.rows({}, false)[0].may_have_skipped);
+  EXPECT_TRUE(table.rows({}, true)[0].may_have_skipped);
+  EXPECT_FALSE(table.rows({}, true)[1].may_have_skipped);
+  EXPECT_EQ(take_warnings(table, {}, true).size(), 1u);
 }
 
 }  // namespace

@@ -38,6 +38,20 @@ class FailoverTest : public testing::Test {
   Instant now_{Seconds(1000)};
 };
 
+TEST_F(FailoverTest, AReplicaThatMayHaveSkippedWritesMustBeNamedOrTheOnlyOneOnline) {
+  const auto hands_over = [&](std::string_view arguments, std::string_view other_state) {
+    std::vector rows{row(1, 200), row(2, 0, other_state)};
+    rows[0].may_have_skipped = true;
+    handover_ = {};
+    EXPECT_TRUE(start(arguments, rows));
+    ask(100);
+    return poll(174, rows).act == Act::hand_over;
+  };
+  EXPECT_FALSE(hands_over("", "online"));
+  EXPECT_TRUE(hands_over("", "send_bulk"));
+  EXPECT_TRUE(hands_over("to 10.0.0.1 1", "online"));
+}
+
 TEST(FailoverArguments, AreTakenInAnyOrder) {
   const auto request = parse("TIMEOUT 500 force to 10.0.0.1 6380");
   ASSERT_TRUE(request);
