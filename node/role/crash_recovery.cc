@@ -57,7 +57,8 @@ ProtocolReply CrashRecovery::psync(uint64_t connection, const Endpoint& replica,
   env_.notice("Replica {}:{} has {}", replica.host, replica.port,
               ours ? fmt::format("the data up to offset {}", offset) : "no data from this node's replication history");
   const bool follows = recovery_.phase() == WriteRecovery::Phase::taking_back;
-  const bool lends = recovery_.asked(replica, ours, offset, env_.clock.now()) == WriteRecovery::Answer::go_on;
+  const bool lends =
+      recovery_.asked(replica, ours, offset, env_.clock.now(), identity != nullptr) == WriteRecovery::Answer::go_on;
   if (lends) lent_.insert(connection);
   if (lends && !follows) {
     env_.warning("Recovering missing writes from replica {}:{}: offsets {} to {}.", replica.host, replica.port,

@@ -30,8 +30,9 @@ class WriteRecovery {
   void end() { *this = {}; }
 
   // A replica asks to continue at `offset` + 1. `ours`: its data is another state of this node's. If the answer is go_on,
-  // follow this replica, if that is not being done already.
-  Answer asked(const Endpoint& replica, bool ours, int64_t offset, Instant now);
+  // follow this replica, if that is not being done already. `is_holdfast` decides between replicas at the same offset,
+  // because Redis and Valkey reach that offset even if they skip JSON and Bloom filter writes.
+  Answer asked(const Endpoint& replica, bool ours, int64_t offset, Instant now, bool is_holdfast = true);
   // `offset`: up to where this node's data goes now. `linked`: the link to source() is up or makes progress.
   void poll(int64_t offset, bool linked, Instant now);
 
@@ -43,6 +44,11 @@ class WriteRecovery {
   Instant deadline() const;
 
  private:
+  struct Report {
+    int64_t offset = -1;  // -1 if the replica has nothing of this history, or could not be reached
+    bool is_holdfast = false;
+  };
+
   void choose(Instant now);
   void give_up_source(Instant now);
 
@@ -51,7 +57,7 @@ class WriteRecovery {
   int64_t offset_ = 0;
   Nanos patience_{};
   Instant deadline_{};
-  std::map<Endpoint, int64_t> heard_;  // with their offsets; -1: nothing of this history, or given up
+  std::map<Endpoint, Report> heard_;
   Endpoint source_;
   int64_t target_ = 0;
   bool missed_ = false;

@@ -182,6 +182,21 @@ def test_failover_waits_for_a_replica_that_has_the_types(space: Workspace) -> No
     assert successor.client().execute_command("JSON.GET", "key") == "[1]"
 
 
+def test_a_crashed_primary_recovers_from_the_replica_that_has_the_types(space: Workspace) -> None:
+    conf = "save 3600 1\nrepl-ping-replica-period 3600\nprimary-recovery-timeout 60000\n"
+    primary = space.node("primary", CONF + conf)
+    # Redis has the address that sorts first.
+    replicas = [replica_of(space, primary, "redis", kind=REDIS),
+                replica_of(space, primary, "holdfast", "replica-announce-ip localhost\n")]
+    primary.client().execute_command(*WRITES["json"])
+    offset = primary.info()["master_repl_offset"]
+    poll(lambda: all(each.info()["slave_repl_offset"] == offset for each in replicas), 10, "both replicas have caught up")
+    poll(lambda: any("localhost" in path.read_text() for path in primary.folder.glob("*.state")), 10, "both are recorded")
+    primary.kill()
+    client = space.node("primary", port=primary.port).client()
+    assert poll(lambda: client.execute_command("JSON.GET", "key"), 10, "the key is recovered") == "[1]"
+
+
 @needs_previous
 @pytest.mark.parametrize("files", ["save 3600 1", "appendonly yes"])
 @pytest.mark.parametrize("write, module", [(WRITES["json"], "ReJSON-RL"), (WRITES["bloom"], "MBbloom--")], ids=WRITES)

@@ -46,6 +46,17 @@ TEST(WriteRecovery, TakesTheDataOfTheReplicaThatHasTheMost) {
   EXPECT_FALSE(recovery.missed());
 }
 
+TEST(WriteRecovery, PrefersHoldfastUnlessAnotherServerHasMore) {
+  const auto source = [](int64_t offset_of_redis) {
+    WriteRecovery recovery = begun({kA, kB}, 1000);
+    recovery.asked(kA, true, offset_of_redis, at(10), false);
+    recovery.asked(kB, true, 5000, at(20), true);
+    return recovery.source();
+  };
+  EXPECT_EQ(source(5000), kB);
+  EXPECT_EQ(source(5001), kA);
+}
+
 TEST(WriteRecovery, TheLastToComeNeedNotComeAgain) {
   WriteRecovery recovery = begun({kA, kB}, -1);
   EXPECT_EQ(recovery.asked(kA, true, 0, at(10)), Answer::later);
