@@ -151,16 +151,18 @@ def test_a_repeated_increment_counts_once_when_the_replaced_primary_is_forced_ba
             for node in others:
                 node.kill()
             old = restart(paris, old)
+            logged = len(old.log())
 
             def force() -> bool:
-                if old.info("sites").get("site_peer0"):
+                if "This node is the primary of epoch" in old.log()[logged:]:
                     return True
                 call(paris.sentinels[0], "SENTINEL", "FAILOVER", "paris", "TO", "127.0.0.1", old.port, "ACCEPT-LOSS")
                 return False
 
-            poll(force, 60, "the old primary leads its site again", 0.5)
-            sites.wait_state("diverged", paris, virginia)
+            poll(force, 60, "the old primary is promoted", 0.5)
+            poll(lambda: paris.peer(virginia).get("state") in ("linked", "diverged"), 60, "the sites have compared their states", 0.05)
             assert [site("GET", "repeated") for site in (paris, virginia)] == ["1", "1"]
+            sites.wait_state("diverged", paris, virginia)
             assert call(old, "SITE", "JOIN", "virginia") == "OK"
             sites.wait_linked(paris, virginia)
         sites.wait_settled()
