@@ -205,7 +205,7 @@ sites:
   #     virginia: ["virginia.example.com:6379"]
   peers: {}
   # The password of the user `site`, which must be the same at all sites. The chart defines that user, unless you have an
-  # auth.usersSecret; then add the line `user site on >password +site|hello` to it. After a change, run ACL LOAD on every node.
+  # auth.usersSecret; then add the line `user site on >password +site|hello` to it. After a change, restart the members.
   password: ""
   # A Secret of your own instead. It has the key `password` and, without auth.usersSecret, that line in the key `users.acl`.
   existingSecret: ""

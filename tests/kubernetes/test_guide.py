@@ -1,15 +1,13 @@
 """Runs the commands of docs/operating/kubernetes.md as typed, in one shell, with checks in between."""
 
-import json
 import pathlib
 import re
-import subprocess
 from collections.abc import Callable
 
 import pytest
 import yaml
 
-from control_plane import KUBECONFIG, REDIS_IMAGE, api
+from control_plane import REDIS_IMAGE, api
 from guides import blocks, section
 from harness import ROOT
 from namespace import Namespace
@@ -43,18 +41,8 @@ def install_with(values: str) -> str:
 
 @pytest.fixture
 def shell(namespace, tmp_path):
-    """Runs the lines in a directory that has deploy/, with the test's namespace as the default."""
     namespace.provide_volumes("shop-holdfast")
-    config = json.loads(KUBECONFIG.read_text())
-    config["contexts"][0]["context"]["namespace"] = namespace.name
-    (tmp_path / "kubeconfig").write_text(json.dumps(config))
-    (tmp_path / "deploy").symlink_to(ROOT / "deploy")
-
-    def run(*lines):
-        script = "\n".join([f"export KUBECONFIG={tmp_path}/kubeconfig", *lines])
-        subprocess.run(["bash", "-euxo", "pipefail", "-c", script], cwd=tmp_path, check=True, timeout=1500)
-
-    return run
+    return namespace.shell(tmp_path)
 
 
 def add_pod(namespace, name, spec):

@@ -5,11 +5,13 @@ import http.client
 import json
 import os
 import pathlib
+import subprocess
 import threading
+from collections.abc import Callable
 
 from certificates import Certificates
-from control_plane import DIRECT_DOMAIN, api, open_api
-from harness import poll
+from control_plane import DIRECT_DOMAIN, KUBECONFIG, api, open_api
+from harness import ROOT, poll
 from isolation import HOST_NAME
 
 
@@ -50,6 +52,19 @@ class Namespace:
 
     def add_secret(self, name, texts):
         api(f"{self.path}/secrets", "POST", {"metadata": {"name": name}, "stringData": texts})
+
+    def shell(self, directory: pathlib.Path) -> Callable[..., None]:
+        """Returns a function that runs lines in the directory, which gets a link to deploy/, with this namespace as the default."""
+        config = json.loads(KUBECONFIG.read_text())
+        config["contexts"][0]["context"]["namespace"] = self.name
+        (directory / "kubeconfig").write_text(json.dumps(config))
+        (directory / "deploy").symlink_to(ROOT / "deploy")
+
+        def run(*lines: str) -> None:
+            script = "\n".join([f"export KUBECONFIG={directory}/kubeconfig", *lines])
+            subprocess.run(["bash", "-euxo", "pipefail", "-c", script], cwd=directory, check=True, timeout=1500)
+
+        return run
 
     def remove(self):
         api(self.path, "DELETE")

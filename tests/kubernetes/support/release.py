@@ -60,7 +60,7 @@ class Release:
     """Members are named by their ordinals."""
 
     def __init__(self, namespace, values):
-        self.namespace, self.group = namespace, f"{NAME}.{namespace.name}"
+        self.namespace, self.group = namespace, values.get("groupName", f"{NAME}.{namespace.name}")
         self.stateful_set = f"/apis/apps/v1/namespaces/{namespace.name}/statefulsets/{NAME}"
         small = {"resources": {"requests": {"cpu": "10m", "memory": "32Mi"}}}
         self.values = _merged({"image": {"repository": REPOSITORY}, "replicas": 3, "retiring": 0, "downAfterMilliseconds": 2000,

@@ -32,12 +32,15 @@ class Writer(Witness):
     def reset(self):
         self.errors, self.longest_pause, self.last_write = [], 0, time.monotonic()
 
+    def write(self, element: str) -> None:
+        if self.connection("SADD", "written", element) != 1:
+            self.repeated.append(element)
+
     def step(self):
         element = f"{self.name}-{next(self.numbers)}"
         try:
             self.connection = self.connection or self.connect()
-            if self.connection("SADD", "written", element) != 1:
-                self.repeated.append(element)
+            self.write(element)
         except OSError as error:
             if time.monotonic() - self.last_write < 0.1 or not self.errors:
                 self.release.say(f"{self.name}: {error!r}")
