@@ -63,7 +63,7 @@ class SiteEnvironment {
   virtual void end_merge() = 0;
 
   // --- Connections.
-  // Connects to the next of the peer's addresses, logs in, and sends SITE HELLO with this greeting.
+  // Connects to one of the peer's addresses, logs in, and sends SITE HELLO with this greeting.
   virtual ConnectionId dial(std::string_view peer, std::string greeting) = 0;
   // Sends a message to a caller. It waits at the reply gate for everything that has been propagated.
   virtual void send(ConnectionId connection, std::string message) = 0;

@@ -168,6 +168,33 @@ def test_the_primary_is_found_among_other_addresses_and_a_removed_one_is_left(sp
         assert_replicates(paris.primary, virginia.primary)
 
 
+def test_silent_addresses_do_not_use_up_the_start_wait(space: Workspace) -> None:
+    with Sites(space, "site-start-timeout 25000\n", paris="classic", virginia="node") as sites, contextlib.ExitStack() as stack:
+        paris, virginia = sites.start()
+        paris("SET", "key", 1)
+        virginia.kill(lose_files=True)
+        silent = [stack.enter_context(contextlib.closing(ScriptedPeer(b""))) for _ in range(15)]
+        virginia.relays["paris"][:0] = [Relay(peer.port) for peer in silent]
+        virginia.start()
+        assert poll(lambda: virginia("INCR", "key"), 30, "the site accepts a write") == 2
+
+
+def test_two_slow_addresses_of_one_primary_cause_one_call(space: Workspace) -> None:
+    with Sites(space) as sites, contextlib.closing(ScriptedPeer(b"")) as last:
+        paris, virginia = sites
+        slow = [*virginia.relays["paris"], Relay(paris.ports[0])]
+        virginia.relays["paris"] = [*slow, Relay(last.port)]
+        for relay in slow:
+            relay.flowing.clear()
+        paris.start()
+        virginia.start()
+        poll(lambda: last.calls, 20, "all addresses have been dialed")
+        for relay in slow:
+            relay.flowing.set()
+        assert_replicates(paris.primary, virginia.primary)
+        poll(lambda: paris("CLIENT", "LIST").count("cmd=site|hello") == 1, 20, "the other attempt is closed")
+
+
 def test_writes_from_a_clock_that_is_ahead_wait(space: Workspace) -> None:
     offset = space.folder / "offset"
     offset.write_bytes(bytes(8))

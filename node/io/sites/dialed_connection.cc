@@ -9,30 +9,23 @@ namespace holdfast::node {
 
 namespace {
 
-// SiteMachine abandons a dial after three seconds, but cannot say what has failed.
-constexpr Millis kLoginTimeout{2800};
-// A host that has vanished must not delay the other addresses for long.
-constexpr Millis kSharedConnectTimeout{1500};
-// After this time, the next address is left to the next dial, so that every address gets enough time.
-constexpr Millis kLastAttemptAfter{800};
 constexpr size_t kSiteReadBytes = 64 * 1024;
 constexpr size_t kSiteInputPerStep = 1024 * 1024;
 
 }  // namespace
 
-DialedConnection::DialedConnection(boost::asio::io_context& io, const Clock& clock,
-                                   std::shared_ptr<PeerAddresses> addresses, Options options, std::string greeting,
-                                   std::function<void()> wake)
+DialedConnection::DialedConnection(boost::asio::io_context& io, Options options, std::string greeting, Events& events)
     : io_(io),
-      clock_(clock),
-      addresses_(std::move(addresses)),
       options_(std::move(options)),
-      greeting_(std::move(greeting)),
-      wake_(std::move(wake)),
-      began_(clock.now()),
-      timeout_(io) {
-  timeout_.start(kLoginTimeout, [this] { address_failed("the server did not reply in time"); });
-  try_next_address();
+      events_(events),
+      timeout_(io),
+      login_(std::in_place, options_.login, std::move(greeting), options_.asks_first) {
+  net::Connector::Options socket = options_.socket;
+  timeout_.start(socket.timeout, [this] { address_failed("the server did not reply in time"); });
+  socket.timeout -= Millis(100);  // The connector's error is more specific.
+  connector_ = net::Connector::start(io_, std::move(socket), [this](Result<std::unique_ptr<net::Transport>> transport) {
+    transport ? connected(std::move(*transport)) : address_failed(transport.error().text);
+  });
 }
 
 DialedConnection::~DialedConnection() { close(); }
@@ -41,17 +34,6 @@ void DialedConnection::close() {
   timeout_.stop();
   connector_->cancel();
   stream_.reset();
-}
-
-void DialedConnection::try_next_address() {
-  ++attempts_;
-  net::Connector::Options socket = options_.socket;
-  socket.address = address_ = addresses_->next();
-  socket.timeout = addresses_->all().size() > 1 ? kSharedConnectTimeout : kLoginTimeout - Millis(100);
-  login_.emplace(options_.login, greeting_);
-  connector_ = net::Connector::start(io_, std::move(socket), [this](Result<std::unique_ptr<net::Transport>> transport) {
-    transport ? connected(std::move(*transport)) : address_failed(transport.error().text);
-  });
 }
 
 void DialedConnection::connected(std::unique_ptr<net::Transport> transport) {
@@ -63,26 +45,19 @@ void DialedConnection::connected(std::unique_ptr<net::Transport> transport) {
 }
 
 void DialedConnection::address_failed(std::string_view problem) {
-  addresses_->failed(problem);
-  connector_->cancel();
-  stream_.reset();
-  input_.clear();
-  problem_.clear();
-  if (attempts_ < addresses_->all().size() && clock_.now() - began_ < kLastAttemptAfter) return try_next_address();
-  timeout_.stop();
-  problem_ = addresses_->problems();
-  wake_();
+  close();
+  events_.failed(*this, problem);
 }
 
 void DialedConnection::continue_login() {
   read_socket(kSiteReadBytes);
   const Result<bool> accepted = login_->receive(input_);
   if (!accepted) return address_failed(accepted.error().text);
+  if (login_->sends_greeting() && !std::exchange(ready_, true)) events_.ready(*this);
   if (*accepted) {
     login_.reset();
     timeout_.stop();
-    addresses_->succeeded();
-    return wake_();
+    return events_.has_input();
   }
   if (!problem_.empty())
     return address_failed(problem_ + " before a reply. If the peer is running, check tls-replication");
@@ -96,7 +71,7 @@ void DialedConnection::continue_login() {
 
 void DialedConnection::readable() {
   has_unread_input_ = true;
-  login_ ? continue_login() : wake_();
+  login_ ? continue_login() : events_.has_input();
 }
 
 void DialedConnection::writable() {

@@ -1,10 +1,9 @@
 // A connection to another site's primary, on which this node receives messages. Executor thread only.
 //
-// It tries the peer's addresses until one accepts SITE HELLO. From then on, it reads only when its owner asks for a
-// message, so TCP slows the sender down while this node cannot merge.
+// It connects to one address and logs in. From then on, it reads only when its owner asks for a message, so TCP slows the
+// sender down while this node cannot merge.
 #pragma once
 
-#include <functional>
 #include <memory>
 #include <optional>
 #include <string>
@@ -12,7 +11,6 @@
 
 #include "common/net/connector.h"
 #include "common/net/stream.h"
-#include "node/io/sites/peer_addresses.h"
 #include "node/io/sites/site_login.h"
 
 namespace holdfast::node {
@@ -20,14 +18,25 @@ namespace holdfast::node {
 class DialedConnection final : private net::StreamEvents {
  public:
   struct Options {
-    net::Connector::Options socket;  // apart from the address and the timeout
+    net::Connector::Options socket;  // Its timeout includes the login.
     access::Login login;
     size_t max_message_bytes = 0;
+    bool asks_first = false;  // see SiteLogin
   };
 
-  // The event loop calls `wake` when read() or front() may have a new result.
-  DialedConnection(boost::asio::io_context& io, const Clock& clock, std::shared_ptr<PeerAddresses> addresses,
-                   Options options, std::string greeting, std::function<void()> wake);
+  // The event loop calls these. They must not destroy the connection.
+  class Events {
+   public:
+    virtual void ready(DialedConnection& connection) = 0;  // It is about to send the greeting.
+    // It has closed before the peer has accepted the greeting.
+    virtual void failed(DialedConnection& connection, std::string_view problem) = 0;
+    virtual void has_input() = 0;  // read() or front() may have a new result.
+
+   protected:
+    ~Events() = default;
+  };
+
+  DialedConnection(boost::asio::io_context& io, Options options, std::string greeting, Events& events);
   ~DialedConnection();
   DialedConnection(const DialedConnection&) = delete;
   DialedConnection& operator=(const DialedConnection&) = delete;
@@ -39,11 +48,10 @@ class DialedConnection final : private net::StreamEvents {
   Result<std::string_view> front() const;
   void pop(size_t bytes);
   void close();
-  const Endpoint& address() const { return address_; }
+  const Endpoint& address() const { return options_.socket.address; }
   size_t buffer_bytes() const { return input_.capacity(); }
 
  private:
-  void try_next_address();
   void connected(std::unique_ptr<net::Transport> transport);
   void address_failed(std::string_view problem);
   void continue_login();
@@ -52,14 +60,8 @@ class DialedConnection final : private net::StreamEvents {
   void writable() override;
 
   boost::asio::io_context& io_;
-  const Clock& clock_;
-  const std::shared_ptr<PeerAddresses> addresses_;
   const Options options_;
-  const std::string greeting_;
-  const std::function<void()> wake_;
-  const Instant began_;
-  size_t attempts_ = 0;
-  Endpoint address_;
+  Events& events_;
   net::Timer timeout_;
   std::shared_ptr<net::Connector> connector_;
   std::optional<net::Stream> stream_;
@@ -67,6 +69,7 @@ class DialedConnection final : private net::StreamEvents {
   std::string input_;
   size_t taken_ = 0;  // bytes of the input
   bool has_unread_input_ = false;
+  bool ready_ = false;
   bool greeted_ = false;
   std::string problem_;  // why the input has ended
 };

@@ -8,20 +8,26 @@
 namespace holdfast::node {
 
 PeerAddresses::PeerAddresses(std::vector<Endpoint> addresses)
-    : addresses_(std::move(addresses)), problems_(addresses_.size()), current_(addresses_.size() - 1) {}
+    : addresses_(std::move(addresses)), problems_(addresses_.size()) {}
 
-const Endpoint& PeerAddresses::next() {
-  current_ = (current_ + 1) % addresses_.size();
-  return addresses_[current_];
+std::vector<Endpoint> PeerAddresses::begin_dial() {
+  problems_.assign(addresses_.size(), {});
+  std::vector<Endpoint> order = addresses_;
+  std::ranges::rotate(order, order.begin() + static_cast<ptrdiff_t>(first_));
+  first_ = (first_ + 1) % addresses_.size();
+  return order;
 }
 
-void PeerAddresses::failed(std::string_view problem) {
+size_t PeerAddresses::index_of(const Endpoint& address) const {
+  return std::ranges::find(addresses_, address) - addresses_.begin();
+}
+
+void PeerAddresses::failed(const Endpoint& address, std::string_view problem) {
   constexpr size_t kMaxShownBytes = 200;
-  problems_[current_] = problem.substr(0, kMaxShownBytes);
-  std::ranges::replace_if(problems_[current_], [](char c) { return c < ' ' || c > '~'; }, '?');
+  std::string& shown = problems_.at(index_of(address));
+  shown = problem.substr(0, kMaxShownBytes);
+  std::ranges::replace_if(shown, [](char c) { return c < ' ' || c > '~'; }, '?');
 }
-
-void PeerAddresses::succeeded() { problems_.assign(addresses_.size(), {}); }
 
 std::string PeerAddresses::problems() const {
   std::string text;

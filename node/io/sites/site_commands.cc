@@ -59,7 +59,8 @@ void SiteDriver::hello(server::Session& session, std::string_view greeting) {
     return reply_with(session, fail("a site link needs a connection that receives no other messages"));
   const Result<> ready = prepare_command();
   reply_with(session, ready);
-  if (ready) connections_.adopt(session, greeting);
+  // An empty greeting only asks whether this node would accept the call.
+  if (ready && !greeting.empty()) connections_.adopt(session, greeting);
 }
 
 // The client also waits while a primary is paused or has yet to be confirmed.

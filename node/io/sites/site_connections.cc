@@ -63,9 +63,12 @@ void SiteConnections::report_lost_callers(sites::SiteMachine& machine) {
 void SiteConnections::deliver_messages(sites::SiteMachine& machine, sites::ConnectionId id, Dialed& dialed) {
   if (dialed.closed || server_.now() < dialed.retry_at) return;
   if (!is_listed(dialed)) return machine.disconnected(id, "its address has been removed from site-peer");
-  if (dialed.connection->read() > 0) machine.receiving(id);
+  if (!dialed.dial->problem().empty()) return machine.disconnected(id, dialed.dial->problem());
+  DialedConnection* connection = dialed.dial->connection();
+  if (connection == nullptr) return;
+  if (connection->read() > 0) machine.receiving(id);
   while (!dialed.closed) {
-    const Result<std::string_view> message = dialed.connection->front();
+    const Result<std::string_view> message = connection->front();
     if (!message) return machine.disconnected(id, message.error().text);
     if (message->empty()) return;
     if (!dialed.finishing && !machine.receive(id, *message)) {
@@ -73,13 +76,13 @@ void SiteConnections::deliver_messages(sites::SiteMachine& machine, sites::Conne
       return;
     }
     received_bytes_ += message->size();
-    dialed.connection->pop(message->size());
+    connection->pop(message->size());
   }
 }
 
 bool SiteConnections::is_listed(const Dialed& dialed) const {
   const auto peer = addresses_.find(dialed.peer);
-  return peer != addresses_.end() && std::ranges::count(peer->second->all(), dialed.connection->address()) > 0;
+  return peer != addresses_.end() && dialed.dial->uses_only(*peer->second);
 }
 
 server::Session* SiteConnections::open_session(sites::ConnectionId id) const {
@@ -90,9 +93,9 @@ server::Session* SiteConnections::open_session(sites::ConnectionId id) const {
 
 sites::ConnectionId SiteConnections::dial(std::string_view peer, DialedConnection::Options options,
                                           std::string greeting) {
-  auto connection = std::make_unique<DialedConnection>(server_.io(), server_.clock(), addresses_.at(std::string(peer)),
-                                                       std::move(options), std::move(greeting), wake_);
-  dialed_[++last_id_] = {std::string(peer), std::move(connection)};
+  const auto& addresses = addresses_.at(std::string(peer));
+  dialed_[++last_id_] = {std::string(peer), std::make_unique<PeerDial>(server_.io(), addresses, std::move(options),
+                                                                       std::move(greeting), wake_)};
   return last_id_;
 }
 
@@ -113,7 +116,7 @@ bool SiteConnections::has_room(sites::ConnectionId id) const {
 void SiteConnections::close(sites::ConnectionId id) {
   if (const auto dialed = dialed_.find(id); dialed != dialed_.end()) {
     dialed->second.closed = true;
-    return dialed->second.connection->close();
+    return dialed->second.dial->close();
   }
   const auto caller = callers_.extract(id);
   server::Session* session = caller.empty() ? nullptr : server_.find(caller.mapped().session);
@@ -150,7 +153,9 @@ bool SiteConnections::finishing() const {
 
 size_t SiteConnections::input_buffer_bytes() const {
   size_t bytes = 0;
-  for (const auto& [id, dialed] : dialed_) bytes += dialed.connection->buffer_bytes();
+  for (const auto& [id, dialed] : dialed_) {
+    if (const DialedConnection* connection = dialed.dial->connection()) bytes += connection->buffer_bytes();
+  }
   return bytes;
 }
 

@@ -13,7 +13,7 @@
 #include <vector>
 
 #include "common/server/server.h"
-#include "node/io/sites/dialed_connection.h"
+#include "node/io/sites/peer_dial.h"
 #include "node/options/site_settings.h"
 #include "node/sites/site_machine.h"
 
@@ -52,7 +52,7 @@ class SiteConnections {
  private:
   struct Dialed {
     std::string peer;
-    std::unique_ptr<DialedConnection> connection;
+    std::unique_ptr<PeerDial> dial;
     Instant retry_at{};  // for a message that the machine could not take
     bool finishing = false;
     bool closed = false;  // It is kept until the machine no longer refers to its input.

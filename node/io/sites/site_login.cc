@@ -25,8 +25,8 @@ std::unexpected<Error> explain_login_error(std::string_view error) {
 
 }  // namespace
 
-SiteLogin::SiteLogin(access::Login login, std::string greeting)
-    : login_(std::move(login)), greeting_(std::move(greeting)) {
+SiteLogin::SiteLogin(access::Login login, std::string greeting, bool asks_first)
+    : login_(std::move(login)), greeting_(std::move(greeting)), asking_(asks_first) {
   for (const std::vector<std::string>& command : login_.commands()) {
     resp::Writer(output_).command(std::vector<std::string_view>(command.begin(), command.end()));
     ++awaited_logins_;
@@ -53,7 +53,9 @@ Result<bool> SiteLogin::take_reply(std::string_view line) {
   if (error.empty() && line != "+OK") return fail("{}", kNotASite);
   if (awaited_logins_ == 0) {
     if (!error.empty()) return explain_login_error(error);
-    return true;
+    if (!std::exchange(asking_, false)) return true;
+    send_hello();
+    return false;
   }
   if (login_.fails_with(error)) return explain_login_error(error);
   if (--awaited_logins_ == 0) send_hello();
@@ -61,7 +63,7 @@ Result<bool> SiteLogin::take_reply(std::string_view line) {
 }
 
 void SiteLogin::send_hello() {
-  const std::string_view command[] = {"SITE", "HELLO", greeting_};
+  const std::string_view command[] = {"SITE", "HELLO", asking_ ? "" : std::string_view(greeting_)};
   resp::Writer(output_).command(command);
 }
 

@@ -11,10 +11,13 @@ namespace holdfast::node {
 
 class SiteLogin {
  public:
-  SiteLogin(access::Login login, std::string greeting);
+  // With `asks_first`, an empty greeting first asks whether the server would accept the call.
+  SiteLogin(access::Login login, std::string greeting, bool asks_first = false);
 
   // Returns the unsent requests. The caller removes what it has sent.
   std::string& output() { return output_; }
+  // Returns whether the requests have got as far as the real greeting.
+  bool sends_greeting() const { return awaited_logins_ == 0 && !asking_; }
   // Removes the complete replies from the front of the input, and returns whether the peer has accepted SITE HELLO.
   Result<bool> receive(std::string& input);
 
@@ -26,6 +29,7 @@ class SiteLogin {
   std::string greeting_;
   std::string output_;
   size_t awaited_logins_ = 0;
+  bool asking_;
 };
 
 }  // namespace holdfast::node

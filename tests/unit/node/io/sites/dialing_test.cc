@@ -35,16 +35,25 @@ TEST(SiteLogin, DoesNotRepeatAnEchoedPassword) {
   EXPECT_FALSE(error.empty() || error.contains("secret")) << error;
 }
 
+TEST(SiteLogin, SendsTheGreetingOnlyAfterAnEmptyOneWasAccepted) {
+  SiteLogin login({}, "greeting", true);
+  EXPECT_TRUE(login.output().ends_with("HELLO\r\n$0\r\n\r\n") && !login.sends_greeting());
+  std::string input = "+OK\r\n";
+  EXPECT_FALSE(login.receive(input).value());
+  EXPECT_TRUE(login.output().ends_with("greeting\r\n") && login.sends_greeting());
+  EXPECT_TRUE(login.receive(input += "+OK\r\n").value());
+}
+
 TEST(PeerAddresses, RotatesAndListsPrintableProblemsInAFixedOrder) {
-  PeerAddresses addresses({{"a", 1}, {"::1", 2}});
-  EXPECT_EQ(addresses.next().port, 1);
-  addresses.succeeded();
-  EXPECT_EQ(addresses.next().port, 2);
-  addresses.failed(std::string(1000, 'x'));
-  EXPECT_EQ(addresses.next().port, 1);
-  addresses.failed("two\nlines\xff");
+  const Endpoint first{"a", 1}, second{"::1", 2};
+  PeerAddresses addresses({first, second});
+  EXPECT_EQ(addresses.begin_dial(), (std::vector{first, second}));
+  EXPECT_EQ(addresses.begin_dial(), (std::vector{second, first}));
+  addresses.failed(second, std::string(1000, 'x'));
+  addresses.chosen(first);
+  addresses.failed(first, "two\nlines\xff");
   EXPECT_EQ(addresses.problems(), "a:1: two?lines?; [::1]:2: " + std::string(200, 'x'));
-  addresses.succeeded();
+  EXPECT_EQ(addresses.begin_dial(), (std::vector{second, first}));
   EXPECT_EQ(addresses.problems(), "");
 }
 
