@@ -125,6 +125,12 @@ bool Peer::is_outdated() const {
   return link->exchange && known != Standing{link->theirs->incarnation, false, link->pair.rank.term};
 }
 
+bool Peer::has_answered() const {
+  const PeerState current = state();
+  if (current == PeerState::catching_up) return site_.clock.is_confirmed();
+  return current != PeerState::connecting && current != PeerState::comparing;
+}
+
 PeerState Peer::state() const {
   if (!link) return PeerState::connecting;
   if (link->exchange) return link->exchange->caught_up() ? PeerState::linked : PeerState::catching_up;

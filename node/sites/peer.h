@@ -58,6 +58,8 @@ class Peer {
   bool receive_packet(const Packet& packet);
   // Returns whether the site link leads to a primary that has been replaced or forgotten.
   bool is_outdated() const;
+  // Returns whether the sites have compared their states and, if they exchange writes, their clocks.
+  bool has_answered() const;
 
   // --- Operators.
   PeerState state() const;

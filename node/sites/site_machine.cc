@@ -20,9 +20,7 @@ SiteMachine::SiteMachine(SiteOptions options, SiteEnvironment& env, SiteStore& s
     site_.store.reset_metadata();
     site_.record.state_replaced();
   }
-  // Keys without a site state found the dataset, diverge or are replaced, whether or not clients write to them first.
-  const bool has_unrelated_keys = !site_.state.exists() && site_.store.key_count() > 0;
-  if (takeover == Takeover::incomplete && !has_unrelated_keys) comparing_since_ = site_.env.now();
+  start_wait_.take_over(takeover, site_.state, site_.store.key_count() > 0, site_.env.now());
   handshake_.take_term();
   if (detached) handshake_.choose_founder();
   site_.rounds.propagate();
@@ -48,29 +46,24 @@ void SiteMachine::stop() {
 
 bool SiteMachine::poll() {
   if (stopped_) return false;
-  const Instant now = site_.env.now();
   if (!site_.state.exists()) handshake_.choose_founder();
   if (at_limit()) enforce_limit();
   if (!handshake_.syncing()) site_.rounds.poll();
-  bool has_more = false, compared = true;
+  bool has_more = false;
   for (Peer& peer : peers_) {
     peer.poll_connections();
     handshake_.negotiate(peer);
     if (peer.link && peer.link->exchange) has_more |= peer.link->exchange->send();
-    compared &= peer.state() != PeerState::connecting && peer.state() != PeerState::comparing;
-    compared &= peer.state() != PeerState::catching_up || site_.clock.is_confirmed();
     peer.log_reason();
   }
-  if (handshake_.syncing()) {
-    // If the sync is interrupted, a write before the next attempt would make the site diverge. That wait begins
-    // at the next poll, because the cause may be a long pause of this node.
-    comparing_since_ = Instant::max();
-  } else if (comparing_since_) {
-    comparing_since_ = std::min(*comparing_since_, now);
-    if (compared || now - *comparing_since_ >= site_.options.start_timeout) comparing_since_.reset();
-  }
+  start_wait_.poll(finding(), site_.options.start_timeout, site_.env.now());
   site_.rounds.propagate();
   return has_more;
+}
+
+StartWait::Finding SiteMachine::finding() const {
+  if (handshake_.syncing()) return StartWait::Finding::behind;
+  return std::ranges::all_of(peers_, &Peer::has_answered) ? StartWait::Finding::all_answered : StartWait::Finding::none;
 }
 
 bool SiteMachine::flush() {
@@ -156,7 +149,7 @@ void SiteMachine::disconnected(ConnectionId connection, std::string_view reason)
 
 DataAccess SiteMachine::data_access() const {
   if (stopped_ || handshake_.syncing()) return DataAccess::loading;
-  return comparing_since_ ? DataAccess::wait : DataAccess::allowed;
+  return start_wait_.active() ? DataAccess::wait : DataAccess::allowed;
 }
 
 WriteAccess SiteMachine::write_access() const {

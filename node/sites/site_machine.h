@@ -7,20 +7,14 @@
 // merges its packets.
 #pragma once
 
-#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
 
 #include "node/sites/handshake.h"
+#include "node/sites/start_wait.h"
 
 namespace holdfast::node::sites {
-
-enum class Takeover : uint8_t {
-  complete,    // The node has every write that its site has sent.
-  incomplete,  // Other sites may have writes of this site that the node is missing.
-  detached,    // An operator has restored data that is to found a new dataset.
-};
 
 enum class DataAccess : uint8_t { allowed, wait, loading };
 enum class WriteAccess : uint8_t { allowed, wait, refused };
@@ -89,6 +83,7 @@ class SiteMachine {
   Peer* find_peer(std::string_view name);
   Result<> try_accept(ConnectionId connection, std::string_view greeting);
   bool receive_on_link(Peer& peer, const Message& message);
+  StartWait::Finding finding() const;
   bool at_limit() const { return site_.store.metadata_bytes() >= site_.options.metadata_limit; }
   void enforce_limit();
   void close_outdated_links();
@@ -96,7 +91,7 @@ class SiteMachine {
   SiteContext site_;
   Peers peers_;
   Handshake handshake_;
-  std::optional<Instant> comparing_since_;  // while data commands wait after an incomplete takeover or sync
+  StartWait start_wait_;
   bool stopped_ = false;
 };
 

@@ -67,8 +67,4 @@ Verdict judge_peer(const Comparison& c) {
   return judge_same_dataset(c);
 }
 
-bool may_need_sync(const SiteState& state) {
-  return !state.exists() || (!state.unshared && state.advanced_in != state.standing_of(state.name).term);
-}
-
 }  // namespace holdfast::node::sites

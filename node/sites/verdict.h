@@ -29,7 +29,4 @@ struct Verdict {
 
 Verdict judge_peer(const Comparison& comparison);
 
-// Returns whether the primary that left this state may still have needed a site sync, which a write would prevent.
-bool may_need_sync(const SiteState& state);
-
 }  // namespace holdfast::node::sites

@@ -47,8 +47,8 @@ class Subject final : private SiteEnvironment {
  private:
   void restart() {
     replica_state_ = state_;
-    machine_.emplace(SiteOptions{.name = "a", .peers = {"b"}, .packet_bytes = 64}, static_cast<SiteEnvironment&>(*this),
-                     store_, state_, Takeover::complete);
+    machine_.emplace(SiteOptions{.name = "a", .peers = {"b"}, .start_timeout = {}, .packet_bytes = 64},
+                     static_cast<SiteEnvironment&>(*this), store_, state_, Takeover::complete);
     poll();
   }
 

@@ -208,6 +208,8 @@ MUTATIONS = [
     Mutation("epochs-are-ignored", SITE_SCENARIOS, "node/sites/pairing.cc",
              "std::tie(epoch, term) > std::tie(other.epoch, other.term)", "term > other.term"),
     Mutation("site-wait-takes-two-rounds", SITES, SITE_MACHINE, "state.round + 3;", "state.round + 2;"),
+    Mutation("handover-ends-the-start-wait", SITE_SCENARIOS, "node/sites/start_wait.cc", "!previous_wait_has_ended", "false"),
+    Mutation("pause-ends-the-start-wait", SITE_SCENARIOS, "node/sites/start_wait.cc", "Millis(250)", "Seconds(250)"),
     # A site link survives delays.
     Mutation("heartbeat-waits-for-its-clock", SITE_SCENARIOS, SITE_EXCHANGE, "return {is_heartbeat,", "return {false,"),
     Mutation("long-batch-is-a-stall", SITE_SCENARIOS, SITE_EXCHANGE, "site_.rounds.batch_progressed();", "{}"),

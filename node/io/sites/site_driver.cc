@@ -7,7 +7,6 @@
 #include "common/log/log.h"
 #include "node/engine/evictor.h"
 #include "node/sites/state_record.h"
-#include "node/sites/verdict.h"
 
 namespace holdfast::node {
 
@@ -154,7 +153,6 @@ void SiteDriver::update_machine() {
   connections_.set_peers(settings_.peers);
   if (machine_ != nullptr) return machine_->configure(applied_);
   sites::Takeover takeover = group_.take_over();
-  if (sites::may_need_sync(dataset_.state())) takeover = sites::Takeover::incomplete;
   if (std::exchange(detached_, false)) takeover = sites::Takeover::detached;
   sites::SiteEnvironment& environment = *this;
   machine_ = std::make_unique<sites::SiteMachine>(applied_, environment, dataset_.store(), dataset_.state(), takeover);

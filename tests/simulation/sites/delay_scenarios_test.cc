@@ -30,7 +30,7 @@ TEST(SitesScenario, AtTheLimitWritesWaitUnlessRoundsHaveStalled) {
 
 TEST(SitesScenario, TheLimitCancelsAFirstSync) {
   play({.faults = Faults::network}, [](Scenario& s) {
-    s.configure([](SiteOptions& options) { options.metadata_limit = 10; });
+    s.configure([](SiteOptions& options) { options.metadata_limit = 10, options.start_timeout = {}; });
     s.run_until([&] { return s.at(a).peer(b).state == PeerState::donating; });
     if (s.failed()) return;
     s.partition(a, b);
