@@ -127,7 +127,7 @@ class NodeServer {
   SlicePlanner::TaskId expiry_, tracked_keys_, script_garbage_, lost_slots_;
   SnapshotRunner snapshots_;
   SiteDriver sites_{{options_, site_password_file_.passwords(), tls_, fs_, node_, server_, replication_.role(),
-                     replication_host_, persistence_, snapshots_, background_}};
+                     replication_.stream(), replication_host_, persistence_, snapshots_, background_}};
   std::unique_ptr<http::Server> http_;
   boost::asio::signal_set signals_;
   Timer tick_timer_, publish_timer_;

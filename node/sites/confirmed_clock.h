@@ -1,42 +1,43 @@
-// Limits the wall clock, for stamps, to a time that a peer's clock has confirmed.
+// Limits the wall clock, for stamps and terms, to a time that a peer's clock has confirmed.
 //
 // A hybrid clock never goes back. Without this limit, one write during a jump of the wall clock would stop the site's
-// TTLs and delay its packets until that time had really come.
+// TTLs and delay its packets until that time had really come. Until its first packet, a new primary relies on the time
+// that its predecessor has announced.
 #pragma once
 
 #include <algorithm>
 #include <optional>
 
 #include "node/sites/site_environment.h"
+#include "node/sites/time_estimate.h"
 
 namespace holdfast::node::sites {
 
 class ConfirmedClock {
  public:
-  ConfirmedClock(const SiteEnvironment& env, const SiteOptions& options) : env_(env), options_(options) {}
+  // Without a peer, a new primary cannot tell whether its clock is ahead or the announcements were late.
+  static constexpr Seconds kTrustsPredecessorFor{60};
 
-  // Packets can be delayed, so an earlier time withdraws no confirmation.
-  void confirm(WallTime peers_time) {
-    const WallTime origin = std::min(peers_time, env_.wall_now()) - elapsed();
-    origin_ = std::max(origin, origin_.value_or(origin));
-  }
-  void reset() { origin_.reset(); }
-  bool is_confirmed() const { return origin_.has_value(); }
+  ConfirmedClock(const SiteEnvironment& env, const SiteOptions& options)
+      : env_(env), options_(options), trusts_predecessor_until_(env.now() + kTrustsPredecessorFor) {}
 
-  // Until the first confirmation, this is the wall clock.
+  void confirm(WallTime peers_time) { confirmed_.observe(std::min(peers_time, env_.wall_now()), env_.now()); }
+  void reset() { confirmed_ = {}; }
+  bool is_confirmed() const { return confirmed_.exists(); }
+
   WallTime now() const {
     const WallTime wall = env_.wall_now();
-    if (!origin_) return wall;
-    const WallTime confirmed = *origin_ + elapsed();
-    return wall - confirmed > options_.max_clock_skew ? confirmed + options_.max_clock_skew : wall;
+    const Instant instant = env_.now();
+    std::optional<WallTime> known = confirmed_.at(instant);
+    if (!known && instant < trusts_predecessor_until_) known = env_.announced_time();
+    return known && wall - *known > options_.max_clock_skew ? *known + options_.max_clock_skew : wall;
   }
 
  private:
-  Millis elapsed() const { return Millis(count_ms(env_.now().time_since_epoch())); }
-
   const SiteEnvironment& env_;
   const SiteOptions& options_;
-  std::optional<WallTime> origin_;  // the confirmed time at which the monotonic clock was zero
+  const Instant trusts_predecessor_until_;
+  TimeEstimate confirmed_;
 };
 
 }  // namespace holdfast::node::sites

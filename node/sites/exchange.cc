@@ -118,7 +118,8 @@ Exchange::Reception Exchange::merge_if_possible(const Packet& packet) {
   site_.rounds.propagate();
   site_.env.end_merge();
   if (is_far_ahead(site_.state.clock.latest(), site_.env.wall_now(), site_.options)) {
-    return {true, "this site has writes from the future, so its TTLs stand still; see 'Wrong clocks' in the manual"};
+    return {true,
+            "this site has writes from the future, so its TTLs do not decrease; see 'Wrong clocks' in the manual"};
   }
   return {};
 }

@@ -33,7 +33,7 @@ Rounds::Rounds(SiteEnvironment& env, const SiteStore& store, SiteState& state, S
       started_(env.now()),
       next_round_at_(started_) {}
 
-HybridTime Rounds::time_after(HybridTime known) const { return std::max(state_.clock.now(env_.wall_now()), known + 1); }
+HybridTime Rounds::time_after(HybridTime known) const { return std::max(state_.clock.now(clock_.now()), known + 1); }
 
 void Rounds::take_term() {
   const Standing known = state_.standing_of(state_.name);

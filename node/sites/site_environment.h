@@ -3,6 +3,7 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -61,6 +62,10 @@ class SiteEnvironment {
   // Opens the transaction for a packet, or returns false if writes have an obstacle other than memory.
   virtual bool begin_merge() = 0;
   virtual void end_merge() = 0;
+  // Tells the site's nodes, including this one, the current time. No file gets it, and no reply waits for it.
+  virtual void announce_time(WallTime time) = 0;
+  // Returns the current time according to the announcements that this process has received since it loaded its data.
+  virtual std::optional<WallTime> announced_time() const = 0;
 
   // --- Connections.
   // Connects to one of the peer's addresses, logs in, and sends SITE HELLO with this greeting.

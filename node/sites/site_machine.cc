@@ -58,12 +58,19 @@ bool SiteMachine::poll() {
   }
   start_wait_.poll(finding(), site_.options.start_timeout, site_.env.now());
   site_.rounds.propagate();
+  announce_time();
   return has_more;
 }
 
 StartWait::Finding SiteMachine::finding() const {
   if (handshake_.syncing()) return StartWait::Finding::behind;
   return std::ranges::all_of(peers_, &Peer::has_answered) ? StartWait::Finding::all_answered : StartWait::Finding::none;
+}
+
+void SiteMachine::announce_time() {
+  if (!site_.clock.is_confirmed() || site_.env.now() < next_announcement_at_) return;
+  next_announcement_at_ = site_.env.now() + kHeartbeatInterval;
+  site_.env.announce_time(to_wall(site_.state.clock.now(site_.clock.now())));
 }
 
 bool SiteMachine::flush() {

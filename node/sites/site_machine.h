@@ -84,6 +84,7 @@ class SiteMachine {
   Result<> try_accept(ConnectionId connection, std::string_view greeting);
   bool receive_on_link(Peer& peer, const Message& message);
   StartWait::Finding finding() const;
+  void announce_time();
   bool at_limit() const { return site_.store.metadata_bytes() >= site_.options.metadata_limit; }
   void enforce_limit();
   void close_outdated_links();
@@ -92,6 +93,7 @@ class SiteMachine {
   Peers peers_;
   Handshake handshake_;
   StartWait start_wait_;
+  Instant next_announcement_at_;
   bool stopped_ = false;
 };
 

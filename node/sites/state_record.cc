@@ -9,6 +9,8 @@ namespace holdfast::node::sites {
 
 namespace {
 
+constexpr uint64_t kAnnouncementKind = 3;
+
 // Keeps the memory of a small buffer for the next write.
 void recycle(std::string& buffer) {
   constexpr size_t kLargestKept = 64 * 1024;
@@ -92,6 +94,20 @@ Result<> apply_state_record(std::string_view record, SiteState& state, SiteStore
     key.set_header(from.string());
   }
   return {};
+}
+
+std::string encode_announcement(WallTime time) {
+  std::string record;
+  put_number(record, kAnnouncementKind);
+  put_number(record, to_hybrid(time));
+  return record;
+}
+
+std::optional<WallTime> parse_announcement(std::string_view record) {
+  Decoder from(record);
+  if (from.number() != kAnnouncementKind) return std::nullopt;
+  const WallTime time = to_wall(from.up_to(kLargestCount));
+  return from.finished() ? std::optional(time) : std::nullopt;
 }
 
 }  // namespace holdfast::node::sites

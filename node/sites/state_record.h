@@ -5,6 +5,7 @@
 // followed by others with the metadata; a large key may be spread over several of them.
 #pragma once
 
+#include <optional>
 #include <string>
 #include <string_view>
 
@@ -42,5 +43,9 @@ class StateRecordWriter {
 // Applies a state record from the primary or from a file. Fails without changing anything if it is malformed, or if it
 // continues a state that this node does not have; a replica then needs a full sync.
 Result<> apply_state_record(std::string_view record, SiteState& state, SiteStore& store);
+
+// An announcement of the time travels like a state record with a kind of its own, but changes no site state.
+std::string encode_announcement(WallTime time);
+std::optional<WallTime> parse_announcement(std::string_view record);
 
 }  // namespace holdfast::node::sites

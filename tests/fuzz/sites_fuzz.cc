@@ -66,6 +66,7 @@ class Subject final : private SiteEnvironment {
   }
 
   void load(std::string_view record) {
+    announced_ = parse_announcement(record);
     const std::pair before(state_, store_.metadata_bytes());
     if (apply_state_record(record, state_, store_)) {
       loaded_ = true;
@@ -108,6 +109,8 @@ class Subject final : private SiteEnvironment {
   Durability durability(int64_t) const override { return Durability::reached; }
   bool begin_merge() override { return true; }
   void end_merge() override {}
+  void announce_time(WallTime) override {}
+  std::optional<WallTime> announced_time() const override { return announced_; }
   ConnectionId dial(std::string_view, std::string) override { return input_ = ++last_connection_; }
   void send(ConnectionId, std::string) override {}
   bool has_room(ConnectionId) const override { return true; }
@@ -121,6 +124,7 @@ class Subject final : private SiteEnvironment {
   simulation::sites::MemoryStore store_, replica_store_;
   SiteState state_{7, "a", {{"a", {{1}}}, {"b", {{2}}}}, 20, 20}, replica_state_;
   MetadataSweep sweep_;
+  std::optional<WallTime> announced_;
   bool loaded_ = false;
   std::optional<SiteMachine> machine_;
 };

@@ -158,6 +158,29 @@ def test_a_site_recovers_from_a_jump_of_its_clock(space: Workspace) -> None:
         poll(lambda: virginia("MGET", "session", "brief") == ["1", None], 20, "keys expire at the right time")
 
 
+def test_a_failover_to_a_fast_clock_leaves_no_writes_from_the_future(space: Workspace) -> None:
+    clock = WrongClock(space)
+    with Sites(space, PATIENT + "site-max-clock-skew 500\nrepl-ping-replica-period 3600\n", paris="node", virginia="pair") as sites:
+        paris, virginia = sites.start()
+        virginia("SET", "session", 1, "EX", 3600)
+        sites.wait_settled()
+        virginia.nodes[1].kill()
+        clock.set_ahead(DAY)
+        with sites.partition(paris):
+            successor = virginia.start_node(1, env=clock.env)
+            virginia.wait_whole()
+            offset = virginia.primary.info("replication")["master_repl_offset"]
+            poll(lambda: successor.info("replication")["master_repl_offset"] > offset + 100, 30, "the idle primary announces the time")
+            virginia("FAILOVER")
+            poll(lambda: virginia.primary is successor, 20, "the replica has taken over")
+            assert virginia("INCR", "counter") == 1
+        paris.primary.wait_log("clock is ahead")
+        clock.set_ahead(0)
+        poll(lambda: paris("GET", "counter") == "1", 20, "the write arrives")
+        virginia("SET", "brief", 1, "PX", 1)
+        poll(lambda: virginia("MGET", "session", "brief") == ["1", None], 20, "keys expire at the right time")
+
+
 def test_a_restore_removes_a_wrong_time_that_all_sites_have_adopted(space: Workspace) -> None:
     clock = WrongClock(space)
     with Sites(space) as sites:

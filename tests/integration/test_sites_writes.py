@@ -312,7 +312,7 @@ def test_a_site_whose_clock_is_behind_expires_keys_by_its_peers_time(space: Work
                 paris("DEBUG", "SLEEP", 0.01)
                 return paris("PTTL", "ours") < before
 
-        poll(time_passes_without_packets, 10, "the time does not stand still between packets")
+        poll(time_passes_without_packets, 10, "the time advances between packets")
 
 
 @pytest.mark.parametrize("databases", [1, 16])

@@ -6,6 +6,8 @@
 
 #include "common/log/log.h"
 #include "node/engine/evictor.h"
+#include "node/proxy/stream_record.h"
+#include "node/replication/replication_log.h"
 #include "node/sites/state_record.h"
 
 namespace holdfast::node {
@@ -249,6 +251,11 @@ void SiteDriver::propagate(std::string_view record) {
 bool SiteDriver::begin_merge() {
   dataset_.set_buffer_bytes(connections_.input_buffer_bytes());
   return dataset_.begin_merge();
+}
+
+void SiteDriver::announce_time(WallTime time) {
+  dataset_.time_announced(time);
+  parts_.stream.feed_ping(StreamRecord::begin(StreamRecord::Kind::site_state) + sites::encode_announcement(time));
 }
 
 sites::ConnectionId SiteDriver::dial(std::string_view peer, std::string greeting) {

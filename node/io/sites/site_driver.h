@@ -25,6 +25,8 @@
 
 namespace holdfast::node {
 
+class ReplicationLog;
+
 class SiteDriver final : public SiteControl, private sites::SiteEnvironment {
  public:
   // All of these must outlive the driver.
@@ -36,6 +38,7 @@ class SiteDriver final : public SiteControl, private sites::SiteEnvironment {
     Node& node;
     server::Server& server;
     RoleMachine& role;
+    ReplicationLog& stream;
     ReplicationHostDriver& host;
     PersistenceDriver& persistence;
     SnapshotRunner& snapshots;
@@ -102,6 +105,8 @@ class SiteDriver final : public SiteControl, private sites::SiteEnvironment {
   sites::Durability durability(int64_t offset) const override { return group_.durability(offset); }
   bool begin_merge() override;
   void end_merge() override { dataset_.end_merge(); }
+  void announce_time(WallTime time) override;
+  std::optional<WallTime> announced_time() const override { return dataset_.announced_time().at(now()); }
   sites::ConnectionId dial(std::string_view peer, std::string greeting) override;
   void send(sites::ConnectionId id, std::string message) override { connections_.send(id, message); }
   bool has_room(sites::ConnectionId id) const override { return connections_.has_room(id); }

@@ -47,6 +47,13 @@ bool SiteReplayer::apply_record(Call& call) {
     return true;
   }
   if (record->kind != RecordKind::site_state && record->kind != RecordKind::list_positions) return false;
+  call.monitored = true;
+  if (const auto time =
+          record->kind == RecordKind::site_state ? sites::parse_announcement(record->body) : std::nullopt) {
+    if (call.origin == Origin::primary) dataset_.time_announced(*time);
+    call.reply.ok();
+    return true;
+  }
   const sites::Round horizon = dataset_.state().horizon();
   if (const auto applied = apply(*record); !applied) {
     drop(applied.error().text);
@@ -56,7 +63,6 @@ bool SiteReplayer::apply_record(Call& call) {
   if (call.origin == Origin::log && dataset_.state().horizon() != horizon && dataset_.wants_sweep()) {
     dataset_.sweep(Instant::max());
   }
-  call.monitored = true;
   call.force_propagation();
   call.reply.ok();
   return true;

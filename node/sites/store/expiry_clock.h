@@ -1,6 +1,6 @@
 // The time by which a site's keys expire.
 //
-// While a peer's clock is ahead, the hybrid clock stands still between its packets and then jumps, which would end a
+// While a peer's clock is ahead, the hybrid clock advances only when its packets arrive, and each such jump would end a
 // short TTL immediately. This clock keeps running between the packets. No stamp or packet uses it.
 #pragma once
 

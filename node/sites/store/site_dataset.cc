@@ -72,6 +72,8 @@ WallTime SiteDataset::time_at(WallTime wall) const {
   return std::max(wall, expiry_clock_.read(sites::to_wall(state_.clock.latest()), node_.server().now()));
 }
 
+void SiteDataset::time_announced(WallTime time) { announced_time_.observe(time, node_.clock().now()); }
+
 // --- Transactions.
 
 void SiteDataset::push_record(std::string_view record) {
@@ -140,6 +142,7 @@ void SiteDataset::drop() { loaded({}); }
 void SiteDataset::loaded(sites::SiteState state) {
   state_ = std::move(state);
   expiry_clock_ = {};
+  announced_time_ = {};
   if (state_.exists()) {
     node_.keys().open_site_tables();
   } else {

@@ -10,6 +10,7 @@
 #include "node/sites/site_state.h"
 #include "node/sites/site_store.h"
 #include "node/sites/store/expiry_clock.h"
+#include "node/sites/time_estimate.h"
 
 namespace holdfast::node::sites {
 class SiteMachine;
@@ -39,6 +40,9 @@ class SiteDataset final : public SiteData, private ExpiryGuard {
   void set_machine(sites::SiteMachine* machine);
   // Returns the time by which keys expire.
   WallTime now() const;
+  // Returns the time that the site's primaries have announced since the data was loaded.
+  const sites::TimeEstimate& announced_time() const { return announced_time_; }
+  void time_announced(WallTime time);
 
   // --- For SiteEnvironment.
   // Adds a state record to the effects. It is flushed immediately unless the effects are held.
@@ -87,6 +91,7 @@ class SiteDataset final : public SiteData, private ExpiryGuard {
   Node& node_;
   sites::SiteState state_;
   ExpiryClock expiry_clock_;
+  sites::TimeEstimate announced_time_;
   sites::SiteMachine* machine_ = nullptr;
   std::unique_ptr<Parts> parts_;
   size_t buffer_bytes_ = 0;

@@ -109,6 +109,7 @@ TEST(SitesScenario, AClockThatWasBrieflyWrongDoesNotBlockAnIdleSiteLink) {
 TEST(SitesScenario, ASiteThatHasStartedWithAFastClockRecoversOnceItIsCorrected) {
   play_linked({}, [](Scenario& s) {
     s.sites[a].skew = Seconds(3600);
+    s.sites[a].announced_time = {};
     s.restart(a, s.at(a).replica);
     s.run_until([&] { return s.at(a).accepts_writes(); });
     s.set(a, "value");

@@ -125,6 +125,7 @@ class RandomHistory : public World {
       return;
     }
     if (has_sentinels_) ++sites[site].epoch;
+    if (outcome.starts % 3 == 0) sites[site].announced_time = {};  // The next primary has just loaded its data.
     if (chance(0.2)) {
       at(site).replica_absent = false;
       at(site).replicate();

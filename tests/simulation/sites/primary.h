@@ -94,6 +94,8 @@ class Primary : public SiteEnvironment {
   void propagate(std::string_view record) final { records_.emplace_back(record); }
   bool begin_merge() final;
   void end_merge() final;
+  void announce_time(WallTime time) final;
+  std::optional<WallTime> announced_time() const final;
   ConnectionId dial(std::string_view peer, std::string greeting) final;
   void send(ConnectionId id, std::string message) final;
   bool has_room(ConnectionId id) const final;

@@ -57,5 +57,54 @@ TEST(SitesScenario, AnInterruptedSyncBeginsTheStartWaitAgain) {
   });
 }
 
+Millis stamp_ahead_by(Scenario& s) {
+  s.set(a, "value");
+  return to_wall(s.state(a).clock.latest()) - s.at(b).wall_now();
+}
+
+TEST(SitesScenario, ASuccessorWithAFastClockDoesNotAdoptItsTime) {
+  play_linked({}, [](Scenario& s) {
+    s.sites[a].skew = Seconds(86'400);
+    hand_over_at_a(s);
+    s.expect(s.at(a).accepts_writes() && stamp_ahead_by(s) <= Seconds(5));
+    s.expect(to_wall(s.machine(a).term().time) - s.at(b).wall_now() <= Seconds(5));
+    s.pass(ConfirmedClock::kTrustsPredecessorFor * 2);
+    s.expect(stamp_ahead_by(s) <= Seconds(5));
+    s.sites[a].skew = {};
+    s.pass(Seconds(6));
+    s.expect(s.get(b) == "value");
+  });
+}
+
+TEST(SitesScenario, AnIdlePredecessorWithASlowClockDoesNotHoldBackItsSuccessor) {
+  play({}, [](Scenario& s) {
+    s.sites[a].skew = s.sites[b].skew = Seconds(-3600);
+    s.pass(Seconds(5));
+    s.sites[a].skew = s.sites[b].skew = {};
+    s.pass(Seconds(3));
+    s.sites[a].skew = Seconds(-3600);
+    s.pass(Seconds(30));
+    s.sites[a].skew = {};
+    hand_over_at_a(s);
+    s.expect(stamp_ahead_by(s) == Millis(0));
+  });
+}
+
+TEST(SitesScenario, LateAnnouncementsHoldBackARightClockOnlyBriefly) {
+  for (const bool reaches_peer : {false, true}) {
+    play_linked({}, [&](Scenario& s) {
+      s.partition(a, b);
+      s.pass(Seconds(30));
+      s.sites[a].announced_time = {};
+      s.at(a).announce_time(s.at(a).wall_now() - Seconds(20));
+      hand_over_at_a(s);
+      s.expect(stamp_ahead_by(s) == Seconds(-15));
+      if (reaches_peer) s.heal();
+      s.pass(reaches_peer ? Seconds(5) : ConfirmedClock::kTrustsPredecessorFor);
+      s.expect(stamp_ahead_by(s) == Millis(0));
+    });
+  }
+}
+
 }  // namespace
 }  // namespace holdfast::simulation::sites
