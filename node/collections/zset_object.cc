@@ -36,7 +36,7 @@ double ZsetObject::score_of(const Entry& entry) {
   if (bytes.size() == 8) {
     double score;
     std::memcpy(&score, bytes.data(), 8);
-    return score;
+    return shown(score);
   }
   uint64_t low = 0;
   std::memcpy(&low, bytes.data(), 6);
@@ -46,7 +46,7 @@ double ZsetObject::score_of(const Entry& entry) {
 double ZsetObject::score_at(const Listpack& pack, Listpack::Position member) {
   const Listpack::Element element = pack.get(pack.next(member));
   if (element.integer) return static_cast<double>(*element.integer);
-  return parse_double(element.text).value_or(0);  // from_packed() has checked that it is a number
+  return shown(parse_double(element.text).value_or(0));  // from_packed() has checked that it is a number
 }
 
 namespace {

@@ -12,6 +12,7 @@
 // is only one way to walk, count and remove. Scores are never NaN; -0 equals 0. Executor thread only.
 #pragma once
 
+#include <atomic>
 #include <bit>
 #include <cstdint>
 #include <functional>
@@ -79,6 +80,10 @@ class ZsetObject final : public Object {
     return large()->tree.prefetch(trail.score, trail.at, step);
   }
 
+  // As in Redis, whether a score keeps the sign of -0 depends on the set's form and history. The nodes of sites must agree
+  // on every score, so they make all sets of the process return 0 instead, without having to rewrite existing ones.
+  static void hide_negative_zero(bool hidden) { hides_negative_zero_.store(hidden, std::memory_order_relaxed); }
+
   // A command that names many members passes the same `search` to all its calls.
   std::optional<double> score(std::string_view member, ListpackSearch* search = nullptr) const;
   static double score_of(const Entry& element);  // `element` must be an entry of table()
@@ -110,7 +115,7 @@ class ZsetObject final : public Object {
   class Cursor {
    public:
     explicit operator bool() const { return in_tree_ ? static_cast<bool>(place_) : at_ != kBeyond; }
-    double score() const { return in_tree_ ? place_->score : small_score(); }
+    double score() const { return in_tree_ ? shown(place_->score) : small_score(); }
     // Valid until the cursor moves.
     std::string_view member() const {
       if (in_tree_) return place_->member->key();
@@ -177,8 +182,13 @@ class ZsetObject final : public Object {
     explicit StoredScore(double score);
     Value value() const { return Value::borrowed_bytes({bytes, size}, false); }
   };
+  static double shown(double stored) {
+    return stored == 0 && hides_negative_zero_.load(std::memory_order_relaxed) ? 0 : stored;
+  }
   static double score_at(const Listpack& pack, Listpack::Position member);
-  static double score_at(const FlatTable& members, size_t index) { return std::bit_cast<double>(members.word(index)); }
+  static double score_at(const FlatTable& members, size_t index) {
+    return shown(std::bit_cast<double>(members.word(index)));
+  }
   static bool fits_packed(const Listpack& pack, std::string_view member, const EncodingLimits& limits);
   static void set_packed(Listpack& pack, Listpack::Position found, std::string_view member, double score);
   static void order_flat(FlatTable& members, size_t index, std::string_view member, double score);
@@ -193,6 +203,7 @@ class ZsetObject final : public Object {
   void leave_packed(size_t elements, const EncodingLimits& limits);
   std::unique_ptr<Large> to_large() const;
 
+  static inline std::atomic<bool> hides_negative_zero_ = false;  // The threads that load files read it too.
   Form form_;
 };
 

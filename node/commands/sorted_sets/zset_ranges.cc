@@ -238,6 +238,11 @@ void remove_range(Call& call, By by, std::string_view event) {
   if (found.object == nullptr) return call.reply.integer(0);
   const RankRange range = request.in(*found.object);
   if (call.cells != nullptr) record_removals(call, call.args[1], *found.object, range);
+  // If the scores differ, a range of members depends on the set's form, so a replica could remove other members.
+  if (call.cells != nullptr && by == By::member && range.size() > 0) {
+    call.rewrite(
+        {"ZREMRANGEBYRANK", call.args[1], std::to_string(range.from), std::to_string(range.from + range.size() - 1)});
+  }
   const Edited edited = range.size() == found.object->size()
                             ? take_all(call, call.args[1], range.size())
                             : edit_object<ZsetObject>(call, call.args[1], IfAbsent::leave, [&](ZsetObject& set) {

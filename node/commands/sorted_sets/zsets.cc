@@ -228,8 +228,8 @@ void zscan(Call& call) {
   if (found.wrong) return;
   if (found.object == nullptr) return reply_empty_scan(call);
   if (!parse_scan_options(call, 3, ScanOf::sorted_set, options)) return;
-  // Scores as they are stored: a packed integer has all its digits.
-  if (const Listpack* pack = found.object->packed()) {
+  // Scores as they are stored: a packed integer has all its digits. At a site, the text must not depend on the form.
+  if (const Listpack* pack = found.object->packed(); pack != nullptr && !call.node.site().has_state) {
     return reply_scan(call, options, true, [pack](uint64_t, const VisitElement& visit) {
       Listpack::Scratch name, number;
       for (auto at = pack->first(); at != Listpack::kEnd; at = pack->next(at)) {

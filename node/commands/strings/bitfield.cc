@@ -31,12 +31,15 @@ std::optional<BitFieldType> read_type(Call& call, std::string_view text) {
 }
 
 // Reads an offset in bits, or "#n" for the n-th field of this width. Returns nothing after replying an error.
-std::optional<uint64_t> read_offset(Call& call, std::string_view text, BitFieldType type) {
+std::optional<uint64_t> read_offset(Call& call, std::string_view text, BitFieldType type, bool writes) {
   const bool counted = !text.empty() && text[0] == '#';
   const auto number = parse_int64(counted ? text.substr(1) : text);
   if (number && *number >= 0) {
     const auto offset = static_cast<unsigned __int128>(*number) * (counted ? type.bits : 1);
-    if ((offset >> 3) < static_cast<uint64_t>(call.node.config().max_bulk_bytes)) return static_cast<uint64_t>(offset);
+    // A site's replica must repeat the command even if its own limit is lower, or it would differ from the other sites.
+    const bool accepted = call.origin != Origin::client && call.node.site().has_state && !writes;
+    const auto limit = static_cast<uint64_t>(accepted ? INT64_MAX >> 3 : call.node.config().max_bulk_bytes);
+    if ((offset >> 3) < limit) return static_cast<uint64_t>(offset);
   }
   call.reply.error("ERR bit offset is not an integer or out of range");
   return std::nullopt;
@@ -76,7 +79,7 @@ bool parse_operations(Call& call, std::vector<FieldOperation>& operations) {
     }
     const auto type = read_type(call, call.args[i + 1]);
     if (!type) return false;
-    const auto offset = read_offset(call, call.args[i + 2], *type);
+    const auto offset = read_offset(call, call.args[i + 2], *type, operation.kind != FieldOperation::Kind::get);
     if (!offset) return false;
     operation.type = *type;
     operation.offset = *offset;

@@ -1,5 +1,6 @@
 #include "node/sites/store/site_dataset.h"
 
+#include "node/collections/zset_object.h"
 #include "node/engine/admission.h"
 #include "node/engine/evictor.h"
 #include "node/engine/execution_unit.h"
@@ -48,7 +49,7 @@ SiteDataset::SiteDataset(Node& node) : node_(node) { node_.site().data = this; }
 SiteDataset::~SiteDataset() {
   if (parts_ != nullptr) parts_->positions.set_active(false);
   node_.keys().set_expiry_guard(nullptr);
-  node_.site().has_state = false;
+  if (std::exchange(node_.site().has_state, false)) ZsetObject::hide_negative_zero(false);
   node_.site().data = nullptr;
 }
 
@@ -134,6 +135,7 @@ void SiteDataset::state_changed() {
   const bool exists = state_.exists();
   if (std::exchange(node_.site().has_state, exists) == exists) return;
   node_.keys().set_expiry_guard(exists ? this : nullptr);
+  ZsetObject::hide_negative_zero(exists);
   positions().set_active(exists);
 }
 
