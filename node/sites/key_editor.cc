@@ -44,6 +44,7 @@ KeyEditor::~KeyEditor() {
   put_header(context_.scratch, header_);
   store_.set_header(context_.scratch);
   context_.record.add_header(key_, context_.scratch);
+  parts_.all_cells |= parts_.whole && !context_.clears.contains(key_);
   for (Outbox* outbox : context_.outboxes) {
     if (outbox != source_) outbox->add(key_, parts_);
   }
@@ -71,22 +72,34 @@ void KeyEditor::save(Cell cell, CellMetadata metadata) {
   if (!metadata.empty()) put_metadata(context_.scratch, metadata);
   store_.set_cell_metadata(cell, context_.scratch);
   context_.record.add_cell(key_, cell, context_.scratch);
-  if (!parts_.whole) parts_.cells.emplace_back(cell);
+  context_.clears.changed(key_, cell);
+  if (!parts_.all_cells) parts_.cells.add(cell);
 }
 
 template <class Change>
 void KeyEditor::apply_clear(const Clear& clear, const Change& change) {
   header_.clear = clear;
   changed_ = parts_.whole = true;
+  std::optional<ClearIndex::Cells> indexed = context_.clears.take(key_);
+  parts_.all_cells |= !indexed;
+  ClearIndex::Cells left{indexed ? indexed->spent : 0};
   const auto visit = [&](Cell cell) {
     const CellMetadata before = load(cell);
     if (before.empty()) return;
     CellMetadata after = before;
     change(cell, after);
+    if (cell != kStringCell && !after.empty()) {
+      if (after.put || after.has_increments()) {
+        left.others.add(cell);
+      } else if (!indexed) {
+        ++left.spent;
+      }
+    }
     if (after != before) save(cell, std::move(after));
   };
   visit(kStringCell);
-  for (const OwnedCell& cell : store_.cells_with_metadata()) visit(cell);
+  for (const Cell cell : indexed ? std::move(indexed->others) : store_.cells_with_metadata()) visit(cell);
+  context_.clears.add(key_, left);
   header_.types_written = 0;
 }
 
@@ -160,25 +173,32 @@ void KeyEditor::merge(const KeyChange& theirs, const Outbox* source) {
     header_.expiry = header.expiry;
     changed_ = true;
   }
-  for (const CellChange& cell : theirs.cells) merge_cell(cell);
+  theirs.for_each_cell([this](const CellChange& cell) { merge_cell(cell); });
   if (!other_types_.empty()) resolve_types();
   if (changed_ && store_.type() && store_.expiry() != header_.expiry) store_.set_expiry(header_.expiry);
 }
 
 void KeyEditor::merge_clear(const Clear& clear) {
   // Deleting the key and restoring the survivors avoids visiting the cells without metadata.
-  Values survivors;
+  std::string survivors;
+  const auto keep = [&](Cell cell, std::string_view value) {
+    put_cell(survivors, cell);
+    put_string(survivors, value);
+  };
   apply_clear(clear, [&](Cell cell, CellMetadata& metadata) {
     if (metadata.put && metadata.put->time > clear.time) {
-      if (const auto value = store_.value(cell)) survivors.emplace_back(cell, *value);
+      if (const auto value = store_.value(cell)) keep(cell, *value);
       return;
     }
     metadata.put.reset();
     metadata.base.reset();
-    if (auto value = total(std::nullopt, metadata.tallies)) survivors.emplace_back(cell, std::move(*value));
+    if (const auto value = total(std::nullopt, metadata.tallies)) keep(cell, *value);
   });
   if (store_.type()) store_.remove_key();
-  for (const auto& [cell, value] : survivors) store_value(cell, value);
+  for (Decoder from(survivors); from.has_more();) {
+    const Cell cell = from.cell();
+    store_value(cell, from.string());
+  }
 }
 
 void KeyEditor::merge_cell(const CellChange& theirs) {

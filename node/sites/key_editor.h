@@ -7,8 +7,8 @@
 //   editor.put({CellType::hash, field});
 //   set the field;
 //
-// Only one editor exists at a time. A clear visits the key's cells that have metadata, and a conflict between types visits
-// the losing cells. Everything else takes time in proportion to the cells that it names.
+// Only one editor exists at a time. A clear visits the key's cells that have metadata (see clear_index.h), and a conflict between
+// types visits the losing cells. Everything else takes time in proportion to the cells that it names.
 #pragma once
 
 #include <optional>
@@ -16,6 +16,7 @@
 #include <utility>
 #include <vector>
 
+#include "node/sites/clear_index.h"
 #include "node/sites/messages.h"
 #include "node/sites/outbox.h"
 #include "node/sites/state_record.h"
@@ -27,6 +28,7 @@ struct EditContext {
   SiteStore& store;
   SiteState& state;
   StateRecordWriter& record;
+  ClearIndex clears;
   WriterId writer = 0;
   std::vector<Outbox*> outboxes;
   std::string scratch;
@@ -68,7 +70,7 @@ class KeyEditor {
 
   CellMetadata load(Cell cell);
   void save(Cell cell, CellMetadata metadata);
-  // Installs a clear, and calls `change(cell, metadata)` for each cell that has metadata.
+  // Installs a clear, and calls `change(cell, metadata)` for each cell whose metadata it could change.
   template <class Change>
   void apply_clear(const Clear& clear, const Change& change);
 

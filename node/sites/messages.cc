@@ -123,7 +123,7 @@ Packet read_packet(Decoder& from, const SiteStore& store) {
     const KeyHeader& header = change.header;
     keys.require(precedes(header.clear, packet) && precedes(header.expiry_stamp, packet));
     keys.require(!header.clear || header.clear->repetition <= kLargestCount);
-    for (const CellChange& cell : change.cells) keys.require(is_acceptable(cell, packet, store));
+    change.for_each_cell([&](const CellChange& cell) { keys.require(is_acceptable(cell, packet, store)); });
   }
   from.require(keys.finished());
   return packet;
@@ -194,17 +194,28 @@ void put_cell_change(std::string& to, Cell cell, const CellMetadata& metadata, K
 
 void end_key_change(std::string& to) { put_number(to, 0); }
 
+CellChange read_cell_change(Decoder& from) {
+  const Cell cell = from.cell();
+  CellChange change{cell, read_metadata(from, cell.type)};
+  if (carries_value(change.metadata)) change.value = from.optional();
+  return change;
+}
+
 bool read_key_change(Decoder& from, int databases, KeyChange& change) {
+  constexpr size_t kMaxDecodedCells = 256;
   if (!from.has_more()) return false;
   change.key = from.key(databases);
   change.header = read_header(from);
   from.require(change.header.string.empty());
-  change.cells.clear();
-  while (from.flag()) {
-    const Cell cell = from.cell();
-    from.require(change.cells.empty() || change.cells.back().cell < cell);
-    change.cells.push_back({cell, read_metadata(from, cell.type)});
-    if (carries_value(change.cells.back().metadata)) change.cells.back().value = from.optional();
+  change.first_cells.clear();
+  change.other_cells = {};
+  for (Cell previous; from.flag();) {
+    CellChange next = read_cell_change(from);
+    from.require(change.first_cells.empty() || previous < next.cell);
+    previous = next.cell;
+    if (change.first_cells.size() == kMaxDecodedCells) continue;
+    change.first_cells.push_back(std::move(next));
+    if (change.first_cells.size() == kMaxDecodedCells) change.other_cells = from.rest();
   }
   return from.ok();
 }

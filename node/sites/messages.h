@@ -98,10 +98,19 @@ struct CellChange {
   std::optional<std::string_view> value_put() const { return metadata.base ? *metadata.base : value; }
 };
 
+CellChange read_cell_change(Decoder& from);
+
 struct KeyChange {
+  // Visits the cells in order.
+  void for_each_cell(const auto& visit) const {
+    for (const CellChange& cell : first_cells) visit(cell);
+    for (Decoder from(other_cells); from.has_more() && from.flag();) visit(read_cell_change(from));
+  }
+
   Key key;
-  KeyHeader header;               // without the string's cell
-  std::vector<CellChange> cells;  // in order
+  KeyHeader header;  // without the string's cell
+  std::vector<CellChange> first_cells;
+  std::string_view other_cells;  // They stay encoded, because short ones would take six times the packet's memory.
 };
 
 // A key change is written as its beginning, its cells in order, and its end.

@@ -11,8 +11,6 @@ namespace {
 
 uint32_t hash_of_name(Key key) { return static_cast<uint32_t>(std::hash<std::string_view>()(key.name)); }
 
-size_t memory_in_set(const OwnedCell& cell) { return 4 * sizeof(void*) + sizeof cell + cell.name.size(); }
-
 // A key with a new clear may enlarge its packet this many times. Both sites need several times the packet's size in memory.
 constexpr size_t kPacketsOfWholeKey = 2;
 
@@ -37,26 +35,37 @@ void Outbox::add(Key key, const ChangedParts& parts) {
   if (is_new) {
     queue_.emplace_back(key).hash = hash;
     unsent = tree_of(hash).insert_commit(queue_.back(), place);
-    memory_ += memory_of(key);
+    queued_name_bytes_ += key.name.size();
   }
   unsent->whole |= parts.whole;
   unsent->string |= parts.string;
-  if (!unsent->whole) add_cells(*unsent, parts.cells);
-}
-
-void Outbox::add_cells(Unsent& unsent, const std::vector<OwnedCell>& cells) {
-  for (const OwnedCell& cell : cells) {
-    if (unsent.cells.insert(cell).second) memory_ += memory_in_set(cell);
+  // A clear must not overtake the cells that were left to the scan.
+  unsent->all_cells |= parts.whole && (parts.all_cells || needs_scan_);
+  if (unsent->all_cells) return;
+  for (const Cell cell : parts.cells) {
+    if (!unsent->cells.emplace(cell).second) continue;
+    ++queued_cells_;
+    queued_name_bytes_ += cell.name.size();
   }
 }
 
 bool Outbox::contains(Key key) {
   const uint32_t hash = hash_of_name(key);
   return tree_of(hash).count(HashedKey(hash, key)) > 0 ||
-         std::ranges::any_of(begun_, [&](const Unsent& unsent) { return Key(unsent.key) == key; });
+         std::ranges::any_of(begun_, [&](const Begun& begun) { return Key(begun.key) == key; });
 }
 
-void Outbox::limit(size_t bytes) { needs_scan_ |= queue_.size() * sizeof(Unsent) > bytes; }
+size_t Outbox::queue_overhead() const {
+  return queue_.size() * sizeof(Unsent) + queued_cells_ * (4 * sizeof(void*) + sizeof(OwnedCell));
+}
+
+size_t Outbox::memory() const {
+  size_t bytes = queue_overhead() + queued_name_bytes_;
+  for (const Begun& begun : begun_) bytes += begun.key.name.size() + begun.parts.cells.memory();
+  return bytes;
+}
+
+void Outbox::limit(size_t bytes) { needs_scan_ |= queue_overhead() > bytes; }
 
 void Outbox::restart() {
   for (Tree& tree : trees_) tree.clear();  // They point into the queue, which the assignment frees first.
@@ -74,24 +83,38 @@ std::string Outbox::take(SiteStore& store, Round horizon, size_t bytes) {
   size_t dequeued = 0;
   while (within_batch() && keys.size() < bytes) {
     if (!begun_.empty()) {
-      Unsent& unsent = begun_.back();
-      const uint32_t hash = hash_of_name(unsent.key);
+      Begun& begun = begun_.back();
+      const uint32_t hash = hash_of_name(begun.key);
       Tree& tree = tree_of(hash);
-      if (const auto later = tree.find(HashedKey(hash, unsent.key)); later != tree.end())
-        unsent.whole |= std::exchange(later->whole, false);
-      if (take_key(unsent, store, horizon, bytes, keys)) begun_.pop_back();
+      if (const auto later = tree.find(HashedKey(hash, begun.key)); later != tree.end() && later->whole) {
+        begun.parts.whole = begun.parts.all_cells = true;
+        later->whole = later->all_cells = false;
+      }
+      if (take_key(begun, store, horizon, bytes, keys)) begun_.pop_back();
     } else if (scanning_) {
       scan_some(store, horizon);
     } else {
       if (dequeued++ % SiteStore::kMaxPrefetched == 0) prefetch_front(store);
-      Unsent& unsent = queue_.front();
-      tree_of(unsent.hash).erase(Tree::s_iterator_to(unsent));
-      if (!take_key(unsent, store, horizon, bytes, keys)) begun_.push_back(std::move(unsent));
-      queue_.pop_front();
-      --queued_in_batch_;
+      Begun begun = dequeue();
+      if (!take_key(begun, store, horizon, bytes, keys)) begun_.push_back(std::move(begun));
     }
   }
   return keys;
+}
+
+Outbox::Begun Outbox::dequeue() {
+  Unsent& unsent = queue_.front();
+  tree_of(unsent.hash).erase(Tree::s_iterator_to(unsent));
+  Begun begun{std::move(unsent.key), {.whole = unsent.whole, .string = unsent.string, .all_cells = unsent.all_cells}};
+  queued_name_bytes_ -= begun.key.name.size();
+  queued_cells_ -= unsent.cells.size();
+  for (const OwnedCell& cell : unsent.cells) {
+    queued_name_bytes_ -= cell.name.size();
+    begun.parts.cells.add(cell);
+  }
+  queue_.pop_front();
+  --queued_in_batch_;
+  return begun;
 }
 
 // Under load, a key has left the processor's cache by the time it is sent.
@@ -105,44 +128,41 @@ void Outbox::prefetch_front(SiteStore& store) const {
 
 void Outbox::scan_some(SiteStore& store, Round horizon) {
   cursor_ = store.scan_metadata(cursor_, [&](Key key, std::string_view header, bool has_cell_metadata) {
-    Unsent& unsent = begun_.emplace_back(key);
-    unsent.whole = !has_cell_metadata || load_header(header, horizon).clear;
-    unsent.string = true;
-    memory_ += memory_of(key);
+    const bool whole = !has_cell_metadata || load_header(header, horizon).clear;
+    begun_.push_back({OwnedKey(key), {.whole = whole, .string = true, .all_cells = true}});
   });
   scanning_ = cursor_ != 0;
-  for (Unsent& unsent : begun_) {
-    if (!unsent.whole) add_cells(unsent, store.open(unsent.key).cells_with_metadata());
-  }
 }
 
-bool Outbox::take_key(Unsent& unsent, SiteStore& store, Round horizon, size_t bytes, std::string& to) {
-  KeyStore& key = store.open(unsent.key);
+bool Outbox::take_key(Begun& begun, SiteStore& store, Round horizon, size_t bytes, std::string& to) {
+  ChangedParts& parts = begun.parts;
+  KeyStore& key = store.open(begun.key);
   const KeyHeader header = load_header(key.header(), horizon);
-  begin_key_change(to, unsent.key, header);
-  if (std::exchange(unsent.string, false) || unsent.whole) put_cell_change(to, kStringCell, header.string, key);
-  while (!unsent.cells.empty()) {
-    const auto cell = unsent.cells.extract(unsent.cells.begin());
-    memory_ -= memory_in_set(cell.value());
-    if (unsent.whole) continue;
-    put_cell_change(to, cell.value(), metadata_of(key, cell.value(), horizon), key);
-    if (to.size() >= bytes) break;
+  begin_key_change(to, begun.key, header);
+  if (std::exchange(parts.string, false) || parts.whole) put_cell_change(to, kStringCell, header.string, key);
+  if (std::exchange(parts.all_cells, false)) {
+    parts.cells = key.cells_with_metadata();
+    begun.cells_sent = 0;
   }
-  if (std::exchange(unsent.whole, false)) {
-    for (OwnedCell& cell : key.cells_with_metadata()) {
+  if (std::exchange(parts.whole, false)) {
+    for (const Cell cell : std::exchange(parts.cells, {})) {
       const CellMetadata metadata = metadata_of(key, cell, horizon);
-      if (to.size() / kPacketsOfWholeKey < bytes || unsent.divided || records_removal(key, cell, metadata)) {
+      if (to.size() / kPacketsOfWholeKey < bytes || begun.divided || records_removal(key, cell, metadata)) {
         put_cell_change(to, cell, metadata, key);
       } else {
-        memory_ += memory_in_set(cell);
-        unsent.cells.insert(unsent.cells.end(), std::move(cell));
+        parts.cells.add(cell);
       }
     }
-    unsent.divided = true;
+    begun.divided = true;
+  } else {
+    while (begun.cells_sent < parts.cells.size()) {
+      const Cell cell = parts.cells[begun.cells_sent++];
+      put_cell_change(to, cell, metadata_of(key, cell, horizon), key);
+      if (to.size() >= bytes) break;
+    }
   }
   end_key_change(to);
-  if (unsent.cells.empty()) memory_ -= memory_of(unsent.key);
-  return unsent.cells.empty();
+  return begun.cells_sent == parts.cells.size();
 }
 
 }  // namespace holdfast::node::sites

@@ -20,7 +20,8 @@ struct ChangedParts {
   // half of a DEL would remain.
   bool whole = false;
   bool string = false;
-  std::vector<OwnedCell> cells;
+  bool all_cells = false;  // With a new clear, this can replace the list of cells.
+  CellList cells;
 };
 
 class Outbox {
@@ -28,7 +29,7 @@ class Outbox {
   void add(Key key, const ChangedParts& parts);
   // Drops all names, and makes the next batch a scan again.
   void restart();
-  // If the queue of keys exceeds this size, it stops growing, and the next batch is a scan.
+  // If the queue of keys and cells exceeds this size, it stops growing, and the next batch is a scan.
   void limit(size_t bytes);
 
   bool empty() const { return !needs_scan_ && !within_batch() && queue_.empty(); }
@@ -38,7 +39,7 @@ class Outbox {
   // Returns the batch's next key changes. It stops once they have `bytes`, but does not divide a cell or a clear.
   std::string take(SiteStore& store, Round horizon, size_t bytes);
   // Returns an estimate of the memory that the names use.
-  size_t memory() const { return memory_; }
+  size_t memory() const;
 
  private:
   struct Unsent : boost::intrusive::set_base_hook<boost::intrusive::link_mode<boost::intrusive::normal_link>> {
@@ -48,8 +49,15 @@ class Outbox {
     uint32_t hash = 0;
     bool whole = false;
     bool string = false;
-    bool divided = false;  // After another clear, the key is sent in one piece, so that the batch ends.
+    bool all_cells = false;
     std::set<OwnedCell> cells;
+  };
+  // A key that is being sent. It gets no further cells, so the batch ends under any load.
+  struct Begun {
+    OwnedKey key;
+    ChangedParts parts;  // with the cells in order
+    size_t cells_sent = 0;
+    bool divided = false;  // After another clear, the key is sent in one piece, so that the batch ends.
   };
   // Comparing the hashes first avoids a cache miss for each name.
   using HashedKey = std::pair<uint32_t, Key>;
@@ -59,23 +67,23 @@ class Outbox {
   };
   using Tree = boost::intrusive::set<Unsent, boost::intrusive::key_of_value<KeyOf>>;
 
-  static size_t memory_of(Key key) { return sizeof(Unsent) + key.name.size(); }
+  size_t queue_overhead() const;
   Tree& tree_of(uint32_t hash) { return trees_[hash % trees_.size()]; }
   void prefetch_front(SiteStore& store) const;
-  void add_cells(Unsent& unsent, const std::vector<OwnedCell>& cells);
+  Begun dequeue();
   bool contains(Key key);
   void scan_some(SiteStore& store, Round horizon);
   // Appends some or all of a key's changes, and returns whether that was all.
-  bool take_key(Unsent& unsent, SiteStore& store, Round horizon, size_t bytes, std::string& to);
+  static bool take_key(Begun& begun, SiteStore& store, Round horizon, size_t bytes, std::string& to);
 
   std::deque<Unsent> queue_;  // in the order of each key's first change
   // The queue's index is a hash table with a tree in each bucket. It is quick while the site link keeps up, never pauses
   // to rehash, and stays logarithmic for keys that collide.
   std::array<Tree, UINT8_MAX + 1> trees_;
   size_t queued_in_batch_ = 0;
-  // Keys from the scan, or one that is partly sent. They get no further cells, so the batch ends under any load.
-  std::vector<Unsent> begun_;
-  size_t memory_ = 0;
+  size_t queued_cells_ = 0;
+  size_t queued_name_bytes_ = 0;
+  std::vector<Begun> begun_;  // keys from the scan, or one that is partly sent
   bool needs_scan_ = true;
   bool scanning_ = false;
   uint64_t cursor_ = 0;

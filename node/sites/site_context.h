@@ -30,7 +30,7 @@ struct SiteContext {
   StateRecordWriter record;
   ConfirmedClock clock{env, options};
   Rounds rounds{env, store, state, record, clock};
-  EditContext edits{store, state, record};
+  EditContext edits{store, state, record, ClearIndex(options.min_spent_cells)};
   bool accepted_writes = false;
 };
 

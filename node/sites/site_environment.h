@@ -28,6 +28,7 @@ struct SiteOptions {
   Millis start_timeout{5000};
   Millis max_clock_skew{5000};
   size_t packet_bytes = size_t{1} << 20;
+  size_t min_spent_cells = 64;  // for a key to enter the ClearIndex
 };
 
 // The driver numbers its connections from 1, and never reuses a number.

@@ -49,6 +49,7 @@ bool SiteMachine::poll() {
   if (!site_.state.exists()) handshake_.choose_founder();
   if (at_limit()) enforce_limit();
   if (!handshake_.syncing()) site_.rounds.poll();
+  site_.edits.clears.set_horizon(site_.state.horizon());
   bool has_more = false;
   for (Peer& peer : peers_) {
     peer.poll_connections();

@@ -12,7 +12,7 @@
 #include <string_view>
 #include <vector>
 
-#include "node/sites/cell.h"
+#include "node/sites/cell_list.h"
 
 namespace holdfast::node::sites {
 
@@ -45,7 +45,7 @@ class KeyStore {
   virtual uint64_t scan_cell_metadata(uint64_t cursor, const CellVisitor& visit) = 0;
 
   // Returns the cells that have an entry, in order.
-  std::vector<OwnedCell> cells_with_metadata();
+  CellList cells_with_metadata();
 };
 
 class SiteStore {
@@ -60,7 +60,7 @@ class SiteStore {
 
   using KeyVisitor = std::function<void(Key key, std::string_view header, bool has_cell_metadata)>;
   virtual uint64_t scan_metadata(uint64_t cursor, const KeyVisitor& visit) = 0;
-  virtual size_t metadata_bytes() const = 0;  // zero if no key has metadata
+  virtual size_t metadata_bytes() const = 0;  // as counted toward the limit; zero if no key has metadata
   // Drops all metadata, and gives the elements of lists their founding positions.
   virtual void reset_metadata() = 0;
 

@@ -253,7 +253,7 @@ std::vector<std::pair<OwnedCell, CellMetadata>> unsettled_cells(Dataset& data, K
   std::vector<std::pair<OwnedCell, CellMetadata>> cells;
   if (store.header().empty()) return cells;
   cells.emplace_back(kStringCell, load_header(store.header(), data.state.horizon()).string);
-  for (const OwnedCell& cell : store.cells_with_metadata()) {
+  for (const Cell cell : store.cells_with_metadata()) {
     cells.emplace_back(cell, load_metadata(store.cell_metadata(cell), cell.type, data.state.horizon()));
   }
   std::erase_if(cells, [](const auto& cell) { return cell.second.empty(); });

@@ -60,9 +60,9 @@ Writes Oracle::note_founding(const MemoryStore& store) {
 Writes Oracle::conveyed_by(const KeyChange& change) const {
   const History& history = keys_.at(OwnedKey(change.key));
   Writes conveyed = history.of_header;
-  for (const CellChange& cell : change.cells) {
+  change.for_each_cell([&](const CellChange& cell) {
     if (const auto found = history.of_cell.find(cell.cell); found != history.of_cell.end()) conveyed |= found->second;
-  }
+  });
   return conveyed;
 }
 

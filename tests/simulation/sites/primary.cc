@@ -19,7 +19,7 @@ std::vector<std::string> saved_state(Dataset& data) {
   } while (cursor != 0);
   for (const OwnedKey& name : keys) {
     KeyStore& key = data.store.open(name);
-    for (const OwnedCell& cell : key.cells_with_metadata()) writer.add_cell(name, cell, key.cell_metadata(cell));
+    for (const Cell cell : key.cells_with_metadata()) writer.add_cell(name, cell, key.cell_metadata(cell));
     writer.add_header(name, key.header());
     records.emplace_back(writer.finish(data.state));
   }

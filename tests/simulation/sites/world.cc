@@ -17,6 +17,7 @@ World::World(uint64_t seed, bool traced, const Settings& settings)
   for (int site = 0; site < settings.sites; ++site) {
     SiteOptions& options = sites[site].options;
     options = {.name = site_name(site), .cache = settings.cache};
+    if (seed % 2 == 0) options.min_spent_cells = 0;
     if (!settings.whole_batches) options.packet_bytes = pick({1, 100});
     for (int peer = 0; peer < settings.sites; ++peer) {
       if (peer != site) options.peers.push_back(site_name(peer));

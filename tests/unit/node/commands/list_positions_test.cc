@@ -62,7 +62,7 @@ class ListPositionsTest : public ::testing::Test {
   }
   std::vector<std::string> written() {
     std::vector<std::string> positions;
-    for (const auto& cell : site.store.open(kList).cells_with_metadata()) positions.push_back(cell.name);
+    for (const auto& cell : site.store.open(kList).cells_with_metadata()) positions.emplace_back(cell.name);
     return positions;
   }
   void push(bool at_head) {

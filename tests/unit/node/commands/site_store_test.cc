@@ -213,7 +213,7 @@ TEST_F(SiteStoreTest, MetadataOfAllDatabasesIsCompactedScannedAndCountedDownToZe
   for (const auto& [name, cells] : cell_counts) {
     KeyStore& key = store.open(name);
     EXPECT_EQ(key.cells_with_metadata().size(), cells);
-    for (const sites::OwnedCell& cell : key.cells_with_metadata()) {
+    for (const sites::Cell cell : key.cells_with_metadata()) {
       EXPECT_EQ(key.cell_metadata(cell), std::to_string(cell.name.size()));
       key.set_cell_metadata(cell, {});
     }

@@ -116,6 +116,23 @@ TEST_F(SiteMerging, AQueueThatKeepsRunningEmptyCostsTheSameForEachJob) {
   }
 }
 
+TEST_F(SiteMerging, ADeletionDoesNotVisitTheIncrementsThatEarlierOnesHaveCancelled) {
+  for (int field = 0; field < 1000; ++field) {
+    early.add({CellType::hash, std::to_string(field)}, {1});
+    ASSERT_EQ(merged(), "1");
+    early.edit().clear();
+    early.store.open(kKey).remove_key();
+    ASSERT_EQ(merged(), "");
+    ASSERT_LE(take_visits(), field < 100 ? 1000 : 20);
+  }
+  late.add({CellType::hash, "0"}, {5});
+  early.edit().clear();
+  EXPECT_EQ(merged(), "5");
+  early.edit().clear();
+  early.store.open(kKey).remove_key();
+  EXPECT_EQ(merged(), "");
+}
+
 TEST_F(SiteMerging, ManyChangedCellsAreDividedIntoPackets) {
   early.set(kX, "");
   merged();

@@ -51,6 +51,21 @@ TEST(SiteOutbox, AboveItsLimitItStopsGrowingAndScansAgain) {
   EXPECT_TRUE(peer.store.values == site.store.values);
 }
 
+TEST(SiteOutbox, ItsLimitCoversTheCellsOfOneKey) {
+  TestSite site(1), peer(2);
+  site.set({CellType::set, "first"}, "");
+  site.send_to(peer);
+  for (int member = 0; member < 3000; ++member) {
+    site.set({CellType::set, std::to_string(member)}, "");
+    site.outbox.limit(5000);
+  }
+  EXPECT_LT(site.outbox.memory(), 6000);
+  peer.merge(site.take(100));
+  EXPECT_LT(site.outbox.memory(), 3000 * 16);
+  site.send_to(peer);
+  EXPECT_TRUE(peer.store.values == site.store.values);
+}
+
 TEST(SiteOutbox, ABatchEndsThoughItsKeyGrowsFasterThanItIsSent) {
   TestSite site(1);
   int fields = 0;
