@@ -1,33 +1,54 @@
-"""Sites with the chart's maxmemory stay below their container's memory limit when a partition heals."""
+"""Sites with the chart's maxmemory stay below their container's memory limit when a partition heals.
 
+The kernel enforces that limit where the tests can create memory cgroups of version 1. Elsewhere, they only check the peaks.
+"""
+
+import contextlib
 import itertools
+from collections.abc import Iterator
 
 import pytest
 
 from harness import Workspace, poll
 from hosts import available
-from memory_limit import limited, peak_resident
-from sites import Site, Sites
+from memory_limit import Containers, peak_resident
+from sites import Site, Sites, call
 
 pytestmark = [pytest.mark.ours, pytest.mark.long, pytest.mark.skipif(bool(available()), reason=available() or "")]
 
 MB = 1 << 20
 LIMIT_MB = 128
 CHART = "maxmemory 55%\n"
+SHAPES = pytest.mark.parametrize("shape", ["pair", "recommended"])
+
+
+@pytest.fixture
+def containers(space: Workspace) -> Iterator[Containers]:
+    with contextlib.closing(Containers(space, LIMIT_MB)) as made:
+        yield made
 
 
 def write(site: Site, prefix: str, count: int, size: int) -> None:
     site("MSET", *itertools.chain.from_iterable((f"{prefix}:{i:06}", "x" * size) for i in range(count)))
 
 
+def batches_up_to_the_metadata_limit(site: Site) -> Iterator[int]:
+    for batch in itertools.count():
+        if (info := site.info())["site_metadata_bytes"] >= info["site_metadata_limit"] * 0.98:
+            return
+        yield batch
+
+
 def assert_within_limit(sites: Sites) -> None:
     peaks = {node.name: peak_resident(node) // MB for site in sites for node in site.nodes}
+    print("Peak resident memory in MB:", peaks)
     assert max(peaks.values()) < LIMIT_MB, peaks
 
 
-def test_merges_wait_if_the_data_of_all_sites_does_not_fit(space: Workspace) -> None:
-    with Sites(space, CHART, paris="pair", virginia="node", tokyo="node") as sites:
-        paris, virginia, _ = sites.start(prefix=limited(space, LIMIT_MB))
+@SHAPES
+def test_merges_wait_if_the_data_of_all_sites_does_not_fit(space: Workspace, containers: Containers, shape: str) -> None:
+    with Sites(space, CHART, paris=shape, virginia="node", tokyo="node") as sites:
+        paris, virginia, _ = sites.start(prefix=containers.prefix)
         with sites.partition(paris), sites.partition(virginia):
             for site, batch in itertools.product(sites, range(60)):
                 write(site, f"{site}:{batch}", 100, 8000)
@@ -35,34 +56,68 @@ def test_merges_wait_if_the_data_of_all_sites_does_not_fit(space: Workspace) -> 
         assert paris("SITE", "WAIT", 5000) == 0
         assert_within_limit(sites)
         assert "check its memory" in str(paris.info())
-        limited(space, 4 * LIMIT_MB)
+        containers.resize(4 * LIMIT_MB)
         sites.wait_settled()
         assert paris("DBSIZE") == 18_000
 
 
-def test_full_caches_heal_from_the_metadata_limit_during_a_snapshot(space: Workspace) -> None:
-    with Sites(space, CHART + "maxmemory-policy allkeys-lru\n", paris="pair", virginia="node", tokyo="node") as sites:
-        paris, virginia, _ = sites.start(prefix=limited(space, LIMIT_MB))
+@SHAPES
+def test_full_caches_heal_from_the_metadata_limit_during_a_snapshot(space: Workspace, containers: Containers, shape: str) -> None:
+    with Sites(space, CHART + "maxmemory-policy allkeys-lru\n", paris=shape, virginia="node", tokyo="node") as sites:
+        paris, virginia, _ = sites.start(prefix=containers.prefix)
         for batch in range(400):
             write(paris, f"old:{batch}", 500, 300)
         sites.wait_settled()
         with sites.partition(paris), sites.partition(virginia):
             for site in sites:
-                batches = itertools.count()
-                while (info := site.info())["site_metadata_bytes"] < info["site_metadata_limit"] * 0.98:
-                    write(site, f"{site}:{next(batches)}", 500, 300)
-        paris("BGSAVE")
+                for batch in batches_up_to_the_metadata_limit(site):
+                    write(site, f"{site}:{batch}", 500, 300)
+        call(paris.primary, "BGSAVE", "SCHEDULE")
         sites.wait_settled()
         assert_within_limit(sites)
         assert paris("DBSIZE") > 50_000
 
 
-def test_a_large_list_that_was_created_in_a_partition_travels_in_parts(space: Workspace) -> None:
+def test_a_large_list_that_was_created_in_a_partition_travels_in_parts(space: Workspace, containers: Containers) -> None:
     with Sites(space, CHART, paris="node", virginia="pair") as sites:
-        paris, virginia = sites.start(prefix=limited(space, LIMIT_MB))
+        paris, virginia = sites.start(prefix=containers.prefix)
         with sites.partition(paris):
             for batch in range(100):
                 paris("RPUSH", "queue", *(f"{batch}:{i:04000}" for i in range(100)))
         sites.wait_settled()
         assert virginia("LLEN", "queue") == 10_000
+        assert_within_limit(sites)
+
+
+# Each script changes a batch of elements. KEYS[1] is the name of the site.
+CHANGES = {
+    "added": "redis.call('SADD', KEYS[1], unpack(ARGV))",
+    "removed": "redis.call('SADD', KEYS[1], unpack(ARGV)) redis.call('SREM', KEYS[1], unpack(ARGV))",
+    "removed_long": "for _, m in ipairs(ARGV) do m = m .. ('x'):rep(200) redis.call('SADD', KEYS[1], m) redis.call('SREM', KEYS[1], m) end",
+    "cancelled": "for _, field in ipairs(ARGV) do redis.call('HINCRBY', KEYS[1], field, 1) end",
+    "rebuilt_everywhere": "for _, member in ipairs(ARGV) do redis.call('SADD', 'shared', KEYS[1]:sub(1, 1) .. member) end",
+}
+
+
+@pytest.mark.parametrize("shapes", ["recommended node", "pair node node"])
+@pytest.mark.parametrize("change", CHANGES)
+def test_nearly_full_sites_heal_with_all_metadata_in_one_collection(space: Workspace, containers: Containers, shapes: str,
+                                                                    change: str) -> None:
+    with Sites(space, CHART, **dict(zip(["paris", "virginia", "tokyo"], shapes.split()))) as sites:
+        paris, virginia, *_ = sites.start(prefix=containers.prefix)
+        batches = itertools.count()
+        while paris.primary.info("memory")["used_memory"] < 0.48 * LIMIT_MB * MB:
+            write(paris, f"old:{next(batches)}", 20, 8000)
+        sites.wait_settled()
+        with sites.partition(paris), sites.partition(virginia):
+            for site in sites:
+                site("DEL", "shared")
+            for site in sites:
+                for batch in batches_up_to_the_metadata_limit(site):
+                    site("EVAL", CHANGES[change], 1, site.name, *(f"m{batch * 500 + i:x}" for i in range(500)))
+                if change == "cancelled":
+                    site("DEL", site.name)
+            members = sum(site("SCARD", site.name) + site("SCARD", "shared") for site in sites)
+        sites.wait_settled()
+        assert virginia("SCARD", "shared") + sum(virginia("SCARD", site.name) for site in sites) == members
         assert_within_limit(sites)

@@ -110,6 +110,8 @@ bool SiteDriver::run_parts() {
     has_more = machine_->poll();
     dataset_.state_changed();
   }
+  // Packets leave free pages behind, which a measurement returns to the system if memory is short.
+  if (MemoryGuard* guard = node_.evictor().guard(); guard != nullptr && guard->measurement_due()) guard->measure();
   dataset_.set_buffer_bytes(connections_.input_buffer_bytes());
   sync_.poll();
   if (!is_named_primary()) waits_.interrupt();
@@ -249,6 +251,8 @@ void SiteDriver::propagate(std::string_view record) {
 
 // A merge may evict keys, and must not do so to make room for its own packet.
 bool SiteDriver::begin_merge() {
+  // Packets leave free pages behind, which a measurement returns to the system if memory is short.
+  if (MemoryGuard* guard = node_.evictor().guard(); guard != nullptr && guard->measurement_due()) guard->measure();
   dataset_.set_buffer_bytes(connections_.input_buffer_bytes());
   return dataset_.begin_merge();
 }

@@ -31,7 +31,7 @@ class KeyspaceStore final : public sites::SiteStore, private sites::KeyStore {
   sites::KeyStore& open(sites::Key key) override;
   void prefetch(std::span<const sites::Key> keys) override;
   uint64_t scan_metadata(uint64_t cursor, const KeyVisitor& visit) override { return metadata_.scan(cursor, visit); }
-  size_t metadata_bytes() const override { return metadata_.bytes(); }
+  size_t metadata_bytes() const override { return metadata_.charged_bytes(); }
   void reset_metadata() override;
   int databases() const override { return keys_.database_count(); }
   uint64_t key_count() const override;

@@ -31,6 +31,11 @@ class CountedChange {
 
 bool holds_cells(const Entry& entry) { return !entry.is_string() && Opened<HashObject>(entry)->size() > 1; }
 
+size_t surcharge_of(const HashObject& fields) {
+  constexpr size_t kChargedOnce = 1024 * 1024;
+  return fields.size() > 1 ? std::max(fields.memory_bytes(), kChargedOnce) - kChargedOnce : 0;
+}
+
 // Prefetches the entries that the next steps of a scan will visit.
 void prefetch_scan(const Dict& table, uint64_t cursor, unsigned steps) {
   constexpr size_t kUsualEntryBytes = 64;
@@ -45,10 +50,15 @@ void prefetch_scan(const Dict& table, uint64_t cursor, unsigned steps) {
 
 void MetadataTables::recount() {
   place_.reset();
-  bytes_ = 0;
+  bytes_ = surcharge_ = 0;
   Keyspace* tables = data_.site_tables();
   if (tables == nullptr) return;
-  for (int db = 0; db < data_.database_count(); ++db) bytes_ += occupied_bytes(tables->table(metadata_table(db)));
+  for (int db = 0; db < data_.database_count(); ++db) {
+    bytes_ += occupied_bytes(tables->table(metadata_table(db)));
+    tables->for_each_key(metadata_table(db), [this](const Entry& entry) {
+      if (!entry.is_string()) surcharge_ += surcharge_of(*Opened<HashObject>(entry));
+    });
+  }
 }
 
 size_t MetadataTables::key_count() const {
@@ -125,7 +135,9 @@ template <class Change>
 void MetadataTables::change_fields(Change&& change) {
   const bool may_move = place().entry->is_packed();
   data_.site_tables()->change_object<HashObject>(metadata_table(key_.db), *place_, [&](HashObject& fields) {
+    surcharge_ -= std::min(surcharge_, surcharge_of(fields));
     change(fields);
+    surcharge_ += surcharge_of(fields);
     return size_t{1};
   });
   if (may_move) place_.reset();
@@ -159,6 +171,7 @@ void MetadataTables::set_cell(sites::Cell cell, std::string_view bytes) {
     auto fields = std::make_unique<HashObject>();
     add(*fields);
     fields->set(kHeaderField, header(), kMetadataEncoding);
+    surcharge_ += surcharge_of(*fields);
     store(Value::object(std::move(fields)));
   }
 }

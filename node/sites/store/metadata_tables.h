@@ -2,6 +2,7 @@
 // functions mean the same as those of sites::KeyStore and sites::SiteStore.
 #pragma once
 
+#include <algorithm>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -19,6 +20,9 @@ class MetadataTables {
   // Must follow any change that other code makes to the tables.
   void recount();
   size_t bytes() const { return bytes_; }
+  // Returns what counts toward site-metadata-limit. A key's metadata may have to travel in one packet, which both sites
+  // copy several times, so the part above 1 MB counts twice.
+  size_t charged_bytes() const { return bytes_ + std::min(surcharge_, bytes_); }
   size_t key_count() const;
   // Returns how many keys and cells have been given an entry so far.
   uint64_t additions() const { return additions_; }
@@ -54,6 +58,7 @@ class MetadataTables {
   std::optional<Dict::Place> place_;
   KnownHash hash_;
   size_t bytes_ = 0;
+  size_t surcharge_ = 0;
   uint64_t additions_ = 0;
   unsigned scan_steps_ = 0;
   std::string field_;

@@ -22,13 +22,15 @@ uint64_t bytes_to_evict(Node& node) {
 }
 
 // Like a replica, a site cannot refuse merges, so it delays them for as long as that saves memory. It also stops before
-// data that it cannot evict gets the process killed. It never waits because of metadata, which only merges can free.
+// data that it cannot evict gets the process killed, and leaves room for the packets that it still has to send. It never
+// waits because of metadata, which only merges can free.
 bool merges_wait_for_memory(Node& node) {
-  const MemoryGuard* guard = node.evictor().guard();
+  MemoryGuard* guard = node.evictor().guard();
   if (guard == nullptr) return false;
+  if (guard->measurement_due()) guard->measure();
   const MemoryBudget& budget = guard->budget();
   if (budget.delays_stream()) return true;
-  return budget.pressure() == MemoryPressure::critical &&
+  return budget.pressure() >= MemoryPressure::high &&
          excess(node.evictor().memory_load(), node.config().max_memory_bytes) > budget.headroom() / 4;
 }
 
@@ -173,7 +175,8 @@ size_t SiteDataset::metadata_keys() const { return parts_ == nullptr ? 0 : parts
 size_t SiteDataset::metadata_bytes() const { return parts_ == nullptr ? 0 : parts_->store.metadata_bytes(); }
 
 size_t SiteDataset::uncounted_bytes() const {
-  return metadata_bytes() + buffer_bytes_ + (machine_ == nullptr ? 0 : machine_->outbox_bytes());
+  const size_t metadata = parts_ == nullptr ? 0 : parts_->store.metadata().bytes();
+  return metadata + buffer_bytes_ + (machine_ == nullptr ? 0 : machine_->outbox_bytes());
 }
 
 // While the primary compares itself with its peers, a write would turn an automatic sync into a divergence.

@@ -67,6 +67,7 @@ void StagedKey::stage(sites::Cell cell, std::optional<std::string_view> value) {
   element.differs = stored != element.value;
   if (is_new && stored && !cleared_) --size_;
   if (size_ == 0) expiry_.reset();
+  if (!element.stored && !element.value) elements_.erase(at);
 }
 
 }  // namespace holdfast::node

@@ -224,6 +224,20 @@ TEST_F(SiteStoreTest, MetadataOfAllDatabasesIsCompactedScannedAndCountedDownToZe
   EXPECT_EQ(store.metadata_bytes(), 0);
 }
 
+TEST_F(SiteStoreTest, TheMetadataOfALargeKeyCountsTwiceTowardTheLimitButNotAsMemory) {
+  const auto set_cells = [&](std::string_view bytes) {
+    KeyStore& key = dataset.store().open({0, "large"});
+    for (int i = 0; i < 4096; ++i) key.set_cell_metadata({sites::CellType::set, std::to_string(i)}, bytes);
+  };
+  set_cells(std::string(1000, 'x'));
+  const size_t charged = dataset.metadata_bytes();
+  EXPECT_NEAR(charged, 2 * dataset.uncounted_bytes() - (1 << 20), 100'000);
+  dataset.loaded({.dataset = 1});
+  EXPECT_EQ(dataset.metadata_bytes(), charged);
+  set_cells("short");
+  EXPECT_EQ(dataset.metadata_bytes(), dataset.uncounted_bytes());
+}
+
 TEST_F(SiteStoreTest, TheSweepKeepsUpWithWritesEvenIfItsSlicesHaveNoTime) {
   constexpr int kPerRound = 1000;
   dataset.loaded({.dataset = 1});
