@@ -10,6 +10,8 @@ namespace {
 
 bool is_outdated(const AttachedReplica& replica) { return (replica.holdfast || replica.copy) && !replica.module_types; }
 
+bool needs_modules(RequiredFeatures dataset) { return dataset.json || dataset.bloom; }
+
 }  // namespace
 
 std::string required_modules(RequiredFeatures dataset) {
@@ -35,26 +37,30 @@ std::optional<std::string> write_refusal(const ReplicaTable& table) {
 }
 
 std::optional<std::string> sync_refusal(const AttachedReplica& replica, RequiredFeatures dataset) {
-  if (!is_outdated(replica) || (!dataset.json && !dataset.bloom)) return std::nullopt;
+  if (!is_outdated(replica) || !needs_modules(dataset)) return std::nullopt;
   return "ERR The primary has JSON documents or Bloom filters, which the replica's version of Holdfast does not support. "
          "Upgrade the replica, or delete those keys.";
 }
 
-void ExpectedNodes::observe(const AttachedReplica& replica, Instant now) {
-  if (is_outdated(replica)) add(replica.name(), now);
+void ExpectedNodes::add(const std::string& address, RequiredFeatures dataset, Instant now) {
+  if (!needs_modules(dataset)) last_seen_[address] = now;
+}
+
+void ExpectedNodes::observe(const AttachedReplica& replica, RequiredFeatures dataset, Instant now) {
+  if (is_outdated(replica)) add(replica.name(), dataset, now);
   if (replica.module_types) last_seen_.erase(replica.name());
 }
 
-void ExpectedNodes::refresh(const ReplicaTable& table, Instant now, Seconds timeout) {
+void ExpectedNodes::refresh(const ReplicaTable& table, RequiredFeatures dataset, Instant now, Seconds timeout) {
   // The table is ordered by age, so an upgraded replica overrides the half-open connection of its former process.
   for (const auto& [id, replica] : table.all()) {
-    if (replica.attached()) observe(replica, now);
+    if (replica.attached()) observe(replica, dataset, now);
   }
-  std::erase_if(last_seen_, [&](const auto& node) { return now - node.second > timeout; });
+  std::erase_if(last_seen_, [&](const auto& node) { return needs_modules(dataset) || now - node.second > timeout; });
 }
 
 std::optional<std::string> ExpectedNodes::write_refusal(RequiredFeatures dataset) const {
-  if (empty() || dataset.json || dataset.bloom) return std::nullopt;
+  if (empty() || needs_modules(dataset)) return std::nullopt;
   return fmt::format(
       "NOREPLICAS Node {} was recently connected with a version of Holdfast without JSON and Bloom filters, and could "
       "not sync after this write. Upgrade that node, or wait until it has been gone for repl-timeout.",
@@ -70,7 +76,7 @@ PsyncDecision checked(PsyncDecision decision, const AttachedReplica& replica, co
 
 std::vector<std::string> take_warnings(ReplicaTable& table, RequiredFeatures dataset, bool sent_module_writes) {
   std::vector<std::string> warnings;
-  if (!dataset.json && !dataset.bloom && !sent_module_writes) return warnings;
+  if (!needs_modules(dataset) && !sent_module_writes) return warnings;
   for (const auto& [id, replica] : table.all()) {
     const bool is_tool = replica.payload_only || replica.port == 0;
     if (!replica.attached() || !replica.may_skip_module_writes() || is_tool) continue;

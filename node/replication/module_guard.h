@@ -28,11 +28,12 @@ std::optional<std::string> sync_refusal(const AttachedReplica& replica, Required
 // JSON document or Bloom filter would lock them out, and leave every other write with fewer replicas.
 class ExpectedNodes {
  public:
-  void add(const std::string& address, Instant now) { last_seen_[address] = now; }
+  // A node that `dataset` has already locked out is not expected, or the last such key could be deleted but not replaced.
+  void add(const std::string& address, RequiredFeatures dataset, Instant now);
   // Adds an outdated replica, or removes one that has been upgraded.
-  void observe(const AttachedReplica& replica, Instant now);
+  void observe(const AttachedReplica& replica, RequiredFeatures dataset, Instant now);
   // Observes the attached replicas, and forgets the nodes that have been gone for `timeout`. Call it every second.
-  void refresh(const ReplicaTable& table, Instant now, Seconds timeout);
+  void refresh(const ReplicaTable& table, RequiredFeatures dataset, Instant now, Seconds timeout);
 
   bool empty() const { return last_seen_.empty(); }
   std::optional<std::string> write_refusal(RequiredFeatures dataset) const;

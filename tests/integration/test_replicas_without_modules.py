@@ -92,6 +92,15 @@ def test_an_old_connection_that_outlasts_the_upgrade_does_not_delay_the_first_ke
 
 
 @needs_previous
+def test_a_locked_out_replica_does_not_keep_the_only_key_from_being_replaced(space: Workspace) -> None:
+    primary = space.node("primary", CONF)
+    client = primary.client()
+    client.execute_command(*WRITES["json"])
+    space.node("old", f"{CONF}replicaof 127.0.0.1 {primary.port}\n", argv0=OLD).wait_log(REFUSED_SYNC)
+    assert client.pipeline().delete("key").execute_command(*WRITES["json"]).execute() == [1, "OK"]
+
+
+@needs_previous
 @pytest.mark.parametrize("remedy", ["upgrade", "delete"])
 def test_an_old_replica_of_a_replica_stops_before_the_command(space, remedy):
     primary = space.node("primary", CONF)

@@ -92,7 +92,8 @@ ProtocolReply ReplicaSender::replconf(server::Session& session, std::span<const 
       AttachedReplica& replica = table_.enter(session.id, host_of(session.remote_address()));
       replica.plain_port = static_cast<uint16_t>(*port);
       replica.holdfast = true;
-      expected_outdated_.observe(replica, env_.clock.now());  // Its address and capabilities precede this option.
+      // Its address and capabilities precede this option.
+      expected_outdated_.observe(replica, env_.host.required_features(), env_.clock.now());
     } else if (iequals(option, "ip-address")) {
       if (value.size() > kLongestAddress) {
         return error(
@@ -373,7 +374,7 @@ std::optional<std::string> ReplicaSender::module_write_refusal() const {
 }
 
 void ReplicaSender::expect_outdated(const Endpoint& node) {
-  expected_outdated_.add(fmt::format("{}:{}", node.host, node.port), env_.clock.now());
+  expected_outdated_.add(fmt::format("{}:{}", node.host, node.port), env_.host.required_features(), env_.clock.now());
 }
 
 void ReplicaSender::report_modules() {
@@ -556,7 +557,7 @@ void ReplicaSender::run_cron() {
     }
   }
   report_modules();
-  expected_outdated_.refresh(table_, now, env_.config.timeout);
+  expected_outdated_.refresh(table_, env_.host.required_features(), now, env_.config.timeout);
   full_sync_.each_second();
   for (const uint64_t id : table_.silent(now, env_.config.timeout)) drop(id, "it timed out");
   env_.stream.stream().each_second();

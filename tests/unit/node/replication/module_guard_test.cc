@@ -29,14 +29,22 @@ TEST(ModuleGuard, OnlyAnAttachedOutdatedReplicaStopsWrites) {
 TEST(ModuleGuard, AnAbsentOutdatedNodeStopsOnlyTheFirstKeyAndOnlyForAWhile) {
   ExpectedNodes expected;
   const Instant start{};
-  expected.observe({.peer_ip = "a", .port = 1, .holdfast = true}, start);
-  expected.add("b:1", start + Seconds(2));
+  expected.observe({.peer_ip = "a", .port = 1, .holdfast = true}, {}, start);
+  expected.add("b:1", {}, start + Seconds(2));
   EXPECT_TRUE(expected.write_refusal({}).value_or("").starts_with("NOREPLICAS Node a:1 "));
   EXPECT_FALSE(expected.write_refusal({.bloom = true}));
-  expected.refresh({}, start + Seconds(3), Seconds(2));
+  expected.refresh({}, {}, start + Seconds(3), Seconds(2));
   EXPECT_TRUE(expected.write_refusal({}).value_or("").starts_with("NOREPLICAS Node b:1 "));
-  expected.observe({.peer_ip = "b", .port = 1, .holdfast = true, .module_types = true}, start + Seconds(3));
-  expected.observe({.peer_ip = "redis", .port = 1}, start + Seconds(3));
+  expected.observe({.peer_ip = "b", .port = 1, .holdfast = true, .module_types = true}, {}, start + Seconds(3));
+  expected.observe({.peer_ip = "redis", .port = 1}, {}, start + Seconds(3));
+  EXPECT_FALSE(expected.write_refusal({}));
+}
+
+TEST(ModuleGuard, ANodeThatIsLockedOutIsNotExpected) {
+  ExpectedNodes expected;
+  expected.add("a:1", {}, {});
+  expected.refresh({}, {.bloom = true}, {}, Seconds(60));
+  expected.observe({.peer_ip = "b", .port = 1, .holdfast = true}, {.json = true}, {});
   EXPECT_FALSE(expected.write_refusal({}));
 }
 
@@ -44,10 +52,10 @@ TEST(ModuleGuard, TheNewestConnectionFromAnAddressShowsItsVersion) {
   ReplicaTable table;
   ExpectedNodes expected;
   attach_to(table, 1, true, false);
-  expected.refresh(table, {}, Seconds(60));
+  expected.refresh(table, {}, {}, Seconds(60));
   EXPECT_TRUE(expected.write_refusal({}));
   attach_to(table, 2, true, true).port = 1;
-  expected.refresh(table, {}, Seconds(60));
+  expected.refresh(table, {}, {}, Seconds(60));
   EXPECT_FALSE(expected.write_refusal({}));
 }
 
