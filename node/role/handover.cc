@@ -18,9 +18,10 @@ bool is(const ReplicaRow& row, const Endpoint& target) {
 }
 
 // A replica that has skipped writes reaches the primary's offset like any other, but its promotion would lose them.
+// Tools such as `redis-cli --replica` have no port, and never catch up.
 bool has_safer_alternative(const ReplicaRow& row, const std::vector<ReplicaRow>& replicas) {
   return row.may_have_skipped && std::ranges::any_of(replicas, [](const ReplicaRow& other) {
-           return other.state == "online" && !other.may_have_skipped;
+           return other.state == "online" && other.port != 0 && !other.may_have_skipped;
          });
 }
 

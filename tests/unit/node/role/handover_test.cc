@@ -39,8 +39,8 @@ class FailoverTest : public testing::Test {
 };
 
 TEST_F(FailoverTest, AReplicaThatMayHaveSkippedWritesMustBeNamedOrTheOnlyOneOnline) {
-  const auto hands_over = [&](std::string_view arguments, std::string_view other_state) {
-    std::vector rows{row(1, 200), row(2, 0, other_state)};
+  const auto hands_over = [&](std::string_view arguments, std::string_view other_state, uint16_t other_port = 2) {
+    std::vector rows{row(1, 200), row(other_port, 0, other_state)};
     rows[0].may_have_skipped = true;
     handover_ = {};
     EXPECT_TRUE(start(arguments, rows));
@@ -49,6 +49,7 @@ TEST_F(FailoverTest, AReplicaThatMayHaveSkippedWritesMustBeNamedOrTheOnlyOneOnli
   };
   EXPECT_FALSE(hands_over("", "online"));
   EXPECT_TRUE(hands_over("", "send_bulk"));
+  EXPECT_TRUE(hands_over("", "online", 0));
   EXPECT_TRUE(hands_over("to 10.0.0.1 1", "online"));
 }
 
