@@ -732,7 +732,11 @@ void StrictMachine::update_writes(Instant now) {
   const bool refused_before = has_too_few_voters();
   refuses_reads_ = known_ && now >= known_->stalls_at();
   if (refused && !was_refused && !env_.stream.is_replica()) {
-    env_.warning("Refusing writes, because they cannot be committed (strict_missing:{}).", missing());
+    if (const std::string_view awaited = missing(); !awaited.empty()) {
+      env_.warning("Refusing writes, because they cannot be committed (strict_missing:{}).", awaited);
+    } else {
+      env_.notice("Refusing writes until {}.", frozen ? "the failover has ended" : "the voters have the new dataset");
+    }
   }
   if (!refused && !refuses_reads_) {
     give_up_at_ = Instant::max();

@@ -267,6 +267,7 @@ def test_strict_mode_refuses_writes_and_withholds_the_reply_until_a_voter_has_th
     primary.wait_log("the dataset is now")
     for command in (["SET", "early", "1"], ["GET", "cart"]):
         assert primary.cli(*command).startswith("NOREPLICAS")
+    primary.wait_log("Refusing writes until the voters have the new dataset")
     assert not connection.can_read()
     primary.cli("CONFIG", "SET", "repl-diskless-sync-delay", 0)
     assert connection.read_response() == b"OK"
