@@ -44,8 +44,9 @@ void Rounds::take_term() {
 }
 
 TermEnd Rounds::term_end(const Term& next, bool repeats_writes) const {
-  const uint64_t ended = mixed(0, state_.name, state_.standing_of(state_.name));
-  return {next.time, next.writer, ended, state_.round, store_.metadata_bytes() > 0, repeats_writes};
+  const Standing own = state_.standing_of(state_.name);
+  const uint64_t id = next.writer == 0 ? 0 : mixed(0, state_.name, {own.incarnation, false, next});
+  return {next.time, id, mixed(0, state_.name, own), state_.round, store_.metadata_bytes() > 0, repeats_writes};
 }
 
 // This precedes each change of this site's own standing.

@@ -4,6 +4,35 @@
 
 namespace holdfast::node::sites {
 
+namespace {
+
+using EndList = std::vector<TermEnd>;
+
+// Returns whether one of the terms that followed `first` has ended with unsettled writes.
+bool is_followed_by_writes(const EndList& ends, const TermEnd& first) {
+  uint64_t term = first.id;
+  for (size_t steps = 0; steps < ends.size(); ++steps) {
+    const auto next = std::ranges::find(ends, term, &TermEnd::term);
+    if (next == ends.end() || next->id == 0) return false;
+    if (next->has_writes) return true;
+    term = next->id;
+  }
+  return false;
+}
+
+// A primary can be replaced before its own term is committed. Its successor then continues the term before that.
+bool may_repeat_lost_term(const EndList& repeating, const EndList& original) {
+  return std::ranges::any_of(original, [&](const TermEnd& lost) {
+    const auto replaces_it = [&](const TermEnd& end) {
+      return end.term == lost.term && end.repeats_writes && !std::ranges::binary_search(original, end);
+    };
+    return !std::ranges::binary_search(repeating, lost) && std::ranges::any_of(repeating, replaces_it) &&
+           is_followed_by_writes(original, lost);
+  });
+}
+
+}  // namespace
+
 void TermEnds::add(const TermEnd& end) {
   const auto at = std::ranges::lower_bound(ends_, end);
   if (at == ends_.end() || *at != end) ends_.insert(at, end);
@@ -28,7 +57,8 @@ bool TermEnds::conflict_with(const TermEnds& others) const {
         std::ranges::binary_search(ends_, other) && std::ranges::binary_search(others.ends_, one);
     return !both_have_both && ((one.repeats_writes && other.has_writes) || (other.repeats_writes && one.has_writes));
   };
-  return std::ranges::find_first_of(ends_, others.ends_, conflict) != ends_.end();
+  return std::ranges::find_first_of(ends_, others.ends_, conflict) != ends_.end() ||
+         may_repeat_lost_term(ends_, others.ends_) || may_repeat_lost_term(others.ends_, ends_);
 }
 
 void TermEnds::put(std::string& to) const {

@@ -17,7 +17,7 @@ namespace holdfast::node::sites {
 // Says that a term has ended in one node's data.
 struct TermEnd {
   HybridTime time = 0;
-  uint64_t id = 0;    // random
+  uint64_t id = 0;    // the hash of the next term, or 0 if this one has not ended yet
   uint64_t term = 0;  // a hash of the site's name and standing
   Round round = 0;
   bool has_writes = false;      // The data had unsettled writes.

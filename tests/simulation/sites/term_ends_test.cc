@@ -6,13 +6,13 @@
 namespace holdfast::simulation::sites {
 namespace {
 
-// Returns the data of the replaced primary.
-Dataset fail_over_and_repeat(Scenario& s) {
+// Returns the data of the replaced primary. Its successor has `committed`, or else the replica's data.
+Dataset fail_over_and_repeat(Scenario& s, const std::optional<Dataset>& committed = {}) {
   s.at(a).begin_transaction();
   increment(s.at(a));
   s.at(a).end_transaction();
   Dataset replaced = s.at(a).data;
-  s.restart(a, s.at(a).replica, Takeover::complete);
+  s.restart(a, committed.value_or(s.at(a).replica), Takeover::complete);
   s.at(a).begin_transaction();
   increment(s.at(a));
   s.at(a).end_transaction();
@@ -42,6 +42,32 @@ TEST(SitesScenario, AReplacedPrimaryDivergesFromItsSuccessorsWrites) {
     s.run_until([&] { return s.both_are(PeerState::diverged); });
     s.expect(s.says(a, b, "count twice") && s.says(b, a, "SITE JOIN"));
     expect_one_increment(s);
+  });
+}
+
+// The first successor's term is as uncommitted as its increment, so both successors continue data without any writes.
+TEST(SitesScenario, ASuccessorThatCommittedNothingDivergesToo) {
+  play_with_stalled_rounds([](Scenario& s) {
+    const Dataset committed = s.at(a).data;
+    s.restart(a, committed, Takeover::complete);
+    const Dataset replaced = fail_over_and_repeat(s, committed);
+    s.run_until([&] { return s.get(b, kCounterKey) != "missing"; });
+    s.restart(a, replaced);
+    expect_one_increment(s);
+  });
+}
+
+TEST(SitesScenario, FilesWithoutUnsettledWritesLinkAfterAFailover) {
+  play_with_stalled_rounds([](Scenario& s) {
+    const Dataset files = s.at(a).data;
+    s.restart(a, files, Takeover::complete);
+    s.run_until([&] { return !s.state(b).term_ends.empty(); });
+    s.restart(a, files, Takeover::complete);
+    s.at(a).begin_transaction();
+    increment(s.at(a));
+    s.at(a).end_transaction();
+    s.settle();
+    s.expect(s.outcome.joins == 0 && s.get(b, kCounterKey) == "1");
   });
 }
 
