@@ -29,7 +29,12 @@ class Activity {
   }
   // The command stays visible until the end of the turn, because copying its effects and its reply may take long too.
   void begin(const command::CommandInfo& command) { command_.store(&command, std::memory_order_release); }
-  void end() { command_.store(nullptr, std::memory_order_relaxed); }
+  void end() {
+    command_.store(nullptr, std::memory_order_relaxed);
+    show_task(nullptr);
+  }
+  // Names work that no command has started, until the end of the turn. `name` is a string literal, or null.
+  void show_task(const char* name) { task_.store(name, std::memory_order_relaxed); }
   void note_progress() { progress_.store(progress() + 1, std::memory_order_relaxed); }
   void turn_ended(Instant now) { turn_ended_.store(now, std::memory_order_relaxed); }
   void closed(const Session& client);
@@ -41,11 +46,13 @@ class Activity {
   };
   bool is_stalled(Instant now) const { return now - turn_ended_.load(std::memory_order_relaxed) >= kLongTurn; }
   std::optional<Running> running() const;
+  const char* task() const { return task_.load(std::memory_order_relaxed); }
   // Changes whenever a slow request has finished.
   uint64_t progress() const { return progress_.load(std::memory_order_relaxed); }
 
  private:
   std::atomic<const command::CommandInfo*> command_ = nullptr;
+  std::atomic<const char*> task_ = nullptr;
   std::atomic<const Session*> client_ = nullptr;
   std::atomic<const SessionLink*> link_ = nullptr;
   std::atomic<Instant> turn_ended_{};

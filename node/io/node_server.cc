@@ -479,9 +479,9 @@ void NodeServer::register_site_changes() {
 void NodeServer::end_turn() {
   node_.end_turn();
   links_.end_turn();
-  sites_.end_turn();
+  const Nanos site_time = sites_.end_turn();
   persistence_.flush_aof();
-  replication_.end_turn(server_.turn_time());
+  replication_.end_turn(server_.turn_time() + site_time);
   node_.commit_gate().end_turn(
       {persistence_.aof_offset(), static_cast<uint64_t>(replication_.role().strict().changes_end() + 1)},
       node_.in_transaction());

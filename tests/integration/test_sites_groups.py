@@ -169,6 +169,27 @@ def test_a_repeated_increment_counts_once_when_the_replaced_primary_is_forced_ba
         assert tokyo("GET", "repeated") == "1"
 
 
+@pytest.mark.long
+def test_a_slow_merge_causes_no_failover(space: Workspace) -> None:
+    with Sites(space, "maxmemory 0\n", paris="recommended", virginia="node") as sites:
+        paris, virginia = sites.start()
+        old = paris.primary
+        with sites.partition(paris):
+            for site in sites:
+                site("DEL", "rebuilt")
+            for site in sites:
+                for batch in range(200):
+                    site("SADD", "rebuilt", *(f"{site.name[0]}{batch}:{i}" for i in range(5000)))
+            for sentinel in paris.sentinels:
+                call(sentinel, "SENTINEL", "SET", "paris", "down-after-milliseconds", 1000, "busy-timeout", 120_000)
+            logged = {server: len(server.log()) for server in [old, *paris.sentinels]}
+        with sites.load(paris) as load:
+            poll(lambda: paris("SCARD", "rebuilt") == virginia("SCARD", "rebuilt") == 2_000_000, 180, "the sites have healed", 0.5)
+        logs = "".join(server.log()[start:] for server, start in logged.items())
+        assert not [sign for sign in ("+odown", "+try-failover", "Refusing writes") if sign in logs]
+        assert "#site-replication" in logs and paris.primary is old and not load.errors
+
+
 def is_in_aof(node: Server, text: bytes) -> bool:
     return any(text in path.read_bytes() for path in node.folder.glob("appendonlydir/*"))
 

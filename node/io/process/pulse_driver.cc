@@ -105,7 +105,10 @@ Pulse PulseDriver::take_pulse() const {
   const ExpectedWait::For wait = executor_waits_.current();
   if (wait == ExpectedWait::For::disk) return {pulse_stamp(now), std::string(kBusyWithDisk), "", activity.progress()};
   auto running = activity.running();
-  if (!running || (wait != ExpectedWait::For::peer && !executor_.wants_cpu())) return {pulse_stamp(now)};
+  const char* task = activity.task();
+  if ((!running && task == nullptr) || (wait != ExpectedWait::For::peer && !executor_.wants_cpu()))
+    return {pulse_stamp(now)};
+  if (!running) return {pulse_stamp(now), task, "", activity.progress()};
   return {pulse_stamp(now), command_names_[static_cast<size_t>(running->command)], std::move(running->client),
           activity.progress()};
 }

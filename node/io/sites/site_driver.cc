@@ -24,6 +24,24 @@ constexpr double kSiteTaskShare = 0.5;  // of the executor's time, for a sweep o
 
 }  // namespace
 
+// One large key can take seconds. As with a slow command, the sentinels and the voters must wait for it, because a
+// successor would only have to repeat the work.
+template <class Work>
+bool SiteDriver::run_as_task(const Work& work) {
+  server::Activity& activity = node_.activity();
+  const Instant began = parts_.server.refresh_now();
+  activity.show_task("site-replication");
+  const bool has_more = work();
+  if (const Nanos took = parts_.server.refresh_now() - began; took >= server::Activity::kLongTurn) {
+    slow_task_time_ += took;
+    activity.note_progress();
+    parts_.server.request_turn_end();
+  } else if (slow_task_time_ == Nanos(0)) {
+    activity.show_task(nullptr);
+  }
+  return has_more;
+}
+
 SiteDriver::SiteDriver(const Parts& parts)
     : parts_(parts),
       node_(parts.node),
@@ -43,9 +61,11 @@ SiteDriver::SiteDriver(const Parts& parts)
                    if (machine_ != nullptr) machine_->disconnected(id, reason);
                  },
              .installed = [this](const Result<>& result) { sync_installed(result); }}),
-      sweep_task_(parts.background.add(
-          [this](Instant until) { return !within_command() && !node_.loading() && dataset_.sweep(until); })),
-      flush_task_(parts.background.add([this](Instant until) { return may_propagate() && recorder_.slice(until); })),
+      sweep_task_(parts.background.add([this](Instant until) {
+        return !within_command() && !node_.loading() && run_as_task([&] { return dataset_.sweep(until); });
+      })),
+      flush_task_(parts.background.add(
+          [this](Instant until) { return may_propagate() && run_as_task([&] { return recorder_.slice(until); }); })),
       timer_(parts.server.io()) {
   node_.site().control = this;
 }
@@ -94,7 +114,7 @@ void SiteDriver::step() {
   const bool postponed = stepping_ || within_command();
   if (!postponed) {
     stepping_ = true;
-    if (run_parts()) schedule(stepped_at_);
+    if (run_as_task([this] { return run_parts(); })) schedule(stepped_at_);
     stepping_ = false;
   }
   if (postponed || node_.site().configured || must_propagate_drop_ || sync_.installing())

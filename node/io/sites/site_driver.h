@@ -8,6 +8,7 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <utility>
 
 #include "common/net/timer.h"
 #include "node/engine/node.h"
@@ -52,8 +53,10 @@ class SiteDriver final : public SiteControl, private sites::SiteEnvironment {
   void configure();
   // Refuses a new site-name under which this primary would drop its site state.
   Result<> check_name() const;
-  void end_turn() {
+  // Returns the time that slow merges and sweeps have taken since the previous turn.
+  Nanos end_turn() {
     if (machine_ != nullptr) wake();
+    return std::exchange(slow_task_time_, {});
   }
   void tick();
 
@@ -75,6 +78,8 @@ class SiteDriver final : public SiteControl, private sites::SiteEnvironment {
   void schedule(Instant due);
   void step();
   bool run_parts();
+  template <class Work>
+  bool run_as_task(const Work& work);
   bool within_command() const;
   bool may_propagate() const;
   bool is_named_primary() const { return !settings_.name.empty() && !node_.is_replica(); }
@@ -133,6 +138,7 @@ class SiteDriver final : public SiteControl, private sites::SiteEnvironment {
   net::Timer timer_;
   Instant stepped_at_{};
   Instant step_due_ = Instant::max();
+  Nanos slow_task_time_{0};
   bool stepping_ = false;
 
   sites::SiteOptions applied_;  // to the machine
