@@ -440,9 +440,10 @@ class JoinedGroup(SentinelGroup):
             self.publish(self.members)
         path = self.space.folder / f"{pathlib.Path(program).name}-with-hosts"
         script = f'mount --bind {self.hosts_file} /etc/hosts && {self.EXEC} {program} "$@"'
-        path.write_text(f"#!/bin/sh\nexec unshare -m sh -c '{script}' sh \"$@\"\n")
-        path.chmod(0o755)
-        return str(path)
+        new = path.with_name(f"{path.name}.new")  # A process that is still starting must not read a truncated script.
+        new.write_text(f"#!/bin/sh\nexec unshare -m sh -c '{script}' sh \"$@\"\n")
+        new.chmod(0o755)
+        return str(new.replace(path))
 
 
 class ShardedCluster(Deployment):
