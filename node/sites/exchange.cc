@@ -73,7 +73,11 @@ Result<Exchange::Reception> Exchange::receive(const Packet& packet) {
   if (const auto checked = check(packet); !checked) return std::unexpected(checked.error());
   site_.rounds.heard_from(peer_);
   site_.clock.confirm(to_wall(packet.clock));
-  const Reception reception = merge_if_possible(packet);
+  Reception reception = merge_if_possible(packet);
+  if (is_far_ahead(site_.state.clock.latest(), site_.env.wall_now(), site_.options)) {
+    reception.obstacle =
+        "this site has writes from the future, so its TTLs do not decrease; see 'Wrong clocks' in the manual";
+  }
   if (!reception.taken) return reception;
   owes_acknowledgement_ |= packet.is_probe;
   if (packet.acknowledges_probe) lag_.acknowledged(site_.env.now());
@@ -117,10 +121,6 @@ Exchange::Reception Exchange::merge_if_possible(const Packet& packet) {
   merge(packet);
   site_.rounds.propagate();
   site_.env.end_merge();
-  if (is_far_ahead(site_.state.clock.latest(), site_.env.wall_now(), site_.options)) {
-    return {true,
-            "this site has writes from the future, so its TTLs do not decrease; see 'Wrong clocks' in the manual"};
-  }
   return {};
 }
 
