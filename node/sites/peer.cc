@@ -14,7 +14,9 @@ Peer::Peer(SiteContext& site, std::string name)
       logged_reason_(reason) {}
 
 void Peer::poll_connections() {
-  if (link && site_.env.now() - link->heard_at >= kSilenceTimeout) {
+  if (link && site_.env.now() - link->heard_at >= silence_timeout_) {
+    // If one large key has blocked either primary for that long, the next site link has to send it again.
+    if (link->exchange) silence_timeout_ = std::min(2 * silence_timeout_, kLongestSilenceTimeout);
     close_link("the peer has stopped sending; check the peer and the network");
   }
   if (!link && pairing_.greeting_is_overdue()) reason = "the peer does not reply; check site-peer and the network";
@@ -115,6 +117,7 @@ bool Peer::receive_packet(const Packet& packet) {
   link->pair.rank.epoch = packet.epoch;
   clock_ahead_by_ = to_wall(packet.clock) - site_.env.wall_now();
   reason = reception->obstacle;
+  if (packet.acknowledges_probe && link->exchange->caught_up()) silence_timeout_ = kSilenceTimeout;
   return reception->taken;
 }
 

@@ -71,6 +71,8 @@ class Peer {
   std::string reason;
 
  private:
+  static constexpr Millis kLongestSilenceTimeout = 16 * kSilenceTimeout;
+
   const ConnectionPair* pair() const { return link ? &link->pair : nullptr; }
   Greeting greeting() const;
   // Returns the protocol version that both sides will speak.
@@ -80,6 +82,7 @@ class Peer {
   SiteContext& site_;
   Pairing pairing_;
   LagMeter lag_;
+  Millis silence_timeout_ = kSilenceTimeout;
   Millis clock_ahead_by_{0};
   std::string logged_reason_;
   std::map<std::string, Instant> logged_at_;  // recent reasons, since the sites were last linked

@@ -181,7 +181,7 @@ def test_a_slow_merge_causes_no_failover(space: Workspace) -> None:
                 for batch in range(200):
                     site("SADD", "rebuilt", *(f"{site.name[0]}{batch}:{i}" for i in range(5000)))
             for sentinel in paris.sentinels:
-                call(sentinel, "SENTINEL", "SET", "paris", "down-after-milliseconds", 1000, "busy-timeout", 120_000)
+                call(sentinel, "SENTINEL", "SET", "paris", "down-after-milliseconds", 1000, "busy-timeout", 120_000, "sick-timeout", 0)
             logged = {server: len(server.log()) for server in [old, *paris.sentinels]}
         with sites.load(paris) as load:
             poll(lambda: paris("SCARD", "rebuilt") == virginia("SCARD", "rebuilt") == 2_000_000, 180, "the sites have healed", 0.5)

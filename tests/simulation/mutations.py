@@ -223,6 +223,7 @@ MUTATIONS = [
     Mutation("resume-after-crash", SITE_GROUPS, "node/proxy/resume_verdict.cc", "claim.in_flight && !has_sent_writes", "false"),
     Mutation("replaced-primary-merges", SITE_GROUPS, SITE_ROLE, "strict_.on() && !whole_branches_.empty()", "false"),
     Mutation("repeated-write-is-relayed", SITE_SCENARIOS, SITE_EXCHANGE, "site_.rounds.conflicts_with(packet.term_ends)", "false"),
+    Mutation("fixed-silence-timeout", SITE_SCENARIOS, "node/sites/peer.cc", "2 * silence_timeout_", "silence_timeout_"),
     Mutation("every-takeover-is-complete", SITE_GROUPS, SITE_ROLE, "start_site(complete);", "start_site(true);"),
     Mutation("handover-disconnects-clients", SITE_GROUPS, SITE_ROLE, "if (whole)", "if (false)"),
     Mutation("site-outlives-the-role", SITE_GROUPS, SITE_ROLE, "env_.host.stop_site();", "{}"),

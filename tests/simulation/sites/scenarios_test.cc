@@ -59,6 +59,27 @@ TEST(SitesScenario, MismatchedOptionsAreExplainedWithoutFloodingTheLog) {
   });
 }
 
+TEST(SitesScenario, TheSilenceTimeoutGrowsUntilACatchUpFinishes) {
+  play_linked({.faults = Faults::network}, [](Scenario& s) {
+    const auto survives_silence = [&] {
+      s.partition(a, b);
+      s.pass(Seconds(25));
+      s.heal();
+      return s.at(a).peer(b).state != PeerState::connecting && s.at(b).peer(a).state != PeerState::connecting;
+    };
+    const auto exchanges = [](const PeerInfo& peer) {
+      return peer.state == PeerState::catching_up || peer.state == PeerState::linked;
+    };
+    for (int attempt = 0; attempt < 2; ++attempt) {
+      s.expect(!survives_silence());
+      s.run_until([&] { return exchanges(s.at(a).peer(b)) && exchanges(s.at(b).peer(a)); });
+    }
+    s.expect(survives_silence());
+    s.pass(Seconds(5));
+    s.expect(!survives_silence());
+  });
+}
+
 TEST(SitesScenario, CallersAreLimitedInNumberAndTime) {
   play_linked({.faults = Faults::network}, [](Scenario& s) {
     std::vector<std::string> greetings{"garbage", encode_message(Greeting{2, 3, "a", 2})};
