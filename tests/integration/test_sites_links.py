@@ -141,6 +141,7 @@ def test_a_malformed_packet_closes_the_site_link_and_loses_nothing(space: Worksp
         with sites.load() as load:
             relay.tamper = lambda packet: packet[:9] + b"\xff" * (len(packet) - 9)
             paris.primary.wait_log("malformed message")
+            sites.wait_linked()
             relay.tamper = lambda packet: struct.pack("<QB", 1 << 60, PACKET)
             paris.primary.wait_log("but the limit is 1073741824")
         sites.wait_settled()
