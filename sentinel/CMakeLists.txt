@@ -29,7 +29,7 @@ holdfast_library(sentinel/commands DEPENDS common/base common/time common/comman
 holdfast_library(sentinel/io ASIO DEPENDS common/base common/time common/fs common/log common/access common/config
                  common/hello common/metrics common/net common/http common/tls common/page common/server common/handlers
                  sentinel/model sentinel/core sentinel/state sentinel/metrics sentinel/page sentinel/status
-                 sentinel/commands)
+                 sentinel/commands common/process)
 # start/ has the steps of starting the process that a sentinel and the proxy share.
 holdfast_library(sentinel/start DEPENDS common/base common/fs common/log common/process common/config common/tls
                  common/http)

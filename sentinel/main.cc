@@ -285,7 +285,7 @@ void wait_for_signals(boost::asio::signal_set& signals, SentinelServer& server) 
     signals.async_wait([](boost::system::error_code again, int) {
       if (!again) ::_exit(1);
     });
-    server.request_shutdown("User requested shutdown...");
+    server.request_shutdown(0);
   });
 }
 

@@ -15,6 +15,7 @@
 
 #include "common/net/socket.h"
 #include "common/net/socket_calls.h"
+#include "common/process/exit_signs.h"
 #include "common/tls/complaints.h"
 #include "common/tls/errors.h"
 
@@ -103,7 +104,7 @@ Channel::Channel(int fd, const Context& context, Role role)
 }
 
 Channel::~Channel() {
-  if (shaken_ && !failed_ && unsent_.empty()) (void)shutdown();
+  if (shaken_ && !failed_ && unsent_.empty() && !process::stays_connected(fd())) (void)shutdown();
   SSL_free(ssl_);
   held_bytes.fetch_sub(kStateBytes + (buffered_ ? kBufferBytes : 0) + kept_counted_, std::memory_order_relaxed);
 }

@@ -25,6 +25,7 @@ struct ShutdownRequest {
   bool force = false;     // exit even if saving fails, and in spite of `safe`
   bool safe = false;      // in cluster mode, keep running while this node has slots
   bool failover = false;  // in cluster mode, hand over to a replica first, whatever the other options say
+  uint64_t client = 0;    // the ID of the client that asked, or 0 for a signal
 
   bool forbidden(bool has_slots) const { return safe && !force && has_slots; }
 };

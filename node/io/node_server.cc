@@ -14,7 +14,9 @@
 #include "common/config/exit_code.h"
 #include "common/handlers/renamed_commands.h"
 #include "common/log/log.h"
+#include "common/memory/teardown.h"
 #include "common/process/cpu_limit.h"
+#include "common/process/exit_signs.h"
 #include "common/process/process.h"
 #include "common/server/client_settings.h"
 #include "common/server/process_title.h"
@@ -176,7 +178,8 @@ Result<> NodeServer::run() {
   start_publishing();
   log::warning("Server initialized");
   const Result<> ended = serve();
-  if (has_pid_file_) process::remove_pid_file(options_.pidfile);
+  if (has_pid_file_) process::remove_pid_file_at_exit(options_.pidfile);
+  memory::begin_teardown();
   return ended;
 }
 

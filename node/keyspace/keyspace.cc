@@ -4,6 +4,7 @@
 #include <array>
 
 #include "common/base/assert.h"
+#include "common/memory/teardown.h"
 #include "node/keyspace/site_tables.h"
 
 namespace holdfast::node {
@@ -22,7 +23,11 @@ Keyspace::Keyspace(int databases, RandomSource& random, HashSeed seed) : random_
   for (int db = 0; db < databases; ++db) databases_.emplace_back(seed);
 }
 
-Keyspace::~Keyspace() = default;
+Keyspace::~Keyspace() {
+  if (!memory::in_teardown()) return;
+  static thread_local auto& never_freed = *new std::vector<std::vector<Database>>;
+  never_freed.push_back(std::move(databases_));
+}
 
 // With the same seed, a request's key is hashed only once.
 Keyspace* Keyspace::open_site_tables() {

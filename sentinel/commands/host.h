@@ -67,8 +67,8 @@ class Host {
   virtual void api(std::string_view path, ApiAnswer done) = 0;
   virtual unsigned simulated_failures() const = 0;
   virtual void simulate_failures(unsigned flags) = 0;
-  // Ends the process in an orderly way, after this turn.
-  virtual void request_shutdown(std::string_view reason) = 0;
+  // Ends the process in an orderly way, after this turn. `client` stays connected until then, and is 0 for a signal.
+  virtual void request_shutdown(uint64_t client) = 0;
 };
 
 }  // namespace holdfast::sentinel

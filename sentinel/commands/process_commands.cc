@@ -33,8 +33,8 @@ void shutdown_command(Context& context) {
   }
   if ((save && nosave) || (abort && context.args.size() > 2)) return context.reply.error("ERR syntax error");
   if (abort) return context.reply.error("ERR No shutdown in progress.");
-  context.host.request_shutdown("User requested shutdown...");
-  context.session.close_now();
+  context.host.request_shutdown(context.session.id);
+  context.session.answer_later();  // As on Redis, the only answer is the end of the connection.
 }
 
 }  // namespace holdfast::sentinel

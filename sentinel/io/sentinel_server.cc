@@ -11,6 +11,7 @@
 #include "common/config/user_lines.h"
 #include "common/handlers/renamed_commands.h"
 #include "common/log/log.h"
+#include "common/process/exit_signs.h"
 #include "sentinel/commands/info.h"
 #include "sentinel/metrics/failover_json.h"
 #include "sentinel/metrics/sentinel_api.h"
@@ -138,10 +139,11 @@ std::vector<config::OwnedLine> SentinelServer::user_lines() const {
   return config::user_lines(server_.users, options_.users.password, options_.users.elsewhere);
 }
 
-void SentinelServer::request_shutdown(std::string_view reason) {
+void SentinelServer::request_shutdown(uint64_t client) {
+  shutdown_clients_.push_back(client);
   if (stopping_) return;
   stopping_ = true;
-  log::warning("{}", reason);
+  log::warning("User requested shutdown...");
   if (serves_http()) publish(look(FactsCollector::begin(core_)));
   // After this turn: a client that asked for it is being served right now.
   end_after(Nanos(0), clock_.now() + kFailoverBeforeEnd);
@@ -158,6 +160,9 @@ void SentinelServer::end_after(Nanos pause, Instant latest) {
     links_.close_all();
     settle();
     store_.close();
+    for (const uint64_t client : shutdown_clients_) {
+      if (const auto* session = server_.find(client)) process::stay_connected_until_exit(session->file_descriptor());
+    }
     io_.stop();
   });
 }

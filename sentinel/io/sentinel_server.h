@@ -77,8 +77,8 @@ class SentinelServer final : public Host, private LinkListener {
   // them. Opens no port.
   std::vector<config::LateMistake> prepare();
   Result<> start();
-  // Stops listening and closes all links; run() of the io_context then returns. The reason is logged.
-  void request_shutdown(std::string_view reason) override;
+  // Stops listening and closes all links; run() of the io_context then returns.
+  void request_shutdown(uint64_t client) override;
 
   // Host
   Sentinel& core() override { return core_; }
@@ -163,6 +163,7 @@ class SentinelServer final : public Host, private LinkListener {
   bool told_of_place_ = false;
   unsigned simulated_failures_ = 0;
   bool stopping_ = false;
+  std::vector<uint64_t> shutdown_clients_;
   bool catching_up_ = true;
   std::optional<FactsCollector::Collection> collection_;  // under way
   struct Topology {

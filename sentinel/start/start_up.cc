@@ -12,6 +12,7 @@
 #include "common/config/state_directory.h"
 #include "common/fs/file_system.h"
 #include "common/log/log.h"
+#include "common/process/exit_signs.h"
 #include "common/process/process.h"
 #include "common/tls/check.h"
 
@@ -100,7 +101,7 @@ void announce_and_serve(const config::ServerOptions& options, const std::functio
   if (!pid_file.empty()) (void)process::write_pid_file(pid_file);
   if (process::supervisor() == "systemd") process::notify_systemd("STATUS=Ready to accept connections\nREADY=1\n");
   serve();
-  if (!pid_file.empty()) process::remove_pid_file(pid_file);
+  if (!pid_file.empty()) process::remove_pid_file_at_exit(pid_file);
 }
 
 }  // namespace holdfast::sentinel

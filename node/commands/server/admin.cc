@@ -79,6 +79,7 @@ void shutdown(Call& call) {
   // A shutdown that succeeds closes the connection without a reply. The client waits, and may have left when it fails.
   Node& node = call.node;
   const uint64_t id = call.session.id;
+  request.client = id;
   call.session.answer_later();
   call.node.process().shutdown(request, [&node, id](std::string_view error) {
     server::Session* session = node.server().find(id);

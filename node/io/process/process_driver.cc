@@ -12,6 +12,7 @@
 #include "common/hello/resignation.h"
 #include "common/log/log.h"
 #include "common/memory/usage.h"
+#include "common/process/exit_signs.h"
 #include "common/process/process.h"
 #include "common/tls/channel.h"
 #include "node/engine/blocking.h"
@@ -150,7 +151,7 @@ ProcessFacts ProcessDriver::facts() const {
 void ProcessDriver::shutdown(const ShutdownRequest& request, std::function<void(std::string_view)> failed) {
   if (stage_ == Stage::leaving) return;
   if (!request.failover && refuses(request)) return failed(kShutdownFailed);
-  failed_.push_back(std::move(failed));
+  requesters_.push_back({request.client, std::move(failed)});
   request_ = request;
   if (stage_ != Stage::none) {
     // A second request replaces the options of the first; with NOW, it also ends the wait.
@@ -379,7 +380,7 @@ void ProcessDriver::call_off(std::string_view error) {
   if (replica_wait_ != 0) node_->acknowledgements().cancel_wait(replica_wait_);
   replica_wait_ = 0;
   node_->server().unpause(server::Server::PausePurpose::shutdown);
-  for (const auto& failed : std::exchange(failed_, {})) failed(error);
+  for (const Requester& requester : std::exchange(requesters_, {})) requester.failed(error);
 }
 
 void ProcessDriver::save_and_leave() {
@@ -408,6 +409,10 @@ void ProcessDriver::save_and_leave() {
       "STATUS=Shutting down\nSTOPPING=1\n");  // only now: systemd would kill a node that failed to save
   // Stops listening before connections close, so that clients cannot reconnect to this process.
   node_->server().stop_listening();
+  for (const Requester& requester : requesters_) {
+    if (const auto* session = node_->server().find(requester.client))
+      process::stay_connected_until_exit(session->file_descriptor());
+  }
   log::warning("Redis is now ready to exit, bye bye...");
   io_.stop();
 }

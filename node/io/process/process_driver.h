@@ -105,7 +105,11 @@ class ProcessDriver final : public ProcessControl {
   bool aborted_ = false;     // by SHUTDOWN ABORT, while that calls it off
   int64_t last_offset_ = 0;  // of the stream when the shutdown began; only pings and GETACKs follow
   Instant patience_ends_;    // when to stop waiting for subscribers, sites or lagging replicas
-  std::vector<std::function<void(std::string_view)>> failed_;  // callbacks of all shutdown requests
+  struct Requester {
+    uint64_t client;
+    std::function<void(std::string_view)> failed;
+  };
+  std::vector<Requester> requesters_;  // everyone who waits for the shutdown
   Acknowledgements::WaitToken replica_wait_ = 0;
   std::optional<Resignation> resignation_;  // while handing over
   boost::asio::steady_timer handover_timer_;

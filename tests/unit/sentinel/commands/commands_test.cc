@@ -52,7 +52,7 @@ class FakeHost final : public Host {
   }
   unsigned simulated_failures() const override { return flags; }
   void simulate_failures(unsigned wanted) override { flags = wanted; }
-  void request_shutdown(std::string_view) override { stopped = true; }
+  void request_shutdown(uint64_t /*client*/) override { stopped = true; }
 
   ScriptQueue queue;
   std::vector<FailoverRecord> history;
@@ -442,7 +442,7 @@ TEST_F(CommandsTest, ShutsDownOnWellFormedOrdersOnly) {
   EXPECT_FALSE(host_.stopped);
   EXPECT_EQ(run("SHUTDOWN NOSAVE NOW FORCE"), "");
   EXPECT_TRUE(host_.stopped);
-  EXPECT_TRUE(session_.closing);
+  EXPECT_TRUE(session_.blocked);
 }
 
 TEST_F(CommandsTest, WritesTheSectionsOfInfoThatWereAskedFor) {
