@@ -105,7 +105,8 @@ def test_a_small_maxmemory_does_not_limit_the_receipts(make_site):
 def test_pipelines_that_wait_for_the_proxy_evict_nothing(make_site):
     site = make_site(CACHE + "io-threads 2\nrepl-backlog-size 1mb\n", cutter=True)
     fill(site)
-    clients, count = [site.client() for _ in range(8)], 30_000
+    # The I/O thread's read buffers count toward maxmemory, as for direct clients. Those of eight clients can fill the room.
+    clients, count = [site.client() for _ in range(4)], 40_000
     leave_room(site, 5 * MB // 2)
     pipeline = encode("GET 0") + encode("SET k v") * count
     expected = site.primary.info("memory")["mem_proxy_bookkeeping"] + 3 * MB
