@@ -1,5 +1,6 @@
 """The site state survives every way of saving, loading and replicating a dataset, and other servers ignore it."""
 
+import json
 import pathlib
 import shutil
 import subprocess
@@ -12,6 +13,7 @@ from deployments import PREVIOUS, Refused
 from harness import REDIS_SERVER, Server, Workspace, poll
 from newer_servers import newer_server
 from site_files import FORMATS, assert_merged, wait_snapshot, write_apart, write_shared
+from site_state import term_ends
 from sites import AOF, CACHE, NODE, RDB, Site, Sites, call, pipeline
 
 pytestmark = pytest.mark.ours
@@ -69,7 +71,12 @@ def test_unsent_writes_merge_after_a_load(space: Workspace, form: str, command: 
 def test_stored_files_load_and_merge(space: Workspace, archive: pathlib.Path, form: str) -> None:
     unpack(space, archive, form)
     with Sites(space, FORMATS[form]) as sites:
-        sites.start()
+        with sites.partition(sites.all[0]):  # Term ends settle once the sites are linked.
+            for site in sites:
+                loaded = term_ends(site.start().primary)
+                assert len(loaded) >= 2  # This start adds a third.
+                assert loaded[:2] == json.loads((site.primary.folder / "term-ends.json").read_text())
+        sites.wait_linked()
         sites.wait_converged()
         for site in sites:
             assert_merged(site)

@@ -1,17 +1,22 @@
 """Files of two sites that were stopped during a partition, and the data that they must have once they are linked again.
 
 `site_files.py ARCHIVE` stores such files, as the programs in HOLDFAST_BIN write them. Each format of the site state needs an
-archive in released/sites. The clock must not be ahead, because a site delays writes from its future.
+archive in released/sites. Beside the files of each node, term-ends.json lists the term ends that they contain.
 """
 
+import json
 import sys
 import tarfile
+import time
 
 from harness import Workspace, poll, rewrites_done
+from site_state import term_ends
 from sites import AOF, RDB, Site, Sites, pipeline
+from wrong_clock import WrongClock
 
 FORMATS = {"rdb": RDB, "aof": AOF, "commands": AOF + "aof-use-rdb-preamble no\n"}
 FAR_FUTURE = 32_000_000_000
+WRITTEN_AT = 1_704_067_200  # This is long ago, because a site delays writes from its future.
 
 
 def write_shared(site: Site) -> None:
@@ -42,19 +47,26 @@ def wait_snapshot(site: Site) -> None:
 def main(path: str) -> None:
     with tarfile.open(path, "w:xz") as archive:
         for name, conf in FORMATS.items():
-            with Workspace() as space, Sites(space, conf) as sites:
-                paris, virginia = sites.start()
+            with Workspace() as space, Sites(space, conf + "site-start-timeout 100\n") as sites:
+                clock = WrongClock(space)
+                clock.set_ahead(WRITTEN_AT - int(time.time()))
+                paris, virginia = sites.start(env=clock.env)
                 write_shared(paris)
                 sites.wait_settled()
                 with sites.partition(paris):
                     write_apart(paris, virginia)
+                    for site in [*sites] * 2:  # Each restart ends a term that has unsettled writes.
+                        site.primary.stop()
+                        site.start(env=clock.env)
+                        poll(lambda: site("GET", "counter"), 30, "the next term has begun")
                     if name != "rdb":
                         paris("BGREWRITEAOF")  # The other site has its writes in an incremental file.
                         wait_snapshot(paris)
                     for site in sites:
+                        (site.primary.folder / "term-ends.json").write_text(json.dumps(term_ends(site.primary)))
                         site.primary.stop()
-                        data = "dump.rdb" if name == "rdb" else "appendonlydir"
-                        archive.add(site.primary.folder / data, f"{name}/{site.primary.name}/{data}")
+                        for data in "dump.rdb" if name == "rdb" else "appendonlydir", "term-ends.json":
+                            archive.add(site.primary.folder / data, f"{name}/{site.primary.name}/{data}")
 
 
 if __name__ == "__main__":
