@@ -129,6 +129,11 @@ void Connector::finish(Result<std::unique_ptr<Transport>> result) {
   if (done) done(std::move(result));
 }
 
+void Connector::cancel_after_handshake() {
+  done_ = nullptr;
+  if (!handshake_) cancel();
+}
+
 void Connector::cancel() {
   done_ = nullptr;
   timer_.stop();

@@ -36,6 +36,9 @@ class Connector final : public std::enable_shared_from_this<Connector> {
   // Calls `done` once from the event loop, unless cancel() comes first.
   static std::shared_ptr<Connector> start(boost::asio::io_context& io, Options options, Encryption::Done done);
   void cancel();
+  // Does the same, but a TLS handshake that has begun continues until the timeout, and the connection closes after it.
+  // The server would otherwise warn that its certificate may have been rejected.
+  void cancel_after_handshake();
 
  private:
   using Tcp = boost::asio::ip::tcp;

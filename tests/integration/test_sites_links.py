@@ -3,6 +3,7 @@
 import contextlib
 import os
 import socket
+import ssl
 import struct
 from collections.abc import Callable
 
@@ -10,8 +11,8 @@ import pytest
 from certificates import Certificates
 from deployments import Refused
 from differential import Bare
-from harness import BIN, REDIS, Server, Workspace, free_port, poll
-from proxies import ThreadedServer
+from harness import BIN, REDIS, Server, Workspace, free_port, patience, poll
+from proxies import PlainClient, ThreadedServer
 from sites import CACHE, Relay, Sites, call, pipeline
 
 pytestmark = pytest.mark.ours
@@ -194,6 +195,38 @@ def test_two_slow_addresses_of_one_primary_cause_one_call(space: Workspace) -> N
             relay.flowing.set()
         assert_replicates(paris.primary, virginia.primary)
         poll(lambda: paris("CLIENT", "LIST").count("cmd=site|hello") == 1, 20, "the other attempt is closed")
+
+
+def test_an_abandoned_attempt_completes_its_tls_handshake(space: Workspace) -> None:
+    space.certificates = Certificates(space.folder)
+    context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
+    context.load_cert_chain(*space.certificates.client_files("server")[1:])
+    context.num_tickets = 0
+    port = free_port()
+    with socket.create_server(("127.0.0.1", port)) as listener, contextlib.ExitStack() as stack:
+        listener.settimeout(patience(30))
+        node = space.node("paris", f"{CACHE}site-name paris\nsite-peer virginia 127.0.0.1:{port} localhost:{port}\n")
+
+        def accept_client_hello() -> socket.socket:
+            connection = stack.enter_context(listener.accept()[0])
+            connection.recv(1, socket.MSG_PEEK)
+            return connection
+
+        waiting: list[socket.socket] = []
+
+        # On a busy machine, a dial can time out first. The node then dials again.
+        def slower_attempt_ends_cleanly() -> bool:
+            slow = waiting.pop() if waiting else accept_client_hello()
+            with PlainClient(connected=context.wrap_socket(accept_client_hello(), server_side=True)) as chosen:
+                assert chosen.read() == ["SITE", "HELLO", ""]
+                chosen.socket.sendall(b"+OK\r\n")
+                assert "paris" in chosen.read()[2]
+            waiting.append(accept_client_hello())  # The next dial shows that the node is done with this one.
+            with context.wrap_socket(slow, server_side=True) as abandoned:
+                return abandoned.recv(1) == b""
+
+        poll(slower_attempt_ends_cleanly, 30, "the abandoned attempt closes after its handshake, without a request")
+        assert node.stop() == 0  # The next dial's handshake is still pending.
 
 
 def test_writes_from_a_clock_that_is_ahead_wait(space: Workspace) -> None:

@@ -101,6 +101,17 @@ def test_a_site_link_ends_with_its_proxy_link(space: Workspace) -> None:
             assert "READONLY" in reader("SITE HELLO greeting")
 
 
+def test_a_dial_that_ends_while_there_is_no_primary_is_not_a_client_that_gave_up(space: Workspace) -> None:
+    with contextlib.closing(ScriptedSentinel(free_port())) as sentinel:
+        proxy = start_proxy(space, sentinel, "proxy-hold-time 120000\n", wait=False)
+        node = space.node("paris", f"site-name paris\nsite-peer virginia 127.0.0.1:{proxy.port}\nsite-password secret\n")
+        node.wait_log("Site link to virginia: .*not reply")
+        poll(lambda: proxy_metrics(proxy)["clients:held"], 30, "the proxy holds a dial")
+        node.kill()
+        poll(lambda: not proxy_metrics(proxy)["clients:held"], 30, "the proxy has closed all dials")
+        assert proxy_metrics(proxy)["gave_up_total"] == 0
+
+
 def test_a_peer_that_does_not_read_fills_no_buffer_of_the_proxy(space: Workspace) -> None:
     with proxied(space) as at, at.paris.client() as client:
         for relay in at.virginia.relays["paris"]:

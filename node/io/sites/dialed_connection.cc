@@ -32,7 +32,7 @@ DialedConnection::~DialedConnection() { close(); }
 
 void DialedConnection::close() {
   timeout_.stop();
-  connector_->cancel();
+  connector_->cancel_after_handshake();
   stream_.reset();
 }
 

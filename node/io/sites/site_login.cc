@@ -31,7 +31,9 @@ SiteLogin::SiteLogin(access::Login login, std::string greeting, bool asks_first)
     resp::Writer(output_).command(std::vector<std::string_view>(command.begin(), command.end()));
     ++awaited_logins_;
   }
-  if (awaited_logins_ == 0) send_hello();
+  // A proxy that saw only AUTH would report an abandoned dial as an application that gave up.
+  asking_ |= awaited_logins_ > 0;
+  send_hello();
 }
 
 Result<bool> SiteLogin::receive(std::string& input) {
@@ -58,7 +60,7 @@ Result<bool> SiteLogin::take_reply(std::string_view line) {
     return false;
   }
   if (login_.fails_with(error)) return explain_login_error(error);
-  if (--awaited_logins_ == 0) send_hello();
+  --awaited_logins_;
   return false;
 }
 

@@ -11,13 +11,13 @@ namespace holdfast::node {
 
 class SiteLogin {
  public:
-  // With `asks_first`, an empty greeting first asks whether the server would accept the call.
+  // With `asks_first` or a password, an empty greeting first asks whether the server would accept the call.
   SiteLogin(access::Login login, std::string greeting, bool asks_first = false);
 
   // Returns the unsent requests. The caller removes what it has sent.
   std::string& output() { return output_; }
   // Returns whether the requests have got as far as the real greeting.
-  bool sends_greeting() const { return awaited_logins_ == 0 && !asking_; }
+  bool sends_greeting() const { return !asking_; }
   // Removes the complete replies from the front of the input, and returns whether the peer has accepted SITE HELLO.
   Result<bool> receive(std::string& input);
 

@@ -19,10 +19,16 @@ bool expects_prompt_reply(std::string_view input) {
   return std::ranges::none_of(kBlocking, [&](std::string_view name) { return iequals(args[0], name); });
 }
 
-bool begins_with_site_command(std::string_view input) {
-  resp::RequestParser parser;
-  return parser.parse(input, {}) == resp::RequestParser::Status::request && !parser.args().empty() &&
-         iequals(parser.args()[0], "site");
+bool begins_with_site_hello(std::string_view input) {
+  constexpr size_t kLongestLogin = 16 * 1024;
+  input = input.substr(0, kLongestLogin);
+  while (true) {
+    resp::RequestParser parser;
+    if (parser.parse(input, {}) != resp::RequestParser::Status::request || parser.args().size() < 2) return false;
+    const auto args = parser.args();
+    if (!iequals(args[0], "auth")) return iequals(args[0], "site") && iequals(args[1], "hello");
+    input.remove_prefix(parser.consumed());
+  }
 }
 
 }  // namespace holdfast::sentinel::proxy

@@ -8,6 +8,7 @@ namespace holdfast::sentinel::proxy {
 // Returns whether the input begins with a complete request that is not a blocking command.
 bool expects_prompt_reply(std::string_view input);
 
-bool begins_with_site_command(std::string_view input);
+// Returns whether the input begins with SITE HELLO, after any AUTH requests.
+bool begins_with_site_hello(std::string_view input);
 
 }  // namespace holdfast::sentinel::proxy

@@ -82,8 +82,11 @@ bool ProxiedClient::awaits_prompt_reply() const {
 
 std::optional<Nanos> ProxiedClient::overdue_for(Instant now) const {
   const Nanos waited = now - waiting_since_;
-  return waited >= kOverdue && awaits_prompt_reply() ? std::optional(waited) : std::nullopt;
+  return waited >= kOverdue && awaits_prompt_reply() && !is_site_link() ? std::optional(waited) : std::nullopt;
 }
+
+// A dial counts before the primary has accepted it, because sites abandon dials routinely.
+bool ProxiedClient::is_site_link() const { return site_link_ || begins_with_site_hello(input_from(answered_)); }
 
 void ProxiedClient::end_input(Instant now) {
   if (!std::exchange(input_ended_, true)) gave_up_after_ = overdue_for(now);
@@ -95,7 +98,7 @@ void ProxiedClient::end_input(Instant now) {
 
 void ProxiedClient::end(std::optional<Disconnect> reason) {
   if (std::exchange(state_, State::ended) == State::ended) return;
-  if (!site_link_) disconnect_ = reason;
+  if (reason && !is_site_link()) disconnect_ = reason;
   for (ByteQueue* queue : {&input_, &replayed_notes_, &partial_, &to_node_}) queue->clear();
   arriving_.reset();
   notes_.clear();
@@ -302,7 +305,7 @@ void ProxiedClient::finish_arriving_frame(Instant now) {
 // Returns false if the frame is not one that the primary can have sent now.
 bool ProxiedClient::take_frame(const Frame& frame, Instant now) {
   if (frame.has(Frame::kWelcome)) return state_ == State::greeting && take_welcome(frame, now);
-  if (frame.has(Frame::kRaw)) site_link_ = begins_with_site_command(input_from(answered_));
+  if (frame.has(Frame::kRaw)) site_link_ = begins_with_site_hello(input_from(answered_));
   const bool recorded = state_ == State::greeting;
   if (!claim_ || (frame.number == 0 ? recorded || !frame.payload.empty() : !take_progress(frame, now))) return false;
   claim_->offset = frame.offset;

@@ -142,6 +142,7 @@ class ProxiedClient {
   void finish_arriving_frame(Instant now);
   bool has_long_input() const { return state_ == State::linked && sent_ - answered_ >= link::Delivery::kLongInput; }
   uint64_t input_begin() const { return received_ - input_.size(); }
+  bool is_site_link() const;
   std::string_view input_from(uint64_t position) const;
   void drop_input_before(uint64_t position);
   void begin_relay();

@@ -218,6 +218,22 @@ TEST_F(Proxied, APauseBeginsWithTheOldestRequestThatExpectsAPromptReply) {
   }
 }
 
+TEST_F(Proxied, ASitesDialNeitherGivesUpNorCountsAsDisconnected) {
+  for (const auto& [input, counts] : {std::pair{"AUTH old\r\nAUTH user new\r\nSITE HELLO ''\r\n", false},
+                                      {"SITE HELLO greeting\r\n", false},
+                                      {"AUTH secret\r\n", true},
+                                      {"AUTH secret\r\nSITE WAIT 0\r\n", true},
+                                      {"INCR n\r\nSITE HELLO ''\r\n", true}}) {
+    client = ProxiedClient(now);
+    client.take_input(input, now);
+    now += Seconds(5);
+    client.end_input(now);
+    EXPECT_EQ(client.gave_up_after().has_value(), counts) << input;
+    client.check_hold_time(Seconds(1), now, {});
+    EXPECT_EQ(client.disconnect().has_value(), counts) << input;
+  }
+}
+
 TEST_F(Proxied, AClientThatSendsAndLeavesHasNotGivenUp) {
   link(false);
   send("INCR n\r\n");

@@ -12,12 +12,12 @@ std::string site_login_error(std::string input) {
   return result ? "" : result.error().text;
 }
 
-TEST(SiteLogin, SendsHelloOnceAnyPasswordHasWorkedAndLeavesTheMessagesUnread) {
+TEST(SiteLogin, SendsTheGreetingOnceAnyPasswordHasWorkedAndLeavesTheMessagesUnread) {
   const access::Passwords passwords{"old", "new"};
   SiteLogin login({"link", "", &passwords}, "greeting");
   std::string input;
-  for (const char byte : std::string_view("-WRONGPASS no\r\n+OK\r\n")) {
-    EXPECT_FALSE(login.output().contains("HELLO"));
+  for (const char byte : std::string_view("-WRONGPASS no\r\n+OK\r\n+OK\r\n")) {
+    EXPECT_TRUE(login.output().ends_with("HELLO\r\n$0\r\n\r\n") && !login.sends_greeting());
     EXPECT_FALSE(login.receive(input += byte).value());
   }
   EXPECT_TRUE(login.output().ends_with("HELLO\r\n$8\r\ngreeting\r\n"));
