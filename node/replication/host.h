@@ -39,6 +39,8 @@ class ReplicationHost : public FullSyncHost, public RoleHost {
   virtual bool stream_paused() const { return false; }
   // Begins what has waited for the end of in_command(), during which nothing from the primary may be processed.
   virtual void command_ended() {}
+  // Reports the ping that a primary with replicas sends every repl-ping-replica-period.
+  virtual void replicas_pinged() {}
   // Returns the stream offset up to which the append-only file is on disk; empty if the file is off.
   virtual std::optional<int64_t> synced_offset() const { return std::nullopt; }
 

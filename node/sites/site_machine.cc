@@ -68,10 +68,13 @@ StartWait::Finding SiteMachine::finding() const {
   return std::ranges::all_of(peers_, &Peer::has_answered) ? StartWait::Finding::all_answered : StartWait::Finding::none;
 }
 
+// A stopped replica that misses an announcement needs a full sync if its primary restarts, so there is no timer for them.
 void SiteMachine::announce_time() {
-  if (!site_.clock.is_confirmed() || site_.env.now() < next_announcement_at_) return;
-  next_announcement_at_ = site_.env.now() + kHeartbeatInterval;
-  site_.env.announce_time(to_wall(site_.state.clock.now(site_.clock.now())));
+  if (!site_.clock.is_confirmed()) return;
+  const WallTime time = to_wall(site_.state.clock.now(site_.clock.now()));
+  const std::optional<WallTime> announced = site_.env.announced_time();
+  const bool outdated = !announced || time - *announced > site_.options.max_clock_skew / 2;
+  if (std::exchange(announcement_requested_, false) || outdated) site_.env.announce_time(time);
 }
 
 bool SiteMachine::flush() {

@@ -47,6 +47,8 @@ class SiteMachine {
   // and offers the message again within 100 ms.
   [[nodiscard]] bool receive(ConnectionId connection, std::string_view message);
   void disconnected(ConnectionId connection, std::string_view reason);
+  // The primary has pinged its replicas, or one has synced. Unlike the other events, this may occur at any time.
+  void request_announcement() { announcement_requested_ = true; }
 
   // --- Clients.
   DataAccess data_access() const;
@@ -93,7 +95,7 @@ class SiteMachine {
   Peers peers_;
   Handshake handshake_;
   StartWait start_wait_;
-  Instant next_announcement_at_;
+  bool announcement_requested_ = true;
   bool stopped_ = false;
 };
 

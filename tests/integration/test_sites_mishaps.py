@@ -2,31 +2,19 @@
 
 import contextlib
 import shutil
-import struct
 
 import pytest
 
 from deployments import Refused
 from differential import Bare
-from harness import BIN, Workspace, poll
+from harness import Workspace, poll
 from sites import Site, Sites, call
+from wrong_clock import WrongClock
 
 pytestmark = pytest.mark.ours
 
 PATIENT = "site-start-timeout 600000\n"
 DAY = 86400
-
-
-class WrongClock:
-    def __init__(self, space: Workspace) -> None:
-        self.path = space.subfolder("clock") / "offset"
-        self.path.write_bytes(bytes(8))
-        self.env = {"LD_PRELOAD": str(BIN / "libfaulty_clock.so"), "FAULTY_CLOCK": str(self.path),
-                    "ASAN_OPTIONS": "verify_asan_link_order=0"}
-
-    def set_ahead(self, seconds: int) -> None:
-        with self.path.open("r+b") as file:
-            file.write(struct.pack("q", seconds))
 
 
 def assert_writes_wait_for_a_sync(sites: Sites, site: Site) -> None:
@@ -169,8 +157,8 @@ def test_a_failover_to_a_fast_clock_leaves_no_writes_from_the_future(space: Work
         with sites.partition(paris):
             successor = virginia.start_node(1, env=clock.env)
             virginia.wait_whole()
-            offset = virginia.primary.info("replication")["master_repl_offset"]
-            poll(lambda: successor.info("replication")["master_repl_offset"] > offset + 100, 30, "the idle primary announces the time")
+            poll(lambda: virginia.primary.info("replication")["slave0"]["state"] == "online", 30, "the replica gets the stream")
+            assert virginia("SITE", "WAIT", 1) == 0  # The step that ends this wait has announced the time.
             virginia("FAILOVER")
             poll(lambda: virginia.primary is successor, 20, "the replica has taken over")
             assert virginia("INCR", "counter") == 1

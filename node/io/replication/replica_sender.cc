@@ -564,6 +564,7 @@ void ReplicaSender::run_cron() {
   if (!env_.stream.is_replica() && !attachments_.empty() && now - last_ping_ >= env_.config.ping_period) {
     last_ping_ = now;
     env_.stream.feed_ping();
+    env_.host.replicas_pinged();
   }
   if (!attachments_.empty()) schedule_flush();  // soft output limits expire even without appends
   const auto ttl = env_.config.backlog_ttl;

@@ -300,6 +300,11 @@ void ReplicationHostDriver::pause_writes(std::optional<Instant> until) {
 
 void ReplicationHostDriver::replica_synced() {
   if (LinkControl* links = node_->links()) links->replica_synced();
+  if (on_ping_or_sync_) on_ping_or_sync_();
+}
+
+void ReplicationHostDriver::replicas_pinged() {
+  if (on_ping_or_sync_) on_ping_or_sync_();
 }
 
 void ReplicationHostDriver::before_drain() {

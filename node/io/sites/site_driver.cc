@@ -6,6 +6,7 @@
 
 #include "common/log/log.h"
 #include "node/engine/evictor.h"
+#include "node/io/replication/replication_host.h"
 #include "node/proxy/stream_record.h"
 #include "node/replication/replication_log.h"
 #include "node/sites/state_record.h"
@@ -68,6 +69,11 @@ SiteDriver::SiteDriver(const Parts& parts)
           [this](Instant until) { return may_propagate() && run_as_task([&] { return recorder_.slice(until); }); })),
       timer_(parts.server.io()) {
   node_.site().control = this;
+  parts.host.on_ping_or_sync([this] {
+    if (machine_ == nullptr) return;
+    machine_->request_announcement();
+    wake();
+  });
 }
 
 // The rest waits for the next step. A CONFIG SET that fails calls this twice, and must not have dropped the site state.

@@ -204,7 +204,10 @@ WallTime Primary::wall_now() const {
   return from_unix_ms(1'800'000'000'000 + count_ms(world.now().time_since_epoch())) + world.sites[site].skew;
 }
 
-void Primary::announce_time(WallTime time) { world.sites[site].announced_time.observe(time, now()); }
+void Primary::announce_time(WallTime time) {
+  ++world.sites[site].announcements;
+  world.sites[site].announced_time.observe(time, now());
+}
 
 std::optional<WallTime> Primary::announced_time() const { return world.sites[site].announced_time.at(now()); }
 

@@ -90,6 +90,23 @@ TEST(SitesScenario, AnIdlePredecessorWithASlowClockDoesNotHoldBackItsSuccessor) 
   });
 }
 
+TEST(SitesScenario, TheTimeIsAnnouncedOnlyOnRequestOrAfterAConfirmedJump) {
+  play_linked({}, [](Scenario& s) {
+    const auto announcements_in_a_minute = [&] {
+      s.sites[a].announcements = 0;
+      s.pass(Seconds(60));
+      return s.sites[a].announcements;
+    };
+    s.expect(announcements_in_a_minute() == 0);
+    s.machine(a).request_announcement();
+    s.expect(announcements_in_a_minute() == 1);
+    s.sites[a].skew = s.sites[b].skew = Seconds(3600);
+    s.expect(announcements_in_a_minute() <= 2 && s.at(a).announced_time() == s.at(a).wall_now());
+    s.sites[a].skew = Seconds(86'400);
+    s.expect(announcements_in_a_minute() <= 1 && s.at(a).announced_time() <= s.at(b).wall_now() + Seconds(5));
+  });
+}
+
 TEST(SitesScenario, LateAnnouncementsHoldBackARightClockOnlyBriefly) {
   for (const bool reaches_peer : {false, true}) {
     play_linked({}, [&](Scenario& s) {

@@ -54,6 +54,7 @@ struct Site {
   SiteOptions options;
   Millis skew{0};
   TimeEstimate announced_time;  // Its nodes share this, until a test makes them forget it.
+  int announcements = 0;
   uint64_t epoch = 0;
   std::unique_ptr<ModelPrimary> primary;
   std::vector<Dataset> backups;
