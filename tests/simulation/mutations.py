@@ -212,6 +212,8 @@ MUTATIONS = [
     Mutation("handover-ends-the-start-wait", SITE_SCENARIOS, "node/sites/start_wait.cc", "!previous_wait_has_ended", "false"),
     Mutation("pause-ends-the-start-wait", SITE_SCENARIOS, "node/sites/start_wait.cc", "Millis(250)", "Seconds(250)"),
     Mutation("time-is-not-announced", SITE_SCENARIOS, SITE_MACHINE, "  announce_time();", ""),
+    Mutation("time-is-always-announced", SITE_SCENARIOS, SITE_MACHINE, "false) || outdated)", "true) || outdated)"),
+    Mutation("clock-jump-is-not-announced", SITE_SCENARIOS, SITE_MACHINE, "|| outdated)", "|| (outdated && !announced))"),
     Mutation("term-from-the-wall-clock", SITE_SCENARIOS, ROUNDS, "now(clock_.now()), known", "now(env_.wall_now()), known"),
     # A site link survives delays.
     Mutation("heartbeat-waits-for-its-clock", SITE_SCENARIOS, SITE_EXCHANGE, "return {is_heartbeat,", "return {false,"),
