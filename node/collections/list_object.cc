@@ -407,6 +407,8 @@ void ListObject::insert_in_full_node(const Cursor& place, bool after, std::strin
     node.count -= moved;
   });
   adopt(index + 1, rest);
+  // Repeated insertions near the end of a node would otherwise leave a tiny node each.
+  merge_around(index + 1, limits);
   if (!is_plain(value, limits) && fits(*nodes_[index], Listpack::element_bytes(value), 1, limits)) {
     change_node(index, [&](Node& node) {
       node.pack.append(value);
