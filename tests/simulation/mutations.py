@@ -225,6 +225,8 @@ MUTATIONS = [
     Mutation("resume-after-crash", SITE_GROUPS, "node/proxy/resume_verdict.cc", "claim.in_flight && !has_sent_writes", "false"),
     Mutation("replaced-primary-merges", SITE_GROUPS, SITE_ROLE, "strict_.on() && !whole_branches_.empty()", "false"),
     Mutation("repeated-write-is-relayed", SITE_SCENARIOS, SITE_EXCHANGE, "site_.rounds.conflicts_with(packet.term_ends)", "false"),
+    Mutation("future-time-blames-the-peer", SITE_SCENARIOS, SITE_EXCHANGE, "if (is_far_ahead(site_.state",
+             "if (reception.obstacle.empty() && is_far_ahead(site_.state"),
     Mutation("fixed-silence-timeout", SITE_SCENARIOS, "node/sites/peer.cc", "2 * silence_timeout_", "silence_timeout_"),
     Mutation("every-takeover-is-complete", SITE_GROUPS, SITE_ROLE, "start_site(complete);", "start_site(true);"),
     Mutation("handover-disconnects-clients", SITE_GROUPS, SITE_ROLE, "if (whole)", "if (false)"),

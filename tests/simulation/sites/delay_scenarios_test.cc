@@ -120,6 +120,22 @@ TEST(SitesScenario, ASiteThatHasStartedWithAFastClockRecoversOnceItIsCorrected) 
   });
 }
 
+TEST(SitesScenario, ASiteReportsItsOwnFutureTimeWhileThePeersPacketsWait) {
+  play_linked({.faults = Faults::network}, [](Scenario& s) {
+    s.sites[a].skew = s.sites[b].skew = Seconds(40);
+    s.pass(Seconds(3));
+    s.set(a, "shared");
+    s.pass(Seconds(3));
+    s.set(b, "waiting");
+    s.sites[a].skew = s.sites[b].skew = {};
+    s.pass(Seconds(3));
+    s.expect(s.get(a) == "shared");
+    s.expect(s.says(a, b, "writes from the future") && s.says(b, a, "writes from the future"));
+    s.pass(Seconds(40));
+    s.expect(s.get(a) == "waiting" && s.at(a).peer(b).reason.empty() && s.at(b).peer(a).reason.empty());
+  });
+}
+
 TEST(SitesScenario, StampsFollowAJumpOfAllClocks) {
   play({}, [](Scenario& s) {
     s.sites[a].skew = s.sites[b].skew = Seconds(-3600);
