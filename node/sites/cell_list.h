@@ -25,7 +25,7 @@ class CellList {
 
   size_t size() const { return offsets_.size(); }
   // The name is valid until the list changes.
-  Cell operator[](size_t index) const { return at_offset(offsets_[index]); }
+  Cell operator[](size_t index) const;
   Iterator begin() const { return {this, 0}; }
   Iterator end() const { return {this, size()}; }
   size_t memory() const { return bytes_.size() + offsets_.size() * sizeof(size_t); }

@@ -98,7 +98,8 @@ void KeyEditor::apply_clear(const Clear& clear, const Change& change) {
     if (after != before) save(cell, std::move(after));
   };
   visit(kStringCell);
-  for (const Cell cell : indexed ? std::move(indexed->others) : store_.cells_with_metadata()) visit(cell);
+  const CellList cells = indexed ? std::move(indexed->others) : store_.cells_with_metadata();
+  for (size_t i = 0; i < cells.size(); ++i) visit(store_.read_ahead(cells, i));
   context_.clears.add(key_, left);
   header_.types_written = 0;
 }
@@ -180,10 +181,11 @@ void KeyEditor::merge(const KeyChange& theirs, const Outbox* source) {
 
 void KeyEditor::merge_clear(const Clear& clear) {
   // Deleting the key and restoring the survivors avoids visiting the cells without metadata.
-  std::string survivors;
+  CellList survivors;
+  std::string values;
   const auto keep = [&](Cell cell, std::string_view value) {
-    put_cell(survivors, cell);
-    put_string(survivors, value);
+    survivors.add(cell);
+    put_string(values, value);
   };
   apply_clear(clear, [&](Cell cell, CellMetadata& metadata) {
     if (metadata.put && metadata.put->time > clear.time) {
@@ -195,10 +197,8 @@ void KeyEditor::merge_clear(const Clear& clear) {
     if (const auto value = total(std::nullopt, metadata.tallies)) keep(cell, *value);
   });
   if (store_.type()) store_.remove_key();
-  for (Decoder from(survivors); from.has_more();) {
-    const Cell cell = from.cell();
-    store_value(cell, from.string());
-  }
+  Decoder from(values);
+  for (size_t i = 0; i < survivors.size(); ++i) store_value(store_.read_ahead(survivors, i), from.string());
 }
 
 void KeyEditor::merge_cell(const CellChange& theirs) {

@@ -145,7 +145,9 @@ bool Outbox::take_key(Begun& begun, SiteStore& store, Round horizon, size_t byte
     begun.cells_sent = 0;
   }
   if (std::exchange(parts.whole, false)) {
-    for (const Cell cell : std::exchange(parts.cells, {})) {
+    const CellList cells = std::exchange(parts.cells, {});
+    for (size_t i = 0; i < cells.size(); ++i) {
+      const Cell cell = key.read_ahead(cells, i);
       const CellMetadata metadata = metadata_of(key, cell, horizon);
       if (to.size() / kPacketsOfWholeKey < bytes || begun.divided || records_removal(key, cell, metadata)) {
         put_cell_change(to, cell, metadata, key);
@@ -156,7 +158,7 @@ bool Outbox::take_key(Begun& begun, SiteStore& store, Round horizon, size_t byte
     begun.divided = true;
   } else {
     while (begun.cells_sent < parts.cells.size()) {
-      const Cell cell = parts.cells[begun.cells_sent++];
+      const Cell cell = key.read_ahead(parts.cells, begun.cells_sent++);
       put_cell_change(to, cell, metadata_of(key, cell, horizon), key);
       if (to.size() >= bytes) break;
     }

@@ -46,6 +46,15 @@ class KeyStore {
 
   // Returns the cells that have an entry, in order.
   CellList cells_with_metadata();
+  // Returns a cell to a loop that looks up the metadata or values of all, and prefetches those of the following ones.
+  Cell read_ahead(const CellList& cells, size_t index) {
+    if (index % kPrefetchedCells == 0 && index + 1 < cells.size()) prefetch_cells(cells, index);
+    return cells[index];
+  }
+
+ protected:
+  static constexpr size_t kPrefetchedCells = 16;
+  virtual void prefetch_cells(const CellList&, size_t /*first*/) {}
 };
 
 class SiteStore {

@@ -159,11 +159,11 @@ void ListPositions::record_whole(sites::KeyEditor& editor, Key key) {
 
 size_t ListPositions::size(Key key) const { return ListOrEmpty(&node_.keys(), key.db, key.name)->size(); }
 
-std::optional<std::string_view> ListPositions::value(Key key, std::string_view position) {
+std::optional<std::string_view> ListPositions::value(Key key, std::string_view position, Bookmark& bookmark) {
   const PositionedList list(node_.keys(), key);
-  const auto [index, found] = list.positions.find(position);
+  const auto [index, found] = list.positions.find(position, bookmark.positions);
   if (!found) return std::nullopt;
-  const ListObject::Element element = *list.values->at(static_cast<int64_t>(index));
+  const ListObject::Element element = bookmark.values.at(*list.values, index);
   if (!element.integer) return element.text;
   return scratch_ = std::to_string(*element.integer);
 }
@@ -180,8 +180,9 @@ std::vector<std::string_view> ListPositions::merge(Key key, std::span<const Chan
   PositionRecord record{.key = key, .size = size(key)};
   sites::Splices values;
   bool replaced = false;
+  sites::ListWalk walk;
   for (const PositionedList list(node_.keys(), key); const Change& change : changes) {
-    const ListObject::Bound place = list.positions.find(change.position);
+    const ListObject::Bound place = list.positions.find(change.position, walk);
     const auto add = [&](sites::Splices& splices, std::string_view text) {
       sites::Splice& splice = splice_ending_at(splices, place.index);
       if (place.found) ++splice.removed;

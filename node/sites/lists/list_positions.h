@@ -15,6 +15,7 @@
 #include "node/engine/list_write.h"
 #include "node/keyspace/observer.h"
 #include "node/sites/cell.h"
+#include "node/sites/lists/list_walk.h"
 
 namespace holdfast::node {
 
@@ -37,8 +38,12 @@ class ListPositions final : private KeyspaceObserver {
   void record_whole(sites::KeyEditor& editor, sites::Key key);
 
   // --- Reading. A key that is not a list has no elements. ---
+  // Reads in ascending order are quick if they share a bookmark. It serves one list, until that changes or moves.
+  struct Bookmark {
+    sites::ListWalk positions, values;
+  };
   // The result is valid until the next call or change.
-  std::optional<std::string_view> value(sites::Key key, std::string_view position);
+  std::optional<std::string_view> value(sites::Key key, std::string_view position, Bookmark& bookmark);
   std::vector<sites::OwnedCell> cells(sites::Key key) const;
 
   // --- Merging ---

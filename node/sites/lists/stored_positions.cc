@@ -46,9 +46,9 @@ StoredPositions::StoredPositions(const ListObject& entry, size_t size) : run_{.c
   run_ = run;
 }
 
-ListObject::Bound StoredPositions::find(std::string_view position) const {
+ListObject::Bound StoredPositions::find(std::string_view position, ListWalk& walk) const {
   ListObject::Bound bound;
-  if (entry_ != nullptr) bound = entry_->lower_bound(position);
+  if (entry_ != nullptr) bound = walk.lower_bound(*entry_, position);
   if (run_.count == 0) return bound;
   bound.index -= std::min(bound.index, headers());
   if (bound.index < run_.index) return bound;
@@ -63,15 +63,10 @@ ListObject::Bound StoredPositions::find(std::string_view position) const {
 
 void StoredPositions::for_each(std::span<const ListRange> ranges,
                                const std::function<void(std::string_view)>& visit) const {
-  constexpr size_t kLongestWalk = 256;
-  ListObject::Cursor cursor;
-  size_t reached = 0;
+  ListWalk walk;
   Listpack::Scratch scratch;
   const auto listed = [&](size_t index) {
-    const size_t wanted = headers() + index - (index < run_.index ? 0 : run_.count);
-    if (!cursor || wanted - reached > kLongestWalk) cursor = entry_->at(static_cast<int64_t>(reached = wanted));
-    for (; reached < wanted; ++reached) cursor.next();
-    return (*cursor).view(scratch);
+    return walk.at(*entry_, headers() + index - (index < run_.index ? 0 : run_.count)).view(scratch);
   };
   for (const ListRange& range : ranges) {
     for (size_t index = range.start; index < range.start + range.count; ++index) {

@@ -12,6 +12,7 @@
 #include <string_view>
 
 #include "node/engine/list_write.h"
+#include "node/sites/lists/list_walk.h"
 #include "node/sites/lists/splices.h"
 
 namespace holdfast::node::sites {
@@ -21,7 +22,7 @@ class StoredPositions {
   // The list has `size` elements. They have founding positions if the entry is empty or describes another size.
   StoredPositions(const ListObject& entry, size_t size);
 
-  ListObject::Bound find(std::string_view position) const;
+  ListObject::Bound find(std::string_view position, ListWalk& walk) const;
   // The ranges must ascend.
   void for_each(std::span<const ListRange> ranges, const std::function<void(std::string_view)>& visit) const;
 

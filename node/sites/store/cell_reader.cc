@@ -10,7 +10,6 @@
 #include "node/collections/zset_object.h"
 #include "node/json/json_object.h"
 #include "node/json/text.h"
-#include "node/sites/lists/list_positions.h"
 
 namespace holdfast::node {
 
@@ -72,7 +71,7 @@ std::optional<std::string_view> CellReader::value(int db, const Entry* entry, si
       if (const auto score = Opened<ZsetObject>(*entry)->score(cell.name)) return score_text(*score);
       break;
     case CellType::list:
-      return positions_.value({db, entry->key()}, cell.name);
+      return positions_.value({db, entry->key()}, cell.name, bookmark_ ? *bookmark_ : bookmark_.emplace());
   }
   return std::nullopt;
 }

@@ -8,11 +8,10 @@
 
 #include "node/keyspace/entry.h"
 #include "node/sites/cell.h"
+#include "node/sites/lists/list_positions.h"
 #include "node/types/listpack.h"
 
 namespace holdfast::node {
-
-class ListPositions;
 
 // In all functions, a null entry stands for a missing key.
 class CellReader {
@@ -26,6 +25,8 @@ class CellReader {
   std::optional<std::string_view> value(int db, const Entry* entry, sites::Cell cell);
   std::vector<sites::OwnedCell> cells(int db, const Entry* entry) const;
 
+  // Must be called before reading another key, or one that has changed or moved.
+  void rewind() { bookmark_.reset(); }
   // Frees the text of the last value, which may be a large document.
   void release() { std::string().swap(text_); }
 
@@ -33,6 +34,7 @@ class CellReader {
   std::string_view score_text(double score);
 
   ListPositions& positions_;
+  std::optional<ListPositions::Bookmark> bookmark_;
   Value::Scratch string_scratch_;
   Listpack::Scratch hash_scratch_;
   std::string text_;

@@ -16,7 +16,7 @@ KeyspaceStore::KeyspaceStore(Node& node, const sites::SiteState& state, ListPosi
 sites::KeyStore& KeyspaceStore::open(sites::Key key) {
   if (staged_) write_staged();
   key_ = key;
-  entry_.reset();
+  forget_entry();
   metadata_.open(key);
   return *this;
 }
@@ -30,6 +30,20 @@ void KeyspaceStore::prefetch(std::span<const sites::Key> keys) {
     const uint64_t hash = keys_.key_hash(key.db, key.name);
     lookups[count++] = {&tables->table(metadata_table(key.db)), hash, nullptr};
     lookups[count++] = {&keys_.table(key.db), hash, nullptr};
+  }
+  prefetch_lookups(std::span(lookups).first(count));
+}
+
+void KeyspaceStore::prefetch_cells(const sites::CellList& cells, size_t first) {
+  const Dict* fields = metadata_.cell_table();
+  if (fields == nullptr) return;
+  const Object* object = entry() != nullptr ? Dict::object_of(*entry()) : nullptr;
+  const Dict* elements = object != nullptr ? object->table() : nullptr;
+  std::array<PrefetchedLookup, 2 * kPrefetchedCells> lookups;
+  size_t count = 0;
+  for (size_t i = first; i < std::min(cells.size(), first + kPrefetchedCells); ++i) {
+    lookups[count++] = {fields, seeded_hash(metadata_.field_of(cells[i]), fields->seed()), nullptr};
+    if (elements != nullptr) lookups[count++] = {elements, seeded_hash(cells[i].name, elements->seed()), nullptr};
   }
   prefetch_lookups(std::span(lookups).first(count));
 }
@@ -62,7 +76,7 @@ void KeyspaceStore::write_staged() {
   const KeyScope scope(context);
   MergeWriter(node_, positions_, staged_name_, *staged_).write();
   staged_.reset();
-  entry_.reset();
+  forget_entry();
 }
 
 std::optional<sites::CellType> KeyspaceStore::type() { return staged_ ? staged_->type() : CellReader::type(entry()); }

@@ -57,11 +57,16 @@ class KeyspaceStore final : public sites::SiteStore, private sites::KeyStore {
   uint64_t scan_cell_metadata(uint64_t cursor, const CellVisitor& visit) override {
     return metadata_.scan_cells(cursor, visit);
   }
+  void prefetch_cells(const sites::CellList& cells, size_t first) override;
 
   // The entry is looked up only once, so a key must be opened again after a command has changed it.
   const Entry* entry() {
     if (!entry_) entry_ = find_entry();
     return *entry_;
+  }
+  void forget_entry() {
+    entry_.reset();
+    reader_.rewind();
   }
   const Entry* find_entry() const;
   StagedKey& staged();

@@ -36,14 +36,17 @@ size_t surcharge_of(const HashObject& fields) {
   return fields.size() > 1 ? std::max(fields.memory_bytes(), kChargedOnce) - kChargedOnce : 0;
 }
 
-// Prefetches the entries that the next steps of a scan will visit.
-void prefetch_scan(const Dict& table, uint64_t cursor, unsigned steps) {
+// Counts a step of a scan, and now and then prefetches the entries of the next ones. These are scattered, and their cache
+// misses overlap only if many are prefetched together.
+void prefetch_scan(const Dict& table, uint64_t cursor, unsigned& steps) {
+  constexpr unsigned kPrefetchedSteps = 8;
+  if (++steps % kPrefetchedSteps != 0) return;
   constexpr size_t kUsualEntryBytes = 64;
   const std::function<void(Entry&)> prefetch = [](const Entry& entry) {
     prefetch_line(&entry);
     prefetch_line(reinterpret_cast<const char*>(&entry) + kUsualEntryBytes - 1);
   };
-  for (; steps > 0 && cursor != 0; --steps) cursor = table.scan(cursor, prefetch);
+  for (unsigned i = 0; i < kPrefetchedSteps && cursor != 0; ++i) cursor = table.scan(cursor, prefetch);
 }
 
 }  // namespace
@@ -77,9 +80,7 @@ uint64_t MetadataTables::scan(uint64_t cursor, const sites::SiteStore::KeyVisito
   const Dict& scanned = tables->table(metadata_table(db));
   const auto visit_entry = [&](const Entry& entry) { visit({db, entry.key()}, header_of(entry), holds_cells(entry)); };
   const uint64_t next = scanned.scan(scan_cursor(cursor * kScanUnit, scanned.seed()), std::ref(visit_entry));
-  // The entries are scattered, and their cache misses overlap only if many are prefetched together.
-  constexpr unsigned kPrefetchedSteps = 8;
-  if (++scan_steps_ % kPrefetchedSteps == 0) prefetch_scan(scanned, next, kPrefetchedSteps);
+  prefetch_scan(scanned, next, scan_steps_);
   if (next == 0) {
     do {
       if (++db == data_.database_count()) return 0;
@@ -176,8 +177,14 @@ void MetadataTables::set_cell(sites::Cell cell, std::string_view bytes) {
   }
 }
 
+const Dict* MetadataTables::cell_table() {
+  const Object* fields = place().entry != nullptr ? Dict::object_of(*place_->entry) : nullptr;
+  return fields != nullptr ? fields->table() : nullptr;
+}
+
 uint64_t MetadataTables::scan_cells(uint64_t cursor, const sites::KeyStore::CellVisitor& visit) {
   if (!has_cells()) return 0;
+  if (const Dict* fields = cell_table()) prefetch_scan(*fields, cursor, cell_scan_steps_);
   return Opened<HashObject>(*place_->entry)->scan(cursor, [&](std::string_view field, std::string_view bytes) {
     if (field != kHeaderField) visit({static_cast<sites::CellType>(field.front()), field.substr(1)}, bytes);
   });

@@ -42,12 +42,15 @@ class MetadataTables {
   void set_cell(sites::Cell cell, std::string_view bytes);
   bool has_cells();
   uint64_t scan_cells(uint64_t cursor, const sites::KeyStore::CellVisitor& visit);
+  // Returns the table of a key that has many cells, or null.
+  const Dict* cell_table();
+  // Returns a cell's name in that table.
+  std::string_view field_of(sites::Cell cell);
 
  private:
   Dict& table();
   const Dict::Place& place();
   std::string_view header_of(const Entry& entry);
-  std::string_view field_of(sites::Cell cell);
   void store(Value&& value);
   void store_header(std::string_view bytes);
   template <class Change>
@@ -60,7 +63,7 @@ class MetadataTables {
   size_t bytes_ = 0;
   size_t surcharge_ = 0;
   uint64_t additions_ = 0;
-  unsigned scan_steps_ = 0;
+  unsigned scan_steps_ = 0, cell_scan_steps_ = 0;
   std::string field_;
   Value::Scratch string_scratch_;
   HashObject::Scratch hash_scratch_;

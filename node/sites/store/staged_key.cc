@@ -57,7 +57,10 @@ void StagedKey::remove_key() {
 }
 
 void StagedKey::stage(sites::Cell cell, std::optional<std::string_view> value) {
-  const auto [at, is_new] = elements_.try_emplace(std::string(cell.name));
+  const size_t staged = elements_.size();
+  // Cells usually arrive in order.
+  const auto at = elements_.try_emplace(elements_.end(), std::string(cell.name));
+  const bool is_new = elements_.size() > staged;
   Element& element = at->second;
   if (element.value) --size_;
   element.value = value;

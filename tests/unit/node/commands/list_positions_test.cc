@@ -1,6 +1,7 @@
 // Compares a primary's and a replica's list with a map from positions to values.
 #include "node/sites/lists/list_positions.h"
 
+#include "node/collections/opened.h"
 #include "node/engine/debug_switches.h"
 #include "node/keyspace/site_tables.h"
 #include "node/proxy/stream_record.h"
@@ -113,10 +114,12 @@ class ListPositionsTest : public ::testing::Test {
 
   void check_cells(ListPositions& positions) {
     std::map<std::string, std::string> cells;
-    for (const auto& cell : positions.cells(kList)) cells[cell.name] = positions.value(kList, cell.name).value_or("?");
+    ListPositions::Bookmark bookmark;
+    for (const auto& cell : positions.cells(kList))
+      cells[cell.name] = positions.value(kList, cell.name, bookmark).value_or("?");
     ASSERT_EQ(cells, model);
     const std::string position = any_position();
-    ASSERT_EQ(positions.value(kList, position).has_value(), model.contains(position));
+    ASSERT_EQ(positions.value(kList, position, bookmark).has_value(), model.contains(position));
   }
   void check() {
     std::string range = fmt::format("*{}|", model.size());
@@ -189,6 +192,33 @@ TEST_F(ListPositionsTest, ReplicasGetCommandsInProportionToTheChange) {
   EXPECT_EQ(commit(), (std::vector<std::string_view>{"rpush", "lrem"}));
   EXPECT_LT(replica.received_bytes, 500U);
   check();
+}
+
+TEST_F(ListPositionsTest, ABookmarkAllowsAnyOrderAndSavesAscendingReadsTheSearch) {
+  constexpr uint64_t kCount = 5000;
+  for (uint64_t time = 0; time < kCount; ++time) merge(remote(time, 1), std::to_string(time));
+  commit();
+  ListPositions::Bookmark bookmark;
+  const auto read = [&](uint64_t time) {
+    for (int i = 0; i < 2; ++i)
+      ASSERT_EQ(primary.positions.value(kList, remote(time, 1), bookmark), std::to_string(time));
+    ASSERT_FALSE(primary.positions.value(kList, remote(time, 2), bookmark));
+  };
+  for (uint64_t time = 0; time < kCount; ++time) read(time);
+  EXPECT_LT(bookmark.positions.searches() + bookmark.values.searches(), 10U);
+  for (int i = 0; i < 2000; ++i) read(random.below(kCount));
+}
+
+TEST_F(ListPositionsTest, ARunThatIsMergedIntoTheMiddleDoesNotFragmentTheReplicasList) {
+  replica.config.encodings.list_node = 100;
+  replica.node.configure(replica.config);
+  for (uint64_t time = 0; time < 6000; ++time) merge(remote(time, 1), "job");
+  commit();
+  for (sites::WriterId writer = 2; writer < 302; ++writer) merge(remote(2997, writer), "late");
+  commit();
+  check();
+  EXPECT_EQ(replica.received["LINSERT"], 300U);
+  EXPECT_LT(Opened<ListObject>(*replica.node.keys().find_raw(0, "key"))->node_count(), 70U);
 }
 
 TEST_F(ListPositionsTest, ReplacingAllElementsKeepsTheExpiry) {

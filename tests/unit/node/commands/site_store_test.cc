@@ -100,6 +100,20 @@ TEST_F(SiteStoreTest, RandomMergesMatchTheSimulatorsStoreAndReplayToTheSameValue
   }
 }
 
+TEST_F(SiteStoreTest, AReadDoesNotContinueInAnotherListOrInAChangedOne) {
+  config.encodings.list_node = 2;
+  node.configure(config);
+  run("RPUSH k a b c d e");
+  run("RPUSH other v w x y z");
+  const auto element = [&](sites::Key key, uint64_t index) {
+    return store.open(key).value({CellType::list, sites::founding_position(index)});
+  };
+  EXPECT_EQ(element({0, "other"}, 1), "w");
+  EXPECT_EQ(element(kMerged, 2), "c");
+  merge([](KeyStore& key) { key.remove_value({CellType::list, sites::founding_position(1)}); });
+  EXPECT_EQ(element(kMerged, 3), "d");
+}
+
 TEST_F(SiteStoreTest, OnlyTheNetResultIsPublished) {
   run("HSET k a 1 b 2");
   const auto clear_but_a = [](KeyStore& key) {
