@@ -22,7 +22,9 @@ bool spares(const Session& caller, const Session& victim) {
     return session.name.starts_with("sentinel-") &&
            (session.name.ends_with("-cmd") || session.name.ends_with("-pubsub"));
   };
-  return victim.encrypted() && is_sentinel(caller) && is_sentinel(victim);
+  // A primary hands over before it saves, and the client of SHUTDOWN would take a disconnect for the exit.
+  const bool awaits_exit = victim.blocked && victim.last_command == "shutdown" && victim.link == nullptr;
+  return is_sentinel(caller) && (awaits_exit || (victim.encrypted() && is_sentinel(victim)));
 }
 
 int64_t kill_matching(CommandContext& context, const ClientFilter& filter, bool skip_me) {

@@ -6,7 +6,7 @@ import socket
 
 import pytest
 from certificates import Certificates
-from harness import Server, Workspace, free_port, poll
+from harness import Group, Server, Workspace, free_port, poll
 
 pytestmark = pytest.mark.ours
 
@@ -45,6 +45,18 @@ def test_shutdown_returns_after_the_cluster_bus_has_closed(space: Workspace) -> 
         client.shutdown(nosave=True)
     socket.create_server(("127.0.0.1", bus)).close()
     assert node.wait_exit() == 0
+
+
+def test_shutdown_does_not_return_when_a_sentinel_disconnects_clients_for_the_handover(space: Workspace) -> None:
+    conf = "repl-diskless-sync-delay 0\nshutdown-handover-timeout 600\n"
+    node = Group(space, down_after_ms=60_000, node_conf=NODE + conf).primary
+    with node.client() as client:
+        client.set("key", "value")
+        client.config_set("rdb-key-save-delay", 300_000)
+        client.shutdown(save=True)
+    assert leftovers(node) == []
+    assert node.wait_exit() == 0
+    assert "Handover before shutdown: a replica has taken over" in node.log()
 
 
 def test_the_pid_file_is_removed_last(space: Workspace) -> None:
