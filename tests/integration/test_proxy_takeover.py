@@ -234,7 +234,8 @@ def test_the_first_process_and_the_serving_one_end_together(site: Site, victim: 
     else:
         os.kill(serving, signal.SIGKILL)
         assert site.proxy.wait_exit() == 1
-    assert is_refused(site.proxy.port)
+    # The kernel closes a killed process's sockets one by one, so the anchor can exit before the listener has closed.
+    poll(lambda: is_refused(site.proxy.port), 10, "the port is closed")
 
 
 @pytest.mark.skipif(hosts.available() is not None, reason=str(hosts.available()))
