@@ -130,8 +130,10 @@ def test_many_waiting_pipelines_stay_in_their_sockets(make_site: Callable[..., S
     pipeline = encode("ACL WHOAMI", *[["SET", "k", "v" * 1000]] * 50) * rounds
     replies = (b"$7\r\ndefault\r\n" + b"+OK\r\n" * 50) * rounds
     site.direct("CLIENT PAUSE 600000 WRITE")
-    in_parallel(lambda client: client.socket.sendall(pipeline), clients)
-    site.wait_blocked(len(clients))
+    # All pipelines at once can occupy a starved proxy for seconds, and the node reads on if it gets no deliveries for that long.
+    for count, client in enumerate(clients, 1):
+        client.socket.sendall(pipeline)
+        site.wait_blocked(count)
     site.direct("CLIENT UNPAUSE")
     for client in clients:
         assert client.file.read(len(replies)).split(b"\r\n") == replies.split(b"\r\n")
