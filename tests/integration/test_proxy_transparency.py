@@ -17,6 +17,9 @@ from transcripts import FOLDER, answer
 
 pytestmark = pytest.mark.ours
 
+# As on Redis, a sorted set's encoding decides whether a score of -0 keeps its sign.
+NOT_REPLICATED = ("POPULATE", "hll-sparse-max-bytes", "zset-max-listpack-entries", "zset-max-listpack-value")
+
 
 def behind_proxy(space, node_conf, replicas):
     group = Group(space, replicas, sentinels=1, down_after_ms=600_000, node_conf=node_conf + "repl-diskless-sync-delay 0\n")
@@ -40,7 +43,7 @@ def replicated_command(generator, any_command=Generator.command):
     """Leaves out what changes data on the primary alone, and WAIT, which counts a replica that Redis does not have here."""
     while True:
         words = any_command(generator)
-        if "POPULATE" not in words and "hll-sparse-max-bytes" not in words and words[0].upper() != "WAIT":
+        if not any(word in words for word in NOT_REPLICATED) and words[0].upper() != "WAIT":
             return words
 
 
