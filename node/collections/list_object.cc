@@ -336,6 +336,16 @@ ListObject::Cursor ListObject::at(int64_t index) const {
   return cursor;
 }
 
+ListObject::Cursor ListObject::at_place_of(const Cursor& earlier) const {
+  if (!earlier || earlier.node_ >= nodes_.count) return {};
+  const Node& node = *nodes_[earlier.node_];
+  if (earlier.skipped_ >= node.count) return {};
+  Cursor cursor = earlier;
+  cursor.list_ = this;
+  cursor.at_ = node.pack ? node.pack.at(earlier.skipped_) : Listpack::kEnd;
+  return cursor;
+}
+
 ListObject::Bound ListObject::lower_bound(std::string_view value) const {
   Listpack::Scratch scratch;
   const auto last_of = [&](uint32_t index) {

@@ -81,11 +81,14 @@ class ListObject final : public Object {
     friend class ListObject;
     const ListObject* list_ = nullptr;
     uint32_t node_ = 0;
-    uint32_t skipped_ = 0;       // elements before it in its node; set by at() only, for for_stretches()
+    uint32_t skipped_ = 0;       // elements before it in its node; not updated by next() and previous()
     Listpack::Position at_ = 0;  // kEnd in a node with a large element
   };
   // Returns the place of element `index`; negative counts from the end. False if there is no such element.
   Cursor at(int64_t index) const;
+  // Returns whichever element is now stored where at() once returned `earlier`, without walking the nodes. That may
+  // have been before any change, or in another list, so the caller must recognize the element. False if there is none.
+  Cursor at_place_of(const Cursor& earlier) const;
   // Searches a list that is sorted by its elements' bytes. The index is that of the first element not less than `value`.
   struct Bound {
     size_t index = 0;

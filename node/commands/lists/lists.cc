@@ -185,7 +185,12 @@ void lset(Call& call) {
 // Returns where LINSERT begins to search for its pivot.
 ListObject::Cursor first_candidate(const Call& call, const ListObject& list, std::string_view pivot) {
   if (const auto index = call.node.site().has_state ? index_in_list_marker(pivot) : std::nullopt) {
-    if (const auto marked = list.at(*index); marked && (*marked).equals(pivot)) return marked;
+    // A run of insertions has one marker, which stays in its place. Walking there for each would take quadratic time.
+    static thread_local ListObject::Cursor marked;
+    const auto is_pivot = [&] { return marked && (*marked).equals(pivot); };
+    marked = list.at_place_of(marked);
+    if (!is_pivot()) marked = list.at(*index);
+    if (is_pivot()) return marked;
   }
   return list.at(0);
 }

@@ -210,5 +210,24 @@ TEST(ListObject, GivesRangesInStretches) {
   }
 }
 
+TEST(ListObject, APivotKeepsItsPlaceWhileElementsAreInsertedAfterIt) {
+  const ListObject::Limits limits{.fill = 8};
+  for (int index = 0; index < 30; ++index) {
+    ListObject list;
+    for (int i = 0; i < 30; ++i) list.push(ListObject::End::tail, i == index ? "pivot" : "old", limits);
+    ListObject::Cursor pivot = list.at(index);
+    for (int i = 0; i < 50; ++i) {
+      list.insert(pivot, true, "new", limits);
+      pivot = list.at_place_of(pivot);
+      ASSERT_TRUE(pivot && (*pivot).equals("pivot")) << index << ", " << i;
+    }
+
+    ListObject shorter;
+    EXPECT_FALSE(shorter.at_place_of(pivot));
+    shorter.push(ListObject::End::tail, "only", limits);
+    EXPECT_EQ(static_cast<bool>(shorter.at_place_of(pivot)), index == 0);
+  }
+}
+
 }  // namespace
 }  // namespace holdfast::node
