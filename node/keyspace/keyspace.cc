@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <array>
+#include <new>
 
 #include "common/base/assert.h"
 #include "common/memory/teardown.h"
@@ -24,9 +25,8 @@ Keyspace::Keyspace(int databases, RandomSource& random, HashSeed seed) : random_
 }
 
 Keyspace::~Keyspace() {
-  if (!memory::in_teardown()) return;
-  static thread_local auto& never_freed = *new std::vector<std::vector<Database>>;
-  never_freed.push_back(std::move(databases_));
+  // The new owner is never destroyed, which leaves the keys to the kernel.
+  if (memory::in_teardown()) (void)new (std::nothrow) std::vector<Database>(std::move(databases_));
 }
 
 // With the same seed, a request's key is hashed only once.
