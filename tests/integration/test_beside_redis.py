@@ -19,7 +19,7 @@ from fault_group import DOWN_AFTER_MS
 from faults import PERIOD
 from harness import BIN, REDIS, Workspace, poll
 from hosts import available
-from operational_events.registry import isolated, replace_in_cluster
+from operational_events.registry import crash_after_missed_writes, replace_in_cluster
 
 SCRIPTS = {}
 SHORT = ["restore_with_the_primary_stopped_first-plain-rdb", "crash_after_a_flush_that_the_replicas_missed-plain-cache"]
@@ -148,13 +148,8 @@ def crash_and_restart_the_primary(deployment, operator):
 
 
 def crash_with_stale_replicas(deployment, operator, *command):
-    primary = deployment.wait_primary()
-    with isolated(deployment, *deployment.replicas()):
-        primary.call("CLIENT", "KILL", "TYPE", "replica")
+    with crash_after_missed_writes(deployment):
         operator.delete(*command)
-        time.sleep(2 * PERIOD)
-        primary.kill()
-    primary.start()
 
 
 @script("plain-cache", "cluster-cache")

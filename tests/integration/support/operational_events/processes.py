@@ -9,8 +9,8 @@ from faulty_disk import power_cut
 from harness import poll
 from ledger import BALLAST, Ledger
 
-from .registry import (accept_loss_if_needed, any_node, cache, cluster, event, from_faults, group, isolated, linger, not_strict,
-                       persistent, proxied, shuffled, start_in_any_order, stop_in_any_order, with_aof)
+from .registry import (accept_loss_if_needed, any_node, cache, cluster, crash_after_missed_writes, event, from_faults, group,
+                       isolated, linger, not_strict, persistent, proxied, shuffled, start_in_any_order, stop_in_any_order, with_aof)
 
 SLOWLY = int(3 * PERIOD * 1e6 / BALLAST)  # microseconds for each key, so that a save or a load outlasts the failure detection
 
@@ -208,14 +208,10 @@ def crash_a_cache_whose_replicas_are_stale(deployment, ledger, rng):
     """The primary restarts immediately. It may be empty, but the keys that its replicas missed the deletion of must not return."""
     ledger.settle()
     with deployment.patient(), deployment.without_fast_down():
-        primary, tag = deployment.wait_primary(), deployment.tags[0]
-        with isolated(deployment, *deployment.replicas()):
-            primary.call("CLIENT", "KILL", "TYPE", "replica")
+        tag = deployment.tags[0]
+        with crash_after_missed_writes(deployment) as primary:
             doomed = [key for key in ledger.dataset if tag in key][: rng.choice([1, None])]
             primary.call(*rng.choice([("FLUSHALL",), ("FLUSHDB",)]) if len(doomed) > 1 else ("DEL", *doomed))
             ledger.becomes({key: value for key, value in ledger.dataset.items() if key not in doomed})
             ledger.may_become({key: value for key, value in ledger.dataset.items() if tag not in key})
-            time.sleep(2 * PERIOD)
-            primary.kill()
-        primary.start()
         deployment.wait_whole(150)

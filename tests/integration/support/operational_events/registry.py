@@ -2,12 +2,13 @@
 
 import contextlib
 import dataclasses
+import re
 import time
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
 
-from deployments import Setup
+from deployments import Deployment, Instance, Setup
 from faults import FAULTS, PERIOD, others_of
-from harness import poll
+from harness import REDIS, poll
 
 EVENTS = {}
 
@@ -142,6 +143,25 @@ def isolated(deployment, *members):
             node.call("CLIENT", "KILL", "TYPE", "master")
     yield
     deployment.heal()
+
+
+@contextlib.contextmanager
+def crash_after_missed_writes(deployment: Deployment) -> Iterator[Instance]:
+    """Yields the primary for writes that its replicas miss. It crashes and restarts once it has recorded that they are stale."""
+    primary = deployment.wait_primary()
+
+    def stale_up_to() -> int:
+        state = "".join(path.read_text() for path in primary.data.glob("node-*.state"))
+        return max(map(int, re.findall(r"stale-up-to (\d+)", state)), default=-1)
+
+    with isolated(deployment, *deployment.replicas()):
+        primary.call("CLIENT", "KILL", "TYPE", "replica")
+        replicated = int(primary.info()["master_repl_offset"])
+        yield primary
+        if primary.programs != REDIS:
+            poll(lambda: stale_up_to() >= replicated, 30, "the primary has recorded that its replicas are stale")
+        primary.kill()
+    primary.start()
 
 
 def accept_loss_if_needed(deployment, ledger, node):
