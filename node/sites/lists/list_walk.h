@@ -1,7 +1,7 @@
 // Finds elements of one list by continuing from the previous one, if that lies shortly before.
 //
 // A search takes one step for each listpack up to the nearer end, so searching for every element would take quadratic time.
-// The list must not change or move while a walk is in use, but a packed list may be opened anew for each call.
+// The list must not change or move while a walk is in use, but a packed list may be reopened for each call.
 #pragma once
 
 #include <optional>
