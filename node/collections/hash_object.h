@@ -116,6 +116,8 @@ class HashObject final : public Object {
   void set_expiry(std::string_view field, int64_t expires_ms);
   // Leaves the listpack form if a field or value of this size requires it.
   void convert_for(std::string_view text, const EncodingLimits& limits);
+  // Changes to a table if this many fields require one, so that they do not pass through the smaller forms.
+  void expect_fields(uint64_t count, const EncodingLimits& limits);
 
   // --- Saving and loading ---
   bool is_listpack() const { return packed() != nullptr || shaped() != nullptr; }
@@ -177,7 +179,7 @@ class HashObject final : public Object {
   bool set_packed(std::string_view field, std::string_view value);
   void unshape();
   // Changes a hash that is_listpack() to a flat table, if that can hold it, or else to a table.
-  void leave_listpack();
+  void leave_listpack(bool has_long);
   void note_long_element();
   std::unique_ptr<Table> to_table() const;
 

@@ -74,3 +74,23 @@ def test_small_collections_take_no_more_memory_than_on_the_peers(space):
         record(title, *("/".join(map(str, figures)) for figures in measured.values()))
         larger += [(title, size, figures) for size, figures in measured.items() if size <= ALWAYS_SMALLER and figures[0] > min(figures[1:])]
     assert not larger
+
+
+@pytest.mark.parametrize("command", ["HSETEX", "HEXPIRE"])
+def test_hundreds_of_expiring_fields_stay_compact_when_copied_or_restored(space, command):
+    client = Bare(space.node("ours", 'save ""\n', kind=HOLDFAST).port)
+    fields = [f"field:{i:03}" for i in range(500)]
+    pairs = [word for field in fields for word in (field, "ten bytes.")]
+    if command == "HSETEX":
+        client.call("HSETEX", "built", "EX", 100_000, "FIELDS", len(fields), *pairs)
+    else:
+        client.call("HSET", "built", *pairs)
+        client.call("HEXPIRE", "built", 100_000, "FIELDS", len(fields), *fields)
+    client.call("COPY", "built", "copied")
+    client.call("RESTORE", "restored", 0, client.call("DUMP", "built")[1])
+    expiry = client.call("HPEXPIRETIME", "built", "FIELDS", 1, fields[0])[1][0]
+    assert int(expiry[1]) > 0
+    for key in ("built", "copied", "restored"):
+        assert int(client.call("MEMORY", "USAGE", key)[1]) < 17_000  # Redis 8.8 takes 20,500 bytes.
+        assert client.call("OBJECT", "ENCODING", key)[1] == b"hashtable"
+        assert list(client.call("HPEXPIRETIME", key, "FIELDS", len(fields), *fields)[1]) == [expiry] * len(fields)
