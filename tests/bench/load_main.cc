@@ -26,9 +26,11 @@ constexpr std::string_view kUsage = R"(bench_load OPTION... COMMAND...
   --requests N          end after so many requests, or
   --seconds S           measure so long
   --warmup S            0: seconds before anything is measured
-  --rate N              at most so many requests a second
+  --rate N              at most so many requests a second; they may come in bursts, a millisecond apart
+  --random-rate N       so many requests a second on average, from random idle connections at random times
   --think-us N          0: from its replies to a connection's next requests
   --server PID          whose CPU time to measure
+  --watch PID,PID...    whose CPU time and wakeups to list under "watched"
   --seed N              1
   --tls FOLDER          encrypt the connections, with ca.crt, client.crt and client.key of this folder
 )";
@@ -40,10 +42,11 @@ struct Arguments {
 
 Result<> set_option(Arguments& arguments, std::string_view name, std::string_view value) {
   LoadOptions& load = arguments.load;
-  if (name == "seconds" || name == "warmup" || name == "rate") {
+  if (name == "seconds" || name == "warmup" || name == "rate" || name == "random-rate") {
     const auto number = parse_double(value);
     if (!number || !(*number >= 0 && *number < 1e9)) return fail("--{} needs a number", name);
     (name == "seconds" ? load.seconds : name == "warmup" ? load.warmup_seconds : load.requests_per_second) = *number;
+    if (name.ends_with("rate")) load.random_arrivals = name == "random-rate" && *number > 0;
     return {};
   }
   if (name == "sequence") {
@@ -57,6 +60,14 @@ Result<> set_option(Arguments& arguments, std::string_view name, std::string_vie
   if (name == "connections") {
     load.connections.clear();
     for (const std::string_view part : split(value, ',')) load.connections.push_back(parse_uint64(part).value_or(0));
+    return {};
+  }
+  if (name == "watch") {
+    for (const std::string_view part : split(value, ',')) {
+      const auto pid = parse_uint64(part);
+      if (!pid) return fail("--watch needs process IDs");
+      load.watched.push_back(static_cast<pid_t>(*pid));
+    }
     return {};
   }
   if (name == "first" || name == "last") {
@@ -95,7 +106,8 @@ Result<Arguments> parse(int argc, char** argv) {
       {"requests", 1, nullptr, 1}, {"seconds", 1, nullptr, 1},     {"warmup", 1, nullptr, 1},
       {"rate", 1, nullptr, 1},     {"think-us", 1, nullptr, 1},    {"server", 1, nullptr, 1},
       {"seed", 1, nullptr, 1},     {"tls", 1, nullptr, 1},         {"first", 1, nullptr, 1},
-      {"last", 1, nullptr, 1},     {nullptr, 0, nullptr, 0},
+      {"last", 1, nullptr, 1},     {"random-rate", 1, nullptr, 1}, {"watch", 1, nullptr, 1},
+      {nullptr, 0, nullptr, 0},
   };
   Arguments arguments;
   int index = 0;
@@ -147,6 +159,9 @@ void print(const LoadFigures& figures) {
   add_latencies(printed, all, figures.seconds);
   for (const LatencyRecorder& latency : figures.latencies) {
     add_latencies(printed["groups"].emplace_back(), latency, figures.seconds);
+  }
+  for (const ProcessUsage& usage : figures.watched) {
+    printed["watched"].push_back({{"cpu_us", usage.cpu_nanos / 1000}, {"wakeups", usage.wakeups}});
   }
   fmt::print("{}\n", printed.dump());
 }

@@ -8,6 +8,9 @@
 #include <algorithm>
 #include <array>
 #include <cerrno>
+#include <cmath>
+#include <filesystem>
+#include <fstream>
 #include <utility>
 
 #include "common/tls/channel.h"
@@ -25,6 +28,32 @@ constexpr uint64_t kMillisecond = 1'000'000;
 constexpr uint64_t kPatience = 60 * kSecond;
 
 uint64_t nanos(double seconds) { return static_cast<uint64_t>(seconds * static_cast<double>(kSecond)); }
+
+// Returns the time until the next event of a Poisson process, which is exponentially distributed.
+uint64_t random_interval(RandomSource& random, double per_second) {
+  constexpr uint64_t kSteps = uint64_t{1} << 53;
+  return nanos(-std::log(static_cast<double>(random.below(kSteps) + 1) / static_cast<double>(kSteps)) / per_second);
+}
+
+ProcessUsage usage_of(pid_t pid) {
+  ProcessUsage usage{.cpu_nanos = cpu_nanos_of(pid)};
+  std::error_code ended;
+  for (const auto& thread : std::filesystem::directory_iterator("/proc/" + std::to_string(pid) + "/task", ended)) {
+    std::ifstream status(thread.path() / "status");
+    for (std::string word; status >> word;) {
+      uint64_t count = 0;
+      if (word == "voluntary_ctxt_switches:" && status >> count) usage.wakeups += count;
+    }
+  }
+  return usage;
+}
+
+// A thread that ends takes its wakeups with it, so their sum can fall.
+ProcessUsage usage_since(const ProcessUsage& before, pid_t pid) {
+  const ProcessUsage now = usage_of(pid);
+  return {now.cpu_nanos - std::min(before.cpu_nanos, now.cpu_nanos),
+          now.wakeups - std::min(before.wakeups, now.wakeups)};
+}
 
 }  // namespace
 
@@ -79,8 +108,8 @@ Result<std::unique_ptr<net::Transport>> LoadRun::connect() const {
 
 Result<> LoadRun::loop() {
   // By default the kernel ends a timed wait up to 50 µs late.
-  if (options_.think_nanos > 0) prctl(PR_SET_TIMERSLACK, 1UL);
-  begun_ = now_ = monotonic_nanos();
+  if (options_.think_nanos > 0 || options_.random_arrivals) prctl(PR_SET_TIMERSLACK, 1UL);
+  next_arrival_ = begun_ = now_ = monotonic_nanos();
   if (options_.warmup_seconds <= 0) begin_measuring();
   uint64_t last_reply = now_;
   std::array<epoll_event, 512> events;
@@ -126,15 +155,15 @@ void LoadRun::end_thinking() {
 
 timespec LoadRun::longest_wait() const {
   uint64_t wait = (idle_.empty() ? 100 : 1) * kMillisecond;
-  if (!thinking_.empty()) {
-    const uint64_t now = monotonic_nanos(), until = thinking_.front().until;
-    wait = std::min(wait, until - std::min(now, until));
-  }
+  const auto end_by = [&](uint64_t until) { wait = std::min(wait, until - std::min(monotonic_nanos(), until)); };
+  if (!thinking_.empty()) end_by(thinking_.front().until);
+  if (!idle_.empty() && next_arrival_ > now_) end_by(next_arrival_);
   return {.tv_sec = 0, .tv_nsec = static_cast<long>(wait)};
 }
 
 Result<> LoadRun::wake_idle() {
   while (!idle_.empty() && allowance() > 0) {
+    if (options_.random_arrivals) std::swap(idle_[random_.below(idle_.size())], idle_.back());
     const size_t index = idle_.back();
     idle_.pop_back();
     now_ = monotonic_nanos();
@@ -148,6 +177,7 @@ size_t LoadRun::allowance() const {
   size_t allowed = options_.pipeline;
   if (options_.requests > 0)
     allowed = std::min<uint64_t>(allowed, options_.requests - std::min(sent_, options_.requests));
+  if (options_.random_arrivals) return now_ >= next_arrival_ ? allowed : 0;
   if (options_.requests_per_second > 0) {
     const double due = options_.requests_per_second * static_cast<double>(now_ - begun_) / static_cast<double>(kSecond);
     if (static_cast<double>(sent_ + allowed) > due + static_cast<double>(options_.pipeline)) allowed = 0;
@@ -168,6 +198,9 @@ Result<> LoadRun::begin_pipeline(Client& client) {
   }
   sent_ += client.awaited;
   client.requests = client.awaited;
+  if (options_.random_arrivals) {
+    next_arrival_ += random_interval(random_, options_.requests_per_second / static_cast<double>(client.requests));
+  }
   if (options_.last) {
     options_.last->append(client.output, random_, options_.sequence);
     ++client.awaited;
@@ -248,6 +281,7 @@ void LoadRun::begin_measuring() {
   phase_ = Phase::kMeasuring;
   server_cpu_ = cpu_nanos_of(options_.server);
   load_cpu_ = cpu_nanos_of(getpid());
+  for (const pid_t pid : options_.watched) watched_before_.push_back(usage_of(pid));
   measuring_since_ = now_;
 }
 
@@ -258,6 +292,9 @@ void LoadRun::end_measuring() {
   };
   figures_.server_cpu_seconds = seconds(cpu_nanos_of(options_.server), server_cpu_);
   figures_.load_cpu_seconds = seconds(cpu_nanos_of(getpid()), load_cpu_);
+  for (size_t i = 0; i < options_.watched.size(); ++i) {
+    figures_.watched.push_back(usage_since(watched_before_[i], options_.watched[i]));
+  }
   record_held();
   figures_.standstill_seconds = seconds(paused_within(standstill_.pauses(), measuring_since_, now_), 0);
   figures_.seconds = seconds(now_, measuring_since_) - figures_.standstill_seconds;

@@ -42,10 +42,18 @@ struct LoadOptions {
   double seconds = 0;
   double warmup_seconds = 0;
   double requests_per_second = 0;           // 0: as fast as the replies come
+  bool random_arrivals = false;             // at that rate, pipelines start as a Poisson process
   uint64_t think_nanos = 0;                 // from the replies to the next requests
   pid_t server = 0;                         // whose CPU time to read; 0: nobody's
+  std::vector<pid_t> watched;               // whose ProcessUsage to read
   std::shared_ptr<const tls::Context> tls;  // null: the connections are plain
   uint64_t seed = 1;
+};
+
+// The sums over all threads of a process.
+struct ProcessUsage {
+  uint64_t cpu_nanos = 0;
+  uint64_t wakeups = 0;  // voluntary context switches
 };
 
 struct LoadFigures {
@@ -54,7 +62,8 @@ struct LoadFigures {
   double standstill_seconds = 0;  // not in `seconds`
   double server_cpu_seconds = 0;
   double load_cpu_seconds = 0;
-  uint64_t errors = 0;  // over the whole run
+  std::vector<ProcessUsage> watched;  // by LoadOptions::watched
+  uint64_t errors = 0;                // over the whole run
   uint64_t nulls = 0;
   std::string first_error;
 };
@@ -125,6 +134,8 @@ class LoadRun {
   uint64_t measuring_since_ = 0;
   uint64_t server_cpu_ = 0;
   uint64_t load_cpu_ = 0;
+  std::vector<ProcessUsage> watched_before_;
+  uint64_t next_arrival_ = 0;
   uint64_t sent_ = 0;
   uint64_t answered_ = 0;
   uint64_t now_ = 0;
