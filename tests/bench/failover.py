@@ -14,7 +14,7 @@ from collections.abc import Callable
 import machine
 from bench import Bench
 from replicated import NAME, ReplicatedGroup
-from servers import Connection, Failure, ReplyError, Server
+from servers import OTHER, Connection, Failure, ReplyError, Server
 from sick_disk import SYNCS
 
 DOWN_AFTER_MS = 1000
@@ -56,8 +56,18 @@ def measure_faults(bench: Bench, *faults: str) -> None:
             list(pool.map(lambda case: measure(bench, *case), ready))
 
 
+def detects_hung_disks(sentinel: Server) -> bool:
+    """A Holdfast sentinel that does not know this setting would wait forever, because the primary still replies to PING."""
+    with contextlib.suppress(ReplyError):
+        return sentinel.call("SENTINEL", "SET", NAME, "sick-timeout", "default") == "OK"
+    return False
+
+
 def measure(bench: Bench, fault: str, mode: str, group: ReplicatedGroup, proxy: Server | None) -> None:
     with bench.attempt(fault + mode, group.make), group.stack as stack:
+        if fault == HUNG_DISK and group.make.name == OTHER and not detects_hung_disks(group.sentinels[0]):
+            bench.note("The other build does not detect a hung disk, so that fault was left out for it.")
+            return
         # The fault must not be in step with the sentinels' timers.
         time.sleep(random.uniform(0, bench.size(1, 1, 0)))
         group.wait_until_settled()

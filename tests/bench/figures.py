@@ -23,6 +23,8 @@ METRICS = {
     "per_second": Metric("requests per second", "", higher_is_better=True),
     "cpu_us": Metric("CPU time per request", "µs"),
     "main_us": Metric("main thread's CPU time", "µs"),
+    "proxy_us": Metric("proxy's CPU time", "µs"),
+    "wakeups": Metric("wakeups per 100 requests", ""),
     "p50_us": Metric("median latency", "µs"),
     "p99_us": Metric("p99 latency", "µs"),
     "p999_us": Metric("p99.9 latency", "µs"),
@@ -115,9 +117,9 @@ class Figures:
         spread = self.spread(work, make, metric)
         return spread.median if spread else None
 
-    def ratio(self, work: str, make: str, against: str, metric: str, against_work: str = "") -> Spread:
+    def ratio(self, work: str, make: str, against: str, metric: str, against_work: str = "", against_metric: str = "") -> Spread:
         """The ratio within each round: piece by piece where the two took turns, and otherwise of the round's values."""
-        ours, theirs = self._pieces(work, make, metric), self._pieces(against_work or work, against, metric)
+        ours, theirs = self._pieces(work, make, metric), self._pieces(against_work or work, against, against_metric or metric)
         if ours.keys() != theirs.keys():
             ours, theirs = ({(index, 0): value for index, value in by_round(pieces).rounds.items()} for pieces in (ours, theirs))
         return by_round({piece: value / theirs[piece] for piece, value in ours.items() if theirs.get(piece)})

@@ -3,17 +3,19 @@
 import statistics
 from collections.abc import Iterator
 
+import deployed
 import json_bloom
 import site_costs
 from aof_works import EVERYSEC, READS, WRITES, WRITES_BENCHMARK, WRITES_DISTANT, WRITES_JOURNALED, WRITES_SHARED
 from caching import MANY, ONE
+from failover import PROXIED
 from figures import Figures
 from headlines import synchronous_share
 from memory_kinds import KINDS, LISTS, SORTED_SETS, STRINGS
 from saving import ON_BOTH_CORES
 from servers import FLOOR, OURS, PEERS, REDIS
 from stalls import IDLE, WRITES as WRITES_ALONE
-from threads import MAIN_THREAD_WORKS
+from threads import BACKLOG_WORKS, MAIN_THREAD_WORKS
 from tls_works import GET, GET_PIPELINED, HANDSHAKES, IDLE as IDLE_TLS
 from works import INCR, SCRIPT_WORKS
 
@@ -25,10 +27,16 @@ TYPES = {"ZRANK in 1M, pipeline 32": 0.35} | {
     f"{work}, pipeline 32": 0.67
     for work in ("LPUSH", "HSET", "SADD", "XADD", "LRANGE of 100", "ZRANGE of 100", "MGET of 100", "ZADD to 1M")
 }
+# The primary's CPU time in a deployment, of the faster peer's, at most: by traffic, and by what follows it in the work's name.
+DEPLOYED = {
+    deployed.SETS.name: {"": 0.75, PROXIED: 0.9}, deployed.GETS.name: {"": 0.8}, deployed.PIPELINED.name: {"": 0.4, PROXIED: 0.55},
+}  # fmt: skip
+# The same for the proxy's CPU time when the clients saturate it.
+PROXY = {deployed.SETS: 0.5, deployed.GETS: 0.7, deployed.PIPELINED: 0.22}
 Judged = tuple[str, str, bool | None]
 
 
-def goals(figures: Figures, names: dict[str, str]) -> Iterator[Judged]:
+def goals(group: str, figures: Figures, names: dict[str, str]) -> Iterator[Judged]:
     """Yields (goal, measured, met) for what one group measured. A margin over redis-server refers to OLD_REDIS, so `met` is
     None if another version ran."""
 
@@ -37,6 +45,9 @@ def goals(figures: Figures, names: dict[str, str]) -> Iterator[Judged]:
             applies = bound == 1 or against != REDIS or names[REDIS] == OLD_REDIS
             yield goal, f"{spread.median:.2f}", (spread.median >= bound if more else spread.median <= bound) if applies else None
 
+    if group == deployed.GROUP:  # Its works have the same names as those of a single node.
+        yield from deployment(figures, names)
+        return
     yield from beside_current_peers(figures, names)
     for work in PLAIN:
         yield from ratio(f"{work}: server CPU at most 1.05 of the floor's", work, "cpu_us", 1.05, against=FLOOR)
@@ -78,13 +89,30 @@ def goals(figures: Figures, names: dict[str, str]) -> Iterator[Judged]:
         yield from ratio(f"{work}: not fewer than redis-server's", work, "count", 1.0, more=True)
 
 
+def of_better_peer(figures: Figures, names: dict[str, str], work: str, metric: str, what: str, bound: float, **against: str) -> Iterator[Judged]:
+    """`against` is for Figures.ratio."""
+    ratios = [spread.median for peer in PEERS if names[peer] != OLD_REDIS and (spread := figures.ratio(work, OURS, peer, metric, **against))]
+    if ratios:
+        yield f"{work}: {what} at most {bound} of the better peer's", f"{max(ratios):.2f}", max(ratios) <= bound
+
+
+def deployment(figures: Figures, names: dict[str, str]) -> Iterator[Judged]:
+    for traffic in deployed.TRAFFIC:
+        for mode, bound in DEPLOYED.get(traffic.name, {}).items():
+            yield from of_better_peer(figures, names, traffic.title + mode, "cpu_us", "the primary's CPU", bound, against_work=traffic.title)
+    for traffic, bound in PROXY.items():
+        against = {"against_work": traffic.title, "against_metric": "cpu_us"}
+        yield from of_better_peer(figures, names, traffic.title + PROXIED, "proxy_us", "the proxy's CPU", bound, **against)
+
+
 def beside_current_peers(figures: Figures, names: dict[str, str]) -> Iterator[Judged]:
     margins = [(work, "cpu_us", 0.4, "server CPU") for work in (*PIPELINED, INCR.title)]
     margins += [(kind.title, "bytes_per_key", 0.75, "memory") for kind in (STRINGS, LISTS, SORTED_SETS)]
     for work, metric, bound, what in margins:
-        ratios = [spread.median for peer in PEERS if names[peer] != OLD_REDIS and (spread := figures.ratio(work, OURS, peer, metric))]
-        if ratios:
-            yield f"{work}: {what} at most {bound} of the better peer's", f"{max(ratios):.2f}", max(ratios) <= bound
+        yield from of_better_peer(figures, names, work, metric, what, bound)
+    for work, pipeline in (MAIN_THREAD_WORKS | BACKLOG_WORKS).items():
+        if pipeline == 1 and names[REDIS] != OLD_REDIS and (spread := figures.ratio(work, OURS, REDIS, "main_us")):
+            yield f"{work}: at most 0.6 of Redis's time on the main thread", f"{spread.median:.2f}", spread.median <= 0.6
     for work, bound in zip(MAIN_THREAD_WORKS, (1.0, 0.5)):
         if spread := figures.spread(work, OURS, "main_us"):
             yield f"{work}: at most {bound} µs on the main thread", f"{spread.median:.2f}", spread.median <= bound

@@ -2,6 +2,7 @@
 
 from collections.abc import Callable
 
+import deployed
 import json_bloom
 import memory_works
 import persistence
@@ -24,6 +25,7 @@ from tls_works import tls
 Groups = dict[str, tuple[Callable[[Bench], None], str]]
 
 PAGE: Groups = {
+    deployed.GROUP: (deployed.deployed, "A primary with two replicas, an AOF and three sentinels. CPU time and wakeups are the primary's."),
     "failover": (failover, "The total time without writes, including the `down-after-milliseconds` of 1000."),
     "string": (works.string, "Strings: 50 clients, 64-byte values, 1M keys, all reads hit."),
     "commands": (works.commands, "Collections, a script and large values: 50 clients."),

@@ -1,4 +1,4 @@
-"""The ten results that open the page: what each chart shows, and the text that explains it.
+"""The results that open the page: what each chart shows, and the text that explains it.
 
 The text says how a result was measured. Any figure in it is computed from the samples, and it never says who wins.
 """
@@ -6,6 +6,7 @@ The text says how a result was measured. Any figure in it is computed from the s
 import dataclasses
 from collections.abc import Callable, Iterable
 
+import deployed
 import failover
 import memory_kinds as kinds
 import persistence
@@ -39,6 +40,18 @@ def of_all(work: str, metric: str, title: str = "") -> Panel:
 
 def throughputs(measured: Iterable[works.Work]) -> list[Panel]:
     return [of_all(work.title, "per_second") for work in measured]
+
+
+def deployment_cost(traffic: deployed.Traffic, metric: str) -> Panel:
+    ours = (Bar(traffic.title + mode, OURS, mode) for mode in (failover.PLAIN, failover.PROXIED))
+    return Panel(traffic.title, metric, (*ours, *(Bar(traffic.title, peer) for peer in PEERS)))
+
+
+def deployment_conclusion(figures: Figures, _: dict[str, str]) -> str:
+    primary, proxy = (figures.spread(deployed.SETS.title + failover.PROXIED, OURS, metric) for metric in ("cpu_us", "proxy_us"))
+    if not primary or not proxy:
+        return ""
+    return f"In strict mode through the proxy, a SET costs the primary {primary.brief('µs')} and the proxy {proxy.brief('µs')}."
 
 
 def outage(fault: str, metric: str = "outage_ms") -> Panel:
@@ -102,6 +115,17 @@ def ceiling(figures: Figures, names: dict[str, str]) -> str:
 
 
 HEADLINES = [
+    Headline(
+        "A whole deployment", deployed.GROUP,
+        [[deployment_cost(traffic, metric) for traffic in row]
+         for row, metric in ((deployed.SATURATED, "cpu_us"), (deployed.SATURATED, "per_second"), (deployed.FIXED_RATE, "cpu_us"))],
+        "A primary has two replicas and three sentinels, and every node has an AOF with `appendfsync everysec`. Fifty clients use "
+        f"{deployed.KEYS:,} keys with 64-byte values. In the first two rows, they send as fast as the replies come. In the third, they "
+        "send at random times, at a fixed average rate. The CPU time is that of the primary, which has its own core. The replicas, the "
+        "sentinels and the proxy share the other core with the load generator, which limits the throughput and adds to the latency. "
+        "[A table below](#the-deployment-in-detail) has the latencies and the proxy's CPU time.",
+        deployment_conclusion,
+    ),
     Headline(
         "Failover", "failover",
         [[outage(failover.KILLED), outage(failover.SILENT), outage(failover.HUNG_DISK)],

@@ -7,6 +7,7 @@ import textwrap
 from collections.abc import Iterator
 
 import charts
+import deployed
 import failover
 import json_bloom
 import json_documents
@@ -18,7 +19,7 @@ import site_costs
 import threads
 import works
 from figures import METRICS, number
-from headlines import HEADLINES, MAKES, Headline, strict_conclusion, synchronous_share
+from headlines import HEADLINES, MAKES, Headline, deployment_conclusion, synchronous_share
 from results import NAMES, Results, figures_of, names_of, require_one_run, with_peers
 from servers import FLOOR, OURS, PEERS, Failure
 from tables import cell, table
@@ -30,12 +31,17 @@ FURTHER = [
     *(("main-thread", work, "cpu_us") for work in threads.MAIN_THREAD_WORKS),
     ("snapshot", persistence.RESTART, "load_seconds"),
 ]
+# Work and metric.
+DEPLOYMENT_DETAILS = [
+    (deployed.ALONE.title, "cpu_us"),
+    *((traffic.title, metric) for metric in ("p50_us", "p99_us", "proxy_us", "wakeups") for traffic in deployed.TRAFFIC),
+]
 # Label, group, work and metric.
 README_ROWS = [
+    ("CPU time per SET, with 2 replicas and an AOF", deployed.GROUP, deployed.SETS.title, "cpu_us"),
+    ("The same with pipelines of 16", deployed.GROUP, deployed.PIPELINED.title, "cpu_us"),
     ("Time without writes after `kill -9`, including a timeout of 1 s", "failover", failover.KILLED, "outage_ms"),
     ("The same when the primary falls silent", "failover", failover.SILENT, "outage_ms"),
-    ("SETs per second on one core, 50 clients", "string", works.SET.title, "per_second"),
-    ("The same with pipelines of 32", "string", works.SET_PIPELINED.title, "per_second"),
     ("Bytes per key, 16-byte name and value", "memory", memory_kinds.STRINGS.title, "bytes_per_key"),
     (f"Extra memory for BGSAVE of {persistence.SNAPSHOT_KEYS // 10**6} million keys under writes", "snapshot", persistence.BGSAVE, "extra_mb"),
 ]
@@ -153,7 +159,7 @@ def method(results: Results) -> Iterator[str]:
         "Every round starts fresh servers, which hold the same data and take short turns. A round's value is the median of its turns.",
         "Unless a section says otherwise, the server runs on one core and the load generator on another, over loopback TCP. "
         "Persistence is off. Replicas have no output buffer limit and sync without delay, and other options have their defaults.",
-        "The load is closed-loop, and the warm-up is discarded. Where the load generator saturates its core first, throughput "
+        "Each client waits for its replies before it sends again, and the warm-up is discarded. Where the load generator saturates its core first, throughput "
         "understates the differences between the servers.",
         "CPU time is the user and system time of all threads. Throughput, latency and stalls exclude the time during which the "
         "hypervisor paused a core.",
@@ -204,13 +210,34 @@ def further(results: Results, names: dict[str, str]) -> Iterator[str]:
     yield table(["", *(names[make] for make in makes)], rows)
 
 
+def deployment_details(results: Results, names: dict[str, str]) -> Iterator[str]:
+    figures = figures_of(results, deployed.GROUP)
+    yield "## The deployment in detail\n" + paragraph(
+        "These results belong to [the first section](#a-whole-deployment). A wakeup is a voluntary context switch of any of the "
+        "primary's threads. A turn is shorter than the second between two fsync calls, so it includes little of their cost. "
+        "[Durable writes](#durable-writes) includes all of it. The last table of the page leaves out the wakeups and the results "
+        "through the proxy."
+    )
+    if not figures.samples:
+        return
+    columns = [(OURS, failover.PLAIN), (OURS, failover.PROXIED), *((peer, failover.PLAIN) for peer in PEERS)]
+    rows = [
+        [f"{work}: {METRICS[metric]}", *(cell(figures.spread(work + mode, make, metric)) for make, mode in columns)]
+        for work, metric in DEPLOYMENT_DETAILS
+    ]
+    yield table(["", *(names[make] + mode for make, mode in columns)], rows)
+    yield from map(paragraph, results[deployed.GROUP]["notes"])
+
+
 def compared() -> dict[tuple[str, str, str], str]:
     """The group, work and metric of each result that has bars or cells for the peers, and the anchor of its section."""
     charted = {
         (headline.group, bar.work, panel.metric): headline.anchor
         for headline in HEADLINES for row in headline.rows for panel in row for bar in panel.bars if bar.make in PEERS
     }  # fmt: skip
-    return charted | dict.fromkeys(FURTHER, "further-results")
+    # Wakeups only explain the CPU time: a server that keeps up with its clients sleeps more often.
+    details = [(deployed.GROUP, work, metric) for work, metric in DEPLOYMENT_DETAILS if metric != "wakeups"]
+    return charted | dict.fromkeys(details, "the-deployment-in-detail") | dict.fromkeys(FURTHER, "further-results")
 
 
 def losses(results: Results, names: dict[str, str]) -> Iterator[str]:
@@ -226,7 +253,8 @@ def losses(results: Results, names: dict[str, str]) -> Iterator[str]:
         theirs = peers[best]
         if metric.is_worse(ours.median, theirs.median) and number(ours.median) != number(theirs.median):
             lost = [metric.is_worse(value, theirs.rounds[index]) for index, value in ours.rounds.items() if index in theirs.rounds]
-            rows.append([f"[{work}](#{anchor}): {metric}", ours.brief(), f"{theirs.brief()} ({names[best]})", f"{sum(lost)} of {len(lost)}"])
+            title = f"Deployment, {work}" if group == deployed.GROUP else work
+            rows.append([f"[{title}](#{anchor}): {metric}", ours.brief(), f"{theirs.brief()} ({names[best]})", f"{sum(lost)} of {len(lost)}"])
     summary = f"A peer has a better median than Holdfast in {len(rows) or 'none'} of the {count} comparisons on this page."
     yield f"## Where Holdfast is behind\n{summary if count else 'Nothing has been compared yet.'}"
     if rows:
@@ -238,7 +266,7 @@ def readme_part(results: Results, names: dict[str, str]) -> str:
         [label, *(figures_of(results, group).spread(work, make, metric).brief(METRICS[metric].unit) for make in MAKES)]
         for label, group, work, metric in README_ROWS
     ]
-    strict = strict_conclusion(figures_of(results, "strict"), names)
+    strict = deployment_conclusion(figures_of(results, deployed.GROUP), names)
     text = paragraph(f"{provenance(results)} {strict}".rstrip())
     return f"\n{table(['Measurement', *(names[make] for make in MAKES)], rows)}\n\n{text}\n"
 
@@ -253,7 +281,8 @@ def write(measured: Results, root: pathlib.Path) -> None:
     for headline in HEADLINES:
         charts.draw(headline.rows, figures_of(results, headline.group), names, folder / f"{headline.anchor}.svg")
         blocks += section(headline, results, names)
-    blocks += [*json_and_bloom(measured), *active_active(measured), *method(results), *further(results, names), *losses(results, names)]
+    blocks += [*json_and_bloom(measured), *active_active(measured), *method(results)]
+    blocks += [*deployment_details(results, names), *further(results, names), *losses(results, names)]
     (root / "docs/benchmarks.md").write_text("\n\n".join(blocks) + "\n", encoding="utf-8")
     readme, found = README_PART.subn(
         lambda part: part[1] + readme_part(results, names) + part[2], (machine.ROOT / "README.md").read_text(encoding="utf-8")

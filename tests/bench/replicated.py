@@ -47,9 +47,10 @@ class ReplicatedGroup:
     def __init__(
         self, stack: contextlib.ExitStack, make: Make, replicas: int, strict: bool = False,
         cores: Collection[int] = (machine.SERVER_CORE,), other_cores: Collection[int] = (machine.LOAD_CORE,), durable: bool = False,
+        **node_options: Any,
     ) -> None:  # fmt: skip
         self.stack, self.make, self.strict, self.other_cores = stack, make, strict, other_cores
-        options = NODE_OPTIONS | ({"strict_mode": "yes"} if strict else {})
+        options = NODE_OPTIONS | node_options | ({"strict_mode": "yes"} if strict else {})
         self.disks: dict[Server, SickDisk] = {}
         self.primary = self._start_node(durable, cores=cores, **options)
         self.nodes = [self.primary]

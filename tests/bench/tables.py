@@ -6,8 +6,8 @@ from figures import METRICS, Figures, Spread
 from servers import OTHER, OURS
 
 TOLERANCE = 0.03
-# What a comparison of two builds leaves out: the median follows from the throughput, and the tails vary too much.
-NOT_COMPARED = ("p50_us", "p99_us", "p999_us", "p999_ms")
+# What a comparison of two builds leaves out: a faster server can wake up more often, and the tails vary too much.
+NOT_COMPARED = ("wakeups", "p99_us", "p999_us", "p999_ms")
 
 
 def table(heads: Sequence[str], rows: Sequence[Sequence[object]]) -> str:
@@ -43,7 +43,8 @@ def beside_other_build(figures: Figures) -> tuple[str, bool]:
     """Returns the table, and whether this build is worse in any row."""
     rows = []
     for work, metric in measured(figures):
-        if metric not in NOT_COMPARED:
+        follows_from_throughput = metric == "p50_us" and figures.values(work, None, "per_second")
+        if metric not in NOT_COMPARED and not follows_from_throughput:
             ratio = figures.ratio(work, OURS, OTHER, metric)
             medians = (figures.spread(work, make, metric).brief() for make in (OURS, OTHER))
             rows.append([work, METRICS[metric], *medians, cell(ratio), verdict(ratio, metric)])

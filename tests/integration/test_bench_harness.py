@@ -4,6 +4,7 @@ HOLDFAST_LONG adds the groups that take long even so."""
 
 import json
 import os
+import pathlib
 import re
 import select
 import shutil
@@ -76,6 +77,9 @@ def test_one_command_measures_everything_on_the_page(tmp_path):
         time_limit(cpu["GET, pipeline 32", make] < cpu["GET", make])
         time_limit(values(results["string"], "per_second")["SET", make] > 10)
     assert all(values(results["memory"], "used_per_key")["1,000 random bytes with an expiry", make] > 1000 for make in MAKES)
+    assert len(values(results["deployed"], "wakeups")) == 7 * 4
+    assert values(results["deployed"], "proxy_us")["SET at 10,000/s, strict, proxy", "holdfast"] > 0
+    assert "SET, `io-threads 4`: at most 0.6 of Redis's time on the main thread: " in output
     assert values(results["json-bloom"], "used_of_text")["Array of 1 MB", "holdfast"] > 0.3
     assert "BGSAVE of a 100 MB filter: at most 10 percent more memory: " in output
     assert values(results["sites"], "bytes_per_key")["Metadata during a partition", "holdfast"] > 16
@@ -83,7 +87,7 @@ def test_one_command_measures_everything_on_the_page(tmp_path):
 
     page, readme = (tmp_path / "docs/benchmarks.md").read_text(), (tmp_path / "README.md").read_text()
     charts = re.findall(r"!\[.*\]\((.*)\)", page)
-    assert len(set(charts)) == 10
+    assert len(set(charts)) == 11 and charts[0] == "benchmarks/a-whole-deployment.svg"
     for chart in (tmp_path / "docs" / name for name in charts):
         assert "Holdfast" in texts(chart) and "not measured" not in texts(chart), chart.name
         assert chart.name == "proxy.svg" or "Redis 8.8" in texts(chart)
@@ -116,7 +120,22 @@ def test_the_page_computes_medians_and_losses_from_the_rounds(tmp_path):
     assert "| 6.00 (5.00–7.00) | 8.00 (8.00–8.00) |" in page
     assert "limit Holdfast to 0.50 million SETs per second, or 2.00 million" in page.replace("\n", " ")
     assert {"110", "50.0", "120", "not measured"} <= set(texts(tmp_path / "docs/benchmarks/throughput.svg"))
-    assert "| 110 | 50.0 | 120 |" in (tmp_path / "README.md").read_text()
+
+
+def test_the_deployment_is_held_against_the_faster_peer(tmp_path: pathlib.Path) -> None:
+    store(tmp_path, {"deployed": made_up_group([
+        ("SET", "holdfast", "cpu_us", (16,)), ("SET", "redis", "cpu_us", (25,)), ("SET", "valkey", "cpu_us", (20,)),
+        ("SET, strict, proxy", "holdfast", "cpu_us", (17,)), ("SET, strict, proxy", "holdfast", "proxy_us", (5,)),
+        ("SET", "holdfast", "p99_us", (900,)), ("SET", "redis", "p99_us", (800,)),
+    ])})  # fmt: skip
+    assert re.findall(r"^(met|MISSED) +(.*) CPU .*: (.*)", run(tmp_path, "report"), re.M) == [
+        ("MISSED", "SET: the primary's", "0.80"),
+        ("met", "SET, strict, proxy: the primary's", "0.85"),
+        ("met", "SET, strict, proxy: the proxy's", "0.25"),
+    ]
+    readme = (tmp_path / "README.md").read_text().replace("\n", " ")
+    assert "| 16.0 µs | 25.0 µs | 20.0 µs |" in readme and "the primary 17.0 µs and the proxy 5.00 µs" in readme
+    assert "| [Deployment, SET](#the-deployment-in-detail): p99 latency, µs | 900 | 800 " in (tmp_path / "docs/benchmarks.md").read_text()
 
 
 def test_the_page_refuses_to_mix_builds(tmp_path):
@@ -189,6 +208,18 @@ def test_the_command_that_ends_a_pipeline_is_no_request(space):
     command = [BIN / "bench_load", f"--port={node.port}", "--pipeline=32", "--requests=3200", "--last=WAIT 0 0", "SET key:{key} {value}"]
     assert json.loads(subprocess.run(command, capture_output=True, check=True).stdout)["requests"] == 3200
     assert node.info("commandstats")["cmdstat_wait"]["calls"] == 100
+
+
+def test_random_arrivals_come_from_all_connections_and_wake_the_server(space: harness.Workspace) -> None:
+    node = space.node("node", "slowlog-log-slower-than 0\nslowlog-max-len 1000\n")
+    pid = node.info("server")["process_id"]
+    command = [BIN / "bench_load", f"--port={node.port}", "--connections=10", "--requests=400", "--random-rate=2000", f"--watch={pid}", "GET key"]
+    figures = json.loads(subprocess.run(command, capture_output=True, check=True).stdout)
+    senders = [entry[4] for entry in node.client().execute_command("SLOWLOG", "GET", 1000) if entry[3] == ["GET", "key"]]
+    assert (len(senders), len(set(senders))) == (400, 10)
+    assert figures["watched"][0]["cpu_us"] > 0
+    time_limit(1500 < figures["requests_per_second"] < 2500)
+    time_limit(260 < figures["watched"][0]["wakeups"] < 500)  # A burst in each millisecond would cause 200.
 
 
 def test_a_template_takes_whole_lines_from_a_file(space):
