@@ -138,6 +138,8 @@ void Connection::count_input(size_t bytes) {
   last_interaction = last_heard = server_.now();
   server_.stats.input_bytes += bytes;
   received_bytes += bytes;
+  // In strict mode, a replica acknowledges every turn, and would always be the busiest client.
+  if (type != ClientType::replica) turn_.count_read(recent_reads_);
   ++server_.stats.reads;
   ++server_.stats.by_thread[socket_.thread_number()].reads;
   server_.stats.threaded_reads += socket_.reads_on_thread() ? 1 : 0;

@@ -15,6 +15,7 @@
 #include "common/server/client_socket.h"
 #include "common/server/reply_output.h"
 #include "common/server/request_input.h"
+#include "common/server/turn_pacer.h"
 #include "common/session/session.h"
 
 namespace holdfast::server {
@@ -167,6 +168,7 @@ class Connection final : public Session, private net::StreamEvents {
   std::unique_ptr<ThreadedSocket::Receiver> next_owner_;  // of the socket, after detach()
 
   RequestInput input_;
+  TurnPacer::ClientCount recent_reads_;
   std::unique_ptr<Link> link_;  // null: a direct connection
 
   ReplyOutput replies_;

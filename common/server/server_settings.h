@@ -29,6 +29,7 @@ struct ServerSettings {
   bool protected_mode = true;
   int64_t max_bulk_bytes = 512 * 1024 * 1024;
   uint64_t max_query_bytes = 1024 * 1024 * 1024;
+  Nanos max_turn_interval{0};  // see TurnPacer; 0 disables it
   ReplyBufferSettings reply_buffer;
   OutputLimit normal, replica{256 << 20, 64 << 20, Seconds(60)}, pubsub{32 << 20, 8 << 20, Seconds(60)};
 };
@@ -39,6 +40,7 @@ struct ServerStats {
   uint64_t input_bytes = 0, output_bytes = 0;
   uint64_t reads = 0, writes = 0;
   uint64_t threaded_reads = 0, threaded_writes = 0;  // of them by I/O threads
+  uint64_t turn_pauses = 0;
   uint64_t output_limit_disconnections = 0;
   uint64_t query_limit_disconnections = 0;
   uint64_t evicted_clients = 0;

@@ -1,9 +1,12 @@
 #include "common/server/turn.h"
 
+#include <sys/prctl.h>
+
 #include <algorithm>
 #include <array>
 #include <boost/asio/io_context.hpp>
 #include <boost/asio/post.hpp>
+#include <thread>
 #include <utility>
 
 #include "common/net/nested_poll.h"
@@ -19,6 +22,13 @@ namespace {
 constexpr size_t kGroup = 16;                                // clients whose requests are prefetched together
 constexpr Nanos kSilence = std::chrono::milliseconds(100);   // a client that sent nothing for so long has fallen silent
 constexpr Nanos kLongTurn = std::chrono::microseconds(200);  // as long as a slice of background work
+
+// By default, the kernel may extend a thread's sleep by 50 µs.
+void sleep_precisely(Nanos duration) {
+  constexpr unsigned long kSlackNanos = 1000;
+  [[maybe_unused]] thread_local const int once = ::prctl(PR_SET_TIMERSLACK, kSlackNanos);
+  std::this_thread::sleep_for(duration);
+}
 
 }  // namespace
 
@@ -55,6 +65,15 @@ void Turn::serve_meanwhile() {
   server_.refresh_now();
 }
 
+// Runs a step that costs about the same however many requests the turn has.
+template <class Step>
+void Turn::hand_off(Step step) {
+  if (!pacer_.wants_handoffs()) return step();
+  const Instant began = server_.clock().now();
+  step();
+  pacer_.count_handoff(server_.clock().now() - began);
+}
+
 void Turn::end() {
   boost::asio::io_context& io = server_.io();
   end_posted_ = false;
@@ -75,17 +94,27 @@ void Turn::end() {
   }
   before_hook_ = false;
   if (io.stopped()) return;
-  if (hook_) hook_();
+  if (hook_) hand_off(std::cref(hook_));
   posts_orders_ = true;
   if (!nested && !to_close_.empty()) close_connections();  // so that a killed client is gone before the killer knows
   flush_connections();
   if (!nested && !to_close_.empty()) close_connections();
-  post_orders();
+  hand_off([this] { post_orders(); });
   if (nested) return tell_of_closed();
   ending_ = false;
   if (activity_ != nullptr) activity_->end();
-  was_long_ = reads && server_.clock().now() - began > kLongTurn;
+  const Instant ended = server_.clock().now();
+  was_long_ = reads && ended - began > kLongTurn;
   if (!reads || !to_resume_.empty()) request_end();
+  if (!end_posted_) pace(ended);
+}
+
+// The executor sleeps outside of the event loop, where each arriving request would wake it.
+void Turn::pace(Instant now) {
+  const Nanos pause = pacer_.end_turn(now, server_.settings.max_turn_interval);
+  if (pause == Nanos(0)) return;
+  ++server_.stats.turn_pauses;
+  sleep_precisely(pause);
 }
 
 // --- Reading.

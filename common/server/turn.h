@@ -12,6 +12,7 @@
 
 #include "common/net/send_batch.h"
 #include "common/net/timer.h"
+#include "common/server/turn_pacer.h"
 
 namespace holdfast::server {
 
@@ -37,6 +38,8 @@ class Turn {
   void serve_meanwhile();
   void report_to(Activity& activity) { activity_ = &activity; }
 
+  void count_read(TurnPacer::ClientCount& client) { pacer_.count_read(client); }
+
   void read_soon(Connection& connection);
   void flush_soon(Connection& connection);
   void close_soon(Connection& connection);
@@ -60,6 +63,9 @@ class Turn {
   struct Group;
 
   void end();
+  template <class Step>
+  void hand_off(Step step);
+  void pace(Instant now);
   void resume_connections();
   void read_connections(bool nested);
   Connection* next_to_read();
@@ -82,6 +88,7 @@ class Turn {
   bool before_hook_ = false;  // in end(), before the hook: new work needs no other end
 
   Activity* activity_ = nullptr;
+  TurnPacer pacer_;
 
   std::vector<Connection*> to_read_;
   size_t next_to_read_ = 0;  // those before it have been

@@ -480,6 +480,8 @@ void NodeServer::register_site_changes() {
 
 // Passes this turn's writes to the AOF and to the replicas before their replies leave.
 void NodeServer::end_turn() {
+  // A replica never pauses, because the clients of its primary may be waiting for its acknowledgements.
+  server_.settings.max_turn_interval = Micros(node_.is_replica() ? 0 : options_.batch_max_delay_us);
   node_.end_turn();
   links_.end_turn();
   const Nanos site_time = sites_.end_turn();

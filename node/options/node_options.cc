@@ -194,6 +194,8 @@ void add_replica_rows(Registry& r, NodeOptions& o) {
             "Refuse a full sync, without a time limit, from a primary that is empty or belongs to another group.");
   r.boolean("proxy-receipts", o.proxy_receipts, kMutable | kOwn,
             "Replicate the replies to a proxy's writes. With no, a crash disconnects clients with requests in flight.");
+  r.integer("batch-max-delay-us", o.batch_max_delay_us, 0, 1000, kMutable | kOwn,
+            "Microseconds for which a busy primary may let requests accumulate, to save CPU time; 0 disables this.");
   r.memory("proxy-receipts-memory", o.proxy_receipts_memory, 0, kMemoryMax, kMutable | kOwn,
            "Memory for the replies that clients of the proxy may still need after a failover.");
   r.boolean("replica-stop-on-unapplied", o.replication.stop_on_unapplied, kMutable | config::kOwn,

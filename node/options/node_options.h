@@ -53,6 +53,7 @@ struct NodeOptions : config::ServerOptions {
   int databases = 16;
   MaxMemory maxmemory;
   bool proxy_receipts = true;
+  int batch_max_delay_us = 250;
   uint64_t proxy_receipts_memory = 32ULL << 20;
   bool value_compression = false;
 

@@ -41,6 +41,33 @@ TEST_P(ServerTest, RepliesOfATurnDoNotWaitForItsLastLongCommand) {
   EXPECT_EQ(meanwhile, "+PONG\r\n");
 }
 
+TEST_P(ServerTest, PausesOnlyBetweenTurnsWithExpensiveHandoffsForManyClients) {
+  std::vector<int> clients(32);
+  for (int& client : clients) client = connect();
+  settle(clients[0]);
+  const auto pauses = [&](size_t senders, Micros handoff, Micros limit) {
+    server_.settings.max_turn_interval = limit;
+    bool executed = false;
+    handler_.nest = [&] { executed = true; };
+    server_.on_turn_end([&] { clock_.advance(std::exchange(executed, false) ? handoff : Micros(0)); });
+    clock_.advance(Seconds(1));
+    server_.stats.turn_pauses = 0;
+    for (size_t i = 0; i < 450; ++i) {
+      clock_.advance(Micros(50) - handoff);
+      send(clients[i % senders], "NEST\r\n");
+      run();
+      std::array<char, 8> reply{};
+      EXPECT_EQ(::read(clients[i % senders], reply.data(), reply.size()), 5);
+    }
+    server_.on_turn_end({});
+    return server_.stats.turn_pauses;
+  };
+  EXPECT_GT(pauses(clients.size(), Micros(30), Micros(250)), 0U);
+  EXPECT_EQ(pauses(clients.size(), Micros(30), Micros(0)), 0U);
+  EXPECT_EQ(pauses(clients.size(), Micros(1), Micros(250)), 0U);
+  EXPECT_EQ(pauses(4, Micros(30), Micros(250)), 0U);
+}
+
 TEST_P(ServerTest, ACommandStaysVisibleUntilItsTurnHasEnded) {
   const int client = connect();
   Activity activity;

@@ -1,0 +1,136 @@
+// Runs the pacer in a model of an executor whose clients each wait for a reply and then for a while.
+#include "common/server/turn_pacer.h"
+
+#include <gtest/gtest.h>
+
+#include <algorithm>
+#include <random>
+#include <vector>
+
+namespace holdfast::server {
+namespace {
+
+struct PacedExecutor {
+  struct Client {
+    Nanos away;  // the average time from a reply to the next request
+    Instant arrives;
+    TurnPacer::ClientCount count;
+    int requests = 0;
+  };
+
+  void add_clients(size_t count, Nanos away) {
+    for (size_t i = 0; i < count; ++i) clients.push_back({.away = away, .arrives = now + around(away)});
+  }
+
+  void run(Nanos length) {
+    turns = requests = 0;
+    longest_pause = Nanos(0);
+    for (const Instant end = now + length; now < end;) turn();
+  }
+
+  void turn() {
+    now = std::max(now, std::ranges::min(clients, {}, &Client::arrives).arrives);
+    const Instant began = now;
+    now += handoff;
+    for (Client& client : clients) {
+      if (client.arrives > began) continue;
+      pacer.count_read(client.count);
+      now += request;
+      client.arrives = now + around(client.away);
+      ++client.requests;
+      ++requests;
+    }
+    ++turns;
+    if (pacer.wants_handoffs()) pacer.count_handoff(handoff);
+    const Nanos pause = pacer.end_turn(now, max_interval);
+    longest_pause = std::max(longest_pause, pause);
+    now += pause;
+  }
+
+  Nanos around(Nanos time) { return time * static_cast<int>(50 + random() % 101) / 100; }
+
+  Nanos request = Micros(8), handoff = Micros(25), max_interval = Micros(250);
+  TurnPacer pacer;
+  Instant now{Seconds(1000)};
+  std::minstd_rand random;
+  std::vector<Client> clients;
+  int turns = 0, requests = 0;
+  Nanos longest_pause{0};
+};
+
+TEST(TurnPacer, ManyWritersShareTheirHandoffs) {
+  PacedExecutor paced, unpaced{.max_interval = Nanos(0)};
+  for (PacedExecutor* executor : {&paced, &unpaced}) {
+    executor->add_clients(100, Millis(3));
+    executor->run(Seconds(1));
+  }
+  EXPECT_EQ(unpaced.longest_pause, Nanos(0));
+  EXPECT_LT(paced.turns, unpaced.turns / 4);
+  EXPECT_GT(paced.requests, unpaced.requests * 0.95);
+}
+
+TEST(TurnPacer, FewClientsNeverWait) {
+  for (const size_t count : {1U, 2U, 8U, 15U}) {
+    for (const Micros away : {Micros(20), Micros(300), Micros(5000)}) {
+      PacedExecutor executor;
+      executor.add_clients(count, away);
+      executor.run(Seconds(1));
+      EXPECT_EQ(executor.longest_pause, Nanos(0)) << count << " clients, " << away.count() << " µs";
+      EXPECT_FALSE(executor.pacer.wants_handoffs());
+    }
+  }
+}
+
+TEST(TurnPacer, DoesNotPauseWhereItWouldSaveLittle) {
+  PacedExecutor only_reads{.handoff = Micros(1)}, light_load, saturated;
+  only_reads.add_clients(100, Millis(2));
+  light_load.add_clients(100, Millis(20));
+  saturated.add_clients(200, Micros(500));
+  for (PacedExecutor* executor : {&only_reads, &light_load, &saturated}) {
+    executor->run(Seconds(1));
+    EXPECT_EQ(executor->longest_pause, Nanos(0));
+  }
+}
+
+TEST(TurnPacer, AClientThatJoinsACrowdKeepsMostOfItsThroughput) {
+  for (Micros away(10); away < Millis(6); away *= 2) {
+    PacedExecutor paced, unpaced{.max_interval = Nanos(0)};
+    for (PacedExecutor* executor : {&paced, &unpaced}) {
+      executor->add_clients(100, Millis(3));
+      executor->run(Millis(100));
+      executor->add_clients(1, away);
+      executor->run(Seconds(1));
+    }
+    const double share = away < Micros(200) ? 0.97 : 0.85;
+    EXPECT_GT(paced.clients.back().requests, unpaced.clients.back().requests * share) << away.count() << " µs";
+  }
+}
+
+TEST(TurnPacer, TheLimitHoldsAfterASlowDiskWriteAndAppliesAtOnce) {
+  PacedExecutor executor;
+  executor.add_clients(1000, Millis(30));
+  executor.run(Millis(100));
+  executor.pacer.count_handoff(Seconds(2));
+  for (const Micros limit : {Micros(250), Micros(150), Micros(0)}) {
+    executor.max_interval = limit;
+    executor.run(Millis(55));
+    EXPECT_LE(executor.longest_pause, limit);
+    EXPECT_GE(executor.longest_pause, limit / 2);
+  }
+}
+
+TEST(TurnPacer, StopsWhenTheCrowdHasLeft) {
+  PacedExecutor executor;
+  executor.add_clients(100, Millis(3));
+  executor.run(Millis(100));
+  ASSERT_GT(executor.longest_pause, Nanos(0));
+  EXPECT_EQ(executor.pacer.end_turn(executor.now, executor.max_interval), Nanos(0)) << "This turn has read nothing.";
+  executor.clients.clear();
+  executor.now += Millis(50);
+  executor.add_clients(1, Micros(20));
+  executor.run(Millis(100));
+  EXPECT_EQ(executor.longest_pause, Nanos(0));
+}
+
+}  // namespace
+}  // namespace holdfast::server
