@@ -23,18 +23,6 @@ size_t most_bytes(const ListObject::Limits& limits) {
   return size_t{4096} << (static_cast<unsigned>(std::min<int64_t>(-limits.fill, 5)) - 1);
 }
 
-Listpack copy_from(const Listpack& pack, Listpack::Position first) {
-  Listpack copy;
-  {
-    Listpack::Appender appender(copy, pack.size_bytes() - first);
-    for (auto at = first; at != Listpack::kEnd; at = pack.next(at)) {
-      const Listpack::Element element = pack.get(at);
-      element.integer ? appender.add(*element.integer) : appender.add(element.text);
-    }
-  }
-  return copy;
-}
-
 }  // namespace
 
 // --- Nodes ---
@@ -417,8 +405,12 @@ void ListObject::insert_in_full_node(const Cursor& place, bool after, std::strin
   }
   // In the middle: move the elements behind the place into a new node.
   auto* rest = new Node;
-  rest->pack = copy_from(full.pack, split);
-  rest->count = static_cast<uint32_t>(rest->pack.count());
+  rest->pack = Listpack();
+  Listpack::Scratch scratch;
+  for (auto at = split; at != Listpack::kEnd; at = full.pack.next(at)) {
+    rest->pack.append(full.pack.get(at).view(scratch));
+    ++rest->count;
+  }
   const uint32_t moved = rest->count;
   change_node(index, [&](Node& node) {
     node.pack.erase(split, moved);
@@ -439,26 +431,19 @@ void ListObject::insert_in_full_node(const Cursor& place, bool after, std::strin
 
 void ListObject::replace(const Cursor& place, std::string_view value, const Limits& limits) {
   const Node& node = *nodes_[place.node_];
-  const bool alone = node.count == 1;
-  // A large element splits its node in three. Without this, the pieces would remain after it has become small again.
-  const auto rejoin = [&] {
-    merge_around(place.node_, limits);
-    if (place.node_ > 0) merge_around(place.node_ - 1, limits);
-  };
   if (node.pack && !is_plain(value, limits)) {
     const Element old = node.pack.get(place.at_);
     Listpack::Scratch scratch;
     const size_t before = Listpack::element_bytes(old.view(scratch)), now = Listpack::element_bytes(value);
-    if (alone || now <= before || fits(node, now - before, 0, limits)) {
+    if (node.count == 1 || now <= before || fits(node, now - before, 0, limits)) {
       change_node(place.node_, [&](Node& changed) { changed.pack.replace(place.at_, value); });
-      if (alone && now < before) rejoin();
       return;
     }
   }
-  if (alone) {
+  if (node.count == 1) {
     adopt(place.node_ + 1, make_node(value, limits));
     drop(place.node_);
-    return rejoin();
+    return;
   }
   insert(place, true, value, limits);
   // insert() may have split the node, but only behind this place, which is still valid.
@@ -542,7 +527,7 @@ void ListObject::merge_around(size_t index, const Limits& limits) {
   if (index + 1 >= nodes_.count) return;
   const Node& left = *nodes_[index];
   const Node& right = *nodes_[index + 1];
-  if (!right.pack || !fits(left, right.pack.size_bytes() - Listpack::kEmptyBytes.size(), right.count, limits)) return;
+  if (!right.pack || !fits(left, right.pack.size_bytes(), right.count, limits)) return;
   change_node(index, [&](Node& node) {
     node.pack.append_all(right.pack);
     node.count += right.count;

@@ -210,22 +210,6 @@ TEST(ListObject, GivesRangesInStretches) {
   }
 }
 
-TEST(ListObject, NodesJoinAgainWhenALargeElementBecomesSmall) {
-  for (const ListObject::Limits limits : {ListObject::Limits{}, {.fill = 50}, {.plain_bytes = 1'000}}) {
-    const ListModel model(1'000, std::string(20, 'e'));
-    ListObject list;
-    for (const std::string& value : model) list.push(End::tail, value, limits);
-    const ListObject shared(list);
-    for (int64_t index = 0; index < std::ssize(model); ++index) {
-      list.replace(list.at(index), std::string(9'000, 'x'), limits);
-      list.replace(list.at(index), model.front(), limits);
-      ASSERT_LE(list.node_count(), shared.node_count() + 1) << index;
-    }
-    EXPECT_EQ(elements(list), model);
-    EXPECT_EQ(elements(shared), model);
-  }
-}
-
 TEST(ListObject, APivotKeepsItsPlaceWhileElementsAreInsertedAfterIt) {
   const ListObject::Limits limits{.fill = 8};
   for (int index = 0; index < 30; ++index) {
