@@ -12,21 +12,41 @@ constexpr int kMinBatch = 4;              // An interval must be long enough to 
 constexpr int kHandoffsPerInterval = 10;  // A longer interval would save less than a tenth of the executor's time.
 constexpr Micros kMinPause{20};           // A shorter pause costs more than it saves.
 
+constexpr uint32_t kWindowsPerTrial = 12;  // One of them tries the choice that seems worse.
+constexpr double kToleratedLoss = 0.04;    // of throughput
+constexpr double kLargestChange = 0.25;    // A larger one has another cause.
+constexpr double kAveragedChanges = 16;
+
 }  // namespace
 
 Nanos TurnPacer::end_turn(Instant now, Nanos max_interval) {
   if (!std::exchange(has_read_, false)) return Nanos(0);
   ++window_.turns;
-  if (const Nanos length = now - window_.began; length >= kWindow) {
-    crowded_ = std::cmp_greater_equal(window_.reads / window_.reads_of_busiest, kMinBatch * kTurnsPerRequest);
-    interval_ = choose_interval(length, max_interval);
-    window_ = {.number = window_.number + 1, .began = now};
-  }
+  if (now - window_.began >= kWindow) next_window(now, max_interval);
   // Idle time, background work and the turn itself all count toward the interval, so a saturated executor never pauses.
-  Nanos pause = std::min(interval_, max_interval) - std::max(now - resumed_, Nanos(0));
+  Nanos pause = std::min(window_.interval, max_interval) - std::max(now - resumed_, Nanos(0));
   if (pause < kMinPause) pause = Nanos(0);
   resumed_ = now + pause;
   return pause;
+}
+
+void TurnPacer::next_window(Instant now, Nanos max_interval) {
+  const Nanos length = now - window_.began;
+  crowded_ = std::cmp_greater_equal(window_.reads / window_.reads_of_busiest, kMinBatch * kTurnsPerRequest);
+  compare_throughput(length);
+  const bool harmless = gain_ > -kToleratedLoss, trial = (window_.number + 1) % kWindowsPerTrial == 0;
+  const Nanos interval = harmless != trial ? choose_interval(length, max_interval) : Nanos(0);
+  window_ = {.number = window_.number + 1, .began = now, .interval = interval};
+}
+
+// Clients that are limited by their round trips send less when they are paced. Only a comparison reveals that.
+void TurnPacer::compare_throughput(Nanos length) {
+  const bool paced = window_.interval > Nanos(0), interrupted = length > 2 * kWindow;
+  const double rate = interrupted ? 0 : window_.reads / static_cast<double>(length.count());
+  const double before = std::exchange(last_rate_, rate);
+  if (std::exchange(was_paced_, paced) == paced || interrupted || before == 0) return;
+  const double change = (paced ? rate / before : before / rate) - 1;
+  gain_ += (std::clamp(change, -kLargestChange, kLargestChange) - gain_) / kAveragedChanges;
 }
 
 Nanos TurnPacer::choose_interval(Nanos length, Nanos max_interval) const {

@@ -37,18 +37,24 @@ class TurnPacer {
   struct Window {
     uint32_t number = 0;
     Instant began{};
+    Nanos interval{0};  // 0: it is not paced
     uint32_t reads = 0, reads_of_busiest = 0;
     uint32_t turns = 0;  // that have read something
     Nanos handoffs{0};
   };
 
+  void next_window(Instant now, Nanos max_interval);
+  void compare_throughput(Nanos length);
   Nanos choose_interval(Nanos length, Nanos max_interval) const;
 
   Window window_;
   bool has_read_ = false;  // in this turn
   bool crowded_ = false;
-  Nanos interval_{0};
   Instant resumed_{};  // after the previous turn and its pause
+
+  bool was_paced_ = false;  // the previous window
+  double last_rate_ = 0;    // of its reads; 0 if it is unsuitable for a comparison
+  double gain_ = 0;         // a moving average of the relative change in throughput that pacing causes
 };
 
 }  // namespace holdfast::server

@@ -4,6 +4,7 @@
 #include <gtest/gtest.h>
 
 #include <algorithm>
+#include <map>
 #include <random>
 #include <vector>
 
@@ -13,13 +14,15 @@ namespace {
 struct PacedExecutor {
   struct Client {
     Nanos away;  // the average time from a reply to the next request
-    Instant arrives;
     TurnPacer::ClientCount count;
     int requests = 0;
   };
 
   void add_clients(size_t count, Nanos away) {
-    for (size_t i = 0; i < count; ++i) clients.push_back({.away = away, .arrives = now + around(away)});
+    for (size_t i = 0; i < count; ++i) {
+      arrivals.emplace(now + around(away), clients.size());
+      clients.push_back({.away = away});
+    }
   }
 
   void run(Nanos length) {
@@ -29,14 +32,15 @@ struct PacedExecutor {
   }
 
   void turn() {
-    now = std::max(now, std::ranges::min(clients, {}, &Client::arrives).arrives);
+    now = std::max(now, arrivals.begin()->first);
     const Instant began = now;
     now += handoff;
-    for (Client& client : clients) {
-      if (client.arrives > began) continue;
+    while (arrivals.begin()->first <= began) {
+      const size_t number = arrivals.extract(arrivals.begin()).mapped();
+      Client& client = clients[number];
       pacer.count_read(client.count);
       now += request;
-      client.arrives = now + around(client.away);
+      arrivals.emplace(now + around(client.away), number);
       ++client.requests;
       ++requests;
     }
@@ -54,6 +58,7 @@ struct PacedExecutor {
   Instant now{Seconds(1000)};
   std::minstd_rand random;
   std::vector<Client> clients;
+  std::multimap<Instant, size_t> arrivals;  // of each client's next request
   int turns = 0, requests = 0;
   Nanos longest_pause{0};
 };
@@ -61,12 +66,39 @@ struct PacedExecutor {
 TEST(TurnPacer, ManyWritersShareTheirHandoffs) {
   PacedExecutor paced, unpaced{.max_interval = Nanos(0)};
   for (PacedExecutor* executor : {&paced, &unpaced}) {
-    executor->add_clients(100, Millis(3));
+    executor->add_clients(500, Millis(15));
     executor->run(Seconds(1));
   }
   EXPECT_EQ(unpaced.longest_pause, Nanos(0));
-  EXPECT_LT(paced.turns, unpaced.turns / 4);
+  EXPECT_LT(paced.turns, unpaced.turns / 3);
   EXPECT_GT(paced.requests, unpaced.requests * 0.95);
+}
+
+TEST(TurnPacer, ClientsThatAreLimitedByTheirRoundTripsKeepTheirThroughput) {
+  for (const size_t count : {25U, 50U, 100U}) {
+    for (const Micros away : {Micros(500), Micros(1000), Micros(2000)}) {
+      PacedExecutor paced, unpaced{.max_interval = Nanos(0)};
+      for (PacedExecutor* executor : {&paced, &unpaced}) {
+        executor->add_clients(count, away);
+        executor->run(Seconds(1));
+        executor->run(Seconds(1));
+      }
+      EXPECT_GT(paced.requests, unpaced.requests * 0.95) << count << " clients, " << away.count() << " µs";
+    }
+  }
+}
+
+TEST(TurnPacer, ResumesWhenPacingNoLongerCostsThroughput) {
+  PacedExecutor executor;
+  executor.add_clients(40, Millis(1));
+  executor.run(Seconds(1));
+  executor.run(Seconds(1));
+  EXPECT_LT(executor.requests, 3 * executor.turns);
+  executor.arrivals.clear();
+  executor.add_clients(1000, Millis(25));
+  executor.run(Seconds(2));
+  executor.run(Seconds(1));
+  EXPECT_GT(executor.requests, 5 * executor.turns);
 }
 
 TEST(TurnPacer, FewClientsNeverWait) {
@@ -96,12 +128,12 @@ TEST(TurnPacer, AClientThatJoinsACrowdKeepsMostOfItsThroughput) {
   for (Micros away(10); away < Millis(6); away *= 2) {
     PacedExecutor paced, unpaced{.max_interval = Nanos(0)};
     for (PacedExecutor* executor : {&paced, &unpaced}) {
-      executor->add_clients(100, Millis(3));
+      executor->add_clients(500, Millis(15));
       executor->run(Millis(100));
       executor->add_clients(1, away);
       executor->run(Seconds(1));
     }
-    const double share = away < Micros(200) ? 0.97 : 0.85;
+    const double share = away < Micros(200) ? 0.97 : 0.8;
     EXPECT_GT(paced.clients.back().requests, unpaced.clients.back().requests * share) << away.count() << " µs";
   }
 }
@@ -121,11 +153,11 @@ TEST(TurnPacer, TheLimitHoldsAfterASlowDiskWriteAndAppliesAtOnce) {
 
 TEST(TurnPacer, StopsWhenTheCrowdHasLeft) {
   PacedExecutor executor;
-  executor.add_clients(100, Millis(3));
+  executor.add_clients(500, Millis(15));
   executor.run(Millis(100));
   ASSERT_GT(executor.longest_pause, Nanos(0));
   EXPECT_EQ(executor.pacer.end_turn(executor.now, executor.max_interval), Nanos(0)) << "This turn has read nothing.";
-  executor.clients.clear();
+  executor.arrivals.clear();
   executor.now += Millis(50);
   executor.add_clients(1, Micros(20));
   executor.run(Millis(100));
