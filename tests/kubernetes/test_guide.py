@@ -104,6 +104,8 @@ def test_enlarging_the_volumes(shell: Callable[..., None], namespace: Namespace)
         *commands("Enlarge the volumes"),
         expect("kubectl get statefulset,pvc -o 'jsonpath={..requests.storage}'", "16Gi 16Gi 16Gi 16Gi"),
         expect(pods, "$pods"), expect("cli get greeting", "hello"),
+        "kubectl delete statefulset shop-holdfast --cascade=orphan", *commands("Roll back"),
+        expect("kubectl get statefulset,pvc -o 'jsonpath={..requests.storage}'", "8Gi 16Gi 16Gi 16Gi"), expect(pods, "$pods"),
     )
 
 

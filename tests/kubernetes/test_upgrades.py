@@ -1,4 +1,4 @@
-"""Releases of the chart of 0.4.0 upgrade in place, and aliases get groups of their own."""
+"""Releases of the chart of 0.4.0 upgrade in place and roll back, and aliases get groups of their own."""
 
 import base64
 import json
@@ -7,21 +7,24 @@ import shutil
 import subprocess
 
 import pytest
+import yaml
 
 from control_plane import PREVIOUS_TAG, api
+from guides import blocks, section
 from harness import ROOT, Failure, poll
 from namespace import Namespace
 from release import CHART, NAME, NODE, Release
 from witnesses import Witnesses
 
 RELEASED = "517ba414"
+PAGE, GUIDES_OPTION = "docs/operating/kubernetes.md", "--reset-then-reuse-values"
 
 
 @pytest.fixture
 def old_chart(tmp_path: pathlib.Path) -> pathlib.Path:
-    archive = subprocess.check_output(["git", "-C", ROOT, "archive", RELEASED, "deploy/helm"])
+    archive = subprocess.check_output(["git", "-C", ROOT, "archive", "--prefix=released/", RELEASED, "deploy/helm"])
     subprocess.run(["tar", "-x", "-C", tmp_path], input=archive, check=True)
-    return tmp_path / "deploy/helm"
+    return tmp_path / "released/deploy/helm"
 
 
 def parent_of(chart: pathlib.Path, directory: pathlib.Path, *aliases: str) -> pathlib.Path:
@@ -35,23 +38,59 @@ def claims(namespace: Namespace) -> set[str]:
     return {claim["metadata"]["uid"] for claim in api(f"{namespace.path}/persistentvolumeclaims")["items"]}
 
 
-@pytest.mark.parametrize("option, strict", [("--reuse-values", False), ("--reset-then-reuse-values", True)], ids=["reuse", "reset"])
-def test_upgrade_under_writes(namespace: Namespace, old_chart: pathlib.Path, option: str, strict: bool) -> None:
+def guide(heading: str) -> str:
+    (commands,) = (block.text for block in blocks(PAGE) if block.number in section(PAGE, heading))
+    return commands.replace("shop", NAME)
+
+
+def wait_for_image(release: Release, tag: str) -> None:
+    def tags() -> set[str]:
+        specs = [pod["spec"] for pod in release.namespace.pods.values()]
+        return {container["image"].rpartition(":")[2] for spec in specs for container in spec["containers"] + spec.get("initContainers", [])}
+
+    poll(lambda: tags() == {tag}, 90, f"all containers have the image {tag}", 0.5)
+    assert release.restarts() == 0
+
+
+def operate(release: Release, witnesses: Witnesses) -> None:
+    """Makes the running version write all of its files, and restart from them. The proxies' clients must not notice."""
+    witnesses.begin()
+    release.move_primary((release.primary() + 1) % release.size)
+    for member in release.members():
+        with release.node(member) as node, release.sentinel(member) as sentinel:
+            node("CONFIG", "REWRITE")
+            sentinel("SENTINEL", "FLUSHCONFIG")
+            node("BGREWRITEAOF")
+            done = {"aof_rewrite_in_progress": "0", "aof_rewrite_scheduled": "0", "aof_last_bgrewrite_status": "ok"}
+            poll(lambda: done.items() <= node.info("persistence").items(), 60, "the AOF is rewritten", 0.2)
+    release.delete(release.primary())
+    witnesses.judge(pause=5, seamless=True)
+
+
+@pytest.mark.parametrize("option, strict", [("--reuse-values", False), (GUIDES_OPTION, False), (GUIDES_OPTION, True)],
+                         ids=["reuse-plain", "reset-plain", "reset-strict"])
+def test_upgrade_and_rollback_under_writes(namespace: Namespace, old_chart: pathlib.Path, tmp_path: pathlib.Path, option: str,
+                                           strict: bool) -> None:
     """The release has a generated password, and global values that the old chart ignored."""
     release = Release(namespace, {"strictMode": strict, "auth": {"password": ""}, "image": {"tag": PREVIOUS_TAG},
                                   "global": {"storageClass": "other", "imageRegistry": "other.example.com"}})
     release.helm(old_chart, release.values)
     release.password = base64.b64decode(api(f"{namespace.path}/secrets/{NAME}")["data"]["password"]).decode()
-    witnesses = Witnesses(release)
+    version = yaml.safe_load((CHART / "Chart.yaml").read_text())["appVersion"]
+    upgrade = f"{guide('Upgrade').strip().replace(GUIDES_OPTION, option)} --set image.tag={version}"
+    shell, witnesses = namespace.shell(tmp_path), Witnesses(release)
     try:
         witnesses.start_writing()
-        kept, pods = (claims(namespace), release.service()), release.identities(range(3))
-        release.helm(CHART, {"image": {"tag": ""}}, option, "--wait")
-        release.wait_rolled_out(150)
-        witnesses.judge(pause=5)
+        kept = claims(namespace), release.service()
+        for commands, tag in ((upgrade, version), (guide("Roll back"), PREVIOUS_TAG)):
+            shell(commands)
+            wait_for_image(release, tag)
+            witnesses.judge(pause=5)
+            release.say(f"on {tag}: {witnesses.figures}")
+            assert (claims(namespace), release.service()) == kept
+            operate(release, witnesses)
     finally:
         witnesses.stop()
-    assert (claims(namespace), release.service()) == kept and not pods & release.identities(range(3))
 
 
 def test_an_installed_alias_keeps_its_volumes(namespace: Namespace, old_chart: pathlib.Path, tmp_path: pathlib.Path) -> None:
