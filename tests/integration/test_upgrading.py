@@ -1,38 +1,206 @@
-"""The upgrade in docs/operating/maintenance.md as typed: another version on every machine of a group, while clients write."""
+"""Upgrades the previous release's package and rolls it back, with the commands of docs/operating/maintenance.md, while clients write."""
+
+import contextlib
+import pathlib
+import re
+import shutil
+from collections.abc import Iterator
 
 import pytest
+import redis
 
 from client_load import PASSWORD, Load
-from guides import follow, section
-from machine_network import Machines, start_holdfast
-from machines import available
-from packages import INSTALL, make_packages, needs_release_build
+from deployments import PREVIOUS
+from guides import blocks, follow, section
+from harness import ROOT, poll, rewrites_done
+from machine_network import Machines
+from machines import Machine, available
+from packages import make_packages, make_previous_package, needs_release_build
+from recommended import client_on, undisturbed_client
 
 pytestmark = [
     pytest.mark.ours,
+    pytest.mark.long,
     needs_release_build,
     pytest.mark.skipif(available() is not None, reason=str(available())),
+    pytest.mark.skipif(not PREVIOUS, reason="HOLDFAST_PREVIOUS_BIN is not set"),
 ]
 
+PAGE = "docs/operating/maintenance.md"
+INSTALL, FAIL_OVER, SHOW_VERSION, PREPARE_ROLLBACK = sorted(section(PAGE, "Upgrade"))
+UPGRADE, DOWNGRADE = "apt-get install", re.search(r"`(apt-get install --allow-downgrades.*?)`", (ROOT / PAGE).read_text())[1]
 
-def test_an_upgrade_loses_no_write():
-    packages = make_packages()
-    (new,) = packages.glob("holdfast_*.deb")
-    with Machines("db1", "db2", "db3", install=lambda machine: install_old(machine, packages)) as machines:
-        start_holdfast(machines, password=PASSWORD)
-        for machine in machines:
-            machine.run("until redis-cli -p 26379 sentinel ckquorum mymaster | grep '^OK 3'; do sleep 0.1; done")
-            (machine.root / "root" / new.name).write_bytes(new.read_bytes())
-        load = Load(machines)
-        page = "docs/operating/maintenance.md"
-        follow(page, machines, password=PASSWORD, only=section(page, "Upgrade"))
+
+class Group:
+    """Three members and two application hosts with a proxy each, configured from the samples of the installed package."""
+
+    def __init__(self, machines: list[Machine], joined: bool, strict: bool) -> None:
+        self.members, self.applications, self.strict = machines[:3], machines[3:], strict
+        names = " ".join(member.name for member in self.members)
+        (classic,) = (block.text for block in blocks("docs/operating/install.md") if block.place == "every host")
+        *configure, start = classic.replace("10.0.0.1", machines[0].address).replace("123456", f"'{PASSWORD}'").splitlines()
+        if joined:
+            configure += ["sed -Ei '/^(replicaof|sentinel monitor) /d' 6379.conf 26379.conf",
+                          rf"sed -i '1i group-name mymaster\ngroup-members {names}\ngroup-size 3' 6379.conf 26379.conf"]
+        if strict:
+            configure += ["echo 'strict-mode yes' >>6379.conf"]
+        for member in self.members:
+            member.run("\n".join([*configure, start]))
+        for application in self.applications:
+            application.run(rf"""
+                sed -i '/^proxy-sentinel/d' /etc/holdfast/proxy-6379.conf
+                printf 'proxy-sentinel %s 26379\n' {names} >>/etc/holdfast/proxy-6379.conf
+                systemctl enable --now holdfast-proxy@6379""")
+        self.follow(max(section(PAGE, "Stop or reboot a host")))
+
+    def primary(self) -> Machine:
+        return poll(lambda: next((m for m in self.members if replication(m)["role"] == "master"), None), 60, "there is a primary", 0.2)
+
+    def follow(self, *numbers: int, install: str = UPGRADE) -> None:
+        """Runs these blocks of the page. Between hosts, it waits only for what the page tells the operator to wait for."""
+
+        def wait_until_voter(member: Machine) -> None:
+            poll(lambda: str(replication(member)["strict_copy"]) in str(replication(self.primary()).get("strict_record")),
+                 60, f"{member.name} is a voter", 0.2)
+
+        follow(PAGE, self.members, password=PASSWORD, only=numbers, values={UPGRADE: install},
+               after=wait_until_voter if self.strict else None)
+
+    @contextlib.contextmanager
+    def undisturbed(self) -> Iterator[None]:
+        with contextlib.ExitStack() as clients:
+            for application in self.applications:
+                clients.enter_context(undisturbed_client(application))
+            yield
+
+    def switch_to(self, package: pathlib.Path, install: str) -> None:
+        """One proxy changes before the members and one after them, so that both versions keep their clients through the steps."""
+        for machine in self.members + self.applications:
+            machine.run("rm holdfast_*.deb")
+            shutil.copy(package, machine.root / "root")
+        early, late = self.applications
+        early.run(f"{install} -y ./holdfast_*.deb")
+        with self.undisturbed():
+            self.follow(INSTALL, FAIL_OVER, SHOW_VERSION, install=install)
+        late.run(f"{install} -y ./holdfast_*.deb")
+        for member in self.members:
+            assert_running(member, package, "holdfast-node@6379", "holdfast-sentinel@26379")
+        for application in self.applications:
+            assert_running(application, package, "holdfast-proxy@6379")
+
+    def operate(self) -> None:
+        """Makes the running version write all of its files, and restart from them."""
+        with self.undisturbed():
+            self.follow(FAIL_OVER)
+            for member in self.members:
+                member.run("redis-cli -e -p 26379 sentinel flushconfig")
+                with client_on(member) as node:
+                    node.config_rewrite()
+                    node.bgrewriteaof()
+                    poll(lambda: rewrites_done(node), 60, "the AOF is rewritten")
+            self.follow(*section(PAGE, "Stop or reboot a host"))
+
+
+def replication(member: Machine) -> dict:
+    with client_on(member) as node:
+        return node.info("replication")
+
+
+def assert_running(machine: Machine, package: pathlib.Path, *units: str) -> None:
+    """Checks that the units run the package's programs and have not crashed. Both packages may report the same holdfast_version."""
+    assert machine.run("dpkg-query -W -f '${Version}' holdfast") == package.name.split("_")[1]
+    for unit in units:
+        assert "(deleted)" not in machine.run(f"readlink /proc/$(systemctl show -P MainPID {unit})/exe")
+        assert "Failed with result" not in machine.run(f"journalctl -u {unit}")
+
+
+def add_values(node: redis.Redis, prefix: str) -> None:
+    """Adds a small and a large value of each type that both versions have."""
+    with node.pipeline(transaction=False) as pipeline:
+        for size in (3, 600):
+            key, items = f"{prefix}:{size}", {f"item{n}": n for n in range(size)}
+            pipeline.set(f"{key}:string", "0123456789" * 20 * size, ex=86400)
+            pipeline.rpush(f"{key}:list", *items).sadd(f"{key}:set", *items).zadd(f"{key}:zset", items).xadd(f"{key}:stream", items)
+            pipeline.hset(f"{key}:hash", mapping=items).execute_command("HEXPIRE", f"{key}:hash", 86400, "FIELDS", size, *items)
+        pipeline.execute()
+
+
+def contents(member: Machine, pattern: str) -> dict:
+    with client_on(member) as node:
+        readers = {
+            "string": node.get, "set": node.smembers, "stream": node.xrange,
+            "list": lambda key: node.lrange(key, 0, -1),
+            "zset": lambda key: node.zrange(key, 0, -1, withscores=True),
+            "hash": lambda key: (node.hgetall(key), node.execute_command("HPEXPIRETIME", key, "FIELDS", 1, "item0")),
+        }
+        return {key: (readers[node.type(key)](key), node.execute_command("PEXPIRETIME", key)) for key in node.keys(pattern)}
+
+
+def try_new_features(group: Group) -> None:
+    """Leaves options and commands that 0.4.0 refuses in the members' files, and options that only a failover would save."""
+    with client_on(group.primary()) as node:
+        node.execute_command("JSON.SET", "document", "$", "{}")
+        node.execute_command("BF.ADD", "filter", "item")
+    group.operate()
+    with client_on(group.primary()) as node:
+        assert node.delete("document", "filter") == 2
+    for member in group.members:
+        poll(lambda: not replication(member)["repl_required_modules"], 60, "the keys are deleted")
+        member.run("redis-cli -e -p 26379 sentinel set mymaster busy-timeout 20000 sick-timeout 10000")
+        with client_on(member) as node:
+            node.config_set("batch-max-delay-us", 100)
+            node.config_set("hide-types", "json")
+            node.config_set("proxy-receipts", "no")
+
+
+@pytest.fixture(scope="module")
+def old_package(tmp_path_factory: pytest.TempPathFactory) -> pathlib.Path:
+    return make_previous_package(PREVIOUS, tmp_path_factory.mktemp("previous"))
+
+
+@pytest.fixture
+def machines(old_package: pathlib.Path) -> Iterator[list[Machine]]:
+    def install(machine: Machine) -> None:
+        shutil.copy(old_package, machine.root / "root")
+        machine.run("dpkg -i holdfast_*.deb")
+
+    with Machines("db1", "db2", "db3", "app1", "app2", install=install) as started:
+        yield started
+        for machine in started:  # pytest shows this if the test has failed.
+            print(machine.run("journalctl -o short-precise -u 'holdfast-*'"))
+
+
+@pytest.mark.parametrize("membership, mode, features", [
+    ("classic", "plain", "new"), ("classic", "strict", "old"), ("joined", "plain", "old"), ("joined", "strict", "new"),
+])
+def test_an_upgrade_and_its_rollback_lose_no_write(machines: list[Machine], old_package: pathlib.Path, membership: str, features: str,
+                                                   mode: str) -> None:
+    """An operator who has used no new feature can roll back without preparation."""
+    (new_package,) = make_packages().glob("holdfast_*.deb")
+    group = Group(machines, joined=membership == "joined", strict=mode == "strict")
+    load, expected = Load(group.members), {}
+
+    def add_and_compare_values(stage: str) -> None:
+        with client_on(group.primary()) as node:
+            add_values(node, f"values:{stage}")
+        expected.update(contents(group.primary(), f"values:{stage}:*"))
+        for member in group.members:
+            poll(lambda: contents(member, "values:*") == expected, 60, f"{member.name} has all values", 0.5)
+
+    try:
+        add_and_compare_values("installed")
+        group.operate()
+        group.switch_to(new_package, UPGRADE)
+        add_and_compare_values("upgraded")
+        if features == "new":
+            try_new_features(group)
+            group.follow(PREPARE_ROLLBACK)
+        else:
+            group.operate()
+        group.switch_to(old_package, DOWNGRADE)
+        group.operate()
+        add_and_compare_values("rolled-back")
         load.check()
-        for machine in machines:
-            assert machine.run("dpkg-query -W -f '${Version}' holdfast") != "0.0.1"
-
-
-def install_old(machine, packages):
-    folder = machine.root / "root/build/release/packages"
-    folder.mkdir(parents=True)
-    (folder / "holdfast_0.0.1_amd64.deb").write_bytes((packages / "old.deb").read_bytes())
-    machine.run(INSTALL if machine.name == "db1" else "dpkg -i build/release/packages/*.deb")  # which is faster
+    finally:
+        load.stop()
+    assert not group.strict or replication(group.primary())["strict_state"] == "on"

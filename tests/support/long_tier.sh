@@ -14,7 +14,7 @@ tidy-long                    1  Compiles each header alone.
 unit-long                    1  Runs the simulators with their default number of seeds.
 integration-long             3  Runs every case of the tests with real processes.
 integration-long-threads     3  Runs those cases with I/O threads.
-integration-long-packages    1  Installs and upgrades the packages on a copy of this system.
+integration-long-packages    1  Installs, upgrades and rolls back the packages on a copy of this system.
 asan-long                    1  Runs the simulators under AddressSanitizer.
 tsan-long                    1  Scrapes a whole group under ThreadSanitizer.
 lint-all                     1  Lints the whole product.

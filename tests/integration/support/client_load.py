@@ -31,10 +31,13 @@ class Load:
         for writer in self.writers:
             writer.use_password(password)
 
-    def check(self, password=PASSWORD):
-        self.wait_for_more()
+    def stop(self) -> None:
         for writer in self.writers:
             writer.stop()
+
+    def check(self, password=PASSWORD):
+        self.wait_for_more()
+        self.stop()
         with self.machines[0]:
             address = redis.Redis(self.machines[0].address, 26379).sentinel_get_master_addr_by_name("mymaster")
             primary = redis.Redis(*address, password=password, decode_responses=True)

@@ -51,10 +51,10 @@ def _blocks_in(text):
     return found
 
 
-def follow(page, machines, before=None, password=None, places=None, only=None, values=None):
+def follow(page, machines, before=None, password=None, places=None, only=None, values=None, after=None):
     """Types the page's blocks on the machines. `before`: what happens on the first before a block, by its number: commands, or
     a function that returns them. `places`: machines by other places that the page names. `only`: the numbers of the blocks to type.
-    `values`: what the reader types in place of the page's examples."""
+    `values`: what the reader types in place of the page's examples. `after` is called with each machine that has run a block."""
     assert not password or "`export REDISCLI_AUTH`" in (ROOT / page).read_text(), f"{page} does not say what to do with a password"
     login = f"export REDISCLI_AUTH={shlex.quote(password)}\n" if password else ""
     done = {}  # where each block has run
@@ -79,4 +79,6 @@ def follow(page, machines, before=None, password=None, places=None, only=None, v
             text = text.replace(example, value)
         for machine in chosen:
             machine.run(login + text)
+            if after:
+                after(machine)
         done.setdefault(block.number, []).extend(chosen)

@@ -3,6 +3,7 @@
 import contextlib
 import fcntl
 import os
+import pathlib
 import re
 import shutil
 import subprocess
@@ -12,7 +13,7 @@ import pytest
 
 import machines
 from guides import blocks
-from harness import BIN, Failure, poll
+from harness import BIN, ROOT, Failure, poll
 
 RUN = os.environ.get("PYTEST_XDIST_TESTRUNUID", str(uuid.uuid4()))
 needs_release_build = pytest.mark.skipif(BIN.parent.name != "release", reason="packages are made of the release build")
@@ -48,6 +49,20 @@ def make_packages():
             made_by.truncate(0)
             made_by.write(RUN)
     return folder
+
+
+def make_previous_package(programs: pathlib.Path, directory: pathlib.Path) -> pathlib.Path:
+    """Packs the previous release's programs with its own units, maintainer scripts and samples, which come from Git."""
+    commit = re.search(r"PREVIOUS_RELEASE=(\w+)", (ROOT / "tests/support/commands.sh").read_text())[1]
+    _type(f"""
+        cd {directory}
+        git -C {ROOT} archive {commit} | tar -x
+        cmake --preset release
+        cd build/release
+        install -D -t bin {programs}/holdfast-{{node,sentinel}}
+        cpack -B packages""")
+    (package,) = directory.glob("build/release/packages/holdfast_*.deb")
+    return package
 
 
 @contextlib.contextmanager

@@ -1,6 +1,7 @@
 """The recommended deployment, set up by the commands of docs/operating/install.md."""
 
 import contextlib
+import uuid
 from collections.abc import Iterator
 
 import redis
@@ -67,7 +68,7 @@ def wait_complete(members: list[Machine]) -> Machine:
 def undisturbed_client(application: Machine) -> Iterator[None]:
     """Writes through the proxy on one connection, without retries. Expects no error, and each write to be applied once."""
     with application:
-        writer = PlainWriter("writer", 6379, PASSWORD, timeout=60 * SLOW)
+        writer = PlainWriter(f"writer-{uuid.uuid4().hex[:8]}", 6379, PASSWORD, timeout=60 * SLOW)
 
     def wait_for_writes() -> None:
         before = writer.acknowledged()
