@@ -69,7 +69,7 @@ void RequestInput::copy_borrowed() {
   borrowed_ = nullptr;
   waiting_ = {};
   if (rest.size() > capacity_) use_buffer(std::max(rest.size(), kMinBuffer));
-  std::ranges::copy(rest, buffer_.get());
+  rest.copy(buffer_.get(), rest.size());
   begin_ = 0;
   end_ = rest.size();
 }

@@ -87,7 +87,7 @@ void setrange(Call& call) {
       bytes += patch;
     } else {
       bytes.grow(end);
-      std::ranges::copy(patch, bytes.data() + *offset);
+      patch.copy(bytes.data() + *offset, patch.size());
     }
   };
   if (entry == nullptr) {
