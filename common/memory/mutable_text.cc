@@ -5,6 +5,7 @@
 
 #include <algorithm>
 #include <atomic>
+#include <bit>
 #include <cstdint>
 #include <cstdlib>
 #include <cstring>
@@ -49,25 +50,12 @@ void populate(char* begin, size_t bytes) {
 struct MutableText::Mapping {
   size_t addresses;  // bytes of address space; the used ones come first
   size_t used;
-  std::atomic<size_t> users;             // the text, if it has not gone, and who holds bytes of it
-  std::atomic<bool> left_behind{false};  // counted there
   Block block;
 
   static Mapping* of(Block* block) {
     return reinterpret_cast<Mapping*>(reinterpret_cast<char*>(block) - offsetof(Mapping, block));
   }
   static size_t used_for(size_t room) { return whole_pages(sizeof(Mapping) + room); }
-  // Counts it as left behind no more. Returns its memory if it was.
-  size_t claim() {
-    if (!left_behind.exchange(false, std::memory_order_acq_rel)) return 0;
-    memory::left_behind.fetch_sub(used, std::memory_order_relaxed);
-    return used;
-  }
-  bool shared() const { return users.load(std::memory_order_acquire) > 1; }
-  void set_used(size_t bytes) {
-    used = bytes;
-    block.room = bytes - sizeof(Mapping);
-  }
   static void* keep_addresses(size_t bytes) {
     void* begin = ::mmap(nullptr, bytes, PROT_NONE, MAP_PRIVATE | MAP_ANONYMOUS | MAP_NORESERVE, -1, 0);
     return begin == MAP_FAILED ? nullptr : begin;
@@ -97,6 +85,40 @@ struct MutableText::Mappings {
   }
 };
 
+MutableText::Block* MutableText::Block::create(void* place, size_t size_class) {
+  const auto shift = static_cast<uint8_t>(std::countr_zero(size_class));
+  return new (place) Block{.factor = static_cast<uint8_t>(size_class >> shift), .shift = shift};
+}
+
+size_t MutableText::Block::memory_bytes() const {
+  return mapped ? Mapping::of(const_cast<Block*>(this))->used : size_t{factor} << shift;
+}
+
+size_t MutableText::Block::room() const { return memory_bytes() - (mapped ? sizeof(Mapping) : sizeof(Block)); }
+
+// Removes the block from left_behind_bytes(), and returns how much it counted there.
+size_t MutableText::Block::claim() {
+  if (!left_behind.exchange(false, std::memory_order_acq_rel)) return 0;
+  memory::left_behind.fetch_sub(memory_bytes(), std::memory_order_relaxed);
+  return memory_bytes();
+}
+
+std::shared_ptr<const void> MutableText::Block::hold() {
+  users.fetch_add(1, std::memory_order_relaxed);
+  return {this, [](Block* block) { block->drop_user(); }};
+}
+
+// Frees the block if the caller was its last user.
+void MutableText::Block::drop_user() {
+  if (users.fetch_sub(1, std::memory_order_acq_rel) > 1) return;
+  claim();
+  if (!mapped) return std::free(this);
+  Mapping* const mapping = Mapping::of(this);
+  Mappings::all().remove(mapping);
+  count_mapped(-static_cast<int64_t>(mapping->used));
+  ::munmap(mapping, mapping->addresses);
+}
+
 MutableText::Block* MutableText::map(size_t room, size_t expected, Use use) {
   if (Mappings::all().full()) return nullptr;
   const size_t used = Mapping::used_for(room), addresses = Mapping::used_for(expected) * kAddresses;
@@ -106,9 +128,7 @@ MutableText::Block* MutableText::map(size_t room, size_t expected, Use use) {
     ::munmap(begin, addresses);
     return nullptr;
   }
-  auto* mapping = new (begin)
-      Mapping{.addresses = addresses, .used = used, .users = 1, .block = {.size = 0, .room = 0, .mapped = 1}};
-  mapping->set_used(used);
+  auto* mapping = new (begin) Mapping{.addresses = addresses, .used = used, .block = {.mapped = true}};
   if (use == Use::dense) populate(static_cast<char*>(begin), used);
   count_mapped(static_cast<int64_t>(used));
   Mappings::all().add(mapping);
@@ -120,7 +140,7 @@ MutableText::Block* MutableText::map(size_t room, size_t expected, Use use) {
 bool MutableText::extend(Mapping*& mapping, size_t used) {
   const size_t before = mapping->used;
   if (used > mapping->addresses) {
-    if (mapping->shared()) return false;
+    if (mapping->block.shared()) return false;
     // Reserve a larger range of addresses and move the pages there without copying.
     const size_t addresses = used * kAddresses, old_addresses = mapping->addresses;
     void* begin = Mapping::keep_addresses(addresses);
@@ -137,7 +157,7 @@ bool MutableText::extend(Mapping*& mapping, size_t used) {
     Mappings::all().add(mapping);
   }
   if (::mprotect(reinterpret_cast<char*>(mapping) + before, used - before, PROT_READ | PROT_WRITE) != 0) return false;
-  mapping->set_used(used);
+  mapping->used = used;
   count_mapped(static_cast<int64_t>(used - before));
   return true;
 }
@@ -149,7 +169,7 @@ MutableText::Block* MutableText::allocate(size_t room, Use use) {
   const size_t bytes = memory_bytes_for(room);
   void* place = std::malloc(bytes);
   if (place == nullptr) throw std::bad_alloc();
-  return new (place) Block{.size = 0, .room = bytes - sizeof(Block), .mapped = 0};
+  return Block::create(place, bytes);
 }
 
 MutableText::MutableText(std::string_view bytes) {
@@ -167,10 +187,10 @@ MutableText MutableText::to_fill(size_t size) {
 }
 
 std::span<char> MutableText::room(size_t most) {
-  if (block_->room == block_->size) {
+  if (block_->room() == block_->size) {
     const size_t more = std::min(most, kStep);
     bool extended = false;
-    if (block_->mapped != 0) {
+    if (block_->mapped) {
       Mapping* mapping = Mapping::of(block_);
       extended = extend(mapping, Mapping::used_for(block_->size + more));
       block_ = &mapping->block;
@@ -179,7 +199,7 @@ std::span<char> MutableText::room(size_t most) {
     extended ? populate(block_->bytes() + block_->size, more)
              : reserve(block_->size + std::max(most, block_->size / 2), Use::dense);
   }
-  return {block_->bytes() + block_->size, std::min<size_t>(most, block_->room - block_->size)};
+  return {block_->bytes() + block_->size, std::min<size_t>(most, block_->room() - block_->size)};
 }
 
 // The unused part of a mapping is zero: see grow().
@@ -188,27 +208,27 @@ void MutableText::shorten(size_t by) {
   std::memset(block_->bytes() + block_->size, 0, by);
 }
 
-void MutableText::let_go(Mapping* mapping) {
-  if (mapping->users.fetch_sub(1, std::memory_order_acq_rel) > 1) return;
-  mapping->claim();
-  Mappings::all().remove(mapping);
-  count_mapped(-static_cast<int64_t>(mapping->used));
-  ::munmap(mapping, mapping->addresses);
-}
-
 void MutableText::release() {
-  if (block_->mapped == 0) return std::free(block_);
-  Mapping* const mapping = Mapping::of(block_);
-  if (mapping->shared()) {
-    left_behind.fetch_add(mapping->used, std::memory_order_relaxed);
-    mapping->left_behind.store(true, std::memory_order_release);
+  if (block_->shared()) {
+    left_behind.fetch_add(block_->memory_bytes(), std::memory_order_relaxed);
+    block_->left_behind.store(true, std::memory_order_release);
+  } else if (!block_->mapped) {
+    return std::free(block_);  // the usual case, which needs no atomic write
   }
-  let_go(mapping);
+  block_->drop_user();
 }
 
-// Copies the text if others hold it.
+std::shared_ptr<const void> MutableText::hold() const { return block_->hold(); }
+
+bool MutableText::overwrite(std::string_view bytes) {
+  if (block() == nullptr || memory_bytes_for(bytes.size()) != block_->memory_bytes()) return false;
+  bytes.copy(block_->bytes(), bytes.size());
+  block_->size = bytes.size();
+  return true;
+}
+
+// Continues with a copy of the block, which its holders keep.
 void MutableText::own() {
-  if (!Mapping::of(block_)->shared()) return;
   MutableText copy;
   copy.reserve(size(), Use::dense);
   std::memcpy(copy.block_->bytes(), block_->bytes(), size());
@@ -217,9 +237,9 @@ void MutableText::own() {
 }
 
 void MutableText::reserve(size_t size, Use use) {
-  if (block_ != nullptr && size <= block_->room) return;
+  if (block_ != nullptr && size <= block_->room()) return;
   const size_t room = block_ == nullptr ? size : size + std::min(size, kMaxSpare);
-  if (block_ != nullptr && block_->mapped != 0) {
+  if (block_ != nullptr && block_->mapped) {
     Mapping* mapping = Mapping::of(block_);
     const bool extended = extend(mapping, Mapping::used_for(room));
     block_ = &mapping->block;  // the mapping may have moved even if extending failed
@@ -248,47 +268,41 @@ void MutableText::grow(size_t size) {
   if (size <= before) return;
   reserve(size, Use::sparse);
   // The unused part of a mapping has never been written, so it is zero already.
-  if (block_->mapped == 0) std::memset(block_->bytes() + before, 0, size - before);
+  if (!block_->mapped) std::memset(block_->bytes() + before, 0, size - before);
   block_->size = size;
 }
 
-size_t MutableText::memory_bytes() const {
-  if (block_ == nullptr) return 0;
-  return block_->mapped != 0 ? Mapping::of(block_)->used : sizeof(Block) + block_->room;
-}
+size_t MutableText::memory_bytes() const { return block_ == nullptr ? 0 : block_->memory_bytes(); }
 
 size_t MutableText::memory_bytes_for(size_t size) { return allocation_size(sizeof(Block) + size); }
 
 void* MutableText::move_block(void* place) {
-  std::memcpy(place, static_cast<void*>(block_), sizeof(Block) + block_->size);
-  return std::exchange(block_, static_cast<Block*>(place));
+  Block* const moved = Block::create(place, block_->memory_bytes());
+  std::memcpy(moved->bytes(), block_->bytes(), block_->size);
+  moved->size = block_->size;
+  return std::exchange(block_, moved);
 }
 
 std::shared_ptr<const void> hold(std::string_view bytes) {
   if (bytes.size() < MutableText::kHeldFrom) return nullptr;
   auto& all = MutableText::Mappings::all();
-  MutableText::Mapping* mapping = nullptr;
-  {
-    const std::lock_guard lock(all.mutex);
-    const auto begin = reinterpret_cast<uintptr_t>(bytes.data());
-    const auto behind = all.by_address.upper_bound(begin);
-    if (behind == all.by_address.begin()) return nullptr;
-    mapping = std::prev(behind)->second;
-    if (begin + bytes.size() > reinterpret_cast<uintptr_t>(mapping) + mapping->used) return nullptr;
-    mapping->users.fetch_add(1, std::memory_order_relaxed);
-  }
-  return {static_cast<const void*>(mapping),
-          [](const void* held) { MutableText::let_go(static_cast<MutableText::Mapping*>(const_cast<void*>(held))); }};
+  const std::lock_guard lock(all.mutex);
+  const auto begin = reinterpret_cast<uintptr_t>(bytes.data());
+  const auto behind = all.by_address.upper_bound(begin);
+  if (behind == all.by_address.begin()) return nullptr;
+  MutableText::Mapping* const mapping = std::prev(behind)->second;
+  if (begin + bytes.size() > reinterpret_cast<uintptr_t>(mapping) + mapping->used) return nullptr;
+  return mapping->block.hold();
 }
 
 size_t text_bytes(const std::shared_ptr<const void>& held) {
-  return static_cast<const MutableText::Mapping*>(held.get())->used;
+  return static_cast<const MutableText::Block*>(held.get())->memory_bytes();
 }
 
 size_t left_behind_bytes() { return left_behind.load(std::memory_order_relaxed); }
 
 size_t claim_left_behind(const std::shared_ptr<const void>& held) {
-  return static_cast<MutableText::Mapping*>(const_cast<void*>(held.get()))->claim();
+  return static_cast<MutableText::Block*>(const_cast<void*>(held.get()))->claim();
 }
 
 bool TextOffer::take(std::string_view bytes, MutableText& to) {

@@ -5,12 +5,14 @@
 // mapping of its own with free address space after it, so that a string of any length grows without a copy, and pages
 // not yet written take no memory. When a string grows, it reserves as much room again for further growth, at most 1 MB.
 //
-// Who would have to copy bytes of a mapped text can hold them instead: a client that is sent the value, a log that gets
-// the command. They stay as they are: the text is copied if it changes meanwhile, and what is appended comes behind
-// them. Not thread-safe; may be destroyed on any thread, as may what hold() returns.
+// A reply, the AOF or a snapshot can hold a text's bytes instead of copying them. Held bytes never change: the text is
+// copied before it is modified, and appended bytes come after them. Not thread-safe, but a text and its holders may be
+// destroyed on any thread.
 #pragma once
 
+#include <atomic>
 #include <cstddef>
+#include <cstdint>
 #include <memory>
 #include <span>
 #include <string_view>
@@ -43,12 +45,18 @@ class MutableText {
   // Returns the bytes for changing them.
   char* data() {
     if (block_ == nullptr) return nullptr;
-    if (block_->mapped != 0) own();
+    if (block_->shared()) own();
     return block_->bytes();
   }
   const char* data() const { return block_ == nullptr ? nullptr : block_->bytes(); }
   operator std::string_view() const { return {data(), size()}; }
 
+  // Like memory::hold() for the whole text, which must not be empty, but also works if the text is not mapped.
+  std::shared_ptr<const void> hold() const;
+
+  // Replaces the content with `bytes` if a new text would need the same size class and the block is not held. Otherwise
+  // returns false and changes nothing.
+  bool overwrite(std::string_view bytes);
   // Appends `more`, which must not be a part of this text.
   MutableText& operator+=(std::string_view more);
   // Appends zeros up to this length. Does nothing if the text is longer.
@@ -63,17 +71,28 @@ class MutableText {
   // Returns that of a new text of this length, which must be below kMappedFrom.
   static size_t memory_bytes_for(size_t size);
 
-  // For moving the block to another place: returns it, or null if it is mapped; moves it and returns the former place.
-  void* block() const { return block_ == nullptr || block_->mapped != 0 ? nullptr : block_; }
+  // For compaction. block() returns null if the block is mapped or held, and move_block() returns its former address.
+  void* block() const { return block_ == nullptr || block_->mapped || block_->shared() ? nullptr : block_; }
   void* move_block(void* place);
 
  private:
   struct Block {
-    size_t size;
-    size_t room : 63;  // capacity in bytes
-    size_t mapped : 1;
+    size_t size = 0;
+    std::atomic<uint32_t> users{1};        // the holders, and the text while it exists
+    std::atomic<bool> left_behind{false};  // counted in left_behind_bytes()
+    bool mapped = false;
+    uint8_t factor = 0, shift = 0;  // Unless the block is mapped, its size class is factor << shift.
+
+    static Block* create(void* place, size_t size_class);
     char* bytes() { return reinterpret_cast<char*>(this + 1); }
+    bool shared() const { return users.load(std::memory_order_acquire) > 1; }
+    size_t memory_bytes() const;
+    size_t room() const;  // the capacity in bytes
+    size_t claim();
+    std::shared_ptr<const void> hold();
+    void drop_user();
   };
+  static_assert(sizeof(Block) == 16);
   struct Mapping;
   struct Mappings;
   enum class Use { dense, sparse };  // whether all of it will be written
@@ -84,7 +103,6 @@ class MutableText {
   static Block* allocate(size_t room, Use use);
   static Block* map(size_t room, size_t expected, Use use);
   static bool extend(Mapping*& mapping, size_t used);
-  static void let_go(Mapping* mapping);
   // Makes room for a text of this length, with spare room if the text exists already.
   void reserve(size_t size, Use use);
   void own();

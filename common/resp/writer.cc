@@ -17,9 +17,13 @@ void Writer::insert_header(size_t mark, char type, uint64_t count) {
   const auto length = static_cast<size_t>(put_line(line, type, count) - line);
   out_->insert(mark, line, length);
   if (parts_ == nullptr) return;
-  for (LongPart& part : *parts_) {
-    if (part.at >= mark) part.at += length;
-  }
+  for (auto part = parts_->rbegin(); part != parts_->rend() && part->at >= mark; ++part) part->at += length;
+}
+
+size_t Writer::gathered_bytes_since(size_t mark) const {
+  size_t bytes = 0;
+  for (auto part = parts_->rbegin(); part != parts_->rend() && part->at >= mark; ++part) bytes += part->bytes.size();
+  return bytes;
 }
 
 void Writer::end_deferred_map(size_t mark, size_t pairs) {
@@ -74,6 +78,12 @@ void Writer::own_bulk(std::string bytes) {
   if (parts_ == nullptr || bytes.size() < memory::MutableText::kHeldFrom) return bulk(bytes);
   const auto owner = std::make_shared<const std::string>(std::move(bytes));
   add_part({.at = 0, .owner = owner, .bytes = *owner, .of_data = false});
+}
+
+void Writer::shared_bulk(const memory::MutableText& text) {
+  constexpr size_t kSharedFrom = 32 * 1024;  // On a proxy link, copying a shorter text is cheaper.
+  if (parts_ == nullptr || text.size() < kSharedFrom) return bulk(text);
+  add_part({.at = 0, .owner = text.hold(), .bytes = text, .of_data = true});
 }
 
 void Writer::bulk(std::string_view bytes) {

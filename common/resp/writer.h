@@ -27,12 +27,18 @@ class Writer {
   int protocol() const { return protocol_; }
   void set_protocol(int protocol) { protocol_ = protocol; }
   std::string& buffer() { return *out_; }
+  // Returns how many bytes have been written since the buffer had the size `mark`, including gathered strings.
+  size_t bytes_since(size_t mark) const {
+    return out_->size() - mark + (parts_ == nullptr || parts_->empty() ? 0 : gathered_bytes_since(mark));
+  }
 
   void ok() { out_->append("+OK\r\n"); }
   void simple(std::string_view text);
   // `text` starts with its code ("ERR no such key"); line breaks in it become spaces.
   void error(std::string_view text);
   void integer(int64_t value);
+  // Like bulk(), but holds a long text instead of copying it even if it is not mapped.
+  void shared_bulk(const memory::MutableText& text);
   void bulk(std::string_view bytes);
   void own_bulk(std::string bytes);  // the same without a copy if it is long
   void null();                       // RESP2: null bulk string
@@ -109,6 +115,7 @@ class Writer {
   }
   void header(char type, uint64_t count);
   bool leave_long(std::string_view bytes);
+  size_t gathered_bytes_since(size_t mark) const;
   void add_part(LongPart part);
   void insert_header(size_t mark, char type, uint64_t count);
 

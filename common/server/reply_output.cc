@@ -57,10 +57,12 @@ void ReplyOutput::add_parts(resp::LongParts& parts, OutputMemory& memory) {
   size_t from = 0;
   for (resp::LongPart& part : parts) {
     const size_t at = part.at;
+    peak_ = std::max(peak_, part.bytes.size());
     buffer_.assign(text, from, at - from);
     add(std::make_shared<SharedMessage>(std::move(part), memory));
     from = at;
   }
+  buffer_.reserve(kReplyBufferKept - 1);  // as after a large reply that was copied
   buffer_.assign(text, from);
   parts.clear();
 }

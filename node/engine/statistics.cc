@@ -42,7 +42,7 @@ void Statistics::executed(const Call& call, command::CommandInfo& command, Nanos
     slowlog.add(call.args_without_secrets(), node_.process().unix_micros() / 1'000'000, micros.count(),
                 server::client_address(call.session), call.session.name, config.slowlog_max_length);
   }
-  const size_t reply_bytes = call.reply.buffer().size() - reply_begin;
+  const size_t reply_bytes = call.reply.bytes_since(reply_begin);
   if (call.session.request_bytes >= config.large_request_bytes || reply_bytes >= config.large_reply_bytes) [[unlikely]]
     note_large(call, reply_bytes);
   if (config.latency_threshold_ms > 0) {

@@ -112,6 +112,12 @@ bool Entry::assign_in_place(Value& value, int64_t expires_ms) {
   const Payload kind = payload_for(value, head_bytes(length, expires_ms));
   const bool word = is_word(kind);
   const bool expiry = expires_ms != kNoExpiry;
+  // The allocator is slow for large blocks, so a string that has to be copied anyway reuses the old one's block.
+  if (kind == Payload::external && payload() == kind && value.form() == ValueForm::plain && expiry == has_expiry() &&
+      external().overwrite(value.text())) {
+    age_ = 0;
+    return set_expiry_in_place(expires_ms);
+  }
   const bool long_key = key_length_ == kLongKey;
   const size_t words = static_cast<size_t>(expiry) + word + long_key;
   const size_t bytes = sizeof(Entry) + words * 8 + length + (word ? 0 : value.text().size());

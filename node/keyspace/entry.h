@@ -88,6 +88,8 @@ class Entry {
   std::string_view whole_text() const {
     return payload() >= Payload::external && payload() <= embedding(ValueForm::plain) ? text() : std::string_view();
   }
+  // Returns the MutableText of a string that is stored in one, or else null.
+  const MutableText* external_text() const { return payload() == Payload::external ? &external() : nullptr; }
   bool is_compressed() const { return payload() == embedding(ValueForm::compressed); }
   // Returns what compression has saved of memory_bytes().
   size_t saved_bytes() const;

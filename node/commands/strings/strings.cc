@@ -12,6 +12,20 @@
 namespace holdfast::node {
 namespace {
 
+// The memory limits do not count a shared value as output, so they would never stop a client that does not read its
+// replies. A client with this much unsent output therefore gets copies, except of mapped values.
+constexpr size_t kMaxSharedOutput = 1024 * 1024;
+
+// Replies the value of an entry, which must be a string. In a transaction, sharing the value would cost another copy
+// of all the other replies.
+void reply_value(Call& call, const Entry& entry) {
+  const MutableText* text = entry.external_text();
+  if (text != nullptr && !call.in_exec && call.session.output_bytes() < kMaxSharedOutput)
+    return call.reply.shared_bulk(*text);
+  Value::Scratch scratch;
+  call.reply.bulk(entry.bytes(scratch));
+}
+
 // Is not inlined, to keep the usual case of reply_string() short.
 [[gnu::noinline]] bool reply_other(Call& call, const Entry* entry) {
   if (!string_or_none(call, entry)) return false;
@@ -19,8 +33,7 @@ namespace {
     call.reply.null();
     return true;
   }
-  Value::Scratch scratch;
-  call.reply.bulk(entry->bytes(scratch));
+  reply_value(call, *entry);
   return true;
 }
 
@@ -213,8 +226,7 @@ void getex(Call& call) {
     if (!expiry) return;
     expires_ms = *expiry;
   }
-  Value::Scratch scratch;
-  call.reply.bulk(entry->bytes(scratch));
+  reply_value(call, *entry);
   const bool absolute = options.unit == ExpiryUnit::exat || options.unit == ExpiryUnit::pxat;
   if (absolute && already_expired(call, expires_ms)) {
     delete_as_expired(call, key);

@@ -3,6 +3,8 @@
 #include <gtest/gtest.h>
 
 #include <algorithm>
+#include <array>
+#include <cstdlib>
 #include <string>
 #include <thread>
 #include <utility>
@@ -108,6 +110,43 @@ TEST(MutableText, TellsWhatOnlyHoldersKeep) {
   EXPECT_GT(left_behind_bytes(), 0U);
   again.reset();
   EXPECT_EQ(left_behind_bytes(), 0U);
+}
+
+TEST(MutableText, AHeldBlockOfTheAllocatorIsNeitherChangedNorMovedNorFreed) {
+  const std::string before(70'000, 'a');
+  const std::array<void (*)(MutableText&), 3> changes = {[](MutableText& text) { text.data()[0] = 'b'; },
+                                                         [](MutableText& text) { text.grow(kMB); },
+                                                         [](MutableText& text) { text = MutableText(); }};
+  for (const auto change : changes) {
+    MutableText text(before);
+    const std::string_view bytes = text;
+    auto held = text.hold();
+    EXPECT_EQ(text.block(), nullptr);
+    EXPECT_FALSE(text.overwrite(std::string(before.size(), 'b')));
+    text += "fits into the block";
+    EXPECT_EQ(left_behind_bytes(), 0u);
+    change(text);
+    EXPECT_TRUE(bytes == before);
+    EXPECT_EQ(left_behind_bytes(), MutableText::memory_bytes_for(before.size()));
+    EXPECT_EQ(text_bytes(held), left_behind_bytes());
+    std::thread([&] { held.reset(); }).join();
+    EXPECT_EQ(left_behind_bytes(), 0u);
+  }
+}
+
+TEST(MutableText, IsOverwrittenOnlyWithinItsSizeClass) {
+  MutableText text(std::string(70'000, 'a'));
+  text.hold().reset();
+  std::free(text.move_block(std::malloc(text.memory_bytes())));
+  const size_t room = 80 * 1024 - 16;
+  EXPECT_FALSE(text.overwrite(std::string(room + 1, 'b')));
+  EXPECT_FALSE(text.overwrite(std::string(60'000, 'b')));
+  EXPECT_TRUE(std::string_view(text) == std::string(70'000, 'a'));
+  EXPECT_TRUE(text.overwrite(std::string(room, 'c')));
+  EXPECT_TRUE(text.overwrite(std::string(66'000, 'd')));
+  text.grow(66'001);
+  EXPECT_TRUE(std::string_view(text) == std::string(66'000, 'd') + '\0');
+  EXPECT_FALSE(MutableText().overwrite("a"));
 }
 
 TEST(MutableText, TakesOverWhatIsOffered) {
