@@ -106,7 +106,16 @@ void AofWriter::note_place(const std::optional<aof::StreamPlace>& place) {
   ahead_ = ahead;
 }
 
+// Waits for a second, so that a series of large turns does not allocate the buffer again each time.
+void AofWriter::shrink_unused_buffer() {
+  if (buffer_.capacity() <= kKeptBuffer) return;
+  const Instant now = clock_.now();
+  if (buffer_.text.size() > buffer_.capacity() / 4) buffer_needed_at_ = now;
+  if (now - buffer_needed_at_ >= Seconds(1)) buffer_.text.shrink_to_fit();
+}
+
 void AofWriter::flush() {
+  shrink_unused_buffer();
   if (broken()) {
     buffer_.clear();
     return;
@@ -135,7 +144,6 @@ void AofWriter::flush() {
       enqueue({.bytes = buffer_, .end_offset = appended_});
     }
     buffer_.clear();
-    if (buffer_.capacity() > kKeptBuffer) buffer_ = {};
   }
   if (policy_ != FsyncPolicy::always && written_ != appended_ && worth_waiting()) wait_for_write();
   if (failed()) {

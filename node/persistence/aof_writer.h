@@ -177,6 +177,7 @@ class AofWriter final : public EffectSink {
   bool threads_sleep(std::unique_lock<std::mutex>& lock) const;
   bool idle() const;
   void sync_each_second(Instant now);
+  void shrink_unused_buffer();
   void sync_file_each_second(Instant now);
   void request_sync(Instant now);
   void start_threads();
@@ -221,7 +222,8 @@ class AofWriter final : public EffectSink {
   bool in_transaction_ = false;
   int selected_db_ = -1;
   int64_t last_timestamp_ = 0;
-  resp::GatheredText buffer_;  // of this turn
+  resp::GatheredText buffer_;   // of this turn
+  Instant buffer_needed_at_{};  // when a turn last filled much of a large buffer
   uint64_t appended_ = 0;
   uint64_t command_bytes_ = 0;    // fed, without annotations
   uint64_t noted_bytes_ = 0;      // those at the last note_place()

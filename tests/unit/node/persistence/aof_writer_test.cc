@@ -87,6 +87,21 @@ class AofWriterTest : public testing::Test {
   std::unique_ptr<AofWriter> writer_;
 };
 
+TEST_F(AofWriterTest, FreesALargeBufferASecondAfterTheLastLargeTurn) {
+  start(FsyncPolicy::no);
+  const std::string value(100'000, 'x');
+  for (int i = 0; i < 50; ++i) feed(*writer_, 0, {"SET", "k", value});
+  writer_->flush();
+  clock_.advance(Millis(900));
+  writer_->flush();
+  EXPECT_GT(writer_->buffered_bytes(), 50 * value.size());
+  clock_.advance(Millis(100));
+  feed(*writer_, 0, {"SET", "k", "last"});
+  writer_->flush();
+  EXPECT_LT(writer_->buffered_bytes(), value.size());
+  EXPECT_TRUE(fs_.content("log").ends_with("last\r\n"));
+}
+
 TEST_F(AofWriterTest, WritesLongValuesFromWhereTheyLie) {
   for (const FsyncPolicy policy : {FsyncPolicy::no, FsyncPolicy::everysec, FsyncPolicy::always}) {
     start(policy);
