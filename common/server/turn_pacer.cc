@@ -17,6 +17,10 @@ constexpr double kToleratedLoss = 0.04;    // of throughput
 constexpr double kLargestChange = 0.25;    // A larger one has another cause.
 constexpr double kAveragedChanges = 16;
 
+// A few threads that rotate through a pool of connections look like many clients, but nearly stop during a trial.
+constexpr double kHeavyLoss = 0.18;
+constexpr uint32_t kWindowsPerCostlyTrial = 60;
+
 }  // namespace
 
 Nanos TurnPacer::end_turn(Instant now, Nanos max_interval) {
@@ -34,7 +38,8 @@ void TurnPacer::next_window(Instant now, Nanos max_interval) {
   const Nanos length = now - window_.began;
   crowded_ = std::cmp_greater_equal(window_.reads / window_.reads_of_busiest, kMinBatch * kTurnsPerRequest);
   compare_throughput(length);
-  const bool harmless = gain_ > -kToleratedLoss, trial = (window_.number + 1) % kWindowsPerTrial == 0;
+  const uint32_t period = gain_ > -kHeavyLoss ? kWindowsPerTrial : kWindowsPerCostlyTrial;
+  const bool harmless = gain_ > -kToleratedLoss, trial = (window_.number + 1) % period == 0;
   const Nanos interval = harmless != trial ? choose_interval(length, max_interval) : Nanos(0);
   window_ = {.number = window_.number + 1, .began = now, .interval = interval};
 }

@@ -38,7 +38,7 @@ struct PacedExecutor {
     while (arrivals.begin()->first <= began) {
       const size_t number = arrivals.extract(arrivals.begin()).mapped();
       Client& client = clients[number];
-      pacer.count_read(client.count);
+      pacer.count_read(pool.empty() ? client.count : pool[static_cast<size_t>(requests) % pool.size()]);
       now += request;
       arrivals.emplace(now + around(client.away), number);
       ++client.requests;
@@ -58,7 +58,8 @@ struct PacedExecutor {
   Instant now{Seconds(1000)};
   std::minstd_rand random;
   std::vector<Client> clients;
-  std::multimap<Instant, size_t> arrivals;  // of each client's next request
+  std::vector<TurnPacer::ClientCount> pool;  // If it has connections, the clients use them in turn.
+  std::multimap<Instant, size_t> arrivals;   // of each client's next request
   int turns = 0, requests = 0;
   Nanos longest_pause{0};
 };
@@ -85,6 +86,19 @@ TEST(TurnPacer, ClientsThatAreLimitedByTheirRoundTripsKeepTheirThroughput) {
       }
       EXPECT_GT(paced.requests, unpaced.requests * 0.95) << count << " clients, " << away.count() << " µs";
     }
+  }
+}
+
+TEST(TurnPacer, FewThreadsThatRotateThroughALargePoolKeepTheirThroughput) {
+  for (const size_t threads : {1U, 2U, 4U, 8U}) {
+    PacedExecutor paced, unpaced{.max_interval = Nanos(0)};
+    for (PacedExecutor* executor : {&paced, &unpaced}) {
+      executor->pool.resize(64);
+      executor->add_clients(threads, Micros(20));
+      executor->run(Seconds(2));
+      executor->run(Seconds(2));
+    }
+    EXPECT_GT(paced.requests, unpaced.requests * 0.97) << threads << " threads";
   }
 }
 
