@@ -10,7 +10,7 @@ import pytest
 
 from bench_rows import record
 from differential import Bare
-from harness import HOLDFAST
+from harness import HOLDFAST, Workspace
 from newer_servers import newer_server
 
 pytestmark = pytest.mark.ours
@@ -94,3 +94,17 @@ def test_hundreds_of_expiring_fields_stay_compact_when_copied_or_restored(space,
         assert int(client.call("MEMORY", "USAGE", key)[1]) < 17_000  # Redis 8.8 takes 20,500 bytes.
         assert client.call("OBJECT", "ENCODING", key)[1] == b"hashtable"
         assert list(client.call("HPEXPIRETIME", key, "FIELDS", len(fields), *fields)[1]) == [expiry] * len(fields)
+
+
+def test_a_pipeline_reads_and_deletes_fields_of_several_large_flat_hashes(space: Workspace) -> None:
+    keys, fields = "abc", [f"field:{number}" for number in range(500)]
+    with space.node("node", 'save ""\n').client() as client:
+        for key in keys:
+            client.hset(key, mapping={field: key + field for field in fields})
+            client.execute_command("HEXPIRE", key, 10_000, "FIELDS", len(fields[::2]), *fields[::2])
+        pipeline, expected = client.pipeline(transaction=False), []
+        for field in reversed(fields):
+            for key in keys:
+                pipeline.hget(key, field).hdel(key, field).hget(key, field)
+                expected += [key + field, 1, None]
+        assert pipeline.execute() == expected
