@@ -93,8 +93,11 @@ struct Obey {
   Result<std::string> operator()(const SetSlot& order) const {
     const Member& me = s.table.myself();
     if (me.is_replica()) return fail("ERR Please use SETSLOT only with masters.");
-    // The stream is paused, so the successor would never learn of the change. A new owner is announced on the bus.
-    if (s.manual.writes_held_until && order.to != SetSlot::To::node) {
+    // The stream is paused, so the successor would never learn of the change. Another shard announces its new slot on
+    // the bus, but this node's own announcement could arrive after the election, and the slot would then have no owner.
+    const bool needs_stream =
+        order.to != SetSlot::To::node || (order.node == me.id && s.table.owner(order.slot) != &me);
+    if (s.manual.writes_held_until && needs_stream) {
       return fail("ERR This primary is handing over to a replica, so the slot was not changed. Try again");
     }
     if (s.predecessor) s.predecessor->imports.remove(order.slot);

@@ -80,6 +80,20 @@ TEST_F(OpenSlotsTest, ThePausedStreamOfAManualFailoverDoesNotGrow) {
   EXPECT_EQ(streamed(core_->advance(around_)), "5=" + peer_ + ",");
 }
 
+TEST_F(OpenSlotsTest, AnImportIsNotCompletedDuringAManualFailover) {
+  (void)order(SetSlot{150, SetSlot::To::importing, node(kPeer)});
+  Message request = as_replica();
+  request.header.type = MessageType::start_manual_failover;
+  request.body = {};
+  ASSERT_TRUE(hear(request).pause);
+  const SetSlot completion{150, SetSlot::To::node, core_->table().myself().id};
+  EXPECT_FALSE(core_->order(completion, around_).result);
+  EXPECT_NE(core_->table().importing_from(150), nullptr);
+  around_.now += Seconds(6);
+  (void)core_->advance(around_);
+  EXPECT_TRUE(core_->order(completion, around_).result);
+}
+
 TEST_F(OpenSlotsTest, APrimaryHandsOverOnlyToReplicasThatKnowThem) {
   begin_as_primary("0-99 [5->-" + peer_ + "]");
   Message replica = as_replica();
