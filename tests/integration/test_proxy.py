@@ -215,7 +215,9 @@ def test_the_node_reports_its_links(space, single):
         assert client("INCR n") == 1
         poll(lambda: "2 of them from proxies" in get(node, "/")[1], 20, "the page counts the client and the proxy's own link")
         poll(lambda: "holdfast_links 2\n" in get(node, "/metrics")[1], 20, "so do the metrics")
-        assert node.info("clients")["proxy_receipts"] == 1
+        # The receipt is freed soon after the proxy has the reply, so INFO must be in the same pipeline.
+        client.send("INCR n", "INFO clients")
+        assert client.read() == 2 and "proxy_receipts:1\r\n" in client.read()
 
 
 def test_a_unix_socket(space, single):
