@@ -95,6 +95,9 @@ EntryPtr Entry::create(std::string_view key, Value& value, Payload kind, int64_t
   const size_t bytes = head_bytes(key.size(), expires_ms) + (word ? 8 : value.text().size());
   void* block = std::malloc(allocation_size(bytes));
   if (block == nullptr) throw std::bad_alloc();
+  // The compiler may read the header in order to set its bit fields. Reading a fresh page before writing it costs a
+  // second page fault, which also interrupts the other threads.
+  *static_cast<volatile uint64_t*>(block) = 0;
   auto* entry = new (block) Entry();
   entry->set_payload_bits(kind);
   entry->has_expiry_ = expires_ms != kNoExpiry ? 1 : 0;
