@@ -9,7 +9,7 @@
 #include "node/collections/list_object.h"
 #include "node/keyspace/prefetched_lookups.h"
 #include "node/keyspace/site_tables.h"
-#include "node/types/flat_prefetch.h"
+#include "node/types/flat_table.h"
 #include "node/types/touch.h"
 
 namespace holdfast::node {
@@ -169,8 +169,8 @@ constexpr uint32_t kOfObjects =
     }
     count = left;
   }
-  for (const FlatSearch& search : std::span(searches).first(flat_count)) prefetch_index(*search.table);
-  for (const FlatSearch& search : std::span(searches).first(flat_count)) prefetch_matches(*search.table, *search.field);
+  for (const FlatSearch& search : std::span(searches).first(flat_count)) search.table->prefetch_index();
+  for (const FlatSearch& search : std::span(searches).first(flat_count)) search.table->prefetch_matches(*search.field);
 }
 
 }  // namespace holdfast::node

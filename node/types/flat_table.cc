@@ -7,7 +7,6 @@
 
 #include "common/memory/allocation.h"
 #include "node/types/block_mover.h"
-#include "node/types/flat_prefetch.h"
 #include "node/types/quick_hash.h"
 #include "node/types/touch.h"
 
@@ -18,20 +17,6 @@ namespace {
 static_assert(FlatTable::kLargest.record_bytes <= INT16_MAX, "shift_offsets() compares offsets as signed numbers");
 
 uint8_t tag_of(std::string_view name) { return static_cast<uint8_t>(quick_hash(name) >> 24); }
-
-// Locates the arrays of a table for prefetching. FlatTable::find() asserts that the sizes are right.
-struct FlatArrays {
-  static constexpr size_t kTrailerBytes = 5;
-
-  explicit FlatArrays(const FlatTable& table)
-      : records(reinterpret_cast<const uint8_t*>(table.bytes().data())),
-        trailer(records + table.bytes().size() - kTrailerBytes),
-        tags(trailer - table.size()),
-        offsets(tags - table.size() * sizeof(uint16_t)),
-        words(offsets - table.ordered() * sizeof(int64_t)) {}
-
-  const uint8_t *records, *trailer, *tags, *offsets, *words;
-};
 
 // Moves one item of an unaligned array to another index, and the items in between by one.
 template <class Item>
@@ -179,7 +164,6 @@ std::optional<FlatTable> FlatTable::of_pairs(const Listpack& pairs, Limits limit
 }
 
 size_t FlatTable::find(std::string_view name) const {
-  static_assert(kTrailerBytes == FlatArrays::kTrailerBytes && kOffsetBytes == 2 && kWordBytes == 8);
   const uint8_t tag = tag_of(name);
   const uint8_t* const first = tags();
   const uint8_t* const end = trailer();
@@ -302,24 +286,22 @@ std::vector<std::string> FlatTable::take_below(int64_t limit, size_t most) {
 
 // --- Prefetching ---
 
-void prefetch_index(const FlatTable& table) {
-  const FlatArrays arrays(table);
-  prefetch_line(arrays.words);  // the earliest expiry
-  for (const uint8_t* at = arrays.offsets; arrays.trailer - at > ptrdiff_t{Listpack::kPrefetchedBytes} - 64; at += 64)
+void FlatTable::prefetch_index() const {
+  prefetch_line(words());  // the earliest expiry
+  const uint8_t* const end = trailer();
+  for (const uint8_t* at = offsets(); end - at > ptrdiff_t{Listpack::kPrefetchedBytes} - 64; at += 64)
     prefetch_line(at);
 }
 
-void prefetch_matches(const FlatTable& table, std::string_view name) {
+void FlatTable::prefetch_matches(std::string_view name) const {
   constexpr ptrdiff_t kTypicalRecord = 32;  // It may end in the next cache line.
-  const FlatArrays arrays(table);
-  const std::string_view tags(reinterpret_cast<const char*>(arrays.tags), table.size());
+  const std::string_view all(reinterpret_cast<const char*>(tags()), size());
   const auto tag = static_cast<char>(tag_of(name));
-  for (size_t index = tags.find(tag); index != std::string_view::npos; index = tags.find(tag, index + 1)) {
-    const uint8_t* const record =
-        arrays.records + listpack::load_word<uint16_t>(arrays.offsets + index * sizeof(uint16_t));
-    prefetch_line(record);
-    prefetch_line(record + std::min(kTypicalRecord, arrays.trailer - record));
-    if (index < table.ordered()) prefetch_line(arrays.words + index * sizeof(int64_t));
+  for (size_t index = all.find(tag); index != std::string_view::npos; index = all.find(tag, index + 1)) {
+    const uint8_t* const match = record(index);
+    prefetch_line(match);
+    prefetch_line(match + std::min(kTypicalRecord, trailer() - match));
+    if (index < ordered()) prefetch_line(words() + index * kWordBytes);
   }
 }
 

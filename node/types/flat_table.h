@@ -83,6 +83,9 @@ class FlatTable {
     const ptrdiff_t end = bytes_ > Listpack::kPrefetchedBytes ? bytes_ - ptrdiff_t{Listpack::kPrefetchedBytes} : 0;
     for (ptrdiff_t at = bytes_ - 1; at >= end; at -= 64) touch(data_ + at);
   }
+  // These prefetch the rest of what a search in a large table reads. Each reads what the step before has prefetched.
+  void prefetch_index() const;
+  void prefetch_matches(std::string_view name) const;
   // Moves the block if it lies in a sparse slab.
   void compact(Compaction& work);
 
