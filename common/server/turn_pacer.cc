@@ -1,5 +1,6 @@
 #include "common/server/turn_pacer.h"
 
+#include <cmath>
 #include <utility>
 
 namespace holdfast::server {
@@ -12,14 +13,12 @@ constexpr int kMinBatch = 4;              // An interval must be long enough to 
 constexpr int kHandoffsPerInterval = 10;  // A longer interval would save less than a tenth of the executor's time.
 constexpr Micros kMinPause{20};           // A shorter pause costs more than it saves.
 
-constexpr uint32_t kWindowsPerTrial = 12;  // One of them tries the choice that seems worse.
-constexpr double kToleratedLoss = 0.04;    // of throughput
-constexpr double kLargestChange = 0.25;    // A larger one has another cause.
+constexpr double kRequiredGain = 0.04;   // Without more throughput, pauses only add latency.
+constexpr double kLargestChange = 0.25;  // A larger one has another cause.
 constexpr double kAveragedChanges = 16;
 
-// A few threads that rotate through a pool of connections look like many clients, but nearly stop during a trial.
-constexpr double kHeavyLoss = 0.18;
-constexpr uint32_t kWindowsPerCostlyTrial = 60;
+// A trial is a window that makes the choice that seems worse. The worse it seems, the more it costs, and the rarer it is.
+double windows_per_trial(double gain) { return 8 + 250 * std::abs(gain - kRequiredGain); }
 
 }  // namespace
 
@@ -38,13 +37,13 @@ void TurnPacer::next_window(Instant now, Nanos max_interval) {
   const Nanos length = now - window_.began;
   crowded_ = std::cmp_greater_equal(window_.reads / window_.reads_of_busiest, kMinBatch * kTurnsPerRequest);
   compare_throughput(length);
-  const uint32_t period = gain_ > -kHeavyLoss ? kWindowsPerTrial : kWindowsPerCostlyTrial;
-  const bool harmless = gain_ > -kToleratedLoss, trial = (window_.number + 1) % period == 0;
-  const Nanos interval = harmless != trial ? choose_interval(length, max_interval) : Nanos(0);
+  const bool helpful = gain_ > kRequiredGain, trial = window_.number - last_trial_ >= windows_per_trial(gain_);
+  if (trial) last_trial_ = window_.number;
+  const Nanos interval = helpful != trial ? choose_interval(length, max_interval) : Nanos(0);
   window_ = {.number = window_.number + 1, .began = now, .interval = interval};
 }
 
-// Clients that are limited by their round trips send less when they are paced. Only a comparison reveals that.
+// Pacing raises the throughput if CPU time limits it, and lowers it if round trips do. Only a comparison tells which.
 void TurnPacer::compare_throughput(Nanos length) {
   const bool paced = window_.interval > Nanos(0), interrupted = length > 2 * kWindow;
   const double rate = interrupted ? 0 : window_.reads / static_cast<double>(length.count());

@@ -52,9 +52,10 @@ class TurnPacer {
   bool crowded_ = false;
   Instant resumed_{};  // after the previous turn and its pause
 
-  bool was_paced_ = false;  // the previous window
-  double last_rate_ = 0;    // of its reads; 0 if it is unsuitable for a comparison
-  double gain_ = 0;         // a moving average of the relative change in throughput that pacing causes
+  uint32_t last_trial_ = 0;  // the number of the window before it
+  bool was_paced_ = false;   // the previous window
+  double last_rate_ = 0;     // of its reads; 0 if it is unsuitable for a comparison
+  double gain_ = 0;          // a moving average of the relative change in throughput that pacing causes
 };
 
 }  // namespace holdfast::server

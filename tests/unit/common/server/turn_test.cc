@@ -52,7 +52,7 @@ TEST_P(ServerTest, PausesOnlyBetweenTurnsWithExpensiveHandoffsForManyClients) {
     server_.on_turn_end([&] { clock_.advance(std::exchange(executed, false) ? handoff : Micros(0)); });
     clock_.advance(Seconds(1));
     server_.stats.turn_pauses = 0;
-    for (size_t i = 0; i < 450; ++i) {
+    for (size_t i = 0; i < 4400; ++i) {  // This is long enough to include one of the pacer's trials.
       clock_.advance(Micros(50) - handoff);
       send(clients[i % senders], "NEST\r\n");
       run();
