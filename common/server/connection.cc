@@ -608,6 +608,7 @@ void Connection::writable() {
   if (const size_t count = socket_.take_sent_of_loan(); count > 0 && !leaving) {
     sent_in_batch(count);
     if (output_bytes() == 0 && !being_written()) restart_output();
+    server_.client_memory.count(*this);  // Otherwise other clients could be evicted for output that has been sent.
   }
   turn_.flush_soon(*this);
 }

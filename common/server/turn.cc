@@ -286,8 +286,9 @@ void Turn::release_gate(uint64_t offset) {
   if (!server_.gate().release(offset)) return;
   posts_orders_ = true;
   if (io_threads() == nullptr) send_batch_.send(at_gate_);
-  std::erase_if(at_gate_, [](Connection* connection) {
+  std::erase_if(at_gate_, [this](Connection* connection) {
     connection->flush();
+    server_.client_memory.count(*connection);
     connection->listed.at_gate = connection->waits_at_gate();
     return !connection->listed.at_gate;
   });

@@ -1,9 +1,11 @@
 """Long strings, which replies share with the dataset and which SET overwrites in place."""
 
+import contextlib
 import socket
 
 import pytest
 
+from differential import Bare
 from harness import Workspace, poll
 
 pytestmark = pytest.mark.ours
@@ -48,6 +50,24 @@ def test_a_client_that_does_not_read_is_still_evicted(space: Workspace) -> None:
         client.set("k", "a" * SIZE)
         reader.sendall(b"GET k\r\n" * 1000)
         poll(lambda: client.info("stats")["evicted_clients"] == 1, 20, "the client is evicted")
+
+
+@pytest.mark.parametrize("conf", ["io-threads 2\n", "appendonly yes\nappendfsync always\n"], ids=["threads", "gate"])
+def test_a_value_that_has_been_sent_evicts_no_reader(space: Workspace, conf: str) -> None:
+    node = space.node("node", CONF + conf + "maxmemory-clients 4mb\n")
+    value = b"a" * 200_000
+    with node.client() as client, contextlib.ExitStack() as ends:
+        client.set("k", value)
+        readers = [ends.enter_context(contextlib.closing(Bare(node.port))) for _ in range(40)]
+        for _ in range(3):
+            # The pause puts all replies into one turn.
+            client.execute_command("CLIENT", "PAUSE", 600_000, "WRITE")
+            for reader in readers:
+                reader.send("GETEX", "k", "EX", 1000)
+            poll(lambda: client.info("clients")["blocked_clients"] == len(readers), 20, "all readers wait")
+            client.execute_command("CLIENT", "UNPAUSE")
+            assert all(reader.read() == ("$", value) for reader in readers)
+            assert client.info("stats")["evicted_clients"] == 0
 
 
 def test_the_command_log_counts_shared_values(space: Workspace) -> None:
