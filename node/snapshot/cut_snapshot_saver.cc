@@ -69,6 +69,7 @@ Result<> CutSnapshotSaver::start(const SnapshotRequest& request, OnFinished on_f
   on_finished_ = std::move(on_finished);
   cancelled_ = false;
   preserved_bytes_ = 0;
+  handed_bytes_ = 0;
   started_ = looked_at_ = sleepless_until_ = clock_.now();
   cpu_then_ = slept_ = Nanos(0);
   starvation_.emplace(started_);
@@ -87,6 +88,7 @@ std::optional<SnapshotPurpose> CutSnapshotSaver::running() const {
 
 bool CutSnapshotSaver::step(Instant until) {
   if (!writer_ || writer_->done()) return false;
+  collect_written();
   if (cut_ && writer_->queue().waiting() < kQueue) {
     copy(until);
     if (cut_) return true;
@@ -102,9 +104,7 @@ bool CutSnapshotSaver::step(Instant until) {
 }
 
 void CutSnapshotSaver::copy(Instant until) {
-  ChunkQueue& queue = writer_->queue();
-  while (auto chunk = queue.used()) cut_->out().give_back(std::move(*chunk));
-  const bool all = cut_->step(clock_, until, kQueue - queue.waiting());
+  const bool all = cut_->step(clock_, until, kQueue - writer_->queue().waiting());
   if (!all) return hand_over(cut_->out(), false);
   preserved_bytes_ = cut_->preserved_bytes();
   rest_ = std::move(cut_->out());
@@ -116,7 +116,20 @@ void CutSnapshotSaver::copy(Instant until) {
 // Hands over chunks while the queue has room. The rest stays in `records`.
 void CutSnapshotSaver::hand_over(RecordStream& records, bool all) {
   ChunkQueue& queue = writer_->queue();
-  while (queue.has_room() && (records.full_chunks() > 0 || (all && !records.empty()))) queue.push(records.take());
+  while (queue.has_room() && (records.full_chunks() > 0 || (all && !records.empty()))) {
+    collect_written();  // The queue keeps only a limited number of them.
+    Chunk chunk = records.take();
+    handed_bytes_ += chunk.capacity;
+    queue.push(std::move(chunk));
+  }
+}
+
+// Reuses or frees the chunks that the writer has finished.
+void CutSnapshotSaver::collect_written() {
+  while (auto chunk = writer_->queue().used()) {
+    handed_bytes_ -= chunk->capacity;
+    if (cut_) cut_->out().give_back(std::move(*chunk));
+  }
 }
 
 void CutSnapshotSaver::drop_records() {
@@ -126,8 +139,8 @@ void CutSnapshotSaver::drop_records() {
 
 size_t CutSnapshotSaver::held_bytes() const {
   if (!writer_) return 0;
-  const size_t records = cut_ ? cut_->held_bytes() : rest_ ? rest_->bytes() : 0;
-  return records + writer_->queue().waiting() * Chunk::kBytes;
+  const size_t records = cut_ ? cut_->held_bytes() : rest_ ? rest_->memory_bytes() : 0;
+  return records + handed_bytes_;
 }
 
 bool CutSnapshotSaver::sleep_for_writer(Instant until) {

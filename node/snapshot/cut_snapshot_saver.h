@@ -64,6 +64,7 @@ class CutSnapshotSaver final : public SnapshotSaver {
 
   void copy(Instant until);
   void hand_over(RecordStream& records, bool all);
+  void collect_written();
   void drop_records();
   bool sleep_for_writer(Instant until);
   void look_at_writer();
@@ -77,6 +78,7 @@ class CutSnapshotSaver final : public SnapshotSaver {
   std::unique_ptr<SnapshotCut> cut_;
   std::optional<RecordStream> rest_;  // what the cut leaves if the queue has no room
   std::unique_ptr<SnapshotWriter> writer_;
+  size_t handed_bytes_ = 0;  // the memory of the chunks in its queue, whether they are written or not
   std::vector<std::unique_ptr<SnapshotWriter>> abandoned_;  // until their threads end
   SnapshotPurpose purpose_ = SnapshotPurpose::rdb_file;
   OnFinished on_finished_;

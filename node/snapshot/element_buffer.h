@@ -12,6 +12,7 @@
 #include <string>
 #include <string_view>
 
+#include "common/memory/allocation.h"
 #include "node/snapshot/snapshot_format.h"
 
 namespace holdfast::node {
@@ -24,7 +25,8 @@ class ElementBuffer {
     const Head head{element.name.size(), element.value.size(), element.score, element.expires_ms};
     const size_t needed = sizeof head + element.name.size() + element.value.size();
     if (blocks_.empty() || blocks_.back().size() + needed > blocks_.back().capacity()) {
-      blocks_.emplace_back().reserve(std::max(kBlockBytes, needed + 1) - 1);  // leaves a byte for the terminating zero
+      const size_t block = allocation_size(std::max(kBlockBytes, needed + 1));
+      blocks_.emplace_back().reserve(block - 1);  // leaves a byte for the terminating zero
       bytes_ += blocks_.back().capacity();
     }
     blocks_.back().append(reinterpret_cast<const char*>(&head), sizeof head).append(element.name).append(element.value);

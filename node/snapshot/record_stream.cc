@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "common/base/assert.h"
+#include "common/memory/allocation.h"
 
 namespace holdfast::node {
 
@@ -44,7 +45,7 @@ char* RecordStream::reserve(size_t bytes) {
       current_ = std::move(spares_.back());
       spares_.pop_back();
     } else {
-      const size_t capacity = std::max(bytes, Chunk::kBytes);
+      const size_t capacity = allocation_size(std::max(bytes, Chunk::kBytes));
       current_ = {std::make_unique_for_overwrite<char[]>(capacity), 0, capacity};
     }
   }
@@ -57,6 +58,7 @@ void RecordStream::seal() {
   open_bytes_ = nullptr;
   if (current_.size == 0) return;
   full_bytes_ += current_.size;
+  full_capacity_ += current_.capacity;
   full_.push_back(std::exchange(current_, {}));
 }
 
@@ -124,6 +126,7 @@ Chunk RecordStream::take() {
   Chunk chunk = std::move(full_.front());
   full_.pop_front();
   full_bytes_ -= chunk.size;
+  full_capacity_ -= chunk.capacity;
   return chunk;
 }
 
@@ -139,6 +142,7 @@ void RecordStream::append(RecordStream&& other) {
   other.seal();
   for (Chunk& chunk : other.full_) full_.push_back(std::move(chunk));
   full_bytes_ += std::exchange(other.full_bytes_, 0);
+  full_capacity_ += std::exchange(other.full_capacity_, 0);
   other.full_.clear();
   db_ = std::exchange(other.db_, -1);
 }

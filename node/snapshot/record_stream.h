@@ -51,6 +51,8 @@ class RecordStream final : public RdbOutput {
 
   // Returns the number of bytes in all chunks.
   size_t bytes() const { return full_bytes_ + current_.size; }
+  // Returns the memory of all chunks, including their unused ends and the spare ones.
+  size_t memory_bytes() const { return full_capacity_ + current_.capacity + spares_.size() * Chunk::kBytes; }
   bool empty() const { return bytes() == 0; }
   size_t full_chunks() const { return full_.size(); }
   // Removes and returns the oldest full chunk, or the current one if none is full. Requires !empty().
@@ -69,7 +71,7 @@ class RecordStream final : public RdbOutput {
   Chunk current_;
   std::deque<Chunk> full_;
   std::vector<Chunk> spares_;
-  size_t full_bytes_ = 0;
+  size_t full_bytes_ = 0, full_capacity_ = 0;
   int db_ = -1;
   char* open_bytes_ = nullptr;  // the length of the last record if that is a `bytes` record, else null
 };

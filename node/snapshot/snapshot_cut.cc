@@ -44,7 +44,7 @@ SnapshotCut::~SnapshotCut() {
 }
 
 size_t SnapshotCut::held_bytes() const {
-  size_t bytes = out_.bytes() + aside_.bytes() + held_large_ + held_sequences_;
+  size_t bytes = out_.memory_bytes() + aside_.memory_bytes() + held_large_ + held_sequences_;
   for (const auto& database : databases_) bytes += database->own_ ? database->own_->memory_bytes() : 0;
   return bytes;
 }

@@ -10,7 +10,7 @@ import pytest
 import redis
 
 import tiers
-from harness import SLOW, poll
+from harness import SLOW, Workspace, poll
 
 MEGABYTE = 1 << 20
 CONF = 'save ""\nlatency-tracking no\nenable-debug-command yes\nrepl-diskless-sync-delay 0\n'
@@ -145,6 +145,21 @@ def test_what_a_snapshot_holds_of_lists_and_streams_evicts_nothing(space):
             client.set(f"grown:{i}", "x" * MEGABYTE)
         assert 2 <= client.info("stats")["evicted_keys"] <= 9
         assert client.info("persistence")["rdb_bgsave_in_progress"] == 1
+
+
+@pytest.mark.parametrize("size", [8000, 90_000, 132_000])
+def test_values_that_are_overwritten_during_a_snapshot_evict_nothing(space: Workspace, size: int) -> None:
+    """The smallest values fill the snapshot's buffers completely, and the others leave much of them unused."""
+    node = space.node("node", CONF + "maxmemory-policy allkeys-lru\n")
+    fill = "for i = 1, ARGV[1] do redis.call('HSET', i, 'field', ARGV[2]) end"
+    keys = 48 * MEGABYTE // size
+    with node.client() as client:
+        client.eval(fill, 0, keys, "a" * size)
+        client.config_set("maxmemory", client.info("memory")["used_memory"] + 4 * MEGABYTE)
+        client.config_set("rdb-key-save-delay", 500_000 // keys)
+        client.pipeline(transaction=False).bgsave().eval(fill, 0, keys, "b" * size).execute()
+        poll(lambda: client.info("persistence")["rdb_bgsave_in_progress"] == 0, 60, "the snapshot ends", 0.005)
+        assert client.dbsize() == keys
 
 
 def test_used_memory_is_exact_between_two_requests(space):

@@ -394,7 +394,7 @@ TEST_F(NodeTest, ASnapshotTellsAtOnceWhatListsAndStreamsLeaveToIt) {
 
   const StepClock clock;
   while (!cut.step(clock, clock.now() + Seconds(1), SIZE_MAX)) continue;
-  EXPECT_EQ(cut.held_bytes(), cut.out().bytes());
+  EXPECT_EQ(cut.held_bytes(), cut.out().memory_bytes());
 }
 
 }  // namespace
