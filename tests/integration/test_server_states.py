@@ -27,6 +27,7 @@ ALL = os.environ.get("HOLDFAST_STATES") == "all"
 PATIENCE = 0.2 * SLOW  # for an answer, before the next request comes
 
 # What the generators of data commands do not make. "PRIMARY" is a port where nobody listens.
+# Commands that Redis 7.0 lacks must not change keys that the others use.
 OTHERS = """
 ACL CAT|ACL DELUSER nobody|ACL DRYRUN default GET text|ACL GENPASS|ACL GETUSER default|ACL LIST|ACL LOG|ACL SETUSER somebody on|
 ACL DELUSER somebody|ACL USERS|ACL WHOAMI|ASKING|AUTH wrong|BGREWRITEAOF|BGSAVE SCHEDULE|CLIENT GETNAME|CLIENT ID|CLIENT INFO|
@@ -37,7 +38,7 @@ FCALL f 0|FCALL_RO f 0|FUNCTION LIST|FUNCTION FLUSH|HELLO|HELLO 3|INFO|INFO ever
 MEMORY STATS|MEMORY PURGE|MIGRATE 127.0.0.1 PRIMARY text 0 50|MODULE LIST|MONITOR|OBJECT ENCODING text|PFSELFTEST|PING|PSUBSCRIBE p*|
 PSYNC ? -1|PUBLISH c x|PUBSUB CHANNELS|PUNSUBSCRIBE|QUIT|READONLY|READWRITE|REPLCONF capa eof|RESET|ROLE|SAVE|SCRIPT EXISTS abc|
 SCRIPT FLUSH|SCRIPT KILL|SELECT 1|SELECT 99|SLOWLOG GET|SLOWLOG RESET|SPUBLISH c x|SSUBSCRIBE c|SUBSCRIBE c|SUNSUBSCRIBE|SWAPDB 1 2|
-SYNC|TIME|UNSUBSCRIBE|UNWATCH|WAIT 0 10|WAITAOF 0 0 10|WATCH text|MULTI|EXEC|DISCARD|DELEX text|NOSUCH|
+SYNC|TIME|UNSUBSCRIBE|UNWATCH|WAIT 0 10|WAITAOF 0 0 10|WATCH text|MULTI|EXEC|DISCARD|DELEX text IFEQ other|NOSUCH|
 JSON.SET document $ [1]|JSON.ARRAPPEND document $ 2|JSON.GET document|BF.ADD filter a|BF.EXISTS filter a|
 SITE HELLO x|SITE WAIT 10|SITE JOIN x|SITE FORGET x
 """
@@ -80,9 +81,9 @@ def requests(server):
 class Asked:
     """One connection with one request: what a user of redis-cli would see."""
 
-    def __init__(self, port, words):
+    def __init__(self, port, words, *then):
         self.link = Bare(port, 5 * SLOW)
-        self.link.send(*words)
+        self.link.send_all([words, *then])
         self.answer = None
         self.unknown = False  # the server has no such command or option
 
@@ -201,28 +202,33 @@ def test_requests_leave_a_server_as_it_is(space, state):
 
 
 def give(bed, order):
-    """The answers to an order and, as sentinels send it, to CONFIG REWRITE behind a change of role."""
+    """Returns the request for an order, or None for a signal."""
     if order.startswith("SIG"):
         bed.node.signal(getattr(signal, order))
-        return []
-    orders = [order.replace("PRIMARY", str(bed.node.port + 1)).split()]
-    if order.startswith(FOLLOW):
-        orders.append(["CONFIG", "REWRITE"])
-    return ask(bed.node.port, orders)
+        return None
+    # Sentinels pipeline CONFIG REWRITE too. A separate request would be too late for a node whose shutdown waited for its replicas.
+    then = [["CONFIG", "REWRITE"]] if order.startswith(FOLLOW) else []
+    asked = Asked(bed.node.port, order.replace("PRIMARY", str(bed.node.port + 1)).split(), *then)
+    asked.wait(PATIENCE)
+    return asked
 
 
 @pytest.mark.ours
 @pytest.mark.parametrize("state, order", sample(itertools.product(STATES, ORDERS), 4))
 def test_an_order_is_carried_out_or_refused(space, state, order):
     bed = Bed(space, HOLDFAST, "appendonly yes\n")
+    ends = order in ("SIGTERM", "SIGINT")
     with contextlib.suppress(redis.RedisError, OSError), STATES[state](bed):
         bed.ordered = True
         asked = give(bed, order)
-    answers = [one.wait(5 * SLOW) for one in asked]
-    if order.startswith(FOLLOW) and answers[0] == "":
+        if ends and state == "disk_is_full":
+            bed.node.wait_log("Error trying to save the DB, can't exit")
+            ends = False
+    answer = asked and asked.wait(5 * SLOW)
+    if order.startswith(FOLLOW) and answer == "":
         bed.role = "master" if "NO ONE" in order else "slave"
-        assert answers[1] == ""
-    ends = order in ("SIGTERM", "SIGINT") or (order.startswith("SHUTDOWN") and answers == ["closed"])
+        assert asked.link.read() == ("+", b"OK")
+    ends |= order.startswith("SHUTDOWN") and answer == "closed"
     if ends or state == "waits_to_shut_down":
         assert bed.node.wait_exit() == 0
     else:
