@@ -32,6 +32,10 @@ Verdict judge_stale_site(const Comparison& c) {
 Verdict judge_same_dataset(const Comparison& c) {
   const Report known = c.own.report_of(c.peer);
   const uint64_t incarnation = c.own.standing_of(c.own.name).incarnation;
+  // Even a cache restarts with the RDB file of its last full sync, which may be from before the peer joined.
+  const bool missed_join =
+      known.standing.incarnation < c.theirs.incarnation && c.theirs.receiver.is_member_as(incarnation);
+  if (c.cache && missed_join && c.own.round < c.theirs.round - 1) return judge_stale_site(c);
   if (!known.standing.is_member_as(c.theirs.incarnation) || !c.theirs.receiver.is_member_as(incarnation)) {
     const bool is_news =
         known.standing.incarnation < c.theirs.incarnation || c.theirs.receiver.incarnation < incarnation;

@@ -227,6 +227,19 @@ def test_a_site_that_starts_from_its_backup_syncs(space: Workspace, persistence:
         assert virginia.info()["site_syncs"] == 1 and paris("GET", "deleted") is None
 
 
+def test_a_cache_syncs_if_its_file_is_from_before_the_peer_joined(space: Workspace) -> None:
+    with Sites(space, CACHE + "site-start-timeout 60000\n") as sites:
+        paris, virginia = delete_after_backup(sites)
+        virginia("SITE", "FORGET", "paris")
+        sites.wait_state("diverged")
+        paris("SITE", "JOIN", "virginia")
+        sites.wait_linked()
+        assert paris("SITE", "WAIT", 0) == 1
+        start_from_backup(virginia)
+        sites.wait_linked()
+        assert virginia.info()["site_syncs"] == 1 and virginia("GET", "deleted") is None
+
+
 @pytest.mark.parametrize("stale", [tiers.long(False), True], ids=["clean", "stale"])
 def test_all_sites_restart_from_rdb_files(space: Workspace, stale: bool) -> None:
     with Sites(space, "site-start-timeout 60000\n", paris="node", virginia="node", tokyo="node") as sites:
