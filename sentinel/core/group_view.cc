@@ -94,6 +94,11 @@ std::optional<StrictView> strict_view_of(const MonitoredPrimary& p) {
   view.keepers = record.keepers.size();
   view.keepers_up = live_keepers(p, record);
   view.is_keeper = record.has_keeper(p.strict->keeper);
+  // The advice changes as nodes return, so it is not part of +strict-wait, which stays in the server log.
+  const bool primary_serves = info && !p.node->s_down && info->serves();
+  if (!view.missing.empty() && !primary_serves && view.voters_up < view.voters_needed) {
+    view.missing += ". " + advice_without_voters(p);
+  }
   return view;
 }
 

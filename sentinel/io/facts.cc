@@ -1,6 +1,7 @@
 #include "sentinel/io/facts.h"
 
 #include <algorithm>
+#include <optional>
 #include <span>
 
 namespace holdfast::sentinel {
@@ -79,7 +80,9 @@ AwaitedFacts facts_of(const AwaitedData& awaited, Instant now, WallTime wall) {
 }
 
 // Both offsets as the primary had them at one moment; else, if it does not list the replica, each as of its own last INFO.
-uint64_t lag_of(const InstanceFacts& replica, const Endpoint& as_called, const InstanceFacts& primary) {
+// Returns nothing if this sentinel has never seen the primary's offset, because every replica would look up to date.
+std::optional<uint64_t> lag_of(const InstanceFacts& replica, const Endpoint& as_called, const InstanceFacts& primary) {
+  if (primary.condition == nullptr && primary.offset == 0) return std::nullopt;
   if (primary.condition != nullptr && primary.connected) {
     const auto& listed = primary.condition->replicas;
     const auto found = std::ranges::find(listed, as_called, &metrics::NodeCondition::Replica::address);

@@ -172,7 +172,7 @@ std::string strict_phrase(const StrictView& strict) {
   } else if (strict.state == "fenced") {
     text = "Writes are waiting for a failover to complete.";
   } else if (strict.state == "starting") {
-    text = strict.voters == 0 ? "Strict mode has not started yet." : "The primary has restarted without its data.";
+    text = strict.voters == 0 ? "Strict mode has not started yet." : "The primary has restarted and lost its vote.";
   } else {
     text = "No acknowledged write will be discarded.";
   }

@@ -215,10 +215,8 @@ Result<> Fencing::is_possible(const MonitoredPrimary& p, const FailoverOrder& or
   }
   if (there >= needed) return {};
   return fail(
-      "NOGOODSLAVE {} of the {} voters can be reached, and {} are needed: the others may have the newest data. "
-      "Start one of them (one that has crashed may come back as a new voter), or see what SENTINEL FAILOVER {} "
-      "TO ip port ACCEPT-LOSS would lose",
-      there, record.voters.size(), needed, p.name);
+      "NOGOODSLAVE {} of the {} voters can be reached, and {} are needed: the others may have the newest data. {}",
+      there, record.voters.size(), needed, advice_without_voters(p));
 }
 
 void Fencing::begin(Step& step, MonitoredPrimary& p) {

@@ -1,5 +1,8 @@
 #include "sentinel/core/monitored/strict_copies.h"
 
+#include <fmt/format.h>
+
+#include <algorithm>
 #include <set>
 #include <string_view>
 #include <tuple>
@@ -45,6 +48,34 @@ std::string_view verdict_of(const MonitoredPrimary& p, const Node& node, const N
   if (node.has_bad_disk() && !chosen->has_bad_disk()) return "disk-fails";
   if (leaves_site(p, node) && !leaves_site(p, *chosen)) return "other-site-name";
   return node.info.priority == chosen->info.priority ? "higher-runid" : "lower-priority";
+}
+
+bool has_writes_of(const NodeInfo& own, const NodeInfo& other) {
+  const History& theirs = other.member->identity.history;
+  return (other.keys == 0 && theirs.written == 0) || own.member->identity.history.descends_from(theirs);
+}
+
+// A crash loses a voter's position, and offsets alone would favor a replaced primary with uncommitted writes.
+bool is_as_new_as(const NodeInfo& own, const NodeInfo& other) {
+  return has_writes_of(own, other) ||
+         (!has_writes_of(other, own) && own.member->identity.epoch > other.member->identity.epoch);
+}
+
+// Returns the reachable member with the newest data, or null if the members cannot be compared yet.
+const Node* newest_reachable_member(const MonitoredPrimary& p) {
+  std::vector<const Node*> members;
+  bool comparable = true;
+  for_each_member(p, [&](const Node& node) {
+    if (node.is_follower || node.belongs_to_other_group || !node.command.up() || !node.responds()) return;
+    comparable &= node.info_current && !node.info.loading && node.info.member;
+    members.push_back(&node);
+  });
+  if (!comparable) return nullptr;
+  const auto newest = std::ranges::find_if(members, [&](const Node* node) {
+    return can_be_fenced(*node) && node->info.strict->votes && !is_twin(p, *node) &&
+           std::ranges::all_of(members, [&](const Node* other) { return is_as_new_as(node->info, other->info); });
+  });
+  return newest == members.end() ? nullptr : *newest;
 }
 
 }  // namespace
@@ -115,6 +146,15 @@ const Node* next_in_strict_mode(const MonitoredPrimary& p) {
     if (best == nullptr || preference(p, *replica) < preference(p, *best)) best = replica.get();
   }
   return left.size() >= fences_needed(record.voters.size()) ? best : nullptr;
+}
+
+std::string advice_without_voters(const MonitoredPrimary& p) {
+  const Node* newest = newest_reachable_member(p);
+  return fmt::format(
+      "A node can lose its vote in a crash. Start all nodes that you can, and wait until they have loaded their data. If "
+      "the group still waits, promote the reachable node with the newest data, which discards any writes that it is "
+      "missing: SENTINEL FAILOVER {} TO {} ACCEPT-LOSS",
+      p.name, newest == nullptr ? "ip port" : fmt::format("{} {}", newest->address.host, newest->address.port));
 }
 
 std::vector<CandidateVerdict> judge_copies(const MonitoredPrimary& p, const Node* chosen) {

@@ -3,6 +3,7 @@
 #pragma once
 
 #include <optional>
+#include <string>
 #include <vector>
 
 #include "sentinel/core/monitored/monitored_primary.h"
@@ -40,6 +41,9 @@ size_t reachable_voters(const MonitoredPrimary& p, const GroupRecord& record);
 
 // Returns the replica that would be promoted if the primary died now; null if too few voters or keepers are left.
 const Node* next_in_strict_mode(const MonitoredPrimary& p);
+
+// Returns what an operator can do if too few voters remain. It names the node with the newest data, if that is known.
+std::string advice_without_voters(const MonitoredPrimary& p);
 
 // Returns a verdict on each replica, sorted by address. `chosen` is the one to promote, or null.
 std::vector<CandidateVerdict> judge_copies(const MonitoredPrimary& p, const Node* chosen);
