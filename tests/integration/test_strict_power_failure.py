@@ -64,3 +64,14 @@ def test_replicas_of_an_unknown_primary_do_not_look_up_to_date(space: Workspace)
     present = [member.start() for member in EverysecGroup(space).members[:2]]
     row = poll(lambda: re.search(rf"^127.0.0.1:{present[0].node.port} .*", status_of(present[0]), re.M), 20, "the node is listed", 0.2)
     assert re.split(r"\s{2,}", row.group())[3] == "-"
+
+
+def test_an_empty_member_gives_no_backup_until_it_has_joined(space: Workspace) -> None:
+    group = EverysecGroup(space)
+    first = group.members[0].start()
+    first.node.wait_log("Ready to accept connections")
+    assert "LOADING" in first.node.cli("--rdb", space.folder / "backup.rdb")
+    for member in group.members[1:]:
+        member.start()
+    for member in {group.wait_settled(), first}:
+        assert "finished with success" in member.node.cli("--rdb", space.folder / "backup.rdb")
