@@ -1,9 +1,18 @@
 # The simulators and the kit that they share. See docs/internals/simulators.md.
 
+# Unlike the other tests, the simulators run for hours, so a release build optimizes them like the product.
+if(CMAKE_CXX_FLAGS_RELWITHDEBINFO MATCHES "-O2")
+  add_compile_options($<$<CONFIG:RelWithDebInfo>:-O2>)
+endif()
+# GCC crashes on a precompiled header from another optimization level.
+add_library(holdfast_pch_simulation OBJECT ../support/pch.cc)
+target_link_libraries(holdfast_pch_simulation PUBLIC holdfast_flags GTest::gtest GTest::gmock)
+target_precompile_headers(holdfast_pch_simulation PRIVATE ../support/pch.h)
+
 function(simulation_library name)
   cmake_parse_arguments(ARG "" "" "SOURCES;LIBRARIES" ${ARGN})
   add_library(${name} STATIC ${ARG_SOURCES})
-  target_precompile_headers(${name} REUSE_FROM holdfast_pch_test)
+  target_precompile_headers(${name} REUSE_FROM holdfast_pch_simulation)
   target_link_libraries(${name} PUBLIC ${ARG_LIBRARIES})
 endfunction()
 
@@ -12,7 +21,7 @@ function(simulator name directory)
   file(GLOB sources CONFIGURE_DEPENDS RELATIVE ${CMAKE_CURRENT_SOURCE_DIR} ${directory}/*.cc)
   list(REMOVE_ITEM sources ${sentinel_sources} ${site_sources})
   add_executable(test_${name} ${sources})
-  target_precompile_headers(test_${name} REUSE_FROM holdfast_pch_test)
+  target_precompile_headers(test_${name} REUSE_FROM holdfast_pch_simulation)
   target_link_libraries(test_${name} PRIVATE simulation_kit ${ARGN} GTest::gtest_main)
   gtest_discover_tests(test_${name} ${discovery} TEST_PREFIX ${name}. PROPERTIES TIMEOUT 3600)
 endfunction()
