@@ -32,12 +32,14 @@ def pytest_configure(config):
     config.addinivalue_line("markers", "ours: needs something that only Holdfast has")
     config.addinivalue_line("markers", "ci: runs only in CI and in the long tier")
     config.addinivalue_line("markers", "long: runs only in the long tier")
+    config.addinivalue_line("markers", "undivided: depends on other tests of its file, so --part puts all of them in part 1")
 
 
 def pytest_collection_modifyitems(config, items):
     items.sort(key=lambda item: SLOW_FILES.index(item.path.name) if item.path.name in SLOW_FILES else len(SLOW_FILES))
     part, parts = map(int, config.getoption("--part").split("/"))
-    wanted = list(filter(tiers.includes, items))[part - 1::parts]
+    wanted = [item for index, item in enumerate(filter(tiers.includes, items))
+              if part == (1 if item.get_closest_marker("undivided") else index % parts + 1)]
     config.hook.pytest_deselected(items=list(set(items) - set(wanted)))
     items[:] = wanted
 

@@ -17,7 +17,7 @@ from sites import Sites
 from test_newest_data import wait_seen
 from test_node_troubles import NODE, watch
 
-pytestmark = pytest.mark.ours
+pytestmark = [pytest.mark.ours, pytest.mark.undivided]
 
 SECRET = "secret"
 BOARD = json.loads((ROOT / "deploy/grafana/holdfast.json").read_text())
