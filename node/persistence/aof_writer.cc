@@ -13,6 +13,7 @@
 #include "common/base/text.h"
 #include "common/log/background.h"
 #include "common/log/log.h"
+#include "common/memory/allocation.h"
 #include "common/memory/usage.h"
 #include "common/process/helper_thread.h"
 #include "common/process/urgency.h"
@@ -30,6 +31,9 @@ constexpr Nanos kRoomInterval = Seconds(1);  // between tries to write what foun
 constexpr Nanos kBetweenComplaints = Seconds(60);
 constexpr int kLooks = 4;                    // at the log threads, within kPatience
 constexpr size_t kKeptBuffer = 1024 * 1024;  // if a large turn grew a buffer beyond this, its memory is freed
+
+// The allocator rounds a buffer up by as much as a quarter, which would otherwise count toward maxmemory.
+size_t buffer_memory(const resp::GatheredText& buffer) { return allocation_size(buffer.capacity() + 1); }
 
 }  // namespace
 
@@ -248,8 +252,8 @@ std::optional<Error> AofWriter::last_error() const {
 
 uint64_t AofWriter::buffered_bytes() const {
   const std::lock_guard lock(mutex_);
-  uint64_t bytes = buffer_.capacity() + busy_bytes_;
-  for (const Job& job : jobs_) bytes += job.bytes.capacity();
+  uint64_t bytes = buffer_memory(buffer_) + busy_bytes_;
+  for (const Job& job : jobs_) bytes += buffer_memory(job.bytes);
   return bytes;
 }
 
@@ -494,16 +498,18 @@ void AofWriter::work(std::unique_lock<std::mutex>& lock) {
 void AofWriter::work_off_job(std::unique_lock<std::mutex>& lock) {
   Job job = std::move(jobs_.front());
   jobs_.pop_front();
-  const uint64_t bytes = job.bytes.capacity();
+  const uint64_t bytes = buffer_memory(job.bytes);
   ++busy_;
   busy_bytes_ += bytes;
   const bool changed = perform(job, lock);
   --busy_;
-  busy_bytes_ -= bytes;
   lock.unlock();
   job = {};
   if (changed && notify_) notify_();
+  // The assignment keeps the buffer. It must be freed before it leaves buffered_bytes(), or it counts toward maxmemory.
+  std::string().swap(job.bytes.text);
   lock.lock();
+  busy_bytes_ -= bytes;
 }
 
 void AofWriter::work_aside(std::unique_lock<std::mutex>& lock) {

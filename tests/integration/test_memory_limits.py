@@ -162,6 +162,17 @@ def test_values_that_are_overwritten_during_a_snapshot_evict_nothing(space: Work
         assert client.dbsize() == keys
 
 
+@pytest.mark.parametrize("size", [66_000, 100_000])
+def test_a_large_aof_buffer_evicts_nothing(space: Workspace, size: int) -> None:
+    """With these values, the buffer is slightly larger than one of the allocator's size classes."""
+    node = space.node("node", CONF + "appendonly yes\nappendfsync no\nmaxmemory-policy allkeys-lru\n")
+    write = "for i = 1, ARGV[1] do redis.call('SET', 'key', ARGV[2]) end"
+    with node.client() as client:
+        client.eval(write, 0, 1, "a" * size)
+        client.config_set("maxmemory", client.info("memory")["used_memory"] + 2 * MEGABYTE)
+        assert client.pipeline(transaction=False).eval(write, 0, 300, "b" * size).dbsize().execute() == [None, 1]
+
+
 def test_used_memory_is_exact_between_two_requests(space):
     """No refresh in between: what a command allocates shows in the next INFO."""
     node = space.node("node", CONF)

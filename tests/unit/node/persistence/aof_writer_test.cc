@@ -102,6 +102,18 @@ TEST_F(AofWriterTest, FreesALargeBufferASecondAfterTheLastLargeTurn) {
   EXPECT_TRUE(fs_.content("log").ends_with("last\r\n"));
 }
 
+TEST_F(AofWriterTest, CountsAWrittenBufferUntilItIsFreed) {
+  writer_ = std::make_unique<AofWriter>(file("log"), 0, clock_, AofWriter::Options{FsyncPolicy::always, false},
+                                        [this] { disk_.wait(); });
+  const std::string value(100'000, 'x');
+  feed(*writer_, 0, {"SET", "k", value});
+  writer_->flush();
+  disk_.await_waiter();  // The thread notifies the executor before it frees the buffer.
+  EXPECT_GT(writer_->buffered_bytes(), value.size());
+  disk_.open();
+  EXPECT_TRUE(eventually([&] { return writer_->buffered_bytes() < value.size(); }));
+}
+
 TEST_F(AofWriterTest, WritesLongValuesFromWhereTheyLie) {
   for (const FsyncPolicy policy : {FsyncPolicy::no, FsyncPolicy::everysec, FsyncPolicy::always}) {
     start(policy);
