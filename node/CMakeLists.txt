@@ -22,7 +22,8 @@ holdfast_library(node/proxy DEPENDS common/memory common/time common/quorum comm
 # sites/ is pure: merging and membership for active-active replication. Its subdirectories connect it to the engine.
 holdfast_library(node/sites DEPENDS common/base common/time common/log common/link)
 # formats/ reads and writes the bytes of RDB files and AOFs; snapshot/ and persistence/ decide what is written, and when.
-holdfast_library(node/formats/primitives DEPENDS common/base common/fs common/resp node/types LIBRARIES isal lzf)
+holdfast_library(node/formats/primitives DEPENDS common/base common/memory common/fs common/resp node/types
+                 LIBRARIES isal lzf)
 find_path(LZF_INCLUDE_DIR lzf.h PATH_SUFFIXES liblzf REQUIRED)  # Debian puts the header in a subdirectory.
 target_include_directories(node_formats_primitives SYSTEM PUBLIC ${LZF_INCLUDE_DIR})
 holdfast_library(node/formats/values DEPENDS common/base node/types node/json node/keyspace node/collections

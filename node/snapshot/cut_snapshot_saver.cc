@@ -143,6 +143,8 @@ size_t CutSnapshotSaver::held_bytes() const {
   return records + handed_bytes_;
 }
 
+size_t CutSnapshotSaver::compression_bytes() const { return writer_ ? writer_->buffer_bytes() : 0; }
+
 bool CutSnapshotSaver::sleep_for_writer(Instant until) {
   writer_->want_room();
   const size_t waiting = writer_->queue().waiting();

@@ -49,6 +49,9 @@ class CutSnapshotSaver final : public SnapshotSaver {
   uint64_t keys_at_start() const { return keys_at_start_; }
   // Returns the memory that the running snapshot holds.
   size_t held_bytes() const;
+  // Returns the memory in which the writer compresses long strings. Unlike held_bytes(), it does not shrink as the
+  // writer catches up.
+  size_t compression_bytes() const;
   uint64_t preserved_bytes() const { return cut_ ? cut_->preserved_bytes() : preserved_bytes_; }
   // Returns whether so much waits for the writer that it should get more time.
   bool pressed() const { return held_bytes() > kPressingBytes; }

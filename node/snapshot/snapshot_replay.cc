@@ -18,7 +18,9 @@ class RdbReplay final : public SnapshotReplay {
  public:
   RdbReplay(ByteSink& sink, const SnapshotRequest& request, const std::vector<SnapshotWriter::DatabaseSize>& databases,
             const Progress& progress)
-      : SnapshotReplay(progress), header_(request.header), databases_(databases), writer_(sink, request.encoding) {}
+      : SnapshotReplay(progress), header_(request.header), databases_(databases), writer_(sink, request.encoding) {
+    writer_.encoder().report_buffers_to(progress.buffer_bytes);
+  }
 
   void begin() override { writer_.begin(header_); }
   Result<> finish() override { return writer_.finish(); }

@@ -14,8 +14,9 @@ class SnapshotReplay : public RecordReplay {
  public:
   struct Progress {
     std::function<bool()> aborted;
-    std::function<void()> at_key;           // may be null
-    std::atomic<uint64_t>* keys = nullptr;  // counts the keys that are written, here alone; may be null
+    std::function<void()> at_key;                 // may be null
+    std::atomic<uint64_t>* keys = nullptr;        // counts the keys that are written, here alone; may be null
+    std::atomic<size_t>* buffer_bytes = nullptr;  // see RdbEncoder::report_buffers_to(); may be null
   };
 
   virtual void begin() = 0;

@@ -102,6 +102,7 @@ Result<> SnapshotWriter::write_records(ByteSink& sink) {
   SnapshotReplay::Progress progress;
   progress.aborted = [this] { return aborted(); };
   progress.keys = &keys_;
+  progress.buffer_bytes = &buffer_bytes_;
   if (key_delay_) {
     progress.at_key = [this] {
       if (!aborted()) (void)aborting_.try_acquire_for(key_delay_());

@@ -54,6 +54,7 @@ class SnapshotWriter {
   // These describe the work on records.
   Nanos cpu_time() { return thread_.cpu_time(); }
   bool runnable() const { return thread_.runnable(); }
+  size_t buffer_bytes() const { return buffer_bytes_; }  // the memory in which long strings are compressed
   // Gives up the low priority, once the snapshot has waited long enough.
   void hurry();
 
@@ -84,6 +85,7 @@ class SnapshotWriter {
   std::counting_semaphore<> aborting_{0};  // wakes a writer that waits at a key
   std::atomic<Fate> fate_{Fate::open};
   std::atomic<uint64_t> keys_{0}, bytes_{0};
+  std::atomic<size_t> buffer_bytes_{0};
   std::atomic<bool> done_{false}, room_wanted_{false};
   Result<> outcome_;
 

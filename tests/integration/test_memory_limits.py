@@ -162,6 +162,18 @@ def test_values_that_are_overwritten_during_a_snapshot_evict_nothing(space: Work
         assert client.dbsize() == keys
 
 
+def test_compressing_a_long_string_for_a_snapshot_evicts_nothing(space: Workspace) -> None:
+    node = space.node("node", CONF + "maxmemory-policy allkeys-lru\nrdb-key-save-delay 600000000\n")
+    with node.client() as client:
+        client.setrange("long", 15 * MEGABYTE, "x")
+        used = client.info("memory")["used_memory"]
+        client.bgsave()
+        # The writer waits after the key, and still has its buffer then.
+        poll(lambda: client.info("memory")["used_memory"] > used + 15 * MEGABYTE, 20, "the writer has a buffer")
+        client.config_set("maxmemory", used + 4 * MEGABYTE)
+        assert client.dbsize() == 1
+
+
 @pytest.mark.parametrize("size", [66_000, 100_000])
 def test_a_large_aof_buffer_evicts_nothing(space: Workspace, size: int) -> None:
     """With these values, the buffer is slightly larger than one of the allocator's size classes."""

@@ -2,9 +2,11 @@
 
 #include <lzf.h>
 
+#include <algorithm>
 #include <limits>
 
 #include "common/base/text.h"
+#include "common/memory/allocation.h"
 #include "node/formats/primitives/crc64.h"
 #include "node/formats/primitives/rdb_format.h"
 
@@ -56,12 +58,20 @@ void RdbEncoder::put_string_piece(std::string_view piece) {
   missing_bytes_ -= piece.size();
   if (pieces_.empty()) {
     if (missing_bytes_ == 0) return put_string(piece);
+    report_buffers(piece.size() + missing_bytes_);
     pieces_.reserve(piece.size() + missing_bytes_);
   }
   pieces_ += piece;
   if (missing_bytes_ > 0) return;
   put_string(pieces_);
   std::string().swap(pieces_);
+  report_buffers(0);
+}
+
+// Call it before a buffer is allocated, and after one is freed. `joined_bytes` are about to be reserved for the pieces.
+void RdbEncoder::report_buffers(size_t joined_bytes) {
+  if (reported_bytes_ == nullptr) return;
+  *reported_bytes_ = allocation_size(std::max(joined_bytes, pieces_.capacity()) + 1) + compressed_room_;
 }
 
 // Trying LZF costs more than all other work on a short string, so only a few are tried while none gets shorter.
@@ -87,8 +97,10 @@ std::string_view RdbEncoder::compress(std::string_view text) {
   if (text.size() > std::numeric_limits<unsigned>::max()) return {};
   const size_t room = text.size() - rdb::kLzfGain;
   if (compressed_room_ < room) {
-    compressed_ = std::make_unique_for_overwrite<char[]>(room);
-    compressed_room_ = room;
+    compressed_.reset();
+    compressed_room_ = allocation_size(room);
+    report_buffers(0);
+    compressed_ = std::make_unique_for_overwrite<char[]>(compressed_room_);
   }
   return {compressed_.get(), lzf_compress(text.data(), static_cast<unsigned>(text.size()), compressed_.get(),
                                           static_cast<unsigned>(room))};

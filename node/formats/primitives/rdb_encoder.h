@@ -4,6 +4,7 @@
 // check status() once per entry. One thread.
 #pragma once
 
+#include <atomic>
 #include <cstdint>
 #include <memory>
 #include <string>
@@ -26,6 +27,9 @@ class RdbEncoder final : public RdbOutput {
 
   RdbEncoder(ByteSink& sink, Options options);
 
+  // Keeps `bytes` at no less than the memory of the buffers for long strings, so that another thread can read it.
+  void report_buffers_to(std::atomic<size_t>* bytes) { reported_bytes_ = bytes; }
+
   void put_bytes(std::string_view bytes) override;
   void put_string(std::string_view text) override;
   void begin_string(uint64_t size) override;
@@ -43,6 +47,7 @@ class RdbEncoder final : public RdbOutput {
   bool put_lzf(std::string_view text);
   std::string_view compress(std::string_view text);
   void hand_over(std::string_view bytes);
+  void report_buffers(size_t joined_bytes);
 
   ByteSink& sink_;
   const Options options_;
@@ -52,6 +57,7 @@ class RdbEncoder final : public RdbOutput {
   ShortLzf short_lzf_;
   std::unique_ptr<char[]> compressed_;  // scratch of LZF for long strings, not touched beyond its results; only grows
   size_t compressed_room_ = 0;
+  std::atomic<size_t>* reported_bytes_ = nullptr;
   unsigned vain_ = 0;  // consecutive short strings that LZF could not make shorter
   uint64_t flushed_ = 0;
   uint64_t crc_ = 0;

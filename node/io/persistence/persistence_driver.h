@@ -76,7 +76,9 @@ class PersistenceDriver final : public PersistenceControl {
   AofOffset aof_offset() const override { return aof_.appended_offset(); }
   AofOffset synced_offset() const override { return aof_.synced_offset(); }
   void sync_aof_soon() override { aof_.sync_soon(); }
-  uint64_t buffered_bytes() const override { return aof_.file().buffered_bytes() + context_.snapshots->held_bytes(); }
+  uint64_t buffered_bytes() const override {
+    return aof_.file().buffered_bytes() + context_.snapshots->held_bytes() + context_.snapshots->compression_bytes();
+  }
   std::string info() const override;
   void reset_stats() override;
   Result<> reload(const ReloadOptions& options) override;

@@ -61,6 +61,7 @@ class SnapshotRunner final : public SnapshotSaver {
 
   Progress keys_done() const;                                  // empty if none runs
   uint64_t held_bytes() const { return saver_.held_bytes(); }  // memory that the running snapshot holds
+  uint64_t compression_bytes() const { return saver_.compression_bytes(); }
 
  private:
   bool slice(Instant until);

@@ -1,5 +1,6 @@
 #include "node/io/process/memory_driver.h"
 
+#include <algorithm>
 #include <array>
 #include <string_view>
 #include <utility>
@@ -92,7 +93,8 @@ void MemoryDriver::measure() {
   const MemoryPressure pressure = budget_.pressure_at(resident);
   parts_.compactor.set_pressure(budget_.pressure_at(resident + budget_.requested_room()), budget_.headroom());
   if (pressure >= MemoryPressure::high) parts_.snapshots.hurry();
-  const uint64_t draining = node.persistence().buffered_bytes() + node.keys().reclaimer()->pending_bytes();
+  const uint64_t buffered = node.persistence().buffered_bytes() + node.keys().reclaimer()->pending_bytes();
+  const uint64_t draining = buffered - std::min(buffered, parts_.snapshots.compression_bytes());
   // Background work may be unable to free enough. At the critical level, a snapshot counts only by what it holds, and
   // compaction only if it can proceed and eviction is no alternative.
   // A site that is catching up has no alternative either, because it cannot refuse merges and evictions add metadata.
