@@ -44,8 +44,24 @@ def test_the_reply_buffer_has_the_same_size_as_after_a_copied_reply(space: Works
         assert int(info["rbs"]) == 16384 and int(info["rbp"]) >= 16384
 
 
-def test_a_client_that_does_not_read_is_still_evicted(space: Workspace) -> None:
-    node = space.node("node", CONF + "maxmemory-clients 8mb\n")
+@pytest.mark.parametrize("threads", [1, 2])
+def test_a_long_pipeline_of_reads_evicts_no_key(space: Workspace, threads: int) -> None:
+    node = space.node("node", CONF + f"io-threads {threads}\nmaxmemory-policy allkeys-lru\n")
+    keys = 400
+    with node.client() as client:
+        reads = client.pipeline(transaction=False)
+        for key in range(keys):
+            client.set(key, str(key).zfill(SIZE))
+            reads.get(key)
+        client.config_set("maxmemory", client.info("memory")["used_memory"] + 2_000_000)
+        replies = reads.execute()
+        assert client.dbsize() == keys
+        assert all(reply == str(key).zfill(SIZE) for key, reply in enumerate(replies))
+
+
+@pytest.mark.parametrize("maxmemory", ["0", "200mb"])
+def test_a_client_that_does_not_read_is_still_evicted(space: Workspace, maxmemory: str) -> None:
+    node = space.node("node", CONF + f"maxmemory {maxmemory}\nmaxmemory-clients 8mb\n")
     with node.client() as client, socket.create_connection(("127.0.0.1", node.port)) as reader:
         client.set("k", "a" * SIZE)
         reader.sendall(b"GET k\r\n" * 1000)

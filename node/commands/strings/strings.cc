@@ -13,15 +13,20 @@ namespace holdfast::node {
 namespace {
 
 // The memory limits do not count a shared value as output, so they would never stop a client that does not read its
-// replies. A client with this much unsent output therefore gets copies, except of mapped values.
-constexpr size_t kMaxSharedOutput = 1024 * 1024;
+// replies. A client with much unsent output therefore gets copies, except of mapped values. Because copies can evict
+// keys, a pipeline may share as much as the dataset can hold, unless maxmemory-clients is there to stop it.
+bool may_share_values(const Call& call) {
+  constexpr size_t kAlwaysShared = 1024 * 1024;
+  const size_t unsent = call.session.output_bytes();
+  return unsent < kAlwaysShared ||
+         (unsent < call.node.config().max_memory_bytes && !call.node.server().client_memory.limited());
+}
 
 // Replies the value of an entry, which must be a string. In a transaction, sharing the value would cost another copy
 // of all the other replies.
 void reply_value(Call& call, const Entry& entry) {
   const MutableText* text = entry.external_text();
-  if (text != nullptr && !call.in_exec && call.session.output_bytes() < kMaxSharedOutput)
-    return call.reply.shared_bulk(*text);
+  if (text != nullptr && !call.in_exec && may_share_values(call)) return call.reply.shared_bulk(*text);
   Value::Scratch scratch;
   call.reply.bulk(entry.bytes(scratch));
 }
