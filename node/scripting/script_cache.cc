@@ -9,6 +9,7 @@ namespace {
 
 // Estimated memory of a script besides its text: the list node and an entry in each of the two hash tables.
 constexpr size_t kScriptOverhead = sizeof(Script) + 2 * sizeof(void*) + 2 * 8 * sizeof(void*);
+constexpr size_t kNewScriptsPerAging = ScriptCache::kMaxEvaluated / 5;
 
 }  // namespace
 
@@ -63,6 +64,7 @@ Result<ScriptCache::Scripts::iterator> ScriptCache::add(std::string_view text, b
     forget(std::prev(evaluated_.end()));
     ++evictions_;
   }
+  if (!loaded && ++added_by_eval_ % kNewScriptsPerAging == 0) age_shared_scripts();
   Scripts& list = loaded ? loaded_ : evaluated_;
   const auto script = list.emplace(list.begin());
   script->compiled = *compiled;
@@ -74,6 +76,14 @@ Result<ScriptCache::Scripts::iterator> ScriptCache::add(std::string_view text, b
   by_digest_.emplace(script->digest, script);
   script_bytes_ += script->text.capacity() + kScriptOverhead;
   return script;
+}
+
+// Replicas do not see a script's uses, so new scripts would evict even the busiest one there. After this call, its next
+// use sends it to them again.
+void ScriptCache::age_shared_scripts() {
+  for (Script& script : evaluated_) {
+    if (script.shared != Script::Shared::no) script.shared = Script::Shared::long_ago;
+  }
 }
 
 void ScriptCache::forget(Scripts::iterator script) {

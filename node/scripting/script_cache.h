@@ -25,8 +25,8 @@ struct Script final : Program {
   std::string text;
   Digest digest{};
   bool loaded = false;  // by SCRIPT LOAD
-  // Whether the replicas have been sent it for the sake of proxy links.
-  enum class Shared : uint8_t { no, as_evaluated, as_loaded };
+  // Whether the replicas have been sent it for the sake of proxy links. If that was long ago, they may evict it.
+  enum class Shared : uint8_t { no, long_ago, as_evaluated, as_loaded };
   mutable Shared shared = Shared::no;
 };
 
@@ -73,6 +73,7 @@ class ScriptCache {
   Result<Scripts::iterator> find_or_add(std::string_view text, bool loaded);
   void use(Scripts::iterator script);
   void forget(Scripts::iterator script);
+  void age_shared_scripts();
 
   Interpreter interpreter_;
   uint64_t& evictions_;
@@ -81,6 +82,7 @@ class ScriptCache {
   std::unordered_map<std::string_view, Scripts::iterator> by_text_;  // views into the scripts
   std::unordered_map<Digest, Scripts::iterator, HashDigest> by_digest_;
   size_t script_bytes_ = 0;
+  uint64_t added_by_eval_ = 0;
 };
 
 }  // namespace holdfast::node::scripting

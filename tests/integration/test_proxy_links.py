@@ -3,10 +3,12 @@
 A scripted sentinel and a relay that drops the node's frames put each failure at an exact moment.
 """
 
+import hashlib
 import itertools
 import random
 import socket
 import subprocess
+from collections.abc import Callable
 
 import pytest
 from harness import REDIS, poll, rewrites_done
@@ -254,6 +256,18 @@ def test_scripts_reach_replicas_also_in_a_full_sync(make_site):
     site.crash()
     assert [client("EVALSHA", digest, 0) for digest in (early, late)] == [1, 2]
     assert client("SCRIPT", "EXISTS", flushed) == [0]
+
+
+def test_a_script_that_is_in_use_stays_on_the_replicas(make_site: Callable[..., Site]) -> None:
+    site = make_site(replicas=1)
+    client = site.client(["EVAL", "return -1", 0])
+    digest = hashlib.sha1(b"return -1").hexdigest()
+    for first in range(0, 1200, 200):
+        numbers = range(first, first + 200)
+        client.send(["EVALSHA", digest, 0], *(["EVAL", f"return {number}", 0] for number in numbers))
+        assert [client.read() for _ in range(201)] == [-1, *numbers]
+    site.crash()
+    assert client("EVALSHA", digest, 0) == -1
 
 
 def test_a_full_sync_carries_the_receipts(make_site):
